@@ -8,16 +8,17 @@ import { Buffer } from "node:buffer";
 import { assert } from "../base/assert.ts";
 import { Fault } from "../base/errors.ts";
 
-/**
- * Up to this length, a loop over the characters is faster than a call into the runtime. A longer
- * text would also be built as a rope, which the engine must flatten before it can read it.
- */
-const SHORT_TEXT = 12;
+/** Up to this length, a loop over the characters is faster than a call into the runtime. */
+const SHORT_TEXT = 24;
+/** For each short length, an array for the characters of one text. */
+const UNITS = Array.from({ length: SHORT_TEXT + 1 }, (_, length) => [...new Uint8Array(length)]);
 
 export class Input {
   bytes: Uint8Array;
   /** Covers the whole memory that `bytes` is a view of; kept while frames of one chunk are read. */
   dataView: DataView;
+  /** That memory. To ask a view for its buffer is a call into the runtime. */
+  #buffer: ArrayBufferLike;
   /** Where `bytes` starts in that memory. */
   #base: number;
   /** Index of the next byte. */
@@ -30,7 +31,8 @@ export class Input {
   constructor(bytes: Uint8Array, start = 0, end = bytes.length, limit = 0x7fffffff) {
     assert(end <= bytes.length, "an input ends within its bytes");
     this.bytes = bytes;
-    this.dataView = new DataView(bytes.buffer);
+    this.#buffer = bytes.buffer;
+    this.dataView = new DataView(this.#buffer);
     this.#base = bytes.byteOffset;
     this.at = start;
     this.end = end;
@@ -43,7 +45,11 @@ export class Input {
     if (bytes !== this.bytes) {
       this.bytes = bytes;
       this.#base = bytes.byteOffset;
-      if (bytes.buffer !== this.dataView.buffer) this.dataView = new DataView(bytes.buffer);
+      const { buffer } = bytes;
+      if (buffer !== this.#buffer) {
+        this.#buffer = buffer;
+        this.dataView = new DataView(buffer);
+      }
     }
     this.at = start;
     this.end = end;
@@ -168,6 +174,7 @@ export class Input {
 
 /** Text of `bytes[start..end)` as Java decodes it: UTF-8, malformed parts become U+FFFD. */
 export function decodeText(bytes: Uint8Array, start: number, end: number): string {
+  if (end <= start) return "";
   if (end - start <= SHORT_TEXT) {
     const text = decodeShort(bytes, start, end);
     if (text !== null) return text;
@@ -177,24 +184,12 @@ export function decodeText(bytes: Uint8Array, start: number, end: number): strin
   return text.includes("\ufffd") ? decodeWithSurrogates(bytes, start, end) : text;
 }
 
-/** Decodes ASCII, four bytes at a time; null when the bytes are not ASCII. */
+/** Decodes ASCII; null when the bytes are not ASCII. */
 function decodeShort(bytes: Uint8Array, start: number, end: number): string | null {
-  let text = "";
-  let at = start;
-  for (; at + 4 <= end; at += 4) {
-    const a = bytes[at];
-    const b = bytes[at + 1];
-    const c = bytes[at + 2];
-    const d = bytes[at + 3];
-    if ((a | b | c | d) >= 0x80) return null;
-    text += String.fromCharCode(a, b, c, d);
-  }
-  for (; at < end; at++) {
-    const c = bytes[at];
-    if (c >= 0x80) return null;
-    text += String.fromCharCode(c);
-  }
-  return text;
+  const units = UNITS[end - start];
+  let all = 0;
+  for (let i = 0; i < units.length; i++) all |= units[i] = bytes[start + i];
+  return all < 0x80 ? String.fromCharCode.apply(null, units) : null;
 }
 
 /**

@@ -6,6 +6,7 @@
 // character outside the basic plane becomes two three-byte groups (client.md 1.3).
 
 import { Buffer } from "node:buffer";
+import { copyRange } from "../base/copy.ts";
 
 const START_SIZE = 256;
 /** Longer text goes through the runtime's encoder first, which is fast while the text is ASCII. */
@@ -29,11 +30,14 @@ export class Output {
   /** The memory that is written to. It is longer than what was written; for generated writers. */
   bytes: Uint8Array;
   dataView: DataView;
+  /** The buffer of both. To ask an array for its buffer is a call into the runtime. */
+  #buffer: ArrayBufferLike;
   #size = 0;
 
   constructor(startSize = START_SIZE) {
     this.bytes = new Uint8Array(startSize);
-    this.dataView = new DataView(this.bytes.buffer);
+    this.#buffer = this.bytes.buffer;
+    this.dataView = new DataView(this.#buffer);
   }
 
   /** Bytes written since the last reset. */
@@ -133,6 +137,12 @@ export class Output {
     for (let from = start; from < end; from++) target[at++] = bytes[from];
   }
 
+  /** The same from a DataView, which is faster. */
+  rawView(view: DataView, start: number, end: number): void {
+    const at = this.run(end - start);
+    copyRange(view, start, end, this.dataView, at);
+  }
+
   /** Leaves room for an int that is patched later; returns its position. */
   reserve(): number {
     return this.run(4);
@@ -155,7 +165,7 @@ export class Output {
 
   /** What was written, valid until the next write or reset. */
   view(): Uint8Array {
-    return this.bytes.subarray(0, this.#size);
+    return this.viewFrom(0);
   }
 
   /**
@@ -163,7 +173,7 @@ export class Output {
    * to before its end: later writes go after it.
    */
   viewFrom(at: number): Uint8Array {
-    return this.bytes.subarray(at, this.#size);
+    return new Uint8Array(this.#buffer, at, this.#size - at);
   }
 
   /** A copy of what was written. Resets the scratch. */
@@ -209,7 +219,8 @@ export class Output {
 
   #allocate(size: number): void {
     this.bytes = new Uint8Array(size);
-    this.dataView = new DataView(this.bytes.buffer);
+    this.#buffer = this.bytes.buffer;
+    this.dataView = new DataView(this.#buffer);
   }
 }
 

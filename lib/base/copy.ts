@@ -1,0 +1,26 @@
+// Copies a range of bytes. The runtime copies only whole arrays, and to create an array for a short
+// range takes longer than to copy the range word by word.
+
+/** The runtime copies longer ranges. */
+const SHORT = 256;
+
+/** Copies `from[start..end)` to `to[at..]`. The two ranges must not overlap. */
+export function copyRange(
+  from: DataView,
+  start: number,
+  end: number,
+  to: DataView,
+  at: number,
+): void {
+  const length = end - start;
+  if (length > SHORT) return bytesOf(to, at, length).set(bytesOf(from, start, length));
+  let i = 0;
+  for (; length - i >= 8; i += 8) {
+    to.setInt32(at + i, from.getInt32(start + i, true), true);
+    to.setInt32(at + i + 4, from.getInt32(start + i + 4, true), true);
+  }
+  for (; i < length; i++) to.setUint8(at + i, from.getUint8(start + i));
+}
+
+const bytesOf = (view: DataView, start: number, length: number): Uint8Array =>
+  new Uint8Array(view.buffer, view.byteOffset + start, length);
