@@ -10,11 +10,19 @@ import { crc32 } from "../base/crc32.ts";
 import { Deque } from "../base/deque.ts";
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { ACL, StatPersisted } from "../records/data.ts";
-import { DigestSum, finishDigest, isCounted, pathSum } from "../tree/digest.ts";
+import {
+  DigestSum,
+  finishDigest,
+  InDigest,
+  intChange,
+  isCounted,
+  longChange,
+} from "../tree/digest.ts";
 import type { Znode } from "../tree/nodes.ts";
 import { parentOf } from "../tree/paths.ts";
 import { TextMap } from "../tree/text_map.ts";
 import type { Tree } from "../tree/tree.ts";
+import { type PathEntry, PathTable } from "./path_table.ts";
 import { type Meters, NO_METERS, type Tally } from "./stats.ts";
 
 /** A znode as the next txn will find it. Never changed once made. */
@@ -25,29 +33,18 @@ export interface Found {
   readonly childCount: number;
   readonly acl: readonly ACL[] | null;
   readonly dataLength: number;
-  /** Checksum of the path, from which the next one is computed; 0 with digests off. */
+  /** Checksum of the path, which the digest continues. */
   readonly pathSum: number;
-  /** Checksum of path and data, from which the digest is computed; 0 with digests off. */
-  readonly contentSum: number;
-  /** Unsigned 32-bit; 0 outside the digest. */
+  /** Signed; 0 outside the digest. */
   readonly nodeDigest: number;
 }
 
-/** What txn `zxid` does to one znode. */
-interface Change {
-  readonly zxid: Zxid;
-  readonly path: string;
-  /** Null: deleted. */
-  readonly node: Found | null;
-  /** Digest of the whole tree after this change. */
-  readonly treeDigest: bigint;
-}
-
-/** Txn `zxid` ends a session, and so deletes each ephemeral that the tree has of it. */
-interface Ending {
-  readonly zxid: Zxid;
-  readonly session: SessionId;
-  readonly treeDigest: bigint;
+/** A path that outstanding txns change. */
+interface Changed extends PathEntry<Changed> {
+  /** The znode after the latest of them; null: deleted. */
+  node: Found | null;
+  /** How many changes of it are outstanding. */
+  count: number;
 }
 
 /** What the end of a session deletes. */
@@ -57,23 +54,21 @@ export interface Ended {
   readonly parents: ReadonlySet<string>;
 }
 
-/** The fields of a znode that a change sets. The others stay. */
-export interface Edit {
-  readonly stat: StatPersisted;
-  readonly childCount?: number;
-  readonly acl?: readonly ACL[] | null;
-  /** Given when the data changes. */
-  readonly data?: Uint8Array | null;
-}
-
 /** The key of a path. The root is `""` as a parent and `/` by name, but it is one znode. */
 export const keyOf = (path: string): string => path === "/" ? "" : path;
 
 export class Outstanding {
   readonly #tree: Tree;
   readonly #digests: boolean;
-  readonly #queue = new Deque<Change | Ending>();
-  readonly #latest = new TextMap<Change>();
+  /**
+   * The outstanding changes in order, and the zxid of each. A session id stands for the end of that
+   * session, which deletes each ephemeral that the tree has of it.
+   */
+  readonly #queue = new Deque<Changed | SessionId>();
+  readonly #zxids = new Deque<Zxid>();
+  readonly #changed = new PathTable<Changed>();
+  /** The tree digest after everything outstanding; not valid while nothing is. */
+  readonly #sum = new DigestSum();
   /** Paths by the owner after their latest change: many sessions may end in one tick. */
   readonly #owned = new Map<bigint, TextMap<string>>();
   /**
@@ -81,8 +76,9 @@ export class Outstanding {
    * without a change for each, since there may be very many.
    */
   readonly #ending = new Set<SessionId>();
-  /** While a multi is prepared: the earlier changes that its own have replaced, newest last. */
-  #hidden: { readonly path: string; readonly change: Change | undefined }[] | null = null;
+  /** While a multi is prepared: what its changes have replaced, newest last. */
+  #hidden: { readonly changed: Changed; readonly node: Found | null }[] | null = null;
+  #hiddenDigest = 0n;
   readonly #queued: Tally;
   readonly #removed: Tally;
 
@@ -100,8 +96,9 @@ export class Outstanding {
   /** The znode as the next txn will find it, or null when it will not be there. */
   find(path: string): Found | null {
     const key = keyOf(path);
-    const change = this.#latest.get(key);
-    if (change !== undefined) return change.node;
+    const pathSum = this.#tree.pathSum(key);
+    const changed = this.#changed.get(key, pathSum);
+    if (changed !== undefined) return changed.node;
     const node = this.#tree.get(key);
     if (node === undefined || this.#isEnding(node)) return null;
     return {
@@ -110,39 +107,19 @@ export class Outstanding {
       childCount: this.#tree.childCount(node),
       acl: this.#tree.acl(node),
       dataLength: this.#tree.dataLength(node),
-      pathSum: this.#digests ? this.#tree.pathSumOf(node) : 0,
-      contentSum: this.#digests ? this.#tree.contentSumOf(node) : 0,
-      nodeDigest: this.#digests ? this.#tree.digestOf(node) : 0,
+      pathSum,
+      nodeDigest: this.#tree.digestOf(node),
     };
   }
 
   /** Tree digest after everything outstanding. */
   treeDigest(): bigint {
     if (!this.#digests) return 0n;
-    return this.#queue.last()?.treeDigest ?? this.#tree.digest();
+    return this.#queue.size > 0 ? this.#sum.value : this.#tree.digest();
   }
 
-  /** Records that txn `zxid` changes a znode found here before. */
-  update(zxid: Zxid, before: Found, edit: Edit): void {
-    const { path } = before;
-    const contentSum = edit.data === undefined
-      ? before.contentSum
-      : this.#contentSum(before.pathSum, edit.data);
-    const nodeDigest = this.#nodeDigest(path, contentSum, edit.stat);
-    const node: Found = {
-      path,
-      stat: edit.stat,
-      childCount: edit.childCount ?? before.childCount,
-      acl: edit.acl === undefined ? before.acl : edit.acl,
-      dataLength: edit.data === undefined ? before.dataLength : edit.data?.length ?? 0,
-      pathSum: before.pathSum,
-      contentSum,
-      nodeDigest,
-    };
-    this.#add(zxid, path, node, nodeDigest - before.nodeDigest);
-  }
+  // Each of the following records what txn `zxid` does. `before` is what {@link find} has returned.
 
-  /** Records that txn `zxid` makes a znode. */
   create(
     zxid: Zxid,
     path: string,
@@ -150,31 +127,57 @@ export class Outstanding {
     acl: readonly ACL[],
     data: Uint8Array | null,
   ): void {
-    const sum = this.#digests ? pathSum(path) : 0;
-    const contentSum = this.#contentSum(sum, data);
-    const nodeDigest = this.#nodeDigest(path, contentSum, stat);
+    const pathSum = this.#tree.pathSum(path);
+    const nodeDigest = this.#nodeDigest(path, pathSum, data, stat);
     const dataLength = data?.length ?? 0;
-    const node: Found = {
-      path,
-      stat,
-      childCount: 0,
-      acl,
-      dataLength,
-      pathSum: sum,
-      contentSum,
-      nodeDigest,
-    };
-    this.#add(zxid, path, node, nodeDigest);
+    const node = { path, stat, childCount: 0, acl, dataLength, pathSum, nodeDigest };
+    this.#add(zxid, path, pathSum, 0, node);
   }
 
-  /** Records that txn `zxid` removes a znode; `before` is null when it is not there any more. */
+  setData(zxid: Zxid, before: Found, data: Uint8Array | null, version: number, time: bigint): void {
+    const { path, childCount, acl, pathSum } = before;
+    const stat = copyOf(before.stat);
+    stat.mzxid = zxid;
+    stat.mtime = time;
+    stat.version = version;
+    const nodeDigest = this.#nodeDigest(path, pathSum, data, stat);
+    const dataLength = data?.length ?? 0;
+    const node = { path, stat, childCount, acl, dataLength, pathSum, nodeDigest };
+    this.#add(zxid, path, pathSum, before.nodeDigest, node);
+  }
+
+  setAcl(zxid: Zxid, before: Found, acl: readonly ACL[], aversion: number): void {
+    const stat = copyOf(before.stat);
+    stat.aversion = aversion;
+    this.#setStat(zxid, before, stat, before.childCount, acl);
+  }
+
+  /** Apply moves a parent only to a greater cversion: after 2147483647 it stays (client.md 4.3). */
+  addChild(zxid: Zxid, before: Found, cversion: number): void {
+    const stat = copyOf(before.stat);
+    if (cversion > stat.cversion) {
+      stat.cversion = cversion;
+      stat.pzxid = zxid;
+    }
+    this.#setStat(zxid, before, stat, before.childCount + 1, before.acl);
+  }
+
+  /** Apply never moves pzxid back. */
+  removeChildren(zxid: Zxid, before: Found, count: number): void {
+    const stat = copyOf(before.stat);
+    if (zxid > stat.pzxid) stat.pzxid = zxid;
+    this.#setStat(zxid, before, stat, before.childCount - count, before.acl);
+  }
+
+  /** `before` is null when the znode is not there any more. */
   remove(zxid: Zxid, path: string, before: Found | null): void {
-    this.#add(zxid, path, null, before === null ? 0 : -before.nodeDigest);
+    this.#add(zxid, path, this.#tree.pathSum(path), before?.nodeDigest ?? 0, null);
   }
 
   /** From here until {@link keep} or {@link undo}, changes can be undone. */
   begin(): void {
     this.#hidden = [];
+    this.#hiddenDigest = this.treeDigest();
   }
 
   keep(): void {
@@ -183,24 +186,26 @@ export class Outstanding {
 
   /** Takes back every change since {@link begin}: a multi has failed. */
   undo(): void {
-    const hidden = this.#hidden ?? [];
-    for (let i = hidden.length - 1; i >= 0; i--) {
-      const { path, change } = hidden[i];
+    for (const { changed, node } of this.#hidden?.reverse() ?? []) {
       this.#queue.pop();
-      this.#turn(path, change);
+      this.#zxids.pop();
+      this.#set(changed, node);
+      this.#release(changed);
     }
+    this.#sum.value = this.#hiddenDigest;
     this.#hidden = [];
   }
 
   /** Forgets what is in the tree now. */
   applied(zxid: Zxid): void {
     for (;;) {
-      const first = this.#queue.first();
-      if (first === undefined || first.zxid > zxid) return;
-      this.#queue.shift();
+      const first = this.#zxids.first();
+      if (first === undefined || first > zxid) return;
+      this.#zxids.shift();
+      const change = this.#queue.shift();
       this.#removed.add(1);
-      if ("session" in first) this.#ending.delete(first.session);
-      else if (this.#latest.get(first.path) === first) this.#turn(first.path, undefined);
+      if (typeof change === "bigint") this.#ending.delete(change);
+      else if (change !== undefined) this.#release(change);
     }
   }
 
@@ -222,17 +227,14 @@ export class Outstanding {
   end(zxid: Zxid, session: SessionId, lengthMax: number): Ended {
     const tree = this.#tree;
     const nodes = this.#quietNodesOf(session);
-    const sum = new DigestSum();
+    this.#enqueue(zxid, session);
     const above = new Set<Znode>();
     let length = 0;
     for (const node of nodes) {
       length += tree.pathLength(node);
       above.add(tree.parentOf(node));
-      if (this.#digests) sum.add(tree.digestOf(node));
+      this.#sum.subtract(tree.digestOf(node));
     }
-    const treeDigest = BigInt.asIntN(64, this.treeDigest() - sum.value);
-    this.#queue.push({ zxid, session, treeDigest });
-    this.#queued.add(1);
     this.#ending.add(session);
 
     const parents = new Set(tree.pathsOf(above).map(keyOf));
@@ -251,8 +253,11 @@ export class Outstanding {
   #quietNodesOf(session: SessionId): Znode[] {
     if (this.#ending.has(session)) return [];
     const nodes = [...this.#tree.ephemeralNodesOf(session)];
-    if (this.#latest.size === 0) return nodes;
-    return nodes.filter((node) => !this.#latest.has(this.#tree.pathOf(node)));
+    if (this.#changed.size === 0) return nodes;
+    const paths = this.#tree.pathsOf(nodes);
+    return nodes.filter((_, i) =>
+      this.#changed.get(paths[i], this.#tree.pathSum(paths[i])) === undefined
+    );
   }
 
   #isEnding(node: Znode): boolean {
@@ -260,35 +265,64 @@ export class Outstanding {
       this.#ending.has(this.#tree.ownerOf(node));
   }
 
-  #contentSum(pathSum: number, data: Uint8Array | null): number {
-    return this.#digests && data !== null ? crc32(pathSum, data) : pathSum;
+  #nodeDigest(path: string, pathSum: number, data: Uint8Array | null, stat: StatPersisted): number {
+    if (!this.#digests || !isCounted(path)) return 0;
+    return finishDigest(data === null ? pathSum : crc32(pathSum, data), stat) | 0;
   }
 
-  #nodeDigest(path: string, sum: number, stat: StatPersisted): number {
-    return this.#digests && isCounted(path) ? finishDigest(sum, stat) : 0;
+  /** Records a change that leaves the data as it is. */
+  #setStat(
+    zxid: Zxid,
+    before: Found,
+    stat: StatPersisted,
+    childCount: number,
+    acl: readonly ACL[] | null,
+  ): void {
+    const { path, dataLength, pathSum, stat: old } = before;
+    let { nodeDigest } = before;
+    if (this.#digests && isCounted(path)) {
+      nodeDigest ^= intChange(InDigest.cversion, old.cversion, stat.cversion) ^
+        intChange(InDigest.aversion, old.aversion, stat.aversion) ^
+        longChange(InDigest.pzxid, old.pzxid, stat.pzxid);
+    }
+    const node = { path, stat, childCount, acl, dataLength, pathSum, nodeDigest };
+    this.#add(zxid, path, pathSum, before.nodeDigest, node);
   }
 
-  /** `digestBy`: what is added to the tree digest. */
-  #add(zxid: Zxid, path: string, node: Found | null, digestBy: number): void {
-    const before = this.treeDigest();
-    const change: Change = {
-      zxid,
-      path,
-      node,
-      treeDigest: digestBy === 0 ? before : BigInt.asIntN(64, before + BigInt(digestBy)),
-    };
-    if (this.#hidden !== null) this.#hidden.push({ path, change: this.#latest.get(path) });
+  #add(zxid: Zxid, path: string, pathSum: number, digestBefore: number, node: Found | null): void {
+    let changed = this.#changed.get(path, pathSum);
+    if (changed === undefined) {
+      changed = { path, pathSum, chain: null, node: null, count: 0 };
+      this.#changed.add(changed);
+    }
+    this.#hidden?.push({ changed, node: changed.node });
+    this.#enqueue(zxid, changed);
+    this.#sum.subtract(digestBefore);
+    if (node !== null) this.#sum.add(node.nodeDigest);
+    changed.count += 1;
+    this.#set(changed, node);
+  }
+
+  #enqueue(zxid: Zxid, change: Changed | SessionId): void {
+    if (this.#queue.size === 0) this.#sum.value = this.#tree.digest();
     this.#queue.push(change);
-    this.#turn(path, change);
+    this.#zxids.push(zxid);
     this.#queued.add(1);
   }
 
-  /** Sets the latest change of a path; undefined: nothing is outstanding, and the tree is right. */
-  #turn(path: string, change: Change | undefined): void {
-    const before = ownerOf(this.#latest.get(path));
-    const after = ownerOf(change);
-    if (change === undefined) this.#latest.delete(path);
-    else this.#latest.set(path, change);
+  /** One change is no longer outstanding. After the last one, the tree is right about this path. */
+  #release(changed: Changed): void {
+    changed.count -= 1;
+    if (changed.count > 0) return;
+    this.#changed.remove(changed);
+    if (this.#owned.size > 0) this.#set(changed, null);
+  }
+
+  #set(changed: Changed, node: Found | null): void {
+    const { path } = changed;
+    const before = ownerOf(changed.node);
+    const after = ownerOf(node);
+    changed.node = node;
     if (before === after) return;
     const left = this.#owned.get(before);
     if (left?.delete(path) === true && left.size === 0) this.#owned.delete(before);
@@ -301,4 +335,10 @@ export class Outstanding {
   }
 }
 
-const ownerOf = (change: Change | undefined): bigint => change?.node?.stat.ephemeralOwner ?? 0n;
+const ownerOf = (node: Found | null): bigint => node?.stat.ephemeralOwner ?? 0n;
+
+/** `{ ...stat }` takes forty times as long on Node 20. */
+function copyOf(stat: StatPersisted): { -readonly [K in keyof StatPersisted]: StatPersisted[K] } {
+  const { czxid, mzxid, ctime, mtime, version, cversion, aversion, ephemeralOwner, pzxid } = stat;
+  return { czxid, mzxid, ctime, mtime, version, cversion, aversion, ephemeralOwner, pzxid };
+}

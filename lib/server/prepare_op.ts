@@ -157,10 +157,7 @@ export class OpPreparer {
     if (this.#quota.refusesSetData(path, node.dataLength, data)) return ErrorCode.QUOTAEXCEEDED;
     if (!isVersion(node.stat.version, version)) return ErrorCode.BADVERSION;
     const next = (node.stat.version + 1) | 0;
-    this.#outstanding.update(txn.zxid, node, {
-      stat: edited(node.stat, { version: next, mtime: txn.time, mzxid: txn.zxid }),
-      data,
-    });
+    this.#outstanding.setData(txn.zxid, node, data, next, txn.time);
     return { kind: "setData", record: { path, data, version: next } };
   }
 
@@ -180,7 +177,7 @@ export class OpPreparer {
     if (!this.#may(node, Perm.ADMIN, txn)) return ErrorCode.NOAUTH;
     if (!isVersion(node.stat.aversion, version)) return ErrorCode.BADVERSION;
     const next = (node.stat.aversion + 1) | 0;
-    this.#outstanding.update(txn.zxid, node, { stat: edited(node.stat, { aversion: next }), acl });
+    this.#outstanding.setAcl(txn.zxid, node, acl, next);
     return { kind: "setACL", record: { path, acl, version: next } };
   }
 
@@ -201,10 +198,7 @@ export class OpPreparer {
     const node = this.#outstanding.find(path);
     if (node === null) return ErrorCode.NONODE;
     if (!this.#may(node, Perm.WRITE, txn)) return ErrorCode.NOAUTH;
-    this.#outstanding.update(txn.zxid, node, {
-      stat: edited(node.stat, { version: -1, mtime: txn.time, mzxid: txn.zxid }),
-      data: config,
-    });
+    this.#outstanding.setData(txn.zxid, node, config, -1, txn.time);
     return { kind: "setData", record: { path, data: config, version: -1 } };
   }
 
@@ -215,7 +209,7 @@ export class OpPreparer {
       const parent = this.#outstanding.find(path);
       if (parent === null) continue;
       // The child count stays: only the digest needs this record (client.md 8.3).
-      this.#outstanding.update(txn.zxid, parent, { stat: movedBy(txn.zxid, parent.stat) });
+      this.#outstanding.removeChildren(txn.zxid, parent, 0);
     }
     return paths;
   }
@@ -247,11 +241,7 @@ export class OpPreparer {
     const { zxid, time } = txn;
     const parentCVersion = (parent.stat.cversion + 1) | 0;
     const ephemeral = isEphemeralMode(ask.flags);
-    // Apply moves the parent only to a greater cversion: after 2147483647 it stays (client.md 4.3).
-    const stat = parentCVersion > parent.stat.cversion
-      ? edited(parent.stat, { cversion: parentCVersion, pzxid: zxid })
-      : parent.stat;
-    this.#outstanding.update(zxid, parent, { stat, childCount: parent.childCount + 1 });
+    this.#outstanding.addChild(zxid, parent, parentCVersion);
     const owner = op === OpCode.createContainer
       ? CONTAINER_OWNER
       : op === OpCode.createTTL
@@ -275,10 +265,7 @@ export class OpPreparer {
   }
 
   #deleted(txn: Preparing, path: string, parent: Found, node: Found): TxnBody {
-    this.#outstanding.update(txn.zxid, parent, {
-      stat: movedBy(txn.zxid, parent.stat),
-      childCount: parent.childCount - 1,
-    });
+    this.#outstanding.removeChildren(txn.zxid, parent, 1);
     this.#outstanding.remove(txn.zxid, path, node);
     return { kind: "delete", record: { path } };
   }
@@ -327,28 +314,6 @@ const isVersion = (current: number, asked: number): boolean => asked === -1 || a
 /** delete checks the path only in part, as in Java (client.md 3.7). */
 function isDeletable(path: string): boolean {
   return validatePartialPath(path) === null && !RESERVED.has(path);
-}
-
-type StatEdit = Partial<Omit<StatPersisted, "czxid" | "ctime" | "ephemeralOwner">>;
-
-/** A stat with some other values. `{ ...stat, … }` takes forty times as long on Node 20. */
-function edited(stat: StatPersisted, to: StatEdit): StatPersisted {
-  return {
-    czxid: stat.czxid,
-    mzxid: to.mzxid ?? stat.mzxid,
-    ctime: stat.ctime,
-    mtime: to.mtime ?? stat.mtime,
-    version: to.version ?? stat.version,
-    cversion: to.cversion ?? stat.cversion,
-    aversion: to.aversion ?? stat.aversion,
-    ephemeralOwner: stat.ephemeralOwner,
-    pzxid: to.pzxid ?? stat.pzxid,
-  };
-}
-
-/** The stat of a parent after a child was removed. Apply never moves pzxid back. */
-function movedBy(zxid: Zxid, stat: StatPersisted): StatPersisted {
-  return zxid > stat.pzxid ? edited(stat, { pzxid: zxid }) : stat;
 }
 
 function freshStat(zxid: Zxid, time: bigint, ephemeralOwner: bigint): StatPersisted {

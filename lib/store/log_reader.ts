@@ -8,7 +8,7 @@
 //
 // log_history.ts decides over all files which of these are acceptable.
 
-import { adler32, ADLER32_START } from "../base/adler32.ts";
+import { ADLER32_START, adler32OfView } from "../base/adler32.ts";
 import type { Zxid } from "../base/ids.ts";
 import type { Disk } from "../ports.ts";
 import { fileSource, Window } from "./window.ts";
@@ -89,7 +89,7 @@ export class LogReader {
     const start = window.at + RECORD_HEAD_SIZE;
     const stop = start + length;
     if (window.bytes[stop] !== RECORD_END) return this.#bad("a record without its end mark", end);
-    if (checksumHigh !== 0 || adler32(ADLER32_START, window.bytes, start, stop) !== checksum) {
+    if (checksumHigh !== 0 || adler32OfView(ADLER32_START, window.view, start, stop) !== checksum) {
       return this.#bad("a record whose checksum differs", end);
     }
     if (length < ENTRY_SIZE_MIN) return this.#bad(`a record with length ${length}`, end);
@@ -173,7 +173,7 @@ export class LogReader {
     if (size <= RECORD_HEAD_SIZE + ENTRY_SIZE_MIN) return false;
     const window = new Window(fileSource(this.#disk, this.path, at), at);
     if (!window.has(size) || window.bytes[size - 1] !== RECORD_END) return false;
-    const sum = adler32(ADLER32_START, window.bytes, RECORD_HEAD_SIZE, size - 1);
+    const sum = adler32OfView(ADLER32_START, window.view, RECORD_HEAD_SIZE, size - 1);
     return sum === window.int(4) >>> 0;
   }
 
@@ -202,7 +202,7 @@ export class LogReader {
         window.bytes[window.at + end] === RECORD_END;
       if (isPossible) {
         const start = window.at + RECORD_HEAD_SIZE;
-        const sum = adler32(ADLER32_START, window.bytes, start, start + length);
+        const sum = adler32OfView(ADLER32_START, window.view, start, start + length);
         if (sum === window.int(4) >>> 0) return window.offset;
       }
       window.at += 1;

@@ -3,7 +3,7 @@
 // exist, so settings do not matter and a file of any version can be loaded. Must agree with
 // FileSnap and SnapStream of Java.
 
-import { adler32, ADLER32_START } from "../base/adler32.ts";
+import { ADLER32_START, adler32OfView } from "../base/adler32.ts";
 import { Fault, isFault } from "../base/errors.ts";
 import type { SessionId, Zxid } from "../base/ids.ts";
 import { Input } from "../codec/input.ts";
@@ -40,6 +40,8 @@ export interface SnapshotSink {
   acl(id: bigint, list: readonly ACL[] | null): void;
   /** `data` is a view that stays valid. */
   node(path: string, data: Uint8Array | null, aclId: bigint, stat: StatPersisted): void;
+  /** Gets each node before it is decoded. True: the sink has taken it, and `node` is not called. */
+  record?(view: DataView, at: number): boolean;
 }
 
 export interface SnapshotTail {
@@ -224,11 +226,13 @@ class SnapshotReader {
     const dataLength = this.#length(window.int(4 + pathLength), "data", true);
     const size = 8 + pathLength + Math.max(0, dataLength) + STAT_AND_ACL_SIZE;
     this.#need(size, "a znode");
-    const input = this.#input.reset(window.bytes, window.at, window.at + size);
-    const path = input.ustring() ?? "";
-    const data = input.buffer();
-    const acl = input.long();
-    sink.node(path, data, acl, readStatPersisted(input));
+    if (sink.record?.(window.view, window.at) !== true) {
+      const input = this.#input.reset(window.bytes, window.at, window.at + size);
+      const path = input.ustring() ?? "";
+      const data = input.buffer();
+      const acl = input.long();
+      sink.node(path, data, acl, readStatPersisted(input));
+    }
     this.#take(size);
     return true;
   }
@@ -300,8 +304,8 @@ class SnapshotReader {
   }
 
   #take(count: number): void {
-    const { bytes, at } = this.#window;
-    this.#sum = adler32(this.#sum, bytes, at, at + count);
+    const { view, at } = this.#window;
+    this.#sum = adler32OfView(this.#sum, view, at, at + count);
     this.#window.at = at + count;
   }
 

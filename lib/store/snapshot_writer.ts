@@ -4,7 +4,7 @@
 // there is a complete snapshot or none. Java's uncompressed form does not guarantee that.
 
 import { constants, deflateRawSync } from "node:zlib";
-import { adler32, ADLER32_START } from "../base/adler32.ts";
+import { ADLER32_START, adler32OfView } from "../base/adler32.ts";
 import { crc32, CRC32_START } from "../base/crc32.ts";
 import type { Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
@@ -109,7 +109,7 @@ export class SnapshotWriter {
     const out = this.#out;
     const isLast = this.#dump.fill(out, SLICE);
     if (isLast) writeSnapshotTail(out, this.#sum, this.#tree, this.#options);
-    else this.#sum = adler32(this.#sum, out.view());
+    else this.#sum = adler32OfView(this.#sum, out.dataView, 0, out.size);
     const bytes = this.#packer(out.view(), isLast);
     const at = this.#size;
     this.#size += bytes.length;
@@ -172,7 +172,7 @@ export function writeSnapshotTail(
 ): void {
   let summed = 0;
   const seal = () => {
-    sum = adler32(sum, out.view(), summed);
+    sum = adler32OfView(sum, out.dataView, summed, out.size);
     summed = out.size;
     writeSeal(out, { checksum: BigInt(sum), mark: "/" });
   };

@@ -3,7 +3,7 @@
 // when a batch is written. Must agree with FileTxnLog and FilePadding of Java, except that we cut
 // off the padding of a finished file, which no reader needs.
 
-import { adler32, ADLER32_START } from "../base/adler32.ts";
+import { ADLER32_START, adler32OfView } from "../base/adler32.ts";
 import { assert } from "../base/assert.ts";
 import { Fault, isFault } from "../base/errors.ts";
 import { Output } from "../codec/output.ts";
@@ -11,7 +11,13 @@ import type { Zxid } from "../base/ids.ts";
 import type { Disk, Done } from "../ports.ts";
 import { writeFileHeader } from "../records/disk.ts";
 import type { Txn } from "../txn/txn.ts";
-import { LOG_HEADER_SIZE, LOG_MAGIC, LOG_VERSION, RECORD_END } from "./log_reader.ts";
+import {
+  LOG_HEADER_SIZE,
+  LOG_MAGIC,
+  LOG_VERSION,
+  RECORD_END,
+  RECORD_HEAD_SIZE,
+} from "./log_reader.ts";
 import { join, logName } from "./names.ts";
 
 /** When less space than this is left after the write position, more is allocated. */
@@ -80,10 +86,11 @@ export class LogWriter {
     this.#makeRoom(segment);
     const out = segment.out;
     const before = out.size;
-    const { bytes } = txn;
-    out.words(0, adler32(ADLER32_START, bytes) | 0);
-    out.int(bytes.length);
-    out.raw(bytes);
+    out.int(0); // the checksum is a long
+    const checksumAt = out.reserve();
+    out.buffer(txn.bytes);
+    const entryAt = before + RECORD_HEAD_SIZE;
+    out.patch(checksumAt, adler32OfView(ADLER32_START, out.dataView, entryAt, out.size));
     out.byte(RECORD_END);
     this.#count += 1;
     return out.size - before;

@@ -22,7 +22,8 @@ export class Window {
   bytes: Uint8Array = new Uint8Array(0);
   /** Index of the next byte in `bytes`. */
   at = 0;
-  #view = new DataView(this.bytes.buffer);
+  /** The same bytes. */
+  view: DataView = new DataView(this.bytes.buffer);
   /** Position of `bytes[0]` in the whole stream. */
   #base: number;
   readonly #source: Source;
@@ -61,16 +62,16 @@ export class Window {
 
   /** The int `ahead` bytes after the current position. Call `has` before. */
   int(ahead = 0): number {
-    return this.#view.getInt32(this.at + ahead);
+    return this.view.getInt32(this.at + ahead);
   }
 
   long(ahead = 0): bigint {
-    return this.#view.getBigInt64(this.at + ahead);
+    return this.view.getBigInt64(this.at + ahead);
   }
 
   #show(bytes: Uint8Array): void {
     this.bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 }
 

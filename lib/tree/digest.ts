@@ -1,21 +1,32 @@
 // The tree digest (storage.md 5), by which servers notice that their trees differ. A node's digest
-// is the CRC-32 of path, data and stat; the digest of the tree is the wrapping 64-bit sum. A CRC-32
-// can be continued: a node stores the checksum over path and data, so a change of its stat costs 60
-// bytes.
+// is the CRC-32 of path, data and stat; the digest of the tree is the wrapping 64-bit sum. A node
+// stores its digest. A change of its stat alone updates that digest without reading the data.
 //
 // Must agree with Java's DigestCalculator and AdHash.
 
-import { crc32, CRC32_START } from "../base/crc32.ts";
+import { crc32, CRC32_START, crc32Change, crc32OfView } from "../base/crc32.ts";
 import { encodeUnits } from "../codec/output.ts";
 import type { StatPersisted } from "../records/data.ts";
 
 const STAT_SIZE = 60;
-const scratch = new Uint8Array(STAT_SIZE);
-const scratchView = new DataView(scratch.buffer);
+/** Where each field starts in the bytes that the digest covers. The wire has another order. */
+export const InDigest = {
+  czxid: 0,
+  mzxid: 8,
+  pzxid: 16,
+  ctime: 24,
+  mtime: 32,
+  version: 40,
+  cversion: 44,
+  aversion: 48,
+  owner: 52,
+} as const;
+
+const scratchView = new DataView(new ArrayBuffer(STAT_SIZE));
 const pathScratch = new Uint8Array(4096);
 
 /** CRC-32 of a path. The root counts as the empty path, whether written "" or "/". */
-export function pathSum(path: string): number {
+function pathSum(path: string): number {
   if (path === "/") return CRC32_START;
   const size = 3 * path.length;
   const bytes = size > pathScratch.length ? new Uint8Array(size) : pathScratch;
@@ -31,16 +42,29 @@ export function contentSum(path: string, data: Uint8Array | null): number {
 /** The digest of a node from its {@link contentSum} and its stat; an unsigned 32-bit number. */
 export function finishDigest(sum: number, stat: StatPersisted): number {
   const view = scratchView;
-  view.setBigInt64(0, stat.czxid);
-  view.setBigInt64(8, stat.mzxid);
-  view.setBigInt64(16, stat.pzxid);
-  view.setBigInt64(24, stat.ctime);
-  view.setBigInt64(32, stat.mtime);
-  view.setInt32(40, stat.version);
-  view.setInt32(44, stat.cversion);
-  view.setInt32(48, stat.aversion);
-  view.setBigInt64(52, stat.ephemeralOwner);
-  return crc32(sum, scratch);
+  view.setBigInt64(InDigest.czxid, stat.czxid);
+  view.setBigInt64(InDigest.mzxid, stat.mzxid);
+  view.setBigInt64(InDigest.pzxid, stat.pzxid);
+  view.setBigInt64(InDigest.ctime, stat.ctime);
+  view.setBigInt64(InDigest.mtime, stat.mtime);
+  view.setInt32(InDigest.version, stat.version);
+  view.setInt32(InDigest.cversion, stat.cversion);
+  view.setInt32(InDigest.aversion, stat.aversion);
+  view.setBigInt64(InDigest.owner, stat.ephemeralOwner);
+  return crc32OfView(sum, view, 0, STAT_SIZE) >>> 0;
+}
+
+/** Which bits of a node's digest flip when the int at this place of {@link InDigest} changes. */
+export const intChange = (place: number, before: number, after: number): number =>
+  crc32Change(before ^ after, STAT_SIZE - 4 - place);
+
+/** The same for a long. */
+export function longChange(place: number, before: bigint, after: bigint): number {
+  const view = scratchView;
+  view.setBigInt64(0, before);
+  view.setBigInt64(8, after);
+  return intChange(place, view.getInt32(0), view.getInt32(8)) ^
+    intChange(place + 4, view.getInt32(4), view.getInt32(12));
 }
 
 /** Whether a path is part of the tree digest: everything except what is below `/zookeeper`. */
@@ -51,13 +75,13 @@ export function nodeDigest(path: string, data: Uint8Array | null, stat: StatPers
   return isCounted(path) ? BigInt(finishDigest(contentSum(path, data), stat)) : 0n;
 }
 
-/** A wrapping 64-bit sum of unsigned 32-bit numbers, without a bigint for each addition. */
+/** A wrapping 64-bit sum of digests, which count as unsigned. An addition creates no bigint. */
 export class DigestSum {
   #hi = 0; // signed
   #lo = 0; // unsigned
 
   add(digest: number): void {
-    const lo = this.#lo + digest;
+    const lo = this.#lo + (digest >>> 0);
     if (lo < 0x100000000) {
       this.#lo = lo;
     } else {
@@ -67,7 +91,7 @@ export class DigestSum {
   }
 
   subtract(digest: number): void {
-    const lo = this.#lo - digest;
+    const lo = this.#lo - (digest >>> 0);
     if (lo >= 0) {
       this.#lo = lo;
     } else {
@@ -83,6 +107,14 @@ export class DigestSum {
   }
 
   get value(): bigint {
-    return (BigInt(this.#hi) << 32n) | BigInt(this.#lo);
+    scratchView.setInt32(0, this.#hi);
+    scratchView.setUint32(4, this.#lo);
+    return scratchView.getBigInt64(0);
+  }
+
+  set value(value: bigint) {
+    scratchView.setBigInt64(0, value);
+    this.#hi = scratchView.getInt32(0);
+    this.#lo = scratchView.getUint32(4);
   }
 }

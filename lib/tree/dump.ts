@@ -22,6 +22,7 @@ import { At, ROOT, STAT_SIZE, type Znode } from "./nodes.ts";
 
 /** The cost of skipping a node, in bytes: a slice is limited by work as well as by size. */
 const STEP_COST = 16;
+const SLASH = 0x2f;
 
 type Part = "sessions" | "acls" | "nodes" | "done";
 
@@ -41,7 +42,9 @@ export class TreeDump implements DumpListener {
   /** The next node to visit; 0 when all have been visited. */
   #next: Znode = ROOT;
   #written = 0;
-  #path = new Uint8Array(256);
+  /** The path of the parent of the node that was written last. Its siblings mostly follow. */
+  readonly #above = new Output();
+  #parent: Znode = ROOT;
   /** A bit for each znode that was written. */
   readonly #seen: Uint8Array;
   /** Deleted nodes that must still be written, after all others; null when there are none. */
@@ -137,6 +140,7 @@ export class TreeDump implements DumpListener {
 
   removing(node: Znode): void {
     this.#oldAcl.delete(node);
+    if (node === this.#parent) this.#parent = 0; // another node may get its handle
     // Its children, if it had any, were removed before.
     if (node === this.#next) this.#next = this.#after(node, false);
   }
@@ -157,7 +161,7 @@ export class TreeDump implements DumpListener {
   #belongs(node: Znode): boolean {
     const { nodes } = this.#store;
     if (nodes.long(node, At.czxid) > this.#newest) return false;
-    const acl = this.#oldAcl.get(node) ?? nodes.acl(node);
+    const acl = this.#aclOf(node);
     return acl === OPEN_ACL_ID || this.#listed.has(acl);
   }
 
@@ -175,24 +179,44 @@ export class TreeDump implements DumpListener {
 
   #writeNode(out: Output, node: Znode): void {
     const { nodes } = this.#store;
-    const length = nodes.pathLength(node);
-    if (length > this.#path.length) this.#path = new Uint8Array(2 * length);
-    nodes.pathInto(node, this.#path, length);
-    out.int(length);
-    out.rawRange(this.#path, 0, length);
+    if (node === ROOT) out.int(0);
+    else this.#writePath(out, node);
     if (nodes.hasNullData(node)) {
       out.int(-1);
     } else {
       const start = nodes.dataStart(node);
       out.int(nodes.dataLength(node));
-      out.rawRange(nodes.cellBytes(node), start, start + nodes.dataLength(node));
+      out.rawView(nodes.cellView(node), start, start + nodes.dataLength(node));
     }
-    writeAclNumber(out, this.#oldAcl.get(node) ?? nodes.acl(node));
-    const bytes = nodes.statBytes(node);
+    writeAclNumber(out, this.#aclOf(node));
+    const view = nodes.statView(node);
     const stat = nodes.statStart(node);
-    out.rawRange(bytes, stat, stat + At.dataLength);
-    out.rawRange(bytes, stat + At.pzxid, stat + STAT_SIZE);
+    out.rawView(view, stat, stat + At.dataLength);
+    out.rawView(view, stat + At.pzxid, stat + STAT_SIZE);
     this.#written += 1;
+  }
+
+  #writePath(out: Output, node: Znode): void {
+    const { nodes } = this.#store;
+    const above = this.#above;
+    const parent = nodes.parent(node);
+    if (parent !== this.#parent) {
+      this.#parent = parent;
+      above.reset();
+      above.run(nodes.pathLength(parent));
+      nodes.pathInto(parent, above.bytes, above.size);
+    }
+    const start = nodes.nameStart(node);
+    const length = nodes.nameLength(node);
+    out.int(above.size + 1 + length);
+    out.rawView(above.dataView, 0, above.size);
+    out.byte(SLASH);
+    out.rawView(nodes.cellView(node), start, start + length);
+  }
+
+  #aclOf(node: Znode): number {
+    const old = this.#oldAcl.size > 0 ? this.#oldAcl.get(node) : undefined;
+    return old ?? this.#store.nodes.acl(node);
   }
 }
 

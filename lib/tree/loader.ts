@@ -50,6 +50,21 @@ export class TreeLoader {
     store.make(path, data, this.#useAcl(aclId), stat);
   }
 
+  /**
+   * Takes an ordinary node straight from its complete record in a snapshot. False for any other
+   * node, which must go to {@link node}: the root, a path beyond ASCII, a node that is misplaced.
+   */
+  record(view: DataView, at: number): boolean {
+    const store = this.#store;
+    const pathLength = view.getInt32(at);
+    if (!this.#hasRoot || !store.locateAscii(view, at + 4, pathLength)) return false;
+    if (store.parent === 0 || store.node !== 0) return false;
+    const dataAt = at + 4 + pathLength;
+    const aclAt = dataAt + 4 + Math.max(0, view.getInt32(dataAt));
+    store.load(view, dataAt, this.#useAcl(view.getBigInt64(aclAt)), aclAt + 8);
+    return true;
+  }
+
   /** The tree. The caller must set `lastZxid`. */
   finish(): Tree {
     if (!this.#hasRoot) throw new Fault("CORRUPT", "the snapshot has no root znode");
@@ -70,11 +85,10 @@ export class TreeLoader {
     if (this.#hasRoot) throw new Fault("CORRUPT", "a znode occurs twice", { where: "the root" });
     const store = this.#store;
     this.#hasRoot = true;
-    store.leaveDigest(ROOT);
     store.setData(ROOT, data);
     store.nodes.setStat(ROOT, stat);
     store.nodes.setAcl(ROOT, this.#useAcl(aclId));
-    store.joinDigest(ROOT);
+    store.updateDigest(ROOT);
   }
 
   #useAcl(id: bigint): number {

@@ -10,7 +10,7 @@ import type { SessionId, Zxid } from "../base/ids.ts";
 import { encodeUnits } from "../codec/output.ts";
 import type { ACL, StatPersisted } from "../records/data.ts";
 import { AclStore } from "./acl_store.ts";
-import { DigestSum } from "./digest.ts";
+import { DigestSum, InDigest, intChange, longChange } from "./digest.ts";
 import { At, Nodes, ROOT, type Znode } from "./nodes.ts";
 import { kindOfOwner, type OwnerOptions } from "./owner.ts";
 
@@ -59,36 +59,61 @@ export class NodeStore {
   #end = 0;
   #sum = 0;
   #scratch = new Uint8Array(1024);
+  /** The path that `#scratch`, `#end` and `#sum` belong to, if {@link pathSum} has set them. */
+  #summed: string | null = null;
 
   constructor(options: NodeStoreOptions) {
     this.options = options;
-    this.nodes.setData(ROOT, new Uint8Array(0), true);
-    if (options.digest) this.digestSum.add(this.nodes.digest(ROOT));
+    this.nodes.setData(ROOT, new Uint8Array(0));
+    this.updateDigest(ROOT);
+  }
+
+  /** CRC-32 of a path, signed. A lookup of the same path right afterwards uses it again. */
+  pathSum(path: string): number {
+    if (path !== this.#summed) {
+      this.#end = this.#encode(path);
+      this.#sum = crc32(CRC32_START, this.#scratch, 0, this.#end) | 0;
+      this.#summed = path;
+    }
+    return this.#sum;
   }
 
   /** The node at a path; 0 when it does not exist. Both "" and "/" are the root. */
   find(path: string): Znode {
     if (path.length <= 1 && (path === "" || path === "/")) return ROOT;
-    const end = this.#encode(path);
-    return this.nodes.find(this.#scratch, end, crc32(CRC32_START, this.#scratch, 0, end));
+    const sum = this.pathSum(path);
+    return this.nodes.find(this.#scratch, this.#end, sum);
   }
 
   /**
    * Finds the node at a path and its parent, and stores them in {@link parent} and {@link node}.
    */
   locate(path: string): void {
-    const end = this.#encode(path);
+    this.#locate(this.#encode(path));
+  }
+
+  /** The same for a path in a view. False, without a result, unless the path is ASCII. */
+  locateAscii(view: DataView, start: number, length: number): boolean {
+    const bytes = this.#scratchFor(length);
+    let all = 0;
+    for (let i = 0; i < length; i++) all |= bytes[i] = view.getUint8(start + i);
+    if (all >= 0x80) return false;
+    this.#locate(length);
+    return true;
+  }
+
+  #locate(end: number): void {
     const bytes = this.#scratch;
     let slash = end - 1;
     while (slash >= 0 && bytes[slash] !== SLASH) slash -= 1;
     this.parent = 0;
     this.node = 0;
     if (slash < 0) return;
-    const above = crc32(CRC32_START, bytes, 0, slash);
+    const above = crc32(CRC32_START, bytes, 0, slash) | 0;
     this.parent = this.nodes.find(bytes, slash, above);
     this.#nameStart = slash + 1;
     this.#end = end;
-    this.#sum = crc32(above, bytes, slash, end);
+    this.#sum = crc32(above, bytes, slash, end) | 0;
     if (this.parent === 0) return;
     this.node = end === 1
       ? ROOT
@@ -96,12 +121,17 @@ export class NodeStore {
   }
 
   #encode(path: string): number {
-    if (3 * path.length > this.#scratch.length) {
-      this.#scratch = new Uint8Array(3 * path.length);
-    } else if (this.#scratch.length > SCRATCH_KEEP && path.length < 1024) {
+    return encodeUnits(path, this.#scratchFor(3 * path.length), 0);
+  }
+
+  #scratchFor(size: number): Uint8Array {
+    this.#summed = null;
+    if (size > this.#scratch.length) {
+      this.#scratch = new Uint8Array(size);
+    } else if (this.#scratch.length > SCRATCH_KEEP && size <= 4096) {
       this.#scratch = new Uint8Array(4096);
     }
-    return encodeUnits(path, this.#scratch, 0);
+    return this.#scratch;
   }
 
   /**
@@ -109,22 +139,50 @@ export class NodeStore {
    * counted. The caller updates the parent's stat, except for the number of children.
    */
   make(path: string, data: Uint8Array | null, acl: number, stat: StatPersisted): Znode {
-    const { nodes, parent } = this;
-    const node = nodes.insert(parent, this.#scratch, this.#nameStart, this.#end, this.#sum);
-    nodes.setData(node, data, this.options.digest);
-    nodes.setAcl(node, acl);
-    nodes.setStat(node, stat);
-    if (parent === this.zookeeper || nodes.isUncounted(parent)) nodes.setUncounted(node);
-    else if (parent === ROOT && path === "/zookeeper") this.zookeeper = node;
-    this.#enlist(node, stat.ephemeralOwner);
-    if (stat.czxid > this.newest) this.newest = stat.czxid;
-    this.dataSize += path.length + (data === null ? 0 : data.length);
-    this.joinDigest(node);
+    const node = this.#insert(path.length, data === null ? 0 : data.length, acl);
+    this.nodes.setData(node, data);
+    this.nodes.setStat(node, stat);
+    this.#count(node, stat.czxid, stat.ephemeralOwner);
     return node;
   }
 
+  /**
+   * The same after {@link locateAscii}, from the bytes of a snapshot. `dataAt` is where the length
+   * of the data is.
+   */
+  load(view: DataView, dataAt: number, acl: number, statAt: number): void {
+    const length = view.getInt32(dataAt);
+    const node = this.#insert(this.#end, Math.max(0, length), acl);
+    this.nodes.loadData(node, view, dataAt + 4, length);
+    this.nodes.loadStat(node, view, statAt);
+    this.#count(node, view.getBigInt64(statAt + At.czxid), view.getBigInt64(statAt + At.owner));
+  }
+
+  #insert(pathLength: number, dataLength: number, acl: number): Znode {
+    const { nodes, parent } = this;
+    const node = nodes.insert(
+      parent,
+      this.#scratch,
+      this.#nameStart,
+      this.#end,
+      this.#sum,
+      dataLength,
+    );
+    nodes.setAcl(node, acl);
+    if (parent === this.zookeeper || nodes.isUncounted(parent)) nodes.setUncounted(node);
+    else if (parent === ROOT && nodes.isAt(node, "/zookeeper")) this.zookeeper = node;
+    this.dataSize += pathLength + dataLength;
+    return node;
+  }
+
+  /** A new node has its data and its stat. */
+  #count(node: Znode, czxid: Zxid, owner: bigint): void {
+    if (owner !== 0n) this.#enlist(node, owner);
+    if (czxid > this.newest) this.newest = czxid;
+    this.updateDigest(node);
+  }
+
   #enlist(node: Znode, owner: bigint): void {
-    if (owner === 0n) return;
     const kind = kindOfOwner(owner, this.options);
     this.nodes.setKind(node, kind);
     if (kind === "container") {
@@ -169,7 +227,7 @@ export class NodeStore {
   #removeLeaf(node: Znode, pathLength: number): void {
     const { nodes } = this;
     for (const dump of this.dumps) dump.removing(node);
-    this.leaveDigest(node);
+    this.digestSum.subtract(nodes.digest(node));
     this.acls.drop(nodes.acl(node));
     this.dataSize -= pathLength + nodes.dataLength(node);
     this.#delist(node);
@@ -212,7 +270,7 @@ export class NodeStore {
   /** Replaces the data. The caller updates the digest, and the stat except for the length. */
   setData(node: Znode, data: Uint8Array | null): void {
     this.dataSize += (data === null ? 0 : data.length) - this.nodes.dataLength(node);
-    this.nodes.setData(node, data, this.options.digest);
+    this.nodes.setData(node, data);
   }
 
   /** Gives a node another access list. */
@@ -224,17 +282,42 @@ export class NodeStore {
     this.acls.drop(old);
   }
 
-  /** Call this before a field changes that is part of the digest. */
-  leaveDigest(node: Znode): void {
-    if (this.options.digest && !this.nodes.isUncounted(node)) {
-      this.digestSum.subtract(this.nodes.digest(node));
-    }
+  // These three fields change without the data, so the digest is updated without reading it.
+
+  setCversion(node: Znode, cversion: number): void {
+    const before = this.nodes.int(node, At.cversion);
+    this.nodes.setInt(node, At.cversion, cversion);
+    this.#flipDigest(node, intChange(InDigest.cversion, before, cversion));
   }
 
-  /** Call this after the change. */
-  joinDigest(node: Znode): void {
-    if (this.options.digest && !this.nodes.isUncounted(node)) {
-      this.digestSum.add(this.nodes.digest(node));
-    }
+  setAversion(node: Znode, aversion: number): void {
+    const before = this.nodes.int(node, At.aversion);
+    this.nodes.setInt(node, At.aversion, aversion);
+    this.#flipDigest(node, intChange(InDigest.aversion, before, aversion));
+  }
+
+  setPzxid(node: Znode, pzxid: Zxid): void {
+    const before = this.nodes.long(node, At.pzxid);
+    this.nodes.setLong(node, At.pzxid, pzxid);
+    this.#flipDigest(node, longChange(InDigest.pzxid, before, pzxid));
+  }
+
+  /** Call this after the data or another field of the stat has changed. */
+  updateDigest(node: Znode): void {
+    if (this.#hasDigest(node)) this.#setDigest(node, this.nodes.computeDigest(node));
+  }
+
+  #flipDigest(node: Znode, bits: number): void {
+    if (this.#hasDigest(node)) this.#setDigest(node, this.nodes.digest(node) ^ bits);
+  }
+
+  #hasDigest(node: Znode): boolean {
+    return this.options.digest && !this.nodes.isUncounted(node);
+  }
+
+  #setDigest(node: Znode, digest: number): void {
+    this.digestSum.subtract(this.nodes.digest(node));
+    this.digestSum.add(digest);
+    this.nodes.setDigest(node, digest);
   }
 }

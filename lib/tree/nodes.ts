@@ -4,7 +4,9 @@
 //
 // A child list is a ring through `prev`: the first child's `prev` is the last child.
 
-import { crc32, CRC32_START } from "../base/crc32.ts";
+import { copyRange } from "../base/copy.ts";
+import { CRC32_START, crc32OfView } from "../base/crc32.ts";
+import { decodeText } from "../codec/input.ts";
 import { Collisions } from "./collisions.ts";
 import { PathIndex } from "./path_index.ts";
 import { At, Records, STAT_SIZE, Word, type Znode } from "./records.ts";
@@ -16,20 +18,16 @@ export const ROOT: Znode = 1;
 const SLASH = 0x2f;
 const NO_CELL = -0x80000000;
 const EMPTY = new Uint8Array(0);
+const EMPTY_VIEW = new DataView(EMPTY.buffer);
 
 export class Nodes extends Records {
   readonly #slab = new Slab();
-  readonly #index: PathIndex;
+  readonly #index = new PathIndex();
   readonly #collisions = new Collisions();
 
   constructor() {
     super();
-    this.#index = new PathIndex({
-      hashOf: (node) => this.word(node, Word.pathSum),
-      chainNext: (node) => this.word(node, Word.chain),
-      setChainNext: (node, next) => this.setWord(node, Word.chain, next),
-    });
-    this.#make(0, EMPTY, 0, 0, CRC32_START);
+    this.#make(0, EMPTY, 0, 0, 0);
   }
 
   /** Bytes allocated from the system. */
@@ -45,8 +43,8 @@ export class Nodes extends Records {
     const word = sum | 0;
     let node = this.#index.head(sum);
     while (node !== 0) {
-      if (this.word(node, Word.pathSum) === word && this.#hasPath(node, bytes, length)) return node;
-      node = this.word(node, Word.chain);
+      if (this.#index.hashOf(node) === word && this.#hasPath(node, bytes, length)) return node;
+      node = this.#index.next(node);
     }
     return this.#collisions.size === 0 ? 0 : this.#crowded(bytes, length, sum);
   }
@@ -60,10 +58,10 @@ export class Nodes extends Records {
     let node = this.#index.head(sum);
     while (node !== 0) {
       if (
-        this.word(node, Word.pathSum) === word && this.word(node, Word.parent) === parent &&
+        this.#index.hashOf(node) === word && this.word(node, Word.parent) === parent &&
         this.#hasName(node, bytes, start, end)
       ) return node;
-      node = this.word(node, Word.chain);
+      node = this.#index.next(node);
     }
     return this.#collisions.size === 0 ? 0 : this.#crowded(bytes, end, sum);
   }
@@ -99,26 +97,31 @@ export class Nodes extends Records {
 
   /**
    * Appends a child to `parent` with the name `bytes[start..end)`, null data, an open list and a
-   * stat of zeros. The name must be free. `bytes[0..end)` is the path and `sum` its checksum.
+   * stat of zeros. The name must be free. `bytes[0..end)` is the path and `sum` its checksum. The
+   * node has room for `dataLength` bytes of data.
    */
-  insert(parent: Znode, bytes: Uint8Array, start: number, end: number, sum: number): Znode {
-    const node = this.#make(parent, bytes, start, end, sum);
+  insert(
+    parent: Znode,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    sum: number,
+    dataLength: number,
+  ): Znode {
+    const node = this.#make(parent, bytes, start, end, dataLength);
     this.#link(parent, node);
-    if (this.#index.isFull(sum)) this.#collisions.add(decodeUnits(bytes, 0, end), sum, node);
-    else this.#index.add(node);
+    if (!this.#index.add(node, sum)) this.#collisions.add(decodeUnits(bytes, 0, end), sum, node);
     return node;
   }
 
-  #make(parent: number, bytes: Uint8Array, start: number, end: number, sum: number): Znode {
+  #make(parent: number, bytes: Uint8Array, start: number, end: number, dataLength: number): Znode {
     const node = this.takeRecord();
     let cell = NO_CELL;
     if (end > start) {
-      cell = this.#slab.take(end - start);
+      cell = this.#slab.take(end - start + dataLength);
       copy(bytes, start, end, this.#slab.bytes(cell), this.#slab.start(cell));
     }
     this.setWord(node, Word.parent, parent);
-    this.setWord(node, Word.pathSum, sum);
-    this.setWord(node, Word.contentSum, sum);
     this.setWord(node, Word.cell, cell);
     this.setWord(node, Word.acl, -1);
     this.setWord(node, Word.nameLength, end - start);
@@ -136,7 +139,7 @@ export class Nodes extends Records {
 
   #leaveCrowd(node: Znode): boolean {
     if (this.#collisions.size === 0) return false;
-    const sum = this.word(node, Word.pathSum);
+    const sum = this.pathSum(node);
     return this.#collisions.hasSum(sum) && this.#collisions.remove(this.path(node), sum, node);
   }
 
@@ -200,6 +203,12 @@ export class Nodes extends Records {
     return cell === NO_CELL ? EMPTY : this.#slab.bytes(cell);
   }
 
+  /** The same memory as a DataView. */
+  cellView(node: Znode): DataView {
+    const cell = this.word(node, Word.cell);
+    return cell === NO_CELL ? EMPTY_VIEW : this.#slab.view(cell);
+  }
+
   nameStart(node: Znode): number {
     const cell = this.word(node, Word.cell);
     return cell === NO_CELL ? 0 : this.#slab.start(cell);
@@ -257,13 +266,30 @@ export class Nodes extends Records {
 
   // Digest.
 
-  /** CRC-32 of path, data and stat: the node's digest; an unsigned 32-bit number. */
+  /** CRC-32 of the path, signed. */
+  pathSum(node: Znode): number {
+    return node === ROOT ? CRC32_START : this.#index.hashOf(node);
+  }
+
+  /** The digest that was last stored, signed; 0 if none was. */
   digest(node: Znode): number {
-    const bytes = this.statBytes(node);
+    return this.word(node, Word.digest);
+  }
+
+  setDigest(node: Znode, digest: number): void {
+    this.setWord(node, Word.digest, digest);
+  }
+
+  /** CRC-32 of path, data and stat: the node's digest, signed. */
+  computeDigest(node: Znode): number {
+    const data = this.dataStart(node);
+    const stat = this.statView(node);
     const at = this.statStart(node);
-    let sum = crc32(this.word(node, Word.contentSum), bytes, at, at + At.ctime);
-    sum = crc32(sum, bytes, at + At.pzxid, at + STAT_SIZE);
-    return crc32(sum, bytes, at + At.ctime, at + At.dataLength);
+    let sum = this.pathSum(node);
+    sum = crc32OfView(sum, this.cellView(node), data, data + this.dataLength(node));
+    sum = crc32OfView(sum, stat, at, at + At.ctime);
+    sum = crc32OfView(sum, stat, at + At.pzxid, at + STAT_SIZE);
+    return crc32OfView(sum, stat, at + At.ctime, at + At.dataLength);
   }
 
   // Data.
@@ -286,20 +312,26 @@ export class Nodes extends Records {
     return this.nameStart(node) + this.nameLength(node);
   }
 
-  /** Copies `data` into the node. `summed`: also update the checksum over path and data. */
-  setData(node: Znode, data: Uint8Array | null, summed: boolean): void {
-    const length = data === null ? 0 : data.length;
+  /** Copies `data` into the node. */
+  setData(node: Znode, data: Uint8Array | null): void {
+    this.#fitData(node, data === null ? -1 : data.length);
+    if (data !== null) this.cellBytes(node).set(data, this.dataStart(node));
+  }
+
+  /** The same from `length` bytes of a view; −1 for null data. */
+  loadData(node: Znode, from: DataView, start: number, length: number): void {
+    this.#fitData(node, length);
+    if (length <= 0) return;
+    copyRange(from, start, start + length, this.cellView(node), this.dataStart(node));
+  }
+
+  #fitData(node: Znode, length: number): void {
+    const size = Math.max(0, length);
     const nameLength = this.nameLength(node);
-    const cell = this.#resize(this.word(node, Word.cell), nameLength, nameLength + length);
+    const cell = this.#resize(this.word(node, Word.cell), nameLength, nameLength + size);
     this.setWord(node, Word.cell, cell);
-    this.setNullData(node, data === null);
-    this.setInt(node, At.dataLength, length);
-    if (data !== null && length > 0) {
-      copy(data, 0, length, this.#slab.bytes(cell), this.#slab.start(cell) + nameLength);
-    }
-    if (!summed) return;
-    const sum = this.word(node, Word.pathSum);
-    this.setWord(node, Word.contentSum, data === null ? sum : crc32(sum, data));
+    this.setNullData(node, length < 0);
+    this.setInt(node, At.dataLength, size);
   }
 
   #resize(cell: number, keep: number, size: number): number {
@@ -327,8 +359,9 @@ function copy(from: Uint8Array, start: number, end: number, to: Uint8Array, at: 
 
 /** The reverse of encodeUnits, for bytes that it wrote: one to three bytes per UTF-16 unit. */
 export function decodeUnits(bytes: Uint8Array, start: number, end: number): string {
-  let text = "";
   let at = start;
+  while (at < end && bytes[at] < 0x80) at += 1;
+  let text = decodeText(bytes, start, at);
   while (at < end) {
     const first = bytes[at];
     if (first < 0x80) {

@@ -1,34 +1,34 @@
 // A hash table from path checksums to znodes. It grows one bucket at a time (linear hashing), so
-// that no insertion has to rebuild a table with millions of entries. It stores only the first node
-// of each chain; the nodes are linked through a word of their records.
+// that no insertion has to rebuild a table with millions of entries. The checksums and the links
+// of the chains are kept here and not in the records of the nodes, so that a lookup reads less
+// memory.
 
 const PAGE_BITS = 14;
 const PAGE_SIZE = 1 << PAGE_BITS;
 const PAGE_MASK = PAGE_SIZE - 1;
+const ENTRY_BITS = 12;
+const ENTRY_MASK = (1 << ENTRY_BITS) - 1;
 const START_BITS = 10;
 /**
  * Buckets hold one entry on average; a longer chain than this is no accident (about 1 in 10^36).
  */
 const CHAIN_MAX = 32;
 
-/** The two fields of a node that the index uses. */
-export interface Chained {
-  hashOf(node: number): number;
-  chainNext(node: number): number;
-  setChainNext(node: number, next: number): void;
+/** CRC-32 is linear: the sums of numbered names follow a pattern. This spreads them evenly. */
+export function spread(hash: number): number {
+  const product = Math.imul(hash, 0x9e3779b1);
+  return product ^ (product >>> 15);
 }
 
 export class PathIndex {
-  readonly #nodes: Chained;
+  /** Two words for each node: its hash, and the next node of its chain. */
+  readonly #entries: Int32Array[] = [];
+  /** The first node of each chain. */
   readonly #pages: Int32Array[] = [new Int32Array(PAGE_SIZE)];
   #mask = (1 << START_BITS) - 1;
   /** Buckets below this one have already been split in the current round. */
   #split = 0;
   #size = 0;
-
-  constructor(nodes: Chained) {
-    this.#nodes = nodes;
-  }
 
   get size(): number {
     return this.#size;
@@ -40,55 +40,66 @@ export class PathIndex {
     return this.#pages[bucket >>> PAGE_BITS][bucket & PAGE_MASK];
   }
 
-  /**
-   * Whether the chain for this hash has reached its maximum length. Then no node may be added to
-   * it.
-   */
-  isFull(hash: number): boolean {
+  /** The next node of the same chain; 0 for none. */
+  next(node: number): number {
+    return this.#entries[node >>> ENTRY_BITS][2 * (node & ENTRY_MASK) + 1];
+  }
+
+  /** The hash that {@link add} got for this node, signed. */
+  hashOf(node: number): number {
+    return this.#entries[node >>> ENTRY_BITS][2 * (node & ENTRY_MASK)];
+  }
+
+  #setNext(node: number, next: number): void {
+    this.#entries[node >>> ENTRY_BITS][2 * (node & ENTRY_MASK) + 1] = next;
+  }
+
+  #isFull(hash: number): boolean {
     let node = this.head(hash);
     for (let length = 1; node !== 0; length++) {
       if (length === CHAIN_MAX) return true;
-      node = this.#nodes.chainNext(node);
+      node = this.next(node);
     }
     return false;
   }
 
-  add(node: number): void {
-    const bucket = this.#bucket(this.#nodes.hashOf(node));
-    this.#push(bucket, node);
+  /** False: the chain has reached its maximum length, and the node is not in it. */
+  add(node: number, hash: number): boolean {
+    const entries = this.#entries[node >>> ENTRY_BITS] ??= new Int32Array(2 << ENTRY_BITS);
+    entries[2 * (node & ENTRY_MASK)] = hash;
+    if (this.#isFull(hash)) return false;
+    this.#push(this.#bucket(hash), node);
     this.#size += 1;
     if (this.#size > this.#mask + 1 + this.#split) this.#grow();
+    return true;
   }
 
   remove(node: number): void {
-    const nodes = this.#nodes;
-    const bucket = this.#bucket(nodes.hashOf(node));
+    const bucket = this.#bucket(this.hashOf(node));
     const page = this.#pages[bucket >>> PAGE_BITS];
     this.#size -= 1;
     let at = page[bucket & PAGE_MASK];
     if (at === node) {
-      page[bucket & PAGE_MASK] = nodes.chainNext(node);
+      page[bucket & PAGE_MASK] = this.next(node);
       return;
     }
     for (;;) {
-      const next = nodes.chainNext(at);
+      const next = this.next(at);
       if (next === node) break;
       at = next;
     }
-    nodes.setChainNext(at, nodes.chainNext(node));
+    this.#setNext(at, this.next(node));
   }
 
   #bucket(hash: number): number {
-    // CRC-32 is linear: numbered names differ in only a few bits. The multiplication spreads them.
-    const spread = Math.imul(hash, 0x9e3779b1);
-    const mixed = spread ^ (spread >>> 15);
+    const mixed = spread(hash);
     const bucket = mixed & this.#mask;
     return bucket < this.#split ? mixed & (2 * this.#mask + 1) : bucket;
   }
 
   #push(bucket: number, node: number): void {
     const page = this.#pages[bucket >>> PAGE_BITS];
-    this.#nodes.setChainNext(node, page[bucket & PAGE_MASK]);
+    this.#setNext(node, page[bucket & PAGE_MASK]);
     page[bucket & PAGE_MASK] = node;
   }
 
@@ -101,8 +112,8 @@ export class PathIndex {
     page[from & PAGE_MASK] = 0;
     this.#split += 1;
     while (node !== 0) {
-      const next = this.#nodes.chainNext(node);
-      this.#push(this.#bucket(this.#nodes.hashOf(node)), node);
+      const next = this.next(node);
+      this.#push(this.#bucket(this.hashOf(node)), node);
       node = next;
     }
     if (this.#split === this.#mask + 1) {

@@ -1,11 +1,12 @@
-// The fixed fields of a znode: records of 112 bytes in pages that never move, outside the
+// The fixed fields of a znode: records of 104 bytes in pages that never move, outside the
 // garbage-collected heap. First int words in the byte order of this machine, then the stat, 68
 // bytes in the byte order of the wire.
 //
-//   words 0..10   links, checksums, cell, list number, flags (see nodes.ts)
-//   bytes 44..111 the stat as a client sees it, but with the stored cversion and ephemeralOwner
+//   words 0..8    links, digest, cell, list number, flags (see nodes.ts)
+//   bytes 36..103 the stat as a client sees it, but with the stored cversion and ephemeralOwner
 //                 (client.md 1.4); they are converted when the stat is written out.
 
+import { copyRange } from "../base/copy.ts";
 import type { StatPersisted } from "../records/data.ts";
 import type { NodeKind } from "./owner.ts";
 
@@ -21,10 +22,10 @@ const PAGE_MASK = PAGE_NODES - 1;
  * trees.
  */
 const FIRST_NODES = 1 << 8;
-const WORDS = 28;
+const WORDS = 26;
 const RECORD = WORDS * 4;
 /** Where the stat starts in a record, in bytes. */
-const STAT = 44;
+const STAT = 36;
 export const STAT_SIZE = 68;
 
 /** Words of a record. */
@@ -33,13 +34,11 @@ export const Word = {
   first: 1,
   next: 2,
   prev: 3,
-  chain: 4,
-  pathSum: 5,
-  contentSum: 6,
-  cell: 7,
-  acl: 8,
-  nameLength: 9,
-  flags: 10,
+  digest: 4,
+  cell: 5,
+  acl: 6,
+  nameLength: 7,
+  flags: 8,
 } as const;
 
 /** Offsets of fields in the stat. */
@@ -63,7 +62,6 @@ const Flag = { nullData: 4, uncounted: 8, live: 16 } as const;
 
 export class Records {
   readonly #ints: Int32Array[] = [];
-  readonly #bytes: Uint8Array[] = [];
   readonly #views: DataView[] = [];
   #fresh = 1;
   #free = 0;
@@ -81,13 +79,12 @@ export class Records {
 
   /** Bytes allocated from the system. */
   get reservedRecords(): number {
-    return this.#bytes.reduce((sum, bytes) => sum + bytes.length, 0);
+    return this.#ints.reduce((sum, ints) => sum + ints.byteLength, 0);
   }
 
   /** A record of zeros, with null data. */
   protected takeRecord(): Znode {
     const node = this.#free !== 0 ? this.#reuse() : this.#open();
-    this.#ints[node >>> PAGE_BITS].fill(0, this.#base(node), this.#base(node) + WORDS);
     this.setWord(node, Word.flags, Flag.live | Flag.nullData);
     this.#count += 1;
     return node;
@@ -103,6 +100,7 @@ export class Records {
   #reuse(): Znode {
     const node = this.#free;
     this.#free = this.word(node, Word.next);
+    this.#ints[node >>> PAGE_BITS].fill(0, this.#base(node), this.#base(node) + WORDS);
     return node;
   }
 
@@ -116,11 +114,10 @@ export class Records {
 
   /** Creating a node may move a page, so nobody may keep a page's memory across that. */
   #page(page: number, nodes: number): void {
-    const bytes = new Uint8Array(nodes * RECORD);
-    if (page < this.#bytes.length) bytes.set(this.#bytes[page]);
-    this.#bytes[page] = bytes;
-    this.#ints[page] = new Int32Array(bytes.buffer);
-    this.#views[page] = new DataView(bytes.buffer);
+    const ints = new Int32Array(nodes * WORDS);
+    if (page < this.#ints.length) ints.set(this.#ints[page]);
+    this.#ints[page] = ints;
+    this.#views[page] = new DataView(ints.buffer);
   }
 
   #base(node: Znode): number {
@@ -195,8 +192,8 @@ export class Records {
   }
 
   /** The memory that contains the stat, from {@link statStart} on. */
-  statBytes(node: Znode): Uint8Array {
-    return this.#bytes[node >>> PAGE_BITS];
+  statView(node: Znode): DataView {
+    return this.#views[node >>> PAGE_BITS];
   }
 
   statStart(node: Znode): number {
@@ -204,28 +201,41 @@ export class Records {
   }
 
   stat(node: Znode): StatPersisted {
+    const view = this.statView(node);
+    const at = this.statStart(node);
     return {
-      czxid: this.long(node, At.czxid),
-      mzxid: this.long(node, At.mzxid),
-      ctime: this.long(node, At.ctime),
-      mtime: this.long(node, At.mtime),
-      version: this.int(node, At.version),
-      cversion: this.int(node, At.cversion),
-      aversion: this.int(node, At.aversion),
-      ephemeralOwner: this.long(node, At.owner),
-      pzxid: this.long(node, At.pzxid),
+      czxid: view.getBigInt64(at + At.czxid),
+      mzxid: view.getBigInt64(at + At.mzxid),
+      ctime: view.getBigInt64(at + At.ctime),
+      mtime: view.getBigInt64(at + At.mtime),
+      version: view.getInt32(at + At.version),
+      cversion: view.getInt32(at + At.cversion),
+      aversion: view.getInt32(at + At.aversion),
+      ephemeralOwner: view.getBigInt64(at + At.owner),
+      pzxid: view.getBigInt64(at + At.pzxid),
     };
   }
 
   setStat(node: Znode, stat: StatPersisted): void {
-    this.setLong(node, At.czxid, stat.czxid);
-    this.setLong(node, At.mzxid, stat.mzxid);
-    this.setLong(node, At.ctime, stat.ctime);
-    this.setLong(node, At.mtime, stat.mtime);
-    this.setInt(node, At.version, stat.version);
-    this.setInt(node, At.cversion, stat.cversion);
-    this.setInt(node, At.aversion, stat.aversion);
-    this.setLong(node, At.owner, stat.ephemeralOwner);
-    this.setLong(node, At.pzxid, stat.pzxid);
+    const view = this.statView(node);
+    const at = this.statStart(node);
+    view.setBigInt64(at + At.czxid, stat.czxid);
+    view.setBigInt64(at + At.mzxid, stat.mzxid);
+    view.setBigInt64(at + At.ctime, stat.ctime);
+    view.setBigInt64(at + At.mtime, stat.mtime);
+    view.setInt32(at + At.version, stat.version);
+    view.setInt32(at + At.cversion, stat.cversion);
+    view.setInt32(at + At.aversion, stat.aversion);
+    view.setBigInt64(at + At.owner, stat.ephemeralOwner);
+    view.setBigInt64(at + At.pzxid, stat.pzxid);
+  }
+
+  /** Copies the stat from a snapshot, where it has no lengths of data and children. */
+  loadStat(node: Znode, from: DataView, start: number): void {
+    const view = this.statView(node);
+    const at = this.statStart(node);
+    const pzxid = start + At.dataLength;
+    copyRange(from, start, pzxid, view, at);
+    copyRange(from, pzxid, pzxid + 8, view, at + At.pzxid);
   }
 }

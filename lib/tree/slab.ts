@@ -28,7 +28,7 @@ const PAGES_MAX = 1 << (31 - OFFSET_BITS);
 
 interface Page {
   readonly bytes: Uint8Array;
-  readonly ints: Int32Array;
+  readonly view: DataView;
   klass: number;
   cellSize: number;
   /** First free cell as a unit offset. The first int of a free cell names the next one. */
@@ -67,7 +67,7 @@ export class Slab {
     const page = this.#pages[index];
     let offset = page.free;
     if (offset !== NONE) {
-      page.free = page.ints[offset << (UNIT_BITS - 2)];
+      page.free = page.view.getInt32(offset << UNIT_BITS);
     } else {
       offset = page.fresh;
       page.fresh += page.cellSize >> UNIT_BITS;
@@ -85,7 +85,7 @@ export class Slab {
     const index = cell >>> OFFSET_BITS;
     const page = this.#pages[index];
     const offset = cell & OFFSET_MASK;
-    page.ints[offset << (UNIT_BITS - 2)] = page.free;
+    page.view.setInt32(offset << UNIT_BITS, page.free);
     page.free = offset;
     page.live -= 1;
     assert(page.live >= 0, "a cell is given back once");
@@ -101,6 +101,13 @@ export class Slab {
   /** The memory that holds a cell, from {@link start} on. */
   bytes(cell: Cell): Uint8Array {
     return cell < 0 ? this.#large[~cell] as Uint8Array : this.#pages[cell >>> OFFSET_BITS].bytes;
+  }
+
+  /** The same memory as a DataView. */
+  view(cell: Cell): DataView {
+    return cell < 0
+      ? new DataView(this.bytes(cell).buffer)
+      : this.#pages[cell >>> OFFSET_BITS].view;
   }
 
   start(cell: Cell): number {
@@ -121,10 +128,9 @@ export class Slab {
       const isShort = index < SHORT_PAGES && 4 * sizeOf(klass) <= SHORT_SIZE;
       const bytes = new Uint8Array(isShort ? SHORT_SIZE : PAGE_SIZE);
       this.#pageBytes += bytes.length;
-      const ints = new Int32Array(bytes.buffer);
       this.#pages.push({
         bytes,
-        ints,
+        view: new DataView(bytes.buffer),
         klass,
         cellSize: 0,
         free: NONE,

@@ -237,10 +237,8 @@ export class Tree extends TreeView {
   #raise(parent: Znode, cversion: number, zxid: Zxid): void {
     const store = this.store;
     if (cversion <= store.nodes.int(parent, At.cversion)) return;
-    store.leaveDigest(parent);
-    store.nodes.setInt(parent, At.cversion, cversion);
-    store.nodes.setLong(parent, At.pzxid, zxid);
-    store.joinDigest(parent);
+    store.setCversion(parent, cversion);
+    store.setPzxid(parent, zxid);
   }
 
   #delete(zxid: Zxid, path: string): number {
@@ -254,11 +252,7 @@ export class Tree extends TreeView {
   #deleteNode(zxid: Zxid, path: string, parent: Znode, node: Znode): number {
     const { store } = this;
     const { nodes } = store;
-    if (zxid > nodes.long(parent, At.pzxid)) {
-      store.leaveDigest(parent);
-      nodes.setLong(parent, At.pzxid, zxid);
-      store.joinDigest(parent);
-    }
+    if (zxid > nodes.long(parent, At.pzxid)) store.setPzxid(parent, zxid);
     if (node === 0) return ErrorCode.NONODE;
     const acl = this.acl(node);
     const length = nodes.dataLength(node);
@@ -286,12 +280,11 @@ export class Tree extends TreeView {
     const node = path === null ? 0 : store.find(path);
     if (node === 0 || path === null) return answer(type, ErrorCode.NONODE, path);
     const before = nodes.dataLength(node);
-    store.leaveDigest(node);
     store.setData(node, data);
     nodes.setLong(node, At.mtime, header.time);
     nodes.setLong(node, At.mzxid, header.zxid);
     nodes.setInt(node, At.version, version);
-    store.joinDigest(node);
+    store.updateDigest(node);
     this.quotas.changed(path, before, data === null ? 0 : data.length);
     if (this.watches.data.size > 0) this.watches.changed(path, header.zxid, this.acl(node));
     return { type, err: ErrorCode.OK, path, node, parts: null, closedSession: null };
@@ -306,10 +299,8 @@ export class Tree extends TreeView {
     const store = this.store;
     const node = path === null ? 0 : store.find(path);
     if (node === 0) return answer(type, ErrorCode.NONODE, path);
-    store.leaveDigest(node);
-    store.nodes.setInt(node, At.aversion, version);
+    store.setAversion(node, version);
     store.setAcl(node, acl);
-    store.joinDigest(node);
     return { type, err: ErrorCode.OK, path, node, parts: null, closedSession: null };
   }
 

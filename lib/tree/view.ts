@@ -9,7 +9,6 @@ import type { ACL, StatPersisted } from "../records/data.ts";
 import type { NodeStore } from "./node_store.ts";
 import { At, ROOT, STAT_SIZE, type Znode } from "./nodes.ts";
 import { type NodeKind, ttlOf } from "./owner.ts";
-import { Word } from "./records.ts";
 
 const OPEN: readonly ACL[] = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
 
@@ -106,7 +105,7 @@ export class TreeView {
     const { nodes } = this.store;
     const start = nodes.statStart(node);
     const at = out.size;
-    out.rawRange(nodes.statBytes(node), start, start + STAT_SIZE);
+    out.rawView(nodes.statView(node), start, start + STAT_SIZE);
     const created = nodes.int(node, At.cversion);
     out.patch(at + At.cversion, (2 * created - nodes.int(node, At.numChildren)) | 0);
     const kind = nodes.kind(node);
@@ -123,7 +122,7 @@ export class TreeView {
     const start = nodes.dataStart(node);
     const length = nodes.dataLength(node);
     out.int(length);
-    out.rawRange(nodes.cellBytes(node), start, start + length);
+    out.rawView(nodes.cellView(node), start, start + length);
   }
 
   /** Writes the names of the children as a Jute vector. */
@@ -134,7 +133,7 @@ export class TreeView {
       const start = nodes.nameStart(child);
       const length = nodes.nameLength(child);
       out.int(length);
-      out.rawRange(nodes.cellBytes(child), start, start + length);
+      out.rawView(nodes.cellView(child), start, start + length);
     }
   }
 
@@ -262,18 +261,13 @@ export class TreeView {
     return this.store.options.digest ? this.store.digestSum.value : 0n;
   }
 
-  /** The digest of a single node, unsigned; 0 for nodes outside the tree digest. */
+  /** The digest of a single node, signed; 0 for nodes outside the tree digest. */
   digestOf(node: Znode): number {
-    return this.store.nodes.isUncounted(node) ? 0 : this.store.nodes.digest(node);
+    return this.store.nodes.digest(node);
   }
 
-  /** The checksum over a node's path; the checksum over path and data continues it. */
-  pathSumOf(node: Znode): number {
-    return this.store.nodes.word(node, Word.pathSum);
-  }
-
-  /** The checksum over a node's path and data; the node's digest continues it. */
-  contentSumOf(node: Znode): number {
-    return this.store.nodes.word(node, Word.contentSum);
+  /** The checksum of a path, signed. The digest of its node continues it. The root's path is "". */
+  pathSum(path: string): number {
+    return this.store.pathSum(path);
   }
 }

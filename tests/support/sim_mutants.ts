@@ -471,8 +471,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: "a leader omits deletions from the digest that it proposes",
     file: "server/outstanding.ts",
     changes: [
-      ["before === null ? 0 : -before.nodeDigest", "0"],
-      ["this.treeDigest() - sum.value", "this.treeDigest()"],
+      ["before?.nodeDigest ?? 0", "0"],
+      ["this.#sum.subtract(tree.digestOf(node));", ""],
     ],
   },
   {

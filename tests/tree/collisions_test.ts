@@ -64,17 +64,8 @@ describe("colliding names", () => {
       const sums = collidingNames(COUNT, how).map((name) =>
         crc32(CRC32_START, new TextEncoder().encode(`/${name}`))
       );
-      const next: number[] = [];
-      const index = new PathIndex({
-        hashOf: (node) => sums[node - 1],
-        chainNext: (node) => next[node] ?? 0,
-        setChainNext: (node, to) => void (next[node] = to),
-      });
-      let refused = 0;
-      sums.forEach((sum, i) => {
-        if (index.isFull(sum)) refused += 1;
-        else index.add(i + 1);
-      });
+      const index = new PathIndex();
+      const refused = sums.filter((sum, i) => !index.add(i + 1, sum)).length;
       assert.equal(index.size, 32);
       assert.equal(refused, COUNT - 32);
     });
