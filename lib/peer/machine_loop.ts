@@ -2,11 +2,12 @@
 // executes all effects of one before the next. One alarm serves the machine's deadline. Roles and
 // elections differ only in what their effects do.
 
+import { Deque } from "../base/deque.ts";
 import { type Fault, isFault } from "../base/errors.ts";
 import type { Clock, Instant, Millis } from "../ports.ts";
 
 export interface Machine<Event, Effect> {
-  step(event: Event, now: Instant): Iterable<Effect>;
+  step(event: Event, now: Instant): readonly Effect[];
   /** When the machine must run next even if nothing happens; null: never. */
   readonly deadline: Millis | null;
 }
@@ -26,7 +27,8 @@ export class MachineLoop<Event, Effect> {
   readonly #machine: Machine<Event, Effect>;
   readonly #clock: Clock;
   readonly #handler: LoopHandler<Effect>;
-  readonly #events: Event[] = [];
+  readonly #events = new Deque<Event>();
+  #now: Instant;
   #isRunning = false;
   #isStepping = false;
   /** When the clock wakes us; null when it does not. */
@@ -36,6 +38,12 @@ export class MachineLoop<Event, Effect> {
     this.#machine = machine;
     this.#clock = clock;
     this.#handler = handler;
+    this.#now = clock.now();
+  }
+
+  /** The time of the latest step. Its effects use it: to read the clock for each is expensive. */
+  get now(): Instant {
+    return this.#now;
   }
 
   get isRunning(): boolean {
@@ -53,14 +61,14 @@ export class MachineLoop<Event, Effect> {
   }
 
   step(event: Event, now: Instant = this.#clock.now()): void {
-    this.#events.push(event);
-    if (this.#isStepping) return;
+    if (now.mono >= this.#now.mono) this.#now = now;
+    if (this.#isStepping) return this.#events.push(event);
     this.#isStepping = true;
     try {
-      this.#drain(now);
+      this.#drain(event, now);
     } catch (error) {
       if (!isFault(error)) throw error;
-      this.#events.length = 0;
+      this.#events.clear();
       this.#handler.failed(error);
     } finally {
       this.#isStepping = false;
@@ -70,8 +78,8 @@ export class MachineLoop<Event, Effect> {
     this.#handler.busy();
   }
 
-  #drain(now: Instant): void {
-    for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift()) {
+  #drain(first: Event, now: Instant): void {
+    for (let next: Event | undefined = first; next !== undefined; next = this.#events.shift()) {
       if (!this.#isRunning) continue;
       for (const effect of this.#machine.step(next, now)) {
         if (this.#isRunning) this.#handler.perform(effect);

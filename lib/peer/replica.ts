@@ -6,7 +6,7 @@
 // applied is in the log or in a snapshot (ZOOKEEPER-2845, 3642).
 
 import { epochOf, type Sid, type Zxid } from "../base/ids.ts";
-import type { Disk, Done } from "../ports.ts";
+import type { Disk, Done, Instant } from "../ports.ts";
 import { attempt } from "../store/disk_log.ts";
 import { filesOf, SNAPSHOT } from "../store/names.ts";
 import type { Store, StoreRecovered } from "../store/store.ts";
@@ -17,7 +17,7 @@ import { CommittedLog, type DiskLog } from "../zab/catch_up.ts";
 
 /** Applies txns to the tree and answers the clients that asked for them: a Server. */
 export interface ClientSide {
-  committed(txn: Txn): void;
+  committed(txn: Txn, now?: Instant): void;
 }
 
 /** Gets every change of this server's history. */
@@ -94,9 +94,9 @@ export class Replica {
   }
 
   /** Applies a committed txn: through `server` while clients are served, to answer them. */
-  commit(txn: Txn, server: ClientSide | null): void {
+  commit(txn: Txn, server: ClientSide | null, now?: Instant): void {
     if (server === null) this.#tree.apply(txn, false);
-    else server.committed(txn);
+    else server.committed(txn, now);
     this.log.push(txn);
     this.#handler.committed?.(txn);
   }

@@ -70,6 +70,11 @@ export class FlowControl {
     return this.#ready.size > 0;
   }
 
+  /** Whether {@link endTurn} may read requests. */
+  get mayReadOn(): boolean {
+    return this.#ready.size > 0 || this.#throttled.size > 0;
+  }
+
   // ---- what the other parts report ----------------------------------------------------------------
 
   /** A read visited this number of znodes. */
@@ -102,7 +107,7 @@ export class FlowControl {
   /** Hands the bytes of a turn to the socket. */
   send(conn: Connection, bytes: Uint8Array): void {
     const { client } = conn;
-    const before = this.#behind.get(conn);
+    const before = this.#behind.size > 0 ? this.#behind.get(conn) : undefined;
     if (before !== undefined) before.sent += bytes.length;
     const hasRoom = client.send(bytes);
     if (hasRoom && before !== undefined) this.#ready.add(conn);
@@ -129,14 +134,14 @@ export class FlowControl {
 
   /** Answers waiting requests that can be answered, as far as the client reads the answers. */
   answerWaiting(conn: Connection): void {
-    while (conn.isOpen && !this.#behind.has(conn) && this.#handler.answerNext(conn)) {
+    while (conn.isOpen && !this.#isBehind(conn) && this.#handler.answerNext(conn)) {
       this.answered(conn);
     }
   }
 
   /** A write of this client is about to be applied: reads before it are answered now. */
   answerBeforeWrite(conn: Connection): void {
-    if (!this.#behind.has(conn)) return;
+    if (!this.#isBehind(conn)) return;
     const before = this.#visited;
     while (conn.isOpen && this.#handler.answerNext(conn)) {
       const unsent = conn.client.queued + (conn.out?.size ?? 0);
@@ -152,7 +157,7 @@ export class FlowControl {
   drained(conn: Connection): void {
     if (!this.#catchUp(conn) || conn.state !== "open") return;
     this.answerWaiting(conn);
-    if (this.#behind.has(conn) || this.#throttled.has(conn)) return;
+    if (this.#isBehind(conn) || this.#throttled.has(conn)) return;
     this.#readOn(conn);
   }
 
@@ -165,7 +170,7 @@ export class FlowControl {
 
   resumeThrottled(): void {
     for (const conn of [...this.#throttled]) {
-      if (this.#behind.has(conn) || this.#requests.holds(conn.inLine)) continue;
+      if (this.#isBehind(conn) || this.#requests.holds(conn.inLine)) continue;
       this.#throttled.delete(conn);
       this.#readOn(conn);
     }
@@ -185,8 +190,12 @@ export class FlowControl {
     for (const conn of moving) this.#handler.heard(conn);
   }
 
+  #isBehind(conn: Connection): boolean {
+    return this.#behind.size > 0 && this.#behind.has(conn);
+  }
+
   #fallBehind(conn: Connection): void {
-    if (!conn.isOpen || this.#behind.has(conn)) return;
+    if (!conn.isOpen || this.#isBehind(conn)) return;
     this.#behind.set(conn, { sent: 0, taken: -conn.client.queued, events: 0 });
     conn.hold(true);
   }

@@ -257,7 +257,7 @@ export class Intake {
     } else {
       request.waitsFor = "commit";
       state.pending.add(request);
-      state.backend.submit(forwarded(request));
+      state.backend.submit(forwarded(request), state.instant);
     }
     state.flow.waits(conn, state.mono);
   }

@@ -3,6 +3,7 @@
 // for the server.
 
 import type { AuthOptions } from "../auth/mod.ts";
+import { Blocks } from "../codec/blocks.ts";
 import { Output } from "../codec/output.ts";
 import type { Millis } from "../ports.ts";
 import type { Tree } from "../tree/tree.ts";
@@ -13,11 +14,6 @@ import type { Meters, ServerStats, Tally } from "./stats.ts";
 /** Most buffers kept for the next turn. One that grew beyond the second limit is not kept. */
 const POOL_MAX = 64;
 const BUFFER_MAX = 256 * 1024;
-/**
- * Writes up to this size are parts of a shared block: allocating an array for each is expensive.
- */
-const PACKED_MAX = 4096;
-const BLOCK = 64 * 1024;
 
 export interface OutboxDeps {
   readonly auth: AuthOptions;
@@ -39,7 +35,7 @@ export class Outbox implements ConnectionOutput {
   /** Connections with something to send or to close at the end of the turn. */
   readonly #dirty: Connection[] = [];
   readonly #pool: Output[] = [];
-  #block = new Output(BLOCK);
+  readonly #blocks = new Blocks();
 
   constructor(deps: OutboxDeps) {
     this.auth = deps.auth;
@@ -110,21 +106,12 @@ export class Outbox implements ConnectionOutput {
       const { out } = conn;
       if (out !== null) {
         conn.out = null;
-        if (conn.state !== "closed" && out.size > 0) this.#flow.send(conn, this.#packed(out));
+        if (conn.state !== "closed" && out.size > 0) this.#flow.send(conn, this.#blocks.take(out));
         out.reset();
         if (this.#pool.length < POOL_MAX && out.capacity <= BUFFER_MAX) this.#pool.push(out);
       }
       if (conn.state === "closing") conn.client.close();
     }
     dirty.length = 0;
-  }
-
-  /** Copies the bytes of a buffer, for the socket to keep. */
-  #packed(out: Output): Uint8Array {
-    if (out.size > PACKED_MAX) return out.take();
-    if (this.#block.size + out.size > BLOCK) this.#block = new Output(BLOCK);
-    const at = this.#block.size;
-    this.#block.raw(out.view());
-    return this.#block.viewFrom(at);
   }
 }

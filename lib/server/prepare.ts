@@ -78,6 +78,9 @@ export class Prepare {
   readonly #quota: QuotaGuard;
   readonly #note: Trace["note"];
   readonly #input: Input;
+  /** The time of the last txn, in both forms. Many txns have the same. */
+  #wall = 0;
+  #time = 0n;
 
   constructor(
     tree: Tree,
@@ -105,7 +108,11 @@ export class Prepare {
     const zxid = this.nextZxid;
     this.nextZxid = zxid + 1n;
     this.#quota.now = now.mono;
-    const time = BigInt(Math.floor(now.wall));
+    if (now.wall !== this.#wall) {
+      this.#wall = now.wall;
+      this.#time = BigInt(Math.floor(now.wall));
+    }
+    const time = this.#time;
     const txn: Preparing = {
       zxid,
       time,

@@ -4,6 +4,7 @@
 // Must agree with Java's Request, ServerCnxn and the RequestProcessor chains (client.md 8.1).
 
 import type { SessionId } from "../base/ids.ts";
+import type { Instant } from "../ports.ts";
 import type { Id } from "../records/data.ts";
 
 /** The owner of a session at the leader: this server, or the link of a learner. */
@@ -37,9 +38,10 @@ export interface Backend {
   readonly isLeaderBefore35?: boolean;
   /**
    * Takes a request that needs a txn. It comes back through `Server.committed` in zxid order; until
-   * then the client's later requests wait. Order of calls is order of proposal.
+   * then the client's later requests wait. Order of calls is order of proposal. A caller that has
+   * read the clock passes `now`.
    */
-  submit(request: Request): void;
+  submit(request: Request, now?: Instant): void;
   /**
    * Learners only: is this session alive, and is it ours from now on? Answered once by
    * `Server.revalidated(session, valid)`.

@@ -12,7 +12,7 @@
 import { earlier } from "../base/earlier.ts";
 import { Rarely } from "../base/rarely.ts";
 import { type Epoch, type SessionId, zxidOf } from "../base/ids.ts";
-import type { Random } from "../ports.ts";
+import type { Instant, Random } from "../ports.ts";
 import { ErrorCode, OpCode } from "../txn/opcodes.ts";
 import type { Txn } from "../txn/txn.ts";
 import type { Applied, Tree } from "../tree/tree.ts";
@@ -165,12 +165,12 @@ export class Server {
   }
 
   /** The next committed txn, in zxid order: applies it, fires watches, answers our client. */
-  committed(txn: Txn): void {
+  committed(txn: Txn, now?: Instant): void {
     const state = this.#state;
     const { tree, tracker } = state;
     const { header } = txn;
     const write = state.pending.committed(txn);
-    state.readClock();
+    state.readClock(now);
     if (write !== null) state.flow.answerBeforeWrite(write.conn);
     const applied = tree.apply(txn, write !== null);
     const { mismatches } = tree.check;
@@ -204,6 +204,7 @@ export class Server {
 
   /** At the end of each turn: one write per connection that has replies. */
   flushTurn(): void {
+    if (this.#state.flow.mayReadOn) this.#state.readClock();
     this.#state.flow.endTurn();
     this.#state.outbox.flush();
   }

@@ -17,7 +17,7 @@ export interface StandaloneDeps {
   readonly prepare: Prepare;
   /** Gives a txn to the log; `durable` is called when it is on disk. */
   readonly append: (txn: Txn) => void;
-  readonly committed: (txn: Txn) => void;
+  readonly committed: (txn: Txn, now: Instant) => void;
   readonly now: () => Instant;
 }
 
@@ -37,8 +37,8 @@ export class Standalone implements Backend {
     return this.#proposed;
   }
 
-  submit(request: Request): void {
-    const txn = this.#deps.prepare.prepare(request, this.#deps.now());
+  submit(request: Request, now: Instant = this.#deps.now()): void {
+    const txn = this.#deps.prepare.prepare(request, now);
     this.#proposed.push(txn);
     this.#deps.append(txn);
   }
@@ -48,11 +48,12 @@ export class Standalone implements Backend {
     if (upTo > this.#durable) this.#durable = upTo;
     if (this.#isCommitting) return; // a reply let a waiting request in; the loop below continues
     this.#isCommitting = true;
+    const now = this.#deps.now();
     for (;;) {
       const txn = this.#proposed.first();
       if (txn === undefined || txn.header.zxid > this.#durable) break;
       this.#proposed.shift();
-      this.#deps.committed(txn);
+      this.#deps.committed(txn, now);
       this.#deps.prepare.applied(txn.header.zxid);
     }
     this.#isCommitting = false;

@@ -73,6 +73,7 @@ export class ServerState {
    */
   mono: Millis = 0;
   wall: Millis = 0;
+  instant: Instant = { mono: -Infinity, wall: 0 };
   readonly #now: () => Instant;
 
   constructor(deps: ServerDeps, handler: Omit<FlowHandler, "disconnect">) {
@@ -106,11 +107,12 @@ export class ServerState {
     return this.options.auth;
   }
 
-  /** Call this once per event, not once per request. */
-  readClock(): void {
-    const { mono, wall } = this.#now();
-    this.mono = mono;
-    this.wall = wall;
+  /** Call this once per event, not once per request. `now`: the caller has read the clock. */
+  readClock(now: Instant = this.#now()): void {
+    if (now === this.instant || now.mono < this.instant.mono) return;
+    this.instant = now;
+    this.mono = now.mono;
+    this.wall = now.wall;
   }
 
   /** Closes a connection after its replies are sent, and forgets it at once. */

@@ -6,8 +6,9 @@
 
 import { Fault, isFault } from "../base/errors.ts";
 import { hex } from "../base/ids.ts";
+import { Blocks } from "../codec/blocks.ts";
 import { Input } from "../codec/input.ts";
-import { Output } from "../codec/output.ts";
+import type { Output } from "../codec/output.ts";
 import {
   type CheckVersionTxn,
   type CreateContainerTxn,
@@ -83,12 +84,9 @@ export interface Txn {
 
 export const DIGEST_VERSION = 2;
 const DIGEST_SIZE = 12;
-/**
- * Txns are encoded one after another into large blocks, and no byte is written twice. Allocating an
- * array for each txn would cost more than encoding it.
- */
-const BLOCK = 64 * 1024;
-let block = new Output(BLOCK);
+const blocks = new Blocks();
+/** Reads from the blocks. It keeps its DataView while the block stays the same. */
+const blockInput = new Input(new Uint8Array(0));
 
 /** True when the whole multi was rejected: one of its parts is an error. */
 export const isRefusedMulti = (parts: readonly TxnPart[]): boolean =>
@@ -96,17 +94,11 @@ export const isRefusedMulti = (parts: readonly TxnPart[]): boolean =>
 
 /** Encodes a txn. Its bytes never change afterwards. */
 export function makeTxn(header: TxnHeader, body: TxnBody, digest: TxnDigest | null): Txn {
-  if (block.size > BLOCK / 2) block = new Output(BLOCK);
-  const at = block.size;
+  const block = blocks.begin();
   writeTxnHeader(block, header);
   writeTxnBody(block, body);
   if (digest !== null) writeTxnDigest(block, digest);
-  let bytes = block.viewFrom(at);
-  if (bytes.length > BLOCK / 4) {
-    bytes = bytes.slice(); // otherwise a large txn would keep a block that grew for it
-    block = new Output(BLOCK);
-  }
-  return { header, body, digest, bytes };
+  return { header, body, digest, bytes: blocks.end() };
 }
 
 /**
@@ -116,17 +108,24 @@ export function makeTxn(header: TxnHeader, body: TxnBody, digest: TxnDigest | nu
  * Faults: SHORT, LENGTH, UNKNOWN_TYPE.
  */
 export function decodeTxn(bytes: Uint8Array, limit = 0x7fffffff): Txn {
-  const input = new Input(bytes, 0, bytes.length, limit);
+  return readTxn(new Input(bytes, 0, bytes.length, limit));
+}
+
+/** The same for bytes that the caller keeps: the txn gets a copy. */
+export function copyTxn(bytes: Uint8Array): Txn {
+  return readTxn(blockInput.reset(blocks.copy(bytes)));
+}
+
+function readTxn(input: Input): Txn {
+  const { bytes } = input;
   const header = readTxnHeader(input);
-  const body = header.type === OpCode.closeSession
-    ? readCloseSession(input)
-    : readTxnBody(input, header.type, `zxid ${hex(header.zxid)}`);
+  const body = readTxnBody(input, header.type, () => `zxid ${hex(header.zxid)}`);
   const digest = input.left >= DIGEST_SIZE ? readTxnDigest(input) : null;
   return { header, body, digest, bytes };
 }
 
-/** The body of a txn or of a part of a multi. */
-export function readTxnBody(input: Input, type: number, where: string): TxnBody {
+/** The body of a txn or of a part of a multi. `where` names it in a fault. */
+export function readTxnBody(input: Input, type: number, where: () => string): TxnBody {
   switch (type) {
     case OpCode.create:
     case OpCode.create2:
@@ -154,7 +153,7 @@ export function readTxnBody(input: Input, type: number, where: string): TxnBody 
     case OpCode.multi:
       return readMulti(input, where);
     default:
-      throw new Fault("UNKNOWN_TYPE", `unknown transaction type ${type}`, { where, type });
+      throw new Fault("UNKNOWN_TYPE", `unknown transaction type ${type}`, { where: where(), type });
   }
 }
 
@@ -219,16 +218,16 @@ function readCloseSession(input: Input): TxnBody {
   return { kind: "closeSession", paths: null };
 }
 
-function readMulti(input: Input, where: string): TxnBody {
+function readMulti(input: Input, where: () => string): TxnBody {
   const txns = readMultiTxn(input).txns ?? [];
   const parts = txns.map(({ type, data }, index): TxnPart => {
     if (type === OpCode.multi || type === OpCode.createSession || type === OpCode.closeSession) {
       throw new Fault("UNKNOWN_TYPE", `a multi cannot contain ${opName(type)}`, {
-        where: `${where}, part ${index}`,
+        where: `${where()}, part ${index}`,
       });
     }
     const bytes = data ?? new Uint8Array(0);
-    return { type, body: readTxnBody(new Input(bytes), type, `${where}, part ${index}`) };
+    return { type, body: readTxnBody(new Input(bytes), type, () => `${where()}, part ${index}`) };
   });
   return { kind: "multi", parts };
 }

@@ -130,7 +130,8 @@ export class Learner {
 
   /** When `time` must be stepped next. The leader must have sent something by then. */
   get deadline(): Millis | null {
-    return UNTIMED.has(this.#phase) ? null : this.#heardAt + this.#patience();
+    const isTimed = this.#phase === "serving" || !UNTIMED.has(this.#phase);
+    return isTimed ? this.#heardAt + this.#patience() : null;
   }
 
   /** Bytes have arrived from the leader. */

@@ -3,8 +3,9 @@
 
 import { Fault } from "../base/errors.ts";
 import { type Epoch, hex, type SessionId, type Sid, type Zxid, zxidOf } from "../base/ids.ts";
+import { Blocks } from "../codec/blocks.ts";
 import { decodeText } from "../codec/input.ts";
-import { Output } from "../codec/output.ts";
+import type { Output } from "../codec/output.ts";
 import type { Id } from "../records/data.ts";
 import {
   type QuorumPacket,
@@ -17,7 +18,7 @@ import {
   writeRevalidateRequest,
 } from "../records/quorum.ts";
 import { OpCode, packetName, PacketType } from "../txn/opcodes.ts";
-import { decodeTxn, makeTxn, type Txn } from "../txn/txn.ts";
+import { copyTxn, makeTxn, type Txn } from "../txn/txn.ts";
 
 /** The only version of the protocol: Zab 1.0. */
 export const PROTOCOL_VERSION = 0x10000;
@@ -25,10 +26,7 @@ export const PROTOCOL_VERSION = 0x10000;
 export const NO_ZXID: Zxid = -1n;
 
 const encoder = new TextEncoder();
-
-/** Small data is written one after another into blocks. No byte of a block is written twice. */
-const BLOCK = 16 * 1024;
-let block = new Output(BLOCK);
+const blocks = new Blocks();
 
 /** A packet without data. */
 export const bare = (type: PacketType, zxid: Zxid): QuorumPacket => ({
@@ -39,12 +37,8 @@ export const bare = (type: PacketType, zxid: Zxid): QuorumPacket => ({
 });
 
 function filled(type: PacketType, zxid: Zxid, write: (out: Output) => void): QuorumPacket {
-  if (block.size > BLOCK / 2) block = new Output(BLOCK);
-  const at = block.size;
-  write(block);
-  const data = block.viewFrom(at);
-  if (data.length > BLOCK / 4) block = new Output(BLOCK); // large data gets its own block
-  return { type, zxid, data, authinfo: null };
+  write(blocks.begin());
+  return { type, zxid, data: blocks.end(), authinfo: null };
 }
 
 export const helloPacket = (
@@ -135,17 +129,17 @@ export const revalidatedPacket = (sessionId: SessionId, valid: boolean): QuorumP
   filled(PacketType.REVALIDATE, NO_ZXID, (out) => writeRevalidateReply(out, { sessionId, valid }));
 
 /** A client's request for the leader. Session id and cxid are forwarded unchanged (H-L21). */
-export const requestPacket = (
+export function requestPacket(
   header: { readonly sessionId: SessionId; readonly cxid: number; readonly type: number },
   body: Uint8Array,
   authinfo: readonly Id[] | null,
-): QuorumPacket => ({
-  ...filled(PacketType.REQUEST, NO_ZXID, (out) => {
-    writeForwardedHeader(out, header);
-    out.raw(body);
-  }),
-  authinfo: authinfo === null ? null : [...authinfo],
-});
+): QuorumPacket {
+  const out = blocks.begin();
+  writeForwardedHeader(out, header);
+  out.raw(body);
+  const data = blocks.end();
+  return { type: PacketType.REQUEST, zxid: NO_ZXID, data, authinfo: authinfo?.slice() ?? null };
+}
 
 // ---- reading
 // --------------------------------------------------------------------------------------
@@ -162,7 +156,8 @@ export function dataOf(packet: QuorumPacket): Uint8Array {
 
 /** The txn in a packet's data, from `offset` on. Its bytes are a copy. */
 export function txnOf(packet: QuorumPacket, offset: number): Txn {
-  const txn = decodeTxn(dataOf(packet).slice(offset));
+  const data = dataOf(packet);
+  const txn = copyTxn(offset === 0 ? data : data.subarray(offset));
   if (txn.header.zxid !== packet.zxid) {
     throw misplaced(packet, `of ${hex(packet.zxid)} contains transaction ${hex(txn.header.zxid)}`);
   }

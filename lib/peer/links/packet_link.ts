@@ -5,6 +5,7 @@
 import { addressText } from "../../base/address.ts";
 import { isFault } from "../../base/errors.ts";
 import type { Zxid } from "../../base/ids.ts";
+import { Blocks } from "../../codec/blocks.ts";
 import { Output } from "../../codec/output.ts";
 import type { Link } from "../../ports.ts";
 import type { QuorumPacket } from "../../records/quorum.ts";
@@ -23,6 +24,8 @@ export const UNSENT_MAX = 256 << 20;
  * where clients connect, and may differ between members (jute.maxbuffer).
  */
 export const PEER_PACKET_MAX = 256 << 20;
+
+const blocks = new Blocks();
 
 export interface PacketHandler {
   packet(packet: QuorumPacket): void;
@@ -141,7 +144,7 @@ export class PacketLink {
     if (this.#isClosed || this.out.size === 0) return !this.#isFull;
     this.#written += this.out.size;
     this.#flushed = this.counts.sent;
-    if (!this.#link.write(this.out.take())) this.#isFull = true;
+    if (!this.#link.write(blocks.take(this.out))) this.#isFull = true;
     if (!this.#isFull) this.#left = this.#flushed;
     if (this.#link.queued > UNSENT_MAX) this.#lost("it reads too slowly");
     return !this.#isFull;
@@ -226,4 +229,10 @@ export class PacketLink {
   }
 }
 
-const zxidOfWords = (hi: number, lo: number): Zxid => (BigInt(hi) << 32n) | BigInt(lo >>> 0);
+const words = new DataView(new ArrayBuffer(8));
+
+function zxidOfWords(hi: number, lo: number): Zxid {
+  words.setInt32(0, hi);
+  words.setInt32(4, lo);
+  return words.getBigInt64(0);
+}

@@ -210,8 +210,9 @@ export class LeaderRole implements Role, Backend {
   }
 
   durable(upTo: Zxid): void {
-    this.#ownAcks.durable(upTo, this.#now().wall);
-    this.#step({ type: "durable", upTo });
+    const now = this.#now();
+    this.#ownAcks.durable(upTo, now.wall);
+    this.#step({ type: "durable", upTo }, now);
   }
 
   flushTurn(): void {
@@ -242,17 +243,17 @@ export class LeaderRole implements Role, Backend {
 
   // ---- what our own clients ask (Backend) -------------------------------------------------------
 
-  submit(request: Request): void {
+  submit(request: Request, now: Instant = this.#now()): void {
     const serving = this.#serving;
     if (serving === null || !this.#loop.isRunning) return;
     if (this.#change !== null) return this.#change.hold(request);
     const room = this.#large.roomFor(request, (size) => this.#step({ type: "measure", size }));
     if (room === null) return;
-    const txn = serving.prepare.prepare(request, this.#now(), room);
+    const txn = serving.prepare.prepare(request, now, room);
     const change = txn.header.type === OpCode.reconfig
       ? this.#member.reconfigProposed(configOf(txn))
       : null;
-    this.#step({ type: "proposed", txn, change });
+    this.#step({ type: "proposed", txn, change }, now);
   }
 
   revalidate(): void {
@@ -494,8 +495,9 @@ export class LeaderRole implements Role, Backend {
     const serving = this.#serving;
     assert(serving !== null, "only a serving leader commits");
     this.#commits.add(1);
-    addAge(this.#quorumLatency, txn, this.#now().wall);
-    replica.commit(txn, serving.server);
+    const { now } = this.#loop;
+    addAge(this.#quorumLatency, txn, now.wall);
+    replica.commit(txn, serving.server, now);
     serving.prepare.applied(txn.header.zxid);
     this.#change?.look();
     if (designated !== null) this.#activate(configOf(txn), designated, txn.header.zxid);
@@ -514,7 +516,7 @@ export class LeaderRole implements Role, Backend {
     const learner = this.#learners.get(link);
     if (learner === undefined) return;
     const { sessionId, cxid, op, body, auth } = request;
-    this.submit({ sessionId, cxid, op, body, auth, owner: learner });
+    this.submit({ sessionId, cxid, op, body, auth, owner: learner }, this.#loop.now);
   }
 
   /** If the session is alive, the server that asks owns it from now on (quorum.md 7.10). */

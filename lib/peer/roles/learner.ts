@@ -167,8 +167,9 @@ export class LearnerRole implements Role, Backend {
   }
 
   durable(upTo: Zxid): void {
-    this.#ownAcks?.durable(upTo, this.#now().wall);
-    this.#step({ type: "durable", upTo });
+    const now = this.#now();
+    this.#ownAcks?.durable(upTo, now.wall);
+    this.#step({ type: "durable", upTo }, now);
   }
 
   flushTurn(): void {
@@ -199,18 +200,18 @@ export class LearnerRole implements Role, Backend {
 
   // ---- what the server asks (Backend) -----------------------------------------------------------
 
-  submit(request: Request): void {
-    this.#forward(request, null);
+  submit(request: Request, now?: Instant): void {
+    this.#forward(request, null, now);
   }
 
   /** `observer`: the link on which the request arrived; null for our own clients. */
-  #forward(request: ForwardedRequest, observer: number | null): void {
+  #forward(request: ForwardedRequest, observer: number | null, now?: Instant): void {
     const { sessionId, cxid, op, body, auth } = request;
     if (body.length >= PACKET_BUFFER_LEAST) {
       this.#large = { bytes: body.length, at: this.#now().mono };
     }
     if (op === OpCode.sync) this.#syncs.push(observer);
-    this.#step({ type: "requested", sessionId, cxid, op, body, auth });
+    this.#step({ type: "requested", sessionId, cxid, op, body, auth }, now);
   }
 
   revalidate(sessionId: SessionId, timeoutMs: number): void {
@@ -377,7 +378,7 @@ export class LearnerRole implements Role, Backend {
   #commit(txn: Txn, isServing: boolean): void {
     this.#commits.add(1);
     if (isServing) addAge(this.#commitLatency, txn, this.#heardAt.wall);
-    this.#context.replica.commit(txn, isServing ? this.#server : null);
+    this.#context.replica.commit(txn, isServing ? this.#server : null, this.#loop.now);
     if (txn.header.type === OpCode.reconfig) this.#reconfig = txn;
     else this.observers?.committed(txn, null);
   }

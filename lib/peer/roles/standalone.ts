@@ -44,7 +44,7 @@ export class StandaloneRole implements Role {
     const backend = new Standalone({
       prepare: context.newPrepare(tree, tracker, () => !store.isSpaceLow),
       append: (txn) => store.append(txn),
-      committed: (txn) => replica.commit(txn, this.#server),
+      committed: (txn, now) => replica.commit(txn, this.#server, now),
       now: () => clock.now(),
     });
     this.#backend = backend;
