@@ -35,3 +35,18 @@ export function parseId(text: string): bigint | null {
 
 /** Zxids and sids compare as signed 64-bit numbers. */
 export const maxOf = (a: bigint, b: bigint): bigint => (a > b ? a : b);
+
+const words = new DataView(new ArrayBuffer(8));
+
+/** The long with these two signed words. */
+export function longOf(hi: number, lo: number): bigint {
+  words.setInt32(0, hi);
+  words.setInt32(4, lo);
+  return words.getBigInt64(0);
+}
+
+/** `Number(long)` for a signed 64-bit number, without the call into the runtime that that makes. */
+export function numberOf(long: bigint): number {
+  words.setBigInt64(0, long);
+  return words.getInt32(0) * 0x100000000 + words.getUint32(4);
+}

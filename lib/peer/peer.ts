@@ -163,7 +163,7 @@ export class Peer implements RoleContext {
     const storeClock = ports.newClock();
     const { disk, random, note } = ports;
     this.store = new Store({ disk, random, note, clock: storeClock }, config, {
-      durable: (upTo) => this.#current?.role?.durable(upTo),
+      durable: (upTo) => this.#durable(upTo),
       failed: (fault) => this.fatal(fault),
       flushed: (flush) => this.operator.flushed(flush),
       snapshotTaken: (snapshot, millis) => {
@@ -568,12 +568,22 @@ export class Peer implements RoleContext {
   readonly #turn = (): void => {
     this.#isTurnDue = false;
     if (this.#isStopped) return;
-    this.#current?.role?.flushTurn();
-    this.#server?.flushTurn();
+    this.#send();
     for (const port of this.#clientPorts) port.flushed();
     this.store.commitTurn();
     this.#schedule();
   };
+
+  /** Others wait for these replies and ACKs, so they leave before more requests are read. */
+  #durable(upTo: Zxid): void {
+    this.#current?.role?.durable(upTo);
+    if (!this.#isStopped) this.#send();
+  }
+
+  #send(): void {
+    this.#current?.role?.flushTurn();
+    this.#server?.flushTurn();
+  }
 
   #schedule(): void {
     if (this.#isStopped) return;

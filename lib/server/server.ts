@@ -11,7 +11,7 @@
 
 import { earlier } from "../base/earlier.ts";
 import { Rarely } from "../base/rarely.ts";
-import { type Epoch, type SessionId, zxidOf } from "../base/ids.ts";
+import { type Epoch, numberOf, type SessionId, zxidOf } from "../base/ids.ts";
 import type { Instant, Random } from "../ports.ts";
 import { ErrorCode, OpCode } from "../txn/opcodes.ts";
 import type { Txn } from "../txn/txn.ts";
@@ -178,7 +178,7 @@ export class Server {
       this.#digestMismatches.add(mismatches - this.#mismatches);
       this.#mismatches = mismatches;
     }
-    const lag = state.wall - Number(header.time);
+    const lag = state.wall - numberOf(header.time);
     if (lag >= 0) this.#propagation.add(lag);
     if (header.type === OpCode.createSession && txn.body.kind === "createSession") {
       tracker?.track(header.clientId, txn.body.record.timeOut, state.mono);

@@ -171,6 +171,7 @@ export class GroupCommit {
       this.#warnIfSlow(now - begun);
       this.#durable = upTo;
       this.#handler.flushed({ txns, millis: now - begun });
+      this.turn(); // the disk works on the next batch while this one is applied
       this.#handler.durable(upTo);
       this.#tellDurable();
       this.turn();
@@ -189,6 +190,7 @@ export class GroupCommit {
   }
 
   #tellDurable(): void {
+    if (this.#whenDurable.length === 0) return;
     const ready = this.#whenDurable.filter(({ zxid }) => zxid <= this.#durable);
     if (ready.length === 0) return;
     this.#whenDurable = this.#whenDurable.filter(({ zxid }) => zxid > this.#durable);

@@ -90,7 +90,7 @@ export class LogWriter {
     const checksumAt = out.reserve();
     out.buffer(txn.bytes);
     const entryAt = before + RECORD_HEAD_SIZE;
-    out.patch(checksumAt, adler32OfView(ADLER32_START, out.dataView, entryAt, out.size));
+    out.patch(checksumAt, adler32OfView(ADLER32_START, out.dataView, entryAt, out.size) | 0);
     out.byte(RECORD_END);
     this.#count += 1;
     return out.size - before;

@@ -88,8 +88,9 @@ export class PacketReader {
   /** Sessions or ACLs of the snapshot that have not been read yet. */
   #left = 0;
 
-  /** The bytes of the last result of next(), nextAuth() or nextSnapshotPart(): a view. */
-  taken: Uint8Array = new Uint8Array(0);
+  /** Where the last record begins in the bytes of `#input`. */
+  #takenAt = 0;
+
   /** Words of the zxid of the last packet that {@link bare} took; signed. */
   hi = 0;
   lo = 0;
@@ -100,6 +101,11 @@ export class PacketReader {
     this.#where = where;
     this.#input.limit = limit;
     this.#gauge = new Gauge(limit, 2 * limit + 1024, where);
+  }
+
+  /** The bytes of the last result of next(), nextAuth() or nextSnapshotPart(): a view. */
+  get taken(): Uint8Array {
+    return this.#input.bytes.subarray(this.#takenAt, this.#input.end);
   }
 
   /** Takes buffers and strings up to this length from now on. */
@@ -141,9 +147,9 @@ export class PacketReader {
    * Faults: LENGTH.
    */
   next(): QuorumPacket | null {
-    if (this.#stage !== "packets") return null;
-    const bytes = this.#plain() ?? this.#whole(PACKET);
-    return bytes === null ? null : readQuorumPacket(this.#input.reset(bytes));
+    if (this.#stage !== "packets" || this.queue.size === 0) return null;
+    const input = this.#plain() ?? this.#whole(PACKET);
+    return input === null ? null : readQuorumPacket(input);
   }
 
   /** How many bytes the next packet or part is missing, at least; 0 when it is complete. */
@@ -161,8 +167,8 @@ export class PacketReader {
   }
 
   nextAuth(): QuorumAuthPacket | null {
-    const bytes = this.#whole(AUTH);
-    return bytes === null ? null : readQuorumAuthPacket(this.#input.reset(bytes));
+    const input = this.#whole(AUTH);
+    return input === null ? null : readQuorumAuthPacket(input);
   }
 
   // ---- snapshot stream --------------------------------------------------------------------------
@@ -186,9 +192,8 @@ export class PacketReader {
   nextSnapshotPart(): SnapshotPart | null {
     if (this.#stage === "packets") return null;
     const steps = this.#steps();
-    const bytes = this.#whole(steps);
-    if (bytes === null) return null;
-    const input = this.#input.reset(bytes);
+    const input = this.#whole(steps);
+    if (input === null) return null;
     switch (this.#stage) {
       case "sessionCount":
         return { kind: "sessionCount", count: this.#begin(input, "sessions", "aclCount") };
@@ -266,16 +271,14 @@ export class PacketReader {
    * A complete packet without authinfo, which is the normal case; it needs no step by step
    * measuring.
    */
-  #plain(): Uint8Array | null {
+  #plain(): Input | null {
     const { queue } = this;
     if (queue.size < BARE_SIZE) return null;
     const length = queue.intAt(DATA_AT);
     if (length < -1 || length > this.#input.limit) return null;
     const size = BARE_SIZE + Math.max(0, length);
     if (queue.size < size || queue.intAt(size - 4) !== -1) return null;
-    this.#measured = null;
-    this.taken = queue.take(size);
-    return this.taken;
+    return this.#take(size);
   }
 
   #missing(steps: readonly Step[]): number {
@@ -287,11 +290,22 @@ export class PacketReader {
     return this.#gauge.missing(this.queue);
   }
 
-  #whole(steps: readonly Step[]): Uint8Array | null {
-    if (this.#missing(steps) > 0) return null;
+  #whole(steps: readonly Step[]): Input | null {
+    return this.#missing(steps) > 0 ? null : this.#take(this.#gauge.at);
+  }
+
+  /** A record that is in one chunk is read there. */
+  #take(size: number): Input {
+    const { queue } = this;
+    const { head, headAt } = queue;
     this.#measured = null;
-    this.taken = this.queue.take(this.#gauge.at);
-    return this.taken;
+    if (head === null || headAt + size > head.length) {
+      this.#takenAt = 0;
+      return this.#input.reset(queue.take(size));
+    }
+    queue.skip(size);
+    this.#takenAt = headAt;
+    return this.#input.reset(head, headAt, headAt + size);
   }
 }
 

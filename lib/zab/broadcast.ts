@@ -7,7 +7,7 @@
 
 import { assert } from "../base/assert.ts";
 import { Deque } from "../base/deque.ts";
-import type { Sid, Zxid } from "../base/ids.ts";
+import { numberOf, type Sid, type Zxid } from "../base/ids.ts";
 import type { Txn } from "../txn/txn.ts";
 import type { Quorums } from "./quorums.ts";
 
@@ -19,13 +19,21 @@ export interface Proposal {
    */
   quorums: Quorums;
   /** Voters that have it on disk, without duplicates. */
-  readonly acks: Sid[];
+  acks: readonly Sid[];
 }
+
+const NO_ACKS: readonly Sid[] = [];
 
 export class Broadcast {
   readonly #outstanding = new Deque<Proposal>();
   #lastProposed: Zxid;
   #lastCommitted: Zxid;
+  /**
+   * Acks come in runs, so neighbours mostly have the same ones. They share one list. This is how
+   * the last list was made.
+   */
+  #added: { quorums: Quorums; sid: Sid; before: readonly Sid[]; after: readonly Sid[] } | null =
+    null;
 
   /** `base`: the zxid before the first proposal, (epoch, 0). */
   constructor(base: Zxid) {
@@ -54,29 +62,37 @@ export class Broadcast {
     const { zxid } = txn.header;
     assert(zxid === this.#lastProposed + 1n, "zxids of proposals follow one another");
     this.#lastProposed = zxid;
-    this.#outstanding.push({ txn, quorums, acks: [] });
+    this.#outstanding.push({ txn, quorums, acks: NO_ACKS });
   }
 
   /** The outstanding proposal with this zxid. */
   find(zxid: Zxid): Proposal | undefined {
-    const index = zxid - this.#lastCommitted - 1n;
-    if (index < 0n || index >= BigInt(this.#outstanding.size)) return undefined;
-    return this.#outstanding.at(Number(index));
+    if (zxid <= this.#lastCommitted || zxid > this.#lastProposed) return undefined;
+    return this.#outstanding.at(numberOf(zxid - this.#lastCommitted - 1n));
   }
 
   /** `sid` has this txn on disk. False when no outstanding proposal has that zxid. */
   ack(sid: Sid, zxid: Zxid): boolean {
     const proposal = this.find(zxid);
     if (proposal === undefined) return false;
-    if (proposal.quorums.isVoter(sid) && !proposal.acks.includes(sid)) proposal.acks.push(sid);
+    proposal.acks = this.#with(sid, proposal);
     return true;
+  }
+
+  #with(sid: Sid, { quorums, acks: before }: Proposal): readonly Sid[] {
+    const added = this.#added;
+    if (added?.before === before && added.sid === sid && added.quorums === quorums) {
+      return added.after;
+    }
+    const after = quorums.isVoter(sid) && !before.includes(sid) ? [...before, sid] : before;
+    this.#added = { quorums, sid, before, after };
+    return after;
   }
 
   /** All earlier acks of this server no longer count. */
   forget(sid: Sid): void {
-    for (const { acks } of this.#outstanding) {
-      const at = acks.indexOf(sid);
-      if (at !== -1) acks.splice(at, 1);
+    for (const proposal of this.#outstanding) {
+      proposal.acks = proposal.acks.filter((other) => other !== sid);
     }
   }
 
@@ -92,7 +108,7 @@ export class Broadcast {
   /** Removes and returns the oldest proposal if it has its quorum, else null. */
   takeCommitted(): Proposal | null {
     const proposal = this.#outstanding.first();
-    if (proposal === undefined || !proposal.quorums.holds(proposal.acks)) return null;
+    if (proposal === undefined || !proposal.quorums.holdsFixed(proposal.acks)) return null;
     this.#outstanding.shift();
     this.#lastCommitted = proposal.txn.header.zxid;
     return proposal;

@@ -33,6 +33,8 @@ export class CommittedLog {
   readonly #count: number;
   readonly #bytesMax: number;
   readonly #txns = new Deque<Txn>();
+  /** The size of each. An old txn has left the processor's cache, and is dropped unread. */
+  readonly #sizes = new Deque<number>();
   #bytes = 0;
 
   constructor(
@@ -67,23 +69,27 @@ export class CommittedLog {
     if (max !== null && zxid <= max) return;
     if (max !== null && !mustFollow(max, zxid)) this.clear();
     this.#txns.push(txn);
+    this.#sizes.push(txn.bytes.length);
     this.#bytes += txn.bytes.length;
     while (
       this.#txns.size > this.#count || (this.#bytes > this.#bytesMax && this.#txns.size > 1)
     ) {
-      this.#bytes -= this.#txns.shift()?.bytes.length ?? 0;
+      this.#txns.shift();
+      this.#bytes -= this.#sizes.shift() ?? 0;
     }
   }
 
   /** Removes the txns above `zxid`. */
   truncate(zxid: Zxid): void {
     for (let max = this.max; max !== null && max > zxid; max = this.max) {
-      this.#bytes -= this.#txns.pop()?.bytes.length ?? 0;
+      this.#txns.pop();
+      this.#bytes -= this.#sizes.pop() ?? 0;
     }
   }
 
   clear(): void {
     this.#txns.clear();
+    this.#sizes.clear();
     this.#bytes = 0;
   }
 

@@ -129,8 +129,9 @@ export class Leader {
   /** Whether the voters are still a quorum without the followers with low disk space. */
   get hasRoomWithoutLow(): boolean {
     const { followers, quorums } = this.#state;
+    if (!followers.some((l) => l.isDiskLow)) return true;
     const low = new Set(followers.filter((l) => l.isDiskLow).map((l) => l.sid));
-    return low.size === 0 || quorums.holds([...quorums.voters].filter((sid) => !low.has(sid)));
+    return quorums.holds([...quorums.voters].filter((sid) => !low.has(sid)));
   }
 
   learners(): LearnerView[] {

@@ -52,7 +52,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "one acknowledgement is enough to commit",
     file: "zab/broadcast.ts",
-    changes: [["!proposal.quorums.holds(proposal.acks)", "proposal.acks.length === 0"]],
+    changes: [["!proposal.quorums.holdsFixed(proposal.acks)", "proposal.acks.length === 0"]],
   },
   {
     name: "a follower applies the newest proposal instead of the oldest",
@@ -179,10 +179,10 @@ export const MUTANTS: readonly Mutant[] = [
     name: "an ACK counts for the next proposal as well",
     file: "zab/broadcast.ts",
     changes: [[
-      "    if (proposal.quorums.isVoter(sid) && !proposal.acks.includes(sid)) proposal.acks.push(sid);",
-      "    if (proposal.quorums.isVoter(sid) && !proposal.acks.includes(sid)) proposal.acks.push(sid);\n" +
-      "    const more = this.#outstanding.at(Number(index) + 1);\n" +
-      "    if (more !== undefined && !more.acks.includes(sid)) more.acks.push(sid);",
+      "    proposal.acks = this.#with(sid, proposal);",
+      "    proposal.acks = this.#with(sid, proposal);\n" +
+      "    const more = this.find(zxid + 1n);\n" +
+      "    if (more !== undefined) more.acks = this.#with(sid, more);",
     ]],
   },
   {

@@ -4,7 +4,7 @@
 
 import { addressText } from "../../base/address.ts";
 import { isFault } from "../../base/errors.ts";
-import type { Zxid } from "../../base/ids.ts";
+import { longOf } from "../../base/ids.ts";
 import { Blocks } from "../../codec/blocks.ts";
 import { Output } from "../../codec/output.ts";
 import type { Link } from "../../ports.ts";
@@ -191,7 +191,7 @@ export class PacketLink {
     }
     const type = reader.bare();
     if (type !== 0) {
-      const zxid = zxidOfWords(reader.hi, reader.lo);
+      const zxid = longOf(reader.hi, reader.lo);
       this.counts.received += 1;
       this.#handler.packet({ type, zxid, data: null, authinfo: null });
       return true;
@@ -227,12 +227,4 @@ export class PacketLink {
     this.destroy();
     this.#handler.closed(why);
   }
-}
-
-const words = new DataView(new ArrayBuffer(8));
-
-function zxidOfWords(hi: number, lo: number): Zxid {
-  words.setInt32(0, hi);
-  words.setInt32(4, lo);
-  return words.getBigInt64(0);
 }

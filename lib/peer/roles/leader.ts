@@ -293,7 +293,7 @@ export class LeaderRole implements Role, Backend {
     if (learner.syncedBy !== null) return this.#countSynced(learner, zxid);
     if (learner.meters?.acks.includes(zxid) !== true) return;
     const txn = this.#leader.traffic.proposed(zxid);
-    if (txn !== undefined) learner.meters.acks.acked(txn, this.#heardAt.wall);
+    if (txn !== undefined) learner.meters.acks.acked(zxid, txn.header.time, this.#heardAt.wall);
   }
 
   /** The ACK of NEWLEADER ends a sync. */

@@ -1,10 +1,10 @@
 // Measures how long this member takes to acknowledge proposals: from the creation of a txn on the
-// leader until it is in our log. It keeps one queue of references and allocates nothing per txn.
+// leader until it is in our log. Txns of the same millisecond share one entry of its queue.
 //
 // Must agree with AckRequestProcessor, SendAckRequestProcessor and Leader.processAck.
 
 import { Deque } from "../../base/deque.ts";
-import type { Sid, Zxid } from "../../base/ids.ts";
+import { numberOf, type Sid, type Zxid } from "../../base/ids.ts";
 import type { Millis } from "../../ports.ts";
 import type { Tally } from "../../server/stats.ts";
 import type { Txn } from "../../txn/txn.ts";
@@ -14,8 +14,11 @@ import type { RoleContext } from "./role.ts";
  * Adds the time since a txn was created. It is negative if the clocks differ, and then not counted.
  */
 export function addAge(tally: Tally, txn: Txn, wall: Millis): void {
-  const age = wall - Number(txn.header.time);
-  if (age >= 0) tally.add(age);
+  addSince(tally, numberOf(txn.header.time), wall);
+}
+
+function addSince(tally: Tally, time: Millis, wall: Millis): void {
+  if (wall >= time) tally.add(wall - time);
 }
 
 /**
@@ -24,27 +27,35 @@ export function addAge(tally: Tally, txn: Txn, wall: Millis): void {
  */
 export class AckSample {
   readonly #latency: Tally;
-  readonly #every: number;
+  readonly #every: bigint;
 
   /** `every`: 0 for none. */
   constructor(context: RoleContext, sid: Sid, every: number) {
     this.#latency = context.keyed("ack_latency", String(sid));
-    this.#every = every;
+    this.#every = BigInt(every);
   }
 
   includes(zxid: Zxid): boolean {
-    return this.#every > 0 && Number(zxid) % this.#every === 0;
+    return this.#every > 0n && zxid % this.#every === 0n;
   }
 
-  acked(txn: Txn, wall: Millis): void {
-    if (this.includes(txn.header.zxid)) addAge(this.#latency, txn, wall);
+  /** `time` is that of the txn. */
+  acked(zxid: Zxid, time: bigint, wall: Millis): void {
+    if (this.includes(zxid)) addSince(this.#latency, numberOf(time), wall);
   }
+}
+
+/** Txns with consecutive zxids and the same time. */
+interface Run {
+  readonly time: bigint;
+  first: Zxid;
+  last: Zxid;
 }
 
 export class OwnAcks {
   readonly #latency: Tally;
   readonly #sampled: AckSample | null;
-  readonly #unflushed = new Deque<Txn>();
+  readonly #unflushed = new Deque<Run>();
 
   /** `sampled`: for a leader, whose own acks are counted with those of all voters. */
   constructor(context: RoleContext, sampled: AckSample | null) {
@@ -52,17 +63,21 @@ export class OwnAcks {
     this.#sampled = sampled;
   }
 
-  logged(txn: Txn): void {
-    this.#unflushed.push(txn);
+  logged({ header: { zxid, time } }: Txn): void {
+    const run = this.#unflushed.last();
+    if (run !== undefined && run.time === time && zxid === run.last + 1n) run.last = zxid;
+    else this.#unflushed.push({ time, first: zxid, last: zxid });
   }
 
   durable(upTo: Zxid, wall: Millis): void {
-    for (;;) {
-      const txn = this.#unflushed.first();
-      if (txn === undefined || txn.header.zxid > upTo) return;
+    for (let run = this.#unflushed.first(); run !== undefined; run = this.#unflushed.first()) {
+      const time = numberOf(run.time);
+      for (; run.first <= run.last; run.first += 1n) {
+        if (run.first > upTo) return;
+        addSince(this.#latency, time, wall);
+        this.#sampled?.acked(run.first, run.time, wall);
+      }
       this.#unflushed.shift();
-      addAge(this.#latency, txn, wall);
-      this.#sampled?.acked(txn, wall);
     }
   }
 }
