@@ -1,7 +1,7 @@
 // Compares our server with Java's: the same settings, the same folder on the same disk, and every
 // write flushed before it is acknowledged. Prints the result of each and the ratio ours/Java.
 //
-// Both servers run at the same time and are measured in turn, in short rounds. A figure is the
+// All servers run at the same time and are measured in turn, in short rounds. A figure is the
 // median of its rounds, a ratio the median of the ratios of the rounds. The load comes from one
 // process with one thread, so on two cores each server has one and a half. `CPU` is the processor
 // time that our server used for the same requests, as a multiple of Java's; it is valid on a busy
@@ -9,28 +9,28 @@
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { issue } from "../tests/support/certificates.ts";
 import { ASCII_PASSWORD, storesOf } from "../tests/support/key_stores.ts";
 import { prepare } from "../tests/support/java_dist.ts";
-import { ownRuntime } from "../tests/support/zkpeer.ts";
-import { type Measure, MEASURES } from "./support/measures.ts";
-import { million, type MillionFigures } from "./support/million.ts";
-import { countOf, namesOf, optionsOf, refuse } from "./support/options.ts";
-import { type Row, rowOf, tableOf } from "./support/table.ts";
-import {
-  type Contender,
-  javaContender,
-  ownContender,
-  processorSeconds,
-  type Running,
-  type Secured,
-} from "./support/servers.ts";
+import { measured, sideOf } from "./support/contest.ts";
+import { ENTRANT_OPTIONS, entrantsOf, ofCheckout } from "./support/entrants.ts";
+import { HALF_LOAD, halfLoad } from "./support/half_load.ts";
+import { MEASURES } from "./support/measures.ts";
+import { million } from "./support/million.ts";
+import { countOf, helpOf, namesOf, optionsOf, refuse, wordsOf } from "./support/options.ts";
+import { javaContender, ownContender, type Running, type Secured } from "./support/servers.ts";
+import { type Row, rowsOf, shown, tableOf } from "./support/table.ts";
 
 const JAVA = "3.9.5";
 const START_UPS = 7;
 
-const names = [...MEASURES.map(({ name }) => name), "start-up", "million"];
+const ALL = [
+  ...MEASURES,
+  HALF_LOAD,
+  { name: "start-up", title: "start to first answer" },
+  { name: "million", title: "a large tree: memory, start, requests during a snapshot" },
+];
 const { options } = optionsOf({
   name: "server",
   words: "",
@@ -41,36 +41,42 @@ const { options } = optionsOf({
     { name: "rounds", value: "N", help: "rounds of each measurement" },
     { name: "quick", help: "short rounds, and few of them" },
     { name: "against", value: "DIR", help: "compare with the zkpeer of another checkout" },
-    { name: "runtime", value: "NAME", help: "what runs our server: deno or node" },
-    { name: "runtime-args", value: "ARGS", help: "arguments of that runtime" },
-    { name: "java", value: "ARGS", help: "arguments of Java; -Xmx1g by default" },
+    ...ENTRANT_OPTIONS,
+    { name: "java", value: "ARGS", help: "arguments of Java; by default -Xmx1g a million znodes" },
     { name: "znodes", value: "N", help: "for the measurement `million`" },
     { name: "tls", help: "the clients use TLS" },
     { name: "json", help: "print JSON" },
   ],
-  more: `The measurements: ${names.join(", ")}.`,
+  more: helpOf(ALL),
 });
-const only = namesOf(options.only, names);
-const runtime = options.runtime ?? ownRuntime;
-if (runtime !== "deno" && runtime !== "node") refuse(`--runtime is deno or node, not ${runtime}`);
-const words = (text: string): string[] => text.split(" ").filter((word) => word !== "");
+const only = namesOf(options.only, ALL.map(({ name }) => name));
+const roundsOr = (usual: number): number =>
+  countOf("--rounds", options.rounds, options.quick ? 3 : usual);
+const largeRounds = roundsOr(3);
+const znodes = countOf("--znodes", options.znodes, 1_000_000) / (options.quick ? 10 : 1);
+if (options.limit && options.tls) refuse("the server of --limit has no TLS; leave one of them out");
+
+const entrants = entrantsOf(options);
+const [own] = entrants;
+const javaArgs = wordsOf(options.java ?? `-Xmx${Math.ceil(znodes / 1_000_000)}g`);
+const other = options.against === null
+  ? javaContender(await prepare(JAVA), javaArgs)
+  : ownContender(ofCheckout(own, options.against));
+const contenders = [...entrants.map(ownContender), other];
+const servers = contenders.filter(({ isServer }) => isServer);
 
 const root = mkdtempSync(join(tmpdir(), "zkpeer-bench-"));
-const tell = (text: string): void => console.error(`  ${text}`);
-const runtimeArgs = words(options["runtime-args"] ?? "");
-const own = ownContender(runtime, runtimeArgs);
-const other = options.against === null
-  ? javaContender(await prepare(JAVA), words(options.java ?? "-Xmx1g"))
-  : ownContender(runtime, runtimeArgs, resolve(options.against));
 const tls = options.tls ? secured(join(root, "stores")) : undefined;
-const rows: Row[] = [];
+let rows: Row[] = [];
 try {
-  rows.push(...await serving(MEASURES.filter(({ name }) => only.includes(name))));
-  if (only.includes("start-up")) rows.push(await startUp());
-  if (only.includes("million")) rows.push(...await millionRows());
+  rows.push(...await serving());
+  if (only.includes("start-up")) rows.push(...await startUp());
+  if (only.includes("million")) rows.push(...await million(servers, root, znodes, largeRounds));
 } finally {
   rmSync(root, { recursive: true, force: true });
 }
+// The targets are ratios to Java.
+if (options.against !== null) rows = rows.map((row) => ({ ...row, expected: null, isMet: null }));
 if (options.json) {
   console.log(JSON.stringify({ java: other.label, zkpeer: own.label, rows }, null, 2));
 } else {
@@ -98,101 +104,38 @@ function secured(dir: string): Secured {
   };
 }
 
-/** All measures of running servers, for one pair of them. */
-async function serving(measures: readonly Measure[]): Promise<Row[]> {
-  if (measures.length === 0) return [];
+/** All measures of running servers. */
+async function serving(): Promise<Row[]> {
+  const measures = MEASURES.filter(({ name }) => only.includes(name));
+  if (measures.length === 0 && !only.includes(HALF_LOAD.name)) return [];
   const rows: Row[] = [];
-  const pair: Running[] = [];
+  const running: Running[] = [];
   try {
-    for (const one of [own, other]) pair.push(await one.start(join(root, one.name), {}, tls));
-    for (const measure of measures) {
-      const row = await inTurn(measure, pair);
-      rows.push(row);
-      tell(tableOf([row]).trimEnd().split("\n").at(-1) ?? "");
+    for (const [i, one] of contenders.entries()) {
+      running.push(await one.start(join(root, `serving-${i}`), {}, tls));
     }
+    const sides = running.map((one, i) => sideOf(contenders[i], one));
+    for (const measure of measures) {
+      const rounds = { warm: options.quick ? 2 : 6, counted: roundsOr(measure.rounds) };
+      rows.push(...shown(await measured(sides, measure, rounds, options.quick)));
+    }
+    if (only.includes(HALF_LOAD.name)) rows.push(...shown(await halfLoad(sides, roundsOr(9))));
   } finally {
-    await Promise.all(pair.map(({ server }) => server.stop()));
+    await Promise.all(running.map(({ server }) => server.stop()));
   }
   return rows;
 }
 
-async function inTurn(measure: Measure, pair: readonly Running[]): Promise<Row> {
-  const rounds = countOf("--rounds", options.rounds, options.quick ? 3 : measure.rounds);
-  const scenes = [];
-  for (const { target } of pair) scenes.push(await measure.prepare(target, options.quick));
-  // The first rounds warm up the compilers and are not counted.
-  for (let i = 0; i < (options.quick ? 2 : 6); i++) {
-    for (const scene of scenes) {
-      await scene.ready?.();
-      await scene.round();
-    }
-  }
-  const figures: number[][] = scenes.map(() => []);
-  const used = [0, 0];
-  for (let i = 0; i < rounds; i++) {
-    for (const [which, scene] of scenes.entries()) {
-      const { pid } = pair[which].server;
-      await scene.ready?.();
-      const before = processorSeconds(pid);
-      figures[which].push(await scene.round());
-      used[which] += processorSeconds(pid) - before;
-    }
-  }
-  for (const scene of scenes) await scene.end();
-  const expected = options.against === null ? measure.expected : null;
-  const row = rowOf({ ...measure, expected }, figures[0], figures[1]);
-  return { ...row, processorRatio: used[0] / used[1] };
-}
-
 /** The time from the start of the process to its first session, with an empty folder. */
-async function startUp(): Promise<Row> {
-  const figures = { zkpeer: [] as number[], java: [] as number[] };
-  const once = async (contender: Contender, i: number): Promise<number> => {
-    const running = await contender.start(join(root, `${contender.name}-${i}`));
-    await running.server.stop();
-    return running.startMs;
-  };
-  for (let i = 0; i < (options.quick ? 3 : START_UPS); i++) {
-    figures.zkpeer.push(await once(own, i));
-    figures.java.push(await once(other, i));
+async function startUp(): Promise<Row[]> {
+  const figures = servers.map((): number[] => []);
+  for (let round = 0; round < roundsOr(START_UPS); round++) {
+    for (const [i, contender] of servers.entries()) {
+      const { server, startMs } = await contender.start(join(root, `start-${i}-${round}`));
+      await server.stop();
+      figures[i].push(startMs);
+    }
   }
-  return rowOf(
-    { name: "start-up", title: "start to first answer", unit: "ms", expected: { atMost: 1 } },
-    figures.zkpeer,
-    figures.java,
-  );
-}
-
-async function millionRows(): Promise<Row[]> {
-  const count = countOf("--znodes", options.znodes, 1_000_000) / (options.quick ? 10 : 1);
-  const ours = await million(own, join(root, "million-zkpeer"), count, tell);
-  const theirs = await million(other, join(root, "million-other"), count, tell);
-  const MIB = 2 ** 20;
-  const row = (
-    name: string,
-    title: string,
-    unit: string,
-    expected: Row["expected"],
-    figure: (of: MillionFigures) => number,
-  ): Row => rowOf({ name, title, unit, expected }, [figure(ours)], [figure(theirs)]);
-  return [
-    row(
-      "memory",
-      `memory, ${count} znodes created`,
-      "MiB",
-      { atMost: 0.6 },
-      (of) => of.memoryLoaded / MIB,
-    ),
-    row(
-      "memory-restarted",
-      "memory after a restart",
-      "MiB",
-      { atMost: 0.6 },
-      (of) => of.memoryRestarted / MIB,
-    ),
-    row("load", "start to first answer with them", "ms", { atMost: 1 }, (of) => of.loadMs),
-    row("pause", "longest wait during a snapshot", "ms", { value: 20 }, (of) => of.pauseMs),
-    row("quiet", "longest wait without one", "ms", null, (of) => of.quietMs),
-    row("snapshot", "the snapshot took", "ms", null, (of) => of.snapshotMs),
-  ];
+  const title = "start to first answer";
+  return rowsOf({ name: "start-up", title, unit: "ms", expected: { atMost: 1 } }, servers, figures);
 }

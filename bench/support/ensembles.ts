@@ -2,15 +2,21 @@
 // have the same settings. Java runs with its full compiler and its default garbage collector.
 
 import { mkdirSync } from "node:fs";
-import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import type { MemberSpec } from "../../tests/support/java_ensemble.ts";
 import { Mixed, OURS } from "../../tests/support/mixed.ts";
+import type { Side } from "./contest.ts";
+import type { Entrant } from "./entrants.ts";
 import { burstOf, LoadConnection, type Target } from "./load.ts";
 import { setAsk } from "./measures.ts";
 import { residentBytes } from "./servers.ts";
 
-export type Kind = "zkpeer" | "java" | "mixed";
+export interface Kind extends Entrant {
+  /** How many of the members are Java servers. */
+  readonly javaMembers: number;
+  /** Ends the names of its rows, in place of the label. */
+  readonly tag?: string;
+}
 
 /** The test harness makes Java start fast. A benchmark needs it to run fast. */
 const JVM = ["-Xmx1g", "-XX:TieredStopAtLevel=4", "-XX:-UseSerialGC"];
@@ -24,25 +30,26 @@ const SETTINGS = {
 };
 const SIDS = [1, 2, 3];
 
-export class BenchEnsemble {
-  readonly kind: Kind;
+export class BenchEnsemble implements Side {
+  readonly label: string;
+  readonly tag: string | undefined;
+  readonly isServer: boolean;
   readonly mixed: Mixed;
 
   private constructor(kind: Kind, mixed: Mixed) {
-    this.kind = kind;
+    this.label = kind.label;
+    this.tag = kind.tag;
+    this.isServer = kind.isServer;
     this.mixed = mixed;
   }
 
-  static async start(kind: Kind, root: string, java: string): Promise<BenchEnsemble> {
-    const dir = join(root, kind);
+  static async start(kind: Kind, dir: string, java: string): Promise<BenchEnsemble> {
     mkdirSync(dir, { recursive: true });
-    const versions = {
-      zkpeer: [OURS, OURS, OURS],
-      java: [java, java, java],
-      mixed: [java, OURS, OURS],
-    };
-    const specs: MemberSpec[] = versions[kind].map((version) => ({ version }));
+    const specs = SIDS.map((sid): MemberSpec => ({
+      version: sid <= kind.javaMembers ? java : OURS,
+    }));
     const mixed = await Mixed.lay(specs, { dir, settings: SETTINGS, jvmArgs: JVM });
+    mixed.launch = kind.launch;
     const made = new BenchEnsemble(kind, mixed);
     await mixed.start(...SIDS);
     await mixed.serving(...SIDS);

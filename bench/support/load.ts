@@ -37,6 +37,12 @@ export interface Burst {
   readonly count: number;
 }
 
+export interface TimedSender {
+  send(): void;
+  /** Waits for all replies; returns the milliseconds that each took. */
+  latencies(): Promise<number[]>;
+}
+
 /** The xid of every request. It must not be one of the protocol's special xids. */
 const XID = 7;
 const EVENT = -1;
@@ -134,32 +140,44 @@ export class LoadConnection {
    * true. Then waits for the replies and returns their number.
    */
   async paced(burst: Burst, everyMs: number, isOver: () => boolean): Promise<number> {
-    let [sent, answered] = [0, 0];
-    let allAnswered = (): void => {};
-    const broken = new Promise<never>((_, failed) => {
-      this.#broken = failed;
-    });
-    this.#frame = (bytes, start) => {
-      if (!this.#isReply(bytes, start)) return;
-      answered += 1;
-      if (answered === sent) allAnswered();
-    };
+    const sender = this.timed(burst);
     const begun = performance.now();
     for (let turn = 1; !isOver(); turn++) {
-      this.#socket.write(burst.bytes);
-      sent += burst.count;
-      const pause = begun + turn * everyMs - performance.now();
-      await Promise.race([wait(Math.max(0, pause)), broken]);
+      sender.send();
+      await wait(Math.max(0, begun + turn * everyMs - performance.now()));
     }
-    await Promise.race([
-      new Promise<void>((done) => {
-        allAnswered = done;
-        if (answered === sent) done();
-      }),
-      broken,
-    ]);
-    this.#broken = () => {};
-    return answered;
+    return (await sender.latencies()).length;
+  }
+
+  /** For a caller that decides when to send, whether earlier bursts are answered or not. */
+  timed(burst: Burst): TimedSender {
+    const sentAt: number[] = [];
+    const latencies: number[] = [];
+    let failure: Error | null = null;
+    let look = (): void => {};
+    this.#broken = (error) => {
+      failure = error;
+      look();
+    };
+    this.#frame = (bytes, start) => {
+      if (!this.#isReply(bytes, start)) return;
+      latencies.push(performance.now() - sentAt[Math.floor(latencies.length / burst.count)]);
+      look();
+    };
+    return {
+      send: () => {
+        sentAt.push(performance.now());
+        this.#socket.write(burst.bytes);
+      },
+      latencies: () =>
+        new Promise((done, failed) => {
+          look = () => {
+            if (failure !== null) failed(failure);
+            else if (latencies.length === sentAt.length * burst.count) done(latencies);
+          };
+          look();
+        }),
+    };
   }
 
   /** Sends one request after another; returns the latency of each in milliseconds. */
@@ -197,6 +215,7 @@ export class LoadConnection {
   /** Ends the session. */
   close(): Promise<void> {
     return new Promise((done) => {
+      if (this.#socket.destroyed) return done();
       this.#broken = () => done();
       const { bytes } = burstOf([{ op: OpCode.closeSession, write: () => {} }]);
       this.#socket.end(bytes);

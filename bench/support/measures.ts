@@ -6,22 +6,25 @@ import { setTimeout as wait } from "node:timers/promises";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { writeCreateRequest, writeSetDataRequest } from "../../lib/records/client.ts";
 import { type Ask, type Burst, burstOf, LoadConnection, type Target } from "./load.ts";
+import type { Expected } from "./table.ts";
 
 export interface Measure {
   readonly name: string;
   readonly title: string;
   readonly unit: string;
   /** The expected ratio ours/Java. */
-  readonly expected: { readonly atLeast: number } | { readonly atMost: number };
+  readonly expected: Expected;
   readonly rounds: number;
-  /** Prepares the rounds. The result runs one round and returns its figure. */
-  readonly prepare: (target: Target, isQuick: boolean) => Promise<Scene>;
+  /** The server that does no work cannot take part. */
+  readonly needsServer?: boolean;
+  /** Prepares the rounds. Several sessions are spread over the targets; one uses the first. */
+  readonly prepare: (targets: readonly Target[], isQuick: boolean) => Promise<Scene>;
 }
 
-export interface Scene {
+export interface Scene<T = number> {
   /** Prepares the next round. Its processor time does not count. */
   readonly ready?: () => Promise<void>;
-  readonly round: () => Promise<number>;
+  readonly round: () => Promise<T>;
   readonly end: () => Promise<void>;
 }
 
@@ -59,7 +62,7 @@ const bursts = (count: number, size: number, ask: (i: number) => Ask): Burst[] =
   times(count, (k) => burstOf(times(size, (i) => ask(k * 137 + i * 31))));
 
 /** Creates the nodes that most measures use, unless an earlier measure has created them. */
-async function nodes(target: Target): Promise<void> {
+export async function nodes(target: Target): Promise<void> {
   const connection = await LoadConnection.open(target);
   await connection.once(
     burstOf([createAsk("/bench"), ...times(NODES, (i) => createAsk(pathOf(i)))]),
@@ -67,7 +70,12 @@ async function nodes(target: Target): Promise<void> {
   await connection.close();
 }
 
+/** Opens sessions, at each of the targets in turn. */
+export const openSpread = (targets: readonly Target[], count: number): Promise<LoadConnection[]> =>
+  Promise.all(times(count, (i) => LoadConnection.open(targets[i % targets.length])));
+
 interface Flood {
+  /** At each member of an ensemble; in all if `depth` is 1. */
   readonly connections: number;
   readonly requests: number;
   readonly bursts: readonly Burst[];
@@ -80,19 +88,19 @@ interface Flood {
  * are unanswered: there both servers stop reading (`globalOutstandingLimit`).
  */
 function flood(plan: Flood): Measure["prepare"] {
-  return async (target, isQuick) => {
-    await nodes(target);
-    const connections = await Promise.all(
-      times(plan.connections, () => LoadConnection.open(target)),
-    );
-    const each = Math.ceil(plan.requests / plan.connections / (isQuick ? 5 : 1));
+  return async (targets, isQuick) => {
+    await nodes(targets[0]);
+    const count = plan.connections * (plan.depth === 1 ? 1 : targets.length);
+    const connections = await openSpread(targets, count);
+    const { count: size } = plan.bursts[0];
+    const each = size * Math.ceil(plan.requests / count / size / (isQuick ? 5 : 1));
     return {
       round: async () => {
         const begun = performance.now();
         await Promise.all(connections.map((one) => one.flood(plan.bursts, each, plan.depth ?? 2)));
         const seconds = (performance.now() - begun) / 1000;
         noErrors(connections);
-        return each * plan.connections / seconds;
+        return each * count / seconds;
       },
       end: async () => void await Promise.all(connections.map((one) => one.close())),
     };
@@ -100,7 +108,7 @@ function flood(plan: Flood): Measure["prepare"] {
 }
 
 function single(burst: Burst, count: number): Measure["prepare"] {
-  return async (target, isQuick) => {
+  return async ([target], isQuick) => {
     await nodes(target);
     const connection = await LoadConnection.open(target);
     const asked = isQuick ? count / 5 : count;
@@ -118,7 +126,7 @@ function single(burst: Burst, count: number): Measure["prepare"] {
 
 /** Milliseconds from a write to the event of the last watcher. */
 function fanOut(watchers: number, writes: number): Measure["prepare"] {
-  return async (target, isQuick) => {
+  return async ([target], isQuick) => {
     await nodes(target);
     const writer = await LoadConnection.open(target);
     const all = await Promise.all(times(watchers, () => LoadConnection.open(target, 120_000)));
@@ -153,7 +161,7 @@ function fanOut(watchers: number, writes: number): Measure["prepare"] {
 
 /** The longest time that another session waits for an answer while a session with this many ends. */
 function ending(ephemerals: number): Measure["prepare"] {
-  return async (target, isQuick) => {
+  return async ([target], isQuick) => {
     await nodes(target);
     const other = await LoadConnection.open(target);
     const get = burstOf([getAsk("/bench/n0")]);
@@ -184,7 +192,7 @@ function ending(ephemerals: number): Measure["prepare"] {
 }
 
 /** New sessions a second, each with its own connection; a few at a time. */
-const sessions = (count: number): Measure["prepare"] => (target, isQuick) => {
+const sessions = (count: number): Measure["prepare"] => ([target], isQuick) => {
   const each = Math.ceil(count / SESSIONS_AT_A_TIME / (isQuick ? 5 : 1));
   const some = async (): Promise<void> => {
     for (let i = 0; i < each; i++) await (await LoadConnection.open(target)).close();
@@ -199,7 +207,7 @@ const sessions = (count: number): Measure["prepare"] => (target, isQuick) => {
   });
 };
 
-function noErrors(connections: readonly LoadConnection[]): void {
+export function noErrors(connections: readonly LoadConnection[]): void {
   const errors = connections.reduce((sum, { errors }) => sum + errors, 0);
   if (errors > 0) throw new Error(`${errors} requests were refused: nothing was measured`);
 }
@@ -233,7 +241,7 @@ export const MEASURES: readonly Measure[] = [
     name: "set-pipelined",
     title: "setData, pipelined (8 connections)",
     unit: "/s",
-    expected: { atLeast: 2 },
+    expected: { atLeast: 3 },
     rounds: 15,
     prepare: flood({
       connections: 8,
@@ -245,7 +253,7 @@ export const MEASURES: readonly Measure[] = [
     name: "set-single",
     title: "setData, one at a time",
     unit: "/s",
-    expected: { atLeast: 1 },
+    expected: { atLeast: 1.3 },
     rounds: 31,
     prepare: single(burstOf([setAsk("/bench/n1")]), 200),
   },
@@ -290,7 +298,7 @@ export const MEASURES: readonly Measure[] = [
     name: "create-pipelined",
     title: "create, pipelined (8 connections)",
     unit: "/s",
-    expected: { atLeast: 2 },
+    expected: { atLeast: 2.5 },
     rounds: 11,
     prepare: flood({
       connections: 8,
@@ -304,6 +312,7 @@ export const MEASURES: readonly Measure[] = [
     unit: "/s",
     expected: { atLeast: 2 },
     rounds: 15,
+    needsServer: true,
     prepare: flood({ connections: 50, requests: 50_000, bursts: MIXED }),
   },
   {
@@ -312,13 +321,14 @@ export const MEASURES: readonly Measure[] = [
     unit: "/s",
     expected: { atLeast: 1 },
     rounds: 11,
+    needsServer: true,
     prepare: sessions(400),
   },
   {
     name: "fan-out",
     title: "one write to the last of 1,000 watchers",
     unit: "ms",
-    expected: { atMost: 1 },
+    expected: { atMost: 0.5 },
     rounds: 9,
     prepare: fanOut(1000, 6),
   },
@@ -328,6 +338,13 @@ export const MEASURES: readonly Measure[] = [
     unit: "ms",
     expected: { atMost: 0.5 },
     rounds: 9,
+    needsServer: true,
     prepare: ending(100_000),
   },
 ];
+
+export function measureOf(name: string): Measure {
+  const measure = MEASURES.find((one) => one.name === name);
+  if (measure === undefined) throw new Error(`there is no measure ${name}`);
+  return measure;
+}

@@ -1,63 +1,98 @@
-// The cost of a large tree: memory with a million znodes, the time to load them at a restart, and
-// the longest time a client waits while a snapshot of them is written.
+// The cost of a large tree: memory with a million znodes or more, the time to load them at a restart,
+// and what clients get while a snapshot of them is written.
 
-import { readdirSync, statSync } from "node:fs";
+import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { burstOf, LoadConnection, type Target } from "./load.ts";
-import { createAsk, getAsk, setAsk } from "./measures.ts";
+import { HostDisk } from "../../lib/host/disk.ts";
+import { wholeSnapshots } from "../../lib/store/snapshot.ts";
+import { inTurn, type Side, sideOf } from "./contest.ts";
+import { type Burst, burstOf, LoadConnection, type Target } from "./load.ts";
+import { createAsk, getAsk, noErrors, openSpread, type Scene, setAsk } from "./measures.ts";
 import { type Contender, residentBytes, type Running } from "./servers.ts";
-
-export interface MillionFigures {
-  /** Bytes, after creating the znodes and after a restart. */
-  readonly memoryLoaded: number;
-  readonly memoryRestarted: number;
-  readonly loadMs: number;
-  /** The longest wait for a getData, without and with a snapshot being written. */
-  readonly quietMs: number;
-  readonly pauseMs: number;
-  readonly snapshotMs: number;
-}
+import { type Expected, type Row, rowsOf, shown } from "./table.ts";
 
 const PER_PARENT = 1000;
-/** Transactions between two snapshots, on average. The count begins again at a restart. */
-const SNAP_COUNT = "4000";
+const MIB = 2 ** 20;
+const NO_SNAPSHOTS = { snapCount: "100000000" };
+const GET = burstOf([getAsk("/million/group-0/node-0000000001")]);
+const setsOf = (count: number): Burst =>
+  burstOf(Array.from({ length: count }, () => setAsk("/million/group-0")));
+const disk = new HostDisk();
+
+/** What the sessions got in one round. */
+interface Served {
+  readonly rate: number;
+  readonly longestMs: number;
+  readonly tookMs: number;
+}
 
 export async function million(
-  contender: Contender,
-  dir: string,
+  contenders: readonly Contender[],
+  root: string,
   count: number,
-  tell: (text: string) => void,
-): Promise<MillionFigures> {
-  // No snapshot while the tree is filled: the next start would then load only the log. Both servers
-  // write a snapshot at each start, so the second start loads one.
-  let running = await contender.start(dir, { snapCount: "10000000" });
-  tell(`${contender.name}: creating ${count} znodes`);
-  await fill(running.target, count);
-  await wait(3000);
-  const memoryLoaded = residentBytes(running.server.pid);
-  await running.server.stop();
-  running = await contender.start(dir, { snapCount: "10000000" });
-  await whenSnapshotStands(running);
-  await running.server.stop();
-  tell(`${contender.name}: restarting`);
-  running = await contender.start(dir, { snapCount: SNAP_COUNT });
-  const loadMs = running.startMs;
-  await whenSnapshotStands(running);
-  await wait(3000);
-  const memoryRestarted = residentBytes(running.server.pid);
-  tell(`${contender.name}: reading while a snapshot is written`);
-  const pauses = await pausesWhileSnapshot(running);
-  await running.server.stop();
-  const figures = { memoryLoaded, memoryRestarted, loadMs, ...pauses };
-  tell(`${contender.name}: ${JSON.stringify(figures)}`);
-  return figures;
+  rounds: number,
+): Promise<Row[]> {
+  const rows: Row[] = [];
+  const add = (name: string, title: string, unit: string, expected: Expected, of: number[][]) =>
+    rows.push(...shown(rowsOf({ name, title, unit, expected }, contenders, of)));
+  const dirs = contenders.map((_, i) => join(root, `million-${i}`));
+  const [created, restarted, starts] = [0, 1, 2].map(() => dirs.map((): number[] => []));
+  const running: Running[] = [];
+  try {
+    for (const [i, contender] of contenders.entries()) {
+      console.error(`  ${contender.label}: creating ${count} znodes`);
+      running[i] = await contender.start(dirs[i], NO_SNAPSHOTS);
+      await fill(running[i].target, count);
+      created[i].push(await memoryAtRest(running[i]));
+    }
+    // The first start reads the log and is not counted. Each start writes a snapshot for the next.
+    for (let round = -1; round < rounds; round++) {
+      for (const [i, contender] of contenders.entries()) {
+        await running[i].server.stop();
+        running[i] = await contender.start(dirs[i]);
+        const memory = await memoryAtRest(running[i]);
+        if (round < 0) continue;
+        starts[i].push(running[i].startMs);
+        restarted[i].push(memory);
+      }
+    }
+    add("memory", `memory, ${count} znodes created`, "MiB", { atMost: 0.6 }, created);
+    add("memory-restarted", "memory after a restart", "MiB", { atMost: 0.3 }, restarted);
+    add("load", "start to first answer with them", "ms", { atMost: 0.6 }, starts);
+
+    const sides = running.map((one, i) => ({ ...sideOf(contenders[i], one), running: one }));
+    const measure = async (sessions: number, burst: Burst, during = nextSnapshot) => {
+      const scene = (side: Side & { running: Running }) =>
+        served(side.running, sessions, burst, during);
+      const { figures } = await inTurn(sides, { warm: 1, counted: rounds }, scene);
+      return (field: keyof Served) => figures.map((all) => all.map((round) => round[field]));
+    };
+    const reads = await measure(1, GET);
+    add("pause", "longest wait during a snapshot", "ms", { value: 20 }, reads("longestMs"));
+    const quiet = await measure(1, GET, someSeconds);
+    add("quiet", "longest wait without one", "ms", null, quiet("longestMs"));
+    add("snapshot", "the snapshot took", "ms", null, reads("tookMs"));
+    for (
+      const [name, sessions, size] of [["one at a time", 1, 1], ["pipelined", 8, 100]] as const
+    ) {
+      const writes = await measure(sessions, setsOf(size));
+      const key = `snapshot-set-${size === 1 ? "single" : "pipelined"}`;
+      add(key, `setData during a snapshot, ${name}`, "/s", { atLeast: 1.5 }, writes("rate"));
+      add(`${key}-pause`, "longest wait then", "ms", { atMost: 1 }, writes("longestMs"));
+      add(`${key}-took`, "the snapshot took then", "ms", null, writes("tookMs"));
+    }
+  } finally {
+    await Promise.all(running.map(({ server }) => server.stop()));
+  }
+  return rows;
 }
 
 export async function fill(target: Target, count: number): Promise<void> {
   const connection = await LoadConnection.open(target, 120_000);
   const parents = Math.ceil(count / PER_PARENT);
   await connection.once(burstOf([createAsk("/million")]));
+  await connection.close();
   await Promise.all([0, 1].map(async (lane) => {
     const connection = await LoadConnection.open(target, 120_000);
     for (let parent = lane; parent < parents; parent += 2) {
@@ -71,69 +106,91 @@ export async function fill(target: Target, count: number): Promise<void> {
     if (connection.errors > 0) throw new Error(`${connection.errors} creates were refused`);
     await connection.close();
   }));
-  await connection.close();
 }
 
-async function pausesWhileSnapshot(
-  running: Running,
-): Promise<Pick<MillionFigures, "quietMs" | "pauseMs" | "snapshotMs">> {
-  const [reader, writer] = await Promise.all([
-    LoadConnection.open(running.target, 120_000),
-    LoadConnection.open(running.target, 120_000),
-  ]);
-  const get = burstOf([getAsk("/million/group-1/node-0000000001")]);
-  const set = burstOf(Array.from({ length: 50 }, () => setAsk("/million/group-2")));
-  await reader.oneAtATime(get, 2000); // warms up
-  let isOver = false;
-  const waits: { readonly at: number; readonly ms: number }[] = [];
-  const reading = (async () => {
-    while (!isOver) {
-      const ms = await reader.once(get);
-      waits.push({ at: performance.now(), ms });
-    }
-  })();
+/** In MiB. */
+async function memoryAtRest(running: Running): Promise<number> {
+  await whenNoSnapshotRuns(running);
   await wait(3000);
-  const quietMs = longestOf(waits);
-  const before = snapshotNames(running).length;
-  let begun = 0;
-  while (snapshotNames(running).length === before) {
-    begun = performance.now();
-    await writer.once(set);
-  }
-  const stood = await whenSnapshotStands(running);
-  isOver = true;
-  await reading;
-  const during = waits.filter(({ at }) => at >= begun && at <= stood + 100);
-  const pauseMs = longestOf(during);
-  await Promise.all([reader.close(), writer.close()]);
-  return { quietMs, pauseMs, snapshotMs: stood - begun };
+  return residentBytes(running.server.pid) / MIB;
 }
 
-const longestOf = (waits: readonly { readonly ms: number }[]): number =>
-  waits.reduce((max, { ms }) => Math.max(max, ms), 0);
+/** Resolves when the time to measure begins, with a function that says whether it is over. */
+type Period = (running: Running) => Promise<() => boolean>;
+
+const someSeconds: Period = () => {
+  const end = performance.now() + 2000;
+  return Promise.resolve(() => performance.now() > end);
+};
+
+/** Writes until the server begins a snapshot. */
+const nextSnapshot: Period = async (running) => {
+  const before = newestWhole(running);
+  const writer = await LoadConnection.open(running.target);
+  const sets = setsOf(500);
+  while (snapshotNames(running).length === 1) await writer.once(sets);
+  writer.destroy();
+  return () => newestWhole(running) !== before;
+};
+
+/** Each session sends a burst, waits for its replies, and sends the next. */
+async function served(
+  running: Running,
+  sessions: number,
+  burst: Burst,
+  during: Period,
+): Promise<Scene<Served>> {
+  const connections = await openSpread([running.target], sessions);
+  return {
+    round: async () => {
+      const hasEnded = await during(running);
+      const begun = performance.now();
+      let [isOver, count, longestMs] = [false, 0, 0];
+      await Promise.all([
+        until(running, () => isOver = hasEnded()),
+        ...connections.map(async (connection) => {
+          do {
+            const ms = await connection.once(burst);
+            longestMs = Math.max(longestMs, ms);
+            count += burst.count;
+          } while (!isOver);
+        }),
+      ]);
+      const tookMs = performance.now() - begun;
+      noErrors(connections);
+      await whenNoSnapshotRuns(running);
+      return { rate: 1000 * count / tookMs, longestMs, tookMs };
+    },
+    end: async () => void await Promise.all(connections.map((one) => one.close())),
+  };
+}
 
 const folderOf = (running: Running): string => join(running.dataDir, "version-2");
 
 const snapshotNames = (running: Running): string[] =>
   readdirSync(folderOf(running)).filter((name) => name.startsWith("snapshot."));
 
-/** Waits until the newest snapshot is complete and has its final name; returns the time of that. */
-async function whenSnapshotStands(running: Running): Promise<number> {
-  const deadline = performance.now() + 120_000;
-  let lastSize = -1;
-  let since = performance.now();
-  while (performance.now() < deadline) {
-    const names = snapshotNames(running);
-    const sizes = names.map((name) => statSync(join(folderOf(running), name)).size);
-    const size = sizes.reduce((sum, one) => sum + one, 0);
-    const now = performance.now();
-    if (size !== lastSize) {
-      lastSize = size;
-      since = now;
-    } else if (now - since > 1500 && !names.some((name) => name.endsWith(".tmp"))) {
-      return since;
+const newestWhole = (running: Running): string =>
+  wholeSnapshots(disk, folderOf(running), 1)[0].name;
+
+/**
+ * Leaves only the newest snapshot, and flushes it. Java does not flush its snapshots, and the system
+ * would write them during the round of another server.
+ */
+async function whenNoSnapshotRuns(running: Running): Promise<void> {
+  const whole = () => wholeSnapshots(disk, folderOf(running));
+  await until(running, () => whole().length === snapshotNames(running).length);
+  const [newest, ...older] = whole();
+  for (const { path } of older) rmSync(path);
+  disk.rewrite(newest.path, 0, 0);
+}
+
+async function until({ server }: Running, isFinished: () => boolean): Promise<void> {
+  const deadline = performance.now() + 300_000;
+  do {
+    if (performance.now() > deadline) {
+      throw new Error(`${server.name} does not finish its snapshot`);
     }
-    await wait(20);
-  }
-  throw new Error(`${running.server.name} does not finish its snapshot`);
+    await wait(50);
+  } while (!isFinished());
 }

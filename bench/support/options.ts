@@ -3,6 +3,7 @@
 
 import process from "node:process";
 import {
+  columns,
   type CommandSpec,
   helpText,
   type OptionRow,
@@ -44,6 +45,16 @@ export function namesOf(text: string | null, known: readonly string[]): readonly
     ? names
     : refuse(`there is no measurement ${unknown}; there are ${known.join(", ")}`);
 }
+
+/** The end of the help of a benchmark that compares servers. */
+export const helpOf = (measurements: readonly { name: string; title: string }[]): string =>
+  `The measurements:
+${columns(measurements.map(({ name, title }) => [name, title]), "  ")}
+The servers are measured in turn, in short rounds. A figure is the median of
+its rounds. \`ratio\` is our figure divided by Java's, and \`CPU\` the same for
+processor time. Run it on an idle machine. See docs/performance.md.`;
+
+export const wordsOf = (text: string): string[] => text.split(" ").filter((word) => word !== "");
 
 export function refuse(why: string): never {
   console.error(`bench: ${why}`);

@@ -1,12 +1,13 @@
-// The two servers that are compared, each in the way its users run it: Java's with its full
-// compiler and default garbage collector, ours on one of its runtimes. Both have the same settings.
+// The servers that are compared, each in the way its users run it: Java's with its full
+// compiler and default garbage collector, ours on one of its runtimes. All have the same settings.
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { startChild } from "../../tests/support/child.ts";
 import { asServer, freePorts, type TestServer } from "../../tests/support/java.ts";
 import type { JavaDist } from "../../tests/support/java_dist.ts";
-import { type Runtime, startZkpeer } from "../../tests/support/zkpeer.ts";
+import { startZkpeer } from "../../tests/support/zkpeer.ts";
+import type { Entrant } from "./entrants.ts";
 import { LoadConnection, type Target } from "./load.ts";
 
 const HOST = "127.0.0.1";
@@ -18,10 +19,10 @@ export interface Secured {
   readonly authority: string;
 }
 
-/** How to start one of the two servers in its own folder. */
+/** How to start one of the servers in its own folder. */
 export interface Contender {
-  readonly name: "java" | "zkpeer" | "other zkpeer";
   readonly label: string;
+  readonly isServer: boolean;
   start(dir: string, settings?: Readonly<Record<string, string>>, tls?: Secured): Promise<Running>;
 }
 
@@ -35,7 +36,7 @@ export interface Running {
 
 export function javaContender(dist: JavaDist, jvmArgs: readonly string[]): Contender {
   return {
-    name: "java",
+    isServer: true,
     label: `Java ${dist.version} ${jvmArgs.join(" ")}`,
     start: (dir, settings, tls) =>
       started(dir, settings, tls, ({ cfg, port }) => {
@@ -55,31 +56,16 @@ export function javaContender(dist: JavaDist, jvmArgs: readonly string[]): Conte
   };
 }
 
-/** `checkout`: the folder of another version of zkpeer. */
-export function ownContender(
-  runtime: Runtime,
-  runtimeArgs: readonly string[],
-  checkout?: string,
-): Contender {
-  const on = `${runtime === "node" ? "node with tsx" : "deno"} ${runtimeArgs.join(" ")}`;
+export function ownContender({ label, launch, isServer }: Entrant): Contender {
   return {
-    name: checkout === undefined ? "zkpeer" : "other zkpeer",
-    label: `zkpeer ${checkout === undefined ? "" : `of ${checkout} `}on ${on}`,
+    label,
+    isServer,
     start: (dir, settings, tls) =>
       started(
         dir,
         settings,
         tls,
-        ({ cfg, port }) =>
-          startZkpeer({
-            dir,
-            cfg,
-            clientHost: HOST,
-            clientPort: port,
-            runtime,
-            runtimeArgs,
-            checkout,
-          }),
+        ({ cfg, port }) => startZkpeer({ ...launch, dir, cfg, clientHost: HOST, clientPort: port }),
       ),
   };
 }

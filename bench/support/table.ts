@@ -26,9 +26,44 @@ export function median(figures: readonly number[]): number {
   return sorted.length % 2 === 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2;
 }
 
-/** `ours` and `java` are the figures of both servers in the order of the rounds. */
-export function rowOf(
-  facts: Pick<Row, "name" | "title" | "unit" | "expected">,
+/** `share` is in percent. */
+export const percentile = (sorted: Float64Array, share: number): number =>
+  sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share / 100))];
+
+export type Facts = Pick<Row, "name" | "title" | "unit" | "expected">;
+
+/**
+ * A row for each side but the last, with which they are compared. Only the first has a target.
+ * `figures` and `seconds` of processor time are by side.
+ */
+export function rowsOf(
+  facts: Facts,
+  sides: readonly { readonly label: string; readonly tag?: string }[],
+  figures: readonly (readonly number[])[],
+  seconds?: readonly number[],
+): Row[] {
+  const last = sides.length - 1;
+  return sides.slice(0, last).map(({ label, tag = label }, i) => {
+    const further = {
+      ...facts,
+      name: `${facts.name}, ${tag}`,
+      title: `  ${label}`,
+      expected: null,
+    };
+    const row = rowOf(i === 0 ? facts : further, figures[i], figures[last]);
+    return { ...row, processorRatio: seconds === undefined ? null : seconds[i] / seconds[last] };
+  });
+}
+
+/** Shows rows on standard error while a benchmark goes on, and returns them. */
+export function shown(rows: Row[]): Row[] {
+  for (const line of tableOf(rows).trimEnd().split("\n").slice(1)) console.error(`  ${line}`);
+  return rows;
+}
+
+/** `ours` and `theirs` are the figures of both servers in the order of the rounds. */
+function rowOf(
+  facts: Facts,
   ours: readonly number[],
   theirs: readonly number[],
 ): Row {

@@ -9,13 +9,15 @@ import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
 import { fourLetter, type TestServer } from "./java.ts";
 import { type Ensemble, ensemble, type EnsembleOptions, type MemberSpec } from "./java_ensemble.ts";
-import { startZkpeer } from "./zkpeer.ts";
+import { type Launch, startZkpeer } from "./zkpeer.ts";
 
 /** `external` stands for a server of ours, as in java_ensemble.ts. */
 export const OURS = "external";
 
 export class Mixed {
   readonly layout: Ensemble;
+  /** What runs as our members. */
+  launch: Launch = {};
   readonly #ours = new Map<number, TestServer>();
 
   constructor(layout: Ensemble) {
@@ -47,7 +49,14 @@ export class Mixed {
       const { dir, host, clientPort } = this.layout.member(sid);
       const cfgFile = join(dir, "zoo.cfg"); // a server changes it after a reconfig
       const cfg = existsSync(cfgFile) ? readFileSync(cfgFile, "utf8") : this.layout.cfg(sid);
-      const server = startZkpeer({ dir, cfg, clientHost: host, clientPort, myid: sid });
+      const server = startZkpeer({
+        ...this.launch,
+        dir,
+        cfg,
+        clientHost: host,
+        clientPort,
+        myid: sid,
+      });
       this.#ours.set(sid, server);
     }
   }

@@ -381,7 +381,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: "a torn record at the end of the log is accepted",
     file: "store/log_reader.ts",
     changes: [[
-      "checksumHigh !== 0 || adler32(ADLER32_START, window.bytes, start, stop) !== checksum",
+      "checksumHigh !== 0 || adler32OfView(ADLER32_START, window.view, start, stop) !== checksum",
       "checksumHigh !== 0",
     ], ["if (window.bytes[stop] !== RECORD_END) return", "if (stop < 0) return"]],
   },
@@ -477,10 +477,10 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a snapshot is read without the data of its ephemerals",
-    file: "tree/loader.ts",
+    file: "tree/node_store.ts",
     changes: [[
-      "store.make(path, data, this.#useAcl(aclId), stat);",
-      "store.make(path, stat.ephemeralOwner === 0n ? data : null, this.#useAcl(aclId), stat);",
+      "const length = view.getInt32(dataAt);",
+      "const length = view.getBigInt64(statAt + At.owner) === 0n ? view.getInt32(dataAt) : -1;",
     ]],
   },
   {

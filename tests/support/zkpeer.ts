@@ -15,7 +15,20 @@ const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 /** The runtime of this test. */
 export const ownRuntime: Runtime = "Deno" in globalThis ? "deno" : "node";
 
-export interface ZkpeerOptions {
+/** What runs as the server. */
+export interface Launch {
+  readonly runtime?: Runtime;
+  /** The binary of the runtime, if it is not the usual one. */
+  readonly executable?: string;
+  /** Arguments for the runtime before the script's name, such as `["--expose-gc"]`. */
+  readonly runtimeArgs?: readonly string[];
+  /** Another checkout of zkpeer whose server runs; this one by default. */
+  readonly checkout?: string;
+  /** Another script in place of our command line. */
+  readonly script?: string;
+}
+
+export interface ZkpeerOptions extends Launch {
   /** The server's folder, with zoo.cfg, data and the log. */
   readonly dir: string;
   /** The content of zoo.cfg. */
@@ -27,12 +40,7 @@ export interface ZkpeerOptions {
   readonly myid?: number;
   /** Additional arguments of `zkpeer serve`, such as `["--set", "key=value"]`. */
   readonly args?: readonly string[];
-  readonly runtime?: Runtime;
-  /** Arguments for the runtime before the script's name, such as `["--expose-gc"]`. */
-  readonly runtimeArgs?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Another checkout of zkpeer whose server runs; this one by default. */
-  readonly checkout?: string;
   /** The file for the server's output; `server.log` in `dir` by default. */
   readonly logTo?: string;
 }
@@ -47,6 +55,8 @@ export function startZkpeer(options: ZkpeerOptions): TestServer {
   const cfgFile = join(dir, "zoo.cfg");
   writeFileSync(cfgFile, cfg);
   const command = zkpeerCommand(runtime, options.runtimeArgs, checkout);
+  if (options.executable !== undefined) command[0] = options.executable;
+  if (options.script !== undefined) command[command.length - 1] = options.script;
   const child = startChild([...command, "serve", cfgFile, ...(options.args ?? [])], {
     logFile: options.logTo ?? join(dir, "server.log"),
     cwd: checkout,

@@ -1,0 +1,71 @@
+// Which servers of ours a benchmark measures: zkpeer on one or more runtimes, the zkpeer of another
+// checkout, and the server that does no work (idle_server.ts).
+
+import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { OptionValues } from "../../lib/cli/args.ts";
+import { type Launch, ownRuntime } from "../../tests/support/zkpeer.ts";
+import { refuse, wordsOf } from "./options.ts";
+
+export interface Entrant {
+  readonly label: string;
+  readonly launch: Launch;
+  /** False: it has no tree and no elections, so only its requests can be measured. */
+  readonly isServer: boolean;
+}
+
+export const ENTRANT_OPTIONS = [
+  { name: "runtime", value: "NAME,...", help: "what runs our servers: deno, node, or node@24" },
+  { name: "runtime-args", value: "ARGS", help: "arguments of that runtime" },
+  { name: "beside", value: "DIR", help: "also measure the zkpeer of another checkout" },
+  { name: "limit", help: "also measure a server that only reads, flushes and answers" },
+] as const;
+
+const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+
+/** The first one is zkpeer on the first runtime. */
+export function entrantsOf(options: OptionValues<typeof ENTRANT_OPTIONS>): Entrant[] {
+  const runtimeArgs = wordsOf(options["runtime-args"] ?? "");
+  const entrants = (options.runtime ?? ownRuntime).split(",").map((name): Entrant => ({
+    label: ["zkpeer on", name, ...runtimeArgs].join(" "),
+    launch: { ...launchOf(name), runtimeArgs },
+    isServer: true,
+  }));
+  const [first] = entrants;
+  if (options.beside !== null) entrants.push(ofCheckout(first, options.beside));
+  if (options.limit) {
+    const launch = { ...first.launch, script: here("./idle_server.ts") };
+    entrants.push({ label: "a server that does no work", launch, isServer: false });
+  }
+  return entrants;
+}
+
+/** The zkpeer in `dir`, on the same runtime. */
+export function ofCheckout({ launch }: Entrant, dir: string): Entrant {
+  const checkout = resolve(dir);
+  if (!existsSync(join(checkout, "lib", "cli", "main.ts"))) {
+    refuse(`${checkout} is not a checkout of zkpeer`);
+  }
+  return { label: `zkpeer of ${checkout}`, launch: { ...launch, checkout }, isServer: true };
+}
+
+function launchOf(name: string): Launch {
+  if (name === "deno") return { runtime: name };
+  if (!/^node(@\d[\d.]*)?$/.test(name)) {
+    refuse(`--runtime takes deno, node, or a release such as node@24, not "${name}"`);
+  }
+  if (!existsSync(here("../../node_modules/tsx"))) refuse("Node needs `npm install` first");
+  return { runtime: "node", executable: name === "node" ? undefined : installed(name) };
+}
+
+/** The binary in the npm package `node`. */
+function installed(release: string): string {
+  const prefix = here(`../../.cache/${release.replace("@", "-")}`);
+  const binary = join(prefix, "node_modules", "node", "bin", "node");
+  if (existsSync(binary)) return binary;
+  console.error(`  installing ${release}`);
+  spawnSync("npm", ["install", "--prefix", prefix, "--no-save", release], { stdio: "ignore" });
+  return existsSync(binary) ? binary : refuse(`npm cannot install ${release}; is it a release?`);
+}
