@@ -11,8 +11,10 @@ import type { Connection, ConnectionOutput } from "./connection.ts";
 import type { FlowControl } from "./flow.ts";
 import type { Meters, ServerStats, Tally } from "./stats.ts";
 
-/** Most buffers kept for the next turn. One that grew beyond the second limit is not kept. */
-const POOL_MAX = 64;
+/** A buffer starts small, because one write may send an event to thousands of connections. */
+const BUFFER_START = 512;
+/** Bytes of buffers kept for the next turn. One that grew beyond the second limit is not kept. */
+const POOL_MAX = 16 * 1024 * 1024;
 const BUFFER_MAX = 256 * 1024;
 
 export interface OutboxDeps {
@@ -35,6 +37,7 @@ export class Outbox implements ConnectionOutput {
   /** Connections with something to send or to close at the end of the turn. */
   readonly #dirty: Connection[] = [];
   readonly #pool: Output[] = [];
+  #pooledBytes = 0;
   readonly #blocks = new Blocks();
 
   constructor(deps: OutboxDeps) {
@@ -47,7 +50,9 @@ export class Outbox implements ConnectionOutput {
   }
 
   lend(conn: Connection): Output {
-    const out = this.#pool.pop() ?? new Output(4096);
+    const kept = this.#pool.pop();
+    this.#pooledBytes -= kept?.capacity ?? 0;
+    const out = kept ?? new Output(BUFFER_START);
     conn.out = out;
     this.#dirty.push(conn);
     return out;
@@ -107,11 +112,17 @@ export class Outbox implements ConnectionOutput {
       if (out !== null) {
         conn.out = null;
         if (conn.state !== "closed" && out.size > 0) this.#flow.send(conn, this.#blocks.take(out));
-        out.reset();
-        if (this.#pool.length < POOL_MAX && out.capacity <= BUFFER_MAX) this.#pool.push(out);
+        this.#keep(out);
       }
       if (conn.state === "closing") conn.client.close();
     }
     dirty.length = 0;
+  }
+
+  #keep(out: Output): void {
+    out.reset();
+    if (out.capacity > BUFFER_MAX || this.#pooledBytes + out.capacity > POOL_MAX) return;
+    this.#pool.push(out);
+    this.#pooledBytes += out.capacity;
   }
 }
