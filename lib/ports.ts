@@ -146,8 +146,11 @@ export interface Disk {
   isWritable(dir: string): boolean;
   /** Length in bytes; null when there is no such file. */
   size(path: string): number | null;
-  /** Bytes of a file or of a part of it; fewer than requested at its end. The caller owns them. */
-  read(path: string, from?: number, length?: number): Uint8Array;
+  /**
+   * Bytes of a file or of a part of it; fewer than requested at its end. The caller owns them. The
+   * disk may put them into `spare`, which must have room for them.
+   */
+  read(path: string, from?: number, length?: number, spare?: Uint8Array): Uint8Array;
   truncate(path: string, length: number): void;
   /** Succeeds when there is no such file. What is written to `path` afterwards is a new file. */
   remove(path: string): void;

@@ -147,11 +147,12 @@ export class HostDisk implements Disk {
     }
   }
 
-  read(path: string, from = 0, length?: number): Uint8Array {
+  read(path: string, from = 0, length?: number, spare?: Uint8Array): Uint8Array {
     return attempt("reading", path, () =>
       withHandle(path, "r", (handle) => {
         const left = Math.max(0, fs.fstatSync(handle).size - from);
-        const bytes = new Uint8Array(length === undefined ? left : Math.min(left, length));
+        const size = length === undefined ? left : Math.min(left, length);
+        const bytes = spare?.subarray(0, size) ?? new Uint8Array(size);
         let filled = 0;
         while (filled < bytes.length) {
           const count = fs.readSync(handle, bytes, filled, bytes.length - filled, from + filled);

@@ -20,7 +20,7 @@ import {
   TEMPORARY,
 } from "./names.ts";
 import { SNAPPY_MAGIC, unsnappySource } from "./snappy.ts";
-import { fileSource, type Source, Window } from "./window.ts";
+import { fileSource, RecyclingWindow, type Source, type Window } from "./window.ts";
 
 export const SNAPSHOT_MAGIC = 0x5a4b534e;
 export const SNAPSHOT_VERSION = 2;
@@ -38,7 +38,7 @@ const CANDIDATES = 100;
 export interface SnapshotSink {
   session(id: SessionId, timeoutMs: number): void;
   acl(id: bigint, list: readonly ACL[] | null): void;
-  /** `data` is a view that stays valid. */
+  /** `data` is a view that is valid only during the call. */
   node(path: string, data: Uint8Array | null, aclId: bigint, stat: StatPersisted): void;
   /** Gets each node before it is decoded. True: the sink has taken it, and `node` is not called. */
   record?(view: DataView, at: number): boolean;
@@ -79,7 +79,9 @@ export function* readSnapshotSteps(
   path: string,
   sink: SnapshotSink,
 ): Generator<number, SnapshotTail, void> {
-  const reader = new SnapshotReader(unpackedSource(disk, path), disk.size(path) ?? 0, path);
+  const isPlain = compressionOf(path) === "none";
+  const source = isPlain ? fileSource(disk, path, 0, true) : unpackedSource(disk, path);
+  const reader = new SnapshotReader(source, disk.size(path) ?? 0, path);
   try {
     return yield* reader.read(sink);
   } catch (error) {
@@ -161,7 +163,7 @@ class SnapshotReader {
 
   constructor(source: Source, fileSize: number, path: string) {
     const packing: Compression = compressionOf(path);
-    this.#window = new Window(source);
+    this.#window = new RecyclingWindow(source);
     this.#path = path;
     this.isPacked = packing !== "none";
     // An impossible length must not make us read the whole file to find that out.

@@ -1,6 +1,7 @@
 // A moving window over bytes that arrive in pieces: large files, unpacked streams. Bytes that were
-// returned stay valid, because no piece is written to again.
+// returned stay valid, because no piece is written to again. A RecyclingWindow is the exception.
 
+import { Output } from "../codec/output.ts";
 import type { Disk } from "../ports.ts";
 
 /** Returns the next piece, or null at the end. Pieces are not empty, and the window owns them. */
@@ -8,11 +9,16 @@ export type Source = () => Uint8Array | null;
 
 const PIECE = 1 << 18;
 
-/** Returns the bytes of a file from `from` on. */
-export function fileSource(disk: Disk, path: string, from = 0): Source {
+/**
+ * Returns the bytes of a file from `from` on. `isRecycled` is for a {@link RecyclingWindow}: a piece
+ * is then valid only until the next one is read.
+ */
+export function fileSource(disk: Disk, path: string, from = 0, isRecycled = false): Source {
   let at = from;
+  let spare: Uint8Array | undefined;
   return () => {
-    const piece = disk.read(path, at, PIECE);
+    const piece = disk.read(path, at, PIECE, spare);
+    if (isRecycled && piece.length === PIECE) spare = piece;
     at += piece.length;
     return piece.length === 0 ? null : piece;
   };
@@ -45,19 +51,25 @@ export class Window {
 
   /** Whether there are `count` more bytes. Reads as many pieces as necessary. */
   has(count: number): boolean {
-    let left = this.bytes.length - this.at;
-    if (left >= count) return true;
-    const pieces: Uint8Array[] = left === 0 ? [] : [this.bytes.subarray(this.at)];
-    while (left < count) {
-      const piece = this.#source();
-      if (piece === null) break;
-      pieces.push(piece);
-      left += piece.length;
-    }
+    if (this.left >= count) return true;
+    const bytes = this.extend(this.bytes.subarray(this.at), count, this.#source);
     this.#base += this.at;
     this.at = 0;
-    this.#show(pieces.length === 1 ? pieces[0] : joined(pieces, left));
-    return left >= count;
+    this.#show(bytes);
+    return bytes.length >= count;
+  }
+
+  /** `rest` with further pieces after it, until there are `count` bytes or no more pieces. */
+  protected extend(rest: Uint8Array, count: number, source: Source): Uint8Array {
+    const pieces = rest.length === 0 ? [] : [rest];
+    let length = rest.length;
+    while (length < count) {
+      const piece = source();
+      if (piece === null) break;
+      pieces.push(piece);
+      length += piece.length;
+    }
+    return pieces.length === 1 ? pieces[0] : joined(pieces, length);
   }
 
   /** The int `ahead` bytes after the current position. Call `has` before. */
@@ -72,6 +84,26 @@ export class Window {
   #show(bytes: Uint8Array): void {
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  }
+}
+
+/**
+ * A window that uses the same memory again and again: its bytes are valid until it moves. Pieces
+ * that are freed while a tree grows leave gaps between its pages, which the process keeps.
+ */
+export class RecyclingWindow extends Window {
+  readonly #memory = new Output();
+
+  protected override extend(rest: Uint8Array, count: number, source: Source): Uint8Array {
+    const memory = this.#memory;
+    memory.rewind(0);
+    memory.raw(rest);
+    while (memory.size < count) {
+      const piece = source();
+      if (piece === null) break;
+      memory.raw(piece);
+    }
+    return memory.view();
   }
 }
 
