@@ -247,8 +247,11 @@ export class HostDisk implements Disk {
       withOpen(file, over, (handle) => {
         file.isDirty = true;
         file.unflushed += bytes.length;
-        const isShort = done === undefined && bytes.length <= SHORT_WRITE;
-        if (isShort) writeNow(handle, bytes, at, over);
+        if (done !== undefined) {
+          // Deno ends a write before the event loop turns. A caller that goes on from `done`, as a
+          // snapshot does, would keep every client waiting.
+          writeAll(handle, bytes, 0, at, (error, doing) => setImmediate(over, error, doing));
+        } else if (bytes.length <= SHORT_WRITE) writeNow(handle, bytes, at, over);
         else writeAll(handle, bytes, 0, at, over);
       });
     }, done);

@@ -20,14 +20,13 @@ import type { Tree } from "../tree/tree.ts";
 import { DIGEST_VERSION } from "../txn/txn.ts";
 import { type Compression, join, snapshotName, TEMPORARY } from "./names.ts";
 import { SNAPSHOT_DBID, SNAPSHOT_MAGIC, SNAPSHOT_VERSION } from "./snapshot.ts";
+import { SLICE, type SnapshotPace } from "./snapshot_pace.ts";
 import { snappyChunks, snappyHeader } from "./snappy.ts";
 
-/** Unpacked bytes of a slice. They take less than a millisecond, and a little more when packed. */
-const SLICE = 1 << 16;
 /**
  * A flush follows after this many bytes, so that a flush of the log never waits for too much data.
  */
-const FLUSH_EVERY = 1 << 23;
+const FLUSH_EVERY = 1 << 21;
 
 /** The optional sections to write. */
 export interface SnapshotSections {
@@ -38,6 +37,8 @@ export interface SnapshotSections {
 
 export interface SnapshotOptions extends SnapshotSections {
   readonly compression: Compression;
+  /** Without it, one slice follows the other. */
+  readonly pace?: SnapshotPace;
   /** Calls `go` when the log is durable up to `zxid`; at once if it is. */
   afterDurable(zxid: Zxid, go: () => void): void;
 }
@@ -106,8 +107,15 @@ export class SnapshotWriter {
   }
 
   #next(): void {
+    const { pace } = this.#options;
+    if (pace === undefined) this.#writeSlice(SLICE);
+    else pace.next((size) => this.#writeSlice(size));
+  }
+
+  #writeSlice(size: number): void {
+    if (this.#isOver) return;
     const out = this.#out;
-    const isLast = this.#dump.fill(out, SLICE);
+    const isLast = this.#dump.fill(out, size);
     if (isLast) writeSnapshotTail(out, this.#sum, this.#tree, this.#options);
     else this.#sum = adler32OfView(this.#sum, out.dataView, 0, out.size);
     const bytes = this.#packer(out.view(), isLast);

@@ -7,6 +7,7 @@ import { hex, type Zxid } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { StoreOptions, StorePorts } from "./options.ts";
+import { SnapshotPace } from "./snapshot_pace.ts";
 import { type SnapshotInfo, SnapshotWriter } from "./snapshot_writer.ts";
 
 export type SnapshotDone = (result: SnapshotInfo | Fault) => void;
@@ -50,6 +51,7 @@ export class Snapshots {
       digest: this.#options.digestEnabled,
       lastZxid: this.#options.serializeLastProcessedZxid,
       afterDurable,
+      pace: new SnapshotPace(clock, tree),
     } as const;
     const writer = new SnapshotWriter(disk, dir, tree, options, (result) => {
       this.#running = null;
