@@ -14,7 +14,7 @@ import type { SnapshotDigest } from "../records/disk.ts";
 import { TreeLoader } from "../tree/loader.ts";
 import { charsetOfDigest, type LocaleCharset } from "../tree/locale_digest.ts";
 import { Tree, type TreeOptions } from "../tree/tree.ts";
-import { decodeTxn, type Txn } from "../txn/txn.ts";
+import { copyTxn, type Txn } from "../txn/txn.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import { LogHistory, type OddEnd } from "./log_history.ts";
 import { LOG_HEADER_SIZE, type LogRecord } from "./log_reader.ts";
@@ -276,7 +276,7 @@ function loadSnapshot(disk: Disk, dir: string, treeOptions: TreeOptions): Loaded
 
 function decode(record: LogRecord, file: DataFile | null): Txn {
   try {
-    return decodeTxn(record.entry.slice());
+    return copyTxn(record.entry);
   } catch (cause) {
     if (!isFault(cause)) throw cause;
     throw new Fault("CORRUPT", `a transaction cannot be decoded: ${cause.message}`, {

@@ -18,6 +18,8 @@ export class TreeLoader {
   readonly #store: NodeStore;
   readonly #sessions: [SessionId, number][] = [];
   readonly #aclIds = new Map<bigint, number>();
+  /** Most nodes have the list of the node before. */
+  #lastAcl: { id: bigint; known: number | undefined } = { id: -1n, known: OPEN_ACL_ID };
   #hasRoot = false;
   #lost = 0;
 
@@ -92,7 +94,10 @@ export class TreeLoader {
   }
 
   #useAcl(id: bigint): number {
-    const known = id === -1n ? OPEN_ACL_ID : this.#aclIds.get(id);
+    if (id !== this.#lastAcl.id) {
+      this.#lastAcl = { id, known: id === -1n ? OPEN_ACL_ID : this.#aclIds.get(id) };
+    }
+    const { known } = this.#lastAcl;
     if (known === undefined) {
       this.#lost += 1;
       return this.#store.acls.useLost();
