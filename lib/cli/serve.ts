@@ -2,6 +2,7 @@
 // Connects the peer to this machine, prints its log, and shuts it down when a signal asks for that.
 
 import type { Fault } from "../base/errors.ts";
+import { tuneEngine } from "../host/engine.ts";
 import { lockedBy } from "../host/folder_lock.ts";
 import { probePort } from "../host/network.ts";
 import {
@@ -36,6 +37,7 @@ export async function run(args: string[], io: CliIo): Promise<number> {
   const order = readServe(args, io);
   if (typeof order === "number") return order;
   if (order.isCheck) return checkConfig(order, io);
+  await tuneEngine();
   const { config } = order;
   const log = new Log(io, {
     levels: order.levels,

@@ -2,7 +2,7 @@
 // treat both alike. Uses the runtime of the test by default.
 
 import { spawnSync } from "node:child_process";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { startChild } from "./child.ts";
@@ -75,7 +75,11 @@ export function zkpeerCommand(
   checkout: string = root,
 ): string[] {
   const main = join(checkout, "lib", "cli", "main.ts");
-  if (runtime === "deno") return [denoPath(), "run", "-A", "--no-check", ...runtimeArgs, main];
+  if (runtime === "deno") {
+    const hasFlags = runtimeArgs.some(isV8Flags); // Deno takes this option once
+    const flags = hasFlags ? [] : taskFlags(checkout);
+    return [denoPath(), "run", "-A", "--no-check", ...flags, ...runtimeArgs, main];
+  }
   return [
     ownRuntime === "node" ? process.execPath : "node",
     "--import",
@@ -83,6 +87,14 @@ export function zkpeerCommand(
     ...runtimeArgs,
     main,
   ];
+}
+
+const isV8Flags = (word: string): boolean => word.startsWith("--v8-flags");
+
+/** The engine's flags in `deno task zkpeer`, so that a server runs as it does for users. */
+function taskFlags(checkout: string): string[] {
+  const task = JSON.parse(readFileSync(join(checkout, "deno.json"), "utf8")).tasks.zkpeer;
+  return (task.command ?? task).split(" ").filter(isV8Flags);
 }
 
 let deno: string | undefined;
