@@ -19,10 +19,26 @@ export interface Target {
   readonly authority?: string;
 }
 
-/** Calls `ready` when the connection can be used, over TLS after the handshake. */
-function dial({ host, port, authority }: Target, ready: () => void): Socket {
-  if (authority === undefined) return connect(port, host, ready);
-  return connectTls({ host, port, ca: authority, checkServerIdentity: () => undefined }, ready);
+/** All plain connections read into this, one after another. */
+const shared = new Uint8Array(1 << 16);
+
+/**
+ * Calls `ready` when the connection can be used, over TLS after the handshake. A chunk is valid
+ * only during the call of `data`.
+ */
+function dial(
+  { host, port, authority }: Target,
+  ready: () => void,
+  data: (chunk: Uint8Array) => void,
+): Socket {
+  const callback = (length: number): boolean => {
+    data(shared.subarray(0, length));
+    return true;
+  };
+  const socket = authority === undefined
+    ? connect({ host, port, onread: { buffer: shared, callback } }, ready)
+    : connectTls({ host, port, ca: authority, checkServerIdentity: () => undefined }, ready);
+  return socket.on("data", data); // for TLS, and for runtimes without `onread`
 }
 
 /** One request: its op and a function that writes its record. */
@@ -74,7 +90,6 @@ export class LoadConnection {
 
   private constructor(socket: Socket) {
     this.#socket = socket;
-    socket.on("data", (chunk: Uint8Array) => this.#data(chunk));
     socket.on("error", (error) => this.#broken(error));
     socket.on("close", () => this.#broken(new Error("the server closed the connection")));
   }
@@ -85,7 +100,11 @@ export class LoadConnection {
    */
   static open(target: Target, timeoutMs = 600_000): Promise<LoadConnection> {
     return new Promise((done, failed) => {
-      const socket = dial(target, () => socket.write(connectFrame(timeoutMs)));
+      const socket: Socket = dial(
+        target,
+        () => socket.write(connectFrame(timeoutMs)),
+        (chunk) => self.#data(chunk),
+      );
       socket.setNoDelay(true);
       const self = new LoadConnection(socket);
       self.#broken = failed;
@@ -239,7 +258,7 @@ export class LoadConnection {
   /** Keeps the chunks of an incomplete frame, and joins them once. */
   #data(chunk: Uint8Array): void {
     if (this.#held + chunk.length < this.#awaited) {
-      this.#parts.push(chunk);
+      this.#parts.push(new Uint8Array(chunk));
       this.#held += chunk.length;
       return;
     }
@@ -256,7 +275,7 @@ export class LoadConnection {
       at = end;
     }
     this.#held = bytes.length - at;
-    if (this.#held > 0) this.#parts.push(bytes.subarray(at));
+    if (this.#held > 0) this.#parts.push(new Uint8Array(bytes.subarray(at)));
   }
 }
 
