@@ -80,6 +80,9 @@ export function fixup(
   authRoom: number,
 ): ACL[] | null {
   if (acl === null || acl.length === 0) return null;
+  if (acl.length === 1 && acl[0].id.scheme === "world" && acl[0].id.id === "anyone") {
+    return [acl[0]];
+  }
   let own: Id[] | null = null;
   let ownBytes = 0;
   let room = authRoom;

@@ -12,7 +12,7 @@ import { type SnapshotInfo, SnapshotWriter } from "../store/snapshot_writer.ts";
 import { TreeLoader } from "../tree/loader.ts";
 import { charsetOfDigest } from "../tree/locale_digest.ts";
 import type { Tree, TreeOptions } from "../tree/tree.ts";
-import { decodeTxn } from "../txn/txn.ts";
+import { copyTxn } from "../txn/txn.ts";
 import { type HistoryFolder, logsOf, snapshotsOf } from "./histories.ts";
 
 /** Transactions that are applied in one step. */
@@ -60,11 +60,7 @@ function* replay(
   const reached = (other: Zxid | null | undefined): void => {
     if (typeof other === "bigint" && other > reach) reach = other;
   };
-  const steps = readSnapshotSteps(disk, snapshot.path, {
-    session: (id, timeoutMs) => loader.session(id, timeoutMs),
-    acl: (id, list) => loader.acl(id, list),
-    node: (path, data, aclId, stat) => loader.node(path, data, aclId, stat),
-  });
+  const steps = readSnapshotSteps(disk, snapshot.path, loader);
   let step = steps.next();
   for (; step.done !== true; step = steps.next()) yield;
   const { digest, lastZxid } = step.value;
@@ -83,7 +79,7 @@ function* replay(
   while (tree.lastZxid < zxid) {
     const record = records.next();
     if (record === null || record.zxid > zxid) break;
-    tree.apply(decodeTxn(record.entry.slice()), false);
+    tree.apply(copyTxn(record.entry), false);
     if (++count % STEP === 0) yield;
   }
   if (tree.lastZxid !== zxid) {

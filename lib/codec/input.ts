@@ -10,8 +10,12 @@ import { Fault } from "../base/errors.ts";
 
 /** Up to this length, a loop over the characters is faster than a call into the runtime. */
 const SHORT_TEXT = 24;
-/** For each short length, an array for the characters of one text. */
+/**
+ * For each short length, the last bytes that were decoded and their text; null unless they are ASCII.
+ * Many texts come again and again, such as the scheme and id of an access list.
+ */
 const UNITS = Array.from({ length: SHORT_TEXT + 1 }, (_, length) => [...new Uint8Array(length)]);
+const TEXTS = UNITS.map((units): string | null => String.fromCharCode(...units));
 
 export class Input {
   bytes: Uint8Array;
@@ -134,6 +138,7 @@ export class Input {
   vector<T>(item: (input: Input) => T): T[] | null {
     const count = this.count();
     if (count < 0) return null;
+    if (count === 1) return [item(this)]; // a first push would make room for 17
     const items: T[] = []; // grows as items arrive: a false count allocates nothing
     for (let i = 0; i < count; i++) items.push(item(this));
     return items;
@@ -188,8 +193,15 @@ export function decodeText(bytes: Uint8Array, start: number, end: number): strin
 function decodeShort(bytes: Uint8Array, start: number, end: number): string | null {
   const units = UNITS[end - start];
   let all = 0;
-  for (let i = 0; i < units.length; i++) all |= units[i] = bytes[start + i];
-  return all < 0x80 ? String.fromCharCode.apply(null, units) : null;
+  let changed = 0;
+  for (let i = 0; i < units.length; i++) {
+    const byte = bytes[start + i];
+    all |= byte;
+    changed |= byte ^ units[i];
+    units[i] = byte;
+  }
+  if (changed === 0) return TEXTS[units.length];
+  return TEXTS[units.length] = all < 0x80 ? String.fromCharCode.apply(null, units) : null;
 }
 
 /**

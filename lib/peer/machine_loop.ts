@@ -61,7 +61,7 @@ export class MachineLoop<Event, Effect> {
   }
 
   step(event: Event, now: Instant = this.#clock.now()): void {
-    if (now.mono >= this.#now.mono) this.#now = now;
+    if (now !== this.#now && now.mono >= this.#now.mono) this.#now = now;
     if (this.#isStepping) return this.#events.push(event);
     this.#isStepping = true;
     try {

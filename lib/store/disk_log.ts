@@ -6,7 +6,7 @@
 import { isFault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
 import type { Disk, Trace } from "../ports.ts";
-import { decodeTxn, type Txn } from "../txn/txn.ts";
+import { copyTxn, type Txn } from "../txn/txn.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import { LogHistory } from "./log_history.ts";
 import type { LogRecord } from "./log_reader.ts";
@@ -72,7 +72,7 @@ export class DiskLog {
   /** The next transaction, or null when no more can be read. */
   next(): Txn | null {
     const record = this.#ahead.shift() ?? attempt(() => this.#history.next(), this.#note);
-    return record === null ? null : attempt(() => decodeTxn(record.entry.slice()), this.#note);
+    return record === null ? null : attempt(() => copyTxn(record.entry), this.#note);
   }
 
   *[Symbol.iterator](): IterableIterator<Txn> {

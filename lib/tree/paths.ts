@@ -35,7 +35,8 @@ export function validatePartialPath(path: string | null): string | null {
  * The text before the last `/`; for a child of the root this is `""`. Null when there is no `/`.
  */
 export function parentOf(path: string): string | null {
-  const slash = path.lastIndexOf("/");
+  let slash = path.length - 1; // lastIndexOf is a call into the runtime
+  while (slash >= 0 && path.charCodeAt(slash) !== SLASH) slash -= 1;
   return slash < 0 ? null : path.slice(0, slash);
 }
 

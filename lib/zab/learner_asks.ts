@@ -1,7 +1,6 @@
 // Turns packets that a served learner sends to its leader or observer master into effects
-// (quorum.md 4, 7.10). The effects contain copies of the buffers.
+// (quorum.md 4, 7.10). The body of a request is a view of its chunk, as that of a client is.
 
-import { Blocks } from "../codec/blocks.ts";
 import { Input } from "../codec/input.ts";
 import {
   type QuorumPacket,
@@ -14,7 +13,6 @@ import type { ForwardedRequest, LeaderEffect } from "./leader_events.ts";
 import type { LinkId } from "./mesh.ts";
 import { dataOf } from "./packets.ts";
 
-const blocks = new Blocks();
 const requestInput = new Input(new Uint8Array(0));
 
 /** The answer to a PING: the sessions that were used since the last PING, or null. */
@@ -34,7 +32,7 @@ export function revalidationOf(link: LinkId, packet: QuorumPacket): LeaderEffect
 }
 
 export function requestOf(packet: QuorumPacket): ForwardedRequest {
-  const input = requestInput.reset(blocks.copy(dataOf(packet)));
+  const input = requestInput.reset(dataOf(packet));
   const { sessionId, cxid, type: op } = readForwardedHeader(input);
   const body = input.take(input.left);
   return { sessionId, cxid, op, body, auth: packet.authinfo ?? [] };
