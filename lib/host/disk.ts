@@ -76,9 +76,11 @@ class OpenFile {
  */
 class Patience {
   #returnsAt: Millis = 0;
+  /** A flush that follows at once is not waited for, or a chain of them would block the loop. */
+  #isReporting = false;
 
   get isOver(): boolean {
-    return performance.now() < this.#returnsAt;
+    return this.#isReporting || performance.now() < this.#returnsAt;
   }
 
   readonly flush: Flush = (handle, done) => {
@@ -91,7 +93,11 @@ class Patience {
     }
     const now = performance.now();
     if (now - begun > SLOW_FLUSH) this.#returnsAt = now + 100 * (now - begun);
-    queueMicrotask(() => done(failure));
+    queueMicrotask(() => {
+      this.#isReporting = true;
+      done(failure);
+      this.#isReporting = false;
+    });
   };
 }
 

@@ -567,22 +567,25 @@ export class Peer implements RoleContext {
 
   readonly #turn = (): void => {
     this.#isTurnDue = false;
+    this.#endTurn();
+  };
+
+  /** A flush ends a turn of its own: its replies and ACKs leave before more requests are read. */
+  #durable(upTo: Zxid): void {
+    const wasDue = this.#isTurnDue;
+    this.#isTurnDue = true;
+    this.#current?.role?.durable(upTo);
+    this.#isTurnDue = wasDue;
+    this.#endTurn();
+  }
+
+  #endTurn(): void {
     if (this.#isStopped) return;
-    this.#send();
+    this.#current?.role?.flushTurn();
+    this.#server?.flushTurn();
     for (const port of this.#clientPorts) port.flushed();
     this.store.commitTurn();
     this.#schedule();
-  };
-
-  /** Others wait for these replies and ACKs, so they leave before more requests are read. */
-  #durable(upTo: Zxid): void {
-    this.#current?.role?.durable(upTo);
-    if (!this.#isStopped) this.#send();
-  }
-
-  #send(): void {
-    this.#current?.role?.flushTurn();
-    this.#server?.flushTurn();
   }
 
   #schedule(): void {

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
+import { setImmediate } from "node:timers";
 import { blockSizeByDf, HostDisk } from "../../lib/host/disk.ts";
 import { diskContract } from "../support/contract_disk.ts";
 import { MemoryDisk } from "../support/memory_disk.ts";
@@ -49,6 +50,38 @@ describe("host disk", () => {
     const free = disk.free(tmpdir());
     assert.ok(free !== null && Math.abs(free - bavail * size) < 0.1 * blocks * size);
     assert.equal(blockSizeByDf("/no such folder", blocks), null);
+  });
+
+  it("lets the event loop turn between writes that follow one another", async () => {
+    const dir = mkdtempSync(join(tmpdir(), "zkpeer-disk-"));
+    const path = join(dir, "file");
+    for (let at = 0; at < 20; at++) {
+      let hasTurned = false;
+      setImmediate(() => hasTurned = true);
+      assert.equal(await new Promise((done) => disk.write(path, at, Uint8Array.of(1), done)), null);
+      assert.ok(hasTurned, `write ${at}`);
+    }
+    disk.release(path);
+    rmSync(dir, { recursive: true });
+  });
+
+  it("lets the event loop turn during a chain of short flushes", async () => {
+    const patient = new HostDisk({ mayWait: true });
+    const dir = mkdtempSync(join(tmpdir(), "zkpeer-disk-"));
+    const path = join(dir, "file");
+    let hasTurned = false;
+    await new Promise((done) => {
+      const append = (at) => {
+        if (at === 5) setImmediate(() => hasTurned = true);
+        if (at === 200) return done();
+        patient.write(path, at, Uint8Array.of(1));
+        patient.flush(path, () => append(at + 1));
+      };
+      append(0);
+    });
+    assert.ok(hasTurned);
+    patient.release(path);
+    rmSync(dir, { recursive: true });
   });
 
   it("makes a folder by a relative name, with its parents", () => {

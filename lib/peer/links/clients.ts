@@ -138,6 +138,7 @@ export class ClientListener {
 
   /** After a turn: closes the links whose other side has stopped sending. */
   flushed(): void {
+    if (this.#ending.size === 0) return; // clear() would allocate
     for (const link of this.#ending) link.end();
     this.#ending.clear();
   }
