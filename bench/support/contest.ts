@@ -40,8 +40,8 @@ const secondsOf = (side: Side): number =>
   side.pids().reduce((sum, pid) => sum + processorSeconds(pid), 0);
 
 /**
- * After a round, a server may still compile, collect garbage or write a snapshot. That must not slow
- * down the round of the next one. Returns the processor time of the side so far.
+ * After a round, a server may still compile, collect garbage or write a snapshot. That must not
+ * slow down the round of the next one. Returns the processor time of the side so far.
  */
 async function whenQuiet(side: Side): Promise<number> {
   let seconds = secondsOf(side);

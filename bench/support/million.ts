@@ -174,8 +174,8 @@ const newestWhole = (running: Running): string =>
   wholeSnapshots(disk, folderOf(running), 1)[0].name;
 
 /**
- * Leaves only the newest snapshot, and flushes it. Java does not flush its snapshots, and the system
- * would write them during the round of another server.
+ * Leaves only the newest snapshot, and flushes it. Java does not flush its snapshots, and the
+ * system would write them during the round of another server.
  */
 async function whenNoSnapshotRuns(running: Running): Promise<void> {
   const whole = () => wholeSnapshots(disk, folderOf(running));

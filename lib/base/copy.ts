@@ -2,7 +2,7 @@
 // range takes longer than to copy the range word by word.
 
 /** The runtime copies longer ranges. */
-const SHORT = 256;
+export const SHORT_COPY = 256;
 
 /** Copies `from[start..end)` to `to[at..]`. The two ranges must not overlap. */
 export function copyRange(
@@ -13,7 +13,7 @@ export function copyRange(
   at: number,
 ): void {
   const length = end - start;
-  if (length > SHORT) return bytesOf(to, at, length).set(bytesOf(from, start, length));
+  if (length > SHORT_COPY) return bytesOf(to, at, length).set(bytesOf(from, start, length));
   let i = 0;
   for (; length - i >= 8; i += 8) {
     to.setInt32(at + i, from.getInt32(start + i, true), true);

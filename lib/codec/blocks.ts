@@ -5,38 +5,44 @@
 
 import { Output } from "./output.ts";
 
-const BLOCK = 64 * 1024;
-/** A longer string gets memory of its own. */
-const SHARED_MAX = BLOCK / 8;
-
 export class Blocks {
-  #block = new Output(BLOCK);
+  readonly #size: number;
+  /** A longer copy gets memory of its own. */
+  readonly #sharedMax: number;
+  #block: Output;
   #start = 0;
+
+  /** `size`: bytes of a block. */
+  constructor(size = 64 * 1024) {
+    this.#size = size;
+    this.#sharedMax = size >> 3;
+    this.#block = new Output(size);
+  }
 
   /** Where to write the next string. {@link end} returns it. */
   begin(): Output {
-    if (this.#block.size > BLOCK - SHARED_MAX) this.#block = new Output(BLOCK);
+    if (this.#block.size > this.#size - this.#sharedMax) this.#block = new Output(this.#size);
     this.#start = this.#block.size;
     return this.#block;
   }
 
   end(): Uint8Array {
     const bytes = this.#block.viewFrom(this.#start);
-    if (this.#block.capacity === BLOCK) return bytes;
+    if (this.#block.capacity === this.#size) return bytes;
     // The block grew for this string, which must not keep all of it.
-    this.#block = new Output(BLOCK);
+    this.#block = new Output(this.#size);
     return bytes.slice();
   }
 
   copy(bytes: Uint8Array): Uint8Array {
-    if (bytes.length > SHARED_MAX) return bytes.slice();
+    if (bytes.length > this.#sharedMax) return bytes.slice();
     this.begin().raw(bytes);
     return this.end();
   }
 
   /** A copy of what was written to `out`, which is reset. */
   take(out: Output): Uint8Array {
-    if (out.size > SHARED_MAX) return out.take();
+    if (out.size > this.#sharedMax) return out.take();
     this.begin().rawView(out.dataView, 0, out.size);
     out.reset();
     return this.end();

@@ -11,7 +11,7 @@ import { Fault } from "../base/errors.ts";
 /** Up to this length, a loop over the characters is faster than a call into the runtime. */
 const SHORT_TEXT = 24;
 /**
- * For each short length, the last bytes that were decoded and their text; null unless they are ASCII.
+ * For each short length, the bytes decoded last and their text; null unless they are ASCII.
  * Many texts come again and again, such as the scheme and id of an access list.
  */
 const UNITS = Array.from({ length: SHORT_TEXT + 1 }, (_, length) => [...new Uint8Array(length)]);

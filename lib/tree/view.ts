@@ -3,6 +3,7 @@
 //
 // Must agree with Java's DataTree and DataNode in every number that a client or operator sees.
 
+import { SHORT_COPY } from "../base/copy.ts";
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { Output } from "../codec/output.ts";
 import type { ACL, StatPersisted } from "../records/data.ts";
@@ -122,7 +123,8 @@ export class TreeView {
     const start = nodes.dataStart(node);
     const length = nodes.dataLength(node);
     out.int(length);
-    out.rawView(nodes.cellView(node), start, start + length);
+    if (length > SHORT_COPY) out.rawRange(nodes.cellBytes(node), start, start + length);
+    else out.rawView(nodes.cellView(node), start, start + length);
   }
 
   /** Writes the names of the children as a Jute vector. */

@@ -25,8 +25,6 @@ export const UNSENT_MAX = 256 << 20;
  */
 export const PEER_PACKET_MAX = 256 << 20;
 
-const blocks = new Blocks();
-
 export interface PacketHandler {
   packet(packet: QuorumPacket): void;
   /** Bytes arrived, or the link is no longer held: packets may follow now. */
@@ -44,6 +42,8 @@ export class PacketLink {
    * For operators: packets received and sent, the requests among them, and the newest zxid sent.
    */
   readonly counts = { received: 0, sent: 0, requests: 0, lastZxid: 0n };
+  /** Its own, so that a link that is stuck does not keep the bytes of other links. */
+  readonly #blocks = new Blocks(8192);
   readonly #link: Link;
   readonly #handler: PacketHandler;
   readonly #reader: PacketReader;
@@ -144,7 +144,7 @@ export class PacketLink {
     if (this.#isClosed || this.out.size === 0) return !this.#isFull;
     this.#written += this.out.size;
     this.#flushed = this.counts.sent;
-    if (!this.#link.write(blocks.take(this.out))) this.#isFull = true;
+    if (!this.#link.write(this.#blocks.take(this.out))) this.#isFull = true;
     if (!this.#isFull) this.#left = this.#flushed;
     if (this.#link.queued > UNSENT_MAX) this.#lost("it reads too slowly");
     return !this.#isFull;
