@@ -196,6 +196,7 @@ describe("recovery", () => {
     while (opened.store.isSnapshotting) {
       feed(opened, work.many(15));
       opened.disk.run(2);
+      opened.clock.run();
     }
     feed(opened, work.many(10));
     opened.settle();

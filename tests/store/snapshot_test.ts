@@ -2,11 +2,15 @@
 // files, none of which may load.
 
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { deflateRawSync, gunzipSync, gzipSync } from "node:zlib";
 import { describe, test } from "node:test";
 import { adler32, ADLER32_START } from "../../lib/base/adler32.ts";
 import { Fault, isFault } from "../../lib/base/errors.ts";
 import { Output } from "../../lib/codec/output.ts";
+import { HostDisk } from "../../lib/host/disk.ts";
 import { writeACL, writeStatPersisted } from "../../lib/records/data.ts";
 import { gunzipSource } from "../../lib/store/inflate.ts";
 import { decodeBlock, snappyChunks, snappyHeader, unsnappySource } from "../../lib/store/snappy.ts";
@@ -425,4 +429,36 @@ describe("snappy", () => {
   function stream(bytes: Uint8Array): Uint8Array {
     return Uint8Array.from([...snappyHeader(), ...snappyChunks(bytes)]);
   }
+});
+
+test("a long snapshot on a real disk gives the tree that its decoded nodes give", () => {
+  const random = new SeededRandom(5);
+  const long = () => BigInt(random.below(2 ** 40));
+  const loader = new TreeLoader(treeOptions());
+  const add = (path, data) =>
+    loader.node(path, data, -1n, {
+      czxid: long(),
+      mzxid: long(),
+      ctime: long(),
+      mtime: long(),
+      version: 1,
+      cversion: 2,
+      aversion: 3,
+      ephemeralOwner: 0n,
+      pzxid: long(),
+    });
+  add("", null);
+  for (const [parent, length] of [["/a", 700_000], ["/größe", 0], ["/b", 300_000]]) {
+    add(parent, random.bytes(length));
+    for (let i = 0; i < 1000; i++) add(`${parent}/${i}`, i % 9 === 1 ? null : random.bytes(i));
+  }
+  const tree = loader.finish();
+  const { bytes } = written(tree, "none");
+  const dir = mkdtempSync(join(tmpdir(), "zkpeer-snapshot-"));
+  writeFileSync(join(dir, "snapshot.0"), bytes);
+  const loaded = load(new HostDisk(), join(dir, "snapshot.0")).tree;
+  rmSync(dir, { recursive: true });
+  assert.equal(loaded.digest(), tree.digest());
+  assert.equal(loaded.dataSize, tree.dataSize);
+  assert.deepEqual(written(loaded, "none").bytes, bytes);
 });

@@ -30,19 +30,28 @@ export class ManualClock implements Clock {
   mono = 0;
   wall = 1_800_000_000_000;
   readonly tasks: (() => void)[] = [];
+  alarm: { readonly mono: number; readonly wake: () => void } | null = null;
 
   now(): Instant {
     return { mono: this.mono, wall: this.wall + this.mono };
   }
 
-  wakeAt(): void {}
+  wakeAt(mono: number | null, wake: () => void): void {
+    this.alarm = mono === null ? null : { mono, wake };
+  }
 
   soon(task: () => void): void {
     this.tasks.push(task);
   }
 
+  /** Runs the tasks. Without any, moves the time on to the alarm and runs that. */
   run(): number {
     const tasks = this.tasks.splice(0);
+    if (tasks.length === 0 && this.alarm !== null) {
+      this.mono = Math.max(this.mono, this.alarm.mono);
+      tasks.push(this.alarm.wake);
+      this.alarm = null;
+    }
     for (const task of tasks) task();
     return tasks.length;
   }

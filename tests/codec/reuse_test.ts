@@ -1,0 +1,37 @@
+// Memory and texts that the codec uses again must never show in a result.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { Blocks } from "../../lib/codec/blocks.ts";
+import { decodeText } from "../../lib/codec/input.ts";
+import { Output } from "../../lib/codec/output.ts";
+import { SeededRandom } from "../support/store_kit.ts";
+
+it("bytes in blocks never change, and keep no more than a block or their own length", () => {
+  const random = new SeededRandom(3);
+  const blocks = new Blocks(1024);
+  const out = new Output();
+  const ways = [
+    (bytes) => blocks.copy(bytes),
+    (bytes) => (out.raw(bytes), blocks.take(out)),
+    (bytes) => (blocks.begin().raw(bytes), blocks.end()),
+  ];
+  const made = Array.from({ length: 900 }, (_, i) => {
+    const expected = random.bytes(random.below(i % 7 === 0 ? 3000 : 150));
+    const given = expected.slice();
+    const kept = ways[i % 3](given);
+    given.fill(0);
+    return { expected, kept };
+  });
+  for (const { expected, kept } of made) {
+    assert.deepEqual(kept, expected);
+    assert.ok(kept.buffer.byteLength <= Math.max(1024, kept.length));
+  }
+});
+
+it("a short text does not depend on the texts before it", () => {
+  for (const text of ["\0\0", "ab", "ab", "é", "é", "ab", "aa", "ba", "\0\0", ""]) {
+    const bytes = new TextEncoder().encode(text);
+    assert.equal(decodeText(bytes, 0, bytes.length), text);
+  }
+});
