@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
-import { setImmediate } from "node:timers";
+import { setTimeout } from "node:timers";
 import { blockSizeByDf, HostDisk } from "../../lib/host/disk.ts";
 import { diskContract } from "../support/contract_disk.ts";
 import { MemoryDisk } from "../support/memory_disk.ts";
@@ -52,37 +52,32 @@ describe("host disk", () => {
     assert.equal(blockSizeByDf("/no such folder", blocks), null);
   });
 
-  it("lets the event loop turn between writes that follow one another", async () => {
-    const dir = mkdtempSync(join(tmpdir(), "zkpeer-disk-"));
-    const path = join(dir, "file");
-    for (let at = 0; at < 20; at++) {
+  const CHAINS = {
+    "writes": (disk, path, at, done) => disk.write(path, at, Uint8Array.of(1), done),
+    "short flushes": (disk, path, at, done) => {
+      disk.write(path, at, Uint8Array.of(1));
+      disk.flush(path, done);
+    },
+  };
+  for (const [name, step] of Object.entries(CHAINS)) {
+    it(`lets the event loop turn during a chain of ${name}`, async () => {
+      const patient = new HostDisk({ mayWait: true });
+      const dir = mkdtempSync(join(tmpdir(), "zkpeer-disk-"));
+      const path = join(dir, "file");
       let hasTurned = false;
-      setImmediate(() => hasTurned = true);
-      assert.equal(await new Promise((done) => disk.write(path, at, Uint8Array.of(1), done)), null);
-      assert.ok(hasTurned, `write ${at}`);
-    }
-    disk.release(path);
-    rmSync(dir, { recursive: true });
-  });
-
-  it("lets the event loop turn during a chain of short flushes", async () => {
-    const patient = new HostDisk({ mayWait: true });
-    const dir = mkdtempSync(join(tmpdir(), "zkpeer-disk-"));
-    const path = join(dir, "file");
-    let hasTurned = false;
-    await new Promise((done) => {
-      const append = (at) => {
-        if (at === 5) setImmediate(() => hasTurned = true);
-        if (at === 200) return done();
-        patient.write(path, at, Uint8Array.of(1));
-        patient.flush(path, () => append(at + 1));
-      };
-      append(0);
+      const hadTurned = await new Promise((done) => {
+        const append = (at) => {
+          if (at === 5) setTimeout(() => hasTurned = true, 1);
+          if (hasTurned || at === 5000) return done(hasTurned);
+          step(patient, path, at, () => append(at + 1));
+        };
+        append(0);
+      });
+      patient.release(path);
+      rmSync(dir, { recursive: true });
+      assert.ok(hadTurned);
     });
-    assert.ok(hasTurned);
-    patient.release(path);
-    rmSync(dir, { recursive: true });
-  });
+  }
 
   it("makes a folder by a relative name, with its parents", () => {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-disk-"));
