@@ -28,7 +28,9 @@ async function serve(release) {
     throw new Error(`npm cannot install deno@${release}`);
   }
   const dataDir = mkdtempSync(join(tmpdir(), "zkpeer-oldest-"));
-  const args = ["run", "-A", "--no-check", "lib/cli/main.ts", "serve"];
+  // The packages are those that npm has installed, so an old release downloads nothing itself.
+  const packages = ["--node-modules-dir=manual", "--no-lock"];
+  const args = ["run", "-A", "--no-check", ...packages, "lib/cli/main.ts", "serve"];
   const server = spawn(
     join(prefix, "node_modules", ".bin", "deno"),
     [...args, "--client-port", "0", "--data-dir", dataDir],
