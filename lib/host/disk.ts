@@ -254,9 +254,16 @@ export class HostDisk implements Disk {
         file.isDirty = true;
         file.unflushed += bytes.length;
         if (done !== undefined) {
-          // Deno ends a write before the event loop turns. A caller that goes on from `done`, as a
-          // snapshot does, would keep every client waiting.
-          writeAll(handle, bytes, 0, at, (error, doing) => setImmediate(over, error, doing));
+          // Deno writes without a thread, and rarely looks at its sockets until it has to wait. A
+          // caller that goes on from `done`, as a snapshot does, would keep every client waiting.
+          // So we wait for a cheap call that does use a thread. setImmediate is not enough.
+          writeAll(
+            handle,
+            bytes,
+            0,
+            at,
+            (error, doing) => fs.fstat(handle, () => over(error, doing)),
+          );
         } else if (bytes.length <= SHORT_WRITE) writeNow(handle, bytes, at, over);
         else writeAll(handle, bytes, 0, at, over);
       });

@@ -1,12 +1,13 @@
 // The disk contract, for real files and for the in-memory disk that the tests of the store use.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtempSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
+import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
-import { setTimeout } from "node:timers";
 import { blockSizeByDf, HostDisk } from "../../lib/host/disk.ts";
 import { diskContract } from "../support/contract_disk.ts";
 import { MemoryDisk } from "../support/memory_disk.ts";
@@ -60,22 +61,35 @@ describe("host disk", () => {
     },
   };
   for (const [name, step] of Object.entries(CHAINS)) {
-    it(`lets the event loop turn during a chain of ${name}`, async () => {
+    it(`lets sockets be served during a chain of ${name}`, async () => {
       const patient = new HostDisk({ mayWait: true });
       const dir = mkdtempSync(join(tmpdir(), "zkpeer-disk-"));
       const path = join(dir, "file");
-      let hasTurned = false;
-      const hadTurned = await new Promise((done) => {
+      const server = createServer((socket) => socket.pipe(socket)).listen(0, "127.0.0.1");
+      await once(server, "listening");
+      const client = connect(server.address().port, "127.0.0.1");
+      // A starved socket is still served now and then, so only echoes that come soon count.
+      let [echoes, steps] = [0, 0];
+      let isOver = false;
+      client.on("data", () => {
+        if (steps > 0 && steps < 10) echoes += 1;
+        steps = 0;
+        if (isOver) client.end();
+        else client.write("x");
+      }).write("x");
+      await new Promise((done) => {
         const append = (at) => {
-          if (at === 5) setTimeout(() => hasTurned = true, 1);
-          if (hasTurned || at === 5000) return done(hasTurned);
+          steps += 1;
+          if (echoes >= 50 || at === 50_000) return done();
           step(patient, path, at, () => append(at + 1));
         };
         append(0);
       });
+      isOver = true;
+      await Promise.all([once(client, "close"), once(server.close(), "close")]);
       patient.release(path);
       rmSync(dir, { recursive: true });
-      assert.ok(hadTurned);
+      assert.ok(echoes >= 50, `${echoes} echoes`);
     });
   }
 
