@@ -60,6 +60,8 @@ class OpenFile {
   isBusy = false;
   /** {@link HostDisk} is starting the waiting calls. */
   isStarting = false;
+  /** A caller is being told that its call is done. */
+  isReporting = false;
   fault: Fault | null = null;
   readonly waiting: Waiting[] = [];
 
@@ -249,23 +251,14 @@ export class HostDisk implements Disk {
   }
 
   write(path: string, at: number, bytes: Uint8Array, done?: Done): void {
+    const isChained = done !== undefined && this.#open.get(path)?.isReporting === true;
     this.#submit(path, (file, over) => {
       withOpen(file, over, (handle) => {
         file.isDirty = true;
         file.unflushed += bytes.length;
-        if (done !== undefined) {
-          // Deno writes without a thread, and rarely looks at its sockets until it has to wait. A
-          // caller that goes on from `done`, as a snapshot does, would keep every client waiting.
-          // So we wait for a cheap call that does use a thread. setImmediate is not enough.
-          writeAll(
-            handle,
-            bytes,
-            0,
-            at,
-            (error, doing) => fs.fstat(handle, () => over(error, doing)),
-          );
-        } else if (bytes.length <= SHORT_WRITE) writeNow(handle, bytes, at, over);
-        else writeAll(handle, bytes, 0, at, over);
+        const isShort = done === undefined && bytes.length <= SHORT_WRITE;
+        if (isShort) writeNow(handle, bytes, at, over);
+        else writeAll(handle, bytes, 0, at, isChained ? afterSockets(handle, over) : over);
       });
     }, done);
   }
@@ -347,7 +340,9 @@ export class HostDisk implements Disk {
       if (call === close) file.fault = null; // after a release, the path can be used again
       file.isBusy = false;
       this.#run(file);
+      file.isReporting = true;
       done?.(fault);
+      file.isReporting = false;
     };
     if (file.fault === null || call === close) call(file, over);
     else setImmediate(() => over(null, ""));
@@ -399,6 +394,15 @@ function withOpen(
     file.isNew = true;
     openLater(file.path, "w+", opened);
   });
+}
+
+/**
+ * Delays `over` until sockets were served. Deno writes without a thread, and rarely polls its
+ * sockets until it has to wait. A chain of writes, such as a snapshot, would keep every client
+ * waiting. So we wait for a cheap call that does use a thread. setImmediate is not enough.
+ */
+function afterSockets(handle: number, over: (error: unknown, doing: string) => void): typeof over {
+  return (error, doing) => fs.fstat(handle, () => over(error, doing));
 }
 
 function writeNow(
