@@ -45,7 +45,7 @@ export function longOf(hi: number, lo: number): bigint {
   return words.getBigInt64(0);
 }
 
-/** `Number(long)` for a signed 64-bit number, without the call into the runtime that that makes. */
+/** Converts a signed 64-bit number. `Number(long)` is slower: it calls into the runtime. */
 export function numberOf(long: bigint): number {
   words.setBigInt64(0, long);
   return words.getInt32(0) * 0x100000000 + words.getUint32(4);

@@ -138,7 +138,7 @@ export class Input {
   vector<T>(item: (input: Input) => T): T[] | null {
     const count = this.count();
     if (count < 0) return null;
-    if (count === 1) return [item(this)]; // a first push would make room for 17
+    if (count === 1) return [item(this)]; // push() would allocate room for 17 items
     const items: T[] = []; // grows as items arrive: a false count allocates nothing
     for (let i = 0; i < count; i++) items.push(item(this));
     return items;

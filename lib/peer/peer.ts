@@ -573,7 +573,7 @@ export class Peer implements RoleContext {
   /** A flush ends a turn of its own: its replies and ACKs leave before more requests are read. */
   #durable(upTo: Zxid): void {
     const wasDue = this.#isTurnDue;
-    this.#isTurnDue = true;
+    this.#isTurnDue = true; // so that the role does not schedule another turn
     this.#current?.role?.durable(upTo);
     this.#isTurnDue = wasDue;
     this.#endTurn();

@@ -67,7 +67,7 @@ export class Outstanding {
   readonly #queue = new Deque<Changed | SessionId>();
   readonly #zxids = new Deque<Zxid>();
   readonly #changed = new PathTable<Changed>();
-  /** The tree digest after everything outstanding; not valid while nothing is. */
+  /** The tree digest after everything outstanding; valid only while the queue is not empty. */
   readonly #sum = new DigestSum();
   /** Paths by the owner after their latest change: many sessions may end in one tick. */
   readonly #owned = new Map<bigint, TextMap<string>>();

@@ -79,9 +79,7 @@ export function* readSnapshotSteps(
   path: string,
   sink: SnapshotSink,
 ): Generator<number, SnapshotTail, void> {
-  const isPlain = compressionOf(path) === "none";
-  const source = isPlain ? fileSource(disk, path, 0, true) : unpackedSource(disk, path);
-  const reader = new SnapshotReader(source, disk.size(path) ?? 0, path);
+  const reader = new SnapshotReader(unpackedSource(disk, path), disk.size(path) ?? 0, path);
   try {
     return yield* reader.read(sink);
   } catch (error) {
@@ -93,8 +91,8 @@ export function* readSnapshotSteps(
   }
 }
 
-/** The content of a file, unpacked according to its name. */
-export function unpackedSource(disk: Disk, path: string): Source {
+/** The content of a file, unpacked according to its name, for a {@link RecyclingWindow}. */
+function unpackedSource(disk: Disk, path: string): Source {
   const source = fileSource(disk, path);
   switch (compressionOf(path)) {
     case "gz":
@@ -102,7 +100,7 @@ export function unpackedSource(disk: Disk, path: string): Source {
     case "snappy":
       return lazily(() => unsnappySource(source));
     case "none":
-      return source;
+      return fileSource(disk, path, 0, true);
   }
 }
 

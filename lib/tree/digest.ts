@@ -5,6 +5,7 @@
 // Must agree with Java's DigestCalculator and AdHash.
 
 import { crc32, CRC32_START, crc32Change, crc32OfView } from "../base/crc32.ts";
+import { longOf } from "../base/ids.ts";
 import { encodeUnits } from "../codec/output.ts";
 import type { StatPersisted } from "../records/data.ts";
 
@@ -107,9 +108,7 @@ export class DigestSum {
   }
 
   get value(): bigint {
-    scratchView.setInt32(0, this.#hi);
-    scratchView.setUint32(4, this.#lo);
-    return scratchView.getBigInt64(0);
+    return longOf(this.#hi, this.#lo | 0);
   }
 
   set value(value: bigint) {
