@@ -1,8 +1,8 @@
 // Which servers of ours a benchmark measures: zkpeer on one or more runtimes, the zkpeer of another
-// checkout, and the server that does no work (idle_server.ts).
+// checkout, and the servers that do no work (idle_server.ts and idle_server.c).
 
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { OptionValues } from "../../lib/cli/args.ts";
@@ -20,7 +20,7 @@ export const ENTRANT_OPTIONS = [
   { name: "runtime", value: "NAME,...", help: "what runs our servers: deno, node, or node@24" },
   { name: "runtime-args", value: "ARGS", help: "arguments of that runtime" },
   { name: "beside", value: "DIR", help: "also measure the zkpeer of another checkout" },
-  { name: "limit", help: "also measure a server that only reads, flushes and answers" },
+  { name: "limit", help: "also measure servers that only read, flush and answer; needs cc" },
 ] as const;
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
@@ -37,7 +37,10 @@ export function entrantsOf(options: OptionValues<typeof ENTRANT_OPTIONS>): Entra
   if (options.beside !== null) entrants.push(ofCheckout(first, options.beside));
   if (options.limit) {
     const launch = { ...first.launch, script: here("./idle_server.ts") };
-    entrants.push({ label: "a server that does no work", launch, isServer: false });
+    entrants.push(
+      { label: "a server that does no work", launch, isServer: false },
+      { label: "the same in C", launch: { program: compiledIdleServer() }, isServer: false },
+    );
   }
   return entrants;
 }
@@ -68,4 +71,12 @@ function installed(release: string): string {
   console.error(`  installing ${release}`);
   spawnSync("npm", ["install", "--prefix", prefix, "--no-save", release], { stdio: "ignore" });
   return existsSync(binary) ? binary : refuse(`npm cannot install ${release}; is it a release?`);
+}
+
+function compiledIdleServer(): string {
+  mkdirSync(here("../../.cache"), { recursive: true });
+  const binary = here("../../.cache/idle_server");
+  const args = ["-O2", "-pthread", "-o", binary, here("./idle_server.c")];
+  const { status } = spawnSync("cc", args, { stdio: "inherit" });
+  return status === 0 ? binary : refuse("--limit needs Linux and a C compiler named cc");
 }

@@ -26,6 +26,8 @@ export interface Launch {
   readonly checkout?: string;
   /** Another script in place of our command line. */
   readonly script?: string;
+  /** Another program in place of both the runtime and the script. */
+  readonly program?: string;
 }
 
 export interface ZkpeerOptions extends Launch {
@@ -54,7 +56,9 @@ export function startZkpeer(options: ZkpeerOptions): TestServer {
   if (options.myid !== undefined) writeFileSync(join(dataDir, "myid"), `${options.myid}\n`);
   const cfgFile = join(dir, "zoo.cfg");
   writeFileSync(cfgFile, cfg);
-  const command = zkpeerCommand(runtime, options.runtimeArgs, checkout);
+  const command = options.program === undefined
+    ? zkpeerCommand(runtime, options.runtimeArgs, checkout)
+    : [options.program];
   if (options.executable !== undefined) command[0] = options.executable;
   if (options.script !== undefined) command[command.length - 1] = options.script;
   const child = startChild([...command, "serve", cfgFile, ...(options.args ?? [])], {
