@@ -1,5 +1,5 @@
 // Znodes with colliding path checksums. Many collisions do not happen by chance: a client must have
-// chosen the names for it, and every request would then walk a long chain in the index. Such nodes
+// chosen the names for it, and every request would then search a long way in the index. Such nodes
 // are kept here by their whole path, in a Map of the runtime, whose hash nobody outside can
 // predict. This table is nearly always empty.
 
@@ -30,11 +30,8 @@ export class Collisions {
     this.#sums.add(sum | 0);
   }
 
-  /** False when this path does not belong to this node here. */
-  remove(path: string, sum: number, node: Znode): boolean {
-    if (this.#byPath.get(path) !== node) return false;
+  remove(path: string, sum: number): void {
     this.#byPath.delete(path);
     this.#sums.remove(sum | 0);
-    return true;
   }
 }

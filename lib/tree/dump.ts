@@ -18,7 +18,7 @@ import { Output } from "../codec/output.ts";
 import { type ACL, writeACL } from "../records/data.ts";
 import { OPEN_ACL_ID } from "./acl_store.ts";
 import type { DumpListener, NodeStore } from "./node_store.ts";
-import { At, ROOT, STAT_SIZE, type Znode } from "./nodes.ts";
+import { At, ROOT, type Znode } from "./nodes.ts";
 
 /** The cost of skipping a node, in bytes: a slice is limited by work as well as by size. */
 const STEP_COST = 16;
@@ -189,10 +189,7 @@ export class TreeDump implements DumpListener {
       out.rawView(nodes.cellView(node), start, start + nodes.dataLength(node));
     }
     writeAclNumber(out, this.#aclOf(node));
-    const view = nodes.statView(node);
-    const stat = nodes.statStart(node);
-    out.rawView(view, stat, stat + At.dataLength);
-    out.rawView(view, stat + At.pzxid, stat + STAT_SIZE);
+    nodes.writeStoredStat(node, out);
     this.#written += 1;
   }
 

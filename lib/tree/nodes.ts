@@ -5,11 +5,11 @@
 // A child list is a ring through `prev`: the first child's `prev` is the last child.
 
 import { copyRange } from "../base/copy.ts";
-import { CRC32_START, crc32OfView } from "../base/crc32.ts";
+import { crc32OfView } from "../base/crc32.ts";
 import { decodeText } from "../codec/input.ts";
 import { Collisions } from "./collisions.ts";
 import { PathIndex } from "./path_index.ts";
-import { At, Records, STAT_SIZE, Word, type Znode } from "./records.ts";
+import { Records, Word, type Znode } from "./records.ts";
 import { Slab } from "./slab.ts";
 
 export { At, STAT_SIZE, type Znode } from "./records.ts";
@@ -35,16 +35,13 @@ export class Nodes extends Records {
     return this.#slab.reserved + this.reservedRecords;
   }
 
-  // Lookup.
+  // Lookup. Checksums are signed.
 
   /** The node whose path is `bytes[0..length)` and has this checksum; 0 when it does not exist. */
   find(bytes: Uint8Array, length: number, sum: number): Znode {
     if (length === 0) return ROOT;
-    const word = sum | 0;
-    let node = this.#index.head(sum);
-    while (node !== 0) {
-      if (this.#index.hashOf(node) === word && this.#hasPath(node, bytes, length)) return node;
-      node = this.#index.next(node);
+    for (let node = this.#index.find(sum); node !== 0; node = this.#index.find(sum, node)) {
+      if (this.#hasPath(node, bytes, length)) return node;
     }
     return this.#collisions.size === 0 ? 0 : this.#crowded(bytes, length, sum);
   }
@@ -54,14 +51,8 @@ export class Nodes extends Records {
    * which is `bytes[0..end)`.
    */
   findChild(parent: Znode, bytes: Uint8Array, start: number, end: number, sum: number): Znode {
-    const word = sum | 0;
-    let node = this.#index.head(sum);
-    while (node !== 0) {
-      if (
-        this.#index.hashOf(node) === word && this.word(node, Word.parent) === parent &&
-        this.#hasName(node, bytes, start, end)
-      ) return node;
-      node = this.#index.next(node);
+    for (let node = this.#index.find(sum); node !== 0; node = this.#index.find(sum, node)) {
+      if (this.parent(node) === parent && this.#hasName(node, bytes, start, end)) return node;
     }
     return this.#collisions.size === 0 ? 0 : this.#crowded(bytes, end, sum);
   }
@@ -84,7 +75,7 @@ export class Nodes extends Records {
 
   #hasName(node: Znode, bytes: Uint8Array, start: number, end: number): boolean {
     const length = end - start;
-    if (this.word(node, Word.nameLength) !== length) return false;
+    if (this.nameLength(node) !== length) return false;
     if (length === 0) return true;
     const cell = this.word(node, Word.cell);
     const name = this.#slab.bytes(cell);
@@ -110,12 +101,13 @@ export class Nodes extends Records {
   ): Znode {
     const node = this.#make(parent, bytes, start, end, dataLength);
     this.#link(parent, node);
+    this.setWord(node, Word.pathSum, sum);
     if (!this.#index.add(node, sum)) this.#collisions.add(decodeUnits(bytes, 0, end), sum, node);
     return node;
   }
 
   #make(parent: number, bytes: Uint8Array, start: number, end: number, dataLength: number): Znode {
-    const node = this.takeRecord();
+    const node = this.takeRecord(end - start);
     let cell = NO_CELL;
     if (end > start) {
       cell = this.#slab.take(end - start + dataLength);
@@ -124,29 +116,23 @@ export class Nodes extends Records {
     this.setWord(node, Word.parent, parent);
     this.setWord(node, Word.cell, cell);
     this.setWord(node, Word.acl, -1);
-    this.setWord(node, Word.nameLength, end - start);
     return node;
   }
 
   /** Removes a node without children from its parent and frees its memory. */
   remove(node: Znode): void {
-    if (!this.#leaveCrowd(node)) this.#index.remove(node);
+    const sum = this.pathSum(node);
+    if (!this.#index.remove(node, sum)) this.#collisions.remove(this.path(node), sum);
     this.#unlink(node);
     const cell = this.word(node, Word.cell);
     if (cell !== NO_CELL) this.#slab.give(cell);
     this.giveRecord(node);
   }
 
-  #leaveCrowd(node: Znode): boolean {
-    if (this.#collisions.size === 0) return false;
-    const sum = this.pathSum(node);
-    return this.#collisions.hasSum(sum) && this.#collisions.remove(this.path(node), sum, node);
-  }
-
   #link(parent: Znode, node: Znode): void {
     const first = this.first(parent);
     if (first === 0) {
-      this.setWord(parent, Word.first, node);
+      this.setFirst(parent, node);
       this.setWord(node, Word.prev, node);
     } else {
       const last = this.word(first, Word.prev);
@@ -154,7 +140,7 @@ export class Nodes extends Records {
       this.setWord(node, Word.prev, last);
       this.setWord(first, Word.prev, node);
     }
-    this.setInt(parent, At.numChildren, this.int(parent, At.numChildren) + 1);
+    this.countChildren(parent, 1);
   }
 
   #unlink(node: Znode): void {
@@ -162,20 +148,15 @@ export class Nodes extends Records {
     const first = this.first(parent);
     const next = this.next(node);
     const prev = this.word(node, Word.prev);
-    if (node === first) this.setWord(parent, Word.first, next);
+    if (node === first) this.setFirst(parent, next);
     else this.setWord(prev, Word.next, next);
     if (next !== 0) this.setWord(next, Word.prev, prev);
     else if (node !== first) this.setWord(first, Word.prev, prev);
-    this.setInt(parent, At.numChildren, this.int(parent, At.numChildren) - 1);
+    this.countChildren(parent, -1);
   }
 
   parent(node: Znode): Znode {
     return this.word(node, Word.parent);
-  }
-
-  /** First child; 0 for none. */
-  first(node: Znode): Znode {
-    return this.word(node, Word.first);
   }
 
   /** Next child of the same parent; 0 for none. */
@@ -184,10 +165,6 @@ export class Nodes extends Records {
   }
 
   // Names.
-
-  nameLength(node: Znode): number {
-    return this.word(node, Word.nameLength);
-  }
 
   name(node: Znode): string {
     const length = this.nameLength(node);
@@ -268,7 +245,7 @@ export class Nodes extends Records {
 
   /** CRC-32 of the path, signed. */
   pathSum(node: Znode): number {
-    return node === ROOT ? CRC32_START : this.#index.hashOf(node);
+    return this.word(node, Word.pathSum);
   }
 
   /** The digest that was last stored, signed; 0 if none was. */
@@ -283,20 +260,11 @@ export class Nodes extends Records {
   /** CRC-32 of path, data and stat: the node's digest, signed. */
   computeDigest(node: Znode): number {
     const data = this.dataStart(node);
-    const stat = this.statView(node);
-    const at = this.statStart(node);
-    let sum = this.pathSum(node);
-    sum = crc32OfView(sum, this.cellView(node), data, data + this.dataLength(node));
-    sum = crc32OfView(sum, stat, at, at + At.ctime);
-    sum = crc32OfView(sum, stat, at + At.pzxid, at + STAT_SIZE);
-    return crc32OfView(sum, stat, at + At.ctime, at + At.dataLength);
+    const end = data + this.dataLength(node);
+    return this.sumStat(node, crc32OfView(this.pathSum(node), this.cellView(node), data, end));
   }
 
   // Data.
-
-  dataLength(node: Znode): number {
-    return this.int(node, At.dataLength);
-  }
 
   /** The data as a view, valid until the next change of the tree. */
   data(node: Znode): Uint8Array | null {
@@ -330,8 +298,7 @@ export class Nodes extends Records {
     const nameLength = this.nameLength(node);
     const cell = this.#resize(this.word(node, Word.cell), nameLength, nameLength + size);
     this.setWord(node, Word.cell, cell);
-    this.setNullData(node, length < 0);
-    this.setInt(node, At.dataLength, size);
+    this.setWord(node, Word.dataLength, length);
   }
 
   #resize(cell: number, keep: number, size: number): number {

@@ -1,18 +1,14 @@
-// A hash table from path checksums to znodes. It grows one bucket at a time (linear hashing), so
-// that no insertion has to rebuild a table with millions of entries. The checksums and the links
-// of the chains are kept here and not in the records of the nodes, so that a lookup reads less
-// memory.
+// A hash table from path checksums to znodes, with linear probing. A slot has the checksum beside
+// the node, so that a lookup in a large tree misses the processor's cache once. The table has shards
+// that grow separately, so that no insertion has to rebuild millions of entries.
 
-const PAGE_BITS = 14;
-const PAGE_SIZE = 1 << PAGE_BITS;
-const PAGE_MASK = PAGE_SIZE - 1;
-const ENTRY_BITS = 12;
-const ENTRY_MASK = (1 << ENTRY_BITS) - 1;
-const START_BITS = 10;
-/**
- * Buckets hold one entry on average; a longer chain than this is no accident (about 1 in 10^36).
- */
-const CHAIN_MAX = 32;
+const SHARD_BITS = 8;
+const FIRST_SLOTS = 8;
+const GROWTH = 1.5;
+const LOAD_MAX = 0.75;
+/** More nodes with one checksum, or a longer way to a free slot, are hardly an accident. */
+export const SAME_MAX = 32;
+export const DISTANCE_MAX = 512;
 
 /** CRC-32 is linear: the sums of numbered names follow a pattern. This spreads them evenly. */
 export function spread(hash: number): number {
@@ -20,105 +16,116 @@ export function spread(hash: number): number {
   return product ^ (product >>> 15);
 }
 
+/** Checksums are signed. */
 export class PathIndex {
-  /** Two words for each node: its hash, and the next node of its chain. */
-  readonly #entries: Int32Array[] = [];
-  /** The first node of each chain. */
-  readonly #pages: Int32Array[] = [new Int32Array(PAGE_SIZE)];
-  #mask = (1 << START_BITS) - 1;
-  /** Buckets below this one have already been split in the current round. */
-  #split = 0;
+  readonly #shards: (Shard | null)[] = new Array(1 << SHARD_BITS).fill(null);
+
+  /** The first node with this checksum, or the one that follows `previous`; 0 for none. */
+  find(sum: number, previous = 0): number {
+    return this.#shards[shardOf(sum)]?.find(sum, previous) ?? 0;
+  }
+
+  /** False: too many checksums collide with this one, and the node was not added. */
+  add(node: number, sum: number): boolean {
+    return (this.#shards[shardOf(sum)] ??= new Shard()).add(node, sum);
+  }
+
+  /** False: the node is not in the index. */
+  remove(node: number, sum: number): boolean {
+    return this.#shards[shardOf(sum)]?.remove(node, sum) ?? false;
+  }
+}
+
+const shardOf = (sum: number): number => spread(sum) & ((1 << SHARD_BITS) - 1);
+
+class Shard {
+  /** Two words for each slot: the node, or 0 if the slot is free, and its checksum. */
+  #words = new Int32Array(2 * FIRST_SLOTS);
+  #slots = FIRST_SLOTS;
   #size = 0;
+  /** No entry is more slots than this after its home. It ends searches in a long run of entries. */
+  #reach = 0;
 
-  get size(): number {
-    return this.#size;
+  find(sum: number, previous: number): number {
+    const words = this.#words;
+    let isPast = previous === 0;
+    for (let slot = this.#home(sum), i = 0; i <= this.#reach; slot = this.#after(slot), i++) {
+      const node = words[2 * slot];
+      if (node === 0) break;
+      if (words[2 * slot + 1] !== sum) continue;
+      if (isPast) return node;
+      isPast = node === previous;
+    }
+    return 0;
   }
 
-  /** First node of the chain that contains nodes with this hash; 0 for none. */
-  head(hash: number): number {
-    const bucket = this.#bucket(hash);
-    return this.#pages[bucket >>> PAGE_BITS][bucket & PAGE_MASK];
+  add(node: number, sum: number): boolean {
+    if (this.#size >= LOAD_MAX * this.#slots) this.#grow();
+    const words = this.#words;
+    let slot = this.#home(sum);
+    let distance = 0;
+    for (let same = 0; words[2 * slot] !== 0; slot = this.#after(slot)) {
+      if (words[2 * slot + 1] === sum) same += 1;
+      if (same === SAME_MAX || ++distance === DISTANCE_MAX) return false;
+    }
+    this.#put(slot, distance, node, sum);
+    this.#size += 1;
+    return true;
   }
 
-  /** The next node of the same chain; 0 for none. */
-  next(node: number): number {
-    return this.#entries[node >>> ENTRY_BITS][2 * (node & ENTRY_MASK) + 1];
-  }
-
-  /** The hash that {@link add} got for this node, signed. */
-  hashOf(node: number): number {
-    return this.#entries[node >>> ENTRY_BITS][2 * (node & ENTRY_MASK)];
-  }
-
-  #setNext(node: number, next: number): void {
-    this.#entries[node >>> ENTRY_BITS][2 * (node & ENTRY_MASK) + 1] = next;
-  }
-
-  #isFull(hash: number): boolean {
-    let node = this.head(hash);
-    for (let length = 1; node !== 0; length++) {
-      if (length === CHAIN_MAX) return true;
-      node = this.next(node);
+  remove(node: number, sum: number): boolean {
+    for (let slot = this.#home(sum), i = 0; i <= this.#reach; slot = this.#after(slot), i++) {
+      if (this.#words[2 * slot] !== node) continue;
+      this.#closeGap(slot);
+      this.#size -= 1;
+      return true;
     }
     return false;
   }
 
-  /** False: the chain has reached its maximum length, and the node is not in it. */
-  add(node: number, hash: number): boolean {
-    const entries = this.#entries[node >>> ENTRY_BITS] ??= new Int32Array(2 << ENTRY_BITS);
-    entries[2 * (node & ENTRY_MASK)] = hash;
-    if (this.#isFull(hash)) return false;
-    this.#push(this.#bucket(hash), node);
-    this.#size += 1;
-    if (this.#size > this.#mask + 1 + this.#split) this.#grow();
-    return true;
-  }
-
-  remove(node: number): void {
-    const bucket = this.#bucket(this.hashOf(node));
-    const page = this.#pages[bucket >>> PAGE_BITS];
-    this.#size -= 1;
-    let at = page[bucket & PAGE_MASK];
-    if (at === node) {
-      page[bucket & PAGE_MASK] = this.next(node);
-      return;
+  /** A search ends at a free slot. So later entries move back if their search would pass it. */
+  #closeGap(freed: number): void {
+    const words = this.#words;
+    let gap = freed;
+    for (let slot = this.#after(gap), i = 1; i <= this.#reach; slot = this.#after(slot), i++) {
+      if (words[2 * slot] === 0) break;
+      const home = this.#home(words[2 * slot + 1]);
+      const distance = slot >= home ? slot - home : slot - home + this.#slots;
+      if (distance < i) continue;
+      this.#put(gap, distance - i, words[2 * slot], words[2 * slot + 1]);
+      gap = slot;
+      i = 0;
     }
-    for (;;) {
-      const next = this.next(at);
-      if (next === node) break;
-      at = next;
-    }
-    this.#setNext(at, this.next(node));
+    words[2 * gap] = 0;
   }
 
-  #bucket(hash: number): number {
-    const mixed = spread(hash);
-    const bucket = mixed & this.#mask;
-    return bucket < this.#split ? mixed & (2 * this.#mask + 1) : bucket;
-  }
-
-  #push(bucket: number, node: number): void {
-    const page = this.#pages[bucket >>> PAGE_BITS];
-    this.#setNext(node, page[bucket & PAGE_MASK]);
-    page[bucket & PAGE_MASK] = node;
-  }
-
+  /** Homes keep their order, so this reads and writes memory from front to back. */
   #grow(): void {
-    const from = this.#split;
-    const buckets = this.#mask + 1 + from;
-    if (buckets >>> PAGE_BITS === this.#pages.length) this.#pages.push(new Int32Array(PAGE_SIZE));
-    const page = this.#pages[from >>> PAGE_BITS];
-    let node = page[from & PAGE_MASK];
-    page[from & PAGE_MASK] = 0;
-    this.#split += 1;
-    while (node !== 0) {
-      const next = this.next(node);
-      this.#push(this.#bucket(this.hashOf(node)), node);
-      node = next;
+    const old = this.#words;
+    this.#slots = Math.ceil(GROWTH * this.#slots) | 0;
+    this.#reach = 0;
+    const words = this.#words = new Int32Array(2 * this.#slots);
+    for (let at = 0; at < old.length; at += 2) {
+      if (old[at] === 0) continue;
+      let slot = this.#home(old[at + 1]);
+      let distance = 0;
+      for (; words[2 * slot] !== 0; slot = this.#after(slot)) distance += 1;
+      this.#put(slot, distance, old[at], old[at + 1]);
     }
-    if (this.#split === this.#mask + 1) {
-      this.#mask = 2 * this.#mask + 1;
-      this.#split = 0;
-    }
+  }
+
+  #put(slot: number, distance: number, node: number, sum: number): void {
+    this.#words[2 * slot] = node;
+    this.#words[2 * slot + 1] = sum;
+    if (distance > this.#reach) this.#reach = distance;
+  }
+
+  /** The slot at which the search for a checksum begins. */
+  #home(sum: number): number {
+    return (spread(sum) >>> 0) * 2 ** -32 * this.#slots | 0;
+  }
+
+  #after(slot: number): number {
+    return slot + 1 === this.#slots ? 0 : slot + 1;
   }
 }

@@ -1,37 +1,36 @@
 // Memory for names and data: cells of a few sizes, cut from pages outside the garbage-collected
 // heap. A million small Uint8Arrays would need several times the memory of their content, and every
 // full collection would visit them. A page holds cells of one size; an empty page can be used for
-// another size. Pages never move, so a cell is identified by page and offset.
+// another size. Pages never move, so a cell is identified by its page and its number there.
 
 import { assert } from "../base/assert.ts";
 
-/** Offsets are counted in units, so that a page and an offset fit into one int32. */
-const UNIT_BITS = 4;
-const UNIT = 1 << UNIT_BITS;
 const PAGE_BITS = 18;
 const PAGE_SIZE = 1 << PAGE_BITS;
-const OFFSET_BITS = PAGE_BITS - UNIT_BITS;
-const OFFSET_MASK = (1 << OFFSET_BITS) - 1;
-/** The first pages are short, because a small tree needs a page of each size but little of it. */
-const SHORT_PAGES = 16;
+/** With this, the numbers of a page and of a cell in it fit into one int32. */
+const CELL_BITS = 14;
+const CELL_MASK = (1 << CELL_BITS) - 1;
+const CELL_MIN = PAGE_SIZE >> CELL_BITS;
+/** The first page of each size is short: a small tree needs many sizes, but little of each. */
 const SHORT_SIZE = PAGE_SIZE >> 4;
 /** Longer content gets an array of its own. */
 const CELL_MAX = PAGE_SIZE >> 3;
 /**
- * Up to this size, cell sizes are multiples of a unit. Above, there are eight sizes per doubling.
+ * Up to this size, cell sizes are multiples of 4. Above, there are eight sizes per doubling.
  */
-const FINE_MAX = 16 * UNIT;
-const FINE_CLASSES = FINE_MAX / UNIT;
+const FINE_MAX = 256;
+const UNIT_BITS = 2;
+const FINE_CLASSES = FINE_MAX >> UNIT_BITS;
 const NONE = -1;
-/** How many pages fit into a positive int32 beside the offset. */
-const PAGES_MAX = 1 << (31 - OFFSET_BITS);
+/** How many pages fit into a positive int32 beside the number of a cell. */
+const PAGES_MAX = 1 << (31 - CELL_BITS);
 
 interface Page {
   readonly bytes: Uint8Array;
   readonly view: DataView;
   klass: number;
   cellSize: number;
-  /** First free cell as a unit offset. The first int of a free cell names the next one. */
+  /** The first free cell. The first int of a free cell names the next one. */
   free: number;
   /** Cells from here on have never been used. */
   fresh: number;
@@ -40,7 +39,7 @@ interface Page {
   listed: boolean;
 }
 
-/** Identifies a piece of memory: page and offset, or the complement of an index of large arrays. */
+/** Identifies a piece of memory: page and number, or the complement of an index of large arrays. */
 export type Cell = number;
 
 export class Slab {
@@ -62,31 +61,32 @@ export class Slab {
   take(size: number): Cell {
     if (size > CELL_MAX) return this.#takeLarge(size);
     const klass = classOf(size);
+    const isFirst = this.#room[klass] === undefined;
     const room = this.#room[klass] ??= [];
-    const index = room.length > 0 ? room[room.length - 1] : this.#open(klass, room);
+    const index = room.length > 0 ? room[room.length - 1] : this.#open(klass, room, isFirst);
     const page = this.#pages[index];
-    let offset = page.free;
-    if (offset !== NONE) {
-      page.free = page.view.getInt32(offset << UNIT_BITS);
+    let place = page.free;
+    if (place !== NONE) {
+      page.free = page.view.getInt32(place * page.cellSize);
     } else {
-      offset = page.fresh;
-      page.fresh += page.cellSize >> UNIT_BITS;
+      place = page.fresh;
+      page.fresh += 1;
     }
     page.live += 1;
-    if (page.free === NONE && (page.fresh << UNIT_BITS) + page.cellSize > page.bytes.length) {
+    if (page.free === NONE && (page.fresh + 1) * page.cellSize > page.bytes.length) {
       room.pop();
       page.listed = false;
     }
-    return (index << OFFSET_BITS) | offset;
+    return (index << CELL_BITS) | place;
   }
 
   give(cell: Cell): void {
     if (cell < 0) return this.#giveLarge(~cell);
-    const index = cell >>> OFFSET_BITS;
+    const index = cell >>> CELL_BITS;
     const page = this.#pages[index];
-    const offset = cell & OFFSET_MASK;
-    page.view.setInt32(offset << UNIT_BITS, page.free);
-    page.free = offset;
+    const place = cell & CELL_MASK;
+    page.view.setInt32(place * page.cellSize, page.free);
+    page.free = place;
     page.live -= 1;
     assert(page.live >= 0, "a cell is given back once");
     const room = this.#room[page.klass];
@@ -100,32 +100,30 @@ export class Slab {
 
   /** The memory that holds a cell, from {@link start} on. */
   bytes(cell: Cell): Uint8Array {
-    return cell < 0 ? this.#large[~cell] as Uint8Array : this.#pages[cell >>> OFFSET_BITS].bytes;
+    return cell < 0 ? this.#large[~cell] as Uint8Array : this.#pages[cell >>> CELL_BITS].bytes;
   }
 
   /** The same memory as a DataView. */
   view(cell: Cell): DataView {
-    return cell < 0
-      ? new DataView(this.bytes(cell).buffer)
-      : this.#pages[cell >>> OFFSET_BITS].view;
+    return cell < 0 ? new DataView(this.bytes(cell).buffer) : this.#pages[cell >>> CELL_BITS].view;
   }
 
   start(cell: Cell): number {
-    return cell < 0 ? 0 : (cell & OFFSET_MASK) << UNIT_BITS;
+    return cell < 0 ? 0 : (cell & CELL_MASK) * this.#pages[cell >>> CELL_BITS].cellSize;
   }
 
   /** Whether content of this size belongs into this cell, or would get a cell of another size. */
   fits(cell: Cell, size: number): boolean {
     if (cell < 0) return (this.#large[~cell] as Uint8Array).length === size;
-    return size <= CELL_MAX && this.#pages[cell >>> OFFSET_BITS].klass === classOf(size);
+    return size <= CELL_MAX && this.#pages[cell >>> CELL_BITS].klass === classOf(size);
   }
 
-  #open(klass: number, room: number[]): number {
+  #open(klass: number, room: number[], isFirst: boolean): number {
     let index = this.#empty.pop();
     if (index === undefined) {
       index = this.#pages.length;
       assert(index < PAGES_MAX, "names and data up to 32 KiB each take less than 32 GiB");
-      const isShort = index < SHORT_PAGES && 4 * sizeOf(klass) <= SHORT_SIZE;
+      const isShort = isFirst && 4 * sizeOf(klass) <= SHORT_SIZE;
       const bytes = new Uint8Array(isShort ? SHORT_SIZE : PAGE_SIZE);
       this.#pageBytes += bytes.length;
       this.#pages.push({
@@ -172,7 +170,7 @@ export class Slab {
 
 /** Number of the smallest cell size that holds `size` bytes. */
 function classOf(size: number): number {
-  if (size <= FINE_MAX) return size <= UNIT ? 0 : ((size + UNIT - 1) >> UNIT_BITS) - 1;
+  if (size <= FINE_MAX) return (Math.max(size, CELL_MIN) - 1) >> UNIT_BITS;
   const power = 31 - Math.clz32(size - 1); // 2^power < size <= 2^(power + 1)
   const step = 1 << (power - 3);
   const eighth = ((size - 1) - (1 << power)) / step | 0;

@@ -8,7 +8,7 @@ import type { SessionId, Zxid } from "../base/ids.ts";
 import type { Output } from "../codec/output.ts";
 import type { ACL, StatPersisted } from "../records/data.ts";
 import type { NodeStore } from "./node_store.ts";
-import { At, ROOT, STAT_SIZE, type Znode } from "./nodes.ts";
+import { At, ROOT, type Znode } from "./nodes.ts";
 import { type NodeKind, ttlOf } from "./owner.ts";
 
 const OPEN: readonly ACL[] = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
@@ -103,17 +103,7 @@ export class TreeView {
 
   /** Writes the stat as clients see it: 68 bytes. */
   writeStat(node: Znode, out: Output): void {
-    const { nodes } = this.store;
-    const start = nodes.statStart(node);
-    const at = out.size;
-    out.rawView(nodes.statView(node), start, start + STAT_SIZE);
-    const created = nodes.int(node, At.cversion);
-    out.patch(at + At.cversion, (2 * created - nodes.int(node, At.numChildren)) | 0);
-    const kind = nodes.kind(node);
-    if (kind === "container" || kind === "ttl") {
-      out.patch(at + At.owner, 0);
-      out.patch(at + At.owner + 4, 0);
-    }
+    this.store.nodes.writeStat(node, out);
   }
 
   /** Writes the data as a Jute buffer. */
@@ -130,7 +120,7 @@ export class TreeView {
   /** Writes the names of the children as a Jute vector. */
   writeChildren(node: Znode, out: Output): void {
     const { nodes } = this.store;
-    out.int(nodes.int(node, At.numChildren));
+    out.int(nodes.childCount(node));
     for (let child = nodes.first(node); child !== 0; child = nodes.next(child)) {
       const start = nodes.nameStart(child);
       const length = nodes.nameLength(child);
@@ -173,7 +163,7 @@ export class TreeView {
   }
 
   childCount(node: Znode): number {
-    return this.store.nodes.int(node, At.numChildren);
+    return this.store.nodes.childCount(node);
   }
 
   /** Calls `use` with the name of each child. `use` must not change the tree. */

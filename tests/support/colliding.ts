@@ -17,8 +17,8 @@ function nameOf(bits: readonly boolean[]): Uint8Array {
 }
 
 /**
- * `count` different names whose paths have the same checksum (`sum`), or checksums that belong to
- * the same bucket of any table with up to 2^17 buckets (`bucket`).
+ * `count` different names whose paths have the same checksum (`sum`), or checksums that have the
+ * same home in the same shard of the path index (`bucket`).
  */
 export function collidingNames(count: number, how: "sum" | "bucket"): string[] {
   const base = sumOf(nameOf(new Array(PLACES).fill(false)));
@@ -40,9 +40,9 @@ export function collidingNames(count: number, how: "sum" | "bucket"): string[] {
   return names;
 }
 
-/** The n-th checksum that the path index mixes into a number ending in seventeen zero bits. */
-function sumFor(n: number): number {
-  let mixed = (n << 17) >>> 0;
+/** The n-th checksum that the path index mixes into a small number that ends in a zero byte. */
+export function sumFor(n: number): number {
+  let mixed = (n << 8) >>> 0;
   mixed = (mixed ^ (mixed >>> 15) ^ (mixed >>> 30)) >>> 0; // reverses x ^ (x >>> 15)
   return Math.imul(mixed, INVERSE) >>> 0;
 }

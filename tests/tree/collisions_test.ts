@@ -5,9 +5,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { crc32, CRC32_START } from "../../lib/base/crc32.ts";
 import { NodeStore } from "../../lib/tree/node_store.ts";
-import { PathIndex } from "../../lib/tree/path_index.ts";
-import { collidingNames } from "../support/colliding.ts";
+import { DISTANCE_MAX, PathIndex, SAME_MAX } from "../../lib/tree/path_index.ts";
+import { collidingNames, sumFor } from "../support/colliding.ts";
 import { ZERO_STAT } from "../support/stats.ts";
+import { seeded } from "../support/tree_txns.ts";
 
 const STAT = { ...ZERO_STAT, czxid: 1n, mzxid: 1n, pzxid: 1n };
 const NO_DATA = new Uint8Array(0);
@@ -60,14 +61,41 @@ describe("colliding names", () => {
       assert.equal(store.digestSum.value, digest);
     });
 
-    it(`make no chain longer than its limit (one ${how})`, () => {
+    it(`make no search longer than its limit (one ${how})`, () => {
       const sums = collidingNames(COUNT, how).map((name) =>
         crc32(CRC32_START, new TextEncoder().encode(`/${name}`))
       );
       const index = new PathIndex();
-      const refused = sums.filter((sum, i) => !index.add(i + 1, sum)).length;
-      assert.equal(index.size, 32);
-      assert.equal(refused, COUNT - 32);
+      const refused = sums.filter((sum, i) => !index.add(i + 1, sum | 0)).length;
+      const limit = how === "sum" ? SAME_MAX : DISTANCE_MAX;
+      assert.equal(refused, COUNT - limit);
+    });
+  }
+});
+
+describe("the path index", () => {
+  const homes = {
+    "anywhere": (n) => Math.imul(n, 0x2545f491),
+    "all over one shard": (n) => sumFor(n << 14) | 0,
+    "around the end of one shard": (n) => sumFor((n - 512) << 12) | 0,
+  };
+  for (const [where, sumOf] of Object.entries(homes)) {
+    it(`agrees with a Map while entries come and go ${where}`, () => {
+      const below = seeded(5);
+      const index = new PathIndex();
+      const held = new Map();
+      for (let step = 0; step < 20_000; step++) {
+        const node = 1 + below(10 + (step >> 5));
+        const sum = held.get(node) ?? sumOf(below(1024));
+        const found = [];
+        for (let at = index.find(sum); at !== 0; at = index.find(sum, at)) found.push(at);
+        const expected = [...held.keys()].filter((other) => held.get(other) === sum);
+        assert.deepEqual(found.sort(), expected.sort(), `step ${step}`);
+        assert.equal(index.remove(node, sum), held.has(node));
+        if (held.delete(node)) continue;
+        assert.ok(index.add(node, sum));
+        held.set(node, sum);
+      }
     });
   }
 });

@@ -85,7 +85,8 @@ describe("with many long texts of one length, a lookup does not search through a
       return () => {
         for (const [i, path] of paths.entries()) collisions.add(path, 1, i + 1);
         for (const [i, path] of paths.entries()) assert.equal(collisions.get(path), i + 1);
-        for (const [i, path] of paths.entries()) assert.ok(collisions.remove(path, 1, i + 1));
+        for (const path of paths) collisions.remove(path, 1);
+        assert.equal(collisions.size, 0);
         assert.equal(collisions.size, 0);
       };
     });
