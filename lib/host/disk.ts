@@ -2,7 +2,7 @@
 // path run one after another, on one handle that stays open. They run in the runtime's thread pool,
 // so that a slow device does not block the event loop. There are two exceptions, since a thread
 // needs longer to wake up: a short write that a flush follows, which only goes to the system's
-// cache, and the flush of a few bytes by a server that may wait for it (see Patience).
+// cache, and the flush of a few bytes by a server that may wait for it (patience.ts).
 //
 // Unlike Java, we also flush the folder after a file was created, renamed or removed (FileTxnLog
 // and AtomicFileOutputStream flush only the file).
@@ -12,8 +12,9 @@ import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
 import { setImmediate } from "node:timers";
 import { Fault } from "../base/errors.ts";
-import type { Disk, Done, Millis } from "../ports.ts";
+import type { Disk, Done } from "../ports.ts";
 import { closeLater, keepHandles, openLater, withSpare } from "./handles.ts";
+import { Patience } from "./patience.ts";
 import { diskFault, systemCode } from "./system_errors.ts";
 
 /** Bytes per read and write when a part of a file is rewritten. */
@@ -24,9 +25,6 @@ const SHORT_WRITE = 64 << 10;
 
 /** A flush of more bytes goes through the thread pool. */
 const SHORT_FLUSH = 4 << 10;
-
-/** A flush that takes longer than this counts as slow. */
-const SLOW_FLUSH: Millis = 5;
 
 /** Up to this, the two sizes of {@link BlockCounts} are the same. */
 const PAGE_BYTES = 4096;
@@ -70,44 +68,13 @@ class OpenFile {
   }
 }
 
-/**
- * Decides whether the event loop waits for a short flush. On a fast device that takes less time
- * than to wake a thread and to be woken by it. After a slow flush the loop does not wait for the
- * next ones, for a hundred times as long. So slow flushes block it for at most a hundredth of the
- * time.
- */
-class Patience {
-  #returnsAt: Millis = 0;
-  /** A flush that follows at once is not waited for, or a chain of them would block the loop. */
-  #isReporting = false;
-
-  get isOver(): boolean {
-    return this.#isReporting || performance.now() < this.#returnsAt;
-  }
-
-  readonly flush: Flush = (handle, done) => {
-    const begun = performance.now();
-    let failure: unknown = null;
-    try {
-      fs.fdatasyncSync(handle);
-    } catch (error) {
-      failure = error;
-    }
-    const now = performance.now();
-    if (now - begun > SLOW_FLUSH) this.#returnsAt = now + 100 * (now - begun);
-    queueMicrotask(() => {
-      this.#isReporting = true;
-      done(failure);
-      this.#isReporting = false;
-    });
-  };
-}
-
 export class HostDisk implements Disk {
   readonly #open = new Map<string, OpenFile>();
   /** By folder, if the runtime does not report it. */
   readonly #blockSizes = new Map<string, number>();
   readonly #patience: Patience | null;
+  /** A flush that follows at once is not waited for, or a chain of them would block the loop. */
+  #hasJustWaited = false;
 
   /**
    * `mayWait`: the event loop may wait for short flushes. Not for a member of an ensemble, since the
@@ -274,11 +241,28 @@ export class HostDisk implements Disk {
 
   flush(path: string, done: Done): void {
     const call: Call = (file, over) => {
-      const patience = file.isNew || file.unflushed > SHORT_FLUSH ? null : this.#patience;
-      flushFile(file, over, patience?.isOver === false ? patience.flush : fs.fdatasync);
+      const mayWait = !file.isNew && file.unflushed <= SHORT_FLUSH && !this.#hasJustWaited &&
+        this.#patience?.mayWait(performance.now()) === true;
+      flushFile(file, over, mayWait ? this.#waitForFlush : fs.fdatasync);
     };
     this.#submit(path, call, done);
   }
+
+  readonly #waitForFlush: Flush = (handle, done) => {
+    const begun = performance.now();
+    let failure: unknown = null;
+    try {
+      fs.fdatasyncSync(handle);
+    } catch (error) {
+      failure = error;
+    }
+    this.#patience?.waited(begun, performance.now());
+    queueMicrotask(() => {
+      this.#hasJustWaited = true;
+      done(failure);
+      this.#hasJustWaited = false;
+    });
+  };
 
   rename(path: string, to: string, done: Done): void {
     this.#submit(path, (file, over) => {
