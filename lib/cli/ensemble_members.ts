@@ -9,6 +9,7 @@ import { fileURLToPath } from "node:url";
 import { Fault } from "../base/errors.ts";
 import { diskFault } from "../host/system_errors.ts";
 import { escapeValue } from "../config/properties.ts";
+import { DENO_ENGINE_OPTION } from "../host/engine.ts";
 import { type Child, startChild } from "./child.ts";
 import { compareVersions, type JavaDist, JavaUnavailable, prepare } from "./java.ts";
 
@@ -138,7 +139,7 @@ function ownCommand(): string[] {
   const main = new URL(isBare ? "./zkpeer.mjs" : "./main.ts", import.meta.url);
   const script = main.protocol === "file:" ? fileURLToPath(main) : main.href;
   return "Deno" in globalThis
-    ? [process.execPath, "run", "-A", "--no-check", script]
+    ? [process.execPath, "run", "-A", "--no-check", DENO_ENGINE_OPTION, script]
     : [process.execPath, ...process.execArgv, script];
 }
 

@@ -1,14 +1,31 @@
 // Settings of the JavaScript engine for a process that serves.
-//
-// A txn lives until it is on disk. If a collection meets the first burst of writes, V8 concludes that
-// txns live long, and allocates all later ones in its old generation. Pipelined writes then cost a
-// tenth to a fifth more, until the process ends.
 
 import process from "node:process";
 
-/** Deno takes flags only on its command line, so the tasks in deno.json name the same one. */
+/**
+ * A txn lives until it is on disk. If a collection meets the first burst of writes, V8 concludes that
+ * txns live long, and allocates all later ones in its old generation. Pipelined writes then cost a
+ * tenth to a fifth more, until the process ends.
+ */
+const YOUNG_TXNS = "--no-allocation-site-pretenuring";
+
+/**
+ * Much code runs once for each turn, and takes a short way through long functions. By default, V8
+ * optimizes it only after tens of thousands of writes. The V8 of Node 20 lacks these flags.
+ */
+const EARLY_OPTIMIZING = [
+  "--invocation-count-for-turbofan=400",
+  "--invocation-count-for-maglev=50",
+];
+
+/** Deno takes flags only on its command line. The tasks in deno.json have the same option. */
+export const DENO_ENGINE_OPTION: string = `--v8-flags=${[YOUNG_TXNS, ...EARLY_OPTIMIZING]}`;
+
+/** Sets the flags on Node. */
 export async function tuneEngine(): Promise<void> {
   if (process.versions.deno !== undefined) return;
   const { setFlagsFromString } = await import("node:v8");
-  setFlagsFromString("--no-allocation-site-pretenuring");
+  setFlagsFromString(YOUNG_TXNS);
+  if (parseInt(process.versions.v8) < 12) return;
+  for (const flag of EARLY_OPTIMIZING) setFlagsFromString(flag);
 }
