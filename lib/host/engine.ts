@@ -11,21 +11,17 @@ const YOUNG_TXNS = "--no-allocation-site-pretenuring";
 
 /**
  * Much code runs once for each turn, and takes a short way through long functions. By default, V8
- * optimizes it only after tens of thousands of writes. The V8 of Node 20 lacks these flags.
+ * optimizes it only after tens of thousands of writes. The V8 of Node 20 lacks this flag.
  */
-const EARLY_OPTIMIZING = [
-  "--invocation-count-for-turbofan=400",
-  "--invocation-count-for-maglev=50",
-];
+const EARLY_OPTIMIZING = "--invocation-count-for-turbofan=400";
 
 /** Deno takes flags only on its command line. The tasks in deno.json have the same option. */
-export const DENO_ENGINE_OPTION: string = `--v8-flags=${[YOUNG_TXNS, ...EARLY_OPTIMIZING]}`;
+export const DENO_ENGINE_OPTION: string = `--v8-flags=${YOUNG_TXNS},${EARLY_OPTIMIZING}`;
 
 /** Sets the flags on Node. */
 export async function tuneEngine(): Promise<void> {
   if (process.versions.deno !== undefined) return;
   const { setFlagsFromString } = await import("node:v8");
   setFlagsFromString(YOUNG_TXNS);
-  if (parseInt(process.versions.v8) < 12) return;
-  for (const flag of EARLY_OPTIMIZING) setFlagsFromString(flag);
+  if (parseInt(process.versions.v8) >= 12) setFlagsFromString(EARLY_OPTIMIZING);
 }
