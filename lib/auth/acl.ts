@@ -68,6 +68,12 @@ export function idsBytes(ids: readonly Id[]): number {
 /** How many bytes a caller's ids may have: each request that a learner forwards contains them. */
 export const idsRoom = (recordLimit: number): number => recordLimit / 2;
 
+/** The lists that give the world each set of permissions. Outstanding txns share them. */
+const OPEN_LISTS = Array.from(
+  { length: 32 },
+  (_, perms): ACL[] => [{ perms, id: { scheme: "world", id: "anyone" } }],
+);
+
 /**
  * The list as it is stored: without duplicates, `auth` replaced by the caller's own ids, every id
  * checked. Null when it is invalid (INVALIDACL), or when the ids that replace `auth` need more than
@@ -81,7 +87,7 @@ export function fixup(
 ): ACL[] | null {
   if (acl === null || acl.length === 0) return null;
   if (acl.length === 1 && acl[0].id.scheme === "world" && acl[0].id.id === "anyone") {
-    return [acl[0]];
+    return OPEN_LISTS[acl[0].perms] ?? [acl[0]];
   }
   let own: Id[] | null = null;
   let ownBytes = 0;

@@ -5,7 +5,7 @@
 // Must agree with Java's SerializeUtils, and with DataTree.processTxn for the parts of a multi.
 
 import { Fault, isFault } from "../base/errors.ts";
-import { hex } from "../base/ids.ts";
+import { hex, type Zxid } from "../base/ids.ts";
 import { Blocks } from "../codec/blocks.ts";
 import { Input } from "../codec/input.ts";
 import type { Output } from "../codec/output.ts";
@@ -119,13 +119,13 @@ export function copyTxn(bytes: Uint8Array): Txn {
 function readTxn(input: Input): Txn {
   const { bytes } = input;
   const header = readTxnHeader(input);
-  const body = readTxnBody(input, header.type, () => `zxid ${hex(header.zxid)}`);
+  const body = readTxnBody(input, header.type, header.zxid);
   const digest = input.left >= DIGEST_SIZE ? readTxnDigest(input) : null;
   return { header, body, digest, bytes };
 }
 
-/** The body of a txn or of a part of a multi. `where` names it in a fault. */
-export function readTxnBody(input: Input, type: number, where: () => string): TxnBody {
+/** The body of a txn or of a part of a multi. The zxid and the part name it in a fault. */
+function readTxnBody(input: Input, type: number, zxid: Zxid, part?: number): TxnBody {
   switch (type) {
     case OpCode.create:
     case OpCode.create2:
@@ -151,11 +151,17 @@ export function readTxnBody(input: Input, type: number, where: () => string): Tx
     case OpCode.error:
       return { kind: "error", record: readErrorTxn(input) };
     case OpCode.multi:
-      return readMulti(input, where);
+      return readMulti(input, zxid);
     default:
-      throw new Fault("UNKNOWN_TYPE", `unknown transaction type ${type}`, { where: where(), type });
+      throw new Fault("UNKNOWN_TYPE", `unknown transaction type ${type}`, {
+        where: placeOf(zxid, part),
+        type,
+      });
   }
 }
+
+const placeOf = (zxid: Zxid, part?: number): string =>
+  part === undefined ? `zxid ${hex(zxid)}` : `zxid ${hex(zxid)}, part ${part}`;
 
 export function writeTxnBody(out: Output, body: TxnBody): void {
   switch (body.kind) {
@@ -218,16 +224,16 @@ function readCloseSession(input: Input): TxnBody {
   return { kind: "closeSession", paths: null };
 }
 
-function readMulti(input: Input, where: () => string): TxnBody {
+function readMulti(input: Input, zxid: Zxid): TxnBody {
   const txns = readMultiTxn(input).txns ?? [];
   const parts = txns.map(({ type, data }, index): TxnPart => {
     if (type === OpCode.multi || type === OpCode.createSession || type === OpCode.closeSession) {
       throw new Fault("UNKNOWN_TYPE", `a multi cannot contain ${opName(type)}`, {
-        where: `${where()}, part ${index}`,
+        where: placeOf(zxid, index),
       });
     }
     const bytes = data ?? new Uint8Array(0);
-    return { type, body: readTxnBody(new Input(bytes), type, () => `${where()}, part ${index}`) };
+    return { type, body: readTxnBody(new Input(bytes), type, zxid, index) };
   });
   return { kind: "multi", parts };
 }

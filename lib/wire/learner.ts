@@ -74,6 +74,9 @@ const END: readonly Step[] = ["blob", "blob"];
 const BARE_SIZE = 20;
 const DATA_AT = 12;
 const AUTHINFO_AT = 16;
+/** Ids within these limits do not make a packet too long. */
+const PLAIN_IDS_MAX = 3;
+const PLAIN_TEXT_MAX = 128;
 
 type Stage = "packets" | "sessionCount" | "sessions" | "aclCount" | "acls" | "nodes";
 
@@ -268,7 +271,7 @@ export class PacketReader {
   // ---- measuring --------------------------------------------------------------------------------
 
   /**
-   * A complete packet without authinfo, which is the normal case; it needs no step by step
+   * A complete packet with no ids or a few short ones, which is the normal case; it needs no step by step
    * measuring.
    */
   #plain(): Input | null {
@@ -276,9 +279,16 @@ export class PacketReader {
     if (queue.size < BARE_SIZE) return null;
     const length = queue.intAt(DATA_AT);
     if (length < -1 || length > this.#input.limit) return null;
-    const size = BARE_SIZE + Math.max(0, length);
-    if (queue.size < size || queue.intAt(size - 4) !== -1) return null;
-    return this.#take(size);
+    let size = BARE_SIZE + Math.max(0, length);
+    if (queue.size < size) return null;
+    const ids = queue.intAt(size - 4);
+    if (ids > PLAIN_IDS_MAX) return null;
+    for (let texts = 2 * ids; texts > 0; texts--) {
+      const text = queue.size < size + 4 ? -1 : queue.intAt(size);
+      if (text < 0 || text > Math.min(PLAIN_TEXT_MAX, this.#input.limit)) return null;
+      size += 4 + text;
+    }
+    return queue.size < size ? null : this.#take(size);
   }
 
   #missing(steps: readonly Step[]): number {

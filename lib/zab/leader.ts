@@ -167,11 +167,10 @@ export class Leader {
   }
 
   step(event: LeaderEvent, now: Instant): readonly LeaderEffect[] {
-    this.#state.effects = [];
     this.#state.now = now.mono;
     if (!this.#state.isOver) this.#step(event);
     if (!this.#state.isOver) this.sizes.look();
-    return this.#state.effects;
+    return this.#state.effects.take();
   }
 
   #step(event: LeaderEvent): void {

@@ -7,6 +7,7 @@ import type { Epoch, Sid } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
 import type { QuorumPacket } from "../records/quorum.ts";
 import { Changeover } from "./changeover.ts";
+import { EffectList } from "./effect_list.ts";
 import type { LeaderEffect, LeaderOptions } from "./leader_events.ts";
 import type { LearnerLink, LinkStage } from "./leader_link.ts";
 import type { LinkId } from "./mesh.ts";
@@ -19,7 +20,7 @@ export class LeaderState {
   /** Learners that get PROPOSAL and COMMIT, and learners that get INFORM. */
   followers: LearnerLink[] = [];
   observers: LearnerLink[] = [];
-  effects: LeaderEffect[] = [];
+  readonly effects = new EffectList<LeaderEffect>();
   now: Millis = 0;
   isOver = false;
   /** The highest epoch that this server or another voter is known to have accepted. */

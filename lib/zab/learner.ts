@@ -19,6 +19,7 @@ import type { Txn } from "../txn/txn.ts";
 import type { SyncMode } from "./catch_up.ts";
 import { judgeEpoch } from "./discovery.ts";
 import type { LearnerEffect, LearnerEvent, LearnerOptions } from "./learner_events.ts";
+import { EffectList } from "./effect_list.ts";
 import { LearnerHistory } from "./learner_history.ts";
 import { LearnerTraffic } from "./learner_traffic.ts";
 import {
@@ -55,7 +56,7 @@ export class Learner {
   readonly #history: LearnerHistory;
   readonly #traffic: LearnerTraffic;
   #phase: LearnerPhase = "idle";
-  #effects: LearnerEffect[] = [];
+  readonly #effects = new EffectList<LearnerEffect>();
   #heardAt: Millis = 0;
   /** The leader seemed silent once because this process was stalled. */
   #isForgiven = false;
@@ -141,15 +142,14 @@ export class Learner {
   }
 
   step(event: LearnerEvent, now: Instant): readonly LearnerEffect[] {
-    this.#effects = [];
-    if (this.#phase === "left") return this.#effects;
+    if (this.#phase === "left") return [];
     try {
       this.#step(event, now);
     } catch (error) {
       if (!isFault(error)) throw error;
       this.#leave(error.message);
     }
-    return this.#effects;
+    return this.#effects.take();
   }
 
   #step(event: LearnerEvent, now: Instant): void {

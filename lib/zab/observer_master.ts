@@ -91,10 +91,9 @@ export class ObserverMaster {
   }
 
   step(event: ObserverMasterEvent, now: Instant): readonly LeaderEffect[] {
-    this.#state.effects = [];
     this.#state.now = now.mono;
     this.#step(event);
-    return this.#state.effects;
+    return this.#state.effects.take();
   }
 
   #step(event: ObserverMasterEvent): void {

@@ -81,6 +81,8 @@ export class LeaderRole implements Role, Backend {
   hasPort = true;
   #listeners: Closable[] = [];
   #nextLink = 1;
+  /** The link of the latest forwarded request. */
+  #lastAsker = 0;
   #serving: Serving | null = null;
   #change: TreeChange | null = null;
   readonly #large: LargeWrites;
@@ -216,9 +218,12 @@ export class LeaderRole implements Role, Backend {
   }
 
   flushTurn(): void {
+    // A client waits there, and each write to another link would delay it.
+    const asker = this.#learners.get(this.#lastAsker);
+    if (asker?.stream === null) asker.flush(this.#clock);
     for (const [link, learner] of this.#learners) {
-      if (learner.stream === null) learner.flush(this.#clock);
-      else this.#syncs.send(link, learner, learner.stream);
+      if (learner.stream !== null) this.#syncs.send(link, learner, learner.stream);
+      else if (learner !== asker) learner.flush(this.#clock);
     }
   }
 
@@ -247,7 +252,7 @@ export class LeaderRole implements Role, Backend {
     const serving = this.#serving;
     if (serving === null || !this.#loop.isRunning) return;
     if (this.#change !== null) return this.#change.hold(request);
-    const room = this.#large.roomFor(request, (size) => this.#step({ type: "measure", size }));
+    const room = this.#large.roomFor(request, this.#measure);
     if (room === null) return;
     const txn = serving.prepare.prepare(request, now, room);
     const change = txn.header.type === OpCode.reconfig
@@ -255,6 +260,8 @@ export class LeaderRole implements Role, Backend {
       : null;
     this.#step({ type: "proposed", txn, change }, now);
   }
+
+  readonly #measure = (size: number): void => this.#step({ type: "measure", size });
 
   revalidate(): void {
     assert(false, "a leader knows its sessions");
@@ -357,6 +364,7 @@ export class LeaderRole implements Role, Backend {
     this.#loop.step(event, now);
   }
 
+  /** Has no closures: V8 would allocate their variables for every effect. */
   #do(effect: LeaderEffect): void {
     const { replica } = this.#context;
     switch (effect.type) {
@@ -385,11 +393,7 @@ export class LeaderRole implements Role, Backend {
         this.#revalidations.add(1);
         return this.#revalidate(effect.link, effect.sessionId, effect.timeoutMs);
       case "save":
-        return replica.store.saveEpoch(`${effect.file}Epoch`, effect.epoch, (fault) => {
-          if (fault !== null) return; // the store has told the process already
-          this.#member.epochSaved(effect.file, effect.epoch);
-          this.#step({ type: "saved", file: effect.file, epoch: effect.epoch });
-        });
+        return this.#saveEpoch(effect.file, effect.epoch);
       case "catchUp":
         return this.#syncs.plan(effect);
       case "stream":
@@ -415,6 +419,14 @@ export class LeaderRole implements Role, Backend {
       default:
         return unreachable(effect);
     }
+  }
+
+  #saveEpoch(file: "accepted" | "current", epoch: Epoch): void {
+    this.#context.replica.store.saveEpoch(`${file}Epoch`, epoch, (fault) => {
+      if (fault !== null) return; // the store has told the process already
+      this.#member.epochSaved(file, epoch);
+      this.#step({ type: "saved", file, epoch });
+    });
   }
 
   /** Steps down: another leader is better than one that cannot carry out its decisions. */
@@ -515,6 +527,7 @@ export class LeaderRole implements Role, Backend {
   #request(link: number, request: ForwardedRequest): void {
     const learner = this.#learners.get(link);
     if (learner === undefined) return;
+    this.#lastAsker = link;
     const { sessionId, cxid, op, body, auth } = request;
     this.submit({ sessionId, cxid, op, body, auth, owner: learner }, this.#loop.now);
   }

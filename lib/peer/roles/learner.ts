@@ -8,7 +8,7 @@
 import { assert, unreachable } from "../../base/assert.ts";
 import { Deque } from "../../base/deque.ts";
 import { Fault, isFault } from "../../base/errors.ts";
-import { epochOf, hex, type SessionId, type Sid, type Zxid } from "../../base/ids.ts";
+import { type Epoch, epochOf, hex, type SessionId, type Sid, type Zxid } from "../../base/ids.ts";
 import type { Address, Clock, Closable, Instant, Link, Millis } from "../../ports.ts";
 import type { Backend, Request } from "../../server/request.ts";
 import type { Server } from "../../server/server.ts";
@@ -290,6 +290,7 @@ export class LearnerRole implements Role, Backend {
     this.#loop.step(event, now);
   }
 
+  /** Has no closures: V8 would allocate their variables for every effect. */
   #do(effect: LearnerEffect): void {
     const { replica } = this.#context;
     switch (effect.type) {
@@ -322,15 +323,9 @@ export class LearnerRole implements Role, Backend {
           replica.needsSnapshot = true;
           return this.stop("what the leader sent does not lead to its tree");
         }
-        return replica.store.saveEpoch(`${effect.file}Epoch`, effect.epoch, (fault) => {
-          if (fault !== null) return; // the store has told the process already
-          this.#member.epochSaved(effect.file, effect.epoch);
-          this.#step({ type: "saved", file: effect.file, epoch: effect.epoch });
-        });
+        return this.#saveEpoch(effect.file, effect.epoch);
       case "announce":
-        return replica.store.announceEpoch(effect.epoch, (fault) => {
-          if (fault === null) this.#step({ type: "announced", epoch: effect.epoch });
-        });
+        return this.#announce(effect.epoch);
       case "receiveSnapshot":
         return this.#receive(effect.zxid);
       case "saveSnapshot":
@@ -357,6 +352,20 @@ export class LearnerRole implements Role, Backend {
       default:
         return unreachable(effect);
     }
+  }
+
+  #saveEpoch(file: "accepted" | "current", epoch: Epoch): void {
+    this.#context.replica.store.saveEpoch(`${file}Epoch`, epoch, (fault) => {
+      if (fault !== null) return; // the store has told the process already
+      this.#member.epochSaved(file, epoch);
+      this.#step({ type: "saved", file, epoch });
+    });
+  }
+
+  #announce(epoch: Epoch): void {
+    this.#context.replica.store.announceEpoch(epoch, (fault) => {
+      if (fault === null) this.#step({ type: "announced", epoch });
+    });
   }
 
   /**
