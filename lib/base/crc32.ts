@@ -51,9 +51,24 @@ export function crc32OfView(sum: number, view: DataView, start: number, end: num
       t[0x700 | (crc & 0xff)] ^ t[0x600 | ((crc >>> 8) & 0xff)] ^
       t[0x500 | ((crc >>> 16) & 0xff)] ^ t[0x400 | (crc >>> 24)];
   }
+  if (end - at >= 4) {
+    crc = afterInt(crc ^ view.getInt32(at, true));
+    at += 4;
+  }
   while (at < end) crc = (crc >>> 8) ^ t[(crc ^ view.getUint8(at++)) & 0xff];
   return ~crc;
 }
+
+/** The same for the ints at these offsets of a view. */
+export function crc32OfInts(sum: number, view: DataView, offsets: Uint8Array): number {
+  let crc = ~sum;
+  for (let i = 0; i < offsets.length; i++) crc = afterInt(crc ^ view.getInt32(offsets[i], true));
+  return ~crc;
+}
+
+const afterInt = (crc: number): number =>
+  TERMS[0x300 | (crc & 0xff)] ^ TERMS[0x200 | ((crc >>> 8) & 0xff)] ^
+  TERMS[0x100 | ((crc >>> 16) & 0xff)] ^ TERMS[crc >>> 24];
 
 /**
  * Which bits of a checksum flip when the bits `flipped` of a big-endian int flip in its message.

@@ -18,7 +18,7 @@ import { Output } from "../codec/output.ts";
 import { type ACL, writeACL } from "../records/data.ts";
 import { OPEN_ACL_ID } from "./acl_store.ts";
 import type { DumpListener, NodeStore } from "./node_store.ts";
-import { At, ROOT, type Znode } from "./nodes.ts";
+import { ROOT, type Znode } from "./nodes.ts";
 
 /** The cost of skipping a node, in bytes: a slice is limited by work as well as by size. */
 const STEP_COST = 16;
@@ -160,7 +160,7 @@ export class TreeDump implements DumpListener {
 
   #belongs(node: Znode): boolean {
     const { nodes } = this.#store;
-    if (nodes.long(node, At.czxid) > this.#newest) return false;
+    if (nodes.isCreatedAfter(node, this.#newest)) return false;
     const acl = this.#aclOf(node);
     return acl === OPEN_ACL_ID || this.#listed.has(acl);
   }

@@ -282,7 +282,8 @@ export class Nodes extends Records {
 
   /** Copies `data` into the node. */
   setData(node: Znode, data: Uint8Array | null): void {
-    this.#fitData(node, data === null ? -1 : data.length);
+    const length = data === null ? -1 : data.length;
+    if (length !== this.word(node, Word.dataLength)) this.#fitData(node, length);
     if (data !== null) this.cellBytes(node).set(data, this.dataStart(node));
   }
 

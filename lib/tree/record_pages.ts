@@ -64,6 +64,12 @@ export class RecordPages {
     return this.#views[record >>> PAGE_BITS];
   }
 
+  /** The same memory as words. */
+  ints(record: number): Int32Array {
+    return this.#ints[record >>> PAGE_BITS];
+  }
+
+  /** In bytes. */
   start(record: number): number {
     return ((record & PAGE_MASK) * this.#words) << 2;
   }

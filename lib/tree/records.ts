@@ -1,14 +1,14 @@
-// The fixed fields of a znode. Each has a main record. Most znodes never get a child, an owner or
-// another access list, so the fields for those are in an extra record, which is added when needed.
-// Without one, they are 0, and pzxid equals czxid.
+// The fixed fields of a znode. Many znodes are never changed, and most never get a child or an owner.
+// So each has a main record, and gets a second one for the rest of its stat only when it needs one.
 //
-//   main, 76 bytes    the words of {@link Word}; czxid, mzxid, ctime, mtime, version
-//   extra, 36 bytes   the words of {@link Extra}; cversion, aversion, owner, pzxid
+//   main, 56 bytes    the words of {@link Word}; czxid, ctime
+//   short, 20 bytes   mzxid, mtime, version
+//   full, 56 bytes    the same; cversion, aversion, owner, pzxid; the words of {@link Full}
 //
-// Words have the byte order of this machine. The fields of the stat have the bytes of a snapshot.
+// A field that a znode lacks is as its create has set it: the zxid, the time, or 0. Words have the
+// byte order of this machine, fields of the stat that of the wire.
 
-import { copyRange } from "../base/copy.ts";
-import { crc32OfView } from "../base/crc32.ts";
+import { crc32OfInts } from "../base/crc32.ts";
 import type { Output } from "../codec/output.ts";
 import type { StatPersisted } from "../records/data.ts";
 import type { NodeKind } from "./owner.ts";
@@ -31,17 +31,18 @@ export const Word = {
   name: 7,
   /** −1 for null data. */
   dataLength: 8,
-  extra: 9,
+  /** The number of its short record, or minus that of its full record; 0 for neither. */
+  rest: 9,
 } as const;
 
-/** Words of an extra record. */
-const Extra = { first: 0, childCount: 1, kind: 2 } as const;
+/** Words of a full record. */
+const Full = { first: 11, childCount: 12, kind: 13 } as const;
 
-/** Offsets of fields in the stat of a snapshot. */
+/** Offsets of fields in the stat. Snapshots and replies have mzxid before ctime. */
 export const At = {
   czxid: 0,
-  mzxid: 8,
-  ctime: 16,
+  ctime: 8,
+  mzxid: 16,
   mtime: 24,
   version: 32,
   cversion: 36,
@@ -53,17 +54,26 @@ export const At = {
 /** Bytes of a stat in a snapshot, and in a reply. */
 const STORED_SIZE = 60;
 export const STAT_SIZE = 68;
-/** A field of the stat is at its offset plus one of these, in the record that has it. */
+/** Where the stat begins in a main record, in bytes. */
 const IN_MAIN = 40;
-const IN_EXTRA = 12 - At.cversion;
+
+/** The stat of the znode at hand, in one piece. */
+const statWords = new Int32Array(STORED_SIZE >> 2);
+const statView = new DataView(statWords.buffer);
+/** The ints of the stat in the order of a digest (storage.md 5.1). */
+const DIGEST_ORDER = Uint8Array.from([
+  ...[At.czxid, At.mzxid, At.pzxid, At.ctime, At.mtime].flatMap((at) => [at, at + 4]),
+  ...[At.version, At.cversion, At.aversion, At.owner, At.owner + 4],
+]);
 
 const KINDS: readonly NodeKind[] = ["persistent", "ephemeral", "container", "ttl"];
 const Flag = { uncounted: 1, live: 2 } as const;
 const FLAG_BITS = 2;
 
 export class Records {
-  readonly #main = new RecordPages(IN_MAIN + At.cversion);
-  readonly #extras = new RecordPages(IN_EXTRA + STORED_SIZE);
+  readonly #main = new RecordPages(IN_MAIN + At.mzxid);
+  readonly #short = new RecordPages(At.cversion - At.mzxid);
+  readonly #full = new RecordPages(4 * (Full.kind + 1));
 
   /** Znodes in use. */
   get count(): number {
@@ -77,7 +87,7 @@ export class Records {
 
   /** Bytes allocated from the system. */
   get reservedRecords(): number {
-    return this.#main.reserved + this.#extras.reserved;
+    return this.#main.reserved + this.#short.reserved + this.#full.reserved;
   }
 
   /** A record of zeros, with null data. */
@@ -89,9 +99,7 @@ export class Records {
   }
 
   protected giveRecord(node: Znode): void {
-    const extra = this.#extra(node);
-    if (extra !== 0) this.#extras.give(extra);
-    this.setWord(node, Word.extra, 0);
+    this.#replaceRest(node, 0);
     this.setWord(node, Word.name, 0);
     this.#main.give(node);
   }
@@ -104,21 +112,27 @@ export class Records {
     this.#main.setWord(node, field, value);
   }
 
-  /** The extra record for reading. Nodes without one share record 0. */
-  #extra(node: Znode): number {
-    return this.#main.word(node, Word.extra);
+  #replaceRest(node: Znode, rest: number): number {
+    const old = this.word(node, Word.rest);
+    if (old > 0) this.#short.give(old);
+    else if (old < 0) this.#full.give(-old);
+    this.setWord(node, Word.rest, rest);
+    return rest;
   }
 
-  /** The extra record for writing. */
-  #ownExtra(node: Znode): number {
-    return this.#extra(node) || this.#addExtra(node);
+  #fullWord(node: Znode, field: number): number {
+    const rest = this.word(node, Word.rest);
+    return rest < 0 ? this.#full.word(-rest, field) : 0;
   }
 
-  #addExtra(node: Znode): number {
-    const extra = this.#extras.take();
-    this.setWord(node, Word.extra, extra);
-    this.setLong(node, At.pzxid, this.long(node, At.czxid));
-    return extra;
+  /** The number of the node's full record, which is added if necessary. */
+  #ownFull(node: Znode): number {
+    const rest = this.word(node, Word.rest);
+    if (rest < 0) return -rest;
+    this.#gather(node);
+    const full = -this.#replaceRest(node, -this.#full.take());
+    this.#scatter(node);
+    return full;
   }
 
   // Words.
@@ -157,171 +171,205 @@ export class Records {
   }
 
   kind(node: Znode): NodeKind {
-    return KINDS[this.#extras.word(this.#extra(node), Extra.kind)];
+    return KINDS[this.#fullWord(node, Full.kind)];
   }
 
   setKind(node: Znode, kind: NodeKind): void {
-    this.#extras.setWord(this.#ownExtra(node), Extra.kind, KINDS.indexOf(kind));
+    this.#full.setWord(this.#ownFull(node), Full.kind, KINDS.indexOf(kind));
   }
 
   /** First child; 0 for none. */
   first(node: Znode): Znode {
-    return this.#extras.word(this.#extra(node), Extra.first);
+    return this.#fullWord(node, Full.first);
   }
 
   protected setFirst(node: Znode, child: Znode): void {
-    this.#extras.setWord(this.#ownExtra(node), Extra.first, child);
+    this.#full.setWord(this.#ownFull(node), Full.first, child);
   }
 
   childCount(node: Znode): number {
-    return this.#extras.word(this.#extra(node), Extra.childCount);
+    return this.#fullWord(node, Full.childCount);
   }
 
   protected countChildren(node: Znode, change: number): void {
-    const extra = this.#ownExtra(node);
-    this.#extras.setWord(
-      extra,
-      Extra.childCount,
-      this.#extras.word(extra, Extra.childCount) + change,
-    );
+    const full = this.#ownFull(node);
+    this.#full.setWord(full, Full.childCount, this.#full.word(full, Full.childCount) + change);
   }
 
-  // Single fields of the stat. `at` is one of {@link At}. Only a whole stat may set czxid.
+  // Single fields of the stat. `at` is one of {@link At}; for a change, one from mzxid on.
 
   int(node: Znode, at: number): number {
-    if (at < At.cversion) return this.#main.view(node).getInt32(this.#inMain(node) + at);
-    const extra = this.#extra(node);
-    return this.#extras.view(extra).getInt32(this.#inExtra(extra) + at);
+    const rest = this.word(node, Word.rest);
+    if (rest >= 0) return this.#gather(node).getInt32(at);
+    return this.#full.view(-rest).getInt32(this.#full.start(-rest) + at - At.mzxid);
   }
 
   setInt(node: Znode, at: number, value: number): void {
-    if (at < At.cversion) return this.#main.view(node).setInt32(this.#inMain(node) + at, value);
-    const extra = this.#ownExtra(node);
-    this.#extras.view(extra).setInt32(this.#inExtra(extra) + at, value);
+    const full = this.#ownFull(node);
+    this.#full.view(full).setInt32(this.#full.start(full) + at - At.mzxid, value);
   }
 
   long(node: Znode, at: number): bigint {
-    if (at < At.cversion) return this.#main.view(node).getBigInt64(this.#inMain(node) + at);
-    const extra = this.#extra(node);
-    if (at === At.pzxid && extra === 0) return this.long(node, At.czxid);
-    return this.#extras.view(extra).getBigInt64(this.#inExtra(extra) + at);
+    const rest = this.word(node, Word.rest);
+    if (rest >= 0 || at < At.mzxid) return this.#gather(node).getBigInt64(at);
+    return this.#full.view(-rest).getBigInt64(this.#full.start(-rest) + at - At.mzxid);
   }
 
   setLong(node: Znode, at: number, value: bigint): void {
-    if (at < At.cversion) return this.#main.view(node).setBigInt64(this.#inMain(node) + at, value);
-    const extra = this.#ownExtra(node);
-    this.#extras.view(extra).setBigInt64(this.#inExtra(extra) + at, value);
+    const full = this.#ownFull(node);
+    this.#full.view(full).setBigInt64(this.#full.start(full) + at - At.mzxid, value);
   }
 
-  #inMain(node: Znode): number {
-    return this.#main.start(node) + IN_MAIN;
+  isCreatedAfter(node: Znode, zxid: bigint): boolean {
+    return this.#main.view(node).getBigInt64(this.#main.start(node) + IN_MAIN) > zxid;
   }
 
-  #inExtra(extra: number): number {
-    return this.#extras.start(extra) + IN_EXTRA;
+  /** Sets the fields that change with the data. */
+  setModified(node: Znode, mzxid: bigint, mtime: bigint, version: number): void {
+    const rest = this.word(node, Word.rest) || this.#replaceRest(node, this.#short.take());
+    const pages = rest > 0 ? this.#short : this.#full;
+    const view = pages.view(Math.abs(rest));
+    const at = pages.start(Math.abs(rest)) - At.mzxid;
+    view.setBigInt64(at + At.mzxid, mzxid);
+    view.setBigInt64(at + At.mtime, mtime);
+    view.setInt32(at + At.version, version);
   }
 
   // The whole stat.
 
   stat(node: Znode): StatPersisted {
-    const extra = this.#extra(node);
-    const view = this.#main.view(node);
-    const at = this.#inMain(node);
-    const more = this.#extras.view(extra);
-    const moreAt = this.#inExtra(extra);
-    const czxid = view.getBigInt64(at + At.czxid);
+    this.#gather(node);
     return {
-      czxid,
-      mzxid: view.getBigInt64(at + At.mzxid),
-      ctime: view.getBigInt64(at + At.ctime),
-      mtime: view.getBigInt64(at + At.mtime),
-      version: view.getInt32(at + At.version),
-      cversion: more.getInt32(moreAt + At.cversion),
-      aversion: more.getInt32(moreAt + At.aversion),
-      ephemeralOwner: extra === 0 ? 0n : more.getBigInt64(moreAt + At.owner),
-      pzxid: extra === 0 ? czxid : more.getBigInt64(moreAt + At.pzxid),
+      czxid: statView.getBigInt64(At.czxid),
+      mzxid: statView.getBigInt64(At.mzxid),
+      ctime: statView.getBigInt64(At.ctime),
+      mtime: statView.getBigInt64(At.mtime),
+      version: statView.getInt32(At.version),
+      cversion: statView.getInt32(At.cversion),
+      aversion: statView.getInt32(At.aversion),
+      ephemeralOwner: statView.getBigInt64(At.owner),
+      pzxid: statView.getBigInt64(At.pzxid),
     };
   }
 
   setStat(node: Znode, stat: StatPersisted): void {
-    const view = this.#main.view(node);
-    const at = this.#inMain(node);
-    view.setBigInt64(at + At.czxid, stat.czxid);
-    view.setBigInt64(at + At.mzxid, stat.mzxid);
-    view.setBigInt64(at + At.ctime, stat.ctime);
-    view.setBigInt64(at + At.mtime, stat.mtime);
-    view.setInt32(at + At.version, stat.version);
-    const isPlain = stat.cversion === 0 && stat.aversion === 0 && stat.ephemeralOwner === 0n &&
-      stat.pzxid === stat.czxid;
-    if (isPlain && this.#extra(node) === 0) return;
-    this.setInt(node, At.cversion, stat.cversion);
-    this.setInt(node, At.aversion, stat.aversion);
-    this.setLong(node, At.owner, stat.ephemeralOwner);
-    this.setLong(node, At.pzxid, stat.pzxid);
+    statView.setBigInt64(At.czxid, stat.czxid);
+    statView.setBigInt64(At.mzxid, stat.mzxid);
+    statView.setBigInt64(At.ctime, stat.ctime);
+    statView.setBigInt64(At.mtime, stat.mtime);
+    statView.setInt32(At.version, stat.version);
+    statView.setInt32(At.cversion, stat.cversion);
+    statView.setInt32(At.aversion, stat.aversion);
+    statView.setBigInt64(At.owner, stat.ephemeralOwner);
+    statView.setBigInt64(At.pzxid, stat.pzxid);
+    this.#scatter(node);
   }
 
-  /** Copies the stat of a new node from a snapshot. */
+  /** Copies the stat from a snapshot. */
   loadStat(node: Znode, from: DataView, start: number): void {
-    copyRange(from, start, start + At.cversion, this.#main.view(node), this.#inMain(node));
-    if (isPlainStat(from, start)) return;
-    const extra = this.#ownExtra(node);
-    const at = this.#inExtra(extra) + At.cversion;
-    copyRange(from, start + At.cversion, start + STORED_SIZE, this.#extras.view(extra), at);
+    for (let at = 0; at < STORED_SIZE; at += 4) {
+      statView.setInt32(at, from.getInt32(start + at, true), true);
+    }
+    swapLongs(At.ctime, At.mzxid);
+    this.#scatter(node);
   }
 
   /** Writes the stat as a snapshot has it. */
   writeStoredStat(node: Znode, out: Output): void {
+    this.#gather(node);
+    swapLongs(At.ctime, At.mzxid);
     const to = out.run(STORED_SIZE);
-    this.#copyStat(node, out.dataView, to, to + At.pzxid);
+    copyOut(0, STORED_SIZE, out.dataView, to);
   }
 
   /** Writes the stat as clients see it: cversion and owner are converted (client.md 1.4). */
   writeStat(node: Znode, out: Output): void {
+    this.#gather(node);
+    swapLongs(At.ctime, At.mzxid);
+    let children = 0;
+    if (this.word(node, Word.rest) < 0) {
+      children = this.childCount(node);
+      statView.setInt32(At.cversion, 2 * statView.getInt32(At.cversion) - children);
+      const kind = this.kind(node);
+      if (kind === "container" || kind === "ttl") statView.setBigInt64(At.owner, 0n);
+    }
     const to = out.run(STAT_SIZE);
     const view = out.dataView;
-    const children = this.childCount(node);
-    this.#copyStat(node, view, to, to + STORED_SIZE);
-    view.setInt32(to + At.pzxid, this.dataLength(node)); // two lengths come before pzxid
+    copyOut(0, At.pzxid, view, to);
+    view.setInt32(to + At.pzxid, this.dataLength(node));
     view.setInt32(to + At.pzxid + 4, children);
-    if (this.#extra(node) === 0) return;
-    view.setInt32(to + At.cversion, 2 * view.getInt32(to + At.cversion) - children);
-    const kind = this.kind(node);
-    if (kind === "container" || kind === "ttl") view.setBigInt64(to + At.owner, 0n);
+    copyOut(At.pzxid, STORED_SIZE, view, to + At.pzxid + 8);
   }
 
-  #copyStat(node: Znode, target: DataView, to: number, pzxidTo: number): void {
-    const extra = this.#extra(node);
-    const view = this.#main.view(node);
-    const at = this.#inMain(node);
-    const more = this.#extras.view(extra);
-    const moreAt = this.#inExtra(extra);
-    let i = 0;
-    for (; i < At.cversion; i += 4) target.setInt32(to + i, view.getInt32(at + i, true), true);
-    for (; i < At.pzxid; i += 4) target.setInt32(to + i, more.getInt32(moreAt + i, true), true);
-    const pzxidAt = extra === 0 ? at + At.czxid : moreAt + At.pzxid;
-    copyRange(extra === 0 ? view : more, pzxidAt, pzxidAt + 8, target, pzxidTo);
-  }
-
-  /** Continues a CRC-32 with the stat, in the order of a digest (storage.md 5.1). */
+  /** Continues a CRC-32 with the stat. */
   protected sumStat(node: Znode, before: number): number {
-    const extra = this.#extra(node);
-    const view = this.#main.view(node);
-    const at = this.#inMain(node);
-    const more = this.#extras.view(extra);
-    const moreAt = this.#inExtra(extra);
-    const pzxidAt = extra === 0 ? at + At.czxid : moreAt + At.pzxid;
-    let sum = crc32OfView(before, view, at, at + At.ctime);
-    sum = crc32OfView(sum, extra === 0 ? view : more, pzxidAt, pzxidAt + 8);
-    sum = crc32OfView(sum, view, at + At.ctime, at + At.cversion);
-    return crc32OfView(sum, more, moreAt + At.cversion, moreAt + At.pzxid);
+    this.#gather(node);
+    return crc32OfInts(before, statView, DIGEST_ORDER);
+  }
+
+  /** Puts the stat of a node into {@link statView}. */
+  #gather(node: Znode): DataView {
+    const ints = this.#main.ints(node);
+    const first = this.#main.start(node) >> 2;
+    const rest = ints[first + Word.rest];
+    const at = first + (IN_MAIN >> 2);
+    const words = statWords;
+    words[0] = words[4] = words[13] = ints[at]; // czxid, mzxid, pzxid
+    words[1] = words[5] = words[14] = ints[at + 1];
+    words[2] = words[6] = ints[at + 2]; // ctime, mtime
+    words[3] = words[7] = ints[at + 3];
+    for (let i = At.version >> 2; i < At.pzxid >> 2; i++) words[i] = 0;
+    if (rest === 0) return statView;
+    const pages = rest > 0 ? this.#short : this.#full;
+    const more = pages.ints(Math.abs(rest));
+    const base = (pages.start(Math.abs(rest)) - At.mzxid) >> 2;
+    for (let i = At.mzxid >> 2, end = endOf(rest); i < end; i++) words[i] = more[base + i];
+    return statView;
+  }
+
+  /** Stores {@link statView} as the stat of a node. */
+  #scatter(node: Znode): void {
+    const ints = this.#main.ints(node);
+    const at = (this.#main.start(node) + IN_MAIN) >> 2;
+    for (let i = 0; i < At.mzxid >> 2; i++) ints[at + i] = statWords[i];
+    let rest = this.word(node, Word.rest);
+    if (rest >= 0 && needsFull()) rest = this.#replaceRest(node, -this.#full.take());
+    else if (rest === 0 && isModified()) rest = this.#replaceRest(node, this.#short.take());
+    if (rest === 0) return;
+    const pages = rest > 0 ? this.#short : this.#full;
+    const more = pages.ints(Math.abs(rest));
+    const base = (pages.start(Math.abs(rest)) - At.mzxid) >> 2;
+    for (let i = At.mzxid >> 2, end = endOf(rest); i < end; i++) more[base + i] = statWords[i];
   }
 }
 
-/** Whether a stat in a snapshot needs no extra record. */
-function isPlainStat(view: DataView, start: number): boolean {
-  for (let at = At.cversion; at < At.pzxid; at += 4) {
-    if (view.getInt32(start + at) !== 0) return false;
+/** The word of the stat before which a second record ends. */
+const endOf = (rest: number): number => (rest > 0 ? At.cversion : STORED_SIZE) >> 2;
+
+// The rest works on {@link statView}.
+
+const wordAt = (at: number): number => statWords[at >> 2];
+
+const longsDiffer = (a: number, b: number): boolean =>
+  wordAt(a) !== wordAt(b) || wordAt(a + 4) !== wordAt(b + 4);
+
+const isModified = (): boolean =>
+  wordAt(At.version) !== 0 || longsDiffer(At.mzxid, At.czxid) || longsDiffer(At.mtime, At.ctime);
+
+const needsFull = (): boolean =>
+  (wordAt(At.cversion) | wordAt(At.aversion) | wordAt(At.owner) | wordAt(At.owner + 4)) !== 0 ||
+  longsDiffer(At.pzxid, At.czxid);
+
+function swapLongs(a: number, b: number): void {
+  for (let i = 0; i < 2; i++) {
+    const word = statWords[(a >> 2) + i];
+    statWords[(a >> 2) + i] = statWords[(b >> 2) + i];
+    statWords[(b >> 2) + i] = word;
   }
-  return view.getInt32(start + At.pzxid) === view.getInt32(start + At.czxid) &&
-    view.getInt32(start + At.pzxid + 4) === view.getInt32(start + At.czxid + 4);
+}
+
+function copyOut(start: number, end: number, target: DataView, to: number): void {
+  for (let i = 0; i < end - start; i += 4) {
+    target.setInt32(to + i, statView.getInt32(start + i, true), true);
+  }
 }

@@ -281,9 +281,7 @@ export class Tree extends TreeView {
     if (node === 0 || path === null) return answer(type, ErrorCode.NONODE, path);
     const before = nodes.dataLength(node);
     store.setData(node, data);
-    nodes.setLong(node, At.mtime, header.time);
-    nodes.setLong(node, At.mzxid, header.zxid);
-    nodes.setInt(node, At.version, version);
+    nodes.setModified(node, header.zxid, header.time, version);
     store.updateDigest(node);
     this.quotas.changed(path, before, data === null ? 0 : data.length);
     if (this.watches.data.size > 0) this.watches.changed(path, header.zxid, this.acl(node));

@@ -756,7 +756,7 @@ describe("a leader that broadcasts", () => {
     assert.equal(harness.leader.traffic.isExhausted, false);
     const state = new LeaderState(LEADER);
     new LeaderTraffic(state, zx(6, 0xfffffffe)).propose(txnAt(zx(6, 0xffffffff)));
-    assert.deepEqual(state.effects.map((effect) => effect.type), ["resign"]);
+    assert.deepEqual(state.effects.take().map((effect) => effect.type), ["resign"]);
   });
 });
 
