@@ -57,7 +57,7 @@ export const STAT_SIZE = 68;
 /** Where the stat begins in a main record, in bytes. */
 const IN_MAIN = 40;
 
-/** The stat of the znode at hand, in one piece. */
+/** The stat of the current znode, in one piece. */
 const statWords = new Int32Array(STORED_SIZE >> 2);
 const statView = new DataView(statWords.buffer);
 /** The ints of the stat in the order of a digest (storage.md 5.1). */
