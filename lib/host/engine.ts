@@ -3,9 +3,9 @@
 import process from "node:process";
 
 /**
- * A txn lives until it is on disk. If a collection meets the first burst of writes, V8 concludes that
- * txns live long, and allocates all later ones in its old generation. Pipelined writes then cost a
- * tenth to a fifth more, until the process ends.
+ * A txn lives until it is on disk. If a collection meets the first burst of writes, V8 concludes
+ * that txns live long, and allocates all later ones in its old generation. Pipelined writes then
+ * cost a tenth to a fifth more, until the process ends.
  */
 const YOUNG_TXNS = "--no-allocation-site-pretenuring";
 

@@ -271,8 +271,8 @@ export class PacketReader {
   // ---- measuring --------------------------------------------------------------------------------
 
   /**
-   * A complete packet with no ids or a few short ones, which is the normal case; it needs no step by step
-   * measuring.
+   * A complete packet with no ids or a few short ones, which is the normal case. It needs no
+   * step by step measuring.
    */
   #plain(): Input | null {
     const { queue } = this;

@@ -81,8 +81,6 @@ export class LeaderRole implements Role, Backend {
   hasPort = true;
   #listeners: Closable[] = [];
   #nextLink = 1;
-  /** The link of the latest forwarded request. */
-  #lastAsker = 0;
   #serving: Serving | null = null;
   #change: TreeChange | null = null;
   readonly #large: LargeWrites;
@@ -218,12 +216,9 @@ export class LeaderRole implements Role, Backend {
   }
 
   flushTurn(): void {
-    // A client waits there, and each write to another link would delay it.
-    const asker = this.#learners.get(this.#lastAsker);
-    if (asker?.stream === null) asker.flush(this.#clock);
     for (const [link, learner] of this.#learners) {
-      if (learner.stream !== null) this.#syncs.send(link, learner, learner.stream);
-      else if (learner !== asker) learner.flush(this.#clock);
+      if (learner.stream === null) learner.flush(this.#clock);
+      else this.#syncs.send(link, learner, learner.stream);
     }
   }
 
@@ -527,7 +522,6 @@ export class LeaderRole implements Role, Backend {
   #request(link: number, request: ForwardedRequest): void {
     const learner = this.#learners.get(link);
     if (learner === undefined) return;
-    this.#lastAsker = link;
     const { sessionId, cxid, op, body, auth } = request;
     this.submit({ sessionId, cxid, op, body, auth, owner: learner }, this.#loop.now);
   }
