@@ -10,8 +10,8 @@ import process from "node:process";
 const YOUNG_TXNS = "--no-allocation-site-pretenuring";
 
 /**
- * Much code runs once for each turn, and takes a short way through long functions. By default, V8
- * optimizes it only after tens of thousands of writes. The V8 of Node 20 lacks this flag.
+ * By default, V8 optimizes the code that runs once per turn only after tens of thousands of writes.
+ * The V8 of Node 20 lacks this flag.
  */
 const EARLY_OPTIMIZING = "--invocation-count-for-turbofan=400";
 

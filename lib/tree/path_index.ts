@@ -6,7 +6,7 @@ const SHARD_BITS = 8;
 const FIRST_SLOTS = 8;
 const GROWTH = 1.5;
 const LOAD_MAX = 0.75;
-/** More nodes with one checksum, or a longer way to a free slot, are hardly an accident. */
+/** Limits against chosen names: nodes with one checksum, and slots searched for a free one. */
 export const SAME_MAX = 32;
 export const DISTANCE_MAX = 512;
 

@@ -5,7 +5,7 @@
 //   short, 20 bytes   mzxid, mtime, version
 //   full, 56 bytes    the same; cversion, aversion, owner, pzxid; the words of {@link Full}
 //
-// A field that a znode lacks is as its create has set it: the zxid, the time, or 0. Words have the
+// A field that a znode lacks still has its initial value: czxid, ctime, or 0. Words have the
 // byte order of this machine, fields of the stat that of the wire.
 
 import { crc32OfInts } from "../base/crc32.ts";
@@ -196,7 +196,7 @@ export class Records {
     this.#full.setWord(full, Full.childCount, this.#full.word(full, Full.childCount) + change);
   }
 
-  // Single fields of the stat. `at` is one of {@link At}; for a change, one from mzxid on.
+  // Single fields of the stat. `at` is one of {@link At}. czxid and ctime cannot be set here.
 
   int(node: Znode, at: number): number {
     const rest = this.word(node, Word.rest);
