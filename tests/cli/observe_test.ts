@@ -15,12 +15,13 @@ import { LineQueue } from "../../lib/cli/observe_output.ts";
 import { WriteCounter } from "../../lib/cli/observe_status.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { makeTxn } from "../../lib/txn/txn.ts";
+import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { connect, type EmbeddedEnsemble, part, startEnsemble } from "../../mod.ts";
 import { issue } from "../support/certificates.ts";
 import { pemStore, pemTrust } from "../support/key_stores.ts";
 import { freePorts } from "../support/java.ts";
 import { loggedAfter, startObserver } from "../support/observer.ts";
-import { fourTimes, unbroken, until } from "../support/until.ts";
+import { doneOnce, fourTimes, unbroken, until } from "../support/until.ts";
 import { zkpeerCommand } from "../support/zkpeer.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -68,7 +69,7 @@ describe("zkpeer observe", () => {
       await zk.multi([part.set("/a", bytes("2")), part.create("/b", new Uint8Array([0, 255]))]);
       await leader.stop();
       for (let i = 0; i < 20; i++) await unbroken(() => zk.set("/a", bytes(`after ${i}`)));
-      await unbroken(() => zk.delete("/b"));
+      await doneOnce(() => zk.delete("/b"), ErrorCode.NONODE);
       const { stat } = await unbroken(() => zk.get("/a"));
       await observer.reached(stat.mzxid + 1n);
       await zk.close();

@@ -10,12 +10,13 @@ import { rangesIn } from "../../lib/backup/contents.ts";
 import { LogReader } from "../../lib/store/log_reader.ts";
 import { filesOf, LOG, SNAPSHOT } from "../../lib/store/names.ts";
 import { HostDisk } from "../../lib/host/disk.ts";
+import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { connect, part } from "../../mod.ts";
 import { clientOf, type Seen, seenBy, startJava } from "../support/data_dir.ts";
 import { javaUnavailable, prepare } from "../support/java.ts";
 import { ensemble } from "../support/java_ensemble.ts";
 import { type Observer, startObserver } from "../support/observer.ts";
-import { fourTimes, unbroken, until } from "../support/until.ts";
+import { doneOnce, fourTimes, unbroken, until } from "../support/until.ts";
 import { runZkpeer } from "../support/zkpeer_process.ts";
 
 const RELEASES = ["3.4.14", "3.6.4", "3.9.5"];
@@ -80,13 +81,13 @@ for (const version of ["3.9.5", "3.4.14"]) {
       const load = async (from: number): Promise<void> => {
         for (let i = from; i < WRITES; i += 8) {
           const path = `/n/${i}`;
-          await unbroken(() => zk.create(path, bytes(`first ${i}`), { ephemeral: i % 5 === 0 }))
-            .catch(() => {}); // created before the link broke
+          const create = () => zk.create(path, bytes(`first ${i}`), { ephemeral: i % 5 === 0 });
+          await doneOnce(create, ErrorCode.NODEEXISTS);
           if (i % 3 === 0) {
             await unbroken(() => zk.multi([part.set(path, bytes("x")), part.set("/n", null)]));
           }
           zxids.push((await unbroken(() => zk.set("/n", bytes(String(i))))).mzxid);
-          if (i % 7 === 0) await unbroken(() => zk.delete(path));
+          if (i % 7 === 0) await doneOnce(() => zk.delete(path), ErrorCode.NONODE);
           if (i === WRITES / 2) await java.stop(leader, "SIGKILL");
         }
       };

@@ -42,6 +42,20 @@ export async function unbroken<T>(asked: () => Promise<T>): Promise<T> {
 }
 
 /**
+ * Repeats a create or a delete like {@link unbroken}. The attempt whose reply was lost may have
+ * been executed, so only a later attempt may fail with the error code `whenDone`.
+ */
+export function doneOnce(asked: () => Promise<unknown>, whenDone: number): Promise<void> {
+  let attempts = 0;
+  return unbroken(async () => {
+    attempts += 1;
+    await asked().catch((error: unknown) => {
+      if (attempts === 1 || !(error instanceof ZkError) || error.code !== whenDone) throw error;
+    });
+  });
+}
+
+/**
  * One address as if it were four servers. A Java server that is starting may accept a link and
  * never answer, and a client waits for each server only for a share of the session's timeout.
  */
