@@ -35,6 +35,7 @@ export function parseId(text: string): bigint | null {
 
 /** Zxids and sids compare as signed 64-bit numbers. */
 export const maxOf = (a: bigint, b: bigint): bigint => (a > b ? a : b);
+export const minOf = (a: bigint, b: bigint): bigint => (a < b ? a : b);
 
 const words = new DataView(new ArrayBuffer(8));
 

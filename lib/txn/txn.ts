@@ -76,8 +76,8 @@ export interface Txn {
   readonly body: TxnBody;
   readonly digest: TxnDigest | null;
   /**
-   * Header, body and digest as logged and proposed. The txn owns them: they are not a view of a
-   * chunk.
+   * Header, body and digest as logged and proposed. They never change, but may share their memory
+   * with other txns.
    */
   readonly bytes: Uint8Array;
 }
@@ -85,8 +85,8 @@ export interface Txn {
 export const DIGEST_VERSION = 2;
 const DIGEST_SIZE = 12;
 const blocks = new Blocks();
-/** Reads from the blocks. It keeps its DataView while the block stays the same. */
-const blockInput = new Input(new Uint8Array(0));
+/** It keeps its DataView while txns come from the same block or chunk. */
+const txnInput = new Input(new Uint8Array(0));
 
 /** True when the whole multi was rejected: one of its parts is an error. */
 export const isRefusedMulti = (parts: readonly TxnPart[]): boolean =>
@@ -108,12 +108,13 @@ export function makeTxn(header: TxnHeader, body: TxnBody, digest: TxnDigest | nu
  * Faults: SHORT, LENGTH, UNKNOWN_TYPE.
  */
 export function decodeTxn(bytes: Uint8Array, limit = 0x7fffffff): Txn {
-  return readTxn(new Input(bytes, 0, bytes.length, limit));
+  txnInput.limit = limit;
+  return readTxn(txnInput.reset(bytes));
 }
 
 /** The same for bytes that the caller keeps: the txn gets a copy. */
 export function copyTxn(bytes: Uint8Array): Txn {
-  return readTxn(blockInput.reset(blocks.copy(bytes)));
+  return decodeTxn(blocks.copy(bytes));
 }
 
 function readTxn(input: Input): Txn {

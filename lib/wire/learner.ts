@@ -71,7 +71,7 @@ const NODE = stepsOf(SnapshotNodeShape);
 const END: readonly Step[] = ["blob", "blob"];
 
 /** Size of a packet without data and authinfo, and the offsets of their lengths. */
-const BARE_SIZE = 20;
+export const BARE_SIZE = 20;
 const DATA_AT = 12;
 const AUTHINFO_AT = 16;
 /** Ids within these limits do not make a packet too long. */
@@ -140,6 +140,28 @@ export class PacketReader {
     queue.skip(BARE_SIZE);
     this.#measured = null;
     return type;
+  }
+
+  /**
+   * Call this after {@link bare} has returned `type`. Takes the packets of that type that follow in
+   * the same chunk, as long as each has the next zxid of the epoch. Returns how many it took.
+   */
+  bareSuccessors(type: number): number {
+    const { queue, hi } = this;
+    const { head, headAt } = queue;
+    if (head === null) return 0;
+    const input = this.#input.reset(head, headAt);
+    const view = input.dataView;
+    let count = 0;
+    for (let lo = (this.lo + 1) | 0; lo !== 0 && input.left >= BARE_SIZE; lo = (lo + 1) | 0) {
+      const at = input.run(BARE_SIZE);
+      if (view.getInt32(at) !== type) break;
+      if (view.getInt32(at + 4) !== hi || view.getInt32(at + 8) !== lo) break;
+      if (view.getInt32(at + DATA_AT) !== -1 || view.getInt32(at + AUTHINFO_AT) !== -1) break;
+      count += 1;
+    }
+    queue.skip(count * BARE_SIZE);
+    return count;
   }
 
   /**

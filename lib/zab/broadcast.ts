@@ -7,7 +7,7 @@
 
 import { assert } from "../base/assert.ts";
 import { Deque } from "../base/deque.ts";
-import { numberOf, type Sid, type Zxid } from "../base/ids.ts";
+import { maxOf, minOf, numberOf, type Sid, type Zxid } from "../base/ids.ts";
 import type { Txn } from "../txn/txn.ts";
 import type { Quorums } from "./quorums.ts";
 
@@ -71,11 +71,17 @@ export class Broadcast {
     return this.#outstanding.at(numberOf(zxid - this.#lastCommitted - 1n));
   }
 
-  /** `sid` has this txn on disk. False when no outstanding proposal has that zxid. */
-  ack(sid: Sid, zxid: Zxid): boolean {
-    const proposal = this.find(zxid);
-    if (proposal === undefined) return false;
-    proposal.acks = this.#with(sid, proposal);
+  /** `sid` has the txns from `first` to `last` on disk. False when none of them is outstanding. */
+  ack(sid: Sid, first: Zxid, last: Zxid = first): boolean {
+    const oldest = this.#lastCommitted + 1n;
+    const from = maxOf(first, oldest);
+    const to = minOf(last, this.#lastProposed);
+    if (from > to) return false;
+    for (let i = numberOf(from - oldest), end = numberOf(to - oldest); i <= end; i++) {
+      const proposal = this.#outstanding.at(i);
+      assert(proposal !== undefined, "outstanding proposals have no gaps");
+      proposal.acks = this.#with(sid, proposal);
+    }
     return true;
   }
 

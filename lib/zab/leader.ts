@@ -35,6 +35,7 @@ import {
   newLeaderPacket,
   revalidatedPacket,
   txnPacket,
+  type ZxidRun,
 } from "./packets.ts";
 import { type Membership, QuorumRule } from "./quorums.ts";
 
@@ -173,6 +174,7 @@ export class Leader {
     return this.#state.effects.take();
   }
 
+  /** Has no closures: V8 would allocate their variables for every event. */
   #step(event: LeaderEvent): void {
     switch (event.type) {
       case "started":
@@ -182,7 +184,9 @@ export class Leader {
       case "unlinked":
         return this.#unlinked(event.link);
       case "packet":
-        return this.#state.guarded(event.link, (learner) => this.#packet(learner, event.packet));
+        return this.#state.guarded(event.link, this.#packet, event.packet);
+      case "acks":
+        return this.#state.guarded(event.link, this.#acks, event.run);
       case "saved":
         return event.file === "accepted" ? this.#promised() : this.#founded();
       case "durable":
@@ -191,14 +195,12 @@ export class Leader {
         assert(this.#phase === "serving", "only an established leader proposes");
         return this.#traffic.propose(event.txn, event.change ?? null);
       case "planned":
-        return this.#state.guarded(event.link, (learner) => this.#planned(learner, event.plan));
+        return this.#state.guarded(event.link, this.#planned.bind(this), event.plan);
       case "streamed":
-        return this.#state.guarded(event.link, (learner) => this.#streamed(learner));
+        return this.#state.guarded(event.link, this.#streamed.bind(this), null);
       case "revalidated":
-        return this.#state.guarded(
-          event.link,
-          ({ link }) => this.#state.send(link, revalidatedPacket(event.sessionId, event.valid)),
-        );
+        if (!this.#state.links.has(event.link)) return;
+        return this.#state.send(event.link, revalidatedPacket(event.sessionId, event.valid));
       case "syncAsked":
         return this.#traffic.syncs.ask(null);
       case "measure":
@@ -347,7 +349,7 @@ export class Leader {
     this.#state.links.set(link, new LearnerLink(link, remote, this.#state.now, syncedUntil));
   }
 
-  #packet(learner: LearnerLink, packet: QuorumPacket): void {
+  readonly #packet = (learner: LearnerLink, packet: QuorumPacket): void => {
     learner.heardAt = this.#state.now;
     switch (learner.stage) {
       case "greeting":
@@ -365,7 +367,17 @@ export class Leader {
       default:
         throw misplaced(packet, `while the learner is ${learner.stage}`);
     }
-  }
+  };
+
+  /** Until a learner is served, each of its ACKs may change how the next one is handled. */
+  readonly #acks = (learner: LearnerLink, run: ZxidRun): void => {
+    learner.heardAt = this.#state.now;
+    if (learner.isServing) return this.#traffic.acks(learner, run);
+    for (let i = 0, zxid = run.first; i < run.count; i++, zxid++) {
+      if (this.#state.isOver || !this.#state.links.has(learner.link)) return;
+      this.#packet(learner, bare(PacketType.ACK, zxid));
+    }
+  };
 
   #hello(learner: LearnerLink, packet: QuorumPacket): void {
     const { sid, isObserver, acceptedEpoch } = readHello(packet, this.#state);

@@ -14,6 +14,7 @@ import type { Txn } from "../txn/txn.ts";
 import type { CatchUpPlan } from "./catch_up.ts";
 import type { MembershipChange } from "./changeover.ts";
 import type { LinkId } from "./mesh.ts";
+import type { ZxidRun } from "./packets.ts";
 import type { MayStandAlone, Membership } from "./quorums.ts";
 
 /** The two epochs on disk (quorum.md 9). */
@@ -59,7 +60,7 @@ export interface ForwardedRequest {
   readonly sessionId: SessionId;
   readonly cxid: number;
   readonly op: number;
-  /** The record without its header. Not a view. */
+  /** The record without its header. A view of the chunk that it came in. */
   readonly body: Uint8Array;
   readonly auth: readonly Id[];
 }
@@ -71,6 +72,8 @@ export type LeaderEvent =
   /** The link was closed; not sent after our own `drop`. */
   | { readonly type: "unlinked"; readonly link: LinkId }
   | { readonly type: "packet"; readonly link: LinkId; readonly packet: QuorumPacket }
+  /** The same as a `packet` with an ACK for each zxid. */
+  | { readonly type: "acks"; readonly link: LinkId; readonly run: ZxidRun }
   /** An epoch file is durable. */
   | { readonly type: "saved"; readonly file: EpochFile; readonly epoch: Epoch }
   /** Our own log is durable up to `upTo`. This is the leader's ack. */
@@ -104,10 +107,16 @@ export type LeaderEvent =
 
 export type LeaderEffect =
   | { readonly type: "packet"; readonly link: LinkId; readonly packet: QuorumPacket }
+  /** Send a COMMIT for each zxid. */
+  | { readonly type: "commits"; readonly link: LinkId; readonly run: ZxidRun }
   /** Make the epoch durable, then send `saved`. */
   | { readonly type: "save"; readonly file: EpochFile; readonly epoch: Epoch }
-  /** Append to the log; `durable` answers. */
-  | { readonly type: "log"; readonly txn: Txn }
+  /** Send a PROPOSAL to these learners, and append the txn to the log; `durable` answers. */
+  | {
+    readonly type: "propose";
+    readonly txn: Txn;
+    readonly to: readonly { readonly link: LinkId }[];
+  }
   /**
    * The txn is committed: apply it, answer our clients, and keep it for later learners.
    * `designated`: after a reconfig, the next leader. If that is another server, this leadership

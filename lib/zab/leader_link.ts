@@ -63,8 +63,11 @@ export class LearnerLink {
   isDiskLow = false;
   /** Packet data of this length is known to be readable for it, in bytes. */
   takes = PACKET_BUFFER_LEAST;
-  #owed: { readonly zxid: Zxid; readonly since: Millis } | null = null;
-  #newest: { readonly zxid: Zxid; readonly since: Millis } | null = null;
+  /** The proposal that is timed and the newest one, with the times at which they were sent. */
+  #owed: Zxid | null = null;
+  #owedSince: Millis = 0;
+  #newest: Zxid | null = null;
+  #newestSince: Millis = 0;
 
   constructor(link: LinkId, remote: string, now: Millis, syncedUntil: Millis) {
     this.link = link;
@@ -117,35 +120,39 @@ export class LearnerLink {
    * A PROPOSAL was sent. Only one at a time is timed: the first, then the newest at that moment.
    */
   proposed(zxid: Zxid, now: Millis): void {
-    if (this.#owed === null) this.#owed = { zxid, since: now };
-    else this.#newest = { zxid, since: now };
+    this.#newest = zxid;
+    this.#newestSince = now;
+    if (this.#owed === null) this.#timeNewest();
   }
 
-  acked(zxid: Zxid): void {
-    if (this.#owed !== null && this.#owed.zxid === zxid) {
-      this.#owed = this.#newest;
-      this.#newest = null;
-    } else if (this.#newest !== null && this.#newest.zxid === zxid) {
-      this.#newest = null;
-    }
+  /** It has acknowledged each zxid from `first` to `last`. */
+  acked(first: Zxid, last: Zxid): void {
+    if (this.#newest !== null && this.#newest >= first && this.#newest <= last) this.#newest = null;
+    if (this.#owed !== null && this.#owed >= first && this.#owed <= last) this.#timeNewest();
+  }
+
+  #timeNewest(): void {
+    this.#owed = this.#newest;
+    this.#owedSince = this.#newestSince;
+    this.#newest = null;
   }
 
   /** The proposal that this learner should have acknowledged by now, or null. */
   overdue(now: Millis, limit: Millis): Zxid | null {
-    return this.#owed !== null && now - this.#owed.since > limit ? this.#owed.zxid : null;
+    return now - this.#owedSince > limit ? this.#owed : null;
   }
 
   /** Starts the time for its ack again, because the proposal is only sent now. */
   sentOnly(now: Millis): void {
-    if (this.#owed !== null) this.#owed = { ...this.#owed, since: now };
-    if (this.#newest !== null) this.#newest = { ...this.#newest, since: now };
+    this.#owedSince = now;
+    this.#newestSince = now;
   }
 
   /** This process was stalled for `lost` ms, which must not count against the learner. */
   forgive(lost: Millis): void {
     this.heardAt += lost;
     this.syncedUntil += lost;
-    if (this.#owed !== null) this.#owed = { ...this.#owed, since: this.#owed.since + lost };
-    if (this.#newest !== null) this.#newest = { ...this.#newest, since: this.#newest.since + lost };
+    this.#owedSince += lost;
+    this.#newestSince += lost;
   }
 }

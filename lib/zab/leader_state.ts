@@ -18,7 +18,7 @@ export class LeaderState {
   changeover: Changeover;
   readonly links = new Map<LinkId, LearnerLink>();
   /** Learners that get PROPOSAL and COMMIT, and learners that get INFORM. */
-  followers: LearnerLink[] = [];
+  followers: readonly LearnerLink[] = [];
   observers: LearnerLink[] = [];
   readonly effects = new EffectList<LeaderEffect>();
   now: Millis = 0;
@@ -60,11 +60,11 @@ export class LeaderState {
   }
 
   /** Runs `act`. If it throws a fault, the learner loses its link and nothing else happens. */
-  guarded(link: LinkId, act: (learner: LearnerLink) => void): void {
+  guarded<T>(link: LinkId, act: (learner: LearnerLink, what: T) => void, what: T): void {
     const learner = this.links.get(link);
     if (learner === undefined) return;
     try {
-      act(learner);
+      act(learner, what);
     } catch (error) {
       if (!isFault(error)) throw error;
       this.drop(learner, error.message);

@@ -4,7 +4,7 @@
 // Must agree with Java's Leader.propose, processAck, commit and LearnerHandler's packet loop.
 
 import { assert } from "../base/assert.ts";
-import { COUNTER_MAX, counterOf, hex, type Sid, type Zxid } from "../base/ids.ts";
+import { COUNTER_MAX, counterOf, hex, maxOf, minOf, type Sid, type Zxid } from "../base/ids.ts";
 import type { QuorumPacket } from "../records/quorum.ts";
 import { OpCode, packetName, PacketType } from "../txn/opcodes.ts";
 import type { Txn } from "../txn/txn.ts";
@@ -15,7 +15,14 @@ import type { Late, LearnerLink } from "./leader_link.ts";
 import type { LeaderState } from "./leader_state.ts";
 import { LeaderSyncs } from "./leader_syncs.ts";
 import { requestOf, revalidationOf, touchOf } from "./learner_asks.ts";
-import { bare, commitAndActivatePacket, informPacket, txnPacket } from "./packets.ts";
+import {
+  bare,
+  commitAndActivatePacket,
+  informPacket,
+  lastOf,
+  txnPacket,
+  type ZxidRun,
+} from "./packets.ts";
 
 /** If the kept commits of a learner need more memory than this, its link is closed. */
 export const LATE_BYTES_MAX = 256 << 20;
@@ -29,6 +36,8 @@ export class LeaderTraffic {
   readonly syncs: LeaderSyncs;
   /** After a hand-over nothing is committed any more (quorum.md 8.6). */
   #isRetired = false;
+  /** The latest COMMITs of the current step, while more can be added to them. */
+  #run: { readonly first: Zxid; count: number } | null = null;
 
   /** `base`: the zxid before the first proposal, (epoch, 0). */
   constructor(state: LeaderState, base: Zxid) {
@@ -86,7 +95,7 @@ export class LeaderTraffic {
       this.#state.observers.push(learner);
       return;
     }
-    this.#state.followers.push(learner);
+    this.#state.followers = [...this.#state.followers, learner];
     for (const { txn } of this.#broadcast.outstanding) {
       this.#sendProposal(learner, txnPacket(PacketType.PROPOSAL, txn));
     }
@@ -104,9 +113,9 @@ export class LeaderTraffic {
     }
     if (change !== null) this.#state.changeover.propose(change);
     this.#broadcast.propose(txn, this.#state.quorums);
-    const packet = txnPacket(PacketType.PROPOSAL, txn);
-    for (const learner of this.#state.followers) this.#sendProposal(learner, packet);
-    this.#state.effects.push({ type: "log", txn });
+    const { followers, now, effects } = this.#state;
+    for (const learner of followers) learner.proposed(txn.header.zxid, now);
+    effects.push({ type: "propose", txn, to: followers });
   }
 
   #sendProposal(learner: LearnerLink, packet: QuorumPacket): void {
@@ -116,10 +125,9 @@ export class LeaderTraffic {
 
   /** Our own disk counts as one ack. */
   flushed(upTo: Zxid): void {
-    while (this.#selfAcked < upTo && this.#selfAcked < this.#broadcast.lastProposed) {
-      this.#selfAcked += 1n;
-      this.#broadcast.ack(this.#state.options.sid, this.#selfAcked);
-    }
+    const last = minOf(upTo, this.#broadcast.lastProposed);
+    this.#broadcast.ack(this.#state.options.sid, this.#selfAcked + 1n, last);
+    this.#selfAcked = maxOf(this.#selfAcked, last);
     this.commitReady();
   }
 
@@ -135,31 +143,59 @@ export class LeaderTraffic {
     this.#broadcast.forget(learner.sid);
   }
 
-  ack(learner: LearnerLink, zxid: Zxid): void {
-    if (counterOf(zxid) === 0n) return; // an ACK of NEWLEADER or UPTODATE
-    learner.acked(zxid);
+  /** The learner acknowledges each zxid from `first` to `last`. */
+  ack(learner: LearnerLink, first: Zxid, last: Zxid = first): void {
+    if (counterOf(last) === 0n) return; // an ACK of NEWLEADER or UPTODATE
+    learner.acked(first, last);
     if (learner.isObserver || this.#isRetired) return;
-    if (this.#broadcast.ack(learner.sid, zxid)) return this.commitReady();
-    if (zxid > this.#broadcast.lastProposed) {
-      this.#state.warn(learner, `ACK of ${hex(zxid)}, which was never proposed`);
+    if (this.#broadcast.ack(learner.sid, first, last)) this.commitReady();
+    if (last > this.#broadcast.lastProposed) {
+      this.#state.warn(learner, `ACK of ${hex(last)}, which was never proposed`);
     }
   }
 
   commitReady(): void {
     while (!this.#isRetired) {
       const proposal = this.#broadcast.takeCommitted();
-      if (proposal === null) return;
+      if (proposal === null) break;
       this.#commit(proposal);
     }
+    this.#run = null;
   }
 
   #commit(proposal: Proposal): void {
     const { txn } = proposal;
+    const { links, followers, observers } = this.#state;
+    // The answer to a sync has its place between two COMMITs.
+    const isPlain = txn.header.type !== OpCode.reconfig && this.syncs.size === 0;
     this.syncs.committing(txn.header.zxid);
     const designated = txn.header.type === OpCode.reconfig ? this.#activate(proposal) : null;
-    const late: Late = { txn, designated };
-    for (const learner of this.#state.followers) this.#sendCommit(learner, late);
-    for (const learner of this.#state.observers) this.#inform(learner, late);
+    if (isPlain) {
+      this.#addToRun(txn.header.zxid);
+    } else {
+      this.#run = null;
+      for (const learner of followers) this.#sendCommit(learner, { txn, designated });
+    }
+    for (const learner of observers) this.#inform(learner, { txn, designated });
+    if (links.size > followers.length + observers.length) this.#collect(txn, designated);
+    this.#state.effects.push({ type: "commit", txn, designated });
+    // This role ends now, even if the same server leads again at another address. The proposals
+    // after the reconfig must stay outstanding: the next role finds them there.
+    if (designated !== null && !this.#state.changeover.leadsOn) this.#isRetired = true;
+    this.syncs.answer();
+  }
+
+  #addToRun(zxid: Zxid): void {
+    if (this.#run === null) {
+      const run = this.#run = { first: zxid, count: 0 };
+      const { followers, effects } = this.#state;
+      for (const { link } of followers) effects.push({ type: "commits", link, run });
+    }
+    this.#run.count += 1;
+  }
+
+  /** Keeps a commit for the learners that are being synced. */
+  #collect(txn: Txn, designated: Sid | null): void {
     for (const learner of this.#state.links.values()) {
       if (!learner.isCollecting) continue;
       learner.collect(txn, designated);
@@ -167,11 +203,6 @@ export class LeaderTraffic {
         this.#state.drop(learner, "it is too slow to catch up");
       }
     }
-    this.#state.effects.push({ type: "commit", txn, designated });
-    // This role ends now, even if the same server leads again at another address. The proposals
-    // after the reconfig must stay outstanding: the next role finds them there.
-    if (designated !== null && !this.#state.changeover.leadsOn) this.#isRetired = true;
-    this.syncs.answer();
   }
 
   /** Activates the new membership. Returns its leader (quorum.md 8.6 step 2). */
@@ -197,6 +228,11 @@ export class LeaderTraffic {
 
   // ---- packets of a serving learner
   // -----------------------------------------------------------------
+
+  acks(learner: LearnerLink, run: ZxidRun): void {
+    learner.syncedUntil = this.#state.now + this.#state.syncMs;
+    this.ack(learner, run.first, lastOf(run));
+  }
 
   packet(learner: LearnerLink, packet: QuorumPacket): void {
     learner.syncedUntil = this.#state.now + this.#state.syncMs;

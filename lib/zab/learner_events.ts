@@ -8,6 +8,7 @@ import type { Millis } from "../ports.ts";
 import type { Id } from "../records/data.ts";
 import type { QuorumPacket } from "../records/quorum.ts";
 import type { Txn } from "../txn/txn.ts";
+import type { ZxidRun } from "./packets.ts";
 import type { EpochFile } from "./leader_events.ts";
 
 export interface LearnerOptions {
@@ -62,6 +63,8 @@ export type LearnerEvent =
   | { readonly type: "time" };
 
 export type LearnerEffect =
+  /** Send an ACK for each zxid. */
+  | { readonly type: "acks"; readonly run: ZxidRun }
   | { readonly type: "packet"; readonly packet: QuorumPacket }
   /** Make the epoch durable, then send `saved`. */
   | { readonly type: "save"; readonly file: EpochFile; readonly epoch: Epoch }

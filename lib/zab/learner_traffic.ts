@@ -7,22 +7,14 @@
 
 import { Deque } from "../base/deque.ts";
 import { Fault } from "../base/errors.ts";
-import { hex, type Zxid } from "../base/ids.ts";
+import { hex, minOf, numberOf, type Zxid } from "../base/ids.ts";
 import { Input } from "../codec/input.ts";
 import { type QuorumPacket, readActivation, readRevalidateReply } from "../records/quorum.ts";
 import { OpCode, packetName, PacketType } from "../txn/opcodes.ts";
 import type { Txn } from "../txn/txn.ts";
 import type { LearnerEffect, LearnerEvent, LearnerOptions } from "./learner_events.ts";
 import type { LearnerHistory } from "./learner_history.ts";
-import {
-  bare,
-  configOf,
-  dataOf,
-  misplaced,
-  requestPacket,
-  revalidatePacket,
-  txnOf,
-} from "./packets.ts";
+import { configOf, dataOf, misplaced, requestPacket, revalidatePacket, txnOf } from "./packets.ts";
 
 export class LearnerTraffic {
   readonly #options: LearnerOptions;
@@ -30,8 +22,8 @@ export class LearnerTraffic {
   readonly #emit: (effect: LearnerEffect) => void;
   /** Given to the log, waiting for COMMIT. */
   readonly #pending = new Deque<Txn>();
-  /** Given to the log, waiting to be durable and to be acknowledged one by one. */
-  readonly #unacked = new Deque<Zxid>();
+  /** Given to the log, waiting to be durable and acknowledged: ranges of consecutive zxids. */
+  readonly #unacked = new Deque<{ first: Zxid; last: Zxid }>();
   /** Syncs of our clients that the leader has not answered. */
   #syncs = 0;
 
@@ -134,7 +126,7 @@ export class LearnerTraffic {
 
   propose(txn: Txn): void {
     this.#pending.push(txn);
-    this.#unacked.push(txn.header.zxid);
+    this.#oweAck(txn.header.zxid);
     this.#emit({ type: "log", txn });
   }
 
@@ -168,11 +160,20 @@ export class LearnerTraffic {
    * not count ranges (quorum.md 7.4).
    */
   flushed(upTo: Zxid): void {
-    for (let zxid = this.#unacked.first(); zxid !== undefined; zxid = this.#unacked.first()) {
-      if (zxid > upTo) return;
-      this.#unacked.shift();
-      this.#emit({ type: "packet", packet: bare(PacketType.ACK, zxid) });
+    for (let range = this.#unacked.first(); range !== undefined; range = this.#unacked.first()) {
+      const { first } = range;
+      if (first > upTo) return;
+      const last = minOf(range.last, upTo);
+      this.#emit({ type: "acks", run: { first, count: numberOf(last - first) + 1 } });
+      if (last < range.last) range.first = last + 1n;
+      else this.#unacked.shift();
     }
+  }
+
+  #oweAck(zxid: Zxid): void {
+    const range = this.#unacked.last();
+    if (range !== undefined && zxid === range.last + 1n) range.last = zxid;
+    else this.#unacked.push({ first: zxid, last: zxid });
   }
 
   requested(event: LearnerEvent & { readonly type: "requested" }): void {

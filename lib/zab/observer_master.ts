@@ -110,11 +110,11 @@ export class ObserverMaster {
         return;
       }
       case "packet":
-        return state.guarded(event.link, (learner) => this.#packet(learner, event.packet));
+        return state.guarded(event.link, this.#packet.bind(this), event.packet);
       case "planned":
-        return state.guarded(event.link, (learner) => this.#planned(learner, event.plan));
+        return state.guarded(event.link, this.#planned.bind(this), event.plan);
       case "streamed":
-        return state.guarded(event.link, (learner) => this.#streamed(learner));
+        return state.guarded(event.link, this.#streamed.bind(this), null);
       case "committed":
         return this.#committed({ txn: event.txn, designated: event.designated });
       case "synced":

@@ -2,7 +2,15 @@
 // that they contain (quorum.md 4). wire/learner.ts converts packets to a stream.
 
 import { Fault } from "../base/errors.ts";
-import { type Epoch, hex, type SessionId, type Sid, type Zxid, zxidOf } from "../base/ids.ts";
+import {
+  type Epoch,
+  hex,
+  longOf,
+  type SessionId,
+  type Sid,
+  type Zxid,
+  zxidOf,
+} from "../base/ids.ts";
 import { Blocks } from "../codec/blocks.ts";
 import { decodeText } from "../codec/input.ts";
 import type { Output } from "../codec/output.ts";
@@ -18,7 +26,7 @@ import {
   writeRevalidateRequest,
 } from "../records/quorum.ts";
 import { OpCode, packetName, PacketType } from "../txn/opcodes.ts";
-import { copyTxn, makeTxn, type Txn } from "../txn/txn.ts";
+import { decodeTxn, makeTxn, type Txn } from "../txn/txn.ts";
 
 /** The only version of the protocol: Zab 1.0. */
 export const PROTOCOL_VERSION = 0x10000;
@@ -35,6 +43,15 @@ export const bare = (type: PacketType, zxid: Zxid): QuorumPacket => ({
   data: null,
   authinfo: null,
 });
+
+/** ACKs or COMMITs of consecutive zxids in one epoch. On the wire, each is a packet of its own. */
+export interface ZxidRun {
+  readonly first: Zxid;
+  readonly count: number;
+}
+
+export const lastOf = ({ first, count }: ZxidRun): Zxid =>
+  count === 1 ? first : first + longOf(0, count - 1);
 
 function filled(type: PacketType, zxid: Zxid, write: (out: Output) => void): QuorumPacket {
   write(blocks.begin());
@@ -154,10 +171,13 @@ export function dataOf(packet: QuorumPacket): Uint8Array {
   return packet.data;
 }
 
-/** The txn in a packet's data, from `offset` on. Its bytes are a copy. */
+/**
+ * The txn in a packet's data, from `offset` on. It keeps the chunk of the packet alive. That wastes
+ * little, since a leader sends little else than txns.
+ */
 export function txnOf(packet: QuorumPacket, offset: number): Txn {
   const data = dataOf(packet);
-  const txn = copyTxn(offset === 0 ? data : data.subarray(offset));
+  const txn = decodeTxn(offset === 0 ? data : data.subarray(offset));
   if (txn.header.zxid !== packet.zxid) {
     throw misplaced(packet, `of ${hex(packet.zxid)} contains transaction ${hex(txn.header.zxid)}`);
   }

@@ -35,17 +35,17 @@ export const MUTANTS: readonly Mutant[] = [
     name: "a follower acknowledges before the flush",
     file: "zab/learner_traffic.ts",
     changes: [[
-      'this.#unacked.push(txn.header.zxid);\n    this.#emit({ type: "log", txn });',
+      'this.#oweAck(txn.header.zxid);\n    this.#emit({ type: "log", txn });',
       'this.#emit({ type: "log", txn });\n' +
-      '    this.#emit({ type: "packet", packet: bare(PacketType.ACK, txn.header.zxid) });',
+      '    this.#emit({ type: "acks", run: { first: txn.header.zxid, count: 1 } });',
     ]],
   },
   {
     name: "a leader counts itself before the flush",
     file: "zab/leader_traffic.ts",
     changes: [[
-      'this.#state.effects.push({ type: "log", txn });',
-      'this.#state.effects.push({ type: "log", txn });\n' +
+      'effects.push({ type: "propose", txn, to: followers });',
+      'effects.push({ type: "propose", txn, to: followers });\n' +
       "    this.#broadcast.ack(this.#state.options.sid, txn.header.zxid);",
     ]],
   },
@@ -181,14 +181,14 @@ export const MUTANTS: readonly Mutant[] = [
     changes: [[
       "    proposal.acks = this.#with(sid, proposal);",
       "    proposal.acks = this.#with(sid, proposal);\n" +
-      "    const more = this.find(zxid + 1n);\n" +
+      "    const more = this.#outstanding.at(i + 1);\n" +
       "    if (more !== undefined) more.acks = this.#with(sid, more);",
     ]],
   },
   {
     name: "COMMIT has the previous zxid",
     file: "zab/leader_traffic.ts",
-    changes: [["? bare(PacketType.COMMIT, zxid)", "? bare(PacketType.COMMIT, zxid - 1n)"]],
+    changes: [["{ first: zxid, count: 0 }", "{ first: zxid - 1n, count: 0 }"]],
   },
   {
     name: "a follower applies proposals before they are committed",

@@ -4,7 +4,7 @@
 import type { Zxid } from "../../lib/base/ids.ts";
 import type { Instant } from "../../lib/ports.ts";
 import type { QuorumPacket } from "../../lib/records/quorum.ts";
-import { OpCode, packetName } from "../../lib/txn/opcodes.ts";
+import { OpCode, packetName, PacketType } from "../../lib/txn/opcodes.ts";
 import { makeTxn, type Txn } from "../../lib/txn/txn.ts";
 import { CommittedLog, type DiskLog, planCatchUp } from "../../lib/zab/catch_up.ts";
 import type { MembershipChange } from "../../lib/zab/changeover.ts";
@@ -12,6 +12,7 @@ import { Leader } from "../../lib/zab/leader.ts";
 import type { LeaderEffect, LeaderEvent, LeaderOptions } from "../../lib/zab/leader_events.ts";
 import { Learner } from "../../lib/zab/learner.ts";
 import type { LearnerEffect, LearnerEvent, LearnerOptions } from "../../lib/zab/learner_events.ts";
+import { bare, txnPacket, type ZxidRun } from "../../lib/zab/packets.ts";
 import type { Membership } from "../../lib/zab/quorums.ts";
 
 /** `zx(5, 9)` is 0x500000009. */
@@ -107,7 +108,9 @@ export class LearnerHarness {
   }
 
   step(event: LearnerEvent): string[] {
-    const lines = this.learner.step(event, at(this.now)).map((effect) => this.#line(effect));
+    const lines = this.learner.step(event, at(this.now)).flatMap((effect) =>
+      effect.type === "acks" ? linesOfRun("", PacketType.ACK, effect.run) : this.#line(effect)
+    );
     this.lines.push(...lines);
     return lines;
   }
@@ -215,7 +218,7 @@ export class LeaderHarness {
     const lines: string[] = [];
     const effects = [...this.leader.step(event, at(this.now))];
     for (let effect = effects.shift(); effect !== undefined; effect = effects.shift()) {
-      lines.push(this.#line(effect));
+      lines.push(...this.#lines(effect));
       const answer = this.#answer(effect);
       if (answer !== null) effects.push(...this.leader.step(answer, at(this.now)));
     }
@@ -269,13 +272,24 @@ export class LeaderHarness {
     }
   }
 
+  /** One line for each packet, also where an effect stands for several. */
+  #lines(effect: LeaderEffect): string[] {
+    if (effect.type === "commits") return linesOfRun(effect.link, PacketType.COMMIT, effect.run);
+    if (effect.type !== "propose") return [this.#line(effect)];
+    const { txn, to } = effect;
+    const proposal = shown(txnPacket(PacketType.PROPOSAL, txn));
+    return [
+      ...to.map(({ link }) => `${link}> ${proposal}`),
+      `log 0x${txn.header.zxid.toString(16)}`,
+    ];
+  }
+
   #line(effect: LeaderEffect): string {
     switch (effect.type) {
       case "packet":
         return `${effect.link}> ${shown(effect.packet)}`;
       case "save":
         return `save ${effect.file} ${effect.epoch}`;
-      case "log":
       case "commit":
         return `${effect.type} 0x${effect.txn.header.zxid.toString(16)}`;
       case "stream":
@@ -307,4 +321,11 @@ export class LeaderHarness {
         return `touch ${effect.link} ${effect.sessions.map((s) => s.sessionId.toString(16))}`;
     }
   }
+}
+
+function linesOfRun(link: number | "", type: PacketType, { first, count }: ZxidRun): string[] {
+  return Array.from(
+    { length: count },
+    (_, i) => `${link}> ${shown(bare(type, first + BigInt(i)))}`,
+  );
 }

@@ -4,7 +4,7 @@
 
 import { addressText } from "../../base/address.ts";
 import { isFault } from "../../base/errors.ts";
-import { longOf } from "../../base/ids.ts";
+import { longOf, type Zxid } from "../../base/ids.ts";
 import { Blocks } from "../../codec/blocks.ts";
 import { Output } from "../../codec/output.ts";
 import type { Link } from "../../ports.ts";
@@ -14,7 +14,8 @@ import { TreeLoader } from "../../tree/loader.ts";
 import type { Tree, TreeOptions } from "../../tree/tree.ts";
 import { PacketType } from "../../txn/opcodes.ts";
 import { PacketReader, type SnapshotPart } from "../../wire/learner.ts";
-import { writeBare } from "../../wire/payloads.ts";
+import { writeBare, writeBareRun } from "../../wire/payloads.ts";
+import { lastOf, type ZxidRun } from "../../zab/packets.ts";
 
 /** With more unsent bytes than this, the other side reads too slowly, and the link is closed. */
 export const UNSENT_MAX = 256 << 20;
@@ -27,6 +28,8 @@ export const PEER_PACKET_MAX = 256 << 20;
 
 export interface PacketHandler {
   packet(packet: QuorumPacket): void;
+  /** If it is there, it gets plain ACKs instead of `packet`, as many at a time as have arrived. */
+  acks?(run: ZxidRun): void;
   /** Bytes arrived, or the link is no longer held: packets may follow now. */
   heard(): void;
   /** Everything written has left, after a write had to wait. */
@@ -139,6 +142,13 @@ export class PacketLink {
     }
   }
 
+  /** Sends a packet without data for each zxid. */
+  sendRun(type: PacketType, run: ZxidRun): void {
+    this.counts.sent += run.count;
+    this.counts.lastZxid = lastOf(run);
+    writeBareRun(this.out, type, run.first, run.count);
+  }
+
   /** Sends what was written since the last call. False: wait for `drained` before writing more. */
   flush(): boolean {
     if (this.#isClosed || this.out.size === 0) return !this.#isFull;
@@ -191,9 +201,7 @@ export class PacketLink {
     }
     const type = reader.bare();
     if (type !== 0) {
-      const zxid = longOf(reader.hi, reader.lo);
-      this.counts.received += 1;
-      this.#handler.packet({ type, zxid, data: null, authinfo: null });
+      this.#handBare(type, longOf(reader.hi, reader.lo));
       return true;
     }
     const packet = reader.next();
@@ -202,6 +210,18 @@ export class PacketLink {
     if (packet.type === PacketType.REQUEST) this.counts.requests += 1;
     this.#handler.packet(packet);
     return true;
+  }
+
+  #handBare(type: number, zxid: Zxid): void {
+    const handler = this.#handler;
+    if (type === PacketType.ACK && handler.acks !== undefined) {
+      const count = 1 + this.#reader.bareSuccessors(type);
+      this.counts.received += count;
+      handler.acks({ first: zxid, count });
+    } else {
+      this.counts.received += 1;
+      handler.packet({ type, zxid, data: null, authinfo: null });
+    }
   }
 
   #load(part: SnapshotPart): void {

@@ -25,7 +25,7 @@ import type {
   LeaderOptions,
   LearnerView,
 } from "../../zab/leader_events.ts";
-import { configOf } from "../../zab/packets.ts";
+import { configOf, lastOf, txnPacket } from "../../zab/packets.ts";
 import { listenAtAny } from "../links/listen_any.ts";
 import { ConnectedLearner, type LearnerMeters, leastWanted } from "./connected_learner.ts";
 import { LargeWrites } from "./large_writes.ts";
@@ -275,8 +275,12 @@ export class LeaderRole implements Role, Backend {
     const packets = new PacketLink(accepted, INTRODUCTION_MAX, {
       heard: () => this.#leader.heard(link, this.#heardAt = this.#now()),
       packet: (packet) => {
-        if (packet.type === PacketType.ACK) this.#countAck(link, packet.zxid);
+        if (packet.type === PacketType.ACK) this.#countAcks(link, packet.zxid, packet.zxid);
         this.#step({ type: "packet", link, packet }, this.#heardAt);
+      },
+      acks: (run) => {
+        this.#countAcks(link, run.first, lastOf(run));
+        this.#step({ type: "acks", link, run }, this.#heardAt);
       },
       drained: () => {
         this.#learners.get(link)?.drained(this.#now().mono);
@@ -289,13 +293,15 @@ export class LeaderRole implements Role, Backend {
     packets.attach();
   }
 
-  #countAck(link: number, zxid: Zxid): void {
+  #countAcks(link: number, first: Zxid, last: Zxid): void {
     const learner = this.#learners.get(link);
-    if (learner === undefined) return;
-    if (learner.syncedBy !== null) return this.#countSynced(learner, zxid);
-    if (learner.meters?.acks.includes(zxid) !== true) return;
-    const txn = this.#leader.traffic.proposed(zxid);
-    if (txn !== undefined) learner.meters.acks.acked(zxid, txn.header.time, this.#heardAt.wall);
+    if (learner === undefined || learner.meters === null) return;
+    if (learner.syncedBy !== null) return this.#countSynced(learner, first);
+    const { acks } = learner.meters;
+    for (const zxid of acks.within(first, last)) {
+      const txn = this.#leader.traffic.proposed(zxid);
+      if (txn !== undefined) acks.add(txn.header.time, this.#heardAt.wall);
+    }
   }
 
   /** The ACK of NEWLEADER ends a sync. */
@@ -361,15 +367,13 @@ export class LeaderRole implements Role, Backend {
 
   /** Has no closures: V8 would allocate their variables for every effect. */
   #do(effect: LeaderEffect): void {
-    const { replica } = this.#context;
     switch (effect.type) {
       case "packet":
         return this.#learners.get(effect.link)?.packets.send(effect.packet);
-      case "log":
-        this.#proposals.add(1);
-        this.proposalSizes.add(effect.txn.bytes.length);
-        this.#ownAcks.logged(effect.txn);
-        return replica.store.append(effect.txn);
+      case "propose":
+        return this.#propose(effect.txn, effect.to);
+      case "commits":
+        return this.#learners.get(effect.link)?.packets.sendRun(PacketType.COMMIT, effect.run);
       case "commit":
         return this.#commit(effect.txn, effect.designated);
       case "measured":
@@ -495,6 +499,15 @@ export class LeaderRole implements Role, Backend {
       const op = OpCode.closeSession;
       this.submit({ sessionId, cxid: 0, op, body: NOTHING, auth: [], owner: { name: "orphans" } });
     }
+  }
+
+  #propose(txn: Txn, to: readonly { readonly link: number }[]): void {
+    const packet = txnPacket(PacketType.PROPOSAL, txn);
+    for (const { link } of to) this.#learners.get(link)?.packets.send(packet);
+    this.#proposals.add(1);
+    this.proposalSizes.add(txn.bytes.length);
+    this.#ownAcks.logged(txn);
+    this.#context.replica.store.append(txn);
   }
 
   #commit(txn: Txn, designated: Sid | null): void {

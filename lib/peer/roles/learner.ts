@@ -13,7 +13,7 @@ import type { Address, Clock, Closable, Instant, Link, Millis } from "../../port
 import type { Backend, Request } from "../../server/request.ts";
 import type { Server } from "../../server/server.ts";
 import type { Tally } from "../../server/stats.ts";
-import { OpCode } from "../../txn/opcodes.ts";
+import { OpCode, PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { PACKET_BUFFER_LEAST } from "../../wire/learner.ts";
 import { writePingReply } from "../../wire/payloads.ts";
@@ -301,6 +301,8 @@ export class LearnerRole implements Role, Backend {
         return replica.store.append(effect.txn);
       case "commit":
         return this.#commit(effect.txn, effect.isServing);
+      case "acks":
+        return this.#wire?.sendRun(PacketType.ACK, effect.run);
       case "pong":
         if (this.#wire === null) return;
         return writePingReply(

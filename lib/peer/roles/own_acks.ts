@@ -4,7 +4,7 @@
 // Must agree with AckRequestProcessor, SendAckRequestProcessor and Leader.processAck.
 
 import { Deque } from "../../base/deque.ts";
-import { numberOf, type Sid, type Zxid } from "../../base/ids.ts";
+import { minOf, numberOf, type Sid, type Zxid } from "../../base/ids.ts";
 import type { Millis } from "../../ports.ts";
 import type { Tally } from "../../server/stats.ts";
 import type { Txn } from "../../txn/txn.ts";
@@ -35,13 +35,18 @@ export class AckSample {
     this.#every = BigInt(every);
   }
 
-  includes(zxid: Zxid): boolean {
-    return this.#every > 0n && zxid % this.#every === 0n;
+  /** The zxids from `first` to `last` that belong to the sample. */
+  within(first: Zxid, last: Zxid): Zxid[] {
+    const every = this.#every;
+    const zxids: Zxid[] = [];
+    if (every <= 0n) return zxids;
+    for (let zxid = last - last % every; zxid >= first; zxid -= every) zxids.push(zxid);
+    return zxids;
   }
 
   /** `time` is that of the txn. */
-  acked(zxid: Zxid, time: bigint, wall: Millis): void {
-    if (this.includes(zxid)) addSince(this.#latency, numberOf(time), wall);
+  add(time: bigint, wall: Millis): void {
+    addSince(this.#latency, numberOf(time), wall);
   }
 }
 
@@ -71,12 +76,15 @@ export class OwnAcks {
 
   durable(upTo: Zxid, wall: Millis): void {
     for (let run = this.#unflushed.first(); run !== undefined; run = this.#unflushed.first()) {
+      const last = minOf(run.last, upTo);
+      if (last < run.first) return;
       const time = numberOf(run.time);
-      for (; run.first <= run.last; run.first += 1n) {
-        if (run.first > upTo) return;
-        addSince(this.#latency, time, wall);
-        this.#sampled?.acked(run.first, run.time, wall);
+      for (let i = numberOf(last - run.first); i >= 0; i--) addSince(this.#latency, time, wall);
+      for (const _ of this.#sampled?.within(run.first, last) ?? []) {
+        this.#sampled?.add(run.time, wall);
       }
+      run.first = last + 1n;
+      if (last < run.last) return;
       this.#unflushed.shift();
     }
   }
