@@ -2,7 +2,7 @@
 // Connects the peer to this machine, prints its log, and shuts it down when a signal asks for that.
 
 import type { Fault } from "../base/errors.ts";
-import { tuneEngine } from "../host/engine.ts";
+import { releaseMemory, tuneEngine } from "../host/engine.ts";
 import { lockedBy } from "../host/folder_lock.ts";
 import { probePort } from "../host/network.ts";
 import {
@@ -32,6 +32,8 @@ export const help = SERVE_HELP;
 
 /** How long clients have to read their last replies and close, in milliseconds. */
 const LINGER_MS = 1000;
+/** Loading this many znodes leaves enough garbage to be worth a collection. */
+const LARGE_TREE = 100_000;
 
 export async function run(args: string[], io: CliIo): Promise<number> {
   const order = readServe(args, io);
@@ -89,6 +91,7 @@ export async function run(args: string[], io: CliIo): Promise<number> {
       try {
         peer = new Peer(config, hostPorts(config, note), { failed });
         peer.start();
+        if ((peer.tree?.nodeCount ?? 0) >= LARGE_TREE) releaseMemory();
       } catch (error) {
         failed(error);
       }

@@ -1,6 +1,7 @@
 // Settings of the JavaScript engine for a process that serves.
 
 import process from "node:process";
+import { runInNewContext } from "node:vm";
 
 /**
  * A txn lives until it is on disk. If a collection meets the first burst of writes, V8 concludes
@@ -15,8 +16,12 @@ const YOUNG_TXNS = "--no-allocation-site-pretenuring";
  */
 const EARLY_OPTIMIZING = "--invocation-count-for-turbofan=400";
 
+/** For {@link releaseMemory}. */
+const COLLECTOR = "--expose-gc";
+
 /** Deno takes flags only on its command line. The tasks in deno.json have the same option. */
-export const DENO_ENGINE_OPTION: string = `--v8-flags=${YOUNG_TXNS},${EARLY_OPTIMIZING}`;
+export const DENO_ENGINE_OPTION: string =
+  `--v8-flags=${YOUNG_TXNS},${EARLY_OPTIMIZING},${COLLECTOR}`;
 
 /** Sets the flags on Node. */
 export async function tuneEngine(): Promise<void> {
@@ -24,4 +29,15 @@ export async function tuneEngine(): Promise<void> {
   const { setFlagsFromString } = await import("node:v8");
   setFlagsFromString(YOUNG_TXNS);
   if (parseInt(process.versions.v8) >= 12) setFlagsFromString(EARLY_OPTIMIZING);
+  setFlagsFromString(COLLECTOR);
+}
+
+/**
+ * Collects all garbage and shrinks the heap, which takes some tens of milliseconds. Does nothing
+ * without the flags above.
+ */
+export function releaseMemory(): void {
+  // Only a context that was made after the flag was set has the function.
+  const collect = Reflect.get(globalThis, "gc") ?? runInNewContext("globalThis.gc");
+  collect?.({ type: "major", execution: "sync", flavor: "last-resort" });
 }

@@ -22,7 +22,7 @@ const EMPTY_VIEW = new DataView(EMPTY.buffer);
 
 export class Nodes extends Records {
   readonly #slab = new Slab();
-  readonly #index = new PathIndex();
+  readonly #index = new PathIndex((memory) => this.#slab.adopt(memory));
   readonly #collisions = new Collisions();
 
   constructor() {

@@ -2,8 +2,9 @@
 // the node, so that a lookup in a large tree misses the processor's cache once. The table has shards
 // that grow separately, so that no insertion has to rebuild millions of entries.
 
-const SHARD_BITS = 8;
-const FIRST_SLOTS = 8;
+const SHARD_BITS = 5;
+/** Each shard begins with one more slot than the one before, so that they grow at different times. */
+const FIRST_SLOTS = 64;
 const GROWTH = 1.5;
 const LOAD_MAX = 0.75;
 /** Limits against chosen names: nodes with one checksum, and slots searched for a free one. */
@@ -16,9 +17,17 @@ export function spread(hash: number): number {
   return product ^ (product >>> 15);
 }
 
+/** Gets memory that the index has outgrown. */
+type Recycle = (memory: ArrayBufferLike) => void;
+
 /** Checksums are signed. */
 export class PathIndex {
   readonly #shards: (Shard | null)[] = new Array(1 << SHARD_BITS).fill(null);
+  readonly #recycle: Recycle;
+
+  constructor(recycle: Recycle = () => {}) {
+    this.#recycle = recycle;
+  }
 
   /** The first node with this checksum, or the one that follows `previous`; 0 for none. */
   find(sum: number, previous = 0): number {
@@ -27,7 +36,8 @@ export class PathIndex {
 
   /** False: too many checksums collide with this one, and the node was not added. */
   add(node: number, sum: number): boolean {
-    return (this.#shards[shardOf(sum)] ??= new Shard()).add(node, sum);
+    const shard = shardOf(sum);
+    return (this.#shards[shard] ??= new Shard(FIRST_SLOTS + shard, this.#recycle)).add(node, sum);
   }
 
   /** False: the node is not in the index. */
@@ -40,11 +50,18 @@ const shardOf = (sum: number): number => spread(sum) & ((1 << SHARD_BITS) - 1);
 
 class Shard {
   /** Two words for each slot: the node, or 0 if the slot is free, and its checksum. */
-  #words = new Int32Array(2 * FIRST_SLOTS);
-  #slots = FIRST_SLOTS;
+  #words: Int32Array;
+  #slots = 0;
   #size = 0;
   /** No entry is more slots than this after its home. It ends searches in a long run of entries. */
   #reach = 0;
+  readonly #recycle: Recycle;
+
+  constructor(slots: number, recycle: Recycle) {
+    this.#words = new Int32Array(2 * slots);
+    this.#slots = slots;
+    this.#recycle = recycle;
+  }
 
   find(sum: number, previous: number): number {
     const words = this.#words;
@@ -112,6 +129,7 @@ class Shard {
       for (; words[2 * slot] !== 0; slot = this.#after(slot)) distance += 1;
       this.#put(slot, distance, old[at], old[at + 1]);
     }
+    this.#recycle(old.buffer);
   }
 
   #put(slot: number, distance: number, node: number, sum: number): void {

@@ -21,6 +21,8 @@ const CELL_MAX = PAGE_SIZE >> 3;
 const FINE_MAX = 256;
 const UNIT_BITS = 2;
 const FINE_CLASSES = FINE_MAX >> UNIT_BITS;
+/** With this many empty pages, no more memory is adopted. */
+const SPARE_PAGES = 8;
 const NONE = -1;
 /** How many pages fit into a positive int32 beside the number of a cell. */
 const PAGES_MAX = 1 << (31 - CELL_BITS);
@@ -94,8 +96,20 @@ export class Slab {
       page.listed = true;
       room.push(index);
     }
-    const isWhole = page.bytes.length === PAGE_SIZE; // a short page keeps its cell size
+    const isWhole = page.bytes.length > SHORT_SIZE; // a short page keeps its cell size
     if (page.live === 0 && room.length > 1 && isWhole) this.#close(index, page, room);
+  }
+
+  /**
+   * Uses memory that its owner no longer needs. If it were freed, it would leave a gap between the
+   * pages, and the process would keep that gap.
+   */
+  adopt(memory: ArrayBufferLike): void {
+    if (this.#empty.length >= SPARE_PAGES) return;
+    for (let at = 0; memory.byteLength - at >= CELL_MAX; at += PAGE_SIZE) {
+      const length = Math.min(PAGE_SIZE, memory.byteLength - at);
+      this.#empty.push(this.#addPage(new Uint8Array(memory, at, length)));
+    }
   }
 
   /** The memory that holds a cell, from {@link start} on. */
@@ -121,21 +135,8 @@ export class Slab {
   #open(klass: number, room: number[], isFirst: boolean): number {
     let index = this.#empty.pop();
     if (index === undefined) {
-      index = this.#pages.length;
-      assert(index < PAGES_MAX, "names and data up to 32 KiB each take less than 32 GiB");
       const isShort = isFirst && 4 * sizeOf(klass) <= SHORT_SIZE;
-      const bytes = new Uint8Array(isShort ? SHORT_SIZE : PAGE_SIZE);
-      this.#pageBytes += bytes.length;
-      this.#pages.push({
-        bytes,
-        view: new DataView(bytes.buffer),
-        klass,
-        cellSize: 0,
-        free: NONE,
-        fresh: 0,
-        live: 0,
-        listed: true,
-      });
+      index = this.#addPage(new Uint8Array(isShort ? SHORT_SIZE : PAGE_SIZE));
     }
     const page = this.#pages[index];
     page.klass = klass;
@@ -144,6 +145,24 @@ export class Slab {
     page.fresh = 0;
     page.listed = true;
     room.push(index);
+    return index;
+  }
+
+  #addPage(bytes: Uint8Array): number {
+    const index = this.#pages.length;
+    assert(index < PAGES_MAX, "names and data up to 32 KiB each take less than 32 GiB");
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#pages.push({
+      bytes,
+      view,
+      klass: 0,
+      cellSize: 0,
+      free: NONE,
+      fresh: 0,
+      live: 0,
+      listed: false,
+    });
+    this.#pageBytes += bytes.length;
     return index;
   }
 
