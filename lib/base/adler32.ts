@@ -23,33 +23,34 @@ export function adler32(sum: number, bytes: Uint8Array, start = 0, end = bytes.l
   return ((b << 16) | a) >>> 0;
 }
 
-/** The same, twice as fast, for a caller that has a DataView: it reads whole words. */
+/** How many bytes may be summed in the halves of an int before the lower half overflows. */
+const HALVES_RUN = 88;
+
+/** The same, but faster, for a caller that has a DataView: it reads whole words. */
 export function adler32OfView(sum: number, view: DataView, start: number, end: number): number {
   let a = sum & 0xffff;
   let b = sum >>> 16;
   let at = start;
-  while (at < end) {
-    const stop = at + RUN < end ? at + RUN : end;
-    for (; stop - at >= 8; at += 8) {
-      // Each of these four numbers has two bytes in its halves. A multiplication by two weights
-      // leaves the weighted sum of the bytes in its upper half. The weights for `b` are 8 to 1.
-      const first = view.getInt32(at, true);
-      const second = view.getInt32(at + 4, true);
-      const bytes02 = first & 0xff00ff;
-      const bytes13 = (first >>> 8) & 0xff00ff;
-      const bytes46 = second & 0xff00ff;
-      const bytes57 = (second >>> 8) & 0xff00ff;
-      const weighted = Math.imul(bytes02, 0x80006) + Math.imul(bytes13, 0x70005) +
-        Math.imul(bytes46, 0x40002) + Math.imul(bytes57, 0x30001);
-      b = (b + (a << 3) + (weighted >>> 16)) | 0;
-      a = (a + (Math.imul(bytes02 + bytes13 + bytes46 + bytes57, 0x10001) >>> 16)) | 0;
+  while (end - at >= 4) {
+    const length = Math.min(end - at, HALVES_RUN) & ~3;
+    // Each of the four bytes of a word has its own `a` and `b`, in one half of these numbers.
+    let a02 = 0, a13 = 0, b02 = 0, b13 = 0;
+    for (const stop = at + length; at < stop; at += 4) {
+      const word = view.getInt32(at, true);
+      b02 = (b02 + a02) | 0;
+      b13 = (b13 + a13) | 0;
+      a02 = (a02 + (word & 0xff00ff)) | 0;
+      a13 = (a13 + ((word >>> 8) & 0xff00ff)) | 0;
     }
-    while (at < stop) {
-      a += view.getUint8(at++);
-      b += a;
-    }
-    a %= MODULUS;
-    b %= MODULUS;
+    const inWords = 4 * (a02 & 0xffff) + 3 * (a13 & 0xffff) + 2 * (a02 >>> 16) + (a13 >>> 16);
+    b = (b + length * a + 4 * (sumOfHalves(b02) + sumOfHalves(b13)) + inWords) % MODULUS;
+    a = (a + sumOfHalves(a02) + sumOfHalves(a13)) % MODULUS;
   }
-  return ((b << 16) | a) >>> 0;
+  while (at < end) {
+    a += view.getUint8(at++);
+    b += a;
+  }
+  return ((b % MODULUS << 16) | a % MODULUS) >>> 0;
 }
+
+const sumOfHalves = (int: number): number => (int & 0xffff) + (int >>> 16);

@@ -118,7 +118,7 @@ export class Input {
     if (length < 0) return null;
     const at = this.at;
     this.at = at + length;
-    return this.bytes.subarray(at, at + length);
+    return this.#view(at, length);
   }
 
   ustring(): string | null {
@@ -149,7 +149,19 @@ export class Input {
     const at = this.at;
     if (length > this.end - at) this.#short(length);
     this.at = at + length;
-    return this.bytes.subarray(at, at + length);
+    return this.#view(at, length);
+  }
+
+  /** The unread bytes as a view. They stay unread. */
+  rest(): Uint8Array {
+    return this.#view(this.at, this.left);
+  }
+
+  /** subarray() is slower, but only it keeps the class of a Buffer. */
+  #view(at: number, length: number): Uint8Array {
+    const { bytes } = this;
+    if (bytes.constructor !== Uint8Array) return bytes.subarray(at, at + length);
+    return new Uint8Array(this.#buffer, this.#base + at, length);
   }
 
   #length(what: string): number {

@@ -222,10 +222,10 @@ export class Intake {
       return state.close(conn);
     }
     if (!this.#touch(conn)) return; // dropped: the session is closing
-    this.#request(conn, xid, op, bytes, end);
+    this.#request(conn, xid, op);
   }
 
-  #request(conn: Connection, xid: number, op: number, bytes: Uint8Array, end: number): void {
+  #request(conn: Connection, xid: number, op: number): void {
     const state = this.#state;
     const kind = kindOf(op);
     const isStale = conn.throttledSince !== 0 && this.#waitedTooLong(conn, op);
@@ -242,7 +242,7 @@ export class Intake {
       sessionId: conn.sessionId,
       xid,
       op,
-      body: bytes.subarray(state.input.at, end),
+      body: state.input.rest(),
       ids: conn.ids,
       arrivedMono: state.mono,
       waitsFor: "predecessors",

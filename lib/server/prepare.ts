@@ -56,6 +56,7 @@ export interface PrepareOptions {
 }
 
 const CONFIG_PATH = "/zookeeper/config";
+const NO_TTL = -1n;
 const encoder = new TextEncoder();
 /**
  * The most bytes that one character of a path needs in a txn: up to three as UTF-8, and a share of
@@ -178,7 +179,7 @@ export class Prepare {
       case OpCode.create2:
       case OpCode.createContainer: {
         const { path, data, acl, flags } = readCreateRequest(input);
-        return this.#ops.create(txn, { op: request.op, path, data, acl, flags, ttl: -1n });
+        return this.#ops.create(txn, { op: request.op, path, data, acl, flags, ttl: NO_TTL });
       }
       case OpCode.createTTL:
         return this.#ops.create(txn, { op: request.op, ...readCreateTTLRequest(input) });
