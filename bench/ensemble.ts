@@ -49,7 +49,7 @@ const { options } = optionsOf({
   summary: "Compares ensembles of three: ours, Java's, and ours with one Java member",
   options: [
     { name: "only", value: "NAME,...", help: "measure only these" },
-    { name: "rounds", value: "N", help: "rounds of each measurement; 7 by default" },
+    { name: "rounds", value: "N", help: "rounds of each measurement; 15 by default" },
     ...ENTRANT_OPTIONS,
     { name: "znodes", value: "N", help: "for the measurement `level`; 500000 by default" },
     { name: "json", help: "print JSON" },
@@ -57,7 +57,7 @@ const { options } = optionsOf({
   more: helpOf(ALL),
 });
 const only = namesOf(options.only, ALL.map(({ name }) => name));
-const rounds = { warm: 6, counted: countOf("--rounds", options.rounds, 7) };
+const rounds = { warm: 6, warmMs: 8000, counted: countOf("--rounds", options.rounds, 15) };
 const znodes = countOf("--znodes", options.znodes, 500_000);
 const entrants = entrantsOf(options);
 const kinds: Kind[] = [
@@ -94,7 +94,7 @@ async function atFollower(
     round: async () => {
       let isOver = false;
       const noise = writers.map((writer) => writer.paced(many, NOISE_EVERY_MS, () => isOver));
-      const took = await connection.oneAtATime(one, 200).finally(() => isOver = true);
+      const took = await connection.oneAtATime(one, 500).finally(() => isOver = true);
       await Promise.all(noise);
       noErrors(all);
       return took.sort();

@@ -116,7 +116,8 @@ async function serving(): Promise<Row[]> {
     }
     const sides = running.map((one, i) => sideOf(contenders[i], one));
     for (const measure of measures) {
-      const rounds = { warm: options.quick ? 2 : 6, counted: roundsOr(measure.rounds) };
+      const warmUp = options.quick ? { warm: 2 } : { warm: 6, warmMs: 3000 };
+      const rounds = { ...warmUp, counted: roundsOr(measure.rounds) };
       rows.push(...shown(await measured(sides, measure, rounds, options.quick)));
     }
     if (only.includes(HALF_LOAD.name)) rows.push(...shown(await halfLoad(sides, roundsOr(9))));

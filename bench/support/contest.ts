@@ -22,6 +22,8 @@ export function sideOf({ label, isServer }: Contender, { server, target }: Runni
 export interface Rounds {
   /** These come first and are not counted: they warm up the compilers. */
   readonly warm: number;
+  /** There are more of them until the last side has worked this long, since rounds may be short. */
+  readonly warmMs?: number;
   readonly counted: number;
 }
 
@@ -55,19 +57,23 @@ async function whenQuiet(side: Side): Promise<number> {
 
 export async function inTurn<S extends Side, T>(
   sides: readonly S[],
-  { warm, counted }: Rounds,
+  { warm, warmMs = 0, counted }: Rounds,
   prepare: (side: S) => Promise<Scene<T>>,
 ): Promise<Results<T>> {
   const scenes: Scene<T>[] = [];
   for (const side of sides) scenes.push(await prepare(side));
   const results: Results<T> = { figures: sides.map(() => []), seconds: sides.map(() => 0) };
-  for (let round = -warm; round < counted; round++) {
+  let workedMs = 0;
+  for (let round = 0; results.figures[0].length < counted; round++) {
+    const isWarm = round >= warm && workedMs >= warmMs;
     for (const [i, scene] of scenes.entries()) {
       await scene.ready?.();
       const before = scene.ready === undefined ? secondsOf(sides[i]) : await whenQuiet(sides[i]);
+      const begun = performance.now();
       const figure = await scene.round();
+      if (i === scenes.length - 1) workedMs += performance.now() - begun;
       const used = await whenQuiet(sides[i]) - before;
-      if (round < 0) continue;
+      if (!isWarm) continue;
       results.figures[i].push(figure);
       results.seconds[i] += used;
     }
