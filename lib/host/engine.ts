@@ -19,6 +19,8 @@ const EARLY_OPTIMIZING = "--invocation-count-for-turbofan=400";
 /** For {@link releaseMemory}. */
 const COLLECTOR = "--expose-gc";
 
+const isOldV8 = parseInt(process.versions.v8) < 12;
+
 /** Deno takes flags only on its command line. The tasks in deno.json have the same option. */
 export const DENO_ENGINE_OPTION: string =
   `--v8-flags=${YOUNG_TXNS},${EARLY_OPTIMIZING},${COLLECTOR}`;
@@ -28,7 +30,7 @@ export async function tuneEngine(): Promise<void> {
   if (process.versions.deno !== undefined) return;
   const { setFlagsFromString } = await import("node:v8");
   setFlagsFromString(YOUNG_TXNS);
-  if (parseInt(process.versions.v8) >= 12) setFlagsFromString(EARLY_OPTIMIZING);
+  if (!isOldV8) setFlagsFromString(EARLY_OPTIMIZING);
   setFlagsFromString(COLLECTOR);
 }
 
@@ -39,5 +41,6 @@ export async function tuneEngine(): Promise<void> {
 export function releaseMemory(): void {
   // Only a context that was made after the flag was set has the function.
   const collect = Reflect.get(globalThis, "gc") ?? runInNewContext("globalThis.gc");
-  collect?.({ type: "major", execution: "sync", flavor: "last-resort" });
+  if (isOldV8) collect?.(); // with options, it would collect only young objects
+  else collect?.({ type: "major", execution: "sync", flavor: "last-resort" });
 }
