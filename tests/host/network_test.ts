@@ -1,6 +1,7 @@
 // The network contract on real sockets. The simulator's network runs the same suite.
 
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { connect } from "node:net";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
@@ -57,6 +58,29 @@ describe("a link that has ended", () => {
     assert.equal(size, bytes.length);
     assert.ok(performance.now() - began > 1500, "it took longer than the limit");
   });
+
+  for (const more of [0, 1, 3000]) {
+    it(`sends a short write that had to wait, and ${more} more after it, in order`, async () => {
+      const sent = [];
+      const port = await new Promise((done) =>
+        listener = new HostNetwork().listen({ host: "127.0.0.1", port: 0 }, (link) => {
+          const write = () => {
+            sent.push(new Uint8Array(1001).fill(sent.length));
+            link.write(sent.at(-1));
+          };
+          link.attach({ bytes() {}, drained() {}, closed() {} });
+          while (link.queued === 0 && sent.length < 100_000) write();
+          for (let i = 0; i < more; i++) write();
+          link.end();
+        }, ({ port }) => done(port))
+      );
+      const got = [];
+      for await (const chunk of connect(port, "127.0.0.1")) got.push(chunk);
+      listener.close();
+      assert.ok(sent.length < 100_000, "the waiting write counts as queued");
+      assert.ok(Buffer.concat(got).equals(Buffer.concat(sent)));
+    });
+  }
 
   it("is closed when the other side reads nothing", async () => {
     const network = new HostNetwork(null, 100);
