@@ -71,7 +71,7 @@ const NODE = stepsOf(SnapshotNodeShape);
 const END: readonly Step[] = ["blob", "blob"];
 
 /** Size of a packet without data and authinfo, and the offsets of their lengths. */
-export const BARE_SIZE = 20;
+const BARE_SIZE = 20;
 const DATA_AT = 12;
 const AUTHINFO_AT = 16;
 /** Ids within these limits do not make a packet too long. */

@@ -29,7 +29,6 @@ import { PacketType } from "../txn/opcodes.ts";
 import { decodeTxn, type Txn } from "../txn/txn.ts";
 import { readRequestBody, type RequestBody, writeRequestBody } from "./client.ts";
 import { AUTH_MAGIC } from "./learner.ts";
-import { BARE_SIZE } from "./learner.ts";
 
 /** Zab 1.0, the only protocol of all releases from 3.4 on. */
 export const PROTOCOL_VERSION = 0x10000;
@@ -48,19 +47,22 @@ const encoder = new TextEncoder();
 
 /** Writes a packet without data: ACK, COMMIT, DIFF, TRUNC, SNAP, a leader's PING, and so on. */
 export function writeBare(out: Output, type: PacketType, zxid: Zxid): void {
-  writeBareRun(out, type, zxid, 1);
+  out.int(type);
+  out.long(zxid);
+  out.int(-1);
+  out.int(-1);
 }
 
-/** The same for `count` consecutive zxids of one epoch. */
+/** The same for one or more consecutive zxids. It counts in words, since bigints are slow. */
 export function writeBareRun(out: Output, type: PacketType, first: Zxid, count: number): void {
-  let at = out.run(count * BARE_SIZE);
-  const view = out.dataView;
-  for (let i = 0; i < count; i++, at += BARE_SIZE) {
-    view.setInt32(at, type);
-    view.setBigInt64(at + 4, first);
-    view.setInt32(at + 8, view.getInt32(at + 8) + i); // the counter
-    view.setInt32(at + 12, -1); // no data
-    view.setInt32(at + 16, -1); // no ids
+  const zxidAt = out.size + 4;
+  writeBare(out, type, first);
+  let hi = out.dataView.getInt32(zxidAt);
+  let lo = out.dataView.getInt32(zxidAt + 4);
+  for (let i = 1; i < count; i++) {
+    lo = (lo + 1) | 0;
+    if (lo === 0) hi += 1;
+    writeBareWords(out, type, hi, lo);
   }
 }
 

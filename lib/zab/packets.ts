@@ -44,7 +44,7 @@ export const bare = (type: PacketType, zxid: Zxid): QuorumPacket => ({
   authinfo: null,
 });
 
-/** ACKs or COMMITs of consecutive zxids in one epoch. On the wire, each is a packet of its own. */
+/** ACKs or COMMITs of consecutive zxids. On the wire, each is a packet of its own. */
 export interface ZxidRun {
   readonly first: Zxid;
   readonly count: number;

@@ -10,6 +10,24 @@ import { createPart, deletePart, seeded, treeOptions, txnOf } from "../support/t
 describe("a slab", () => {
   const SIZES = [1, 15, 16, 17, 255, 256, 257, 288, 289, 1000, 4097, 32767, 32768, 32769, 300_000];
 
+  test("fills adopted memory before it allocates more", () => {
+    const slab = new Slab();
+    slab.adopt(new Uint8Array(600_000).fill(0xff).buffer);
+    const cells = Array.from({ length: 5990 }, () => slab.take(100));
+    assert.equal(slab.reserved, 600_000);
+    cells.forEach((cell, i) => slab.view(cell).setUint16(slab.start(cell) + 98, i));
+    cells.forEach((cell, i) => {
+      const [high, low] = slab.bytes(cell).subarray(slab.start(cell) + 98);
+      assert.equal(256 * high + low, i);
+    });
+  });
+
+  test("adopts no more memory while it has enough to spare", () => {
+    const slab = new Slab();
+    for (let i = 0; i < 100; i++) slab.adopt(new ArrayBuffer(100_000));
+    assert.ok(slab.reserved < 1_000_000);
+  });
+
   test("keeps content of every size separate", () => {
     const slab = new Slab();
     const below = seeded(3);

@@ -273,6 +273,38 @@ describe("learner stream", () => {
     assert.equal(take(written((out) => payloads.writePingReply(out, 1n, [[1n, 1]])))[0], 0);
   });
 
+  it("writes a run like its single packets, also where the counter overflows", () => {
+    for (const first of [0x700000001n, 0x77ffffffen, 0x7fffffffen]) {
+      const singly = written((out) => {
+        for (let i = 0n; i < 30n; i++) payloads.writeBare(out, PacketType.ACK, first + i);
+      });
+      const run = written((out) => payloads.writeBareRun(out, PacketType.ACK, first, 30));
+      assert.deepEqual(run, singly);
+    }
+  });
+
+  it("ends a run of ACKs before anything but a complete ACK of the next zxid", () => {
+    const others = {
+      "a gap": "00000003 0000000700000005 ffffffff ffffffff",
+      "a repetition": "00000003 0000000700000003 ffffffff ffffffff",
+      "another epoch": "00000003 0000000800000004 ffffffff ffffffff",
+      "another type": "00000004 0000000700000004 ffffffff ffffffff",
+      "data": "00000003 0000000700000004 00000000 ffffffff",
+      "ids": "00000003 0000000700000004 ffffffff 00000000",
+      "a missing byte": "00000003 0000000700000004 ffffffff ffffff",
+    };
+    for (const [name, hex] of Object.entries(others)) {
+      const other = fromHex(hex.replaceAll(" ", ""));
+      const reader = new learner.PacketReader();
+      reader.push(written((out) => {
+        payloads.writeBareRun(out, PacketType.ACK, 0x700000001n, 3);
+        out.raw(other);
+      }));
+      assert.equal(reader.bareSuccessors(reader.bare()), 2, name);
+      assert.equal(reader.queue.size, other.length, name);
+    }
+  });
+
   it("rejects impossible lengths before their bytes arrive", () => {
     const read = (hex: string) => () => {
       const reader = new learner.PacketReader(1000, "link to 3");

@@ -19,6 +19,7 @@ import {
   requestPacket,
   revalidatePacket,
 } from "../../lib/zab/packets.ts";
+import { seeded } from "../support/tree_txns.ts";
 import {
   LEADER,
   LeaderHarness,
@@ -1120,5 +1121,54 @@ describe("a leader's committed log", () => {
     harness.hear(2, ACK(zx(6, 1)), ACK(zx(6, 2)), ACK(zx(6, 3)));
     const lines = join(harness, 3, HELLO(3), zx(5, 5));
     assert.equal(lines.includes("3> (diff to 0x600000003)"), true);
+  });
+});
+
+describe("a leader that gets a run of ACKs", () => {
+  const acks = (harness, link, first, count) =>
+    harness.step({ type: "acks", link, run: { first, count } });
+
+  it("sends and commits the same as for single ACKs", () => {
+    for (let seed = 1; seed <= 20; seed++) {
+      const [inRuns, singly] = [true, false].map((isRun) => {
+        const random = seeded(seed);
+        const harness = serving();
+        join(harness, 3, HELLO(3));
+        const acked = { 2: 0, 3: 0 };
+        for (let proposed = 0; proposed < 100;) {
+          for (let i = random(6); i > 0; i--) harness.propose(txnAt(zx(6, ++proposed)));
+          if (random(3) === 0) durable(harness, zx(6, proposed));
+          const link = 2 + random(2);
+          const sync = { sessionId: 1n, cxid: 1, type: OpCode.sync };
+          if (random(4) === 0) harness.hear(link, requestPacket(sync, new Uint8Array(0), []));
+          const count = random(proposed - acked[link] + 1);
+          const zxids = Array.from({ length: count }, () => zx(6, ++acked[link]));
+          if (isRun && count > 0) acks(harness, link, zxids[0], count);
+          else harness.hear(link, ...zxids.map(ACK));
+        }
+        assert.ok(harness.committed.length > 50);
+        return [harness.to(2), harness.to(3), harness.committed];
+      });
+      assert.deepEqual(inRuns, singly, `seed ${seed}`);
+    }
+  });
+
+  it("counts it for no proposal before it, and for none that is made later", () => {
+    const harness = serving();
+    for (const counter of [1, 2]) harness.propose(txnAt(zx(6, counter)));
+    assert.match(acks(harness, 2, zx(6, 2), 2).join(), /0x600000003, which was never proposed/);
+    harness.propose(txnAt(zx(6, 3)));
+    durable(harness, zx(6, 3));
+    assert.deepEqual(harness.committed, []);
+    acks(harness, 2, zx(6, 1), 1);
+    assert.deepEqual(harness.committed, [zx(6, 1), zx(6, 2)]);
+  });
+
+  it("closes the link of a learner that has not said who it is, and counts nothing", () => {
+    const harness = serving();
+    harness.propose(txnAt(zx(6, 1)));
+    durable(harness, zx(6, 1));
+    harness.step({ type: "linked", link: 3, remote: "c" });
+    assert.deepEqual(acks(harness, 3, zx(6, 1), 3).map((line) => line.slice(0, 6)), ["drop 3"]);
   });
 });
