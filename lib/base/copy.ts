@@ -19,6 +19,10 @@ export function copyRange(
     to.setInt32(at + i, from.getInt32(start + i, true), true);
     to.setInt32(at + i + 4, from.getInt32(start + i + 4, true), true);
   }
+  if (length - i >= 4) {
+    to.setInt32(at + i, from.getInt32(start + i, true), true);
+    i += 4;
+  }
   for (; i < length; i++) to.setUint8(at + i, from.getUint8(start + i));
 }
 

@@ -8,6 +8,7 @@
 // A field that a znode lacks still has its initial value: czxid, ctime, or 0. Words have the
 // byte order of this machine, fields of the stat that of the wire.
 
+import { copyRange } from "../base/copy.ts";
 import { crc32OfInts } from "../base/crc32.ts";
 import type { Output } from "../codec/output.ts";
 import type { StatPersisted } from "../records/data.ts";
@@ -267,9 +268,7 @@ export class Records {
 
   /** Copies the stat from a snapshot. */
   loadStat(node: Znode, from: DataView, start: number): void {
-    for (let at = 0; at < STORED_SIZE; at += 4) {
-      statView.setInt32(at, from.getInt32(start + at, true), true);
-    }
+    copyRange(from, start, start + STORED_SIZE, statView, 0);
     swapLongs(At.ctime, At.mzxid);
     this.#scatter(node);
   }
@@ -279,7 +278,7 @@ export class Records {
     this.#gather(node);
     swapLongs(At.ctime, At.mzxid);
     const to = out.run(STORED_SIZE);
-    copyOut(0, STORED_SIZE, out.dataView, to);
+    copyRange(statView, 0, STORED_SIZE, out.dataView, to);
   }
 
   /** Writes the stat as clients see it: cversion and owner are converted (client.md 1.4). */
@@ -295,10 +294,10 @@ export class Records {
     }
     const to = out.run(STAT_SIZE);
     const view = out.dataView;
-    copyOut(0, At.pzxid, view, to);
+    copyRange(statView, 0, At.pzxid, view, to);
     view.setInt32(to + At.pzxid, this.dataLength(node));
     view.setInt32(to + At.pzxid + 4, children);
-    copyOut(At.pzxid, STORED_SIZE, view, to + At.pzxid + 8);
+    copyRange(statView, At.pzxid, STORED_SIZE, view, to + At.pzxid + 8);
   }
 
   /** Continues a CRC-32 with the stat. */
@@ -365,11 +364,5 @@ function swapLongs(a: number, b: number): void {
     const word = statWords[(a >> 2) + i];
     statWords[(a >> 2) + i] = statWords[(b >> 2) + i];
     statWords[(b >> 2) + i] = word;
-  }
-}
-
-function copyOut(start: number, end: number, target: DataView, to: number): void {
-  for (let i = 0; i < end - start; i += 4) {
-    target.setInt32(to + i, statView.getInt32(start + i, true), true);
   }
 }
