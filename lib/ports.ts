@@ -19,6 +19,8 @@ export interface Clock {
   wakeAt(mono: Millis | null, wake: () => void): void;
   /** Runs `task` after the current work, before the next network, disk or timer event. */
   soon(task: () => void): void;
+  /** Like `soon`, but it need not wait for other events. So `task` must not call it again. */
+  afterEvent?(task: () => void): void;
 }
 
 export interface Address {

@@ -32,4 +32,8 @@ export class HostClock implements Clock {
   soon(task: () => void): void {
     setImmediate(task);
   }
+
+  afterEvent(task: () => void): void {
+    queueMicrotask(task);
+  }
 }

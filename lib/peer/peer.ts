@@ -366,6 +366,13 @@ export class Peer implements RoleContext {
     this.#clock.soon(this.#turn);
   };
 
+  /** A member sends a whole turn at once. To wait for more events would only delay the answer. */
+  heardMember(): void {
+    if (this.#isTurnDue || this.#clock.afterEvent === undefined) return;
+    this.#isTurnDue = true;
+    this.#clock.afterEvent(this.#turn);
+  }
+
   get server(): Server | null {
     return this.#server;
   }

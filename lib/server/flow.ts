@@ -163,7 +163,7 @@ export class FlowControl {
 
   /** At the end of a turn: continues with connections that waited only for it. */
   endTurn(): void {
-    for (const conn of this.#ready) this.drained(conn);
+    if (this.#ready.size > 0) { for (const conn of this.#ready) this.drained(conn); }
     if (this.#throttled.size > 0) this.resumeThrottled();
     this.#visited = 0;
   }

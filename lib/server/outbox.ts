@@ -3,6 +3,7 @@
 // for the server.
 
 import type { AuthOptions } from "../auth/mod.ts";
+import { Deque } from "../base/deque.ts";
 import { Blocks } from "../codec/blocks.ts";
 import { Output } from "../codec/output.ts";
 import type { Millis } from "../ports.ts";
@@ -35,7 +36,7 @@ export class Outbox implements ConnectionOutput {
   readonly #turn: { readonly mono: Millis };
   readonly #watchBytes: Tally;
   /** Connections with something to send or to close at the end of the turn. */
-  readonly #dirty: Connection[] = [];
+  readonly #dirty = new Deque<Connection>();
   readonly #pool: Output[] = [];
   #pooledBytes = 0;
   readonly #blocks = new Blocks();
@@ -106,8 +107,7 @@ export class Outbox implements ConnectionOutput {
 
   flush(): void {
     const dirty = this.#dirty;
-    for (let i = 0; i < dirty.length; i++) {
-      const conn = dirty[i];
+    for (let conn = dirty.shift(); conn !== undefined; conn = dirty.shift()) {
       const { out } = conn;
       if (out !== null) {
         conn.out = null;
@@ -116,7 +116,6 @@ export class Outbox implements ConnectionOutput {
       }
       if (conn.state === "closing") conn.client.close();
     }
-    dirty.length = 0;
   }
 
   #keep(out: Output): void {

@@ -201,6 +201,10 @@ export class TestMember implements RoleContext, MemberContext {
     this.epochs = { ...this.epochs, [file]: epoch };
   }
 
+  heardMember(): void {
+    this.busy();
+  }
+
   busy(): void {
     if (this.#isTurnDue) return;
     this.#isTurnDue = true;

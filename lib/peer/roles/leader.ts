@@ -33,7 +33,7 @@ import { LearnerSyncs } from "./learner_syncs.ts";
 import { MachineLoop } from "../machine_loop.ts";
 import { PacketLink } from "../links/packet_link.ts";
 import { AckSample, addAge, OwnAcks } from "./own_acks.ts";
-import type { MemberContext, Role, RoleContext } from "./role.ts";
+import { type MemberContext, type Role, type RoleContext, saveEpoch } from "./role.ts";
 
 /** What the leader's machine must know beyond what is on disk, and the options of the links. */
 export interface LeaderRoleOptions
@@ -273,7 +273,11 @@ export class LeaderRole implements Role, Backend {
     if (this.#learners.size >= LINKS_MAX && !this.#makeRoom()) return accepted.destroy();
     const link = this.#nextLink++;
     const packets = new PacketLink(accepted, INTRODUCTION_MAX, {
-      heard: () => this.#leader.heard(link, this.#heardAt = this.#now()),
+      heard: () => {
+        this.#heardAt = this.#now();
+        this.#leader.heard(link, this.#heardAt);
+        this.#context.heardMember();
+      },
       packet: (packet) => {
         if (packet.type === PacketType.ACK) this.#countAcks(link, packet.zxid, packet.zxid);
         this.#step({ type: "packet", link, packet }, this.#heardAt);
@@ -295,8 +299,9 @@ export class LeaderRole implements Role, Backend {
 
   #countAcks(link: number, first: Zxid, last: Zxid): void {
     const learner = this.#learners.get(link);
-    if (learner === undefined || learner.meters === null) return;
+    if (learner === undefined) return;
     if (learner.syncedBy !== null) return this.#countSynced(learner, first);
+    if (learner.meters === null) return;
     const { acks } = learner.meters;
     for (const zxid of acks.within(first, last)) {
       const txn = this.#leader.traffic.proposed(zxid);
@@ -392,7 +397,7 @@ export class LeaderRole implements Role, Backend {
         this.#revalidations.add(1);
         return this.#revalidate(effect.link, effect.sessionId, effect.timeoutMs);
       case "save":
-        return this.#saveEpoch(effect.file, effect.epoch);
+        return saveEpoch(this.#context, this.#member, effect, this.#loop);
       case "catchUp":
         return this.#syncs.plan(effect);
       case "stream":
@@ -418,14 +423,6 @@ export class LeaderRole implements Role, Backend {
       default:
         return unreachable(effect);
     }
-  }
-
-  #saveEpoch(file: "accepted" | "current", epoch: Epoch): void {
-    this.#context.replica.store.saveEpoch(`${file}Epoch`, epoch, (fault) => {
-      if (fault !== null) return; // the store has told the process already
-      this.#member.epochSaved(file, epoch);
-      this.#step({ type: "saved", file, epoch });
-    });
   }
 
   /** Steps down: another leader is better than one that cannot carry out its decisions. */

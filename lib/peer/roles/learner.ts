@@ -25,7 +25,7 @@ import { PacketLink } from "../links/packet_link.ts";
 import type { LeaderRoleOptions } from "./leader.ts";
 import { ObserverPort } from "./observer_port.ts";
 import { addAge, OwnAcks } from "./own_acks.ts";
-import type { MemberContext, Role, RoleContext } from "./role.ts";
+import { type MemberContext, type Role, type RoleContext, saveEpoch } from "./role.ts";
 
 export interface LearnerRoleOptions {
   readonly sid: Sid;
@@ -269,6 +269,7 @@ export class LearnerRole implements Role, Backend {
       heard: () => {
         this.#heardAt = this.#now();
         this.#learner.heard(this.#heardAt);
+        this.#context.heardMember();
       },
       packet: (packet) => this.#step({ type: "packet", packet }, this.#heardAt),
       drained: () => {},
@@ -325,7 +326,7 @@ export class LearnerRole implements Role, Backend {
           replica.needsSnapshot = true;
           return this.stop("what the leader sent does not lead to its tree");
         }
-        return this.#saveEpoch(effect.file, effect.epoch);
+        return saveEpoch(this.#context, this.#member, effect, this.#loop);
       case "announce":
         return this.#announce(effect.epoch);
       case "receiveSnapshot":
@@ -354,14 +355,6 @@ export class LearnerRole implements Role, Backend {
       default:
         return unreachable(effect);
     }
-  }
-
-  #saveEpoch(file: "accepted" | "current", epoch: Epoch): void {
-    this.#context.replica.store.saveEpoch(`${file}Epoch`, epoch, (fault) => {
-      if (fault !== null) return; // the store has told the process already
-      this.#member.epochSaved(file, epoch);
-      this.#step({ type: "saved", file, epoch });
-    });
   }
 
   #announce(epoch: Epoch): void {

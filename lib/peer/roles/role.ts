@@ -42,6 +42,8 @@ export interface RoleContext {
   keyed(name: string, key: string): Tally;
   /** Something happened that a turn must end: {@link Role.flushTurn}, then the server's, the store's. */
   busy(): void;
+  /** Packets of another member are about to be handled. The turn may end right after them. */
+  heardMember(): void;
   /** The clients' side over the current tree. `tracker`: of a role that expires global sessions. */
   newServer(tree: Tree, backend: Backend, tracker: SessionTracker | null): Server;
   /** A tracker of global sessions. */
@@ -121,4 +123,18 @@ export interface Role {
    * the tree; `replace` calls back when the new tree is in place.
    */
   replaceTree?(replace: (goOn: () => void) => void): void;
+}
+
+/** Makes an epoch durable, then tells the member and the role's machine. */
+export function saveEpoch(
+  context: RoleContext,
+  member: MemberContext,
+  { file, epoch }: { readonly file: EpochFile; readonly epoch: Epoch },
+  loop: { step(saved: { type: "saved"; file: EpochFile; epoch: Epoch }): void },
+): void {
+  context.replica.store.saveEpoch(`${file}Epoch`, epoch, (fault) => {
+    if (fault !== null) return; // the store has told the process already
+    member.epochSaved(file, epoch);
+    loop.step({ type: "saved", file, epoch });
+  });
 }
