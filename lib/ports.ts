@@ -19,7 +19,7 @@ export interface Clock {
   wakeAt(mono: Millis | null, wake: () => void): void;
   /** Runs `task` after the current work, before the next network, disk or timer event. */
   soon(task: () => void): void;
-  /** Like `soon`, but it need not wait for other events. So `task` must not call it again. */
+  /** Runs `task` right after the current event. A chain of such tasks would block other events. */
   afterEvent?(task: () => void): void;
 }
 

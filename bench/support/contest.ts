@@ -22,7 +22,7 @@ export function sideOf({ label, isServer }: Contender, { server, target }: Runni
 export interface Rounds {
   /** These come first and are not counted: they warm up the compilers. */
   readonly warm: number;
-  /** There are more of them until the last side has worked this long, since rounds may be short. */
+  /** The warm-up also lasts until the last side has worked this long. */
   readonly warmMs?: number;
   readonly counted: number;
 }

@@ -157,7 +157,7 @@ export class Input {
     return this.#view(this.at, this.left);
   }
 
-  /** subarray() is slower, but only it keeps the class of a Buffer. */
+  /** A view of a Buffer must be a Buffer too, so that case needs the slower subarray(). */
   #view(at: number, length: number): Uint8Array {
     const { bytes } = this;
     if (bytes.constructor !== Uint8Array) return bytes.subarray(at, at + length);

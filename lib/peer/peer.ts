@@ -366,7 +366,7 @@ export class Peer implements RoleContext {
     this.#clock.soon(this.#turn);
   };
 
-  /** A member sends a whole turn at once. To wait for more events would only delay the answer. */
+  /** A member already sends its packets in batches, so the turn does not wait for more events. */
   heardMember(): void {
     if (this.#isTurnDue || this.#clock.afterEvent === undefined) return;
     this.#isTurnDue = true;

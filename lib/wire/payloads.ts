@@ -66,7 +66,7 @@ export function writeBareRun(out: Output, type: PacketType, first: Zxid, count: 
   }
 }
 
-/** The same with the zxid as two signed words, for ACK, COMMIT and PING. */
+/** One such packet with the zxid as two signed words, for ACK, COMMIT and PING. */
 export function writeBareWords(out: Output, type: PacketType, hi: number, lo: number): void {
   out.int(type);
   out.words(hi, lo);

@@ -34,6 +34,6 @@ export function revalidationOf(link: LinkId, packet: QuorumPacket): LeaderEffect
 export function requestOf(packet: QuorumPacket): ForwardedRequest {
   const input = requestInput.reset(dataOf(packet));
   const { sessionId, cxid, type: op } = readForwardedHeader(input);
-  const body = input.take(input.left);
+  const body = input.rest();
   return { sessionId, cxid, op, body, auth: packet.authinfo ?? [] };
 }

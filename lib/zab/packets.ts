@@ -173,7 +173,7 @@ export function dataOf(packet: QuorumPacket): Uint8Array {
 
 /**
  * The txn in a packet's data, from `offset` on. It keeps the chunk of the packet alive. That wastes
- * little, since a leader sends little else than txns.
+ * little, since a leader sends mostly txns.
  */
 export function txnOf(packet: QuorumPacket, offset: number): Txn {
   const data = dataOf(packet);

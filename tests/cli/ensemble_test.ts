@@ -19,7 +19,7 @@ import { HostNetwork } from "../../lib/host/network.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { runHere } from "../support/fake_io.ts";
 import { javaUnavailable } from "../support/java.ts";
-import { unbroken } from "../support/until.ts";
+import { doneOnce, unbroken } from "../support/until.ts";
 import { zkpeerCommand } from "../support/zkpeer.ts";
 
 /** Polls until `claim` returns a value. */
@@ -91,12 +91,9 @@ async function inFolder(work: (dir: string) => Promise<void>): Promise<void> {
   }
 }
 
-const unless = (code: number) => (error: unknown): void => {
-  if (!(error instanceof ZkError) || error.code !== code) throw error;
-};
-/** A write that was lost with its link may have been executed. */
-const isThere = unless(ErrorCode.NODEEXISTS);
-const isMissing = unless(ErrorCode.NONODE);
+function isMissing(error: unknown): void {
+  if (!(error instanceof ZkError) || error.code !== ErrorCode.NONODE) throw error;
+}
 
 function clientOf(port: number): ZkClient {
   const servers = [{ host: "127.0.0.1", port }];
@@ -107,7 +104,8 @@ function clientOf(port: number): ZkClient {
 async function writeAndRead(ports: readonly number[], path: string): Promise<void> {
   const [writer, reader] = [clientOf(ports[0]), clientOf(ports[1])];
   try {
-    await unbroken(() => writer.create(path, new TextEncoder().encode("here"))).catch(isThere);
+    const create = () => writer.create(path, new TextEncoder().encode("here"));
+    await doneOnce(create, ErrorCode.NODEEXISTS);
     const { data } = await unbroken(async () => {
       await reader.sync(path);
       // A Java leader may answer a sync too early. After a write of its own, a session sees all

@@ -28,7 +28,7 @@ export const PEER_PACKET_MAX = 256 << 20;
 
 export interface PacketHandler {
   packet(packet: QuorumPacket): void;
-  /** If it is there, it gets plain ACKs instead of `packet`, as many at a time as have arrived. */
+  /** Gets consecutive ACKs in one call. Without this method, `packet` gets each of them. */
   acks?(run: ZxidRun): void;
   /** Bytes arrived, or the link is no longer held: packets may follow now. */
   heard(): void;
