@@ -31,6 +31,7 @@ import {
   misplaced,
   PROTOCOL_VERSION,
   txnOf,
+  type ZxidRun,
 } from "./packets.ts";
 
 export type LearnerPhase =
@@ -160,6 +161,9 @@ export class Learner {
       case "packet":
         this.heard(now);
         return this.#packet(event.packet);
+      case "commits":
+        this.heard(now);
+        return this.#commits(event.run);
       case "saved":
         this.heard(now);
         return this.#saved(event.file, event.epoch);
@@ -227,6 +231,14 @@ export class Learner {
         return this.#traffic.packet(packet);
       default:
         throw misplaced(packet, `while the learner is ${this.#phase}`);
+    }
+  }
+
+  #commits({ first, count }: ZxidRun): void {
+    const isFollowing = this.#phase === "serving" && !this.#options.isObserver;
+    for (let zxid = first, left = count; left > 0; zxid++, left--) {
+      if (isFollowing) this.#traffic.commit(zxid);
+      else this.#packet(bare(PacketType.COMMIT, zxid));
     }
   }
 

@@ -37,6 +37,8 @@ export type LearnerEvent =
   /** Connected to the leader's quorum port. */
   | { readonly type: "linked" }
   | { readonly type: "packet"; readonly packet: QuorumPacket }
+  /** The same as a COMMIT packet for each zxid. */
+  | { readonly type: "commits"; readonly run: ZxidRun }
   /** An epoch file is durable. */
   | { readonly type: "saved"; readonly file: EpochFile; readonly epoch: Epoch }
   /** The answer to `announce`. */

@@ -568,3 +568,39 @@ describe("a learner's timeout", () => {
     assert.match(harness.step({ type: "time" })[0] ?? "", /^leave/);
   });
 });
+
+describe("a run of COMMITs", () => {
+  const proposals = [1, 2, 3].map((counter) => P(zx(6, counter)));
+  const following = () => {
+    const harness = serving();
+    harness.hear(...proposals);
+    return harness;
+  };
+  const syncing = () => {
+    const harness = accepted();
+    harness.hear(bare(PacketType.SNAP, zx(6, 0)));
+    harness.answer();
+    harness.hear(...proposals);
+    return harness;
+  };
+  const cases = [
+    ["commits its proposals", following, 1, 3, /^commit \w+1,commit \w+2,commit \w+3$/],
+    ["leaves later proposals waiting", following, 1, 2, /^commit \w+1,commit \w+2$/],
+    ["warns of zxids that were not proposed", following, 1, 4, /commit \w+3,warn/],
+    ["ends the role if it skips a proposal", following, 2, 2, /^leave COMMIT of \w+2 before/],
+    ["is applied during a sync", syncing, 1, 3, /^apply \w+1,apply \w+2,apply \w+3$/],
+    ["ends a sync if it is too long", syncing, 1, 5, /apply \w+3,leave COMMIT of \w+4/],
+    ["is ignored by an observer", () => serving({ isObserver: true }), 1, 2, /^warn .*,warn /],
+    ["ends the role before a sync", accepted, 1, 2, /^leave /],
+  ];
+  for (const [claim, prepare, first, count, expected] of cases) {
+    it(`${claim}, as its single packets do`, () => {
+      const [single, run] = [prepare(), prepare()];
+      const packets = Array.from({ length: count }, (_, i) => C(zx(6, first + i)));
+      const lines = run.step({ type: "commits", run: { first: zx(6, first), count } });
+      assert.match(lines.join(), expected);
+      assert.deepEqual(lines, single.hear(...packets));
+      assert.equal(run.learner.pendingCount, single.learner.pendingCount);
+    });
+  }
+});

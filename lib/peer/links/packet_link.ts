@@ -30,6 +30,8 @@ export interface PacketHandler {
   packet(packet: QuorumPacket): void;
   /** Gets consecutive ACKs in one call. Without this method, `packet` gets each of them. */
   acks?(run: ZxidRun): void;
+  /** The same for COMMITs. */
+  commits?(run: ZxidRun): void;
   /** Bytes arrived, or the link is no longer held: packets may follow now. */
   heard(): void;
   /** Everything written has left, after a write had to wait. */
@@ -215,13 +217,19 @@ export class PacketLink {
   #handBare(type: number, zxid: Zxid): void {
     const handler = this.#handler;
     if (type === PacketType.ACK && handler.acks !== undefined) {
-      const count = 1 + this.#reader.bareSuccessors(type);
-      this.counts.received += count;
-      handler.acks({ first: zxid, count });
+      handler.acks(this.#runFrom(type, zxid));
+    } else if (type === PacketType.COMMIT && handler.commits !== undefined) {
+      handler.commits(this.#runFrom(type, zxid));
     } else {
       this.counts.received += 1;
       handler.packet({ type, zxid, data: null, authinfo: null });
     }
+  }
+
+  #runFrom(type: number, first: Zxid): ZxidRun {
+    const count = 1 + this.#reader.bareSuccessors(type);
+    this.counts.received += count;
+    return { first, count };
   }
 
   #load(part: SnapshotPart): void {

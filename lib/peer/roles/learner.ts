@@ -272,6 +272,7 @@ export class LearnerRole implements Role, Backend {
         this.#context.heardMember();
       },
       packet: (packet) => this.#step({ type: "packet", packet }, this.#heardAt),
+      commits: (run) => this.#step({ type: "commits", run }, this.#heardAt),
       drained: () => {},
       closed: (why) => this.stop(`the link to server ${this.#options.leader} is gone: ${why}`),
     });
