@@ -549,3 +549,43 @@ describe("a learner that keeps to the protocol", () => {
     assert.equal(harness.write(), before + 2n);
   });
 });
+
+describe("a leader that commits", () => {
+  /** The bytes that wait for the end of the turn while the leader applies the last of the writes. */
+  function unsentAfter(writes) {
+    const harness = new Harness();
+    const last = harness.write() + BigInt(writes);
+    harness.run(100);
+    const { replica, ensemble } = harness.leader.peer;
+    const { role } = ensemble.current;
+    const commit = replica.commit.bind(replica);
+    let unsent = null;
+    replica.commit = (txn, ...rest) => {
+      if (txn.header.zxid === last) {
+        unsent = role.learners().map((learner) => role.connectionOf(learner).packets.out.size);
+      }
+      commit(txn, ...rest);
+    };
+    // The leader's flush comes last, so that it commits all of them in one step.
+    const durable = role.durable.bind(role);
+    role.durable = () => {};
+    const followers = harness.cluster.nodes.filter((node) => node !== harness.leader);
+    followers[0].peer.ensemble.current.role.durable = () => {};
+    for (let i = 0; i < writes; i++) {
+      harness.submit(OpCode.createSession, BigInt(0x200 + i), Uint8Array.of(0, 0, 0x75, 0x30));
+    }
+    harness.run(500);
+    durable(last);
+    const hasAll = (node) => node.peer.tree.lastZxid === last;
+    harness.until(() => followers.every(hasAll), "the followers have applied them");
+    return unsent;
+  }
+
+  it("sends a long run of COMMITs before it applies their txns", () => {
+    assert.deepEqual(unsentAfter(100), [0, 0]);
+  });
+
+  it("sends a few COMMITs with the other packets of the turn", () => {
+    assert.deepEqual(unsentAfter(3), [60, 60]);
+  });
+});

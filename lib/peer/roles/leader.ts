@@ -25,7 +25,7 @@ import type {
   LeaderOptions,
   LearnerView,
 } from "../../zab/leader_events.ts";
-import { configOf, lastOf, txnPacket } from "../../zab/packets.ts";
+import { configOf, lastOf, txnPacket, type ZxidRun } from "../../zab/packets.ts";
 import { listenAtAny } from "../links/listen_any.ts";
 import { ConnectedLearner, type LearnerMeters, leastWanted } from "./connected_learner.ts";
 import { LargeWrites } from "./large_writes.ts";
@@ -56,6 +56,8 @@ const LINKS_MAX = 2000;
 const INTRODUCTION_MAX = 1024;
 /** Most requests that wait while the tree is replaced. One more is dropped and times out. */
 const WAITING_MAX = 100_000;
+/** To apply this many txns takes several times as long as one more write to a link. */
+const LONG_RUN = 32;
 const NOTHING = new Uint8Array(0);
 
 /** What exists once the leader serves. */
@@ -378,7 +380,7 @@ export class LeaderRole implements Role, Backend {
       case "propose":
         return this.#propose(effect.txn, effect.to);
       case "commits":
-        return this.#learners.get(effect.link)?.packets.sendRun(PacketType.COMMIT, effect.run);
+        return this.#sendCommits(effect.link, effect.run);
       case "commit":
         return this.#commit(effect.txn, effect.designated);
       case "measured":
@@ -505,6 +507,13 @@ export class LeaderRole implements Role, Backend {
     this.proposalSizes.add(txn.bytes.length);
     this.#ownAcks.logged(txn);
     this.#context.replica.store.append(txn);
+  }
+
+  /** A long run is sent at once, so that the follower applies it while the leader does. */
+  #sendCommits(link: number, run: ZxidRun): void {
+    const learner = this.#learners.get(link);
+    learner?.packets.sendRun(PacketType.COMMIT, run);
+    if (run.count >= LONG_RUN) learner?.flush(this.#clock);
   }
 
   #commit(txn: Txn, designated: Sid | null): void {
