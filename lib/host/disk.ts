@@ -20,8 +20,11 @@ import { diskFault, systemCode } from "./system_errors.ts";
 /** Bytes per read and write when a part of a file is rewritten. */
 const REWRITE_PIECE = 1 << 20;
 
-/** A longer write goes through the thread pool. */
-const SHORT_WRITE = 64 << 10;
+/**
+ * A longer write goes through the thread pool, and its flush can only start in a later turn. A
+ * batch of a thousand ordinary txns fits.
+ */
+const SHORT_WRITE = 512 << 10;
 
 /** A flush of more bytes goes through the thread pool. */
 const SHORT_FLUSH = 4 << 10;
