@@ -51,10 +51,7 @@ export class SocketLink implements Link {
     socket.setNoDelay(true);
     this.remote = { host: plainHost(socket.remoteAddress), port: socket.remotePort ?? 0 };
     this.local = { host: plainHost(socket.localAddress), port: socket.localPort ?? 0 };
-    onChunk(socket, (chunk) => {
-      // A Uint8Array, because slice() of the runtime's Buffer does not copy.
-      this.#handler?.bytes(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength));
-    });
+    onChunk(socket, (chunk) => this.#handler?.bytes(chunk));
     socket.on("drain", () => this.#tellDrained());
     socket.on("end", () => {
       if (this.#hasEnded || this.#isOver) return;

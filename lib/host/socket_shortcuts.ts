@@ -3,19 +3,26 @@
 // the interface between a stream and its implementation, which is the same on every runtime.
 
 import type { Socket } from "node:net";
+import { shareReadBuffer } from "./read_buffer.ts";
 
-/** Like a listener of `data`. */
+/** Like a listener of `data`, but never with a Buffer, whose slice() does not copy. */
 export function onChunk(socket: Socket, got: (chunk: Uint8Array) => void): void {
   const { push } = socket;
-  socket.on("data", got);
+  socket.on("data", (chunk: Uint8Array) => got(plain(chunk)));
   socket.push = (chunk, encoding) => {
     if (chunk === null || socket.readableFlowing !== true || socket.readableLength > 0) {
       return push.call(socket, chunk, encoding);
     }
-    got(chunk);
+    got(plain(chunk));
     return true;
   };
+  shareReadBuffer(socket);
 }
+
+const plain = (chunk: Uint8Array): Uint8Array =>
+  chunk.constructor === Uint8Array
+    ? chunk
+    : new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength);
 
 /** Undoes the part of {@link onChunk} that is not a listener. */
 export function offChunk(socket: Socket): void {

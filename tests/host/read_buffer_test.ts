@@ -1,0 +1,97 @@
+// All plain sockets read into one buffer. No link may see the bytes of another, or lose its own.
+
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { once } from "node:events";
+import { connect, createServer, Socket } from "node:net";
+import process from "node:process";
+import { describe, it } from "node:test";
+import { HostNetwork } from "../../lib/host/network.ts";
+import { shareReadBuffer } from "../../lib/host/read_buffer.ts";
+import { until } from "../support/until.ts";
+
+const HOST = "127.0.0.1";
+/** Short chunks that fill several blocks, and sizes around the limits of a copy and of the buffer. */
+const SIZES = [...Array(20).fill(201), 1, 255, 256, 257, 4097, 65_535, 65_536, 65_537, 300_000];
+
+/** Links whose handlers keep every chunk, and the sockets at their other ends. */
+async function pairs(t, count) {
+  const ends = [];
+  const accepted = (link) => {
+    const chunks = [];
+    link.attach({ bytes: (chunk) => chunks.push(chunk), drained() {}, closed() {} });
+    ends.push({ link, chunks, size: () => chunks.reduce((sum, { length }) => sum + length, 0) });
+  };
+  let listener;
+  const { port } = await new Promise((done) => {
+    listener = new HostNetwork().listen({ host: HOST, port: 0 }, accepted, done);
+  });
+  for (let i = 0; i < count; i++) {
+    const socket = connect(port, HOST).on("error", () => {});
+    await until(() => ends.length > i);
+    ends[i].socket = socket;
+  }
+  listener.close();
+  t.after(() => {
+    for (const { link, socket } of ends) {
+      link.destroy();
+      socket.destroy();
+    }
+  });
+  return ends;
+}
+
+const pattern = (size, seed) => new Uint8Array(size).map((_, i) => (i % 251) + seed);
+
+describe("the buffer that sockets share", () => {
+  it("is used on Node, and on Deno from 2.8 on", async () => {
+    const server = createServer({ pauseOnConnect: true }).listen(0, HOST);
+    await once(server, "listening");
+    const client = connect(server.address().port, HOST).on("error", () => {});
+    const [socket] = await once(server, "connection");
+    const isShared = shareReadBuffer(socket);
+    socket.destroy();
+    client.destroy();
+    server.close();
+    assert.equal(isShared, !/^2\.[0-7]\./.test(process.versions.deno ?? ""));
+  });
+
+  it("is not used for a socket without a connection", () => {
+    assert.equal(shareReadBuffer(new Socket()), false);
+  });
+
+  it("never changes a chunk that a handler has kept", async (t) => {
+    const ends = await pairs(t, 3);
+    const sent = ends.map(() => []);
+    let total = 0;
+    for (const size of SIZES) {
+      for (const [i, { socket }] of ends.entries()) {
+        sent[i].push(pattern(size, total + i));
+        socket.write(sent[i].at(-1));
+      }
+      total += size;
+      await until(() => ends.every((end) => end.size() === total));
+    }
+    for (const [i, { chunks }] of ends.entries()) {
+      assert.ok(Buffer.concat(chunks).equals(Buffer.concat(sent[i])), `link ${i}`);
+    }
+  });
+
+  it("loses nothing of a held link while another link is read", async (t) => {
+    const [held, other] = await pairs(t, 2);
+    const sent = [];
+    for (const [i, size] of SIZES.entries()) {
+      // Releasing a link starts a read a little later, when it is held again.
+      for (const on of [true, false, true]) held.link.hold(on);
+      sent.push(pattern(size, i));
+      held.socket.write(sent.at(-1));
+      other.socket.write(new Uint8Array(1000));
+      await until(() => other.size() === 1000 * (i + 1));
+    }
+    assert.equal(held.size(), 0);
+    held.link.hold(false);
+    await until(() => held.size() === SIZES.reduce((a, b) => a + b));
+    assert.ok(Buffer.concat(held.chunks).equals(Buffer.concat(sent)));
+    assert.ok(held.chunks.every((chunk) => chunk.constructor === Uint8Array));
+  });
+});
