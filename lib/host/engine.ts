@@ -16,14 +16,25 @@ const YOUNG_TXNS = "--no-allocation-site-pretenuring";
  */
 const EARLY_OPTIMIZING = "--invocation-count-for-turbofan=400";
 
+/** A txn passes many short functions. With a larger budget, V8 inlines more of them. */
+const MORE_INLINING = "--max-inlined-bytecode-size-cumulative=2500";
+
+/**
+ * The tree and the bytes of txns are outside V8's heap, which is therefore small. Its limits are
+ * then so tight that pipelined writes cause a full collection every two seconds. This flag sets a
+ * higher first limit, in MiB. It has no effect after V8 has started, so Node does not get it.
+ */
+const FEWER_COLLECTIONS = "--initial-old-space-size=128";
+
 /** For {@link releaseMemory}. */
 const COLLECTOR = "--expose-gc";
 
 const isOldV8 = parseInt(process.versions.v8) < 12;
 
+const FLAGS = [YOUNG_TXNS, EARLY_OPTIMIZING, MORE_INLINING, FEWER_COLLECTIONS, COLLECTOR];
+
 /** Deno takes flags only on its command line. The tasks in deno.json have the same option. */
-export const DENO_ENGINE_OPTION: string =
-  `--v8-flags=${YOUNG_TXNS},${EARLY_OPTIMIZING},${COLLECTOR}`;
+export const DENO_ENGINE_OPTION: string = `--v8-flags=${FLAGS.join(",")}`;
 
 /** Sets the flags on Node. */
 export async function tuneEngine(): Promise<void> {
@@ -31,6 +42,7 @@ export async function tuneEngine(): Promise<void> {
   const { setFlagsFromString } = await import("node:v8");
   setFlagsFromString(YOUNG_TXNS);
   if (!isOldV8) setFlagsFromString(EARLY_OPTIMIZING);
+  setFlagsFromString(MORE_INLINING);
   setFlagsFromString(COLLECTOR);
 }
 
