@@ -16,7 +16,7 @@ const YOUNG_TXNS = "--no-allocation-site-pretenuring";
  */
 const EARLY_OPTIMIZING = "--invocation-count-for-turbofan=400";
 
-/** A txn passes many short functions. With a larger budget, V8 inlines more of them. */
+/** Each txn runs through many short functions. With a larger budget, V8 inlines more of them. */
 const MORE_INLINING = "--max-inlined-bytecode-size-cumulative=2500";
 
 /**

@@ -1,5 +1,5 @@
 // Lets all plain sockets read into one buffer. By default, the runtime allocates memory for each
-// read, which costs more than to copy a short request.
+// read, which costs more than copying a short request.
 //
 // This is the option `onread` of net.Socket. A server cannot pass that option to the sockets that it
 // accepts, so it is set afterwards, in the runtime's own fields. On a runtime without them, the
@@ -11,7 +11,10 @@ import { copyRange, SHORT_COPY } from "../base/copy.ts";
 const shared = new Uint8Array(1 << 16);
 const sharedView = new DataView(shared.buffer);
 
-/** Short chunks are copied into blocks. These are small, because a chunk keeps its block alive. */
+/**
+ * Short chunks are copied into blocks, as in codec/blocks.ts, which this folder may not import. The
+ * blocks are small, because a chunk keeps its whole block alive.
+ */
 const BLOCK = 4096;
 let block = new ArrayBuffer(BLOCK);
 let blockView = new DataView(block);

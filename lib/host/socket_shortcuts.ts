@@ -5,7 +5,7 @@
 import type { Socket } from "node:net";
 import { shareReadBuffer } from "./read_buffer.ts";
 
-/** Like a listener of `data`, but never with a Buffer, whose slice() does not copy. */
+/** Like a listener of `data`. Chunks are plain Uint8Arrays, because a Buffer's slice() is a view. */
 export function onChunk(socket: Socket, got: (chunk: Uint8Array) => void): void {
   const { push } = socket;
   socket.on("data", (chunk: Uint8Array) => got(plain(chunk)));

@@ -56,7 +56,7 @@ const LINKS_MAX = 2000;
 const INTRODUCTION_MAX = 1024;
 /** Most requests that wait while the tree is replaced. One more is dropped and times out. */
 const WAITING_MAX = 100_000;
-/** To apply this many txns takes several times as long as one more write to a link. */
+/** From this many COMMITs on, sending them early is worth an extra write to the link. */
 const LONG_RUN = 32;
 const NOTHING = new Uint8Array(0);
 
