@@ -88,8 +88,7 @@ export class TreeLoader {
     const store = this.#store;
     this.#hasRoot = true;
     store.setData(ROOT, data);
-    store.nodes.setStat(ROOT, stat);
-    store.nodes.setAcl(ROOT, this.#useAcl(aclId));
+    store.nodes.setStat(ROOT, this.#useAcl(aclId), stat);
     store.updateDigest(ROOT);
   }
 

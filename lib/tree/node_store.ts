@@ -139,9 +139,9 @@ export class NodeStore {
    * counted. The caller updates the parent's stat, except for the number of children.
    */
   make(path: string, data: Uint8Array | null, acl: number, stat: StatPersisted): Znode {
-    const node = this.#insert(path.length, data === null ? 0 : data.length, acl);
+    const node = this.#insert(path.length, data === null ? 0 : data.length);
     this.nodes.setData(node, data);
-    this.nodes.setStat(node, stat);
+    this.nodes.setStat(node, acl, stat);
     this.#count(node, stat.czxid, stat.ephemeralOwner);
     return node;
   }
@@ -152,13 +152,13 @@ export class NodeStore {
    */
   load(view: DataView, dataAt: number, acl: number, statAt: number): void {
     const length = view.getInt32(dataAt);
-    const node = this.#insert(this.#end, Math.max(0, length), acl);
+    const node = this.#insert(this.#end, Math.max(0, length));
     this.nodes.loadData(node, view, dataAt + 4, length);
-    this.nodes.loadStat(node, view, statAt);
+    this.nodes.loadStat(node, acl, view, statAt);
     this.#count(node, view.getBigInt64(statAt + At.czxid), view.getBigInt64(statAt + At.owner));
   }
 
-  #insert(pathLength: number, dataLength: number, acl: number): Znode {
+  #insert(pathLength: number, dataLength: number): Znode {
     const { nodes, parent } = this;
     const node = nodes.insert(
       parent,
@@ -168,7 +168,6 @@ export class NodeStore {
       this.#sum,
       dataLength,
     );
-    nodes.setAcl(node, acl);
     if (parent === this.zookeeper || nodes.isUncounted(parent)) nodes.setUncounted(node);
     else if (parent === ROOT && nodes.isAt(node, "/zookeeper")) this.zookeeper = node;
     this.dataSize += pathLength + dataLength;

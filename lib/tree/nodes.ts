@@ -115,7 +115,6 @@ export class Nodes extends Records {
     }
     this.setWord(node, Word.parent, parent);
     this.setWord(node, Word.cell, cell);
-    this.setWord(node, Word.acl, -1);
     return node;
   }
 
@@ -248,15 +247,6 @@ export class Nodes extends Records {
     return this.word(node, Word.pathSum);
   }
 
-  /** The digest that was last stored, signed; 0 if none was. */
-  digest(node: Znode): number {
-    return this.word(node, Word.digest);
-  }
-
-  setDigest(node: Znode, digest: number): void {
-    this.setWord(node, Word.digest, digest);
-  }
-
   /** CRC-32 of path, data and stat: the node's digest, signed. */
   computeDigest(node: Znode): number {
     const data = this.dataStart(node);
@@ -283,7 +273,7 @@ export class Nodes extends Records {
   /** Copies `data` into the node. */
   setData(node: Znode, data: Uint8Array | null): void {
     const length = data === null ? -1 : data.length;
-    if (length !== this.word(node, Word.dataLength)) this.#fitData(node, length);
+    if (length !== this.storedLength(node)) this.#fitData(node, length);
     if (data !== null) this.cellBytes(node).set(data, this.dataStart(node));
   }
 
@@ -299,7 +289,7 @@ export class Nodes extends Records {
     const nameLength = this.nameLength(node);
     const cell = this.#resize(this.word(node, Word.cell), nameLength, nameLength + size);
     this.setWord(node, Word.cell, cell);
-    this.setWord(node, Word.dataLength, length);
+    this.setStoredLength(node, length);
   }
 
   #resize(cell: number, keep: number, size: number): number {

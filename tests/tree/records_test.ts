@@ -9,9 +9,17 @@ import { readStat, readStatPersisted, writeStatPersisted } from "../../lib/recor
 import { contentSum, finishDigest } from "../../lib/tree/digest.ts";
 import { NodeStore } from "../../lib/tree/node_store.ts";
 import { ZERO_STAT } from "../support/stats.ts";
+import { seeded } from "../support/tree_txns.ts";
 
 const FRESH = { ...ZERO_STAT, czxid: 7n, mzxid: 7n, pzxid: 7n, ctime: 9n, mtime: 9n };
 const FIELDS = Object.keys(FRESH);
+
+const newStore = () => new NodeStore({ digest: true, extendedTypes: false, emulate353Ttl: false });
+
+function make(store, path, data, list, stat) {
+  store.locate(path);
+  return store.make(path, data, store.acls.use(list), stat);
+}
 
 function* stats() {
   for (const step of [1n, 1n << 32n]) {
@@ -41,15 +49,14 @@ function assertStat(nodes, node, stat) {
 
 for (const how of ["created", "loaded"]) {
   it(`a ${how} znode keeps every combination of fields in its stat, also through changes`, () => {
-    const store = new NodeStore({ digest: true, extendedTypes: false, emulate353Ttl: false });
+    const store = newStore();
     const { nodes } = store;
     for (const stat of stats()) {
-      store.locate("/a");
-      const node = store.make("/a", null, store.acls.use(null), how === "created" ? stat : FRESH);
+      const node = make(store, "/a", null, null, how === "created" ? stat : FRESH);
       if (how === "loaded") {
         const out = new Output();
         writeStatPersisted(out, stat);
-        nodes.loadStat(node, out.dataView, 0);
+        nodes.loadStat(node, nodes.acl(node), out.dataView, 0);
       }
       assertStat(nodes, node, stat);
       const modified = { ...stat, mzxid: 70n, mtime: 90n, version: 30 };
@@ -61,3 +68,84 @@ for (const how of ["created", "loaded"]) {
     }
   });
 }
+
+it("a znode keeps its digest when it gets a second record, and a larger one", () => {
+  const store = newStore();
+  const { nodes } = store;
+  const node = make(store, "/a", null, null, FRESH);
+  const digest = nodes.computeDigest(node);
+  nodes.setModified(node, 70n, 90n, 30);
+  assert.equal(nodes.digest(node), digest);
+  nodes.setKind(node, "container");
+  assert.equal(nodes.digest(node), digest);
+});
+
+it("names and data keep their lengths on both sides of 32 KiB", () => {
+  const store = newStore();
+  const { nodes } = store;
+  const lengths = [1, 32766, 32767, 32768, 65535, 65536, 1_000_000];
+  for (const nameLength of lengths) {
+    const name = "n".repeat(nameLength);
+    const node = make(store, `/${name}`, null, null, FRESH);
+    for (const length of [...lengths, null, 70_000, 0, 32768]) {
+      const data = length === null ? null : new Uint8Array(length).fill(length);
+      store.setData(node, data);
+      assert.equal(store.find(`/${name}`), node);
+      assert.deepEqual(nodes.data(node), data);
+    }
+  }
+  const names = [];
+  for (let node = nodes.first(store.find("/")); node !== 0; node = nodes.next(node)) {
+    names.push([nodes.name(node).length, nodes.dataLength(node)]);
+  }
+  assert.deepEqual(names, lengths.map((length) => [length, 32768]));
+});
+
+it("znodes that come and go keep their own list, epoch and time", () => {
+  const store = newStore();
+  const below = seeded(8);
+  const someList = () => below(3) === 0 ? null : [{ perms: below(4), id: { scheme: "a", id: "" } }];
+  const someLong = () => BigInt(below(4) - 1) << 32n | BigInt(below(2 ** 31) * 2);
+  const held = new Map();
+  for (let step = 0; step < 20_000; step++) {
+    const path = `/${below(60)}`;
+    const known = held.get(path);
+    if (known === undefined) {
+      const [list, stat] = [someList(), { ...FRESH, czxid: someLong(), ctime: someLong() }];
+      held.set(path, { list, stat, node: make(store, path, null, list, stat) });
+      continue;
+    }
+    const { node, list, stat } = known;
+    assert.deepEqual(store.nodes.stat(node), stat);
+    assert.deepEqual(store.acls.list(store.nodes.acl(node)), list);
+    assert.ok(store.nodes.isCreatedAfter(node, stat.czxid - 1n));
+    assert.ok(!store.nodes.isCreatedAfter(node, stat.czxid));
+    if (below(2) === 0) store.setAcl(node, known.list = someList());
+    else if (held.delete(path)) store.remove(node, path, () => {});
+  }
+});
+
+it("znodes with ever new lists, epochs and long data leave no memory behind", () => {
+  const store = newStore();
+  const data = new Uint8Array(40_000);
+  const reserved = Array.from({ length: 2000 }, (_, i) => {
+    const list = [{ perms: 1, id: { scheme: "digest", id: `user-${i}` } }];
+    const node = make(store, "/a", data, list, { ...FRESH, czxid: BigInt(i) << 32n });
+    store.setAcl(node, null);
+    store.remove(node, "/a", () => {});
+    return store.nodes.reserved;
+  });
+  assert.equal(reserved.at(-1), reserved[0]);
+});
+
+it("znodes of a few epochs in any order take no more memory than those of one", () => {
+  const [one, mixed] = [1, 7].map((epochs) => {
+    const store = newStore();
+    for (let i = 0; i < 2000; i++) {
+      const zxid = BigInt(1 + i % epochs) << 32n;
+      make(store, `/${i}`, null, null, { ...FRESH, czxid: zxid, mzxid: zxid, pzxid: zxid });
+    }
+    return store.nodes.reserved;
+  });
+  assert.equal(mixed, one);
+});
