@@ -116,6 +116,8 @@ export class SnapshotWriter {
     if (this.#isOver) return;
     const out = this.#out;
     const isLast = this.#dump.fill(out, size);
+    const isShort = size < SLICE && out.size < SLICE;
+    if (isShort && !isLast) return this.#next(); // short slices share one write
     if (isLast) writeSnapshotTail(out, this.#sum, this.#tree, this.#options);
     else this.#sum = adler32OfView(this.#sum, out.dataView, 0, out.size);
     const bytes = this.#packer(out.view(), isLast);

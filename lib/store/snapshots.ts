@@ -12,6 +12,12 @@ import { type SnapshotInfo, SnapshotWriter } from "./snapshot_writer.ts";
 
 export type SnapshotDone = (result: SnapshotInfo | Fault) => void;
 
+interface Running {
+  readonly writer: SnapshotWriter;
+  readonly pace: SnapshotPace;
+  readonly done: SnapshotDone;
+}
+
 export class Snapshots {
   tree: Tree | null = null;
   last: SnapshotInfo | null = null;
@@ -19,7 +25,7 @@ export class Snapshots {
   onTaken: (snapshot: SnapshotInfo, millis: Millis) => void = () => {};
   readonly #ports: StorePorts;
   readonly #options: StoreOptions;
-  #running: { readonly writer: SnapshotWriter; readonly done: SnapshotDone } | null = null;
+  #running: Running | null = null;
   #waiting: SnapshotDone[] = [];
   /** Number of unfinished files that are being removed. */
   #removing = 0;
@@ -71,8 +77,13 @@ export class Snapshots {
       done(result);
       for (const next of waiting) next(result);
     });
-    this.#running = { writer, done };
+    this.#running = { writer, pace: options.pace, done };
     writer.start();
+  }
+
+  /** The log was flushed, and the replies were sent: a good moment for a slice. */
+  lull(): void {
+    this.#running?.pace.lull();
   }
 
   /**

@@ -386,7 +386,10 @@ export class Store {
 
   #commitFrom(dirs: DataDirs, last: Zxid): GroupCommit {
     return new GroupCommit(this.#ports, this.#options, dirs.logs, last, {
-      durable: (upTo) => this.#handler.durable?.(upTo),
+      durable: (upTo) => {
+        this.#handler.durable?.(upTo);
+        this.#snapshots.lull();
+      },
       flushed: (flush) => this.#handler.flushed?.(flush),
       failed: (fault) => this.#fail(fault),
     });

@@ -4,21 +4,22 @@ import { SnapshotPace } from "../../lib/store/snapshot_pace.ts";
 import { ManualClock } from "../support/store_kit.ts";
 
 /** Returns a function that writes 500 slices, and returns their share of the time. */
-function snapshot() {
+function snapshot({ hasLulls = false } = {}) {
   const clock = new ManualClock();
   const tree = { lastZxid: 0n };
   const pace = new SnapshotPace(clock, tree);
-  return (txns, turnMs) => {
+  return (txns, turnMs, firstSliceMs = 0) => {
     const begun = clock.mono;
     let spent = 0;
     for (let i = 0; i < 500; i++) {
       tree.lastZxid += txns;
       clock.mono += turnMs;
       pace.next((bytes) => {
-        clock.mono += bytes / 200_000;
+        clock.mono += bytes / 200_000 + (i === 0 ? firstSliceMs : 0);
         spent += bytes / 200_000;
       });
-      clock.run();
+      if (hasLulls) pace.lull();
+      else clock.run();
     }
     return spent / (clock.mono - begun);
   };
@@ -31,7 +32,32 @@ describe("a snapshot", () => {
     it(`takes a sixth of the time while clients write in turns of ${turnMs} ms`, () => {
       assert.equal(snapshot()(1n, turnMs).toFixed(2), "0.17");
     });
+
+    it(`takes the same share after the flushes of turns of ${turnMs} ms`, () => {
+      assert.equal(snapshot({ hasLulls: true })(1n, turnMs).toFixed(2), "0.17");
+    });
   }
+
+  it("writes one slice after a flush, and none when its alarm comes later", () => {
+    const clock = new ManualClock();
+    const tree = { lastZxid: 0n };
+    const pace = new SnapshotPace(clock, tree);
+    let slices = 0;
+    tree.lastZxid += 1n;
+    pace.next(() => slices += 1);
+    assert.equal(slices, 0);
+    pace.lull();
+    assert.equal(slices, 1);
+    pace.lull();
+    clock.run();
+    assert.equal(slices, 1);
+  });
+
+  it("returns to its share after one slice has stalled", () => {
+    const run = snapshot();
+    run(1n, 1, 5000);
+    assert.equal(run(1n, 1).toFixed(2), "0.17");
+  });
 
   it("does not make up for a long stall with one long slice", () => {
     assert.ok(snapshot()(1n, 1000) < 0.003);

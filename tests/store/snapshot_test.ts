@@ -30,19 +30,20 @@ import {
 type Packing = "none" | "gz" | "snappy";
 const PACKINGS: readonly Packing[] = ["none", "gz", "snappy"];
 
-interface Sections {
+interface Choices {
   readonly digest?: boolean;
   readonly lastZxid?: boolean;
+  readonly pace?: unknown;
 }
 
 /** The file for a tree. `during` is called between two slices. */
-function written(tree: Tree, packing: Packing, sections: Sections = {}, during = () => {}) {
+function written(tree: Tree, packing: Packing, choices: Choices = {}, during = () => {}) {
   const disk = new MemoryDisk();
   disk.makeDir("/data");
   const options = {
     digest: true,
     lastZxid: true,
-    ...sections,
+    ...choices,
     compression: packing,
     afterDurable: (_zxid: bigint, go: () => void) => go(),
   };
@@ -257,6 +258,22 @@ describe("snapshot", () => {
     );
     assert.equal(wholeSnapshots(disk, "/data", 1).length, 1);
   });
+
+  for (const packing of PACKINGS) {
+    test(`short slices share their writes, and give the same tree (${packing})`, () => {
+      const tree = filled(27, 5000);
+      let [slices, steps] = [0, 0];
+      const next = (write) => {
+        slices += 1;
+        write(2000);
+      };
+      const { disk, path } = written(tree, packing, { pace: { next } }, () => steps += 1);
+      const loaded = load(disk, path).tree;
+      loaded.lastZxid = tree.lastZxid;
+      assert.equal(describeTree(loaded), describeTree(tree));
+      assert.ok(steps > 2 && slices > 5 * steps, `${slices} slices in ${steps} steps of the disk`);
+    });
+  }
 
   test("a failing disk leaves no file behind and is reported", () => {
     const disk = new MemoryDisk();
