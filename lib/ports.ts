@@ -55,6 +55,8 @@ export interface Link {
   attach(handler: LinkHandler): void;
   /** False: stop writing until `drained`. The link owns the bytes from here on. */
   write(bytes: Uint8Array): boolean;
+  /** True: whenever `queued` is 0, the writer may use the memory of its bytes again. */
+  readonly releasesBytes?: boolean;
   /** Bytes written here that the operating system has not accepted yet. */
   readonly queued: number;
   /** True: stop reading, so that the other side has to slow down. */

@@ -38,10 +38,13 @@ function findFields(): Fields | null {
   return buffer === undefined || callback === undefined ? null : { buffer, callback };
 }
 
+/** False for a socket of TLS. */
+export const isPlain = (socket: Socket): boolean => !("encrypted" in socket);
+
 /** The socket's `push` gets a copy of each read. False: the socket reads as usual. */
 export function shareReadBuffer(socket: Socket): boolean {
   if (fields === undefined) fields = findFields();
-  if (fields === null || "encrypted" in socket) return false;
+  if (fields === null || !isPlain(socket)) return false;
   try {
     Reflect.get(socket, "_handle").useUserBuffer(shared);
   } catch {

@@ -7,6 +7,7 @@ import { addressText } from "../base/address.ts";
 import { Deque } from "../base/deque.ts";
 import type { Fault } from "../base/errors.ts";
 import type { Address, Link, LinkHandler, Millis } from "../ports.ts";
+import { isPlain } from "./read_buffer.ts";
 import { mayWritePast, offChunk, onChunk, writePast } from "./socket_shortcuts.ts";
 import { linkFault } from "./system_errors.ts";
 
@@ -24,6 +25,7 @@ export class SocketLink implements Link {
   readonly remote: Address;
   readonly local: Address;
   readonly certificateName?: string;
+  readonly releasesBytes: boolean;
   readonly #socket: Socket;
   readonly #lingerMs: Millis;
   #handler: LinkHandler | null = null;
@@ -46,6 +48,7 @@ export class SocketLink implements Link {
   /** `socket` is connected and paused. */
   constructor(socket: Socket, lingerMs: Millis, certificateName: string | null = null) {
     if (certificateName !== null) this.certificateName = certificateName;
+    this.releasesBytes = isPlain(socket);
     this.#socket = socket;
     this.#lingerMs = lingerMs;
     socket.setNoDelay(true);

@@ -3,7 +3,7 @@
 // the interface between a stream and its implementation, which is the same on every runtime.
 
 import type { Socket } from "node:net";
-import { shareReadBuffer } from "./read_buffer.ts";
+import { isPlain, shareReadBuffer } from "./read_buffer.ts";
 
 /** Like a listener of `data`. Chunks are plain Uint8Arrays, because a Buffer's slice() is a view. */
 export function onChunk(socket: Socket, got: (chunk: Uint8Array) => void): void {
@@ -31,7 +31,7 @@ export function offChunk(socket: Socket): void {
 
 /** Whether {@link writePast} may be used. TLS never completes a write at once, so it gains nothing. */
 export const mayWritePast = (socket: Socket): boolean =>
-  socket.writableLength === 0 && !("encrypted" in socket);
+  socket.writableLength === 0 && isPlain(socket);
 
 /**
  * Like `socket.write`, but `done` may be called at once. The stream knows nothing of this write: the
