@@ -112,18 +112,32 @@ export class Summary {
 }
 
 const SAMPLE = 4096;
+const DRAW_STEPS = 2 ** 30;
 const QUANTILES = [["p50", 0.5], ["p95", 0.95], ["p99", 0.99], ["p999", 0.999]] as const;
 
 export class PercentileSummary extends Summary {
   #sample: Float64Array | null = null;
   readonly #draw = newDraw();
+  /** The next value that enters the sample is the one with this count. */
+  #next = 1;
 
   override add(given: number): void {
     super.add(given);
+    if (this.count >= this.#next) this.#keep(Math.trunc(given));
+  }
+
+  /**
+   * Once the sample is full, a value enters it with a chance of SAMPLE in `count`. One draw decides
+   * how many values are passed over, so that most values need no draw.
+   */
+  #keep(value: number): void {
+    const { count } = this;
     const sample = this.#sample ??= new Float64Array(SAMPLE);
-    const seen = this.count;
-    const at = seen <= SAMPLE ? seen - 1 : this.#draw(seen);
-    if (at < SAMPLE) sample[at] = Math.trunc(given);
+    sample[count <= SAMPLE ? count - 1 : this.#draw(SAMPLE)] = value;
+    this.#next = count + 1;
+    if (count < SAMPLE) return;
+    const uniform = (1 + this.#draw(DRAW_STEPS)) / DRAW_STEPS;
+    this.#next += Math.floor(Math.log(uniform) / Math.log1p(-SAMPLE / this.#next));
   }
 
   /** The values at these quantiles of the sample; 0 when the sample is empty. */
@@ -136,6 +150,7 @@ export class PercentileSummary extends Summary {
 
   override reset(): void {
     super.reset();
+    this.#next = 1;
     this.#sample = null;
   }
 }

@@ -40,31 +40,33 @@ export function crc32(sum: number, bytes: Uint8Array, start = 0, end = bytes.len
 
 /** The same as a signed number, for a caller that has a DataView: it reads whole words. */
 export function crc32OfView(sum: number, view: DataView, start: number, end: number): number {
-  const t = TERMS;
   let crc = ~sum;
   let at = start;
   for (; end - at >= 8; at += 8) {
-    crc ^= view.getInt32(at, true);
-    const next = view.getInt32(at + 4, true);
-    crc = t[0x300 | (next & 0xff)] ^ t[0x200 | ((next >>> 8) & 0xff)] ^
-      t[0x100 | ((next >>> 16) & 0xff)] ^ t[next >>> 24] ^
-      t[0x700 | (crc & 0xff)] ^ t[0x600 | ((crc >>> 8) & 0xff)] ^
-      t[0x500 | ((crc >>> 16) & 0xff)] ^ t[0x400 | (crc >>> 24)];
+    crc = afterLong(crc ^ view.getInt32(at, true), view.getInt32(at + 4, true));
   }
   if (end - at >= 4) {
     crc = afterInt(crc ^ view.getInt32(at, true));
     at += 4;
   }
-  while (at < end) crc = (crc >>> 8) ^ t[(crc ^ view.getUint8(at++)) & 0xff];
+  while (at < end) crc = (crc >>> 8) ^ TERMS[(crc ^ view.getUint8(at++)) & 0xff];
   return ~crc;
 }
 
 /** The same for the ints at these offsets of a view. */
 export function crc32OfInts(sum: number, view: DataView, offsets: Uint8Array): number {
   let crc = ~sum;
-  for (let i = 0; i < offsets.length; i++) crc = afterInt(crc ^ view.getInt32(offsets[i], true));
+  let i = 0;
+  for (; offsets.length - i >= 2; i += 2) {
+    crc = afterLong(crc ^ view.getInt32(offsets[i], true), view.getInt32(offsets[i + 1], true));
+  }
+  if (i < offsets.length) crc = afterInt(crc ^ view.getInt32(offsets[i], true));
   return ~crc;
 }
+
+const afterLong = (crc: number, next: number): number =>
+  afterInt(next) ^ TERMS[0x700 | (crc & 0xff)] ^ TERMS[0x600 | ((crc >>> 8) & 0xff)] ^
+  TERMS[0x500 | ((crc >>> 16) & 0xff)] ^ TERMS[0x400 | (crc >>> 24)];
 
 const afterInt = (crc: number): number =>
   TERMS[0x300 | (crc & 0xff)] ^ TERMS[0x200 | ((crc >>> 8) & 0xff)] ^

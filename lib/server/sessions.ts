@@ -39,6 +39,8 @@ export class SessionTracker {
   readonly #sessions = new Map<SessionId, TrackedSession>();
   readonly #buckets: ExpiryBuckets<TrackedSession>;
   readonly #local: LocalRule | null;
+  /** The result of the last {@link get}. A lookup is slow, because its key is a bigint. */
+  #last: TrackedSession | undefined;
 
   /** `tickMs` is the width of a bucket. */
   constructor(tickMs: number, nowMono: number, local: LocalRule | null = null) {
@@ -51,7 +53,9 @@ export class SessionTracker {
   }
 
   get(id: SessionId): TrackedSession | undefined {
-    return this.#sessions.get(id);
+    const last = this.#last;
+    if (last !== undefined && last.id === id && !last.isGone) return last;
+    return this.#last = this.#sessions.get(id);
   }
 
   /** Adds a session, or touches it when it is known. */
@@ -112,7 +116,7 @@ export class SessionTracker {
    * SESSIONMOVED. The first server that asks for a session without an owner becomes its owner.
    */
   checkGlobal(id: SessionId, owner: Owner): number {
-    const session = this.#sessions.get(id);
+    const session = this.get(id);
     if (session === undefined && this.#local?.sessions.get(id) !== undefined) {
       return ErrorCode.EPHEMERALONLOCALSESSION; // only an ephemeral asks for a global session
     }

@@ -6,7 +6,8 @@ import type { Zxid } from "../base/ids.ts";
 import { Deque } from "../base/deque.ts";
 import type { DigestSum } from "./digest.ts";
 
-export const HISTORY_INTERVAL = 128n;
+const INTERVAL_BITS = 7;
+export const HISTORY_INTERVAL = 1n << BigInt(INTERVAL_BITS);
 export const HISTORY_LIMIT = 1024;
 
 export interface ZxidDigest {
@@ -19,7 +20,7 @@ export class DigestHistory {
 
   /** Keeps every 128th zxid, up to 1024 of them. */
   record(zxid: Zxid, sum: DigestSum): void {
-    if (zxid % HISTORY_INTERVAL !== 0n) return;
+    if (BigInt.asUintN(INTERVAL_BITS, zxid) !== 0n) return; // `%` would allocate
     this.#kept.push({ zxid, digest: sum.value });
     if (this.#kept.size > HISTORY_LIMIT) this.#kept.shift();
   }

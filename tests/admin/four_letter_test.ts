@@ -351,6 +351,18 @@ describe("metrics", () => {
     const [median] = summary.quantiles([0.5]);
     assert(median > 450 && median < 550, `${median}`);
   });
+
+  it("sample early and late values alike, also after a reset", () => {
+    const summary = new PercentileSummary();
+    const quantiles = [0.02, 0.25, 0.5, 0.75, 0.98];
+    for (const count of [2_000_000, 100, 5000, 20_000]) {
+      for (let i = 0; i < count; i++) summary.add(i);
+      for (const [i, value] of summary.quantiles(quantiles).entries()) {
+        assert(Math.abs(value / count - quantiles[i]) < 0.03, `${value} of ${count}`);
+      }
+      summary.reset();
+    }
+  });
 });
 
 describe("Java's forms", () => {

@@ -174,6 +174,15 @@ describe("the tracker", () => {
     assert.equal(tracker.check(5n, learner), E.SESSIONMOVED);
     assert.equal(tracker.check(6n, learner), E.SESSIONEXPIRED);
   });
+  it("does not accept a session that was removed right after its last request", () => {
+    const tracker = new SessionTracker(TICK, 0);
+    tracker.track(5n, 4000, 0);
+    assert.equal(tracker.check(5n, LOCAL), 0);
+    tracker.remove(5n);
+    assert.equal(tracker.check(5n, LOCAL), E.SESSIONEXPIRED);
+    tracker.track(5n, 4000, 0);
+    assert.equal(tracker.check(5n, learner), 0);
+  });
   it("expires a session once and accepts nothing for it afterwards", () => {
     const tracker = new SessionTracker(TICK, 0);
     tracker.load([[5n, 4000], [6n, 9000]], 0);
