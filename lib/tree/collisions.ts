@@ -3,6 +3,7 @@
 // are kept here by their whole path, in a Map of the runtime, whose hash nobody outside can
 // predict. This table is nearly always empty.
 
+import { assert } from "../base/assert.ts";
 import { Counts } from "./counts.ts";
 import type { Znode } from "./records.ts";
 import { TextMap } from "./text_map.ts";
@@ -31,7 +32,8 @@ export class Collisions {
   }
 
   remove(path: string, sum: number): void {
-    this.#byPath.delete(path);
+    const wasHere = this.#byPath.delete(path);
+    assert(wasHere, "a znode that the index lacks is among the collisions");
     this.#sums.remove(sum | 0);
   }
 }

@@ -119,8 +119,9 @@ export class TreeDump implements DumpListener {
     while (this.#next !== 0) {
       if (out.size + passed * STEP_COST >= limit) return;
       const node = this.#next;
-      if (this.#belongs(node)) {
-        this.#writeNode(out, node);
+      const acl = this.#aclOf(node);
+      if (this.#belongs(node, acl)) {
+        this.#writeNode(out, node, acl);
         this.#seen[node >>> 3] |= 1 << (node & 7);
         this.#next = this.#after(node, true);
       } else {
@@ -147,7 +148,8 @@ export class TreeDump implements DumpListener {
 
   removingUnlisted(node: Znode): void {
     if (this.#hasSeen(node) || !this.#hasSeen(this.#store.nodes.parent(node))) return;
-    if (this.#belongs(node)) this.#writeNode(this.#late ??= new Output(), node);
+    const acl = this.#aclOf(node);
+    if (this.#belongs(node, acl)) this.#writeNode(this.#late ??= new Output(), node, acl);
   }
 
   #hasSeen(node: Znode): boolean {
@@ -158,10 +160,8 @@ export class TreeDump implements DumpListener {
     if (!this.#oldAcl.has(node)) this.#oldAcl.set(node, this.#store.nodes.acl(node));
   }
 
-  #belongs(node: Znode): boolean {
-    const { nodes } = this.#store;
-    if (nodes.isCreatedAfter(node, this.#newest)) return false;
-    const acl = this.#aclOf(node);
+  #belongs(node: Znode, acl: number): boolean {
+    if (this.#store.nodes.isCreatedAfter(node, this.#newest)) return false;
     return acl === OPEN_ACL_ID || this.#listed.has(acl);
   }
 
@@ -177,7 +177,7 @@ export class TreeDump implements DumpListener {
     return next;
   }
 
-  #writeNode(out: Output, node: Znode): void {
+  #writeNode(out: Output, node: Znode, acl: number): void {
     const { nodes } = this.#store;
     if (node === ROOT) out.int(0);
     else this.#writePath(out, node);
@@ -188,7 +188,7 @@ export class TreeDump implements DumpListener {
       out.int(nodes.dataLength(node));
       out.rawView(nodes.cellView(node), start, start + nodes.dataLength(node));
     }
-    writeAclNumber(out, this.#aclOf(node));
+    writeAclNumber(out, acl);
     nodes.writeStoredStat(node, out);
     this.#written += 1;
   }

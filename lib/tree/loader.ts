@@ -89,7 +89,7 @@ export class TreeLoader {
     this.#hasRoot = true;
     store.setData(ROOT, data);
     store.nodes.setStat(ROOT, this.#useAcl(aclId), stat);
-    store.updateDigest(ROOT);
+    store.updateDigest(ROOT, "");
   }
 
   #useAcl(id: bigint): number {

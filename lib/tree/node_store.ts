@@ -65,7 +65,7 @@ export class NodeStore {
   constructor(options: NodeStoreOptions) {
     this.options = options;
     this.nodes.setData(ROOT, new Uint8Array(0));
-    this.updateDigest(ROOT);
+    this.updateDigest(ROOT, "");
   }
 
   /** CRC-32 of a path, signed. A lookup of the same path right afterwards uses it again. */
@@ -174,11 +174,11 @@ export class NodeStore {
     return node;
   }
 
-  /** A new node has its data and its stat. */
+  /** The node that was located last is new, and has its data and its stat. */
   #count(node: Znode, czxid: Zxid, owner: bigint): void {
     if (owner !== 0n) this.#enlist(node, owner);
     if (czxid > this.newest) this.newest = czxid;
-    this.updateDigest(node);
+    if (this.#hasDigest(node)) this.#setDigest(node, this.nodes.computeDigest(node, this.#sum));
   }
 
   #enlist(node: Znode, owner: bigint): void {
@@ -211,11 +211,11 @@ export class NodeStore {
       const sibling = nodes.next(at);
       const leaf = nodes.path(at);
       const length = nodes.dataLength(at);
-      this.#removeLeaf(at, leaf.length);
+      this.#removeLeaf(at, leaf);
       below(leaf, length);
       at = sibling !== 0 ? sibling : above === node ? 0 : above;
     }
-    this.#removeLeaf(node, path.length);
+    this.#removeLeaf(node, path);
   }
 
   /** Call this before removing a node that the transaction does not name. */
@@ -223,15 +223,15 @@ export class NodeStore {
     for (const dump of this.dumps) dump.removingUnlisted(node);
   }
 
-  #removeLeaf(node: Znode, pathLength: number): void {
+  #removeLeaf(node: Znode, path: string): void {
     const { nodes } = this;
     for (const dump of this.dumps) dump.removing(node);
     this.digestSum.subtract(nodes.digest(node));
     this.acls.drop(nodes.acl(node));
-    this.dataSize -= pathLength + nodes.dataLength(node);
+    this.dataSize -= path.length + nodes.dataLength(node);
     this.#delist(node);
     if (node === this.zookeeper) this.zookeeper = 0;
-    nodes.remove(node);
+    nodes.remove(node, this.pathSum(path));
   }
 
   #delist(node: Znode): void {
@@ -302,8 +302,10 @@ export class NodeStore {
   }
 
   /** Call this after the data or another field of the stat has changed. */
-  updateDigest(node: Znode): void {
-    if (this.#hasDigest(node)) this.#setDigest(node, this.nodes.computeDigest(node));
+  updateDigest(node: Znode, path: string): void {
+    if (!this.#hasDigest(node)) return;
+    const pathSum = node === ROOT ? CRC32_START : this.pathSum(path); // "/" counts as ""
+    this.#setDigest(node, this.nodes.computeDigest(node, pathSum));
   }
 
   #flipDigest(node: Znode, bits: number): void {

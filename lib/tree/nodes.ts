@@ -101,7 +101,6 @@ export class Nodes extends Records {
   ): Znode {
     const node = this.#make(parent, bytes, start, end, dataLength);
     this.#link(parent, node);
-    this.setWord(node, Word.pathSum, sum);
     if (!this.#index.add(node, sum)) this.#collisions.add(decodeUnits(bytes, 0, end), sum, node);
     return node;
   }
@@ -118,9 +117,8 @@ export class Nodes extends Records {
     return node;
   }
 
-  /** Removes a node without children from its parent and frees its memory. */
-  remove(node: Znode): void {
-    const sum = this.pathSum(node);
+  /** Removes a node without children and frees its memory. `sum` is the checksum of its path. */
+  remove(node: Znode, sum: number): void {
     if (!this.#index.remove(node, sum)) this.#collisions.remove(this.path(node), sum);
     this.#unlink(node);
     const cell = this.word(node, Word.cell);
@@ -242,16 +240,11 @@ export class Nodes extends Records {
 
   // Digest.
 
-  /** CRC-32 of the path, signed. */
-  pathSum(node: Znode): number {
-    return this.word(node, Word.pathSum);
-  }
-
-  /** CRC-32 of path, data and stat: the node's digest, signed. */
-  computeDigest(node: Znode): number {
+  /** Continues the checksum of its path with data and stat: the node's digest, signed. */
+  computeDigest(node: Znode, pathSum: number): number {
     const data = this.dataStart(node);
     const end = data + this.dataLength(node);
-    return this.sumStat(node, crc32OfView(this.pathSum(node), this.cellView(node), data, end));
+    return this.sumStat(node, crc32OfView(pathSum, this.cellView(node), data, end));
   }
 
   // Data.

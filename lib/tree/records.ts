@@ -1,7 +1,7 @@
 // The fixed fields of a znode. Many znodes are never changed, and most never get a child or an owner.
 // So each has a main record, and gets a second one for the rest of its stat only when it needs one.
 //
-//   main, 40 bytes    the words of {@link Word} and {@link Own}
+//   main, 36 bytes    the words of {@link Word} and {@link Own}
 //   short, 24 bytes   digest, mzxid, mtime, version
 //   full, 60 bytes    the same; cversion, aversion, owner, pzxid; the words of {@link Full}
 //
@@ -21,7 +21,7 @@ declare const handle: unique symbol;
 export type Znode = number & { readonly [handle]?: "znode" };
 
 /** Words of a main record. */
-export const Word = { next: 0, prev: 1, pathSum: 2, parent: 3, cell: 4 } as const;
+export const Word = { next: 0, prev: 1, parent: 2, cell: 3 } as const;
 
 /** Its other words, which only this file uses. */
 const Own = {
@@ -29,14 +29,14 @@ const Own = {
    * The length of the name, above 16 bits for one more than that of the data. If they do not fit:
    * minus the number of a record that has both.
    */
-  lengths: 5,
+  lengths: 4,
   /** The number of its {@link Traits}, above the bits of {@link Flag}. */
-  state: 6,
+  state: 5,
   /** The number of its second record. A znode without one has its digest here. */
-  rest: 7,
+  rest: 6,
   /** The lower halves. The upper ones are traits. */
-  czxid: 8,
-  ctime: 9,
+  czxid: 7,
+  ctime: 8,
 } as const;
 
 /** Words of a full record. */

@@ -282,7 +282,7 @@ export class Tree extends TreeView {
     const before = nodes.dataLength(node);
     store.setData(node, data);
     nodes.setModified(node, header.zxid, header.time, version);
-    store.updateDigest(node);
+    store.updateDigest(node, path);
     this.quotas.changed(path, before, data === null ? 0 : data.length);
     if (this.watches.data.size > 0) this.watches.changed(path, header.zxid, this.acl(node));
     return { type, err: ErrorCode.OK, path, node, parts: null, closedSession: null };

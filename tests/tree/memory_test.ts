@@ -101,7 +101,7 @@ test("a tree that grows and shrinks repeatedly finds its nodes and stops allocat
   assert.notEqual(tree.digest(), fresh); // the root's cversion and pzxid have changed
 });
 
-test("half a million znodes with 100 bytes of data take less than 160 bytes each", () => {
+test("half a million znodes with 100 bytes of data take less than 155 bytes each", () => {
   const tree = new Tree(treeOptions());
   const data = new Uint8Array(100);
   const count = 500_000;
@@ -111,5 +111,5 @@ test("half a million znodes with 100 bytes of data take less than 160 bytes each
     tree.apply({ header, body, digest: null, bytes: data }, false);
   }
   assert.equal(tree.nodeCount, count + 5);
-  assert.ok(tree.reservedBytes / count < 160, `${tree.reservedBytes / count}`);
+  assert.ok(tree.reservedBytes / count < 155, `${tree.reservedBytes / count}`);
 });

@@ -44,7 +44,8 @@ function assertStat(nodes, node, stat) {
   assert.deepEqual(nodes.stat(node), stat);
   assert.deepEqual(readStatPersisted(input), stat);
   assert.deepEqual(readStat(input), shown);
-  assert.equal(nodes.computeDigest(node), finishDigest(contentSum("/a", null), stat) | 0);
+  const pathSum = contentSum("/a", null);
+  assert.equal(nodes.computeDigest(node, pathSum), finishDigest(pathSum, stat) | 0);
 }
 
 for (const how of ["created", "loaded"]) {
@@ -73,7 +74,7 @@ it("a znode keeps its digest when it gets a second record, and a larger one", ()
   const store = newStore();
   const { nodes } = store;
   const node = make(store, "/a", null, null, FRESH);
-  const digest = nodes.computeDigest(node);
+  const digest = nodes.computeDigest(node, store.pathSum("/a"));
   nodes.setModified(node, 70n, 90n, 30);
   assert.equal(nodes.digest(node), digest);
   nodes.setKind(node, "container");
@@ -148,4 +149,18 @@ it("znodes of a few epochs in any order take no more memory than those of one", 
     return store.nodes.reserved;
   });
   assert.equal(mixed, one);
+});
+
+it("znodes with any characters leave the index by the path that the tree gives them", () => {
+  const store = newStore();
+  const digest = store.digestSum.value;
+  const paths = ["/ä", "/ä/😀", "/ä/😀/\ud800", "/ä/\ufffd", "/ä/", "/ä//x", "/ä/\u0000"];
+  for (let round = 0; round < 2; round++) {
+    const [top] = paths.map((path) => make(store, path, null, null, FRESH));
+    const below = [];
+    store.remove(top, store.nodes.path(top), (path) => below.push(path));
+    assert.deepEqual(below.sort(), paths.slice(1).sort());
+    assert.deepEqual(paths.filter((path) => store.find(path) !== 0), []);
+    assert.equal(store.digestSum.value, digest);
+  }
 });
