@@ -26,15 +26,15 @@ export const Word = { next: 0, prev: 1, parent: 2, cell: 3 } as const;
 /** Its other words, which only this file uses. */
 const Own = {
   /**
-   * The length of the name, above 16 bits for one more than that of the data. If they do not fit:
-   * minus the number of a record that has both.
+   * The upper half is the length of the name, the lower half the length of the data plus one. If
+   * they do not fit, the word is minus the number of a record that has both.
    */
   lengths: 4,
   /** The number of its {@link Traits}, above the bits of {@link Flag}. */
   state: 5,
   /** The number of its second record. A znode without one has its digest here. */
   rest: 6,
-  /** The lower halves. The upper ones are traits. */
+  /** The lower halves of both fields. Their upper halves are traits. */
   czxid: 7,
   ctime: 8,
 } as const;
