@@ -7,7 +7,6 @@ import { Deque } from "../base/deque.ts";
 import type { DigestSum } from "./digest.ts";
 
 const INTERVAL_BITS = 7;
-export const HISTORY_INTERVAL = 1n << BigInt(INTERVAL_BITS);
 export const HISTORY_LIMIT = 1024;
 
 export interface ZxidDigest {
