@@ -5,10 +5,29 @@ Kerberos ticket or a key table.
 """
 
 import sys
+from queue import Queue
 
-from kazoo.client import KazooClient
+from kazoo.client import KazooClient, KazooState
 from kazoo.exceptions import AuthFailedError, NoAuthError
 from kazoo.security import make_acl
+
+
+def log_in(client):
+    """Connects, and raises AuthFailedError if the server refuses the login.
+
+    kazoo reports a connection before it logs in. If the refusal comes quickly, `start()` reports a
+    time-out instead. A listener runs before the login, so its request always gets the real result.
+    """
+    requests = Queue()
+
+    def on_state(state):
+        if state == KazooState.CONNECTED:
+            requests.put(client.exists_async("/"))
+
+    client.add_listener(on_state)
+    client.start_async()
+    requests.get(timeout=20).get(timeout=20)
+
 
 hosts, *users = sys.argv[1:]
 path = "/kazoo"
@@ -19,7 +38,7 @@ for login in users:
         options = {"mechanism": "GSSAPI", "principal": user}
     client = KazooClient(hosts, sasl_options=options)
     try:
-        client.start(timeout=20)
+        log_in(client)
         if not client.exists(path):
             client.create(path, user.encode(), acl=[make_acl("sasl", user, all=True)])
         print(login, "reads", client.get(path)[0].decode())
