@@ -15,6 +15,7 @@ import { At, Nodes, ROOT, type Znode } from "./nodes.ts";
 import { kindOfOwner, type OwnerOptions } from "./owner.ts";
 
 const SLASH = 0x2f;
+const SLASH_ALONE = Uint8Array.of(SLASH);
 /** A scratch buffer larger than this is not kept. */
 const SCRATCH_KEEP = 1 << 16;
 
@@ -61,6 +62,9 @@ export class NodeStore {
   #scratch = new Uint8Array(1024);
   /** The path that `#scratch`, `#end` and `#sum` belong to, if {@link pathSum} has set them. */
   #summed: string | null = null;
+  /** The parent of the node that was located or removed last, and the checksum of its path. */
+  #above: Znode = ROOT;
+  #aboveSum = CRC32_START;
 
   constructor(options: NodeStoreOptions) {
     this.options = options;
@@ -109,11 +113,11 @@ export class NodeStore {
     this.parent = 0;
     this.node = 0;
     if (slash < 0) return;
-    const above = crc32(CRC32_START, bytes, 0, slash) | 0;
-    this.parent = this.nodes.find(bytes, slash, above);
+    this.#aboveSum = crc32(CRC32_START, bytes, 0, slash) | 0;
+    this.#above = this.parent = this.nodes.find(bytes, slash, this.#aboveSum);
     this.#nameStart = slash + 1;
     this.#end = end;
-    this.#sum = crc32(above, bytes, slash, end) | 0;
+    this.#sum = crc32(this.#aboveSum, bytes, slash, end) | 0;
     if (this.parent === 0) return;
     this.node = end === 1
       ? ROOT
@@ -178,7 +182,7 @@ export class NodeStore {
   #count(node: Znode, czxid: Zxid, owner: bigint): void {
     if (owner !== 0n) this.#enlist(node, owner);
     if (czxid > this.newest) this.newest = czxid;
-    if (this.#hasDigest(node)) this.#setDigest(node, this.nodes.computeDigest(node, this.#sum));
+    this.#computeDigest(node, this.#sum);
   }
 
   #enlist(node: Znode, owner: bigint): void {
@@ -231,7 +235,20 @@ export class NodeStore {
     this.dataSize -= path.length + nodes.dataLength(node);
     this.#delist(node);
     if (node === this.zookeeper) this.zookeeper = 0;
-    nodes.remove(node, this.pathSum(path));
+    nodes.remove(node, this.#sumOf(node));
+  }
+
+  /** The checksum of a node's path. For one child after another, it reads only their names. */
+  #sumOf(node: Znode): number {
+    const { nodes } = this;
+    const parent = nodes.parent(node);
+    if (parent !== this.#above) {
+      this.#above = parent;
+      this.#aboveSum = parent === ROOT ? CRC32_START : this.pathSum(nodes.path(parent));
+    }
+    const start = nodes.nameStart(node);
+    const end = start + nodes.nameLength(node);
+    return crc32(crc32(this.#aboveSum, SLASH_ALONE), nodes.cellBytes(node), start, end) | 0;
   }
 
   #delist(node: Znode): void {
@@ -303,9 +320,11 @@ export class NodeStore {
 
   /** Call this after the data or another field of the stat has changed. */
   updateDigest(node: Znode, path: string): void {
-    if (!this.#hasDigest(node)) return;
-    const pathSum = node === ROOT ? CRC32_START : this.pathSum(path); // "/" counts as ""
-    this.#setDigest(node, this.nodes.computeDigest(node, pathSum));
+    this.#computeDigest(node, node === ROOT ? CRC32_START : this.pathSum(path)); // "/" counts as ""
+  }
+
+  #computeDigest(node: Znode, pathSum: number): void {
+    if (this.#hasDigest(node)) this.#setDigest(node, this.nodes.computeDigest(node, pathSum));
   }
 
   #flipDigest(node: Znode, bits: number): void {

@@ -81,6 +81,7 @@ export class Quotas {
   }
 
   deleted(path: string, length: number): void {
+    if (this.#paths.size === 0) return;
     if (path.startsWith(QUOTA_ROOT)) {
       const prefix = prefixOfNode(path, LIMITS_NAME);
       if (prefix !== null) this.#remove(normal(prefix));
