@@ -189,9 +189,14 @@ export class Output {
    */
   give(): Uint8Array {
     const bytes = this.bytes.subarray(0, this.#size);
+    this.renew();
+    return bytes;
+  }
+
+  /** Like {@link reset}, but with new memory: views of what was written stay valid. */
+  renew(): void {
     this.#allocate(START_SIZE);
     this.#size = 0;
-    return bytes;
   }
 
   reset(): void {

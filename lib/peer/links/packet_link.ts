@@ -169,7 +169,7 @@ export class PacketLink {
     if (link.releasesBytes !== true || link.queued > 0) return link.write(this.#blocks.take(out));
     const hasRoom = link.write(out.view());
     if (link.queued === 0) out.reset();
-    else out.give();
+    else out.renew();
     return hasRoom;
   }
 
