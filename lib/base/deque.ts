@@ -48,6 +48,11 @@ export class Deque<T> {
     return this.#ring[(this.#head + index) & (this.#ring.length - 1)];
   }
 
+  /** Replaces an element, which must exist. */
+  set(index: number, value: T): void {
+    this.#ring[(this.#head + index) & (this.#ring.length - 1)] = value;
+  }
+
   first(): T | undefined {
     return this.at(0);
   }

@@ -11,29 +11,30 @@ import { maxOf, minOf, numberOf, type Sid, type Zxid } from "../base/ids.ts";
 import type { Txn } from "../txn/txn.ts";
 import type { Quorums } from "./quorums.ts";
 
-export interface Proposal {
-  readonly txn: Txn;
+/** Who must acknowledge a proposal, and who has. Never changed once made. */
+interface Votes {
   /**
    * The rules at the time of the proposal: all of them must agree (quorum.md 7.4). After a reconfig
    * is committed, only the new membership decides.
    */
-  quorums: Quorums;
+  readonly quorums: Quorums;
   /** Voters that have it on disk, without duplicates. */
-  acks: readonly Sid[];
+  readonly acks: readonly Sid[];
 }
 
-const NO_ACKS: readonly Sid[] = [];
+export interface Proposal {
+  readonly txn: Txn;
+  readonly acks: readonly Sid[];
+}
 
 export class Broadcast {
-  readonly #outstanding = new Deque<Proposal>();
+  /** Two queues of the same length. Acks come in runs, so neighbours mostly share their votes. */
+  readonly #txns = new Deque<Txn>();
+  readonly #votes = new Deque<Votes>();
   #lastProposed: Zxid;
   #lastCommitted: Zxid;
-  /**
-   * Acks come in runs, so neighbours mostly have the same ones. They share one list. This is how
-   * the last list was made.
-   */
-  #added: { quorums: Quorums; sid: Sid; before: readonly Sid[]; after: readonly Sid[] } | null =
-    null;
+  /** The votes of a new proposal. */
+  #none: Votes | null = null;
 
   /** `base`: the zxid before the first proposal, (epoch, 0). */
   constructor(base: Zxid) {
@@ -50,25 +51,27 @@ export class Broadcast {
   }
 
   get size(): number {
-    return this.#outstanding.size;
+    return this.#txns.size;
   }
 
   /** Proposed but not committed, oldest first. */
-  get outstanding(): Iterable<Proposal> {
-    return this.#outstanding;
+  get outstanding(): Proposal[] {
+    return [...this.#txns].map((txn, i) => ({ txn, acks: this.#votesAt(i).acks }));
   }
 
   propose(txn: Txn, quorums: Quorums): void {
     const { zxid } = txn.header;
     assert(zxid === this.#lastProposed + 1n, "zxids of proposals follow one another");
     this.#lastProposed = zxid;
-    this.#outstanding.push({ txn, quorums, acks: NO_ACKS });
+    if (this.#none?.quorums !== quorums) this.#none = { quorums, acks: [] };
+    this.#txns.push(txn);
+    this.#votes.push(this.#none);
   }
 
-  /** The outstanding proposal with this zxid. */
-  find(zxid: Zxid): Proposal | undefined {
+  /** The outstanding txn with this zxid. */
+  find(zxid: Zxid): Txn | undefined {
     if (zxid <= this.#lastCommitted || zxid > this.#lastProposed) return undefined;
-    return this.#outstanding.at(numberOf(zxid - this.#lastCommitted - 1n));
+    return this.#txns.at(numberOf(zxid - this.#lastCommitted - 1n));
   }
 
   /** `sid` has the txns from `first` to `last` on disk. False when none of them is outstanding. */
@@ -77,29 +80,21 @@ export class Broadcast {
     const from = maxOf(first, oldest);
     const to = minOf(last, this.#lastProposed);
     if (from > to) return false;
-    for (let i = numberOf(from - oldest), end = numberOf(to - oldest); i <= end; i++) {
-      const proposal = this.#outstanding.at(i);
-      assert(proposal !== undefined, "outstanding proposals have no gaps");
-      proposal.acks = this.#with(sid, proposal);
-    }
+    this.#change(numberOf(from - oldest), numberOf(to - oldest) + 1, (votes) => {
+      const { quorums, acks } = votes;
+      return quorums.isVoter(sid) && !acks.includes(sid)
+        ? { quorums, acks: [...acks, sid] }
+        : votes;
+    });
     return true;
-  }
-
-  #with(sid: Sid, { quorums, acks: before }: Proposal): readonly Sid[] {
-    const added = this.#added;
-    if (added?.before === before && added.sid === sid && added.quorums === quorums) {
-      return added.after;
-    }
-    const after = quorums.isVoter(sid) && !before.includes(sid) ? [...before, sid] : before;
-    this.#added = { quorums, sid, before, after };
-    return after;
   }
 
   /** All earlier acks of this server no longer count. */
   forget(sid: Sid): void {
-    for (const proposal of this.#outstanding) {
-      proposal.acks = proposal.acks.filter((other) => other !== sid);
-    }
+    this.#change(0, this.size, ({ quorums, acks }) => ({
+      quorums,
+      acks: acks.filter((other) => other !== sid),
+    }));
   }
 
   /**
@@ -108,15 +103,33 @@ export class Broadcast {
    * needs a quorum of the new membership, and finds these proposals there.
    */
   reconfigured(quorums: Quorums): void {
-    for (const proposal of this.#outstanding) proposal.quorums = quorums;
+    this.#change(0, this.size, ({ acks }) => ({ quorums, acks }));
   }
 
   /** Removes and returns the oldest proposal if it has its quorum, else null. */
   takeCommitted(): Proposal | null {
-    const proposal = this.#outstanding.first();
-    if (proposal === undefined || !proposal.quorums.holdsFixed(proposal.acks)) return null;
-    this.#outstanding.shift();
-    this.#lastCommitted = proposal.txn.header.zxid;
-    return proposal;
+    const txn = this.#txns.first();
+    if (txn === undefined) return null;
+    const { quorums, acks } = this.#votesAt(0);
+    if (!quorums.holdsFixed(acks)) return null;
+    this.#txns.shift();
+    this.#votes.shift();
+    this.#lastCommitted = txn.header.zxid;
+    return { txn, acks };
+  }
+
+  /** Replaces the votes from `start` to before `end`. Neighbours that shared theirs still do. */
+  #change(start: number, end: number, change: (votes: Votes) => Votes): void {
+    for (let i = start; i < end;) {
+      const before = this.#votesAt(i);
+      const after = change(before);
+      for (; i < end && this.#votes.at(i) === before; i++) this.#votes.set(i, after);
+    }
+  }
+
+  #votesAt(index: number): Votes {
+    const votes = this.#votes.at(index);
+    assert(votes !== undefined, "outstanding proposals have no gaps");
+    return votes;
   }
 }

@@ -53,7 +53,7 @@ export class LeaderTraffic {
 
   /** The txn with this zxid, if it is proposed and not committed. */
   proposed(zxid: Zxid): Txn | undefined {
-    return this.#broadcast.find(zxid)?.txn;
+    return this.#broadcast.find(zxid);
   }
 
   get outstandingCount(): number {

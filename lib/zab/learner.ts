@@ -236,7 +236,7 @@ export class Learner {
 
   #commits({ first, count }: ZxidRun): void {
     const isFollowing = this.#phase === "serving" && !this.#options.isObserver;
-    for (let zxid = first, left = count; left > 0; zxid++, left--) {
+    for (let zxid = first, left = count; left > 0; zxid += 1n, left--) {
       if (isFollowing) this.#traffic.commit(zxid);
       else this.#packet(bare(PacketType.COMMIT, zxid));
     }

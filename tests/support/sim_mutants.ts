@@ -52,7 +52,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "one acknowledgement is enough to commit",
     file: "zab/broadcast.ts",
-    changes: [["!proposal.quorums.holdsFixed(proposal.acks)", "proposal.acks.length === 0"]],
+    changes: [["!quorums.holdsFixed(acks)", "acks.length === 0"]],
   },
   {
     name: "a follower applies the newest proposal instead of the oldest",
@@ -178,12 +178,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "an ACK counts for the next proposal as well",
     file: "zab/broadcast.ts",
-    changes: [[
-      "    proposal.acks = this.#with(sid, proposal);",
-      "    proposal.acks = this.#with(sid, proposal);\n" +
-      "    const more = this.#outstanding.at(i + 1);\n" +
-      "    if (more !== undefined) more.acks = this.#with(sid, more);",
-    ]],
+    changes: [["numberOf(to - oldest) + 1,", "Math.min(numberOf(to - oldest) + 2, this.size),"]],
   },
   {
     name: "COMMIT has the previous zxid",
