@@ -17,8 +17,8 @@ type Visit = (name: string, value: MetricValue | Double) => void;
 export class Counter {
   value = 0;
 
-  add(by: number): void {
-    this.value += by;
+  add(by: number, times = 1): void {
+    this.value += by * times;
   }
 
   reset(): void {
@@ -83,13 +83,13 @@ export class Summary {
   recent: RecentSample | null = null;
 
   /** Whole numbers; fractions are cut off. */
-  add(given: number): void {
+  add(given: number, times = 1): void {
     const value = Math.trunc(given);
     if (this.count === 0 || value < this.min) this.min = value;
     if (this.count === 0 || value > this.max) this.max = value;
-    this.count += 1;
-    this.sum += value;
-    this.recent?.add(value);
+    this.count += times;
+    this.sum += value * times;
+    if (this.recent !== null) { for (let i = 0; i < times; i++) this.recent.add(value); }
   }
 
   /** Quantiles of the last minutes; NaN where none are kept. */
@@ -121,9 +121,9 @@ export class PercentileSummary extends Summary {
   /** The next value that enters the sample is the one with this count. */
   #next = 1;
 
-  override add(given: number): void {
-    super.add(given);
-    if (this.count >= this.#next) this.#keep(Math.trunc(given));
+  override add(given: number, times = 1): void {
+    super.add(given, times);
+    while (this.count >= this.#next) this.#keep(Math.trunc(given));
   }
 
   /**
@@ -131,7 +131,7 @@ export class PercentileSummary extends Summary {
    * how many values are passed over, so that most values need no draw.
    */
   #keep(value: number): void {
-    const { count } = this;
+    const count = this.#next;
     const sample = this.#sample ??= new Float64Array(SAMPLE);
     sample[count <= SAMPLE ? count - 1 : this.#draw(SAMPLE)] = value;
     this.#next = count + 1;

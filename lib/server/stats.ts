@@ -5,7 +5,8 @@
 
 /** Takes values: a counter adds them up, a summary keeps their distribution. */
 export interface Tally {
-  add(value: number): void;
+  /** `times`: how often the value occurred; 1 by default. */
+  add(value: number, times?: number): void;
 }
 
 /** Where the counted values go; lib/admin implements it. */

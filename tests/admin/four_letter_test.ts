@@ -352,6 +352,16 @@ describe("metrics", () => {
     assert(median > 450 && median < 550, `${median}`);
   });
 
+  it("count a value that is added several times at once like single values", () => {
+    const [single, several] = [new PercentileSummary(), new PercentileSummary()];
+    for (let value = 1; value < 400; value++) {
+      for (let i = 0; i < value; i++) single.add(value);
+      several.add(value, value);
+    }
+    const seen = (summary) => [{ ...summary }, summary.quantiles([0.01, 0.5, 0.99])];
+    assert.deepEqual(seen(several), seen(single));
+  });
+
   it("sample early and late values alike, also after a reset", () => {
     const summary = new PercentileSummary();
     const quantiles = [0.02, 0.25, 0.5, 0.75, 0.98];
