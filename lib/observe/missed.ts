@@ -56,7 +56,8 @@ export function askMissed(
       case "packet":
         return wire?.send(effect.packet);
       case "commit":
-        return void txns.push(effect.txn);
+        for (const txn of effect.txns) txns.push(txn);
+        return;
       case "save":
         // The observer itself also receives everything after NEWLEADER.
         if (effect.file === "current") return answer({ kind: "found", txns });

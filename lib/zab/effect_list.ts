@@ -6,6 +6,11 @@ const NONE: readonly never[] = [];
 export class EffectList<Effect> {
   #list: Effect[] | null = null;
 
+  protected get last(): Effect | undefined {
+    const list = this.#list;
+    return list === null ? undefined : list[list.length - 1];
+  }
+
   push(effect: Effect): void {
     const list = this.#list;
     if (list === null) this.#list = [effect];

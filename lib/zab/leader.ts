@@ -185,6 +185,8 @@ export class Leader {
         return this.#unlinked(event.link);
       case "packet":
         return this.#state.guarded(event.link, this.#packet, event.packet);
+      case "batch":
+        return this.#state.guarded(event.link, this.#batch, event.packets);
       case "acks":
         return this.#state.guarded(event.link, this.#acks, event.run);
       case "saved":
@@ -193,7 +195,7 @@ export class Leader {
         return this.#flushed(event.upTo);
       case "proposed":
         assert(this.#phase === "serving", "only an established leader proposes");
-        return this.#traffic.propose(event.txn, event.change ?? null);
+        return this.#traffic.propose(event.txns, event.change);
       case "planned":
         return this.#state.guarded(event.link, this.#planned.bind(this), event.plan);
       case "streamed":
@@ -202,7 +204,7 @@ export class Leader {
         if (!this.#state.links.has(event.link)) return;
         return this.#state.send(event.link, revalidatedPacket(event.sessionId, event.valid));
       case "syncAsked":
-        return this.#traffic.syncs.ask(null);
+        return this.#traffic.syncs.ask(event.link ?? null);
       case "measure":
         return this.sizes.ask(event.size, this.#traffic.lastProposed);
       case "voterLooks":
@@ -369,15 +371,26 @@ export class Leader {
     }
   };
 
+  readonly #batch = (learner: LearnerLink, packets: readonly QuorumPacket[]): void => {
+    for (const packet of packets) {
+      if (!learner.isServing && !this.#isLinked(learner)) return;
+      this.#packet(learner, packet);
+    }
+  };
+
   /** Until a learner is served, each of its ACKs may change how the next one is handled. */
   readonly #acks = (learner: LearnerLink, run: ZxidRun): void => {
     learner.heardAt = this.#state.now;
     if (learner.isServing) return this.#traffic.acks(learner, run);
     for (let i = 0, zxid = run.first; i < run.count; i++, zxid++) {
-      if (this.#state.isOver || !this.#state.links.has(learner.link)) return;
+      if (!this.#isLinked(learner)) return;
       this.#packet(learner, bare(PacketType.ACK, zxid));
     }
   };
+
+  #isLinked(learner: LearnerLink): boolean {
+    return !this.#state.isOver && this.#state.links.has(learner.link);
+  }
 
   #hello(learner: LearnerLink, packet: QuorumPacket): void {
     const { sid, isObserver, acceptedEpoch } = readHello(packet, this.#state);

@@ -2,7 +2,8 @@
 // Events have happened; effects are orders, which must be carried out in the given order.
 //
 // The machine does not know the tree, so a request that a learner forwarded leaves it and returns
-// as a txn: effect `request` → server/prepare.ts → event `proposed`.
+// as a txn: effect `requests` → server/prepare.ts → event `proposed`. A sync takes the same way and
+// returns as `syncAsked`, so that it keeps its place among the writes.
 //
 // Must agree with quorum.md 4 to 7 and with Java's Leader and LearnerHandler.
 
@@ -72,6 +73,8 @@ export type LeaderEvent =
   /** The link was closed; not sent after our own `drop`. */
   | { readonly type: "unlinked"; readonly link: LinkId }
   | { readonly type: "packet"; readonly link: LinkId; readonly packet: QuorumPacket }
+  /** The same as a `packet` for each. */
+  | { readonly type: "batch"; readonly link: LinkId; readonly packets: readonly QuorumPacket[] }
   /** The same as a `packet` with an ACK for each zxid. */
   | { readonly type: "acks"; readonly link: LinkId; readonly run: ZxidRun }
   /** An epoch file is durable. */
@@ -79,10 +82,14 @@ export type LeaderEvent =
   /** Our own log is durable up to `upTo`. This is the leader's ack. */
   | { readonly type: "durable"; readonly upTo: Zxid }
   /**
-   * A txn with the next zxid, from server/prepare.ts. `change`: the new membership, if it is a
-   * reconfig.
+   * Txns with the next zxids, from server/prepare.ts. `change`: the new membership, if one of them
+   * is a reconfig.
    */
-  | { readonly type: "proposed"; readonly txn: Txn; readonly change?: MembershipChange | null }
+  | {
+    readonly type: "proposed";
+    readonly txns: readonly Txn[];
+    readonly change: MembershipChange | null;
+  }
   /** The answer to `catchUp`. */
   | { readonly type: "planned"; readonly link: LinkId; readonly plan: CatchUpPlan }
   /** The answer to `stream`: everything in the plan was written. */
@@ -94,8 +101,11 @@ export type LeaderEvent =
     readonly sessionId: SessionId;
     readonly valid: boolean;
   }
-  /** A client of this server requests a sync. `synced` answers, in the order of the requests. */
-  | { readonly type: "syncAsked" }
+  /**
+   * A client requests a sync. A learner gets SYNC; without a `link`, the client is ours and `synced`
+   * answers. Answers have the order of the requests.
+   */
+  | { readonly type: "syncAsked"; readonly link?: LinkId }
   /** Ask all learners whether they can read packets with this much data. `measured` answers. */
   | { readonly type: "measure"; readonly size: number }
   /**
@@ -111,18 +121,18 @@ export type LeaderEffect =
   | { readonly type: "commits"; readonly link: LinkId; readonly run: ZxidRun }
   /** Make the epoch durable, then send `saved`. */
   | { readonly type: "save"; readonly file: EpochFile; readonly epoch: Epoch }
-  /** Send a PROPOSAL to these learners, and append the txn to the log; `durable` answers. */
+  /** Send PROPOSALs to these learners, and append the txns to the log; `durable` answers. */
   | {
     readonly type: "propose";
-    readonly txn: Txn;
+    readonly txns: Txn[];
     readonly to: readonly { readonly link: LinkId }[];
   }
   /**
-   * The txn is committed: apply it, answer our clients, and keep it for later learners.
+   * The txns are committed: apply them, answer our clients, and keep them for later learners.
    * `designated`: after a reconfig, the next leader. If that is another server, this leadership
    * ends (quorum.md 8.6).
    */
-  | { readonly type: "commit"; readonly txn: Txn; readonly designated: Sid | null }
+  | { readonly type: "commit"; readonly txns: Txn[]; readonly designated: Sid | null }
   /**
    * Plan the sync of this learner, and send `planned` before any other event. `epoch`: our epoch if
    * a snapshot for this learner may be named after it; else null.
@@ -141,7 +151,7 @@ export type LeaderEffect =
   | { readonly type: "named"; readonly configText: string }
   /** Use the last-seen membership from now on, like every learner that has received UPTODATE. */
   | { readonly type: "activate"; readonly configText: string }
-  | { readonly type: "request"; readonly link: LinkId; readonly request: ForwardedRequest }
+  | { readonly type: "requests"; readonly link: LinkId; readonly requests: ForwardedRequest[] }
   /** Update the session and make the link its owner; `revalidated` answers. */
   | {
     readonly type: "revalidate";
@@ -153,7 +163,7 @@ export type LeaderEffect =
   | { readonly type: "touch"; readonly link: LinkId; readonly sessions: readonly SessionTouch[] }
   /** All learners have answered the latest `measure`, or have disconnected. */
   | { readonly type: "measured" }
-  /** Answers the oldest unanswered `syncAsked`. */
+  /** Answers the oldest unanswered sync of our own clients. */
   | { readonly type: "synced" }
   /**
    * The learner has our snapshot on disk, and the snapshot covers everything that the learner had.

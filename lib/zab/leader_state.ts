@@ -7,8 +7,8 @@ import type { Epoch, Sid } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
 import type { QuorumPacket } from "../records/quorum.ts";
 import { Changeover } from "./changeover.ts";
-import { EffectList } from "./effect_list.ts";
-import type { LeaderEffect, LeaderOptions } from "./leader_events.ts";
+import { LeaderEffects } from "./leader_effects.ts";
+import type { LeaderOptions } from "./leader_events.ts";
 import type { LearnerLink, LinkStage } from "./leader_link.ts";
 import type { LinkId } from "./mesh.ts";
 import type { Quorums } from "./quorums.ts";
@@ -20,7 +20,7 @@ export class LeaderState {
   /** Learners that get PROPOSAL and COMMIT, and learners that get INFORM. */
   followers: readonly LearnerLink[] = [];
   observers: LearnerLink[] = [];
-  readonly effects = new EffectList<LeaderEffect>();
+  readonly effects = new LeaderEffects();
   now: Millis = 0;
   isOver = false;
   /** The highest epoch that this server or another voter is known to have accepted. */

@@ -102,10 +102,16 @@ export class LeaderTraffic {
     this.syncs.joined(learner);
   }
 
-  /**
-   * `change`: the new membership, if it is a reconfig. The proposal then also needs the new quorum.
-   */
-  propose(txn: Txn, change: MembershipChange | null = null): void {
+  /** `change`: the new membership, if one of the txns is a reconfig. */
+  propose(txns: readonly Txn[], change: MembershipChange | null): void {
+    for (const txn of txns) {
+      if (this.#state.isOver) return;
+      this.#propose(txn, txn.header.type === OpCode.reconfig ? change : null);
+    }
+  }
+
+  /** From a reconfig on, proposals also need the new quorum. */
+  #propose(txn: Txn, change: MembershipChange | null): void {
     assert(txn.header.type !== OpCode.check, "no server can read a check outside a multi (H-R9)");
     if (counterOf(txn.header.zxid) > COUNTER_MAX || this.isExhausted) {
       // Counters start again in a new epoch (quorum.md 7.7).
@@ -115,7 +121,7 @@ export class LeaderTraffic {
     this.#broadcast.propose(txn, this.#state.quorums);
     const { followers, now, effects } = this.#state;
     for (const learner of followers) learner.proposed(txn.header.zxid, now);
-    effects.push({ type: "propose", txn, to: followers });
+    effects.propose(txn, followers);
   }
 
   #sendProposal(learner: LearnerLink, packet: QuorumPacket): void {
@@ -178,7 +184,7 @@ export class LeaderTraffic {
     }
     for (const learner of observers) this.#inform(learner, { txn, designated });
     if (links.size > followers.length + observers.length) this.#collect(txn, designated);
-    this.#state.effects.push({ type: "commit", txn, designated });
+    this.#state.effects.commit(txn, designated);
     // This role ends now, even if the same server leads again at another address. The proposals
     // after the reconfig must stay outstanding: the next role finds them there.
     if (designated !== null && !this.#state.changeover.leadsOn) this.#isRetired = true;
@@ -249,15 +255,9 @@ export class LeaderTraffic {
         this.#state.effects.push(revalidationOf(learner.link, packet));
         return;
       case PacketType.REQUEST:
-        return this.#request(learner, packet);
+        return this.#state.effects.request(learner.link, requestOf(packet));
       default:
         this.#state.warn(learner, `${packetName(packet.type)} is ignored`);
     }
-  }
-
-  #request({ link }: LearnerLink, packet: QuorumPacket): void {
-    const request = requestOf(packet);
-    if (request.op === OpCode.sync) return this.syncs.ask(link);
-    this.#state.effects.push({ type: "request", link, request });
   }
 }

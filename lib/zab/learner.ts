@@ -19,7 +19,7 @@ import type { Txn } from "../txn/txn.ts";
 import type { SyncMode } from "./catch_up.ts";
 import { judgeEpoch } from "./discovery.ts";
 import type { LearnerEffect, LearnerEvent, LearnerOptions } from "./learner_events.ts";
-import { EffectList } from "./effect_list.ts";
+import { LearnerEffects } from "./learner_effects.ts";
 import { LearnerHistory } from "./learner_history.ts";
 import { LearnerTraffic } from "./learner_traffic.ts";
 import {
@@ -57,7 +57,7 @@ export class Learner {
   readonly #history: LearnerHistory;
   readonly #traffic: LearnerTraffic;
   #phase: LearnerPhase = "idle";
-  readonly #effects = new EffectList<LearnerEffect>();
+  readonly #effects = new LearnerEffects();
   #heardAt: Millis = 0;
   /** The leader seemed silent once because this process was stalled. */
   #isForgiven = false;
@@ -92,11 +92,7 @@ export class Learner {
     assert(options.logs || options.isObserver, "a follower logs");
     this.#options = options;
     this.#history = new LearnerHistory(options.lastZxid);
-    this.#traffic = new LearnerTraffic(
-      options,
-      this.#history,
-      (effect) => void this.#effects.push(effect),
-    );
+    this.#traffic = new LearnerTraffic(options, this.#history, this.#effects);
     this.#durable = durable;
     this.#mustBeDurable = options.lastZxid;
     this.#stored = options.currentEpoch;
@@ -161,6 +157,9 @@ export class Learner {
       case "packet":
         this.heard(now);
         return this.#packet(event.packet);
+      case "batch":
+        this.heard(now);
+        return this.#batch(event.packets);
       case "commits":
         this.heard(now);
         return this.#commits(event.run);
@@ -184,8 +183,8 @@ export class Learner {
         return this.#snapshotSaved();
       case "durable":
         return this.#flushed(event.upTo);
-      case "requested":
-        return this.#traffic.requested(event);
+      case "syncAsked":
+        return this.#traffic.syncAsked();
       case "revalidate":
         return this.#traffic.revalidate(event);
       case "time":
@@ -231,6 +230,13 @@ export class Learner {
         return this.#traffic.packet(packet);
       default:
         throw misplaced(packet, `while the learner is ${this.#phase}`);
+    }
+  }
+
+  #batch(packets: readonly QuorumPacket[]): void {
+    for (const packet of packets) {
+      if (this.#phase === "left") return;
+      this.#packet(packet);
     }
   }
 
@@ -453,12 +459,12 @@ export class Learner {
   #log(txn: Txn): void {
     if (!this.#options.logs) return;
     this.#mustBeDurable = txn.header.zxid;
-    this.#effects.push({ type: "log", txn });
+    this.#effects.log(txn);
   }
 
   #apply(txn: Txn): void {
     this.#history.applied = txn.header.zxid;
-    this.#effects.push({ type: "commit", txn, isServing: false });
+    this.#effects.commit(txn, false);
   }
 
   /** The snapshot is on disk. It is our history now, whatever the log contains. */
@@ -496,7 +502,7 @@ export class Learner {
       for (const txn of decided) {
         this.#log(txn);
         this.#history.applied = txn.header.zxid;
-        this.#effects.push({ type: "commit", txn, isServing: true });
+        this.#effects.commit(txn, true);
       }
       // An observer receives the others again by INFORM when they are committed (H-L24).
       if (undecided.length > 0) this.#history.last = this.#history.applied;

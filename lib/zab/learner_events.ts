@@ -5,7 +5,6 @@
 
 import type { Epoch, SessionId, Sid, Zxid } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
-import type { Id } from "../records/data.ts";
 import type { QuorumPacket } from "../records/quorum.ts";
 import type { Txn } from "../txn/txn.ts";
 import type { ZxidRun } from "./packets.ts";
@@ -37,6 +36,8 @@ export type LearnerEvent =
   /** Connected to the leader's quorum port. */
   | { readonly type: "linked" }
   | { readonly type: "packet"; readonly packet: QuorumPacket }
+  /** The same as a `packet` for each. */
+  | { readonly type: "batch"; readonly packets: readonly QuorumPacket[] }
   /** The same as a COMMIT packet for each zxid. */
   | { readonly type: "commits"; readonly run: ZxidRun }
   /** An epoch file is durable. */
@@ -51,15 +52,8 @@ export type LearnerEvent =
   | { readonly type: "snapshotSaved" }
   /** Our log is durable up to `upTo`. Acks are only sent for this. */
   | { readonly type: "durable"; readonly upTo: Zxid }
-  /** A client of this server sends a request for the leader: a write, or a sync (op 9). */
-  | {
-    readonly type: "requested";
-    readonly sessionId: SessionId;
-    readonly cxid: number;
-    readonly op: number;
-    readonly body: Uint8Array;
-    readonly auth: readonly Id[];
-  }
+  /** A sync was forwarded to the leader; `synced` answers. Other requests need no event. */
+  | { readonly type: "syncAsked" }
   /** A client wants to resume a session; only the leader knows whether that is possible. */
   | { readonly type: "revalidate"; readonly sessionId: SessionId; readonly timeoutMs: Millis }
   | { readonly type: "time" };
@@ -79,12 +73,12 @@ export type LearnerEffect =
   /** Write the tree to disk and flush it; `snapshotSaved` answers. */
   | { readonly type: "saveSnapshot"; readonly zxid: Zxid }
   /** Append to the log; `durable` answers. */
-  | { readonly type: "log"; readonly txn: Txn }
+  | { readonly type: "log"; readonly txns: Txn[] }
   /**
-   * The txn is committed: apply it. `isServing`: through the server, so that clients see it; before
-   * that, directly to the tree.
+   * The txns are committed: apply them. `isServing`: through the server, so that clients see them;
+   * before that, directly to the tree.
    */
-  | { readonly type: "commit"; readonly txn: Txn; readonly isServing: boolean }
+  | { readonly type: "commit"; readonly txns: Txn[]; readonly isServing: boolean }
   /** A membership was proposed but not committed: it is the last-seen one. */
   | { readonly type: "configSeen"; readonly text: string }
   /**

@@ -12,14 +12,15 @@ import { Input } from "../codec/input.ts";
 import { type QuorumPacket, readActivation, readRevalidateReply } from "../records/quorum.ts";
 import { OpCode, packetName, PacketType } from "../txn/opcodes.ts";
 import type { Txn } from "../txn/txn.ts";
-import type { LearnerEffect, LearnerEvent, LearnerOptions } from "./learner_events.ts";
+import type { LearnerEffects } from "./learner_effects.ts";
+import type { LearnerEvent, LearnerOptions } from "./learner_events.ts";
 import type { LearnerHistory } from "./learner_history.ts";
-import { configOf, dataOf, misplaced, requestPacket, revalidatePacket, txnOf } from "./packets.ts";
+import { configOf, dataOf, misplaced, revalidatePacket, txnOf } from "./packets.ts";
 
 export class LearnerTraffic {
   readonly #options: LearnerOptions;
   readonly #history: LearnerHistory;
-  readonly #emit: (effect: LearnerEffect) => void;
+  readonly #effects: LearnerEffects;
   /** Given to the log, waiting for COMMIT. */
   readonly #pending = new Deque<Txn>();
   /** Given to the log, waiting to be durable and acknowledged: ranges of consecutive zxids. */
@@ -27,14 +28,10 @@ export class LearnerTraffic {
   /** Syncs of our clients that the leader has not answered. */
   #syncs = 0;
 
-  constructor(
-    options: LearnerOptions,
-    history: LearnerHistory,
-    emit: (effect: LearnerEffect) => void,
-  ) {
+  constructor(options: LearnerOptions, history: LearnerHistory, effects: LearnerEffects) {
     this.#options = options;
     this.#history = history;
-    this.#emit = emit;
+    this.#effects = effects;
   }
 
   /** Txns in our log that are not in the tree yet, oldest first. */
@@ -94,15 +91,15 @@ export class LearnerTraffic {
   #answered(packet: QuorumPacket): boolean {
     switch (packet.type) {
       case PacketType.PING:
-        this.#emit({ type: "pong", zxid: packet.zxid });
+        this.#effects.push({ type: "pong", zxid: packet.zxid });
         return true;
       case PacketType.REVALIDATE: {
         const { sessionId, valid } = readRevalidateReply(new Input(dataOf(packet)));
-        this.#emit({ type: "revalidated", sessionId, valid });
+        this.#effects.push({ type: "revalidated", sessionId, valid });
         return true;
       }
       case PacketType.SYNC:
-        if (this.#syncs > 0) this.#emit({ type: "synced" });
+        if (this.#syncs > 0) this.#effects.push({ type: "synced" });
         else this.#warn("the leader answers a sync that nobody requested");
         this.#syncs = Math.max(0, this.#syncs - 1);
         return true;
@@ -115,19 +112,19 @@ export class LearnerTraffic {
   /** A reconfig was proposed. Its membership is the last-seen one from now on (quorum.md 8.5). */
   seen(txn: Txn): void {
     if (txn.header.type === OpCode.reconfig) {
-      this.#emit({ type: "configSeen", text: configOf(txn) });
+      this.#effects.push({ type: "configSeen", text: configOf(txn) });
     }
   }
 
   activate(txn: Txn, leader: bigint): void {
     const { zxid } = txn.header;
-    this.#emit({ type: "configCommitted", text: configOf(txn), leader, zxid });
+    this.#effects.push({ type: "configCommitted", text: configOf(txn), leader, zxid });
   }
 
   propose(txn: Txn): void {
     this.#pending.push(txn);
     this.#oweAck(txn.header.zxid);
-    this.#emit({ type: "log", txn });
+    this.#effects.log(txn);
   }
 
   commit(zxid: Zxid): Txn | null {
@@ -146,13 +143,13 @@ export class LearnerTraffic {
 
   #inform(txn: Txn): void {
     this.#history.follow(txn.header.zxid);
-    if (this.#options.logs) this.#emit({ type: "log", txn });
+    if (this.#options.logs) this.#effects.log(txn);
     this.#apply(txn);
   }
 
   #apply(txn: Txn): void {
     this.#history.applied = txn.header.zxid;
-    this.#emit({ type: "commit", txn, isServing: true });
+    this.#effects.commit(txn, true);
   }
 
   /**
@@ -164,7 +161,7 @@ export class LearnerTraffic {
       const { first } = range;
       if (first > upTo) return;
       const last = minOf(range.last, upTo);
-      this.#emit({ type: "acks", run: { first, count: numberOf(last - first) + 1 } });
+      this.#effects.push({ type: "acks", run: { first, count: numberOf(last - first) + 1 } });
       if (last < range.last) range.first = last + 1n;
       else this.#unacked.shift();
     }
@@ -176,19 +173,18 @@ export class LearnerTraffic {
     else this.#unacked.push({ first: zxid, last: zxid });
   }
 
-  requested(event: LearnerEvent & { readonly type: "requested" }): void {
-    const { sessionId, cxid, op, body } = event;
-    if (op === OpCode.sync) this.#syncs += 1;
-    const authinfo = op === OpCode.createSession ? null : event.auth;
-    const packet = requestPacket({ sessionId, cxid, type: op }, body, authinfo);
-    this.#emit({ type: "packet", packet });
+  syncAsked(): void {
+    this.#syncs += 1;
   }
 
   revalidate(event: LearnerEvent & { readonly type: "revalidate" }): void {
-    this.#emit({ type: "packet", packet: revalidatePacket(event.sessionId, event.timeoutMs) });
+    this.#effects.push({
+      type: "packet",
+      packet: revalidatePacket(event.sessionId, event.timeoutMs),
+    });
   }
 
   #warn(text: string): void {
-    this.#emit({ type: "warn", text });
+    this.#effects.push({ type: "warn", text });
   }
 }

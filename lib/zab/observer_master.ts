@@ -176,7 +176,7 @@ export class ObserverMaster {
       case PacketType.REVALIDATE:
         return void effects.push(revalidationOf(link, packet));
       case PacketType.REQUEST:
-        return void effects.push({ type: "request", link, request: requestOf(packet) });
+        return effects.request(link, requestOf(packet));
       default:
         this.#state.warn(learner, `${packetName(packet.type)} is ignored`);
     }

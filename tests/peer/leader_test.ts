@@ -280,6 +280,29 @@ describe("a server that breaks the protocol on the quorum port", () => {
     assert.equal(stranger.isClosed, false);
   });
 
+  // Java's followers match answers to requests by their order.
+  for (const [which, size] of [["small", 10], ["large", 1_100_000]]) {
+    it(`gets the answer to a sync after the ${which} write that it sent before`, () => {
+      const harness = new Harness();
+      harness.write();
+      const stranger = harness.stranger();
+      served(stranger);
+      const ask = (type, length) =>
+        requestPacket({ sessionId: 1n, cxid: 1, type }, garbage(length, 0), null);
+      stranger.heard = [];
+      stranger.say(ask(OpCode.setData, 10), ask(OpCode.setData, size), ask(OpCode.sync, 4));
+      harness.run(1000);
+      // The leader asks with a PING whether the learner can read a large write.
+      for (let i = 0; i < 100; i++) {
+        stranger.say({ ...bare(PacketType.PING, 0n), data: garbage(0, 0) });
+      }
+      stranger.hears(/^SYNC/);
+      harness.run(1000);
+      const answers = stranger.heard.map((line) => line.split(" ")[0]);
+      assert.deepEqual(answers.filter((name) => name !== "PING"), ["INFORM", "INFORM", "SYNC"]);
+    });
+  }
+
   it("cannot keep a member out with a flood of half-open links", () => {
     const harness = new Harness();
     const { leader } = harness;

@@ -35,17 +35,17 @@ export const MUTANTS: readonly Mutant[] = [
     name: "a follower acknowledges before the flush",
     file: "zab/learner_traffic.ts",
     changes: [[
-      'this.#oweAck(txn.header.zxid);\n    this.#emit({ type: "log", txn });',
-      'this.#emit({ type: "log", txn });\n' +
-      '    this.#emit({ type: "acks", run: { first: txn.header.zxid, count: 1 } });',
+      "this.#oweAck(txn.header.zxid);\n    this.#effects.log(txn);",
+      "this.#effects.log(txn);\n" +
+      '    this.#effects.push({ type: "acks", run: { first: txn.header.zxid, count: 1 } });',
     ]],
   },
   {
     name: "a leader counts itself before the flush",
     file: "zab/leader_traffic.ts",
     changes: [[
-      'effects.push({ type: "propose", txn, to: followers });',
-      'effects.push({ type: "propose", txn, to: followers });\n' +
+      "effects.propose(txn, followers);",
+      "effects.propose(txn, followers);\n" +
       "    this.#broadcast.ack(this.#state.options.sid, txn.header.zxid);",
     ]],
   },
@@ -190,8 +190,8 @@ export const MUTANTS: readonly Mutant[] = [
     file: "zab/learner_traffic.ts",
     changes: [
       [
-        'this.#emit({ type: "log", txn });\n  }\n\n  commit(',
-        'this.#emit({ type: "log", txn });\n    this.#apply(txn);\n  }\n\n  commit(',
+        "this.#effects.log(txn);\n  }\n\n  commit(",
+        "this.#effects.log(txn);\n    this.#apply(txn);\n  }\n\n  commit(",
       ],
       ["    this.#pending.shift();\n    this.#apply(txn);", "    this.#pending.shift();"],
     ],
@@ -401,7 +401,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "an observer applies transactions without logging them",
     file: "zab/learner_traffic.ts",
-    changes: [['if (this.#options.logs) this.#emit({ type: "log", txn });', ""]],
+    changes: [["if (this.#options.logs) this.#effects.log(txn);", ""]],
   },
   {
     name: "trusted logs get no snapshot",

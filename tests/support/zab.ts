@@ -108,7 +108,7 @@ export class LearnerHarness {
   }
 
   step(event: LearnerEvent): string[] {
-    const lines = this.learner.step(event, at(this.now)).flatMap((effect) =>
+    const lines = this.learner.step(event, at(this.now)).flatMap(txnByTxn).flatMap((effect) =>
       effect.type === "acks" ? linesOfRun("", PacketType.ACK, effect.run) : this.#line(effect)
     );
     this.lines.push(...lines);
@@ -216,7 +216,7 @@ export class LeaderHarness {
 
   step(event: LeaderEvent): string[] {
     const lines: string[] = [];
-    const effects = [...this.leader.step(event, at(this.now))];
+    const effects = this.leader.step(event, at(this.now)).flatMap(txnByTxn);
     for (let effect = effects.shift(); effect !== undefined; effect = effects.shift()) {
       lines.push(...this.#lines(effect));
       const answer = this.#answer(effect);
@@ -231,7 +231,7 @@ export class LeaderHarness {
   }
 
   propose(txn: Txn, change: MembershipChange | null = null): string[] {
-    return this.step({ type: "proposed", txn, change });
+    return this.step({ type: "proposed", txns: [txn], change });
   }
 
   /** The packets sent to one link as lines, in order. */
@@ -245,6 +245,9 @@ export class LeaderHarness {
       this.log.push(effect.txn);
       this.lastProcessed = effect.txn.header.zxid;
       return null;
+    }
+    if (effect.type === "requests" && effect.requests[0].op === OpCode.sync) {
+      return { type: "syncAsked", link: effect.link };
     }
     if (!this.isQuick) return null;
     switch (effect.type) {
@@ -275,6 +278,11 @@ export class LeaderHarness {
   /** One line for each packet, also where an effect stands for several. */
   #lines(effect: LeaderEffect): string[] {
     if (effect.type === "commits") return linesOfRun(effect.link, PacketType.COMMIT, effect.run);
+    if (effect.type === "requests") {
+      return effect.requests.filter(({ op }) => op !== OpCode.sync).map(({ op, body }) =>
+        `request ${effect.link} op ${op} +${body.length}`
+      );
+    }
     if (effect.type !== "propose") return [this.#line(effect)];
     const { txn, to } = effect;
     const proposal = shown(txnPacket(PacketType.PROPOSAL, txn));
@@ -310,8 +318,6 @@ export class LeaderHarness {
       case "named":
       case "activate":
         return `${effect.type} ${effect.configText}`;
-      case "request":
-        return `request ${effect.link} op ${effect.request.op} +${effect.request.body.length}`;
       case "revalidate":
         return `revalidate ${effect.link} 0x${effect.sessionId.toString(16)} ${effect.timeoutMs}`;
       case "measured":
@@ -322,6 +328,9 @@ export class LeaderHarness {
     }
   }
 }
+
+/** Splits an effect with several txns into one for each, which has the field `txn`. */
+const txnByTxn = (effect) => effect.txns?.map((txn) => ({ ...effect, txn })) ?? [effect];
 
 function linesOfRun(link: number | "", type: PacketType, { first, count }: ZxidRun): string[] {
   return Array.from(

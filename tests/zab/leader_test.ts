@@ -752,12 +752,21 @@ describe("a leader that broadcasts", () => {
   it("resigns before the zxid counter overflows (quorum.md 7.7)", () => {
     const harness = serving();
     const traffic = new LeaderTraffic(new LeaderState(LEADER), zx(6, 0xfffffffd));
-    traffic.propose(txnAt(zx(6, 0xfffffffe)));
+    traffic.propose([txnAt(zx(6, 0xfffffffe))], null);
     assert.equal(traffic.isExhausted, true);
     assert.equal(harness.leader.traffic.isExhausted, false);
     const state = new LeaderState(LEADER);
-    new LeaderTraffic(state, zx(6, 0xfffffffe)).propose(txnAt(zx(6, 0xffffffff)));
+    new LeaderTraffic(state, zx(6, 0xfffffffe)).propose([txnAt(zx(6, 0xffffffff))], null);
     assert.deepEqual(state.effects.take().map((effect) => effect.type), ["resign"]);
+  });
+
+  it("proposes the txns of a batch that fit into its epoch, and resigns once", () => {
+    const state = new LeaderState({ ...LEADER, counterMax: 2n });
+    const txns = [1, 2, 3, 4].map((counter) => txnAt(zx(6, counter)));
+    new LeaderTraffic(state, zx(6, 0)).propose(txns, null);
+    const [proposed, ...rest] = state.effects.take();
+    assert.deepEqual(proposed.txns, txns.slice(0, 2));
+    assert.deepEqual(rest.map((effect) => effect.type), ["resign"]);
   });
 });
 
@@ -769,9 +778,9 @@ describe("a leader that serves learners", () => {
     const packet = requestPacket({ sessionId: 0x99n, cxid: 4, type: 1 }, body, auth);
     const effects = harness.leader.step({ type: "packet", link: 2, packet }, { mono: 0, wall: 0 });
     assert.deepEqual(effects, [{
-      type: "request",
+      type: "requests",
       link: 2,
-      request: { sessionId: 0x99n, cxid: 4, op: 1, body, auth },
+      requests: [{ sessionId: 0x99n, cxid: 4, op: 1, body, auth }],
     }]);
     assert.match(harness.hear(2, { ...packet, data: new Uint8Array(15) })[0] ?? "", /^drop 2/);
     const other = serving();
@@ -1038,6 +1047,16 @@ describe("a leader that commits a reconfig", () => {
     assert.equal(harness.lines.includes("2> COMMITANDACTIVATE 0x600000001 +8"), true);
     harness.hear(2, ACK(zx(6, 2)));
     harness.hear(3, ACK(zx(6, 2)));
+    assert.deepEqual(harness.committed, [zx(6, 1)]);
+  });
+
+  it("needs the new quorum only from the reconfig on, when txns are proposed together", () => {
+    const harness = serving();
+    const reconfig = txnAt(zx(6, 2), OpCode.reconfig, "version=600000002");
+    const txns = [txnAt(zx(6, 1)), reconfig, txnAt(zx(6, 3))];
+    harness.step({ type: "proposed", txns, change: changeTo(2, 3, 4) });
+    durable(harness, zx(6, 3));
+    harness.hear(2, ...txns.map(({ header }) => ACK(header.zxid)));
     assert.deepEqual(harness.committed, [zx(6, 1)]);
   });
 

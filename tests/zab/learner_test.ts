@@ -392,49 +392,10 @@ describe("a follower", () => {
     assert.deepEqual(harness.hear(PING, PING), ["pong 0x600000000", "pong 0x600000000"]);
   });
 
-  it("forwards a request with its session and cxid unchanged (H-F14, H-F16, H-L21)", () => {
-    const harness = serving();
-    const auth = [{ scheme: "digest", id: "u:h" }];
-    const body = new Uint8Array([1, 2, 3]);
-    const event = { type: "requested", sessionId: 0x1234n, cxid: 9, op: 5, body, auth } as const;
-    const [effect] = harness.learner.step(event, { mono: 0, wall: 0 });
-    assert.equal(effect?.type, "packet");
-    if (effect?.type !== "packet") return;
-    const { data, ...rest } = effect.packet;
-    assert.deepEqual(rest, { type: PacketType.REQUEST, zxid: -1n, authinfo: auth });
-    assert.deepEqual(
-      [...(data ?? [])],
-      [0, 0, 0, 0, 0, 0, 0x12, 0x34, 0, 0, 0, 9, 0, 0, 0, 5, 1, 2, 3],
-    );
-  });
-
-  it("forwards createSession without auth ids", () => {
-    const harness = serving();
-    const effects = harness.learner.step({
-      type: "requested",
-      sessionId: 1n,
-      cxid: 0,
-      op: OpCode.createSession,
-      body: new Uint8Array(4),
-      auth: [{ scheme: "ip", id: "::1" }],
-    }, { mono: 0, wall: 0 });
-    const [effect] = effects;
-    assert.equal(effect?.type === "packet" ? effect.packet.authinfo : "none", null);
-  });
-
   it("answers syncs in order, and ignores a SYNC that it did not ask for (H-L27)", () => {
     const harness = serving();
-    const body = new Uint8Array(0);
-    const sync = {
-      type: "requested",
-      sessionId: 1n,
-      cxid: 1,
-      op: OpCode.sync,
-      body,
-      auth: [],
-    } as const;
-    harness.step(sync);
-    harness.step(sync);
+    harness.step({ type: "syncAsked" });
+    harness.step({ type: "syncAsked" });
     const SYNC = bare(PacketType.SYNC, 0n);
     assert.deepEqual(harness.hear(SYNC, SYNC), ["synced", "synced"]);
     assert.match(harness.hear(SYNC)[0] ?? "", /^warn/);
@@ -601,6 +562,24 @@ describe("a run of COMMITs", () => {
       assert.match(lines.join(), expected);
       assert.deepEqual(lines, single.hear(...packets));
       assert.equal(run.learner.pendingCount, single.learner.pendingCount);
+    });
+  }
+});
+
+describe("a batch of packets", () => {
+  const batchOf = (packetOf, ...counters) => counters.map((counter) => packetOf(zx(6, counter)));
+  const observing = () => serving({ isObserver: true });
+  const cases = [
+    ["is logged", serving, batchOf(P, 1, 2, 3), /^log \w+1,log \w+2,log \w+3$/],
+    ["ends the role at a gap", serving, batchOf(P, 1, 3, 4), /^log \w+1,leave [^,]+$/],
+    ["is applied by an observer", observing, batchOf(INFORM, 1, 2), /commit \w+1,log \w+2,commit/],
+    ["ends the role before a sync", accepted, batchOf(P, 1, 2), /^leave /],
+  ];
+  for (const [claim, prepare, packets, expected] of cases) {
+    it(`${claim}, as its single packets do`, () => {
+      const lines = prepare().step({ type: "batch", packets });
+      assert.match(lines.join(), expected);
+      assert.deepEqual(lines, prepare().hear(...packets));
     });
   }
 });

@@ -12,9 +12,11 @@ import type { QuorumPacket } from "../../records/quorum.ts";
 import { writeQuorumPacket } from "../../records/quorum.ts";
 import { TreeLoader } from "../../tree/loader.ts";
 import type { Tree, TreeOptions } from "../../tree/tree.ts";
-import { PacketType } from "../../txn/opcodes.ts";
+import { OpCode, PacketType } from "../../txn/opcodes.ts";
+import type { Txn } from "../../txn/txn.ts";
 import { PacketReader, type SnapshotPart } from "../../wire/learner.ts";
-import { writeBare, writeBareRun } from "../../wire/payloads.ts";
+import { writeBare, writeBareRun, writeForwarded, writeTxnPacket } from "../../wire/payloads.ts";
+import type { ForwardedRequest } from "../../zab/leader_events.ts";
 import { lastOf, type ZxidRun } from "../../zab/packets.ts";
 
 /** With more unsent bytes than this, the other side reads too slowly, and the link is closed. */
@@ -32,6 +34,8 @@ export interface PacketHandler {
   acks?(run: ZxidRun): void;
   /** The same for COMMITs. */
   commits?(run: ZxidRun): void;
+  /** The same for PROPOSALs, INFORMs and REQUESTs, which may be mixed. */
+  batch?(packets: readonly QuorumPacket[]): void;
   /** Bytes arrived, or the link is no longer held: packets may follow now. */
   heard(): void;
   /** Everything written has left, after a write had to wait. */
@@ -144,6 +148,22 @@ export class PacketLink {
     }
   }
 
+  /** Sends a PROPOSAL for each txn. There is at least one. */
+  sendProposals(txns: readonly Txn[]): void {
+    this.counts.sent += txns.length;
+    this.counts.lastZxid = txns[txns.length - 1].header.zxid;
+    for (const { header, bytes } of txns) {
+      writeTxnPacket(this.out, PacketType.PROPOSAL, header.zxid, bytes);
+    }
+  }
+
+  /** Forwards a client's request. Session id and cxid are unchanged (H-L21). */
+  sendRequest({ sessionId, cxid, op, body, auth }: ForwardedRequest): void {
+    this.counts.sent += 1;
+    const authinfo = op === OpCode.createSession ? null : auth;
+    writeForwarded(this.out, { sessionId, cxid, type: op }, body, authinfo);
+  }
+
   /** Sends a packet without data for each zxid. */
   sendRun(type: PacketType, run: ZxidRun): void {
     this.counts.sent += run.count;
@@ -217,12 +237,31 @@ export class PacketLink {
       this.#handBare(type, longOf(reader.hi, reader.lo));
       return true;
     }
-    const packet = reader.next();
+    const handler = this.#handler;
+    const packet = this.#take();
     if (packet === null) return false;
+    if (handler.batch === undefined || !isBatched(packet.type)) handler.packet(packet);
+    else handler.batch(this.#batchFrom(packet));
+    return true;
+  }
+
+  #take(): QuorumPacket | null {
+    const packet = this.#reader.next();
+    if (packet === null) return null;
     this.counts.received += 1;
     if (packet.type === PacketType.REQUEST) this.counts.requests += 1;
-    this.#handler.packet(packet);
-    return true;
+    return packet;
+  }
+
+  #batchFrom(first: QuorumPacket): QuorumPacket[] {
+    const { queue } = this.#reader;
+    const packets = [first];
+    while (queue.size >= 4 && isBatched(queue.intAt(0))) {
+      const packet = this.#take();
+      if (packet === null) break;
+      packets.push(packet);
+    }
+    return packets;
   }
 
   #handBare(type: number, zxid: Zxid): void {
@@ -267,3 +306,7 @@ export class PacketLink {
     this.#handler.closed(why);
   }
 }
+
+/** These packets never change how the bytes after them are read. */
+const isBatched = (type: number): boolean =>
+  type === PacketType.PROPOSAL || type === PacketType.REQUEST || type === PacketType.INFORM;

@@ -23,6 +23,7 @@ export interface LearnerMeters {
 
 export class ConnectedLearner implements Owner {
   readonly name: string;
+  readonly link: number;
   readonly packets: PacketLink;
   /** Wall-clock ms at which it connected. */
   readonly established: number;
@@ -38,7 +39,8 @@ export class ConnectedLearner implements Owner {
   #taken = 0;
   #hadBacklog = false;
 
-  constructor(packets: PacketLink, established: number) {
+  constructor(link: number, packets: PacketLink, established: number) {
+    this.link = link;
     this.packets = packets;
     this.established = established;
     this.name = `learner ${packets.remote}`;

@@ -17,6 +17,7 @@ import { Sizes, type Tally } from "../../server/stats.ts";
 import { OpCode, PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
 import type { CatchUpPlan } from "../../zab/catch_up.ts";
+import type { MembershipChange } from "../../zab/changeover.ts";
 import { Leader } from "../../zab/leader.ts";
 import type {
   ForwardedRequest,
@@ -25,14 +26,14 @@ import type {
   LeaderOptions,
   LearnerView,
 } from "../../zab/leader_events.ts";
-import { configOf, lastOf, txnPacket, type ZxidRun } from "../../zab/packets.ts";
+import { configOf, lastOf, type ZxidRun } from "../../zab/packets.ts";
 import { listenAtAny } from "../links/listen_any.ts";
 import { ConnectedLearner, type LearnerMeters, leastWanted } from "./connected_learner.ts";
 import { LargeWrites } from "./large_writes.ts";
 import { LearnerSyncs } from "./learner_syncs.ts";
 import { MachineLoop } from "../machine_loop.ts";
 import { PacketLink } from "../links/packet_link.ts";
-import { AckSample, addAge, OwnAcks } from "./own_acks.ts";
+import { AckSample, addAges, OwnAcks } from "./own_acks.ts";
 import { type MemberContext, type Role, type RoleContext, saveEpoch } from "./role.ts";
 
 /** What the leader's machine must know beyond what is on disk, and the options of the links. */
@@ -246,16 +247,34 @@ export class LeaderRole implements Role, Backend {
   // ---- what our own clients ask (Backend) -------------------------------------------------------
 
   submit(request: Request, now: Instant = this.#now()): void {
-    const serving = this.#serving;
-    if (serving === null || !this.#loop.isRunning) return;
-    if (this.#change !== null) return this.#change.hold(request);
-    const room = this.#large.roomFor(request, this.#measure);
-    if (room === null) return;
-    const txn = serving.prepare.prepare(request, now, room);
-    const change = txn.header.type === OpCode.reconfig
-      ? this.#member.reconfigProposed(configOf(txn))
-      : null;
-    this.#step({ type: "proposed", txn, change }, now);
+    this.#order([request], now);
+  }
+
+  /** Makes txns of the requests. Consecutive ones are proposed in one step. */
+  #order(requests: readonly Request[], now: Instant): void {
+    let txns: Txn[] = [];
+    let change: MembershipChange | null = null;
+    for (const request of requests) {
+      const serving = this.#serving;
+      if (serving === null || !this.#loop.isRunning) return;
+      if (this.#change !== null) {
+        this.#change.hold(request);
+        continue;
+      }
+      const room = this.#large.roomFor(request, this.#measure);
+      if (room === null) continue;
+      if (request.op === OpCode.sync && request.owner instanceof ConnectedLearner) {
+        if (txns.length > 0) this.#step({ type: "proposed", txns, change }, now);
+        txns = [];
+        this.#step({ type: "syncAsked", link: request.owner.link }, now);
+        continue;
+      }
+      const txn = serving.prepare.prepare(request, now, room);
+      txns.push(txn);
+      if (txn.header.type !== OpCode.reconfig) continue;
+      change = this.#member.reconfigProposed(configOf(txn)); // another one is refused from now on
+    }
+    if (txns.length > 0) this.#step({ type: "proposed", txns, change }, now);
   }
 
   readonly #measure = (size: number): void => this.#step({ type: "measure", size });
@@ -284,6 +303,7 @@ export class LeaderRole implements Role, Backend {
         if (packet.type === PacketType.ACK) this.#countAcks(link, packet.zxid, packet.zxid);
         this.#step({ type: "packet", link, packet }, this.#heardAt);
       },
+      batch: (packets) => this.#step({ type: "batch", link, packets }, this.#heardAt),
       acks: (run) => {
         this.#countAcks(link, run.first, lastOf(run));
         this.#step({ type: "acks", link, run }, this.#heardAt);
@@ -294,7 +314,7 @@ export class LeaderRole implements Role, Backend {
       },
       closed: (why) => this.#lost(link, why),
     });
-    this.#learners.set(link, new ConnectedLearner(packets, this.#now().wall));
+    this.#learners.set(link, new ConnectedLearner(link, packets, this.#now().wall));
     this.#step({ type: "linked", link, remote: packets.remote });
     packets.attach();
   }
@@ -378,18 +398,17 @@ export class LeaderRole implements Role, Backend {
       case "packet":
         return this.#learners.get(effect.link)?.packets.send(effect.packet);
       case "propose":
-        return this.#propose(effect.txn, effect.to);
+        return this.#propose(effect.txns, effect.to);
       case "commits":
         return this.#sendCommits(effect.link, effect.run);
       case "commit":
-        return this.#commit(effect.txn, effect.designated);
+        return this.#commit(effect.txns, effect.designated);
       case "measured":
-        for (const request of this.#large.measured()) this.submit(request);
-        return;
+        return this.#order(this.#large.measured(), this.#now());
       case "synced":
         return this.#serving?.server.synced();
-      case "request":
-        return this.#request(effect.link, effect.request);
+      case "requests":
+        return this.#requests(effect.link, effect.requests);
       case "touch":
         for (const { sessionId, timeout } of effect.sessions) {
           this.#serving?.tracker.touch(sessionId, timeout, this.#now().mono);
@@ -500,13 +519,16 @@ export class LeaderRole implements Role, Backend {
     }
   }
 
-  #propose(txn: Txn, to: readonly { readonly link: number }[]): void {
-    const packet = txnPacket(PacketType.PROPOSAL, txn);
-    for (const { link } of to) this.#learners.get(link)?.packets.send(packet);
-    this.#proposals.add(1);
-    this.proposalSizes.add(txn.bytes.length);
-    this.#ownAcks.logged(txn);
-    this.#context.replica.store.append(txn);
+  #propose(txns: readonly Txn[], to: readonly { readonly link: number }[]): void {
+    const { store } = this.#context.replica;
+    for (const { link } of to) this.#learners.get(link)?.packets.sendProposals(txns);
+    this.#proposals.add(txns.length);
+    this.#ownAcks.logged(txns);
+    for (const txn of txns) {
+      if (!this.#loop.isRunning) return;
+      this.proposalSizes.add(txn.bytes.length);
+      store.append(txn);
+    }
   }
 
   /** A long run is sent at once, so that the follower applies it while the leader does. */
@@ -516,17 +538,21 @@ export class LeaderRole implements Role, Backend {
     if (run.count >= LONG_RUN) learner?.flush(this.#clock);
   }
 
-  #commit(txn: Txn, designated: Sid | null): void {
+  #commit(txns: readonly Txn[], designated: Sid | null): void {
     const { replica } = this.#context;
     const serving = this.#serving;
     assert(serving !== null, "only a serving leader commits");
-    this.#commits.add(1);
+    this.#commits.add(txns.length);
     const { now } = this.#loop;
-    addAge(this.#quorumLatency, txn, now.wall);
-    replica.commit(txn, serving.server, now);
-    serving.prepare.applied(txn.header.zxid);
+    addAges(this.#quorumLatency, txns, now.wall);
+    for (const txn of txns) {
+      if (!this.#loop.isRunning) return;
+      replica.commit(txn, serving.server, now);
+    }
+    const last = txns[txns.length - 1];
+    serving.prepare.applied(last.header.zxid);
     this.#change?.look();
-    if (designated !== null) this.#activate(configOf(txn), designated, txn.header.zxid);
+    if (designated !== null) this.#activate(configOf(last), designated, last.header.zxid);
   }
 
   /**
@@ -538,11 +564,14 @@ export class LeaderRole implements Role, Backend {
     this.#isHandingOver = false;
   }
 
-  #request(link: number, request: ForwardedRequest): void {
-    const learner = this.#learners.get(link);
-    if (learner === undefined) return;
-    const { sessionId, cxid, op, body, auth } = request;
-    this.submit({ sessionId, cxid, op, body, auth, owner: learner }, this.#loop.now);
+  #requests(link: number, forwarded: readonly ForwardedRequest[]): void {
+    const owner = this.#learners.get(link);
+    if (owner === undefined) return;
+    const requests: Request[] = [];
+    for (const { sessionId, cxid, op, body, auth } of forwarded) {
+      requests.push({ sessionId, cxid, op, body, auth, owner });
+    }
+    this.#order(requests, this.#loop.now);
   }
 
   /** If the session is alive, the server that asks owns it from now on (quorum.md 7.10). */

@@ -24,7 +24,7 @@ import { MachineLoop } from "../machine_loop.ts";
 import { PacketLink } from "../links/packet_link.ts";
 import type { LeaderRoleOptions } from "./leader.ts";
 import { ObserverPort } from "./observer_port.ts";
-import { addAge, OwnAcks } from "./own_acks.ts";
+import { addAges, OwnAcks } from "./own_acks.ts";
 import { type MemberContext, type Role, type RoleContext, saveEpoch } from "./role.ts";
 
 export interface LearnerRoleOptions {
@@ -200,18 +200,22 @@ export class LearnerRole implements Role, Backend {
 
   // ---- what the server asks (Backend) -----------------------------------------------------------
 
-  submit(request: Request, now?: Instant): void {
-    this.#forward(request, null, now);
+  submit(request: Request): void {
+    this.#forward(request, null);
   }
 
   /** `observer`: the link on which the request arrived; null for our own clients. */
-  #forward(request: ForwardedRequest, observer: number | null, now?: Instant): void {
-    const { sessionId, cxid, op, body, auth } = request;
+  #forward(request: ForwardedRequest, observer: number | null): void {
+    if (!this.#loop.isRunning) return;
+    const { op, body } = request;
     if (body.length >= PACKET_BUFFER_LEAST) {
       this.#large = { bytes: body.length, at: this.#now().mono };
     }
-    if (op === OpCode.sync) this.#syncs.push(observer);
-    this.#step({ type: "requested", sessionId, cxid, op, body, auth }, now);
+    this.#wire?.sendRequest(request);
+    this.#context.busy();
+    if (op !== OpCode.sync) return;
+    this.#syncs.push(observer);
+    this.#step({ type: "syncAsked" });
   }
 
   revalidate(sessionId: SessionId, timeoutMs: number): void {
@@ -272,6 +276,7 @@ export class LearnerRole implements Role, Backend {
         this.#context.heardMember();
       },
       packet: (packet) => this.#step({ type: "packet", packet }, this.#heardAt),
+      batch: (packets) => this.#step({ type: "batch", packets }, this.#heardAt),
       commits: (run) => this.#step({ type: "commits", run }, this.#heardAt),
       drained: () => {},
       closed: (why) => this.stop(`the link to server ${this.#options.leader} is gone: ${why}`),
@@ -299,10 +304,9 @@ export class LearnerRole implements Role, Backend {
       case "packet":
         return this.#wire?.send(effect.packet);
       case "log":
-        this.#countProposal(effect.txn);
-        return replica.store.append(effect.txn);
+        return this.#log(effect.txns);
       case "commit":
-        return this.#commit(effect.txn, effect.isServing);
+        return this.#commit(effect.txns, effect.isServing);
       case "acks":
         return this.#wire?.sendRun(PacketType.ACK, effect.run);
       case "pong":
@@ -373,19 +377,29 @@ export class LearnerRole implements Role, Backend {
     return this.#learner.syncMode === "diff" ? replica.missesDigest : replica.isWrong;
   }
 
-  #countProposal(txn: Txn): void {
-    this.#proposals.add(1);
-    if (this.#server === null || this.#ownAcks === null) return; // a sync brings old txns
-    addAge(this.#proposalLatency, txn, this.#heardAt.wall);
-    this.#ownAcks.logged(txn);
+  #log(txns: readonly Txn[]): void {
+    const { store } = this.#context.replica;
+    this.#proposals.add(txns.length);
+    if (this.#server !== null && this.#ownAcks !== null) { // a sync brings old txns
+      addAges(this.#proposalLatency, txns, this.#heardAt.wall);
+      this.#ownAcks.logged(txns);
+    }
+    for (const txn of txns) {
+      if (!this.#loop.isRunning) return;
+      store.append(txn);
+    }
   }
 
-  #commit(txn: Txn, isServing: boolean): void {
-    this.#commits.add(1);
-    if (isServing) addAge(this.#commitLatency, txn, this.#heardAt.wall);
-    this.#context.replica.commit(txn, isServing ? this.#server : null, this.#loop.now);
-    if (txn.header.type === OpCode.reconfig) this.#reconfig = txn;
-    else this.observers?.committed(txn, null);
+  #commit(txns: readonly Txn[], isServing: boolean): void {
+    const { replica } = this.#context;
+    this.#commits.add(txns.length);
+    if (isServing) addAges(this.#commitLatency, txns, this.#heardAt.wall);
+    for (const txn of txns) {
+      if (!this.#loop.isRunning) return;
+      replica.commit(txn, isServing ? this.#server : null, this.#loop.now);
+      if (txn.header.type === OpCode.reconfig) this.#reconfig = txn;
+      else this.observers?.committed(txn, null);
+    }
   }
 
   /** Sessions that were used here and at our observers since the last PING. */

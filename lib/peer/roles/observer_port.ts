@@ -185,7 +185,7 @@ export class ObserverPort {
         this.#step({ type: "unlinked", link });
       },
     });
-    this.#observers.set(link, new ConnectedLearner(packets, this.#now().wall));
+    this.#observers.set(link, new ConnectedLearner(link, packets, this.#now().wall));
     this.#step({ type: "linked", link, remote: packets.remote });
     packets.attach();
   }
@@ -217,8 +217,9 @@ export class ObserverPort {
     switch (effect.type) {
       case "packet":
         return this.#observers.get(effect.link)?.packets.send(effect.packet);
-      case "request":
-        return this.#upstream.request(effect.link, effect.request);
+      case "requests":
+        for (const request of effect.requests) this.#upstream.request(effect.link, request);
+        return;
       case "touch":
         for (const { sessionId, timeout } of effect.sessions) {
           this.#touched.set(sessionId, timeout);

@@ -10,15 +10,19 @@ import type { Tally } from "../../server/stats.ts";
 import type { Txn } from "../../txn/txn.ts";
 import type { RoleContext } from "./role.ts";
 
-/**
- * Adds the time since a txn was created. It is negative if the clocks differ, and then not counted.
- */
-export function addAge(tally: Tally, txn: Txn, wall: Millis): void {
-  addSince(tally, numberOf(txn.header.time), wall);
+/** Adds the time since each txn was created. Neighbours mostly have the same, and are added once. */
+export function addAges(tally: Tally, txns: readonly Txn[], wall: Millis): void {
+  for (let start = 0, end = 0; start < txns.length; start = end) {
+    const { time } = txns[start].header;
+    do end += 1; while (end < txns.length && txns[end].header.time === time);
+    addSince(tally, time, wall, end - start);
+  }
 }
 
-function addSince(tally: Tally, time: Millis, wall: Millis): void {
-  if (wall >= time) tally.add(wall - time);
+/** The age is negative if the clocks differ, and then not counted. */
+function addSince(tally: Tally, time: bigint, wall: Millis, times: number): void {
+  const age = wall - numberOf(time);
+  if (age >= 0) tally.add(age, times);
 }
 
 /**
@@ -46,7 +50,7 @@ export class AckSample {
 
   /** `time` is that of the txn. */
   add(time: bigint, wall: Millis): void {
-    addSince(this.#latency, numberOf(time), wall);
+    addSince(this.#latency, time, wall, 1);
   }
 }
 
@@ -68,18 +72,19 @@ export class OwnAcks {
     this.#sampled = sampled;
   }
 
-  logged({ header: { zxid, time } }: Txn): void {
-    const run = this.#unflushed.last();
-    if (run !== undefined && run.time === time && zxid === run.last + 1n) run.last = zxid;
-    else this.#unflushed.push({ time, first: zxid, last: zxid });
+  logged(txns: readonly Txn[]): void {
+    let run = this.#unflushed.last();
+    for (const { header: { zxid, time } } of txns) {
+      if (run !== undefined && run.time === time && zxid === run.last + 1n) run.last = zxid;
+      else this.#unflushed.push(run = { time, first: zxid, last: zxid });
+    }
   }
 
   durable(upTo: Zxid, wall: Millis): void {
     for (let run = this.#unflushed.first(); run !== undefined; run = this.#unflushed.first()) {
       const last = minOf(run.last, upTo);
       if (last < run.first) return;
-      const time = numberOf(run.time);
-      for (let i = numberOf(last - run.first); i >= 0; i--) addSince(this.#latency, time, wall);
+      addSince(this.#latency, run.time, wall, numberOf(last - run.first) + 1);
       for (const _ of this.#sampled?.within(run.first, last) ?? []) {
         this.#sampled?.add(run.time, wall);
       }
