@@ -250,18 +250,14 @@ export class LeaderRole implements Role, Backend {
     this.#order([request], now);
   }
 
-  /** Makes txns of the requests. Consecutive ones are proposed in one step. */
+  /** Makes txns of the writes, and proposes them together. A sync keeps its place among them. */
   #order(requests: readonly Request[], now: Instant): void {
     let txns: Txn[] = [];
     let change: MembershipChange | null = null;
     for (const request of requests) {
       const serving = this.#serving;
       if (serving === null || !this.#loop.isRunning) return;
-      if (this.#change !== null) {
-        this.#change.hold(request);
-        continue;
-      }
-      const room = this.#large.roomFor(request, this.#measure);
+      const room = this.#admit(request);
       if (room === null) continue;
       if (request.op === OpCode.sync && request.owner instanceof ConnectedLearner) {
         if (txns.length > 0) this.#step({ type: "proposed", txns, change }, now);
@@ -271,10 +267,18 @@ export class LeaderRole implements Role, Backend {
       }
       const txn = serving.prepare.prepare(request, now, room);
       txns.push(txn);
-      if (txn.header.type !== OpCode.reconfig) continue;
-      change = this.#member.reconfigProposed(configOf(txn)); // another one is refused from now on
+      if (txn.header.type === OpCode.reconfig) {
+        change = this.#member.reconfigProposed(configOf(txn)); // another one is refused from now on
+      }
     }
     if (txns.length > 0) this.#step({ type: "proposed", txns, change }, now);
+  }
+
+  /** Null when the request must wait; else the size limit of its txn, if it is not the usual one. */
+  #admit(request: Request): number | undefined | null {
+    if (this.#change === null) return this.#large.roomFor(request, this.#measure);
+    this.#change.hold(request);
+    return null;
   }
 
   readonly #measure = (size: number): void => this.#step({ type: "measure", size });
