@@ -86,6 +86,8 @@ export class LeaderRole implements Role, Backend {
   #nextLink = 1;
   #serving: Serving | null = null;
   #change: TreeChange | null = null;
+  /** Requests of this server, which are ordered together at the end of the turn. */
+  readonly #submitted: Request[] = [];
   readonly #large: LargeWrites;
   readonly #proposals: Tally;
   readonly #commits: Tally;
@@ -94,6 +96,8 @@ export class LeaderRole implements Role, Backend {
   readonly #revalidations: Tally;
   /** When the current chunk arrived: the clock is read once for all its packets. */
   #heardAt: Instant;
+  /** What a step causes now is still sent and flushed in this turn, so it needs no other. */
+  #isEndingTurn = false;
   #isHandingOver = false;
   #isOver = false;
 
@@ -135,7 +139,9 @@ export class LeaderRole implements Role, Backend {
         this.#step({ type: "time" });
         if (this.#loop.isRunning) this.#syncs.check();
       },
-      busy: () => context.busy(),
+      busy: () => {
+        if (!this.#isEndingTurn) context.busy();
+      },
       failed: (fault) => this.#failed(fault),
     });
   }
@@ -219,6 +225,9 @@ export class LeaderRole implements Role, Backend {
   }
 
   flushTurn(): void {
+    this.#isEndingTurn = true;
+    this.#orderSubmitted();
+    this.#isEndingTurn = false;
     for (const [link, learner] of this.#learners) {
       if (learner.stream === null) learner.flush(this.#clock);
       else this.#syncs.send(link, learner, learner.stream);
@@ -246,8 +255,13 @@ export class LeaderRole implements Role, Backend {
 
   // ---- what our own clients ask (Backend) -------------------------------------------------------
 
-  submit(request: Request, now: Instant = this.#now()): void {
-    this.#order([request], now);
+  submit(request: Request): void {
+    this.#submitted.push(request);
+    this.#context.busy();
+  }
+
+  #orderSubmitted(): void {
+    if (this.#submitted.length > 0) this.#order(this.#submitted.splice(0), this.#now());
   }
 
   /** Makes txns of the writes, and proposes them together. A sync keeps its place among them. */
@@ -288,6 +302,7 @@ export class LeaderRole implements Role, Backend {
   }
 
   sync(): void {
+    this.#orderSubmitted();
     this.#step({ type: "syncAsked" });
   }
 
@@ -505,7 +520,7 @@ export class LeaderRole implements Role, Backend {
         this.#change = null;
         if (!this.#loop.isRunning) return;
         this.#open(this.#leader.epoch, traffic.lastProposed + 1n);
-        for (const request of waited) this.submit(request);
+        this.#order(waited, this.#now());
       });
     });
   }
