@@ -238,7 +238,7 @@ export class NodeStore {
     nodes.remove(node, this.#sumOf(node));
   }
 
-  /** The checksum of a node's path. For one child after another, it reads only their names. */
+  /** The checksum of a node's path. The parent's part is computed once for siblings. */
   #sumOf(node: Znode): number {
     const { nodes } = this;
     const parent = nodes.parent(node);

@@ -33,7 +33,7 @@ export class Broadcast {
   readonly #votes = new Deque<Votes>();
   #lastProposed: Zxid;
   #lastCommitted: Zxid;
-  /** The votes of a new proposal. */
+  /** The votes without acks, which all new proposals share. */
   #none: Votes | null = null;
 
   /** `base`: the zxid before the first proposal, (epoch, 0). */
@@ -118,7 +118,7 @@ export class Broadcast {
     return { txn, acks };
   }
 
-  /** Replaces the votes from `start` to before `end`. Neighbours that shared theirs still do. */
+  /** Replaces the votes from `start` to before `end`. Equal neighbours share the result. */
   #change(start: number, end: number, change: (votes: Votes) => Votes): void {
     for (let i = start; i < end;) {
       const before = this.#votesAt(i);

@@ -102,8 +102,8 @@ export type LeaderEvent =
     readonly valid: boolean;
   }
   /**
-   * A client requests a sync. A learner gets SYNC; without a `link`, the client is ours and `synced`
-   * answers. Answers have the order of the requests.
+   * A client requests a sync. With a `link`, that learner gets SYNC. Without one, the client is
+   * ours, and `synced` answers. Answers have the order of the requests.
    */
   | { readonly type: "syncAsked"; readonly link?: LinkId }
   /** Ask all learners whether they can read packets with this much data. `measured` answers. */

@@ -292,7 +292,7 @@ describe("a server that breaks the protocol on the quorum port", () => {
       stranger.heard = [];
       stranger.say(ask(OpCode.setData, 10), ask(OpCode.setData, size), ask(OpCode.sync, 4));
       harness.run(1000);
-      // The leader asks with a PING whether the learner can read a large write.
+      // A large write waits until the learner has answered all PINGs. These answers are enough.
       for (let i = 0; i < 100; i++) {
         stranger.say({ ...bare(PacketType.PING, 0n), data: garbage(0, 0) });
       }

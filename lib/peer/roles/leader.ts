@@ -96,7 +96,7 @@ export class LeaderRole implements Role, Backend {
   readonly #revalidations: Tally;
   /** When the current chunk arrived: the clock is read once for all its packets. */
   #heardAt: Instant;
-  /** What a step causes now is still sent and flushed in this turn, so it needs no other. */
+  /** True while the end of a turn orders requests. Their txns need no further turn. */
   #isEndingTurn = false;
   #isHandingOver = false;
   #isOver = false;

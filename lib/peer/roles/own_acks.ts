@@ -10,7 +10,7 @@ import type { Tally } from "../../server/stats.ts";
 import type { Txn } from "../../txn/txn.ts";
 import type { RoleContext } from "./role.ts";
 
-/** Adds the time since each txn was created. Neighbours mostly have the same, and are added once. */
+/** Adds the age of each txn. Consecutive txns of the same millisecond need only one call. */
 export function addAges(tally: Tally, txns: readonly Txn[], wall: Millis): void {
   for (let start = 0, end = 0; start < txns.length; start = end) {
     const { time } = txns[start].header;
