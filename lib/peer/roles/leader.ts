@@ -228,6 +228,7 @@ export class LeaderRole implements Role, Backend {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#loop.stop();
+    this.#ordering.close();
     for (const listener of this.#listeners) listener.close();
     for (const learner of this.#learners.values()) {
       learner.cancelSync();

@@ -21,7 +21,7 @@ export class Ordering {
   readonly #loop: MachineLoop<LeaderEvent, LeaderEffect>;
   readonly #member: MemberContext;
   readonly #large: LargeWrites;
-  /** Null until the leader serves. */
+  /** Null unless the leader serves. */
   #prepare: Prepare | null = null;
   #change: TreeChange | null = null;
   /** Requests of this server, which are ordered together at the end of the turn. */
@@ -49,6 +49,11 @@ export class Ordering {
   /** From now on, `prepare` makes the txns. */
   open(prepare: Prepare): void {
     this.#prepare = prepare;
+  }
+
+  /** The role has ended: nothing more is ordered. */
+  close(): void {
+    this.#prepare = null;
   }
 
   /** Requests wait in `change` until {@link resume}. */
@@ -88,7 +93,8 @@ export class Ordering {
     let txns: Txn[] = [];
     let change: MembershipChange | null = null;
     for (const request of requests) {
-      if (this.#prepare === null || !loop.isRunning) return;
+      const prepare = this.#prepare;
+      if (prepare === null) return;
       const room = this.#admit(request);
       if (room === null) continue;
       const learner = request.owner instanceof ConnectedLearner ? request.owner : null;
@@ -98,7 +104,7 @@ export class Ordering {
         loop.step({ type: "syncAsked", link: learner.link }, now);
         continue;
       }
-      const txn = this.#prepare.prepare(request, now, room);
+      const txn = prepare.prepare(request, now, room);
       txns.push(txn);
       if (learner !== null) learner.lastRequested = txn.header.zxid;
       if (txn.header.type === OpCode.reconfig) {
