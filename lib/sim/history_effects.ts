@@ -74,12 +74,20 @@ function faultOf(
 /**
  * Checks that every rejection has a reason. `ops`: those of each client in order. They only request
  * what is possible, delete what they created themselves, and make a multi fail by the version that
- * it checks.
+ * it checks. A session that is not `living` at the end may have expired.
  */
-export function judgeRefusals(ops: readonly Operation[]): string[] {
+export function judgeRefusals(ops: readonly Operation[], living: ReadonlySet<SessionId>): string[] {
   const wrong: string[] = [];
   const deleted = new Set<string>();
+  const expired = new Set<SessionId>();
   for (const op of ops) {
+    if (op.err === ErrorCode.SESSIONEXPIRED && !living.has(op.session)) {
+      expired.add(op.session);
+      continue;
+    }
+    if (op.outcome === "ok" && isWrite(op) && expired.has(op.session)) {
+      wrong.push(`${name(op)} was done after its session had expired`);
+    }
     const isDoomed = op.isDoomed === true;
     const isRefused = op.outcome === "error";
     if (isDoomed && op.outcome === "ok") wrong.push(`${name(op)} was done, and cannot be`);
@@ -115,6 +123,8 @@ export function judgeLost(ops: readonly Operation[], nodes: Iterable<EndNode>): 
 
 const WRITES: ReadonlySet<Operation["kind"]> = new Set([...MAKES, "set"]);
 
+const isWrite = ({ kind }: Operation): boolean => WRITES.has(kind) || kind === "delete";
+
 /** When each value was written, if a node or a read shows it; only for values of a single op. */
 function timesOf(ops: readonly Operation[], nodes: Iterable<EndNode>): Map<string, Zxid> {
   const done = new Map<string, Zxid>();
@@ -141,8 +151,7 @@ class SessionOrder {
   readonly #lostAt = new Map<object, { op: Operation; zxid: Zxid }>();
 
   told(op: Operation): string[] {
-    const isWrite = WRITES.has(op.kind) || op.kind === "delete";
-    const before = isWrite ? this.#lost : op.server && this.#lostAt.get(op.server);
+    const before = isWrite(op) ? this.#lost : op.server && this.#lostAt.get(op.server);
     if (this.#latest === null || op.zxid > this.#latest.zxid) this.#latest = { op, zxid: op.zxid };
     if (!before || op.zxid >= before.zxid) return [];
     return [`${name(op)} was answered at ${op.zxid}, before ${of(before)}, whose answer was lost`];

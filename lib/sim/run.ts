@@ -301,7 +301,7 @@ class Run {
       this.clients.filter((client) => client.isConnected).map(({ session }) => session.id),
     );
     const wrong = judgeNodes(ops, made, living);
-    wrong.push(...judgeLost(ops, [...made, ...registers]), ...judgeRefusals(ops));
+    wrong.push(...judgeLost(ops, [...made, ...registers]), ...judgeRefusals(ops, living));
     for (const what of wrong) this.#checks.violation(what);
   }
 

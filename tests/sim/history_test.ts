@@ -241,6 +241,17 @@ describe("a refusal", () => {
       null,
     ],
     ["for a wrong reason", history(gone, refused("delete", -110)), /was refused: NODEEXISTS/],
+    ["of a session that has ended", history(refused("set", -112, { session: 8n })), null],
+    [
+      "of a session as expired that writes again",
+      history(refused("set", -112, { session: 8n }), { kind: "set", session: 8n }),
+      /was done after its session had expired/,
+    ],
+    [
+      "of a living session as expired",
+      history(refused("set", -112, { session: 7n })),
+      /was refused: SESSIONEXPIRED/,
+    ],
     ["that is necessary", history({ ...multi(true), outcome: "error", err: -103 }), null],
     ["that is necessary but missing", history(multi(true)), /was done, and cannot be/],
     [
@@ -252,7 +263,7 @@ describe("a refusal", () => {
   ];
   for (const [what, ops, wrong] of ROWS) {
     it(`${what}: ${wrong === null ? "accepted" : "found"}`, () => {
-      const found = judgeRefusals(ops).join("\n");
+      const found = judgeRefusals(ops, new Set([7n])).join("\n");
       if (wrong === null) assert.equal(found, "");
       else assert.match(found, wrong);
     });
