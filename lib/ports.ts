@@ -17,6 +17,8 @@ export interface Clock {
   now(): Instant;
   /** Wakes once at or after `mono`; a later call replaces the earlier, null cancels. */
   wakeAt(mono: Millis | null, wake: () => void): void;
+  /** How late the latest alarm rang. Absent if the time of this clock can jump. */
+  readonly lateMs?: Millis;
   /** Runs `task` after the current work, before the next network, disk or timer event. */
   soon(task: () => void): void;
   /** Runs `task` right after the current event. A chain of such tasks would block other events. */

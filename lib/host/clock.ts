@@ -10,6 +10,7 @@ import type { Clock, Instant, Millis } from "../ports.ts";
 export const LONGEST_TIMER: Millis = 0x7fffffff;
 
 export class HostClock implements Clock {
+  lateMs: Millis = 0;
   #timer: ReturnType<typeof setTimeout> | null = null;
 
   now(): Instant {
@@ -20,12 +21,14 @@ export class HostClock implements Clock {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
     if (mono === null) return;
-    const wait = Math.max(0, Math.ceil(mono - performance.now()));
+    const now = performance.now();
+    const due = Math.max(mono, now);
     this.#timer = setTimeout(() => {
       this.#timer = null;
-      if (performance.now() < mono) this.wakeAt(mono, wake);
+      this.lateMs = performance.now() - due;
+      if (this.lateMs < 0) this.wakeAt(mono, wake);
       else wake();
-    }, Math.min(wait, LONGEST_TIMER));
+    }, Math.min(Math.ceil(due - now), LONGEST_TIMER));
   }
 
   /** Runs after all events that are ready now, so that one turn flushes once for many links. */

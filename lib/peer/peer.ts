@@ -57,6 +57,9 @@ import {
   unbuilt,
 } from "./settings.ts";
 
+/** An alarm that rings later than this shows that the process was stalled. */
+const STALL: Millis = 100;
+
 export interface PeerPorts {
   /** A new clock, with an alarm of its own. */
   newClock(): Clock;
@@ -611,6 +614,7 @@ export class Peer implements RoleContext {
     const now = this.#clock.now().mono;
     const due = (time: number | null | undefined): boolean =>
       time !== null && time !== undefined && time <= now;
+    if ((this.#clock.lateMs ?? 0) > STALL) this.#server?.stalled();
     if (due(this.#server?.deadline)) this.#server?.tick();
     if (due(this.store.deadline)) {
       this.store.tick(now);

@@ -18,6 +18,7 @@ import type { Txn } from "../txn/txn.ts";
 import type { Applied, Tree } from "../tree/tree.ts";
 import { EventType } from "../tree/watches.ts";
 import { Connection, type Waiting } from "./connection.ts";
+import { Expiry } from "./expiry.ts";
 import { Handshake } from "./handshake.ts";
 import { Inspection } from "./inspect.ts";
 import { Intake } from "./intake.ts";
@@ -27,13 +28,10 @@ import { NO_OP, shortName } from "./op_kinds.ts";
 import { Reads } from "./reads.ts";
 import { Reaper } from "./reaper.ts";
 import { errorOf, hasMoved, writeApplied } from "./replies.ts";
-import { type Backend, type ClientConn, LOCAL, type RoleName } from "./request.ts";
-import { expiryText } from "./sessions.ts";
+import type { Backend, ClientConn, RoleName } from "./request.ts";
 import { type ServerDeps, ServerState } from "./state.ts";
 import type { Meters, Tally } from "./stats.ts";
 import { ConnectionCount } from "./throttle.ts";
-
-const NOTHING = new Uint8Array(0);
 
 export class Server {
   /** For operators. */
@@ -41,7 +39,7 @@ export class Server {
   readonly #state: ServerState;
   readonly #handshake: Handshake;
   readonly #intake: Intake;
-  readonly #locals: LocalSessions;
+  readonly #expiry: Expiry;
   readonly #reaper: Reaper | null;
   /** The plain and the secure port have separate counts. */
   readonly #counts: { readonly plain: ConnectionCount; readonly secure: ConnectionCount };
@@ -52,8 +50,6 @@ export class Server {
   readonly #rejected: Tally;
   readonly #updateLatency: Tally;
   readonly #propagation: Tally;
-  readonly #sessionsExpired: Tally;
-  readonly #idleExpired: Tally;
   readonly #responseBytes: Tally;
   readonly #drops: Tally;
   readonly #staleReplies: Tally;
@@ -68,8 +64,9 @@ export class Server {
     this.#state = state;
     this.inspection = new Inspection(state);
     this.#handshake = new Handshake(state);
-    this.#locals = new LocalSessions(state);
-    this.#intake = new Intake(state, this.#handshake, new Reads(state), this.#locals);
+    const locals = new LocalSessions(state);
+    this.#intake = new Intake(state, this.#handshake, new Reads(state), locals);
+    this.#expiry = new Expiry(state, locals);
     const ordersWrites = deps.tracker !== null;
     this.#reaper = ordersWrites ? new Reaper(deps.tree, deps.options, state.mono) : null;
     const { throttle } = deps.options;
@@ -79,8 +76,6 @@ export class Server {
     this.#rejected = deps.meters.tally("connection_rejected");
     this.#updateLatency = deps.meters.tally("updatelatency");
     this.#propagation = deps.meters.tally("propagation_latency");
-    this.#sessionsExpired = deps.meters.tally("stale_sessions_expired");
-    this.#idleExpired = deps.meters.tally("sessionless_connections_expired");
     this.#responseBytes = deps.meters.tally("response_bytes");
     this.#drops = deps.meters.tally("connection_drop_count");
     this.#staleReplies = deps.meters.tally("stale_replies");
@@ -214,35 +209,23 @@ export class Server {
     const state = this.#state;
     state.readClock();
     state.flow.renew();
-    for (const session of state.tracker?.expire(state.mono) ?? []) {
-      this.#sessionsExpired.add(1);
-      state.note("info", "server", expiryText(session));
-      state.backend.submit({
-        sessionId: session.id,
-        cxid: 0,
-        op: OpCode.closeSession,
-        body: NOTHING,
-        auth: [],
-        owner: session.owner ?? LOCAL,
-      });
-    }
-    this.#sessionsExpired.add(this.#locals.expire());
-    for (const conn of state.idle.expire(state.mono)) {
-      this.#idleExpired.add(1);
-      state.close(conn);
-    }
+    this.#expiry.run();
     for (const request of this.#reaper?.due(state.mono, state.wall) ?? []) {
       state.backend.submit(request);
     }
     state.flow.resumeThrottled();
   }
 
+  /** This process has not run for a while, so unread requests may keep sessions alive. */
+  stalled(): void {
+    this.#state.readClock();
+    this.#expiry.stalled();
+  }
+
   /** Monotonic ms when {@link tick} or the next turn is due; null when never. */
   get deadline(): number | null {
-    const { tracker, local, idle, flow, mono } = this.#state;
-    if (flow.isTurnDue) return mono;
-    const sessions = earlier(tracker?.deadline, local?.deadline);
-    return earlier(sessions, earlier(idle.deadline, this.#reaper?.deadline));
+    const { flow, mono } = this.#state;
+    return flow.isTurnDue ? mono : earlier(this.#expiry.deadline, this.#reaper?.deadline);
   }
 
   /** Learners: sessions used since the last call, with timeouts, for the answer to a PING. */

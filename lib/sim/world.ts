@@ -242,6 +242,7 @@ export interface WallClock {
 const WALL_START: Millis = 1_767_225_600_000;
 
 export class SimClock implements Clock {
+  lateMs: Millis = 0;
   readonly #proc: Process;
   readonly #wall: WallClock;
   #wanted: Millis | null = null;
@@ -260,7 +261,7 @@ export class SimClock implements Clock {
   }
 
   wakeAt(mono: Millis | null, wake: () => void): void {
-    this.#wanted = mono;
+    this.#wanted = mono === null ? null : Math.max(mono, this.#proc.world.now);
     this.#wake = wake;
     if (mono === null) return;
     // Alarms are often postponed. The existing event is kept, and finds out when it runs.
@@ -283,6 +284,7 @@ export class SimClock implements Clock {
     if (wanted === null) return;
     if (wanted > this.#proc.world.now) return this.#arm(wanted);
     this.#wanted = null;
+    this.lateMs = this.#proc.world.now - wanted;
     this.#wake();
   };
 }

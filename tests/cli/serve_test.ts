@@ -6,6 +6,7 @@ import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { ZkError } from "../../lib/client/client.ts";
@@ -16,6 +17,26 @@ import { inPlace, runProgram, runZkpeer } from "../support/zkpeer_process.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+
+describe("a server that was stalled for longer than a session lasts", () => {
+  it("keeps the sessions of living clients, and expires the others", async () => {
+    await inPlace({ maxSessionTimeout: "3000" }, async (place) => {
+      const server = place.start();
+      await server.waitServing();
+      const [living, dead] = [await place.client(), await place.client()];
+      await living.create("/living", null, 1);
+      await dead.create("/dead", null, 1);
+      dead.abandon();
+      server.kill("SIGSTOP");
+      await sleep(4500);
+      server.kill("SIGCONT");
+      await until(() => /Expiring session/.test(server.log()), "a session expires");
+      const witness = await place.client();
+      assert.notEqual(await witness.exists("/living"), null);
+      assert.equal(await witness.exists("/dead"), null);
+    });
+  });
+});
 
 describe("a server whose log cannot be written", () => {
   const places = [

@@ -235,6 +235,31 @@ describe("a session on a server", () => {
     assert.equal(client.replies().length, 10);
   });
 
+  it("has half a tick to be heard after a stall", () => {
+    const server = new FakeServer();
+    const [living, dead] = [server.connect(4000), server.connect(4000)];
+    server.mono += 8000;
+    server.server.stalled();
+    assert.equal(server.server.deadline, server.mono + TICK / 2);
+    server.pass(TICK / 2 - 1);
+    living.ask(OpCode.ping, () => {});
+    assert.equal(dead.isClosed, false);
+    server.pass(1);
+    assert.deepEqual([living.isClosed, dead.isClosed], [false, true]);
+  });
+
+  it("outlasts four stalls in a row, but not five", () => {
+    const server = new FakeServer();
+    const client = server.connect(4000);
+    const closed = Array.from({ length: 5 }, () => {
+      server.mono += 8000;
+      server.server.stalled();
+      server.pass(1);
+      return client.isClosed;
+    });
+    assert.deepEqual(closed, [false, false, false, false, true]);
+  });
+
   it("gets the timeout that it asks for, within the limits", () => {
     const server = new FakeServer();
     const timeouts = [-1, 0, 1999, 2001, 19_999, 2 ** 31 - 1].map((wish) =>
