@@ -369,6 +369,8 @@ export class Cluster {
       if (node.isStopping) node.crash();
       node.resume();
       if (!node.isUp) node.start();
+      // A start may need a rotten file that earlier starts did not read.
+      if (!node.isUp && node.storage.restore()) node.start();
     }
   }
 

@@ -167,6 +167,12 @@ export class SimStorage {
     return true;
   }
 
+  /** Restores the files with flipped bits, as an operator does from a backup. False: it has none. */
+  restore(): boolean {
+    this.#durable = null;
+    return [...this.files.values()].filter((file) => file.restore()).length > 0;
+  }
+
   /** A new, empty disk. */
   wipe(): void {
     if (this.durable > this.wipedUpTo) this.wipedUpTo = this.durable;

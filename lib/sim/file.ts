@@ -83,6 +83,7 @@ export class SimFile {
    * them.
    */
   #device: Image | null = null;
+  readonly #rotten: { at: number; bit: number; was: number }[] = [];
   #scanned = LOG_HEADER;
 
   get length(): number {
@@ -159,6 +160,22 @@ export class SimFile {
 
   /** Flips one bit, also on the device. */
   rot(at: number, bit: number): void {
+    this.#rotten.push({ at, bit, was: this.#seen.bytes[at] });
+    this.#flip(at, bit);
+  }
+
+  /** Flips back the rotten bits that the file still has. False if it has none. */
+  restore(): boolean {
+    let hadRot = false;
+    for (const { at, bit, was } of this.#rotten.splice(0).reverse()) {
+      if (at >= this.length || this.#seen.bytes[at] !== (was ^ (1 << bit))) continue;
+      this.#flip(at, bit);
+      hadRot = true;
+    }
+    return hadRot;
+  }
+
+  #flip(at: number, bit: number): void {
     this.#seen.bytes[at] ^= 1 << bit;
     if (this.#device !== null && at < this.#device.length) this.#device.bytes[at] ^= 1 << bit;
     this.rescan();
