@@ -5,16 +5,14 @@
 
 import { earlier } from "../base/earlier.ts";
 import type { Millis } from "../ports.ts";
-import { OpCode } from "../txn/opcodes.ts";
 import type { LocalSessions } from "./local_sessions.ts";
-import { LOCAL } from "./request.ts";
+import { expiryRequest, LOCAL } from "./request.ts";
 import { expiryText } from "./sessions.ts";
 import type { ServerState } from "./state.ts";
 import type { Tally } from "./stats.ts";
 
 /** Most stalls in a row that begin a new grace. An overloaded server must still expire sessions. */
 const GRACES_MAX = 4;
-const NOTHING = new Uint8Array(0);
 
 export class Expiry {
   readonly #state: ServerState;
@@ -53,14 +51,7 @@ export class Expiry {
     for (const session of state.tracker?.expire(state.mono) ?? []) {
       this.#sessionsExpired.add(1);
       state.note("info", "server", expiryText(session));
-      state.backend.submit({
-        sessionId: session.id,
-        cxid: 0,
-        op: OpCode.closeSession,
-        body: NOTHING,
-        auth: [],
-        owner: session.owner ?? LOCAL,
-      });
+      state.backend.submit(expiryRequest(session.id, session.owner ?? LOCAL));
     }
     this.#sessionsExpired.add(this.#locals.expire());
     for (const conn of state.idle.expire(state.mono)) {

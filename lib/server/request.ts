@@ -6,6 +6,7 @@
 import type { SessionId } from "../base/ids.ts";
 import type { Instant } from "../ports.ts";
 import type { Id } from "../records/data.ts";
+import { OpCode } from "../txn/opcodes.ts";
 
 /** The owner of a session at the leader: this server, or the link of a learner. */
 export interface Owner {
@@ -27,6 +28,11 @@ export interface Request {
   /** Ids of the caller at the time of the request; never changed afterwards. */
   readonly auth: readonly Id[];
   readonly owner: Owner;
+}
+
+/** The request by which a server ends a session, although its client did not ask for that. */
+export function expiryRequest(sessionId: SessionId, owner: Owner): Request {
+  return { sessionId, cxid: 0, op: OpCode.closeSession, body: new Uint8Array(0), auth: [], owner };
 }
 
 export type RoleName = "standalone" | "leader" | "follower" | "observer" | "read-only";

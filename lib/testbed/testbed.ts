@@ -8,8 +8,7 @@ import { hex, parseId, type SessionId } from "../base/ids.ts";
 import { HostClock } from "../host/clock.ts";
 import { HostHttp } from "../host/http.ts";
 import type { Address, Closable, Millis } from "../ports.ts";
-import { LOCAL } from "../server/request.ts";
-import { OpCode } from "../txn/opcodes.ts";
+import { expiryRequest, LOCAL } from "../server/request.ts";
 import { answer } from "./control.ts";
 import type { Surroundings, TestMember } from "./member.ts";
 import { haveReacted } from "./reaction.ts";
@@ -27,8 +26,6 @@ const PING_TAKES: Millis = 2;
 const IDLE_MS: Millis = 60_000;
 /** How long the sender of the order `end` can read the answer. */
 const LAST_ANSWER_MS: Millis = 500;
-
-const NOTHING = new Uint8Array(0);
 
 export class Testbed implements Orders {
   readonly members: readonly TestMember[];
@@ -152,15 +149,7 @@ export class Testbed implements Orders {
           known === "" ? "no client has a session" : `the sessions are ${known}`,
         );
       }
-      // The same request that a server makes for a session that was silent for too long.
-      leader.peer.server?.backend.submit({
-        sessionId: id,
-        cxid: 0,
-        op: OpCode.closeSession,
-        body: NOTHING,
-        auth: [],
-        owner: LOCAL,
-      });
+      leader.peer.server?.backend.submit(expiryRequest(id, LOCAL));
       leader.peer.busy();
       await this.#until(
         `all members have ended session ${hex(id)}`,

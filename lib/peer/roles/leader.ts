@@ -9,11 +9,11 @@ import { assert, unreachable } from "../../base/assert.ts";
 import type { Fault } from "../../base/errors.ts";
 import { type Epoch, hex, type SessionId, type Sid, type Zxid, zxidOf } from "../../base/ids.ts";
 import type { Address, Clock, Closable, Instant, Link, Millis } from "../../ports.ts";
-import type { Backend, Request } from "../../server/request.ts";
+import { type Backend, expiryRequest, type Request } from "../../server/request.ts";
 import type { Server } from "../../server/server.ts";
 import type { SessionTracker } from "../../server/sessions.ts";
 import { Sizes, type Tally } from "../../server/stats.ts";
-import { OpCode, PacketType } from "../../txn/opcodes.ts";
+import { PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
 import type { CatchUpPlan } from "../../zab/catch_up.ts";
 import { Leader } from "../../zab/leader.ts";
@@ -56,7 +56,6 @@ const LINKS_MAX = 2000;
 const INTRODUCTION_MAX = 1024;
 /** From this many COMMITs on, sending them early is worth an extra write to the link. */
 const LONG_RUN = 32;
-const NOTHING = new Uint8Array(0);
 
 /** What exists once the leader serves. */
 interface Serving {
@@ -490,8 +489,7 @@ export class LeaderRole implements Role, Backend {
     const { tree } = this.#context.replica;
     for (const sessionId of tree.sessionsWithEphemerals()) {
       if (tree.sessions.has(sessionId)) continue;
-      const op = OpCode.closeSession;
-      this.submit({ sessionId, cxid: 0, op, body: NOTHING, auth: [], owner: { name: "orphans" } });
+      this.submit(expiryRequest(sessionId, { name: "orphans" }));
     }
   }
 
