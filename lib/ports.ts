@@ -17,7 +17,7 @@ export interface Clock {
   now(): Instant;
   /** Wakes once at or after `mono`; a later call replaces the earlier, null cancels. */
   wakeAt(mono: Millis | null, wake: () => void): void;
-  /** How late the latest alarm rang. Absent if the time of this clock can jump. */
+  /** How late the latest alarm rang. A clock that tests move forward does not report it. */
   readonly lateMs?: Millis;
   /** Runs `task` after the current work, before the next network, disk or timer event. */
   soon(task: () => void): void;

@@ -11,7 +11,7 @@ import { expiryText } from "./sessions.ts";
 import type { ServerState } from "./state.ts";
 import type { Tally } from "./stats.ts";
 
-/** Most stalls in a row that begin a new grace. An overloaded server must still expire sessions. */
+/** Only this many stalls in a row delay expiry, so an overloaded server still expires sessions. */
 const GRACES_MAX = 4;
 
 export class Expiry {

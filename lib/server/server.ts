@@ -216,7 +216,7 @@ export class Server {
     state.flow.resumeThrottled();
   }
 
-  /** This process has not run for a while, so unread requests may keep sessions alive. */
+  /** This process was stalled. Expiry waits until the server has read what arrived meanwhile. */
   stalled(): void {
     this.#state.readClock();
     this.#expiry.stalled();

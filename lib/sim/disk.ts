@@ -167,7 +167,7 @@ export class SimStorage {
     return true;
   }
 
-  /** Restores the files with flipped bits, as an operator does from a backup. False: it has none. */
+  /** Repairs files with flipped bits, as an operator does from a backup. False if there are none. */
   restore(): boolean {
     this.#durable = null;
     return [...this.files.values()].filter((file) => file.restore()).length > 0;

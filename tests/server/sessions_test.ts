@@ -235,7 +235,7 @@ describe("a session on a server", () => {
     assert.equal(client.replies().length, 10);
   });
 
-  it("has half a tick to be heard after a stall", () => {
+  it("does not expire until half a tick after a stall of the server", () => {
     const server = new FakeServer();
     const [living, dead] = [server.connect(4000), server.connect(4000)];
     server.mono += 8000;
@@ -248,7 +248,7 @@ describe("a session on a server", () => {
     assert.deepEqual([living.isClosed, dead.isClosed], [false, true]);
   });
 
-  it("outlasts four stalls in a row, but not five", () => {
+  it("expires at the fifth stall in a row, if its client is silent", () => {
     const server = new FakeServer();
     const client = server.connect(4000);
     const closed = Array.from({ length: 5 }, () => {

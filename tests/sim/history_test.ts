@@ -243,12 +243,12 @@ describe("a refusal", () => {
     ["for a wrong reason", history(gone, refused("delete", -110)), /was refused: NODEEXISTS/],
     ["of a session that has ended", history(refused("set", -112, { session: 8n })), null],
     [
-      "of a session as expired that writes again",
+      "with SESSIONEXPIRED, followed by a successful write",
       history(refused("set", -112, { session: 8n }), { kind: "set", session: 8n }),
       /was done after its session had expired/,
     ],
     [
-      "of a living session as expired",
+      "with SESSIONEXPIRED while the session is alive",
       history(refused("set", -112, { session: 7n })),
       /was refused: SESSIONEXPIRED/,
     ],
