@@ -21,15 +21,18 @@ const SMALL = 512;
 /** The first block has at least this size. Each further one is twice as large as the one before. */
 const FIRST_BLOCK = 256;
 const BLOCK = 8192;
+const NO_BYTES = new Uint8Array(0);
 
 /**
  * Bytes in the order of arrival. The queue owns the chunks pushed to it. Views that it returned
  * stay valid, because no byte is written twice.
  */
 export class ByteQueue {
-  #blocks: Uint8Array[] = [];
-  /** Offset of the next byte in the first block. */
+  /** The block that has the next byte, and the offset of that byte. */
+  #first: Uint8Array = NO_BYTES;
   #at = 0;
+  /** The blocks after it. Most chunks end with a message, and then there are none. */
+  readonly #later: Uint8Array[] = [];
   #size = 0;
   /** The memory of the last block while the queue may still append to it. */
   #tail: Uint8Array | null = null;
@@ -44,26 +47,32 @@ export class ByteQueue {
     if (chunk.length === 0) return;
     if (this.#size > 0 && chunk.length < SMALL) return this.#gather(chunk);
     this.#tail = null;
+    if (this.#size === 0) this.#first = chunk;
+    else this.#later.push(chunk);
     this.#size += chunk.length;
-    this.#blocks.push(chunk);
   }
 
   /** The byte `offset` places after the next one. It must have arrived. */
   byteAt(offset: number): number {
-    const at = this.#at + offset;
-    const block = this.#blocks[0];
-    return at < block.length ? block[at] : this.#far(at);
+    let at = this.#at + offset;
+    if (at < this.#first.length) return this.#first[at];
+    at -= this.#first.length;
+    for (const block of this.#later) {
+      if (at < block.length) return block[at];
+      at -= block.length;
+    }
+    throw new AssertionError("bytes are read after they have arrived");
   }
 
   /** The signed int at `offset`. Its four bytes must have arrived. */
   intAt(offset: number): number {
     const at = this.#at + offset;
-    const block = this.#blocks[0];
+    const block = this.#first;
     if (at + 4 <= block.length) {
       return (block[at] << 24) | (block[at + 1] << 16) | (block[at + 2] << 8) | block[at + 3];
     }
-    return (this.#far(at) << 24) | (this.#far(at + 1) << 16) | (this.#far(at + 2) << 8) |
-      this.#far(at + 3);
+    return (this.byteAt(offset) << 24) | (this.byteAt(offset + 1) << 16) |
+      (this.byteAt(offset + 2) << 8) | this.byteAt(offset + 3);
   }
 
   /**
@@ -71,7 +80,7 @@ export class ByteQueue {
    * empty.
    */
   get head(): Uint8Array | null {
-    return this.#size > 0 ? this.#blocks[0] : null;
+    return this.#size > 0 ? this.#first : null;
   }
 
   get headAt(): number {
@@ -82,7 +91,7 @@ export class ByteQueue {
   take(length: number): Uint8Array {
     assert(length <= this.#size, "bytes are taken after they have arrived");
     if (length === 0) return new Uint8Array(0);
-    const block = this.#blocks[0];
+    const block = this.#first;
     const at = this.#at;
     if (at + length <= block.length) {
       this.skip(length);
@@ -90,7 +99,7 @@ export class ByteQueue {
     }
     const whole = new Uint8Array(length);
     for (let filled = 0; filled < length;) {
-      const from = this.#blocks[0];
+      const from = this.#first;
       const count = Math.min(length - filled, from.length - this.#at);
       whole.set(from.subarray(this.#at, this.#at + count), filled);
       filled += count;
@@ -103,20 +112,23 @@ export class ByteQueue {
   skip(length: number): void {
     this.#size -= length;
     this.#at += length;
-    if (this.#size > 0 && this.#at < this.#blocks[0].length) return;
-    while (this.#blocks.length > 0 && this.#at >= this.#blocks[0].length) {
-      this.#at -= this.#blocks[0].length;
-      this.#blocks.shift();
+    while (this.#at >= this.#first.length && this.#later.length > 0) {
+      this.#at -= this.#first.length;
+      this.#first = this.#later.shift() ?? NO_BYTES;
     }
-    if (this.#size === 0) this.#tail = null;
+    if (this.#size > 0) return;
+    this.#first = NO_BYTES;
+    this.#at = 0;
+    this.#tail = null;
   }
 
   #gather(chunk: Uint8Array): void {
-    const last = this.#blocks.length - 1;
     if (this.#tail !== null && this.#filled + chunk.length <= this.#tail.length) {
       this.#tail.set(chunk, this.#filled);
       this.#filled += chunk.length;
-      this.#blocks[last] = this.#tail.subarray(0, this.#filled);
+      const longer = this.#tail.subarray(0, this.#filled);
+      if (this.#later.length === 0) this.#first = longer;
+      else this.#later[this.#later.length - 1] = longer;
     } else {
       const size = this.#tail === null
         ? Math.max(FIRST_BLOCK, 2 * chunk.length)
@@ -124,19 +136,9 @@ export class ByteQueue {
       this.#tail = new Uint8Array(size);
       this.#tail.set(chunk);
       this.#filled = chunk.length;
-      this.#blocks.push(this.#tail.subarray(0, this.#filled));
+      this.#later.push(this.#tail.subarray(0, this.#filled));
     }
     this.#size += chunk.length;
-  }
-
-  /** The byte at `at`, counted from the start of the first block; it may be in a later block. */
-  #far(at: number): number {
-    let left = at;
-    for (const block of this.#blocks) {
-      if (left < block.length) return block[left];
-      left -= block.length;
-    }
-    throw new AssertionError("bytes are read after they have arrived");
   }
 }
 

@@ -165,4 +165,23 @@ describe("byte queue", () => {
     assert.equal(toHex(join(got)), toHex(sent));
     assert.ok(from > 0);
   });
+
+  it("keeps the order of small and large chunks, also when it runs empty", () => {
+    const queue = new ByteQueue();
+    const random = new Seeded(3);
+    const sent = random.bytes(1 << 20);
+    const view = new DataView(sent.buffer, sent.byteOffset);
+    for (let pushed = 0, taken = 0; pushed < sent.length - 2000;) {
+      const length = random.below(random.below(4) === 0 ? 2000 : 40);
+      queue.push(sent.subarray(pushed, pushed += length));
+      assert.equal(queue.size, pushed - taken);
+      if (queue.size >= 4) {
+        const offset = random.below(queue.size - 3);
+        assert.equal(queue.intAt(offset), view.getInt32(taken + offset));
+      }
+      if (random.below(3) > 0) continue;
+      const count = random.below(4) === 0 ? queue.size : random.below(queue.size + 1);
+      assert.deepEqual(queue.take(count), sent.subarray(taken, taken += count));
+    }
+  });
 });
