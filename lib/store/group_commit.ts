@@ -210,7 +210,7 @@ export class GroupCommit {
   }
 
   #idle(): void {
-    if (this.#isFlushing) return;
+    if (this.#isFlushing || this.#whenIdle.length === 0) return;
     const waiting = this.#whenIdle;
     this.#whenIdle = [];
     for (const look of waiting) look();

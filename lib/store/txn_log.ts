@@ -52,7 +52,10 @@ export class LogWriter {
   readonly #disk: Disk;
   readonly #dir: string;
   readonly #options: LogWriterOptions;
-  #segments: Segment[] = [];
+  /** The newest file; null when it is closed. */
+  #current: Segment | null = null;
+  /** The files before it that the next batch finishes, oldest first. */
+  readonly #rolled: Segment[] = [];
   /** A buffer whose batch is on disk. Two buffers are used alternately. */
   #spare: Output | null = null;
   #isRolling = true;
@@ -71,18 +74,18 @@ export class LogWriter {
 
   /** Whether a file is still open. */
   get isOpen(): boolean {
-    return this.#segments.length > 0;
+    return this.#current !== null;
   }
 
   /** The file for the next record, unless a new one begins. */
   get path(): string | null {
-    return this.#isRolling ? null : this.#segments.at(-1)?.path ?? null;
+    return this.#isRolling ? null : this.#current?.path ?? null;
   }
 
   /** Buffers a record; returns its size on disk. Fault CORRUPT: its new file exists already. */
   append(txn: Txn): number {
-    const segment = this.#isRolling ? this.#begin(txn.header.zxid) : this.#segments.at(-1);
-    assert(segment !== undefined, "an open log has a segment");
+    const segment = this.#isRolling ? this.#begin(txn.header.zxid) : this.#current;
+    assert(segment !== null, "an open log has a segment");
     this.#makeRoom(segment);
     const out = segment.out;
     const before = out.size;
@@ -107,29 +110,37 @@ export class LogWriter {
    * crash, a later file must not follow a gap in an earlier one.
    */
   commit(done: Done): void {
-    const segments = this.#segments;
-    assert(this.#count > 0, "a batch is not empty");
+    const last = this.#current;
+    assert(this.#count > 0 && last !== null, "a batch is not empty");
     this.#count = 0;
-    const parts = segments.map((segment, index) => {
-      segment.isFinished = index < segments.length - 1 || this.#isRolling;
-      const { out } = segment;
-      segment.out = this.#spare ?? new Output(SCRATCH);
-      this.#spare = null;
-      return { segment, out, bytes: out.view() };
-    });
-    const last = segments.at(-1);
-    const used = parts.at(-1)?.out ?? null;
-    this.#segments = last !== undefined && !last.isFinished ? [last] : [];
-    const next = (fault: Fault | null): void => {
-      const part = fault === null ? parts.shift() : undefined;
-      if (part !== undefined) return this.#commitSegment(part.segment, part.bytes, next);
-      if (last !== undefined && this.#segments.at(-1) === last) this.#limit(last);
+    const { out } = last;
+    last.out = this.#spare ?? new Output(SCRATCH);
+    this.#spare = null;
+    last.isFinished = this.#isRolling;
+    if (last.isFinished) this.#current = null;
+    const over: Done = (fault) => {
+      if (this.#current === last) this.#limit(last);
       // Without a flush, the disk may still use the bytes.
-      if (fault === null && this.#options.flushes) this.#spare = used;
-      used?.reset();
+      if (fault === null && this.#options.flushes) this.#spare = out;
+      out.reset();
       done(fault);
     };
-    next(null);
+    if (this.#rolled.length === 0) return this.#commitSegment(last, out.view(), over);
+    this.#finishEach(this.#rolled.splice(0), (fault) => {
+      if (fault === null) this.#commitSegment(last, out.view(), over);
+      else over(fault);
+    });
+  }
+
+  /** Finishes the files one after another, and stops at the first fault. */
+  #finishEach(segments: Segment[], done: Done): void {
+    const segment = segments.shift();
+    if (segment === undefined) return done(null);
+    segment.isFinished = true;
+    this.#commitSegment(segment, segment.out.view(), (fault) => {
+      if (fault === null) this.#finishEach(segments, done);
+      else done(fault);
+    });
   }
 
   #limit(segment: Segment): void {
@@ -141,9 +152,9 @@ export class LogWriter {
   close(done: Done): void {
     assert(this.#count === 0, "nothing is buffered when the log is closed");
     this.roll();
-    const segment = this.#segments.pop();
-    this.#segments = [];
-    if (segment === undefined) return done(null);
+    const segment = this.#current;
+    this.#current = null;
+    if (segment === null) return done(null);
     this.#trim(segment);
     this.#disk.flush(segment.path, done);
     this.#disk.release(segment.path);
@@ -160,10 +171,7 @@ export class LogWriter {
     const at = segment.written;
     segment.written += bytes.length;
     segment.allocated = Math.max(segment.allocated, segment.written);
-    const done: Done = (fault) => {
-      if (fault !== null && at === 0) this.#giveUp(segment.path);
-      over(fault);
-    };
+    const done = at === 0 ? this.#orGiveUp(segment.path, over) : over;
     this.#disk.write(segment.path, at, bytes, this.#options.flushes ? undefined : done);
     this.#fit(segment);
     if (this.#options.flushes) this.#disk.flush(segment.path, done);
@@ -171,15 +179,18 @@ export class LogWriter {
   }
 
   /**
-   * Removes a new log without a durable record. Nothing is lost, and Java refuses an incomplete
-   * header.
+   * Like `done`, but removes a new log whose first batch has failed. Nothing is lost, and Java
+   * refuses an incomplete header.
    */
-  #giveUp(path: string): void {
-    try {
-      this.#disk.remove(path);
-    } catch (error) {
-      if (!isFault(error)) throw error; // the earlier fault is the one to report
-    }
+  #orGiveUp(path: string, done: Done): Done {
+    return (fault) => {
+      try {
+        if (fault !== null) this.#disk.remove(path);
+      } catch (error) {
+        if (!isFault(error)) throw error; // the earlier fault is the one to report
+      }
+      done(fault);
+    };
   }
 
   /**
@@ -217,7 +228,8 @@ export class LogWriter {
       size: LOG_HEADER_SIZE,
       isFinished: false,
     };
-    this.#segments.push(segment);
+    if (this.#current !== null) this.#rolled.push(this.#current);
+    this.#current = segment;
     this.#isRolling = false;
     return segment;
   }

@@ -170,9 +170,11 @@ export const MUTANTS: readonly Mutant[] = [
     name: "the log files of one batch are flushed at the same time",
     file: "store/txn_log.ts",
     changes: [[
-      "if (part !== undefined) return this.#commitSegment(part.segment, part.bytes, next);",
-      "if (part !== undefined) {\n        let left = parts.length + 1;\n        const over = (f: Fault | null) => void (--left === 0 && done(f));\n" +
-      "        for (const p of [part, ...parts.splice(0)]) this.#commitSegment(p.segment, p.bytes, over);\n        return;\n      }",
+      "if (this.#rolled.length === 0) return this.#commitSegment(last, out.view(), over);",
+      "let left = this.#rolled.length + 1;\n" +
+      "const one: Done = (fault) => void (--left === 0 && over(fault));\n" +
+      "for (const segment of this.#rolled.splice(0)) this.#finishEach([segment], one);\n" +
+      "if (left > 0) return this.#commitSegment(last, out.view(), one);",
     ]],
   },
   {
