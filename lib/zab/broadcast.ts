@@ -10,17 +10,7 @@ import { Deque } from "../base/deque.ts";
 import { maxOf, minOf, numberOf, type Sid, type Zxid } from "../base/ids.ts";
 import type { Txn } from "../txn/txn.ts";
 import type { Quorums } from "./quorums.ts";
-
-/** Who must acknowledge a proposal, and who has. Never changed once made. */
-interface Votes {
-  /**
-   * The rules at the time of the proposal: all of them must agree (quorum.md 7.4). After a reconfig
-   * is committed, only the new membership decides.
-   */
-  readonly quorums: Quorums;
-  /** Voters that have it on disk, without duplicates. */
-  readonly acks: readonly Sid[];
-}
+import { Votes } from "./votes.ts";
 
 export interface Proposal {
   readonly txn: Txn;
@@ -63,7 +53,7 @@ export class Broadcast {
     const { zxid } = txn.header;
     assert(zxid === this.#lastProposed + 1n, "zxids of proposals follow one another");
     this.#lastProposed = zxid;
-    if (this.#none?.quorums !== quorums) this.#none = { quorums, acks: [] };
+    if (this.#none?.quorums !== quorums) this.#none = new Votes(quorums, []);
     this.#txns.push(txn);
     this.#votes.push(this.#none);
   }
@@ -80,21 +70,13 @@ export class Broadcast {
     const from = maxOf(first, oldest);
     const to = minOf(last, this.#lastProposed);
     if (from > to) return false;
-    this.#change(numberOf(from - oldest), numberOf(to - oldest) + 1, (votes) => {
-      const { quorums, acks } = votes;
-      return quorums.isVoter(sid) && !acks.includes(sid)
-        ? { quorums, acks: [...acks, sid] }
-        : votes;
-    });
+    this.#change(numberOf(from - oldest), numberOf(to - oldest) + 1, (votes) => votes.with(sid));
     return true;
   }
 
   /** All earlier acks of this server no longer count. */
   forget(sid: Sid): void {
-    this.#change(0, this.size, ({ quorums, acks }) => ({
-      quorums,
-      acks: acks.filter((other) => other !== sid),
-    }));
+    this.#change(0, this.size, (votes) => votes.without(sid));
   }
 
   /**
@@ -103,15 +85,15 @@ export class Broadcast {
    * needs a quorum of the new membership, and finds these proposals there.
    */
   reconfigured(quorums: Quorums): void {
-    this.#change(0, this.size, ({ acks }) => ({ quorums, acks }));
+    this.#change(0, this.size, ({ acks }) => new Votes(quorums, acks));
   }
 
   /** Removes and returns the oldest proposal if it has its quorum, else null. */
   takeCommitted(): Proposal | null {
     const txn = this.#txns.first();
     if (txn === undefined) return null;
-    const { quorums, acks } = this.#votesAt(0);
-    if (!quorums.holdsFixed(acks)) return null;
+    const { acks, areEnough } = this.#votesAt(0);
+    if (!areEnough) return null;
     this.#txns.shift();
     this.#votes.shift();
     this.#lastCommitted = txn.header.zxid;

@@ -101,10 +101,8 @@ export class Quorums {
   readonly lastSeen: QuorumRule | null;
   /** Voters of both. */
   readonly voters: ReadonlySet<Sid>;
-  readonly #hasOracle: boolean;
-  /** The last lists for which {@link holdsFixed} said yes and no. */
-  #enough: readonly Sid[] | null = null;
-  #tooFew: readonly Sid[] | null = null;
+  /** With an oracle, {@link holds} may change its answer for the same servers. */
+  readonly hasOracle: boolean;
 
   constructor(
     committed: Membership,
@@ -112,7 +110,7 @@ export class Quorums {
     mayStandAlone: MayStandAlone | null = null,
   ) {
     this.committed = new QuorumRule(committed, mayStandAlone);
-    this.#hasOracle = mayStandAlone !== null;
+    this.hasOracle = mayStandAlone !== null;
     const newer = lastSeen !== null && lastSeen.version > committed.version;
     this.lastSeen = newer ? new QuorumRule(lastSeen, mayStandAlone) : null;
     this.voters = this.lastSeen === null
@@ -128,15 +126,5 @@ export class Quorums {
   /** True when `sids` are a quorum under all current rules. */
   holds(sids: Iterable<Sid>): boolean {
     return this.committed.holds(sids) && (this.lastSeen === null || this.lastSeen.holds(sids));
-  }
-
-  /** The same for a list that never changes. Many proposals share one, so it is counted once. */
-  holdsFixed(sids: readonly Sid[]): boolean {
-    if (this.#hasOracle) return this.holds(sids); // an oracle may change its answer
-    if (sids !== this.#enough && sids !== this.#tooFew) {
-      if (this.holds(sids)) this.#enough = sids;
-      else this.#tooFew = sids;
-    }
-    return sids === this.#enough;
   }
 }

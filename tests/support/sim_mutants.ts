@@ -52,7 +52,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "one acknowledgement is enough to commit",
     file: "zab/broadcast.ts",
-    changes: [["!quorums.holdsFixed(acks)", "acks.length === 0"]],
+    changes: [["!areEnough", "acks.length === 0"]],
   },
   {
     name: "a follower applies the newest proposal instead of the oldest",
