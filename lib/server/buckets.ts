@@ -4,6 +4,8 @@
 // Must agree with Java's ExpiryQueue in when something expires; ours moves an item to its later
 // bucket only when the earlier one is polled.
 
+import { earlier } from "../base/earlier.ts";
+
 export interface Expiring {
   /**
    * Monotonic ms, a multiple of the width. The item expires when a poll reaches it. Set by `touch`.
@@ -18,6 +20,8 @@ export class ExpiryBuckets<T extends Expiring> {
   readonly #buckets = new Map<number, Set<T>>();
   #polled: number;
   #size = 0;
+  /** The first bucket: null when there is none, undefined after one was added or removed. */
+  #first: number | null | undefined = null;
 
   constructor(width: number, nowMono: number) {
     this.width = width;
@@ -61,7 +65,7 @@ export class ExpiryBuckets<T extends Expiring> {
       this.#polled += this.width;
       const bucket = this.#buckets.get(this.#polled);
       if (bucket === undefined) continue;
-      this.#buckets.delete(this.#polled);
+      this.#drop(this.#polled);
       for (const item of bucket) {
         item.bucket = 0;
         if (item.deadline > this.#polled) {
@@ -75,13 +79,16 @@ export class ExpiryBuckets<T extends Expiring> {
     return expired;
   }
 
-  /** When `expire` may next return something; null when there are no items. */
+  /** When `expire` may next return something; null when there are no items. Each turn asks. */
   get deadline(): number | null {
-    let least: number | null = null;
-    for (const bucket of this.#buckets.keys()) {
-      if (least === null || bucket < least) least = bucket;
-    }
-    return least;
+    if (this.#first === undefined) this.#first = this.#findFirst();
+    return this.#first;
+  }
+
+  #findFirst(): number | null {
+    let first: number | null = null;
+    for (const at of this.#buckets.keys()) first = earlier(first, at);
+    return first;
   }
 
   /**
@@ -105,14 +112,20 @@ export class ExpiryBuckets<T extends Expiring> {
     const at = Math.max(item.deadline, this.#polled + this.width);
     item.bucket = at;
     const bucket = this.#buckets.get(at);
-    if (bucket === undefined) this.#buckets.set(at, new Set([item]));
-    else bucket.add(item);
+    if (bucket !== undefined) return void bucket.add(item);
+    this.#buckets.set(at, new Set([item]));
+    this.#first = undefined;
   }
 
   #take(item: T): void {
     const bucket = this.#buckets.get(item.bucket);
     bucket?.delete(item);
-    if (bucket?.size === 0) this.#buckets.delete(item.bucket);
+    if (bucket?.size === 0) this.#drop(item.bucket);
     item.bucket = 0;
+  }
+
+  #drop(at: number): void {
+    this.#buckets.delete(at);
+    this.#first = undefined;
   }
 }

@@ -15,6 +15,7 @@ import { SessionTracker } from "../../lib/server/sessions.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
 import { FakeLearner } from "../support/fake_learner.ts";
 import { FakeClient, FakeServer, TICK } from "../support/fake_server.ts";
+import { Seeded } from "../support/generate.ts";
 
 describe("passwords", () => {
   // client.md 12, seen on running servers.
@@ -152,6 +153,20 @@ describe("buckets", () => {
     const one = item();
     buckets.touch(one, 0, 15);
     assert.deepEqual(buckets.expire(1_000_000), [one]);
+  });
+  it("name the time of their first bucket after every change", () => {
+    const random = new Seeded(1);
+    const buckets = new ExpiryBuckets<Expiring>(10, 0);
+    const items = Array.from({ length: 4 }, item);
+    for (let now = 0; now < 5000; now += 3) {
+      const one = items[random.below(items.length)];
+      const step = random.below(4);
+      if (step === 0) buckets.remove(one);
+      else if (step === 1) buckets.expire(now);
+      else buckets.touch(one, now, random.below(60));
+      const times = items.map(({ bucket }) => bucket).filter((time) => time !== 0);
+      assert.equal(buckets.deadline, times.length === 0 ? null : Math.min(...times));
+    }
   });
 });
 
