@@ -10,6 +10,7 @@ import type { ProcessFamily, PrometheusView } from "../../admin/prometheus.ts";
 import type { PagesView } from "../../admin/page_views.ts";
 import type { Inspection } from "../../server/inspect.ts";
 import type { Server } from "../../server/server.ts";
+import type { Tally } from "../../server/stats.ts";
 import type { FlushInfo, Store } from "../../store/store.ts";
 import { type Config, configText } from "../../config/config.ts";
 import { withoutSecrets } from "../../config/secrets.ts";
@@ -60,6 +61,10 @@ export class Operator {
   readonly #shown: ShownServer;
   readonly #facts: HostFacts | null;
   readonly words: FourLetterWords;
+  readonly #fsyncTime: Tally;
+  readonly #batchSize: Tally;
+  readonly #queuedForLog: Tally;
+  readonly #flushTime: Tally;
   #slowFlushes = 0;
   readonly #followed = new Map<string, number>();
   /** Weak: two trees may not fit into memory. */
@@ -67,6 +72,10 @@ export class Operator {
 
   constructor(shown: ShownServer, facts: HostFacts | null) {
     this.meters = new Metrics(shown.config.prometheus !== null);
+    this.#fsyncTime = this.meters.tally("fsynctime");
+    this.#batchSize = this.meters.tally("sync_processor_batch_size");
+    this.#queuedForLog = this.meters.tally("sync_processor_request_queued");
+    this.#flushTime = this.meters.tally("sync_processor_queue_flush_time_ms");
     this.#shown = shown;
     this.#facts = facts;
     const { fourLetterWords, readOnlyModeEnabled } = shown.config;
@@ -113,10 +122,10 @@ export class Operator {
 
   flushed({ txns, millis }: FlushInfo): void {
     if (millis > this.#shown.config.fsyncWarningThresholdMs) this.#slowFlushes += 1;
-    this.meters.tally("fsynctime").add(millis);
-    this.meters.tally("sync_processor_batch_size").add(txns);
-    this.meters.tally("sync_processor_request_queued").add(txns);
-    this.meters.tally("sync_processor_queue_flush_time_ms").add(millis);
+    this.#fsyncTime.add(millis);
+    this.#batchSize.add(txns);
+    this.#queuedForLog.add(txns);
+    this.#flushTime.add(millis);
   }
 
   quotaExceeded(path: string): void {

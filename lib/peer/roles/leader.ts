@@ -217,9 +217,9 @@ export class LeaderRole implements Role, Backend {
   }
 
   flushTurn(): void {
-    for (const [link, learner] of this.#learners) {
+    for (const learner of this.#learners.values()) {
       if (learner.stream === null) learner.flush(this.#clock);
-      else this.#syncs.send(link, learner, learner.stream);
+      else this.#syncs.send(learner.link, learner, learner.stream);
     }
   }
 
@@ -544,10 +544,10 @@ export class LeaderRole implements Role, Backend {
   #requests(link: number, forwarded: readonly ForwardedRequest[]): void {
     const owner = this.#learners.get(link);
     if (owner === undefined) return;
-    const requests: Request[] = [];
-    for (const { sessionId, cxid, op, body, auth } of forwarded) {
-      requests.push({ sessionId, cxid, op, body, auth, owner });
-    }
+    const requests = forwarded.map((request): Request => {
+      const { sessionId, cxid, op, body, auth } = request;
+      return { sessionId, cxid, op, body, auth, owner };
+    });
     this.#ordering.order(requests, this.#loop.now);
   }
 
