@@ -20,8 +20,8 @@ export class ExpiryBuckets<T extends Expiring> {
   readonly #buckets = new Map<number, Set<T>>();
   #polled: number;
   #size = 0;
-  /** The first bucket: null when there is none, undefined after one was added or removed. */
-  #first: number | null | undefined = null;
+  /** The time of the first bucket. It is cached, because each turn reads it. */
+  #first: number | null = null;
 
   constructor(width: number, nowMono: number) {
     this.width = width;
@@ -79,16 +79,9 @@ export class ExpiryBuckets<T extends Expiring> {
     return expired;
   }
 
-  /** When `expire` may next return something; null when there are no items. Each turn asks. */
+  /** When `expire` may next return something; null when there are no items. */
   get deadline(): number | null {
-    if (this.#first === undefined) this.#first = this.#findFirst();
     return this.#first;
-  }
-
-  #findFirst(): number | null {
-    let first: number | null = null;
-    for (const at of this.#buckets.keys()) first = earlier(first, at);
-    return first;
   }
 
   /**
@@ -114,7 +107,7 @@ export class ExpiryBuckets<T extends Expiring> {
     const bucket = this.#buckets.get(at);
     if (bucket !== undefined) return void bucket.add(item);
     this.#buckets.set(at, new Set([item]));
-    this.#first = undefined;
+    this.#first = earlier(this.#first, at);
   }
 
   #take(item: T): void {
@@ -126,6 +119,8 @@ export class ExpiryBuckets<T extends Expiring> {
 
   #drop(at: number): void {
     this.#buckets.delete(at);
-    this.#first = undefined;
+    if (at !== this.#first) return;
+    this.#first = null;
+    for (const other of this.#buckets.keys()) this.#first = earlier(this.#first, other);
   }
 }
