@@ -79,6 +79,7 @@ export class RawConnection {
   cut(): void {
     this.#end ??= "closed";
     this.#link.destroy();
+    this.#wake();
   }
 
   #bytes(chunk: Uint8Array): void {
