@@ -543,6 +543,7 @@ export class Peer implements RoleContext {
         },
         fatal: (fault) => this.fatal(fault, 1),
         busy: this.busy,
+        inOwnTurn: (handle) => this.#inOwnTurn(handle),
         word: (word, mask) => this.operator.word(word, mask),
       },
     );
@@ -576,6 +577,14 @@ export class Peer implements RoleContext {
   // ---- turns and time ---------------------------------------------------------------------------
 
   readonly #turn = (): void => this.#endTurn(false);
+
+  /** If an earlier event has begun a turn, this one joins it. */
+  #inOwnTurn(handle: () => void): void {
+    if (this.#isTurnDue) return handle();
+    this.#isTurnDue = true; // so that `handle` does not schedule a turn
+    handle();
+    this.#endTurn(false);
+  }
 
   /** A flush ends a turn of its own: its replies and ACKs leave before more requests are read. */
   #durable(upTo: Zxid): void {

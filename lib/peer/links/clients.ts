@@ -15,6 +15,7 @@ import type { ClientConn } from "../../server/request.ts";
 import type { Server } from "../../server/server.ts";
 import { isFourLetterWord, STMK_MASK_BYTES } from "../../wire/client.ts";
 import { ByteQueue } from "../../wire/frames.ts";
+import { LoneClient } from "./lone_client.ts";
 
 export interface ClientListenerOptions {
   readonly at: Address;
@@ -33,6 +34,8 @@ export interface ClientListenerHandler {
   fatal(fault: Fault): void;
   /** Something happened: a turn must follow. */
   busy(): void;
+  /** Calls `handle`, and may end the turn right after it. */
+  inOwnTurn(handle: () => void): void;
   /** The answer to a four-letter word while no role serves clients. */
   word(word: string, mask: bigint | null): string;
 }
@@ -52,6 +55,7 @@ export class ClientListener {
    * Links whose other side has stopped sending. They are closed after their requests are answered.
    */
   readonly #ending = new Set<Link>();
+  readonly #lone = new LoneClient();
   #listener: Closable | null = null;
   /** The address where this server listens or tries to listen. A reconfig may change it. */
   #at: Address;
@@ -169,10 +173,14 @@ export class ClientListener {
     };
     const conn: Connection | null = server.accept(client);
     if (conn === null) return link.destroy();
+    const receive = (chunk: Uint8Array): void => {
+      server.bytes(conn, chunk);
+      this.#handler.busy();
+    };
     link.attach({
       bytes: (chunk) => {
-        server.bytes(conn, chunk);
-        this.#handler.busy();
+        if (this.#lone.heard(conn, chunk)) this.#handler.inOwnTurn(() => receive(chunk));
+        else receive(chunk);
       },
       drained: () => {
         server.drained(conn);
@@ -184,6 +192,7 @@ export class ClientListener {
       },
       closed: () => {
         this.#ending.delete(link);
+        this.#lone.closed(conn);
         server.closed(conn);
         this.#handler.busy();
       },

@@ -383,6 +383,7 @@ export class JavaPeer implements JavaHost {
         bound: () => {},
         fatal: (fault) => this.exit(1, fault.message),
         busy: this.busy,
+        inOwnTurn: (handle) => handle(),
         word: () => "",
       },
     );
