@@ -580,17 +580,19 @@ export class Peer implements RoleContext {
 
   /** If an earlier event has begun a turn, this one joins it. */
   #inOwnTurn(handle: () => void): void {
-    if (this.#isTurnDue) return handle();
-    this.#isTurnDue = true; // so that `handle` does not schedule a turn
-    handle();
-    this.#endTurn(false);
+    if (this.#isTurnDue) handle();
+    else this.#endTurnAfter(handle);
   }
 
   /** A flush ends a turn of its own: its replies and ACKs leave before more requests are read. */
   #durable(upTo: Zxid): void {
+    this.#endTurnAfter(() => this.#current?.role?.durable(upTo));
+  }
+
+  #endTurnAfter(handle: () => void): void {
     const wasDue = this.#isTurnDue;
-    this.#isTurnDue = true; // so that the role does not schedule another turn
-    this.#current?.role?.durable(upTo);
+    this.#isTurnDue = true; // so that `handle` does not schedule another turn
+    handle();
     this.#endTurn(wasDue);
   }
 

@@ -1,5 +1,5 @@
-// Which requests a server answers without waiting for other events. The links have no sockets, so
-// a reply that exists right after the request was sent in a turn of its own.
+// Which requests a server answers without waiting for other events. The links have no sockets. If a
+// reply is there as soon as its request is delivered, the request had a turn of its own.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
@@ -7,7 +7,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { Output } from "../../lib/codec/output.ts";
 import { defaultConfig } from "../../lib/config/config.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostDisk } from "../../lib/host/disk.ts";
@@ -17,24 +16,17 @@ import { Peer } from "../../lib/peer/peer.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { writeConnectRequest } from "../../lib/wire/client.ts";
 import { FakeLink } from "../support/fake_link.ts";
+import { frameOf } from "../support/faulty_client.ts";
 import { until } from "../support/until.ts";
 
-function frame(write) {
-  const out = new Output();
-  const at = out.reserve();
-  write(out);
-  out.patchLength(at);
-  return out.take();
-}
-
 const connectFrame = () =>
-  frame((out) => {
+  frameOf((out) => {
     const session = { lastZxidSeen: 0n, timeOut: 30_000, sessionId: 0n, passwd: null };
     writeConnectRequest(out, { protocolVersion: 0, ...session }, false);
   });
 
 const existsFrame = () =>
-  frame((out) => {
+  frameOf((out) => {
     out.int(1);
     out.int(OpCode.exists);
     out.ustring("/");
@@ -43,7 +35,7 @@ const existsFrame = () =>
 
 /** A write that fails, after its flush. */
 const deleteFrame = () =>
-  frame((out) => {
+  frameOf((out) => {
     out.int(1);
     out.int(OpCode.delete);
     out.ustring("/missing");
@@ -71,7 +63,7 @@ class Client extends FakeLink {
   }
 }
 
-/** Runs `test` with two sessions. The second one was the last to send. */
+/** Runs `test` with two connected clients. */
 async function withClients(test) {
   const dataDir = mkdtempSync(join(tmpdir(), "zkpeer-lone-"));
   let accept;

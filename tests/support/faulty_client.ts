@@ -40,7 +40,7 @@ export interface ClientFault {
   readonly isSticky?: boolean;
 }
 
-const frameOf = (write: (out: Output) => void): Uint8Array => {
+export const frameOf = (write: (out: Output) => void): Uint8Array => {
   const out = new Output();
   const at = out.reserve();
   write(out);
