@@ -34,6 +34,7 @@ interface LockOwner {
 
 interface LockableFile extends Closable {
   tryLockSync?(exclusive: boolean): boolean;
+  unlockSync(): void;
 }
 
 /**
@@ -84,7 +85,8 @@ function lockFile(path: string): Closable | null {
   };
   if (Deno !== undefined) {
     const file = Deno.openSync(path, { read: true, write: true, create: true });
-    if (file.tryLockSync?.(true) !== false) return file;
+    if (file.tryLockSync === undefined) return file;
+    if (file.tryLockSync(true)) return { close: () => unlockAndClose(file) };
     file.close();
     return null;
   }
@@ -97,6 +99,12 @@ function lockFile(path: string): Closable | null {
   if (!isTaken) return { close: () => fs.closeSync(handle) };
   fs.closeSync(handle);
   return null;
+}
+
+/** Closing is not enough: a child that another thread is starting shares the open file briefly. */
+function unlockAndClose(file: LockableFile): void {
+  file.unlockSync();
+  file.close();
 }
 
 /** Only people and machines without locks need the text, so a full disk is no error here. */
