@@ -8,7 +8,7 @@
 //
 // Java servers ignore this lock.
 
-import { spawnSync } from "node:child_process";
+import { spawnSync, type SpawnSyncReturns } from "node:child_process";
 import * as fs from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
@@ -78,33 +78,47 @@ export function lockedBy(dir: string): Fault | null {
   }
 }
 
-/** Null: another process has the lock. */
+/**
+ * Null: another process has the lock. `close` unlocks the file first, because a child that another
+ * thread is starting shares the open file briefly, and would keep the lock.
+ */
 function lockFile(path: string): Closable | null {
   const { Deno } = globalThis as {
     Deno?: { openSync(path: string, options: Record<string, boolean>): LockableFile };
   };
-  if (Deno !== undefined) {
-    const file = Deno.openSync(path, { read: true, write: true, create: true });
-    if (file.tryLockSync === undefined) return file;
-    if (file.tryLockSync(true)) return { close: () => unlockAndClose(file) };
+  if (Deno === undefined) return lockOnNode(fs.openSync(path, "a+"));
+  return lockOnDeno(Deno.openSync(path, { read: true, write: true, create: true }));
+}
+
+function lockOnDeno(file: LockableFile): Closable | null {
+  if (file.tryLockSync === undefined) return file;
+  if (!file.tryLockSync(true)) {
     file.close();
     return null;
   }
-  const handle = fs.openSync(path, "a+");
-  // The lock belongs to the open file, which we share with this short-lived process.
-  const { status, stderr } = spawnSync("flock", ["-xn", "0"], {
-    stdio: [handle, "ignore", "pipe"],
-  });
-  const isTaken = status === 1 && stderr.length === 0;
-  if (!isTaken) return { close: () => fs.closeSync(handle) };
-  fs.closeSync(handle);
-  return null;
+  return {
+    close: () => {
+      file.unlockSync();
+      file.close();
+    },
+  };
 }
 
-/** Closing is not enough: a child that another thread is starting shares the open file briefly. */
-function unlockAndClose(file: LockableFile): void {
-  file.unlockSync();
-  file.close();
+function lockOnNode(handle: number): Closable | null {
+  // The lock belongs to the open file, which we share with this short-lived process.
+  const flock = (flags: string): SpawnSyncReturns<Uint8Array> =>
+    spawnSync("flock", [flags, "0"], { stdio: [handle, "ignore", "pipe"] });
+  const { status, stderr } = flock("-xn");
+  if (status === 1 && stderr.length === 0) {
+    fs.closeSync(handle);
+    return null;
+  }
+  return {
+    close: () => {
+      if (status === 0) flock("-u");
+      fs.closeSync(handle);
+    },
+  };
 }
 
 /** Only people and machines without locks need the text, so a full disk is no error here. */

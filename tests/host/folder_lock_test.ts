@@ -2,14 +2,25 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
+import { Worker } from "node:worker_threads";
 import { isFault } from "../../lib/base/errors.ts";
 import { lockedBy, lockFolder } from "../../lib/host/folder_lock.ts";
 
 const FILE = "zkpeer.lock";
+
+/** Starts one child after another, until the shared flag is set. */
+const STARTS_CHILDREN = `
+  import { spawnSync } from "node:child_process";
+  import { parentPort, workerData as stop } from "node:worker_threads";
+  parentPort.postMessage("begun");
+  while (Atomics.load(stop, 0) === 0) spawnSync("true");
+  parentPort.postMessage("ended");
+`;
 
 describe("the lock on a data directory", () => {
   let dir = "";
@@ -32,6 +43,21 @@ describe("the lock on a data directory", () => {
     lock.close();
     assert.equal(lockedBy(dir), null);
     lockFolder(dir).close();
+  });
+
+  it("is free right after close, although another thread starts children", async () => {
+    const stop = new Int32Array(new SharedArrayBuffer(4));
+    const source = new URL(`data:text/javascript,${encodeURIComponent(STARTS_CHILDREN)}`);
+    const worker = new Worker(source, { workerData: stop });
+    await once(worker, "message");
+    try {
+      for (let i = 0; i < 100; i++) lockFolder(dir).close();
+    } finally {
+      Atomics.store(stop, 0, 1);
+      await once(worker, "message");
+      await worker.terminate();
+    }
+    assert.equal(lockedBy(dir), null);
   });
 
   it("is free if the text names a process that has ended", () => {
