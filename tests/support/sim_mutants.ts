@@ -231,7 +231,7 @@ export const MUTANTS: readonly Mutant[] = [
     ]],
   },
   {
-    name: "a SNAP leaves the uncommitted tail in the log",
+    name: "a SNAP leaves the older snapshots and logs in use",
     file: "store/store.ts",
     changes: [["for (const file of files) setAside(disk, file, by, taken.zxid);", ""]],
   },
