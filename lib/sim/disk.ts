@@ -8,7 +8,7 @@ import type { Zxid } from "../base/ids.ts";
 import { LOG, SNAPSHOT, TEMPORARY, zxidOfName } from "../store/names.ts";
 import type { Disk, Done, Millis } from "../ports.ts";
 import { type CrashOutcome, LOG_HEADER, SimFile } from "./file.ts";
-import { type Call, type CallKind, OpenFile } from "./open_file.ts";
+import { type Begun, type Call, type CallKind, OpenFile } from "./open_file.ts";
 import { type Process, ProcessEnded, type SimRandom, type World } from "./world.ts";
 
 export interface DiskHealth {
@@ -373,21 +373,7 @@ export class SimDisk implements Disk {
   }
 
   rename(path: string, to: string, done: Done): void {
-    this.#submit(
-      path,
-      (open) => {
-        const result = this.#flushed(path, open);
-        const file = this.#storage.files.get(path);
-        if (file === undefined) return { takes: 0, fault: missing(path, "renaming") };
-        if (result.fault !== null) return result;
-        this.#storage.files.delete(path);
-        this.#storage.files.set(to, file);
-        this.#storage.touched();
-        return result;
-      },
-      done,
-      { isFlush: true },
-    );
+    this.#submit(path, (open) => this.#renamed(path, to, open), done, { isFlush: true });
     this.release(path);
   }
 
@@ -422,7 +408,23 @@ export class SimDisk implements Disk {
     }, done);
   }
 
-  #flushed(path: string, open: OpenFile): { takes: Millis; fault: Fault | null } {
+  #renamed(path: string, to: string, open: OpenFile): Begun {
+    const flush = this.#flushed(path, open);
+    if (flush.fault !== null) return flush;
+    const finish = (): Fault | null => {
+      flush.finish?.();
+      const file = this.#storage.files.get(path);
+      if (file === undefined) return missing(path, "renaming");
+      this.#storage.files.delete(path);
+      this.#storage.files.set(to, file);
+      this.#storage.touched();
+      return null;
+    };
+    return { ...flush, finish };
+  }
+
+  /** The data is at risk until the flush ends. */
+  #flushed(path: string, open: OpenFile): Begun {
     const { health, random, world } = this.#storage;
     const closed = this.#noWay(path, open);
     if (closed !== null) return { takes: 0, fault: closed };
@@ -438,8 +440,11 @@ export class SimDisk implements Disk {
       file.failed(random);
       return { takes, fault: new Fault("DISK", "flushing failed", { where: path }) };
     }
-    this.#changed(path, file, () => file.settled());
-    return { takes, fault: null };
+    const finish = (): null => {
+      this.#changed(path, file, () => file.settled());
+      return null;
+    };
+    return { takes, fault: null, finish };
   }
 
   #submit(path: string, call: Call, done: Done | undefined, kind: CallKind = {}): void {

@@ -7,8 +7,15 @@ import type { Done, Millis } from "../ports.ts";
 import type { SimFile } from "./file.ts";
 import type { Process } from "./world.ts";
 
-/** Does its work at once; returns how long that takes, and the fault if there was one. */
-export type Call = (open: OpenFile) => { readonly takes: Millis; readonly fault: Fault | null };
+/** A call that has begun. */
+export interface Begun {
+  readonly takes: Millis;
+  readonly fault: Fault | null;
+  /** Work that is done only when the time is over, so a crash prevents it. Not with a fault. */
+  readonly finish?: () => Fault | null;
+}
+
+export type Call = (open: OpenFile) => Begun;
 
 export interface CallKind {
   /** Waits while the storage holds back flushes. */
@@ -68,19 +75,24 @@ export class OpenFile {
     if (next.isFlush && this.#gate.isHeld(this.#next)) return;
     this.#isBusy = true;
     this.#waiting.shift();
-    // The work is done at the beginning, its end is reported later. After a crash in between, a
-    // flush was done but not reported, as on a real disk.
     this.#proc.after(0, () => {
       this.#gate.called();
-      const { takes, fault } = next.always || this.#fault === null
+      const { takes, fault, finish }: Begun = next.always || this.#fault === null
         ? next.call(this)
         : { takes: 0, fault: this.#fault };
-      if (fault !== null) this.#fault ??= fault;
       this.#proc.after(takes, () => {
-        this.#isBusy = false;
-        next.done?.(fault);
-        this.#next();
+        if (finish === undefined) return this.#report(next, fault);
+        const late = finish();
+        // After a crash in between, a flush was done but not reported, as on a real disk.
+        this.#proc.after(0, () => this.#report(next, late));
       });
     });
   };
+
+  #report({ done }: Waiting, fault: Fault | null): void {
+    this.#fault ??= fault;
+    this.#isBusy = false;
+    done?.(fault);
+    this.#next();
+  }
 }

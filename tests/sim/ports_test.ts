@@ -79,6 +79,28 @@ it("a crash keeps flushed data and the first part of the rest", () => {
   assert.ok(ends.size >= 6, `only lengths ${[...ends].join()}`);
 });
 
+it("a crash during a flush can lose its data, and a rename waits for that flush", () => {
+  const lengths = new Set<number>();
+  for (let seed = 1; seed <= 50; seed++) {
+    const world = new World(seed);
+    const storage = new SimStorage(world, "a");
+    const owner = new Process(world, "a");
+    const disk = new SimDisk(storage, owner);
+    storage.put("/f", "");
+    storage.health = { ...GOOD_DISK, flushMin: 100, flushMax: 100 };
+    for (const path of ["/f", "/g.tmp"]) disk.write(path, 0, Uint8Array.of(1, 2, 3, 4));
+    disk.flush("/f", () => assert.fail("the flush has ended"));
+    disk.rename("/g.tmp", "/g", () => assert.fail("the rename has ended"));
+    world.runUntil(world.now + 99);
+    owner.end();
+    storage.crash();
+    const after = new SimDisk(storage, new Process(world, "b"));
+    assert.equal(after.size("/g"), null);
+    lengths.add(after.size("/f"));
+  }
+  assert.ok(lengths.has(0) && lengths.has(4), `only lengths ${[...lengths].join()}`);
+});
+
 it("data of a failed flush can be read, and a crash loses it unless it was rewritten", () => {
   const lengths = { again: new Set<number>(), rewritten: new Set<number>() };
   for (let seed = 1; seed <= 200; seed++) {
