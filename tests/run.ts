@@ -24,10 +24,18 @@ interface Totals {
   readonly failedNames: string[];
 }
 
+interface Output {
+  readonly code: number;
+  readonly text: string;
+}
+
 const HERE = dirname(fileURLToPath(import.meta.url));
 const ROOT = dirname(HERE);
 const LOGS = join(ROOT, ".cache", "test-logs");
 const SETS = ["fast", "interop", "soak"];
+/** These files wait for timeouts and need little processor time, so they run beside the others. */
+const MOSTLY_WAITING = ["conform_peer", "hostile", "sessions", "sync_reconfig"]
+  .map((name) => join("tests", "interop", `${name}_test.ts`));
 
 /** Removes colour and cursor codes. */
 // deno-lint-ignore no-control-regex -- escape sequences are control characters
@@ -44,6 +52,13 @@ function filesOf(set: string, only: string | null): string[] {
     .filter((file) => file.endsWith("_test.ts") && setOf(file) === set)
     .filter((file) => only === null || file.includes(only))
     .sort().map((file) => join("tests", file));
+}
+
+/** The groups of files that run at the same time, each in its own process. */
+function lanesOf(files: readonly string[]): string[][] {
+  const waiting = files.filter((file) => MOSTLY_WAITING.includes(file));
+  const working = files.filter((file) => !waiting.includes(file));
+  return [working, waiting].filter((lane) => lane.length > 0);
 }
 
 /** The command for several files. Interop tests run one at a time, because they start ensembles. */
@@ -110,7 +125,8 @@ function readTotals(runtime: string, text: string): Totals | null {
   return closed ? totals : null;
 }
 
-function run(command: readonly string[], log: string): Promise<{ code: number; text: string }> {
+/** `isLive`: shows the output while it comes. */
+function run(command: readonly string[], isLive: boolean): Promise<Output> {
   return new Promise((done) => {
     const child = spawn(command[0], command.slice(1), {
       cwd: ROOT,
@@ -121,16 +137,36 @@ function run(command: readonly string[], log: string): Promise<{ code: number; t
     const take = (chunk: Uint8Array): void => {
       const part = new TextDecoder().decode(chunk);
       text += part;
-      process.stdout.write(part);
+      if (isLive) process.stdout.write(part);
     };
     child.stdout.on("data", take);
     child.stderr.on("data", take);
     child.on("error", (error) => done({ code: 1, text: `${text}\n${error.message}` }));
-    child.on("close", (code) => {
-      writeFileSync(log, text);
-      done({ code: code ?? 1, text });
-    });
+    child.on("close", (code) => done({ code: code ?? 1, text }));
   });
+}
+
+/** Waits until the text is written, because `process.exit` drops what a pipe has not taken yet. */
+function show(text: string): Promise<void> {
+  return new Promise((done) => process.stdout.write(text, () => done()));
+}
+
+/** Null when a runner printed no totals. */
+function totalsOf(runtime: string, outputs: readonly Output[]): Totals | null {
+  const sum: Totals = { passed: 0, failed: 0, skipped: 0, skippedNames: [], failedNames: [] };
+  for (const { code, text } of outputs) {
+    const totals = readTotals(runtime, text);
+    if (totals === null) {
+      console.error(`the test runner ended with code ${code} and printed no totals`);
+      return null;
+    }
+    sum.passed += totals.passed;
+    sum.failed += Math.max(totals.failed, code === 0 ? 0 : 1); // a file may have failed to load
+    sum.skipped += totals.skipped;
+    sum.skippedNames.push(...totals.skippedNames);
+    sum.failedNames.push(...totals.failedNames);
+  }
+  return sum;
 }
 
 const USAGE = "usage: run.ts [--runtime deno|node] [--set fast|interop|soak] [--only TEXT]";
@@ -177,18 +213,15 @@ async function main(args: string[]): Promise<number> {
   }
   console.log(`${set} tests on ${runtime}: ${files.length} files`);
   const label = runtime === "node" ? `node${nodeVersion()}` : runtime;
-  const { code, text } = await run(
-    commandFor(runtime, set, files),
-    join(LOGS, `${set}-${label}.log`),
+  const outputs = await Promise.all(
+    lanesOf(files).map((lane, at) => run(commandFor(runtime, set, lane), at === 0)),
   );
-  const totals = readTotals(runtime, text);
-  if (totals === null) {
-    console.error(`the test runner ended with code ${code} and printed no totals`);
-    return 1;
-  }
+  for (const { text } of outputs.slice(1)) await show(text);
+  writeFileSync(join(LOGS, `${set}-${label}.log`), outputs.map(({ text }) => text).join(""));
+  const totals = totalsOf(runtime, outputs);
+  if (totals === null) return 1;
   if (totals.skippedNames.length > 0) console.log("\nskipped:");
   for (const name of totals.skippedNames) console.log(`  ${name}`);
-  if (code !== 0 && totals.failed === 0) totals.failed = 1; // a file could not be loaded
   const { passed, failed, skipped } = totals;
   writeFileSync(
     join(LOGS, `${set}-${label}.json`),
