@@ -1,6 +1,6 @@
 // Our server and Java's get the same requests and must give the same replies: requests that once
 // showed a difference, a short random trial, and every seed that once failed.
-// interop/differential_test.ts runs hundreds of thousands of requests.
+// interop/differential_test.ts and soak/differential_test.ts run long trials.
 
 import { strict as assert } from "node:assert";
 import { describe, it } from "node:test";
