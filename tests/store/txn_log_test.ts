@@ -214,6 +214,24 @@ describe("log writer", () => {
     assert.ok((outcome as Fault | null) instanceof Fault);
   });
 
+  test("a batch writes no file after one that has failed, so the logs have no hole", () => {
+    const names = ["log.1", "log.2", "log.3"];
+    for (const [at, name] of names.entries()) {
+      const disk = emptyDisk();
+      disk.failing = new RegExp(name);
+      const log = writer(disk);
+      for (const zxid of range(1, 3)) {
+        log.roll();
+        log.append(sized(zxid, 60));
+      }
+      const faults: (Fault | null)[] = [];
+      log.commit((fault) => void faults.push(fault));
+      disk.run();
+      assert.deepEqual(faults.map((fault) => fault?.code), ["DISK"], name);
+      assert.deepEqual(disk.list("/log"), names.slice(0, at), name);
+    }
+  });
+
   test("closing removes the padding", () => {
     const disk = emptyDisk();
     const log = writer(disk, { preallocate: 4096 });
