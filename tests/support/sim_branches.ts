@@ -1,7 +1,8 @@
 // Finds functions and branches of lib/zab and lib/store that the simulator never runs. It runs all
-// scenarios of fixtures/scripts and some seeds with V8's block coverage. fixtures/unreached.txt
-// lists what cannot be reached there, with reasons; for anything else the program exits with 1. It
-// can be started with Node or Deno, and measures with Deno.
+// scenarios of fixtures/scripts and some seeds with V8's block coverage. Each seed also runs with
+// `--java` and with `--reconfig`. fixtures/unreached.txt lists what cannot be reached there, with
+// reasons; for anything else the program exits with 1. It can be started with Node or Deno, and
+// measures with Deno.
 //
 //   npx tsx tests/support/sim_branches.ts [--seeds A..B] [--all]
 
@@ -76,7 +77,9 @@ function measured(seeds: string): void {
   }
   const [from, to] = seeds.split("..").map(Number);
   for (let seed = from; seed <= to; seed++) {
-    runSeed({ seed, members: null, minutes: 1, profile: null });
+    for (const kind of [{}, { java: true }, { reconfig: true }]) {
+      runSeed({ seed, members: null, minutes: 1, profile: null, ...kind });
+    }
   }
 }
 
