@@ -54,14 +54,14 @@ function filesOf(set: string, only: string | null): string[] {
     .sort().map((file) => join("tests", file));
 }
 
-/** The groups of files that run at the same time, each in its own process. */
+/** Splits the files into lanes. The lanes run at the same time, each in its own process. */
 function lanesOf(files: readonly string[]): string[][] {
   const waiting = files.filter((file) => MOSTLY_WAITING.includes(file));
   const working = files.filter((file) => !waiting.includes(file));
   return [working, waiting].filter((lane) => lane.length > 0);
 }
 
-/** The command for several files. Interop tests run one at a time, because they start ensembles. */
+/** The command for one lane. Its interop files run one at a time, because they start ensembles. */
 function commandFor(runtime: string, set: string, files: readonly string[]): string[] {
   const jobs = set === "fast" ? Math.min(availableParallelism(), 4) : 1;
   if (runtime === "deno") {

@@ -11,7 +11,7 @@ import type { Process } from "./world.ts";
 export interface Begun {
   readonly takes: Millis;
   readonly fault: Fault | null;
-  /** Work that is done only when the time is over, so a crash prevents it. Not with a fault. */
+  /** Runs at the end of the call, unless a crash comes first. A call with a fault has none. */
   readonly finish?: () => Fault | null;
 }
 
@@ -83,7 +83,7 @@ export class OpenFile {
       this.#proc.after(takes, () => {
         if (finish === undefined) return this.#report(next, fault);
         const late = finish();
-        // After a crash in between, a flush was done but not reported, as on a real disk.
+        // The report is a later event: as on a real disk, a process can die before it gets it.
         this.#proc.after(0, () => this.#report(next, late));
       });
     });
