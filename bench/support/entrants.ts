@@ -1,5 +1,5 @@
-// Which servers of ours a benchmark measures: zkpeer on one or more runtimes, the zkpeer of another
-// checkout, and the servers that do no work (idle_server.ts and idle_server.c).
+// Which servers of ours a benchmark measures: zkpeer on one or more runtimes, the zkpeer of other
+// checkouts, and the servers that do no work (idle_server.ts and idle_server.c).
 
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync } from "node:fs";
@@ -19,7 +19,7 @@ export interface Entrant {
 export const ENTRANT_OPTIONS = [
   { name: "runtime", value: "NAME,...", help: "what runs our servers: deno, node, or node@24" },
   { name: "runtime-args", value: "ARGS", help: "arguments of that runtime" },
-  { name: "beside", value: "DIR", help: "also measure the zkpeer of another checkout" },
+  { name: "beside", value: "DIR,...", help: "also measure the zkpeer of other checkouts" },
   { name: "limit", help: "also measure servers that only read, flush and answer; needs cc" },
 ] as const;
 
@@ -34,7 +34,7 @@ export function entrantsOf(options: OptionValues<typeof ENTRANT_OPTIONS>): Entra
     isServer: true,
   }));
   const [first] = entrants;
-  if (options.beside !== null) entrants.push(ofCheckout(first, options.beside));
+  for (const dir of checkoutsOf(options.beside)) entrants.push(ofCheckout(first, dir));
   if (options.limit) {
     const launch = { ...first.launch, script: here("./idle_server.ts") };
     entrants.push(
@@ -43,6 +43,12 @@ export function entrantsOf(options: OptionValues<typeof ENTRANT_OPTIONS>): Entra
     );
   }
   return entrants;
+}
+
+/** The name of a folder may contain a comma. */
+function checkoutsOf(text: string | null): string[] {
+  if (text === null) return [];
+  return existsSync(text) ? [text] : text.split(",");
 }
 
 /** The zkpeer in `dir`, on the same runtime. */
