@@ -1,6 +1,7 @@
 // Guesses whether a client is the only one that sends, with one request at a time. A turn normally
 // waits for all events that are ready, so that they share writes and flushes. A lone client gains
-// nothing from that wait. A wrong guess costs an extra turn and perhaps an extra flush.
+// nothing from that wait, which takes about a tenth of the time of its reads. A wrong guess costs
+// an extra turn and perhaps an extra flush.
 
 import type { Connection } from "../../server/connection.ts";
 
