@@ -204,6 +204,11 @@ async function main(args: string[]): Promise<number> {
     return 2;
   }
   const { runtime, set, only } = asked;
+  const missing = MOSTLY_WAITING.find((file) => !existsSync(join(ROOT, file)));
+  if (missing !== undefined) {
+    console.error(`${missing} does not exist; correct MOSTLY_WAITING in tests/run.ts`);
+    return 2;
+  }
   mkdirSync(LOGS, { recursive: true });
   setUp();
   const files = filesOf(set, only);
