@@ -5,8 +5,8 @@
 //
 // Must agree with Java's FastLeaderElection, with one difference: when the votes of all voters agree,
 // nothing can change the result, so we skip the final wait. Java always waits 200 ms. After the loss
-// of a leader we do not wait for voters that cannot be reached. While an ensemble starts we do,
-// because they may be starting as well.
+// of a leader we do not wait for voters that cannot be reached. Once a voter has started or come back
+// we do, because the others may be starting as well.
 
 import { assert, unreachable } from "../base/assert.ts";
 import { earlier } from "../base/earlier.ts";
@@ -207,8 +207,8 @@ export class Election {
   readonly #early = new Map<Sid, Early>();
   /** Voters that could not be reached since this server lost its leader. */
   readonly #absent = new Set<Sid>();
-  /** This server has been part of an established ensemble since its start. */
-  #hasServed = false;
+  /** This server has started, or a voter has come back, and no epoch was established since. */
+  #isEnsembleStarting = true;
   /** Votes of servers that follow or lead. */
   #established = new Map<Sid, Vote>();
   /** The last answers to unknown servers, and whether they have asked again since. */
@@ -261,11 +261,11 @@ export class Election {
         }
         return this.#notified(event.from, event.notification, now);
       case "absent":
-        if (!this.#looking || !this.#hasServed) return [];
+        if (!this.#looking || this.#isEnsembleStarting) return [];
         this.#absent.add(event.sid);
         return this.#tryToDecide(now);
       case "established":
-        this.#hasServed = true;
+        this.#isEnsembleStarting = false;
         this.#current = { ...this.#current, peerEpoch: event.epoch };
         return [];
       case "designated":
@@ -377,7 +377,7 @@ export class Election {
 
   #notified(from: Sid, n: Notification, now: Instant): readonly ElectionEffect[] {
     if (!isState(n.state)) return [];
-    this.#absent.delete(from);
+    if (this.#absent.has(from)) this.#voterReturned();
     const effects: ElectionEffect[] = [];
     if (!this.#electorate.voters.has(from)) {
       const vote = this.#looking ? this.#proposal : this.#current;
@@ -415,6 +415,15 @@ export class Election {
     if (vote.state === ServerState.looking) effects.push(...this.#heardLooking(from, vote, now));
     else if (vote.state !== ServerState.observing) effects.push(...this.#heardSettled(from, vote));
     return effects;
+  }
+
+  /**
+   * A voter that has just started keeps the final wait, and may still change its vote. If this
+   * server decided sooner, it would be left alone in its role.
+   */
+  #voterReturned(): void {
+    this.#isEnsembleStarting = true;
+    this.#absent.clear();
   }
 
   /**
@@ -557,6 +566,7 @@ export class Election {
     this.#asideUntil = null;
     this.#received.clear();
     this.#established.clear();
+    this.#absent.clear();
   }
 
   // ---- sending -------------------------------------------------------------------------------

@@ -113,7 +113,9 @@ for (const kind of [JAVA, OURS]) {
         await cli.hears(made, /Created \/by-java/);
         cli.say("quit");
         await cli.ended;
-        assert.equal(await made.word(1, "isro"), "rw");
+        // The clients may have moved to the other two, which are a quorum without this member.
+        const isWritable = async () => await made.word(1, "isro") === "rw";
+        await made.eventually("server 1 accepts writes", 60_000, isWritable);
       });
     },
   );

@@ -143,6 +143,41 @@ describe("a looking server", () => {
     assert.equal(isDecided(1001), true);
   });
 
+  describe("after the loss of a leader", () => {
+    const vote = (election, from, now) => {
+      const notification = heard({ leader: 2n, electionEpoch: election.round });
+      election.step({ type: "notified", from, notification }, at(now));
+    };
+    const lose = (election, absent, now) => {
+      election.step({ type: "look", zxid: 0x100000005n, currentEpoch: 1n }, at(now));
+      vote(election, 2n, now);
+      for (const sid of absent) election.step({ type: "absent", sid }, at(now));
+    };
+
+    it("keeps the final wait once an absent voter is back", () => {
+      const election = looking(2n);
+      election.step({ type: "established", epoch: 2n }, at(1));
+      lose(election, [1n, 3n], 1000);
+      vote(election, 1n, 5000);
+      election.step({ type: "absent", sid: 3n }, at(5100));
+      assert.equal(election.state, ServerState.looking);
+      election.step({ type: "time" }, at(5200));
+      assert.equal(election.state, ServerState.leading);
+    });
+
+    it("skips the final wait again if the absent voter came back after the last election", () => {
+      const election = looking(2n);
+      election.step({ type: "established", epoch: 2n }, at(1));
+      for (const now of [1000, 2000]) {
+        lose(election, [3n], now);
+        vote(election, 1n, now);
+        assert.equal(election.state, ServerState.leading);
+        election.step({ type: "established", epoch: 3n }, at(now + 10));
+        vote(election, 3n, now + 500);
+      }
+    });
+  });
+
   it("counts the vote of a voter that lost the leader a moment earlier", () => {
     const lostLeader = (early: Partial<Notification>, later: number) => {
       const election = looking(1n);
