@@ -12,6 +12,7 @@ import { ADLER32_START, adler32OfView } from "../base/adler32.ts";
 import type { Zxid } from "../base/ids.ts";
 import type { Disk } from "../ports.ts";
 import { fileSource, Window } from "./window.ts";
+import { endOfData, firstNonZero, leadingZeros } from "./zeros.ts";
 
 export const LOG_MAGIC = 0x5a4b4c47;
 export const LOG_VERSION = 2;
@@ -113,7 +114,7 @@ export class LogReader {
     if (isShort || window.int(0) !== LOG_MAGIC) {
       const head = window.bytes.subarray(0, LOG_HEADER_SIZE);
       const isBegun = head.every((byte, i) => byte === 0 || byte === HEADER[i]);
-      const isTorn = isBegun && this.#written(0) <= LOG_HEADER_SIZE;
+      const isTorn = isBegun && endOfData(this.#disk, this.path, 0) <= LOG_HEADER_SIZE;
       const why = isShort ? "the file ends inside its header" : "not a transaction log";
       return this.#finish(isTorn ? "torn" : "damaged", 0, why);
     }
@@ -139,9 +140,10 @@ export class LogReader {
   /** Zeros up to the end of the file are padding. If other bytes follow, they are not. */
   #padding(): null {
     const at = this.#window.offset;
-    const first = firstNonZero(this.#window);
+    const first = this.#firstNonZero();
     if (first === null) return this.#finish("end", at, "padding");
-    const next = this.#findRecord(Math.max(at, first - RECORD_HEAD_SIZE));
+    const written = endOfData(this.#disk, this.path, first);
+    const next = this.#findRecord(Math.max(at, first - RECORD_HEAD_SIZE), written);
     if (next !== null) {
       return this.#finish("damaged", at, "zeros instead of records", next);
     }
@@ -152,14 +154,21 @@ export class LogReader {
     return this.#finish(sameSector ? "damaged" : "torn", at, why);
   }
 
+  /** The window's bytes are not read again: a running server may have put a record there since. */
+  #firstNonZero(): number | null {
+    const { bytes, at, left, offset } = this.#window;
+    const zeros = leadingZeros(bytes.subarray(at));
+    return zeros < left ? offset + zeros : firstNonZero(this.#disk, this.path, offset + left);
+  }
+
   /** Handles an invalid record between the current position and `end`. */
   #bad(what: string, end: number): null {
     const at = this.#window.offset;
-    const next = this.#findRecord(at + 1);
+    const written = endOfData(this.#disk, this.path, at);
+    const next = this.#findRecord(at + 1, written);
     if (next !== null) {
       return this.#finish("damaged", at, `${what}, with complete records after it`, next);
     }
-    const written = this.#written(at);
     if (end <= written) return this.#finish("damaged", at, what);
     if (this.#isWholeUpTo(at, written)) {
       return this.#finish("damaged", at, "the length of a record was changed");
@@ -177,24 +186,10 @@ export class LogReader {
     return sum === window.int(4) >>> 0;
   }
 
-  /** Position after the last non-zero byte, from `from` on. */
-  #written(from: number): number {
-    const source = fileSource(this.#disk, this.path, from);
-    let at = from;
-    let last = from;
-    for (let piece = source(); piece !== null; piece = source()) {
-      let i = piece.length - 1;
-      while (i >= 0 && piece[i] === 0) i -= 1;
-      if (i >= 0) last = at + i + 1;
-      at += piece.length;
-    }
-    return last;
-  }
-
-  /** Position of the first complete record, from `from` on. */
-  #findRecord(from: number): number | null {
+  /** Position of the first complete record that begins between `from` and `to`. */
+  #findRecord(from: number, to: number): number | null {
     const window = new Window(fileSource(this.#disk, this.path, from), from);
-    while (window.has(RECORD_HEAD_SIZE + ENTRY_SIZE_MIN + 1)) {
+    while (window.offset < to && window.has(RECORD_HEAD_SIZE + ENTRY_SIZE_MIN + 1)) {
       const length = window.int(8);
       const end = RECORD_HEAD_SIZE + length;
       const isPossible = window.int(0) === 0 && length >= ENTRY_SIZE_MIN &&
@@ -217,26 +212,3 @@ export class LogReader {
 }
 
 const HEADER = Uint8Array.of(0x5a, 0x4b, 0x4c, 0x47, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 0);
-
-/** Position of the first non-zero byte, from the window's position on; moves the window. */
-function firstNonZero(window: Window): number | null {
-  while (window.has(1)) {
-    const { bytes, at } = window;
-    let i = at;
-    // Compares words first, because the default padding is 64 MiB and is searched at every start.
-    if ((bytes.byteOffset + i) % 4 === 0) {
-      const words = new Int32Array(bytes.buffer, bytes.byteOffset + i, (bytes.length - i) >> 2);
-      let word = 0;
-      while (word < words.length && words[word] === 0) word += 1;
-      i += word * 4;
-    }
-    while (i < bytes.length && bytes[i] === 0) i += 1;
-    if (i < bytes.length) {
-      const found = window.offset + i - at;
-      window.at = i;
-      return found;
-    }
-    window.at = bytes.length;
-  }
-  return null;
-}

@@ -10,8 +10,8 @@ export type Source = () => Uint8Array | null;
 const PIECE = 1 << 18;
 
 /**
- * Returns the bytes of a file from `from` on. `isRecycled` is for a {@link RecyclingWindow}: a piece
- * is then valid only until the next one is read.
+ * Returns the bytes of a file from `from` on. With `isRecycled`, a piece is valid only until the
+ * next one is read, which a {@link RecyclingWindow} allows and a plain one does not.
  */
 export function fileSource(disk: Disk, path: string, from = 0, isRecycled = false): Source {
   let at = from;

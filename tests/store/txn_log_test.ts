@@ -352,6 +352,26 @@ describe("log reader", () => {
     assert.deepEqual([end.kind, end.at, end.next], ["damaged", ends[11], ends[11] + 700]);
   });
 
+  test("a record far behind padding or a torn record is damage", () => {
+    const far = 1 << 20;
+    for (const length of [ends[10], ends[11] - 9]) {
+      const bytes = new Uint8Array(2 * far);
+      bytes.set(plain.subarray(0, length));
+      bytes.set(plain.subarray(ends[4], ends[5]), far);
+      const { end } = readAll(bytes);
+      assert.deepEqual([end.kind, end.at, end.next], ["damaged", ends[10], far]);
+    }
+  });
+
+  test("a record that replaces padding which was read already is not damage", () => {
+    const disk = emptyDisk();
+    disk.put("/log/log.1", padded.slice().fill(0, ends[3]));
+    const reader = new LogReader(disk, "/log/log.1");
+    disk.put("/log/log.1", padded);
+    while (reader.next() !== null);
+    assert.deepEqual(reader.end, { kind: "end", at: ends[3], why: "padding", next: null });
+  });
+
   test("a file of zeros is an unused file", () => {
     assert.equal(readAll(new Uint8Array(4096)).end.kind, "torn");
   });
