@@ -2,12 +2,12 @@
 // another process. It uses real sockets on loopback and real files in a folder of its own.
 
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { bracketed } from "../base/address.ts";
 import { complaintText, type Config, loadConfig } from "../config/config.ts";
+import { freePorts } from "../host/free_ports.ts";
 import type { Peer, PeerPorts } from "../peer/peer.ts";
 import type { Trace } from "../ports.ts";
 import { type EmbeddedServer, type Surroundings, TestMember } from "../testbed/member.ts";
@@ -216,25 +216,4 @@ async function removeFolder(path: string): Promise<void> {
     }
     await wait(50);
   }
-}
-
-/** Ports that are free now. All of them are held until the last one is known. */
-async function freePorts(count: number, host: string): Promise<number[]> {
-  const servers = await Promise.all(
-    Array.from(
-      { length: count },
-      () =>
-        new Promise<ReturnType<typeof createServer>>((done, failed) => {
-          const server = createServer();
-          server.on("error", failed);
-          server.listen(0, host, () => done(server));
-        }),
-    ),
-  );
-  const ports = servers.map((server) => {
-    const at = server.address();
-    return typeof at === "object" && at !== null ? at.port : 0;
-  });
-  await Promise.all(servers.map((server) => new Promise((done) => server.close(done))));
-  return ports;
 }

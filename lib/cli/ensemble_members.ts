@@ -10,6 +10,7 @@ import { Fault } from "../base/errors.ts";
 import { diskFault } from "../host/system_errors.ts";
 import { escapeValue } from "../config/properties.ts";
 import { DENO_ENGINE_OPTION } from "../host/engine.ts";
+import { freePorts } from "../host/free_ports.ts";
 import { type Child, startChild } from "./child.ts";
 import { compareVersions, type JavaDist, JavaUnavailable, prepare } from "./java.ts";
 
@@ -155,7 +156,7 @@ const javaCommand = (dist: JavaDist, file: string): string[] => [
 
 async function portsOf({ count, basePort }: EnsemblePlan): Promise<Ports[]> {
   if (basePort === 0) {
-    const free = await bindAll(Array.from({ length: count * 3 }, () => 0));
+    const free = await freePorts(3 * count, HOST);
     return Array.from({ length: count }, (_, i) => ({
       client: free[i],
       quorum: free[count + i],
@@ -171,15 +172,12 @@ async function portsOf({ count, basePort }: EnsemblePlan): Promise<Ports[]> {
   return ports;
 }
 
-/**
- * Binds all ports at the same time and frees them. So they are free, and different if chosen by the
- * system.
- */
-async function bindAll(ports: readonly number[]): Promise<number[]> {
+/** Binds all ports at the same time and frees them. Fault: PORT_IN_USE. */
+async function bindAll(ports: readonly number[]): Promise<void> {
   const servers = ports.map(() => createServer());
   try {
-    return await Promise.all(servers.map((server, i) =>
-      new Promise<number>((done, failed) => {
+    await Promise.all(servers.map((server, i) =>
+      new Promise<void>((done, failed) => {
         server.on("error", (error: NodeJS.ErrnoException) =>
           failed(
             new Fault("PORT_IN_USE", `port ${ports[i]} is not available: ${error.code}`, {
@@ -187,10 +185,7 @@ async function bindAll(ports: readonly number[]): Promise<number[]> {
               hint: "choose others with --base-port, or any free ones with --base-port 0",
             }),
           ));
-        server.listen(ports[i], HOST, () => {
-          const address = server.address();
-          done(typeof address === "object" && address !== null ? address.port : ports[i]);
-        });
+        server.listen(ports[i], HOST, () => done());
       })
     ));
   } finally {

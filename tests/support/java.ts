@@ -8,6 +8,7 @@ import { connect, createServer, type Socket } from "node:net";
 import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
+import { FREE_PORTS } from "../../lib/host/free_ports.ts";
 import { adopt, type Child, type ChildExit, startChild } from "./child.ts";
 import { compareVersions, type JavaDist } from "./java_dist.ts";
 import { within } from "./until.ts";
@@ -154,6 +155,8 @@ export function fourLetter(
 const CLAIMS = join(tmpdir(), `zkpeer-test-ports-${userInfo().uid}`);
 /** After this time, a port is in use or the test that got it has ended. */
 const CLAIM_MS = 30 * 60_000;
+/** Above the ports that browsers refuse. The range ends where that of embedded ensembles begins. */
+const FIRST_PORT = 10_100;
 
 /** Reserves a port for this test; false when another test has it. */
 function isClaimed(port: number): boolean {
@@ -180,7 +183,7 @@ export async function freePorts(count: number, host = "127.0.0.1"): Promise<numb
   mkdirSync(CLAIMS, { recursive: true });
   for (let tries = 0; ports.length < count; tries++) {
     if (tries > 200 * count) throw new Error(`no ${count} free ports at ${host}`);
-    const port = 12_000 + Math.floor(Math.random() * 20_000);
+    const port = FIRST_PORT + Math.floor(Math.random() * (FREE_PORTS.first - FIRST_PORT));
     if (!isClaimed(port)) continue;
     const server = createServer();
     const isFree = await new Promise<boolean>((resolve) => {
