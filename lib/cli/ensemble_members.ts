@@ -2,15 +2,15 @@
 // run them. Our members use the runtime of this process; Java members use a Java runtime.
 
 import { mkdirSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { Fault } from "../base/errors.ts";
-import { diskFault } from "../host/system_errors.ts";
+import { diskFault, systemCode } from "../host/system_errors.ts";
 import { escapeValue } from "../config/properties.ts";
 import { DENO_ENGINE_OPTION } from "../host/engine.ts";
 import { freePorts } from "../host/free_ports.ts";
+import { listenError } from "../host/network.ts";
 import { type Child, startChild } from "./child.ts";
 import { compareVersions, type JavaDist, JavaUnavailable, prepare } from "./java.ts";
 
@@ -168,32 +168,18 @@ async function portsOf({ count, basePort }: EnsemblePlan): Promise<Ports[]> {
     quorum: basePort + QUORUM_AFTER + i,
     election: basePort + ELECTION_AFTER + i,
   }));
-  await bindAll(ports.flatMap(({ client, quorum, election }) => [client, quorum, election]));
+  await checkFree(ports.flatMap(({ client, quorum, election }) => [client, quorum, election]));
   return ports;
 }
 
-/** Binds all ports at the same time and frees them. Fault: PORT_IN_USE. */
-async function bindAll(ports: readonly number[]): Promise<void> {
-  const servers = ports.map(() => createServer());
-  try {
-    await Promise.all(servers.map((server, i) =>
-      new Promise<void>((done, failed) => {
-        server.on("error", (error: NodeJS.ErrnoException) =>
-          failed(
-            new Fault("PORT_IN_USE", `port ${ports[i]} is not available: ${error.code}`, {
-              where: HOST,
-              hint: "choose others with --base-port, or any free ones with --base-port 0",
-            }),
-          ));
-        server.listen(ports[i], HOST, () => done());
-      })
-    ));
-  } finally {
-    await Promise.all(servers.map((server) =>
-      new Promise<void>((done) => {
-        if (server.listening) server.close(() => done());
-        else done();
-      })
-    ));
+/** Fault: PORT_IN_USE. */
+async function checkFree(ports: readonly number[]): Promise<void> {
+  for (const port of ports) {
+    const error = await listenError({ host: HOST, port });
+    if (error === null) continue;
+    throw new Fault("PORT_IN_USE", `port ${port} is not available: ${systemCode(error)}`, {
+      where: HOST,
+      hint: "choose others with --base-port, or any free ones with --base-port 0",
+    });
   }
 }

@@ -3,8 +3,8 @@
 // connection. And a quorum port stays closed until its member leads.
 
 import { randomInt } from "node:crypto";
-import { createServer } from "node:net";
 import { Fault } from "../base/errors.ts";
+import { listenError } from "./network.ts";
 import { systemCode } from "./system_errors.ts";
 
 /** Below the ports that Linux, macOS and Windows assign, and below Kubernetes' node ports. */
@@ -28,15 +28,11 @@ export async function freePorts(count: number, host: string): Promise<number[]> 
   });
 }
 
-function isFree(port: number, host: string): Promise<boolean> {
-  return new Promise((done, failed) => {
-    const server = createServer((socket) => void socket.destroy());
-    server.on("error", (error) => {
-      const code = systemCode(error);
-      // Windows reports a reserved port as EACCES.
-      if (code === "EADDRINUSE" || code === "EACCES") done(false);
-      else failed(error);
-    });
-    server.listen(port, host, () => server.close(() => done(true)));
-  });
+async function isFree(port: number, host: string): Promise<boolean> {
+  const error = await listenError({ host, port });
+  if (error === null) return true;
+  const code = systemCode(error);
+  // Windows reports a reserved port as EACCES.
+  if (code === "EADDRINUSE" || code === "EACCES") return false;
+  throw error;
 }

@@ -85,8 +85,16 @@ export class HostNetwork implements Network {
  * again.
  */
 export function probePort(at: Address, done: (fault: Fault | null) => void): void {
+  tryToListen(at, (error) => done(error === null ? null : listenFault(error, addressText(at))));
+}
+
+/** Like {@link probePort}, but resolves to the system's own error. */
+export const listenError = (at: Address): Promise<Error | null> =>
+  new Promise((done) => tryToListen(at, done));
+
+function tryToListen(at: Address, done: (error: Error | null) => void): void {
   const server = createServer((socket) => void socket.destroy());
-  server.on("error", (error) => done(listenFault(error, addressText(at))));
+  server.on("error", done);
   server.listen(
     { host: at.host === "" ? undefined : at.host, port: at.port },
     () => void server.close(() => done(null)),
