@@ -10,7 +10,7 @@ import { systemCode } from "./system_errors.ts";
 /** Below the ports that Linux, macOS and Windows assign, and below Kubernetes' node ports. */
 export const FREE_PORTS = { first: 22_000, count: 8000 } as const;
 
-/** Each process begins elsewhere, and repeats a port only after it has tried all others. */
+/** The search begins at a random port. It repeats a port only after it has tried all others. */
 let next = randomInt(FREE_PORTS.count);
 
 /** Different ports on which nobody listens at `host`. Fault PORT_IN_USE: there are too few. */

@@ -11,7 +11,7 @@ const PIECE = 1 << 18;
 
 /**
  * Returns the bytes of a file from `from` on. With `isRecycled`, a piece is valid only until the
- * next one is read, which a {@link RecyclingWindow} allows and a plain one does not.
+ * next one is read. A window over such a source must be a {@link RecyclingWindow}.
  */
 export function fileSource(disk: Disk, path: string, from = 0, isRecycled = false): Source {
   let at = from;

@@ -5,8 +5,8 @@
 //
 // Must agree with Java's FastLeaderElection, with one difference: when the votes of all voters agree,
 // nothing can change the result, so we skip the final wait. Java always waits 200 ms. After the loss
-// of a leader we do not wait for voters that cannot be reached. Once a voter has started or come back
-// we do, because the others may be starting as well.
+// of a leader we do not wait for voters that cannot be reached. We do wait for them if this server
+// has just started or a voter has come back, because they may be starting as well.
 
 import { assert, unreachable } from "../base/assert.ts";
 import { earlier } from "../base/earlier.ts";
@@ -207,7 +207,7 @@ export class Election {
   readonly #early = new Map<Sid, Early>();
   /** Voters that could not be reached since this server lost its leader. */
   readonly #absent = new Set<Sid>();
-  /** This server has started, or a voter has come back, and no epoch was established since. */
+  /** True from this server's start, or from a voter's return, until an epoch is established. */
   #isEnsembleStarting = true;
   /** Votes of servers that follow or lead. */
   #established = new Map<Sid, Vote>();

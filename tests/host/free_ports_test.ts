@@ -20,7 +20,7 @@ describe("free ports", () => {
     const [last] = await freePorts(1, HOST);
     const taken = FREE_PORTS.first + (last + 1 - FREE_PORTS.first) % FREE_PORTS.count;
     const holder = createServer();
-    // After an error, another program has the port, which is just as good.
+    // An error means that another program holds the port. It is in use either way.
     await new Promise((done) => holder.on("error", done).listen(taken, HOST, done));
     try {
       assert.notDeepEqual(await freePorts(1, HOST), [taken]);

@@ -352,7 +352,7 @@ describe("log reader", () => {
     assert.deepEqual([end.kind, end.at, end.next], ["damaged", ends[11], ends[11] + 700]);
   });
 
-  test("a record far behind padding or a torn record is damage", () => {
+  test("a complete record after a long gap is damage, also if a torn record comes first", () => {
     const far = 1 << 20;
     for (const length of [ends[10], ends[11] - 9]) {
       const bytes = new Uint8Array(2 * far);
@@ -363,7 +363,7 @@ describe("log reader", () => {
     }
   });
 
-  test("a record that replaces padding which was read already is not damage", () => {
+  test("a record that is appended while the file is read is not damage", () => {
     const disk = emptyDisk();
     disk.put("/log/log.1", padded.slice().fill(0, ends[3]));
     const reader = new LogReader(disk, "/log/log.1");
