@@ -9,6 +9,7 @@ import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
 import { Fault } from "../base/errors.ts";
 import type { Disk, Done } from "../ports.ts";
+import { type EventLoop, RUNTIME_LOOP } from "./event_loop.ts";
 import { FileQueue } from "./file_queue.ts";
 import { FlushWaiter } from "./flush_waiter.ts";
 import { keepHandles, withSpare } from "./handles.ts";
@@ -30,15 +31,17 @@ export class HostDisk implements Disk {
   readonly #queues = new Map<string, FileQueue>();
   /** By folder, if the runtime does not report it. */
   readonly #blockSizes = new Map<string, number>();
+  readonly #loop: EventLoop;
   readonly #waiter: FlushWaiter | null;
 
   /**
    * `mayWait`: the event loop may wait for short flushes. Not for a member of an ensemble, since the
    * others wait for its heartbeats.
    */
-  constructor({ mayWait = false } = {}) {
+  constructor({ mayWait = false, loop = RUNTIME_LOOP } = {}) {
     keepHandles();
-    this.#waiter = mayWait ? new FlushWaiter() : null;
+    this.#loop = loop;
+    this.#waiter = mayWait ? new FlushWaiter(loop) : null;
   }
 
   list(dir: string): string[] | null {
@@ -204,7 +207,7 @@ export class HostDisk implements Disk {
   }
 
   #newQueue(path: string): FileQueue {
-    const queue = new FileQueue(path, this.#waiter, () => this.#queues.delete(path));
+    const queue = new FileQueue(path, this.#loop, this.#waiter, () => this.#queues.delete(path));
     this.#queues.set(path, queue);
     return queue;
   }

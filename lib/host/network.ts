@@ -9,6 +9,7 @@ import { assert } from "../base/assert.ts";
 import { Fault } from "../base/errors.ts";
 import type { Address, Closable, Link, ListenOptions, Millis, Network } from "../ports.ts";
 import { LONGEST_TIMER } from "./clock.ts";
+import { type EventLoop, RUNTIME_LOOP } from "./event_loop.ts";
 import { Names } from "./names.ts";
 import type { SecuredSocket, SocketSecurity } from "./security.ts";
 import { LINGER, SocketLink } from "./socket_link.ts";
@@ -22,14 +23,23 @@ export const LONGEST_BACKLOG = 0x3fffffff;
 
 const names = new Names();
 
+type NewLink = (secured: SecuredSocket) => Link;
+
 export class HostNetwork implements Network {
   readonly #security: SocketSecurity | null;
-  readonly #lingerMs: Millis;
+  readonly #loop: EventLoop;
+  readonly #newLink: NewLink;
 
   /** `security` decides about each connection before anybody hears of it; null: plain TCP. */
-  constructor(security: SocketSecurity | null = null, lingerMs: Millis = LINGER) {
+  constructor(
+    security: SocketSecurity | null = null,
+    lingerMs: Millis = LINGER,
+    loop: EventLoop = RUNTIME_LOOP,
+  ) {
     this.#security = security;
-    this.#lingerMs = lingerMs;
+    this.#loop = loop;
+    this.#newLink = ({ socket, certificateName }) =>
+      new SocketLink(socket, loop, lingerMs, certificateName);
   }
 
   listen(
@@ -41,13 +51,16 @@ export class HostNetwork implements Network {
     const server = createServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true });
     let isListening = false;
     let isClosed = false;
+    let watch: Closable | null = null;
     server.on("connection", (socket) => {
       if (isClosed) return void socket.destroy();
       if (options.keepAlive) socket.setKeepAlive(true);
-      if (this.#security === null) return accepted(new SocketLink(socket, this.#lingerMs));
+      if (this.#security === null) {
+        return accepted(this.#newLink({ socket, certificateName: null }));
+      }
       this.#security.accept(socket, (secured) => {
         if (isClosed) secured.socket.destroy();
-        else accepted(new SocketLink(secured.socket, this.#lingerMs, secured.certificateName));
+        else accepted(this.#newLink(secured));
       });
     });
     server.on("error", (error) => {
@@ -57,7 +70,9 @@ export class HostNetwork implements Network {
     });
     server.on("listening", () => {
       isListening = true;
-      if (!isClosed) ready(boundAddress(server, at));
+      if (isClosed) return;
+      watch = this.#loop.watchListener(server);
+      ready(boundAddress(server, at));
     });
     const { backlog = 0 } = options;
     server.listen({
@@ -68,13 +83,15 @@ export class HostNetwork implements Network {
     return {
       close() {
         isClosed = true;
+        watch?.close();
         server.close();
       },
     };
   }
 
   dial(to: Address, within: Millis, done: (link: Link | Fault) => void): Closable {
-    const dialing = new Dialing(to, within, this.#security, done, this.#lingerMs);
+    const dialing = new Dialing(to, within, this.#security, done, this.#newLink);
+    this.#loop.needRuntime();
     dialing.start();
     return dialing;
   }
@@ -112,7 +129,7 @@ function boundAddress(server: Server, asked: Address): Address {
  */
 class Dialing implements Closable {
   readonly #to: Address;
-  readonly #lingerMs: Millis;
+  readonly #newLink: NewLink;
   readonly #deadline: Millis;
   readonly #security: SocketSecurity | null;
   readonly #done: (link: Link | Fault) => void;
@@ -126,10 +143,10 @@ class Dialing implements Closable {
     within: Millis,
     security: SocketSecurity | null,
     done: (link: Link | Fault) => void,
-    lingerMs: Millis,
+    newLink: NewLink,
   ) {
     this.#security = security;
-    this.#lingerMs = lingerMs;
+    this.#newLink = newLink;
     this.#to = to;
     this.#done = done;
     this.#deadline = Date.now() + within;
@@ -195,9 +212,9 @@ class Dialing implements Closable {
     socket.connect({ host: address, port: this.#to.port });
   }
 
-  #connected({ socket, certificateName }: SecuredSocket): void {
+  #connected(secured: SecuredSocket): void {
     this.#socket = null;
-    this.#finish(new SocketLink(socket, this.#lingerMs, certificateName));
+    this.#finish(this.#newLink(secured));
   }
 
   #timeout(): Fault {

@@ -1,4 +1,4 @@
-// Small file systems in memory, for tests of full disks. Mounting them needs root.
+// Small file systems for tests of full disks and of flushes. Mounting them needs root.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -24,6 +24,21 @@ export async function onSmallDisk(
     });
   } finally {
     run("umount", folder);
+  }
+}
+
+/** Mounts ext4 from the new file `image`. That file holds what a power cut would leave. */
+export async function onDiskImage(
+  folder: string,
+  image: string,
+  work: () => Promise<void>,
+): Promise<void> {
+  run("/sbin/mkfs.ext4", "-q", image, "8m");
+  mount("-o", "loop,commit=300", image, folder);
+  try {
+    await work();
+  } finally {
+    run("umount", "--lazy", folder);
   }
 }
 
