@@ -37,9 +37,9 @@ type StoreSettings =
 export function serverSecurity(config: Config, note: Trace["note"]): ServerSecurity {
   const proofs = new RevocationProofs();
   const { sslQuorum, portUnification, tls, quorumTls, adminForceHttps } = config;
-  const hasMemberTls = config.mode === "quorum" && (sslQuorum || portUnification);
+  const hasMemberTls = membersUseTls(config);
   const hasAdminTls = config.adminEnabled && (adminForceHttps || config.adminPortUnification);
-  const hasClientTls = config.secureClient !== null || config.clientPortUnification;
+  const hasClientTls = clientsUseTls(config);
   if (hasClientTls) refuseClientNames(config);
 
   const forMembers = hasMemberTls
@@ -192,3 +192,9 @@ function versionsOf(settings: StoreSettings, prefix: Prefix, note: Trace["note"]
   }
   return known;
 }
+
+export const membersUseTls = (config: Config): boolean =>
+  config.mode === "quorum" && (config.sslQuorum || config.portUnification);
+
+export const clientsUseTls = (config: Config): boolean =>
+  config.secureClient !== null || config.clientPortUnification;

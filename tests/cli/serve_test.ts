@@ -10,6 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { ZkError } from "../../lib/client/client.ts";
+import { openInnerLoop } from "../../lib/host/inner_loop/open.ts";
 import { issue } from "../support/certificates.ts";
 import { pemStore } from "../support/key_stores.ts";
 import { until } from "../support/until.ts";
@@ -57,6 +58,32 @@ describe("a server whose log cannot be written", () => {
         await client.set("/n", bytes("x"));
         server.kill("SIGTERM");
         assert.deepEqual(await server.exited, { code: 143, signal: null });
+      });
+    });
+  }
+});
+
+describe("the event loop of a server", () => {
+  const loop = openInnerLoop();
+  const ways = [
+    [[], typeof loop === "string" ? `off: ${loop}` : "on"],
+    [["--no-inner-loop"], "off: --no-inner-loop was given"],
+  ];
+  for (const [args, state] of ways) {
+    it(`lets a signal end a stream of writes, and logs that the inner loop is ${state}`, async () => {
+      await inPlace({}, async (place) => {
+        const server = place.start({ args });
+        await server.waitServing();
+        const client = await place.client();
+        await client.create("/n");
+        await assert.rejects(async () => {
+          for (let i = 1; i < 100_000; i++) {
+            assert.equal((await client.set("/n", bytes("x"))).version, i);
+            if (i === 300) server.kill("SIGTERM");
+          }
+        }, ZkError);
+        assert.deepEqual(await server.exited, { code: 143, signal: null });
+        assert.ok(server.log().includes(`the inner loop is ${state}\n`), server.log());
       });
     });
   }
