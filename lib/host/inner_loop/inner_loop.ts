@@ -1,4 +1,4 @@
-// An event loop that runs inside one callback of the runtime, for a few milliseconds after a short
+// An event loop that runs inside one callback of the runtime, for a moment after a short
 // flush. It waits for sockets, flushes and alarms itself. A write wakes an ensemble's members about a
 // dozen times, and each pass through Deno's loop costs more than our own work for that event.
 //
