@@ -16,8 +16,8 @@ export {
   type TestbedMember,
   type TestbedSession,
   type TestbedState,
-} from "./lib/cli/embed.ts";
-export { type ClientTls, connect, type ConnectOptions } from "./lib/cli/connect.ts";
+} from "./lib/wiring/embed.ts";
+export { type ClientTls, connect, type ConnectOptions } from "./lib/wiring/connect.ts";
 export { type ClientOptions, OPEN_ACL, part, ZkClient, ZkError } from "./lib/client/client.ts";
 export type { SessionState } from "./lib/client/session.ts";
 export type { LinkLoss } from "./lib/client/session_link.ts";

@@ -10,9 +10,9 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { issue } from "../tests/support/certificates.ts";
-import { ASCII_PASSWORD, storesOf } from "../tests/support/key_stores.ts";
-import { prepare } from "../tests/support/java_dist.ts";
+import { issue } from "../tests/support/pki/certificates.ts";
+import { ASCII_PASSWORD, storesOf } from "../tests/support/pki/key_stores.ts";
+import { prepare } from "../tests/support/servers/java_dist.ts";
 import { measured, sideOf } from "./support/contest.ts";
 import { ENTRANT_OPTIONS, entrantsOf, ofCheckout } from "./support/entrants.ts";
 import { HALF_LOAD, halfLoad } from "./support/half_load.ts";

@@ -3,11 +3,11 @@
 
 import { Buffer } from "node:buffer";
 import process from "node:process";
-import { FakeClient, FakeServer } from "../tests/support/fake_server.ts";
+import { FakeClient, FakeServer } from "../tests/support/fakes/server.ts";
 import { writeCreateRequest, writeSetDataRequest } from "../lib/records/client.ts";
 import type { Output } from "../lib/codec/output.ts";
 import { OpCode } from "../lib/txn/opcodes.ts";
-import { OPEN } from "../tests/support/fake_server.ts";
+import { OPEN } from "../tests/support/fakes/server.ts";
 import { countOf, optionsOf } from "./support/options.ts";
 
 const { words } = optionsOf({

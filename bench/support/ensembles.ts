@@ -3,8 +3,8 @@
 
 import { mkdirSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
-import type { MemberSpec } from "../../tests/support/java_ensemble.ts";
-import { Mixed, OURS } from "../../tests/support/mixed.ts";
+import type { MemberSpec } from "../../tests/support/servers/java_ensemble.ts";
+import { Mixed, OURS } from "../../tests/support/servers/mixed.ts";
 import type { Side } from "./contest.ts";
 import type { Entrant } from "./entrants.ts";
 import { burstOf, LoadConnection, type Target } from "./load.ts";

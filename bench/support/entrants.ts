@@ -5,8 +5,8 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { OptionValues } from "../../lib/cli/args.ts";
-import { type Launch, ownRuntime } from "../../tests/support/zkpeer.ts";
+import type { OptionValues } from "../../lib/cli/frame/args.ts";
+import { type Launch, ownRuntime } from "../../tests/support/servers/zkpeer.ts";
 import { refuse, wordsOf } from "./options.ts";
 
 export interface Entrant {

@@ -4,9 +4,9 @@
 
 import { createInterface } from "node:readline";
 import process from "node:process";
-import { memberLines, observerConfig } from "../../lib/cli/observe_config.ts";
-import { observerFolder } from "../../lib/cli/observe_folder.ts";
-import { hostPorts } from "../../lib/cli/host_ports.ts";
+import { memberLines, observerConfig } from "../../lib/cli/observe/config.ts";
+import { observerFolder } from "../../lib/cli/observe/folder.ts";
+import { hostPorts } from "../../lib/wiring/host_ports.ts";
 import { HostRandom } from "../../lib/host/random.ts";
 import { Peer } from "../../lib/peer/peer.ts";
 

@@ -9,7 +9,7 @@ import {
   type OptionRow,
   type OptionValues,
   readArgs,
-} from "../../lib/cli/args.ts";
+} from "../../lib/cli/frame/args.ts";
 
 interface Asked<O extends readonly OptionRow[]> {
   readonly options: OptionValues<O>;

@@ -3,10 +3,10 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { startChild } from "../../tests/support/child.ts";
-import { asServer, freePorts, type TestServer } from "../../tests/support/java.ts";
-import type { JavaDist } from "../../tests/support/java_dist.ts";
-import { startZkpeer } from "../../tests/support/zkpeer.ts";
+import { startChild } from "../../tests/support/servers/child.ts";
+import { asServer, freePorts, type TestServer } from "../../tests/support/servers/java.ts";
+import type { JavaDist } from "../../tests/support/servers/java_dist.ts";
+import { startZkpeer } from "../../tests/support/servers/zkpeer.ts";
 import type { Entrant } from "./entrants.ts";
 import { LoadConnection, type Target } from "./load.ts";
 

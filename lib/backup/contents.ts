@@ -4,7 +4,7 @@
 import { Fault, isFault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
 import type { Disk, Millis } from "../ports.ts";
-import { LogReader } from "../store/log_reader.ts";
+import { LogReader } from "../store/log/reader.ts";
 import { type DataFile, filesFrom } from "../store/names.ts";
 import { reachOf } from "../store/rewind.ts";
 import { decodeTxn, type Txn } from "../txn/txn.ts";

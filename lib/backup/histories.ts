@@ -10,7 +10,7 @@
 import { isFault } from "../base/errors.ts";
 import type { Disk, Millis } from "../ports.ts";
 import { type DataFile, filesOf, join, LOG, SNAPSHOT, TEMPORARY } from "../store/names.ts";
-import { looksWhole } from "../store/snapshot.ts";
+import { looksWhole } from "../store/snapshot/reader.ts";
 
 const FOLDER = /^history-(\d{3,9})$/;
 const COVERS = "covers.json";

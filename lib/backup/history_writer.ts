@@ -4,8 +4,8 @@
 import { Fault, isFault } from "../base/errors.ts";
 import { hex, type Zxid } from "../base/ids.ts";
 import type { Clock, Disk, Millis, Trace } from "../ports.ts";
-import { readSnapshotSteps } from "../store/snapshot.ts";
-import { type SnapshotInfo, SnapshotWriter } from "../store/snapshot_writer.ts";
+import { readSnapshotSteps } from "../store/snapshot/reader.ts";
+import { type SnapshotInfo, SnapshotWriter } from "../store/snapshot/writer.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import { type Covers, type HistoryFolder, readCovers, writeCovers } from "./histories.ts";

@@ -6,7 +6,7 @@ import { type Fault, isFault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
 import type { Clock, Disk } from "../ports.ts";
 import { TEMPORARY } from "../store/names.ts";
-import { LogWriter } from "../store/txn_log.ts";
+import { LogWriter } from "../store/log/writer.ts";
 import type { Txn } from "../txn/txn.ts";
 
 export class LogFiles {

@@ -5,10 +5,10 @@
 import { Fault, isFault } from "../base/errors.ts";
 import { type Epoch, epochOf, hex, type Zxid } from "../base/ids.ts";
 import type { Disk, Trace } from "../ports.ts";
-import { LogHistory } from "../store/log_history.ts";
+import { LogHistory } from "../store/log/history.ts";
 import { type DataFile, filesFrom, join, TEMPORARY } from "../store/names.ts";
-import { readSnapshotSteps } from "../store/snapshot.ts";
-import { type SnapshotInfo, SnapshotWriter } from "../store/snapshot_writer.ts";
+import { readSnapshotSteps } from "../store/snapshot/reader.ts";
+import { type SnapshotInfo, SnapshotWriter } from "../store/snapshot/writer.ts";
 import { TreeLoader } from "../tree/loader.ts";
 import { charsetOfDigest } from "../tree/locale_digest.ts";
 import type { Tree, TreeOptions } from "../tree/tree.ts";

@@ -2,7 +2,7 @@
 // name. An unfinished snapshot is removed.
 
 import type { Disk, Trace } from "../ports.ts";
-import { LOG_HEADER_SIZE, LogReader } from "../store/log_reader.ts";
+import { LOG_HEADER_SIZE, LogReader } from "../store/log/reader.ts";
 import { filesOf, LOG, SNAPSHOT, TEMPORARY } from "../store/names.ts";
 import { historiesOf } from "./histories.ts";
 

@@ -8,9 +8,9 @@ import process from "node:process";
 import { pathToFileURL } from "node:url";
 import { isFault } from "../base/errors.ts";
 import { exitCodeOf } from "../host/process.ts";
-import { columns, nearest } from "./args.ts";
-import { type CliIo, type CommandModule, nodeIo } from "./io.ts";
-import { runtimeComplaint } from "./runtime.ts";
+import { columns, nearest } from "./frame/args.ts";
+import { type CliIo, type CommandModule, nodeIo } from "./frame/io.ts";
+import { runtimeComplaint } from "./serve/runtime.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../base/version.ts";
 
 interface Command {
@@ -21,28 +21,31 @@ interface Command {
 
 /** One line per command; the module exports `run` and `help`. */
 const COMMANDS: ReadonlyMap<string, Command> = new Map([
-  ["decode", { summary: "decode a packet capture", load: () => import("./decode.ts") }],
-  ["tap", { summary: "decode live traffic as a proxy", load: () => import("./tap.ts") }],
-  ["ensemble", { summary: "run an ensemble on this machine", load: () => import("./ensemble.ts") }],
+  ["decode", { summary: "decode a packet capture", load: () => import("./decode/decode.ts") }],
+  ["tap", { summary: "decode live traffic as a proxy", load: () => import("./decode/tap.ts") }],
+  ["ensemble", {
+    summary: "run an ensemble on this machine",
+    load: () => import("./ensemble/ensemble.ts"),
+  }],
   ["inspect", {
     summary: "show transaction logs and snapshots",
-    load: () => import("./inspect.ts"),
+    load: () => import("./data/inspect.ts"),
   }],
   ["observe", {
     summary: "see what happens in a running ensemble",
-    load: () => import("./observe.ts"),
+    load: () => import("./observe/observe.ts"),
   }],
   ["restore", {
     summary: "write a data directory from a backup",
-    load: () => import("./restore.ts"),
+    load: () => import("./data/restore.ts"),
   }],
   ["conform", {
     summary: "test whether a server behaves as ZooKeeper",
-    load: () => import("./conform.ts"),
+    load: () => import("./conform/conform.ts"),
   }],
   ["testbed", { summary: "run servers that obey your tests", load: () => import("./testbed.ts") }],
   ["sim", { summary: "simulate ensembles in virtual time", load: () => import("./sim.ts") }],
-  ["serve", { summary: "run a ZooKeeper server", load: () => import("./serve.ts") }],
+  ["serve", { summary: "run a ZooKeeper server", load: () => import("./serve/serve.ts") }],
 ]);
 
 function overview(): string {

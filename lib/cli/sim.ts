@@ -10,8 +10,8 @@ import { type Profile, PROFILES } from "../sim/nemesis.ts";
 import type { RunOptions, RunResult } from "../sim/run.ts";
 import { runScript, scriptText } from "../sim/script.ts";
 import { shrink, tryRun } from "../sim/shrink.ts";
-import { helpText, readArgs } from "./args.ts";
-import type { CliIo } from "./io.ts";
+import { helpText, readArgs } from "./frame/args.ts";
+import type { CliIo } from "./frame/io.ts";
 
 const spec = {
   name: "sim",

@@ -11,10 +11,10 @@ import {
   readArgs,
   settingFault,
   wholeNumber,
-} from "./args.ts";
-import { startEnsemble, startServer } from "./embed.ts";
-import type { CliIo } from "./io.ts";
-import { Log } from "./log.ts";
+} from "./frame/args.ts";
+import { startEnsemble, startServer } from "../wiring/embed.ts";
+import type { CliIo } from "./frame/io.ts";
+import { Log } from "./frame/log.ts";
 
 const MEMBERS_MAX = 9;
 const PORT_MAX = 65_535;

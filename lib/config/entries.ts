@@ -215,7 +215,7 @@ const OTHER_VARIABLES: ReadonlySet<string> = new Set([
   "ZKPEER_MYID",
   "ZKPEER_LOG_LEVEL",
   "ZKPEER_LOG_FORMAT",
-  "ZKPEER_CACHE", // of lib/cli/java.ts
+  "ZKPEER_CACHE", // of lib/launch/java.ts
 ]);
 
 function variables(

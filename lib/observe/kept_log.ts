@@ -4,7 +4,7 @@
 import { Fault, isFault } from "../base/errors.ts";
 import { counterOf, hex, type Zxid } from "../base/ids.ts";
 import type { Disk } from "../ports.ts";
-import { LogHistory } from "../store/log_history.ts";
+import { LogHistory } from "../store/log/history.ts";
 import { filesFrom, filesOf, LOG } from "../store/names.ts";
 import { decodeTxn, type Txn } from "../txn/txn.ts";
 

@@ -11,8 +11,8 @@ import { PacketLink } from "../peer/links/packet_link.ts";
 import { MachineLoop } from "../peer/machine_loop.ts";
 import type { LearnerRoleOptions } from "../peer/roles/learner.ts";
 import type { Txn } from "../txn/txn.ts";
-import { Learner } from "../zab/learner.ts";
-import type { LearnerEffect, LearnerEvent } from "../zab/learner_events.ts";
+import { Learner } from "../zab/learner/learner.ts";
+import type { LearnerEffect, LearnerEvent } from "../zab/learner/events.ts";
 
 export type Missed =
   /** All committed transactions after the zxid. */

@@ -4,7 +4,7 @@
 import { hex, type Zxid } from "../base/ids.ts";
 import type { Activity } from "./activity.ts";
 import { type Rates, WINDOW_SECONDS } from "./rates.ts";
-import { fitted, readable, widthOf } from "./readable.ts";
+import { fitted, readable, widthOf } from "../text/safe.ts";
 import type { Subtree } from "./subtrees.ts";
 
 /** The numbers at one moment. */

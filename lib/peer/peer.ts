@@ -31,7 +31,7 @@ import { SessionTracker } from "../server/sessions.ts";
 import type { Tally } from "../server/stats.ts";
 import { openDataDirs } from "../store/data_dirs.ts";
 import { Autopurge } from "../store/retention.ts";
-import type { SnapshotInfo } from "../store/snapshot_writer.ts";
+import type { SnapshotInfo } from "../store/snapshot/writer.ts";
 import { Store, type StoreRecovered } from "../store/store.ts";
 import type { TreeDifference } from "../tree/digest_check.ts";
 import type { Tree, TreeOptions } from "../tree/tree.ts";

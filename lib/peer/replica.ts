@@ -7,13 +7,13 @@
 
 import { epochOf, type Sid, type Zxid } from "../base/ids.ts";
 import type { Disk, Done, Instant } from "../ports.ts";
-import { attempt } from "../store/disk_log.ts";
+import { attempt } from "../store/log/disk_log.ts";
 import { filesOf, SNAPSHOT } from "../store/names.ts";
 import type { Store, StoreRecovered } from "../store/store.ts";
 import { charsetOfDigest } from "../tree/locale_digest.ts";
 import { Tree, type TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
-import { CommittedLog, type DiskLog } from "../zab/catch_up.ts";
+import { CommittedLog, type DiskLog } from "../zab/serving/catch_up.ts";
 
 /** Applies txns to the tree and answers the clients that asked for them: a Server. */
 export interface ClientSide {

@@ -11,7 +11,7 @@ import type { PrepareOptions } from "../server/prepare.ts";
 import type { ReconfigPlanner } from "../server/request.ts";
 import type { ServerOptions } from "../server/options.ts";
 import type { TreeOptions } from "../tree/tree.ts";
-import type { Electorate } from "../zab/election.ts";
+import type { Electorate } from "../zab/election/election.ts";
 import { type MayStandAlone, Quorums } from "../zab/quorums.ts";
 import type { Config, Membership } from "../config/config.ts";
 import { configText } from "../config/config.ts";

@@ -7,11 +7,11 @@ import { SLICE_BYTES } from "../peer/links/sync_stream.ts";
 import type { RoleName } from "../peer/member.ts";
 import { PacketReader } from "../wire/learner.ts";
 import { SNAPSHOT, zxidOfName } from "../store/names.ts";
-import type { SnapshotInfo } from "../store/snapshot_writer.ts";
+import type { SnapshotInfo } from "../store/snapshot/writer.ts";
 import type { TreeDifference } from "../tree/digest_check.ts";
 import type { Tree } from "../tree/tree.ts";
 import { PacketType } from "../txn/opcodes.ts";
-import type { SyncMode } from "../zab/catch_up.ts";
+import type { SyncMode } from "../zab/serving/catch_up.ts";
 import {
   ACCEPTED_EPOCH,
   type Cluster,

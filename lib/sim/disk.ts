@@ -1,7 +1,7 @@
 // Files in virtual time. A process reads what it has written. After a crash, flushed data is there,
 // and a random first part of the rest, possibly with an incomplete last write. Flushes can be slow
 // or fail, the disk can be full, and old bytes can change. Must satisfy the same contract as the
-// host's files (tests/support/contract_disk.ts).
+// host's files (tests/support/contracts/disk.ts).
 
 import { Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";

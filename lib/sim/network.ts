@@ -2,7 +2,7 @@
 // pieces of other sizes. Hosts can be cut off from each other in one or both directions. The bytes
 // then wait until the cut is repaired, as with TCP, and links may break in the meantime, at a
 // different time for each end. Must satisfy the same contract as the host's sockets
-// (tests/support/contract_network.ts).
+// (tests/support/contracts/network.ts).
 
 import { assert } from "../base/assert.ts";
 import { Fault } from "../base/errors.ts";

@@ -16,11 +16,11 @@ import { charsetOfDigest, type LocaleCharset } from "../tree/locale_digest.ts";
 import { Tree, type TreeOptions } from "../tree/tree.ts";
 import { copyTxn, type Txn } from "../txn/txn.ts";
 import type { DataDirs } from "./data_dirs.ts";
-import { LogHistory, type OddEnd } from "./log_history.ts";
-import { LOG_HEADER_SIZE, type LogRecord } from "./log_reader.ts";
+import { LogHistory, type OddEnd } from "./log/history.ts";
+import { LOG_HEADER_SIZE, type LogRecord } from "./log/reader.ts";
 import { type DataFile, filesFrom, filesOf, LOG, SNAPSHOT, TEMPORARY } from "./names.ts";
 import { filesBeside, setAside } from "./set_aside.ts";
-import { readSnapshot, wholeSnapshots } from "./snapshot.ts";
+import { readSnapshot, wholeSnapshots } from "./snapshot/reader.ts";
 import { nameSnapshot } from "./unnamed_snapshot.ts";
 
 export interface RecoveryOptions {

@@ -8,7 +8,7 @@ import type { Disk, Millis, Random, Trace } from "../ports.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import { type DataFile, filesFrom, filesOf, LOG, SNAPSHOT } from "./names.ts";
 import { replacedFiles } from "./set_aside.ts";
-import { wholeSnapshots } from "./snapshot.ts";
+import { wholeSnapshots } from "./snapshot/reader.ts";
 
 /** At least this many snapshots are kept. */
 export const SNAPSHOTS_MIN = 3;

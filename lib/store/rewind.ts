@@ -9,11 +9,11 @@ import { counterOf, hex, type Zxid } from "../base/ids.ts";
 import type { Disk, Trace } from "../ports.ts";
 import { CONFIG_PATH } from "../tree/tree.ts";
 import type { DataDirs } from "./data_dirs.ts";
-import { LogHistory } from "./log_history.ts";
-import { LOG_HEADER_SIZE, LogReader } from "./log_reader.ts";
+import { LogHistory } from "./log/history.ts";
+import { LOG_HEADER_SIZE, LogReader } from "./log/reader.ts";
 import { type DataFile, filesFrom, filesOf, join, LOG, logName, SNAPSHOT } from "./names.ts";
 import { asideName, setAside } from "./set_aside.ts";
-import { readSnapshot, type SnapshotSink, wholeSnapshots } from "./snapshot.ts";
+import { readSnapshot, type SnapshotSink, wholeSnapshots } from "./snapshot/reader.ts";
 
 /**
  * Removes everything above `to` from the history. Fault CORRUPT, without changes, if the remaining

@@ -14,25 +14,25 @@ import type { Done, Millis } from "../ports.ts";
 import type { Tree, TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import { type DataDirs, initializeFiles, openDataDirs } from "./data_dirs.ts";
-import { DiskLog, logSizeLimit } from "./disk_log.ts";
+import { DiskLog, logSizeLimit } from "./log/disk_log.ts";
 import { EpochFiles, type EpochName, type Epochs } from "./epochs.ts";
-import { type FlushInfo, GroupCommit } from "./group_commit.ts";
+import { type FlushInfo, GroupCommit } from "./log/group_commit.ts";
 import { type DataFile, join, LOG, SNAPSHOT, snapshotName } from "./names.ts";
 import type { StoreOptions, StorePorts } from "./options.ts";
 import { recover, type Recovered } from "./recovery.ts";
 import { SnapshotSchedule } from "./retention.ts";
 import { truncateTo } from "./rewind.ts";
 import { copyAside, filesBeside, type Replacement, setAside } from "./set_aside.ts";
-import { wholeSnapshots } from "./snapshot.ts";
-import { type SnapshotInfo, SnapshotWriter } from "./snapshot_writer.ts";
-import { type SnapshotDone, Snapshots } from "./snapshots.ts";
+import { wholeSnapshots } from "./snapshot/reader.ts";
+import { type SnapshotInfo, SnapshotWriter } from "./snapshot/writer.ts";
+import { type SnapshotDone, Snapshots } from "./snapshot/snapshots.ts";
 import { SpaceWatch } from "./space_watch.ts";
 
-export type { DiskLog } from "./disk_log.ts";
+export type { DiskLog } from "./log/disk_log.ts";
 export type { EpochName, Epochs } from "./epochs.ts";
-export type { FlushInfo } from "./group_commit.ts";
+export type { FlushInfo } from "./log/group_commit.ts";
 export { storeDefaults, type StoreOptions, type StorePorts } from "./options.ts";
-export type { SnapshotInfo } from "./snapshot_writer.ts";
+export type { SnapshotInfo } from "./snapshot/writer.ts";
 
 export interface StoreRecovered extends Omit<Recovered, "lastZxid"> {
   /** −1 when the database is empty without permission to be: the server must not vote. */

@@ -6,9 +6,9 @@ import { isFault } from "../base/errors.ts";
 import { hex, type Zxid } from "../base/ids.ts";
 import type { Disk, Trace } from "../ports.ts";
 import type { DataDirs } from "./data_dirs.ts";
-import { LogReader } from "./log_reader.ts";
+import { LogReader } from "./log/reader.ts";
 import { filesFrom, filesOf, LOG, SNAPSHOT, TEMPORARY } from "./names.ts";
-import { looksWhole, readSnapshot, wholeSnapshots } from "./snapshot.ts";
+import { looksWhole, readSnapshot, wholeSnapshots } from "./snapshot/reader.ts";
 
 /** Gives such a snapshot its name, if it is the newest one and no log leads up to it. */
 export function nameSnapshot(disk: Disk, dirs: DataDirs, note: Trace["note"]): void {

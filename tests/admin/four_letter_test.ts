@@ -12,8 +12,8 @@ import * as records from "../../lib/records/client.ts";
 import { defaultServerOptions } from "../../lib/server/options.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { isBrisk } from "../support/brisk.ts";
-import { FakeLearner } from "../support/fake_learner.ts";
-import { FakeServer, OPEN } from "../support/fake_server.ts";
+import { FakeLearner } from "../support/fakes/learner.ts";
+import { FakeServer, OPEN } from "../support/fakes/server.ts";
 
 const VERSION = "3.9.5-zkpeer, built on 11/21/2026 09:00 GMT";
 

@@ -18,7 +18,7 @@ import { DEFAULT_AUTH, digestIdOf } from "../../lib/auth/mod.ts";
 import { withoutSecrets } from "../../lib/config/secrets.ts";
 import type { ACL } from "../../lib/records/data.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
-import { FakeServer } from "../support/fake_server.ts";
+import { FakeServer } from "../support/fakes/server.ts";
 
 const OPTIONS: PagesOptions = {
   commandUrl: "/commands",

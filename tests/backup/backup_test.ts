@@ -9,12 +9,12 @@ import { Continuity } from "../../lib/backup/continuity.ts";
 import { rebuildSteps, writeDataDir } from "../../lib/backup/rebuild.ts";
 import { finishRemains } from "../../lib/backup/remains.ts";
 import { type Fault, isFault } from "../../lib/base/errors.ts";
-import { whileWritten } from "../../lib/cli/while_written.ts";
+import { whileWritten } from "../../lib/cli/data/while_written.ts";
 import type { Clock } from "../../lib/ports.ts";
 import type { Tree } from "../../lib/tree/tree.ts";
-import { MemoryDisk } from "../support/memory_disk.ts";
-import { silent, Workload } from "../support/store_kit.ts";
-import { createPart, txnOf } from "../support/tree_txns.ts";
+import { MemoryDisk } from "../support/fakes/memory_disk.ts";
+import { silent, Workload } from "../support/data/store_kit.ts";
+import { createPart, txnOf } from "../support/data/tree_txns.ts";
 
 const BACKUP = "/backup";
 const MINUTE = 60_000;

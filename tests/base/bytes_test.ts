@@ -7,7 +7,7 @@ import { adler32, ADLER32_START, adler32OfView } from "../../lib/base/adler32.ts
 import { copyRange } from "../../lib/base/copy.ts";
 import { crc32, CRC32_START, crc32Change, crc32OfView } from "../../lib/base/crc32.ts";
 import { longOf, numberOf } from "../../lib/base/ids.ts";
-import { SeededRandom } from "../support/store_kit.ts";
+import { SeededRandom } from "../support/data/store_kit.ts";
 
 const LENGTHS = [...Array(40).keys(), 255, 256, 257, 3799, 3800, 3801, 100_003];
 const viewOf = (bytes) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

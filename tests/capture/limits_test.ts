@@ -26,8 +26,8 @@ import {
   seeded,
   SESSION,
   WELCOME,
-} from "../support/capture_build.ts";
-import { decodeAll } from "../support/capture_damage.ts";
+} from "./capture_build.ts";
+import { decodeAll } from "./capture_damage.ts";
 
 const say = (words: string): Uint8Array => new TextEncoder().encode(words);
 const framed = (...parts: Uint8Array[] | number[][]): Uint8Array => {

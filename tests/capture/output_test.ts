@@ -17,23 +17,15 @@ import { isoTime } from "../../lib/capture/output/json.ts";
 import { Histogram } from "../../lib/capture/output/histogram.ts";
 import { decodeCapture } from "../../lib/capture/iterate.ts";
 import { Report } from "../../lib/capture/output/report.ts";
-import { DecodeSession, run as decode } from "../../lib/cli/decode.ts";
-import type { CliIo } from "../../lib/cli/io.ts";
-import { run as tap, Tap } from "../../lib/cli/tap.ts";
-import { TapPackets } from "../../lib/cli/tap_packets.ts";
-import {
-  b32,
-  Conversation,
-  HELLO,
-  pcapFile,
-  pcapngFile,
-  put,
-  WELCOME,
-} from "../support/capture_build.ts";
-import { decodeAll } from "../support/capture_damage.ts";
-import { captureBytes, capturedVersions } from "../support/captures.ts";
+import { DecodeSession, run as decode } from "../../lib/cli/decode/decode.ts";
+import type { CliIo } from "../../lib/cli/frame/io.ts";
+import { run as tap, Tap } from "../../lib/cli/decode/tap.ts";
+import { TapPackets } from "../../lib/cli/decode/tap_packets.ts";
+import { b32, Conversation, HELLO, pcapFile, pcapngFile, put, WELCOME } from "./capture_build.ts";
+import { decodeAll } from "./capture_damage.ts";
+import { captureBytes, capturedVersions } from "../support/captures/recorded.ts";
 import { until } from "../support/until.ts";
-import { zkpeerCommand } from "../support/zkpeer.ts";
+import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "zkpeer-decode-"));
 after(() => rmSync(folder, { recursive: true }));

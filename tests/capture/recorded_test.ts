@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { spansOf } from "../../lib/capture/output/fields.ts";
 import type { Incident, Message } from "../../lib/capture/message.ts";
 import { errorName } from "../../lib/txn/opcodes.ts";
-import { type Damage, damage, DAMAGES, pcapFile } from "../support/capture_build.ts";
+import { type Damage, damage, DAMAGES, pcapFile } from "./capture_build.ts";
 import {
   type Account,
   decodeAll,
@@ -16,8 +16,13 @@ import {
   type Placed,
   placesOf,
   Presence,
-} from "../support/capture_damage.ts";
-import { captureBytes, capturedVersions, joined, loadCapture } from "../support/captures.ts";
+} from "./capture_damage.ts";
+import {
+  captureBytes,
+  capturedVersions,
+  joined,
+  loadCapture,
+} from "../support/captures/recorded.ts";
 
 const EVENTS = ["", "NodeCreated", "NodeDeleted", "NodeDataChanged", "NodeChildrenChanged"];
 

@@ -6,16 +6,8 @@ import assert from "node:assert/strict";
 import { toJsonl } from "../../lib/capture/output/json.ts";
 import type { Message, SessionIncident } from "../../lib/capture/message.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
-import {
-  b32,
-  Conversation,
-  HELLO,
-  merged,
-  pcapFile,
-  put,
-  WELCOME,
-} from "../support/capture_build.ts";
-import { decodeAll } from "../support/capture_damage.ts";
+import { b32, Conversation, HELLO, merged, pcapFile, put, WELCOME } from "./capture_build.ts";
+import { decodeAll } from "./capture_damage.ts";
 
 const framed = (...parts: (Uint8Array | number[])[]): Uint8Array => {
   const body = put(...parts);

@@ -16,8 +16,8 @@ import {
   put,
   seeded,
   WELCOME,
-} from "../support/capture_build.ts";
-import { decodeAll } from "../support/capture_damage.ts";
+} from "./capture_build.ts";
+import { decodeAll } from "./capture_damage.ts";
 
 const say = (words: string): Uint8Array => new TextEncoder().encode(words);
 type Random = (n: number) => number;

@@ -24,7 +24,7 @@ import {
   put,
   seeded,
   TCP_FLAGS,
-} from "../support/capture_build.ts";
+} from "./capture_build.ts";
 
 interface Piece {
   bytes: Uint8Array | null;

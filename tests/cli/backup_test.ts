@@ -11,14 +11,14 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { isFault } from "../../lib/base/errors.ts";
 import { rangesIn } from "../../lib/backup/contents.ts";
-import { nodeIo } from "../../lib/cli/io.ts";
+import { nodeIo } from "../../lib/cli/frame/io.ts";
 import { main } from "../../lib/cli/main.ts";
-import { parseTarget } from "../../lib/cli/restore_target.ts";
+import { parseTarget } from "../../lib/cli/data/restore_target.ts";
 import { HostDisk } from "../../lib/host/disk.ts";
 import { connect, type EmbeddedEnsemble, startEnsemble, startServer } from "../../mod.ts";
-import { startObserver } from "../support/observer.ts";
+import { startObserver } from "../support/servers/observer.ts";
 import { fourTimes, unbroken, until } from "../support/until.ts";
-import { runZkpeer } from "../support/zkpeer_process.ts";
+import { runZkpeer } from "../support/servers/zkpeer_process.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (data: Uint8Array | null): string => new TextDecoder().decode(data ?? bytes("null"));

@@ -9,16 +9,22 @@ import { join } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { columns, type CommandSpec, helpText, nearest, readArgs } from "../../lib/cli/args.ts";
-import { coloursFor } from "../../lib/cli/colour.ts";
-import { type CliIo, nodeIo } from "../../lib/cli/io.ts";
-import { Log, type LogFormat, parseLevels } from "../../lib/cli/log.ts";
+import {
+  columns,
+  type CommandSpec,
+  helpText,
+  nearest,
+  readArgs,
+} from "../../lib/cli/frame/args.ts";
+import { coloursFor } from "../../lib/cli/frame/colour.ts";
+import { type CliIo, nodeIo } from "../../lib/cli/frame/io.ts";
+import { Log, type LogFormat, parseLevels } from "../../lib/cli/frame/log.ts";
 import { main } from "../../lib/cli/main.ts";
-import { readServe, SERVE, SERVE_HELP } from "../../lib/cli/serve_args.ts";
-import { complaintAbout, leakOf } from "../../lib/cli/runtime.ts";
+import { readServe, SERVE, SERVE_HELP } from "../../lib/cli/serve/options.ts";
+import { complaintAbout, leakOf } from "../../lib/cli/serve/runtime.ts";
 import { VERSION } from "../../lib/base/version.ts";
 import { loadConfig } from "../../lib/config/config.ts";
-import { type FakeIo, fakeIo } from "../support/fake_io.ts";
+import { type FakeIo, fakeIo } from "../support/fakes/io.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 

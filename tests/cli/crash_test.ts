@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { crashRounds } from "../support/crash_rounds.ts";
+import { crashRounds } from "../support/crash/rounds.ts";
 
 test("a killed server has everything it acknowledged, once, and nothing else", async () => {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-crash-"));

@@ -9,7 +9,7 @@ import { it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { connect, type EmbeddedServer, startEnsemble, startServer, ZkError } from "../../mod.ts";
 import { until } from "../support/until.ts";
-import { runProgram } from "../support/zkpeer_process.ts";
+import { runProgram } from "../support/servers/zkpeer_process.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

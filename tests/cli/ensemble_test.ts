@@ -8,19 +8,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import type { Child } from "../../lib/cli/child.ts";
-import { startChild } from "../../lib/cli/child.ts";
-import { coloursFor } from "../../lib/cli/colour.ts";
-import type { EnsembleMember } from "../../lib/cli/ensemble_members.ts";
-import { changeText, type MemberStatus, statusTable } from "../../lib/cli/ensemble_status.ts";
+import type { Child } from "../../lib/launch/child.ts";
+import { startChild } from "../../lib/launch/child.ts";
+import { coloursFor } from "../../lib/cli/frame/colour.ts";
+import type { EnsembleMember } from "../../lib/launch/members.ts";
+import { changeText, type MemberStatus, statusTable } from "../../lib/cli/ensemble/status.ts";
 import { ZkClient, ZkError } from "../../lib/client/client.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
-import { runHere } from "../support/fake_io.ts";
-import { javaUnavailable } from "../support/java.ts";
+import { runHere } from "../support/fakes/io.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
 import { doneOnce, unbroken } from "../support/until.ts";
-import { zkpeerCommand } from "../support/zkpeer.ts";
+import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 
 /** Polls until `claim` returns a value. */
 async function until<T>(what: string, claim: () => T | null, seen: () => string): Promise<T> {

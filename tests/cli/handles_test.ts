@@ -5,7 +5,7 @@ import { existsSync, readdirSync } from "node:fs";
 import net from "node:net";
 import { it } from "node:test";
 import { until } from "../support/until.ts";
-import { inPlace } from "../support/zkpeer_process.ts";
+import { inPlace } from "../support/servers/zkpeer_process.ts";
 
 const HANDLES = 120;
 const STRANGERS = 200;

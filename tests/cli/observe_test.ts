@@ -7,22 +7,22 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { adopt, startChild } from "../../lib/cli/child.ts";
-import { nodeIo } from "../../lib/cli/io.ts";
+import { adopt, startChild } from "../../lib/launch/child.ts";
+import { nodeIo } from "../../lib/cli/frame/io.ts";
 import { main } from "../../lib/cli/main.ts";
-import { memberLines } from "../../lib/cli/observe_config.ts";
-import { LineQueue } from "../../lib/cli/observe_output.ts";
-import { WriteCounter } from "../../lib/cli/observe_status.ts";
+import { memberLines } from "../../lib/cli/observe/config.ts";
+import { LineQueue } from "../../lib/cli/observe/output.ts";
+import { WriteCounter } from "../../lib/cli/observe/status_lines.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { makeTxn } from "../../lib/txn/txn.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { connect, type EmbeddedEnsemble, part, startEnsemble } from "../../mod.ts";
-import { issue } from "../support/certificates.ts";
-import { pemStore, pemTrust } from "../support/key_stores.ts";
-import { freePorts } from "../support/java.ts";
-import { loggedAfter, startObserver } from "../support/observer.ts";
+import { issue } from "../support/pki/certificates.ts";
+import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { freePorts } from "../support/servers/java.ts";
+import { loggedAfter, startObserver } from "../support/servers/observer.ts";
 import { doneOnce, fourTimes, unbroken, until } from "../support/until.ts";
-import { zkpeerCommand } from "../support/zkpeer.ts";
+import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

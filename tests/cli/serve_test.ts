@@ -11,10 +11,10 @@ import { fileURLToPath } from "node:url";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { ZkError } from "../../lib/client/client.ts";
 import { openInnerLoop } from "../../lib/host/inner_loop/open.ts";
-import { issue } from "../support/certificates.ts";
-import { pemStore } from "../support/key_stores.ts";
+import { issue } from "../support/pki/certificates.ts";
+import { pemStore } from "../support/pki/key_stores.ts";
 import { until } from "../support/until.ts";
-import { inPlace, runProgram, runZkpeer } from "../support/zkpeer_process.ts";
+import { inPlace, runProgram, runZkpeer } from "../support/servers/zkpeer_process.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

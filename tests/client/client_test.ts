@@ -5,14 +5,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { connect } from "../../lib/cli/connect.ts";
+import { connect } from "../../lib/wiring/connect.ts";
 import { part, ZkClient, ZkError } from "../../lib/client/client.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
 import type { Link, Network } from "../../lib/ports.ts";
 import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
 import { partHeader } from "../../lib/wire/multi.ts";
-import { type JavaServer, javaUnavailable, prepare, standalone } from "../support/java.ts";
+import { type JavaServer, javaUnavailable, prepare, standalone } from "../support/servers/java.ts";
 import { until } from "../support/until.ts";
 
 const skip = (await javaUnavailable()) ?? false;

@@ -8,9 +8,9 @@ import { Output } from "../../lib/codec/output.ts";
 import * as records from "../../lib/records/client.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { writeConnectRequest } from "../../lib/wire/client.ts";
-import { FakeClient, OPEN } from "../support/fake_server.ts";
+import { FakeClient, OPEN } from "../support/fakes/server.ts";
 import { until } from "../support/until.ts";
-import { inPlace, type Place } from "../support/zkpeer_process.ts";
+import { inPlace, type Place } from "../support/servers/zkpeer_process.ts";
 
 const SIZE = 1_000_000;
 /** Length and header, data and its length, stat. */

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { connect } from "../../lib/cli/connect.ts";
+import { connect } from "../../lib/wiring/connect.ts";
 import { PathRoot, splitRoot } from "../../lib/client/root.ts";
 
 describe("the root path of a connect string", () => {

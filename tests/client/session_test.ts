@@ -16,7 +16,7 @@ import {
 import { ErrorCode, OpCode, Xid } from "../../lib/txn/opcodes.ts";
 import { readConnectRequest, writeConnectResponse } from "../../lib/wire/client.ts";
 import { CLIENT_FRAME_MAX, FrameSplitter } from "../../lib/wire/frames.ts";
-import { bytesOf } from "../support/hostile.ts";
+import { bytesOf } from "../support/clients/hostile.ts";
 
 const NOW = { mono: 1000, wall: 0 };
 const frame = (write: (out: Output) => void): Uint8Array =>

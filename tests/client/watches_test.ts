@@ -17,7 +17,7 @@ import {
   writeWatchEvent,
 } from "../../lib/wire/client.ts";
 import { FrameSplitter } from "../../lib/wire/frames.ts";
-import { bytesOf } from "../support/hostile.ts";
+import { bytesOf } from "../support/clients/hostile.ts";
 import { until } from "../support/until.ts";
 
 const DATA_CHANGED = 3;

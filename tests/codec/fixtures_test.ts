@@ -16,9 +16,9 @@ import {
   readSegments,
   reassemble,
   type Segment,
-} from "../support/captures.ts";
-import { javaVersions } from "../support/java.ts";
-import { withoutBareAcks } from "../support/pcap_writer.ts";
+} from "../support/captures/recorded.ts";
+import { javaVersions } from "../support/servers/java.ts";
+import { withoutBareAcks } from "../support/captures/pcap_writer.ts";
 
 describe("recorded conversations", () => {
   it("exist for every release that we are compared with", () => {

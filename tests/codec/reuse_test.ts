@@ -5,7 +5,7 @@ import { it } from "node:test";
 import { Blocks } from "../../lib/codec/blocks.ts";
 import { decodeText } from "../../lib/codec/input.ts";
 import { Output } from "../../lib/codec/output.ts";
-import { SeededRandom } from "../support/store_kit.ts";
+import { SeededRandom } from "../support/data/store_kit.ts";
 
 it("bytes in blocks never change, and keep no more than a block or their own length", () => {
   const random = new SeededRandom(3);

@@ -14,9 +14,9 @@ import { runClientCases } from "../../lib/conform/client/run.ts";
 import type { Outcome } from "../../lib/conform/run.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
-import { CLIENT_FAULTS } from "../support/client_faults.ts";
-import { fakeIo, runHere } from "../support/fake_io.ts";
-import { faultyNetwork } from "../support/faulty_client.ts";
+import { CLIENT_FAULTS } from "../support/planted_faults/client_faults.ts";
+import { fakeIo, runHere } from "../support/fakes/io.ts";
+import { faultyNetwork } from "../support/planted_faults/faulty_client.ts";
 
 const ports = { network: new HostNetwork(), newClock: () => new HostClock() };
 const own = ownClient(ports);

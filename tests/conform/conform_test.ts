@@ -18,8 +18,8 @@ import { HostRandom } from "../../lib/host/random.ts";
 import { writeGetChildrenResponse } from "../../lib/records/client.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { connect, type EmbeddedServer, startEnsemble, startServer } from "../../mod.ts";
-import { runHere } from "../support/fake_io.ts";
-import { type Fault, startFaulty } from "../support/faulty_server.ts";
+import { runHere } from "../support/fakes/io.ts";
+import { type Fault, startFaulty } from "../support/planted_faults/faulty_server.ts";
 import { changes, changesHeader, failuresOf, FAULTS, PAGE, startCorrect } from "./faults.ts";
 import { ALL, type Correct, stopCorrect } from "./faults.ts";
 

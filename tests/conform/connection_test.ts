@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { RawConnection } from "../../lib/conform/connection.ts";
-import { FakeLink } from "../support/fake_link.ts";
+import { FakeLink } from "../support/fakes/link.ts";
 
 describe("a raw connection that is cut", () => {
   it("ends the wait for a frame at once", async () => {

@@ -25,9 +25,9 @@ import {
   startEnsemble,
   startServer,
 } from "../../mod.ts";
-import { CLIENT_FAULTS } from "../support/client_faults.ts";
-import { PLANTED } from "../support/member_faults.ts";
-import { type Fault, type Planted, startFaulty } from "../support/faulty_server.ts";
+import { CLIENT_FAULTS } from "../support/planted_faults/client_faults.ts";
+import { PLANTED } from "../support/planted_faults/member_faults.ts";
+import { type Fault, type Planted, startFaulty } from "../support/planted_faults/faulty_server.ts";
 
 export const PAGE = fileURLToPath(new URL("../CONFORM_FAULTS.md", import.meta.url));
 

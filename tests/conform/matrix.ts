@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
-import { prepare, standalone, type TestServer } from "../support/java.ts";
-import { standaloneZkpeer } from "../support/zkpeer.ts";
-import { runZkpeer } from "../support/zkpeer_process.ts";
+import { prepare, standalone, type TestServer } from "../support/servers/java.ts";
+import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
+import { runZkpeer } from "../support/servers/zkpeer_process.ts";
 
 const RELEASES = ["3.4.14", "3.5.10", "3.6.4", "3.8.6", "3.9.5"];
 /** Containers disappear within a second, not within a minute. */

@@ -5,11 +5,11 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { before, describe, it } from "node:test";
-import { inMemberPlace } from "../support/conform_peer.ts";
-import { runHere } from "../support/fake_io.ts";
-import { PLANTED } from "../support/member_faults.ts";
-import { isFound, isPassed, PEER_CASES } from "../support/member_trial.ts";
-import { zkpeerCommand } from "../support/zkpeer.ts";
+import { inMemberPlace } from "../support/planted_faults/conform_peer.ts";
+import { runHere } from "../support/fakes/io.ts";
+import { PLANTED } from "../support/planted_faults/member_faults.ts";
+import { isFound, isPassed, PEER_CASES } from "../support/planted_faults/member_trial.ts";
+import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 
 /** Cases that one server gets, one after another. */
 const CASES_EACH = 4;

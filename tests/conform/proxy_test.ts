@@ -5,8 +5,8 @@ import { connect as dial, createServer } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { type EmbeddedServer, startServer } from "../../mod.ts";
-import { runHere } from "../support/fake_io.ts";
-import { startFaulty } from "../support/faulty_server.ts";
+import { runHere } from "../support/fakes/io.ts";
+import { startFaulty } from "../support/planted_faults/faulty_server.ts";
 
 let server: EmbeddedServer;
 before(async () => {

@@ -9,9 +9,9 @@ import { join, relative } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { blockSizeByDf, HostDisk } from "../../lib/host/disk.ts";
-import { diskContract } from "../support/contract_disk.ts";
-import { MemoryDisk } from "../support/memory_disk.ts";
-import { mountProblem, onSmallDisk } from "../support/small_disk.ts";
+import { diskContract } from "../support/contracts/disk.ts";
+import { MemoryDisk } from "../support/fakes/memory_disk.ts";
+import { mountProblem, onSmallDisk } from "../support/servers/small_disk.ts";
 import { until } from "../support/until.ts";
 
 for (const mayWait of [false, true]) {

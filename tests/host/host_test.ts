@@ -182,7 +182,7 @@ test("a dial fails after the given time", async () => {
 });
 
 test("a closed connection frees its handler, also where the runtime keeps the socket", () => {
-  const program = fileURLToPath(new URL("../support/kept_sockets.ts", import.meta.url));
+  const program = fileURLToPath(new URL("./kept_sockets.ts", import.meta.url));
   const words = ["--expose-gc", "--import", "tsx", program];
   const cwd = fileURLToPath(new URL("../../", import.meta.url));
   assert.equal(execFileSync("node", words, { cwd, encoding: "utf8" }), "50 sockets, 0 handlers\n");
@@ -202,7 +202,7 @@ test("the time of a file that cannot be reached is unknown", () => {
 });
 
 test("a file waits for a handle when none is left, not even in reserve", () => {
-  const program = fileURLToPath(new URL("../support/no_handles.ts", import.meta.url));
+  const program = fileURLToPath(new URL("./no_handles.ts", import.meta.url));
   const cwd = fileURLToPath(new URL("../../", import.meta.url));
   const line = `ulimit -n 100 && exec node --import tsx ${program}`;
   assert.equal(execFileSync("sh", ["-c", line], { cwd, encoding: "utf8" }), "opened\n");

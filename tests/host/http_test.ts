@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
 import { HostHttp } from "../../lib/host/http.ts";
 import type { Address, HttpExchange } from "../../lib/ports.ts";
-import { http } from "../support/http.ts";
+import { http } from "../support/clients/http.ts";
 import { until } from "../support/until.ts";
 
 /** Idle connections are closed after this time. Long enough for a thread that is delayed. */

@@ -13,9 +13,9 @@ import { HostHttp } from "../../lib/host/http.ts";
 import { openInnerLoop } from "../../lib/host/inner_loop/open.ts";
 import { HostNetwork, listenError } from "../../lib/host/network.ts";
 import { LINGER } from "../../lib/host/socket_link.ts";
-import { diskContract } from "../support/contract_disk.ts";
-import { networkContract } from "../support/contract_network.ts";
-import { mountProblem, onDiskImage } from "../support/small_disk.ts";
+import { diskContract } from "../support/contracts/disk.ts";
+import { networkContract } from "../support/contracts/network.ts";
+import { mountProblem, onDiskImage } from "../support/servers/small_disk.ts";
 import { until } from "../support/until.ts";
 
 const HOST = "127.0.0.1";

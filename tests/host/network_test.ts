@@ -7,7 +7,7 @@ import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { HostHttp } from "../../lib/host/http.ts";
 import { HostNetwork, probePort } from "../../lib/host/network.ts";
-import { networkContract } from "../support/contract_network.ts";
+import { networkContract } from "../support/contracts/network.ts";
 import { until } from "../support/until.ts";
 
 networkContract("host network", () => ({

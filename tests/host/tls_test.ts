@@ -17,8 +17,8 @@ import { HostHttp } from "../../lib/host/http.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
 import { RevocationProofs } from "../../lib/host/revocation_proofs.ts";
 import { TlsSecurity } from "../../lib/host/tls.ts";
-import { issue, revoke } from "../support/certificates.ts";
-import { pemStore, pemTrust } from "../support/key_stores.ts";
+import { issue, revoke } from "../support/pki/certificates.ts";
+import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { until } from "../support/until.ts";
 
 const HOST = "127.0.0.1";

@@ -7,17 +7,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { rangesIn } from "../../lib/backup/contents.ts";
-import { LogReader } from "../../lib/store/log_reader.ts";
+import { LogReader } from "../../lib/store/log/reader.ts";
 import { filesOf, LOG, SNAPSHOT } from "../../lib/store/names.ts";
 import { HostDisk } from "../../lib/host/disk.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { connect, part } from "../../mod.ts";
-import { clientOf, type Seen, seenBy, startJava } from "../support/data_dir.ts";
-import { javaUnavailable, prepare } from "../support/java.ts";
-import { ensemble } from "../support/java_ensemble.ts";
-import { type Observer, startObserver } from "../support/observer.ts";
+import { clientOf, type Seen, seenBy, startJava } from "../support/data/data_dir.ts";
+import { javaUnavailable, prepare } from "../support/servers/java.ts";
+import { ensemble } from "../support/servers/java_ensemble.ts";
+import { type Observer, startObserver } from "../support/servers/observer.ts";
 import { doneOnce, fourTimes, unbroken, until } from "../support/until.ts";
-import { runZkpeer } from "../support/zkpeer_process.ts";
+import { runZkpeer } from "../support/servers/zkpeer_process.ts";
 
 const RELEASES = ["3.4.14", "3.6.4", "3.9.5"];
 /** Servers of 3.4 may have no snapshot before their first restart. */

@@ -4,9 +4,9 @@
 import { rmSync } from "node:fs";
 import { randomInt } from "node:crypto";
 import { describe, it } from "node:test";
-import { chaos, summaryOf } from "../support/chaos.ts";
-import { javaUnavailable } from "../support/java.ts";
-import { OURS } from "../support/mixed_ensemble.ts";
+import { chaos, summaryOf } from "../support/chaos/chaos.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { OURS } from "../support/servers/mixed_ensemble.ts";
 
 const SEED = Number(process.env.CHAOS_SEED ?? randomInt(1, 1_000_000));
 const FOR_MS = 24_000;

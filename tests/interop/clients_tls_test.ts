@@ -9,13 +9,13 @@ import { join } from "node:path";
 import { after, before, it } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { promisify } from "node:util";
-import { connect } from "../../lib/cli/connect.ts";
-import { issue } from "../support/certificates.ts";
+import { connect } from "../../lib/wiring/connect.ts";
+import { issue } from "../support/pki/certificates.ts";
 import { installTlsC } from "../support/clients/c_library.ts";
 import { install, scripts } from "../support/clients/install.ts";
-import { javaUnavailable, prepare } from "../support/java.ts";
-import { pemStore, pemTrust } from "../support/key_stores.ts";
-import { MixedEnsemble, OURS } from "../support/mixed_ensemble.ts";
+import { javaUnavailable, prepare } from "../support/servers/java.ts";
+import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { until } from "../support/until.ts";
 
 const JAVA = "3.9.5";

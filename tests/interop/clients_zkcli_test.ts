@@ -3,7 +3,7 @@
 // Java's server and with ours.
 
 import { compareClient, SERVER_VERSION } from "../support/clients/compare.ts";
-import { javaTools, javaUnavailable, prepare } from "../support/java.ts";
+import { javaTools, javaUnavailable, prepare } from "../support/servers/java.ts";
 
 const acl = "digest:bob:PCGRUm8WFBmVOxjVyjYw7YBN8J8=:cdrwa"; // bob:2
 

@@ -7,7 +7,7 @@ import process from "node:process";
 import { before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { CLIENT } from "../../lib/conform/client/cases.ts";
-import { fakeIo, runHere } from "../support/fake_io.ts";
+import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { install, type Installed, scripts } from "../support/clients/install.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));

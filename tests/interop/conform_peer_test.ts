@@ -3,10 +3,10 @@
 
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
-import { inMemberPlace } from "../support/conform_peer.ts";
-import { defaultJvmArgs, javaUnavailable, prepare } from "../support/java.ts";
-import { PLANTED } from "../support/member_faults.ts";
-import { isFound, isPassed, PEER_CASES } from "../support/member_trial.ts";
+import { inMemberPlace } from "../support/planted_faults/conform_peer.ts";
+import { defaultJvmArgs, javaUnavailable, prepare } from "../support/servers/java.ts";
+import { PLANTED } from "../support/planted_faults/member_faults.ts";
+import { isFound, isPassed, PEER_CASES } from "../support/planted_faults/member_trial.ts";
 
 const SHORT_LIMIT_TICKS = 10;
 

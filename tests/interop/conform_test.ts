@@ -15,10 +15,10 @@ import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
 import { HostRandom } from "../../lib/host/random.ts";
 import { connect } from "../../mod.ts";
-import { javaUnavailable, prepare, standalone } from "../support/java.ts";
-import { ensemble } from "../support/java_ensemble.ts";
+import { javaUnavailable, prepare, standalone } from "../support/servers/java.ts";
+import { ensemble } from "../support/servers/java_ensemble.ts";
 import { until } from "../support/until.ts";
-import { runZkpeer } from "../support/zkpeer_process.ts";
+import { runZkpeer } from "../support/servers/zkpeer_process.ts";
 
 const VERSIONS = ["3.4.14", "3.9.5"];
 const NEWEST = "3.9.5";

@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
-import { crashRounds } from "../support/crash_rounds.ts";
-import { javaUnavailable, prepare } from "../support/java.ts";
+import { crashRounds } from "../support/crash/rounds.ts";
+import { javaUnavailable, prepare } from "../support/servers/java.ts";
 
 const skip = javaUnavailable("3.9.5") ?? false;
 

@@ -2,7 +2,7 @@
 // ZKPEER_SEED=SEED:REQUESTS runs one seed instead, as the message of a failure says.
 
 import process from "node:process";
-import { describeLongTrials } from "../support/differential_long.ts";
+import { describeLongTrials } from "../support/differential/long.ts";
 
 const only = process.env.ZKPEER_SEED ?? "";
 if (only === "") describeLongTrials([1001, 1002, 1003]);

@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { ServerState } from "../../lib/zab/election.ts";
-import { javaUnavailable } from "../support/java.ts";
-import { ensemble } from "../support/java_ensemble.ts";
-import { electionMember } from "../support/zkpeer_election.ts";
+import { ServerState } from "../../lib/zab/election/election.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { ensemble } from "../support/servers/java_ensemble.ts";
+import { electionMember } from "../support/servers/zkpeer_election.ts";
 
 const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"];
 const skip = (await javaUnavailable()) ?? false;

@@ -6,10 +6,10 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
 import { GREETING_V1 } from "../../lib/wire/election.ts";
-import { ElectionTaps } from "../support/election_tap.ts";
-import { javaUnavailable } from "../support/java.ts";
-import { MixedEnsemble, OURS } from "../support/mixed_ensemble.ts";
-import { digestTrouble, equalTrees, logTrouble } from "../support/trees.ts";
+import { ElectionTaps } from "./election_tap.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { digestTrouble, equalTrees, logTrouble } from "../support/servers/trees.ts";
 
 const ALL = [1, 2, 3, 4, 5];
 const OLD = "3.4.14";

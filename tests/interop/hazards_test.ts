@@ -11,11 +11,17 @@ import { after, before, describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import type { ZkClient } from "../../lib/client/client.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
-import { createBody, frameOf, type Hazard, hazards, quotaSteps } from "../support/hazards.ts";
-import { fourLetter, javaUnavailable, prepare, standalone } from "../support/java.ts";
-import { MixedEnsemble, OURS } from "../support/mixed_ensemble.ts";
-import { RawClient } from "../support/raw_client.ts";
-import { digestTrouble, equalTrees, logTrouble } from "../support/trees.ts";
+import {
+  createBody,
+  frameOf,
+  type Hazard,
+  hazards,
+  quotaSteps,
+} from "../support/safety/hazards.ts";
+import { fourLetter, javaUnavailable, prepare, standalone } from "../support/servers/java.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { RawClient } from "../support/clients/raw_client.ts";
+import { digestTrouble, equalTrees, logTrouble } from "../support/servers/trees.ts";
 
 const NEWEST = "3.9.5";
 const OLDER = "3.6.4";

@@ -14,8 +14,8 @@ import {
   quorumAttacks,
   strike,
   type Struck,
-} from "../support/hostile.ts";
-import { Mixed, OURS } from "../support/mixed.ts";
+} from "../support/clients/hostile.ts";
+import { Mixed, OURS } from "../support/servers/mixed.ts";
 
 const SIDS = [1, 2, 3];
 /** No port waits more than ten seconds for the first bytes. Links that may stay, stay that long. */

@@ -7,13 +7,19 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { connect } from "../../lib/cli/connect.ts";
+import { connect } from "../../lib/wiring/connect.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { install, scripts } from "../support/clients/install.ts";
-import { javaTools, javaUnavailable, prepare, runJava, standalone } from "../support/java.ts";
-import { type Kdc, kdcUnavailable, startKdc } from "../support/kdc.ts";
-import { MixedEnsemble, OURS } from "../support/mixed_ensemble.ts";
-import { standaloneZkpeer } from "../support/zkpeer.ts";
+import {
+  javaTools,
+  javaUnavailable,
+  prepare,
+  runJava,
+  standalone,
+} from "../support/servers/java.ts";
+import { type Kdc, kdcUnavailable, startKdc } from "../support/servers/kdc.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
 
 const VERSION = "3.9.5";
 const skip = kdcUnavailable() ?? javaUnavailable(VERSION) ?? false;

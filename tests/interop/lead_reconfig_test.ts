@@ -17,8 +17,8 @@ import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
 import { installC, libraryOf } from "../support/clients/c_library.ts";
 import { install, scripts } from "../support/clients/install.ts";
-import { javaTools, javaUnavailable, prepare, runJava } from "../support/java.ts";
-import { Mixed, OURS } from "../support/mixed.ts";
+import { javaTools, javaUnavailable, prepare, runJava } from "../support/servers/java.ts";
+import { Mixed, OURS } from "../support/servers/mixed.ts";
 import { until } from "../support/until.ts";
 
 const JAVA = "3.9.5";

@@ -10,11 +10,11 @@ import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { ZkError } from "../../lib/client/client.ts";
 import { HostDisk } from "../../lib/host/disk.ts";
-import { LogReader } from "../../lib/store/log_reader.ts";
+import { LogReader } from "../../lib/store/log/reader.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
-import { javaUnavailable } from "../support/java.ts";
-import { mountProblem, onSmallDisk } from "../support/small_disk.ts";
-import { MixedEnsemble, OURS } from "../support/mixed_ensemble.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { mountProblem, onSmallDisk } from "../support/servers/small_disk.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 
 const JAVA = "3.9.5";
 const skip = javaUnavailable(JAVA) ?? false;

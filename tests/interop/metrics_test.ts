@@ -8,9 +8,9 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { connect } from "../../mod.ts";
 import { install } from "../support/clients/install.ts";
-import { freePorts, javaUnavailable, prepare, startServer } from "../support/java.ts";
-import { ensemble } from "../support/java_ensemble.ts";
-import { startZkpeer } from "../support/zkpeer.ts";
+import { freePorts, javaUnavailable, prepare, startServer } from "../support/servers/java.ts";
+import { ensemble } from "../support/servers/java_ensemble.ts";
+import { startZkpeer } from "../support/servers/zkpeer.ts";
 
 const JAVA = "3.9.5";
 /** The provider is a plug-in of its own. It only turns the server's metrics into text. */

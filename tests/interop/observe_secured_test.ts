@@ -7,11 +7,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { connect } from "../../mod.ts";
-import { issue } from "../support/certificates.ts";
-import { javaUnavailable } from "../support/java.ts";
-import { ensemble } from "../support/java_ensemble.ts";
-import { ASCII_PASSWORD, storesOf } from "../support/key_stores.ts";
-import { loggedAfter, startObserver } from "../support/observer.ts";
+import { issue } from "../support/pki/certificates.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { ensemble } from "../support/servers/java_ensemble.ts";
+import { ASCII_PASSWORD, storesOf } from "../support/pki/key_stores.ts";
+import { loggedAfter, startObserver } from "../support/servers/observer.ts";
 import { unbroken } from "../support/until.ts";
 
 const MODULE = "org.apache.zookeeper.server.auth.DigestLoginModule required";

@@ -7,13 +7,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { connect } from "../../mod.ts";
-import { startChild } from "../../lib/cli/child.ts";
-import { compareVersions, fourLetter, javaUnavailable } from "../support/java.ts";
-import { ensemble, type Member } from "../support/java_ensemble.ts";
-import { loggedAfter, startObserver } from "../support/observer.ts";
-import { Folder } from "../support/safety_folders.ts";
+import { startChild } from "../../lib/launch/child.ts";
+import { compareVersions, fourLetter, javaUnavailable } from "../support/servers/java.ts";
+import { ensemble, type Member } from "../support/servers/java_ensemble.ts";
+import { loggedAfter, startObserver } from "../support/servers/observer.ts";
+import { Folder } from "../support/safety/folders.ts";
 import { fourTimes, unbroken } from "../support/until.ts";
-import { zkpeerCommand } from "../support/zkpeer.ts";
+import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 
 /** Sessions that outlive the starts of servers on a busy machine. */
 const LASTING = { timeoutMs: 120_000 };

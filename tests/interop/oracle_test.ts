@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { connect } from "../../mod.ts";
-import { javaUnavailable } from "../support/java.ts";
-import { Mixed, OURS } from "../support/mixed.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { Mixed, OURS } from "../support/servers/mixed.ts";
 import { unbroken } from "../support/until.ts";
 
 const JAVA = "3.9.5";

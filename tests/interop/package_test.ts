@@ -19,7 +19,7 @@ import process from "node:process";
 import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { connect } from "../../mod.ts";
-import { startChild } from "../support/child.ts";
+import { startChild } from "../support/servers/child.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const page = readFileSync(join(root, "docs/embedding.md"), "utf8");

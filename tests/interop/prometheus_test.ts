@@ -7,7 +7,7 @@ import { describe, it } from "node:test";
 import { connect, startEnsemble } from "../../mod.ts";
 import { METRIC_KINDS } from "../../lib/admin/metric_names.ts";
 import { install } from "../support/clients/install.ts";
-import { freePorts } from "../support/java.ts";
+import { freePorts } from "../support/servers/java.ts";
 
 const VERSION = "0.25.0";
 const installed = await install({

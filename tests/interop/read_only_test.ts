@@ -8,9 +8,9 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { install, scripts } from "../support/clients/install.ts";
-import { adopt } from "../support/child.ts";
-import { javaTools, javaUnavailable, prepare } from "../support/java.ts";
-import { MixedEnsemble, OURS } from "../support/mixed_ensemble.ts";
+import { adopt } from "../support/servers/child.ts";
+import { javaTools, javaUnavailable, prepare } from "../support/servers/java.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 
 const JAVA = "3.9.5";
 const KAZOO = "2.11.0";

@@ -7,10 +7,10 @@ import { rmSync } from "node:fs";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
-import { soundness } from "../support/chaos.ts";
-import { furnish, LiveClient } from "../support/history_live.ts";
-import { javaUnavailable } from "../support/java.ts";
-import { MixedEnsemble, OURS } from "../support/mixed_ensemble.ts";
+import { soundness } from "../support/chaos/chaos.ts";
+import { furnish, LiveClient } from "../support/chaos/history_live.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 
 const LOAD = 3000;
 const CLIENTS = 5;

@@ -4,10 +4,10 @@
 
 import { describe } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { javaUnavailable } from "../support/java.ts";
-import { OURS } from "../support/mixed_ensemble.ts";
-import { Story, tell } from "../support/safety.ts";
-import { LOGGED, shared } from "../support/safety_pasts.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { OURS } from "../support/servers/mixed_ensemble.ts";
+import { Story, tell } from "../support/safety/safety.ts";
+import { LOGGED, shared } from "../support/safety/pasts.ts";
 
 const NO_LIMIT = ["-Dzookeeper.snapshotSizeFactor=0"];
 const SNAP_ALWAYS = { SERVER_JVMFLAGS: "-Dzookeeper.forceSnapshotSync=true" };

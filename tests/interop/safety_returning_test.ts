@@ -4,10 +4,10 @@
 
 import { describe } from "node:test";
 import process from "node:process";
-import { javaUnavailable } from "../support/java.ts";
-import { OURS } from "../support/mixed_ensemble.ts";
-import { type Part, Story, tell } from "../support/safety.ts";
-import { founded, PASTS, shared } from "../support/safety_pasts.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { OURS } from "../support/servers/mixed_ensemble.ts";
+import { type Part, Story, tell } from "../support/safety/safety.ts";
+import { founded, PASTS, shared } from "../support/safety/pasts.ts";
 
 const RELEASES = ["3.4.14", "3.6.4", "3.9.5"];
 const skip = RELEASES.map((release) => javaUnavailable(release)).find(Boolean) ?? false;

@@ -13,11 +13,11 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { describe } from "node:test";
-import { javaUnavailable } from "../support/java.ts";
-import { OURS } from "../support/mixed_ensemble.ts";
-import { Story, tell } from "../support/safety.ts";
-import { shared } from "../support/safety_pasts.ts";
-import { mountProblem, onSmallDisk } from "../support/small_disk.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { OURS } from "../support/servers/mixed_ensemble.ts";
+import { Story, tell } from "../support/safety/safety.ts";
+import { shared } from "../support/safety/pasts.ts";
+import { mountProblem, onSmallDisk } from "../support/servers/small_disk.ts";
 import { until } from "../support/until.ts";
 
 const RELEASES = ["3.4.14", "3.6.4", "3.9.5"];

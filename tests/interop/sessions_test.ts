@@ -11,11 +11,11 @@ import type { Fault } from "../../lib/base/errors.ts";
 import { ZkClient } from "../../lib/client/client.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
-import { Door } from "../support/doors.ts";
-import { javaUnavailable } from "../support/java.ts";
-import { MixedEnsemble, OURS } from "../support/mixed_ensemble.ts";
-import { type Overtaken, unexplained } from "../support/moved_sessions.ts";
-import { digestTrouble, equalTrees, logTrouble } from "../support/trees.ts";
+import { Door } from "../support/servers/doors.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { type Overtaken, unexplained } from "../support/chaos/moved_sessions.ts";
+import { digestTrouble, equalTrees, logTrouble } from "../support/servers/trees.ts";
 import { unbroken } from "../support/until.ts";
 
 const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"];

@@ -11,10 +11,10 @@ import { SimDisk } from "../../lib/sim/disk.ts";
 import { CALM_WEATHER } from "../../lib/sim/network.ts";
 import { prepareDisk, zxidsOf } from "../../lib/sim/script_disk.ts";
 import { Process, World } from "../../lib/sim/world.ts";
-import { LogReader } from "../../lib/store/log_reader.ts";
+import { LogReader } from "../../lib/store/log/reader.ts";
 import { filesOf, LOG, SNAPSHOT } from "../../lib/store/names.ts";
-import { javaUnavailable } from "../support/java.ts";
-import { MixedEnsemble, OURS } from "../support/mixed_ensemble.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 
 const RELEASES = { "3.4": "3.4.14", "3.6": "3.6.4", "3.9": "3.9.5" };
 

@@ -7,8 +7,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { fourLetter, javaTools, javaUnavailable, prepare, runJava } from "../support/java.ts";
-import { Mixed, OURS } from "../support/mixed.ts";
+import {
+  fourLetter,
+  javaTools,
+  javaUnavailable,
+  prepare,
+  runJava,
+} from "../support/servers/java.ts";
+import { Mixed, OURS } from "../support/servers/mixed.ts";
 
 /** Reconfig exists since 3.5. 1 and 3 are Java servers, 3 is the leader; 2 and later 4 are ours. */
 const VERSIONS = ["3.5.10", "3.9.5"];

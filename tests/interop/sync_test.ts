@@ -7,8 +7,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { compareVersions, javaUnavailable } from "../support/java.ts";
-import { Mixed, OURS } from "../support/mixed.ts";
+import { compareVersions, javaUnavailable } from "../support/servers/java.ts";
+import { Mixed, OURS } from "../support/servers/mixed.ts";
 
 const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"];
 

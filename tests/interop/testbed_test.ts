@@ -16,7 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { adopt } from "../support/child.ts";
+import { adopt } from "../support/servers/child.ts";
 import { install, scripts } from "../support/clients/install.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));

@@ -9,11 +9,11 @@ import { join } from "node:path";
 import { after, before, it } from "node:test";
 import { connect } from "node:tls";
 import { Purpose } from "../../lib/tls/certificate.ts";
-import { issue, revoke } from "../support/certificates.ts";
-import { javaUnavailable, prepare, standalone } from "../support/java.ts";
-import { pemStore, pemTrust } from "../support/key_stores.ts";
-import { OcspResponder } from "../support/ocsp_responder.ts";
-import { standaloneZkpeer } from "../support/zkpeer.ts";
+import { issue, revoke } from "../support/pki/certificates.ts";
+import { javaUnavailable, prepare, standalone } from "../support/servers/java.ts";
+import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { OcspResponder } from "../support/pki/ocsp_responder.ts";
+import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
 
 const JAVA = "3.9.5";
 const skip = javaUnavailable(JAVA) ?? false;

@@ -7,10 +7,10 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { issue, revoke } from "../support/certificates.ts";
-import { javaUnavailable } from "../support/java.ts";
-import { ASCII_PASSWORD, opensslStore, pemStore, storesOf } from "../support/key_stores.ts";
-import { MixedEnsemble, OURS } from "../support/mixed_ensemble.ts";
+import { issue, revoke } from "../support/pki/certificates.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { ASCII_PASSWORD, opensslStore, pemStore, storesOf } from "../support/pki/key_stores.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { until } from "../support/until.ts";
 
 /** What a server of ours logs when it refuses a member that dials it. */

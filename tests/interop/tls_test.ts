@@ -6,12 +6,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { connect } from "../../lib/cli/connect.ts";
+import { connect } from "../../lib/wiring/connect.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
-import { issue } from "../support/certificates.ts";
-import { javaTools, javaUnavailable, prepare, runJava } from "../support/java.ts";
-import { ASCII_PASSWORD, opensslStore, pemStore, storesOf } from "../support/key_stores.ts";
-import { MixedEnsemble, OURS } from "../support/mixed_ensemble.ts";
+import { issue } from "../support/pki/certificates.ts";
+import { javaTools, javaUnavailable, prepare, runJava } from "../support/servers/java.ts";
+import { ASCII_PASSWORD, opensslStore, pemStore, storesOf } from "../support/pki/key_stores.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { until } from "../support/until.ts";
 
 const skip = javaUnavailable();

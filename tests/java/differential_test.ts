@@ -5,13 +5,13 @@
 import { strict as assert } from "node:assert";
 import { describe, it } from "node:test";
 import { OpCode } from "../../lib/txn/opcodes.ts";
-import { exclusions } from "../support/differential_known.ts";
-import { generateSteps } from "../support/differential_generate.ts";
-import { JAVA_VERSION } from "../support/differential_servers.ts";
-import type { Fields, Request, Step } from "../support/differential_steps.ts";
-import { attempt, planOf, trial } from "../support/differential_trial.ts";
-import { javaUnavailable } from "../support/java.ts";
-import { keptSeeds } from "../support/seeds.ts";
+import { exclusions } from "../support/differential/known.ts";
+import { generateSteps } from "../support/differential/generate.ts";
+import { JAVA_VERSION } from "../support/differential/servers.ts";
+import type { Fields, Request, Step } from "../support/differential/steps.ts";
+import { attempt, planOf, trial } from "../support/differential/trial.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { keptSeeds } from "./seeds.ts";
 
 const skip = javaUnavailable(JAVA_VERSION) ?? false;
 const QUICK_SEED = 20;

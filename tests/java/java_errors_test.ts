@@ -2,7 +2,12 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { errorKind, isJudgedByKind, isNeverFine, listedKinds } from "../support/java_errors.ts";
+import {
+  errorKind,
+  isJudgedByKind,
+  isNeverFine,
+  listedKinds,
+} from "../support/servers/java_errors.ts";
 
 const AT = "2026-11-21 14:27:20,775";
 /** Logged by a selector of 3.4 whose links are closed while it uses them. */

@@ -17,9 +17,9 @@ import {
   prepare,
   runJava,
   standalone,
-} from "../support/java.ts";
-import { insist } from "../support/java_dist.ts";
-import { ensemble } from "../support/java_ensemble.ts";
+} from "../support/servers/java.ts";
+import { insist } from "../support/servers/java_dist.ts";
+import { ensemble } from "../support/servers/java_ensemble.ts";
 
 const scratch = () => mkdtempSync(join(tmpdir(), "zkpeer-java-"));
 const newest = "3.9.5";

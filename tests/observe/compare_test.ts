@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { digestsOf } from "../../lib/cli/observe_compare.ts";
+import { digestsOf } from "../../lib/cli/observe/compare.ts";
 import { commonTop, digestsAgree, judge, type Seen } from "../../lib/observe/compare.ts";
 
 const stat = {

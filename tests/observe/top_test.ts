@@ -4,14 +4,14 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Activity } from "../../lib/observe/activity.ts";
 import { Rates, WINDOW_SECONDS } from "../../lib/observe/rates.ts";
-import { fitted, readable, widthOf } from "../../lib/observe/readable.ts";
+import { fitted, readable, widthOf } from "../../lib/text/safe.ts";
 import { Subtrees } from "../../lib/observe/subtrees.ts";
 import { frameOf, plainLines, rateText, TopScreen } from "../../lib/observe/top_screen.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { makeTxn, type TxnBody } from "../../lib/txn/txn.ts";
-import { createPart } from "../support/tree_txns.ts";
+import { createPart } from "../support/data/tree_txns.ts";
 import { Tree } from "../../lib/tree/tree.ts";
-import { treeOptions } from "../support/store_kit.ts";
+import { treeOptions } from "../support/data/store_kit.ts";
 
 const facts = {
   leader: "server 3",

@@ -14,9 +14,9 @@ import {
   type EmbedOptions,
   startEnsemble,
   startServer,
-} from "../../lib/cli/embed.ts";
+} from "../../lib/wiring/embed.ts";
 import { connect, ZkError } from "../../mod.ts";
-import { snappyChunks, snappyHeader } from "../../lib/store/snappy.ts";
+import { snappyChunks, snappyHeader } from "../../lib/store/snapshot/snappy.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { Summary } from "../../lib/admin/metrics.ts";
 import { HostClock } from "../../lib/host/clock.ts";
@@ -26,9 +26,9 @@ import { HostRandom } from "../../lib/host/random.ts";
 import { defaultConfig } from "../../lib/config/config.ts";
 import { Peer } from "../../lib/peer/peer.ts";
 import type { Http, HttpExchange } from "../../lib/ports.ts";
-import { http, type HttpAnswer } from "../support/http.ts";
+import { http, type HttpAnswer } from "../support/clients/http.ts";
 import { until } from "../support/until.ts";
-import { inPlace } from "../support/zkpeer_process.ts";
+import { inPlace } from "../support/servers/zkpeer_process.ts";
 
 const ADMIN = [
   "admin.enableServer=true",

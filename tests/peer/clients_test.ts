@@ -7,8 +7,8 @@ import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import { ClientListener } from "../../lib/peer/links/clients.ts";
 import type { Clock, Link, Network } from "../../lib/ports.ts";
 import { defaultServerOptions } from "../../lib/server/options.ts";
-import { FakeLink } from "../support/fake_link.ts";
-import { FakeServer } from "../support/fake_server.ts";
+import { FakeLink } from "../support/fakes/link.ts";
+import { FakeServer } from "../support/fakes/server.ts";
 
 const IDLE = 10_000;
 

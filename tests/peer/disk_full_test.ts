@@ -20,11 +20,11 @@ import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { type ZkClient, ZkError } from "../../lib/client/client.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
-import { http } from "../support/http.ts";
-import { fourLetter, freePorts, type TestServer } from "../support/java.ts";
-import { mountProblem, onSmallDisk, type SmallDisk } from "../support/small_disk.ts";
+import { http } from "../support/clients/http.ts";
+import { fourLetter, freePorts, type TestServer } from "../support/servers/java.ts";
+import { mountProblem, onSmallDisk, type SmallDisk } from "../support/servers/small_disk.ts";
 import { until } from "../support/until.ts";
-import { inPlace, type Place } from "../support/zkpeer_process.ts";
+import { inPlace, type Place } from "../support/servers/zkpeer_process.ts";
 
 /** Exit codes of operations.md 7. */
 const UNEXPECTED = 1;

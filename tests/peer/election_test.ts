@@ -22,9 +22,9 @@ import {
 } from "../../lib/wire/election.ts";
 import { NOTIFICATION_MAX } from "../../lib/wire/frames.ts";
 import { loadConfig, parseMembership } from "../../lib/config/config.ts";
-import { FakeLink } from "../support/fake_link.ts";
-import { ELECTION_DEFAULTS, type Electorate } from "../../lib/zab/election.ts";
-import { MESH_DEFAULTS } from "../../lib/zab/mesh.ts";
+import { FakeLink } from "../support/fakes/link.ts";
+import { ELECTION_DEFAULTS, type Electorate } from "../../lib/zab/election/election.ts";
+import { MESH_DEFAULTS } from "../../lib/zab/election/mesh.ts";
 import { until } from "../support/until.ts";
 
 const HOST = "127.0.0.1";

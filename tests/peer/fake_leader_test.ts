@@ -24,10 +24,10 @@ import {
   type LearnerLink,
   OWN,
   OwnMember,
-} from "../support/fake_leader.ts";
-import { bytesOf, garbage, HUGE } from "../support/hostile.ts";
+} from "../support/fakes/leader.ts";
+import { bytesOf, garbage, HUGE } from "../support/clients/hostile.ts";
 import { until } from "../support/until.ts";
-import { txnAt } from "../support/zab.ts";
+import { txnAt } from "../support/fakes/zab.ts";
 
 /** The state of the member before the leader misbehaves. */
 interface Scene {

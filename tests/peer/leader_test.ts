@@ -16,7 +16,7 @@ import { Process, World } from "../../lib/sim/world.ts";
 import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
 import { PacketReader, type SnapshotPart } from "../../lib/wire/learner.ts";
 import { ackEpochPacket, bare, helloPacket } from "../../lib/zab/packets.ts";
-import { requestPacket, shown } from "../support/zab.ts";
+import { requestPacket, shown } from "../support/fakes/zab.ts";
 
 const ACK = (zxid: Zxid): QuorumPacket => bare(PacketType.ACK, zxid);
 

@@ -6,11 +6,11 @@ import type { Txn } from "../../lib/txn/txn.ts";
 import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
 import { makeTxn } from "../../lib/txn/txn.ts";
 import { SNAPSHOT_SIGNATURE } from "../../lib/wire/learner.ts";
-import { planCatchUp } from "../../lib/zab/catch_up.ts";
+import { planCatchUp } from "../../lib/zab/serving/catch_up.ts";
 import { bare, leaderInfoPacket, newLeaderPacket, txnPacket } from "../../lib/zab/packets.ts";
-import { Harness, LEADER_AT, TestMember } from "../support/role_harness.ts";
-import { treeAfter } from "../support/store_open.ts";
-import { zx } from "../support/zab.ts";
+import { Harness, LEADER_AT, TestMember } from "./role_harness.ts";
+import { treeAfter } from "../support/data/store_open.ts";
+import { zx } from "../support/fakes/zab.ts";
 
 const encoder = new TextEncoder();
 const ACL = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];

@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
-import { javaUnavailable } from "../support/java.ts";
-import { MixedEnsemble, OURS } from "../support/mixed_ensemble.ts";
-import { digestTrouble, equalTrees, logTrouble } from "../support/trees.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { digestTrouble, equalTrees, logTrouble } from "../support/servers/trees.ts";
 
 const JAVA = "3.9.5";
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -15,8 +15,8 @@ import { LONE_AFTER, SHARED_EVERY } from "../../lib/peer/links/lone_client.ts";
 import { Peer } from "../../lib/peer/peer.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { writeConnectRequest } from "../../lib/wire/client.ts";
-import { FakeLink } from "../support/fake_link.ts";
-import { frameOf } from "../support/faulty_client.ts";
+import { FakeLink } from "../support/fakes/link.ts";
+import { frameOf } from "../support/planted_faults/faulty_client.ts";
 import { until } from "../support/until.ts";
 
 const connectFrame = () =>

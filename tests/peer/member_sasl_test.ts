@@ -6,8 +6,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { connect } from "../../lib/cli/connect.ts";
-import { startEnsemble } from "../../lib/cli/embed.ts";
+import { connect } from "../../lib/wiring/connect.ts";
+import { startEnsemble } from "../../lib/wiring/embed.ts";
 import { MemberSasl } from "../../lib/peer/links/member_sasl.ts";
 import { ByteQueue } from "../../lib/wire/frames.ts";
 

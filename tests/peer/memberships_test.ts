@@ -7,7 +7,7 @@ import { loadConfig, parseMembership } from "../../lib/config/config.ts";
 import { TOLERANT } from "../../lib/config/dynamic_config.ts";
 import { Memberships } from "../../lib/peer/memberships.ts";
 import { electionPlace, electorateOf, leaderRoleOptions } from "../../lib/peer/settings.ts";
-import { MemoryDisk } from "../support/memory_disk.ts";
+import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 
 const FILE = "/conf/zoo.cfg";
 const STATIC = "dataDir=/d\ninitLimit=5\nsyncLimit=2\nreconfigEnabled=true\n" +

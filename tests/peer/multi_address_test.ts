@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { layPair, OWN, OwnMember } from "../support/fake_leader.ts";
+import { layPair, OWN, OwnMember } from "../support/fakes/leader.ts";
 import { until } from "../support/until.ts";
 
 /** Reserved for documentation, so no machine has it. */

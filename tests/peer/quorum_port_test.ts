@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
 import { QuorumPort } from "../../lib/peer/quorum_port.ts";
-import { freePorts } from "../support/java.ts";
+import { freePorts } from "../support/servers/java.ts";
 import { until } from "../support/until.ts";
 
 const host = "127.0.0.1";

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Replica } from "../../lib/peer/replica.ts";
-import { SnapshotWriter } from "../../lib/store/snapshot_writer.ts";
+import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
 import { DIGEST_VERSION, makeTxn, type Txn } from "../../lib/txn/txn.ts";
-import { treeOptions, Workload } from "../support/store_kit.ts";
-import { diskWith, open, treeAfter } from "../support/store_open.ts";
+import { treeOptions, Workload } from "../support/data/store_kit.ts";
+import { diskWith, open, treeAfter } from "../support/data/store_open.ts";
 
 describe("a member's folder", () => {
   /**

@@ -1,4 +1,4 @@
-// Sessions that wait for their writes share flushes (store/gathering.ts), in a whole ensemble with
+// Sessions that wait for their writes share flushes (store/log/gathering.ts), in a whole ensemble with
 // a slow disk and in virtual time.
 
 import assert from "node:assert/strict";

@@ -7,9 +7,15 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isBadQuotaText, isNamelessQuota } from "../../lib/server/hazards.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
-import { FakeLearner } from "../support/fake_learner.ts";
-import { type FakeClient, FakeServer } from "../support/fake_server.ts";
-import { createBody, frameOf, type Hazard, hazards, quotaSteps } from "../support/hazards.ts";
+import { FakeLearner } from "../support/fakes/learner.ts";
+import { type FakeClient, FakeServer } from "../support/fakes/server.ts";
+import {
+  createBody,
+  frameOf,
+  type Hazard,
+  hazards,
+  quotaSteps,
+} from "../support/safety/hazards.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
 import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import { defaultServerOptions } from "../../lib/server/options.ts";
-import { FakeServer } from "../support/fake_server.ts";
+import { FakeServer } from "../support/fakes/server.ts";
 
 const MINUTE = 60_000;
 

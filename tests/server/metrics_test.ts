@@ -6,7 +6,7 @@ import { type Counter, Metrics } from "../../lib/admin/metrics.ts";
 import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import * as records from "../../lib/records/client.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
-import { FakeServer, OPEN } from "../support/fake_server.ts";
+import { FakeServer, OPEN } from "../support/fakes/server.ts";
 
 function counting(options = {}) {
   const meters = new Metrics();

@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import { Metrics } from "../../lib/admin/metrics.ts";
 import { countWrite, NamespaceMeter } from "../../lib/server/namespaces.ts";
 import type { TxnBody } from "../../lib/txn/txn.ts";
-import { FakeServer } from "../support/fake_server.ts";
+import { FakeServer } from "../support/fakes/server.ts";
 
 function values(metrics: Metrics): Map<string, unknown> {
   const found = new Map<string, unknown>();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { PathTable } from "../../lib/server/path_table.ts";
-import { SeededRandom } from "../support/store_kit.ts";
+import { SeededRandom } from "../support/data/store_kit.ts";
 
 for (const sums of [1, 20, 300]) {
   it(`a table of 300 paths with ${sums} checksums behaves as a Map, with short chains`, () => {

@@ -14,7 +14,7 @@ import { makeTxn } from "../../lib/txn/txn.ts";
 import { partHeader, writeMultiRequest } from "../../lib/wire/client.ts";
 import type { MultiPart } from "../../lib/wire/multi.ts";
 import { isBrisk } from "../support/brisk.ts";
-import { type FakeClient, FakeServer, OPEN, writeCreateFor } from "../support/fake_server.ts";
+import { type FakeClient, FakeServer, OPEN, writeCreateFor } from "../support/fakes/server.ts";
 
 const READ_ONLY: ACL[] = [{ perms: 1, id: { scheme: "world", id: "anyone" } }];
 const text = (bytes: Uint8Array | null): string => Buffer.from(bytes ?? []).toString();

@@ -8,7 +8,7 @@ import type { ACL } from "../../lib/records/data.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
 import { digestIdOf } from "../../lib/auth/mod.ts";
 import { partHeader, writeMultiRequest } from "../../lib/wire/client.ts";
-import { type FakeClient, FakeServer, OPEN } from "../support/fake_server.ts";
+import { type FakeClient, FakeServer, OPEN } from "../support/fakes/server.ts";
 
 const WRITE_ONLY: ACL[] = [{ perms: 30, id: { scheme: "world", id: "anyone" } }];
 const ADMIN_ONLY: ACL[] = [{ perms: 16, id: { scheme: "world", id: "anyone" } }];

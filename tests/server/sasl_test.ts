@@ -9,10 +9,10 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import { answerChallenge, CLIENT_SERVICE } from "../../lib/auth/sasl.ts";
-import { connect } from "../../lib/cli/connect.ts";
-import { startServer } from "../../lib/cli/embed.ts";
+import { connect } from "../../lib/wiring/connect.ts";
+import { startServer } from "../../lib/wiring/embed.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
-import { FakeClient, FakeServer } from "../support/fake_server.ts";
+import { FakeClient, FakeServer } from "../support/fakes/server.ts";
 
 const saslUsers = new Map([["ann", "secret"]]);
 const AUTH = { ...DEFAULT_AUTH, saslEnabled: true };

@@ -10,14 +10,14 @@ import { defaultServerOptions } from "../../lib/server/options.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
 import { writeConnectRequest } from "../../lib/wire/client.ts";
 import { isBrisk } from "../support/brisk.ts";
-import { FakeLearner } from "../support/fake_learner.ts";
+import { FakeLearner } from "../support/fakes/learner.ts";
 import {
   FakeClient,
   type FakeOptions,
   FakeServer,
   OPEN,
   writeCreateFor,
-} from "../support/fake_server.ts";
+} from "../support/fakes/server.ts";
 
 const writeCreate = (path: string, flags = 0) => (out: Output) =>
   records.writeCreateRequest(out, { path, data: null, acl: OPEN, flags });

@@ -13,8 +13,8 @@ import {
 import { LOCAL } from "../../lib/server/request.ts";
 import { SessionTracker } from "../../lib/server/sessions.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
-import { FakeLearner } from "../support/fake_learner.ts";
-import { FakeClient, FakeServer, TICK } from "../support/fake_server.ts";
+import { FakeLearner } from "../support/fakes/learner.ts";
+import { FakeClient, FakeServer, TICK } from "../support/fakes/server.ts";
 import { Seeded } from "../support/generate.ts";
 
 describe("passwords", () => {

@@ -10,7 +10,7 @@ import * as records from "../../lib/records/client.ts";
 import { defaultServerOptions } from "../../lib/server/options.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
 import { MULTI_END } from "../../lib/wire/multi.ts";
-import { FakeClient, type FakeOptions, FakeServer, OPEN } from "../support/fake_server.ts";
+import { FakeClient, type FakeOptions, FakeServer, OPEN } from "../support/fakes/server.ts";
 
 const BIG = 1 << 19;
 /** The most that a server writes for a client that does not read, plus one node. */

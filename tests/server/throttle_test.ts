@@ -15,7 +15,7 @@ import {
   type ThrottleOptions,
 } from "../../lib/server/throttle.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
-import { FakeClient, FakeServer, OPEN } from "../support/fake_server.ts";
+import { FakeClient, FakeServer, OPEN } from "../support/fakes/server.ts";
 
 const DEFAULTS = defaultServerOptions(DEFAULT_AUTH).throttle;
 const options = (some: Partial<ThrottleOptions>): ThrottleOptions => ({ ...DEFAULTS, ...some });

@@ -1,11 +1,11 @@
 // Watches set again, checked, removed, and gone with their connection (client.md 6.4, 6.5).
 
 import assert from "node:assert/strict";
-import { NAMES, World } from "../support/tree_watchers.ts";
+import { NAMES, World } from "../support/data/tree_watchers.ts";
 import { describe, test } from "node:test";
 import { setWatches } from "../../lib/tree/rearm.ts";
 import { type Watcher, WatcherType, WatchMode } from "../../lib/tree/watches.ts";
-import { bytes, deletePart, setDataPart } from "../support/tree_txns.ts";
+import { bytes, deletePart, setDataPart } from "../support/data/tree_txns.ts";
 
 describe("setWatches", () => {
   const none = {

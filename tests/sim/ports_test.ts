@@ -8,8 +8,8 @@ import type { Link } from "../../lib/ports.ts";
 import { GOOD_DISK, SimDisk, SimStorage } from "../../lib/sim/disk.ts";
 import { SimInternet, SimNetwork } from "../../lib/sim/network.ts";
 import { Process, SimRandom, World } from "../../lib/sim/world.ts";
-import { diskContract } from "../support/contract_disk.ts";
-import { networkContract } from "../support/contract_network.ts";
+import { diskContract } from "../support/contracts/disk.ts";
+import { networkContract } from "../support/contracts/network.ts";
 
 const untilIn = (world: World) => (condition: () => boolean): Promise<void> =>
   world.runFor(60_000, condition)

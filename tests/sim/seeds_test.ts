@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { tryRun } from "../../lib/sim/shrink.ts";
-import { readSeeds } from "../support/sim_seeds.ts";
-import { MUTANTS, sourcesOf } from "../support/sim_mutants.ts";
+import { readSeeds } from "./sim_seeds.ts";
+import { MUTANTS, sourcesOf } from "../tools/mutants.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const ALWAYS = [1, 3, 5, 7, 10, 12];
@@ -38,7 +38,7 @@ describe("an ensemble under a seed", () => {
 
   it("runs the same on Deno and on Node", () => {
     const seeds = ["2", "6"];
-    const script = join(ROOT, "tests", "support", "sim_hash.ts");
+    const script = join(ROOT, "tests", "sim", "sim_hash.ts");
     const options = {
       cwd: ROOT,
       encoding: "utf8",

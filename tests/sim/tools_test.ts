@@ -1,13 +1,13 @@
-// The tools that show how much the simulator can find: deliberate bugs (support/sim_mutants.ts) and
-// code that never ran (support/sim_branches.ts). A few bugs are tried on their scenarios.
+// The tools that show how much the simulator can find: deliberate bugs (tools/mutants.ts) and
+// code that never ran (tools/branches.ts). A few bugs are tried on their scenarios.
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { readList, unreachedIn } from "../support/sim_branches.ts";
-import { build, MUTANTS, tryScript } from "../support/sim_mutants.ts";
+import { readList, unreachedIn } from "../tools/branches.ts";
+import { build, MUTANTS, tryScript } from "../tools/mutants.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 

@@ -11,7 +11,7 @@ import process from "node:process";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { runScript, type ScriptResult } from "../../lib/sim/script.ts";
-import { ROWS } from "../support/sim_zab_bugs.ts";
+import { ROWS } from "./sim_zab_bugs.ts";
 
 const TESTS = fileURLToPath(new URL("../", import.meta.url));
 const SCRIPTS = join(TESTS, "..", "fixtures", "scripts");
@@ -19,7 +19,7 @@ const TABLE = join(TESTS, "ZAB_BUGS.md");
 
 const HEAD = `# Faults that ZooKeeper once had
 
-Written by \`UPDATE=1 npx tsx --test tests/sim/zab_bugs_test.ts\` from tests/support/sim_zab_bugs.ts.
+Written by \`UPDATE=1 npx tsx --test tests/sim/zab_bugs_test.ts\` from tests/sim/sim_zab_bugs.ts.
 A scenario is a file of fixtures/scripts: it makes the situation happen in the simulator, with all checks
 looking on. Tests are named by file and title.
 

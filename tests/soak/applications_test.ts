@@ -9,12 +9,12 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { connect } from "../../mod.ts";
-import { startChild } from "../support/child.ts";
+import { startChild } from "../support/servers/child.ts";
 import { install, scripts } from "../support/clients/install.ts";
-import { freePorts } from "../support/java.ts";
-import { javaUnavailable } from "../support/java_dist.ts";
-import { MixedEnsemble, OURS } from "../support/mixed_ensemble.ts";
-import { PatroniCluster, programs } from "../support/patroni.ts";
+import { freePorts } from "../support/servers/java.ts";
+import { javaUnavailable } from "../support/servers/java_dist.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { PatroniCluster, programs } from "./patroni.ts";
 
 const JAVA = "3.9.5";
 const LIMIT_MS = 240_000;

@@ -1,4 +1,4 @@
-// Ensembles of Java servers alone under the faults of the chaos tests. support/java_errors.json
+// Ensembles of Java servers alone under the faults of the chaos tests. support/servers/java_errors.json
 // lists every kind of error that they log; the logs of mixed ensembles are compared with that list.
 // With JAVA_ERRORS=add, new kinds are added to the list, with the ensemble that logged them.
 
@@ -9,10 +9,10 @@ import { connect } from "node:net";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { chaos } from "../support/chaos.ts";
-import { javaUnavailable } from "../support/java.ts";
-import { isJudgedByKind, javaErrorKinds, listedKinds } from "../support/java_errors.ts";
-import { MixedEnsemble, type Seat } from "../support/mixed_ensemble.ts";
+import { chaos } from "../support/chaos/chaos.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { isJudgedByKind, javaErrorKinds, listedKinds } from "../support/servers/java_errors.ts";
+import { MixedEnsemble, type Seat } from "../support/servers/mixed_ensemble.ts";
 
 const SEED = Number(process.env.CHAOS_SEED ?? randomInt(1, 1_000_000));
 const FOR_MS = 70_000;
@@ -22,7 +22,7 @@ const ENSEMBLES = [
   ["3.4.14", "3.4.14", "3.4.14"],
   ["3.8.6", "3.7.2", "3.5.10"],
 ];
-const LIST = fileURLToPath(new URL("../support/java_errors.json", import.meta.url));
+const LIST = fileURLToPath(new URL("../support/servers/java_errors.json", import.meta.url));
 
 function add(found: ReadonlyMap<string, string>): void {
   const list: { about: string; kinds: string[] } = JSON.parse(readFileSync(LIST, "utf8"));

@@ -7,10 +7,10 @@ import { randomInt } from "node:crypto";
 import { rmSync } from "node:fs";
 import { describe, it } from "node:test";
 import process from "node:process";
-import { chaos, summaryOf } from "../support/chaos.ts";
-import { javaUnavailable } from "../support/java.ts";
-import { OURS } from "../support/mixed_ensemble.ts";
-import { logTrouble } from "../support/trees.ts";
+import { chaos, summaryOf } from "../support/chaos/chaos.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { OURS } from "../support/servers/mixed_ensemble.ts";
+import { logTrouble } from "../support/servers/trees.ts";
 
 const SEED = Number(process.env.CHAOS_SEED ?? randomInt(1, 1_000_000));
 const MINUTES = Number(process.env.CHAOS_MINUTES ?? 20);

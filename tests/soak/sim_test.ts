@@ -1,11 +1,11 @@
 // Thousands of seeds, and a test of the checks themselves: each deliberate bug of
-// tests/support/sim_mutants.ts must be found. SIM_SEEDS=A..B chooses the seeds.
+// tests/tools/mutants.ts must be found. SIM_SEEDS=A..B chooses the seeds.
 
 import assert from "node:assert/strict";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { tryRun } from "../../lib/sim/shrink.ts";
-import { hunt, MUTANTS } from "../support/sim_mutants.ts";
+import { hunt, MUTANTS } from "../tools/mutants.ts";
 
 const SEEDS_OF_A_MUTANT = 400;
 

@@ -8,15 +8,15 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
-import { connect } from "../../lib/cli/connect.ts";
-import { issue } from "../support/certificates.ts";
-import { freePorts } from "../support/java.ts";
-import { pemStore, pemTrust } from "../support/key_stores.ts";
-import { standaloneZkpeer } from "../support/zkpeer.ts";
+import { connect } from "../../lib/wiring/connect.ts";
+import { issue } from "../support/pki/certificates.ts";
+import { freePorts } from "../support/servers/java.ts";
+import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
 
 const ROUND_MS = 4_000;
 const ROUNDS = 5;
-const flood = join(import.meta.dirname, "..", "support", "tls_flood.mjs");
+const flood = join(import.meta.dirname, "tls_flood.mjs");
 
 /** The 99th percentile of the times of reads, one after another. */
 async function slowRead(client) {

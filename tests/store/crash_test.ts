@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { StoreOptions } from "../../lib/store/store.ts";
 import type { Txn } from "../../lib/txn/txn.ts";
-import { describe as describeTree, SeededRandom, Workload } from "../support/store_kit.ts";
-import { feed, newDisk, open, treeAfter } from "../support/store_open.ts";
+import { describe as describeTree, SeededRandom, Workload } from "../support/data/store_kit.ts";
+import { feed, newDisk, open, treeAfter } from "../support/data/store_open.ts";
 
 describe("crashes", () => {
   for (const mode of ["kill", "power"] as const) {

@@ -10,11 +10,11 @@ import { SpaceWatch } from "../../lib/store/space_watch.ts";
 import type { Output } from "../../lib/codec/output.ts";
 import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
 import * as records from "../../lib/records/client.ts";
-import { FakeServer } from "../support/fake_server.ts";
-import { MemoryDisk } from "../support/memory_disk.ts";
-import { silent } from "../support/store_kit.ts";
-import { feed, newDisk, open } from "../support/store_open.ts";
-import { Workload } from "../support/store_kit.ts";
+import { FakeServer } from "../support/fakes/server.ts";
+import { MemoryDisk } from "../support/fakes/memory_disk.ts";
+import { silent } from "../support/data/store_kit.ts";
+import { feed, newDisk, open } from "../support/data/store_open.ts";
+import { Workload } from "../support/data/store_kit.ts";
 
 describe("with low disk space", () => {
   it("requests that add data are refused until there is space again, others are not", () => {

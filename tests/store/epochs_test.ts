@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { isFault } from "../../lib/base/errors.ts";
-import type { MemoryDisk } from "../support/memory_disk.ts";
-import { SeededRandom, Workload } from "../support/store_kit.ts";
-import { diskWith, feed, isCorrupt, open } from "../support/store_open.ts";
+import type { MemoryDisk } from "../support/fakes/memory_disk.ts";
+import { SeededRandom, Workload } from "../support/data/store_kit.ts";
+import { diskWith, feed, isCorrupt, open } from "../support/data/store_open.ts";
 
 describe("the epoch files", () => {
   const read = (disk: MemoryDisk, name: string): string =>

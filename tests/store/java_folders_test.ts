@@ -2,8 +2,8 @@
 // tests all releases.
 
 import { test } from "node:test";
-import { javaUnavailable } from "../support/java.ts";
-import { javaToUs, usToJava } from "../support/data_dir_stories.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { javaToUs, usToJava } from "../support/data/data_dir_stories.ts";
 
 const VERSION = "3.9.5";
 const skip = javaUnavailable(VERSION) ?? false;

@@ -9,9 +9,9 @@ import { type Zxid, zxidOf } from "../../lib/base/ids.ts";
 import { finishDigest } from "../../lib/tree/digest.ts";
 import type { Tree } from "../../lib/tree/tree.ts";
 import { DIGEST_VERSION, makeTxn, type Txn } from "../../lib/txn/txn.ts";
-import type { MemoryDisk } from "../support/memory_disk.ts";
-import { describe as describeTree, Workload } from "../support/store_kit.ts";
-import { diskWith, feed, isCorrupt, newDisk, open } from "../support/store_open.ts";
+import type { MemoryDisk } from "../support/fakes/memory_disk.ts";
+import { describe as describeTree, Workload } from "../support/data/store_kit.ts";
+import { diskWith, feed, isCorrupt, newDisk, open } from "../support/data/store_open.ts";
 
 describe("recovery", () => {
   test("an empty folder becomes an empty database with snapshot.0", () => {

@@ -10,8 +10,8 @@ import {
   type PurgeResult,
   SnapshotSchedule,
 } from "../../lib/store/retention.ts";
-import { MemoryDisk } from "../support/memory_disk.ts";
-import { SeededRandom, silent } from "../support/store_kit.ts";
+import { MemoryDisk } from "../support/fakes/memory_disk.ts";
+import { SeededRandom, silent } from "../support/data/store_kit.ts";
 
 const DIRS = { snapshots: "/d", logs: "/d" };
 const WHOLE = Uint8Array.of(1, 2, 3, 4, 5, 6, 0, 0, 0, 1, 0x2f);

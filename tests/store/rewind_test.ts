@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { type Fault, isFault } from "../../lib/base/errors.ts";
-import { LogReader } from "../../lib/store/log_reader.ts";
+import { LogReader } from "../../lib/store/log/reader.ts";
 import type { Txn } from "../../lib/txn/txn.ts";
-import { MemoryDisk } from "../support/memory_disk.ts";
-import { describe as describeTree, treeOptions, Workload } from "../support/store_kit.ts";
-import { diskWith, feed, newDisk, open, treeAfter } from "../support/store_open.ts";
+import { MemoryDisk } from "../support/fakes/memory_disk.ts";
+import { describe as describeTree, treeOptions, Workload } from "../support/data/store_kit.ts";
+import { diskWith, feed, newDisk, open, treeAfter } from "../support/data/store_open.ts";
 
 describe("truncation", () => {
   /** Files of several sizes, snapshots in between. */

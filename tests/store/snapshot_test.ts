@@ -12,20 +12,25 @@ import { Fault, isFault } from "../../lib/base/errors.ts";
 import { Output } from "../../lib/codec/output.ts";
 import { HostDisk } from "../../lib/host/disk.ts";
 import { writeACL, writeStatPersisted } from "../../lib/records/data.ts";
-import { gunzipSource } from "../../lib/store/inflate.ts";
-import { decodeBlock, snappyChunks, snappyHeader, unsnappySource } from "../../lib/store/snappy.ts";
-import { looksWhole, readSnapshot, wholeSnapshots } from "../../lib/store/snapshot.ts";
-import { SnapshotWriter } from "../../lib/store/snapshot_writer.ts";
+import { gunzipSource } from "../../lib/store/snapshot/inflate.ts";
+import {
+  decodeBlock,
+  snappyChunks,
+  snappyHeader,
+  unsnappySource,
+} from "../../lib/store/snapshot/snappy.ts";
+import { looksWhole, readSnapshot, wholeSnapshots } from "../../lib/store/snapshot/reader.ts";
+import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
 import type { Source } from "../../lib/store/window.ts";
 import { TreeLoader } from "../../lib/tree/loader.ts";
 import { Tree } from "../../lib/tree/tree.ts";
-import { MemoryDisk } from "../support/memory_disk.ts";
+import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import {
   describe as describeTree,
   SeededRandom,
   treeOptions,
   Workload,
-} from "../support/store_kit.ts";
+} from "../support/data/store_kit.ts";
 
 type Packing = "none" | "gz" | "snappy";
 const PACKINGS: readonly Packing[] = ["none", "gz", "snappy"];

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Fault, isFault } from "../../lib/base/errors.ts";
-import { describe as describeTree, Workload } from "../support/store_kit.ts";
-import { feed, newDisk, open, type Opened, treeAfter } from "../support/store_open.ts";
+import { describe as describeTree, Workload } from "../support/data/store_kit.ts";
+import { feed, newDisk, open, type Opened, treeAfter } from "../support/data/store_open.ts";
 
 describe("group commit", () => {
   test("nothing is durable before its flush, and one flush covers all txns that came meanwhile", () => {

@@ -5,14 +5,14 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
 import { hex } from "../../lib/base/ids.ts";
-import { LogHistory } from "../../lib/store/log_history.ts";
-import { LogReader } from "../../lib/store/log_reader.ts";
+import { LogHistory } from "../../lib/store/log/history.ts";
+import { LogReader } from "../../lib/store/log/reader.ts";
 import { compressionOf, filesFrom, filesOf, logName, zxidOfName } from "../../lib/store/names.ts";
-import { LogWriter } from "../../lib/store/txn_log.ts";
+import { LogWriter } from "../../lib/store/log/writer.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { decodeTxn, makeTxn, type Txn } from "../../lib/txn/txn.ts";
-import { MemoryDisk } from "../support/memory_disk.ts";
-import { silent, Workload } from "../support/store_kit.ts";
+import { MemoryDisk } from "../support/fakes/memory_disk.ts";
+import { silent, Workload } from "../support/data/store_kit.ts";
 
 const bytesOf = (hexText: string): Uint8Array =>
   Uint8Array.from(hexText.replace(/\s/g, "").match(/../g) ?? [], (pair) => parseInt(pair, 16));

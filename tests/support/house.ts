@@ -10,7 +10,7 @@ export interface Finding {
 
 // ---- who may import whom (docs/architecture.md; txn stands between records and wire) ---------
 
-const CODEC = ["base", "codec"];
+const CODEC = ["base", "text", "codec"];
 const RECORDS = [...CODEC, "records", "txn"];
 const WIRE = [...RECORDS, "wire", "auth", "tree"];
 const ALL_BELOW_HOST = [
@@ -28,13 +28,14 @@ const ALL_BELOW_HOST = [
 /** Folder of lib -> other folders that it may import. `ports` is lib/ports.ts. */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   base: [],
+  text: ["base"],
   ports: ["base"],
   codec: ["base"],
   records: CODEC,
   txn: [...CODEC, "records"],
   wire: [...RECORDS, "ports"],
-  config: ["base"],
-  tls: ["base", "auth"],
+  config: ["base", "text"],
+  tls: ["base", "text", "auth"],
   auth: [...RECORDS, "ports"],
   tree: [...RECORDS, "ports"],
   store: [...RECORDS, "ports", "tree"],
@@ -50,6 +51,8 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   sim: [...ALL_BELOW_HOST, "ports"],
   testbed: [...ALL_BELOW_HOST, "ports", "host"],
   std: [],
+  wiring: ["*"],
+  launch: ["*"],
   cli: ["*"],
   conform: ["*"],
 };
@@ -68,11 +71,15 @@ const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] =
   [/^node:buffer$/, /^/, "anywhere"],
   [
     /^node:crypto$/,
-    /^lib\/(auth|tls|host|cli)\/|^tests\/|^bench\//,
+    /^lib\/(auth|tls|host|wiring|launch|cli)\/|^tests\/|^bench\//,
     "lib/auth and lib/tls (functions of bytes), lib/host",
   ],
   [/^node:zlib$/, /^lib\/(store|capture|host|cli)\/|^tests\/|^bench\//, "lib/store, lib/capture"],
-  [/^node:/, /^lib\/(host|cli)\/|^tests\/|^jute\/|^bench\//, "lib/host, lib/cli, tests, jute"],
+  [
+    /^node:/,
+    /^lib\/(host|wiring|launch|cli)\/|^tests\/|^jute\/|^bench\//,
+    "lib/host, lib/cli, tests, jute",
+  ],
 ];
 
 interface Import {
@@ -231,8 +238,9 @@ export function floorFindings(graph: ReadonlyMap<string, readonly string[]>): Fi
 
 // ---- bans -----------------------------------------------------------------------------------
 
-const SHELL = /^(lib\/(host|cli)|tests|jute|bench)\//;
-const PROMISES = /^(lib\/(host|cli|conform|testbed)|tests|jute|bench)\/|^lib\/client\/client\.ts$/;
+const SHELL = /^(lib\/(host|wiring|launch|cli)|tests|jute|bench)\//;
+const PROMISES =
+  /^(lib\/(host|wiring|launch|cli|conform|testbed)|tests|jute|bench)\/|^lib\/client\/client\.ts$/;
 
 /** A pattern over blanked code, the places where it is allowed, and the message. */
 const BANS: readonly [pattern: RegExp, allowed: RegExp | null, message: string][] = [

@@ -10,9 +10,9 @@ import { createInterface } from "node:readline";
 import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { connect, startServer } from "../../mod.ts";
-import { adopt } from "../support/child.ts";
-import { http } from "../support/http.ts";
-import { zkpeerCommand } from "../support/zkpeer.ts";
+import { adopt } from "../support/servers/child.ts";
+import { http } from "../support/clients/http.ts";
+import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 
 describe("orders over HTTP", () => {
   let server, port;

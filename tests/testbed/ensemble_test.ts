@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { startEnsemble } from "../../mod.ts";
-import { clientOf } from "../support/testbed_client.ts";
+import { clientOf } from "./testbed_client.ts";
 import { unbroken } from "../support/until.ts";
 
 const EPHEMERAL = 1;

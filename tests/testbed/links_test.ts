@@ -2,7 +2,7 @@
 
 import { HostNetwork } from "../../lib/host/network.ts";
 import { ClientLinks } from "../../lib/testbed/client_links.ts";
-import { networkContract } from "../support/contract_network.ts";
+import { networkContract } from "../support/contracts/network.ts";
 import { until } from "../support/until.ts";
 
 for (const slowMs of [0, 20]) {

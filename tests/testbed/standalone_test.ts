@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
 import { client, connect, OpCode, OPEN_ACL, startServer } from "../../mod.ts";
-import { clientOf } from "../support/testbed_client.ts";
+import { clientOf } from "./testbed_client.ts";
 import { unbroken, until } from "../support/until.ts";
 
 const EPHEMERAL = 1;

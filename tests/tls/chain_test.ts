@@ -7,7 +7,7 @@ import { Der } from "../../lib/tls/der.ts";
 import { namesHost } from "../../lib/tls/host_names.ts";
 import { parseRevocationList } from "../../lib/tls/revocation.ts";
 import { subjectName } from "../../lib/tls/subject_name.ts";
-import { issue, oid, revoke, tlv } from "../support/certificates.ts";
+import { issue, oid, revoke, tlv } from "../support/pki/certificates.ts";
 
 const DAY = 86_400_000;
 const root = issue({ name: "Root", isCa: true });

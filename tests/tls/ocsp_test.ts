@@ -6,8 +6,8 @@ import { RevocationProofs } from "../../lib/host/revocation_proofs.ts";
 import { parseCertificate, Purpose } from "../../lib/tls/certificate.ts";
 import { decideChain } from "../../lib/tls/chain.ts";
 import { parseRevocationList } from "../../lib/tls/revocation.ts";
-import { issue, revoke } from "../support/certificates.ts";
-import { OcspResponder } from "../support/ocsp_responder.ts";
+import { issue, revoke } from "../support/pki/certificates.ts";
+import { OcspResponder } from "../support/pki/ocsp_responder.ts";
 
 const HOUR = 3_600_000;
 const root = issue({ name: "Root", isCa: true });

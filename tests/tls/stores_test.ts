@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
 import { readKeyStore, readTrustStore, typeBySuffix } from "../../lib/tls/stores.ts";
-import { issue } from "../support/certificates.ts";
+import { issue } from "../support/pki/certificates.ts";
 import {
   ASCII_PASSWORD,
   keytoolStore,
@@ -15,7 +15,7 @@ import {
   pemStore,
   pemTrust,
   UTF8_PASSWORD,
-} from "../support/key_stores.ts";
+} from "../support/pki/key_stores.ts";
 
 let dir = "";
 const at = (name) => join(dir, name);

@@ -18,7 +18,7 @@ import {
   setAclPart,
   treeOptions,
   txnOf,
-} from "../support/tree_txns.ts";
+} from "../support/data/tree_txns.ts";
 
 describe("numbers", () => {
   test("begin at 1; lists that differ in order or in null parts get different numbers", () => {

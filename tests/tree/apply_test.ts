@@ -21,7 +21,7 @@ import {
   stateOf,
   statOf,
   txnOf,
-} from "../support/tree_txns.ts";
+} from "../support/data/tree_txns.ts";
 
 describe("a fresh tree", () => {
   const { tree } = new Script();

@@ -6,9 +6,9 @@ import { describe, it } from "node:test";
 import { crc32, CRC32_START } from "../../lib/base/crc32.ts";
 import { NodeStore } from "../../lib/tree/node_store.ts";
 import { DISTANCE_MAX, PathIndex, SAME_MAX } from "../../lib/tree/path_index.ts";
-import { collidingNames, sumFor } from "../support/colliding.ts";
-import { ZERO_STAT } from "../support/stats.ts";
-import { seeded } from "../support/tree_txns.ts";
+import { collidingNames, sumFor } from "./colliding.ts";
+import { ZERO_STAT } from "../support/data/stats.ts";
+import { seeded } from "../support/data/tree_txns.ts";
 
 const STAT = { ...ZERO_STAT, czxid: 1n, mzxid: 1n, pzxid: 1n };
 const NO_DATA = new Uint8Array(0);

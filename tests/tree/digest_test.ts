@@ -8,8 +8,8 @@ import type { DigestCheck } from "../../lib/tree/digest_check.ts";
 import { TreeLoader } from "../../lib/tree/loader.ts";
 import { Tree } from "../../lib/tree/tree.ts";
 import { makeTxn } from "../../lib/txn/txn.ts";
-import { ZERO_STAT } from "../support/stats.ts";
-import { bytes, createPart, Script, treeOptions } from "../support/tree_txns.ts";
+import { ZERO_STAT } from "../support/data/stats.ts";
+import { bytes, createPart, Script, treeOptions } from "../support/data/tree_txns.ts";
 
 const FULL: StatPersisted = {
   czxid: 2n,

@@ -10,8 +10,8 @@ import { Tree } from "../../lib/tree/tree.ts";
 import { PacketType } from "../../lib/txn/opcodes.ts";
 import { decodeTxn, type Txn } from "../../lib/txn/txn.ts";
 import { PacketReader, type SnapshotPart } from "../../lib/wire/learner.ts";
-import { capturedVersions, joined, loadCapture } from "../support/captures.ts";
-import { stateOf, treeOptions } from "../support/tree_txns.ts";
+import { capturedVersions, joined, loadCapture } from "../support/captures/recorded.ts";
+import { stateOf, treeOptions } from "../support/data/tree_txns.ts";
 
 interface Story {
   /** Committed transactions by zxid. */

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Slab } from "../../lib/tree/slab.ts";
 import { Tree } from "../../lib/tree/tree.ts";
-import { createPart, deletePart, seeded, treeOptions, txnOf } from "../support/tree_txns.ts";
+import { createPart, deletePart, seeded, treeOptions, txnOf } from "../support/data/tree_txns.ts";
 
 describe("a slab", () => {
   const SIZES = [1, 15, 16, 17, 255, 256, 257, 288, 289, 1000, 4097, 32767, 32768, 32769, 300_000];

@@ -11,7 +11,7 @@ import { describe, test } from "node:test";
 import { Output } from "../../lib/codec/output.ts";
 import { Tree } from "../../lib/tree/tree.ts";
 import type { Txn } from "../../lib/txn/txn.ts";
-import { Model, TxnSource } from "../support/tree_model.ts";
+import { Model, TxnSource } from "./tree_model.ts";
 import {
   dumpWhole,
   loadDump,
@@ -19,7 +19,7 @@ import {
   seeded,
   stateOf,
   treeOptions,
-} from "../support/tree_txns.ts";
+} from "../support/data/tree_txns.ts";
 
 const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8];
 

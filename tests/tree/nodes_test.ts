@@ -19,7 +19,7 @@ import {
   statOf,
   text,
   treeOptions,
-} from "../support/tree_txns.ts";
+} from "../support/data/tree_txns.ts";
 
 describe("the kinds of nodes", () => {
   const TTL = BigInt.asIntN(64, 0xff00000000000000n) | 5000n;

@@ -14,7 +14,7 @@ import {
   readDump,
   Script,
   setDataPart,
-} from "../support/tree_txns.ts";
+} from "../support/data/tree_txns.ts";
 
 const parsed = (text: string): string | null => QuotaText.parse(bytes(text))?.toString() ?? null;
 

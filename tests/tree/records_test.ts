@@ -8,8 +8,8 @@ import { Output } from "../../lib/codec/output.ts";
 import { readStat, readStatPersisted, writeStatPersisted } from "../../lib/records/data.ts";
 import { contentSum, finishDigest } from "../../lib/tree/digest.ts";
 import { NodeStore } from "../../lib/tree/node_store.ts";
-import { ZERO_STAT } from "../support/stats.ts";
-import { seeded } from "../support/tree_txns.ts";
+import { ZERO_STAT } from "../support/data/stats.ts";
+import { seeded } from "../support/data/tree_txns.ts";
 
 const FRESH = { ...ZERO_STAT, czxid: 7n, mzxid: 7n, pzxid: 7n, ctime: 9n, mtime: 9n };
 const FIELDS = Object.keys(FRESH);

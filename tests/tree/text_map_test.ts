@@ -7,7 +7,7 @@ import { Collisions } from "../../lib/tree/collisions.ts";
 import { TextMap } from "../../lib/tree/text_map.ts";
 import { type Watcher, Watches } from "../../lib/tree/watches.ts";
 import { isBrisk } from "../support/brisk.ts";
-import { acl, seeded } from "../support/tree_txns.ts";
+import { acl, seeded } from "../support/data/tree_txns.ts";
 
 const HASHED_MAX = 16_383;
 const COUNT = 1500;

@@ -1,7 +1,7 @@
 // Who receives which events, how often and in which order (client.md 6).
 
 import assert from "node:assert/strict";
-import { World } from "../support/tree_watchers.ts";
+import { World } from "../support/data/tree_watchers.ts";
 import { describe, test } from "node:test";
 import type { ACL } from "../../lib/records/data.ts";
 import { isBrisk } from "../support/brisk.ts";
@@ -16,7 +16,7 @@ import {
   openPart,
   setAclPart,
   setDataPart,
-} from "../support/tree_txns.ts";
+} from "../support/data/tree_txns.ts";
 
 describe("a standard watch", () => {
   test("on data fires on creation, change or deletion, once each", () => {

@@ -1,10 +1,10 @@
-// A short run of the fuzzer with fixed inputs (tests/fuzz.ts runs it for any time), and tests that
+// A short run of the fuzzer with fixed inputs (tests/tools/fuzz.ts runs it for any time), and tests that
 // it would notice errors.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { Fuzzer, FuzzFailure } from "../support/fuzzer.ts";
+import { Fuzzer, FuzzFailure } from "../support/captures/fuzzer.ts";
 
 const INPUTS = 1500;
 

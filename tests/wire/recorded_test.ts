@@ -17,9 +17,9 @@ import {
   capturedVersions,
   type Endpoint,
   loadCapture,
-} from "../support/captures.ts";
-import { converse, type Decoded } from "../support/conversation.ts";
-import { javaVersions } from "../support/java.ts";
+} from "../support/captures/recorded.ts";
+import { converse, type Decoded } from "../support/captures/conversation.ts";
+import { javaVersions } from "../support/servers/java.ts";
 
 interface Count {
   connections: number;

@@ -8,8 +8,8 @@ import {
   type DiffSource,
   mustFollow,
   planCatchUp,
-} from "../../lib/zab/catch_up.ts";
-import { diskOf, logOf, txnAt, txnsOf, zx } from "../support/zab.ts";
+} from "../../lib/zab/serving/catch_up.ts";
+import { diskOf, logOf, txnAt, txnsOf, zx } from "../support/fakes/zab.ts";
 
 const hex = (zxid: Zxid): string => `0x${zxid.toString(16)}`;
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Changeover } from "../../lib/zab/changeover.ts";
-import { membership, voters, zx } from "../support/zab.ts";
+import { membership, voters, zx } from "../support/fakes/zab.ts";
 
 const sids = (...list: number[]): bigint[] => list.map(BigInt);
 const V1 = zx(6, 1);

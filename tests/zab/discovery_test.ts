@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Discovery, isAhead, judgeEpoch, UNTRUSTED_ZXID } from "../../lib/zab/discovery.ts";
+import { Discovery, isAhead, judgeEpoch, UNTRUSTED_ZXID } from "../../lib/zab/leader/discovery.ts";
 import { QuorumRule } from "../../lib/zab/quorums.ts";
-import { membership, zx } from "../support/zab.ts";
+import { membership, zx } from "../support/fakes/zab.ts";
 
 const OWN = { currentEpoch: 5n, lastZxid: zx(5, 7) };
 const RULE = new QuorumRule(membership([1, 2, 3, 4, 5], [6]));

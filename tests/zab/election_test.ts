@@ -12,10 +12,10 @@ import {
   type Electorate,
   ServerState,
   type Vote,
-} from "../../lib/zab/election.ts";
+} from "../../lib/zab/election/election.ts";
 import { notificationFrame, readNotification } from "../../lib/wire/election.ts";
-import { Mesh, MESH_DEFAULTS } from "../../lib/zab/mesh.ts";
-import { ElectionWorld } from "../support/election_world.ts";
+import { Mesh, MESH_DEFAULTS } from "../../lib/zab/election/mesh.ts";
+import { ElectionWorld } from "./election_world.ts";
 
 const at = (mono: number) => ({ mono, wall: mono });
 const VOTERS = new Set([1n, 2n, 3n]);

@@ -7,13 +7,13 @@ import { type QuorumPacket, readQuorumPacket } from "../../lib/records/quorum.ts
 import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
 import { makeTxn } from "../../lib/txn/txn.ts";
 import { writePingReply } from "../../lib/wire/payloads.ts";
-import { DiffSource } from "../../lib/zab/catch_up.ts";
-import { Leader } from "../../lib/zab/leader.ts";
-import { LeaderState } from "../../lib/zab/leader_state.ts";
-import { LeaderTraffic } from "../../lib/zab/leader_traffic.ts";
-import type { LeaderOptions } from "../../lib/zab/leader_events.ts";
+import { DiffSource } from "../../lib/zab/serving/catch_up.ts";
+import { Leader } from "../../lib/zab/leader/leader.ts";
+import { LeaderState } from "../../lib/zab/leader/state.ts";
+import { LeaderTraffic } from "../../lib/zab/leader/traffic.ts";
+import type { LeaderOptions } from "../../lib/zab/leader/events.ts";
 import { ackEpochPacket, bare, helloPacket, revalidatePacket } from "../../lib/zab/packets.ts";
-import { seeded } from "../support/tree_txns.ts";
+import { seeded } from "../support/data/tree_txns.ts";
 import {
   LEADER,
   LeaderHarness,
@@ -24,7 +24,7 @@ import {
   txnsOf,
   voters,
   zx,
-} from "../support/zab.ts";
+} from "../support/fakes/zab.ts";
 
 const ACK = (zxid: Zxid): QuorumPacket => bare(PacketType.ACK, zxid);
 const HELLO = (sid: number, accepted = 5): QuorumPacket =>

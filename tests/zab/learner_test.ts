@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import type { Zxid } from "../../lib/base/ids.ts";
 import type { QuorumPacket } from "../../lib/records/quorum.ts";
 import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
-import { Learner } from "../../lib/zab/learner.ts";
-import type { LearnerOptions } from "../../lib/zab/learner_events.ts";
+import { Learner } from "../../lib/zab/learner/learner.ts";
+import type { LearnerOptions } from "../../lib/zab/learner/events.ts";
 import {
   bare,
   commitAndActivatePacket,
@@ -14,7 +14,7 @@ import {
   revalidatedPacket,
   txnPacket,
 } from "../../lib/zab/packets.ts";
-import { LEARNER, LearnerHarness, txnAt, zx } from "../support/zab.ts";
+import { LEARNER, LearnerHarness, txnAt, zx } from "../support/fakes/zab.ts";
 
 const P = (zxid: Zxid): QuorumPacket => txnPacket(PacketType.PROPOSAL, txnAt(zxid));
 const C = (zxid: Zxid): QuorumPacket => bare(PacketType.COMMIT, zxid);

@@ -9,8 +9,8 @@ import { zxidOf } from "../../lib/base/ids.ts";
 import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
 import { makeTxn } from "../../lib/txn/txn.ts";
 import { bare, commitAndActivatePacket, txnPacket } from "../../lib/zab/packets.ts";
-import { FAKE, FakeLeader, layPair, OWN, OwnMember } from "../support/fake_leader.ts";
-import { statOf } from "../support/tree_txns.ts";
+import { FAKE, FakeLeader, layPair, OWN, OwnMember } from "../support/fakes/leader.ts";
+import { statOf } from "../support/data/tree_txns.ts";
 import { until } from "../support/until.ts";
 
 const CONFIG = "/zookeeper/config";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Quorums } from "../../lib/zab/quorums.ts";
-import { Votes } from "../../lib/zab/votes.ts";
+import { Votes } from "../../lib/zab/leader/votes.ts";
 import { Seeded } from "../support/generate.ts";
-import { membership, voters } from "../support/zab.ts";
+import { membership, voters } from "../support/fakes/zab.ts";
 
 describe("votes", () => {
   it("count each voter once, whatever the order of acks and the earlier proposals", () => {

@@ -4,7 +4,7 @@
 
 import type { Sid } from "../../base/ids.ts";
 import type { Notification } from "../../records/election.ts";
-import { ServerState } from "../../zab/election.ts";
+import { ServerState } from "../../zab/election/election.ts";
 import type { Connection } from "../connection.ts";
 import type { ElectionVote } from "../message.ts";
 import type { Side } from "../packets/piece.ts";

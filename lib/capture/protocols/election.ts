@@ -11,7 +11,7 @@ import {
   readInitialMessage,
   readNotification,
 } from "../../wire/election.ts";
-import { ServerState } from "../../zab/election.ts";
+import { ServerState } from "../../zab/election/election.ts";
 import type { Protocol } from "../message.ts";
 import { i32, i64 } from "../packets/bytes.ts";
 import type { Piece, Side } from "../packets/piece.ts";

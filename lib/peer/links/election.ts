@@ -1,4 +1,4 @@
-// The election port of one server: sockets and bytes around zab/election.ts and zab/mesh.ts. It
+// The election port of one server: sockets and bytes around zab/election/election.ts and zab/election/mesh.ts. It
 // binds the listener, and binds it again when that fails. It reads greetings and notifications, and
 // dials members at the addresses that they advertise or that the configuration names. Invalid bytes
 // close only the link on which they came.
@@ -30,14 +30,14 @@ import {
   type Electorate,
   type ServerState,
   type Vote,
-} from "../../zab/election.ts";
+} from "../../zab/election/election.ts";
 import {
   type LinkId,
   Mesh,
   MESH_DEFAULTS,
   type MeshEffect,
   type MeshEvent,
-} from "../../zab/mesh.ts";
+} from "../../zab/election/mesh.ts";
 import { MachineLoop } from "../machine_loop.ts";
 import { authenticate, type MemberSasl } from "./member_sasl.ts";
 import type { SaslExchange } from "./sasl_exchange.ts";

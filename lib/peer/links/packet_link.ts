@@ -16,7 +16,7 @@ import { OpCode, PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { PacketReader, type SnapshotPart } from "../../wire/learner.ts";
 import { writeBare, writeBareRun, writeForwarded, writeTxnPacket } from "../../wire/payloads.ts";
-import type { ForwardedRequest } from "../../zab/leader_events.ts";
+import type { ForwardedRequest } from "../../zab/leader/events.ts";
 import { lastOf, type ZxidRun } from "../../zab/packets.ts";
 
 /** With more unsent bytes than this, the other side reads too slowly, and the link is closed. */

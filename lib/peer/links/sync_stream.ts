@@ -10,7 +10,7 @@ import type { TreeDump } from "../../tree/dump.ts";
 import { PacketType } from "../../txn/opcodes.ts";
 import { SNAPSHOT_SIGNATURE } from "../../wire/learner.ts";
 import { writeBare, writeTxnPacket } from "../../wire/payloads.ts";
-import type { CatchUpPlan } from "../../zab/catch_up.ts";
+import type { CatchUpPlan } from "../../zab/serving/catch_up.ts";
 import type { PacketLink } from "./packet_link.ts";
 
 /** The approximate size of a slice: a turn must stay short. */

@@ -9,7 +9,11 @@ import type { Zxid } from "../../base/ids.ts";
 import type { Clock, Disk, Millis } from "../../ports.ts";
 import type { StatPersisted } from "../../records/data.ts";
 import { join } from "../../store/names.ts";
-import { readSnapshotSteps, type SnapshotSink, type SnapshotTail } from "../../store/snapshot.ts";
+import {
+  readSnapshotSteps,
+  type SnapshotSink,
+  type SnapshotTail,
+} from "../../store/snapshot/reader.ts";
 import { TreeLoader } from "../../tree/loader.ts";
 import type { Tree, TreeOptions } from "../../tree/tree.ts";
 

@@ -8,7 +8,7 @@ import type { Clock, Millis } from "../../ports.ts";
 import type { Owner } from "../../server/request.ts";
 import type { Tally } from "../../server/stats.ts";
 import type { TreeDump } from "../../tree/dump.ts";
-import type { LearnerView } from "../../zab/leader_events.ts";
+import type { LearnerView } from "../../zab/leader/events.ts";
 import type { Membership } from "../../zab/quorums.ts";
 import type { PacketLink } from "../links/packet_link.ts";
 import type { AckSample } from "./own_acks.ts";

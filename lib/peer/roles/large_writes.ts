@@ -1,11 +1,11 @@
 // Writes that are larger than what every server accepts by default. Before the first of them, a
-// leader asks its learners whether they can read that size (zab/leader_sizes.ts). Until they have
+// leader asks its learners whether they can read that size (zab/leader/sizes.ts). Until they have
 // answered, this write and all later ones wait, so that the order is kept.
 
 import type { Trace } from "../../ports.ts";
 import type { Request } from "../../server/request.ts";
 import { PACKET_BUFFER_LEAST } from "../../wire/learner.ts";
-import type { Leader } from "../../zab/leader.ts";
+import type { Leader } from "../../zab/leader/leader.ts";
 
 /**
  * Bytes that a txn may have beyond its request. Java leaves at least as much room (`extrasize`).

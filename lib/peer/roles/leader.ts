@@ -1,4 +1,4 @@
-// A leader and its quorum port: carries out what zab/leader.ts orders. Listens, syncs learners, logs,
+// A leader and its quorum port: carries out what zab/leader/leader.ts orders. Listens, syncs learners, logs,
 // commits, and owns the sessions. ordering.ts turns requests of clients and learners into txns.
 //
 // Must agree with Java's Leader, LearnerHandler and LeaderZooKeeperServer. A learner that sends
@@ -15,15 +15,15 @@ import type { SessionTracker } from "../../server/sessions.ts";
 import { Sizes, type Tally } from "../../server/stats.ts";
 import { PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
-import type { CatchUpPlan } from "../../zab/catch_up.ts";
-import { Leader } from "../../zab/leader.ts";
+import type { CatchUpPlan } from "../../zab/serving/catch_up.ts";
+import { Leader } from "../../zab/leader/leader.ts";
 import type {
   ForwardedRequest,
   LeaderEffect,
   LeaderEvent,
   LeaderOptions,
   LearnerView,
-} from "../../zab/leader_events.ts";
+} from "../../zab/leader/events.ts";
 import { configOf, lastOf, type ZxidRun } from "../../zab/packets.ts";
 import { listenAtAny } from "../links/listen_any.ts";
 import { ConnectedLearner, type LearnerMeters, leastWanted } from "./connected_learner.ts";

@@ -1,4 +1,4 @@
-// A follower or observer on its link to the leader: executes the effects of zab/learner.ts. It
+// A follower or observer on its link to the leader: executes the effects of zab/learner/learner.ts. It
 // dials, reads a snapshot stream into a new tree, logs and applies txns, and forwards clients'
 // requests to the leader.
 //
@@ -17,9 +17,9 @@ import { OpCode, PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { PACKET_BUFFER_LEAST } from "../../wire/learner.ts";
 import { writePingReply } from "../../wire/payloads.ts";
-import type { ForwardedRequest } from "../../zab/leader_events.ts";
-import { Learner } from "../../zab/learner.ts";
-import type { LearnerEffect, LearnerEvent } from "../../zab/learner_events.ts";
+import type { ForwardedRequest } from "../../zab/leader/events.ts";
+import { Learner } from "../../zab/learner/learner.ts";
+import type { LearnerEffect, LearnerEvent } from "../../zab/learner/events.ts";
 import { MachineLoop } from "../machine_loop.ts";
 import { PacketLink } from "../links/packet_link.ts";
 import type { LeaderRoleOptions } from "./leader.ts";

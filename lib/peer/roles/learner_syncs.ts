@@ -5,8 +5,8 @@
 
 import { hex, type Sid, type Zxid } from "../../base/ids.ts";
 import type { Clock, Millis } from "../../ports.ts";
-import { type CatchUpPlan, planCatchUp } from "../../zab/catch_up.ts";
-import type { LeaderEffect, LearnerView } from "../../zab/leader_events.ts";
+import { type CatchUpPlan, planCatchUp } from "../../zab/serving/catch_up.ts";
+import type { LeaderEffect, LearnerView } from "../../zab/leader/events.ts";
 import type { Membership } from "../../zab/quorums.ts";
 import { PEER_PACKET_MAX } from "../links/packet_link.ts";
 import { SyncStream } from "../links/sync_stream.ts";

@@ -1,4 +1,4 @@
-// The port on which a follower serves observers: executes the effects of zab/observer_master.ts. It
+// The port on which a follower serves observers: executes the effects of zab/serving/observer_master.ts. It
 // syncs observers from this server's own tree and log. It forwards their requests to the leader as
 // if they came from clients of this server, and passes the answers back.
 //
@@ -10,8 +10,8 @@ import { Fault } from "../../base/errors.ts";
 import type { Epoch, SessionId, Sid } from "../../base/ids.ts";
 import type { Clock, Closable, Instant, Link, Millis } from "../../ports.ts";
 import type { Txn } from "../../txn/txn.ts";
-import type { ForwardedRequest, LeaderEffect, LearnerView } from "../../zab/leader_events.ts";
-import { ObserverMaster, type ObserverMasterEvent } from "../../zab/observer_master.ts";
+import type { ForwardedRequest, LeaderEffect, LearnerView } from "../../zab/leader/events.ts";
+import { ObserverMaster, type ObserverMasterEvent } from "../../zab/serving/observer_master.ts";
 import { listenAtAny } from "../links/listen_any.ts";
 import { PacketLink } from "../links/packet_link.ts";
 import { ConnectedLearner } from "./connected_learner.ts";

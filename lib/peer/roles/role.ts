@@ -21,9 +21,9 @@ import type { SessionTracker } from "../../server/sessions.ts";
 import type { Tally } from "../../server/stats.ts";
 import type { Epochs } from "../../store/store.ts";
 import type { Tree } from "../../tree/tree.ts";
-import type { SyncMode } from "../../zab/catch_up.ts";
+import type { SyncMode } from "../../zab/serving/catch_up.ts";
 import type { MembershipChange } from "../../zab/changeover.ts";
-import type { EpochFile } from "../../zab/leader_events.ts";
+import type { EpochFile } from "../../zab/leader/events.ts";
 import type { Membership } from "../../zab/quorums.ts";
 import type { Replica } from "../replica.ts";
 

@@ -20,8 +20,8 @@ import {
   TEMPORARY,
   zxidOfName,
 } from "../../store/names.ts";
-import { looksWhole, readSnapshot } from "../../store/snapshot.ts";
-import { writeSnapshotHead, writeSnapshotTail } from "../../store/snapshot_writer.ts";
+import { looksWhole, readSnapshot } from "../../store/snapshot/reader.ts";
+import { writeSnapshotHead, writeSnapshotTail } from "../../store/snapshot/writer.ts";
 import { adler32, ADLER32_START } from "../../base/adler32.ts";
 import { TreeLoader } from "../../tree/loader.ts";
 import { Tree, type TreeOptions } from "../../tree/tree.ts";

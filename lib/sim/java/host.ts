@@ -9,7 +9,7 @@ import type { Prepare } from "../../server/prepare.ts";
 import type { Server } from "../../server/server.ts";
 import type { SessionTracker } from "../../server/sessions.ts";
 import type { Tree } from "../../tree/tree.ts";
-import type { SyncMode } from "../../zab/catch_up.ts";
+import type { SyncMode } from "../../zab/serving/catch_up.ts";
 import type { JavaDatabase } from "./database.ts";
 import type { JavaLogWriter } from "./log_writer.ts";
 import type { Release } from "./release.ts";

@@ -33,7 +33,7 @@ import type { SessionTracker } from "../../server/sessions.ts";
 import { OpCode, PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { SNAPSHOT_SIGNATURE } from "../../wire/learner.ts";
-import { Broadcast } from "../../zab/broadcast.ts";
+import { Broadcast } from "../../zab/leader/broadcast.ts";
 import {
   bare,
   dataOf,

@@ -30,7 +30,7 @@ import {
   revalidatePacket,
   txnOf,
 } from "../../zab/packets.ts";
-import type { SyncMode } from "../../zab/catch_up.ts";
+import type { SyncMode } from "../../zab/serving/catch_up.ts";
 import type { JavaHost, JavaRole } from "./host.ts";
 
 const DIAL_TRIES = 5;

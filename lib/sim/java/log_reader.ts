@@ -11,7 +11,7 @@ import {
   LOG_MAGIC,
   RECORD_END,
   RECORD_HEAD_SIZE,
-} from "../../store/log_reader.ts";
+} from "../../store/log/reader.ts";
 import { type DataFile, filesOf, LOG } from "../../store/names.ts";
 import { decodeTxn, type Txn } from "../../txn/txn.ts";
 

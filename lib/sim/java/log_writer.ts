@@ -8,7 +8,7 @@ import type { Zxid } from "../../base/ids.ts";
 import { Output } from "../../codec/output.ts";
 import type { Disk } from "../../ports.ts";
 import { writeFileHeader } from "../../records/disk.ts";
-import { LOG_HEADER_SIZE, LOG_MAGIC, LOG_VERSION, RECORD_END } from "../../store/log_reader.ts";
+import { LOG_HEADER_SIZE, LOG_MAGIC, LOG_VERSION, RECORD_END } from "../../store/log/reader.ts";
 import { join, logName } from "../../store/names.ts";
 import type { Txn } from "../../txn/txn.ts";
 

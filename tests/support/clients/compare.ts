@@ -6,9 +6,9 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { startChild } from "../child.ts";
-import { javaUnavailable, prepare, standalone, type TestServer } from "../java.ts";
-import { standaloneZkpeer } from "../zkpeer.ts";
+import { startChild } from "../servers/child.ts";
+import { javaUnavailable, prepare, standalone, type TestServer } from "../servers/java.ts";
+import { standaloneZkpeer } from "../servers/zkpeer.ts";
 import type { Installed } from "./install.ts";
 
 export const SERVER_VERSION = "3.9.5";

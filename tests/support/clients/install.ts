@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { cacheRoot, type Ended, insist } from "../java_dist.ts";
+import { cacheRoot, type Ended, insist } from "../servers/java_dist.ts";
 
 /** Folder of the scripts that drive the clients. */
 export const scripts = dirname(fileURLToPath(import.meta.url));

@@ -1,0 +1,201 @@
+// `zkpeer decode`: captures from files or a pipe, decoded to text, JSON lines, a summary or an HTML
+// report. Reads and writes; lib/capture does everything else.
+
+import { Fault, isFault } from "../../base/errors.ts";
+import { Decoder } from "../../capture/decoder.ts";
+import type { Decoded } from "../../capture/message.ts";
+import { Filter, type Wanted } from "../../capture/output/filter.ts";
+import { FORMATS } from "../../capture/output/formats.ts";
+import type { Output } from "../../capture/output/output.ts";
+import { helpText, readArgs } from "../frame/args.ts";
+import { chunksOf } from "./files.ts";
+import { coloursFor } from "../frame/colour.ts";
+import {
+  criteriaOf,
+  limitOf,
+  OUTPUT_OPTIONS,
+  type OutputOptions,
+  portsOf,
+  unknownOp,
+} from "./options.ts";
+import { adviceFor, kindOfFile } from "../data/file_kinds.ts";
+import type { CliIo } from "../frame/io.ts";
+
+const spec = {
+  name: "decode",
+  words: "FILE...|-",
+  wordsMax: 1000,
+  summary: "decode a packet capture (pcap, pcapng, also gzip) of clients and servers",
+  options: OUTPUT_OPTIONS,
+  more: `
+Several files are read as one capture, in the order given. "-" is standard input:
+
+  tcpdump -U -w - 'port 2181' | zkpeer decode -
+  zkpeer decode --format summary sick.pcap
+  zkpeer decode --format jsonl sick.pcap | jq 'select(.latencyMs > 100)'
+  zkpeer decode --format html sick.pcap > sick.html
+
+Each line of jsonl is an object with a type. "message": n, time, at (seconds from the start),
+connection, protocol, from, to, fromSid, toSid, direction, kind, name, size, lost, xid, session,
+zxid, path, error, errorName, latencyMs, about (n of the request answered, or of the one that armed
+the watch), note, fields. Others tell what became of something: connection, loss, session, write
+(each hop of it), election, sync, epoch, tls. Absent fields are unknown or do not apply.
+`,
+} as const;
+
+export const help = helpText(spec);
+
+export async function run(args: string[], io: CliIo): Promise<number> {
+  const parsed = readArgs(spec, args);
+  if (!parsed.ok) {
+    io.stderr.write(`${parsed.error}\n`);
+    return 2;
+  }
+  if (parsed.isHelp) {
+    io.stdout.write(help);
+    return 0;
+  }
+  const { words, options } = parsed;
+  if (words.length === 0) {
+    io.stderr.write(`no file; usage: zkpeer decode [options] ${spec.words}\n`);
+    return 2;
+  }
+  const session = new DecodeSession(options, io);
+  for (const word of words) {
+    try {
+      for await (const chunk of chunksOf(word, io.signal)) {
+        session.push(chunk);
+        if (word === "-") session.flush(0); // somebody may be looking on while it happens
+      }
+      session.endFile();
+    } catch (error) {
+      session.end(true);
+      throw located(error, word);
+    }
+  }
+  session.end();
+  return 0;
+}
+
+const READ_ERRORS: ReadonlyMap<string, string> = new Map([
+  ["EISDIR", "it is a folder; name capture files"],
+  ["ENOENT", "there is no such file"],
+  ["EACCES", "permission denied"],
+]);
+
+function located(error: unknown, file: string): unknown {
+  const name = file === "-" ? "standard input" : file;
+  const kind = isFault(error, "BAD_MAGIC") && file !== "-" ? kindOfFile(file) : null;
+  if (kind !== null && kind !== "capture") {
+    return new Fault("BAD_MAGIC", `${name}: ${adviceFor(kind, file)}`, { cause: error });
+  }
+  if (error instanceof Fault) {
+    return new Fault(error.code, `${name}: ${error.message}`, { cause: error });
+  }
+  if (error instanceof Error && "code" in error && typeof error.code === "string") {
+    const why = READ_ERRORS.get(error.code) ?? error.code;
+    return new Fault("DISK", `cannot read ${name}: ${why}`, { cause: error });
+  }
+  return error;
+}
+
+/** A decoder with its output. `decode` feeds it from files, `tap` from sockets. */
+export class DecodeSession {
+  readonly decoder: Decoder;
+  readonly #io: CliIo;
+  readonly #options: OutputOptions;
+  readonly #output: Output;
+  #filter: Filter | null = null;
+  #text = "";
+  /** Nothing was found that the filters accept. */
+  #isEmpty = true;
+  /** Wall clock of the start if no file contains it, nanoseconds since 1970. */
+  liveOrigin: bigint | null = null;
+
+  constructor(options: OutputOptions, io: CliIo) {
+    this.#options = options;
+    this.#io = io;
+    const format = options.format ?? "text";
+    const makeOutput = FORMATS.get(format);
+    if (makeOutput === undefined) {
+      throw new Fault("CONFIG", `there is no format ${format}`, {
+        hint: `use ${[...FORMATS.keys()].join(", ")}`,
+      });
+    }
+    // Times of day depend on the capture's first packet; errors in the criteria are found now.
+    const isOpen = new Filter(criteriaOf(options, 0n)).isOpen;
+    const origin = (): bigint => this.#origin;
+    this.#output = makeOutput({
+      palette: coloursFor(io, "stdout"),
+      verbose: options.verbose,
+      hex: options.hex,
+      limit: limitOf(options),
+      wanted: isOpen ? null : this.#wanted(),
+      get origin() {
+        return origin();
+      },
+    });
+    const show = (decoded: Decoded): void => {
+      if (!isOpen && !this.#given().accepts(decoded)) return;
+      this.#isEmpty = false;
+      this.#text += this.#output.show(decoded);
+    };
+    const { counter = null } = this.#output;
+    const listener = counter === null ? { message: show, incident: show } : null;
+    this.decoder = new Decoder(listener, counter, { ports: portsOf(options.port) });
+    if (counter !== null) this.decoder.state.onIncident(show);
+    this.#output.begin?.(this.decoder.state);
+  }
+
+  /** Bytes of a capture file. */
+  push(chunk: Uint8Array): void {
+    this.decoder.push(chunk);
+    this.flush(1 << 16);
+  }
+
+  endFile(): void {
+    this.decoder.endFile();
+  }
+
+  /** `hasFailed`: an error follows that says more than "nothing found". */
+  end(hasFailed = false): void {
+    this.decoder.end();
+    const facts = { ...this.decoder.facts(), origin: this.#origin };
+    this.#text += this.#output.end(facts, this.decoder.state);
+    this.flush(0);
+    if (this.#output.hasLosses === true) return;
+    const parts: string[] = [];
+    if (facts.messages === 0 && !hasFailed) {
+      parts.push(`no ZooKeeper messages in ${facts.packets} packets`);
+    } else if (this.#isEmpty && !hasFailed) {
+      parts.push(`none of ${facts.messages} messages matches${unknownOp(this.#options.op)}`);
+    }
+    if (facts.lost > 0) parts.push(`${facts.lost} bytes are not in the capture`);
+    if (facts.unreadable > 0) parts.push(`${facts.unreadable} bytes belong to no whole message`);
+    if (facts.leftOver > 0) parts.push("the file ends within a packet");
+    if (parts.length > 0) this.#io.stderr.write(`zkpeer decode: ${parts.join("; ")}\n`);
+  }
+
+  /** Writes the text so far if it has more than `least` characters. */
+  flush(least: number): void {
+    if (this.#text.length <= least) return;
+    this.#io.stdout.write(this.#text);
+    this.#text = "";
+  }
+
+  get #origin(): bigint {
+    return this.liveOrigin ?? this.decoder.origin ?? 0n;
+  }
+
+  #given(): Filter {
+    return this.#filter ??= new Filter(criteriaOf(this.#options, this.#origin));
+  }
+
+  /** The filter for messages that are only counted. */
+  #wanted(): Wanted {
+    return {
+      exchange: (conn, exchange) => this.#given().exchange(this.decoder.state, conn, exchange),
+      other: (conn, name, time) => this.#given().other(this.decoder.state, conn, name, time),
+    };
+  }
+}

@@ -1,0 +1,309 @@
+// `zkpeer tap`: a transparent proxy that decodes what passes through it, live. Bytes are forwarded first
+// and decoded later, in slices of a millisecond, so decoding neither changes nor delays them. Several
+// servers can be tapped at once; they are decoded as one capture. The decoder gets packets as a capture
+// would have them, so all formats and filters of `decode` work.
+
+import { readFileSync } from "node:fs";
+import { connect, createServer, type Server, type Socket } from "node:net";
+import { connect as connectTls, createServer as createTlsServer, TLSSocket } from "node:tls";
+import { addressText } from "../../base/address.ts";
+import { Fault } from "../../base/errors.ts";
+import { diskFault } from "../../host/system_errors.ts";
+import { helpText, type OptionRow, readArgs } from "../frame/args.ts";
+import { DecodeSession } from "./decode.ts";
+import { OUTPUT_OPTIONS } from "./options.ts";
+import type { CliIo } from "../frame/io.ts";
+import { TapPackets } from "./tap_packets.ts";
+
+const OPTIONS = [
+  {
+    name: "listen",
+    value: "[ADDR:]PORT",
+    many: true,
+    help: "address for clients; port 0 means any free port",
+  },
+  {
+    name: "to",
+    value: "HOST:PORT",
+    many: true,
+    help: "the server to connect them to; tls://HOST:PORT for TLS",
+  },
+  { name: "tls-cert", value: "FILE", help: "the tap's own certificate and its chain, as PEM" },
+  { name: "tls-key", value: "FILE", help: "its private key; with both, clients must use TLS" },
+  {
+    name: "tls-ca",
+    value: "FILE",
+    help: "PEM certificates to check tls:// servers with",
+  },
+  {
+    name: "kind",
+    value: "KIND",
+    help: "what the servers speak: client (default), election or quorum; only a hint",
+  },
+  ...OUTPUT_OPTIONS,
+] as const satisfies readonly OptionRow[];
+
+const spec = {
+  name: "tap",
+  words: "",
+  wordsMax: 0,
+  summary: "decode live traffic, as a proxy between clients and servers",
+  options: OPTIONS,
+  more: `
+  zkpeer tap --listen 2182 --to zk1:2181
+  zkpeer tap --listen 127.0.0.1:0 --to zk1:2181 --format jsonl --slower 10ms
+
+Each --listen belongs to the --to in the same place. With several, a client that connects to
+localhost:2182,localhost:2183 can be watched while it moves from one server to the other:
+
+  zkpeer tap --listen 2182 --to zk1:2181 --listen 2183 --to zk2:2181
+
+To decode TLS connections, give the tap a certificate that the clients trust. If the server asks for
+a certificate, it gets the same one:
+
+  zkpeer tap --listen 2282 --to tls://zk1:2281 --tls-ca ca.pem \\
+    --tls-cert tap.pem --tls-key tap.key
+
+Ends at SIGINT or SIGTERM; with --format summary or html the result is written then.
+`,
+} as const;
+
+export const help = helpText(spec);
+
+/** A side that has sent all may still wait for the answer, as after `ruok`. */
+const HALF_OPEN = { noDelay: true, allowHalfOpen: true } as const;
+
+/** How often forwarded bytes are decoded, and for how long that may keep others waiting. */
+const DECODE_EVERY_MS = 20;
+const SLICE_MS = 1;
+
+const KINDS: readonly string[] = ["client", "election", "quorum"];
+
+export async function run(args: string[], io: CliIo): Promise<number> {
+  const parsed = readArgs(spec, args);
+  if (!parsed.ok) {
+    io.stderr.write(`${parsed.error}\n`);
+    return 2;
+  }
+  if (parsed.isHelp) {
+    io.stdout.write(help);
+    return 0;
+  }
+  const { listen, to, kind } = parsed.options;
+  if (listen.length === 0 || to.length === 0) {
+    io.stderr.write("--listen and --to are both needed; see zkpeer tap --help\n");
+    return 2;
+  }
+  if (listen.length !== to.length) {
+    io.stderr.write(
+      `each --listen needs a --to: there are ${listen.length} --listen and ${to.length} --to\n`,
+    );
+    return 2;
+  }
+  const hint = kind ?? "client";
+  if (!KINDS.includes(hint)) {
+    throw new Fault("CONFIG", `--kind ${kind} is none of ${KINDS.join(", ")}`);
+  }
+  const routes = listen.map((at, i): Route => ({
+    listen: addressOf(/^\d+$/.test(at) ? `127.0.0.1:${at}` : at, "listen"),
+    to: addressOf(to[i].replace(/^tls:\/\//, ""), "to"),
+    isTls: to[i].startsWith("tls://"),
+  }));
+  const identity = identityOf(parsed.options);
+  const port = [...parsed.options.port, ...routes.map((route) => `${hint}=${route.to.port}`)];
+  const session = new DecodeSession({ ...parsed.options, port }, io);
+  await new Tap(session, io, identity).serve(routes);
+  session.end();
+  return 0;
+}
+
+interface Endpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Connections to `listen` are forwarded to `to`. */
+export interface Route {
+  readonly listen: Endpoint;
+  readonly to: Endpoint;
+  /** Whether the server speaks TLS. */
+  readonly isTls?: boolean;
+}
+
+/** The tap's own certificate and key, and the authorities that it trusts, as PEM text. */
+export interface TapIdentity {
+  /** Null: clients connect without TLS. */
+  readonly own: { readonly cert: string; readonly key: string } | null;
+  /** Null: the system's authorities. */
+  readonly ca: string | null;
+}
+
+const PLAIN: TapIdentity = { own: null, ca: null };
+
+function identityOf(files: Readonly<Record<"tls-cert" | "tls-key" | "tls-ca", string | null>>) {
+  const read = (path: string): string => {
+    try {
+      return readFileSync(path, "utf8");
+    } catch (error) {
+      throw new Fault("CONFIG", diskFault(error, "reading", path).message);
+    }
+  };
+  const { "tls-cert": cert, "tls-key": key, "tls-ca": ca } = files;
+  if ((cert === null) !== (key === null)) {
+    throw new Fault("CONFIG", "--tls-cert and --tls-key belong together; one of them is missing");
+  }
+  const own = cert === null || key === null ? null : { cert: read(cert), key: read(key) };
+  return { own, ca: ca === null ? null : read(ca) };
+}
+
+function addressOf(text: string, option: string): Endpoint {
+  const match = /^(?:\[([^\]]+)\]|([^:]*)):(\d{1,5})$/.exec(text);
+  const port = Number(match?.[3]);
+  if (match === null || port > 65535) {
+    throw new Fault("CONFIG", `--${option} ${text} is not HOST:PORT`);
+  }
+  return { host: match[1] ?? match[2] ?? "", port };
+}
+
+/** The proxy: pairs of sockets, and a copy of their bytes on its way to the decoder. */
+export class Tap {
+  readonly #session: DecodeSession;
+  readonly #io: CliIo;
+  readonly #identity: TapIdentity;
+  readonly #sockets = new Set<Socket>();
+  readonly #packets: TapPackets;
+
+  constructor(session: DecodeSession, io: CliIo, identity: TapIdentity = PLAIN) {
+    this.#session = session;
+    this.#io = io;
+    this.#identity = identity;
+    this.#packets = new TapPackets((packet) => session.decoder.packet(packet));
+    session.liveOrigin = this.#packets.origin;
+  }
+
+  /** How many sockets are open. */
+  get sockets(): number {
+    return this.#sockets.size;
+  }
+
+  /** Resolves when the process is asked to end. */
+  async serve(routes: readonly Route[]): Promise<void> {
+    const servers: Server[] = [];
+    try {
+      for (const { listen, to, isTls = false } of routes) {
+        const server = this.#listener((client) => this.#accept(client, to, isTls));
+        await listening(server, listen);
+        servers.push(server);
+        const address = server.address();
+        const port = typeof address === "object" && address !== null ? address.port : listen.port;
+        const at = addressText({ host: listen.host, port });
+        this.#io.stderr.write(`tapping ${at} → ${addressText(to)}\n`);
+      }
+      await this.#untilStopped();
+    } finally {
+      for (const server of servers) server.close();
+      for (const socket of this.#sockets) socket.destroy();
+    }
+    this.#packets.decode(Number.POSITIVE_INFINITY);
+  }
+
+  async #untilStopped(): Promise<void> {
+    const decoding = setInterval(() => {
+      this.#packets.decodeSliced(SLICE_MS, () => this.#session.flush(0));
+    }, DECODE_EVERY_MS);
+    await new Promise<void>((done) => {
+      if (this.#io.signal.aborted) return done();
+      this.#io.signal.addEventListener("abort", () => done(), { once: true });
+    });
+    clearInterval(decoding);
+  }
+
+  #listener(accept: (client: Socket) => void): Server {
+    const { own } = this.#identity;
+    if (own === null) return createServer(HALF_OPEN, accept);
+    const server = createTlsServer({ ...HALF_OPEN, ...own }, accept);
+    server.on("tlsClientError", (error, client) => {
+      const from = addressText({ host: client.remoteAddress ?? "?", port: client.remotePort ?? 0 });
+      this.#io.stderr.write(`tap: client ${from}: ${error.message}\n`);
+    });
+    return server;
+  }
+
+  #dial({ host, port }: Endpoint, isTls: boolean): Socket {
+    if (!isTls) return connect({ host, port, ...HALF_OPEN });
+    const { own, ca } = this.#identity;
+    return connectTls({
+      host,
+      port,
+      ...HALF_OPEN,
+      ...own,
+      ...(ca === null ? {} : { ca }),
+      ...(isIp(host) ? {} : { servername: host }),
+    });
+  }
+
+  #accept(client: Socket, to: Endpoint, isTls: boolean): void {
+    const { host, port } = to;
+    const server = this.#dial(to, isTls);
+    this.#sockets.add(client).add(server);
+    const flow = this.#packets.open(
+      { host: client.remoteAddress ?? "0.0.0.0", port: client.remotePort ?? 0 },
+      { host: isIp(host) ? host : "0.0.0.0", port },
+    );
+    server.once(isTls ? "secureConnect" : "connect", () => {
+      if (!isIp(host) && server.remoteAddress !== undefined) flow.serverIs(server.remoteAddress);
+      flow.begin();
+    });
+    this.#pass(client, server, (bytes) => flow.data(0, bytes), () => flow.end(0));
+    this.#pass(server, client, (bytes) => flow.data(1, bytes), () => flow.end(1));
+    const over = (): void => {
+      flow.reset();
+      cut(client);
+      cut(server);
+    };
+    client.on("error", over);
+    server.on("error", (error) => {
+      this.#io.stderr.write(`tap: ${addressText({ host, port })}: ${error.message}\n`);
+      over();
+    });
+    for (const [one, other] of [[client, server], [server, client]]) {
+      one.once("close", () => {
+        this.#sockets.delete(one);
+        other.destroySoon();
+      });
+    }
+  }
+
+  /** Forwards bytes, then shows them. A slow reader slows the writer down, as without the proxy. */
+  #pass(from: Socket, to: Socket, show: (bytes: Uint8Array) => void, end: () => void): void {
+    from.on("data", (bytes: Uint8Array) => {
+      if (!to.write(bytes)) {
+        from.pause();
+        to.once("drain", () => from.resume());
+      }
+      show(bytes);
+    });
+    from.once("end", () => {
+      to.end();
+      end();
+    });
+  }
+}
+
+/** Ends a connection by a reset, because the other side ended by one: a FIN would look regular. */
+function cut(socket: Socket): void {
+  if (socket.connecting || socket instanceof TLSSocket) socket.destroy();
+  else if (!socket.destroyed) socket.resetAndDestroy();
+}
+
+const isIp = (host: string): boolean => /^[0-9.]+$/.test(host) || host.includes(":");
+
+function listening(server: Server, at: Endpoint): Promise<void> {
+  return new Promise((done, fail) => {
+    server.once("error", (error: NodeJS.ErrnoException) => {
+      const code = error.code === "EADDRINUSE" ? "PORT_IN_USE" : "LINK";
+      fail(new Fault(code, `cannot listen on ${addressText(at)}: ${error.code}`));
+    });
+    server.listen(at.port, at.host === "" ? undefined : at.host, () => done());
+  });
+}

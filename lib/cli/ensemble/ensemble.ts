@@ -1,0 +1,250 @@
+// `zkpeer ensemble`: runs several members on this machine in one terminal. Each member is a
+// process, ours or Java's, and has a status line. The command ends when all members have ended or
+// when a signal asks for that; it leaves no process behind.
+
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { isAbsolute, join } from "node:path";
+import process from "node:process";
+import { ZOOKEEPER_VERSION } from "../../base/version.ts";
+import {
+  type CommandSpec,
+  helpText,
+  type OptionRow,
+  readArgs,
+  settingFault,
+  wholeNumber,
+} from "../frame/args.ts";
+import { coloursFor } from "../frame/colour.ts";
+import {
+  type EnsembleMember,
+  type EnsemblePlan,
+  HOST,
+  startMembers,
+  unusable,
+} from "../../launch/members.ts";
+import { changeText, type MemberStatus, statusOf, statusTable } from "./status.ts";
+import type { CliIo } from "../frame/io.ts";
+
+const MEMBERS_MAX = 9;
+const BASE_PORT = 2181;
+const PORTS_SPAN = 2000 + MEMBERS_MAX;
+const REFRESH_MS = 500;
+/** A member that is being killed may still create a file, so removing is tried several times. */
+const REMOVE = { recursive: true, force: true, maxRetries: 10, retryDelay: 50 };
+
+const OPTIONS = [
+  { name: "members", value: "N", help: `number of members, 2 to ${MEMBERS_MAX} (default 3)` },
+  {
+    name: "java",
+    value: "N",
+    help: "run members 1 to N as Java servers (default 0)",
+  },
+  {
+    name: "java-version",
+    value: "X.Y.Z",
+    help: `release of Apache ZooKeeper (default ${ZOOKEEPER_VERSION})`,
+  },
+  {
+    name: "dir",
+    value: "DIR",
+    help: "keep configuration, data and logs in this folder; default: a temporary folder that is " +
+      "removed at the end",
+  },
+  {
+    name: "base-port",
+    value: "PORT",
+    help: `client port of member 1 (default ${BASE_PORT}); 0 uses any free ports`,
+  },
+  {
+    name: "set",
+    value: "KEY=VALUE",
+    many: true,
+    help: "add a line to the zoo.cfg of every member",
+  },
+] as const satisfies readonly OptionRow[];
+
+const SPEC: CommandSpec<typeof OPTIONS> = {
+  name: "ensemble",
+  words: "",
+  wordsMax: 0,
+  summary: "run an ensemble on this machine, in one terminal",
+  options: OPTIONS,
+  more: `
+  zkpeer ensemble
+  zkpeer ensemble --members 5 --java 2 --dir ./try
+
+Ctrl-C ends all members. Each member is a process. The first member listens for clients on the base
+port, the second on the next port, and so on. The quorum port of a member is 1000 above its client
+port, the election port 2000 above. On a terminal, a table shows for each member its role, epoch,
+zxid, how many transactions it is behind the leader, sessions and znodes. Otherwise a line is
+printed whenever a role changes.
+
+DIR/member-N contains zoo.cfg, the data and server.log. The next run with the same DIR continues
+with that data, even if a member changes between zkpeer and Java. Java servers need a Java runtime
+on the PATH, and Maven to download their jars.
+
+Exit codes: 0 asked to stop, 1 all members ended by themselves, 2 wrong arguments or no Java.`,
+};
+
+export const help = helpText(SPEC);
+
+export async function run(args: string[], io: CliIo): Promise<number> {
+  const parsed = readArgs(SPEC, args);
+  if (!parsed.ok) return refuse(io, parsed.error);
+  if (parsed.isHelp) {
+    io.stdout.write(help);
+    return 0;
+  }
+  const { options } = parsed;
+  const isKept = options.dir !== null;
+  const numbers = {
+    count: wholeNumber(options.members, 3, 2, MEMBERS_MAX),
+    javaCount: wholeNumber(options.java, 0, 0, MEMBERS_MAX),
+    basePort: wholeNumber(options["base-port"], BASE_PORT, 0, 65535 - PORTS_SPAN),
+  };
+  if (numbers.count === null) {
+    return refuse(io, `--members must be 2 to ${MEMBERS_MAX}, not ${options.members}`);
+  }
+  const { count, javaCount, basePort } = numbers;
+  if (javaCount === null || javaCount > count) {
+    return refuse(io, `--java must be 0 to ${count}, not ${options.java}`);
+  }
+  if (basePort === null) {
+    const most = 65535 - PORTS_SPAN;
+    return refuse(io, `--base-port must be 0 to ${most}, not ${options["base-port"]}`);
+  }
+  const javaVersion = options["java-version"] ?? ZOOKEEPER_VERSION;
+  if (!/^\d+\.\d+\.\d+$/.test(javaVersion)) {
+    return refuse(
+      io,
+      `--java-version wants a release such as ${ZOOKEEPER_VERSION}, not ${javaVersion}`,
+    );
+  }
+  const fault = settingFault(options.set);
+  if (fault !== null) return refuse(io, fault);
+  const dir = folderOf(options.dir, io);
+  const remove = isKept ? () => {} : () => rmSync(dir, REMOVE);
+  process.on("exit", remove); // the process may end early, when its output is closed
+  try {
+    const plan = { count, javaCount, javaVersion, dir, basePort, settings: options.set };
+    return await new Terminal(plan, isKept, io).run();
+  } finally {
+    process.off("exit", remove);
+    remove();
+  }
+}
+
+function refuse(io: CliIo, error: string): number {
+  io.stderr.write(`${error}\ntry zkpeer ensemble --help\n`);
+  return 2;
+}
+
+function folderOf(dir: string | null, io: CliIo): string {
+  if (dir === null) return mkdtempSync(join(tmpdir(), "zkpeer-ensemble-"));
+  const folder = isAbsolute(dir) ? dir : join(io.cwd, dir);
+  try {
+    mkdirSync(folder, { recursive: true });
+  } catch (error) {
+    throw unusable(error, folder);
+  }
+  return folder;
+}
+
+class Terminal {
+  readonly #plan: EnsemblePlan;
+  readonly #isKept: boolean;
+  readonly #io: CliIo;
+  #members: EnsembleMember[] = [];
+  #statuses: (MemberStatus | null)[] = [];
+  /** How many lines of the table are on the screen; the next table overwrites them. */
+  #shown = 0;
+  #wake: () => void = () => {};
+
+  constructor(plan: EnsemblePlan, isKept: boolean, io: CliIo) {
+    this.#plan = plan;
+    this.#isKept = isKept;
+    this.#io = io;
+  }
+
+  async run(): Promise<number> {
+    const { signal, stdout } = this.#io;
+    signal.addEventListener("abort", () => this.#wake(), { once: true });
+    this.#members = await startMembers(this.#plan);
+    this.#statuses = this.#members.map(() => null);
+    try {
+      this.#greet();
+      while (!signal.aborted && this.#members.some(({ child }) => child.exit() === null)) {
+        await this.#refresh();
+        await this.#pause();
+      }
+      if (!signal.aborted) await this.#refresh();
+    } finally {
+      const running = this.#members.filter(({ child }) => child.exit() === null).length;
+      if (signal.aborted) {
+        stdout.write(`\nstopping ${running} of ${this.#members.length} members\n`);
+      }
+      await Promise.all(this.#members.map(({ child }) => child.stop()));
+    }
+    if (signal.aborted) {
+      stdout.write("all members have ended\n");
+      return 0;
+    }
+    this.#showLastLines();
+    return 1;
+  }
+
+  #greet(): void {
+    const { stdout } = this.#io;
+    const { bold, dim } = coloursFor(this.#io, "stdout");
+    const connect = this.#members.map(({ clientPort }) => `${HOST}:${clientPort}`).join(",");
+    stdout.write(`connect to  ${bold(connect)}\n`);
+    const fate = this.#isKept ? "" : dim("  (removed at the end; use --dir to keep it)");
+    stdout.write(`data, logs  ${this.#plan.dir}${fate}\n`);
+    stdout.write(`${dim("Ctrl-C ends all members")}\n\n`);
+  }
+
+  async #refresh(): Promise<void> {
+    const before = this.#statuses;
+    const now = await Promise.all(
+      this.#members.map((member, i) => statusOf(member, before[i])),
+    );
+    this.#statuses = now;
+    if (this.#io.signal.aborted) return;
+    const { isTerminal, env, stdout } = this.#io;
+    if (isTerminal.stdout && env.TERM !== "dumb") return this.#draw(now);
+    for (const [i, member] of this.#members.entries()) {
+      const text = changeText(member, before[i], now[i]);
+      if (text !== null) stdout.write(`${text}\n`);
+    }
+  }
+
+  /** Draws the table over the previous one. */
+  #draw(statuses: readonly MemberStatus[]): void {
+    const { columns } = this.#io;
+    const lines = statusTable(this.#members, statuses, coloursFor(this.#io, "stdout"), columns);
+    const up = this.#shown === 0 ? "" : `\x1b[${this.#shown}A`;
+    this.#shown = lines.length;
+    this.#io.stdout.write(up + lines.map((line) => `\r${line}\x1b[K\n`).join(""));
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((done) => {
+      const timer = setTimeout(done, REFRESH_MS);
+      this.#wake = () => {
+        clearTimeout(timer);
+        done();
+      };
+      if (this.#io.signal.aborted) this.#wake();
+    });
+  }
+
+  /** All members ended by themselves: the last line of each log shows why. */
+  #showLastLines(): void {
+    const { stderr } = this.#io;
+    for (const { sid, child } of this.#members) {
+      const lines = child.log().trimEnd().split("\n");
+      stderr.write(`last log line of member ${sid}: ${lines.at(-1) ?? ""}\n`);
+    }
+  }
+}

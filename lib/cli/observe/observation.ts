@@ -1,0 +1,190 @@
+// Joins an ensemble as an observer and hands to a view what the ensemble commits. Each option of
+// `zkpeer observe` that shows or saves something has its own view. This file depends on none of
+// them.
+
+import { clearTimeout, setTimeout } from "node:timers";
+import type { ProcessFamily } from "../../admin/prometheus.ts";
+import { addressText } from "../../base/address.ts";
+import { isFault } from "../../base/errors.ts";
+import { hex, type Zxid } from "../../base/ids.ts";
+import type { Config } from "../../config/config.ts";
+import { exitCodeOf, exitWithin } from "../../host/process.ts";
+import { Peer } from "../../peer/peer.ts";
+import type { PeerPorts } from "../../peer/peer.ts";
+import type { Txn } from "../../txn/txn.ts";
+import { hostPorts } from "../../wiring/host_ports.ts";
+import type { CliIo } from "../frame/io.ts";
+import { Log, type LogLevels } from "../frame/log.ts";
+import type { MetricsKeeper } from "./metrics.ts";
+
+/** Joining a healthy ensemble takes well under a second. */
+const JOIN_HINT_MS = 15_000;
+const LINGER_MS = 1000;
+
+/** What a view can use. */
+export interface ViewContext {
+  readonly config: Config;
+  readonly io: CliIo;
+  readonly log: Log;
+  readonly ports: PeerPorts;
+  /** Ends the command with this exit code; the first call counts. */
+  end(code: number): void;
+}
+
+/** Shows or keeps what an ensemble commits. */
+export interface View {
+  /** Standard output belongs to this view, so what happens to the observer goes to the log. */
+  readonly ownsOutput: boolean;
+  /** Called first, for example to fill the data folder. A fault ends the command. */
+  prepare?(signal: AbortSignal): Promise<void>;
+  /** The data folder was read, but the observer has not joined yet. */
+  started?(peer: Peer): void;
+  /** Synced with a leader that a quorum follows. */
+  joined(peer: Peer): void;
+  /** The leader is lost, or the command ends. */
+  left(): void;
+  /** See HistoryHandler in peer/replica.ts: until `joined`, a leader may still fail. */
+  committed(txn: Txn): void;
+  treeReplaced?(zxid: Zxid): void;
+  /** The observer has left the ensemble. `asked` resolves if the command was asked to end. */
+  finish?(asked: Promise<void>): Promise<void>;
+}
+
+export class Observation {
+  readonly #config: Config;
+  readonly #io: CliIo;
+  readonly #log: Log;
+  readonly #peer: Peer;
+  readonly #view: View;
+  readonly #metrics: MetricsKeeper | null;
+  #isJoined = false;
+  /** Prints what to check if no leader is found for a long time. */
+  #hint: ReturnType<typeof setTimeout> | null = null;
+  #end: (code: number) => void = () => {};
+
+  constructor(
+    config: Config,
+    levels: LogLevels,
+    io: CliIo,
+    makeView: (context: ViewContext) => View,
+    metrics: MetricsKeeper | null = null,
+  ) {
+    this.#config = config;
+    this.#io = io;
+    this.#log = new Log(io, {
+      levels,
+      format: "text",
+      myid: String(config.sid),
+      now: () => Date.now(),
+    });
+    const hosted = hostPorts(config, (...line) => this.#log.note(...line));
+    const ports = metrics === null ? hosted : withFamilies(hosted, () => metrics.families());
+    this.#metrics = metrics;
+    const view = makeView({ config, io, log: this.#log, ports, end: (code) => this.#end(code) });
+    this.#view = view;
+    this.#peer = new Peer(config, ports, {
+      failed: (fault) => {
+        this.#log.note("error", "observe", fault.message);
+        this.#end(exitCodeOf(fault));
+      },
+      role: (name) => {
+        if (name === null) this.#left();
+      },
+      established: () => this.#joined(),
+      committed: (txn) => {
+        metrics?.committed(txn);
+        view.committed(txn);
+      },
+      treeReplaced: (zxid) => view.treeReplaced?.(zxid),
+    });
+  }
+
+  /** Resolves to the exit code. */
+  async run(): Promise<number> {
+    const { signal } = this.#io;
+    const over = new Promise<number>((done) => void (this.#end = done));
+    const asked = new Promise<void>((done) => {
+      if (signal.aborted) done();
+      else signal.addEventListener("abort", () => done(), { once: true });
+    });
+    asked.then(() => this.#end(0));
+    this.#expectLeader();
+    try {
+      await this.#view.prepare?.(signal);
+      this.#peer.start();
+      this.#view.started?.(this.#peer);
+    } catch (error) {
+      if (!isFault(error)) throw error;
+      this.#log.note("error", "observe", error.message);
+      this.#end(exitCodeOf(error));
+    }
+    const code = await over;
+    this.#stopHint();
+    this.#metrics?.stop();
+    await new Promise<void>((stopped) => this.#peer.stop(stopped));
+    await this.#view.finish?.(asked);
+    exitWithin(LINGER_MS, code);
+    return code;
+  }
+
+  #joined(): void {
+    const { ensemble, tree } = this.#peer;
+    if (ensemble === null || tree === null) return;
+    const { leader, membership } = ensemble;
+    const address = leader === null ? undefined : membership.members.get(leader)?.addresses[0];
+    const at = address === undefined
+      ? ""
+      : ` (${addressText({ host: address.host, port: address.quorumPort })})`;
+    this.#isJoined = true;
+    this.#stopHint();
+    this.#say(
+      `joined server ${leader}${at} as observer ${this.#config.sid}, zxid ${hex(tree.lastZxid)}`,
+    );
+    this.#metrics?.joined(this.#peer);
+    this.#view.joined(this.#peer);
+  }
+
+  #left(): void {
+    this.#view.left();
+    if (!this.#isJoined) return;
+    this.#isJoined = false;
+    if (this.#peer.isStopped) return;
+    this.#say("lost the leader, looking for the next");
+    this.#expectLeader();
+  }
+
+  #say(text: string): void {
+    if (this.#view.ownsOutput) this.#log.note("info", "observe", text);
+    else this.#io.stdout.write(`${text}\n`);
+  }
+
+  #expectLeader(): void {
+    this.#hint = setTimeout(() => this.#noLeader(), JOIN_HINT_MS);
+  }
+
+  #stopHint(): void {
+    if (this.#hint !== null) clearTimeout(this.#hint);
+    this.#hint = null;
+  }
+
+  #noLeader(): void {
+    const { membership } = this.#peer.ensemble ?? this.#config;
+    const members = [...membership.members.values()].map(({ sid, addresses }) =>
+      `${sid}=${addresses.map((a) => `${a.host}:${a.quorumPort}:${a.electionPort}`).join("|")}`
+    );
+    this.#log.note("warn", "observe", "no leader was found for 15 seconds", {
+      members: members.join(","),
+      hint:
+        "check that the ensemble has a quorum, that these addresses can be reached from here, " +
+        "and that the numbers are those of server.N",
+    });
+  }
+}
+
+/** Adds families to those of the process, which Prometheus scrapes. */
+function withFamilies(ports: PeerPorts, more: () => readonly ProcessFamily[]): PeerPorts {
+  const { facts } = ports;
+  if (facts === undefined) return ports;
+  const processFamilies = () => [...facts.processFamilies(), ...more()];
+  return { ...ports, facts: { ...facts, processFamilies } };
+}

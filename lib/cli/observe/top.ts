@@ -1,0 +1,237 @@
+// `zkpeer observe --top`: who writes what, as an interactive table in a terminal, or as plain lines
+// in any other output.
+
+import type { Buffer } from "node:buffer";
+import process from "node:process";
+import { clearInterval, setInterval } from "node:timers";
+import { hex, type Sid } from "../../base/ids.ts";
+import { Activity } from "../../observe/activity.ts";
+import { Subtrees } from "../../observe/subtrees.ts";
+import {
+  type EnsembleFacts,
+  type Frame,
+  frameOf,
+  plainLines,
+  TopScreen,
+} from "../../observe/top_screen.ts";
+import type { Peer } from "../../peer/peer.ts";
+import type { Txn } from "../../txn/txn.ts";
+import { askMember, clientsOf, type Place } from "./ask_members.ts";
+import type { CliIo } from "../frame/io.ts";
+import type { View, ViewContext } from "./observation.ts";
+
+const SECOND_MS = 1000;
+/** Measuring the subtrees reads the whole tree. It may use at most this share of the time. */
+const LOOK_SHARE = 0.02;
+const LOOK_LEAST_MS = 2000;
+/** How often members are asked for clients that have not written yet. */
+const ASK_MS = 10_000;
+/** Plain lines of each table. */
+const PLAIN_ROWS = 5;
+/** The height of a terminal that does not report its size. */
+const ROWS = 24;
+
+const ENTER = "\x1b[?1049h\x1b[?25l"; // a screen of its own, without a cursor
+const LEAVE = "\x1b[?25h\x1b[?1049l";
+
+export interface TopOptions {
+  readonly places: (peer: Peer) => readonly Place[];
+  readonly everySeconds: number;
+}
+
+/**
+ * Log lines would break the table, so they are kept until it closes. The table shows the latest
+ * one.
+ */
+export class QuietIo {
+  readonly io: CliIo;
+  readonly #real: CliIo;
+  #lines: string[] = [];
+
+  constructor(io: CliIo) {
+    this.#real = io;
+    const write = (data: string | Uint8Array): void => {
+      this.#lines = [...this.#lines, String(data)].slice(-100);
+    };
+    this.io = {
+      stdout: io.stdout,
+      stderr: { write },
+      isTerminal: io.isTerminal,
+      get columns() {
+        return io.columns;
+      },
+      env: io.env,
+      cwd: io.cwd,
+      signal: io.signal,
+    };
+  }
+
+  get latest(): string {
+    return this.#lines.at(-1)?.trimEnd() ?? "";
+  }
+
+  /** Writes the kept lines. */
+  release(): void {
+    for (const line of this.#lines.splice(0)) this.#real.stderr.write(line);
+  }
+}
+
+export class TopView implements View {
+  readonly ownsOutput: boolean;
+  readonly #context: ViewContext;
+  readonly #options: TopOptions;
+  readonly #quiet: QuietIo | null;
+  readonly #activity = new Activity();
+  readonly #subtrees = new Subtrees();
+  readonly #screen = new TopScreen();
+  readonly #timer: ReturnType<typeof setInterval>;
+  readonly #began = performance.now();
+  #seconds = 0;
+  #isDue = false;
+  #peer: Peer | null = null;
+  #isJoined = false;
+  #nextLook = 0;
+  /** The last answer of each member: the addresses of its clients by session. */
+  readonly #clients = new Map<Sid, ReadonlyMap<string, string>>();
+  /** Members that have not answered yet. */
+  readonly #asked = new Set<Sid>();
+  #askedAt = -Infinity;
+  #hasStranger = false;
+
+  /** `quiet`: the log of a table in the terminal; null for plain lines. */
+  constructor(context: ViewContext, options: TopOptions, quiet: QuietIo | null) {
+    this.#context = context;
+    this.#options = options;
+    this.#quiet = quiet;
+    this.ownsOutput = quiet !== null;
+    if (quiet !== null) this.#openScreen();
+    this.#timer = setInterval(() => this.#second(), SECOND_MS);
+  }
+
+  joined(peer: Peer): void {
+    this.#peer = peer;
+    this.#isJoined = true;
+    this.#hasStranger = true;
+    this.#paintSoon();
+  }
+
+  left(): void {
+    this.#isJoined = false;
+  }
+
+  committed(txn: Txn): void {
+    if (!this.#isJoined) return;
+    this.#activity.committed(txn);
+    if (this.#addressOf(hex(txn.header.clientId)) === undefined) this.#hasStranger = true;
+  }
+
+  finish(): Promise<void> {
+    clearInterval(this.#timer);
+    if (this.#quiet === null) return Promise.resolve();
+    process.stdin.off("data", this.#typed);
+    process.stdout.off("resize", this.#paint);
+    process.off("exit", this.#closeScreen);
+    this.#closeScreen();
+    process.stdin.pause();
+    return Promise.resolve();
+  }
+
+  // ---- each second ------------------------------------------------------------------------------
+
+  #second(): void {
+    this.#seconds += 1;
+    const now = performance.now();
+    const tree = this.#peer?.tree;
+    if (tree && this.#isJoined && now >= this.#nextLook) {
+      this.#subtrees.look(tree, now);
+      const took = performance.now() - now;
+      this.#nextLook = now + Math.max(LOOK_LEAST_MS, took / LOOK_SHARE);
+    }
+    if (this.#hasStranger || now - this.#askedAt > ASK_MS) this.#ask(now);
+    if (this.#quiet !== null) this.#paint();
+    else if (this.#isJoined && this.#seconds % this.#options.everySeconds === 0) {
+      const lines = plainLines(this.#frame(), PLAIN_ROWS);
+      this.#context.io.stdout.write(`${lines.join("\n")}\n`);
+    }
+    this.#activity.turn();
+  }
+
+  /** Asks the members for the addresses of their clients. */
+  #ask(now: number): void {
+    if (this.#peer === null) return;
+    this.#askedAt = now;
+    this.#hasStranger = false;
+    for (const place of this.#options.places(this.#peer)) {
+      if (this.#asked.has(place.sid)) continue;
+      this.#asked.add(place.sid);
+      askMember(place, "cons").then((answer) => {
+        this.#asked.delete(place.sid);
+        this.#clients.set(place.sid, clientsOf(answer ?? ""));
+        this.#paintSoon();
+      });
+    }
+  }
+
+  #addressOf(session: string): string | undefined {
+    for (const clients of this.#clients.values()) {
+      const address = clients.get(session);
+      if (address !== undefined) return address;
+    }
+    return undefined;
+  }
+
+  #frame(): Frame {
+    const peer = this.#peer;
+    const tree = peer?.tree;
+    const leader = this.#isJoined ? peer?.ensemble?.leader ?? null : null;
+    const facts: EnsembleFacts = {
+      leader: leader === null ? null : `server ${leader}`,
+      zxid: tree?.lastZxid ?? 0n,
+      znodes: tree?.nodeCount ?? 0,
+      bytes: tree?.dataSize ?? 0,
+      sessions: tree?.sessions.size ?? 0,
+      time: new Date().toTimeString().slice(0, 8),
+      seconds: Math.floor((performance.now() - this.#began) / SECOND_MS),
+    };
+    return frameOf(facts, this.#activity, this.#subtrees.largest, (id) => this.#addressOf(id));
+  }
+
+  // ---- the terminal -----------------------------------------------------------------------------
+
+  #openScreen(): void {
+    const { stdin, stdout } = process;
+    process.on("exit", this.#closeScreen);
+    this.#context.io.stdout.write(ENTER);
+    stdout.on("resize", this.#paint);
+    if (!stdin.isTTY) return;
+    stdin.setRawMode(true);
+    stdin.on("data", this.#typed);
+    stdin.resume();
+  }
+
+  readonly #closeScreen = (): void => {
+    this.#context.io.stdout.write(LEAVE);
+    if (process.stdin.isTTY) process.stdin.setRawMode(false);
+    this.#quiet?.release();
+  };
+
+  readonly #typed = (keys: Buffer | string): void => {
+    if (this.#screen.keys(String(keys), () => this.#frame())) return this.#context.end(0);
+    this.#paint();
+  };
+
+  #paintSoon(): void {
+    if (this.#quiet === null || this.#isDue) return;
+    this.#isDue = true;
+    queueMicrotask(() => this.#paint());
+  }
+
+  readonly #paint = (): void => {
+    this.#isDue = false;
+    const { io } = this.#context;
+    const height = process.stdout.rows || ROWS;
+    const message = this.#quiet?.latest ?? "";
+    const lines = this.#screen.lines(this.#frame(), io.columns, height, message);
+    io.stdout.write(`\x1b[H${lines.map((line) => `${line}\x1b[K`).join("\r\n")}\x1b[J`);
+  };
+}

@@ -1,0 +1,184 @@
+// The arguments of `zkpeer serve`: the configuration and the form of the log. They are those of
+// Java's launcher (operations.md 1.1): one argument is a configuration file; two to four are port,
+// data directory, tick time and connections; none means a standalone server on port 2181.
+
+import { existsSync, readFileSync } from "node:fs";
+import { hostname } from "node:os";
+import { resolve } from "node:path";
+import process from "node:process";
+import { Fault } from "../../base/errors.ts";
+import { diskFault, systemCode } from "../../host/system_errors.ts";
+import {
+  type Complaint,
+  complaintText,
+  type Config,
+  loadConfig,
+  type Override,
+  standaloneArguments,
+  WITHOUT_FILE,
+} from "../../config/config.ts";
+import { type CommandSpec, helpText, type OptionRow, readArgs } from "../frame/args.ts";
+import { coloursFor } from "../frame/colour.ts";
+import type { CliIo } from "../frame/io.ts";
+import { startComplaints } from "./start_check.ts";
+import { type LogFormat, type LogLevels, parseLevels } from "../frame/log.ts";
+
+const OPTIONS = [
+  { name: "client-port", value: "P", help: "port for clients (clientPort)" },
+  { name: "data-dir", value: "D", help: "data directory (dataDir)" },
+  {
+    name: "set",
+    value: "KEY=VALUE",
+    many: true,
+    help: "set a zoo.cfg key, overriding the file; also -DKEY=VALUE",
+  },
+  {
+    name: "myid",
+    value: "N",
+    help:
+      'this server\'s id, overriding the file myid; "hostname" takes the number at the end of ' +
+      "the host name, plus 1",
+  },
+  {
+    name: "check-config",
+    help: "print the resulting configuration and the source of each value, then exit",
+  },
+  { name: "all", help: "with --check-config: print all keys, with meaning and default" },
+  { name: "json", help: "with --check-config: print JSON" },
+  {
+    name: "log-level",
+    value: "LEVELS",
+    help: "error, warn, info (default) or debug; per area: info,zab=debug,client=warn",
+  },
+  { name: "log-format", value: "FORMAT", help: "text (default) or json" },
+  { name: "no-inner-loop", help: "use only the runtime's event loop; single writes get slower" },
+] as const satisfies readonly OptionRow[];
+
+export const SERVE: CommandSpec<typeof OPTIONS> = {
+  name: "serve",
+  words: "[zoo.cfg | port dataDir [tickTime [maxClientCnxns]]]",
+  wordsMax: 4,
+  summary: "run a ZooKeeper server, standalone or as a member of an ensemble",
+  options: OPTIONS,
+  more: `
+  zkpeer serve                     standalone, port 2181, data in ./zkpeer-data
+  zkpeer serve 2181 /var/lib/zk    standalone, without a configuration file
+  zkpeer serve /etc/zookeeper/zoo.cfg
+  zkpeer serve zoo.cfg --check-config
+
+Without a file, the AdminServer is off; --set admin.enableServer=true turns it on.
+
+The keys are those of Apache ZooKeeper's zoo.cfg; --check-config --all lists them. A value comes
+from the first of: these options, environment variables ZKPEER_<KEY> (such as ZKPEER_TICKTIME and
+ZKPEER_SERVER_1), the file, -D flags in SERVER_JVMFLAGS and JVMFLAGS, the default. (In a Java server
+the file overrides -D.) ZKPEER_MYID, ZKPEER_LOG_LEVEL and ZKPEER_LOG_FORMAT set the options of those
+names.
+
+Exit codes: 1 unexpected error, 2 arguments or configuration,
+  3 data directory, 4 AdminServer port, 10 disk, 13 truncating the log,
+  14 election port, 128+N ended by signal N. With --check-config: 0, or
+  1, 2 or 3 if the configuration has errors.`,
+};
+
+export const SERVE_HELP = helpText(SERVE);
+
+export interface ServeOrder {
+  readonly config: Config;
+  readonly warnings: readonly Complaint[];
+  readonly levels: LogLevels;
+  readonly format: LogFormat;
+  readonly wantsInnerLoop: boolean;
+  readonly isCheck: boolean;
+  readonly isAll: boolean;
+  readonly isJson: boolean;
+}
+
+const overrideOf = (where: string, key: string, value: string | null): readonly Override[] =>
+  value === null ? [] : [{ key, value, where }];
+
+/** Parses `args` and loads the configuration. Returns an exit code if it printed help or errors. */
+export function readServe(args: readonly string[], io: CliIo): ServeOrder | number {
+  const parsed = readArgs(SERVE, args);
+  if (!parsed.ok) return refuse(io, parsed.error);
+  if (parsed.isHelp) {
+    io.stdout.write(SERVE_HELP);
+    return 0;
+  }
+  const { options, words } = parsed;
+  const levelText = options["log-level"] ?? io.env.ZKPEER_LOG_LEVEL ?? "info";
+  const levels = parseLevels(levelText);
+  if (levels === null) {
+    return refuse(io, `--log-level wants LEVEL or LEVEL,AREA=LEVEL, not ${levelText}`);
+  }
+  const format = options["log-format"] ?? io.env.ZKPEER_LOG_FORMAT ?? "text";
+  if (format !== "text" && format !== "json") {
+    return refuse(io, `--log-format must be text or json, not ${format}`);
+  }
+  const path = words.length === 1 ? words[0] : null;
+  const result = loadConfig({
+    path,
+    readFile: (file) => readLatin1(io, file),
+    defaults: words.length === 0 ? WITHOUT_FILE : standaloneArguments(words) ?? [],
+    overrides: [
+      ...options.set,
+      ...overrideOf("--client-port", "clientPort", options["client-port"]),
+      ...overrideOf("--data-dir", "dataDir", options["data-dir"]),
+    ],
+    env: io.env,
+    myid: options.myid,
+    hostname: hostname(),
+    existing: (path) => existsSync(resolve(io.cwd, path)) ? resolve(io.cwd, path) : null,
+    platform: process.platform,
+  });
+  const isCheck = options["check-config"];
+  const ofStart = result.ok ? startComplaints(result.config) : [];
+  const isHindered = ofStart.some(({ severity }) => severity === "error");
+  if (!result.ok || isHindered) {
+    const complaints = result.ok ? [...ofStart, ...result.warnings] : result.complaints;
+    if (isCheck && options.json) {
+      io.stdout.write(JSON.stringify({ ok: false, complaints }, null, 2) + "\n");
+    } else printComplaints(io, complaints);
+    return result.ok ? 2 : result.exitCode;
+  }
+  // A reconfig writes the names of files next to this one into it. They must be absolute, because
+  // the next start may have another working directory (operations.md 1.5).
+  const configPath = path === null ? null : resolve(io.cwd, path);
+  return {
+    config: { ...result.config, configPath },
+    warnings: [...result.warnings, ...ofStart.filter(({ key }) => isCheck || key !== null)],
+    levels,
+    format,
+    wantsInnerLoop: !options["no-inner-loop"],
+    isCheck,
+    isAll: options.all,
+    isJson: options.json,
+  };
+}
+
+export function printComplaints(io: CliIo, complaints: readonly Complaint[]): void {
+  const { red, yellow } = coloursFor(io, "stderr");
+  for (const complaint of complaints) {
+    const paint = complaint.severity === "error" ? red : yellow;
+    const text = complaintText(complaint);
+    io.stderr.write(paint(complaint.severity) + text.slice(complaint.severity.length) + "\n");
+  }
+}
+
+function refuse(io: CliIo, error: string): number {
+  io.stderr.write(`${error}\ntry zkpeer serve --help\n`);
+  return 2;
+}
+
+/**
+ * Reads a file like Java's Properties; null when it does not exist. Fault CONFIG when unreadable.
+ */
+export function readLatin1(io: CliIo, path: string): string | null {
+  try {
+    return readFileSync(resolve(io.cwd, path), "latin1");
+  } catch (error) {
+    // The caller reports the missing file and what it is needed for.
+    if (["ENOENT", "ENOTDIR", "EISDIR"].includes(systemCode(error) ?? "")) return null;
+    const { message } = diskFault(error, "reading", path);
+    throw new Fault("CONFIG", `Error processing the configuration: ${message}`, { cause: error });
+  }
+}

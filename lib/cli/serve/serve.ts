@@ -1,0 +1,149 @@
+// `zkpeer serve`: runs one server in this process, from its configuration to its exit code.
+// Connects the peer to this machine, prints its log, and shuts it down when a signal asks for that.
+
+import type { Fault } from "../../base/errors.ts";
+import { releaseMemory, tuneEngine } from "../../host/engine.ts";
+import { type EventLoop, RUNTIME_LOOP } from "../../host/event_loop.ts";
+import { lockedBy } from "../../host/folder_lock.ts";
+import { openInnerLoop } from "../../host/inner_loop/open.ts";
+import { probePort } from "../../host/network.ts";
+import {
+  type EndingSignal,
+  exit,
+  exitCodeOf,
+  exitCodeOfSignal,
+  exitWithin,
+  onEndingSignal,
+  onUncaught,
+} from "../../host/process.ts";
+import { notOurs } from "../../peer/links/clients.ts";
+import { complaintText, type Config, type HostPort } from "../../config/config.ts";
+import { auditOf } from "../../peer/operators/audit.ts";
+import { Peer } from "../../peer/peer.ts";
+import type { Trace } from "../../ports.ts";
+import { versionDirs } from "../../store/data_dirs.ts";
+import { checkConfig } from "./check_config.ts";
+import { hostPorts } from "../../wiring/host_ports.ts";
+import type { CliIo } from "../frame/io.ts";
+import { Log } from "../frame/log.ts";
+import { runtimeLeak } from "./runtime.ts";
+import { readServe, SERVE_HELP, type ServeOrder } from "./options.ts";
+import { clientsUseTls, membersUseTls } from "../../wiring/tls_settings.ts";
+import { VERSION, ZOOKEEPER_VERSION } from "../../base/version.ts";
+
+export const help = SERVE_HELP;
+
+/** How long clients have to read their last replies and close, in milliseconds. */
+const LINGER_MS = 1000;
+/** Loading this many znodes leaves enough garbage to be worth a collection. */
+const LARGE_TREE = 100_000;
+
+export async function run(args: string[], io: CliIo): Promise<number> {
+  const order = readServe(args, io);
+  if (typeof order === "number") return order;
+  if (order.isCheck) return checkConfig(order, io);
+  await tuneEngine();
+  const { config } = order;
+  const log = new Log(io, {
+    levels: order.levels,
+    format: order.format,
+    myid: config.mode === "quorum" ? String(config.sid) : null,
+    now: () => Date.now(),
+  });
+  for (const warning of order.warnings) log.note("warn", "config", complaintText(warning));
+  log.note("info", "serve", `zkpeer ${VERSION}, compatible with ZooKeeper ${ZOOKEEPER_VERSION}`, {
+    mode: config.mode,
+    dataDir: config.dataDir,
+  });
+  const leak = runtimeLeak();
+  if (leak !== null) log.note("warn", "serve", leak);
+  return await new Promise<number>((done) => {
+    let peer: Peer | null = null;
+    let isOver = false;
+    const end = (signal: EndingSignal): void => {
+      log.note("info", "serve", `received ${signal}, shutting down`);
+      // As for Java's servers, the exit code after SIGTERM is that of any process.
+      const code = exitCodeOfSignal(signal);
+      if (peer === null) over(code);
+      else peer.stop(() => over(code));
+    };
+    const quiet = [
+      onEndingSignal(end),
+      onUncaught((error) => {
+        // The state of the server is unknown now, so it must not answer anything more.
+        const text = error instanceof Error ? error.stack ?? error.message : String(error);
+        log.note("error", "serve", `Severe unrecoverable error: ${text}`);
+        exit(1);
+      }),
+    ];
+    const over = (code: number): void => {
+      isOver = true;
+      for (const stop of quiet) stop();
+      log.note("info", "serve", `Exiting with code ${code}`);
+      exitWithin(LINGER_MS, code);
+      done(code);
+    };
+    const failed = (fault: unknown, exitCode?: number): void => {
+      const text = fault instanceof Error ? fault.message : String(fault);
+      log.note("error", "serve", text);
+      over(exitCode ?? exitCodeOf(fault));
+    };
+    const note: Trace["note"] = (level, area, text, detail) => log.note(level, area, text, detail);
+    const begin = (): void => {
+      if (isOver) return;
+      try {
+        peer = new Peer(config, hostPorts(config, note, eventLoop(order, note)), { failed });
+        peer.start();
+        if ((peer.tree?.nodeCount ?? 0) >= LARGE_TREE) releaseMemory();
+      } catch (error) {
+        failed(error);
+      }
+    };
+    // A signal may have come while the configuration was read.
+    if (io.signal.aborted) end(io.signal.reason);
+    else {
+      ifPortsAreFree(config, begin, (fault) => {
+        auditOf(config, hostPorts(config, note))?.started(true);
+        failed(folderInUse(config) ?? fault);
+      });
+    }
+  });
+}
+
+/** Chooses the event loop, and logs the choice. */
+function eventLoop({ config, wantsInnerLoop }: ServeOrder, note: Trace["note"]): EventLoop {
+  const off = (reason: string): EventLoop => {
+    note("info", "serve", `the inner loop is off: ${reason}`);
+    return RUNTIME_LOOP;
+  };
+  if (!wantsInnerLoop) return off("--no-inner-loop was given");
+  if (membersUseTls(config) || clientsUseTls(config)) return off("it cannot read TLS");
+  const loop = openInnerLoop();
+  if (typeof loop === "string") return off(loop);
+  note("info", "serve", "the inner loop is on");
+  return loop;
+}
+
+/**
+ * Calls `start` if no other server uses our client ports. At its start a server deletes unfinished
+ * files; if a Java server runs in this folder, which does not lock it, those would be its live
+ * files. Java binds the port before it touches files, for the same effect.
+ */
+function ifPortsAreFree(config: Config, start: () => void, failed: (fault: Fault) => void): void {
+  const { client, secureClient } = config;
+  const look = (listener: HostPort | null, isSecure: boolean, next: () => void): void => {
+    if (listener === null || listener.port === 0) return next();
+    const at = { host: listener.host ?? "", port: listener.port };
+    probePort(at, (fault) => fault === null ? next() : failed(notOurs(fault, at, isSecure)));
+  };
+  look(client, false, () => look(secureClient, true, start));
+}
+
+/**
+ * The port is often in use by a server with the same configuration. Then the message names its
+ * process.
+ */
+function folderInUse({ dataDir, dataLogDir }: Config): Fault | null {
+  const { snapshots, logs } = versionDirs(dataDir, dataLogDir);
+  return lockedBy(snapshots) ?? lockedBy(logs);
+}

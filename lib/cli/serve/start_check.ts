@@ -1,0 +1,87 @@
+// Checks whether a server can start with a valid configuration. `serve` and `serve --check-config`
+// report the same.
+
+import { parseNameRules } from "../../auth/kerberos_names.ts";
+import { checkAuthOptions } from "../../auth/mod.ts";
+import { isFault } from "../../base/errors.ts";
+import type { Complaint, Config } from "../../config/config.ts";
+import { unbuilt } from "../../config/unbuilt.ts";
+import { whyNotWritable } from "../../host/rolling_file.ts";
+import { authOptions } from "../../peer/settings.ts";
+import { auditPath } from "../../wiring/audit_log.ts";
+import { kerberosOf } from "../../wiring/kerberos.ts";
+import { serverSecurity } from "../../wiring/tls_settings.ts";
+
+const complaint = (
+  severity: Complaint["severity"],
+  message: string,
+  hint: string | null,
+  key: string | null = null,
+): Complaint => ({ severity, exitCode: 2, key, where: null, message, hint });
+
+/** Reads the key stores, as the start will. */
+function tlsComplaints(config: Config): Complaint[] {
+  const complaints: Complaint[] = [];
+  try {
+    serverSecurity(config, (level, _area, text, detail) => {
+      if (level !== "warn") return;
+      complaints.push(
+        complaint("warning", `${text} (${Object.values(detail ?? {}).join(", ")})`, null),
+      );
+    });
+  } catch (error) {
+    if (!isFault(error, "CONFIG")) throw error;
+    complaints.push(complaint("error", error.message, null));
+  }
+  return complaints;
+}
+
+/**
+ * What prevents the start, as errors, and which features will be missing, as warnings. The server
+ * itself logs complaints without a key.
+ */
+export function startComplaints(config: Config): Complaint[] {
+  const { refused, missing } = unbuilt(config);
+  const complaints: Complaint[] = [];
+  if (refused.length > 0) {
+    complaints.push(complaint(
+      "error",
+      `this version has no ${refused.join(", and no ")}`,
+      "remove the setting, or keep a Java server for it: serving without it would be less safe " +
+        "than not serving",
+    ));
+  }
+  try {
+    if (refused.length === 0) checkAuthOptions(authOptions(config));
+  } catch (error) {
+    if (!isFault(error, "CONFIG")) throw error;
+    complaints.push(complaint("error", error.message, null));
+  }
+  complaints.push(...tlsComplaints(config));
+  try {
+    parseNameRules(config.nameRules);
+    kerberosOf(config);
+  } catch (error) {
+    if (!isFault(error, "CONFIG")) throw error;
+    complaints.push(complaint("error", error.message, null));
+  }
+  const auditFile = auditPath(config);
+  const why = auditFile === null ? null : whyNotWritable(auditFile);
+  if (why !== null) {
+    complaints.push(complaint("error", `the audit log cannot be written: ${why}`, null));
+  }
+  for (const what of missing) {
+    const message = `this version does not have ${what}; the server serves without it`;
+    complaints.push(complaint("warning", message, null));
+  }
+  if (config.readOnlyModeEnabled && config.mode === "quorum" && !config.localSessionsEnabled) {
+    const message = "read-only mode lets no client in without local sessions";
+    const hint = "set localSessionsEnabled=true, as for a Java server from 3.7 on";
+    complaints.push(complaint("warning", message, hint, "readonlymode.enabled"));
+  }
+  if (config.client === null && config.secureClient === null) {
+    const message = "clientPort is not set: no client can connect to this server";
+    complaints.push(complaint("warning", message, null, "clientPort"));
+  }
+  return complaints;
+}

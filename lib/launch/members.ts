@@ -1,0 +1,185 @@
+// The members of `zkpeer ensemble`: their folders, ports and configurations, and the processes that
+// run them. Our members use the runtime of this process; Java members use a Java runtime.
+
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import process from "node:process";
+import { fileURLToPath } from "node:url";
+import { Fault } from "../base/errors.ts";
+import { diskFault, systemCode } from "../host/system_errors.ts";
+import { escapeValue } from "../config/properties.ts";
+import { DENO_ENGINE_OPTION } from "../host/engine.ts";
+import { freePorts } from "../host/free_ports.ts";
+import { listenError } from "../host/network.ts";
+import { type Child, startChild } from "./child.ts";
+import { compareVersions, type JavaDist, JavaUnavailable, prepare } from "./java.ts";
+
+export const HOST = "127.0.0.1";
+
+/** Ports of a member, relative to its client port: quorum, then election. */
+const QUORUM_AFTER = 1000;
+const ELECTION_AFTER = 2000;
+
+export interface EnsemblePlan {
+  readonly count: number;
+  /** Members 1 to this number are Java servers. */
+  readonly javaCount: number;
+  readonly javaVersion: string;
+  readonly dir: string;
+  /** 0: any free ports. */
+  readonly basePort: number;
+  /** Additional lines for zoo.cfg, `key=value`. */
+  readonly settings: readonly string[];
+}
+
+export interface EnsembleMember {
+  readonly sid: number;
+  readonly kind: string;
+  readonly clientPort: number;
+  /** Contains zoo.cfg, the data and the log. */
+  readonly dir: string;
+  readonly child: Child;
+}
+
+interface Ports {
+  readonly client: number;
+  readonly quorum: number;
+  readonly election: number;
+}
+
+/**
+ * Writes the files of all members and starts them. Faults: PORT_IN_USE; CONFIG (no Java, no
+ * folder).
+ */
+export async function startMembers(plan: EnsemblePlan): Promise<EnsembleMember[]> {
+  const dist = plan.javaCount === 0 ? null : await javaDist(plan.javaVersion);
+  const ports = await portsOf(plan);
+  const laidOut = ports.map((_, i) => layOut(plan, ports, i + 1, i < plan.javaCount ? dist : null));
+  return laidOut.map(({ command, logFile, member }) => ({
+    ...member,
+    child: startChild(command, { logFile, detached: true }),
+  }));
+}
+
+/**
+ * Writes the files of a member and returns the command that starts it. Called for all before any
+ * runs.
+ */
+function layOut(
+  plan: EnsemblePlan,
+  ports: readonly Ports[],
+  sid: number,
+  java: JavaDist | null,
+): { command: string[]; logFile: string; member: Omit<EnsembleMember, "child"> } {
+  const dir = join(plan.dir, `member-${sid}`);
+  const dataDir = join(dir, "data");
+  const file = join(dir, "zoo.cfg");
+  const clientPort = ports[sid - 1].client;
+  try {
+    mkdirSync(dataDir, { recursive: true });
+    writeFileSync(join(dataDir, "myid"), `${sid}\n`);
+    writeFileSync(file, configOf(plan, ports, clientPort, dataDir, java));
+  } catch (error) {
+    throw unusable(error, dir);
+  }
+  return {
+    command: java === null ? [...ownCommand(), "serve", file] : javaCommand(java, file),
+    logFile: join(dir, "server.log"),
+    member: { sid, kind: java === null ? "zkpeer" : `java ${java.version}`, clientPort, dir },
+  };
+}
+
+/** The fault for a folder that cannot be used. */
+export function unusable(error: unknown, dir: string): Fault {
+  const { message } = diskFault(error, "creating the files of a member", dir);
+  return new Fault("CONFIG", message, { cause: error, hint: "choose another folder with --dir" });
+}
+
+async function javaDist(version: string): Promise<JavaDist> {
+  try {
+    return await prepare(version);
+  } catch (error) {
+    if (!(error instanceof JavaUnavailable)) throw error;
+    throw new Fault("CONFIG", `Java ${version} cannot be used: ${error.message}`, {
+      hint: "omit --java, or install a Java runtime and Maven",
+    });
+  }
+}
+
+function configOf(
+  plan: EnsemblePlan,
+  ports: readonly Ports[],
+  clientPort: number,
+  dataDir: string,
+  java: JavaDist | null,
+): string {
+  const lines = [
+    "tickTime=1000",
+    "initLimit=20",
+    "syncLimit=5",
+    `dataDir=${escapeValue(dataDir)}`,
+    `clientPort=${clientPort}`,
+    `clientPortAddress=${HOST}`,
+  ];
+  const since = (first: string): boolean =>
+    java === null || compareVersions(java.version, first) >= 0;
+  // The status of each member is read by four-letter words. Before 3.4.10 they needed no whitelist.
+  if (since("3.4.10")) lines.push("4lw.commands.whitelist=*");
+  // All members would use the same port.
+  if (since("3.5.0")) lines.push("admin.enableServer=false");
+  const servers = ports.map(({ quorum, election }, i) =>
+    `server.${i + 1}=${HOST}:${quorum}:${election}`
+  );
+  return [...lines, ...plan.settings, ...servers, ""].join("\n");
+}
+
+/** The command line of zkpeer itself, on the current runtime. */
+function ownCommand(): string[] {
+  // Node without flags was started with zkpeer.mjs, which loads TypeScript support.
+  const isBare = !("Deno" in globalThis) && process.execArgv.length === 0;
+  const main = new URL(isBare ? "../cli/zkpeer.mjs" : "../cli/main.ts", import.meta.url);
+  const script = main.protocol === "file:" ? fileURLToPath(main) : main.href;
+  return "Deno" in globalThis
+    ? [process.execPath, "run", "-A", "--no-check", DENO_ENGINE_OPTION, script]
+    : [process.execPath, ...process.execArgv, script];
+}
+
+const javaCommand = (dist: JavaDist, file: string): string[] => [
+  "java",
+  "-Xmx512m",
+  "-Dzookeeper.jmx.log4j.disable=true",
+  "-cp",
+  dist.classpath,
+  "org.apache.zookeeper.server.quorum.QuorumPeerMain",
+  file,
+];
+
+async function portsOf({ count, basePort }: EnsemblePlan): Promise<Ports[]> {
+  if (basePort === 0) {
+    const free = await freePorts(3 * count, HOST);
+    return Array.from({ length: count }, (_, i) => ({
+      client: free[i],
+      quorum: free[count + i],
+      election: free[2 * count + i],
+    }));
+  }
+  const ports = Array.from({ length: count }, (_, i) => ({
+    client: basePort + i,
+    quorum: basePort + QUORUM_AFTER + i,
+    election: basePort + ELECTION_AFTER + i,
+  }));
+  await checkFree(ports.flatMap(({ client, quorum, election }) => [client, quorum, election]));
+  return ports;
+}
+
+/** Fault: PORT_IN_USE. */
+async function checkFree(ports: readonly number[]): Promise<void> {
+  for (const port of ports) {
+    const error = await listenError({ host: HOST, port });
+    if (error === null) continue;
+    throw new Fault("PORT_IN_USE", `port ${port} is not available: ${systemCode(error)}`, {
+      where: HOST,
+      hint: "choose others with --base-port, or any free ones with --base-port 0",
+    });
+  }
+}

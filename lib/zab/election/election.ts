@@ -1,0 +1,627 @@
+// Fast leader election as a state machine: it decides from notifications who leads (quorum.md 2.4
+// and 3). It exists as long as the peer. While the peer looks for a leader, it votes; afterwards it
+// answers servers that are looking. mesh.ts manages links, greetings and redialling;
+// wire/election.ts reads and writes the bytes.
+//
+// Must agree with Java's FastLeaderElection, with one difference: when the votes of all voters agree,
+// nothing can change the result, so we skip the final wait. Java always waits 200 ms. After the loss
+// of a leader we do not wait for voters that cannot be reached. We do wait for them if this server
+// has just started or a voter has come back, because they may be starting as well.
+
+import { assert, unreachable } from "../../base/assert.ts";
+import { earlier } from "../../base/earlier.ts";
+import type { Epoch, Sid, Zxid } from "../../base/ids.ts";
+import type { Instant, Millis } from "../../ports.ts";
+import type { Notification } from "../../records/election.ts";
+import { type MayStandAlone, ORACLE_VOTERS_MAX } from "../quorums.ts";
+
+export const ServerState = { looking: 0, following: 1, leading: 2, observing: 3 } as const;
+export type ServerState = (typeof ServerState)[keyof typeof ServerState];
+
+/**
+ * What a voter votes for. `version` and `state` decide how two votes are compared (quorum.md 3.4).
+ */
+export interface Vote {
+  readonly leader: Sid;
+  readonly zxid: Zxid;
+  /** The round; Java calls it electionEpoch. */
+  readonly round: bigint;
+  readonly peerEpoch: Epoch;
+  readonly version: number;
+  readonly state: ServerState;
+}
+
+/**
+ * What the election needs of the configurations: the committed one, and the last-seen one when it
+ * is newer (quorum.md 3.5).
+ */
+export interface Electorate {
+  readonly sid: Sid;
+  /** Voters of both configurations. */
+  readonly voters: ReadonlySet<Sid>;
+  /** True when this server is a voter of the committed configuration. */
+  readonly isVoter: boolean;
+  /** True when this server is configured as an observer. */
+  readonly isObserver: boolean;
+  weightOf(sid: Sid): bigint;
+  /** Whether these servers can elect a leader. */
+  isQuorum(sids: ReadonlySet<Sid>): boolean;
+  /**
+   * Whether a leader with these followers is established: they are a quorum of the committed
+   * configuration. The last-seen one does not count, since its reconfig may have failed. (Java
+   * counts it, and such a server may never find the leader.)
+   */
+  isLed(sids: ReadonlySet<Sid>): boolean;
+  /** Asks the oracle of an ensemble of two voters; null without one. */
+  readonly mayStandAlone: MayStandAlone | null;
+  /** Text and version of the committed configuration. */
+  readonly configText: string;
+  readonly configVersion: bigint;
+}
+
+export interface ElectionOptions {
+  readonly minNotificationMs: Millis;
+  readonly maxNotificationMs: Millis;
+  readonly finalizeWaitMs: Millis;
+}
+
+export const ELECTION_DEFAULTS: ElectionOptions = {
+  minNotificationMs: 200,
+  // Java waits up to a minute. Repeating a vote too often is harmless; a late one prolongs the
+  // outage.
+  maxNotificationMs: 2000,
+  finalizeWaitMs: 200,
+};
+
+export type ElectionEvent =
+  /**
+   * The peer has no leader and begins a new round. `zxid` is −1 when the database is not trusted
+   * (quorum.md 9.4).
+   */
+  | {
+    readonly type: "look";
+    readonly zxid: Zxid;
+    readonly currentEpoch: Epoch;
+    /**
+     * Prefers that others lead: it becomes a candidate only if they elect nobody in this time.
+     */
+    readonly asideMs?: Millis;
+  }
+  | {
+    readonly type: "notified";
+    readonly from: Sid;
+    readonly notification: Notification;
+    /** The configuration in this message was refused; the rest of the message counts normally. */
+    readonly isConfigRefused?: boolean;
+  }
+  /** This voter cannot be reached. A vote of it tells that it is back. */
+  | { readonly type: "absent"; readonly sid: Sid }
+  /**
+   * The new epoch is established: from now on the current vote contains it (quorum.md 3.6 step 3).
+   */
+  | { readonly type: "established"; readonly epoch: Epoch }
+  /**
+   * A committed reconfig names the next leader, so no election is necessary (quorum.md 8.5 step
+   * 4d).
+   */
+  | {
+    readonly type: "designated";
+    readonly leader: Sid;
+    readonly zxid: Zxid;
+    readonly state: ServerState;
+  }
+  | { readonly type: "time" };
+
+export type ElectionEffect =
+  | { readonly type: "vote"; readonly to: Sid; readonly notification: Notification }
+  | { readonly type: "decided"; readonly vote: Vote; readonly state: ServerState }
+  /**
+   * A voter is looking for a leader while this server leads (quorum.md 7.8). A candidate votes for
+   * itself.
+   */
+  | { readonly type: "voterLooks"; readonly sid: Sid; readonly isCandidate: boolean }
+  /**
+   * While looking, we received a newer configuration. If the peer adopts it, the rest of the
+   * message is dropped and the election starts again (quorum.md 2.3). Otherwise the message must be
+   * stepped again, with `isConfigRefused`.
+   */
+  | { readonly type: "newerConfig"; readonly from: Sid; readonly notification: Notification };
+
+interface Told {
+  readonly vote: Vote;
+  readonly state: ServerState;
+  readonly at: Millis;
+  isOwed: boolean;
+}
+
+interface Early {
+  readonly notification: Notification;
+  readonly at: Millis;
+}
+
+/**
+ * How long a voter with an oracle waits for the other one before it elects itself. Java waits for
+ * at least 600 ms.
+ */
+const ALONE_MS: Millis = 1000;
+/** Number of unknown servers whose last answer is remembered; a link may claim any sid. */
+const TOLD_MAX = 64;
+const NOBODY = -(1n << 63n);
+const UNTRUSTED: Zxid = -1n;
+/** Lower than the epoch of any server. */
+const NO_EPOCH: Epoch = -1n;
+/** The version in the notifications of this server. */
+export const NOTIFICATION_VERSION = 2;
+
+const isState = (value: number): value is ServerState => value >= 0 && value <= 3;
+
+/**
+ * True when `a` beats `b`: by epoch, then zxid, then sid. A server without weight never leads
+ * (quorum.md 3.3).
+ */
+export function beats(a: Vote, b: Vote, weightOf: (sid: Sid) => bigint): boolean {
+  if (weightOf(a.leader) === 0n) return false;
+  if (a.peerEpoch !== b.peerEpoch) return a.peerEpoch > b.peerEpoch;
+  if (a.zxid !== b.zxid) return a.zxid > b.zxid;
+  return a.leader > b.leader;
+}
+
+/**
+ * Whether two votes count for the same leader (quorum.md 3.4, the rule of 3.4.6+, 3.5.5+ and 3.6+).
+ */
+export function counts(a: Vote, b: Vote): boolean {
+  if (a.state === ServerState.looking || b.state === ServerState.looking) {
+    return a.leader === b.leader && a.zxid === b.zxid && a.round === b.round &&
+      a.peerEpoch === b.peerEpoch;
+  }
+  if (a.version > 0 !== b.version > 0) return a.leader === b.leader;
+  return a.leader === b.leader && a.peerEpoch === b.peerEpoch;
+}
+
+/** The version of a configuration text; null when it has none. */
+export function versionOf(configText: string): bigint | null {
+  const version = /^version=([0-9a-fA-F]{1,16})$/m.exec(configText)?.[1];
+  return version === undefined ? null : BigInt(`0x${version}`);
+}
+
+export class Election {
+  #electorate: Electorate;
+  readonly #options: ElectionOptions;
+  #state: ServerState = ServerState.looking;
+  #looking = false;
+  #round = 0n;
+  /** This server's own vote, with which it starts a round. */
+  #own: Vote;
+  /** The vote that this server currently sends. */
+  #proposal: Vote;
+  /**
+   * The vote that another must beat: the proposal, or a higher one while this server stands aside.
+   */
+  #bar: Vote;
+  /** This server stands aside until then; null when it does not. */
+  #asideUntil: Millis | null = null;
+  /** The answer of this server while it is not looking. */
+  #current: Vote;
+  #received = new Map<Sid, Vote>();
+  /** The last votes of voters that began to look while this server still had a leader. */
+  readonly #early = new Map<Sid, Early>();
+  /** Voters that could not be reached since this server lost its leader. */
+  readonly #absent = new Set<Sid>();
+  /** True from this server's start, or from a voter's return, until an epoch is established. */
+  #isEnsembleStarting = true;
+  /** Votes of servers that follow or lead. */
+  #established = new Map<Sid, Vote>();
+  /** The last answers to unknown servers, and whether they have asked again since. */
+  readonly #told = new Map<Sid, Told>();
+  /** When the first of them must be answered again. */
+  #owedAt: Millis | null = null;
+  #resendAt: Millis | null = null;
+  #resendWait: Millis = 0;
+  #finalizeAt: Millis | null = null;
+
+  constructor(electorate: Electorate, options: ElectionOptions = ELECTION_DEFAULTS) {
+    this.#electorate = electorate;
+    this.#options = options;
+    this.#own = this.#initialVote(0n, 0n);
+    this.#proposal = this.#own;
+    this.#bar = this.#own;
+    this.#current = { ...this.#own, leader: electorate.sid, round: -1n };
+  }
+
+  /** When the event `time` must be stepped next. */
+  get deadline(): Millis | null {
+    const vote = earlier(this.#resendAt, this.#finalizeAt);
+    return earlier(earlier(vote, this.#asideUntil), this.#owedAt);
+  }
+
+  get state(): ServerState {
+    return this.#state;
+  }
+
+  get round(): bigint {
+    return this.#round;
+  }
+
+  get currentVote(): Vote {
+    return this.#current;
+  }
+
+  /** Uses another configuration from now on, also in a round in progress. */
+  reconfigure(electorate: Electorate): void {
+    this.#electorate = electorate;
+  }
+
+  step(event: ElectionEvent, now: Instant): readonly ElectionEffect[] {
+    switch (event.type) {
+      case "look":
+        return this.#look(event, now);
+      case "notified":
+        if (event.isConfigRefused !== true && this.#isNewerConfig(event.notification)) {
+          return [{ type: "newerConfig", from: event.from, notification: event.notification }];
+        }
+        return this.#notified(event.from, event.notification, now);
+      case "absent":
+        if (!this.#looking || this.#isEnsembleStarting) return [];
+        this.#absent.add(event.sid);
+        return this.#tryToDecide(now);
+      case "established":
+        this.#isEnsembleStarting = false;
+        this.#current = { ...this.#current, peerEpoch: event.epoch };
+        return [];
+      case "designated":
+        return this.#designated(event.leader, event.zxid, event.state);
+      case "time":
+        return this.#time(now);
+      default:
+        return unreachable(event);
+    }
+  }
+
+  // ---- a round ------------------------------------------------------------------------------
+
+  #look(
+    { zxid, currentEpoch, asideMs = 0 }: ElectionEvent & { readonly type: "look" },
+    now: Instant,
+  ): readonly ElectionEffect[] {
+    this.#own = this.#initialVote(zxid, currentEpoch);
+    const { isVoter, voters } = this.#electorate;
+    const isAside = asideMs > 0 && isVoter && voters.size > 1;
+    this.#asideUntil = isAside ? now.mono + asideMs : null;
+    if (this.#round === 0n) {
+      // What a server reports about itself before its first election (quorum.md 2.4, end).
+      this.#current = { ...this.#own, leader: this.#electorate.sid, round: -1n };
+    }
+    this.#looking = true;
+    this.#state = ServerState.looking;
+    // A 64-bit number, as on the wire (quorum.md 3.3). After a message with the highest possible
+    // round, the count wraps around and later elections still work.
+    this.#round = BigInt.asIntN(64, this.#round + 1n);
+    this.#received.clear();
+    this.#established.clear();
+    this.#absent.clear();
+    this.#finalizeAt = null;
+    this.#resendWait = this.#options.minNotificationMs;
+    this.#resendAt = now.mono + this.#resendWait;
+    this.#stand();
+    return [...this.#tellAll(), ...this.#hearEarly(now)];
+  }
+
+  /**
+   * Counts votes of voters that noticed the loss of the leader before this server. They would
+   * repeat them after `minNotificationMs`, so older votes are out of date.
+   */
+  #hearEarly(now: Instant): readonly ElectionEffect[] {
+    const early = [...this.#early];
+    this.#early.clear();
+    return early.filter(([, { at }]) => now.mono - at < this.#options.minNotificationMs)
+      .flatMap(([from, { notification }]) =>
+        this.step({ type: "notified", from, notification }, now)
+      );
+  }
+
+  /**
+   * Begins a round with this server's own vote. To stand aside, it claims less history than any
+   * server has, so that nobody elects it. But it votes only for a server that has at least its real
+   * history, so that nothing committed is lost.
+   */
+  #stand(): void {
+    const own = { ...this.#own, round: this.#round };
+    const isAside = this.#asideUntil !== null;
+    this.#proposal = isAside ? { ...own, zxid: 0n, peerEpoch: NO_EPOCH } : own;
+    this.#bar = isAside ? { ...own, leader: NOBODY } : own;
+  }
+
+  /** Whether our proposal is one by which nobody can be elected. */
+  get #asksNobody(): boolean {
+    return this.#bar !== this.#proposal;
+  }
+
+  #adopt(vote: Vote): void {
+    this.#proposal = { ...vote, round: this.#round };
+    this.#bar = this.#proposal;
+  }
+
+  #designated(leader: Sid, zxid: Zxid, state: ServerState): readonly ElectionEffect[] {
+    this.#current = { leader, zxid, round: -1n, peerEpoch: -1n, version: 0, state };
+    this.#settle(state);
+    return [{ type: "decided", vote: this.#current, state }];
+  }
+
+  #time(now: Instant): readonly ElectionEffect[] {
+    return [...this.#tellStrangers(now), ...this.#voteInTime(now)];
+  }
+
+  #voteInTime(now: Instant): readonly ElectionEffect[] {
+    if (!this.#looking) return [];
+    if (this.#asideUntil !== null && now.mono >= this.#asideUntil) {
+      this.#asideUntil = null;
+      if (this.#asksNobody) {
+        this.#stand();
+        return this.#tellAll();
+      }
+    }
+    if (this.#finalizeAt !== null && now.mono >= this.#finalizeAt) {
+      return this.#decide(this.#proposal);
+    }
+    if (this.#resendAt === null || now.mono < this.#resendAt) return [];
+    this.#resendWait = Math.min(this.#resendWait * 2, this.#options.maxNotificationMs);
+    this.#resendAt = now.mono + this.#resendWait;
+    return this.#tellAll();
+  }
+
+  #isNewerConfig(n: Notification): boolean {
+    if (!this.#looking || !isState(n.state)) return false;
+    const version = versionOf(n.config ?? "");
+    return version !== null && version > this.#electorate.configVersion;
+  }
+
+  #notified(from: Sid, n: Notification, now: Instant): readonly ElectionEffect[] {
+    if (!isState(n.state)) return [];
+    if (this.#absent.has(from)) this.#voterReturned();
+    const effects: ElectionEffect[] = [];
+    if (!this.#electorate.voters.has(from)) {
+      const vote = this.#looking ? this.#proposal : this.#current;
+      const isAsking = n.state === ServerState.looking;
+      if (!this.#isRepeated(from, vote, now, isAsking)) {
+        effects.push(this.#answer(from, vote, this.#round));
+      }
+      return effects;
+    }
+    if (!this.#looking) {
+      if (n.state !== ServerState.looking) {
+        this.#early.delete(from);
+        return effects;
+      }
+      this.#early.set(from, { notification: n, at: now.mono });
+      if (this.#state === ServerState.leading) {
+        effects.push({ type: "voterLooks", sid: from, isCandidate: n.leader === from });
+      }
+      effects.push(this.#answer(from, this.#current, this.#current.round));
+      return effects;
+    }
+    const vote = voteOf(n);
+    if (vote.state === ServerState.looking && vote.round < this.#round) {
+      // A server without a vote does not correct others (see #isRepeated).
+      if (this.#electorate.isVoter) effects.push(this.#answer(from, this.#proposal, this.#round));
+      return effects;
+    }
+    if (!this.#electorate.voters.has(vote.leader)) {
+      if (vote.state !== ServerState.looking || vote.round === this.#round) return effects;
+      // A reconfig makes this server a voter, but it does not know that yet, and votes for nobody.
+      // It will support a candidate of its own round only.
+      this.#enterRound(vote.round);
+      return [...effects, ...this.#tellAll()];
+    }
+    if (vote.state === ServerState.looking) effects.push(...this.#heardLooking(from, vote, now));
+    else if (vote.state !== ServerState.observing) effects.push(...this.#heardSettled(from, vote));
+    return effects;
+  }
+
+  /**
+   * A voter that has just started keeps the final wait, and may still change its vote. If this
+   * server decided sooner, it would be left alone in its role.
+   */
+  #voterReturned(): void {
+    this.#isEnsembleStarting = true;
+    this.#absent.clear();
+  }
+
+  /**
+   * Whether an answer to an unknown server would repeat the last one too soon. A looking observer
+   * answers a looking voter at once, and vice versa; two Java servers exchange hundreds of such
+   * messages per second until the election ends. A server that is looking still gets the answer a
+   * little later, because it may not ask again for a minute (quorum.md 3.1).
+   */
+  #isRepeated(to: Sid, vote: Vote, now: Instant, isAsking: boolean): boolean {
+    const told = this.#told.get(to);
+    const again = told === undefined ? now.mono : told.at + this.#options.minNotificationMs;
+    if (told?.vote === vote && told.state === this.#state && now.mono < again) {
+      told.isOwed ||= isAsking;
+      if (told.isOwed) this.#owedAt = Math.min(this.#owedAt ?? again, again);
+      return true;
+    }
+    this.#told.delete(to); // keeps the newest at the end of the map
+    this.#told.set(to, { vote, state: this.#state, at: now.mono, isOwed: false });
+    const [oldest] = this.#told.keys();
+    if (this.#told.size > TOLD_MAX && oldest !== undefined) this.#told.delete(oldest);
+    return false;
+  }
+
+  #tellStrangers(now: Instant): readonly ElectionEffect[] {
+    if (this.#owedAt === null || now.mono < this.#owedAt) return [];
+    this.#owedAt = null;
+    const effects: ElectionEffect[] = [];
+    const vote = this.#looking ? this.#proposal : this.#current;
+    for (const [sid, told] of [...this.#told]) {
+      if (!told.isOwed || this.#electorate.voters.has(sid)) continue;
+      if (this.#isRepeated(sid, vote, now, true)) continue;
+      effects.push(this.#answer(sid, vote, this.#round));
+    }
+    return effects;
+  }
+
+  /** Another server is in a later round. The votes of the earlier one do not count. */
+  #enterRound(round: bigint): void {
+    this.#round = round;
+    this.#received.clear();
+    this.#finalizeAt = null;
+    this.#stand();
+  }
+
+  #heardLooking(from: Sid, vote: Vote, now: Instant): readonly ElectionEffect[] {
+    if (this.#own.zxid === UNTRUSTED || vote.zxid === UNTRUSTED) return [];
+    const effects: ElectionEffect[] = [];
+    const { weightOf } = this.#electorate;
+    if (vote.round > this.#round) {
+      this.#enterRound(vote.round);
+      if (beats(vote, this.#bar, weightOf)) this.#adopt(vote);
+      effects.push(...this.#tellAll());
+    } else if (beats(vote, this.#bar, weightOf)) {
+      this.#adopt(vote);
+      this.#finalizeAt = null;
+      effects.push(...this.#tellAll());
+    }
+    this.#received.set(from, { ...vote, version: 0 });
+    effects.push(...this.#tryToDecide(now));
+    return effects;
+  }
+
+  /** The proposal has a quorum: decide at once if no other vote can change it, else wait. */
+  #tryToDecide(now: Instant): readonly ElectionEffect[] {
+    const proposal = { ...this.#proposal, version: 0, state: ServerState.looking };
+    const supporters = supportersOf(this.#received, proposal);
+    if (this.#asksNobody || !this.#electorate.isQuorum(supporters)) {
+      this.#finalizeAt = this.#isAlone() ? this.#finalizeAt ?? now.mono + ALONE_MS : null;
+      return [];
+    }
+    const isOpen = (voter: Sid): boolean => !supporters.has(voter) && !this.#absent.has(voter);
+    if (![...this.#electorate.voters].some(isOpen)) return this.#decide(this.#proposal);
+    this.#finalizeAt ??= now.mono + this.#options.finalizeWaitMs;
+    return [];
+  }
+
+  /** Whether the oracle lets this server lead alone (reconfig.md 11); null without an oracle. */
+  #askOracle(): boolean | null {
+    const { mayStandAlone, voters } = this.#electorate;
+    return voters.size <= ORACLE_VOTERS_MAX ? mayStandAlone?.() ?? null : null;
+  }
+
+  /** Whether nobody else votes and this server may lead alone. */
+  #isAlone(): boolean {
+    const { sid } = this.#electorate;
+    if (this.#asksNobody || this.#proposal.leader !== sid) return false;
+    return this.#received.size === 1 && this.#received.has(sid) && this.#askOracle() === true;
+  }
+
+  #heardSettled(from: Sid, vote: Vote): readonly ElectionEffect[] {
+    if (vote.round === this.#round) {
+      this.#received.set(from, { ...vote, version: 0 });
+      const supporters = supportersOf(this.#received, vote);
+      if (this.#electorate.isQuorum(supporters) && this.#leaderConfirms(this.#received, vote)) {
+        return this.#decide(vote);
+      }
+    }
+    this.#established.set(from, vote);
+    const supporters = supportersOf(this.#established, vote);
+    if (this.#electorate.isLed(supporters) && this.#leaderConfirms(this.#established, vote)) {
+      this.#round = vote.round;
+      return this.#decide(vote);
+    }
+    // The other voter leads alone, because its oracle said so. Ours does not, so we follow.
+    const isLeader = vote.state === ServerState.leading && vote.leader === from;
+    if (isLeader && this.#askOracle() === false) {
+      this.#round = vote.round;
+      return this.#decide(vote);
+    }
+    return [];
+  }
+
+  /**
+   * Whether the elected leader itself confirms that it leads. The votes of others are not enough
+   * (quorum.md 3.2, checkLeader).
+   */
+  #leaderConfirms(votes: ReadonlyMap<Sid, Vote>, vote: Vote): boolean {
+    if (vote.leader === this.#electorate.sid) return vote.round === this.#round;
+    return votes.get(vote.leader)?.state === ServerState.leading;
+  }
+
+  #decide(vote: Vote): readonly ElectionEffect[] {
+    const { sid, isObserver } = this.#electorate;
+    const state = vote.leader === sid
+      ? ServerState.leading
+      : isObserver
+      ? ServerState.observing
+      : ServerState.following;
+    this.#current = { ...vote, state };
+    this.#settle(state);
+    return [{ type: "decided", vote: this.#current, state }];
+  }
+
+  #settle(state: ServerState): void {
+    assert(state !== ServerState.looking, "an election ends in a role");
+    this.#looking = false;
+    this.#state = state;
+    this.#resendAt = null;
+    this.#finalizeAt = null;
+    this.#asideUntil = null;
+    this.#received.clear();
+    this.#established.clear();
+    this.#absent.clear();
+  }
+
+  // ---- sending -------------------------------------------------------------------------------
+
+  #initialVote(zxid: Zxid, currentEpoch: Epoch): Vote {
+    const { sid, isVoter, isObserver } = this.#electorate;
+    return {
+      leader: isVoter ? sid : NOBODY,
+      zxid: isObserver ? NOBODY : zxid,
+      peerEpoch: isObserver ? NOBODY : currentEpoch,
+      round: this.#round,
+      version: 0,
+      state: ServerState.looking,
+    };
+  }
+
+  #tellAll(): ElectionEffect[] {
+    const effects: ElectionEffect[] = [];
+    for (const to of this.#electorate.voters) {
+      effects.push(this.#answer(to, this.#proposal, this.#round));
+    }
+    return effects;
+  }
+
+  #answer(to: Sid, vote: Vote, round: bigint): ElectionEffect {
+    return {
+      type: "vote",
+      to,
+      notification: {
+        state: this.#state,
+        leader: vote.leader,
+        zxid: vote.zxid,
+        electionEpoch: round,
+        peerEpoch: vote.peerEpoch,
+        version: NOTIFICATION_VERSION,
+        config: this.#electorate.configText,
+      },
+    };
+  }
+}
+
+function voteOf(n: Notification): Vote {
+  assert(isState(n.state), "the state was checked");
+  return {
+    leader: n.leader,
+    zxid: n.zxid,
+    round: n.electionEpoch,
+    peerEpoch: n.peerEpoch,
+    version: n.version,
+    state: n.state,
+  };
+}
+
+function supportersOf(votes: ReadonlyMap<Sid, Vote>, vote: Vote): Set<Sid> {
+  const supporters = new Set<Sid>();
+  for (const [sid, other] of votes) if (counts(other, vote)) supporters.add(sid);
+  return supporters;
+}

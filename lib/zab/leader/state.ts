@@ -1,0 +1,97 @@
+// The state that the parts of a leader share: its learners, the quorum rules, the time of the
+// current step, and the effects that the step has produced so far. leader.ts establishes an epoch
+// and syncs learners, leader_traffic.ts orders transactions.
+
+import { isFault } from "../../base/errors.ts";
+import type { Epoch, Sid } from "../../base/ids.ts";
+import type { Millis } from "../../ports.ts";
+import type { QuorumPacket } from "../../records/quorum.ts";
+import { Changeover } from "../changeover.ts";
+import { LeaderEffects } from "./effects.ts";
+import type { LeaderOptions } from "./events.ts";
+import type { LearnerLink, LinkStage } from "../serving/link.ts";
+import type { LinkId } from "../election/mesh.ts";
+import type { Quorums } from "../quorums.ts";
+
+export class LeaderState {
+  readonly options: LeaderOptions;
+  changeover: Changeover;
+  readonly links = new Map<LinkId, LearnerLink>();
+  /** Learners that get PROPOSAL and COMMIT, and learners that get INFORM. */
+  followers: readonly LearnerLink[] = [];
+  observers: LearnerLink[] = [];
+  readonly effects = new LeaderEffects();
+  now: Millis = 0;
+  isOver = false;
+  /** The highest epoch that this server or another voter is known to have accepted. */
+  promised: Epoch;
+
+  constructor(options: LeaderOptions) {
+    this.options = options;
+    const { acceptedEpoch, epochFloor } = options;
+    this.promised = acceptedEpoch > epochFloor ? acceptedEpoch : epochFloor;
+    const { committed, lastSeen, configText, mayStandAlone } = options;
+    // A follower that is served must acknowledge, as long as it is there.
+    const isAlone = mayStandAlone === null
+      ? null
+      : () => this.followers.length === 0 && mayStandAlone();
+    this.changeover = new Changeover(committed, lastSeen, configText, isAlone);
+  }
+
+  get quorums(): Quorums {
+    return this.changeover.quorums;
+  }
+
+  get initMs(): Millis {
+    return this.options.initLimit * this.options.tickMs;
+  }
+
+  get syncMs(): Millis {
+    return this.options.syncLimit * this.options.tickMs;
+  }
+
+  at(stage: LinkStage): LearnerLink[] {
+    return [...this.links.values()].filter((learner) => learner.stage === stage);
+  }
+
+  has(sid: Sid): boolean {
+    for (const learner of this.links.values()) if (learner.sid === sid) return true;
+    return false;
+  }
+
+  /** Runs `act`. If it throws a fault, the learner loses its link and nothing else happens. */
+  guarded<T>(link: LinkId, act: (learner: LearnerLink, what: T) => void, what: T): void {
+    const learner = this.links.get(link);
+    if (learner === undefined) return;
+    try {
+      act(learner, what);
+    } catch (error) {
+      if (!isFault(error)) throw error;
+      this.drop(learner, error.message);
+    }
+  }
+
+  send(link: LinkId, packet: QuorumPacket): void {
+    this.effects.push({ type: "packet", link, packet });
+  }
+
+  warn(learner: LearnerLink, text: string): void {
+    this.effects.push({ type: "warn", link: learner.link, text });
+  }
+
+  forget(learner: LearnerLink): void {
+    this.links.delete(learner.link);
+    this.followers = this.followers.filter((other) => other !== learner);
+    this.observers = this.observers.filter((other) => other !== learner);
+  }
+
+  drop(learner: LearnerLink, why: string): void {
+    this.forget(learner);
+    this.effects.push({ type: "drop", link: learner.link, why });
+  }
+
+  resign(why: string): void {
+    this.isOver = true;
+    this.effects.push({ type: "resign", why });
+  }
+}

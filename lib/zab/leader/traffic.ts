@@ -1,0 +1,263 @@
+// The broadcast half of a leader: sends proposals, counts acks, sends commits and informs in zxid
+// order, and answers requests of learners (quorum.md 7.1 to 7.6, 7.10, 7.11).
+//
+// Must agree with Java's Leader.propose, processAck, commit and LearnerHandler's packet loop.
+
+import { assert } from "../../base/assert.ts";
+import { COUNTER_MAX, counterOf, hex, maxOf, minOf, type Sid, type Zxid } from "../../base/ids.ts";
+import type { QuorumPacket } from "../../records/quorum.ts";
+import { OpCode, packetName, PacketType } from "../../txn/opcodes.ts";
+import type { Txn } from "../../txn/txn.ts";
+import { saysDiskLow } from "../../wire/payloads.ts";
+import { Broadcast, type Proposal } from "./broadcast.ts";
+import type { MembershipChange } from "../changeover.ts";
+import type { Late, LearnerLink } from "../serving/link.ts";
+import type { LeaderState } from "./state.ts";
+import { LeaderSyncs } from "./client_syncs.ts";
+import { requestOf, revalidationOf, touchOf } from "../serving/requests.ts";
+import {
+  bare,
+  commitAndActivatePacket,
+  informPacket,
+  lastOf,
+  txnPacket,
+  type ZxidRun,
+} from "../packets.ts";
+
+/** If the kept commits of a learner need more memory than this, its link is closed. */
+export const LATE_BYTES_MAX = 256 << 20;
+
+export class LeaderTraffic {
+  readonly #state: LeaderState;
+  readonly #broadcast: Broadcast;
+  /** Our own durable proposals are counted up to this zxid. */
+  #selfAcked: Zxid;
+  /** The sync operations of clients, ours and those of learners. */
+  readonly syncs: LeaderSyncs;
+  /** After a hand-over nothing is committed any more (quorum.md 8.6). */
+  #isRetired = false;
+  /** The latest COMMITs of the current step, while more can be added to them. */
+  #run: { readonly first: Zxid; count: number } | null = null;
+
+  /** `base`: the zxid before the first proposal, (epoch, 0). */
+  constructor(state: LeaderState, base: Zxid) {
+    this.#state = state;
+    this.#broadcast = new Broadcast(base);
+    this.syncs = new LeaderSyncs(state, this.#broadcast);
+    this.#selfAcked = base;
+  }
+
+  get outstanding(): Iterable<Proposal> {
+    return this.#broadcast.outstanding;
+  }
+
+  /** The txn with this zxid, if it is proposed and not committed. */
+  proposed(zxid: Zxid): Txn | undefined {
+    return this.#broadcast.find(zxid);
+  }
+
+  get outstandingCount(): number {
+    return this.#broadcast.size;
+  }
+
+  get lastProposed(): Zxid {
+    return this.#broadcast.lastProposed;
+  }
+
+  /** Syncs that wait for a commit or for the answers of a quorum. */
+  get pendingSyncs(): number {
+    return this.syncs.size;
+  }
+
+  /** Whether the next proposal needs a new epoch (quorum.md 7.7). */
+  get isExhausted(): boolean {
+    return counterOf(this.#broadcast.lastProposed) >= this.#state.options.counterMax;
+  }
+
+  /** Sends UPTODATE, then everything committed since the sync was planned. */
+  serve(learner: LearnerLink): void {
+    const { link, isObserver } = learner;
+    learner.stage = "serving";
+    learner.heardAt = this.#state.now;
+    // After its ACK of NEWLEADER it may have waited long for others (quorum.md 7.6).
+    const { now, syncMs } = this.#state;
+    learner.syncedUntil = Math.max(learner.syncedUntil, now + syncMs);
+    this.#state.send(link, bare(PacketType.UPTODATE, -1n));
+    for (const late of learner.takeLate(-1n)) {
+      if (isObserver) {
+        this.#inform(learner, late);
+      } else {
+        this.#state.send(link, txnPacket(PacketType.PROPOSAL, late.txn));
+        this.#sendCommit(learner, late);
+      }
+    }
+    if (isObserver) {
+      this.#state.observers.push(learner);
+      return;
+    }
+    this.#state.followers = [...this.#state.followers, learner];
+    for (const { txn } of this.#broadcast.outstanding) {
+      this.#sendProposal(learner, txnPacket(PacketType.PROPOSAL, txn));
+    }
+    this.syncs.joined(learner);
+  }
+
+  /** `change`: the new membership, if one of the txns is a reconfig. */
+  propose(txns: readonly Txn[], change: MembershipChange | null): void {
+    for (const txn of txns) {
+      if (this.#state.isOver) return;
+      this.#propose(txn, txn.header.type === OpCode.reconfig ? change : null);
+    }
+  }
+
+  /** From a reconfig on, proposals also need the new quorum. */
+  #propose(txn: Txn, change: MembershipChange | null): void {
+    assert(txn.header.type !== OpCode.check, "no server can read a check outside a multi (H-R9)");
+    if (counterOf(txn.header.zxid) > COUNTER_MAX || this.isExhausted) {
+      // Counters start again in a new epoch (quorum.md 7.7).
+      return this.#state.resign("the zxids of this epoch are used up");
+    }
+    if (change !== null) this.#state.changeover.propose(change);
+    this.#broadcast.propose(txn, this.#state.quorums);
+    const { followers, now, effects } = this.#state;
+    for (const learner of followers) learner.proposed(txn.header.zxid, now);
+    effects.propose(txn, followers);
+  }
+
+  #sendProposal(learner: LearnerLink, packet: QuorumPacket): void {
+    learner.proposed(packet.zxid, this.#state.now);
+    this.#state.send(learner.link, packet);
+  }
+
+  /** Our own disk counts as one ack. */
+  flushed(upTo: Zxid): void {
+    const last = minOf(upTo, this.#broadcast.lastProposed);
+    this.#broadcast.ack(this.#state.options.sid, this.#selfAcked + 1n, last);
+    this.#selfAcked = maxOf(this.#selfAcked, last);
+    this.commitReady();
+  }
+
+  /**
+   * The sync of a learner begins. What it has acknowledged but nobody has committed is cut from its
+   * log now and proposed again at the end. Its earlier acks must not count until it has that on
+   * disk again. Java continues to count them, and may commit what no quorum has. leader.ts has
+   * closed its earlier link, so no more acks can arrive there.
+   */
+  restart(learner: LearnerLink): void {
+    learner.stage = "catchingUp";
+    if (learner.isObserver) return;
+    this.#broadcast.forget(learner.sid);
+  }
+
+  /** The learner acknowledges each zxid from `first` to `last`. */
+  ack(learner: LearnerLink, first: Zxid, last: Zxid = first): void {
+    if (counterOf(last) === 0n) return; // an ACK of NEWLEADER or UPTODATE
+    learner.acked(first, last);
+    if (learner.isObserver || this.#isRetired) return;
+    if (this.#broadcast.ack(learner.sid, first, last)) this.commitReady();
+    if (last > this.#broadcast.lastProposed) {
+      this.#state.warn(learner, `ACK of ${hex(last)}, which was never proposed`);
+    }
+  }
+
+  commitReady(): void {
+    while (!this.#isRetired) {
+      const proposal = this.#broadcast.takeCommitted();
+      if (proposal === null) break;
+      this.#commit(proposal);
+    }
+    this.#run = null;
+  }
+
+  #commit(proposal: Proposal): void {
+    const { txn } = proposal;
+    const { links, followers, observers } = this.#state;
+    // The answer to a sync has its place between two COMMITs.
+    const isPlain = txn.header.type !== OpCode.reconfig && this.syncs.size === 0;
+    this.syncs.committing(txn.header.zxid);
+    const designated = txn.header.type === OpCode.reconfig ? this.#activate(proposal) : null;
+    if (isPlain) {
+      this.#addToRun(txn.header.zxid);
+    } else {
+      this.#run = null;
+      for (const learner of followers) this.#sendCommit(learner, { txn, designated });
+    }
+    for (const learner of observers) this.#inform(learner, { txn, designated });
+    if (links.size > followers.length + observers.length) this.#collect(txn, designated);
+    this.#state.effects.commit(txn, designated);
+    // This role ends now, even if the same server leads again at another address. The proposals
+    // after the reconfig must stay outstanding: the next role finds them there.
+    if (designated !== null && !this.#state.changeover.leadsOn) this.#isRetired = true;
+    this.syncs.answer();
+  }
+
+  #addToRun(zxid: Zxid): void {
+    if (this.#run === null) {
+      const run = this.#run = { first: zxid, count: 0 };
+      const { followers, effects } = this.#state;
+      for (const { link } of followers) effects.push({ type: "commits", link, run });
+    }
+    this.#run.count += 1;
+  }
+
+  /** Keeps a commit for the learners that are being synced. */
+  #collect(txn: Txn, designated: Sid | null): void {
+    for (const learner of this.#state.links.values()) {
+      if (!learner.isCollecting) continue;
+      learner.collect(txn, designated);
+      if (learner.lateBytes > LATE_BYTES_MAX) {
+        this.#state.drop(learner, "it is too slow to catch up");
+      }
+    }
+  }
+
+  /** Activates the new membership. Returns its leader (quorum.md 8.6 step 2). */
+  #activate(reconfig: Proposal): Sid {
+    const acks = [reconfig, ...this.#broadcast.outstanding].map((proposal) => proposal.acks);
+    const designated = this.#state.changeover.commit(this.#state.options.sid, acks);
+    this.#broadcast.reconfigured(this.#state.quorums);
+    this.syncs.reconfigured();
+    return designated;
+  }
+
+  #sendCommit(learner: LearnerLink, { txn, designated }: Late): void {
+    const { zxid } = txn.header;
+    const packet = designated === null
+      ? bare(PacketType.COMMIT, zxid)
+      : commitAndActivatePacket(zxid, designated);
+    this.#state.send(learner.link, packet);
+  }
+
+  #inform(learner: LearnerLink, late: Late): void {
+    this.#state.send(learner.link, informPacket(late.txn, late.designated));
+  }
+
+  // ---- packets of a serving learner
+  // -----------------------------------------------------------------
+
+  acks(learner: LearnerLink, run: ZxidRun): void {
+    learner.syncedUntil = this.#state.now + this.#state.syncMs;
+    this.ack(learner, run.first, lastOf(run));
+  }
+
+  packet(learner: LearnerLink, packet: QuorumPacket): void {
+    learner.syncedUntil = this.#state.now + this.#state.syncMs;
+    switch (packet.type) {
+      case PacketType.ACK:
+        return this.ack(learner, packet.zxid);
+      case PacketType.PING: {
+        const touch = touchOf(learner.link, packet);
+        if (touch !== null) this.#state.effects.push(touch);
+        learner.isDiskLow = saysDiskLow(packet);
+        return this.syncs.ponged(learner);
+      }
+      case PacketType.REVALIDATE:
+        this.#state.effects.push(revalidationOf(learner.link, packet));
+        return;
+      case PacketType.REQUEST:
+        return this.#state.effects.request(learner.link, requestOf(packet));
+      default:
+        this.#state.warn(learner, `${packetName(packet.type)} is ignored`);
+    }
+  }
+}

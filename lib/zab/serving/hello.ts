@@ -1,0 +1,84 @@
+// Reads and checks the first packet of a learner: its identity, its accepted epoch, and whether it
+// can be served at all. leader.ts continues with its link.
+//
+// Must agree with the beginning of Java's LearnerHandler.run (quorum.md 5.3).
+
+import { Fault } from "../../base/errors.ts";
+import { type Epoch, epochOf, hex, type Sid, type Zxid } from "../../base/ids.ts";
+import { Input } from "../../codec/input.ts";
+import { type QuorumPacket, readLearnerInfo } from "../../records/quorum.ts";
+import { PacketType } from "../../txn/opcodes.ts";
+import type { LeaderState } from "../leader/state.ts";
+import { misplaced, PROTOCOL_VERSION } from "../packets.ts";
+
+/** The sid of a learner that sends none, and of an observer where only voters count. */
+export const UNNAMED: Sid = -1n;
+
+/** The last epoch whose zxids are positive. */
+const EPOCH_MAX: Epoch = 0x7fffffffn;
+/**
+ * A larger jump of the accepted epoch is refused. Any connection may claim an epoch, epochs have 32
+ * bits, and one packet could use them up for the whole ensemble (H-F18). Java accepts every epoch.
+ */
+const EPOCH_GAP_MAX: Epoch = 1n << 16n;
+
+export interface Hello {
+  readonly sid: Sid;
+  readonly isObserver: boolean;
+  readonly acceptedEpoch: Epoch;
+}
+
+/** Faults: PROTOCOL or UNSUPPORTED when the learner cannot be served. */
+export function readHello(packet: QuorumPacket, state: LeaderState): Hello {
+  const { type } = packet;
+  if (type !== PacketType.FOLLOWERINFO && type !== PacketType.OBSERVERINFO) {
+    throw misplaced(packet, "as the first packet");
+  }
+  const { sid, protocolVersion, configVersion } = introduction(packet);
+  if (sid === state.options.sid) {
+    throw new Fault("PROTOCOL", `a learner reports the sid of this server, ${sid}`, {
+      hint: "give each server its own myid; otherwise its acks would count as ours",
+    });
+  }
+  if (protocolVersion < PROTOCOL_VERSION) {
+    const protocol = protocolVersion.toString(16);
+    throw new Fault("UNSUPPORTED", `protocol 0x${protocol} of server ${sid}`, {
+      hint: "only Zab 1.0 is supported, which ZooKeeper uses since 3.4",
+    });
+  }
+  // The last-seen one is in our history, so it follows all that were committed before.
+  const { committed, lastSeen } = state.quorums;
+  const ours = (lastSeen ?? committed).membership.version;
+  if (configVersion > ours) {
+    throw new Fault(
+      "PROTOCOL",
+      `server ${sid} has the newer configuration ${hex(configVersion)}, ours is ${hex(ours)}`,
+      { hint: "let that server lead, or give it this configuration" },
+    );
+  }
+  const acceptedEpoch = epochOf(packet.zxid);
+  if (acceptedEpoch >= EPOCH_MAX || acceptedEpoch > state.promised + EPOCH_GAP_MAX) {
+    throw new Fault("PROTOCOL", `server ${sid} has accepted epoch ${acceptedEpoch}`, {
+      hint:
+        `more than ${EPOCH_GAP_MAX} above ours, ${state.promised}; check its acceptedEpoch file`,
+    });
+  }
+  return { sid, isObserver: type === PacketType.OBSERVERINFO, acceptedEpoch };
+}
+
+/** LearnerInfo in all its lengths: null or 8, 12, 20 bytes and more (quorum.md 5.3). */
+function introduction(
+  { data }: QuorumPacket,
+): { sid: Sid; protocolVersion: number; configVersion: Zxid } {
+  if (data === null) return { sid: UNNAMED, protocolVersion: 1, configVersion: 0n };
+  const input = new Input(data);
+  if (data.length >= 20) {
+    const { serverid, protocolVersion, configVersion } = readLearnerInfo(input);
+    return { sid: serverid, protocolVersion, configVersion };
+  }
+  return {
+    sid: data.length >= 8 ? input.long() : 0n,
+    protocolVersion: data.length >= 12 ? input.int() : 1,
+    configVersion: 0n,
+  };
+}

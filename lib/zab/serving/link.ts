@@ -1,0 +1,158 @@
+// What a leader knows about one learner: the state of its handshake and sync, when it was last
+// heard, and which proposal it still has to acknowledge.
+//
+//   greeting → waiting → offered → agreeing → catchingUp → newLeader → acked → serving
+//
+// Must agree with Java's LearnerHandler and its SyncLimitCheck (quorum.md 5.2, 6.4, 7.6).
+
+import type { Sid, Zxid } from "../../base/ids.ts";
+import type { Millis } from "../../ports.ts";
+import type { Txn } from "../../txn/txn.ts";
+import { PACKET_BUFFER_LEAST } from "../../wire/learner.ts";
+import type { CatchUpPlan } from "./catch_up.ts";
+import type { LinkId } from "../election/mesh.ts";
+
+export type LinkStage =
+  /** Nothing received yet. */
+  | "greeting"
+  /** Its info has arrived. It gets the new epoch when a quorum has connected. */
+  | "waiting"
+  /** LEADERINFO was sent. */
+  | "offered"
+  /** ACKEPOCH has arrived. Its sync begins when a quorum has accepted the epoch. */
+  | "agreeing"
+  /** DIFF, TRUNC or SNAP is being sent. */
+  | "catchingUp"
+  /** NEWLEADER was sent. */
+  | "newLeader"
+  /** NEWLEADER is acknowledged. UPTODATE follows when the leader serves. */
+  | "acked"
+  | "serving";
+
+/** A committed txn that a learner gets after its sync. */
+export interface Late {
+  readonly txn: Txn;
+  /** For a reconfig: the leader from then on. */
+  readonly designated: Sid | null;
+}
+
+export class LearnerLink {
+  readonly link: LinkId;
+  readonly remote: string;
+  /** Negative until the learner has sent it. Learners without a sid keep a negative one. */
+  sid: Sid = -1n;
+  isObserver = false;
+  stage: LinkStage = "greeting";
+  /** From its ACKEPOCH. */
+  lastZxid: Zxid = -1n;
+  heardAt: Millis;
+  /** Counts as synced until then (quorum.md 7.6). */
+  syncedUntil: Millis;
+  plan: CatchUpPlan | null = null;
+  /** Its newest snapshot is not ours: what it had before comes back at its next start. */
+  isUncovered = false;
+  /**
+   * Committed since its sync was planned. These txns are sent after UPTODATE (quorum.md 6.8).
+   */
+  late: Late[] = [];
+  lateBytes = 0;
+  /** PINGs sent while it was served, and its answers. It answers each of them, in order. */
+  pinged = 0;
+  ponged = 0;
+  /** What it last reported about its disk. Java's followers report nothing. */
+  isDiskLow = false;
+  /** Packet data of this length is known to be readable for it, in bytes. */
+  takes = PACKET_BUFFER_LEAST;
+  /** The proposal that is timed and the newest one, with the times at which they were sent. */
+  #owed: Zxid | null = null;
+  #owedSince: Millis = 0;
+  #newest: Zxid | null = null;
+  #newestSince: Millis = 0;
+
+  constructor(link: LinkId, remote: string, now: Millis, syncedUntil: Millis) {
+    this.link = link;
+    this.remote = remote;
+    this.heardAt = now;
+    this.syncedUntil = syncedUntil;
+  }
+
+  get isServing(): boolean {
+    return this.stage === "serving";
+  }
+
+  /** Whether it has accepted our epoch. */
+  get hasAccepted(): boolean {
+    return this.stage === "agreeing" || this.isCollecting || this.isServing;
+  }
+
+  /** From the planning of its sync until UPTODATE, every commit must be kept for it. */
+  get isCollecting(): boolean {
+    return this.stage === "catchingUp" || this.stage === "newLeader" || this.stage === "acked";
+  }
+
+  /**
+   * Whether PINGs may be sent: not before DIFF, TRUNC or SNAP, and not inside a snapshot (H-L5).
+   */
+  get mayBePinged(): boolean {
+    return this.stage === "newLeader" || this.stage === "acked" || this.stage === "serving";
+  }
+
+  /** True while we wait for this learner, not for others or for ourselves. */
+  get isAwaited(): boolean {
+    return this.stage === "greeting" || this.stage === "offered" || this.stage === "newLeader" ||
+      this.stage === "serving";
+  }
+
+  collect(txn: Txn, designated: Sid | null): void {
+    this.late.push({ txn, designated });
+    this.lateBytes += txn.bytes.length;
+  }
+
+  /** Removes all kept commits, and returns those above `zxid`. */
+  takeLate(above: Zxid): Late[] {
+    const late = this.late.filter(({ txn }) => txn.header.zxid > above);
+    this.late = [];
+    this.lateBytes = 0;
+    return late;
+  }
+
+  /**
+   * A PROPOSAL was sent. Only one at a time is timed: the first, then the newest at that moment.
+   */
+  proposed(zxid: Zxid, now: Millis): void {
+    this.#newest = zxid;
+    this.#newestSince = now;
+    if (this.#owed === null) this.#timeNewest();
+  }
+
+  /** It has acknowledged each zxid from `first` to `last`. */
+  acked(first: Zxid, last: Zxid): void {
+    if (this.#newest !== null && this.#newest >= first && this.#newest <= last) this.#newest = null;
+    if (this.#owed !== null && this.#owed >= first && this.#owed <= last) this.#timeNewest();
+  }
+
+  #timeNewest(): void {
+    this.#owed = this.#newest;
+    this.#owedSince = this.#newestSince;
+    this.#newest = null;
+  }
+
+  /** The proposal that this learner should have acknowledged by now, or null. */
+  overdue(now: Millis, limit: Millis): Zxid | null {
+    return now - this.#owedSince > limit ? this.#owed : null;
+  }
+
+  /** Starts the time for its ack again, because the proposal is only sent now. */
+  sentOnly(now: Millis): void {
+    this.#owedSince = now;
+    this.#newestSince = now;
+  }
+
+  /** This process was stalled for `lost` ms, which must not count against the learner. */
+  forgive(lost: Millis): void {
+    this.heardAt += lost;
+    this.syncedUntil += lost;
+    this.#owedSince += lost;
+    this.#newestSince += lost;
+  }
+}

@@ -1,0 +1,46 @@
+// Runs cases of `zkpeer conform peer` on a server in this process, which may have a planted fault.
+
+import type { PeerCase } from "../../../lib/conform/peer/case.ts";
+import { PEER_GROUPS } from "../../../lib/conform/peer/groups.ts";
+import { runPeerCases } from "../../../lib/conform/peer/run.ts";
+import type { Outcome } from "../../../lib/conform/run.ts";
+import { faultyMember, type MemberFault } from "./faulty_member.ts";
+import type { Manner, Planted } from "./member_faults.ts";
+
+export const PEER_CASES = PEER_GROUPS.flatMap(({ cases }) => cases);
+
+/** The machine may be busy. Only where nothing comes, the kit waits until the time is over. */
+const TIMES: Readonly<Record<Manner, Parameters<typeof faultyMember>[1]>> = {
+  wrong: { patienceMs: 20_000, quietMs: 2_000, limitTicks: 100 },
+  silent: { patienceMs: 3_000, quietMs: 300, limitTicks: 100 },
+  deaf: { patienceMs: 3_000, quietMs: 300, limitTicks: 5 },
+};
+
+async function trial(
+  cases: readonly PeerCase[],
+  fault: MemberFault,
+  times: Parameters<typeof faultyMember>[1],
+): Promise<readonly Outcome[]> {
+  const member = await faultyMember(fault, times);
+  try {
+    const { outcomes } = await runPeerCases(cases, { ...member.options, release: "3.9.5" });
+    return outcomes;
+  } finally {
+    member.clear();
+  }
+}
+
+/** What is wrong with our own server; empty when it passes these cases. */
+export async function isPassed(cases: readonly PeerCase[], limitTicks = 100): Promise<string[]> {
+  const outcomes = await trial(cases, {}, { patienceMs: 20_000, quietMs: 50, limitTicks });
+  return outcomes.filter(({ result }) => result !== "passed")
+    .map((one) => `${one.case.id}: ${one.wrong.join("; ")}`);
+}
+
+/** Null when the case that a fault is planted for fails, and says what is wrong. */
+export async function isFound({ id, says, manner, fault }: Planted): Promise<string | null> {
+  const cases = PEER_CASES.filter((one) => one.id === id);
+  const [{ result, wrong }] = await trial(cases, fault, TIMES[manner]);
+  const text = wrong.join("; ");
+  return result === "failed" && says.test(text) ? null : `${result}: ${text}`;
+}

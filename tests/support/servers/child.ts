@@ -1,0 +1,9 @@
+// Child processes of tests. They use lib/launch/child.ts, so none outlives its parent.
+
+export {
+  adopt,
+  type Child,
+  type ChildExit,
+  type ChildOptions,
+  startChild,
+} from "../../../lib/launch/child.ts";

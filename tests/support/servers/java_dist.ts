@@ -1,0 +1,27 @@
+// The releases of Apache ZooKeeper that the project is compared with. lib/launch/java.ts downloads
+// their jars, because the command line also runs Java members.
+
+export {
+  cacheRoot,
+  compareVersions,
+  type Ended,
+  insist,
+  type JavaDist,
+  JavaUnavailable,
+  javaUnavailable,
+  prepare,
+} from "../../../lib/launch/java.ts";
+
+/** Oldest first. */
+export const javaVersions: readonly string[] = [
+  "3.3.6",
+  "3.4.5",
+  "3.4.14",
+  "3.5.10",
+  "3.6.4",
+  "3.7.2",
+  "3.8.6",
+  "3.8.7",
+  "3.9.5",
+  "3.9.6",
+];

@@ -1,0 +1,760 @@
+// Deliberate bugs, one at a time, to test the simulator's checks. A mutant is a copy of lib/ with
+// one or a few changes. As a program, this file tries all mutants, or those named: first the
+// scenarios of fixtures/scripts, then seeds from 1 on, and prints what found each. `--write` writes
+// the result to tests/MUTANTS.md.
+//
+//   npx tsx tests/tools/mutants.ts [--write] [NAME...]
+
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import process from "node:process";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import type { runSeed } from "../../lib/sim/run.ts";
+import type { runScript } from "../../lib/sim/script.ts";
+
+export interface Mutant {
+  readonly name: string;
+  /** Under lib/; a change may name another. */
+  readonly file: string;
+  /** The original text, which must occur exactly once, and its replacement. */
+  readonly changes: readonly (readonly [from: string, to: string, file?: string])[];
+  /** Only seeds whose membership changes can find it. */
+  readonly isReconfig?: boolean;
+}
+
+/** Two places wait for the log, and one of them is enough, so a mutant must change both. */
+const EPOCH_DOES_NOT_WAIT = [
+  "else commit.afterDurable(commit.appended, save);",
+  "else save();",
+  "store/store.ts",
+] as const;
+
+export const MUTANTS: readonly Mutant[] = [
+  {
+    name: "a follower acknowledges before the flush",
+    file: "zab/learner/traffic.ts",
+    changes: [[
+      "this.#oweAck(txn.header.zxid);\n    this.#effects.log(txn);",
+      "this.#effects.log(txn);\n" +
+      '    this.#effects.push({ type: "acks", run: { first: txn.header.zxid, count: 1 } });',
+    ]],
+  },
+  {
+    name: "a leader counts itself before the flush",
+    file: "zab/leader/traffic.ts",
+    changes: [[
+      "effects.propose(txn, followers);",
+      "effects.propose(txn, followers);\n" +
+      "    this.#broadcast.ack(this.#state.options.sid, txn.header.zxid);",
+    ]],
+  },
+  {
+    name: "one acknowledgement is enough to commit",
+    file: "zab/leader/broadcast.ts",
+    changes: [["!areEnough", "acks.length === 0"]],
+  },
+  {
+    name: "a follower applies the newest proposal instead of the oldest",
+    file: "zab/learner/traffic.ts",
+    changes: [
+      ["const txn = this.#pending.first();", "const txn = this.#pending.last();"],
+      ["if (txn.header.zxid !== zxid) {", "if (txn.header.zxid < zxid) {"],
+      [
+        "this.#pending.shift();\n    this.#apply(txn);",
+        "this.#pending.pop();\n    this.#apply(txn);",
+      ],
+    ],
+  },
+  {
+    name: "TRUNC leaves the log as it is",
+    file: "store/store.ts",
+    changes: [["truncateTo(this.#ports.disk, dirs, to, this.#ports.note);", ""]],
+  },
+  {
+    name: "a learner accepts an older epoch than it has accepted before",
+    file: "zab/leader/discovery.ts",
+    changes: [["if (proposed > accepted) return", "if (proposed !== accepted) return"]],
+  },
+  {
+    name: "an epoch and its zxids are used twice",
+    file: "zab/leader/discovery.ts",
+    changes: [[
+      "this.#next = acceptedEpoch + 1n",
+      "this.#next = acceptedEpoch < 1n ? 1n : acceptedEpoch",
+    ]],
+  },
+  {
+    name: "setWatches forgets a watch when a session moves",
+    file: "tree/rearm.ts",
+    changes: [[
+      "notify(EventType.NodeDataChanged, path, NO_ZXID);\n    } else data.add(path, watcher, WatchMode.standard);",
+      "notify(EventType.NodeDataChanged, path, NO_ZXID);\n    }",
+    ]],
+  },
+  {
+    name: "setWatches does not send missed events",
+    file: "tree/rearm.ts",
+    changes: [["tree.mzxidOf(node) > relativeZxid", "tree.mzxidOf(node) < 0n"]],
+  },
+  {
+    name: "NEWLEADER is acknowledged before the synced txns are durable",
+    file: "zab/learner/learner.ts",
+    changes: [
+      ["if (this.#options.logs && this.#durable < this.#mustBeDurable) return;", ""],
+      EPOCH_DOES_NOT_WAIT,
+    ],
+  },
+  {
+    name: "NEWLEADER is acknowledged without writing currentEpoch",
+    file: "zab/learner/learner.ts",
+    changes: [[
+      'this.#effects.push({ type: "save", file: "current", epoch: this.#epoch });',
+      'this.#phase = "acked";\n    this.#send(bare(PacketType.ACK, zxidOf(this.#epoch, 0n)));',
+    ]],
+  },
+  {
+    name: "a closeSession loses its list of ephemerals",
+    file: "tree/tree.ts",
+    changes: [
+      [
+        "for (const [index, path] of (paths ?? []).entries()) {",
+        "for (const [index, path] of (paths ?? []).slice(1).entries()) {",
+      ],
+      ["const left = owned.filter((node) => nodes.isLive(node));", "const left: Znode[] = [];"],
+    ],
+  },
+  {
+    name: "transactions committed during a learner's sync are not kept for it",
+    file: "zab/leader/traffic.ts",
+    changes: [["      learner.collect(txn, designated);\n", ""]],
+  },
+  {
+    name: "a new follower does not get the outstanding proposals",
+    file: "zab/leader/traffic.ts",
+    changes: [[
+      "for (const { txn } of this.#broadcast.outstanding) {\n      this.#sendProposal(",
+      "for (const { txn } of []) {\n      this.#sendProposal(",
+    ]],
+  },
+  {
+    name: "a leader answers sync without asking its quorum",
+    file: "zab/leader/client_syncs.ts",
+    changes: [[
+      "next.after > lastCommitted || next.round > this.#confirmed",
+      "next.after > lastCommitted",
+    ]],
+  },
+  {
+    name: "reads do not wait for the session's writes",
+    file: "server/intake.ts",
+    changes: [[
+      "if (!conn.isWaiting) return this.#answer(conn, request);",
+      "return this.#answer(conn, request);",
+    ]],
+  },
+  {
+    name: "transactions logged by a role are missing in the next role's tree",
+    file: "peer/replica.ts",
+    changes: [[
+      "  catchUpWithLog(logged: Iterable<Txn>): void {\n    if (this.#isStale) return;",
+      "  catchUpWithLog(logged: Iterable<Txn>): void {\n    if (this !== null) return;",
+    ]],
+  },
+  {
+    name: "a failed flush counts as successful",
+    file: "store/log/group_commit.ts",
+    changes: [["if (fault !== null) this.fail(fault);", "void fault;"]],
+  },
+  {
+    name: "the log files of one batch are flushed at the same time",
+    file: "store/log/writer.ts",
+    changes: [[
+      "if (this.#rolled.length === 0) return this.#commitSegment(last, out.view(), over);",
+      "let left = this.#rolled.length + 1;\n" +
+      "const one: Done = (fault) => void (--left === 0 && over(fault));\n" +
+      "for (const segment of this.#rolled.splice(0)) this.#finishEach([segment], one);\n" +
+      "if (left > 0) return this.#commitSegment(last, out.view(), one);",
+    ]],
+  },
+  {
+    name: "an ACK counts for the next proposal as well",
+    file: "zab/leader/broadcast.ts",
+    changes: [["numberOf(to - oldest) + 1,", "Math.min(numberOf(to - oldest) + 2, this.size),"]],
+  },
+  {
+    name: "COMMIT has the previous zxid",
+    file: "zab/leader/traffic.ts",
+    changes: [["{ first: zxid, count: 0 }", "{ first: zxid - 1n, count: 0 }"]],
+  },
+  {
+    name: "a follower applies proposals before they are committed",
+    file: "zab/learner/traffic.ts",
+    changes: [
+      [
+        "this.#effects.log(txn);\n  }\n\n  commit(",
+        "this.#effects.log(txn);\n    this.#apply(txn);\n  }\n\n  commit(",
+      ],
+      ["    this.#pending.shift();\n    this.#apply(txn);", "    this.#pending.shift();"],
+    ],
+  },
+  {
+    name: "a flush counts for data that was written after it began",
+    file: "store/log/group_commit.ts",
+    changes: [
+      ["this.#durable = upTo;", "this.#durable = this.#appended;"],
+      ["this.#handler.durable(upTo);", "this.#handler.durable(this.#appended);"],
+    ],
+  },
+  {
+    name: "TRUNC keeps one transaction too many",
+    file: "store/rewind.ts",
+    changes: [[
+      "record !== null && record.zxid <= to; record",
+      "record !== null && record.zxid <= to + 1n; record",
+    ]],
+  },
+  {
+    name: "TRUNC removes one transaction too many",
+    file: "zab/serving/catch_up.ts",
+    changes: [[
+      '{ syncMode: "trunc", zxid: max, upTo: max }',
+      '{ syncMode: "trunc", zxid: max - 1n, upTo: max }',
+    ]],
+  },
+  {
+    name: "after TRUNC the tree is not read again",
+    file: "peer/roles/learner.ts",
+    changes: [[
+      "if (!this.#context.isStopped) this.#reload();",
+      "this.#context.replica.tree.lastZxid = to;",
+    ]],
+  },
+  {
+    name: "a SNAP leaves the older snapshots and logs in use",
+    file: "store/store.ts",
+    changes: [["for (const file of files) setAside(disk, file, by, taken.zxid);", ""]],
+  },
+  {
+    name: "an interrupted SNAP leaves an empty tree",
+    file: "peer/roles/learner.ts",
+    changes: [[
+      "if (!replica.isStale || isStopped) return this.#context.ended(why);",
+      "if (replica !== null) return this.#context.ended(why);",
+    ]],
+  },
+  {
+    name: "a leader serves before a quorum has its history",
+    file: "zab/leader/leader.ts",
+    changes: [["if (!this.#state.quorums.holds(this.#newLeaderAcks)) return;", ""]],
+  },
+  {
+    name: "a leader counts its own history before it is on disk",
+    file: "zab/leader/leader.ts",
+    changes: [
+      ["if (this.#durable >= this.#state.options.lastZxid) {", "{"],
+      EPOCH_DOES_NOT_WAIT,
+    ],
+  },
+  {
+    name: "an election compares only zxids, and a leader accepts learners that are ahead",
+    file: "zab/election/election.ts",
+    changes: [
+      ["if (a.peerEpoch !== b.peerEpoch) return a.peerEpoch > b.peerEpoch;", ""],
+      ['if (isAhead(history, this.#own)) return "ahead";', "", "zab/leader/discovery.ts"],
+    ],
+  },
+  {
+    name: "an election prefers the lower zxid, and a leader accepts learners that are ahead",
+    file: "zab/election/election.ts",
+    changes: [
+      [
+        "if (a.zxid !== b.zxid) return a.zxid > b.zxid;",
+        "if (a.zxid !== b.zxid) return a.zxid < b.zxid;",
+      ],
+      ['if (isAhead(history, this.#own)) return "ahead";', "", "zab/leader/discovery.ts"],
+    ],
+  },
+  {
+    name: "an epoch is acknowledged before it is on disk",
+    file: "zab/learner/learner.ts",
+    changes: [
+      [
+        'this.#effects.push({ type: "save", file: "accepted", epoch: this.#epoch });\n        return;',
+        'this.#effects.push({ type: "save", file: "accepted", epoch: this.#epoch });\n' +
+        "        return this.#acceptEpoch(acceptance.reported);",
+      ],
+      [
+        'assert(this.#phase === "promising", "an epoch is promised once");\n' +
+        "      return this.#acceptEpoch(this.#options.currentEpoch);",
+        "return;",
+      ],
+    ],
+  },
+  {
+    name: "the transactions of a DIFF are applied but not logged",
+    file: "zab/learner/learner.ts",
+    changes: [["      this.#log(txn);\n      this.#apply(txn);", "      this.#apply(txn);"]],
+  },
+  {
+    name: "a DIFF begins one transaction too late, and gaps are not detected",
+    file: "zab/serving/catch_up.ts",
+    changes: [
+      [
+        "const txns = log.after(peer);\n  const first = txns[0]?.header.zxid;\n" +
+        "  if (first !== undefined && !mustFollow(peer, first)) return null;",
+        "const txns = log.after(peer).slice(1);",
+      ],
+      ['if (!mustFollow(this.#previous, txn.header.zxid)) return "gap";', ""],
+      [' return this.#previous === this.#end ? null : "gap";', " return null;"],
+      [
+        "    if (!mustFollow(this.last, zxid)) {",
+        "    if (zxid <= this.last) {",
+        "zab/learner/history.ts",
+      ],
+    ],
+  },
+  {
+    name: "the committed log in memory loses every seventh transaction, and gaps are not detected",
+    file: "zab/serving/catch_up.ts",
+    changes: [
+      [
+        "    if (max !== null && !mustFollow(max, zxid)) this.clear();",
+        "    if (zxid % 7n === 3n) return;",
+      ],
+      ['if (!mustFollow(this.#previous, txn.header.zxid)) return "gap";', ""],
+      [
+        "    if (!mustFollow(this.last, zxid)) {",
+        "    if (zxid <= this.last) {",
+        "zab/learner/history.ts",
+      ],
+    ],
+  },
+  {
+    name: "a deposed leader never notices",
+    file: "zab/leader/leader.ts",
+    changes: [["this.#isFullTick && !this.#hasQuorum()", "this.#isFullTick && false"]],
+  },
+  {
+    name: "a new leader does not take over sessions",
+    file: "peer/roles/leader.ts",
+    changes: [["tracker.load(tree.sessions, this.#now().mono);", ""]],
+  },
+  {
+    name: "a closed session leaves its ephemerals",
+    file: "tree/tree.ts",
+    changes: [
+      [
+        "for (const [index, path] of (paths ?? []).entries()) {",
+        "for (const [index, path] of ([] as string[]).entries()) {",
+      ],
+      ["const left = owned.filter((node) => nodes.isLive(node));", "const left: Znode[] = [];"],
+    ],
+  },
+  {
+    name: "the zxid in a snapshot's name is one too high",
+    file: "store/snapshot/writer.ts",
+    changes: [[
+      "this.#path = join(dir, snapshotName(this.zxid, options.compression));",
+      "this.#path = join(dir, snapshotName(this.zxid + 1n, options.compression));",
+    ]],
+  },
+  {
+    name: "a purge removes the log that the oldest snapshot needs",
+    file: "store/retention.ts",
+    changes: [["filesFrom(logs, oldest.zxid).map", "filesFrom(logs, oldest.zxid).slice(1).map"]],
+  },
+  {
+    name: "the number of a sequential node counts only existing children",
+    file: "server/prepare_op.ts",
+    changes: [["sequenceSuffix(parent.stat.cversion)", "sequenceSuffix(parent.childCount)"]],
+  },
+  {
+    name: "a standard watch fires repeatedly",
+    file: "tree/watches.ts",
+    changes: [["    if (watches !== undefined) this.#removeStandard(watches);\n", ""]],
+  },
+  {
+    name: "a torn record at the end of the log is accepted",
+    file: "store/log/reader.ts",
+    changes: [[
+      "checksumHigh !== 0 || adler32OfView(ADLER32_START, window.view, start, stop) !== checksum",
+      "checksumHigh !== 0",
+    ], ["if (window.bytes[stop] !== RECORD_END) return", "if (stop < 0) return"]],
+  },
+  {
+    name: "the counter of zxids exceeds its maximum",
+    file: "zab/leader/traffic.ts",
+    changes: [[" || this.isExhausted) {", ") {"]],
+  },
+  {
+    name: "a member that has accepted a later epoch can never rejoin",
+    file: "zab/leader/leader.ts",
+    changes: [["if (!isObserver && this.#isTooLateFor(sid, acceptedEpoch)) {", "if (sid < -1n) {"]],
+  },
+  {
+    name: "transactions committed since the sync was planned are not sent after UPTODATE",
+    file: "zab/leader/traffic.ts",
+    changes: [[
+      "for (const late of learner.takeLate(-1n)) {",
+      "for (const late of learner.takeLate(1n << 62n)) {",
+    ]],
+  },
+  {
+    name: "an observer applies transactions without logging them",
+    file: "zab/learner/traffic.ts",
+    changes: [["if (this.#options.logs) this.#effects.log(txn);", ""]],
+  },
+  {
+    name: "trusted logs get no snapshot",
+    file: "peer/peer.ts",
+    changes: [[
+      "if (recovered.snapshot === null && recovered.lastZxid > 0n) ",
+      "if (recovered.lastZxid < -1n) ",
+    ]],
+  },
+  {
+    name: "a leader refuses requests that add data after some time",
+    file: "server/prepare.ts",
+    changes: [[
+      "addsData(op) && this.#options.hasSpace?.() === false",
+      "addsData(op) && (this.#options.hasSpace?.() === false || (this.nextZxid & 0xffffffffn) > 31n)",
+    ]],
+  },
+  {
+    name: "data of a failed flush is flushed again at the next start instead of rewritten",
+    file: "store/recovery.ts",
+    changes: [[
+      "disk.rewrite(path, Math.max(0, end - REWRITE_MAX), end);",
+      "disk.truncate(path, Math.max(end, disk.size(path) ?? 0));",
+    ]],
+  },
+  {
+    name: "after a failed effect, its role is neither running nor ended",
+    file: "peer/machine_loop.ts",
+    changes: [
+      [
+        "      this.#handler.failed(error);\n    } finally {\n      this.#isStepping = false;\n    }",
+        "      return;\n    }\n    this.#isStepping = false;",
+      ],
+      ["if (!isFault(error)) throw error;", "throw error;", "store/log/disk_log.ts"],
+    ],
+  },
+  {
+    name: "a learner stops its server when it loses its leader",
+    file: "peer/roles/learner.ts",
+    changes: [[
+      "if (!replica.isStale || isStopped) return this.#context.ended(why);",
+      'if (!replica.isStale) return this.#context.fatal(new Fault("LINK", why), 1);',
+    ]],
+  },
+  {
+    name: "half of the groups count as a quorum",
+    file: "zab/quorums.ts",
+    changes: [[
+      "majorities > Math.floor(whole.size / 2)",
+      "majorities >= Math.floor(whole.size / 2)",
+    ]],
+  },
+  {
+    name: "a start does not replay transactions that a fuzzy snapshot may contain",
+    file: "store/recovery.ts",
+    changes: [[
+      "const after = loaded?.file.zxid ?? 0n;",
+      "const after = loaded?.digest?.zxid ?? loaded?.file.zxid ?? 0n;",
+    ]],
+  },
+  {
+    name: "a leader omits deletions from the digest that it proposes",
+    file: "server/outstanding.ts",
+    changes: [
+      ["before?.nodeDigest ?? 0", "0"],
+      ["this.#sum.subtract(tree.digestOf(node));", ""],
+    ],
+  },
+  {
+    name: "a snapshot is read without the data of its ephemerals",
+    file: "tree/node_store.ts",
+    changes: [[
+      "const length = view.getInt32(dataAt);",
+      "const length = view.getBigInt64(statAt + At.owner) === 0n ? view.getInt32(dataAt) : -1;",
+    ]],
+  },
+  {
+    name: "TRUNC trusts the names of fuzzy snapshots",
+    file: "store/rewind.ts",
+    changes: [
+      ["const isExact = reachOf(disk, file, to) <= to;", "const isExact = true;"],
+      [
+        'this.store.cancelSnapshot("the tree goes on with what may not be committed");',
+        "",
+        "peer/replica.ts",
+      ],
+    ],
+  },
+  {
+    name: "a reconnected session does not wait for its earlier requests",
+    file: "server/handshake.ts",
+    changes: [[
+      "    state.pending.awaitOrphans(conn, id, state.mono);\n",
+      "    if (before !== undefined) state.pending.awaitOrphans(conn, id, state.mono);\n",
+    ]],
+  },
+  {
+    name: "a server continues to write for a session that has moved away",
+    file: "server/sessions.ts",
+    changes: [["return session.owner === owner ? 0 : ErrorCode.SESSIONMOVED;", "return 0;"]],
+  },
+  {
+    name: "a learner does not report active sessions to its leader",
+    file: "server/server.ts",
+    changes: [["    return this.#intake.touched();", "    return [];"]],
+  },
+  {
+    name: "setWatches forgets a child watch",
+    file: "tree/rearm.ts",
+    changes: [["} else child.add(path, watcher, WatchMode.standard);", "}"]],
+  },
+  {
+    name: "setWatches does not report a node that was created in the meantime",
+    file: "tree/rearm.ts",
+    changes: [[
+      "if (tree.get(path) !== undefined) watcher.notify(EventType.NodeCreated, path, NO_ZXID);",
+      "if (tree.get(path) !== undefined) continue;",
+    ]],
+  },
+  {
+    name: "setWatches2 forgets persistent watches",
+    file: "tree/rearm.ts",
+    changes: [
+      ["data.add(path ?? NULL_PATH, watcher, WatchMode.persistent);", ""],
+      ["data.add(path ?? NULL_PATH, watcher, WatchMode.recursive);", ""],
+    ],
+  },
+  {
+    name: "removeWatches succeeds but keeps the watch",
+    file: "tree/watches.ts",
+    changes: [
+      ["return this.#removeBoth(path, watcher, WatchMode.persistent);", "return true;"],
+      ["return this.data.remove(path, watcher, WatchMode.recursive);", "return true;"],
+    ],
+  },
+  {
+    name: "a multi ignores its version checks",
+    file: "server/prepare_op.ts",
+    changes: [[
+      "if (!isVersion(node.stat.version, version)) return ErrorCode.BADVERSION;\n" +
+      '    return { kind: "check"',
+      'return { kind: "check"',
+    ]],
+  },
+  {
+    name: "a reconfig needs only a quorum of the old membership",
+    file: "zab/changeover.ts",
+    isReconfig: true,
+    changes: [[
+      "useQuorums(membership, change.membership)",
+      "useQuorums(membership, null)",
+    ]],
+  },
+  {
+    name: "a reconfig needs only a quorum of the new membership",
+    file: "zab/changeover.ts",
+    isReconfig: true,
+    changes: [[
+      "useQuorums(membership, change.membership)",
+      "useQuorums(change.membership, null)",
+    ]],
+  },
+  {
+    name: "a reconfig is committed like any other transaction",
+    file: "zab/leader/traffic.ts",
+    isReconfig: true,
+    changes: [[": commitAndActivatePacket(zxid, designated);", ": bare(PacketType.COMMIT, zxid);"]],
+  },
+  {
+    name: "a second reconfig is proposed before the first is committed",
+    file: "peer/memberships.ts",
+    isReconfig: true,
+    changes: [["if (this.#lastSeen !== null) return { err: ErrorCode.RECONFIGINPROGRESS };", ""]],
+  },
+  {
+    name: "a server that was removed takes over an older membership in which it was a voter",
+    file: "peer/memberships.ts",
+    isReconfig: true,
+    changes: [["if (before !== null && this.isOutdated) this.seen(this.#logged.text);", ""]],
+  },
+  {
+    name: "the only voter goes on listening at its old quorum port",
+    file: "peer/member.ts",
+    isReconfig: true,
+    changes: [['return hasMoved ? "a reconfig moved the leader" : null', "return null"]],
+  },
+];
+
+const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
+const SCRIPTS = join(ROOT, "fixtures", "scripts");
+const TABLE = join(ROOT, "tests", "MUTANTS.md");
+
+/**
+ * The changed sources, by file under lib/. Throws when an original text does not occur exactly
+ * once.
+ */
+export function sourcesOf(mutant: Mutant, root = ROOT): Map<string, string> {
+  const sources = new Map<string, string>();
+  for (const [from, to, file = mutant.file] of mutant.changes) {
+    const text = sources.get(file) ?? readFileSync(join(root, "lib", file), "utf8");
+    if (text.split(from).length !== 2) {
+      throw new Error(`${mutant.name}: not once in ${file}: ${from}`);
+    }
+    sources.set(file, text.replace(from, () => to));
+  }
+  return sources;
+}
+
+/** A copy of lib/ with this bug; call {@link Build.remove} afterwards. */
+export interface Build {
+  readonly runSeed: typeof runSeed;
+  readonly runScript: typeof runScript;
+  remove(): void;
+}
+
+export async function build(mutant: Mutant): Promise<Build> {
+  const sources = sourcesOf(mutant);
+  mkdirSync(join(ROOT, ".cache"), { recursive: true });
+  // Inside the project, so that imported packages are found.
+  const dir = mkdtempSync(join(ROOT, ".cache", "mutant-"));
+  cpSync(join(ROOT, "lib"), join(dir, "lib"), { recursive: true });
+  for (const [file, text] of sources) writeFileSync(join(dir, "lib", file), text);
+  const load = (name: string): Promise<unknown> =>
+    import(pathToFileURL(join(dir, "lib", "sim", name)).href);
+  const seeds = await load("run.ts") as { runSeed: typeof runSeed };
+  const scripts = await load("script.ts") as { runScript: typeof runScript };
+  return {
+    runSeed: seeds.runSeed,
+    runScript: scripts.runScript,
+    remove: () => rmSync(dir, { recursive: true, force: true }),
+  };
+}
+
+export interface Found {
+  /** A scenario's file, or a seed. */
+  readonly by: string;
+  readonly what: string;
+}
+
+const messageOf = (error: unknown): string =>
+  `it threw: ${error instanceof Error ? error.message : String(error)}`;
+
+/**
+ * The first error of a scenario; null: none. A violated check is preferred to a different trace.
+ */
+export function tryScript({ runScript }: Build, name: string): string | null {
+  const text = readFileSync(join(SCRIPTS, name), "utf8");
+  try {
+    const result = runScript(text);
+    if (result.violations[0] !== undefined) return result.violations[0];
+    return result.text === text ? null : "another trace than in the file";
+  } catch (error) {
+    return messageOf(error);
+  }
+}
+
+/** The first scenario with a violated check, else the first with a different trace. */
+function huntByScript(built: Build): Found | null {
+  let weak: Found | null = null;
+  for (const name of readdirSync(SCRIPTS).filter((file) => file.endsWith(".txt")).sort()) {
+    const what = tryScript(built, name);
+    if (what === null) continue;
+    const found = { by: name.replace(".txt", ""), what };
+    if (!what.startsWith("another trace")) return found;
+    weak ??= found;
+  }
+  return weak;
+}
+
+/** The first seed that fails, from 1 on; null: none of them did. */
+function huntBySeed(
+  { runSeed }: Build,
+  seedsMax: number,
+  reconfig: boolean | undefined,
+): Found | null {
+  for (let seed = 1; seed <= seedsMax; seed++) {
+    let what: string | undefined;
+    try {
+      what = runSeed({ seed, members: null, minutes: 1, profile: null, reconfig }).violations[0];
+    } catch (error) {
+      what = messageOf(error);
+    }
+    if (what !== undefined) return { by: `${seed}`, what };
+  }
+  return null;
+}
+
+/** The scenario that finds the bug, else the first seed; null: neither does. */
+export async function hunt(mutant: Mutant, seedsMax: number): Promise<Found | null> {
+  const built = await build(mutant);
+  try {
+    return huntByScript(built) ?? huntBySeed(built, seedsMax, mutant.isReconfig);
+  } finally {
+    built.remove();
+  }
+}
+
+const HEAD = `# Deliberate bugs, and what finds them
+
+Written by \`npx tsx tests/tools/mutants.ts --write\`. Each mutant is a copy of lib/ with one bug
+in it; the simulator runs the scenarios of fixtures/scripts on it, and seeds from 1 on, of one minute
+of faults each. Bugs of the membership are looked for with \`--reconfig\`.
+
+| bug | scenario | what it says | seed | what it says |
+|---|---|---|---|---|
+`;
+
+/** The rows of the table by mutant. Rows of mutants that are not tried now are kept. */
+function rowsOfTable(): Map<string, string> {
+  const rows = new Map<string, string>();
+  let text = "";
+  try {
+    text = readFileSync(TABLE, "utf8");
+  } catch {
+    return rows; // the first time
+  }
+  for (const line of text.split("\n")) {
+    const name = /^\| ([^|]+?) \| /.exec(line)?.[1];
+    if (name !== undefined && MUTANTS.some((mutant) => mutant.name === name)) rows.set(name, line);
+  }
+  return rows;
+}
+
+function cells(found: Found | null, none: string): string {
+  if (found === null) return `${none} | `;
+  const what = found.what.split("\n")[0].replaceAll("|", "/").slice(0, 110);
+  return `${found.by} | ${what}`;
+}
+
+async function main(args: readonly string[]): Promise<void> {
+  const most = Number(process.env.MUTANT_SEEDS ?? 400);
+  const names = args.filter((arg) => arg !== "--write");
+  for (const mutant of MUTANTS) {
+    if (names.length > 0 && !names.some((name) => mutant.name.includes(name))) continue;
+    const built = await build(mutant);
+    try {
+      const byScript = mutant.isReconfig === true ? null : huntByScript(built);
+      // What a scenario finds need not be looked for as long.
+      const seedsMax = byScript === null ? most : Math.ceil(most / 4);
+      const bySeed = huntBySeed(built, seedsMax, mutant.isReconfig);
+      const row = `| ${mutant.name} | ${cells(byScript, "none")} | ` +
+        `${cells(bySeed, `none of ${seedsMax}`)} |`;
+      console.log(row);
+      if (!args.includes("--write")) continue;
+      const rows = rowsOfTable().set(mutant.name, row);
+      const lines = MUTANTS.map(({ name }) => rows.get(name)).filter((line) => line !== undefined);
+      writeFileSync(TABLE, `${HEAD}${lines.join("\n")}\n`);
+    } finally {
+      built.remove();
+    }
+  }
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) await main(process.argv.slice(2));
