@@ -9,7 +9,6 @@ import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
 import { Fault } from "../base/errors.ts";
 import type { Disk, Done } from "../ports.ts";
-import { type EventLoop, RUNTIME_LOOP } from "./event_loop.ts";
 import { FileQueue } from "./file_queue.ts";
 import { FlushWaiter } from "./flush_waiter.ts";
 import { keepHandles, withSpare } from "./handles.ts";
@@ -31,17 +30,15 @@ export class HostDisk implements Disk {
   readonly #queues = new Map<string, FileQueue>();
   /** By folder, if the runtime does not report it. */
   readonly #blockSizes = new Map<string, number>();
-  readonly #loop: EventLoop;
   readonly #waiter: FlushWaiter | null;
 
   /**
    * `mayWait`: the event loop may wait for short flushes. Not for a member of an ensemble, since the
    * others wait for its heartbeats.
    */
-  constructor({ mayWait = false, loop = RUNTIME_LOOP } = {}) {
+  constructor({ mayWait = false } = {}) {
     keepHandles();
-    this.#loop = loop;
-    this.#waiter = mayWait ? new FlushWaiter(loop) : null;
+    this.#waiter = mayWait ? new FlushWaiter() : null;
   }
 
   list(dir: string): string[] | null {
@@ -207,7 +204,7 @@ export class HostDisk implements Disk {
   }
 
   #newQueue(path: string): FileQueue {
-    const queue = new FileQueue(path, this.#loop, this.#waiter, () => this.#queues.delete(path));
+    const queue = new FileQueue(path, this.#waiter, () => this.#queues.delete(path));
     this.#queues.set(path, queue);
     return queue;
   }

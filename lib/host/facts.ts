@@ -49,18 +49,12 @@ export function processGauges(): [string, number][] {
   const rows: [string, number][] = [];
   try {
     rows.push(["open_file_descriptor_count", readdirSync("/proc/self/fd").length]);
-    const limit = handleLimit();
-    if (limit !== null) rows.push(["max_file_descriptor_count", limit]);
+    const limit = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1];
+    if (limit !== undefined) rows.push(["max_file_descriptor_count", Number(limit)]);
   } catch {
     return rows; // this system has no /proc, so two gauges are missing
   }
   return rows;
-}
-
-/** How many handles the process may open; null without a limit. Throws if there is no /proc. */
-export function handleLimit(): number | null {
-  const limit = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1];
-  return limit === undefined ? null : Number(limit);
 }
 
 function userName(): string {

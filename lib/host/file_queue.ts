@@ -4,7 +4,7 @@
 // The calls run in the runtime's thread pool, so that a slow device does not block the event loop.
 // There are two exceptions, since a thread needs longer to wake up: a short write that a flush
 // follows, which only goes to the system's cache, and the flush of a few bytes by a server that may
-// wait for it (flush_waiter.ts). The inner loop needs no thread for short writes and flushes.
+// wait for it (flush_waiter.ts).
 
 import * as fs from "node:fs";
 import { dirname } from "node:path";
@@ -12,7 +12,6 @@ import { setImmediate } from "node:timers";
 import { Deque } from "../base/deque.ts";
 import type { Fault } from "../base/errors.ts";
 import type { Done } from "../ports.ts";
-import type { EventLoop } from "./event_loop.ts";
 import type { FlushWaiter } from "./flush_waiter.ts";
 import { closeLater, openLater } from "./handles.ts";
 import { diskFault, systemCode } from "./system_errors.ts";
@@ -24,10 +23,7 @@ import { diskFault, systemCode } from "./system_errors.ts";
 const SHORT_WRITE = 512 << 10;
 
 /** A flush of more bytes goes through the thread pool. */
-const SHORT_FLUSH = 32 << 10;
-
-/** Nobody waits for a flush of more bytes. */
-const WAITED_FLUSH = 4 << 10;
+const SHORT_FLUSH = 4 << 10;
 
 /** Ends a call. `doing` names the step that gave the error, if there is one. */
 type Over = (error: unknown, doing: string) => void;
@@ -39,14 +35,11 @@ type Call =
 
 export class FileQueue {
   readonly #path: string;
-  readonly #loop: EventLoop;
   readonly #waiter: FlushWaiter | null;
   readonly #onUnused: () => void;
   readonly #waiting = new Deque<Call>();
   /** The call that is running. */
   #call: Call | null = null;
-  /** The running call ends in a callback of the runtime. */
-  #needsRuntime = false;
   #handle: number | null = null;
   /** The name of the file is not durable yet. */
   #isNew = false;
@@ -61,9 +54,8 @@ export class FileQueue {
   #fault: Fault | null = null;
 
   /** `onUnused` is called when the queue has no calls, no handle and no fault any more. */
-  constructor(path: string, loop: EventLoop, waiter: FlushWaiter | null, onUnused: () => void) {
+  constructor(path: string, waiter: FlushWaiter | null, onUnused: () => void) {
     this.#path = path;
-    this.#loop = loop;
     this.#waiter = waiter;
     this.#onUnused = onUnused;
   }
@@ -74,11 +66,8 @@ export class FileQueue {
       this.#isDirty = true;
       this.#unflushed += bytes.length;
       const over = this.#over;
-      if (bytes.length <= SHORT_WRITE) {
-        if (done === undefined) return writeNow(handle, bytes, at, over);
-        if (this.#loop.blocksRuntime) return writeNow(handle, bytes, at, this.#overSoon);
-      }
-      writeAll(handle, bytes, 0, at, isChained ? afterSockets(handle, over) : over);
+      if (done === undefined && bytes.length <= SHORT_WRITE) writeNow(handle, bytes, at, over);
+      else writeAll(handle, bytes, 0, at, isChained ? afterSockets(handle, over) : over);
     };
     this.#submit({ use, done });
   }
@@ -104,7 +93,7 @@ export class FileQueue {
         flushFolderLater(dirname(to), this.#over);
       });
     };
-    this.#submit({ use: (handle) => this.#flush(handle, rename), done });
+    this.#submit({ use: (handle) => this.#flush(handle, null, rename), done });
   }
 
   remove(done: Done): void {
@@ -140,12 +129,10 @@ export class FileQueue {
 
   #start(call: Call): void {
     this.#call = call;
-    this.#needsRuntime = true;
     if (this.#fault !== null && call !== this.#release) endSoon(this.#over);
     else if (call.use === null) call.run();
     else if (this.#handle === null) this.#open(call.use);
     else call.use(this.#handle);
-    if (this.#call !== null && this.#needsRuntime) this.#loop.needRuntime();
   }
 
   /** Ends the running call. */
@@ -159,11 +146,6 @@ export class FileQueue {
     this.#isReporting = true;
     call?.done?.(fault);
     this.#isReporting = false;
-  };
-
-  readonly #overSoon: Over = (error, doing) => {
-    this.#needsRuntime = false;
-    this.#loop.soon(() => this.#over(error, doing));
   };
 
   // ---- the file -----------------------------------------------------------------------------------
@@ -193,29 +175,21 @@ export class FileQueue {
   }
 
   readonly #flushAndEnd = (handle: number): void => {
-    const bytes = this.#unflushed;
-    if (!this.#isDirty || this.#isNew || bytes > SHORT_FLUSH) {
-      return this.#flush(handle, this.#over);
-    }
-    this.#isDirty = false;
-    this.#unflushed = 0;
-    this.#needsRuntime = false;
-    this.#loop.expectEvents();
-    if (bytes <= WAITED_FLUSH && this.#waiter?.mayWait()) this.#waiter.flush(handle, this.#flushed);
-    else this.#loop.flush(handle, this.#flushed);
+    const isShort = !this.#isNew && this.#unflushed <= SHORT_FLUSH;
+    this.#flush(handle, isShort ? this.#waiter : null, this.#over);
   };
 
-  readonly #flushed = (error: unknown): void => this.#over(error, "flushing");
-
-  /** Makes the data and the name durable, in the thread pool. */
-  #flush(handle: number, over: Over): void {
+  /** Makes the data and the name durable. Without a `waiter`, a thread always does that. */
+  #flush(handle: number, waiter: FlushWaiter | null, over: Over): void {
     if (!this.#isDirty) return this.#isNew ? this.#flushName(over) : endSoon(over);
     this.#isDirty = false;
     this.#unflushed = 0;
-    fs.fdatasync(handle, (error) => {
+    const flushed = (error: unknown): void => {
       if (error === null && this.#isNew) this.#flushName(over);
       else over(error, "flushing");
-    });
+    };
+    if (waiter?.mayWait() === true) waiter.flush(handle, flushed);
+    else fs.fdatasync(handle, flushed);
   }
 
   #flushName(over: Over): void {

@@ -2,18 +2,12 @@
 // the device is fast enough for that.
 
 import * as fs from "node:fs";
-import type { EventLoop } from "./event_loop.ts";
 import { Patience } from "./patience.ts";
 
 export class FlushWaiter {
-  readonly #loop: EventLoop;
   readonly #patience = new Patience();
   /** A flush that follows at once is not waited for, or a chain of them would block the loop. */
   #hasJustWaited = false;
-
-  constructor(loop: EventLoop) {
-    this.#loop = loop;
-  }
 
   mayWait(): boolean {
     return !this.#hasJustWaited && this.#patience.mayWait(performance.now());
@@ -29,7 +23,7 @@ export class FlushWaiter {
       failure = error;
     }
     this.#patience.waited(begun, performance.now());
-    this.#loop.afterEvent(() => {
+    queueMicrotask(() => {
       this.#hasJustWaited = true;
       done(failure);
       this.#hasJustWaited = false;

@@ -14,7 +14,6 @@ import { addressText } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import type { Fault } from "../base/errors.ts";
 import type { Address, Closable, Http, HttpExchange, HttpOptions } from "../ports.ts";
-import { type EventLoop, RUNTIME_LOOP } from "./event_loop.ts";
 import { LONGEST_BACKLOG } from "./network.ts";
 import type { SocketSecurity } from "./security.ts";
 import { plainHost } from "./socket_link.ts";
@@ -31,11 +30,9 @@ const ONLY_SECURE = { "Strict-Transport-Security": "max-age=86400; includeSubDom
 
 export class HostHttp implements Http {
   readonly #security: SocketSecurity | null;
-  readonly #loop: EventLoop;
 
   /** `security` decides about each connection before it is read from; null: plain HTTP. */
-  constructor(security: SocketSecurity | null = null, loop: EventLoop = RUNTIME_LOOP) {
-    this.#loop = loop;
+  constructor(security: SocketSecurity | null = null) {
     this.#security = security;
   }
 
@@ -46,8 +43,7 @@ export class HostHttp implements Http {
     options: HttpOptions,
   ): Closable {
     const server = createServer({ maxHeaderSize: HEAD_BYTES }, (request, response) => {
-      this.#loop.needRuntime();
-      asked(new NodeExchange(request, response, this.#loop, options.idleMs));
+      asked(new NodeExchange(request, response, options.idleMs));
     });
     server.maxConnections = CONNECTIONS_MAX;
     server.headersTimeout = HEAD_WITHIN;
@@ -56,7 +52,6 @@ export class HostHttp implements Http {
     server.setTimeout(options.idleMs);
     let isClosed = false;
     let isListening = false;
-    let watch: Closable | null = null;
     server.on("error", (error: Error) => {
       if (!isClosed && !isListening) ready(listenFault(error, addressText(at)));
     });
@@ -72,14 +67,11 @@ export class HostHttp implements Http {
       isListening = true;
       const bound = listener.address();
       assert(bound !== null && typeof bound === "object", "a TCP listener has an address");
-      if (isClosed) return;
-      watch = this.#loop.watchListener(listener);
-      ready({ host: at.host, port: bound.port });
+      if (!isClosed) ready({ host: at.host, port: bound.port });
     });
     return {
       close() {
         isClosed = true;
-        watch?.close();
         front?.close();
         server.close();
         server.closeAllConnections();
@@ -140,16 +132,14 @@ class NodeExchange implements HttpExchange {
   onGone: () => void = () => {};
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
-  readonly #loop: EventLoop;
   readonly #idleMs: number;
   /** The exchange has ended; nothing can be answered any more. */
   #isOver = false;
   #isDestroyed = false;
 
-  constructor(request: IncomingMessage, response: ServerResponse, loop: EventLoop, idleMs: number) {
+  constructor(request: IncomingMessage, response: ServerResponse, idleMs: number) {
     this.#request = request;
     this.#response = response;
-    this.#loop = loop;
     this.#idleMs = idleMs;
     const { headers } = request;
     const hasBody = "content-length" in headers || "transfer-encoding" in headers;
@@ -179,7 +169,6 @@ class NodeExchange implements HttpExchange {
     };
     request.on("data", (chunk: Uint8Array) => {
       if (isDone || this.#isDestroyed) return;
-      this.#loop.needRuntime();
       handler.bytes(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength));
     });
     request.on("end", () => {
@@ -204,7 +193,6 @@ class NodeExchange implements HttpExchange {
   }
 
   write(bytes: Uint8Array): boolean {
-    this.#loop.needRuntime();
     return this.#isOver || this.#response.write(bytes);
   }
 

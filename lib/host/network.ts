@@ -9,7 +9,6 @@ import { assert } from "../base/assert.ts";
 import { Fault } from "../base/errors.ts";
 import type { Address, Closable, Link, ListenOptions, Millis, Network } from "../ports.ts";
 import { LONGEST_TIMER } from "./clock.ts";
-import { type EventLoop, RUNTIME_LOOP } from "./event_loop.ts";
 import { Names } from "./names.ts";
 import type { SecuredSocket, SocketSecurity } from "./security.ts";
 import { LINGER, SocketLink } from "./socket_link.ts";
@@ -23,23 +22,14 @@ export const LONGEST_BACKLOG = 0x3fffffff;
 
 const names = new Names();
 
-type NewLink = (secured: SecuredSocket) => Link;
-
 export class HostNetwork implements Network {
   readonly #security: SocketSecurity | null;
-  readonly #loop: EventLoop;
-  readonly #newLink: NewLink;
+  readonly #lingerMs: Millis;
 
   /** `security` decides about each connection before anybody hears of it; null: plain TCP. */
-  constructor(
-    security: SocketSecurity | null = null,
-    lingerMs: Millis = LINGER,
-    loop: EventLoop = RUNTIME_LOOP,
-  ) {
+  constructor(security: SocketSecurity | null = null, lingerMs: Millis = LINGER) {
     this.#security = security;
-    this.#loop = loop;
-    this.#newLink = ({ socket, certificateName }) =>
-      new SocketLink(socket, loop, lingerMs, certificateName);
+    this.#lingerMs = lingerMs;
   }
 
   listen(
@@ -51,16 +41,13 @@ export class HostNetwork implements Network {
     const server = createServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true });
     let isListening = false;
     let isClosed = false;
-    let watch: Closable | null = null;
     server.on("connection", (socket) => {
       if (isClosed) return void socket.destroy();
       if (options.keepAlive) socket.setKeepAlive(true);
-      if (this.#security === null) {
-        return accepted(this.#newLink({ socket, certificateName: null }));
-      }
+      if (this.#security === null) return accepted(new SocketLink(socket, this.#lingerMs));
       this.#security.accept(socket, (secured) => {
         if (isClosed) secured.socket.destroy();
-        else accepted(this.#newLink(secured));
+        else accepted(new SocketLink(secured.socket, this.#lingerMs, secured.certificateName));
       });
     });
     server.on("error", (error) => {
@@ -70,9 +57,7 @@ export class HostNetwork implements Network {
     });
     server.on("listening", () => {
       isListening = true;
-      if (isClosed) return;
-      watch = this.#loop.watchListener(server);
-      ready(boundAddress(server, at));
+      if (!isClosed) ready(boundAddress(server, at));
     });
     const { backlog = 0 } = options;
     server.listen({
@@ -83,15 +68,13 @@ export class HostNetwork implements Network {
     return {
       close() {
         isClosed = true;
-        watch?.close();
         server.close();
       },
     };
   }
 
   dial(to: Address, within: Millis, done: (link: Link | Fault) => void): Closable {
-    const dialing = new Dialing(to, within, this.#security, done, this.#newLink);
-    this.#loop.needRuntime();
+    const dialing = new Dialing(to, within, this.#security, done, this.#lingerMs);
     dialing.start();
     return dialing;
   }
@@ -129,7 +112,7 @@ function boundAddress(server: Server, asked: Address): Address {
  */
 class Dialing implements Closable {
   readonly #to: Address;
-  readonly #newLink: NewLink;
+  readonly #lingerMs: Millis;
   readonly #deadline: Millis;
   readonly #security: SocketSecurity | null;
   readonly #done: (link: Link | Fault) => void;
@@ -143,10 +126,10 @@ class Dialing implements Closable {
     within: Millis,
     security: SocketSecurity | null,
     done: (link: Link | Fault) => void,
-    newLink: NewLink,
+    lingerMs: Millis,
   ) {
     this.#security = security;
-    this.#newLink = newLink;
+    this.#lingerMs = lingerMs;
     this.#to = to;
     this.#done = done;
     this.#deadline = Date.now() + within;
@@ -212,9 +195,9 @@ class Dialing implements Closable {
     socket.connect({ host: address, port: this.#to.port });
   }
 
-  #connected(secured: SecuredSocket): void {
+  #connected({ socket, certificateName }: SecuredSocket): void {
     this.#socket = null;
-    this.#finish(this.#newLink(secured));
+    this.#finish(new SocketLink(socket, this.#lingerMs, certificateName));
   }
 
   #timeout(): Fault {

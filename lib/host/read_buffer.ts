@@ -8,8 +8,8 @@
 import { Socket } from "node:net";
 import { copyRange, SHORT_COPY } from "../base/copy.ts";
 
-export const readBuffer: Uint8Array = new Uint8Array(1 << 16);
-const readView = new DataView(readBuffer.buffer);
+const shared = new Uint8Array(1 << 16);
+const sharedView = new DataView(shared.buffer);
 
 /**
  * Short chunks are copied into blocks, as in codec/blocks.ts, which this folder may not import. The
@@ -30,7 +30,7 @@ let fields: Fields | null | undefined;
 
 /** Finds the fields by their values in a socket that has the option. */
 function findFields(): Fields | null {
-  const onread = { buffer: readBuffer, callback: () => true };
+  const onread = { buffer: shared, callback: () => true };
   const probe = new Socket({ onread } as ConstructorParameters<typeof Socket>[0]);
   const fieldOf = (value: unknown): symbol | undefined =>
     Object.getOwnPropertySymbols(probe).find((key) => Reflect.get(probe, key) === value);
@@ -46,22 +46,17 @@ export function shareReadBuffer(socket: Socket): boolean {
   if (fields === undefined) fields = findFields();
   if (fields === null || !isPlain(socket)) return false;
   try {
-    Reflect.get(socket, "_handle").useUserBuffer(readBuffer);
+    Reflect.get(socket, "_handle").useUserBuffer(shared);
   } catch {
     return false; // the socket is closed, or Deno is older than 2.8
   }
-  Reflect.set(socket, fields.buffer, readBuffer);
+  Reflect.set(socket, fields.buffer, shared);
   Reflect.set(socket, fields.callback, pushCopy);
   return true;
 }
 
-/** If so, the runtime passes each chunk on as soon as it has read it. */
-export const usesReadBuffer = (socket: Socket): boolean =>
-  fields ? Reflect.get(socket, fields.buffer) === readBuffer : false;
-
-/** Passes the first bytes of the buffer to the socket. False: the socket wants no more now. */
-export function pushCopy(this: Socket, length: number): boolean {
-  return this.push(length > SHORT_COPY ? readBuffer.slice(0, length) : copyToBlock(length));
+function pushCopy(this: Socket, length: number): boolean {
+  return this.push(length > SHORT_COPY ? shared.slice(0, length) : copyToBlock(length));
 }
 
 function copyToBlock(length: number): Uint8Array {
@@ -70,7 +65,7 @@ function copyToBlock(length: number): Uint8Array {
     blockView = new DataView(block);
     filled = 0;
   }
-  copyRange(readView, 0, length, blockView, filled);
+  copyRange(sharedView, 0, length, blockView, filled);
   const chunk = new Uint8Array(block, filled, length);
   filled += length;
   return chunk;

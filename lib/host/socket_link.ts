@@ -7,8 +7,7 @@ import { addressText } from "../base/address.ts";
 import { Deque } from "../base/deque.ts";
 import type { Fault } from "../base/errors.ts";
 import type { Address, Link, LinkHandler, Millis } from "../ports.ts";
-import type { EventLoop, SharedSocket } from "./event_loop.ts";
-import { isPlain, shareReadBuffer } from "./read_buffer.ts";
+import { isPlain } from "./read_buffer.ts";
 import { mayWritePast, offChunk, onChunk, writePast } from "./socket_shortcuts.ts";
 import { linkFault } from "./system_errors.ts";
 
@@ -28,8 +27,6 @@ export class SocketLink implements Link {
   readonly certificateName?: string;
   readonly releasesBytes: boolean;
   readonly #socket: Socket;
-  readonly #loop: EventLoop;
-  readonly #shared: SharedSocket | null;
   readonly #lingerMs: Millis;
   #handler: LinkHandler | null = null;
   #fault: Fault | null = null;
@@ -49,22 +46,15 @@ export class SocketLink implements Link {
   #linger: ReturnType<typeof setTimeout> | null = null;
 
   /** `socket` is connected and paused. */
-  constructor(socket: Socket, loop: EventLoop, lingerMs: Millis, certificateName: string | null) {
+  constructor(socket: Socket, lingerMs: Millis, certificateName: string | null = null) {
     if (certificateName !== null) this.certificateName = certificateName;
     this.releasesBytes = isPlain(socket);
     this.#socket = socket;
-    this.#loop = loop;
     this.#lingerMs = lingerMs;
     socket.setNoDelay(true);
     this.remote = { host: plainHost(socket.remoteAddress), port: socket.remotePort ?? 0 };
     this.local = { host: plainHost(socket.localAddress), port: socket.localPort ?? 0 };
-    shareReadBuffer(socket);
-    this.#shared = loop.share(socket);
-    loop.needRuntime(); // more connections may follow
-    onChunk(socket, (chunk) => {
-      this.#shared?.heard();
-      this.#handler?.bytes(chunk);
-    });
+    onChunk(socket, (chunk) => this.#handler?.bytes(chunk));
     socket.on("drain", () => this.#tellDrained());
     socket.on("end", () => {
       if (this.#hasEnded || this.#isOver) return;
@@ -75,7 +65,6 @@ export class SocketLink implements Link {
       this.#fault ??= linkFault(error, "the link", addressText(this.remote));
     });
     socket.on("close", () => {
-      this.#shared?.close();
       this.#closed();
       // Deno 2.7 and 2.8 never free a socket; without listeners it keeps nothing else alive.
       socket.removeAllListeners();
@@ -108,14 +97,11 @@ export class SocketLink implements Link {
       this.#restBytes += bytes.length;
       this.#writeRest();
     } else if (bytes.length > 0 && this.#pieces === 0 && mayWritePast(this.#socket)) {
-      const sent = this.#shared?.send(bytes) ?? 0;
-      if (sent === bytes.length || this.#socket.destroyed) return true;
-      this.#pastBytes = bytes.length - sent;
-      writePast(this.#socket, sent === 0 ? bytes : bytes.subarray(sent), this.#wrotePast);
+      this.#pastBytes = bytes.length;
+      writePast(this.#socket, bytes, this.#wrotePast);
     } else {
       this.#socket.write(bytes);
     }
-    this.#loop.needRuntime();
     if (this.queued <= QUEUE_BYTES) return true;
     this.#isWaitingForDrain = true;
     return false;
@@ -152,7 +138,6 @@ export class SocketLink implements Link {
   };
 
   #writeOn(): void {
-    this.#loop.needRuntime();
     if (this.#isOver || this.#socket.destroyed || this.#pieces > 0) return;
     this.#writeRest();
     if (this.#hasEnded && this.#restBytes === 0) this.#socket.end();
@@ -170,7 +155,6 @@ export class SocketLink implements Link {
   hold(on: boolean): void {
     this.#isHeld = on;
     if (this.#handler === null || this.#socket.destroyed) return;
-    this.#loop.needRuntime();
     if (on) this.#socket.pause();
     else this.#socket.resume();
   }
@@ -178,7 +162,6 @@ export class SocketLink implements Link {
   end(): void {
     if (this.#hasEnded || this.#isOver) return;
     this.#hasEnded = true;
-    this.#loop.needRuntime();
     this.#isWaitingForDrain = false;
     const { queued } = this;
     this.#linger = setTimeout(() => this.#lingered(queued), this.#lingerMs);
@@ -201,7 +184,6 @@ export class SocketLink implements Link {
 
   destroy(): void {
     this.#isOver = true;
-    this.#shared?.close();
     this.#socket.destroy();
     if (this.#linger !== null) clearTimeout(this.#linger);
   }

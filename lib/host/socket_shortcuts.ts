@@ -3,7 +3,7 @@
 // the interface between a stream and its implementation, which is the same on every runtime.
 
 import type { Socket } from "node:net";
-import { isPlain } from "./read_buffer.ts";
+import { isPlain, shareReadBuffer } from "./read_buffer.ts";
 
 /** Like a listener of `data`. Chunks are plain Uint8Arrays, because a Buffer's slice() is a view. */
 export function onChunk(socket: Socket, got: (chunk: Uint8Array) => void): void {
@@ -16,6 +16,7 @@ export function onChunk(socket: Socket, got: (chunk: Uint8Array) => void): void 
     got(plain(chunk));
     return true;
   };
+  shareReadBuffer(socket);
 }
 
 const plain = (chunk: Uint8Array): Uint8Array =>

@@ -3,13 +3,11 @@
 import type { Config } from "../config/config.ts";
 import { HostClock } from "../host/clock.ts";
 import { HostDisk } from "../host/disk.ts";
-import { type EventLoop, RUNTIME_LOOP } from "../host/event_loop.ts";
 import { environment, fileTime, processFamilies, processGauges } from "../host/facts.ts";
 import { lockFolder } from "../host/folder_lock.ts";
 import { HostHttp } from "../host/http.ts";
 import { HostNetwork } from "../host/network.ts";
 import { HostRandom } from "../host/random.ts";
-import { LINGER } from "../host/socket_link.ts";
 import type { TlsCounts } from "../peer/operators/operator.ts";
 import type { PeerPorts } from "../peer/peer.ts";
 import type { Trace } from "../ports.ts";
@@ -18,11 +16,7 @@ import { kerberosOf } from "./kerberos.ts";
 import { serverSecurity } from "./tls_settings.ts";
 
 /** Every server needs its own ports. Throws Fault "CONFIG" when TLS cannot be set up. */
-export function hostPorts(
-  config: Config,
-  note: Trace["note"],
-  loop: EventLoop = RUNTIME_LOOP,
-): PeerPorts {
+export function hostPorts(config: Config, note: Trace["note"]): PeerPorts {
   const { members, clients, secureClients, admin, metrics } = serverSecurity(config, note);
   const clientTls = [clients, secureClients].map((security) => security?.counts);
   const sum = (what: "handshakes" | "failed" | "exceeded"): number =>
@@ -34,14 +28,14 @@ export function hostPorts(
     plainAdmin: admin?.counts.plain ?? 0,
   });
   return {
-    newClock: () => new HostClock(loop),
-    network: new HostNetwork(members, LINGER, loop),
-    clientNetwork: new HostNetwork(clients, LINGER, loop),
-    secureNetwork: new HostNetwork(secureClients, LINGER, loop),
-    disk: new HostDisk({ mayWait: config.mode === "standalone", loop }),
+    newClock: () => new HostClock(),
+    network: new HostNetwork(members),
+    clientNetwork: new HostNetwork(clients),
+    secureNetwork: new HostNetwork(secureClients),
+    disk: new HostDisk({ mayWait: config.mode === "standalone" }),
     lockFolder,
-    http: new HostHttp(metrics, loop),
-    adminHttp: new HostHttp(admin, loop),
+    http: new HostHttp(metrics),
+    adminHttp: new HostHttp(admin),
     random: new HostRandom(),
     facts: { environment, gauges: processGauges, processFamilies, fileTime, tlsCounts },
     note,

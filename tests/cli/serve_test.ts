@@ -10,7 +10,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { ZkError } from "../../lib/client/client.ts";
-import { openInnerLoop } from "../../lib/host/inner_loop/open.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore } from "../support/pki/key_stores.ts";
 import { until } from "../support/until.ts";
@@ -64,13 +63,8 @@ describe("a server whose log cannot be written", () => {
 });
 
 describe("the event loop of a server", () => {
-  const loop = openInnerLoop();
-  const ways = [
-    [[], typeof loop === "string" ? `off: ${loop}` : "on"],
-    [["--no-inner-loop"], "off: --no-inner-loop was given"],
-  ];
-  for (const [args, state] of ways) {
-    it(`lets a signal end a stream of writes, and logs that the inner loop is ${state}`, async () => {
+  for (const args of [[], ["--no-inner-loop"]]) {
+    it(`lets a signal end a stream of writes, with ${args[0] ?? "no option"}`, async () => {
       await inPlace({}, async (place) => {
         const server = place.start({ args });
         await server.waitServing();
@@ -83,7 +77,6 @@ describe("the event loop of a server", () => {
           }
         }, ZkError);
         assert.deepEqual(await server.exited, { code: 143, signal: null });
-        assert.ok(server.log().includes(`the inner loop is ${state}\n`), server.log());
       });
     });
   }

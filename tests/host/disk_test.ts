@@ -1,8 +1,9 @@
 // The disk contract, for real files and for the in-memory disk that the tests of the store use.
 
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
@@ -11,7 +12,7 @@ import { describe, it } from "node:test";
 import { blockSizeByDf, HostDisk } from "../../lib/host/disk.ts";
 import { diskContract } from "../support/contracts/disk.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
-import { mountProblem, onSmallDisk } from "../support/servers/small_disk.ts";
+import { mountProblem, onDiskImage, onSmallDisk } from "../support/servers/small_disk.ts";
 import { until } from "../support/until.ts";
 
 for (const mayWait of [false, true]) {
@@ -120,3 +121,53 @@ describe("host disk", () => {
     rmSync(dir, { recursive: true });
   });
 });
+
+function newFolder(t) {
+  const dir = mkdtempSync(join(tmpdir(), "zkpeer-disk-"));
+  t.after(() => rmSync(dir, { recursive: true }));
+  return dir;
+}
+
+const flush = (disk, path) => new Promise((done) => disk.flush(path, done));
+
+for (const mayWait of [false, true]) {
+  describe(`a flush of the host disk, with mayWait ${mayWait}`, () => {
+    it("reports each result, errors too", async (t) => {
+      const disk = new HostDisk({ mayWait });
+      const [good, bad] = [join(newFolder(t), "file"), "/dev/null"];
+      const codes = [];
+      for (const path of [good, bad, bad, good, good, bad]) {
+        disk.write(path, 0, Uint8Array.of(1));
+        codes.push((await flush(disk, path))?.cause.code ?? null);
+      }
+      for (const path of [good, bad]) disk.release(path);
+      assert.deepEqual(codes, [null, "EINVAL", "EINVAL", null, null, "EINVAL"]);
+    });
+
+    it("ends while another file is flushed too", async (t) => {
+      const disk = new HostDisk({ mayWait });
+      const paths = [join(newFolder(t), "a"), join(newFolder(t), "b")];
+      for (let round = 0; round < 5; round++) {
+        for (const path of paths) disk.write(path, round * 100_000, new Uint8Array(100_000));
+        assert.deepEqual(await Promise.all(paths.map((path) => flush(disk, path))), [null, null]);
+      }
+      for (const path of paths) disk.release(path);
+    });
+
+    it("has put the bytes on the device when it is done", { skip: mountProblem() }, async (t) => {
+      const disk = new HostDisk({ mayWait });
+      const [folder, image] = [newFolder(t), join(newFolder(t), "image")];
+      const path = join(folder, "log");
+      const txn = Buffer.from("an acknowledged write");
+      const isOnDevice = () => readFileSync(image).includes(txn);
+      await onDiskImage(folder, image, async () => {
+        await flush(disk, path); // creates the file
+        disk.write(path, 0, txn);
+        const before = isOnDevice();
+        const seen = { before, fault: await flush(disk, path), after: isOnDevice() };
+        disk.release(path);
+        assert.deepEqual(seen, { before: false, fault: null, after: true });
+      });
+    });
+  });
+}

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
+import { spawn } from "node:child_process";
 import { connect } from "node:net";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
@@ -30,6 +31,29 @@ describe("an address that this machine does not have", () => {
     it(`is reported as such ${way}`, async () => {
       const fault = await new Promise(listen);
       assert.match(fault.message, /this machine does not have the address/);
+    });
+  }
+});
+
+describe("a link whose other side exits", () => {
+  for (const [how, unread, code] of [["an end", 0], ["a reset", 1, "ECONNRESET"]]) {
+    it(`reports ${how}`, async (t) => {
+      const closed = [];
+      const accepted = (link) =>
+        link.attach({
+          bytes: () => link.write(new Uint8Array(1 + unread).fill(65)),
+          drained() {},
+          closed: (fault) => closed.push(fault?.cause.code),
+        });
+      const { host, port } = await new Promise((done) => {
+        const listener = new HostNetwork().listen({ host: "127.0.0.1", port: 0 }, accepted, done);
+        t.after(() => listener.close());
+      });
+      // It sends a byte, reads one and exits. If one is unread, the system resets the connection.
+      const script = `{ echo >&0; read -n 1; } <> /dev/tcp/${host}/${port}`;
+      const far = spawn("bash", ["-c", script], { stdio: "ignore" });
+      await until(() => closed.length > 0 && far.exitCode !== null);
+      assert.deepEqual(closed, [code]);
     });
   }
 });

@@ -51,7 +51,7 @@ const OPTIONS = [
     help: "error, warn, info (default) or debug; per area: info,zab=debug,client=warn",
   },
   { name: "log-format", value: "FORMAT", help: "text (default) or json" },
-  { name: "no-inner-loop", help: "use only the runtime's event loop; single writes get slower" },
+  { name: "no-inner-loop", help: "has no effect; accepted for older start scripts" },
 ] as const satisfies readonly OptionRow[];
 
 export const SERVE: CommandSpec<typeof OPTIONS> = {
@@ -87,7 +87,6 @@ export interface ServeOrder {
   readonly warnings: readonly Complaint[];
   readonly levels: LogLevels;
   readonly format: LogFormat;
-  readonly wantsInnerLoop: boolean;
   readonly isCheck: boolean;
   readonly isAll: boolean;
   readonly isJson: boolean;
@@ -148,7 +147,6 @@ export function readServe(args: readonly string[], io: CliIo): ServeOrder | numb
     warnings: [...result.warnings, ...ofStart.filter(({ key }) => isCheck || key !== null)],
     levels,
     format,
-    wantsInnerLoop: !options["no-inner-loop"],
     isCheck,
     isAll: options.all,
     isJson: options.json,

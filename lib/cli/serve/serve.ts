@@ -3,9 +3,7 @@
 
 import type { Fault } from "../../base/errors.ts";
 import { releaseMemory, tuneEngine } from "../../host/engine.ts";
-import { type EventLoop, RUNTIME_LOOP } from "../../host/event_loop.ts";
 import { lockedBy } from "../../host/folder_lock.ts";
-import { openInnerLoop } from "../../host/inner_loop/open.ts";
 import { probePort } from "../../host/network.ts";
 import {
   type EndingSignal,
@@ -27,8 +25,7 @@ import { hostPorts } from "../../wiring/host_ports.ts";
 import type { CliIo } from "../frame/io.ts";
 import { Log } from "../frame/log.ts";
 import { runtimeLeak } from "./runtime.ts";
-import { readServe, SERVE_HELP, type ServeOrder } from "./options.ts";
-import { clientsUseTls, membersUseTls } from "../../wiring/tls_settings.ts";
+import { readServe, SERVE_HELP } from "./options.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../../base/version.ts";
 
 export const help = SERVE_HELP;
@@ -92,7 +89,7 @@ export async function run(args: string[], io: CliIo): Promise<number> {
     const begin = (): void => {
       if (isOver) return;
       try {
-        peer = new Peer(config, hostPorts(config, note, eventLoop(order, note)), { failed });
+        peer = new Peer(config, hostPorts(config, note), { failed });
         peer.start();
         if ((peer.tree?.nodeCount ?? 0) >= LARGE_TREE) releaseMemory();
       } catch (error) {
@@ -108,20 +105,6 @@ export async function run(args: string[], io: CliIo): Promise<number> {
       });
     }
   });
-}
-
-/** Chooses the event loop, and logs the choice. */
-function eventLoop({ config, wantsInnerLoop }: ServeOrder, note: Trace["note"]): EventLoop {
-  const off = (reason: string): EventLoop => {
-    note("info", "serve", `the inner loop is off: ${reason}`);
-    return RUNTIME_LOOP;
-  };
-  if (!wantsInnerLoop) return off("--no-inner-loop was given");
-  if (membersUseTls(config) || clientsUseTls(config)) return off("it cannot read TLS");
-  const loop = openInnerLoop();
-  if (typeof loop === "string") return off(loop);
-  note("info", "serve", "the inner loop is on");
-  return loop;
 }
 
 /**

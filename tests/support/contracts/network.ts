@@ -172,6 +172,14 @@ const laws: Record<string, (harness: Harness) => void | Promise<void>> = {
     far.link.write(bytes(1)); // goes nowhere, and must not fail
     near.link.write(bytes(1));
   },
+  "a destroyed link sends nothing more": async (harness) => {
+    const [near, far] = await harness.pair();
+    near.link.destroy();
+    near.link.write(bytes(1));
+    await harness.under.until(() => far.closed.length > 0);
+    assert.deepEqual(far.received, []);
+  },
+
   "a held link slows down the other side until it is released": async (harness) => {
     const [near, far] = await harness.pair();
     far.link.hold(true);
