@@ -7,8 +7,7 @@ import { addressText } from "../base/address.ts";
 import { Deque } from "../base/deque.ts";
 import type { Fault } from "../base/errors.ts";
 import type { Address, Link, LinkHandler, Millis } from "../ports.ts";
-import { isPlain } from "./read_buffer.ts";
-import { mayWritePast, offChunk, onChunk, writePast } from "./socket_shortcuts.ts";
+import { isPlain, mayWritePast, offChunk, onChunk, writePast } from "./socket_shortcuts.ts";
 import { linkFault } from "./system_errors.ts";
 
 /** `write` returns false when more bytes than this wait to be sent. */

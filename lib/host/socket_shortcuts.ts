@@ -3,7 +3,9 @@
 // the interface between a stream and its implementation, which is the same on every runtime.
 
 import type { Socket } from "node:net";
-import { isPlain, shareReadBuffer } from "./read_buffer.ts";
+
+/** False for a socket of TLS. */
+export const isPlain = (socket: Socket): boolean => !("encrypted" in socket);
 
 /** Like a listener of `data`. Chunks are plain Uint8Arrays, because a Buffer's slice() is a view. */
 export function onChunk(socket: Socket, got: (chunk: Uint8Array) => void): void {
@@ -16,7 +18,6 @@ export function onChunk(socket: Socket, got: (chunk: Uint8Array) => void): void 
     got(plain(chunk));
     return true;
   };
-  shareReadBuffer(socket);
 }
 
 const plain = (chunk: Uint8Array): Uint8Array =>

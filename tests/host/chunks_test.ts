@@ -1,17 +1,15 @@
-// All plain sockets read into one buffer. No link may see the bytes of another, or lose its own.
+// A runtime may read all sockets into one buffer. No link may see the bytes of another, or lose
+// its own.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { once } from "node:events";
-import { connect, createServer, Socket } from "node:net";
-import process from "node:process";
+import { connect } from "node:net";
 import { describe, it } from "node:test";
 import { HostNetwork } from "../../lib/host/network.ts";
-import { shareReadBuffer } from "../../lib/host/read_buffer.ts";
 import { until } from "../support/until.ts";
 
 const HOST = "127.0.0.1";
-/** Short chunks that fill several blocks, and sizes around the limits of a copy and of the buffer. */
+/** Many short chunks, and sizes around those of a runtime's buffers. */
 const SIZES = [...Array(20).fill(201), 1, 255, 256, 257, 4097, 65_535, 65_536, 65_537, 300_000];
 
 /** Links whose handlers keep every chunk, and the sockets at their other ends. */
@@ -43,23 +41,7 @@ async function pairs(t, count) {
 
 const pattern = (size, seed) => new Uint8Array(size).map((_, i) => (i % 251) + seed);
 
-describe("the buffer that sockets share", () => {
-  it("is used on Node, and on Deno from 2.8 on", async () => {
-    const server = createServer({ pauseOnConnect: true }).listen(0, HOST);
-    await once(server, "listening");
-    const client = connect(server.address().port, HOST).on("error", () => {});
-    const [socket] = await once(server, "connection");
-    const isShared = shareReadBuffer(socket);
-    socket.destroy();
-    client.destroy();
-    server.close();
-    assert.equal(isShared, !/^2\.[0-7]\./.test(process.versions.deno ?? ""));
-  });
-
-  it("is not used for a socket without a connection", () => {
-    assert.equal(shareReadBuffer(new Socket()), false);
-  });
-
+describe("reading from sockets", () => {
   it("never changes a chunk that a handler has kept", async (t) => {
     const ends = await pairs(t, 3);
     const sent = ends.map(() => []);
