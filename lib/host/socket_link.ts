@@ -7,7 +7,6 @@ import { addressText } from "../base/address.ts";
 import { Deque } from "../base/deque.ts";
 import type { Fault } from "../base/errors.ts";
 import type { Address, Link, LinkHandler, Millis } from "../ports.ts";
-import { isPlain, mayWritePast, offChunk, onChunk, writePast } from "./socket_shortcuts.ts";
 import { linkFault } from "./system_errors.ts";
 
 /** `write` returns false when more bytes than this wait to be sent. */
@@ -35,8 +34,6 @@ export class SocketLink implements Link {
   #restBytes = 0;
   /** How many pieces the runtime has not written yet. */
   #pieces = 0;
-  /** Bytes of an unfinished write past the stream. Later ones wait in `#rest`. */
-  #pastBytes = 0;
   #isHeld = false;
   #isWaitingForDrain = false;
   #hasEnded = false;
@@ -47,13 +44,16 @@ export class SocketLink implements Link {
   /** `socket` is connected and paused. */
   constructor(socket: Socket, lingerMs: Millis, certificateName: string | null = null) {
     if (certificateName !== null) this.certificateName = certificateName;
-    this.releasesBytes = isPlain(socket);
+    this.releasesBytes = !("encrypted" in socket);
     this.#socket = socket;
     this.#lingerMs = lingerMs;
     socket.setNoDelay(true);
     this.remote = { host: plainHost(socket.remoteAddress), port: socket.remotePort ?? 0 };
     this.local = { host: plainHost(socket.localAddress), port: socket.localPort ?? 0 };
-    onChunk(socket, (chunk) => this.#handler?.bytes(chunk));
+    socket.on("data", (chunk: Uint8Array) => {
+      // A Uint8Array, because slice() of the runtime's Buffer does not copy.
+      this.#handler?.bytes(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength));
+    });
     socket.on("drain", () => this.#tellDrained());
     socket.on("end", () => {
       if (this.#hasEnded || this.#isOver) return;
@@ -67,18 +67,12 @@ export class SocketLink implements Link {
       this.#closed();
       // Deno 2.7 and 2.8 never free a socket; without listeners it keeps nothing else alive.
       socket.removeAllListeners();
-      offChunk(socket);
       socket.on("error", ignoreError);
     });
   }
 
   get queued(): number {
-    return this.#socket.writableLength + this.#ownBytes;
-  }
-
-  /** Unsent bytes that the stream does not know of. */
-  get #ownBytes(): number {
-    return this.#pastBytes + this.#restBytes;
+    return this.#socket.writableLength + this.#restBytes;
   }
 
   attach(handler: LinkHandler): void {
@@ -91,13 +85,10 @@ export class SocketLink implements Link {
 
   write(bytes: Uint8Array): boolean {
     if (this.#hasEnded || this.#isOver || this.#socket.destroyed) return true; // the link is closed
-    if (bytes.length > PIECE_BYTES || this.#ownBytes > 0) {
+    if (bytes.length > PIECE_BYTES || this.#restBytes > 0) {
       (this.#rest ??= new Deque()).push(bytes);
       this.#restBytes += bytes.length;
       this.#writeRest();
-    } else if (bytes.length > 0 && this.#pieces === 0 && mayWritePast(this.#socket)) {
-      this.#pastBytes = bytes.length;
-      writePast(this.#socket, bytes, this.#wrotePast);
     } else {
       this.#socket.write(bytes);
     }
@@ -109,7 +100,6 @@ export class SocketLink implements Link {
   /** Writes one piece after another while each is accepted at once; `#wrote` continues later. */
   #writeRest(): void {
     const socket = this.#socket;
-    if (this.#pastBytes > 0) return;
     while (this.#pieces === 0 || socket.writableLength === 0) {
       const first = this.#rest?.first();
       if (first === undefined) return;
@@ -127,21 +117,11 @@ export class SocketLink implements Link {
 
   readonly #wrote = (): void => {
     this.#pieces -= 1;
-    this.#writeOn();
-  };
-
-  readonly #wrotePast = (error?: Error | null): void => {
-    this.#pastBytes = 0;
-    if (error !== undefined && error !== null) this.#socket.destroy(error);
-    else if (this.#restBytes > 0 || this.#hasEnded) this.#writeOn();
-  };
-
-  #writeOn(): void {
     if (this.#isOver || this.#socket.destroyed || this.#pieces > 0) return;
     this.#writeRest();
     if (this.#hasEnded && this.#restBytes === 0) this.#socket.end();
     this.#tellDrained();
-  }
+  };
 
   #tellDrained(): void {
     if (!this.#isWaitingForDrain || this.#restBytes > 0) return;
@@ -164,7 +144,7 @@ export class SocketLink implements Link {
     this.#isWaitingForDrain = false;
     const { queued } = this;
     this.#linger = setTimeout(() => this.#lingered(queued), this.#lingerMs);
-    if (this.#ownBytes === 0) this.#socket.end();
+    if (this.#restBytes === 0) this.#socket.end();
     // A close of the other side is only noticed by reading. So a handler that holds back learns of
     // it later.
     if (this.#isHeld || this.#handler === null) {
