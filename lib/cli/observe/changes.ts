@@ -3,9 +3,9 @@
 import process from "node:process";
 import { clearTimeout, setTimeout } from "node:timers";
 import { hex, type Zxid } from "../../base/ids.ts";
-import { Changes } from "../../observe/changes.ts";
-import { keptLog } from "../../observe/kept_log.ts";
-import { askMissed, whyMissing } from "../../observe/missed.ts";
+import { Changes } from "../../feed/finality.ts";
+import { keptLog } from "../../feed/kept_log.ts";
+import { askMissed, whyMissing } from "../../feed/missed.ts";
 import type { Peer } from "../../peer/peer.ts";
 import { learnerRoleOptions } from "../../peer/settings.ts";
 import type { Closable } from "../../ports.ts";

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Changes } from "../../lib/observe/changes.ts";
+import { Changes } from "../../lib/feed/finality.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { makeTxn } from "../../lib/txn/txn.ts";
 
