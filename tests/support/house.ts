@@ -39,16 +39,17 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   auth: [...RECORDS, "ports"],
   tree: [...RECORDS, "ports"],
   store: [...RECORDS, "ports", "tree"],
-  backup: [...RECORDS, "ports", "tree", "store"],
+  feed: [...ALL_BELOW_HOST, "ports"],
+  backup: [...RECORDS, "ports", "tree", "store", "feed"],
   zab: WIRE,
   server: WIRE,
   admin: WIRE,
   peer: [...WIRE, "config", "store", "zab", "server", "admin"],
   client: [...WIRE, "store", "zab", "server", "admin"],
   capture: [...WIRE, "store", "zab", "server", "admin"],
-  observe: [...ALL_BELOW_HOST, "ports"],
+  observe: [...ALL_BELOW_HOST, "ports", "feed"],
   host: ["base", "ports", "tls"],
-  sim: [...ALL_BELOW_HOST, "ports"],
+  sim: [...ALL_BELOW_HOST, "ports", "feed", "backup"],
   testbed: [...ALL_BELOW_HOST, "ports", "host"],
   std: [],
   wiring: ["*"],
@@ -61,8 +62,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 const PORT_FACTS = new Set(["Instant", "Millis", "Address", "Trace", "Random"]);
 
 /** Files of layers 4 and 5 that connect ports with machines. */
-const DRIVERS =
-  /^lib\/(peer\/(?!settings)[\w/]+|client\/(client|session_link)|observe\/(missed|kept_log))\.ts$/;
+const DRIVERS = /^lib\/(peer\/(?!settings)[\w/]+|client\/(client|session_link))\.ts$/;
 
 /** Packages, and the places that may use them. */
 const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] = [

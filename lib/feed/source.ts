@@ -1,0 +1,17 @@
+// What the feed needs from the observer that supplies it.
+
+import type { Epoch, Zxid } from "../base/ids.ts";
+import type { Closable } from "../ports.ts";
+import type { Tree } from "../tree/tree.ts";
+import type { Missed } from "./missed.ts";
+
+export interface Source {
+  /** The observer's tree. A transaction is applied to it before the feed hears of it. */
+  readonly tree: Tree | null;
+  /** The epoch of the leader that the observer has joined. */
+  readonly epoch: Epoch | null;
+  /** Asks the leader once. `done` is never called from within this call. */
+  askMissed(after: Zxid, done: (missed: Missed) => void): Closable;
+  /** Leaves the leader, and asks for its whole tree at the next join. */
+  askSnapshot(why: string): void;
+}
