@@ -10,12 +10,16 @@ const SUSPECT = /passw|secret|token|credential|digest$/i;
 /** Whether the value of a key must be hidden. */
 export const isSecret = (key: string): boolean => keyNamed(key)?.secret ?? SUSPECT.test(key);
 
+/** The settings of a file. Comments lose their text, because people keep old passwords in them. */
 export function withoutSecrets(text: string): string {
   const pieces = text.split(/(\r\n|\r|\n)/); // lines, each followed by what ends it
+  // The number of lines must not change, because messages refer to them.
+  const shown = pieces.map((piece) => piece.replace(/^([ \t\f]*[#!]).*/s, "$1"));
   for (const { key, line, lastLine } of parseProperties(text)) {
-    if (!isSecret(key)) continue;
-    // The number of lines must not change, because messages refer to them.
-    for (let at = line; at <= lastLine; at++) pieces[2 * at - 2] = at === line ? `${key}=***` : "";
+    for (let at = line; at <= lastLine; at++) {
+      const hidden = at === line ? `${key}=***` : "";
+      shown[2 * at - 2] = isSecret(key) ? hidden : pieces[2 * at - 2];
+    }
   }
-  return pieces.join("");
+  return shown.join("");
 }

@@ -553,6 +553,11 @@ describe("the configuration on a page", () => {
 
   it("has no secrets with other line endings", () => {
     const text = "# one\rssl.keyStore.password=hunter2\r\ntickTime=2000\r";
-    assert.equal(withoutSecrets(text), "# one\rssl.keyStore.password=***\r\ntickTime=2000\r");
+    assert.equal(withoutSecrets(text), "#\rssl.keyStore.password=***\r\ntickTime=2000\r");
+  });
+
+  it("has no secrets in comments", () => {
+    const text = "#ssl.keyStore.password=hunter2\n  ! it was hunter1\na=b\\\n#c\n";
+    assert.equal(withoutSecrets(text), "#\n  !\na=b\\\n#c\n");
   });
 });
