@@ -63,6 +63,7 @@ export type {
   Story,
 } from "./lib/capture/message.ts";
 export { jsonOf, spansOf } from "./lib/capture/output/fields.ts";
+export { hideSecrets } from "./lib/capture/output/secrets.ts";
 export { toJsonl } from "./lib/capture/output/json.ts";
 export { toText } from "./lib/capture/output/text.ts";
 export { Filter } from "./lib/capture/output/filter.ts";

@@ -1,0 +1,75 @@
+// Secrets in captures are hidden in whole and in cut messages, and nothing else changes.
+
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { describe, it } from "node:test";
+import { spansOf } from "../../lib/capture/output/fields.ts";
+import { hideSecrets } from "../../lib/capture/output/secrets.ts";
+import { OpCode } from "../../lib/txn/opcodes.ts";
+import { captureBytes } from "../support/captures/recorded.ts";
+import { b32, Conversation, pcapFile, put } from "./capture_build.ts";
+import { decodeAll } from "./capture_damage.ts";
+
+/** No other byte of these messages is a tilde. */
+const SECRET = "~".repeat(16);
+const sized = (...parts) => put(b32(put(...parts).length), ...parts);
+const text = (value: string) => sized(Buffer.from(value));
+const long = (value: number) => put(b32(0), b32(value));
+const latin1 = (bytes: Uint8Array) => Buffer.from(bytes).toString("latin1");
+const acl = (scheme: string) => put(b32(1), b32(31), text(scheme), text(`ann:${SECRET}`));
+
+const connect = sized(b32(0), long(1), b32(9000), long(7), text(SECRET), [0]);
+const client = new Conversation(["10.0.0.1", 9], ["10.0.0.2", 2181]).open()
+  .send(0, connect)
+  .send(1, sized(b32(0), b32(9000), long(7), text(SECRET), [0]))
+  .send(0, sized(b32(-4), b32(OpCode.auth), b32(0), text("digest"), text(SECRET)))
+  .send(0, sized(b32(1), b32(OpCode.sasl), text(SECRET)))
+  .send(1, sized(b32(1), long(0), b32(0), text(SECRET)))
+  .send(0, sized(b32(2), b32(OpCode.setACL), text("/a"), acl("digest"), b32(-1)))
+  .send(0, sized(b32(3), b32(OpCode.setACL), text("/a"), acl("auth"), b32(-1)))
+  .send(0, connect);
+const web = new Conversation(["10.0.0.1", 8], ["10.0.0.2", 8080]).open()
+  .send(0, put(Buffer.from(`GET / HTTP/1.1\r\nAUTHORIZATION: ${SECRET}\r\nHost: zk\r\n\r\n`)));
+const CAPTURE = pcapFile([...client.frames, ...web.frames]);
+
+describe("secrets of a capture", () => {
+  const { messages } = decodeAll(CAPTURE);
+
+  it("become stars, and all other bytes stay", () => {
+    assert.equal(messages.length, 9);
+    for (const message of messages) {
+      const hidden = latin1(hideSecrets(message).bytes);
+      assert.ok(latin1(message.bytes).includes(SECRET));
+      assert.equal(hidden, latin1(message.bytes).replaceAll("~", "*"));
+    }
+  });
+
+  it("are hidden wherever a message is cut", () => {
+    for (const message of messages) {
+      for (let end = 0; end < message.size; end++) {
+        const cut = { ...message, bytes: message.bytes.slice(0, end), lost: message.size - end };
+        assert.doesNotMatch(latin1(hideSecrets(cut).bytes), /~/, `${message.name} at ${end}`);
+      }
+    }
+  });
+
+  it("include the SASL tokens of members", () => {
+    const bytes = put(long(1), b32(1), text(SECRET));
+    const hidden = hideSecrets({ ...messages[0], layout: { of: "auth" }, bytes });
+    assert.equal(latin1(hidden.bytes), latin1(bytes).replaceAll("~", "*"));
+  });
+
+  it("are the only fields that change in the traffic of a Java ensemble", () => {
+    const changed = new Set();
+    for (const message of decodeAll(captureBytes("3.9.5")).messages) {
+      const { bytes } = hideSecrets(message);
+      assert.doesNotMatch(latin1(bytes), /:[\w+/]{27}=/);
+      if (bytes === message.bytes) continue;
+      for (const { start, end, path } of spansOf(message)) {
+        if (latin1(bytes.slice(start, end)) === latin1(message.bytes.slice(start, end))) continue;
+        changed.add(path.split(".").at(-1));
+      }
+    }
+    assert.deepEqual([...changed].sort(), ["auth", "id", "passwd", "token"]);
+  });
+});
