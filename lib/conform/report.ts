@@ -3,7 +3,7 @@
 // reference says so.
 
 import { toHex } from "../base/hex_bytes.ts";
-import { fieldsText, hexText, printable } from "../capture/output/text.ts";
+import { fieldsText, hexText } from "../capture/output/text.ts";
 import { jsonOf } from "../capture/output/fields.ts";
 import { type Palette, UNPAINTED } from "../capture/output/output.ts";
 import type { Json } from "../codec/json.ts";
@@ -13,6 +13,7 @@ import type { Said } from "./conversation.ts";
 import { isEvent, type Shown } from "./message.ts";
 import type { Outcome } from "./run.ts";
 import { PLAIN_RULES, type Rules, type Verdict, verdictOf } from "./verdict.ts";
+import { readable } from "../text/safe.ts";
 
 export { hasPassed } from "./verdict.ts";
 
@@ -84,7 +85,7 @@ export function textReport(
 function counted(outcomes: readonly Outcome[], otherwise = ""): [why: string, count: number][] {
   const counts = new Map<string, number>();
   for (const { wrong } of outcomes) {
-    const why = wrong.length === 0 ? otherwise : printable(wrong.join("; "));
+    const why = wrong.length === 0 ? otherwise : readable(wrong.join("; "));
     counts.set(why, (counts.get(why) ?? 0) + 1);
   }
   return Array.from(counts);
@@ -119,7 +120,7 @@ export function failureText({ case: one, wrong, said }: Outcome, palette: Palett
   const left = before.length - MESSAGES_BEFORE;
   return [
     `${paint(one.id)} (${one.level}): ${palette.bold(one.title)}\n`,
-    ...wrong.map((sentence) => `  ${paint(printable(sentence))}\n`),
+    ...wrong.map((sentence) => `  ${paint(readable(sentence))}\n`),
     ...(one.java === undefined ? [] : [`  Java's newest release fails too: it ${one.java}\n`]),
     `  see ${reference(one)}\n`,
     ...(left > 0 ? [`  … ${left} messages before\n`] : []),
@@ -134,7 +135,7 @@ export const messageText = (message: Shown): string =>
 
 function line(entry: Said, palette: Palette): string {
   const { on, what, message, text } = entry;
-  if (text !== undefined) return `${on}: ${printable(text)}\n`;
+  if (text !== undefined) return `${on}: ${readable(text)}\n`;
   switch (what) {
     case "sent":
     case "came": {
@@ -257,7 +258,7 @@ function junitCase(outcome: Outcome, rules: Rules): string {
     : verdict === "known"
     ? [`known: ${rules.known.get(one.id)}`, ...wrong]
     : wrong;
-  const message = escaped(printable(reasons.join("; ")));
+  const message = escaped(readable(reasons.join("; ")));
   const text = result === "failed" ? escaped(failureText(outcome, UNPAINTED)) : "";
   return `${head}>\n      <${tag} message="${message}">${text}</${tag}>\n    </testcase>\n`;
 }

@@ -20,6 +20,7 @@ import type { Applied } from "../tree/tree.ts";
 import { OpCode } from "../txn/opcodes.ts";
 import { readMultiRequest } from "../wire/multi.ts";
 import type { Waiting } from "./connection.ts";
+import { readable } from "../text/safe.ts";
 
 /** Takes finished lines; Java logs failures as errors. */
 export type AuditSink = (line: string, isFailure: boolean) => void;
@@ -145,7 +146,7 @@ export class Audit {
     const { session, user, ip, operation, znode, znode_type, acl } = fields;
     const pairs = Object.entries({ session, user, ip, operation, znode, znode_type, acl, result })
       .filter(([, value]) => value !== null && value !== undefined)
-      .map(([key, value]) => `${key}=${visible(value ?? "")}`);
+      .map(([key, value]) => `${key}=${readable(value ?? "")}`);
     this.#sink(pairs.join("\t"), result === "failure");
   }
 }
@@ -194,13 +195,6 @@ function aclText({ perms, id: { scheme, id } }: ACL): string {
   const letters = LETTERS.filter(([bit]) => (perms & bit) !== 0).map(([, letter]) => letter);
   return `${scheme}:${id}:${letters.join("")}`;
 }
-
-/** Otherwise a client could forge lines and fields. */
-const visible = (text: string): string =>
-  // deno-lint-ignore no-control-regex -- control characters are what this is about
-  text.replace(/[\u0000-\u001f\u007f-\u009f\u2028\u2029]/g, (char) => {
-    return `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  });
 
 /** The ids in the order in which Java's set of them, a ConcurrentHashMap, is read. */
 function inJavaOrder(ids: readonly Id[]): readonly Id[] {

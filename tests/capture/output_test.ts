@@ -178,7 +178,7 @@ describe("decode", () => {
   });
 
   it("text of a capture can neither end a line nor control the terminal", async () => {
-    const path = new TextEncoder().encode("/a\x1b[2J\n\u009b forged");
+    const path = new TextEncoder().encode("/a\x1b[2J\n\u009b forged\x7f\u202e");
     const body = put(b32(1), b32(4), b32(path.length), path, [0]);
     const client = new Conversation(["10.0.0.1", 9], ["10.0.0.2", 2181]).open()
       .send(0, HELLO).send(0, put(b32(body.length), body))
@@ -187,10 +187,12 @@ describe("decode", () => {
       .send(0, new TextEncoder().encode("GET /\x1b[2J HTTP/1.1\r\n\r\n"));
     const capture = join(folder, "forged.pcap");
     writeFileSync(capture, pcapFile([...client.frames, ...web.frames]));
-    for (const format of ["text", "summary"]) {
+    for (const format of ["text", "summary", "jsonl", "html"]) {
       const { out } = await command("-v", "-f", format, capture);
-      assert.doesNotMatch(out.replaceAll("\n", ""), /\p{Cc}/u);
-      assert.match(out, /\/a\\x1b\[2J\\x0a\\x9b forged/);
+      assert.doesNotMatch(out.replaceAll("\n", ""), /[\p{Cc}\p{Cf}]/u);
+      const shown = String.raw`/a\u001b[2J\u000a\u009b forged\u007f\u202e`;
+      const inJson = { jsonl: shown.replace("u000a", "n"), html: JSON.stringify(shown) };
+      assert.ok(out.includes(inJson[format] ?? shown), format);
     }
   });
 

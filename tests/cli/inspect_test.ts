@@ -106,7 +106,7 @@ describe("inspect log", () => {
   });
 
   test("text written by a client neither ends a line nor controls the terminal", async () => {
-    const evil = acl(31, "digest", "x\n\x1b]0;hi\x07\x9b2J:y");
+    const evil = acl(31, "digest", "x\n\x1b]0;hi\x07\x9b2J\x7f\u202e:y");
     const opened = open(newDisk(), { preAllocSizeKb: 8 });
     feed(opened, [txnOf(createPart("/e", { acl: evil }), { zxid: 1n })]);
     opened.settle();
@@ -118,7 +118,9 @@ describe("inspect log", () => {
       assert.equal(code, 0);
       // deno-lint-ignore no-control-regex -- control characters are what it looks for
       assert.doesNotMatch(lines.join(""), /[\x00-\x1f\x7f-\x9f]/);
-      assert.equal(lines.filter((line) => line.includes("digest:x\\x0a\\x1b]0;")).length, 1);
+      assert.equal(lines.filter((line) => line.includes("digest:x\\u000a\\u001b]0;")).length, 1);
+      const json = await inspect(kind, "--json", "evil");
+      for (const all of [lines, json.lines]) assert.match(all.join(""), /\\u009b2J\\u007f\\u202e/);
     }
   });
 

@@ -9,9 +9,10 @@ import { errorName } from "../../txn/opcodes.ts";
 import { jsonOf } from "./fields.ts";
 import type { Decoded, ElectionVote, Incident, Message } from "../message.ts";
 import type { Output, OutputContext } from "./output.ts";
+import { readableJson } from "../../text/safe.ts";
 
 export const jsonlOutput = (context: OutputContext): Output => ({
-  show: (decoded) => JSON.stringify(toJsonl(decoded, context.origin)) + "\n",
+  show: (decoded) => readableJson(toJsonl(decoded, context.origin)) + "\n",
   end: () => "",
 });
 

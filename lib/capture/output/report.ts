@@ -19,6 +19,7 @@ import { isoTime } from "./json.ts";
 import type { Output, OutputContext } from "./output.ts";
 import { reportPage } from "./report_page.ts";
 import { byteCount, duration, incidentWords } from "./text.ts";
+import { readable } from "../../text/safe.ts";
 
 export function reportOutput(context: OutputContext): Output {
   const report = new Report(context.limit);
@@ -193,7 +194,7 @@ function spanRow(message: Message, fields: Names): Json {
         ? JSON.stringify(json)
         : String(json);
       const cut = text.length > VALUE_MAX ? `${text.slice(0, VALUE_MAX)}…` : text;
-      return [span.start, span.end, fields.numberOf(span.path), cut];
+      return [span.start, span.end, fields.numberOf(span.path), readable(cut)];
     },
   );
 }
@@ -208,7 +209,7 @@ function messageRow(message: Message, lanes: Lanes, spans: Json): Json {
     lanes.of(message.from),
     lanes.of(message.to),
     message.kind,
-    message.name,
+    readable(message.name),
     message.from,
     message.to,
     message.connection,
@@ -217,12 +218,12 @@ function messageRow(message: Message, lanes: Lanes, spans: Json): Json {
     message.xid,
     session === null ? null : hex(session),
     zxid === null ? null : hex(zxid),
-    message.path,
+    message.path === null ? null : readable(message.path),
     error,
     error === null ? null : errorName(error),
     latency === null ? null : ms(latency),
     message.about,
-    message.note,
+    readable(message.note),
     Buffer.from(message.bytes).toString("base64"),
     spans,
   ];

@@ -9,7 +9,8 @@ import { Histogram } from "./histogram.ts";
 import { isoTime } from "./json.ts";
 import type { Output, OutputContext, Palette } from "./output.ts";
 import { countedName, slotName, Summary } from "./summary.ts";
-import { byteCount, duration, incidentWords, printable } from "./text.ts";
+import { byteCount, duration, incidentWords } from "./text.ts";
+import { readable } from "../../text/safe.ts";
 
 /** Counts while the capture is read, prints at its end. */
 export function summaryOutput(context: OutputContext): Output {
@@ -158,14 +159,14 @@ function errorsSection(summary: Summary): string {
 }
 
 const pathsSection = (summary: Summary): string =>
-  table(summary.topPaths(10).map(([path, count]) => [printable(path), number(count)]));
+  table(summary.topPaths(10).map(([path, count]) => [readable(path), number(count)]));
 
 function slowestSection(summary: Summary, facts: CaptureFacts): string {
   return table(
     summary.slowest.map((slow) => [
       duration(slow.latency),
       countedName(slow.op),
-      printable(slow.path),
+      readable(slow.path),
       slow.error === 0 ? "" : errorName(slow.error),
       `${slow.client} → ${slow.server}`,
       isoTime(facts.origin + BigInt(Math.round(slow.time))).slice(11, 26),

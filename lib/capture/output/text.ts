@@ -9,6 +9,7 @@ import { spansOf } from "./fields.ts";
 import { isoTime } from "./json.ts";
 import type { Decoded, Incident, Message, SyncIncident, WriteIncident } from "../message.ts";
 import type { Output, OutputContext, Palette } from "./output.ts";
+import { readable } from "../../text/safe.ts";
 
 export interface TextOptions {
   readonly palette: Palette;
@@ -40,13 +41,6 @@ export const byteCount = (bytes: number): string =>
     ? `${(bytes / 1000).toFixed(1)} kB`
     : `${(bytes / 1e6).toFixed(1)} MB`;
 
-/**
- * A text of the capture that is safe in a line: control characters, which command terminals, are
- * escaped.
- */
-export const printable = (text: string): string =>
-  text.replace(/\p{Cc}/gu, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`);
-
 const clock = (origin: bigint, time: number): string =>
   isoTime(origin + BigInt(Math.round(time))).slice(11, 26);
 
@@ -69,7 +63,7 @@ function messageText(message: Message, origin: bigint, options: TextOptions): st
     ? [party(message.from, message.fromSid), party(message.to, message.toSid)]
     : [party(message.to, message.toSid), party(message.from, message.fromSid)];
   const arrow = isUp ? palette.cyan("→") : palette.green("←");
-  const name = paintName(message, palette)(printable(message.name).padEnd(16));
+  const name = paintName(message, palette)(readable(message.name).padEnd(16));
   const head = `${palette.dim(clock(origin, message.time))}  ${left.padEnd(21)} ${arrow} ${
     right.padEnd(15)
   }  ${name}`;
@@ -99,7 +93,7 @@ function details(message: Message, palette: Palette): string {
   const { xid, error, latency, zxid, path, note, lost, session } = message;
   const isReply = message.kind === "reply" || message.kind === "connected";
   const parts: string[] = [];
-  if (path !== null) parts.push(printable(path));
+  if (path !== null) parts.push(readable(path));
   if (message.protocol === "client" && xid !== null && xid !== -1) {
     parts.push(palette.dim(`xid ${xid}`));
   }
@@ -115,7 +109,7 @@ function details(message: Message, palette: Palette): string {
     const text = duration(latency);
     parts.push(message.kind === "event" ? palette.dim(`armed ${text} before`) : text);
   }
-  if (note !== "") parts.push(printable(note));
+  if (note !== "") parts.push(readable(note));
   if (message.kind === "text" || message.size >= 1024) {
     parts.push(palette.dim(byteCount(message.size)));
   }
@@ -136,7 +130,7 @@ const valueText = (span: Span): string => {
   const text = typeof json === "string" && !json.startsWith("0x")
     ? JSON.stringify(json)
     : String(json);
-  return printable(text.length > VALUE_MAX * 2 ? `${text.slice(0, VALUE_MAX * 2)}…` : text);
+  return readable(text.length > VALUE_MAX * 2 ? `${text.slice(0, VALUE_MAX * 2)}…` : text);
 };
 
 /** What the fields of a message are read from. */
@@ -182,7 +176,7 @@ function incidentText(incident: Incident, origin: bigint, options: TextOptions):
 }
 
 /** An incident as one sentence. */
-export const incidentWords = (incident: Incident): string => printable(wordsOf(incident));
+export const incidentWords = (incident: Incident): string => readable(wordsOf(incident));
 
 function wordsOf(incident: Incident): string {
   switch (incident.type) {

@@ -8,7 +8,7 @@ import { isAbsolute, join } from "node:path";
 import { Fault, isFault } from "../../base/errors.ts";
 import { hex, parseId, type Zxid } from "../../base/ids.ts";
 import { globToRegExp } from "../../capture/output/filter.ts";
-import { printable } from "../../capture/output/text.ts";
+import { readable, readableJson } from "../../text/safe.ts";
 import type { Json } from "../../codec/json.ts";
 import { HostDisk } from "../../host/disk.ts";
 import { LogReader } from "../../store/log/reader.ts";
@@ -297,7 +297,7 @@ class Inspector {
   #show(what: string | { readonly [key: string]: Json }): void {
     if (this.#wanted.isQuiet) return;
     this.#shown += 1;
-    this.#lines.push(typeof what === "string" ? printable(what) : JSON.stringify(what));
+    this.#lines.push(typeof what === "string" ? readable(what) : readableJson(what));
     if (this.#lines.length >= 256) this.#flush();
   }
 

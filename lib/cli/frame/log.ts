@@ -7,6 +7,7 @@ import { toHex } from "../../base/hex_bytes.ts";
 import type { Level, Trace } from "../../ports.ts";
 import { type Colours, coloursFor } from "./colour.ts";
 import type { CliIo, Writer } from "./io.ts";
+import { readable, readableJson } from "../../text/safe.ts";
 
 export const LEVELS = ["error", "warn", "info", "debug"] as const satisfies readonly Level[];
 export type LogFormat = "text" | "json";
@@ -103,7 +104,7 @@ export class Log implements Trace {
     const facts = Object.fromEntries(
       Object.entries(detail).map(([key, value]) => [key, plain(key, value)]),
     );
-    return JSON.stringify({
+    return readableJson({
       time,
       level,
       ...(myid === null ? {} : { myid }),
@@ -133,11 +134,7 @@ export function javaTime(wall: number): string {
  * separate the fields of audit lines.
  */
 function oneLine(text: string): string {
-  // deno-lint-ignore no-control-regex -- control characters are what this is about
-  return text.replace(/[\u0000-\u0008\u000a-\u001f\u007f-\u009f\u2028\u2029]/g, (char) => {
-    if (char === "\n") return "\\n";
-    return `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  });
+  return text.replaceAll("\n", "\\n").split("\t").map(readable).join("\t");
 }
 
 /** A value after `key=`. It is quoted if it contains spaces or quotes. */

@@ -14,6 +14,7 @@ import { txnJson } from "../data/show.ts";
 import type { View, ViewContext } from "./observation.ts";
 import { LineQueue, processOutlet } from "./output.ts";
 import { Position } from "./position.ts";
+import { readableJson } from "../../text/safe.ts";
 
 /** How long the reader may take for the last lines when the command is asked to stop. */
 const LAST_LINES_MS = 1000;
@@ -103,7 +104,7 @@ export class ChangesView implements View {
   #print(txn: Txn): void {
     const { withData, bytesMax } = this.#options;
     const { zxid } = txn.header;
-    if (this.#lines.push(JSON.stringify(txnJson(txn, withData)), zxid)) return;
+    if (this.#lines.push(readableJson(txnJson(txn, withData)), zxid)) return;
     this.#changes.end(
       `the reader of standard output is too slow: ${bytesMax / 2 ** 20} MiB wait for it, ` +
         `and there is no room for transaction ${hex(zxid)}`,
