@@ -3,13 +3,13 @@
 
 import process from "node:process";
 import {
-  columns,
   type CommandSpec,
   helpText,
   type OptionRow,
   type OptionValues,
   readArgs,
 } from "../../lib/cli/frame/args.ts";
+import { columns } from "../../lib/text/table.ts";
 
 interface Asked<O extends readonly OptionRow[]> {
   readonly options: OptionValues<O>;

@@ -1,4 +1,4 @@
-// Prints addresses as people and configurations write them: `host:port`, with brackets around IPv6.
+// Addresses as people and configurations write them: `host:port`, with brackets around IPv6.
 
 /** A host as it is written before a colon. */
 export const bracketed = (host: string): string => host.includes(":") ? `[${host}]` : host;
@@ -16,3 +16,13 @@ export const isAnyHost = (host: string): boolean => ANY_HOSTS.has(host);
 export const listenerText = (
   { host, port }: { readonly host: string; readonly port: number },
 ): string => addressText({ host: host === "" ? "*" : host, port });
+
+/** Reads what {@link addressText} prints, else null. With `usualPort`, the port may be left out. */
+export function parseAddress(
+  text: string,
+  usualPort?: number,
+): { readonly host: string; readonly port: number } | null {
+  const match = /^(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d{1,5}))?$/.exec(text);
+  const port = Number(match?.[3] ?? usualPort);
+  return match !== null && port <= 65535 ? { host: match[1] ?? match[2], port } : null;
+}

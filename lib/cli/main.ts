@@ -8,7 +8,8 @@ import process from "node:process";
 import { pathToFileURL } from "node:url";
 import { isFault } from "../base/errors.ts";
 import { exitCodeOf } from "../host/process.ts";
-import { columns, nearest } from "./frame/args.ts";
+import { completion } from "../text/nearest.ts";
+import { columns } from "../text/table.ts";
 import { type CliIo, type CommandModule, nodeIo } from "./frame/io.ts";
 import { runtimeComplaint } from "./serve/runtime.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../base/version.ts";
@@ -21,8 +22,14 @@ interface Command {
 
 /** One line per command; the module exports `run` and `help`. */
 const COMMANDS: ReadonlyMap<string, Command> = new Map([
-  ["decode", { summary: "decode a packet capture", load: () => import("./decode/decode.ts") }],
-  ["tap", { summary: "decode live traffic as a proxy", load: () => import("./decode/tap.ts") }],
+  ["decode", {
+    summary: "decode a packet capture",
+    load: async () => (await import("./decode/decode.ts")).decode,
+  }],
+  ["tap", {
+    summary: "decode live traffic as a proxy",
+    load: async () => (await import("./decode/tap.ts")).tap,
+  }],
   ["ensemble", {
     summary: "run an ensemble on this machine",
     load: () => import("./ensemble/ensemble.ts"),
@@ -109,7 +116,7 @@ async function help(words: readonly string[], io: CliIo): Promise<number> {
 
 function unknownCommand(name: string, io: CliIo): number {
   const what = name.startsWith("-") ? "option" : "command";
-  const near = nearest(name, [...COMMANDS.keys(), "version", "help", "--version", "--help"]);
+  const near = completion(name, [...COMMANDS.keys(), "version", "help", "--version", "--help"]);
   const hint = near === null ? "try zkpeer --help" : `did you mean ${near}?`;
   io.stderr.write(`unknown ${what} ${name}; ${hint}\n`);
   return 2;

@@ -5,6 +5,7 @@
 
 import { addressText } from "../base/address.ts";
 import { isFault } from "../base/errors.ts";
+import { nearest } from "../text/nearest.ts";
 import { keyNamed, KEYS, nearestKey } from "./keys_access.ts";
 import { parseProperties, type Property } from "./properties.ts";
 import { isSecret } from "./secrets.ts";
@@ -252,7 +253,7 @@ export function variableOf(key: string): string {
 }
 
 function nearVariable(variable: string): string | null {
-  const near = nearestKey(variable, KEYS.map((key) => variableOf(key.name)));
+  const near = nearest(variable, KEYS.map((key) => variableOf(key.name)));
   return near === null ? null : `did you mean ${near}?`;
 }
 

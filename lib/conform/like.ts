@@ -1,7 +1,7 @@
 // Compares what two servers answered in the same case. Zxids, times, session ids and the names of a
 // run's own nodes always differ and are left out.
 
-import type { Palette } from "../capture/output/output.ts";
+import type { Palette } from "../text/palette.ts";
 import { messageText } from "./report.ts";
 import type { Outcome } from "./run.ts";
 

@@ -1,7 +1,7 @@
 // The results as one HTML page without scripts and without other files: a square for each case, and
 // for each case that did not pass the whole conversation.
 
-import { UNPAINTED } from "../capture/output/output.ts";
+import { UNPAINTED } from "../text/palette.ts";
 import type { CaseFacts, GroupOf } from "./case.ts";
 import { escaped, failureText, levelCount, reference } from "./report.ts";
 import type { Outcome } from "./run.ts";

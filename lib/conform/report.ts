@@ -5,8 +5,8 @@
 import { toHex } from "../base/hex_bytes.ts";
 import { fieldsText, hexText } from "../capture/output/text.ts";
 import { jsonOf } from "../capture/output/fields.ts";
-import { type Palette, UNPAINTED } from "../capture/output/output.ts";
 import type { Json } from "../codec/json.ts";
+import { type Palette, UNPAINTED } from "../text/palette.ts";
 import { opName, packetName } from "../txn/opcodes.ts";
 import type { CaseFacts, GroupOf, Level } from "./case.ts";
 import type { Said } from "./conversation.ts";

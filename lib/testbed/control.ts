@@ -3,8 +3,8 @@
 // page could do so from a browser on this machine, so the names of hosts are checked.
 
 import { Fault, isFault } from "../base/errors.ts";
-import { nearestKey } from "../config/keys_access.ts";
 import type { HttpExchange } from "../ports.ts";
+import { nearest } from "../text/nearest.ts";
 import type { Orders, TestbedState } from "./orders.ts";
 
 /** The arguments of an order. */
@@ -111,7 +111,7 @@ async function result(
 
 function unknown(name: string): string {
   const names = [...ORDERS.keys(), END];
-  const near = nearestKey(name, names);
+  const near = nearest(name, names);
   const hint = near === null ? `the orders are ${names.join(", ")}` : `did you mean ${near}?`;
   return `there is no order ${name}; ${hint}`;
 }

@@ -17,10 +17,11 @@ import { isoTime } from "../../lib/capture/output/json.ts";
 import { Histogram } from "../../lib/capture/output/histogram.ts";
 import { decodeCapture } from "../../lib/capture/iterate.ts";
 import { Report } from "../../lib/capture/output/report.ts";
-import { DecodeSession, run as decode } from "../../lib/cli/decode/decode.ts";
+import { decode, DecodeSession } from "../../lib/cli/decode/decode.ts";
 import type { CliIo } from "../../lib/cli/frame/io.ts";
-import { run as tap, Tap } from "../../lib/cli/decode/tap.ts";
+import { Tap, tap } from "../../lib/cli/decode/tap.ts";
 import { TapPackets } from "../../lib/cli/decode/tap_packets.ts";
+import { parse } from "../../lib/cli/frame/options.ts";
 import { b32, Conversation, HELLO, pcapFile, pcapngFile, put, WELCOME } from "./capture_build.ts";
 import { decodeAll } from "./capture_damage.ts";
 import { captureBytes, capturedVersions } from "../support/captures/recorded.ts";
@@ -56,7 +57,7 @@ function terminal(said: Said, signal = new AbortController().signal): CliIo {
 
 async function command(...args: string[]): Promise<Said & { code: number }> {
   const said: Said = { out: "", err: "" };
-  const code = await decode(args, terminal(said));
+  const code = await decode.run(args, terminal(said));
   return { ...said, code };
 }
 
@@ -203,7 +204,10 @@ describe("decode", () => {
     const talk = new Conversation(["10.0.0.1", 9], ["10.0.0.2", 2181]).open().send(0, HELLO);
     const first = join(folder, "first.pcap");
     writeFileSync(first, pcapFile(talk.frames));
-    await assert.rejects(decode([first, short], terminal(said)), /two-bytes: .*neither pcap nor/);
+    await assert.rejects(
+      decode.run([first, short], terminal(said)),
+      /two-bytes: .*neither pcap nor/,
+    );
     assert.match(said.out, / connect /);
   });
 
@@ -225,7 +229,7 @@ describe("decode", () => {
       await fault(join(folder, "absent.pcap")),
       /cannot read .*absent.pcap: there is no such file/,
     );
-    assert.match(await fault(), /no file/);
+    assert.match(await fault(), /an argument is missing; usage: zkpeer decode/);
     assert.match(await fault(folder), /cannot read .*: it is a folder; name capture files/);
     const log = join(folder, "log.1");
     writeFileSync(log, put([0x5a, 0x4b, 0x4c, 0x47], b32(2), b32(0), b32(0)));
@@ -234,17 +238,23 @@ describe("decode", () => {
       await fault("--slower", "fast", file),
       /--slower wants a duration such as 50ms, .* not fast/,
     );
-    assert.match(await fault("--zxid", "x..y", file), /--zxid wants a number such as .*, not x/);
+    assert.match(
+      await fault("--zxid", "x..y", file),
+      /--zxid wants a range such as .*, not x\.\.y/,
+    );
     assert.match(
       await fault("--zxid", "5..1", file),
-      /--zxid 5\.\.1 is empty: begin with the lower one/,
+      /--zxid wants .* the lower zxid first, not 5\.\.1/,
     );
-    assert.match(await fault("--port", "client=70000", file), /--port client=70000 is not NAME=N/);
-    assert.match(await fault("--format", "xml", file), /there is no format xml/);
-    assert.match(await fault("--port", "smtp=25", file), /--port smtp=25 is not NAME=N/);
+    assert.match(
+      await fault("--port", "client=70000", file),
+      /--port wants NAME=N, .* not client=70000/,
+    );
+    assert.match(await fault("--format", "xml", file), /--format wants text, .* not xml/);
+    assert.match(await fault("--port", "smtp=25", file), /--port wants NAME=N, .* not smtp=25/);
     assert.match(
       await fault("--since", "noon", file),
-      /--since wants a time such as 12:34:56, not noon/,
+      /--since wants a time such as 12:34:56, .* not noon/,
     );
     assert.match(await fault("--ops", "x", file), /did you mean --op/);
   });
@@ -441,23 +451,9 @@ describe("the HTML report", () => {
 });
 
 /** The options that an empty command line gives. */
-const PLAIN = {
-  format: null,
-  verbose: false,
-  hex: false,
-  limit: null,
-  op: [],
-  path: [],
-  session: [],
-  sid: [],
-  client: [],
-  zxid: null,
-  errors: false,
-  slower: null,
-  since: null,
-  until: null,
-  port: [],
-};
+const given = parse(decode.syntax, ["-"]);
+assert.ok(given !== "help");
+const PLAIN = given.options;
 
 describe("tap", () => {
   it("forwards bytes unchanged and decodes them", async () => {
@@ -475,7 +471,7 @@ describe("tap", () => {
     const port = await listening(server);
     const said: Said = { out: "", err: "" };
     const stop = new AbortController();
-    const running = tap(
+    const running = tap.run(
       ["--listen", "127.0.0.1:0", "--to", `127.0.0.1:${port}`, "-f", "jsonl"],
       terminal(said, stop.signal),
     );
@@ -537,7 +533,7 @@ describe("tap", () => {
     const said: Said = { out: "", err: "" };
     const stop = new AbortController();
     const args = ports.flatMap((port) => ["--listen", "0", "--to", `127.0.0.1:${port}`]);
-    const running = tap([...args, "-f", "jsonl"], terminal(said, stop.signal));
+    const running = tap.run([...args, "-f", "jsonl"], terminal(said, stop.signal));
     const taps = () => [...said.err.matchAll(/tapping 127\.0\.0\.1:(\d+) → /g)].map(([, at]) => at);
     await poll(() => taps().length === 2 ? true : undefined);
     const again = put(HELLO.subarray(0, 20), WELCOME.subarray(12, 20), HELLO.subarray(28));
@@ -562,7 +558,10 @@ describe("tap", () => {
     const taken = await listening(other);
     const said: Said = { out: "", err: "" };
     const args = ["--listen", "0", "--to", "h:1", "--listen", String(taken), "--to", "h:1"];
-    await assert.rejects(tap(args, terminal(said)), /cannot listen on 127\.0\.0\.1:.* EADDRINUSE/);
+    await assert.rejects(
+      tap.run(args, terminal(said)),
+      /cannot listen on 127\.0\.0\.1:.* EADDRINUSE/,
+    );
     const first = connect(Number(/tapping 127\.0\.0\.1:(\d+)/.exec(said.err)?.[1]), "127.0.0.1");
     const refused = await new Promise<NodeJS.ErrnoException>((done) => first.once("error", done));
     assert.equal(refused.code, "ECONNREFUSED");
@@ -632,19 +631,18 @@ describe("tap", () => {
 
   it("says what is missing or wrong in the arguments", async () => {
     const said: Said = { out: "", err: "" };
-    assert.equal(await tap(["--listen", "0"], terminal(said)), 2);
-    assert.match(said.err, /--listen and --to are both needed/);
+    assert.equal(await tap.run(["--listen", "0"], terminal(said)), 2);
+    assert.match(said.err, /--to HOST:PORT is missing/);
     const uneven = ["--listen", "0", "--listen", "0", "--to", "h:1"];
-    assert.equal(await tap(uneven, terminal(said)), 2);
+    assert.equal(await tap.run(uneven, terminal(said)), 2);
     assert.match(said.err, /each --listen needs a --to: there are 2 --listen and 1 --to/);
-    await assert.rejects(
-      tap(["--listen", "0", "--to", "nowhere"], terminal(said)),
-      /not HOST:PORT/,
+    assert.equal(await tap.run(["--listen", "0", "--to", "nowhere"], terminal(said)), 2);
+    assert.match(said.err, /--to wants HOST:PORT, not nowhere/);
+    assert.equal(
+      await tap.run(["--listen", "0", "--to", "h:1", "--kind", "smtp"], terminal(said)),
+      2,
     );
-    await assert.rejects(
-      tap(["--listen", "0", "--to", "h:1", "--kind", "smtp"], terminal(said)),
-      /none of client, election, quorum/,
-    );
+    assert.match(said.err, /--kind must be client, election or quorum, not smtp/);
   });
 
   const routeTo = (port: number) => ({

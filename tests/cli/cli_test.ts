@@ -9,13 +9,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import {
-  columns,
-  type CommandSpec,
-  helpText,
-  nearest,
-  readArgs,
-} from "../../lib/cli/frame/args.ts";
+import { type CommandSpec, helpText, readArgs } from "../../lib/cli/frame/args.ts";
 import { coloursFor } from "../../lib/cli/frame/colour.ts";
 import { type CliIo, nodeIo } from "../../lib/cli/frame/io.ts";
 import { Log, type LogFormat, parseLevels } from "../../lib/cli/frame/log.ts";
@@ -24,6 +18,8 @@ import { readServe, SERVE, SERVE_HELP } from "../../lib/cli/serve/options.ts";
 import { complaintAbout, leakOf } from "../../lib/cli/serve/runtime.ts";
 import { VERSION } from "../../lib/base/version.ts";
 import { loadConfig } from "../../lib/config/config.ts";
+import { completion } from "../../lib/text/nearest.ts";
+import { columns } from "../../lib/text/table.ts";
 import { type FakeIo, fakeIo } from "../support/fakes/io.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
@@ -128,8 +124,8 @@ describe("arguments", () => {
 
   it("are aligned in columns", () => {
     assert.equal(columns([["a", "x"], ["long", ""]], "  "), "  a     x\n  long\n");
-    assert.equal(nearest("srve", ["serve", "decode"]), "serve");
-    assert.equal(nearest("zzz", ["serve", "decode"]), null);
+    assert.equal(completion("srve", ["serve", "decode"]), "serve");
+    assert.equal(completion("zzz", ["serve", "decode"]), null);
   });
 });
 

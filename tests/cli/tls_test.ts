@@ -105,6 +105,6 @@ describe("tap with TLS on both sides", () => {
     const args = ["tap", "--listen", "0", "--to", "a:1", "--tls-cert", stores.own];
     const tap = startChild([...zkpeerCommand(), ...args], { logFile: log });
     assert.notEqual((await tap.exited).code, 0);
-    assert.match(tap.log(), /--tls-cert and --tls-key belong together/);
+    assert.match(tap.log(), /--tls-cert needs --tls-key/);
   });
 });

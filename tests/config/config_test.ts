@@ -16,7 +16,7 @@ import {
   sameMembership,
   standaloneArguments,
 } from "../../lib/config/config.ts";
-import { editDistance, keyNamed, KEYS, nearestKey, PLAIN } from "../../lib/config/keys_access.ts";
+import { keyNamed, KEYS, nearestKey, PLAIN } from "../../lib/config/keys_access.ts";
 import { variableOf } from "../../lib/config/entries.ts";
 import { missingFor } from "../../lib/config/unbuilt.ts";
 import { versionOfFileName } from "../../lib/config/membership.ts";
@@ -28,6 +28,7 @@ import {
   staticFileText,
 } from "../../lib/config/rewrite.ts";
 import { dynamicFileText, javaOrder } from "../../lib/config/dynamic_config.ts";
+import { editDistance } from "../../lib/text/nearest.ts";
 
 const ENSEMBLE = [
   "tickTime=2000",

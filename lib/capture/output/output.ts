@@ -1,6 +1,7 @@
 // The interface of an output format for `decode` and `tap`. To add a format, write a file with a
 // function that makes one, and add it to the list in formats.ts.
 
+import type { Palette } from "../../text/palette.ts";
 import type { CaptureFacts, Decoded } from "../message.ts";
 import type { CaptureState, Counter } from "../state.ts";
 import type { Wanted } from "./filter.ts";
@@ -19,34 +20,6 @@ export interface Output {
   /** Whether the result itself contains the losses. */
   readonly hasLosses?: boolean;
 }
-
-type Paint = (text: string) => string;
-
-/** Functions that colour text; each may return it unchanged. */
-export interface Palette {
-  readonly bold: Paint;
-  readonly dim: Paint;
-  readonly red: Paint;
-  readonly green: Paint;
-  readonly yellow: Paint;
-  readonly blue: Paint;
-  readonly magenta: Paint;
-  readonly cyan: Paint;
-}
-
-const asIs: Paint = (text) => text;
-
-/** No colours. */
-export const UNPAINTED: Palette = {
-  bold: asIs,
-  dim: asIs,
-  red: asIs,
-  green: asIs,
-  yellow: asIs,
-  blue: asIs,
-  magenta: asIs,
-  cyan: asIs,
-};
 
 /** The options of a format. */
 export interface OutputContext {

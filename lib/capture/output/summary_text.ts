@@ -1,5 +1,6 @@
 // `--format summary`: the page of tables, printed from what summary.ts counted.
 
+import type { Palette } from "../../text/palette.ts";
 import { errorName, packetName } from "../../txn/opcodes.ts";
 import type { Members } from "../members.ts";
 import type { CaptureFacts } from "../message.ts";
@@ -7,7 +8,7 @@ import type { PathTable } from "../paths.ts";
 import { eventName } from "../protocols/client_messages.ts";
 import { Histogram } from "./histogram.ts";
 import { isoTime } from "./json.ts";
-import type { Output, OutputContext, Palette } from "./output.ts";
+import type { Output, OutputContext } from "./output.ts";
 import { countedName, slotName, Summary } from "./summary.ts";
 import { byteCount, duration, incidentWords } from "./text.ts";
 import { readable } from "../../text/safe.ts";

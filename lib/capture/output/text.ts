@@ -4,11 +4,12 @@
 import { toHex } from "../../base/hex_bytes.ts";
 import { hex, type Sid } from "../../base/ids.ts";
 import { type Span, spanJson } from "../../codec/dissect.ts";
+import type { Palette } from "../../text/palette.ts";
 import { errorName } from "../../txn/opcodes.ts";
 import { spansOf } from "./fields.ts";
 import { isoTime } from "./json.ts";
 import type { Decoded, Incident, Message, SyncIncident, WriteIncident } from "../message.ts";
-import type { Output, OutputContext, Palette } from "./output.ts";
+import type { Output, OutputContext } from "./output.ts";
 import { readable } from "../../text/safe.ts";
 
 export interface TextOptions {

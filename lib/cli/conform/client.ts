@@ -15,7 +15,8 @@ import { chooseFrom } from "../../conform/groups.ts";
 import { jsonLine } from "../../conform/report.ts";
 import { HostClock } from "../../host/clock.ts";
 import { HostNetwork } from "../../host/network.ts";
-import { columns, helpText, readArgs } from "../frame/args.ts";
+import { columns } from "../../text/table.ts";
+import { helpText, readArgs } from "../frame/args.ts";
 import { built, processOf } from "./client_program.ts";
 import {
   faultIn,

@@ -5,7 +5,8 @@
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
 import { choose } from "../../conform/groups.ts";
 import { NEEDS } from "../../conform/run.ts";
-import { columns, helpText, readArgs } from "../frame/args.ts";
+import { columns } from "../../text/table.ts";
+import { helpText, readArgs } from "../frame/args.ts";
 import {
   faultIn,
   JSON_OPTION,

@@ -4,7 +4,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { Fault, isFault } from "../../base/errors.ts";
-import type { Palette } from "../../capture/output/output.ts";
 import { badgeOf } from "../../conform/badge.ts";
 import { captureOf, type WireEvent } from "../../conform/capture_file.ts";
 import type { CaseFacts, GroupOf } from "../../conform/case.ts";
@@ -13,6 +12,7 @@ import { isRelease } from "../../conform/release.ts";
 import { hasPassed, junitReport, textReport } from "../../conform/report.ts";
 import type { Outcome } from "../../conform/run.ts";
 import { PLAIN_RULES, readKnown, type Rules, writtenKnown } from "../../conform/verdict.ts";
+import type { Palette } from "../../text/palette.ts";
 import { coloursFor } from "../frame/colour.ts";
 import type { CliIo } from "../frame/io.ts";
 

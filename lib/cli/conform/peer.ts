@@ -16,7 +16,8 @@ import { jsonLine } from "../../conform/report.ts";
 import { Tape } from "../../conform/tape.ts";
 import { HostClock } from "../../host/clock.ts";
 import { HostNetwork, probePort } from "../../host/network.ts";
-import { columns, helpText, readArgs } from "../frame/args.ts";
+import { columns } from "../../text/table.ts";
+import { helpText, readArgs } from "../frame/args.ts";
 import {
   faultIn,
   JSON_OPTION,

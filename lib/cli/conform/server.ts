@@ -6,7 +6,6 @@ import { addressText } from "../../base/address.ts";
 import { isFault } from "../../base/errors.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
 import { wireOf } from "../../conform/capture_file.ts";
-import type { Palette } from "../../capture/output/output.ts";
 import type { Case } from "../../conform/case.ts";
 import { GROUPS } from "../../conform/groups.ts";
 import { likeText } from "../../conform/like.ts";
@@ -16,6 +15,7 @@ import { HostClock } from "../../host/clock.ts";
 import { HostNetwork } from "../../host/network.ts";
 import { HostRandom } from "../../host/random.ts";
 import type { Address } from "../../ports.ts";
+import type { Palette } from "../../text/palette.ts";
 import { type MoreFiles, rulesOf, writeResults } from "./options.ts";
 import type { CliIo } from "../frame/io.ts";
 

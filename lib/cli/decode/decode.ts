@@ -5,25 +5,18 @@ import { Fault, isFault } from "../../base/errors.ts";
 import { Decoder } from "../../capture/decoder.ts";
 import type { Decoded } from "../../capture/message.ts";
 import { Filter, type Wanted } from "../../capture/output/filter.ts";
-import { FORMATS } from "../../capture/output/formats.ts";
 import type { Output } from "../../capture/output/output.ts";
-import { helpText, readArgs } from "../frame/args.ts";
+import { command } from "../frame/command.ts";
 import { chunksOf } from "./files.ts";
 import { coloursFor } from "../frame/colour.ts";
-import {
-  criteriaOf,
-  limitOf,
-  OUTPUT_OPTIONS,
-  type OutputOptions,
-  portsOf,
-  unknownOp,
-} from "./options.ts";
+import { criteriaOf, OUTPUT_OPTIONS, type OutputOptions, unknownOp } from "./options.ts";
 import { adviceFor, kindOfFile } from "../data/file_kinds.ts";
 import type { CliIo } from "../frame/io.ts";
 
-const spec = {
+export const decode = command({
   name: "decode",
   words: "FILE...|-",
+  wordsMin: 1,
   wordsMax: 1000,
   summary: "decode a packet capture (pcap, pcapng, also gzip) of clients and servers",
   options: OUTPUT_OPTIONS,
@@ -41,25 +34,10 @@ zxid, path, error, errorName, latencyMs, about (n of the request answered, or of
 the watch), note, fields. Others tell what became of something: connection, loss, session, write
 (each hop of it), election, sync, epoch, tls. Absent fields are unknown or do not apply.
 `,
-} as const;
+  run,
+});
 
-export const help = helpText(spec);
-
-export async function run(args: string[], io: CliIo): Promise<number> {
-  const parsed = readArgs(spec, args);
-  if (!parsed.ok) {
-    io.stderr.write(`${parsed.error}\n`);
-    return 2;
-  }
-  if (parsed.isHelp) {
-    io.stdout.write(help);
-    return 0;
-  }
-  const { words, options } = parsed;
-  if (words.length === 0) {
-    io.stderr.write(`no file; usage: zkpeer decode [options] ${spec.words}\n`);
-    return 2;
-  }
+async function run(options: OutputOptions, io: CliIo, words: readonly string[]): Promise<number> {
   const session = new DecodeSession(options, io);
   for (const word of words) {
     try {
@@ -115,21 +93,13 @@ export class DecodeSession {
   constructor(options: OutputOptions, io: CliIo) {
     this.#options = options;
     this.#io = io;
-    const format = options.format ?? "text";
-    const makeOutput = FORMATS.get(format);
-    if (makeOutput === undefined) {
-      throw new Fault("CONFIG", `there is no format ${format}`, {
-        hint: `use ${[...FORMATS.keys()].join(", ")}`,
-      });
-    }
-    // Times of day depend on the capture's first packet; errors in the criteria are found now.
     const isOpen = new Filter(criteriaOf(options, 0n)).isOpen;
     const origin = (): bigint => this.#origin;
-    this.#output = makeOutput({
+    this.#output = options.format({
       palette: coloursFor(io, "stdout"),
       verbose: options.verbose,
       hex: options.hex,
-      limit: limitOf(options),
+      limit: options.limit,
       wanted: isOpen ? null : this.#wanted(),
       get origin() {
         return origin();
@@ -142,7 +112,7 @@ export class DecodeSession {
     };
     const { counter = null } = this.#output;
     const listener = counter === null ? { message: show, incident: show } : null;
-    this.decoder = new Decoder(listener, counter, { ports: portsOf(options.port) });
+    this.decoder = new Decoder(listener, counter, { ports: new Map(options.port) });
     if (counter !== null) this.decoder.state.onIncident(show);
     this.#output.begin?.(this.decoder.state);
   }

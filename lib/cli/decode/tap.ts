@@ -6,47 +6,62 @@
 import { readFileSync } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { connect as connectTls, createServer as createTlsServer, TLSSocket } from "node:tls";
-import { addressText } from "../../base/address.ts";
+import { addressText, parseAddress } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import { diskFault } from "../../host/system_errors.ts";
-import { helpText, type OptionRow, readArgs } from "../frame/args.ts";
+import type { Address } from "../../ports.ts";
+import { command, Refusal } from "../frame/command.ts";
+import { kind, oneOf, PORT } from "../frame/kinds.ts";
+import type { Options } from "../frame/options.ts";
 import { DecodeSession } from "./decode.ts";
 import { OUTPUT_OPTIONS } from "./options.ts";
 import type { CliIo } from "../frame/io.ts";
 import { TapPackets } from "./tap_packets.ts";
 
-const OPTIONS = [
-  {
-    name: "listen",
-    value: "[ADDR:]PORT",
+const LISTENER = kind(
+  "[ADDR:]PORT",
+  "PORT or HOST:PORT",
+  (text) => endpointOf(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text),
+);
+const SERVER = kind("HOST:PORT", "HOST:PORT", (text) => {
+  const to = endpointOf(text.replace(/^tls:\/\//, ""));
+  return to && { to, isTls: text.startsWith("tls://") };
+});
+
+const OPTIONS = {
+  listen: {
+    kind: LISTENER,
+    required: true,
     many: true,
     help: "address for clients; port 0 means any free port",
   },
-  {
-    name: "to",
-    value: "HOST:PORT",
+  to: {
+    kind: SERVER,
+    required: true,
     many: true,
     help: "the server to connect them to; tls://HOST:PORT for TLS",
   },
-  { name: "tls-cert", value: "FILE", help: "the tap's own certificate and its chain, as PEM" },
-  { name: "tls-key", value: "FILE", help: "its private key; with both, clients must use TLS" },
-  {
-    name: "tls-ca",
+  "tls-cert": {
+    needs: "tls-key",
     value: "FILE",
-    help: "PEM certificates to check tls:// servers with",
+    help: "the tap's own certificate and its chain, as PEM",
   },
-  {
-    name: "kind",
-    value: "KIND",
-    help: "what the servers speak: client (default), election or quorum; only a hint",
+  "tls-key": {
+    needs: "tls-cert",
+    value: "FILE",
+    help: "its private key; with both, clients must use TLS",
+  },
+  "tls-ca": { value: "FILE", help: "PEM certificates to check tls:// servers with" },
+  kind: {
+    kind: oneOf(["client", "election", "quorum"], "KIND"),
+    fallback: "client",
+    help: "what the servers speak: client, election or quorum; only a hint",
   },
   ...OUTPUT_OPTIONS,
-] as const satisfies readonly OptionRow[];
+} as const satisfies Options;
 
-const spec = {
+export const tap = command({
   name: "tap",
-  words: "",
-  wordsMax: 0,
   summary: "decode live traffic, as a proxy between clients and servers",
   options: OPTIONS,
   more: `
@@ -66,9 +81,21 @@ a certificate, it gets the same one:
 
 Ends at SIGINT or SIGTERM; with --format summary or html the result is written then.
 `,
-} as const;
-
-export const help = helpText(spec);
+  async run(options, io) {
+    const { listen, to } = options;
+    if (listen.length !== to.length) {
+      throw new Refusal(
+        `each --listen needs a --to: there are ${listen.length} --listen and ${to.length} --to`,
+      );
+    }
+    const routes = listen.map((at, i): Route => ({ listen: at, ...to[i] }));
+    const port = [...options.port, ...routes.map(({ to }) => [to.port, options.kind] as const)];
+    const session = new DecodeSession({ ...options, port }, io);
+    await new Tap(session, io, identityOf(options)).serve(routes);
+    session.end();
+    return 0;
+  },
+});
 
 /** A side that has sent all may still wait for the answer, as after `ruok`. */
 const HALF_OPEN = { noDelay: true, allowHalfOpen: true } as const;
@@ -77,55 +104,10 @@ const HALF_OPEN = { noDelay: true, allowHalfOpen: true } as const;
 const DECODE_EVERY_MS = 20;
 const SLICE_MS = 1;
 
-const KINDS: readonly string[] = ["client", "election", "quorum"];
-
-export async function run(args: string[], io: CliIo): Promise<number> {
-  const parsed = readArgs(spec, args);
-  if (!parsed.ok) {
-    io.stderr.write(`${parsed.error}\n`);
-    return 2;
-  }
-  if (parsed.isHelp) {
-    io.stdout.write(help);
-    return 0;
-  }
-  const { listen, to, kind } = parsed.options;
-  if (listen.length === 0 || to.length === 0) {
-    io.stderr.write("--listen and --to are both needed; see zkpeer tap --help\n");
-    return 2;
-  }
-  if (listen.length !== to.length) {
-    io.stderr.write(
-      `each --listen needs a --to: there are ${listen.length} --listen and ${to.length} --to\n`,
-    );
-    return 2;
-  }
-  const hint = kind ?? "client";
-  if (!KINDS.includes(hint)) {
-    throw new Fault("CONFIG", `--kind ${kind} is none of ${KINDS.join(", ")}`);
-  }
-  const routes = listen.map((at, i): Route => ({
-    listen: addressOf(/^\d+$/.test(at) ? `127.0.0.1:${at}` : at, "listen"),
-    to: addressOf(to[i].replace(/^tls:\/\//, ""), "to"),
-    isTls: to[i].startsWith("tls://"),
-  }));
-  const identity = identityOf(parsed.options);
-  const port = [...parsed.options.port, ...routes.map((route) => `${hint}=${route.to.port}`)];
-  const session = new DecodeSession({ ...parsed.options, port }, io);
-  await new Tap(session, io, identity).serve(routes);
-  session.end();
-  return 0;
-}
-
-interface Endpoint {
-  readonly host: string;
-  readonly port: number;
-}
-
 /** Connections to `listen` are forwarded to `to`. */
 export interface Route {
-  readonly listen: Endpoint;
-  readonly to: Endpoint;
+  readonly listen: Address;
+  readonly to: Address;
   /** Whether the server speaks TLS. */
   readonly isTls?: boolean;
 }
@@ -149,20 +131,14 @@ function identityOf(files: Readonly<Record<"tls-cert" | "tls-key" | "tls-ca", st
     }
   };
   const { "tls-cert": cert, "tls-key": key, "tls-ca": ca } = files;
-  if ((cert === null) !== (key === null)) {
-    throw new Fault("CONFIG", "--tls-cert and --tls-key belong together; one of them is missing");
-  }
   const own = cert === null || key === null ? null : { cert: read(cert), key: read(key) };
   return { own, ca: ca === null ? null : read(ca) };
 }
 
-function addressOf(text: string, option: string): Endpoint {
-  const match = /^(?:\[([^\]]+)\]|([^:]*)):(\d{1,5})$/.exec(text);
-  const port = Number(match?.[3]);
-  if (match === null || port > 65535) {
-    throw new Fault("CONFIG", `--${option} ${text} is not HOST:PORT`);
-  }
-  return { host: match[1] ?? match[2] ?? "", port };
+/** The host may be empty: a listener then takes all addresses of the machine. */
+function endpointOf(text: string): Address | null {
+  const port = text.startsWith(":") ? PORT.read(text.slice(1)) : null;
+  return port === null ? parseAddress(text) : { host: "", port };
 }
 
 /** The proxy: pairs of sockets, and a copy of their bytes on its way to the decoder. */
@@ -229,7 +205,7 @@ export class Tap {
     return server;
   }
 
-  #dial({ host, port }: Endpoint, isTls: boolean): Socket {
+  #dial({ host, port }: Address, isTls: boolean): Socket {
     if (!isTls) return connect({ host, port, ...HALF_OPEN });
     const { own, ca } = this.#identity;
     return connectTls({
@@ -242,7 +218,7 @@ export class Tap {
     });
   }
 
-  #accept(client: Socket, to: Endpoint, isTls: boolean): void {
+  #accept(client: Socket, to: Address, isTls: boolean): void {
     const { host, port } = to;
     const server = this.#dial(to, isTls);
     this.#sockets.add(client).add(server);
@@ -298,7 +274,7 @@ function cut(socket: Socket): void {
 
 const isIp = (host: string): boolean => /^[0-9.]+$/.test(host) || host.includes(":");
 
-function listening(server: Server, at: Endpoint): Promise<void> {
+function listening(server: Server, at: Address): Promise<void> {
   return new Promise((done, fail) => {
     server.once("error", (error: NodeJS.ErrnoException) => {
       const code = error.code === "EADDRINUSE" ? "PORT_IN_USE" : "LINK";

@@ -4,7 +4,7 @@
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
-import type { Colours, Paint } from "../frame/colour.ts";
+import type { Paint, Palette } from "../../text/palette.ts";
 import type { EnsembleMember } from "../../launch/members.ts";
 
 export interface MemberStatus {
@@ -90,7 +90,7 @@ const HEADS = ["", "address", "runs", "role", "epoch", "zxid", "lag", "sessions"
 export function statusTable(
   members: readonly EnsembleMember[],
   statuses: readonly MemberStatus[],
-  colours: Colours,
+  colours: Palette,
   columnsMax: number,
 ): string[] {
   const leader = statuses.find(({ role }) => role === "leader")?.serving ?? null;
@@ -127,7 +127,7 @@ function lagText(leader: bigint, zxid: bigint): string {
   return leader > zxid ? String(leader - zxid) : "0";
 }
 
-function paintOf(role: string, colours: Colours): Paint {
+function paintOf(role: string, colours: Palette): Paint {
   if (role === "leader") return (text) => colours.bold(colours.green(text));
   if (role === "follower" || role === "observer") return colours.green;
   return role.startsWith("ended") ? colours.red : colours.yellow;

@@ -3,7 +3,8 @@
 // is an error that says what was expected.
 
 import { parseArgs } from "@std/cli";
-import { nearestKey } from "../../config/keys_access.ts";
+import { completion } from "../../text/nearest.ts";
+import { columns, wrapped } from "../../text/table.ts";
 
 export interface OptionRow {
   /** Long name without dashes. */
@@ -103,18 +104,9 @@ export function readArgs<const O extends readonly OptionRow[]>(
 
 function unknownOption(word: string, rows: readonly OptionRow[]): string {
   const bare = word.split("=")[0];
-  const near = nearest(bare.replace(/^-+/, ""), rows.map((row) => row.name));
+  const near = completion(bare.replace(/^-+/, ""), rows.map((row) => row.name));
   const shown = bare.startsWith("--") ? bare : word;
   return `unknown option ${shown}${near === null ? "" : `; did you mean --${near}?`}`;
-}
-
-/**
- * The most similar of `known` names, or one that starts with `written`; null when none is close.
- */
-export function nearest(written: string, known: readonly string[]): string | null {
-  const near = nearestKey(written, known);
-  if (near !== null || written.length < 2) return near;
-  return known.find((name) => name.startsWith(written)) ?? null;
 }
 
 /** The value of an option; `other` when it is not given, null when it is not from `min` to `max`. */
@@ -172,36 +164,4 @@ function paragraphs(text: string): string {
     lines.push(line);
   }
   return lines.join("\n").trimEnd();
-}
-
-/**
- * Splits text between words into lines of at most `width` columns; a longer word gets its own line.
- */
-function wrapped(text: string, width: number): string[] {
-  const lines = [""];
-  for (const word of text.split(" ")) {
-    const last = lines[lines.length - 1];
-    if (last === "") lines[lines.length - 1] = word;
-    else if (last.length + 1 + word.length <= width) lines[lines.length - 1] = `${last} ${word}`;
-    else lines.push(word);
-  }
-  return lines;
-}
-
-/**
- * Two columns, both aligned. Text of the right one is wrapped at `width`. Every line ends with a
- * newline.
- */
-export function columns(
-  rows: readonly (readonly [string, string])[],
-  indent = "",
-  width = Infinity,
-): string {
-  const left = Math.max(0, ...rows.map(([name]) => name.length));
-  const room = width - indent.length - left - 2;
-  return rows.flatMap(([name, text]) =>
-    (width === Infinity ? [text] : wrapped(text, room)).map((line, i) =>
-      `${indent}${(i === 0 ? name : "").padEnd(left)}  ${line}`.trimEnd() + "\n"
-    )
-  ).join("");
 }

@@ -5,7 +5,8 @@
 
 import { toHex } from "../../base/hex_bytes.ts";
 import type { Level, Trace } from "../../ports.ts";
-import { type Colours, coloursFor } from "./colour.ts";
+import type { Palette } from "../../text/palette.ts";
+import { coloursFor } from "./colour.ts";
 import type { CliIo, Writer } from "./io.ts";
 import { readable, readableJson } from "../../text/safe.ts";
 
@@ -45,7 +46,7 @@ type Detail = Readonly<Record<string, unknown>>;
 
 export class Log implements Trace {
   readonly #out: Writer;
-  readonly #colours: Colours;
+  readonly #colours: Palette;
   readonly #options: LogOptions;
   /** The level of each area seen so far, so that it is computed once. */
   readonly #limits = new Map<string, number>();

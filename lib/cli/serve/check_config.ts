@@ -4,7 +4,7 @@
 import { listenerText } from "../../base/address.ts";
 import { type Config, configText, type Effective } from "../../config/config.ts";
 import { isSecret } from "../../config/secrets.ts";
-import { columns } from "../frame/args.ts";
+import { columns } from "../../text/table.ts";
 import { coloursFor } from "../frame/colour.ts";
 import type { CliIo } from "../frame/io.ts";
 import { printComplaints, readServe, SERVE_HELP, type ServeOrder } from "./options.ts";
