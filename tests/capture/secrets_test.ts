@@ -2,11 +2,15 @@
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { describe, it } from "node:test";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, describe, it } from "node:test";
 import { spansOf } from "../../lib/capture/output/fields.ts";
 import { hideSecrets } from "../../lib/capture/output/secrets.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { captureBytes } from "../support/captures/recorded.ts";
+import { runHere } from "../support/fakes/io.ts";
 import { b32, Conversation, pcapFile, put } from "./capture_build.ts";
 import { decodeAll } from "./capture_damage.ts";
 
@@ -71,5 +75,36 @@ describe("secrets of a capture", () => {
       }
     }
     assert.deepEqual([...changed].sort(), ["auth", "id", "passwd", "token"]);
+  });
+});
+
+describe("decode", () => {
+  const folder = mkdtempSync(join(tmpdir(), "zkpeer-secrets-"));
+  after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "logins.pcap");
+  writeFileSync(file, CAPTURE);
+  /** Tildes as text, in hexadecimal and in base64. */
+  const LEAK = /~~~|7e ?7e ?7e|fn5\+/;
+  const ROWS = [
+    ["-v", false],
+    ["-x", false],
+    ["-f html", false],
+    ["-f jsonl --hide-secrets", false],
+    ["-v --show-secrets", true],
+    ["-x --show-secrets", true],
+    ["-f html --show-secrets", true],
+    ["-f jsonl", true],
+  ];
+  for (const [args, isShown] of ROWS) {
+    it(`${args} ${isShown ? "shows" : "hides"} secrets`, async () => {
+      const { code, out } = await runHere(["decode", ...args.split(" "), file]);
+      assert.deepEqual([code, out.includes("setACL"), LEAK.test(out)], [0, true, isShown]);
+    });
+  }
+
+  it("refuses to both show and hide secrets", async () => {
+    const { code, err } = await runHere(["decode", "--show-secrets", "--hide-secrets", file]);
+    assert.equal(code, 2);
+    assert.match(err, /--show-secrets.*--hide-secrets/);
   });
 });

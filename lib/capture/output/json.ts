@@ -12,6 +12,7 @@ import type { Output, OutputContext } from "./output.ts";
 import { readableJson } from "../../text/safe.ts";
 
 export const jsonlOutput = (context: OutputContext): Output => ({
+  isForPrograms: true,
   show: (decoded) => readableJson(toJsonl(decoded, context.origin)) + "\n",
   end: () => "",
 });

@@ -19,6 +19,8 @@ export interface Output {
   readonly counter?: Counter;
   /** Whether the result itself contains the losses. */
   readonly hasLosses?: boolean;
+  /** Programs read the result, so it keeps secrets unless the user asks to hide them. */
+  readonly isForPrograms?: boolean;
 }
 
 /** The options of a format. */

@@ -6,6 +6,7 @@ import { Decoder } from "../../capture/decoder.ts";
 import type { Decoded } from "../../capture/message.ts";
 import { Filter, type Wanted } from "../../capture/output/filter.ts";
 import type { Output } from "../../capture/output/output.ts";
+import { hideSecrets } from "../../capture/output/secrets.ts";
 import { command } from "../frame/command.ts";
 import { chunksOf } from "./files.ts";
 import { coloursFor } from "../frame/colour.ts";
@@ -105,10 +106,12 @@ export class DecodeSession {
         return origin();
       },
     });
+    const showsSecrets = options["show-secrets"] ||
+      (this.#output.isForPrograms === true && !options["hide-secrets"]);
     const show = (decoded: Decoded): void => {
       if (!isOpen && !this.#given().accepts(decoded)) return;
       this.#isEmpty = false;
-      this.#text += this.#output.show(decoded);
+      this.#text += this.#output.show(showsSecrets ? decoded : hideSecrets(decoded));
     };
     const { counter = null } = this.#output;
     const listener = counter === null ? { message: show, incident: show } : null;
