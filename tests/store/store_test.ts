@@ -55,6 +55,19 @@ describe("group commit", () => {
     assert.deepEqual(durable, [1n, 6n, 7n]);
   });
 
+  test("close needs no alarm for a write that waits behind a flush", () => {
+    const opened = open(newDisk(), { flushDelayMs: 10 });
+    const work = new Workload(2);
+    opened.clock.mono = 100;
+    feed(opened, work.many(1));
+    feed(opened, work.many(1));
+    const results = [];
+    opened.store.close((fault) => results.push(fault));
+    opened.settle();
+    assert.deepEqual(results, [null]);
+    assert.deepEqual(opened.durable, [1n, 2n]);
+  });
+
   test("forceSync=no acknowledges txns without a flush", () => {
     const opened = open(newDisk(), { forceSync: false });
     feed(opened, new Workload(3).many(3));

@@ -134,10 +134,9 @@ export class GroupCommit {
 
   /** Calls `done` when everything appended is on disk, or with the fault that prevents it. */
   drain(done: Done): void {
-    if (this.#fault === null && !this.#isFlushing && this.#log.buffered > 0) {
-      this.#flush(this.#ports.clock.now().mono);
-    }
+    this.#flushRest();
     const look = () => {
+      this.#flushRest();
       if (this.#fault === null && this.isBusy) this.#whenIdle.push(look);
       else done(this.#fault);
     };
@@ -165,6 +164,12 @@ export class GroupCommit {
     this.#whenDurable = [];
     this.#handler.failed(fault);
     this.#idle();
+  }
+
+  /** Does not wait for company: a server that stops has no alarm that would end the wait. */
+  #flushRest(): void {
+    if (this.#fault !== null || this.#isFlushing || this.#log.buffered === 0) return;
+    this.#flush(this.#ports.clock.now().mono);
   }
 
   #flush(begun: Millis): void {
