@@ -1,20 +1,20 @@
-// Allows one server per data directory. The system locks the file zkpeer.lock for the process and
-// unlocks it when the process ends, however that happens. So a crash leaves no lock, and the lock
-// also works between containers of one machine. The file's text says which process has the lock.
+// Allows one server per data directory, by the system's lock on the file zkpeer.lock. The file's
+// text says which process has the lock.
 //
-// Deno can lock files from 2.4 on; Node needs the program `flock`. Without them, the text decides.
+// The text decides only where the system cannot be asked (file_lock.ts).
 // The running process with that number is the one that wrote the text if its start time, the boot
 // of the machine and the space of its process numbers are the same.
 //
 // Java servers ignore this lock.
 
-import { spawnSync, type SpawnSyncReturns } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { Fault, isFault } from "../base/errors.ts";
 import type { Closable } from "../ports.ts";
+import { lockFile } from "./file_lock.ts";
 import { isAlive } from "./process.ts";
 import { diskFault } from "./system_errors.ts";
 
@@ -32,26 +32,20 @@ interface LockOwner {
   readonly file: string;
 }
 
-interface LockableFile extends Closable {
-  tryLockSync?(exclusive: boolean): boolean;
-  unlockSync(): void;
-}
-
 /**
  * Locks the folder until `close` or the end of this process. Fault DATA_DIR: the folder is in use.
  */
-export function lockFolder(dir: string): Closable {
+export function lockFolder(dir: string, lock: typeof lockFile = lockFile): Closable {
   const path = join(dir, NAME);
   let file: Closable | null;
   let former: LockOwner | null;
   try {
-    file = lockFile(path);
+    file = lock(path, () => isRunning(ownerIn(path), path));
     former = ownerIn(path);
   } catch (error) {
     throw new Fault("DATA_DIR", diskFault(error, "locking", path).message, { cause: error });
   }
-  if (file === null || (former !== null && isRunning(former, path))) {
-    file?.close();
+  if (file === null) {
     throw new Fault("DATA_DIR", `${nameOf(former)} uses this data directory`, {
       where: dir,
       hint: "stop that server first, or give this one another dataDir and dataLogDir",
@@ -76,49 +70,6 @@ export function lockedBy(dir: string): Fault | null {
     if (!isFault(error)) throw error;
     return error;
   }
-}
-
-/**
- * Null: another process has the lock. `close` unlocks the file first, because a child that another
- * thread is starting shares the open file briefly, and would keep the lock.
- */
-function lockFile(path: string): Closable | null {
-  const { Deno } = globalThis as {
-    Deno?: { openSync(path: string, options: Record<string, boolean>): LockableFile };
-  };
-  if (Deno === undefined) return lockOnNode(fs.openSync(path, "a+"));
-  return lockOnDeno(Deno.openSync(path, { read: true, write: true, create: true }));
-}
-
-function lockOnDeno(file: LockableFile): Closable | null {
-  if (file.tryLockSync === undefined) return file;
-  if (!file.tryLockSync(true)) {
-    file.close();
-    return null;
-  }
-  return {
-    close: () => {
-      file.unlockSync();
-      file.close();
-    },
-  };
-}
-
-function lockOnNode(handle: number): Closable | null {
-  // The lock belongs to the open file, which we share with this short-lived process.
-  const flock = (flags: string): SpawnSyncReturns<Uint8Array> =>
-    spawnSync("flock", [flags, "0"], { stdio: [handle, "ignore", "pipe"] });
-  const { status, stderr } = flock("-xn");
-  if (status === 1 && stderr.length === 0) {
-    fs.closeSync(handle);
-    return null;
-  }
-  return {
-    close: () => {
-      if (status === 0) flock("-u");
-      fs.closeSync(handle);
-    },
-  };
 }
 
 /** Only people and machines without locks need the text, so a full disk is no error here. */
@@ -149,8 +100,8 @@ const thisProcess = (path: string): LockOwner => ({
   file: numberOf(path),
 });
 
-function isRunning(owner: LockOwner, path: string): boolean {
-  return owner.boot === lineOf("/proc/sys/kernel/random/boot_id") &&
+function isRunning(owner: LockOwner | null, path: string): boolean {
+  return owner !== null && owner.boot === lineOf("/proc/sys/kernel/random/boot_id") &&
     owner.pidSpace === pidSpace() && owner.file === numberOf(path) &&
     isAlive(owner.pid) && owner.started === startOf(owner.pid);
 }
@@ -163,14 +114,17 @@ function nameOf(owner: LockOwner | null): string {
   return `process ${owner.pid}${isNear ? "" : ` on ${owner.host}`}`;
 }
 
-/** When a process began, comparable only on this machine; null if unknown. */
+/** When a process began, comparable only on this machine; null if unknown or if it has ended. */
 function startOf(pid: number): string | null {
   const stat = lineOf(`/proc/${pid}/stat`);
   // The second field is the program's name, which may have spaces and brackets.
-  if (stat !== null) return stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19];
+  const fields = stat?.slice(stat.lastIndexOf(")") + 2).split(" ");
+  if (fields !== undefined) return fields[0] === "Z" ? null : fields[19];
   if (fs.existsSync("/proc/self")) return null;
-  const { stdout } = spawnSync("ps", ["-o", "lstart=", "-p", String(pid)], { encoding: "utf8" });
-  return stdout?.trim() || null;
+  const { stdout } = spawnSync("ps", ["-o", "state=", "-o", "lstart=", "-p", String(pid)], {
+    encoding: "utf8",
+  });
+  return /^[^Z]\S*\s+(.+)/.exec(stdout?.trim() ?? "")?.[1] ?? null;
 }
 
 /** Each container has its own process numbers. */

@@ -22,6 +22,21 @@ const STARTS_CHILDREN = `
   parentPort.postMessage("ended");
 `;
 
+/** Locks as on a Deno that cannot try a lock. */
+function lockWithoutTry(dir) {
+  const files = globalThis.Deno?.FsFile.prototype ?? {};
+  const { tryLockSync } = files;
+  files.tryLockSync = undefined;
+  try {
+    return lockFolder(dir);
+  } finally {
+    files.tryLockSync = tryLockSync;
+  }
+}
+
+/** Locks as on a machine whose system cannot be asked. */
+const lockByText = (dir) => lockFolder(dir, (_, seemsUsed) => seemsUsed() ? null : { close() {} });
+
 describe("the lock on a data directory", () => {
   let dir = "";
   beforeEach(() => {
@@ -66,8 +81,21 @@ describe("the lock on a data directory", () => {
     lock.close();
     const { pid } = spawnSync("true");
     writeFileSync(join(dir, FILE), JSON.stringify({ ...left, pid }));
-    lockFolder(dir).close();
+    lockByText(dir).close();
   });
+
+  for (const [how, take] of [["", lockFolder], [" on Deno before 2.7", lockWithoutTry]]) {
+    it(`goes by the system's lock${how}, whatever the text says`, () => {
+      const lock = take(dir);
+      const left = owner();
+      writeFileSync(join(dir, FILE), JSON.stringify({ ...left, pidSpace: "pid:[1]" }));
+      assert.throws(() => take(dir), refused(/uses this data directory/));
+      lock.close();
+      // A killed process that nobody has reaped looks like this.
+      writeFileSync(join(dir, FILE), JSON.stringify(left));
+      take(dir).close();
+    });
+  }
 
   const others = {
     "another start of the same number": { started: "1" },
@@ -80,10 +108,10 @@ describe("the lock on a data directory", () => {
       const left = owner();
       lock.close();
       writeFileSync(join(dir, FILE), JSON.stringify({ ...left, ...change }));
-      lockFolder(dir).close();
+      lockByText(dir).close();
       // The same text without the change is that of a running process.
       writeFileSync(join(dir, FILE), JSON.stringify(left));
-      assert.throws(() => lockFolder(dir), refused(/uses this data directory/));
+      assert.throws(() => lockByText(dir), refused(/uses this data directory/));
     });
   }
 
@@ -91,7 +119,7 @@ describe("the lock on a data directory", () => {
     const lock = lockFolder(dir);
     const copy = `${dir}-copy`;
     cpSync(dir, copy, { recursive: true });
-    lockFolder(copy).close();
+    lockByText(copy).close();
     rmSync(copy, { recursive: true });
     lock.close();
     writeFileSync(join(dir, FILE), "{");

@@ -21,7 +21,7 @@ import type { Tree } from "../../tree/tree.ts";
 import type { Txn } from "../../txn/txn.ts";
 import type { OptionRow } from "../frame/args.ts";
 import type { View, ViewContext } from "./observation.ts";
-import { claimedFolder, type ObserverFolder } from "./folder.ts";
+import { type ClaimedFolder, claimedFolder } from "../../host/claimed_folder.ts";
 
 const HOUR_MS = 3_600_000;
 const KEEP = "7d";
@@ -87,7 +87,7 @@ export class BackupView implements View {
   readonly #shown: View;
   readonly #disk = new HostDisk();
   readonly #note: Trace["note"];
-  #folder: ObserverFolder | null = null;
+  #folder: ClaimedFolder | null = null;
   #backup: Backup | null = null;
   #peer: Peer | null = null;
   /** Null while no history can be continued. */

@@ -1,0 +1,68 @@
+// Takes the system's lock on a file. The system unlocks it when the process ends, however that
+// happens. So a crash leaves no lock, and the lock also works between containers of one machine.
+//
+// Deno can try a lock from 2.7 on. Older ones can only wait for it, and Node has no call at all.
+// Both use the program `flock`. Where that is missing too, the caller judges by the file's text.
+
+import { spawnSync, type SpawnSyncReturns } from "node:child_process";
+import * as fs from "node:fs";
+import type { Closable } from "../ports.ts";
+
+interface LockableFile extends Closable {
+  tryLockSync?(exclusive: boolean): boolean;
+  lockSync(exclusive: boolean): void;
+  unlockSync(): void;
+}
+
+/**
+ * Null: another process has the lock. `seemsUsed` is asked only if the system cannot be asked.
+ * `close` unlocks the file first, because a child that another thread is starting shares the open
+ * file briefly, and would keep the lock.
+ */
+export function lockFile(path: string, seemsUsed: () => boolean): Closable | null {
+  const { Deno } = globalThis as {
+    Deno?: { openSync(path: string, options: Record<string, boolean>): LockableFile };
+  };
+  if (Deno === undefined) return lockOnNode(fs.openSync(path, "a+"), seemsUsed);
+  const file = Deno.openSync(path, { read: true, write: true, create: true });
+  if (!(file.tryLockSync?.(true) ?? lockIfFree(file, path, seemsUsed))) {
+    file.close();
+    return null;
+  }
+  return {
+    close: () => {
+      file.unlockSync();
+      file.close();
+    },
+  };
+}
+
+/** If another process takes the lock between the two steps, this one waits until that has ended. */
+function lockIfFree(file: LockableFile, path: string, seemsUsed: () => boolean): boolean {
+  if (isRefused(spawnSync("flock", ["-xn", path, "true"])) ?? seemsUsed()) return false;
+  file.lockSync(true);
+  return true;
+}
+
+function lockOnNode(handle: number, seemsUsed: () => boolean): Closable | null {
+  // The lock belongs to the open file, which we share with this short-lived process.
+  const flock = (flags: string): SpawnSyncReturns<Uint8Array> =>
+    spawnSync("flock", [flags, "0"], { stdio: [handle, "ignore", "pipe"] });
+  const isUsed = isRefused(flock("-xn"));
+  if (isUsed ?? seemsUsed()) {
+    fs.closeSync(handle);
+    return null;
+  }
+  return {
+    close: () => {
+      if (isUsed !== null) flock("-u");
+      fs.closeSync(handle);
+    },
+  };
+}
+
+/** Null: there is no `flock`, or the file system has no locks. */
+function isRefused({ status, stderr }: SpawnSyncReturns<Uint8Array>): boolean | null {
+  if (status === 0) return false;
+  return status === 1 && stderr.length === 0 ? true : null;
+}
