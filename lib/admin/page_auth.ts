@@ -45,6 +45,17 @@ function idsOf(authorization: string, remote: string, options: AuthOptions): rea
   return ok ? ids : [];
 }
 
+/**
+ * Refuses a request that a page of another site has sent through a browser. That browser may have an
+ * address or a certificate that we accept. Other clients send no `Origin`.
+ */
+export function originRefusal(headers: ReadonlyMap<string, string>): Refusal | null {
+  const origin = headers.get("origin")?.toLowerCase();
+  const host = headers.get("host")?.toLowerCase() ?? "";
+  if (origin === undefined || [`http://${host}`, `https://${host}`].includes(origin)) return null;
+  return { status: 403, error: "a web page of another origin must not send this command" };
+}
+
 /** The client address that a trusted proxy reports, otherwise the address of the connection. */
 export function callerOf(remote: string, forwardedFor: string | undefined): string {
   const last = forwardedFor?.split(",").at(-1)?.trim() ?? "";

@@ -9,7 +9,7 @@
 import type { AuthOptions } from "../auth/mod.ts";
 import type { FourLetterWords } from "./four_letter.ts";
 import { fields, type Json } from "./json.ts";
-import { callerOf, refusalOf } from "./page_auth.ts";
+import { callerOf, originRefusal, refusalOf } from "./page_auth.ts";
 import {
   addConnections,
   addStats,
@@ -130,7 +130,7 @@ export class AdminPages {
       const { headers, remote } = request;
       const { useForwardedFor, auth } = this.#options;
       const forwarded = useForwardedFor ? headers.get("x-forwarded-for") : undefined;
-      const refusal = refusalOf(
+      const refusal = originRefusal(headers) ?? refusalOf(
         headers.get("authorization"),
         callerOf(remote, forwarded),
         serving.rootAcl(),

@@ -459,6 +459,25 @@ describe("who may take and restore snapshots", () => {
   });
 });
 
+describe("a guarded command from a web page", () => {
+  const from = (origin: string) => ({ ...BODY, host: "zk1:8080", origin });
+
+  it("is refused if the page has another origin", () => {
+    for (const origin of ["http://other", "http://zk1:8081", "http://zk1:8080.other", "null", ""]) {
+      assert.equal(world().json("snapshot", from(origin))[0], 403, origin);
+      for (const name of ["restore", "shed_connections", "set_observer_master"]) {
+        assert.equal(world().json(name, from(origin), "POST")[0], 403, `${name} ${origin}`);
+      }
+    }
+  });
+
+  it("is accepted if the page is the server's own", () => {
+    for (const origin of ["http://zk1:8080", "https://ZK1:8080"]) {
+      assert.equal(world().ask("/commands/snapshot", from(origin)).kind, "snapshot");
+    }
+  });
+});
+
 describe("set_observer_master", () => {
   it("moves an observer to another voter, and explains each refusal", () => {
     const server = world();
