@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { bracketed } from "../base/address.ts";
-import { complaintText, type Config, loadConfig } from "../config/config.ts";
+import { complaintText, type Config, type HostPort, loadConfig } from "../config/config.ts";
 import { freePorts } from "../host/free_ports.ts";
 import type { Peer, PeerPorts } from "../peer/peer.ts";
 import type { Trace } from "../ports.ts";
@@ -59,7 +59,7 @@ export interface EmbeddedEnsemble extends Orders {
 export async function startServer(options: EmbedOptions = {}): Promise<StandaloneServer> {
   const host = options.host ?? "127.0.0.1";
   return await inFolder(options.dataDir, async (folder) => {
-    const config = configOf([
+    const config = configOf(host, [
       `dataDir=${folder.path}`,
       `clientPort=${options.clientPort ?? 0}`,
       `clientPortAddress=${host}`,
@@ -102,7 +102,7 @@ async function startMembers(
   const configs = lines.map((_, i) => {
     const dataDir = join(folder.path, `s${i + 1}`);
     mkdirSync(dataDir, { recursive: true });
-    return configOf([
+    return configOf(host, [
       `dataDir=${dataDir}`,
       `clientPort=${ports[3 * i + 2]}`,
       `clientPortAddress=${host}`,
@@ -170,14 +170,33 @@ class Standalone extends Testbed implements StandaloneServer {
   }
 }
 
-function configOf(lines: readonly string[], myid: string | null): Config {
+function configOf(host: string, lines: readonly string[], myid: string | null): Config {
   // Other files that settings can name belong to members that existed before.
   const jaas = (path: string): boolean =>
     lines.includes(`java.security.auth.login.config=${path}`) && existsSync(path);
   const readFile = (path: string) => jaas(path) ? readFileSync(path, "latin1") : null;
   const result = loadConfig({ path: null, readFile, overrides: lines, myid });
-  if (result.ok) return result.config;
+  if (result.ok) return confinedTo(host, result.config);
   throw new TypeError(result.complaints.map(complaintText).join("; "));
+}
+
+/** Puts each listener on `host` whose address is not set. It would listen on all addresses. */
+function confinedTo(host: string, config: Config): Config {
+  const { client, secureClient, prometheus, effective } = config;
+  const isSet = (name: string): boolean =>
+    effective.some((row) => row.isSet && row.key.name === name);
+  const confined = (at: HostPort | null, key: string): HostPort | null =>
+    at === null || at.host !== null || isSet(key) ? at : { ...at, host };
+  return {
+    ...config,
+    client: confined(client, "clientPortAddress"),
+    secureClient: confined(secureClient, "secureClientPortAddress"),
+    adminAddress: isSet("admin.serverAddress") ? config.adminAddress : host,
+    prometheus: prometheus === null || config.metricsSettings.has("httpHost")
+      ? prometheus
+      : { ...prometheus, host },
+    quorumListenOnAllIPs: false,
+  };
 }
 
 interface Folder {

@@ -3,11 +3,15 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { connect, type EmbeddedServer, startEnsemble, startServer, ZkError } from "../../mod.ts";
+import { freePorts } from "../../lib/host/free_ports.ts";
+import { issue } from "../support/pki/certificates.ts";
+import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { until } from "../support/until.ts";
 import { runProgram } from "../support/servers/zkpeer_process.ts";
 
@@ -233,4 +237,42 @@ it("a call that gets no connection in time reports why", async () => {
   assert.notEqual(await zk.exists("/"), null, "the client continued to try");
   await zk.close();
   await again.stop();
+});
+
+/** Whether something listens there, also if it listens on all addresses. */
+const isTaken = (host: string, port: number) =>
+  new Promise((done) => {
+    const probe = createServer().once("error", (error) => done(error.code === "EADDRINUSE"));
+    probe.listen(port, host, () => probe.close(() => done(false)));
+  });
+
+it("every port of an embedded server is on its host alone", async () => {
+  const dir = mkdtempSync(join(tmpdir(), "zkpeer-embed-"));
+  const own = issue({ name: "server" });
+  const [secure, admin, metrics] = await freePorts(3, "127.0.0.1");
+  const ensemble = await startEnsemble({
+    members: 1,
+    settings: [
+      `secureClientPort=${secure}`,
+      `ssl.keyStore.location=${pemStore(join(dir, "own.pem"), own)}`,
+      `ssl.trustStore.location=${pemTrust(join(dir, "ca.pem"), own)}`,
+      "admin.enableServer=true",
+      `admin.serverPort=${admin}`,
+      "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+      `metricsProvider.httpPort=${metrics}`,
+      "quorumListenOnAllIPs=true",
+    ],
+  });
+  try {
+    const [{ port: client, peer }] = ensemble.members;
+    const [{ quorumPort, electionPort }] = peer.config.membership.members.get(1n).addresses;
+    const ports = { client, secure, admin, metrics, quorumPort, electionPort };
+    for (const [name, port] of Object.entries(ports)) {
+      const taken = [await isTaken("127.0.0.1", port), await isTaken("127.0.0.2", port)];
+      assert.deepEqual(taken, [true, false], name);
+    }
+  } finally {
+    await ensemble.stop();
+    rmSync(dir, { recursive: true });
+  }
 });
