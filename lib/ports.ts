@@ -169,9 +169,9 @@ export interface Disk {
   rewrite(path: string, from: number, to: number): void;
   /**
    * Replaces a small file; a crash leaves the old or the new one: write a temporary file, flush,
-   * rename.
+   * rename. Where files have permissions, the new one gets those of the file `like`.
    */
-  replaceNow(path: string, bytes: Uint8Array): void;
+  replaceNow(path: string, bytes: Uint8Array, like?: string): void;
   /** Free bytes of the file system that holds `path`; null when unknown. */
   free(path: string): number | null;
 

@@ -136,10 +136,12 @@ export class HostDisk implements Disk {
     });
   }
 
-  replaceNow(path: string, bytes: Uint8Array): void {
+  replaceNow(path: string, bytes: Uint8Array, like?: string): void {
     attempt("replacing", path, () => {
       const temporary = `${path}.tmp`;
+      if (like !== undefined) createPrivate(temporary);
       withHandle(temporary, "w", (handle) => {
+        if (like !== undefined) copyPermissions(like, temporary);
         for (let at = 0; at < bytes.length;) {
           at += fs.writeSync(handle, bytes, at, bytes.length - at, at);
         }
@@ -233,6 +235,33 @@ export function blockSizeByDf(path: string, blocks: number): number | null {
   const kibibytes = Number(/\s(\d+)\s+\d+\s+\d+\s+\d+%/.exec(stdout ?? "")?.[1]);
   const size = Math.round((kibibytes * 1024) / blocks);
   return Number.isFinite(size) && size > 0 ? size : null;
+}
+
+/** Makes a new empty file, which no other user can have opened. */
+function createPrivate(path: string): void {
+  fs.rmSync(path, { force: true });
+  withSpare(() => fs.closeSync(fs.openSync(path, "wx", 0o600)));
+}
+
+/** Copies the mode, and owner and group as far as this user may. Without `from`, nothing changes. */
+function copyPermissions(from: string, to: string): void {
+  const original = fs.statSync(from, { throwIfNoEntry: false });
+  if (original === undefined) return;
+  const { uid, gid, mode } = original;
+  const own = fs.statSync(to);
+  const hasGroup = changeOwner(to, uid, gid) || own.gid === gid || changeOwner(to, own.uid, gid);
+  // Another group gets only what everybody was allowed.
+  const wanted = hasGroup ? mode & 0o777 : (mode & 0o707) | ((mode & 0o007) << 3);
+  if (wanted !== (own.mode & 0o777)) fs.chmodSync(to, wanted);
+}
+
+function changeOwner(path: string, uid: number, gid: number): boolean {
+  try {
+    fs.chownSync(path, uid, gid);
+    return true;
+  } catch {
+    return false; // only root may give a file away, and some file systems have no owners
+  }
 }
 
 function flushFolder(dir: string): void {

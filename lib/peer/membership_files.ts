@@ -67,12 +67,12 @@ export class MembershipFiles {
     const backup = backupFileOf(configPath);
     const before = this.#staticText;
     const isKept = this.#attempt(backup, () => {
-      if (this.#disk.size(backup) === null) this.#replace(backup, before);
+      if (this.#disk.size(backup) === null) this.#replace(backup, before, configPath);
     });
     const own = membership.members.get(this.#config.sid) ?? null;
     return this.#attempt(configPath, () => {
       const text = staticFileText(before, dynamicPath, own);
-      this.#replace(configPath, text);
+      this.#replace(configPath, text, configPath);
       this.#staticText = text;
     }) && isKept;
   }
@@ -101,8 +101,8 @@ export class MembershipFiles {
   }
 
   /** Files of the configuration are ISO-8859-1 (operations.md 1.1). */
-  #replace(path: string, text: string): void {
-    this.#disk.replaceNow(path, Uint8Array.from(text, (unit) => unit.charCodeAt(0) & 0xff));
+  #replace(path: string, text: string, like?: string): void {
+    this.#disk.replaceNow(path, Uint8Array.from(text, (unit) => unit.charCodeAt(0) & 0xff), like);
   }
 
   #attempt(path: string, change: () => void): boolean {

@@ -1,6 +1,9 @@
 // The memberships of one member, and problems with their files.
 
 import assert from "node:assert/strict";
+import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
 import { loadConfig, parseMembership } from "../../lib/config/config.ts";
@@ -8,6 +11,7 @@ import { TOLERANT } from "../../lib/config/dynamic_config.ts";
 import { Memberships } from "../../lib/peer/memberships.ts";
 import { electionPlace, electorateOf, leaderRoleOptions } from "../../lib/peer/settings.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
+import { HostDisk } from "../../lib/host/disk.ts";
 
 const FILE = "/conf/zoo.cfg";
 const STATIC = "dataDir=/d\ninitLimit=5\nsyncLimit=2\nreconfigEnabled=true\n" +
@@ -45,6 +49,27 @@ describe("a membership that is committed", () => {
         new TextDecoder().decode(disk.get(FILE)),
         /dynamicConfigFile=\/conf\/zoo\.cfg\.dynamic\.500000001/,
       );
+    });
+  }
+});
+
+describe("a rewritten zoo.cfg and its backup", () => {
+  for (const mode of [0o400, 0o640, 0o664]) {
+    it(`keep the mode ${mode.toString(8)} of the original`, () => {
+      const folder = mkdtempSync(join(tmpdir(), "zkpeer-mode-"));
+      try {
+        const configPath = join(folder, "zoo.cfg");
+        writeFileSync(configPath, STATIC);
+        chmodSync(configPath, mode);
+        writeFileSync(`${configPath}.tmp`, "left by a crash");
+        new Memberships({ ...configOf(STATIC), configPath }, new HostDisk(), () => {}).commit(NEXT);
+        assert.match(readFileSync(configPath, "latin1"), /dynamicConfigFile=/);
+        for (const path of [configPath, `${configPath}.bak`]) {
+          assert.equal(statSync(path).mode & 0o777, mode, path);
+        }
+      } finally {
+        rmSync(folder, { recursive: true });
+      }
     });
   }
 });
