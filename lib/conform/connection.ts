@@ -2,8 +2,10 @@
 // not, and returns the frames that arrive. It knows the length of a frame and nothing else.
 // ClientSession is the client that follows the protocol; this one may also break it.
 
+import { Buffer } from "node:buffer";
 import { Fault, isFault } from "../base/errors.ts";
 import type { Address, Clock, Link, Millis, Network } from "../ports.ts";
+import { exchange } from "../remote/words.ts";
 import { FrameSplitter } from "../wire/frames.ts";
 
 export interface ConnectionPorts {
@@ -116,31 +118,13 @@ export function pause(ports: ConnectionPorts, ms: Millis): Promise<void> {
  * The answer to a four-letter word; what has arrived when the server does not close in time.
  * `isShut`: the sending side is shut behind the word.
  */
-export function askWord(
+export async function askWord(
   ports: ConnectionPorts,
   to: Address,
   word: string,
   within: Millis,
   isShut = false,
 ): Promise<string> {
-  return new Promise((resolve) => {
-    ports.network.dial(to, within, (link) => {
-      if (link instanceof Fault) return resolve("");
-      const clock = ports.newClock();
-      let text = "";
-      const end = (): void => {
-        clock.wakeAt(null, () => {});
-        link.destroy();
-        resolve(text);
-      };
-      link.attach({
-        bytes: (chunk) => void (text += String.fromCharCode(...chunk)),
-        drained: () => {},
-        closed: end,
-      });
-      clock.wakeAt(clock.now().mono + within, end);
-      link.write(Uint8Array.from(word, (letter) => letter.charCodeAt(0)));
-      if (isShut) link.end();
-    });
-  });
+  const { bytes } = await exchange(ports, to, word, within, isShut);
+  return Buffer.from(bytes).toString("latin1");
 }

@@ -1,7 +1,7 @@
 // Creates a client from a connect string, with the sockets and timers of this process.
 
-import { NONCE_BYTES, nonceText } from "../auth/sasl.ts";
-import { type ClientOptions, ZkClient } from "../client/client.ts";
+import { parseAddress as addressOf } from "../base/address.ts";
+import type { ClientOptions, ZkClient } from "../client/client.ts";
 import { splitRoot } from "../client/root.ts";
 import { Fault } from "../base/errors.ts";
 import { HostClock } from "../host/clock.ts";
@@ -10,7 +10,8 @@ import { HostNetwork } from "../host/network.ts";
 import { HostRandom } from "../host/random.ts";
 import { RevocationProofs } from "../host/revocation_proofs.ts";
 import { TlsSecurity } from "../host/tls.ts";
-import type { Address, Random } from "../ports.ts";
+import type { Address } from "../ports.ts";
+import { clientOf, type Remote } from "../remote/remote.ts";
 import { typeBySuffix } from "../tls/stores.ts";
 
 const DEFAULT_PORT = 2181;
@@ -41,23 +42,17 @@ export interface ConnectOptions extends Omit<ClientOptions, "servers" | "root" |
  * Fault "CONFIG" when an address, the root or a store cannot be used.
  */
 export function connect(servers: string, options: ConnectOptions = {}): ZkClient {
-  const random = new HostRandom();
   const [list, root] = splitRoot(servers.trim());
-  const addresses = shuffled(list.split(",").map((text) => parseAddress(text.trim())), random);
+  const addresses = list.split(",").map((text) => parseAddress(text.trim()));
   const { tls, sasl, ...rest } = options;
-  const network = new HostNetwork(tls === undefined ? null : securityOf(tls));
-  const nonce = (): string => nonceText(random.bytes(NONCE_BYTES, "SASL nonce"));
-  return new ZkClient(network, new HostClock(), {
-    ...rest,
-    servers: addresses,
-    root,
-    ...(sasl === undefined ? {} : { sasl: { ...sasl, nonce } }),
-  });
+  return clientOf({ ...hostRemote(tls), sasl }, { ...rest, servers: addresses, root });
 }
 
-function shuffled(addresses: readonly Address[], random: Random): Address[] {
-  const left = [...addresses];
-  return addresses.map(() => left.splice(random.below(left.length, "order of servers"), 1)[0]);
+/** The means of this machine to reach servers. Throws Fault "CONFIG" when a store cannot be used. */
+export function hostRemote(tls?: ClientTls): Remote {
+  const plainNetwork = new HostNetwork();
+  const network = tls === undefined ? plainNetwork : new HostNetwork(securityOf(tls));
+  return { network, plainNetwork, newClock: () => new HostClock(), random: new HostRandom() };
 }
 
 /** What is refused reaches the caller as the reason of a lost connection, so nothing is logged. */
@@ -99,12 +94,9 @@ function storeFile(path: string, password = ""): StoreFile {
 
 /** `host:port`, or a host with the default port. Throws Fault "CONFIG" for anything else. */
 export function parseAddress(text: string): Address {
-  const match = /^(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d{1,5}))?$/.exec(text);
-  const port = Number(match?.[3] ?? DEFAULT_PORT);
-  if (match === null || port > 65535) {
-    throw new Fault("CONFIG", `'${text}' is not a server address`, {
-      hint: "write host:port, and separate several by commas",
-    });
-  }
-  return { host: match[1] ?? match[2] ?? "", port };
+  const address = addressOf(text, DEFAULT_PORT);
+  if (address !== null) return address;
+  throw new Fault("CONFIG", `'${text}' is not a server address`, {
+    hint: "write host:port, and separate several by commas",
+  });
 }

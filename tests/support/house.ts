@@ -22,6 +22,7 @@ const ALL_BELOW_HOST = [
   "admin",
   "peer",
   "client",
+  "remote",
   "capture",
 ];
 
@@ -45,7 +46,8 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   server: WIRE,
   admin: WIRE,
   peer: [...WIRE, "config", "store", "zab", "server", "admin"],
-  client: [...WIRE, "store", "zab", "server", "admin"],
+  client: WIRE,
+  remote: [...WIRE, "ports", "config", "admin", "client"],
   capture: [...WIRE, "store", "zab", "server", "admin"],
   observe: [...ALL_BELOW_HOST, "ports", "feed"],
   host: ["base", "ports", "tls"],
@@ -240,7 +242,7 @@ export function floorFindings(graph: ReadonlyMap<string, readonly string[]>): Fi
 
 const SHELL = /^(lib\/(host|wiring|launch|cli)|tests|jute|bench)\//;
 const PROMISES =
-  /^(lib\/(host|wiring|launch|cli|conform|testbed)|tests|jute|bench)\/|^lib\/client\/client\.ts$/;
+  /^(lib\/(host|wiring|launch|cli|conform|remote|testbed)|tests|jute|bench)\/|^lib\/client\/client\.ts$/;
 
 /** A pattern over blanked code, the places where it is allowed, and the message. */
 const BANS: readonly [pattern: RegExp, allowed: RegExp | null, message: string][] = [

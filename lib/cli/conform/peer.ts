@@ -18,6 +18,7 @@ import { HostClock } from "../../host/clock.ts";
 import { HostNetwork, probePort } from "../../host/network.ts";
 import { columns } from "../../text/table.ts";
 import { helpText, readArgs } from "../frame/args.ts";
+import { printComplaints, readLatin1 } from "../frame/config_files.ts";
 import {
   faultIn,
   JSON_OPTION,
@@ -33,7 +34,6 @@ import {
 } from "./options.ts";
 import { TestedServer } from "./peer_server.ts";
 import type { CliIo } from "../frame/io.ts";
-import { printComplaints, readLatin1 } from "../serve/options.ts";
 
 const PATIENCE_SECONDS = 5;
 const QUIET_MS = 300;

@@ -15,6 +15,7 @@ import {
   readArgs,
   wholeNumber,
 } from "../frame/args.ts";
+import { readLatin1 } from "../frame/config_files.ts";
 import { parsePlaces, type Place, placesOf, type UsualPorts } from "./ask_members.ts";
 import type { CliIo } from "../frame/io.ts";
 import { type LogLevels, parseLevels } from "../frame/log.ts";
@@ -27,7 +28,6 @@ import { observerFolder } from "./folder.ts";
 import { StatusView } from "./status_lines.ts";
 import { MetricsKeeper } from "./metrics.ts";
 import { QuietIo, TopView } from "./top.ts";
-import { readLatin1 } from "../serve/options.ts";
 
 const BUFFER_MIB = 64;
 const BUFFER_MIB_MAX = 4096;

@@ -6,8 +6,9 @@ import { type Config, configText, type Effective } from "../../config/config.ts"
 import { isSecret } from "../../config/secrets.ts";
 import { columns } from "../../text/table.ts";
 import { coloursFor } from "../frame/colour.ts";
+import { printComplaints } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
-import { printComplaints, readServe, SERVE_HELP, type ServeOrder } from "./options.ts";
+import { readServe, SERVE_HELP, type ServeOrder } from "./options.ts";
 
 export const help = SERVE_HELP;
 

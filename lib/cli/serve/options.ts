@@ -2,15 +2,12 @@
 // Java's launcher (operations.md 1.1): one argument is a configuration file; two to four are port,
 // data directory, tick time and connections; none means a standalone server on port 2181.
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import process from "node:process";
-import { Fault } from "../../base/errors.ts";
-import { diskFault, systemCode } from "../../host/system_errors.ts";
 import {
   type Complaint,
-  complaintText,
   type Config,
   loadConfig,
   type Override,
@@ -18,7 +15,7 @@ import {
   WITHOUT_FILE,
 } from "../../config/config.ts";
 import { type CommandSpec, helpText, type OptionRow, readArgs } from "../frame/args.ts";
-import { coloursFor } from "../frame/colour.ts";
+import { printComplaints, readLatin1 } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
 import { startComplaints } from "./start_check.ts";
 import { type LogFormat, type LogLevels, parseLevels } from "../frame/log.ts";
@@ -153,30 +150,7 @@ export function readServe(args: readonly string[], io: CliIo): ServeOrder | numb
   };
 }
 
-export function printComplaints(io: CliIo, complaints: readonly Complaint[]): void {
-  const { red, yellow } = coloursFor(io, "stderr");
-  for (const complaint of complaints) {
-    const paint = complaint.severity === "error" ? red : yellow;
-    const text = complaintText(complaint);
-    io.stderr.write(paint(complaint.severity) + text.slice(complaint.severity.length) + "\n");
-  }
-}
-
 function refuse(io: CliIo, error: string): number {
   io.stderr.write(`${error}\ntry zkpeer serve --help\n`);
   return 2;
-}
-
-/**
- * Reads a file like Java's Properties; null when it does not exist. Fault CONFIG when unreadable.
- */
-export function readLatin1(io: CliIo, path: string): string | null {
-  try {
-    return readFileSync(resolve(io.cwd, path), "latin1");
-  } catch (error) {
-    // The caller reports the missing file and what it is needed for.
-    if (["ENOENT", "ENOTDIR", "EISDIR"].includes(systemCode(error) ?? "")) return null;
-    const { message } = diskFault(error, "reading", path);
-    throw new Fault("CONFIG", `Error processing the configuration: ${message}`, { cause: error });
-  }
 }

@@ -1,0 +1,72 @@
+// The one model of a member's state. A server fills its own here; remote/facts.ts fills it from the
+// answers of any server. Null always means "unknown".
+
+import type { Zxid } from "../base/ids.ts";
+import type { AdminView, ServingView } from "./four_letter.ts";
+import { metricText } from "./metrics.ts";
+
+export type MemberFacts = Serving | Silence;
+
+/** Why a member has told nothing. */
+export interface Silence {
+  /** `looking`: it runs, but serves no clients. `refusing`: the question is not allowed. */
+  readonly state: "silent" | "looking" | "refusing";
+  readonly why: string;
+}
+
+/** What `srvr` tells, which every server allows. */
+type Basics = Pick<
+  ServingView,
+  "mode" | "lastZxid" | "latency" | "nodeCount" | "connectionCount" | "outstanding"
+>;
+
+export interface Serving {
+  readonly state: "serving";
+  /** `leader`, `follower`, `observer`, `standalone` or `read-only`. */
+  readonly role: string;
+  readonly isZkpeer: boolean;
+  /** The release of ZooKeeper that it is, or that it follows. */
+  readonly release: string | null;
+  /** A learner's zxid shows a new epoch only after the first write. */
+  readonly zxid: Zxid;
+  readonly latencyMs: ServingView["latency"];
+  readonly znodes: number;
+  readonly connections: number;
+  readonly outstanding: number;
+  readonly sessions: number | null;
+  readonly dataBytes: number | null;
+  /** Only zkpeer tells this. */
+  readonly isDiskFull: boolean | null;
+  /** The rows of `mntr`, without `zk_`; empty if it is not allowed. */
+  readonly gauges: ReadonlyMap<string, string>;
+}
+
+export function servingFacts(
+  version: string,
+  basics: Basics,
+  gauges: ReadonlyMap<string, string>,
+): Serving {
+  const gauge = (name: string): number | null => gauges.has(name) ? Number(gauges.get(name)) : null;
+  return {
+    state: "serving",
+    role: basics.mode,
+    isZkpeer: version.includes("-zkpeer"),
+    release: /^\d+\.\d+\.\d+/.exec(version)?.[0] ?? null,
+    zxid: basics.lastZxid,
+    latencyMs: basics.latency,
+    znodes: basics.nodeCount,
+    connections: basics.connectionCount,
+    outstanding: basics.outstanding,
+    sessions: gauge("global_sessions"),
+    dataBytes: gauge("approximate_data_size"),
+    isDiskFull: gauges.has("disk_space_low") ? gauge("disk_space_low") === 1 : null,
+    gauges,
+  };
+}
+
+export function ownFacts(view: AdminView): MemberFacts {
+  if (view.serving === null) return { state: "looking", why: "it does not serve clients" };
+  const gauges = new Map(Array.from(view.gauges(), ([name, value]) => [name, metricText(value)]));
+  view.metrics.dump((name, value) => void gauges.set(name, metricText(value)));
+  return servingFacts(view.version, view.serving, gauges);
+}

@@ -1,0 +1,68 @@
+// The options of every command that is a client of a running ensemble. Passwords can also come from
+// variables, because other users of a machine can see the arguments of a process.
+
+import { resolve } from "node:path";
+import type { Remote } from "../../remote/remote.ts";
+import { findTarget, type Target, USUAL_PORTS } from "../../remote/target.ts";
+import { hostRemote } from "../../wiring/connect.ts";
+import { readLatin1 } from "./config_files.ts";
+import type { CliIo } from "./io.ts";
+import { LOGIN, PORT } from "./kinds.ts";
+import type { Options, Values } from "./options.ts";
+
+/** TLS and logins. */
+export const ACCESS_OPTIONS = {
+  "trust-store": {
+    value: "FILE",
+    help: "speak TLS on client ports, and trust these certificates: .pem, .jks or .p12",
+  },
+  "trust-store-password": {
+    value: "P",
+    needs: "trust-store",
+    env: "ZK_TRUST_STORE_PASSWORD",
+    help: "its password",
+  },
+  "key-store": { value: "FILE", needs: "trust-store", help: "this client's key and certificate" },
+  "key-store-password": {
+    value: "P",
+    needs: "key-store",
+    env: "ZK_KEY_STORE_PASSWORD",
+    help: "its password",
+  },
+  "no-host-check": { needs: "trust-store", help: "accept a certificate for another host name" },
+  sasl: { kind: LOGIN, env: "ZK_SASL_LOGIN", help: "log in with SASL DIGEST-MD5" },
+  auth: { kind: LOGIN, env: "ZK_DIGEST_LOGIN", help: "log in with the scheme digest" },
+} as const satisfies Options;
+
+export const TARGET_OPTIONS = {
+  server: {
+    short: "s",
+    value: "SERVERS",
+    fallback: `127.0.0.1:${USUAL_PORTS.client}`,
+    help: "HOST:PORT,... or a zoo.cfg",
+  },
+  "admin-port": {
+    kind: PORT,
+    fallback: USUAL_PORTS.admin,
+    help: "port of the AdminServers if no zoo.cfg names it; 0 for none",
+  },
+  ...ACCESS_OPTIONS,
+} as const satisfies Options;
+
+/** Throws Fault "CONFIG" for a store that cannot be used. */
+export function remoteOf(options: Values<typeof ACCESS_OPTIONS>, { cwd }: CliIo): Remote {
+  const { "trust-store": trustStore, "key-store": keyStore } = options;
+  const tls = trustStore === null ? undefined : {
+    trustStore: resolve(cwd, trustStore),
+    trustStorePassword: options["trust-store-password"] ?? undefined,
+    keyStore: keyStore === null ? undefined : resolve(cwd, keyStore),
+    keyStorePassword: options["key-store-password"] ?? undefined,
+    checksHost: !options["no-host-check"],
+  };
+  return { ...hostRemote(tls), sasl: options.sasl ?? undefined, digest: options.auth ?? undefined };
+}
+
+export function targetOf(options: Values<typeof TARGET_OPTIONS>, io: CliIo): Target {
+  const usual = { ...USUAL_PORTS, admin: options["admin-port"] || null };
+  return findTarget(options.server, remoteOf(options, io), (path) => readLatin1(io, path), usual);
+}

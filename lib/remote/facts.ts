@@ -1,0 +1,84 @@
+// Reads the answers of Java 3.4 to 3.9 and of zkpeer, as text of a four-letter word or as a page of
+// the AdminServer. Pages are read with patterns, because JSON.parse rounds numbers of 64 bits.
+
+import { type MemberFacts, servingFacts } from "../admin/facts.ts";
+import { hex, parseId, type Zxid } from "../base/ids.ts";
+import type { Remote } from "./remote.ts";
+import type { Place } from "./target.ts";
+import { ANSWER_MS, askMember, countdown } from "./words.ts";
+
+/** Asks `srvr` and `mntr`. Takes at most `within`, and never rejects. */
+export async function factsOf(
+  remote: Remote,
+  place: Place,
+  within = ANSWER_MS,
+): Promise<MemberFacts> {
+  const left = countdown(remote, within);
+  const srvr = await askMember(remote, place, "srvr", within);
+  if (typeof srvr !== "string") return srvr;
+  const mntr = await askMember(remote, place, "mntr", left());
+  return readFacts(srvr, typeof mntr === "string" ? mntr : "");
+}
+
+export function readFacts(srvr: string, mntr = ""): MemberFacts {
+  const rows = rowsOf(srvr, /^([^:\n]+): (.*)$/gm);
+  const row = (ofWord: string, ofPage: string): string | undefined =>
+    rows.get(ofWord) ?? rows.get(ofPage);
+  const mode = row("Mode", "server_state") ?? "";
+  const lastZxid = parseId(row("Zxid", "last_processed_zxid") ?? "");
+  const latencies = rows.get("Latency min/avg/max")?.split("/") ??
+    ["min", "avg", "max"].map((name) => rows.get(`${name}_latency`));
+  const [min, average, max] = latencies.map(Number);
+  const counts = {
+    nodeCount: Number(row("Node count", "node_count")),
+    connectionCount: Number(row("Connections", "num_alive_client_connections")),
+    outstanding: Number(row("Outstanding", "outstanding_requests")),
+  };
+  const numbers = [min, average, max, ...Object.values(counts)];
+  if (!/^[\w-]+$/.test(mode) || lastZxid === null || !numbers.every(Number.isFinite)) {
+    return { state: "silent", why: "its answer is not that of a ZooKeeper server" };
+  }
+  const basics = { mode, lastZxid, latency: { min, average, max }, ...counts };
+  return servingFacts(
+    row("Zookeeper version", "version") ?? "",
+    basics,
+    rowsOf(mntr, /^zk_(\S+)\t(.*)$/gm),
+  );
+}
+
+/** Names and values of a text with such a `line`, or of a page at any depth. */
+function rowsOf(answer: string, line: RegExp): Map<string, string> {
+  const pattern = answer.startsWith("{") ? /"([^"\s]+)"\s*:\s*(?:"([^"]*)"|([\w.-]+))/g : line;
+  return new Map(
+    Array.from(answer.matchAll(pattern), ([, name, text, bare]) => [name, text ?? bare]),
+  );
+}
+
+/** The clients in an answer to `cons`: address by session. */
+export function clientsOf(answer: string): Map<string, string> {
+  const clients = new Map<string, string>();
+  for (
+    const [, address, session] of answer.matchAll(/\/(\S+?)\[\d+\]\([^)\n]*?sid=(0x[0-9a-f]+)/g)
+  ) {
+    clients.set(session, address);
+  }
+  const rows = /"remote_socket_address"\s*:\s*"\/?([^"]+)"[^}]*?"session_id"\s*:\s*(-?\d+)/g;
+  for (const [, address, session] of answer.matchAll(rows)) {
+    if (session !== "0") clients.set(hex(BigInt(session)), address);
+  }
+  return clients;
+}
+
+/** The digests in an answer to `hash`, of the four-letter word or of the AdminServer. */
+export function digestsOf(answer: string): Map<Zxid, bigint> {
+  const digests = new Map<Zxid, bigint>();
+  for (const [, zxid, digest] of answer.matchAll(/^([0-9a-f]+): (-?\d+)$/gm)) {
+    digests.set(BigInt(`0x${zxid}`), BigInt.asUintN(64, BigInt(digest)));
+  }
+  for (
+    const [, zxid, digest] of answer.matchAll(/"zxid"\s*:\s*(\d+)[^}]*?"digest"\s*:\s*(-?\d+)/g)
+  ) {
+    digests.set(BigInt(zxid), BigInt.asUintN(64, BigInt(digest)));
+  }
+  return digests;
+}

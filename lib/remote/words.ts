@@ -1,0 +1,116 @@
+// Asks a member as an operator does: by a four-letter word on its client port, or by the page of its
+// AdminServer if the word is not allowed (operations.md 2 and 3).
+
+import { concat } from "@std/bytes";
+import type { Silence } from "../admin/facts.ts";
+import { addressText } from "../base/address.ts";
+import { Fault } from "../base/errors.ts";
+import type { Address, Link, Millis } from "../ports.ts";
+import { type Remote, usesTls } from "./remote.ts";
+import type { Place } from "./target.ts";
+
+export const ANSWER_MS: Millis = 2000;
+const ANSWER_MAX = 64 << 20;
+
+/**
+ * The whole answer to a word such as `cons`: its text, or JSON from the AdminServer. All attempts
+ * together take at most `within`.
+ */
+export async function askMember(
+  remote: Remote,
+  place: Place,
+  word: string,
+  within = ANSWER_MS,
+): Promise<string | Silence> {
+  const left = countdown(remote, within);
+  const { bytes, trouble } = await exchange(remote, place.client, word, within);
+  const text = new TextDecoder().decode(bytes);
+  if (/^This ZooKeeper instance is not currently serving/.test(text)) {
+    return { state: "looking", why: "it does not serve clients" };
+  }
+  const isRefused = text.startsWith(`${word} is not executed because`);
+  // A port for TLS answers with an alert, whose first byte is 21.
+  const isAnswer = bytes.length > 0 ? bytes[0] !== 21 : word === "hash";
+  if (trouble === null && isAnswer && !isRefused) return text;
+  const page = await askPage(remote, place, word, left);
+  if (page !== null) return page;
+  if (isRefused) return { state: "refusing", why: `${word} is not in 4lw.commands.whitelist` };
+  return { state: "silent", why: trouble ?? "it closed the connection; the port may need TLS" };
+}
+
+/** Returns a function that tells how much of `ms` is left. */
+export function countdown({ newClock }: Remote, ms: Millis): () => Millis {
+  const clock = newClock();
+  const end = clock.now().mono + ms;
+  return () => Math.floor(end - clock.now().mono);
+}
+
+async function askPage(
+  remote: Remote,
+  { sid, client, admin }: Place,
+  word: string,
+  left: () => Millis,
+): Promise<string | null> {
+  if (admin === null) return null;
+  for (const network of new Set([remote.network, remote.plainNetwork])) {
+    const get = async (name: string): Promise<string | null> => {
+      // With HTTP/1.0, the body has no chunks and ends with the connection.
+      const request = `GET /commands/${name} HTTP/1.0\r\nHost: ${addressText(admin)}\r\n\r\n`;
+      const { bytes, trouble } = await exchange({ ...remote, network }, admin, request, left());
+      const text = new TextDecoder().decode(bytes);
+      const isGood = trouble === null && /^HTTP\/1.\d 200 /.test(text) &&
+        /"error"\s*:\s*null/.test(text);
+      return isGood ? text.slice(text.indexOf("\r\n\r\n") + 4) : null;
+    };
+    const conf = await get("conf");
+    if (conf === null) continue;
+    // The port may belong to another server of that host. The page does not name a port for TLS.
+    const has = (key: string, value: unknown): boolean =>
+      new RegExp(`"${key}"\\s*:\\s*${value}\\b`).test(conf);
+    const isOwn = has("client_port", client.port) || (usesTls(remote) && has("server_id", sid));
+    return isOwn ? await get(word) : null;
+  }
+  return null;
+}
+
+/**
+ * Sends `request` as Latin-1 and reads until the other side closes. `trouble` says why the bytes may
+ * not be all. `isShut`: the sending side is shut behind the request.
+ */
+export function exchange(
+  { network, newClock }: Pick<Remote, "network" | "newClock">,
+  to: Address,
+  request: string,
+  within: Millis,
+  isShut = false,
+): Promise<{ bytes: Uint8Array; trouble: string | null }> {
+  const late = "it did not answer in time";
+  return new Promise((done) => {
+    if (within <= 0) return done({ bytes: new Uint8Array(), trouble: late });
+    const clock = newClock();
+    const chunks: Uint8Array[] = [];
+    let size = 0;
+    let open: Link | null = null;
+    const end = (trouble: string | null): void => {
+      clock.wakeAt(null, () => {});
+      if (open === null) dial.close();
+      else open.destroy();
+      done({ bytes: concat(chunks), trouble });
+    };
+    clock.wakeAt(clock.now().mono + within, () => end(late));
+    const dial = network.dial(to, within, (link) => {
+      if (link instanceof Fault) return end(link.message);
+      open = link;
+      link.attach({
+        bytes: (chunk) => {
+          chunks.push(chunk);
+          if ((size += chunk.length) > ANSWER_MAX) end("its answer is too long");
+        },
+        drained: () => {},
+        closed: (why) => end(why?.message ?? null),
+      });
+      link.write(Uint8Array.from(request, (letter) => letter.charCodeAt(0)));
+      if (isShut) link.end();
+    });
+  });
+}
