@@ -168,9 +168,17 @@ export function writeInformAndActivate(
  */
 const DISK_LOW: Id = { scheme: "zkpeer", id: "disk-low" };
 
-/** Whether a PING reply says that the follower's disk is low. */
-export const saysDiskLow = ({ authinfo }: QuorumPacket): boolean =>
-  authinfo?.some(({ scheme, id }) => scheme === DISK_LOW.scheme && id === DISK_LOW.id) === true;
+/**
+ * By this id in an ACKEPOCH, one of our followers says that a TRUNC leaves nothing in its tree. So
+ * it needs no snapshot after an unfinished sync (quorum.md 6.11). Java's leaders ignore it.
+ */
+export const CUTS_EXACTLY: Id = { scheme: "zkpeer", id: "cuts-exactly" };
+
+const says = (what: Id) => ({ authinfo }: QuorumPacket): boolean =>
+  authinfo?.some(({ scheme, id }) => scheme === what.scheme && id === what.id) === true;
+
+export const saysDiskLow = says(DISK_LOW);
+export const saysCutsExactly = says(CUTS_EXACTLY);
 
 /** A learner's answer to a PING, with the zxid of that PING. No sessions: empty data, not null. */
 export function writePingReply(

@@ -368,6 +368,7 @@ describe("a learner that gets a snapshot", () => {
     }
     assert.deepEqual(zxids, [zx(1, 1), zx(1, 2)]);
     const plan = planCatchUp({
+      mayHaveMore: false,
       peerLastZxid: zx(1, 1),
       lastProcessed: host.replica.tree.lastZxid,
       log: host.replica.log,

@@ -32,6 +32,7 @@ function plan(peerLastZxid: Zxid, input: Partial<CatchUpInput> & { log: Committe
     forceSnapshot: false,
     snapshotDue: null,
     mayCut: true,
+    mayHaveMore: false,
     ...input,
   });
   if (made.syncMode === "snap") return `SNAP ${hex(made.upTo)}${made.covers ? "" : " for now"}`;

@@ -61,7 +61,7 @@ export class LearnerSyncs {
     this.#handler = handler;
   }
 
-  plan({ link, peerLastZxid, epoch }: LeaderEffect & { type: "catchUp" }): void {
+  plan({ link, peerLastZxid, epoch, mayHaveMore }: LeaderEffect & { type: "catchUp" }): void {
     const learner = this.#learners.get(link);
     if (learner === undefined) return;
     const { replica, note } = this.#context;
@@ -71,6 +71,7 @@ export class LearnerSyncs {
       peerLastZxid,
       lastProcessed: replica.tree.lastZxid,
       epoch,
+      mayHaveMore,
       log: replica.log,
       disk: replica.diskLog(),
       forceSnapshot: this.#options.forceSnapshot,

@@ -142,6 +142,7 @@ export type LeaderEffect =
     readonly link: LinkId;
     readonly peerLastZxid: Zxid;
     readonly epoch: Epoch | null;
+    readonly mayHaveMore: boolean;
   }
   /** Send DIFF with its txns, TRUNC, or SNAP with the tree, with back-pressure; then `streamed`. */
   | { readonly type: "stream"; readonly link: LinkId; readonly plan: CatchUpPlan }

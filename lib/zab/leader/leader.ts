@@ -25,6 +25,7 @@ import { LeaderState } from "./state.ts";
 import { LeaderSizes } from "./sizes.ts";
 import { LeaderTraffic } from "./traffic.ts";
 import { Outsiders } from "./outsiders.ts";
+import { UnfinishedCuts } from "./unfinished_cuts.ts";
 import type { LinkId } from "../election/mesh.ts";
 import {
   bare,
@@ -63,6 +64,7 @@ export class Leader {
   #durable: Zxid;
   readonly #newLeaderAcks = new Set<Sid>();
   readonly #outsiders: Outsiders;
+  readonly #cuts = new UnfinishedCuts();
   /** The maximum size of a txn that the learners accept. */
   readonly sizes: LeaderSizes;
 
@@ -400,6 +402,7 @@ export class Leader {
       this.#outsiders.claimed(sid, acceptedEpoch);
     }
     learner.sid = sid;
+    learner.acceptedEpoch = acceptedEpoch;
     learner.isObserver = isObserver;
     learner.stage = "waiting";
     if (this.#phase === "gathering") this.#arrived(sid, acceptedEpoch, isObserver);
@@ -450,6 +453,8 @@ export class Leader {
     if (!learner.isObserver) this.#makeWayFor(learner);
     if (!learner.isObserver) this.#outsiders.joined(learner.sid);
     learner.lastZxid = packet.zxid;
+    learner.mayHaveMore = this.#isNeeded(learner) &&
+      this.#cuts.suspects(learner, packet, BigInt(currentEpoch));
     learner.stage = "agreeing";
     const voter = learner.isObserver ? UNNAMED : learner.sid;
     if (!this.#accepted(voter, BigInt(currentEpoch), packet.zxid)) {
@@ -466,9 +471,9 @@ export class Leader {
 
   #catchUp(learner: LearnerLink): void {
     this.#traffic.restart(learner);
-    const { link, lastZxid } = learner;
+    const { link, lastZxid, mayHaveMore } = learner;
     const epoch = this.#mayName(learner) ? this.#epoch : null;
-    this.#state.effects.push({ type: "catchUp", link, peerLastZxid: lastZxid, epoch });
+    this.#state.effects.push({ type: "catchUp", link, peerLastZxid: lastZxid, epoch, mayHaveMore });
   }
 
   /**
@@ -592,7 +597,10 @@ export class Leader {
     }
     learner.plan = null;
     learner.syncedUntil = this.#state.now + this.#state.syncMs;
-    if (this.#isNeeded(learner)) this.#newLeaderAcks.add(learner.sid);
+    if (this.#isNeeded(learner)) {
+      this.#newLeaderAcks.add(learner.sid);
+      this.#cuts.clear(learner.sid);
+    }
     if (this.#phase !== "serving") return this.#establish();
     this.#traffic.serve(learner);
     this.#cover();

@@ -16,6 +16,7 @@ import type { Instant, Millis } from "../../ports.ts";
 import { type QuorumPacket, readActivation, readLeaderInfo } from "../../records/quorum.ts";
 import { packetName, PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
+import { CUTS_EXACTLY } from "../../wire/payloads.ts";
 import type { SyncMode } from "../serving/catch_up.ts";
 import { judgeEpoch } from "../leader/discovery.ts";
 import type { LearnerEffect, LearnerEvent, LearnerOptions } from "./events.ts";
@@ -279,8 +280,9 @@ export class Learner {
 
   #acceptEpoch(reported: Epoch): void {
     this.#phase = "accepted";
-    const { reportedZxid, lastZxid } = this.#options;
-    this.#send(ackEpochPacket(reportedZxid ?? lastZxid, reported));
+    const { reportedZxid, lastZxid, acceptedEpoch, currentEpoch, isObserver } = this.#options;
+    const authinfo = acceptedEpoch > currentEpoch && !isObserver ? [CUTS_EXACTLY] : null;
+    this.#send({ ...ackEpochPacket(reportedZxid ?? lastZxid, reported), authinfo });
   }
 
   #saved(file: "accepted" | "current", epoch: Epoch): void {

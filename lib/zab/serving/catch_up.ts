@@ -130,6 +130,8 @@ export interface DiskLog {
 export interface CatchUpInput {
   /** From ACKEPOCH. */
   readonly peerLastZxid: Zxid;
+  /** The learner's tree and snapshots may have txns above that zxid, up to an unknown one. */
+  readonly mayHaveMore: boolean;
   /** The last zxid of our tree. */
   readonly lastProcessed: Zxid;
   /** Our epoch if a snapshot may be named after it (quorum.md 6.11); else null. */
@@ -232,10 +234,7 @@ export class DiffSource {
 
 /** Applies the first matching rule of quorum.md 6.2, and the truncations of quorum.md 6.11. */
 export function planCatchUp(input: CatchUpInput): CatchUpPlan {
-  const { peerLastZxid: peer, lastProcessed, epoch, log, snapshotDue } = input;
-  const min = log.min ?? lastProcessed;
-  const max = log.max ?? lastProcessed;
-  assert(max <= lastProcessed, "what is in the committed log has been applied");
+  const { peerLastZxid: peer, lastProcessed, epoch, snapshotDue } = input;
   // Everything that a learner logged before this epoch is below the beginning of the epoch, so a
   // snapshot with that name covers all of it.
   const last = larger(lastProcessed, epoch === null ? 0n : zxidOf(epoch, 0n));
@@ -244,10 +243,22 @@ export function planCatchUp(input: CatchUpInput): CatchUpPlan {
   const had = larger(snapshotDue ?? 0n, isOurs || isNewEpochZxid(peer) ? 0n : peer);
   // A zxid above our epoch cannot be covered by any later snapshot either, so it must not make the
   // learner reconnect for one.
-  const covers = last >= had || epoch !== null;
+  const covers = (last >= had && !input.mayHaveMore) || epoch !== null;
   const snap: CatchUpPlan = { syncMode: "snap", upTo: last, covers };
   if (input.forceSnapshot || snapshotDue !== null || peer < 0n) return snap;
-  if (peer === last || peer === lastProcessed) return diff(peer, new DiffSource(peer, peer, []));
+  const plan = fromLogs(input, snap);
+  return plan.syncMode === "diff" && input.mayHaveMore ? snap : plan;
+}
+
+/** The plan that the learner's zxid and our logs allow; `snap` if there is no other. */
+function fromLogs(input: CatchUpInput, snap: CatchUpPlan): CatchUpPlan {
+  const { peerLastZxid: peer, lastProcessed, epoch, log } = input;
+  const min = log.min ?? lastProcessed;
+  const max = log.max ?? lastProcessed;
+  assert(max <= lastProcessed, "what is in the committed log has been applied");
+  if (peer === snap.upTo || peer === lastProcessed) {
+    return diff(peer, new DiffSource(peer, peer, []));
+  }
   // If the log does not end where the tree does, it cannot be used.
   const isWhole = log.size > 0
     ? max === lastProcessed || isNewEpochZxid(lastProcessed)
@@ -257,7 +268,7 @@ export function planCatchUp(input: CatchUpInput): CatchUpPlan {
     zxid === null || !input.mayCut ? snap : { syncMode: "cut", zxid, upTo: zxid };
   if (peer > max) {
     if (isNewEpochZxid(peer) || max === 0n) return snap;
-    return isOurs ? { syncMode: "trunc", zxid: max, upTo: max } : cutTo(max);
+    return epochOf(peer) === epoch ? { syncMode: "trunc", zxid: max, upTo: max } : cutTo(max);
   }
   if (peer >= min) {
     const isKnown = log.has(peer) || isNewEpochZxid(peer);

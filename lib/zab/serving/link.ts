@@ -5,7 +5,7 @@
 //
 // Must agree with Java's LearnerHandler and its SyncLimitCheck (quorum.md 5.2, 6.4, 7.6).
 
-import type { Sid, Zxid } from "../../base/ids.ts";
+import type { Epoch, Sid, Zxid } from "../../base/ids.ts";
 import type { Millis } from "../../ports.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { PACKET_BUFFER_LEAST } from "../../wire/learner.ts";
@@ -43,8 +43,12 @@ export class LearnerLink {
   sid: Sid = -1n;
   isObserver = false;
   stage: LinkStage = "greeting";
+  /** From its first packet. */
+  acceptedEpoch: Epoch = -1n;
   /** From its ACKEPOCH. */
   lastZxid: Zxid = -1n;
+  /** Its tree may have txns above that zxid (leader/unfinished_cuts.ts). */
+  mayHaveMore = false;
   heardAt: Millis;
   /** Counts as synced until then (quorum.md 7.6). */
   syncedUntil: Millis;

@@ -154,7 +154,13 @@ export class ObserverMaster {
         learner.stage = "catchingUp";
         const { link } = learner;
         const epoch = this.#epoch;
-        this.#state.effects.push({ type: "catchUp", link, peerLastZxid: packet.zxid, epoch });
+        this.#state.effects.push({
+          type: "catchUp",
+          link,
+          peerLastZxid: packet.zxid,
+          epoch,
+          mayHaveMore: false,
+        });
         return;
       }
       case "newLeader":

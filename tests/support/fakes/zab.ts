@@ -270,6 +270,7 @@ export class LeaderHarness {
         const { log, disk, lastProcessed } = this;
         const { link, peerLastZxid, epoch } = effect;
         const plan = planCatchUp({
+          mayHaveMore: effect.mayHaveMore,
           peerLastZxid,
           lastProcessed,
           epoch,
