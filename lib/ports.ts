@@ -17,12 +17,12 @@ export interface Clock {
   now(): Instant;
   /** Wakes once at or after `mono`; a later call replaces the earlier, null cancels. */
   wakeAt(mono: Millis | null, wake: () => void): void;
-  /** How late the latest alarm rang. A clock that tests move forward does not report it. */
-  readonly lateMs?: Millis;
+  /** How late the latest alarm rang. A clock that tests move forward reports 0. */
+  readonly lateMs: Millis;
   /** Runs `task` after the current work, before the next network, disk or timer event. */
   soon(task: () => void): void;
   /** Runs `task` right after the current event. A chain of such tasks would block other events. */
-  afterEvent?(task: () => void): void;
+  afterEvent(task: () => void): void;
 }
 
 export interface Address {
@@ -58,7 +58,7 @@ export interface Link {
   /** False: stop writing until `drained`. The link owns the bytes from here on. */
   write(bytes: Uint8Array): boolean;
   /** True: whenever `queued` is 0, the writer may use the memory of its bytes again. */
-  readonly releasesBytes?: boolean;
+  readonly releasesBytes: boolean;
   /** Bytes written here that the operating system has not accepted yet. */
   readonly queued: number;
   /** True: stop reading, so that the other side has to slow down. */

@@ -41,6 +41,7 @@ export class Tape {
       local,
       remote,
       certificateName: link.certificateName,
+      releasesBytes: link.releasesBytes,
       get queued() {
         return link.queued;
       },

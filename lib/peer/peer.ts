@@ -371,7 +371,7 @@ export class Peer implements RoleContext {
 
   /** A member already sends its packets in batches, so the turn does not wait for more events. */
   heardMember(): void {
-    if (this.#isTurnDue || this.#clock.afterEvent === undefined) return;
+    if (this.#isTurnDue) return;
     this.#isTurnDue = true;
     this.#clock.afterEvent(this.#turn);
   }
@@ -625,7 +625,7 @@ export class Peer implements RoleContext {
     const now = this.#clock.now().mono;
     const due = (time: number | null | undefined): boolean =>
       time !== null && time !== undefined && time <= now;
-    if ((this.#clock.lateMs ?? 0) > STALL) this.#server?.stalled();
+    if (this.#clock.lateMs > STALL) this.#server?.stalled();
     if (due(this.#server?.deadline)) this.#server?.tick();
     if (due(this.store.deadline)) {
       this.store.tick(now);

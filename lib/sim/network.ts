@@ -37,6 +37,8 @@ export const CALM_WEATHER: WeatherOptions = {
 };
 
 const QUEUE_BYTES = 1 << 20;
+/** The system takes a write whole only if it then holds no more than this. */
+const SYSTEM_BYTES = 64 << 10;
 const FIRST_PORT = 20_000;
 
 interface Listener {
@@ -285,6 +287,9 @@ export class SimLink implements Link {
   readonly remote: Address;
   readonly local: Address;
   readonly proc: Process;
+  /** Drawn for each link, because plain sockets say yes and TLS says no. */
+  readonly releasesBytes: boolean;
+  readonly #random: SimRandom;
   other: SimLink = this;
   /** The direction in which this end writes, as `from>to`. */
   readonly #direction: string;
@@ -296,6 +301,8 @@ export class SimLink implements Link {
   readonly #stuck: Parcel[] = [];
   #lastArrival: Millis = 0;
   #inFlight = 0;
+  /** The oldest bytes in flight, which the system has copied. They do not count as queued. */
+  #copied = 0;
   #sent = 0;
   #isHeld = false;
   #wantsDrained = false;
@@ -321,13 +328,15 @@ export class SimLink implements Link {
   private constructor(internet: SimInternet, proc: Process, local: Address, remote: Address) {
     this.#internet = internet;
     this.proc = proc;
+    this.#random = internet.world.random("send buffers");
+    this.releasesBytes = !this.#random.oneIn(4);
     this.local = local;
     this.remote = remote;
     this.#direction = local.host === remote.host ? "" : `${local.host}>${remote.host}`;
   }
 
   get queued(): number {
-    return this.#inFlight;
+    return this.#inFlight - this.#copied;
   }
 
   attach(handler: LinkHandler): void {
@@ -335,17 +344,28 @@ export class SimLink implements Link {
     this.proc.after(0, this.#handOver);
   }
 
-  write(bytes: Uint8Array): boolean {
-    if (this.#isClosed || this.#hasEnded || bytes.length === 0) return true;
+  write(written: Uint8Array): boolean {
+    if (this.#isClosed || this.#hasEnded || written.length === 0) return true;
+    const bytes = this.#take(written);
     this.#inFlight += bytes.length;
     this.#internet.tap?.(this, bytes);
-    // Written bytes never change, so they need not be copied.
     const first = this.#internet.piece(bytes.length);
     if (first === bytes.length) this.#send({ index: this.#sent++, bytes });
     else this.#sendInPieces(bytes, first);
     if (this.#inFlight <= QUEUE_BYTES) return true;
     this.#wantsDrained = true;
     return false;
+  }
+
+  /**
+   * Sometimes copies a write whole, as the system does when it has room. Other writes stay in the
+   * writer's memory until they arrive, so a writer that uses it again too early damages them.
+   */
+  #take(bytes: Uint8Array): Uint8Array {
+    const hasRoom = this.queued === 0 && this.#copied + bytes.length <= SYSTEM_BYTES;
+    if (!this.releasesBytes || !hasRoom || this.#random.oneIn(3)) return bytes;
+    this.#copied += bytes.length;
+    return bytes.slice();
   }
 
   #sendInPieces(bytes: Uint8Array, first: number): void {
@@ -462,6 +482,7 @@ export class SimLink implements Link {
 
   #taken(length: number): void {
     this.#inFlight -= length;
+    this.#copied = Math.max(0, this.#copied - length);
     assert(this.#inFlight >= 0, "no byte arrives twice");
     if (this.#inFlight > 0 || !this.#wantsDrained) return;
     this.#wantsDrained = false;

@@ -184,6 +184,8 @@ export class Process {
    */
   uncaught: (error: unknown) => boolean = () => false;
   #paused: (() => void)[] | null = null;
+  /** The tasks that follow the current event; null between events. */
+  #afterEvent: (() => void)[] | null = null;
 
   constructor(world: World, name: string) {
     this.world = world;
@@ -199,7 +201,23 @@ export class Process {
     return this.world.after(delay, task, this);
   }
 
+  /** Runs `task` before any other event, as a runtime runs a microtask. */
+  afterEvent(task: () => void): void {
+    if (this.#afterEvent === null) this.after(0, task);
+    else this.#afterEvent.push(task);
+  }
+
   run(task: () => void): void {
+    if (this.#afterEvent !== null) return this.#call(task);
+    const tasks = this.#afterEvent = [task];
+    try {
+      for (const next of tasks) this.#call(next);
+    } finally {
+      this.#afterEvent = null;
+    }
+  }
+
+  #call(task: () => void): void {
     if (!this.isAlive) return;
     if (this.#paused !== null) {
       this.#paused.push(task);
@@ -272,6 +290,10 @@ export class SimClock implements Clock {
 
   soon(task: () => void): void {
     this.#proc.after(0, task);
+  }
+
+  afterEvent(task: () => void): void {
+    this.#proc.afterEvent(task);
   }
 
   #arm(at: Millis): void {

@@ -68,6 +68,7 @@ class ClientLink implements Link {
   readonly remote: Address;
   readonly local: Address;
   readonly certificateName?: string;
+  readonly releasesBytes = false;
   readonly #link: Link;
   readonly #clock = new HostClock();
   readonly #gone: () => void;

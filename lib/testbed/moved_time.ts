@@ -29,6 +29,7 @@ export class MovedTime {
 }
 
 class MovedClock implements Clock {
+  readonly lateMs = 0;
   readonly #inner: Clock;
   readonly #time: MovedTime;
   /** The clocks that have an alarm. */
@@ -61,6 +62,10 @@ class MovedClock implements Clock {
 
   soon(task: () => void): void {
     this.#inner.soon(task);
+  }
+
+  afterEvent(task: () => void): void {
+    this.#inner.afterEvent(task);
   }
 
   /** Sets the alarm of the machine's clock. Called again after each move. */

@@ -143,6 +143,7 @@ describe("an election port that a reconfig moves (quorum.md 8.5)", () => {
         remote: to,
         local: to,
         queued: 0,
+        releasesBytes: false,
         attach() {},
         write: (bytes) => this.written.push(bytes) > 0,
         hold() {},

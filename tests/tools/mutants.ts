@@ -549,6 +549,16 @@ export const MUTANTS: readonly Mutant[] = [
     ]],
   },
   {
+    name: "the packets of a member do not end a turn",
+    file: "peer/peer.ts",
+    changes: [["this.#clock.afterEvent(this.#turn);", 'throw new Error("the turn does not end");']],
+  },
+  {
+    name: "a link's send buffer is used again while its bytes are queued",
+    file: "peer/links/packet_link.ts",
+    changes: [["else out.renew();", "else out.reset();"]],
+  },
+  {
     name: "a reconfig needs only a quorum of the old membership",
     file: "zab/changeover.ts",
     isReconfig: true,

@@ -210,6 +210,9 @@ class ResumedLink implements Link {
   get local(): Address {
     return this.#link.local;
   }
+  get releasesBytes(): boolean {
+    return this.#link.releasesBytes;
+  }
   get queued(): number {
     return this.#link.queued;
   }

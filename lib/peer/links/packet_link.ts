@@ -186,7 +186,7 @@ export class PacketLink {
   #write(): boolean {
     const { out } = this;
     const link = this.#link;
-    if (link.releasesBytes !== true || link.queued > 0) return link.write(this.#blocks.take(out));
+    if (!link.releasesBytes || link.queued > 0) return link.write(this.#blocks.take(out));
     const hasRoom = link.write(out.view());
     if (link.queued === 0) out.reset();
     else out.renew();

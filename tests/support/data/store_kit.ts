@@ -27,6 +27,7 @@ export const treeOptions = (note: Trace["note"] = silent): TreeOptions => ({
 
 /** A clock that only the test moves. Tasks of soon() run when the test says so. */
 export class ManualClock implements Clock {
+  readonly lateMs = 0;
   mono = 0;
   wall = 1_800_000_000_000;
   readonly tasks: (() => void)[] = [];
@@ -42,6 +43,10 @@ export class ManualClock implements Clock {
 
   soon(task: () => void): void {
     this.tasks.push(task);
+  }
+
+  afterEvent(task: () => void): void {
+    this.soon(task);
   }
 
   /** Runs the tasks. Without any, moves the time on to the alarm and runs that. */

@@ -4,6 +4,7 @@ import { Buffer } from "node:buffer";
 import type { Link, LinkHandler } from "../../../lib/ports.ts";
 
 export class FakeLink implements Link {
+  readonly releasesBytes = false;
   readonly remote = { host: "10.0.0.1", port: 40_000 };
   readonly local = { host: "10.0.0.2", port: 2181 };
   readonly queued = 0;

@@ -103,6 +103,7 @@ function faultyLink(link: Link, fault: ClientFault): Link {
   return {
     remote: link.remote,
     local: link.local,
+    releasesBytes: false,
     get queued() {
       return link.queued;
     },

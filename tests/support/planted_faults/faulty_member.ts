@@ -223,6 +223,7 @@ const GREETING_MS = 100;
 
 /** A connection whose bytes are replaced in both directions. */
 abstract class FaultyLink implements Link {
+  readonly releasesBytes = false;
   readonly #link: Link;
   readonly #deaf: Set<Kind>;
   readonly #kind: Kind;
