@@ -109,7 +109,7 @@ export interface ConfigInput {
    * Makes this server a guest: an observer that the configuration does not name. Chooses its id,
    * which no member may have; `myid` does not count then.
    */
-  readonly guestId?: (members: Membership) => Sid;
+  readonly guestId?: () => Sid;
   readonly hostname?: string;
   /** The whole path of a file or folder that exists, else null. */
   readonly existing?: (path: string) => string | null;
@@ -277,8 +277,14 @@ function build(
   const found = readMembership(input, plain, entries, rules, report);
   const mode = decideMode(input, plain, found.membership, report);
   const own = mode.sid === null ? undefined : found.membership.members.get(mode.sid);
-  const client = mergedClient(plain, own, values, report);
-  const secureClient = secureClientOf(plain, own, values, report);
+  const isGuest = input.guestId !== undefined;
+  // A guest gets its port from an option, so it may have an address without one.
+  const client = isGuest && plain.clientPort === null
+    ? null
+    : mergedClient(plain, own, values, report);
+  const secureClient = isGuest && plain.secureClientPort === null
+    ? null
+    : secureClientOf(plain, own, values, report);
   const tickTimeMs = plain.tickTimeMs;
   const minSessionTimeoutMs = plain.minSessionTimeoutMs === -1
     ? 2 * tickTimeMs
@@ -294,7 +300,6 @@ function build(
       `they are ${minSessionTimeoutMs} and ${maxSessionTimeoutMs} ms`,
     );
   }
-  const isGuest = input.guestId !== undefined;
   const isObserver = isGuest || own?.role === "observer";
   const metricsProvider = METRICS_PROVIDERS.get(plain.metricsProviderClass) ?? "default";
   const config: Config = {
@@ -309,9 +314,11 @@ function build(
     client,
     secureClient,
     clientPort: client?.port ?? null,
-    clientPortAddress: client?.host ?? null,
+    clientPortAddress: client === null ? anyIsNull(plain.clientPortAddress) : client.host,
     secureClientPort: secureClient?.port ?? null,
-    secureClientPortAddress: secureClient?.host ?? null,
+    secureClientPortAddress: secureClient === null
+      ? anyIsNull(plain.secureClientPortAddress)
+      : secureClient.host,
     adminAddress: unbracketed(plain.adminAddress),
     minSessionTimeoutMs,
     maxSessionTimeoutMs,

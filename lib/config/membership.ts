@@ -36,7 +36,7 @@ export interface MembershipInput {
   readonly readFile: (path: string) => string | null;
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly myid?: string | null;
-  readonly guestId?: (members: Membership) => Sid;
+  readonly guestId?: () => Sid;
   readonly hostname?: string;
 }
 
@@ -178,18 +178,19 @@ export function decideMode(
   membership: Membership,
   report: Report,
 ): Mode {
-  const voters = votersOf(membership).length;
-  const observers = observersOf(membership).length;
-  checkCounts(voters, observers, settings.standaloneEnabled, report);
-  const isQuorum = voters > 1 || (voters > 0 && !settings.standaloneEnabled);
   if (input.guestId !== undefined) {
-    if (isQuorum) return { name: "quorum", sid: input.guestId(membership) };
+    // A guest needs only an address to ask.
+    if (membership.members.size > 0) return { name: "quorum", sid: input.guestId() };
     if (!report.hasErrors) {
       const hint = "it needs the server.N lines of its members";
       report.error(null, input.path, "this is not the configuration of an ensemble", hint);
     }
     return { name: "standalone", sid: null };
   }
+  const voters = votersOf(membership).length;
+  const observers = observersOf(membership).length;
+  checkCounts(voters, observers, settings.standaloneEnabled, report);
+  const isQuorum = voters > 1 || (voters > 0 && !settings.standaloneEnabled);
   const sid = ownSid(input, settings, report);
   if (!isQuorum) return { name: "standalone", sid };
   if (settings.initLimitTicks <= 0) {

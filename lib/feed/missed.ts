@@ -6,10 +6,10 @@
 
 import { Fault } from "../base/errors.ts";
 import { epochOf, hex, type Zxid } from "../base/ids.ts";
-import type { Clock, Closable, Network } from "../ports.ts";
+import type { Clock, Closable } from "../ports.ts";
 import { PacketLink } from "../peer/links/packet_link.ts";
 import { MachineLoop } from "../peer/machine_loop.ts";
-import type { LearnerRoleOptions } from "../peer/roles/learner.ts";
+import type { SideLink } from "../peer/guest/guest.ts";
 import type { Txn } from "../txn/txn.ts";
 import { Learner } from "../zab/learner/learner.ts";
 import type { LearnerEffect, LearnerEvent } from "../zab/learner/events.ts";
@@ -27,8 +27,8 @@ export type Missed =
 /** `done` is called once, unless the call is closed before. */
 export function askMissed(
   after: Zxid,
-  options: LearnerRoleOptions,
-  ports: { readonly network: Network; readonly clock: Clock },
+  { options, network, limit }: SideLink,
+  clock: Clock,
   done: (missed: Missed) => void,
 ): Closable {
   const txns: Txn[] = [];
@@ -44,6 +44,7 @@ export function askMissed(
   });
   const close = (): void => {
     dial.close();
+    limited.close();
     loop.stop();
     wire?.destroy();
   };
@@ -72,18 +73,19 @@ export function askMissed(
         );
     }
   };
-  const loop = new MachineLoop<LearnerEvent, LearnerEffect>(learner, ports.clock, {
+  const loop = new MachineLoop<LearnerEvent, LearnerEffect>(learner, clock, {
     perform,
     woken: () => loop.step({ type: "time" }),
     busy: () => void wire?.flush(),
     failed: (fault) => answer({ kind: "failed", why: fault.message }),
   });
   loop.start();
+  const limited = limit((why) => answer({ kind: "failed", why }));
   const [address] = options.addresses;
-  const dial = ports.network.dial(address, options.connectWithinMs, (link) => {
+  const dial = network.dial(address, options.connectWithinMs, (link) => {
     if (link instanceof Fault) return answer({ kind: "failed", why: link.message });
     wire = new PacketLink(link, options.packetLimit, {
-      heard: () => learner.heard(ports.clock.now()),
+      heard: () => learner.heard(clock.now()),
       packet: (packet) => loop.step({ type: "packet", packet }),
       drained: () => {},
       closed: (why) => answer({ kind: "failed", why }),

@@ -493,7 +493,7 @@ export class EnsembleMember implements MemberContext, Succession {
     const znodes = this.tree.nodeCount;
     const isCopied = this.#beganEmptyWith !== null && znodes > this.#beganEmptyWith;
     this.#beganEmptyWith = null;
-    if (!isCopied || this.leaderRole !== null || this.#config.isGuest) return;
+    if (!isCopied || this.leaderRole !== null) return;
     const text =
       "this server had no data, but its ensemble has some: it was copied from the leader";
     this.#context.note("warn", "peer", text, {

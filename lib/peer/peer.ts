@@ -41,6 +41,7 @@ import { ClientListener } from "./links/clients.ts";
 import { AuthenticatedNetwork, MemberSasl } from "./links/member_sasl.ts";
 import type { Config, Member } from "../config/config.ts";
 import { CurrentRole } from "./current_role.ts";
+import { Guest } from "./guest/guest.ts";
 import { EnsembleMember, type MemberHandler } from "./member.ts";
 import { MetricsEndpoint } from "./operators/metrics_endpoint.ts";
 import { type HostFacts, Operator } from "./operators/operator.ts";
@@ -130,6 +131,7 @@ export class Peer implements RoleContext {
   #metrics: MetricsEndpoint | null = null;
   #replica: Replica | null = null;
   #ensemble: EnsembleMember | null = null;
+  #guest: Guest | null = null;
   #current: CurrentRole | null = null;
   #purge: Autopurge | null = null;
   #server: Server | null = null;
@@ -245,6 +247,7 @@ export class Peer implements RoleContext {
     // next start does not need to be told again (ZOOKEEPER-3781).
     if (recovered.snapshot === null && recovered.lastZxid > 0n) this.#takeFirstSnapshot();
     this.store.tick(now); // the first election must know whether the disk is low
+    if (config.isGuest) return this.#beGuest();
     this.#ensemble = new EnsembleMember(
       this,
       config,
@@ -253,6 +256,14 @@ export class Peer implements RoleContext {
     );
     this.#current = this.#ensemble.current;
     this.#ensemble.start();
+    this.#schedule();
+  }
+
+  #beGuest(): void {
+    const ports = { ...this.#ports, sasl: this.#memberSasl };
+    this.#guest = new Guest(this, this.config, ports, this.#handler);
+    this.#current = this.#guest.current;
+    this.#guest.start();
     this.#schedule();
   }
 
@@ -384,7 +395,12 @@ export class Peer implements RoleContext {
     return this.#replica?.tree ?? null;
   }
 
-  /** Null on a standalone server. */
+  /** Null unless this server observes an ensemble that does not name it. */
+  get guest(): Guest | null {
+    return this.#guest;
+  }
+
+  /** Null on a standalone server and on a guest. */
   get ensemble(): EnsembleMember | null {
     return this.#ensemble;
   }
@@ -406,6 +422,7 @@ export class Peer implements RoleContext {
     this.#isStopped = true;
     this.#audit?.stopped();
     this.#ensemble?.stop();
+    this.#guest?.stop();
     this.#current?.stop();
     this.#server?.stop();
     this.#server = null;
@@ -466,7 +483,7 @@ export class Peer implements RoleContext {
       options: serverOptions(this.config),
       tracker,
       local: this.#local,
-      ids: this.#ids,
+      ids: this.#guest?.sessionIds ?? this.#ids,
       random: this.#ports.random,
       meters: this.operator.meters,
       now: () => this.#clock.now(),

@@ -182,7 +182,7 @@ export function treeOptions(
 
 /** Whether this server observes under that membership. */
 export const observes = (config: Config, membership: Membership): boolean =>
-  config.isGuest || membership.members.get(config.sid)?.role === "observer";
+  membership.members.get(config.sid)?.role === "observer";
 
 /** The facts about the current memberships that an election needs. */
 export function electorateOf(

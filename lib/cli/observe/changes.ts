@@ -7,7 +7,6 @@ import { Changes } from "../../feed/finality.ts";
 import { keptLog } from "../../feed/kept_log.ts";
 import { askMissed, whyMissing } from "../../feed/missed.ts";
 import type { Peer } from "../../peer/peer.ts";
-import { learnerRoleOptions } from "../../peer/settings.ts";
 import type { Closable } from "../../ports.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { txnJson } from "../data/show.ts";
@@ -126,19 +125,14 @@ export class ChangesView implements View {
 
   #ask(peer: Peer, after: Zxid, upTo: Zxid, tries: number): void {
     if (this.#isOver) return;
-    const { config, log } = this.#context;
+    const { log } = this.#context;
     const later = (why: string): void => {
       log.note("debug", "observe", "asking again for the transactions that were missed", { why });
       this.#again = setTimeout(() => this.#ask(peer, after, upTo, tries + 1), AGAIN_MS);
     };
-    const { leader, membership } = peer.ensemble ?? { leader: null };
-    if (leader === null || membership === undefined) return later("there is no leader");
-    // An id of its own: a leader may remember that this learner needs a snapshot.
-    const own = { ...config, sid: config.sid + 1n };
-    const options = learnerRoleOptions(own, membership, leader, true);
-    const address = options.addresses[tries % options.addresses.length];
-    const ports = { network: peer.network, clock: peer.newClock() };
-    this.#asking = askMissed(after, { ...options, addresses: [address] }, ports, (missed) => {
+    const side = peer.guest?.sideLink() ?? null;
+    if (side === null) return later("there is no leader");
+    this.#asking = askMissed(after, side, peer.newClock(), (missed) => {
       if (missed.kind === "found") return this.#changes.found(missed.txns.values());
       const why = whyMissing(missed, after, upTo);
       if (why !== null) this.#changes.end(why);

@@ -80,7 +80,7 @@ export class CompareView implements View {
     const places = this.#options.places(peer);
     const answers = await Promise.all(places.map((place) => askMember(place, "hash")));
     const digests = answers.map((answer) => digestsOf(answer ?? ""));
-    const leader = places.findIndex(({ sid }) => sid === peer.ensemble?.leader);
+    const leader = places.findIndex(({ sid }) => sid === peer.guest?.leader);
     // Our tree is the leader's: it came from the leader, and each transaction contains the digest
     // after it.
     const ours = peer.tree?.check.history.list().map(({ zxid, digest }) =>

@@ -4,8 +4,8 @@
 
 import { ZkError } from "../../client/client.ts";
 import { Fault } from "../../base/errors.ts";
-import type { Sid } from "../../base/ids.ts";
-import { complaintText, type Config, loadConfig, type Membership } from "../../config/config.ts";
+import { drawGuestId } from "../../peer/guest/ids.ts";
+import { complaintText, type Config, loadConfig } from "../../config/config.ts";
 import type { Random } from "../../ports.ts";
 import { ErrorCode } from "../../txn/opcodes.ts";
 import type { UsualPorts } from "./ask_members.ts";
@@ -15,10 +15,6 @@ import { startComplaints } from "../serve/start_check.ts";
 /** How long the member named by `--client` has to answer. */
 const ANSWER_MS = 15_000;
 const CLIENT_PORT = 2181;
-/** Above this, session ids of two servers may be the same. */
-const ID_MAX = 254n;
-/** Ids to choose from if members have larger ones than that. */
-const IDS_BEYOND = 1000;
 
 /** Where the members are named. */
 export type Source =
@@ -91,7 +87,7 @@ export async function observerConfig(
       ...settings,
     ],
     env: options.env,
-    guestId: (membership) => freeId(membership, random),
+    guestId: () => drawGuestId(random),
   });
   if (!result.ok) throw refused(result.complaints.filter(({ severity }) => severity === "error"));
   const config: Config = {
@@ -123,16 +119,6 @@ export async function observerConfig(
 
 const refused = (complaints: readonly Parameters<typeof complaintText>[0][]): Fault =>
   new Fault("CONFIG", complaints.map(complaintText).join("\n"));
-
-/**
- * An id above those of all members, because the server with the larger id dials: no member has to
- * find the observer. The id is random, so that two observers are unlikely to have the same.
- */
-function freeId({ members }: Membership, random: Random): Sid {
-  const largest = [...members.keys()].reduce((a, b) => a > b ? a : b, 0n);
-  const room = largest < ID_MAX ? Number(ID_MAX - largest) : IDS_BEYOND;
-  return largest + 1n + BigInt(random.below(room, "the observer's id"));
-}
 
 /** The lines of /zookeeper/config. */
 async function membersFrom(servers: string): Promise<string[]> {

@@ -2,6 +2,7 @@
 // `zkpeer observe` that shows or saves something has its own view. This file depends on none of
 // them.
 
+import process from "node:process";
 import { clearTimeout, setTimeout } from "node:timers";
 import type { ProcessFamily } from "../../admin/prometheus.ts";
 import { addressText } from "../../base/address.ts";
@@ -20,6 +21,9 @@ import type { MetricsKeeper } from "./metrics.ts";
 /** Joining a healthy ensemble takes well under a second. */
 const JOIN_HINT_MS = 15_000;
 const LINGER_MS = 1000;
+/** The runtime closes a socket a moment after it was asked to. */
+const CLOSING_MS = 20;
+const CAN_SUSPEND = process.platform !== "win32";
 
 /** What a view can use. */
 export interface ViewContext {
@@ -74,7 +78,7 @@ export class Observation {
     this.#log = new Log(io, {
       levels,
       format: "text",
-      myid: String(config.sid),
+      myid: "guest",
       now: () => Date.now(),
     });
     const hosted = hostPorts(config, (...line) => this.#log.note(...line));
@@ -109,6 +113,7 @@ export class Observation {
     });
     asked.then(() => this.#end(0));
     this.#expectLeader();
+    if (CAN_SUSPEND) process.on("SIGTSTP", this.#suspend);
     try {
       await this.#view.prepare?.(signal);
       this.#peer.start();
@@ -119,6 +124,7 @@ export class Observation {
       this.#end(exitCodeOf(error));
     }
     const code = await over;
+    if (CAN_SUSPEND) process.off("SIGTSTP", this.#suspend);
     this.#stopHint();
     this.#metrics?.stop();
     await new Promise<void>((stopped) => this.#peer.stop(stopped));
@@ -127,18 +133,20 @@ export class Observation {
     return code;
   }
 
+  /** Ctrl-Z. A Java leader that sends a snapshot would wait for a stopped process without limit. */
+  readonly #suspend = (): void => {
+    this.#peer.guest?.fellBehind("the process was suspended");
+    setTimeout(() => process.kill(process.pid, "SIGSTOP"), CLOSING_MS);
+  };
+
   #joined(): void {
-    const { ensemble, tree } = this.#peer;
-    if (ensemble === null || tree === null) return;
-    const { leader, membership } = ensemble;
-    const address = leader === null ? undefined : membership.members.get(leader)?.addresses[0];
-    const at = address === undefined
-      ? ""
-      : ` (${addressText({ host: address.host, port: address.quorumPort })})`;
+    const { guest, tree } = this.#peer;
+    if (guest === null || guest.leaderAddress === null || tree === null) return;
+    const leader = `server ${guest.leader} (${addressText(guest.leaderAddress)})`;
     this.#isJoined = true;
     this.#stopHint();
     this.#say(
-      `joined server ${leader}${at} as observer ${this.#config.sid}, zxid ${hex(tree.lastZxid)}`,
+      `joined ${leader} as observer ${this.#config.sid}, zxid ${hex(tree.lastZxid)}`,
     );
     this.#metrics?.joined(this.#peer);
     this.#view.joined(this.#peer);
@@ -168,15 +176,15 @@ export class Observation {
   }
 
   #noLeader(): void {
-    const { membership } = this.#peer.ensemble ?? this.#config;
+    if (this.#peer.guest?.isSearching !== true) return this.#expectLeader();
+    const { membership } = this.#peer.guest ?? this.#config;
     const members = [...membership.members.values()].map(({ sid, addresses }) =>
       `${sid}=${addresses.map((a) => `${a.host}:${a.quorumPort}:${a.electionPort}`).join("|")}`
     );
     this.#log.note("warn", "observe", "no leader was found for 15 seconds", {
       members: members.join(","),
       hint:
-        "check that the ensemble has a quorum, that these addresses can be reached from here, " +
-        "and that the numbers are those of server.N",
+        "check that the ensemble has a quorum, and that these addresses can be reached from here",
     });
   }
 }

@@ -185,7 +185,7 @@ type Places = (peer: Peer) => readonly Place[];
 /** Where members can be asked: as the command line names them, else as their configuration does. */
 function placesFor(ask: string | null, usual: UsualPorts): Places {
   const named = ask === null ? null : parsePlaces(ask, usual);
-  return ({ ensemble }) => named ?? (ensemble === null ? [] : placesOf(ensemble.membership, usual));
+  return ({ guest }) => named ?? (guest === null ? [] : placesOf(guest.membership, usual));
 }
 
 function viewOf(order: Order, context: ViewContext, places: Places, quiet: QuietIo | null): View {

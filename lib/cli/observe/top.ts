@@ -183,7 +183,7 @@ export class TopView implements View {
   #frame(): Frame {
     const peer = this.#peer;
     const tree = peer?.tree;
-    const leader = this.#isJoined ? peer?.ensemble?.leader ?? null : null;
+    const leader = this.#isJoined ? peer?.guest?.leader ?? null : null;
     const facts: EnsembleFacts = {
       leader: leader === null ? null : `server ${leader}`,
       zxid: tree?.lastZxid ?? 0n,

@@ -15,6 +15,7 @@ import type { FlushInfo, Store } from "../../store/store.ts";
 import { type Config, configText } from "../../config/config.ts";
 import { withoutSecrets } from "../../config/secrets.ts";
 import type { Tree } from "../../tree/tree.ts";
+import type { Guest } from "../guest/guest.ts";
 import type { EnsembleMember } from "../member.ts";
 import { memberView } from "./member_view.ts";
 
@@ -47,6 +48,7 @@ export interface ShownServer {
   readonly tree: Tree | null;
   /** Null on a standalone server. */
   readonly ensemble: EnsembleMember | null;
+  readonly guest?: Guest | null;
 }
 
 /** When this version was made; Java prints the time of its build. */
@@ -159,7 +161,7 @@ export class Operator {
       environment: () => this.#facts?.environment(VERSION) ?? [],
       settings: () => this.#settings(),
       membership: () => {
-        const { ensemble } = this.#shown;
+        const ensemble = this.#shown.guest ?? this.#shown.ensemble;
         return ensemble === null ? null : configText(ensemble.membership);
       },
       sizes: () => {
@@ -208,7 +210,8 @@ export class Operator {
     const { freeBytes, isSpaceLow } = this.#shown.store;
     if (freeBytes !== null) yield ["disk_free_bytes", freeBytes];
     yield ["disk_space_low", isSpaceLow ? 1 : 0];
-    const { ensemble } = this.#shown;
+    const { ensemble, guest } = this.#shown;
+    if (guest) yield* guest.gauges();
     if (ensemble !== null) yield* ensemble.gauges();
   }
 

@@ -25,11 +25,13 @@ import { PacketLink } from "../links/packet_link.ts";
 import type { LeaderRoleOptions } from "./leader.ts";
 import { ObserverPort } from "./observer_port.ts";
 import { addAges, OwnAcks } from "./own_acks.ts";
-import { type MemberContext, type Role, type RoleContext, saveEpoch } from "./role.ts";
+import { type LearnerContext, type Role, type RoleContext, saveEpoch } from "./role.ts";
 
 export interface LearnerRoleOptions {
   readonly sid: Sid;
   readonly isObserver: boolean;
+  /** See LearnerOptions. */
+  readonly isGuest?: boolean;
   /** The server to follow, with all its addresses. For an observer it may be a follower. */
   readonly leader: Sid;
   readonly addresses: readonly Address[];
@@ -51,6 +53,15 @@ export interface LearnerRoleOptions {
   readonly observers: (() => LeaderRoleOptions) | null;
 }
 
+/** A guest connects to the leader by itself, and measures its lag (guest/pace.ts). */
+export interface GuestLink {
+  readonly link: Link;
+  probeAnswered(): void;
+}
+
+/** No client can resume this session: 0 asks for a new one. */
+const NO_SESSION: SessionId = 0n;
+
 /** Java gives up after 5 tries 100 ms apart; our elections may end before its leader listens. */
 const DIAL_TRIES = 12;
 /** The leader was elected at the same moment, and is about to listen. Then we try less often. */
@@ -68,8 +79,9 @@ const LARGE_MS: Millis = 2000;
 export class LearnerRole implements Role, Backend {
   readonly role: "follower" | "observer";
   readonly #context: RoleContext;
-  readonly #member: MemberContext;
+  readonly #member: LearnerContext;
   readonly #options: LearnerRoleOptions;
+  readonly #guest: GuestLink | null;
   readonly #clock: Clock;
   readonly #learner: Learner;
   readonly #loop: MachineLoop<LearnerEvent, LearnerEffect>;
@@ -101,7 +113,13 @@ export class LearnerRole implements Role, Backend {
   #endedWhy: string | null = null;
   #isEnded = false;
 
-  constructor(context: RoleContext, member: MemberContext, options: LearnerRoleOptions) {
+  constructor(
+    context: RoleContext,
+    member: LearnerContext,
+    options: LearnerRoleOptions,
+    guest: GuestLink | null = null,
+  ) {
+    this.#guest = guest;
     this.#context = context;
     this.#member = member;
     this.#options = options;
@@ -144,6 +162,10 @@ export class LearnerRole implements Role, Backend {
     return this.#learner.pendingCount;
   }
 
+  get syncMode(): Learner["syncMode"] {
+    return this.#learner.syncMode;
+  }
+
   get phase(): string {
     const { phase, syncMode } = this.#learner;
     if (phase === "serving" || phase === "left") return "broadcast";
@@ -154,6 +176,7 @@ export class LearnerRole implements Role, Backend {
     assert(!this.#loop.isRunning && !this.#isEnded, "a role begins once");
     this.#loop.start();
     this.durable(this.#context.replica.store.durable);
+    if (this.#guest !== null) return this.#linked(this.#guest.link);
     this.#dialUntil = this.#now().mono + this.#options.connectWithinMs;
     const { addresses } = this.#options;
     assert(addresses.length > 0, "a leader has an address");
@@ -170,6 +193,11 @@ export class LearnerRole implements Role, Backend {
     const now = this.#now();
     this.#ownAcks?.durable(upTo, now.wall);
     this.#step({ type: "durable", upTo }, now);
+  }
+
+  /** Asks something that changes nothing. The answer comes behind all that the leader has queued. */
+  probe(): void {
+    this.revalidate(NO_SESSION, 0);
   }
 
   flushTurn(): void {
@@ -323,6 +351,7 @@ export class LearnerRole implements Role, Backend {
       }
       case "revalidated": {
         const { sessionId, valid } = effect;
+        if (sessionId === NO_SESSION && this.#guest !== null) return this.#guest.probeAnswered();
         if (this.observers?.revalidated(sessionId, valid) === true) return;
         return this.#server?.revalidated(sessionId, valid);
       }
@@ -412,6 +441,7 @@ export class LearnerRole implements Role, Backend {
     const { tree } = this.#context.replica;
     this.#context.tally(`${this.role}_sync_time`).add(this.#now().mono - this.#linkedAt);
     this.#member.established(epoch);
+    if (this.#endedWhy !== null) return; // a guest's user may leave at once
     this.#server = this.#context.newServer(tree, this, null);
     this.#server.syncedTo(epoch);
     this.#context.note("info", this.role, "synced with the leader", {

@@ -105,6 +105,12 @@ export interface MemberContext {
   configCommitted(text: string, leader: Sid | null, zxid: Zxid): void;
 }
 
+/** What a learner needs of that. A guest offers no more. */
+export type LearnerContext = Pick<
+  MemberContext,
+  "epochs" | "epochSaved" | "established" | "treeReplaced" | "configSeen" | "configCommitted"
+>;
+
 /** A role that has begun: standalone, leading, following or observing. */
 export interface Role {
   /** The clients' side; null while they are not served. */
@@ -130,7 +136,7 @@ export interface Role {
 /** Makes an epoch durable, then tells the member and the role's machine. */
 export function saveEpoch(
   context: RoleContext,
-  member: MemberContext,
+  member: LearnerContext,
   { file, epoch }: { readonly file: EpochFile; readonly epoch: Epoch },
   loop: { step(saved: { type: "saved"; file: EpochFile; epoch: Epoch }): void },
 ): void {

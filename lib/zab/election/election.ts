@@ -146,7 +146,7 @@ interface Early {
 const ALONE_MS: Millis = 1000;
 /** Number of unknown servers whose last answer is remembered; a link may claim any sid. */
 const TOLD_MAX = 64;
-const NOBODY = -(1n << 63n);
+export const NOBODY = -(1n << 63n);
 const UNTRUSTED: Zxid = -1n;
 /** Lower than the epoch of any server. */
 const NO_EPOCH: Epoch = -1n;

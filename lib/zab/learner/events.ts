@@ -14,6 +14,11 @@ export interface LearnerOptions {
   readonly sid: Sid;
   /** True: OBSERVERINFO, INFORM, and no acks of proposals. */
   readonly isObserver: boolean;
+  /**
+   * An observer that tells no epoch and no version of a membership. No release counts its ACKEPOCH,
+   * not even one that counts observers (ZOOKEEPER-2959).
+   */
+  readonly isGuest?: boolean;
   /** From the epoch files. */
   readonly acceptedEpoch: Epoch;
   readonly currentEpoch: Epoch;

@@ -214,6 +214,7 @@ export class Learner {
     assert(this.#phase === "idle", "a learner dials once");
     const { isObserver, acceptedEpoch, sid, configVersion } = this.#options;
     this.#phase = "greeted";
+    if (this.#options.isGuest === true) return this.#send(helloPacket(true, 0n, sid, 0n));
     this.#send(helloPacket(isObserver, acceptedEpoch, sid, configVersion));
   }
 
@@ -282,7 +283,8 @@ export class Learner {
     this.#phase = "accepted";
     const { reportedZxid, lastZxid, acceptedEpoch, currentEpoch, isObserver } = this.#options;
     const authinfo = acceptedEpoch > currentEpoch && !isObserver ? [CUTS_EXACTLY] : null;
-    this.#send({ ...ackEpochPacket(reportedZxid ?? lastZxid, reported), authinfo });
+    const epoch = this.#options.isGuest === true ? -1n : reported;
+    this.#send({ ...ackEpochPacket(reportedZxid ?? lastZxid, epoch), authinfo });
   }
 
   #saved(file: "accepted" | "current", epoch: Epoch): void {

@@ -1,0 +1,160 @@
+// Makes the configuration of a guest from a member's file or from a list of members. The guest uses
+// none of a member's files and ports. It opens a port only when asked, and then with the address,
+// TLS and SASL that the configuration sets for such a port.
+
+import { isAnyHost } from "../../base/address.ts";
+import { Fault } from "../../base/errors.ts";
+import {
+  type Complaint,
+  complaintText,
+  type Config,
+  type ConfigInput,
+  type HostPort,
+  loadConfig,
+} from "../../config/config.ts";
+import type { Random } from "../../ports.ts";
+import { drawGuestId } from "./ids.ts";
+
+/** Like any default, a file and `--set` override these. */
+const DEFAULTS = ["tickTime=2000", "initLimit=10", "syncLimit=10"];
+const PROMETHEUS = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
+const SET = "--set";
+
+/** Keys that open nothing on a guest, with what does. */
+const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
+  clientPort: "use --client-port",
+  "metricsProvider.httpPort": "use --metrics-port",
+  dataDir: "use --data-dir",
+  dataLogDir: "use --data-dir",
+  observerMasterPort: "an observer always goes to the leader",
+  "readonlymode.enabled": "an observer serves clients only while it has a leader",
+};
+
+export interface GuestOptions {
+  /** The zoo.cfg of a member. */
+  readonly path?: string;
+  /** `server.N=...` lines. */
+  readonly members?: readonly string[];
+  readonly dataDir: string;
+  /** Whether the folder stays, so that the next start needs only the newest transactions. */
+  readonly isKept: boolean;
+  /** Where to listen. Without a host, the configuration decides. */
+  readonly client?: HostPort | null;
+  readonly metrics?: HostPort | null;
+  /** `key=value`. */
+  readonly settings?: readonly string[];
+  readonly env?: ConfigInput["env"];
+  readonly readFile?: ConfigInput["readFile"];
+  readonly random: Random;
+  readonly warn?: (text: string) => void;
+}
+
+/** Faults: CONFIG. */
+export function guestConfig(options: GuestOptions): Config {
+  const { isKept, metrics = null } = options;
+  const read = readConfig(options);
+  const ports = clientPorts(read, options);
+  const hasClients = ports.client !== null || ports.secureClient !== null;
+  return {
+    ...read,
+    ...ports,
+    configPath: null,
+    dynamicConfigPath: null,
+    nextMembership: null,
+    clientPortUnification: read.clientPortUnification && ports.client !== null,
+    prometheus: metrics === null ? null : metricsPort(read, metrics, options),
+    readOnlyModeEnabled: false,
+    observerMasterPort: 0,
+    ...(hasClients ? {} : { requireClientSasl: false, enforceAuthEnabled: false }),
+    // Writes of its own clients go to its own log.
+    auditEnabled: read.auditEnabled && hasClients,
+    auditFile: isGiven(options, "auditlog.file") ? read.auditFile : null,
+    // A log is of use only to the next start.
+    observerSyncEnabled: null,
+    syncEnabled: isKept,
+  };
+}
+
+export const refused = (complaints: readonly Complaint[]): Fault =>
+  new Fault("CONFIG", complaints.map(complaintText).join("\n"));
+
+function readConfig(options: GuestOptions): Config {
+  const { path = null, members = [], settings = [], dataDir, env, random, warn } = options;
+  const own = (key: string, value: string) => ({ key, value, where: "zkpeer observe" });
+  const result = loadConfig({
+    path,
+    readFile: options.readFile ?? (() => null),
+    defaults: [...DEFAULTS, ...(path === null ? ["multiAddress.enabled=true"] : [])],
+    overrides: [
+      ...members,
+      own("autopurge.purgeInterval", "1"),
+      own("admin.enableServer", "false"),
+      ...settings,
+      own("dataDir", dataDir),
+      own("dataLogDir", dataDir),
+      ...(options.metrics ? [own("metricsProvider.className", PROMETHEUS)] : []),
+    ],
+    env,
+    guestId: () => drawGuestId(random),
+  });
+  if (!result.ok) throw refused(result.complaints.filter(({ severity }) => severity === "error"));
+  for (const { where, message, hint } of result.warnings) {
+    if (where === SET) warn?.(`${SET}: ${message}${hint === null ? "" : `; ${hint}`}`);
+  }
+  for (const [key, instead] of Object.entries(WITHOUT_EFFECT)) {
+    if (isGiven(options, key)) warn?.(`${SET}: ${key} opens nothing on an observer; ${instead}`);
+  }
+  return result.config;
+}
+
+/** Whether the user has set this key for the guest, and not for a member. */
+const isGiven = ({ settings = [] }: GuestOptions, key: string): boolean =>
+  settings.some((word) => [key, `zookeeper.${key}`].includes(word.split("=")[0].trim()));
+
+function clientPorts(read: Config, options: GuestOptions): Pick<Config, "client" | "secureClient"> {
+  const { client: asked = null, warn } = options;
+  const members = [...read.membership.members.values()];
+  const listener = (at: HostPort, set: string | null, what: string): HostPort => {
+    // An address in a member's line is of that machine, so the guest cannot use it.
+    const isNarrowed = members.some(({ clientHost, secureClientHost }) =>
+      !isAnyHost(clientHost ?? secureClientHost ?? "::")
+    );
+    const host = at.host ?? set ?? (isNarrowed ? "127.0.0.1" : null);
+    if (at.host === null && set === null) warn?.(unnamedAddress(what, at.port, host));
+    return { host: host === null || isAnyHost(host) ? null : host, port: at.port };
+  };
+  const secure = (at: HostPort): HostPort =>
+    listener(at, read.secureClientPortAddress ?? read.clientPortAddress, "clients with TLS");
+  const given = isGiven(options, "secureClientPort") ? read.secureClient : null;
+  const hasPlain = read.client !== null || members.some(({ clientPort }) => clientPort !== null);
+  const hasTls = read.secureClient !== null || members.some((m) => m.secureClientPort !== null) ||
+    read.tls.keyStoreLocation !== null;
+  if (asked !== null && hasTls && !hasPlain) {
+    if (given !== null && given.port !== asked.port) {
+      warn?.(`${SET}: secureClientPort is not opened, because --client-port is the port for TLS`);
+    }
+    return { client: null, secureClient: secure(asked) };
+  }
+  return {
+    client: asked && listener(asked, read.clientPortAddress, "clients without TLS"),
+    secureClient: given && secure(given),
+  };
+}
+
+function metricsPort(read: Config, asked: HostPort, { warn }: GuestOptions): Config["prometheus"] {
+  const { host: set = "", tls = null } = read.prometheus ?? {};
+  const host = asked.host ?? set;
+  if (host === "" && tls === null) warn?.(unnamedAddress("metrics without TLS", asked.port, null));
+  return {
+    host: isAnyHost(host) ? "" : host,
+    port: asked.port,
+    tls,
+    exportsProcess: true,
+    naming: "total",
+  };
+}
+
+const unnamedAddress = (what: string, port: number, host: string | null): string =>
+  `port ${port} serves ${what} on ` +
+  (host === null ? "all addresses" : `${host} only, because the members serve on one address`) +
+  `; write ADDR:${port} to choose the address`;

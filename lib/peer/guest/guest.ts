@@ -1,0 +1,396 @@
+// A guest: an observer that no configuration of the ensemble names. It is not a member. It has no
+// election, listens for no server, and sends no membership and no epoch.
+//
+//   searching --found--> connecting --> visiting (roles/learner.ts) --> pausing --> searching
+//
+// search.ts finds the leader, and pace.ts decides when to leave it and for how long.
+
+import { addressText } from "../../base/address.ts";
+import { Fault } from "../../base/errors.ts";
+import type { Epoch, Sid, Zxid } from "../../base/ids.ts";
+import { type Config, configText, type Membership } from "../../config/config.ts";
+import type { Address, Clock, Closable, Link, Millis, Network, Random } from "../../ports.ts";
+import { SessionIds } from "../../server/passwords.ts";
+import type { Epochs } from "../../store/store.ts";
+import type { Tree } from "../../tree/tree.ts";
+import type { EpochFile } from "../../zab/leader/events.ts";
+import { CurrentRole, type Succession } from "../current_role.ts";
+import type { ElectionPorts } from "../links/election.ts";
+import type { MemberHandler } from "../member.ts";
+import { LearnerRole, type LearnerRoleOptions } from "../roles/learner.ts";
+import type { LearnerContext, Role, RoleContext } from "../roles/role.ts";
+import { learnerRoleOptions } from "../settings.ts";
+import { differences, misnumbered, toldMembership } from "./answers.ts";
+import { freeSessionByte, usesGuestId, usesSessionByte } from "./ids.ts";
+import { LAG_MAX, Pace, Pauses, PROBE_MS } from "./pace.ts";
+import { type FoundLeader, LeaderSearch } from "./search.ts";
+
+/** What a second, short link to the leader needs. */
+export interface SideLink {
+  readonly options: LearnerRoleOptions;
+  readonly network: Pick<Network, "dial">;
+  /** Calls `cut` when the link has lasted too long or the guest leaves, unless closed before. */
+  limit(cut: (why: string) => void): Closable;
+}
+
+interface Stay {
+  readonly leader: FoundLeader;
+  readonly address: Address;
+  readonly role: LearnerRole;
+  readonly pace: Pace;
+  readonly began: Millis;
+  servedSince: Millis | null;
+  isBehind: boolean;
+}
+
+export class Guest implements LearnerContext, Succession {
+  readonly current: CurrentRole;
+  readonly #context: RoleContext;
+  readonly #config: Config;
+  readonly #random: Random;
+  readonly #handler: MemberHandler;
+  readonly #clock: Clock;
+  readonly #search: LeaderSearch;
+  readonly #pauses = new Pauses();
+  /** Each ends a side link. */
+  readonly #cutters = new Set<(why: string) => void>();
+  #epochs: Epochs = { accepted: 0n, current: 0n };
+  /** The user's list until a leader has told its membership. */
+  #membership: Membership;
+  #configText: string;
+  #isListChecked = false;
+  #sessions: { readonly byte: number; readonly ids: SessionIds } | null = null;
+  #connecting: Closable | null = null;
+  /** Visits that failed since the last sync. Each tries another address of the leader. */
+  #failures = 0;
+  #stay: Stay | null = null;
+  #pause: Millis = 0;
+  #isReady: () => boolean = () => true;
+
+  constructor(
+    context: RoleContext,
+    config: Config,
+    ports: ElectionPorts & { readonly random: Random },
+    handler: MemberHandler,
+  ) {
+    this.#context = context;
+    this.#config = config;
+    this.#random = ports.random;
+    this.#handler = handler;
+    this.#clock = context.newClock();
+    this.#search = new LeaderSearch(config, ports, context.network);
+    this.#membership = config.membership;
+    this.#configText = configText(config.membership);
+    this.current = new CurrentRole(context, this);
+  }
+
+  /** Faults: CORRUPT, when the epoch files contradict the log. */
+  start(): void {
+    this.#epochs = this.#context.replica.store.epochs();
+    this.#look();
+  }
+
+  stop(): void {
+    this.#clock.wakeAt(null, () => {});
+    this.#connecting?.close();
+    this.#connecting = null;
+    this.#search.close();
+  }
+
+  // ---- what its users see and ask -----------------------------------------------------------------
+
+  /** As the last leader told it. Leaders of 3.4 tell none: then it is the user's list. */
+  get membership(): Membership {
+    return this.#membership;
+  }
+
+  /** Whether {@link membership} came from the ensemble. */
+  get knowsMembers(): boolean {
+    return this.#membership !== this.#config.membership;
+  }
+
+  get leader(): Sid | null {
+    return this.#stay?.leader.sid ?? null;
+  }
+
+  /** False also while it pauses. */
+  get isSearching(): boolean {
+    return this.#search.isSearching;
+  }
+
+  get leaderAddress(): Address | null {
+    return this.#stay?.address ?? null;
+  }
+
+  /** The leader's epoch; null unless the guest is synced. */
+  get epoch(): Epoch | null {
+    return (this.#stay?.servedSince ?? null) === null ? null : this.#epochs.current;
+  }
+
+  /** For the sessions of its own clients; null before the first sync. */
+  get sessionIds(): SessionIds | null {
+    return this.#sessions?.ids ?? null;
+  }
+
+  /** The gauges of an observer (operations.md 4.2). */
+  gauges(): [string, number | bigint | string][] {
+    const voters = [...this.#membership.members.values()].filter((m) => m.role === "participant");
+    return [
+      ["peer_state", this.#stay === null ? "looking" : `observing - ${this.#stay.role.phase}`],
+      ["quorum_size", voters.length],
+      ["observer_master_id", this.leader ?? -1n],
+    ];
+  }
+
+  /** Leaves the leader at once, and looks for one again. */
+  #leave(why: string): void {
+    this.#stay?.role.stop(why);
+  }
+
+  /** Leaves, and comes back after a growing pause, but not before `isReady` says so. */
+  fellBehind(why: string, isReady: () => boolean = () => true): void {
+    this.#isReady = isReady;
+    const isOnItsWay = this.#search.isSearching || this.#connecting !== null;
+    if (this.#stay === null && !isOnItsWay) return;
+    this.stop();
+    if (this.#stay === null) return this.#after(PROBE_MS, () => this.#look());
+    this.#stay.isBehind = true;
+    this.#leave(why);
+  }
+
+  /** Leaves, and comes back for the leader's whole tree. */
+  askSnapshot(why: string): void {
+    this.#context.replica.needsSnapshot = true;
+    this.#leave(why);
+  }
+
+  /** Null unless the guest is synced. */
+  sideLink(): SideLink | null {
+    if (this.#stay === null || this.#stay.servedSince === null) return null;
+    const { leader, address } = this.#stay;
+    return {
+      // An id of its own: a leader may remember that this learner needs a snapshot.
+      options: { ...this.#optionsFor(leader, address), sid: this.#config.sid + 1n },
+      network: { dial: (to, _within, done) => this.#search.connect(leader, to, done) },
+      limit: (cut) => {
+        const clock = this.#context.newClock();
+        clock.wakeAt(clock.now().mono + this.#syncMaxMs, () => cut("the leader sends too slowly"));
+        this.#cutters.add(cut);
+        return {
+          close: () => {
+            clock.wakeAt(null, () => {});
+            this.#cutters.delete(cut);
+          },
+        };
+      },
+    };
+  }
+
+  // ---- the way to a leader ------------------------------------------------------------------------
+
+  #look(): void {
+    if (!this.#isReady()) return this.#after(PROBE_MS, () => this.#look());
+    this.#context.tally("looking_count").add(1);
+    this.#search.find(this.#epochs.accepted, (leader) => this.#found(leader));
+  }
+
+  #found(leader: FoundLeader): void {
+    const { replica } = this.#context;
+    if (leader.membership !== null) this.#learn(leader.membership, leader.answer.config ?? "");
+    if (this.#context.isStopped) return;
+    const isPutBack = leader.epoch !== null && leader.epoch < this.#epochs.accepted;
+    // A leader without a txn sends no snapshot, not even to a learner that asks for one.
+    const mayBeEmpty = replica.needsSnapshot && leader.answer.zxid <= 0n;
+    if (isPutBack || mayBeEmpty) this.#forget(() => this.#connect(leader));
+    else this.#connect(leader);
+  }
+
+  /** Sets the guest's own history aside, because the ensemble has another. */
+  #forget(done: () => void): void {
+    const { replica, note } = this.#context;
+    note("warn", "observe", "the ensemble has another history than this observer: copying it anew");
+    const then = (next: () => void) => (fault: Fault | null): void => {
+      if (fault !== null) this.#context.fatal(fault, 10);
+      else if (!this.#context.isStopped) next();
+    };
+    const reset = (file: EpochFile, next: () => void) => (): void =>
+      replica.store.saveEpoch(`${file}Epoch`, 0n, then(next));
+    this.#epochs = { accepted: 0n, current: 0n };
+    replica.discard();
+    replica.adopt(replica.tree, 0n);
+    replica.install(then(reset("current", reset("accepted", done))));
+  }
+
+  #connect(leader: FoundLeader): void {
+    const address = leader.addresses.at(this.#failures % leader.addresses.length);
+    if (address === undefined) return this.#missed(leader, "its quorum port is unknown");
+    this.#connecting = this.#search.connect(leader, address, (link) => {
+      this.#connecting = null;
+      if (link instanceof Fault) this.#missed(leader, link.message);
+      else this.#visit(leader, address, link);
+    });
+  }
+
+  #missed({ sid }: FoundLeader, why: string): void {
+    this.#context.note("warn", "observe", `cannot join server ${sid}: ${why}`);
+    this.#failures += 1;
+    const visit = { lastedMs: 0, servedMs: 0, tookSnapshot: false, wasBehind: false };
+    this.#after(this.#pauses.after(visit), () => this.#look());
+  }
+
+  #visit(leader: FoundLeader, address: Address, link: Link): void {
+    const began = this.#clock.now().mono;
+    const pace = new Pace(began, this.#syncMaxMs);
+    const options = this.#optionsFor(leader, address);
+    const role = new LearnerRole(this.#context, this, options, {
+      link,
+      probeAnswered: () => pace.answered(),
+    });
+    const stay: Stay = { leader, address, role, pace, began, servedSince: null, isBehind: false };
+    this.#stay = stay;
+    this.#watch(stay);
+    this.current.begin(role);
+  }
+
+  #optionsFor({ sid }: FoundLeader, address: Address): LearnerRoleOptions {
+    const options = learnerRoleOptions(this.#config, this.#membership, sid, true);
+    return { ...options, isGuest: true, addresses: [address] };
+  }
+
+  get #syncMaxMs(): Millis {
+    return Math.max(LAG_MAX, this.#config.initLimitTicks * this.#config.tickTimeMs);
+  }
+
+  #watch(stay: Stay): void {
+    const { pace, role } = stay;
+    const { store } = this.#context.replica;
+    const now = this.#clock.now().mono;
+    if (role.server !== null) pace.logged(store.appended, store.durable, now);
+    const why = pace.whyBehind(now);
+    if (why !== null) return this.fellBehind(why);
+    this.#after(Math.min(PROBE_MS, pace.deadline - now), () => this.#watch(stay));
+    if (role.server === null) return;
+    pace.probed(now);
+    role.probe();
+  }
+
+  #after(ms: Millis, task: () => void): void {
+    this.#clock.wakeAt(this.#clock.now().mono + ms, task);
+  }
+
+  #learn(membership: Membership, text: string): void {
+    this.#membership = membership;
+    this.#configText = text;
+    this.#search.learned(membership);
+    if (usesGuestId(membership, this.#config.sid)) {
+      const hint = "start the observer again: it draws another id";
+      this.#context.fatal(new Fault("CONFIG", "a member was given this observer's id", { hint }));
+    } else if (this.#sessions !== null && usesSessionByte(membership, this.#sessions.byte)) {
+      this.#sessions = null;
+      this.#leave("a new member makes session ids like those of this observer");
+    }
+  }
+
+  #checkList({ leader }: Stay): void {
+    if (this.#isListChecked) return;
+    this.#isListChecked = true;
+    const listed = this.#config.membership;
+    const found = leader.membership === null
+      ? misnumbered(listed, leader.sid, leader.informant.address)
+      : differences(listed, leader.membership);
+    if (found.length === 0) return;
+    this.#context.note(
+      "warn",
+      "observe",
+      `the ensemble differs from the list: ${found.join("; ")}`,
+    );
+  }
+
+  #chooseSessionIds(): void {
+    const { client, secureClient } = this.#config;
+    if (this.#sessions !== null || (client === null && secureClient === null)) return;
+    const sessions = this.#context.replica.tree.sessions.keys();
+    const byte = freeSessionByte(this.#membership, sessions, this.#random);
+    if (byte === null) {
+      const text = "the ensemble leaves no id below 255 for the sessions of this observer";
+      return this.#context.fatal(new Fault("CONFIG", text, { hint: "observe without clients" }));
+    }
+    this.#sessions = { byte, ids: new SessionIds(this.#clock.now().wall, byte) };
+  }
+
+  // ---- what follows a visit (current_role.ts) -----------------------------------------------------
+
+  ended(_role: Role, why: string): void {
+    const stay = this.#stay;
+    this.#stay = null;
+    for (const cut of [...this.#cutters]) cut(why);
+    if (stay === null || this.#context.isStopped) return;
+    const now = this.#clock.now().mono;
+    const { servedSince, isBehind, role, leader, address } = stay;
+    if (role.syncMode === null) this.#failures += 1;
+    this.#pause = this.#pauses.after({
+      lastedMs: now - stay.began,
+      servedMs: servedSince === null ? 0 : Math.max(1, now - servedSince),
+      tookSnapshot: role.syncMode === "snap",
+      wasBehind: isBehind,
+    });
+    const isUsual = servedSince !== null && this.#pause < PROBE_MS;
+    const text = `the observer left server ${leader.sid} (${addressText(address)}): ${why}`;
+    this.#context.note(isUsual ? "info" : "warn", isUsual ? "peer" : "observe", text, {
+      pauseSeconds: Math.round(this.#pause / 100) / 10,
+    });
+    this.#handler.roleEnded?.(why);
+  }
+
+  next(): void {
+    this.#after(this.#pause, () => this.#look());
+  }
+
+  restorePoint(): Zxid {
+    return this.#context.replica.newestZxid;
+  }
+
+  restored(tree: Tree): void {
+    this.treeReplaced(tree);
+  }
+
+  // ---- what the learner asks (roles/role.ts) ------------------------------------------------------
+
+  get epochs(): Epochs {
+    return this.#epochs;
+  }
+
+  epochSaved(file: EpochFile, epoch: Epoch): void {
+    this.#epochs = { ...this.#epochs, [file]: epoch };
+  }
+
+  established(epoch: Epoch): void {
+    const stay = this.#stay;
+    if (stay === null) return;
+    stay.servedSince = this.#clock.now().mono;
+    this.#failures = 0;
+    this.#search.close();
+    this.#after(0, () => this.#watch(stay));
+    this.#checkList(stay);
+    this.#chooseSessionIds();
+    if (!this.#context.isStopped) this.#handler.established?.(epoch, "observing");
+  }
+
+  treeReplaced(tree: Tree): void {
+    const text = new TextEncoder().encode(this.#configText);
+    tree.setConfigNode(text, this.#membership.version, this.#clock.now().wall);
+  }
+
+  /** A proposed membership matters only to those who vote. */
+  configSeen(): void {}
+
+  configCommitted(text: string, next: Sid | null): void {
+    const stay = this.#stay;
+    if (stay === null) return;
+    const told = toldMembership(text, stay.leader.informant.address.host);
+    if (told !== null && told.version >= this.#membership.version) this.#learn(told, text);
+    // A reconfig's own txn writes /zookeeper/config (quorum.md 8.2).
+    if (next === null) this.treeReplaced(this.#context.replica.tree);
+    else if (next !== stay.leader.sid) this.#leave("a reconfig designated another leader");
+  }
+}

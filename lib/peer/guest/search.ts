@@ -1,0 +1,229 @@
+// How a guest finds the leader without taking part in elections. It asks the listed addresses, then
+// also those that members tell, until one of them says that it leads an established epoch. The
+// numbers and roles in the user's list decide nothing.
+//
+//   ask ... "I lead epoch E" --> connect to its quorum port --> ask again: the same? --> the link
+//
+// A quorum port closes with its leadership. So after the second answer, the link cannot lead to a
+// later leader that still waits for its quorum.
+
+import { addressText } from "../../base/address.ts";
+import { Fault } from "../../base/errors.ts";
+import type { Epoch, Sid } from "../../base/ids.ts";
+import { Rarely } from "../../base/rarely.ts";
+import type { Config, Membership } from "../../config/config.ts";
+import type { Address, Clock, Closable, Link, Millis, Network } from "../../ports.ts";
+import type { Notification } from "../../records/election.ts";
+import { ServerState } from "../../zab/election/election.ts";
+import { Quorums } from "../../zab/quorums.ts";
+import type { ElectionPorts } from "../links/election.ts";
+import { electionAddresses, quorumAddresses } from "../settings.ts";
+import {
+  addressesIn,
+  claimsToLead,
+  electionPortOf,
+  isSameRole,
+  quorumPortOf,
+  tellsEpoch,
+  toldMembership,
+} from "./answers.ts";
+import { IDS_OF_A_GUEST } from "./ids.ts";
+import { Informant } from "./informant.ts";
+
+/** The pause between two rounds of questions grows, because Java members log each question. */
+const ROUND_MIN: Millis = 200;
+const ROUND_MAX: Millis = 2000;
+/**
+ * A leader of 3.4 may count a guest while it chooses its epoch (ZOOKEEPER-2959). Its answer must
+ * stay the same for this long. Its followers try to connect once a second.
+ */
+const SETTLE_34: Millis = 2000;
+const REPEAT_WARNING_MS: Millis = 60_000;
+/** The first two ids of a guest are for its links to the leader. */
+const LEARNER_IDS = 2;
+const ADDRESSES_MAX = IDS_OF_A_GUEST - LEARNER_IDS;
+
+export interface FoundLeader {
+  readonly sid: Sid;
+  /** Null before 3.4.6. */
+  readonly epoch: Epoch | null;
+  /** Null before 3.5. */
+  readonly membership: Membership | null;
+  /** Where its quorum port may be, the likeliest first. */
+  readonly addresses: readonly Address[];
+  readonly answer: Notification;
+  readonly informant: Informant;
+}
+
+interface Heard {
+  readonly answer: Notification;
+  /** Since when the member has told of this role. */
+  readonly since: Millis;
+}
+
+export class LeaderSearch {
+  readonly #config: Config;
+  readonly #ports: ElectionPorts;
+  readonly #quorumNetwork: Network;
+  readonly #clock: Clock;
+  /** These three are by the text of an election address. */
+  readonly #informants = new Map<string, Informant>();
+  readonly #heard = new Map<string, Heard>();
+  readonly #told = new Map<string, Membership>();
+  readonly #warnings = new Rarely(REPEAT_WARNING_MS);
+  /** The membership of the last leader. */
+  #known: Membership | null = null;
+  #wanted: { readonly epoch: Epoch; readonly found: (leader: FoundLeader) => void } | null = null;
+
+  /** `quorumNetwork` runs SASL by itself; the network of `ports` does not. */
+  constructor(config: Config, ports: ElectionPorts, quorumNetwork: Network) {
+    this.#config = config;
+    this.#ports = ports;
+    this.#quorumNetwork = quorumNetwork;
+    this.#clock = ports.newClock();
+  }
+
+  get isSearching(): boolean {
+    return this.#wanted !== null;
+  }
+
+  /** Asks until it has `found` a leader. `epoch`: the newest one that the guest has seen. */
+  find(epoch: Epoch, found: (leader: FoundLeader) => void): void {
+    this.#wanted = { epoch, found };
+    this.#heard.clear();
+    this.#round(ROUND_MIN);
+  }
+
+  /** A leader has told this membership. It replaces what others have told. */
+  learned(membership: Membership): void {
+    this.#known = membership;
+    this.#told.clear();
+  }
+
+  /** Ends the search, and closes all links to election ports. */
+  close(): void {
+    this.#wanted = null;
+    this.#clock.wakeAt(null, () => {});
+    for (const informant of this.#informants.values()) informant.close();
+  }
+
+  /** Connects to the quorum port of this leadership, and of no later one. */
+  connect(leader: FoundLeader, to: Address, done: (link: Link | Fault) => void): Closable {
+    let held: Link | null = null;
+    const dial = this.#quorumNetwork.dial(to, this.#config.electionConnectTimeoutMs, (link) => {
+      if (link instanceof Fault) return done(link);
+      held = link;
+      leader.informant.ask((answer) => {
+        if (held === null) return;
+        held = null;
+        if (!(answer instanceof Fault) && isSameRole(answer, leader.answer)) return done(link);
+        link.destroy();
+        done(answer instanceof Fault ? answer : new Fault("LINK", "its role has changed"));
+      });
+    });
+    return {
+      close: () => {
+        dial.close();
+        held?.destroy();
+        held = null;
+      },
+    };
+  }
+
+  #round(pause: Millis): void {
+    // The user's addresses come first: those of the members may not be reachable from here.
+    const others = pause === ROUND_MIN ? [] : [this.#known ?? [], ...this.#told.values()].flat();
+    for (const at of [this.#config.membership, ...others].flatMap(addressesIn)) {
+      const informant = this.#informantAt(electionPortOf(at));
+      if (informant?.isAsking !== false) continue;
+      informant.ask((answer) => this.#answered(informant, answer));
+    }
+    const next = Math.min(ROUND_MAX, Math.round(pause * 1.25));
+    this.#clock.wakeAt(this.#clock.now().mono + pause, () => this.#round(next));
+  }
+
+  /** Two addresses may be of one member, which keeps one link for an id. So each has its own id. */
+  #informantAt(address: Address): Informant | undefined {
+    const key = addressText(address);
+    const { size } = this.#informants;
+    if (!this.#informants.has(key) && size < ADDRESSES_MAX) {
+      const { sid, electionConnectTimeoutMs } = this.#config;
+      const id = sid + BigInt(LEARNER_IDS + size);
+      this.#informants.set(key, new Informant(address, id, electionConnectTimeoutMs, this.#ports));
+    }
+    return this.#informants.get(key);
+  }
+
+  #answered(informant: Informant, answer: Notification | Fault): void {
+    const wanted = this.#wanted;
+    if (wanted === null) return;
+    const key = addressText(informant.address);
+    if (answer instanceof Fault) {
+      this.#heard.delete(key);
+      return this.#warn(`cannot ask ${key} who leads: ${answer.message}`);
+    }
+    const now = this.#clock.now().mono;
+    const before = this.#heard.get(key);
+    const since = before !== undefined && isSameRole(before.answer, answer) ? before.since : now;
+    this.#heard.set(key, { answer, since });
+    const membership = toldMembership(answer.config, informant.address.host);
+    if (membership !== null) this.#told.set(key, membership);
+    else if (now - since > 2 * SETTLE_34) this.#warnOfUnlisted(answer);
+    if (!claimsToLead(answer)) return;
+    if (now - since < this.#doubtMs(answer, membership, wanted.epoch)) return;
+    this.#wanted = null;
+    this.#clock.wakeAt(null, () => {});
+    const addresses = this.#quorumPorts(informant.address, answer.leader, membership);
+    const epoch = tellsEpoch(answer) ? answer.peerEpoch : null;
+    wanted.found({ sid: answer.leader, epoch, membership, addresses, answer, informant });
+  }
+
+  /** For how long a member must say that it leads until the guest believes it. */
+  #doubtMs(answer: Notification, told: Membership | null, seen: Epoch): Millis {
+    const { syncLimitTicks, tickTimeMs, membership: listed } = this.#config;
+    const least = told === null ? SETTLE_34 : 0;
+    if (!tellsEpoch(answer) || answer.peerEpoch >= seen) return least;
+    // Either the ensemble was put back, or this leader has not noticed yet that it was replaced.
+    if (this.#isFollowed(answer, told ?? listed)) return least;
+    return least + 2 * syncLimitTicks * tickTimeMs;
+  }
+
+  /** Whether a quorum says that it is in the epoch of this leader. */
+  #isFollowed({ leader, peerEpoch }: Notification, membership: Membership): boolean {
+    const agrees = (address: Address): boolean => {
+      const answer = this.#heard.get(addressText(address))?.answer;
+      return answer?.leader === leader && answer.peerEpoch === peerEpoch &&
+        answer.state !== ServerState.looking;
+    };
+    const sids = [...membership.members.keys()]
+      .filter((sid) => electionAddresses(membership, sid).some(agrees));
+    return sids.length > 1 && new Quorums(membership, null).holds(new Set(sids));
+  }
+
+  /** The listed port comes first, since it may be a tunnel. But it may be no other member's port. */
+  #quorumPorts(asked: Address, leader: Sid, told: Membership | null): Address[] {
+    const own = told === null ? [] : quorumAddresses(told, leader);
+    const taken = (told === null ? [] : addressesIn(told))
+      .flatMap((at) => [quorumPortOf(at), electionPortOf(at)]).map(addressText);
+    const listed = [this.#config.membership, ...(told === null ? this.#told.values() : [])]
+      .flatMap(addressesIn)
+      .filter((at) => addressText(electionPortOf(at)) === addressText(asked))
+      .map(quorumPortOf).filter((at) => !taken.includes(addressText(at)));
+    const isAsked = ({ host }: Address): number => Number(host === asked.host);
+    return [...listed, ...own.sort((a, b) => isAsked(b) - isAsked(a))];
+  }
+
+  #warnOfUnlisted({ state, leader }: Notification): void {
+    if (state === ServerState.looking) return;
+    if ([...this.#heard.values()].some(({ answer }) => claimsToLead(answer))) return;
+    this.#warn(
+      `server ${leader} leads, but does not answer at any listed address; ` +
+        "members of 3.4 do not tell addresses, so list all voters",
+    );
+  }
+
+  #warn(text: string): void {
+    if (this.#warnings.happened(text, this.#clock.now().mono) === 0) return;
+    this.#ports.note("warn", "observe", text);
+  }
+}
