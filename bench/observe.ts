@@ -22,7 +22,7 @@ import { countOf, namesOf, optionsOf } from "./support/options.ts";
 const RELEASES = ["3.4.14", "3.5.10", "3.6.4", "3.8.6", "3.9.5"];
 const WRITERS = 4;
 const SETTINGS = { tickTime: "2000", initLimit: "10", syncLimit: "5", maxSessionTimeout: "600000" };
-const JVM = ["-Xmx1g", "-XX:TieredStopAtLevel=4", "-XX:-UseSerialGC"];
+const JVM = ["-Xmx1g"];
 
 const { options } = optionsOf({
   name: "observe",
@@ -91,7 +91,12 @@ async function measure(release: string, isTls: boolean, root: string): Promise<v
     storesOf(dir, own, anchor);
   }
   const settings = { ...SETTINGS, ...tls };
-  const java = await ensemble([release, release, release], { dir, settings, jvmArgs: JVM });
+  const java = await ensemble([release, release, release], {
+    dir,
+    settings,
+    jvmArgs: JVM,
+    isMeasured: true,
+  });
   const list = java.members.map((m) => `${m.host}:${m.quorumPort}:${m.electionPort}`).join(",");
   const script = fileURLToPath(new URL("./support/guest.ts", import.meta.url));
   const runner = "Deno" in globalThis ? ["run", "-A", script] : ["--import", "tsx", script];

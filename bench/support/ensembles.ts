@@ -18,8 +18,7 @@ export interface Kind extends Entrant {
   readonly tag?: string;
 }
 
-/** The test harness makes Java start fast. A benchmark needs it to run fast. */
-const JVM = ["-Xmx1g", "-XX:TieredStopAtLevel=4", "-XX:-UseSerialGC"];
+const JVM = ["-Xmx1g"];
 const SETTINGS = {
   tickTime: "2000",
   initLimit: "30",
@@ -48,7 +47,12 @@ export class BenchEnsemble implements Side {
     const specs = SIDS.map((sid): MemberSpec => ({
       version: sid <= kind.javaMembers ? java : OURS,
     }));
-    const mixed = await Mixed.lay(specs, { dir, settings: SETTINGS, jvmArgs: JVM });
+    const mixed = await Mixed.lay(specs, {
+      dir,
+      settings: SETTINGS,
+      jvmArgs: JVM,
+      isMeasured: true,
+    });
     mixed.launch = kind.launch;
     const made = new BenchEnsemble(kind, mixed);
     await mixed.start(...SIDS);

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 import { inMemberPlace } from "../support/planted_faults/conform_peer.ts";
-import { defaultJvmArgs, javaUnavailable, prepare } from "../support/servers/java.ts";
+import { javaUnavailable, prepare, quickJvmArgs } from "../support/servers/java.ts";
 import { PLANTED } from "../support/planted_faults/member_faults.ts";
 import { isFound, isPassed, PEER_CASES } from "../support/planted_faults/member_trial.ts";
 
@@ -21,13 +21,13 @@ describe("zkpeer conform peer", () => {
   for (const [version, only, least] of VERSIONS) {
     const skip = javaUnavailable(version) ?? false;
     it(`passes Java ${version} with --as ${version}`, { skip }, async () => {
-      const { classpath } = await prepare(version);
+      const dist = await prepare(version);
       const { code, out, err } = await inMemberPlace(({ cfgFile, conform }) => {
         const main = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
         const args = ["--config", cfgFile, "--as", version, "--wait", "20"];
         return conform(
           [...args, ...only.flatMap((name) => ["--only", name])],
-          ["java", ...defaultJvmArgs, "-cp", classpath, main, cfgFile],
+          ["java", ...quickJvmArgs(dist), "-cp", dist.classpath, main, cfgFile],
         );
       });
       assert.match(out, /^compared with Java \S+: must (\d+)\/\1\b/m, out);

@@ -27,6 +27,28 @@ export function until(condition: () => boolean, what = "a condition", limitMs = 
   });
 }
 
+type NotYet = false | null | undefined;
+
+/**
+ * Like {@link until}, for a question that takes time or work. Resolves to the first answer that is
+ * not false, null or undefined. If `what` is a function, it can describe the last state.
+ */
+export async function eventually<T>(
+  ask: () => T | NotYet | Promise<T | NotYet>,
+  what: string | (() => string) = String(ask),
+  { limitMs = 60_000, everyMs = 50 } = {},
+): Promise<T> {
+  const deadline = performance.now() + limitMs;
+  for (;;) {
+    const answer = await ask();
+    if (answer !== false && answer !== null && answer !== undefined) return answer;
+    if (performance.now() > deadline) {
+      throw new Error(`timeout: ${typeof what === "string" ? what : what()}`);
+    }
+    await wait(everyMs);
+  }
+}
+
 /** Repeats a request that may be executed twice, while links break before the reply. */
 export async function unbroken<T>(asked: () => Promise<T>): Promise<T> {
   const deadline = performance.now() + UNBROKEN_MS;

@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { withCacheLock } from "../cache_lock.ts";
 import { cacheRoot, type Ended, insist } from "../servers/java_dist.ts";
 
 /** Folder of the scripts that drive the clients. */
@@ -27,7 +28,11 @@ export interface Recipe {
 export type Installed = { readonly dir: string } | { readonly why: string };
 
 /** Installs a client by its recipe, once per machine. Later calls find it in the cache. */
-export async function install(recipe: Recipe): Promise<Installed> {
+export function install(recipe: Recipe): Promise<Installed> {
+  return withCacheLock(recipe.name, () => installLocked(recipe));
+}
+
+async function installLocked(recipe: Recipe): Promise<Installed> {
   const missing = recipe.needs.find(([command, argument]) => !runs(command, argument));
   if (missing !== undefined) return { why: `${recipe.name}: no ${missing[0]} on the PATH` };
   const dir = join(cacheRoot(), "clients", recipe.name);
@@ -43,7 +48,9 @@ export async function install(recipe: Recipe): Promise<Installed> {
   for (const step of recipe.steps) {
     console.error(`${recipe.name}: ${step.join(" ").slice(0, 100)}`);
     const words = step.map((word) => word.replaceAll("{dir}", dir));
-    const failed = await insist(recipe.name, () => run(words, dir, recipe.env ?? {}));
+    const runStep = () => insist(recipe.name, () => run(words, dir, recipe.env ?? {}));
+    // Maven does not lock its local repository.
+    const failed = await (words[0] === "mvn" ? withCacheLock("maven", runStep) : runStep());
     if (failed === null) continue;
     const last = failed.output.trim().split("\n").slice(-3).join(" | ");
     const what = step.slice(0, 3).join(" ");

@@ -3,15 +3,15 @@
 // java_ensemble.ts, jars in java_dist.ts.
 
 import { spawn } from "node:child_process";
-import { mkdirSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";
 import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
-import { setTimeout as wait } from "node:timers/promises";
 import { FREE_PORTS } from "../../../lib/host/free_ports.ts";
 import { adopt, type Child, type ChildExit, startChild } from "./child.ts";
-import { compareVersions, type JavaDist } from "./java_dist.ts";
-import { within } from "../until.ts";
+import { cacheRoot, compareVersions, type JavaDist, prepare as download } from "./java_dist.ts";
+import { withCacheLock } from "../cache_lock.ts";
+import { eventually, within } from "../until.ts";
 
 export {
   cacheRoot,
@@ -20,7 +20,6 @@ export {
   JavaUnavailable,
   javaUnavailable,
   javaVersions,
-  prepare,
 } from "./java_dist.ts";
 
 /** For a small heap and a quick start. A test that measures something sets its own. */
@@ -28,8 +27,59 @@ export const defaultJvmArgs: readonly string[] = [
   "-Xmx256m",
   "-XX:+UseSerialGC",
   "-XX:TieredStopAtLevel=1",
+  "-XX:CompileThresholdScaling=5",
   "-Xshare:auto",
 ];
+
+/** {@link defaultJvmArgs}, and the classes that {@link prepare} has archived. */
+export function quickJvmArgs({ version }: JavaDist): readonly string[] {
+  const archive = archiveOf(version);
+  if (!existsSync(archive)) return defaultJvmArgs;
+  // Java ignores an archive of other jars or of another JVM. Its warning would disturb a tool's output.
+  return [...defaultJvmArgs, `-XX:SharedArchiveFile=${archive}`, "-Xlog:disable"];
+}
+
+const archiveOf = (version: string): string => join(cacheRoot(), "java", `${version}.jsa`);
+
+const prepared = new Map<string, Promise<JavaDist>>();
+
+/** Downloads a release and archives its classes, once per machine. Faults: `JavaUnavailable`. */
+export function prepare(version: string): Promise<JavaDist> {
+  const preparing = prepared.get(version) ?? withCacheLock(`java-${version}`, async () => {
+    const isNew = !existsSync(archiveOf(version));
+    const found = await (isNew
+      ? withCacheLock("maven", () => download(version))
+      : download(version));
+    // An archive allows no folder before a jar.
+    const [settings, ...jars] = found.classpath.split(":");
+    const dist = { ...found, classpath: [...jars, settings].join(":") };
+    if (!existsSync(archiveOf(dist.version))) await archiveClasses(dist);
+    return dist;
+  });
+  prepared.set(version, preparing);
+  return preparing;
+}
+
+/** Runs an ensemble of one member, which saves its loaded classes at its end. Needs Java 13. */
+async function archiveClasses(dist: JavaDist): Promise<void> {
+  const dir = `${archiveOf(dist.version)}.${process.pid}`;
+  const archive = join(dir, "classes.jsa");
+  const [clientPort, ...memberPorts] = await freePorts(3);
+  const clientHost = "127.0.0.1";
+  const cfg = commonCfg(dist.version, {
+    dataDir: dir,
+    clientPort: String(clientPort),
+    clientPortAddress: clientHost,
+    standaloneEnabled: "false",
+    "server.1": [clientHost, ...memberPorts].join(":"),
+  });
+  const jvmArgs = ["-XX:+IgnoreUnrecognizedVMOptions", `-XX:ArchiveClassesAtExit=${archive}`];
+  const server = startServer(dist, { dir, cfg, clientHost, clientPort, myid: 1, jvmArgs });
+  await server.waitServing().finally(() => server.kill("SIGTERM"));
+  const { code } = await server.exited;
+  if (code === 143 && existsSync(archive)) renameSync(archive, archiveOf(dist.version));
+  rmSync(dir, { recursive: true });
+}
 
 export interface ServerOptions {
   /** The server's folder, with zoo.cfg, data and the log. */
@@ -43,6 +93,8 @@ export interface ServerOptions {
   readonly myid?: number;
   /** Added to the defaults; use it for `-D` settings. */
   readonly jvmArgs?: readonly string[];
+  /** Leaves out the defaults, which trade speed for a quick start. */
+  readonly isMeasured?: boolean;
   /** The file for the server's output; `server.log` in `dir` by default. */
   readonly logTo?: string;
 }
@@ -79,7 +131,7 @@ export function startServer(dist: JavaDist, options: ServerOptions): JavaServer 
   const logFile = options.logTo ?? join(dir, "server.log");
   const child = startChild([
     "java",
-    ...defaultJvmArgs,
+    ...(options.isMeasured === true ? [] : quickJvmArgs(dist)),
     "-Dzookeeper.jmx.log4j.disable=true",
     ...(options.jvmArgs ?? []),
     "-cp",
@@ -107,27 +159,22 @@ export function asServer(
 /** A Java server that is starting may accept a connection and never answer it. */
 const ASK_AGAIN_MS = 2_000;
 
-async function waitServing(server: TestServer, timeoutMs: number): Promise<string> {
-  const deadline = Date.now() + timeoutMs;
-  for (;;) {
+function waitServing(server: TestServer, limitMs: number): Promise<string> {
+  let answer = "";
+  const mode = async (): Promise<string | undefined> => {
     const exit = server.exit();
     if (exit !== null) {
       throw new Error(
         `${server.name} ended with ${exit.code ?? exit.signal}:\n${tail(server.log())}`,
       );
     }
-    const answer = await fourLetter(server.clientPort, "srvr", server.clientHost, ASK_AGAIN_MS)
-      .catch((error: unknown) => String(error));
-    const mode = /^Mode: (\S+)/m.exec(answer)?.[1];
-    if (mode !== undefined) return mode;
-    if (Date.now() > deadline) {
-      throw new Error(
-        `${server.name} does not serve after ${timeoutMs} ms (${answer.trim()}):\n` +
-          tail(server.log()),
-      );
-    }
-    await wait(50);
-  }
+    answer = await fourLetter(server.clientPort, "srvr", server.clientHost, ASK_AGAIN_MS)
+      .catch(String);
+    return /^Mode: (\S+)/m.exec(answer)?.[1];
+  };
+  const state = (): string =>
+    `${server.name} does not serve after ${limitMs} ms (${answer.trim()}):\n${tail(server.log())}`;
+  return eventually(mode, state, { limitMs });
 }
 
 const tail = (text: string) => text.split("\n").slice(-30).join("\n");
@@ -227,7 +274,7 @@ export function runJava(
   options: { stdin?: string; jvmArgs?: readonly string[]; timeoutMs?: number } = {},
 ): Promise<ToolResult> {
   const child = spawn("java", [
-    ...defaultJvmArgs,
+    ...quickJvmArgs(dist),
     ...(options.jvmArgs ?? []),
     "-cp",
     dist.classpath,

@@ -43,6 +43,8 @@ export interface EnsembleOptions {
   /** Additional lines of zoo.cfg for every member. */
   readonly settings?: Readonly<Record<string, string>>;
   readonly jvmArgs?: readonly string[];
+  /** Java runs with its own defaults, and not with those for a quick start. */
+  readonly isMeasured?: boolean;
   /** The address of `target` for `viewer`; by default the target's own address. */
   readonly view?: (viewer: number, target: number, own: PeerAddress) => PeerAddress;
   /** False: only write the configurations. */
@@ -206,6 +208,7 @@ class JavaEnsemble implements Ensemble {
       clientPort,
       myid: sid,
       jvmArgs,
+      isMeasured: this.#options.isMeasured,
     });
     member.server = server;
     if (options.wait !== false) await server.waitServing();
