@@ -2,7 +2,7 @@
 // TypeScript sources. npm runs this as the script `prepare`, at `npm pack` and at an installation
 // from a git address. A plain `npm install` in a checkout runs the sources and needs no build.
 //
-//   node .ci/build_package.mjs
+//   node .ci/build_package.mjs [FOLDER]     with a folder: only the code, for the tests
 
 import { copyFileSync, cpSync, existsSync, readdirSync, rmSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -11,7 +11,8 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
-const OUT = join(ROOT, "dist");
+const [, , codeFolder] = process.argv;
+const OUT = codeFolder ?? join(ROOT, "dist");
 const { env } = process;
 
 /** npm sets this variable while it installs the dependencies of a package that it cloned with git. */
@@ -79,7 +80,8 @@ function buildTypes() {
   });
 }
 
-if (!isOwnInstall && !isBuilt()) {
+if (codeFolder !== undefined) await buildCode();
+else if (!isOwnInstall && !isBuilt()) {
   rmSync(OUT, { recursive: true, force: true });
   buildTypes();
   await buildCode();

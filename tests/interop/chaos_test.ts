@@ -1,4 +1,4 @@
-// Chaos under load on mixed ensembles of three and five members, for about two minutes.
+// Chaos under load on mixed ensembles of three and five members, for half a minute each.
 // soak/chaos_test.ts runs longer. CHAOS_SEED=N repeats the faults of an earlier run.
 
 import { rmSync } from "node:fs";
@@ -7,6 +7,7 @@ import { describe, it } from "node:test";
 import { chaos, summaryOf } from "../support/chaos/chaos.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { OURS } from "../support/servers/mixed_ensemble.ts";
+import { sliceOf } from "../support/slice.ts";
 
 const SEED = Number(process.env.CHAOS_SEED ?? randomInt(1, 1_000_000));
 const FOR_MS = 24_000;
@@ -19,9 +20,9 @@ const ENSEMBLES = [
 ];
 
 describe(`chaos with seed ${SEED}`, { skip: javaUnavailable() ?? false }, () => {
-  for (const [at, kinds] of ENSEMBLES.entries()) {
+  for (const [at, kinds] of sliceOf([...ENSEMBLES.entries()])) {
     it(`${kinds.join(", ")} keep every guarantee`, { timeout: 900_000 }, async (t) => {
-      const replay = `CHAOS_SEED=${SEED} deno task interop --only chaos`;
+      const replay = `CHAOS_SEED=${SEED} deno task interop --only chaos --slice all`;
       const plan = { kinds, seed: SEED + at, forMs: FOR_MS, replay };
       const report = await chaos(plan, (line) => t.diagnostic(line));
       t.diagnostic(summaryOf(report));

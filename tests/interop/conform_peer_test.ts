@@ -1,5 +1,7 @@
 // `zkpeer conform peer` on real Java servers, which pass every case, and on servers with faults that
 // only show after a while.
+//
+// Runs first: it waits for many timeouts.
 
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
@@ -7,6 +9,7 @@ import { inMemberPlace } from "../support/planted_faults/conform_peer.ts";
 import { javaUnavailable, prepare, quickJvmArgs } from "../support/servers/java.ts";
 import { PLANTED } from "../support/planted_faults/member_faults.ts";
 import { isFound, isPassed, PEER_CASES } from "../support/planted_faults/member_trial.ts";
+import { newestAndSlice } from "../support/slice.ts";
 
 const SHORT_LIMIT_TICKS = 10;
 
@@ -18,7 +21,7 @@ const VERSIONS: readonly [version: string, only: readonly string[], least: numbe
 ];
 
 describe("zkpeer conform peer", () => {
-  for (const [version, only, least] of VERSIONS) {
+  for (const [version, only, least] of newestAndSlice(VERSIONS)) {
     const skip = javaUnavailable(version) ?? false;
     it(`passes Java ${version} with --as ${version}`, { skip }, async () => {
       const dist = await prepare(version);

@@ -4,8 +4,9 @@
 import { describe, it } from "node:test";
 import { compareVersions, javaUnavailable } from "../support/servers/java.ts";
 import { javaToUs, usToJava } from "../support/data/data_dir_stories.ts";
+import { sliceOf } from "../support/slice.ts";
 
-for (const version of ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"]) {
+for (const version of sliceOf(["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"])) {
   const skip = javaUnavailable(version) ?? false;
   const packings = compareVersions(version, "3.6.0") < 0
     ? [""] as const

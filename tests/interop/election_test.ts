@@ -9,6 +9,7 @@ import { ServerState } from "../../lib/zab/election/election.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { ensemble } from "../support/servers/java_ensemble.ts";
 import { electionMember } from "../support/servers/zkpeer_election.ts";
+import { newestAndSlice } from "../support/slice.ts";
 
 const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"];
 const skip = (await javaUnavailable()) ?? false;
@@ -26,7 +27,7 @@ async function until(what: string, claim: () => boolean, seen: () => string): Pr
   }
 }
 
-for (const version of VERSIONS) {
+for (const version of newestAndSlice(VERSIONS)) {
   describe(`election with Java ${version}`, { skip }, () => {
     it("a member of ours that starts late joins the Java leader, whatever its sid", async () => {
       const dir = mkdtempSync(join(tmpdir(), "zkpeer-election-"));

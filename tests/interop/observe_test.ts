@@ -14,6 +14,7 @@ import { loggedAfter, startObserver } from "../support/servers/observer.ts";
 import { Folder } from "../support/safety/folders.ts";
 import { fourTimes, unbroken } from "../support/until.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
+import { sliceOf } from "../support/slice.ts";
 
 /** Sessions that outlive the starts of servers on a busy machine. */
 const LASTING = { timeoutMs: 120_000 };
@@ -33,7 +34,7 @@ async function becomes(expected: string, ask: () => Promise<string | undefined>,
   while (await ask() !== expected) assert.ok(performance.now() < deadline, what);
 }
 
-for (const version of ["3.9.5", "3.6.4", "3.4.14"]) {
+for (const version of sliceOf(["3.9.5", "3.6.4", "3.4.14"])) {
   const title =
     `prints what an ensemble of Java ${version} logs, despite a lost leader, a TRUNC and restarts`;
   it(title, { skip: javaUnavailable(version) ?? false }, async () => {

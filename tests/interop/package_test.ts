@@ -12,7 +12,6 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import process from "node:process";
@@ -20,6 +19,7 @@ import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { connect } from "../../mod.ts";
 import { startChild } from "../support/servers/child.ts";
+import { freePorts } from "../support/servers/java.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const page = readFileSync(join(root, "docs/embedding.md"), "utf8");
@@ -103,12 +103,7 @@ describe("the npm package", () => {
 
   /** Runs `zkpeer serve`, connects a client, and ends the server by SIGTERM. */
   async function serves(folder) {
-    const port = await new Promise((done) => {
-      const probe = createServer().listen(0, "127.0.0.1", () => {
-        const { port } = probe.address();
-        probe.close(() => done(port));
-      });
-    });
+    const [port] = await freePorts(1);
     const words = ["serve", "--client-port", String(port), "--data-dir", "./data"];
     const command = join(folder, "node_modules", ".bin", "zkpeer");
     const server = startChild([command, ...words], {

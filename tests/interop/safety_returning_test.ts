@@ -1,6 +1,8 @@
 // Java members return with a write that no quorum had, in each place where they keep their state:
 // log, snapshots, and a log that begins after a snapshot. Our leader syncs them before or after its
 // epoch is established. Then no member may have that write, however often it restarts.
+//
+// Runs alone: it starts twelve Java servers at once.
 
 import { describe } from "node:test";
 import process from "node:process";
@@ -8,6 +10,7 @@ import { javaUnavailable } from "../support/servers/java.ts";
 import { OURS } from "../support/servers/mixed_ensemble.ts";
 import { type Part, Story, tell } from "../support/safety/safety.ts";
 import { founded, PASTS, shared } from "../support/safety/pasts.ts";
+import { sliceOf } from "../support/slice.ts";
 
 const RELEASES = ["3.4.14", "3.6.4", "3.9.5"];
 const skip = RELEASES.map((release) => javaUnavailable(release)).find(Boolean) ?? false;
@@ -45,7 +48,7 @@ describe("an established leader leaves no lost write in", { skip }, () => {
   });
 });
 
-for (const kind of RELEASES) {
+for (const kind of sliceOf(RELEASES)) {
   describe(`the leader dies after it has cut the log of a member of ${kind}, and`, { skip }, () => {
     tell({
       lay: () =>

@@ -1,6 +1,8 @@
 // Sessions in mixed ensembles, with Java's and with our leader, for each release. They move between
 // members of both kinds with their watches and ephemerals, expire for all members at once, and
 // survive idle times and the end of a leader.
+//
+// Runs first: it waits for many timeouts.
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
@@ -17,6 +19,7 @@ import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { type Overtaken, unexplained } from "../support/chaos/moved_sessions.ts";
 import { digestTrouble, equalTrees, logTrouble } from "../support/servers/trees.ts";
 import { unbroken } from "../support/until.ts";
+import { newestAndSlice } from "../support/slice.ts";
 
 const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"];
 /** The releases for which client.md 2.6 describes replies after a refused write. */
@@ -338,7 +341,7 @@ function stories(kinds: readonly string[]): void {
   });
 }
 
-for (const version of VERSIONS) {
+for (const version of newestAndSlice(VERSIONS)) {
   const skip = javaUnavailable(version) ?? false;
   describe(`${version} leads and we follow`, { skip }, () => stories([version, OURS, version]));
   describe(`we lead and ${version} follows`, { skip }, () => stories([OURS, version, OURS]));

@@ -15,6 +15,7 @@ import { LogReader } from "../../lib/store/log/reader.ts";
 import { filesOf, LOG, SNAPSHOT } from "../../lib/store/names.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { sliceOf } from "../support/slice.ts";
 
 const RELEASES = { "3.4": "3.4.14", "3.6": "3.6.4", "3.9": "3.9.5" };
 
@@ -134,7 +135,7 @@ async function real(version, bytes, leads) {
   }
 }
 
-for (const [kind, version] of Object.entries(RELEASES)) {
+for (const [kind, version] of sliceOf(Object.entries(RELEASES))) {
   const skip = javaUnavailable(version) ?? false;
   describe(`the simulated Java ${kind} leaves the folder of a real ${version}`, { skip }, () => {
     for (const situation of SITUATIONS) {

@@ -15,6 +15,7 @@ import {
   runJava,
 } from "../support/servers/java.ts";
 import { Mixed, OURS } from "../support/servers/mixed.ts";
+import { sliceOf } from "../support/slice.ts";
 
 /** Reconfig exists since 3.5. 1 and 3 are Java servers, 3 is the leader; 2 and later 4 are ours. */
 const VERSIONS = ["3.5.10", "3.9.5"];
@@ -101,7 +102,7 @@ class Story {
   }
 }
 
-for (const version of VERSIONS) {
+for (const version of sliceOf(VERSIONS)) {
   const skip = javaUnavailable(version) ?? javaUnavailable("3.9.5") ?? false;
   describe(`members of ours follow a reconfig of a ${version} leader`, { skip }, () => {
     let story: Story;

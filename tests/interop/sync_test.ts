@@ -1,6 +1,8 @@
 // Every kind of sync between us and Java servers of every release, in both directions, for
 // followers and observers. The logs of both sides show which kind was used, and the trees of all
 // members show the result.
+//
+// Runs first: it is long.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -9,6 +11,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { compareVersions, javaUnavailable } from "../support/servers/java.ts";
 import { Mixed, OURS } from "../support/servers/mixed.ts";
+import { newestAndSlice } from "../support/slice.ts";
 
 const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"];
 
@@ -181,7 +184,7 @@ function cells(stayers: string, joiners: string): void {
   });
 }
 
-for (const version of VERSIONS) {
+for (const version of newestAndSlice(VERSIONS)) {
   const skip = javaUnavailable(version) ?? false;
   describe(`we follow and observe a leader of ${version}, and get`, { skip }, () => {
     cells(version, OURS);

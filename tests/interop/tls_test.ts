@@ -1,5 +1,7 @@
 // Secured ensembles of Java's servers and ours: links between members over TLS, with the stores that
 // operators have, clients with certificates, and the switch from plain to TLS under load.
+//
+// Runs first: it is long.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -13,6 +15,7 @@ import { javaTools, javaUnavailable, prepare, runJava } from "../support/servers
 import { ASCII_PASSWORD, opensslStore, pemStore, storesOf } from "../support/pki/key_stores.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { until } from "../support/until.ts";
+import { sliceOf } from "../support/slice.ts";
 
 const skip = javaUnavailable();
 const root = issue({ name: "Root", isCa: true, keyType: "rsa" });
@@ -53,7 +56,7 @@ async function withEnsemble(kinds, type, settings, use) {
 
 describe("members over TLS", { skip }, () => {
   const rows = [["3.9.5", "JKS"], ["3.8.6", "PKCS12"], ["3.5.10", "PEM"]];
-  for (const [version, type] of rows) {
+  for (const [version, type] of sliceOf(rows)) {
     it(`we lead and follow servers of ${version} with ${type} stores`, async () => {
       const settings = { sslQuorum: "true" };
       await withEnsemble([version, version, OURS], type, settings, async (made) => {

@@ -57,10 +57,9 @@ export function startZkpeer(options: ZkpeerOptions): TestServer {
   const cfgFile = join(dir, "zoo.cfg");
   writeFileSync(cfgFile, cfg);
   const command = options.program === undefined
-    ? zkpeerCommand(runtime, options.runtimeArgs, checkout)
+    ? zkpeerCommand(runtime, options.runtimeArgs, checkout, options.script)
     : [options.program];
   if (options.executable !== undefined) command[0] = options.executable;
-  if (options.script !== undefined) command[command.length - 1] = options.script;
   const child = startChild([...command, "serve", cfgFile, ...(options.args ?? [])], {
     logFile: options.logTo ?? join(dir, "server.log"),
     cwd: checkout,
@@ -71,26 +70,26 @@ export function startZkpeer(options: ZkpeerOptions): TestServer {
 
 /**
  * The command that starts our command line from the checkout; command name and arguments follow.
- * There is no launcher process in between, so signals reach the server itself.
+ * There is no launcher process in between, so signals reach the server itself. `script` runs in
+ * place of the command line.
  */
 export function zkpeerCommand(
   runtime: Runtime = ownRuntime,
   runtimeArgs: readonly string[] = [],
   checkout: string = root,
+  script?: string,
 ): string[] {
-  const main = join(checkout, "lib", "cli", "main.ts");
+  const main = script ?? join(checkout, "lib", "cli", "main.ts");
   if (runtime === "deno") {
     const hasFlags = runtimeArgs.some(isV8Flags); // Deno takes this option once
     const flags = hasFlags ? [] : taskFlags(checkout);
     return [denoPath(), "run", "-A", "--no-check", ...flags, ...runtimeArgs, main];
   }
-  return [
-    ownRuntime === "node" ? process.execPath : "node",
-    "--import",
-    "tsx",
-    ...runtimeArgs,
-    main,
-  ];
+  const node = ownRuntime === "node" ? process.execPath : "node";
+  const built = process.env.ZKPEER_BUILT; // by tests/run.ts
+  return built !== undefined && checkout === root && script === undefined
+    ? [node, ...runtimeArgs, join(built, "lib", "cli", "main.js")]
+    : [node, "--import", "tsx", ...runtimeArgs, main];
 }
 
 const isV8Flags = (word: string): boolean => word.startsWith("--v8-flags");
@@ -103,7 +102,8 @@ function taskFlags(checkout: string): string[] {
 
 let deno: string | undefined;
 
-function denoPath(): string {
+/** The binary of Deno. */
+export function denoPath(): string {
   if (ownRuntime === "deno") return process.execPath;
   deno ??= spawnSync("npx", ["-y", "deno@2", "eval", "console.log(Deno.execPath())"], {
     encoding: "utf8",

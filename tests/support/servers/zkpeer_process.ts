@@ -30,7 +30,7 @@ export const runZkpeer = (...args: readonly string[]): Ended =>
 export function runProgram(file: string, env: Readonly<Record<string, string>> = {}): Ended {
   // Deno looks for its configuration next to the program.
   const args = "Deno" in globalThis ? ["--config", join(root, "deno.json")] : [];
-  return runToEnd([...zkpeerCommand(undefined, args).slice(0, -1), file], env);
+  return runToEnd(zkpeerCommand(undefined, args, root, file), env);
 }
 
 function runToEnd(words: readonly string[], env: Readonly<Record<string, string>> = {}): Ended {

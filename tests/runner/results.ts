@@ -1,0 +1,52 @@
+// Reads the results of a test file from its JUnit report, and sums up the results of several runs.
+// A test counts once, on however many runtimes it ran. A `describe` does not count as a test.
+
+export interface Outcome {
+  readonly passed: number;
+  /** Titles. */
+  readonly failed: readonly string[];
+  readonly skipped: readonly string[];
+}
+
+export interface FileResult extends Outcome {
+  readonly file: string;
+  readonly log: string;
+  readonly wallSeconds: number;
+  /** Includes the servers whose end the file has waited for. */
+  readonly processorSeconds: number;
+}
+
+const TEST_CASE = /<testcase name="([^"]*)"(?:\s+[\w-]+="[^"]*")*\s*(?:\/>|>(.*?)<\/testcase>)/gs;
+const ENTITIES: Readonly<Record<string, string>> = { lt: "<", gt: ">", quot: '"', apos: "'" };
+
+const unescaped = (text: string): string =>
+  text.replaceAll("&amp;", "&").replace(/&(lt|gt|quot|apos);/g, (_, name) => ENTITIES[name]);
+
+export function readReport(xml: string): Outcome {
+  const cases = [...xml.matchAll(TEST_CASE)]
+    .map(([, title, body = ""]) => ({ title: unescaped(title), body }));
+  // Deno also lists each `describe`, and calls its tests "outer > inner".
+  const innermost = (some: typeof cases): typeof cases =>
+    some.filter(({ title }) => !some.some((other) => other.title.startsWith(`${title} > `)));
+  const titlesWith = (element: RegExp): string[] =>
+    innermost(cases.filter(({ body }) => element.test(body))).map(({ title }) => title);
+  return {
+    passed: innermost(cases).filter(({ body }) => !/<(failure|error|skipped)/.test(body)).length,
+    failed: titlesWith(/<(failure|error)/),
+    skipped: titlesWith(/<skipped/),
+  };
+}
+
+/** Counts the worst run of each file. */
+export function totalsOf(results: readonly FileResult[]): Record<keyof Outcome, number> {
+  const worstLast = results.toSorted((a, b) =>
+    a.failed.length - b.failed.length || a.skipped.length - b.skipped.length || a.passed - b.passed
+  );
+  const totals = { passed: 0, failed: 0, skipped: 0 };
+  for (const result of new Map(worstLast.map((each) => [each.file, each])).values()) {
+    totals.passed += result.passed;
+    totals.failed += result.failed.length;
+    totals.skipped += result.skipped.length;
+  }
+  return totals;
+}

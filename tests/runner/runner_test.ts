@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import process from "node:process";
+import { describe, it } from "node:test";
+import { ownRuntime } from "../support/servers/zkpeer.ts";
+import { sliceOf } from "../support/slice.ts";
+import { until } from "../support/until.ts";
+import { runFile } from "./file_run.ts";
+import { runPool } from "./pool.ts";
+import { totalsOf } from "./results.ts";
+
+function run(t, source, limitMs = 120_000) {
+  const dir = mkdtempSync(join(tmpdir(), "zkpeer-runner-"));
+  t.after(() => rmSync(dir, { recursive: true }));
+  const [file, log] = [join(dir, "a_test.mjs"), join(dir, "a.log")];
+  writeFileSync(file, `import { describe, it } from "node:test";\n${source}`);
+  return runFile({ file, log, limitMs, runtime: ownRuntime, executable: process.execPath });
+}
+
+describe("a run of a test file", () => {
+  it("counts tests but not their groups, and keeps the output", async (t) => {
+    const { passed, failed, skipped, log, processorSeconds } = await run(
+      t,
+      `describe("outer", () => {
+        describe("inner", () => { it("a /> b", () => console.log("some output")); });
+        it("is <wrong>", () => { throw new Error('"no"'); });
+      });
+      it("alone", () => {});
+      describe("left out", { skip: "why" }, () => { it("b", () => {}); });`,
+    );
+    assert.deepEqual({ passed, skipped }, { passed: 2, skipped: ["left out"] });
+    assert.match(failed.join(), /^(outer > )?is <wrong>$/);
+    assert.match(readFileSync(log, "utf8"), /some output/);
+    assert.ok(processorSeconds > 0);
+  });
+
+  it("fails when the file cannot be loaded", async (t) => {
+    assert.equal((await run(t, 'import "./missing.mjs";')).failed.length, 1);
+  });
+
+  it("fails when the file hangs", async (t) => {
+    const { failed } = await run(t, "await new Promise(() => setInterval(() => {}, 100));", 500);
+    assert.deepEqual(failed, ["the file did not end within 0.5 s"]);
+  });
+});
+
+it("the totals count the worst run of each file", () => {
+  const good = { file: "a", passed: 3, failed: [], skipped: [] };
+  const other = { ...good, file: "b" };
+  const results = [good, { ...good, passed: 2, failed: ["x"] }, good, other, other];
+  assert.deepEqual(totalsOf(results), { passed: 5, failed: 1, skipped: 0 });
+});
+
+for (const [idle, expected] of [[0, 2], [1, 4]]) {
+  it(`the pool runs ${expected} jobs at a time with ${idle} idle cores`, async () => {
+    let [looks, started, release] = [0, 0, null];
+    const released = new Promise((done) => release = done);
+    const job = async () => {
+      started += 1;
+      await released;
+    };
+    const idleCores = () => {
+      looks += 1;
+      return idle;
+    };
+    const pool = runPool(Array(9).fill(job), { least: 2, most: 4, lookEveryMs: 1, idleCores });
+    await until(() => looks > 9);
+    const together = started;
+    release();
+    await pool;
+    assert.deepEqual([together, started], [expected, 9]);
+  });
+}
+
+it("each commit gets one row of a matrix, and all rows get their turn", () => {
+  const rows = ["a", "b", "c", "d", "e"];
+  const slices = () => Array.from({ length: 40 }, (_, hash) => sliceOf(rows, String(hash)).join());
+  assert.deepEqual([...new Set(slices())].sort(), rows);
+  assert.deepEqual(slices(), slices());
+  assert.deepEqual(sliceOf(rows, "all"), rows);
+});
