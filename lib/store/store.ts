@@ -19,7 +19,7 @@ import { EpochFiles, type EpochName, type Epochs } from "./epochs.ts";
 import { type FlushInfo, GroupCommit } from "./log/group_commit.ts";
 import { type DataFile, join, LOG, SNAPSHOT, snapshotName } from "./names.ts";
 import type { StoreOptions, StorePorts } from "./options.ts";
-import { recover, type Recovered } from "./recovery.ts";
+import { recover, type Recovered } from "./survey.ts";
 import { SnapshotSchedule } from "./retention.ts";
 import { truncateTo } from "./rewind.ts";
 import { copyAside, filesBeside, type Replacement, setAside } from "./set_aside.ts";

@@ -9,7 +9,7 @@ import { HostDisk } from "../../../lib/host/disk.ts";
 import { readGetChildren2Response } from "../../../lib/records/client.ts";
 import { LogReader } from "../../../lib/store/log/reader.ts";
 import { filesOf, LOG } from "../../../lib/store/names.ts";
-import { recover, type Recovered } from "../../../lib/store/recovery.ts";
+import { recover, type Recovered } from "../../../lib/store/survey.ts";
 import { OpCode } from "../../../lib/txn/opcodes.ts";
 import { decodeTxn, type Txn } from "../../../lib/txn/txn.ts";
 import { Difference, type Pair } from "./differential.ts";
