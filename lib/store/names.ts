@@ -1,9 +1,9 @@
 // The names of the files in a `version-2` folder, which contain kind, zxid and compression
 // (storage.md 1). Must agree with Util.getZxidFromName and SnapStream of Java, which only read the
-// first two parts of a name.
+// first two parts of a name. So Java also takes `log.1.bak` for a log; here that is a copy.
 
 import type { Zxid } from "../base/ids.ts";
-import type { Disk } from "../ports.ts";
+import type { ReadingDisk } from "./reading_disk.ts";
 
 export const LOG = "log";
 export const SNAPSHOT = "snapshot";
@@ -49,8 +49,43 @@ export function compressionOf(name: string): Compression {
   return ending === "gz" || ending === "snappy" ? ending : "none";
 }
 
-/** Files of one kind in a folder, sorted by zxid. Empty when the folder does not exist. */
-export function filesOf(disk: Disk, dir: string, prefix: string): DataFile[] {
+/** The file under the name that it has when it is finished. */
+export function finalOf(file: DataFile): DataFile {
+  if (!file.name.endsWith(TEMPORARY)) return file;
+  const [path, name] = [file.path, file.name].map((text) => text.slice(0, -TEMPORARY.length));
+  return { path, name, zxid: file.zxid };
+}
+
+type Lister = Pick<ReadingDisk, "list">;
+
+/**
+ * The files of one kind that a server or a backup has written into a folder, sorted by zxid. Empty
+ * when the folder does not exist.
+ */
+export function filesOf(disk: Lister, dir: string, prefix: string): DataFile[] {
+  const files = filesAndCopiesOf(disk, dir, prefix);
+  return files.filter(isOriginalAmong(files));
+}
+
+/** The other files that Java takes for this kind (copies.ts). */
+export function copiesOf(disk: Lister, dir: string, prefix: string): DataFile[] {
+  const files = filesAndCopiesOf(disk, dir, prefix);
+  const isOriginal = isOriginalAmong(files);
+  return files.filter((file) => !isOriginal(file));
+}
+
+function isOriginalAmong(files: readonly DataFile[]): (file: DataFile) => boolean {
+  const names = new Set(files.map(({ name }) => name));
+  return (file) => {
+    const { name, zxid } = finalOf(file);
+    // A tool that copies a backup twice leaves a log under both of its names.
+    if (name === logName(zxid)) return name === file.name || !names.has(name);
+    return name === snapshotName(zxid, compressionOf(name));
+  };
+}
+
+/** Whatever leaves the history must take its copies along, or a Java server would read them. */
+export function filesAndCopiesOf(disk: Lister, dir: string, prefix: string): DataFile[] {
   const files: DataFile[] = [];
   for (const name of disk.list(dir) ?? []) {
     const zxid = zxidOfName(name, prefix);

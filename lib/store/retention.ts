@@ -6,7 +6,15 @@ import { type Fault, isFault } from "../base/errors.ts";
 import { hex } from "../base/ids.ts";
 import type { Disk, Millis, Random, Trace } from "../ports.ts";
 import type { DataDirs } from "./data_dirs.ts";
-import { type DataFile, filesFrom, filesOf, LOG, SNAPSHOT } from "./names.ts";
+import {
+  copiesOf,
+  type DataFile,
+  filesAndCopiesOf,
+  filesFrom,
+  filesOf,
+  LOG,
+  SNAPSHOT,
+} from "./names.ts";
 import { replacedFiles } from "./set_aside.ts";
 import { wholeSnapshots } from "./snapshot/reader.ts";
 
@@ -90,11 +98,13 @@ export function planPurge(disk: Disk, dirs: DataDirs, keep: number): PurgePlan {
   if (oldest === null) return { remove: [], bytes: 0, oldest };
   const logs = filesOf(disk, dirs.logs, LOG);
   // The newest log at or below the snapshot may hold transactions after it (ZOOKEEPER-2574).
-  const needed = new Set(filesFrom(logs, oldest.zxid).map(({ name }) => name));
+  const needed = new Set(filesFrom(logs, oldest.zxid).map(({ zxid }) => zxid));
   const remove = [
     ...replacedFiles(disk, dirs).filter(({ zxid }) => zxid < oldest.zxid),
-    ...logs.filter(({ name, zxid }) => zxid < oldest.zxid && !needed.has(name)),
-    ...filesOf(disk, dirs.snapshots, SNAPSHOT).filter(({ zxid }) => zxid < oldest.zxid),
+    ...[...copiesOf(disk, dirs.logs, LOG), ...logs].filter(({ zxid }) =>
+      zxid < oldest.zxid && !needed.has(zxid)
+    ),
+    ...filesAndCopiesOf(disk, dirs.snapshots, SNAPSHOT).filter(({ zxid }) => zxid < oldest.zxid),
   ];
   const bytes = remove.reduce((sum, { path }) => sum + (disk.size(path) ?? 0), 0);
   return { remove, bytes, oldest };

@@ -7,13 +7,22 @@
 import { Fault, isFault } from "../base/errors.ts";
 import { counterOf, hex, type Zxid } from "../base/ids.ts";
 import type { Disk, Trace } from "../ports.ts";
-import { CONFIG_PATH } from "../tree/tree.ts";
+import type { ReadingDisk } from "./reading_disk.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import { LogHistory } from "./log/history.ts";
 import { LOG_HEADER_SIZE, LogReader } from "./log/reader.ts";
-import { type DataFile, filesFrom, filesOf, join, LOG, logName, SNAPSHOT } from "./names.ts";
+import {
+  copiesOf,
+  type DataFile,
+  filesFrom,
+  filesOf,
+  join,
+  LOG,
+  logName,
+  SNAPSHOT,
+} from "./names.ts";
 import { asideName, setAside } from "./set_aside.ts";
-import { readSnapshot, type SnapshotSink, wholeSnapshots } from "./snapshot/reader.ts";
+import { NO_SINK, reachOfTail, readSnapshot, wholeSnapshots } from "./snapshot/reader.ts";
 
 /**
  * Removes everything above `to` from the history. Fault CORRUPT, without changes, if the remaining
@@ -44,26 +53,9 @@ export function truncateTo(disk: Disk, dirs: DataDirs, to: Zxid, note: Trace["no
 }
 
 /** The highest zxid whose effects a snapshot may contain. Fault CORRUPT: it cannot be read. */
-export function reachOf(disk: Disk, { path, zxid }: DataFile, to: Zxid): Zxid {
-  // Java 3.5 and older write neither a digest nor the last zxid, but their nodes have zxids, too.
-  let reach = zxid;
-  const reached = (other: Zxid | null | undefined): void => {
-    if (typeof other === "bigint" && other > reach) reach = other;
-  };
-  const nodes: SnapshotSink = {
-    session() {},
-    acl() {},
-    node(path, _data, _aclId, { mzxid, pzxid }) {
-      if (path === CONFIG_PATH) return; // members also set it without a transaction
-      reached(mzxid);
-      reached(pzxid);
-    },
-  };
+export function reachOf(disk: ReadingDisk, { path, zxid }: DataFile, to: Zxid): Zxid {
   try {
-    const { digest, lastZxid } = readSnapshot(disk, path, nodes);
-    reached(digest?.zxid);
-    reached(lastZxid);
-    return reach;
+    return reachOfTail(zxid, readSnapshot(disk, path, NO_SINK));
   } catch (error) {
     if (!isFault(error) || error.code === "DISK") throw error;
     throw impossible(to, path, `its snapshot cannot be read: ${error.message}`);
@@ -75,7 +67,9 @@ function takeAway(disk: Disk, dirs: DataDirs, to: Zxid, fuzzy: readonly DataFile
   const above = ({ zxid }: DataFile): boolean => zxid > to;
   const logs = filesOf(disk, dirs.logs, LOG);
   const snapshots = filesOf(disk, dirs.snapshots, SNAPSHOT).filter(above);
-  const files = [...fuzzy, ...snapshots, ...logs.filter(above).reverse()];
+  // The name of a copy does not show how far it reaches.
+  const copies = [...copiesOf(disk, dirs.snapshots, SNAPSHOT), ...copiesOf(disk, dirs.logs, LOG)];
+  const files = [...copies, ...fuzzy, ...snapshots, ...logs.filter(above).reverse()];
   for (const file of files) setAside(disk, file, "sync", to);
   const last = filesFrom(logs, to).find(({ zxid }) => zxid <= to);
   return files.length + (last !== undefined && cutAbove(disk, last, to) ? 1 : 0);

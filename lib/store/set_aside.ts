@@ -8,8 +8,9 @@
 import type { Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
 import type { Disk, Done } from "../ports.ts";
+import type { ReadingDisk } from "./reading_disk.ts";
 import type { DataDirs } from "./data_dirs.ts";
-import { type DataFile, filesOf, hexOf, join, LOG, SNAPSHOT, zxidOfHex } from "./names.ts";
+import { type DataFile, filesAndCopiesOf, hexOf, join, LOG, SNAPSHOT, zxidOfHex } from "./names.ts";
 
 /** The reason for the replacement: an operator's restore, or a leader's sync. */
 export type Replacement = "restore" | "sync";
@@ -63,13 +64,13 @@ export function copyAside(
  * All logs and snapshots except `keep`, in the order in which they must be renamed, so that the
  * server can start after a crash in between: first newer snapshots, then logs from the newest on.
  */
-export function filesBeside(disk: Disk, dirs: DataDirs, keep: DataFile): DataFile[] {
-  const snapshots = filesOf(disk, dirs.snapshots, SNAPSHOT).filter(({ path }) =>
+export function filesBeside(disk: ReadingDisk, dirs: DataDirs, keep: DataFile): DataFile[] {
+  const snapshots = filesAndCopiesOf(disk, dirs.snapshots, SNAPSHOT).filter(({ path }) =>
     path !== keep.path
   );
   const newer = snapshots.filter(({ zxid }) => zxid >= keep.zxid);
   const older = snapshots.filter(({ zxid }) => zxid < keep.zxid);
-  return [...newer, ...filesOf(disk, dirs.logs, LOG).reverse(), ...older.reverse()];
+  return [...newer, ...filesAndCopiesOf(disk, dirs.logs, LOG).reverse(), ...older.reverse()];
 }
 
 /** Files that a leader's data replaced, with the zxid where the new history continues. */

@@ -10,6 +10,7 @@
 import { assert } from "../base/assert.ts";
 import { type Fault, isFault } from "../base/errors.ts";
 import { type Epoch, hex, type Zxid } from "../base/ids.ts";
+import { atOnce } from "../base/steps.ts";
 import type { Done, Millis } from "../ports.ts";
 import type { Tree, TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
@@ -17,9 +18,10 @@ import { type DataDirs, initializeFiles, openDataDirs } from "./data_dirs.ts";
 import { DiskLog, logSizeLimit } from "./log/disk_log.ts";
 import { EpochFiles, type EpochName, type Epochs } from "./epochs.ts";
 import { type FlushInfo, GroupCommit } from "./log/group_commit.ts";
-import { type DataFile, join, LOG, SNAPSHOT, snapshotName } from "./names.ts";
+import { type DataFile, finalOf, join, LOG, SNAPSHOT, snapshotName } from "./names.ts";
 import type { StoreOptions, StorePorts } from "./options.ts";
-import { recover, type Recovered } from "./survey.ts";
+import { mend } from "./mend.ts";
+import { type Survey, survey } from "./survey.ts";
 import { SnapshotSchedule } from "./retention.ts";
 import { truncateTo } from "./rewind.ts";
 import { copyAside, filesBeside, type Replacement, setAside } from "./set_aside.ts";
@@ -34,7 +36,7 @@ export type { FlushInfo } from "./log/group_commit.ts";
 export { storeDefaults, type StoreOptions, type StorePorts } from "./options.ts";
 export type { SnapshotInfo } from "./snapshot/writer.ts";
 
-export interface StoreRecovered extends Omit<Recovered, "lastZxid"> {
+export interface StoreRecovered extends Omit<Survey, "lastZxid"> {
   /** −1 when the database is empty without permission to be: the server must not vote. */
   readonly lastZxid: Zxid;
   readonly trusted: boolean;
@@ -103,12 +105,16 @@ export class Store {
     const { dataDir, dataLogDir } = this.#options;
     const begun = clock.now().mono;
     const dirs = openDataDirs(disk, dataDir, dataLogDir, this.#options.dataDirAutocreate);
-    const found = recover(disk, dirs, treeOptions, {
+    const surveyed = atOnce(survey(disk, dirs, treeOptions, {
       commitLogCount: this.#options.commitLogCount,
       snapshotTrustEmpty: this.#options.snapshotTrustEmpty,
       allowDiscontinuousProposals: this.#options.allowDiscontinuousProposals ?? false,
       now: () => clock.now().mono,
-    });
+    }));
+    if (surveyed.damage !== null) throw surveyed.damage;
+    mend(disk, surveyed.repairs, treeOptions.note);
+    const { snapshot } = surveyed;
+    const found = { ...surveyed, snapshot: snapshot && { ...snapshot, ...finalOf(snapshot) } };
     const recovered = found.lastZxid === null
       ? this.#startEmpty(dirs, found)
       : { ...found, lastZxid: found.lastZxid, trusted: true };
@@ -412,7 +418,7 @@ export class Store {
    * Handles an empty data directory (storage.md 7.5). If it may be empty, `snapshot.0` is written
    * before the `initialize` file is removed, so that a crash in between changes nothing.
    */
-  #startEmpty(dirs: DataDirs, found: Recovered): StoreRecovered {
+  #startEmpty(dirs: DataDirs, found: Survey): StoreRecovered {
     const { disk } = this.#ports;
     const { dataDir, dataLogDir, dbAutocreate } = this.#options;
     const isMeant = initializeFiles(dataDir, dataLogDir).some((path) => disk.size(path) !== null);

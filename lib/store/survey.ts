@@ -1,34 +1,51 @@
-// Reads the disk at the start (storage.md 7): the newest readable snapshot, then every transaction
-// after it. Checks seals, checksums, the order without gaps, and the tree digests in transactions
-// (storage.md 5.4). An error is a Fault that names file, position and what to do. Only what a crash
-// can leave is repaired automatically.
+// Judges a data directory, and only reads it (storage.md 7): the newest readable snapshot, then the
+// transactions after it. Checks seals, checksums, the order without gaps, and the tree digests
+// (storage.md 5.4). A start, a restore and `inspect` all rely on this one judgement. Every file that
+// is passed over gets a warning. mend.ts carries out the proposed repairs.
 //
 // Must agree with FileTxnSnapLog.restore and ZKDatabase.loadDataBase. The caller handles ephemerals
 // of sessions that no longer exist (client.md 7.6).
 
 import { Deque } from "../base/deque.ts";
 import { Fault, isFault } from "../base/errors.ts";
-import { hex, type Zxid } from "../base/ids.ts";
-import type { Disk, Millis, Trace } from "../ports.ts";
-import type { SnapshotDigest } from "../records/disk.ts";
+import { counterOf, type Epoch, epochOf, hex, type Zxid } from "../base/ids.ts";
+import type { Steps } from "../base/steps.ts";
+import type { Millis, Trace } from "../ports.ts";
 import { TreeLoader } from "../tree/loader.ts";
 import { charsetOfDigest, type LocaleCharset } from "../tree/locale_digest.ts";
 import { Tree, type TreeOptions } from "../tree/tree.ts";
 import { copyTxn, type Txn } from "../txn/txn.ts";
+import { noteStrays, refuseRicherCopies } from "./copies.ts";
 import type { DataDirs } from "./data_dirs.ts";
-import { LogHistory, type OddEnd } from "./log/history.ts";
-import { LOG_HEADER_SIZE, type LogRecord } from "./log/reader.ts";
-import { type DataFile, filesFrom, filesOf, LOG, SNAPSHOT, TEMPORARY } from "./names.ts";
-import { filesBeside, setAside } from "./set_aside.ts";
-import { readSnapshot, wholeSnapshots } from "./snapshot/reader.ts";
-import { nameSnapshot } from "./unnamed_snapshot.ts";
+import { Bridge, refuseHole, Seams } from "./hidden_gaps.ts";
+import { LogHistory } from "./log/history.ts";
+import { LOG_HEADER_SIZE, LogReader, type LogRecord } from "./log/reader.ts";
+import type { Repair } from "./mend.ts";
+import {
+  type DataFile,
+  filesFrom,
+  filesOf,
+  finalOf,
+  LOG,
+  logName,
+  SNAPSHOT,
+  TEMPORARY,
+} from "./names.ts";
+import type { ReadingDisk } from "./reading_disk.ts";
+import { filesBeside } from "./set_aside.ts";
+import { reachOfTail, readSnapshotSteps, wholeSnapshots } from "./snapshot/reader.ts";
+import { unnamedSnapshot } from "./unnamed_snapshot.ts";
 
-export interface RecoveryOptions {
-  /** Number of newest transactions that are kept for learners (`commitLogCount`). */
-  readonly commitLogCount: number;
+export interface SurveyOptions {
+  /** Stop at this zxid. Later files are not judged, and no repairs are proposed. */
+  readonly upTo?: Zxid;
+  /** Paths of snapshots that must not be loaded. */
+  readonly without?: ReadonlySet<string>;
+  /** Number of newest transactions that are kept in {@link Survey.recent}. */
+  readonly commitLogCount?: number;
   /** Replay logs without a snapshot (`snapshot.trust.empty`). */
-  readonly snapshotTrustEmpty: boolean;
-  readonly allowDiscontinuousProposals: boolean;
+  readonly snapshotTrustEmpty?: boolean;
+  readonly allowDiscontinuousProposals?: boolean;
   /** Monotonic time, to tell how long reading took. */
   readonly now?: () => Millis;
 }
@@ -45,7 +62,16 @@ export interface DigestReport {
   readonly charset: LocaleCharset | null;
 }
 
-export interface Recovered {
+export interface Survey {
+  /**
+   * Why no server may start on the folder, with file, position and what to do. The other fields then
+   * describe what was read until this was found.
+   */
+  readonly damage: Fault | null;
+  /** What a start must do before it writes, in this order. Empty with damage. */
+  readonly repairs: readonly Repair[];
+  /** Snapshots that were passed over, and whose zxid the logs do not reach. */
+  readonly unreached: readonly DataFile[];
   readonly tree: Tree;
   /** Zxid of the last transaction on disk; null when the disk is empty. */
   readonly lastZxid: Zxid | null;
@@ -53,7 +79,7 @@ export interface Recovered {
   readonly recent: Txn[];
   readonly replayed: number;
   /** The snapshot that was loaded. */
-  readonly snapshot: DataFile | null;
+  readonly snapshot: LoadedSnapshot | null;
   readonly digest: DigestReport;
   /**
    * The snapshot may contain effects of transactions up to this zxid that are not in the log. Null:
@@ -65,214 +91,284 @@ export interface Recovered {
   readonly logMillis: Millis;
 }
 
-/**
- * More than any batch of one flush. Everything before the last batch of a log was flushed
- * successfully.
- */
-const REWRITE_MAX = 64 << 20;
-
-interface Loaded {
-  readonly tree: Tree;
-  readonly file: DataFile;
-  readonly digest: SnapshotDigest | null;
-  /** Newer snapshots that look complete but cannot be read. */
-  readonly unreadable: readonly DataFile[];
+export interface LoadedSnapshot extends DataFile {
+  /** Transactions went on while it was written. It shows signs of them up to this zxid. */
+  readonly reach: Zxid;
+  /** Whether the file says at which zxid it ended. Otherwise it may go beyond `reach`. */
+  readonly hasEnd: boolean;
 }
 
-/** Everything that is on disk. Faults: CORRUPT, DISK. */
-export function recover(
-  disk: Disk,
+/** Transactions that are applied in one step. */
+const STEP = 1000;
+
+/** What the folders hold. Fault DISK. */
+export function survey(
+  disk: ReadingDisk,
   dirs: DataDirs,
   treeOptions: TreeOptions,
-  options: RecoveryOptions,
-): Recovered {
-  const { note } = treeOptions;
-  const { now = () => 0 } = options;
-  const began = now();
-  nameSnapshot(disk, dirs, note);
-  const loaded = loadSnapshot(disk, dirs.snapshots, treeOptions);
-  const loadedAt = now();
-  const after = loaded?.file.zxid ?? 0n;
-  const tree = loaded?.tree ?? new Tree(treeOptions);
-  tree.lastZxid = after;
-  const logs = filesOf(disk, dirs.logs, LOG);
-  const unfinished = filesOf(disk, dirs.snapshots, SNAPSHOT)
-    .filter(({ name }) => name.endsWith(TEMPORARY));
-  const files = loaded === null ? logs : filesFrom(logs, after + 1n);
-  const history = new LogHistory(disk, files, after, {
-    allowGaps: options.allowDiscontinuousProposals,
-    note,
-  });
-  const { check } = tree;
-  const seams = new Seams();
-  check.isReplaying = true;
-  if (treeOptions.digest && loaded !== null && loaded.digest !== null) {
-    const { zxid, digestVersion, digest } = loaded.digest;
-    check.loadedWith(after, zxid, digestVersion, digest);
-  }
-  const bridge = new Bridge(
-    disk,
-    dirs.snapshots,
-    options.allowDiscontinuousProposals ? null : loaded,
-  );
-  const recent = new Deque<Txn>();
-  let replayed = 0;
-  let newest: DataFile | null = null;
-  let end = 0;
-  let isFirstUsed = false;
-  for (let record = history.next(); record !== null; record = history.next()) {
-    if (loaded === null && replayed === 0 && !options.snapshotTrustEmpty) {
-      throw new Fault("CORRUPT", "No snapshot found, but there are log entries", {
-        where: dirs.snapshots,
-        hint: "restore the snapshots; for data of a 3.4 server that never had one, " +
-          "set zookeeper.snapshot.trust.empty=true for the first start",
-      });
-    }
-    const txn = decode(record, history.file);
-    for (const seam of [history.seam, bridge.passes(record.zxid)]) {
-      if (seam !== null) seams.crossed(seam, check.isSure && check.missed === null);
-    }
-    isFirstUsed ||= history.file === files[0];
-    newest = history.file;
-    end = record.end;
-    const { compared } = check;
-    tree.apply(txn, false);
-    if (check.compared > compared) seams.compared(check.missed === null);
-    recent.push(txn);
-    if (recent.size > options.commitLogCount) recent.shift();
-    replayed += 1;
-  }
-  check.isReplaying = false;
-  const digest = reportDigests(tree, note);
-  const isHole = digest.charset === null && !options.allowDiscontinuousProposals;
-  if (seams.hole !== null && isHole) refuseHole(seams.hole, digest);
-  bridge.finish(tree.lastZxid);
-  const beyond = logs.filter(({ zxid }) => zxid > tree.lastZxid);
-  cleanUp(disk, history, [...beyond, ...unfinished], note);
-  if (newest !== null) makeDurable(disk, newest.path, end);
-  const isPassedOver = files.length > 0 && files[0].zxid <= after && !isFirstUsed;
-  if (loaded !== null && isPassedOver && !history.hasStart) leaveBehind(disk, dirs, loaded, note);
-  const isEmpty = loaded === null && replayed === 0;
-  return {
-    snapshotMillis: loadedAt - began,
-    logMillis: now() - loadedAt,
-    tree,
-    lastZxid: isEmpty ? null : tree.lastZxid,
-    recent: [...recent],
-    replayed,
-    snapshot: loaded?.file ?? null,
-    digest,
-    fuzzyUntil: check.fuzzyUntil,
-  };
+  options: SurveyOptions = {},
+): Steps<Survey> {
+  return new Surveyor(disk, dirs, treeOptions, options).run();
 }
 
-/**
- * Loading an older snapshot because a newer one cannot be read is correct only if the logs cover
- * the newer one. They do not if a leader sent it: its content then exists nowhere else, and between
- * two epochs no zxid shows the gap. Java starts with the gap.
- */
-class Bridge {
-  readonly #disk: Disk;
-  /** Complete snapshots that cannot be read now. Their content was acknowledged. */
-  readonly #unreadable: ReadonlySet<string>;
-  /** These, and others that may not have been written completely. */
-  readonly #awaited: DataFile[];
+/** The tree of one snapshot. Faults: those of {@link readSnapshotSteps}. */
+export function* loadSnapshot(
+  disk: ReadingDisk,
+  file: DataFile,
+  treeOptions: TreeOptions,
+): Steps<{ readonly tree: Tree; readonly snapshot: LoadedSnapshot }> {
+  const loader = new TreeLoader(treeOptions);
+  const tail = yield* readSnapshotSteps(disk, file.path, loader);
+  const tree = loader.finish();
+  tree.lastZxid = file.zxid;
+  const { digest, lastZxid } = tail;
+  if (treeOptions.digest && digest !== null) {
+    tree.check.loadedWith(file.zxid, digest.zxid, digest.digestVersion, digest.digest);
+  }
+  const hasEnd = lastZxid !== null || (digest !== null && digest.zxid > 0n);
+  return { tree, snapshot: { ...file, reach: reachOfTail(file.zxid, tail), hasEnd } };
+}
 
-  constructor(disk: Disk, dir: string, loaded: Loaded | null) {
+class Surveyor {
+  readonly #disk: ReadingDisk;
+  readonly #dirs: DataDirs;
+  readonly #treeOptions: TreeOptions;
+  readonly #options: SurveyOptions;
+  readonly #note: Trace["note"];
+  #snapshot: LoadedSnapshot | null = null;
+  /** Snapshots that are newer than the loaded one, oldest first. */
+  readonly #skipped: DataFile[] = [];
+  /** Those of them that look complete but cannot be read. */
+  readonly #unreadable: DataFile[] = [];
+  readonly #recent = new Deque<Txn>();
+  /** The last replayed zxid of each epoch before the tree's. */
+  readonly #epochEnds = new Map<Epoch, Zxid>();
+  #replayed = 0;
+  /** The logs of the first and of the last replayed record, and where that record ends. */
+  #firstLog: DataFile | null = null;
+  #lastLog: DataFile | null = null;
+  #end = 0;
+  #digest: DigestReport = { compared: 0, mismatches: 0, firstMismatch: null, charset: null };
+
+  constructor(disk: ReadingDisk, dirs: DataDirs, treeOptions: TreeOptions, options: SurveyOptions) {
     this.#disk = disk;
-    this.#unreadable = new Set((loaded?.unreadable ?? []).map(({ path }) => path));
-    this.#awaited = loaded === null
-      ? []
-      : filesOf(disk, dir, SNAPSHOT).filter(({ name, zxid }) =>
-        zxid > loaded.file.zxid && !name.endsWith(TEMPORARY)
-      );
+    this.#dirs = dirs;
+    this.#treeOptions = treeOptions;
+    this.#options = options;
+    this.#note = treeOptions.note;
   }
 
-  /**
-   * Called before the next transaction is applied. Returns a skipped snapshot that was not written
-   * completely. It may contain transactions that a leader has truncated since, or transactions of a
-   * leader that are in no log; the tree digests after it show whether something is missing.
-   */
-  passes(zxid: Zxid): OddEnd | null {
-    let seam: OddEnd | null = null;
-    while (this.#awaited.length > 0 && this.#awaited[0].zxid <= zxid) {
-      const file = this.#awaited[0];
-      const isSkipped = file.zxid !== zxid;
-      if (isSkipped && this.#unreadable.has(file.path)) {
-        throw this.#hole(file, `the logs skip ${hex(file.zxid)}`);
-      }
-      const at = this.#disk.size(file.path) ?? 0;
-      if (isSkipped) seam ??= { file, end: { kind: "torn", at, why: "", next: null } };
-      this.#awaited.shift();
+  *run(): Steps<Survey> {
+    const { now = () => 0 } = this.#options;
+    const began = now();
+    let loadedAt = began;
+    let loaded: Tree | null = null;
+    let damage: Fault | null = null;
+    let repairs: Repair[] = [];
+    noteStrays(this.#disk, this.#dirs, this.#note);
+    try {
+      loaded = yield* this.#load();
+      loadedAt = now();
+      repairs = yield* this.#readLogs(loaded);
+    } catch (error) {
+      if (!isFault(error, "CORRUPT")) throw error;
+      damage = error;
     }
-    return seam;
+    const tree = loaded ?? new Tree(this.#treeOptions);
+    return {
+      damage,
+      repairs,
+      unreached: this.#skipped.filter(({ zxid }) => this.#lacks(tree, zxid)),
+      tree,
+      lastZxid: this.#snapshot === null && this.#replayed === 0 ? null : tree.lastZxid,
+      recent: [...this.#recent],
+      replayed: this.#replayed,
+      snapshot: this.#snapshot,
+      digest: this.#digest,
+      fuzzyUntil: tree.check.fuzzyUntil,
+      snapshotMillis: loadedAt - began,
+      logMillis: now() - loadedAt,
+    };
   }
 
-  finish(last: Zxid): void {
-    const file = this.#awaited.find(({ path }) => this.#unreadable.has(path));
-    if (file !== undefined) throw this.#hole(file, `the logs end at ${hex(last)}`);
-  }
-
-  #hole(file: DataFile, why: string): Fault {
-    return new Fault("CORRUPT", `a snapshot cannot be read, and nothing leads over it: ${why}`, {
-      where: file.path,
-      hint: "in an ensemble move the data folder away and let the server copy from the leader; " +
-        "alone, restore the file",
+  /** The tree of the newest readable snapshot, or an empty one. */
+  *#load(): Steps<Tree> {
+    const unnamed = unnamedSnapshot(this.#disk, this.#dirs);
+    const files = filesOf(this.#disk, this.#dirs.snapshots, SNAPSHOT).filter(({ name, zxid }) =>
+      (!name.endsWith(TEMPORARY) || name === unnamed?.name) && this.#isWanted(zxid)
+    );
+    const whole = wholeSnapshots(this.#disk, this.#dirs.snapshots, Infinity);
+    for (const file of files.toReversed()) {
+      const looksWhole = [unnamed, ...whole].some((each) => each?.name === file.name);
+      const tree = this.#options.without?.has(file.path)
+        ? null
+        : yield* this.#tryToLoad(file, looksWhole);
+      if (tree !== null) return tree;
+      this.#skipped.unshift(file);
+    }
+    // A first start that crashed leaves an incomplete snapshot.0, which contained nothing. Any newer
+    // snapshot had data: starting without data, as Java does, would lose it.
+    const lost = files.findLast((file) => file.zxid > 0n || this.#unreadable.includes(file));
+    if (lost === undefined) return new Tree(this.#treeOptions);
+    throw new Fault("CORRUPT", "Not able to find valid snapshots", {
+      where: lost.path,
+      hint: "restore a snapshot, or in an ensemble move the data directory away and let the " +
+        "server copy from the leader",
     });
   }
-}
 
-function refuseHole({ file, end }: OddEnd, { firstMismatch }: DigestReport): never {
-  throw new Fault("CORRUPT", "transactions are missing: the tree is not the one its leaders had", {
-    where: `${file.path} is cut short at byte ${end.at}`,
-    firstMismatch: firstMismatch === null ? null : hex(firstMismatch),
-    hint: "in an ensemble move the data folder away and let the server copy from the leader; " +
-      "alone, restore the file. zookeeper.test.allowDiscontinuousProposals=true starts in spite of it",
-  });
-}
-
-/**
- * After the crash of a process, the system may still have bytes that are readable but not durable.
- * If a flush had failed, another flush does not change that. So the bytes are rewritten before
- * anything depends on them.
- */
-function makeDurable(disk: Disk, path: string, end: number): void {
-  disk.rewrite(path, Math.max(0, end - REWRITE_MAX), end);
-}
-
-function loadSnapshot(disk: Disk, dir: string, treeOptions: TreeOptions): Loaded | null {
-  const { note } = treeOptions;
-  const candidates = wholeSnapshots(disk, dir);
-  const unreadable: DataFile[] = [];
-  let last: unknown = null;
-  for (const file of candidates) {
+  *#tryToLoad(file: DataFile, looksWhole: boolean): Steps<Tree | null> {
+    let why = "the file is incomplete";
     try {
-      const loader = new TreeLoader(treeOptions);
-      const { digest } = readSnapshot(disk, file.path, loader);
-      return { tree: loader.finish(), file, digest, unreadable };
+      if (looksWhole) {
+        const { tree, snapshot } = yield* loadSnapshot(this.#disk, file, this.#treeOptions);
+        this.#snapshot = snapshot;
+        return tree;
+      }
     } catch (error) {
       if (!isFault(error) || error.code === "DISK") throw error;
-      last = error;
-      unreadable.push(file);
-      note("warn", "store", "a snapshot cannot be read; the next older one is tried", {
-        file: file.path,
-        why: error.message,
+      this.#unreadable.push(file);
+      why = error.message;
+    }
+    const text = "a snapshot cannot be read; the next older one is tried";
+    this.#note("warn", "store", text, { file: file.path, why });
+    return null;
+  }
+
+  *#readLogs(tree: Tree): Steps<Repair[]> {
+    const disk = this.#disk;
+    const dirs = this.#dirs;
+    const snapshot = this.#snapshot;
+    const after = snapshot?.zxid ?? 0n;
+    const logs = filesOf(disk, dirs.logs, LOG);
+    const unfinished = filesOf(disk, dirs.snapshots, SNAPSHOT)
+      .filter(({ name }) => name.endsWith(TEMPORARY) && name !== snapshot?.name);
+    const files = snapshot === null ? logs : logsAfter(disk, logs, after);
+    const allowGaps = this.#options.allowDiscontinuousProposals ?? false;
+    const history = new LogHistory(disk, files, after, { allowGaps, note: this.#note });
+    yield* this.#replay(tree, history, allowGaps);
+    refuseRicherCopies(disk, dirs, after, (zxid) => this.#lacks(tree, zxid));
+    if (this.#options.upTo !== undefined) return [];
+
+    const repairs: Repair[] = [];
+    if (snapshot?.name.endsWith(TEMPORARY)) repairs.push({ kind: "rename", file: snapshot });
+    const { tail } = history;
+    if (tail !== null && tail.end.kind === "torn" && tail.end.at > LOG_HEADER_SIZE) {
+      repairs.push({ kind: "cut", file: tail.file, at: tail.end.at });
+    }
+    const empty = logs.filter((file) => file.zxid > tree.lastZxid && this.#isEmpty(file));
+    for (const file of [...empty, ...unfinished]) repairs.push({ kind: "remove", file });
+    if (this.#lastLog !== null) {
+      repairs.push({ kind: "rewrite", file: this.#lastLog, end: this.#end });
+    }
+    const isPassedOver = files.length > 0 && files[0].zxid <= after && !history.hasStart &&
+      (this.#firstLog === null || this.#firstLog.zxid > after);
+    if (snapshot !== null && isPassedOver) {
+      const gone = new Set([...unfinished, finalOf(snapshot)].map(({ path }) => path));
+      const older = filesBeside(disk, dirs, snapshot)
+        .filter(({ path, zxid }) => zxid <= after && !gone.has(path));
+      repairs.push({ kind: "setAside", file: snapshot, older, dir: dirs.logs });
+    }
+    return repairs;
+  }
+
+  *#replay(tree: Tree, history: LogHistory, allowGaps: boolean): Steps<void> {
+    const newer = this.#skipped.filter(({ zxid }) => zxid > tree.lastZxid);
+    const bridge = new Bridge(this.#disk, allowGaps ? [] : newer, this.#unreadable);
+    const seams = new Seams();
+    const { check } = tree;
+    check.isReplaying = true;
+    while (tree.lastZxid !== this.#options.upTo) {
+      const record = history.next();
+      if (record === null || !this.#isWanted(record.zxid)) break;
+      if (this.#snapshot === null && !this.#options.snapshotTrustEmpty) {
+        throw noSnapshot(this.#dirs);
+      }
+      for (const seam of [history.seam, bridge.passes(record.zxid)]) {
+        if (seam !== null) seams.crossed(seam, check.isSure && check.missed === null);
+      }
+      const { compared } = check;
+      this.#apply(tree, record, history.file);
+      if (check.compared > compared) seams.compared(check.missed === null);
+      if (this.#replayed % STEP === 0) yield;
+    }
+    check.isReplaying = false;
+    const digest = this.#digest = reportDigests(tree, this.#note);
+    const isHole = digest.charset === null && !allowGaps;
+    if (seams.hole !== null && isHole) refuseHole(seams.hole, digest.firstMismatch);
+    bridge.finish(tree.lastZxid);
+    const snapshot = this.#snapshot;
+    if (snapshot !== null && snapshot.reach > tree.lastZxid && this.#options.upTo === undefined) {
+      const text = check.fuzzyUntil === null
+        ? "the log ends before the snapshot's newest change"
+        : "the log ends before the snapshot's digest";
+      this.#note("warn", "store", text, {
+        file: snapshot.path,
+        lastZxid: hex(tree.lastZxid),
+        digestZxid: hex(snapshot.reach),
       });
     }
   }
-  // A first start that crashed leaves an incomplete snapshot.0, which contained nothing. Any newer
-  // snapshot had data: starting without data, as Java does, would lose it.
-  const lost = filesOf(disk, dir, SNAPSHOT).filter(({ name, zxid }) =>
-    zxid > 0n && !name.endsWith(TEMPORARY)
-  );
-  if (lost.length === 0 && candidates.length === 0) return null;
-  throw new Fault("CORRUPT", "Not able to find valid snapshots", {
-    where: lost.at(-1)?.path ?? dir,
-    hint: "restore a snapshot, or in an ensemble move the data directory away and let the server " +
-      "copy from the leader",
-    ...(last === null ? {} : { cause: last }),
-  });
+
+  #apply(tree: Tree, record: LogRecord, file: DataFile | null): void {
+    const txn = decode(record, file);
+    const { lastZxid } = tree;
+    if (record.zxid !== lastZxid + 1n) this.#epochEnds.set(epochOf(lastZxid), lastZxid);
+    tree.apply(txn, false);
+    this.#firstLog ??= file;
+    this.#lastLog = file;
+    this.#end = record.end;
+    this.#replayed += 1;
+    this.#recent.push(txn);
+    if (this.#recent.size > (this.#options.commitLogCount ?? 0)) this.#recent.shift();
+  }
+
+  #isWanted(zxid: Zxid): boolean {
+    return this.#options.upTo === undefined || zxid <= this.#options.upTo;
+  }
+
+  /** Whether this zxid is wanted, but neither in the snapshot nor replayed. */
+  #lacks({ lastZxid }: Tree, zxid: Zxid): boolean {
+    if (!this.#isWanted(zxid) || zxid <= (this.#snapshot?.zxid ?? 0n)) return false;
+    if (zxid > lastZxid) return true;
+    // Counter 0 is the beginning of an epoch, and no transaction.
+    if (epochOf(zxid) === epochOf(lastZxid) || counterOf(zxid) === 0n) return false;
+    return zxid > (this.#epochEnds.get(epochOf(zxid)) ?? 0n);
+  }
+
+  /** For a log whose name is above the last zxid. A running writer may have filled it by now. */
+  #isEmpty({ path, zxid }: DataFile): boolean {
+    const reader = new LogReader(this.#disk, path);
+    const first = reader.next();
+    if (first !== null && first.zxid !== zxid) {
+      throw new Fault("CORRUPT", `a log has the wrong name: it begins at ${hex(first.zxid)}`, {
+        where: path,
+        hint: `name it ${logName(first.zxid)}, or move it to another folder if it is a copy`,
+      });
+    }
+    // A torn end has had its warning.
+    if (reader.end?.kind === "end") {
+      this.#note("warn", "store", "the newest log has no transaction", { file: path });
+    }
+    return first === null;
+  }
 }
+
+/** The logs with the transactions after `zxid`. An empty or misnamed one must not hide another. */
+function logsAfter(disk: ReadingDisk, logs: readonly DataFile[], zxid: Zxid): DataFile[] {
+  let first = logs.length - filesFrom(logs, zxid + 1n).length;
+  while (first > 0 && new LogReader(disk, logs[first].path).next()?.zxid !== logs[first].zxid) {
+    first -= 1;
+  }
+  return logs.slice(first);
+}
+
+const noSnapshot = (dirs: DataDirs): Fault =>
+  new Fault("CORRUPT", "No snapshot found, but there are log entries", {
+    where: dirs.snapshots,
+    hint: "restore the snapshots; for data of a 3.4 server that never had one, " +
+      "set zookeeper.snapshot.trust.empty=true for the first start",
+  });
 
 function decode(record: LogRecord, file: DataFile | null): Txn {
   try {
@@ -288,75 +384,11 @@ function decode(record: LogRecord, file: DataFile | null): Txn {
 }
 
 /**
- * Removes the remains of a crash: the torn end of the last file, and `leftovers`, which are files
- * without a record whose names are needed again, and unfinished snapshots. Files that appeared
- * while we were reading are kept, because another server may be using this folder.
- */
-function cleanUp(
-  disk: Disk,
-  history: LogHistory,
-  leftovers: readonly DataFile[],
-  note: Trace["note"],
-): void {
-  const { tail } = history;
-  if (tail !== null && tail.end.kind === "torn" && tail.end.at > LOG_HEADER_SIZE) {
-    note("info", "store", "the torn tail of the last log is cut off", {
-      file: tail.file.path,
-      at: tail.end.at,
-    });
-    disk.truncate(tail.file.path, tail.end.at);
-  }
-  for (const { path } of leftovers) disk.remove(path);
-}
-
-/**
- * The logs do not reach the snapshot that was loaded: a leader sent it, and the server ended before
- * it had renamed its older files, or it was a Java server, which keeps them. If a Java server
- * became leader with these files, it would send others these logs and then what follows the
- * snapshot.
- */
-function leaveBehind(disk: Disk, dirs: DataDirs, { file }: Loaded, note: Trace["note"]): void {
-  const older = filesBeside(disk, dirs, file).filter(({ zxid }) => zxid <= file.zxid);
-  for (const each of older) setAside(disk, each, "sync", file.zxid);
-  note("warn", "store", "logs that do not reach the newest snapshot were renamed", {
-    files: `before-sync-*, ${older.length} of them`,
-    in: dirs.logs,
-    snapshot: file.name,
-  });
-}
-
-/**
- * Places where txns may be missing although no zxid shows it: another epoch begins after a torn
- * end, or an unreadable snapshot was skipped. The tree digests decide.
- */
-class Seams {
-  /** The latest such place, as long as no digest after it was compared. */
-  #latest: OddEnd | null = null;
-  /** The tree was correct before this place and always wrong after it, so txns are missing here. */
-  #hole: OddEnd | null = null;
-
-  get hole(): OddEnd | null {
-    return this.#hole;
-  }
-
-  /** The next txn follows such a place. `isRight`: whether the latest digest before it matched. */
-  crossed(seam: OddEnd, isRight: boolean): void {
-    if (isRight) this.#latest ??= seam;
-  }
-
-  /** Digests were compared. */
-  compared(isRight: boolean): void {
-    this.#hole = isRight ? null : this.#hole ?? this.#latest;
-    this.#latest = null;
-  }
-}
-
-/**
  * Reports the result of the digests after everything was applied. A tree that never matched since
  * its snapshot is also different.
  */
 function reportDigests(tree: Tree, note: Trace["note"]): DigestReport {
-  const { compared, differences, missed, fuzzyUntil } = tree.check;
+  const { compared, differences, missed } = tree.check;
   const { count: mismatches, first: firstMismatch } = differences;
   const charset = missed === null ? null : charsetOfDigest(tree, missed);
   if (firstMismatch !== null) {
@@ -373,12 +405,6 @@ function reportDigests(tree: Tree, note: Trace["note"]): DigestReport {
         hint: "the data are right; start Java servers with -Dfile.encoding=UTF-8",
       });
     }
-  }
-  if (fuzzyUntil !== null) {
-    note("warn", "store", "the log ends before the snapshot's digest", {
-      lastZxid: hex(tree.lastZxid),
-      digestZxid: hex(fuzzyUntil),
-    });
   }
   return { compared, mismatches, firstMismatch, charset };
 }

@@ -2,7 +2,7 @@
 // returned stay valid, because no piece is written to again. A RecyclingWindow is the exception.
 
 import { Output } from "../codec/output.ts";
-import type { Disk } from "../ports.ts";
+import type { ReadingDisk } from "./reading_disk.ts";
 
 /** Returns the next piece, or null at the end. Pieces are not empty, and the window owns them. */
 export type Source = () => Uint8Array | null;
@@ -13,7 +13,7 @@ const PIECE = 1 << 18;
  * Returns the bytes of a file from `from` on. With `isRecycled`, a piece is valid only until the
  * next one is read. A window over such a source must be a {@link RecyclingWindow}.
  */
-export function fileSource(disk: Disk, path: string, from = 0, isRecycled = false): Source {
+export function fileSource(disk: ReadingDisk, path: string, from = 0, isRecycled = false): Source {
   let at = from;
   let spare: Uint8Array | undefined;
   return () => {

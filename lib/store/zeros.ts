@@ -1,7 +1,7 @@
 // Finds where zeros begin and end in a file. A log that was not closed ends in up to 64 MiB of them
 // by default, and a start must make sure that no record hides there.
 
-import type { Disk } from "../ports.ts";
+import type { ReadingDisk } from "./reading_disk.ts";
 import { fileSource } from "./window.ts";
 
 /** Bytes that one step compares. */
@@ -23,7 +23,7 @@ const bitsOf16 = (view: DataView, at: number): number =>
   view.getInt32(at + 8, true) | view.getInt32(at + 12, true);
 
 /** Position of the first non-zero byte, from `from` on; null if there is none. */
-export function firstNonZero(disk: Disk, path: string, from: number): number | null {
+export function firstNonZero(disk: ReadingDisk, path: string, from: number): number | null {
   const source = fileSource(disk, path, from, true);
   for (let at = from, piece = source(); piece !== null; at += piece.length, piece = source()) {
     const zeros = leadingZeros(piece);
@@ -33,7 +33,7 @@ export function firstNonZero(disk: Disk, path: string, from: number): number | n
 }
 
 /** Position after the last non-zero byte, from `from` on; `from` if there is none. */
-export function endOfData(disk: Disk, path: string, from: number): number {
+export function endOfData(disk: ReadingDisk, path: string, from: number): number {
   const source = fileSource(disk, path, from, true);
   let end = from;
   for (let at = from, piece = source(); piece !== null; at += piece.length, piece = source()) {

@@ -423,7 +423,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "data of a failed flush is flushed again at the next start instead of rewritten",
-    file: "store/survey.ts",
+    file: "store/mend.ts",
     changes: [[
       "disk.rewrite(path, Math.max(0, end - REWRITE_MAX), end);",
       "disk.truncate(path, Math.max(end, disk.size(path) ?? 0));",
@@ -460,8 +460,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: "a start does not replay transactions that a fuzzy snapshot may contain",
     file: "store/survey.ts",
     changes: [[
-      "const after = loaded?.file.zxid ?? 0n;",
-      "const after = loaded?.digest?.zxid ?? loaded?.file.zxid ?? 0n;",
+      "const after = snapshot?.zxid ?? 0n;",
+      "const after = snapshot?.reach ?? 0n;",
     ]],
   },
   {

@@ -8,7 +8,8 @@
 
 import { Fault } from "../../base/errors.ts";
 import { counterOf, epochOf, hex, type Zxid } from "../../base/ids.ts";
-import type { Disk, Trace } from "../../ports.ts";
+import type { Trace } from "../../ports.ts";
+import type { ReadingDisk } from "../reading_disk.ts";
 import { type LogEnd, LogReader, type LogRecord } from "./reader.ts";
 import type { DataFile } from "../names.ts";
 
@@ -25,7 +26,7 @@ export interface OddEnd {
 }
 
 export class LogHistory {
-  readonly #disk: Disk;
+  readonly #disk: ReadingDisk;
   readonly #files: readonly DataFile[];
   readonly #after: Zxid;
   readonly #options: HistoryOptions;
@@ -46,7 +47,7 @@ export class LogHistory {
 
   /** `files` are sorted and start at or before `after` (names.ts, filesFrom). */
   constructor(
-    disk: Disk,
+    disk: ReadingDisk,
     files: readonly DataFile[],
     after: Zxid,
     options: HistoryOptions,

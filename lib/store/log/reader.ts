@@ -6,11 +6,11 @@
 //   torn     an incomplete last record: a crash; it was never acknowledged
 //   damaged  bytes that were correct before, or complete records after a bad one: not a crash
 //
-// log_history.ts decides over all files which of these are acceptable.
+// history.ts decides over all files which of these are acceptable.
 
 import { ADLER32_START, adler32OfView } from "../../base/adler32.ts";
 import type { Zxid } from "../../base/ids.ts";
-import type { Disk } from "../../ports.ts";
+import type { ReadingDisk } from "../reading_disk.ts";
 import { fileSource, Window } from "../window.ts";
 import { endOfData, firstNonZero, leadingZeros } from "../zeros.ts";
 
@@ -47,14 +47,14 @@ export interface LogEnd {
 /** The records of one file. `next` returns null at the end, and `end` then describes it. */
 export class LogReader {
   readonly path: string;
-  readonly #disk: Disk;
+  readonly #disk: ReadingDisk;
   #size: number;
   #window: Window;
   #end: LogEnd | null = null;
   version = 0;
   dbid = 0n;
 
-  constructor(disk: Disk, path: string) {
+  constructor(disk: ReadingDisk, path: string) {
     this.path = path;
     this.#disk = disk;
     this.#size = disk.size(path) ?? 0;
@@ -206,8 +206,21 @@ export class LogReader {
   }
 
   #finish(kind: LogEnd["kind"], at: number, why: string, next: number | null = null): null {
-    this.#end = { kind, at, why, next };
+    this.#end = kind === "damaged" && this.#isWrittenSince(at)
+      ? { kind: "end", at, why: "still being written", next: null }
+      : { kind, at, why, next };
     return null;
+  }
+
+  /**
+   * Whether a running writer has completed the bytes at `at` since they were read. It writes in
+   * order, so they are complete by the time that anything after them can be seen.
+   */
+  #isWrittenSince(at: number): boolean {
+    this.#size = this.#disk.size(this.path) ?? 0;
+    if (at > 0) return this.#findRecord(at, at + 1) !== null;
+    const window = new Window(fileSource(this.#disk, this.path));
+    return window.has(LOG_HEADER_SIZE) && window.int(0) === LOG_MAGIC;
   }
 }
 

@@ -7,9 +7,10 @@ import { ADLER32_START, adler32OfView } from "../../base/adler32.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import type { SessionId, Zxid } from "../../base/ids.ts";
 import { Input } from "../../codec/input.ts";
-import type { Disk } from "../../ports.ts";
+import type { ReadingDisk } from "../reading_disk.ts";
 import { type ACL, readStatPersisted, type StatPersisted } from "../../records/data.ts";
 import { readAclEntry, readSnapshotDigest, type SnapshotDigest } from "../../records/disk.ts";
+import { CONFIG_PATH } from "../../tree/tree.ts";
 import { gunzipSource } from "./inflate.ts";
 import {
   type Compression,
@@ -31,6 +32,9 @@ export const SEAL_SIZE = 13;
 const DIGEST_SIZE = 20;
 const LAST_ZXID_SIZE = 8;
 const STAT_AND_ACL_SIZE = 68;
+const MZXID_FROM_END = 52;
+const PZXID_FROM_END = 8;
+const CONFIG_BYTES = new TextEncoder().encode(CONFIG_PATH);
 /** At most this many of the newest snapshots are checked. */
 const CANDIDATES = 100;
 
@@ -44,20 +48,29 @@ export interface SnapshotSink {
   record?(view: DataView, at: number): boolean;
 }
 
+/** For a reader that only checks the file. */
+export const NO_SINK: SnapshotSink = { session() {}, acl() {}, node() {}, record: () => true };
+
 export interface SnapshotTail {
   /** Zxid and tree digest at the end of the dump; null when the file has no such section. */
   readonly digest: SnapshotDigest | null;
   readonly lastZxid: Zxid | null;
   /** Unpacked length. */
   readonly length: number;
+  /** The highest zxid in the stats. Java 3.5 and older write neither a digest nor the last zxid. */
+  readonly newestChange: Zxid;
 }
+
+/** The highest zxid of which the snapshot with the name `zxid` shows a sign. */
+export const reachOfTail = (zxid: Zxid, { digest, lastZxid, newestChange }: SnapshotTail): Zxid =>
+  [digest?.zxid ?? zxid, lastZxid ?? zxid, newestChange].reduce((a, b) => a > b ? a : b, zxid);
 
 /**
  * Reads a whole snapshot into `sink` and checks every seal. Faults name the file and the position
  * in the unpacked data: BAD_MAGIC, SHORT, LENGTH, CHECKSUM, TRAILING, CORRUPT.
  */
 export function readSnapshot(
-  disk: Disk,
+  disk: ReadingDisk,
   path: string,
   sink: SnapshotSink,
   progress: (offset: number) => void = () => {},
@@ -75,7 +88,7 @@ export function readSnapshot(
  * other work in between.
  */
 export function* readSnapshotSteps(
-  disk: Disk,
+  disk: ReadingDisk,
   path: string,
   sink: SnapshotSink,
 ): Generator<number, SnapshotTail, void> {
@@ -92,7 +105,7 @@ export function* readSnapshotSteps(
 }
 
 /** The content of a file, unpacked according to its name, for a {@link RecyclingWindow}. */
-function unpackedSource(disk: Disk, path: string): Source {
+function unpackedSource(disk: ReadingDisk, path: string): Source {
   const source = fileSource(disk, path);
   switch (compressionOf(path)) {
     case "gz":
@@ -113,7 +126,7 @@ function lazily(make: () => Source): Source {
  * Quickly checks from its first or last bytes whether a file was written completely (storage.md
  * 4.3).
  */
-export function looksWhole(disk: Disk, path: string): boolean {
+export function looksWhole(disk: ReadingDisk, path: string): boolean {
   const size = disk.size(path) ?? 0;
   if (size < 10) return false;
   switch (compressionOf(path)) {
@@ -131,7 +144,7 @@ export function looksWhole(disk: Disk, path: string): boolean {
 }
 
 /** Snapshots that look complete, newest first. */
-export function wholeSnapshots(disk: Disk, dir: string, limit = CANDIDATES): DataFile[] {
+export function wholeSnapshots(disk: ReadingDisk, dir: string, limit = CANDIDATES): DataFile[] {
   const whole: DataFile[] = [];
   for (const file of filesOf(disk, dir, SNAPSHOT).reverse()) {
     if (whole.length === limit) break;
@@ -142,7 +155,7 @@ export function wholeSnapshots(disk: Disk, dir: string, limit = CANDIDATES): Dat
 }
 
 /** False as well when a purge removes the file at this moment. */
-function isWhole(disk: Disk, path: string): boolean {
+function isWhole(disk: ReadingDisk, path: string): boolean {
   try {
     return looksWhole(disk, path);
   } catch (error) {
@@ -158,6 +171,7 @@ class SnapshotReader {
   readonly #path: string;
   readonly #input = new Input(new Uint8Array(0));
   #sum = ADLER32_START;
+  #newestChange: Zxid = 0n;
 
   constructor(source: Source, fileSize: number, path: string) {
     const packing: Compression = compressionOf(path);
@@ -185,7 +199,7 @@ class SnapshotReader {
     const digest = this.#leavesOneOf(SEAL_SIZE + DIGEST_SIZE, 54) ? this.#digest() : null;
     const lastZxid = this.#leavesOneOf(SEAL_SIZE + LAST_ZXID_SIZE) ? this.#lastZxid() : null;
     if (this.#window.has(1)) this.#fail("TRAILING", "unknown bytes after the last seal");
-    return { digest, lastZxid, length: this.offset };
+    return { digest, lastZxid, length: this.offset, newestChange: this.#newestChange };
   }
 
   #header(): void {
@@ -233,8 +247,20 @@ class SnapshotReader {
       const acl = input.long();
       sink.node(path, data, acl, readStatPersisted(input));
     }
+    this.#noteChange(size, pathLength);
     this.#take(size);
     return true;
+  }
+
+  #noteChange(size: number, pathLength: number): void {
+    const { view, bytes, at } = this.#window;
+    const mzxid = view.getBigInt64(at + size - MZXID_FROM_END);
+    const pzxid = view.getBigInt64(at + size - PZXID_FROM_END);
+    if (mzxid <= this.#newestChange && pzxid <= this.#newestChange) return;
+    // Members also set this znode without a transaction.
+    const isConfig = pathLength === CONFIG_BYTES.length &&
+      CONFIG_BYTES.every((byte, i) => bytes[at + 4 + i] === byte);
+    if (!isConfig) this.#newestChange = mzxid > pzxid ? mzxid : pzxid;
   }
 
   #seal(): void {

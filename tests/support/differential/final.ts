@@ -9,7 +9,8 @@ import { HostDisk } from "../../../lib/host/disk.ts";
 import { readGetChildren2Response } from "../../../lib/records/client.ts";
 import { LogReader } from "../../../lib/store/log/reader.ts";
 import { filesOf, LOG } from "../../../lib/store/names.ts";
-import { recover, type Recovered } from "../../../lib/store/survey.ts";
+import { atOnce } from "../../../lib/base/steps.ts";
+import { type Survey, survey } from "../../../lib/store/survey.ts";
 import { OpCode } from "../../../lib/txn/opcodes.ts";
 import { decodeTxn, type Txn } from "../../../lib/txn/txn.ts";
 import { Difference, type Pair } from "./differential.ts";
@@ -109,14 +110,11 @@ export function compareDisks(
   return { txns: logs[0].length };
 }
 
-function recoverFrom(dir: string): Recovered {
-  const options = {
-    commitLogCount: 0,
-    snapshotTrustEmpty: false,
-    allowDiscontinuousProposals: false,
-  };
+function recoverFrom(dir: string): Survey {
   const treeOptions = { digest: true, extendedTypes: true, emulate353Ttl: false, note: () => {} };
-  return recover(new HostDisk(), { snapshots: dir, logs: dir }, treeOptions, options);
+  const found = atOnce(survey(new HostDisk(), { snapshots: dir, logs: dir }, treeOptions));
+  if (found.damage !== null) throw found.damage;
+  return found;
 }
 
 function* readLogs(dir: string): Generator<Txn> {
