@@ -2,19 +2,23 @@
 // ones. Reads the first record of each log, and one log completely.
 
 import { Fault, isFault } from "../base/errors.ts";
-import type { Zxid } from "../base/ids.ts";
-import type { Disk, Millis } from "../ports.ts";
+import { counterOf, hex, type Zxid } from "../base/ids.ts";
+import type { Millis, Trace } from "../ports.ts";
+import type { ReadingDisk } from "../store/reading_disk.ts";
+import { noteStrays } from "../store/copies.ts";
+import { follows } from "../store/log/history.ts";
 import { LogReader } from "../store/log/reader.ts";
-import { type DataFile, filesFrom } from "../store/names.ts";
+import { type DataFile, filesFrom, filesOf, SNAPSHOT, TEMPORARY } from "../store/names.ts";
 import { reachOf } from "../store/rewind.ts";
 import { decodeTxn, type Txn } from "../txn/txn.ts";
 import {
   type Covers,
+  dirsOf,
   historiesIn,
   type HistoryFolder,
+  isBackup,
   logsOf,
   readCovers,
-  snapshotsOf,
 } from "./histories.ts";
 
 /** A state of the tree. `time` is the leader's; null if the files do not contain it. */
@@ -44,49 +48,111 @@ export interface Found {
   readonly next: Txn | null;
 }
 
-/** The histories in a folder, oldest first. Faults: CONFIG when there is none, DISK, CORRUPT. */
-export function rangesIn(disk: Disk, path: string): Range[] {
-  const ranges = historiesIn(disk, path).flatMap((history) => rangeOf(disk, history) ?? []);
-  if (ranges.length > 0) return ranges;
-  throw new Fault("CONFIG", "there is no backup in this folder", {
-    where: path,
-    hint: "name the folder of zkpeer observe --backup, or the data directory of a server",
+const unheard: Trace["note"] = () => {};
+
+export const noBackup = (where: string): Fault =>
+  new Fault("CONFIG", "there is no backup in this folder", {
+    where,
+    hint: "name the folder of zkpeer observe --backup, or the dataDir or zoo.cfg of a server",
   });
+
+/** The histories in a folder, oldest first. Faults: CONFIG when there is none, DISK, CORRUPT. */
+export function rangesIn(disk: ReadingDisk, path: string): Range[] {
+  const histories = historiesIn(disk, path);
+  if (histories.length === 0) throw noBackup(path);
+  return rangesOf(disk, histories, unheard);
 }
 
-function rangeOf(disk: Disk, history: HistoryFolder): Range | null {
-  const oldest = firstReadable(disk, snapshotsOf(disk, history.files));
-  if (oldest === null) return null;
+/** The same for one or more histories. `note` hears of the files that the ranges leave out. */
+export function rangesOf(
+  disk: ReadingDisk,
+  histories: readonly HistoryFolder[],
+  note: Trace["note"],
+): Range[] {
+  const ranges = histories.flatMap((history) => rangesOfOne(disk, history, note));
+  if (ranges.length === 0) throw noBackup(histories[0].path);
+  return ranges;
+}
+
+/** What the logs lead to, and then each snapshot that is newer than the logs. */
+function rangesOfOne(disk: ReadingDisk, history: HistoryFolder, note: Trace["note"]): Range[] {
+  const dirs = dirsOf(history);
   const covers = readCovers(disk, history);
-  const { reach } = oldest;
-  const logs = filesFrom(logsOf(disk, history.files), oldest.zxid + 1n);
-  const first = { zxid: reach, time: covers.from ?? timeAt(disk, logs, reach) };
-  let last: Point = first;
-  for (const file of logs.toReversed()) {
-    const txn = around(disk, file, () => true).before;
-    if (txn === null) continue;
-    if (txn.header.zxid > reach) last = pointOf(txn);
-    break;
+  const snapshots = filesOf(disk, dirs.snapshots, SNAPSHOT);
+  const logs = logsOf(disk, dirs.logs);
+  noteStrays(disk, dirs, note);
+  noteMissingLogs(disk, history, note);
+  const { end, isDamaged } = endOfLogs(disk, logs, note);
+  const ranges: Range[] = [];
+  let isCutShort = isDamaged;
+  for (const file of snapshots.filter(({ name }) => !name.endsWith(TEMPORARY))) {
+    if (file.zxid <= (ranges.at(-1)?.last.zxid ?? -1n)) continue;
+    const reach = firstStateOf(disk, file, end, note);
+    isCutShort = isDamaged || reach === null;
+    if (reach === null) continue;
+    const time = covers.snapshots.get(file.name) ?? timeAt(disk, logs, reach);
+    const first = { zxid: reach, time };
+    const last = end !== null && end.zxid > reach ? end : first;
+    ranges.push({ history, first, last, until: last.time });
   }
-  return { history, first, last, until: untilOf(covers, last) };
+  const newest = isCutShort ? undefined : ranges.pop();
+  return newest ? [...ranges, { ...newest, until: untilOf(covers, newest.last) }] : ranges;
+}
+
+/** The dataDir of a server with a dataLogDir looks like a folder with an old state. */
+export function noteMissingLogs(
+  disk: ReadingDisk,
+  history: HistoryFolder,
+  note: Trace["note"],
+): void {
+  const { logs } = dirsOf(history);
+  if (logsOf(disk, logs).length > 0 || isBackup(disk, history)) return;
+  const text = "there is no transaction log; the server may have had newer states";
+  note("warn", "backup", text, { in: logs });
+}
+
+/** The last transaction that can be read, and whether damage hides later ones. */
+function endOfLogs(
+  disk: ReadingDisk,
+  logs: readonly DataFile[],
+  note: Trace["note"],
+): { readonly end: Point | null; readonly isDamaged: boolean } {
+  let isDamaged = false;
+  for (const file of logs.toReversed()) {
+    const { before, damage } = around(disk, file, () => true);
+    if (damage !== null) {
+      isDamaged = true;
+      note("warn", "backup", "the newest log is damaged", { file: file.path, why: damage });
+    }
+    if (before !== null) return { end: pointOf(before), isDamaged };
+  }
+  return { end: null, isDamaged };
 }
 
 /**
- * The first snapshot that can be read. `reach` is the first state that it can restore, because
- * transactions continued while it was written.
+ * The first state that a snapshot can restore with logs up to `end`. It is after the snapshot's own
+ * zxid if transactions continued while the file was written. Null if there is none.
  */
-function firstReadable(
-  disk: Disk,
-  snapshots: readonly DataFile[],
-): { readonly zxid: Zxid; readonly reach: Zxid } | null {
-  for (const file of snapshots) {
-    try {
-      return { zxid: file.zxid, reach: reachOf(disk, file, file.zxid) };
-    } catch (error) {
-      if (!isFault(error, "CORRUPT")) throw error; // the next one may be readable
-    }
+function firstStateOf(
+  disk: ReadingDisk,
+  file: DataFile,
+  end: Point | null,
+  note: Trace["note"],
+): Zxid | null {
+  const warn = (text: string): null => {
+    note("warn", "backup", text, { file: file.path });
+    return null;
+  };
+  try {
+    const reach = reachOf(disk, file, file.zxid);
+    if (reach <= (end?.zxid ?? 0n)) return reach;
+    if (reach > file.zxid) return warn(`a snapshot needs the logs up to ${hex(reach)}`);
+    if (end !== null && counterOf(reach) > 0n) warn("a snapshot is newer than all logs");
+    return reach;
+  } catch (error) {
+    if (!isFault(error, "CORRUPT")) throw error;
+    return warn("a snapshot cannot be read");
   }
-  return null;
 }
 
 const untilOf = ({ to }: Covers, last: Point): Millis | null =>
@@ -94,7 +160,7 @@ const untilOf = ({ to }: Covers, last: Point): Millis | null =>
 
 const pointOf = ({ header }: Txn): Point => ({ zxid: header.zxid, time: Number(header.time) });
 
-function timeAt(disk: Disk, logs: readonly DataFile[], zxid: Zxid): Millis | null {
+function timeAt(disk: ReadingDisk, logs: readonly DataFile[], zxid: Zxid): Millis | null {
   const file = logs.findLast((log) => log.zxid <= zxid);
   if (file === undefined) return null;
   const { before } = around(disk, file, (txn) => txn.header.zxid <= zxid);
@@ -106,7 +172,12 @@ export interface Missing {
   readonly nearest: readonly Point[];
 }
 
-export function find(disk: Disk, ranges: readonly Range[], target: Target): Found | Missing {
+export function find(
+  disk: ReadingDisk,
+  ranges: readonly Range[],
+  target: Target,
+  note: Trace["note"] = unheard,
+): Found | Missing {
   switch (target.kind) {
     case "latest": {
       const range = ranges[ranges.length - 1];
@@ -114,8 +185,14 @@ export function find(disk: Disk, ranges: readonly Range[], target: Target): Foun
     }
     case "zxid": {
       const { zxid } = target;
-      const range = ranges.findLast(({ first, last }) => first.zxid <= zxid && zxid <= last.zxid);
+      const others = ranges.filter(({ first, last }) => first.zxid <= zxid && zxid <= last.zxid);
+      const range = others.pop();
       if (range === undefined) return { nearest: nearZxid(ranges, zxid) };
+      for (const { history } of others) {
+        note("warn", "backup", `an older history may also have ${hex(zxid)}; the newest is used`, {
+          hint: `name ${history.path} to use the older one`,
+        });
+      }
       const found = findIn(disk, range, (txn) => txn.header.zxid <= zxid);
       if (found.point.zxid === zxid) return found;
       return { nearest: [found.point, ...(found.next === null ? [] : [pointOf(found.next)])] };
@@ -126,19 +203,32 @@ export function find(disk: Disk, ranges: readonly Range[], target: Target): Foun
         first.time !== null && until !== null && first.time <= time && time <= until
       );
       if (range === undefined) return { nearest: nearTime(ranges, time) };
-      return findIn(disk, range, (txn) => Number(txn.header.time) <= time);
+      const found = findIn(disk, range, (txn) => Number(txn.header.time) <= time);
+      const { point, next } = found;
+      const isInGap = next !== null && hasGap(disk, range.history, point.zxid, next.header.zxid);
+      return isInGap ? { nearest: [point, pointOf(next)] } : found;
     }
   }
+}
+
+/** Whether the logs lack transactions between two that they have in a row. */
+function hasGap(disk: ReadingDisk, history: HistoryFolder, last: Zxid, next: Zxid): boolean {
+  if (next === last + 1n) return false;
+  const log = logsOf(disk, dirsOf(history).logs).findLast(({ zxid }) => zxid < next);
+  const isBetween = ({ zxid }: DataFile): boolean =>
+    last < zxid && zxid < next && counterOf(zxid) > 0n;
+  return !follows(last, next) || filesOf(disk, history.files, SNAPSHOT).some(isBetween) ||
+    (log !== undefined && around(disk, log, (txn) => txn.header.zxid < next).damage !== null);
 }
 
 /**
  * The last state before the first transaction that is not `wanted`. The clocks of two leaders may
  * differ, so times can go back. Then the first such transaction counts.
  */
-function findIn(disk: Disk, range: Range, wanted: (txn: Txn) => boolean): Found {
+function findIn(disk: ReadingDisk, range: Range, wanted: (txn: Txn) => boolean): Found {
   const { first } = range;
   const isIn = (txn: Txn): boolean => txn.header.zxid <= first.zxid || wanted(txn);
-  const logs = filesFrom(logsOf(disk, range.history.files), first.zxid + 1n);
+  const logs = filesFrom(logsOf(disk, dirsOf(range.history).logs), first.zxid + 1n);
   let before: Txn | null = null;
   let after: Txn | null = null;
   for (const [index, file] of logs.entries()) {
@@ -162,18 +252,18 @@ function findIn(disk: Disk, range: Range, wanted: (txn: Txn) => boolean): Found 
 
 /** The last wanted record of a log, and the first one that is not wanted. */
 function around(
-  disk: Disk,
+  disk: ReadingDisk,
   file: DataFile,
   isIn: (txn: Txn) => boolean,
-): { readonly before: Txn | null; readonly after: Txn | null } {
+): { readonly before: Txn | null; readonly after: Txn | null; readonly damage: string | null } {
   const reader = new LogReader(disk, file.path);
   let before: Txn | null = null;
   for (let record = reader.next(); record !== null; record = reader.next()) {
     const txn = decodeTxn(record.entry.slice());
-    if (!isIn(txn)) return { before, after: txn };
+    if (!isIn(txn)) return { before, after: txn, damage: null };
     before = txn;
   }
-  return { before, after: null };
+  return { before, after: null, damage: reader.end?.kind === "damaged" ? reader.end.why : null };
 }
 
 /** The end of the last range before, and the beginning of the first one after. */

@@ -9,6 +9,8 @@
 
 import { isFault } from "../base/errors.ts";
 import type { Disk, Millis } from "../ports.ts";
+import type { ReadingDisk } from "../store/reading_disk.ts";
+import type { DataDirs } from "../store/data_dirs.ts";
 import { type DataFile, filesOf, join, LOG, SNAPSHOT, TEMPORARY } from "../store/names.ts";
 import { looksWhole } from "../store/snapshot/reader.ts";
 
@@ -21,6 +23,8 @@ export interface HistoryFolder {
   readonly path: string;
   /** Its folder `version-2`. */
   readonly files: string;
+  /** The folder with its logs, if a person has named one. Otherwise they are in `files`. */
+  readonly logs: string | null;
   /** 0 for the data directory of a server. */
   readonly number: number;
 }
@@ -38,7 +42,7 @@ export interface Covers {
 const NOTHING: Covers = { from: null, to: null, snapshots: new Map() };
 
 /** The histories of a backup, oldest first. */
-export function historiesOf(disk: Disk, backup: string): HistoryFolder[] {
+export function historiesOf(disk: ReadingDisk, backup: string): HistoryFolder[] {
   return (disk.list(backup) ?? []).flatMap((name) => {
     const number = Number(FOLDER.exec(name)?.[1] ?? 0);
     return number === 0 ? [] : [historyFolder(backup, number)];
@@ -47,33 +51,43 @@ export function historiesOf(disk: Disk, backup: string): HistoryFolder[] {
 
 export function historyFolder(backup: string, number: number): HistoryFolder {
   const path = join(backup, `history-${String(number).padStart(3, "0")}`);
-  return { path, files: join(path, VERSION_DIR), number };
+  return { path, files: join(path, VERSION_DIR), logs: null, number };
 }
 
 /**
  * The histories in a folder that a person names: a backup, one of its histories, or the data
  * directory of a server.
  */
-export function historiesIn(disk: Disk, path: string): HistoryFolder[] {
+export function historiesIn(disk: ReadingDisk, path: string): HistoryFolder[] {
   const histories = historiesOf(disk, path);
   if (histories.length > 0) return histories;
   const files = join(path, VERSION_DIR);
-  if (disk.list(files) !== null) return [{ path, files, number: 0 }];
-  return snapshotsOf(disk, path).length > 0 ? [{ path, files: path, number: 0 }] : [];
+  if (disk.list(files) !== null) return [{ path, files, logs: null, number: 0 }];
+  const hasData = [SNAPSHOT, LOG].some((kind) => filesOf(disk, path, kind).length > 0);
+  return hasData ? [{ path, files: path, logs: null, number: 0 }] : [];
 }
 
+export const dirsOf = ({ files, logs }: HistoryFolder): DataDirs => ({
+  snapshots: files,
+  logs: logs ?? files,
+});
+
+/** False for the data directory of a server. */
+export const isBackup = (disk: ReadingDisk, history: HistoryFolder): boolean =>
+  history.number > 0 || disk.size(coversPath(history)) !== null;
+
 /** Complete snapshots, oldest first. */
-export const snapshotsOf = (disk: Disk, files: string): DataFile[] =>
+export const snapshotsOf = (disk: ReadingDisk, files: string): DataFile[] =>
   filesOf(disk, files, SNAPSHOT).filter(({ name, path }) =>
     !name.endsWith(TEMPORARY) && looksWhole(disk, path)
   );
 
-export const logsOf = (disk: Disk, files: string): DataFile[] => filesOf(disk, files, LOG);
+export const logsOf = (disk: ReadingDisk, files: string): DataFile[] => filesOf(disk, files, LOG);
 
 export const coversPath = ({ path }: HistoryFolder): string => join(path, COVERS);
 
 /** If the file is missing or unreadable, the times are unknown. */
-export function readCovers(disk: Disk, history: HistoryFolder): Covers {
+export function readCovers(disk: ReadingDisk, history: HistoryFolder): Covers {
   const path = coversPath(history);
   if (disk.size(path) === null) return NOTHING;
   try {

@@ -1,99 +1,107 @@
-// Builds the tree of a state from a snapshot and the logs after it, and writes it as a data
-// directory. The digests that the ensemble recorded in its transactions (since 3.6) must match this
-// tree. If a snapshot cannot be used, an older one leads to the same state.
+// Builds the exact tree of a state from a survey of its folder, and writes it as a data directory.
+// A server may start on a tree that mixes states or misses its digest, but a restore must not give
+// one. If a snapshot cannot be used, an older one leads to the same state.
 
 import { Fault, isFault } from "../base/errors.ts";
 import { type Epoch, epochOf, hex, type Zxid } from "../base/ids.ts";
+import type { Steps } from "../base/steps.ts";
 import type { Disk, Trace } from "../ports.ts";
-import { LogHistory } from "../store/log/history.ts";
-import { type DataFile, filesFrom, join, TEMPORARY } from "../store/names.ts";
-import { readSnapshotSteps } from "../store/snapshot/reader.ts";
+import { type DataFile, join, TEMPORARY } from "../store/names.ts";
+import type { ReadingDisk } from "../store/reading_disk.ts";
 import { type SnapshotInfo, SnapshotWriter } from "../store/snapshot/writer.ts";
-import { TreeLoader } from "../tree/loader.ts";
-import { charsetOfDigest } from "../tree/locale_digest.ts";
-import type { Tree, TreeOptions } from "../tree/tree.ts";
-import { copyTxn } from "../txn/txn.ts";
-import { type HistoryFolder, logsOf, snapshotsOf } from "./histories.ts";
+import { type Survey, survey } from "../store/survey.ts";
+import { CONFIG_PATH, type Tree, type TreeOptions } from "../tree/tree.ts";
+import { fuzzinessOf } from "./fuzziness.ts";
+import { dirsOf, type HistoryFolder, isBackup } from "./histories.ts";
 
-/** Transactions that are applied in one step. */
-const STEP = 1000;
+/** For a tree that serves nobody. It keeps every kind of znode, whatever the server's settings. */
+export const offlineTreeOptions = (note: Trace["note"]): TreeOptions => ({
+  digest: true,
+  extendedTypes: true,
+  emulate353Ttl: false,
+  note,
+});
 
-/** Works in steps, so that the caller can stop it. Faults: CORRUPT, DISK. */
+/** The tree at `zxid`, or with null the newest one. Faults: CORRUPT, DISK. */
 export function* rebuildSteps(
-  disk: Disk,
+  disk: ReadingDisk,
   history: HistoryFolder,
-  zxid: Zxid,
+  zxid: Zxid | null,
   note: Trace["note"],
-): Generator<void, Tree, void> {
-  const candidates = snapshotsOf(disk, history.files).filter((file) => file.zxid <= zxid);
-  let fault: Fault | null = null;
-  for (const snapshot of candidates.reverse()) {
-    try {
-      const tree = yield* replay(disk, history, snapshot, zxid);
-      if (tree !== null) return tree;
-    } catch (error) {
-      if (!isFault(error) || error.code === "DISK") throw error;
-      fault ??= error;
-      note("warn", "backup", "trying an older snapshot", { why: error.message });
+): Steps<Tree> {
+  const dirs = dirsOf(history);
+  const without = new Set<string>();
+  let upTo = zxid;
+  /** Why the newest snapshot was not used. */
+  let refusal: Fault | null = null;
+  let unsure: { readonly tree: Tree; readonly file: string } | null = null;
+  for (;;) {
+    const options = upTo === null ? { without } : { without, upTo };
+    const found: Survey = yield* survey(disk, dirs, offlineTreeOptions(note), options);
+    const { tree, snapshot } = found;
+    const fault = found.damage ?? shortfall(found, upTo, dirs.logs, without);
+    if (fault !== null || snapshot === null) {
+      if (unsure === null) throw refusal ?? fault ?? noSnapshot(dirs.snapshots);
+      const text = "a snapshot does not say when it ended, and no older one can replace it; " +
+        "sessions that were closed soon after this state may lack their ephemerals";
+      note("warn", "backup", text, { file: unsure.file });
+      return unsure.tree;
     }
+    without.add(snapshot.path);
+    const fuzziness = yield* fuzzinessOf(disk, dirs, snapshot, tree);
+    if (fuzziness === "ahead") {
+      refusal ??= ahead(snapshot, tree.lastZxid);
+      // The copy of a running backup lacks the newest log. The survey has warned of that.
+      if (upTo === null && !isBackup(disk, history)) throw refusal;
+      continue;
+    }
+    upTo = tree.lastZxid;
+    if (tree.check.missed !== null && found.digest.charset === null) {
+      refusal ??= new Fault("CORRUPT", "the tree is not the one that the ensemble had", {
+        where: snapshot.path,
+        hint: "a log after this snapshot is missing, or files of two servers are mixed",
+      });
+      note("warn", "backup", "trying an older snapshot", { insteadOf: snapshot.path });
+    } else if (fuzziness === "exact") return tree;
+    else unsure ??= { tree, file: snapshot.path };
   }
-  throw fault ?? new Fault("CORRUPT", `no snapshot leads to ${hex(zxid)}`, {
-    where: history.files,
-  });
 }
 
-/** Null: the snapshot was still being written at `zxid`, so it shows later transactions. */
-function* replay(
-  disk: Disk,
-  history: HistoryFolder,
-  snapshot: DataFile,
-  zxid: Zxid,
-): Generator<void, Tree | null, void> {
-  const options: TreeOptions = {
-    digest: true,
-    extendedTypes: true,
-    emulate353Ttl: false,
-    note: () => {},
-  };
-  const loader = new TreeLoader(options);
-  let reach = snapshot.zxid;
-  const reached = (other: Zxid | null | undefined): void => {
-    if (typeof other === "bigint" && other > reach) reach = other;
-  };
-  const steps = readSnapshotSteps(disk, snapshot.path, loader);
-  let step = steps.next();
-  for (; step.done !== true; step = steps.next()) yield;
-  const { digest, lastZxid } = step.value;
-  reached(digest?.zxid);
-  reached(lastZxid);
-  if (reach > zxid) return null;
-  const tree = loader.finish();
-  tree.lastZxid = snapshot.zxid;
-  tree.check.isReplaying = true;
-  if (digest !== null) {
-    tree.check.loadedWith(snapshot.zxid, digest.zxid, digest.digestVersion, digest.digest);
-  }
-  const logs = filesFrom(logsOf(disk, history.files), snapshot.zxid + 1n);
-  const records = new LogHistory(disk, logs, snapshot.zxid, { allowGaps: false, note: () => {} });
-  let count = 0;
-  while (tree.lastZxid < zxid) {
-    const record = records.next();
-    if (record === null || record.zxid > zxid) break;
-    tree.apply(copyTxn(record.entry), false);
-    if (++count % STEP === 0) yield;
-  }
-  if (tree.lastZxid !== zxid) {
-    throw new Fault("CORRUPT", `the logs do not lead to ${hex(zxid)}`, { where: history.files });
-  }
-  const { missed } = tree.check;
-  if (missed !== null && charsetOfDigest(tree, missed) === null) {
-    throw new Fault("CORRUPT", "the tree is not the one that the ensemble had", {
-      where: snapshot.path,
-      expected: hex(missed),
-      found: hex(tree.digest()),
+/** Why the logs do not give the whole state. The newest state need not reach `without`. */
+function shortfall(
+  { tree, unreached }: Survey,
+  upTo: Zxid | null,
+  logs: string,
+  without: ReadonlySet<string>,
+): Fault | null {
+  const file = unreached.find(({ path }) => upTo !== null || !without.has(path));
+  if (file !== undefined) {
+    return new Fault("CORRUPT", "a newer snapshot cannot be used, and the logs do not reach it", {
+      where: file.path,
+      hint: `restore the file, or move it to another folder to get the state ${hex(tree.lastZxid)}`,
     });
   }
-  return tree;
+  if (upTo === null || tree.lastZxid === upTo) return null;
+  return new Fault("CORRUPT", `the logs do not lead to ${hex(upTo)}`, { where: logs });
+}
+
+const noSnapshot = (where: string): Fault =>
+  new Fault("CORRUPT", "there is no snapshot in this folder", { where });
+
+const ahead = ({ path }: DataFile, zxid: Zxid): Fault =>
+  new Fault("CORRUPT", `a snapshot already shows transactions after ${hex(zxid)}`, {
+    where: path,
+    hint:
+      "it gives only later states, and needs their logs; an earlier state needs an older snapshot",
+  });
+
+/**
+ * Empties /zookeeper/config, which each member fills from its own files. A restored state must not
+ * tell another ensemble where its source runs. The digest does not cover this znode.
+ */
+export function forgetMembership(tree: Tree): void {
+  const node = tree.get(CONFIG_PATH);
+  if (node !== undefined && tree.dataOf(node)?.length) tree.setConfigNode(new Uint8Array(0), 0n, 0);
 }
 
 /**

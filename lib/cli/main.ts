@@ -44,7 +44,7 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map([
   }],
   ["restore", {
     summary: "write a data directory from a backup",
-    load: () => import("./data/restore.ts"),
+    load: async () => (await import("./data/restore.ts")).restore,
   }],
   ["conform", {
     summary: "test whether a server behaves as ZooKeeper",

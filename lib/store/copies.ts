@@ -14,7 +14,7 @@ import type { ReadingDisk } from "./reading_disk.ts";
 const UNNUMBERED = "snapshot.ffffffffffffffff";
 
 /** Names that begin like those of this kind, but that no server writes. */
-export function strayNames(disk: ReadingDisk, dir: string, prefix: string): string[] {
+function strayNames(disk: ReadingDisk, dir: string, prefix: string): string[] {
   const names = disk.list(dir) ?? [];
   // One listing serves both, because a running server adds and renames files.
   const known = new Set(filesOf({ list: () => names }, dir, prefix).map(({ name }) => name));

@@ -7,6 +7,7 @@ import { Fault } from "../base/errors.ts";
 import { type Epoch, epochOf, hex, type Zxid } from "../base/ids.ts";
 import type { Disk, Done, Trace } from "../ports.ts";
 import { join, TEMPORARY } from "./names.ts";
+import type { ReadingDisk } from "./reading_disk.ts";
 
 export type EpochName = "acceptedEpoch" | "currentEpoch";
 const UPDATING = "updatingEpoch";
@@ -138,21 +139,25 @@ export class EpochFiles {
   }
 
   #read(name: string): Epoch | null {
-    const path = this.#path(name);
-    if (this.#disk.size(path) === null) return null;
-    const text = new TextDecoder().decode(this.#disk.read(path, 0, 64)).split("\n", 1)[0].trim();
-    if (!/^-?[0-9]{1,19}$/.test(text)) {
-      throw new Fault("CORRUPT", `${JSON.stringify(text)} is not an epoch number`, {
-        where: path,
-        hint: HINT,
-      });
-    }
-    return BigInt(text);
+    return readEpoch(this.#disk, this.#path(name));
   }
 
   #path(name: string): string {
     return join(this.#dir, name);
   }
+}
+
+/** Null when there is no such file. Faults: CORRUPT, DISK. */
+export function readEpoch(disk: ReadingDisk, path: string): Epoch | null {
+  if (disk.size(path) === null) return null;
+  const text = new TextDecoder().decode(disk.read(path, 0, 64)).split("\n", 1)[0].trim();
+  if (!/^-?[0-9]{1,19}$/.test(text)) {
+    throw new Fault("CORRUPT", `${JSON.stringify(text)} is not an epoch number`, {
+      where: path,
+      hint: HINT,
+    });
+  }
+  return BigInt(text);
 }
 
 const HINT = "files of different times are mixed; restore the whole data directory, or move it " +

@@ -64,8 +64,8 @@ export interface DigestReport {
 
 export interface Survey {
   /**
-   * Why no server may start on the folder, with file, position and what to do. The other fields then
-   * describe what was read until this was found.
+   * Why no server may start on the folder, with file, position and what to do. The other fields
+   * then describe what was read until this was found.
    */
   readonly damage: Fault | null;
   /** What a start must do before it writes, in this order. Empty with damage. */
@@ -96,6 +96,8 @@ export interface LoadedSnapshot extends DataFile {
   readonly reach: Zxid;
   /** Whether the file says at which zxid it ended. Otherwise it may go beyond `reach`. */
   readonly hasEnd: boolean;
+  /** The digest of the server's tree at that end, if the file has it. */
+  readonly digest: bigint | null;
 }
 
 /** Transactions that are applied in one step. */
@@ -125,8 +127,12 @@ export function* loadSnapshot(
   if (treeOptions.digest && digest !== null) {
     tree.check.loadedWith(file.zxid, digest.zxid, digest.digestVersion, digest.digest);
   }
-  const hasEnd = lastZxid !== null || (digest !== null && digest.zxid > 0n);
-  return { tree, snapshot: { ...file, reach: reachOfTail(file.zxid, tail), hasEnd } };
+  const atEnd = digest !== null && digest.zxid > 0n ? digest.digest : null;
+  const hasEnd = lastZxid !== null || atEnd !== null;
+  return {
+    tree,
+    snapshot: { ...file, reach: reachOfTail(file.zxid, tail), hasEnd, digest: atEnd },
+  };
 }
 
 class Surveyor {

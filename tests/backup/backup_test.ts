@@ -9,7 +9,7 @@ import { Continuity } from "../../lib/backup/continuity.ts";
 import { rebuildSteps, writeDataDir } from "../../lib/backup/rebuild.ts";
 import { finishRemains } from "../../lib/backup/remains.ts";
 import { type Fault, isFault } from "../../lib/base/errors.ts";
-import { whileWritten } from "../../lib/cli/data/while_written.ts";
+import { whileWritten } from "../../lib/wiring/while_written.ts";
 import type { Clock } from "../../lib/ports.ts";
 import type { Tree } from "../../lib/tree/tree.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";

@@ -2,23 +2,22 @@
 // observer starts with the newest state of the backup, so the leader sends only what came after it.
 
 import { join } from "node:path";
-import { setImmediate } from "node:timers/promises";
 import { Backup } from "../../backup/backup.ts";
 import { rangesIn } from "../../backup/contents.ts";
 import { Continuity } from "../../backup/continuity.ts";
 import { historiesOf } from "../../backup/histories.ts";
-import { rebuildSteps, writeDataDir } from "../../backup/rebuild.ts";
+import { rebuildSteps } from "../../backup/rebuild.ts";
 import { finishRemains } from "../../backup/remains.ts";
 import { type Fault, isFault } from "../../base/errors.ts";
-import { type Epoch, epochOf, hex, type Zxid } from "../../base/ids.ts";
+import { epochOf, hex, type Zxid } from "../../base/ids.ts";
 import { HostClock } from "../../host/clock.ts";
 import { HostDisk } from "../../host/disk.ts";
 import { exitCodeOf } from "../../host/process.ts";
 import type { Peer } from "../../peer/peer.ts";
-import type { Disk, Millis, Trace } from "../../ports.ts";
-import type { SnapshotInfo } from "../../store/snapshot/writer.ts";
+import type { Millis, Trace } from "../../ports.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { Txn } from "../../txn/txn.ts";
+import { finished, written } from "../../wiring/saved_state.ts";
 import type { OptionRow } from "../frame/args.ts";
 import type { View, ViewContext } from "./observation.ts";
 import { type ClaimedFolder, claimedFolder } from "../../host/claimed_folder.ts";
@@ -232,32 +231,4 @@ export class BackupView implements View {
       return null;
     }
   }
-}
-
-/** The result of `steps`; other work continues between them; null when `signal` ended it. */
-export async function finished<T>(
-  steps: Generator<void, T, void>,
-  signal: AbortSignal,
-): Promise<T | null> {
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-    await setImmediate();
-    if (signal.aborted) return null;
-  }
-}
-
-/** {@link writeDataDir} as a promise. Rejects with its fault. */
-export function written(
-  disk: Disk,
-  files: string,
-  tree: Tree,
-  promised: Epoch,
-): Promise<SnapshotInfo> {
-  return new Promise((done, failed) =>
-    writeDataDir(disk, files, tree, promised, (result) => {
-      if (isFault(result)) failed(result);
-      else done(result);
-    })
-  );
 }

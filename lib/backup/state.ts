@@ -1,0 +1,117 @@
+// Gives the state that a person asks for, from a backup, a data directory or one snapshot.
+// contents.ts finds the zxid of a moment, and rebuild.ts builds its tree.
+
+import { Fault } from "../base/errors.ts";
+import { hex } from "../base/ids.ts";
+import type { Steps } from "../base/steps.ts";
+import type { Millis, Trace } from "../ports.ts";
+import { type DataFile, filesOf, SNAPSHOT, TEMPORARY } from "../store/names.ts";
+import type { ReadingDisk } from "../store/reading_disk.ts";
+import { loadSnapshot } from "../store/survey.ts";
+import { charsetOfDigest } from "../tree/locale_digest.ts";
+import type { Tree } from "../tree/tree.ts";
+import type { Txn } from "../txn/txn.ts";
+import { find, type Missing, type Point, type Range, rangesOf, type Target } from "./contents.ts";
+import { dirsOf, type HistoryFolder, isBackup, logsOf, readCovers } from "./histories.ts";
+import { offlineTreeOptions, rebuildSteps } from "./rebuild.ts";
+
+export type Source =
+  /** The zxid of the file is 0 if its name has none. */
+  | { readonly kind: "snapshot"; readonly file: DataFile }
+  /** At least one history, oldest first. */
+  | { readonly kind: "folder"; readonly histories: readonly HistoryFolder[] };
+
+export interface State {
+  readonly tree: Tree;
+  readonly point: Point;
+  /** The first transaction that is not in this state; null at the end of a history. */
+  readonly next: Txn | null;
+  /** The end of the state's history; null if the files do not tell. */
+  readonly until: Millis | null;
+  /** False only for a snapshot without its logs that may mix several states. */
+  readonly isExact: boolean;
+}
+
+/** `ranges` is what the source has; empty for one snapshot. */
+export type Lookup = (State | Missing) & { readonly ranges: readonly Range[] };
+
+/** `note` hears of each file that is passed over. Faults: CONFIG, DISK, CORRUPT and its kinds. */
+export function* stateSteps(
+  disk: ReadingDisk,
+  source: Source,
+  target: Target,
+  note: Trace["note"],
+): Steps<Lookup> {
+  if (source.kind === "snapshot") return yield* ofSnapshot(disk, source.file, target, note);
+  const { histories } = source;
+  if (target.kind === "latest") return yield* latest(disk, histories, note);
+  const ranges = rangesOf(disk, histories, note);
+  const found = find(disk, ranges, target, note);
+  if (!("point" in found)) return { ...found, ranges };
+  const { range: { history, until }, point, next } = found;
+  const tree = yield* rebuildSteps(disk, history, point.zxid, note);
+  return { tree, point, next, until, isExact: true, ranges };
+}
+
+function* latest(
+  disk: ReadingDisk,
+  histories: readonly HistoryFolder[],
+  note: Trace["note"],
+): Steps<Lookup> {
+  const history = histories.findLast((each) => hasBegun(disk, each, note)) ?? histories[0];
+  const { logs } = dirsOf(history);
+  const lacksLogs = logsOf(disk, logs).length === 0 && !isBackup(disk, history);
+  if (lacksLogs && history.logs === null) {
+    throw new Fault(
+      "CONFIG",
+      "this folder has no transaction log, so its newest state is unknown",
+      {
+        where: logs,
+        hint: "name the server's zoo.cfg, or its dataLogDir with --data-log-dir; " +
+          "if there are no logs, name the newest snapshot file",
+      },
+    );
+  }
+  const tree = yield* rebuildSteps(disk, history, null, note);
+  // The ranges are read afterwards, so that they include the tree while a backup is written.
+  const ranges = rangesOf(disk, histories, note);
+  const own = ranges.filter((range) => range.history === history);
+  const found = find(disk, own, { kind: "zxid", zxid: tree.lastZxid });
+  const { point, next } = "point" in found
+    ? found
+    : { point: { zxid: tree.lastZxid, time: null }, next: null };
+  return { tree, point, next, until: own.at(-1)?.until ?? null, isExact: true, ranges };
+}
+
+/** False for a history of a backup whose first snapshot was never complete. */
+function hasBegun(disk: ReadingDisk, history: HistoryFolder, note: Trace["note"]): boolean {
+  const isBegun = history.number === 0 || readCovers(disk, history).from !== null ||
+    filesOf(disk, history.files, SNAPSHOT).some(({ name }) => !name.endsWith(TEMPORARY));
+  if (!isBegun) note("warn", "backup", "a newer history has no snapshot yet", { in: history.path });
+  return isBegun;
+}
+
+function* ofSnapshot(
+  disk: ReadingDisk,
+  file: DataFile,
+  target: Target,
+  note: Trace["note"],
+): Steps<Lookup> {
+  const { tree, snapshot } = yield* loadSnapshot(disk, file, offlineTreeOptions(note));
+  const { reach, digest } = snapshot;
+  tree.lastZxid = reach;
+  const point = { zxid: reach, time: null };
+  const isWanted = target.kind === "latest" || (target.kind === "zxid" && target.zxid === reach);
+  if (!isWanted) return { nearest: [point], ranges: [] };
+  const isExact = digest === null
+    ? reach === file.zxid
+    : digest === tree.digest() || charsetOfDigest(tree, digest) !== null;
+  if (!isExact) {
+    const text = `without its logs, a snapshot may mix the states up to ${hex(reach)}`;
+    note("warn", "backup", text, { file: file.path });
+  } else if (!snapshot.hasEnd) {
+    const text = "a snapshot does not say when it ended; it may show later deletions";
+    note("warn", "backup", text, { file: file.path });
+  }
+  return { tree, point, next: null, until: null, isExact, ranges: [] };
+}
