@@ -36,7 +36,7 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map([
   }],
   ["inspect", {
     summary: "show transaction logs and snapshots",
-    load: () => import("./data/inspect.ts"),
+    load: async () => (await import("./data/inspect.ts")).inspect,
   }],
   ["observe", {
     summary: "see what happens in a running ensemble",

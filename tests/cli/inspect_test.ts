@@ -15,7 +15,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { setImmediate } from "node:timers";
-import { run } from "../../lib/cli/data/inspect.ts";
+import { inspect as command } from "../../lib/cli/data/inspect.ts";
 import { nodeText } from "../../lib/cli/data/show.ts";
 import { hex } from "../../lib/base/ids.ts";
 import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
@@ -55,7 +55,7 @@ async function inspect(...args: string[]) {
 
 async function inspectUntil(signal: AbortSignal, ...args: string[]) {
   const io = fakeIo({}, dir, false, signal);
-  const code = await run(args, io);
+  const code = await command.run(args, io);
   const lines = io.out() === "" ? [] : io.out().trimEnd().split("\n");
   return { code, lines, err: io.err() };
 }
@@ -73,7 +73,10 @@ describe("inspect recognises", () => {
     const { err } = await inspect("snapshot", "log.1");
     assert.equal(err, "log.1: this is a transaction log; use zkpeer inspect log log.1\n");
     const kindless = await inspect("log.1");
-    assert.deepEqual([kindless.code, kindless.err], [2, err]);
+    assert.deepEqual([kindless.code, kindless.err], [
+      2,
+      `zkpeer inspect: ${err}try zkpeer inspect --help\n`,
+    ]);
     writeFileSync(join(dir, "sick.pcap"), Uint8Array.of(0xd4, 0xc3, 0xb2, 0xa1, 2, 0, 4, 0));
     assert.match((await inspect("log", "sick.pcap")).err, /packet capture; use zkpeer decode sick/);
   });
@@ -269,7 +272,7 @@ describe("inspect", () => {
         [["log"], "name a kind and files"],
         [["logs", "x"], "name a kind and files"],
         [["log", "x", "--zxid", "five"], "--zxid wants a range"],
-        [["log", "x", "--session", "me"], "me is not a session id"],
+        [["log", "x", "--session", "me"], "--session wants a number such as 0x100000002, not me"],
         [["log", "x", "--jsno"], "unknown option"],
       ] as const
     ) {

@@ -4,56 +4,89 @@
 
 import { statSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
-import { isAbsolute, join } from "node:path";
+import { join, relative, resolve } from "node:path";
+import { historiesIn } from "../../backup/histories.ts";
 import { Fault, isFault } from "../../base/errors.ts";
-import { hex, parseId, type Zxid } from "../../base/ids.ts";
+import { hex, type Zxid } from "../../base/ids.ts";
 import { globToRegExp } from "../../capture/output/filter.ts";
 import { readable, readableJson } from "../../text/safe.ts";
 import type { Json } from "../../codec/json.ts";
 import { HostDisk } from "../../host/disk.ts";
+import { noteStrays } from "../../store/copies.ts";
 import { LogReader } from "../../store/log/reader.ts";
-import { filesOf } from "../../store/names.ts";
+import { filesOf, TEMPORARY } from "../../store/names.ts";
 import { readSnapshotSteps, type SnapshotTail } from "../../store/snapshot/reader.ts";
 import { decodeTxn, type Txn } from "../../txn/txn.ts";
-import { helpText, readArgs } from "../frame/args.ts";
+import { followingRenames } from "../../wiring/while_written.ts";
+import { command, Refusal } from "../frame/command.ts";
+import { ID, ZXID_RANGE } from "../frame/kinds.ts";
+import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
+import { inspectData } from "./inspect_data.ts";
 import { adviceFor, kindOfFile } from "./file_kinds.ts";
 import { nodeJson, nodeText, txnJson, txnPaths, txnText } from "./show.ts";
 import type { CliIo } from "../frame/io.ts";
 
-const spec = {
+export const inspect = command({
   name: "inspect",
-  words: "log|snapshot FILE...",
+  words: "log|snapshot FILE... | data DIR...",
   wordsMax: 100_000,
   summary: "show the content of transaction logs or snapshots",
-  options: [
-    { name: "json", short: "j", help: "print one JSON object per line" },
-    { name: "zxid", value: "A..B", help: "only zxids in this range; either end may be omitted" },
-    { name: "session", value: "ID", many: true, help: "only this session" },
-    {
-      name: "path",
+  options: {
+    json: { short: "j", help: "print one JSON object per line" },
+    zxid: { kind: ZXID_RANGE, help: "only zxids in this range; either end may be omitted" },
+    session: { kind: ID, many: true, help: "only this session" },
+    path: {
       value: "GLOB",
       many: true,
       help: "only matching paths: * within a segment, ** across segments",
     },
-    {
-      name: "quiet",
-      short: "q",
-      help: "only check the files; print no transactions and no znodes",
-    },
-  ],
+    quiet: { short: "q", help: "only check the files; print no transactions and no znodes" },
+    ...SOURCE_OPTIONS,
+  },
   more: `
   zkpeer inspect log version-2/log.* --path '/app/**'
   zkpeer inspect log --json version-2/log.1 | jq 'select(.type == "delete")'
   zkpeer inspect snapshot --json snapshot.1f.gz | jq 'select(.kind == "node")'
+  zkpeer inspect data /conf/zoo.cfg
 
-A folder stands for the files in it, in order of their zxids.
+A data directory or a backup stands for the files in it, in order of their zxids. "data" checks
+the files together, as a start does, and also takes a zoo.cfg.
 
 Exit codes: 0 all files are undamaged (an unfinished last record in a log is not damage: the server
 stopped while it wrote it), 1 a file is damaged, 2 wrong arguments.
 `,
-} as const;
-
-export const help = helpText(spec);
+  async run(options, io, [kind, ...names]) {
+    const { zxid, session, path, json: isJson, quiet: isQuiet, "data-log-dir": dataLogDir } =
+      options;
+    if ((kind !== "log" && kind !== "snapshot" && kind !== "data") || names.length === 0) {
+      const found = kind === undefined ? null : kindOfFile(resolve(io.cwd, kind));
+      if (found !== null) throw new Refusal(`${kind}: ${adviceFor(found, kind)}`);
+      throw new Refusal("name a kind and files: log FILE..., snapshot FILE... or data DIR");
+    }
+    if (kind === "data" && (zxid !== null || session.length + path.length > 0)) {
+      throw new Refusal("--zxid, --session and --path filter logs and snapshots only");
+    }
+    if (kind !== "data" && dataLogDir !== null) {
+      throw new Refusal("--data-log-dir is for zkpeer inspect data");
+    }
+    const wanted: Wanted = {
+      ...zxid ?? { from: null, to: null },
+      sessions: new Set(session),
+      paths: path.map(globToRegExp),
+      isJson,
+      isQuiet,
+    };
+    let isWhole = true;
+    for (const name of kind === "data" ? names : names.flatMap((each) => filesIn(each, kind, io))) {
+      const isRight = kind === "data"
+        ? await inspectData(name, { dataLogDir, isJson, isQuiet }, io)
+        : await new Inspector(resolve(io.cwd, name), name, wanted, io).run(kind);
+      isWhole &&= isRight;
+      if (io.signal.aborted) return 130;
+    }
+    return isWhole ? 0 : 1;
+  },
+});
 
 /** For files of at least this size, a terminal shows the progress. */
 const LARGE = 16 << 20;
@@ -67,50 +100,25 @@ interface Wanted {
   readonly isQuiet: boolean;
 }
 
-export async function run(args: string[], io: CliIo): Promise<number> {
-  const parsed = readArgs(spec, args);
-  if (!parsed.ok) return usageError(io, parsed.error);
-  if (parsed.isHelp) {
-    io.stdout.write(help);
-    return 0;
-  }
-  const [kind, ...files] = parsed.words;
-  const pathOf = (file: string): string => isAbsolute(file) ? file : join(io.cwd, file);
-  if ((kind !== "log" && kind !== "snapshot") || files.length === 0) {
-    const found = kind === undefined ? null : kindOfFile(pathOf(kind));
-    if (found !== null) return usageError(io, `${kind}: ${adviceFor(found, kind)}`);
-    return usageError(io, `name a kind and files: zkpeer inspect ${spec.words}`);
-  }
-  const range = zxidRange(parsed.options.zxid);
-  if (typeof range === "string") return usageError(io, range);
-  const sessions = parsed.options.session.map(parseId);
-  const bad = sessions.indexOf(null);
-  if (bad >= 0) return usageError(io, `${parsed.options.session[bad]} is not a session id`);
-  const wanted: Wanted = {
-    ...range,
-    sessions: new Set(sessions.filter((id) => id !== null)),
-    paths: parsed.options.path.map(globToRegExp),
-    isJson: parsed.options.json,
-    isQuiet: parsed.options.quiet,
-  };
-  let isWhole = true;
-  for (const file of files.flatMap((name) => filesIn(name, pathOf(name), kind))) {
-    const inspector = new Inspector(pathOf(file), file, wanted, io);
-    if (!await inspector.run(kind)) isWhole = false;
-    if (io.signal.aborted) return 130;
-  }
-  return isWhole ? 0 : 1;
-}
-
-/** The files of a kind in a data directory or in its folder version-2; a file stands for itself. */
-function filesIn(name: string, path: string, kind: "log" | "snapshot"): readonly string[] {
+/** The files of a kind in a data directory, its version-2 or a backup; a file stands for itself. */
+function filesIn(name: string, kind: "log" | "snapshot", io: CliIo): readonly string[] {
   const disk = new HostDisk();
+  const path = resolve(io.cwd, name);
   if (!isFolder(path)) return [name];
-  for (const folder of ["", "version-2"]) {
-    const files = filesOf(disk, join(path, folder), kind);
-    if (files.length > 0) return files.map((file) => join(name, folder, file.name));
+  const note = warningsTo(io);
+  const folders = filesOf(disk, path, kind).length > 0
+    ? []
+    : historiesIn(disk, path).map(({ files }) => files);
+  const found: string[] = [];
+  for (const folder of folders.length > 0 ? folders : [path]) {
+    noteStrays(disk, { snapshots: folder, logs: folder }, note);
+    for (const file of filesOf(disk, folder, kind)) {
+      if (kind === "snapshot" && file.name.endsWith(TEMPORARY)) {
+        note("warn", "store", "an unfinished snapshot is left out", { file: file.path });
+      } else found.push(join(name, relative(path, file.path)));
+    }
   }
-  return [name];
+  return found.length > 0 ? found : [name];
 }
 
 function isFolder(path: string): boolean {
@@ -121,30 +129,13 @@ function isFolder(path: string): boolean {
   }
 }
 
-function usageError(io: CliIo, text: string): number {
-  io.stderr.write(`${text}\n`);
-  return 2;
-}
-
-/** Parses `A..B`, `A..`, `..B` or one zxid. Returns an error text if it is none of them. */
-function zxidRange(text: string | null): { from: Zxid | null; to: Zxid | null } | string {
-  if (text === null) return { from: null, to: null };
-  const [first, last = first] = text.split("..");
-  const from = first === "" ? null : parseId(first);
-  const to = last === "" ? null : parseId(last);
-  const isBad = (first !== "" && from === null) || (last !== "" && to === null) || text === "..";
-  return isBad
-    ? `--zxid wants a range such as 0x100000001..0x1000000ff, not ${text}`
-    : { from, to };
-}
-
 class Inspector {
   readonly #path: string;
   /** As the user wrote it. */
   readonly #name: string;
   readonly #wanted: Wanted;
   readonly #io: CliIo;
-  readonly #disk = new HostDisk();
+  readonly #disk = followingRenames(new HostDisk());
   #lines: string[] = [];
   #shown = 0;
   #total = 0;
