@@ -22,7 +22,7 @@ import { command, Refusal } from "../frame/command.ts";
 import { ID, ZXID_RANGE } from "../frame/kinds.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
 import { inspectData } from "./inspect_data.ts";
-import { adviceFor, kindOfFile } from "./file_kinds.ts";
+import { adviceFor, kindOfFile } from "../frame/file_kinds.ts";
 import { nodeJson, nodeText, txnJson, txnPaths, txnText } from "./show.ts";
 import type { CliIo } from "../frame/io.ts";
 

@@ -14,7 +14,7 @@ import { noteMissingLogs } from "../../backup/contents.ts";
 import { Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { warningsTo } from "../frame/saved_state.ts";
-import { adviceFor } from "./file_kinds.ts";
+import { adviceFor } from "../frame/file_kinds.ts";
 
 const REPAIRS: Readonly<Record<Repair["kind"], string | null>> = {
   rename: "give a final name to",

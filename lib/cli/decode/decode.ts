@@ -11,7 +11,7 @@ import { command } from "../frame/command.ts";
 import { chunksOf } from "./files.ts";
 import { coloursFor } from "../frame/colour.ts";
 import { criteriaOf, OUTPUT_OPTIONS, type OutputOptions, unknownOp } from "./options.ts";
-import { adviceFor, kindOfFile } from "../data/file_kinds.ts";
+import { adviceFor, kindOfFile } from "../frame/file_kinds.ts";
 import type { CliIo } from "../frame/io.ts";
 
 export const decode = command({

@@ -10,7 +10,7 @@ import type { Random } from "../../ports.ts";
 import { ErrorCode } from "../../txn/opcodes.ts";
 import type { UsualPorts } from "./ask_members.ts";
 import { connect, parseAddress } from "../../wiring/connect.ts";
-import { startComplaints } from "../serve/start_check.ts";
+import { startComplaints } from "../../wiring/start_check.ts";
 
 /** How long the member named by `--client` has to answer. */
 const ANSWER_MS = 15_000;

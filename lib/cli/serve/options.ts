@@ -17,7 +17,7 @@ import {
 import { type CommandSpec, helpText, type OptionRow, readArgs } from "../frame/args.ts";
 import { printComplaints, readLatin1 } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
-import { startComplaints } from "./start_check.ts";
+import { startComplaints } from "../../wiring/start_check.ts";
 import { type LogFormat, type LogLevels, parseLevels } from "../frame/log.ts";
 
 const OPTIONS = [

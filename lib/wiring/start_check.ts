@@ -1,16 +1,16 @@
 // Checks whether a server can start with a valid configuration. `serve` and `serve --check-config`
 // report the same.
 
-import { parseNameRules } from "../../auth/kerberos_names.ts";
-import { checkAuthOptions } from "../../auth/mod.ts";
-import { isFault } from "../../base/errors.ts";
-import type { Complaint, Config } from "../../config/config.ts";
-import { unbuilt } from "../../config/unbuilt.ts";
-import { whyNotWritable } from "../../host/rolling_file.ts";
-import { authOptions } from "../../peer/settings.ts";
-import { auditPath } from "../../wiring/audit_log.ts";
-import { kerberosOf } from "../../wiring/kerberos.ts";
-import { serverSecurity } from "../../wiring/tls_settings.ts";
+import { parseNameRules } from "../auth/kerberos_names.ts";
+import { checkAuthOptions } from "../auth/mod.ts";
+import { isFault } from "../base/errors.ts";
+import type { Complaint, Config } from "../config/config.ts";
+import { unbuilt } from "../config/unbuilt.ts";
+import { whyNotWritable } from "../host/rolling_file.ts";
+import { authOptions } from "../peer/settings.ts";
+import { auditPath } from "./audit_log.ts";
+import { kerberosOf } from "./kerberos.ts";
+import { serverSecurity } from "./tls_settings.ts";
 
 const complaint = (
   severity: Complaint["severity"],
