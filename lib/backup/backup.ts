@@ -2,7 +2,7 @@
 // and in order, and the tree that they lead to. After a gap, it begins a new history.
 
 import { isFault } from "../base/errors.ts";
-import { hex, type Zxid } from "../base/ids.ts";
+import { type Epoch, hex, type Zxid } from "../base/ids.ts";
 import type { Clock, Millis } from "../ports.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
@@ -70,6 +70,21 @@ export class Backup {
   /** The tree with exactly the appended transactions; null while there is none. */
   follow(tree: Tree | null): void {
     this.#history?.follow(tree);
+  }
+
+  /** Bytes of transactions that are not on disk yet. */
+  get backlog(): number {
+    return this.#history?.backlog ?? 0;
+  }
+
+  /** Calls `go` when the current state can be restored. Not called before the first snapshot. */
+  whenSaved(go: () => void): void {
+    this.#history?.whenSaved(go);
+  }
+
+  /** The ensemble has reached this epoch, perhaps without a transaction. */
+  sawEpoch(epoch: Epoch): void {
+    this.#history?.sawEpoch(epoch);
   }
 
   close(done: () => void): void {

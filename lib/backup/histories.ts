@@ -8,6 +8,7 @@
 //   history-001/covers.json                     times, by the clock of the observer
 
 import { isFault } from "../base/errors.ts";
+import type { Epoch } from "../base/ids.ts";
 import type { Disk, Millis } from "../ports.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import type { DataDirs } from "../store/data_dirs.ts";
@@ -37,9 +38,11 @@ export interface Covers {
   readonly to: Millis | null;
   /** When each snapshot was complete, by name. */
   readonly snapshots: ReadonlyMap<string, Millis>;
+  /** The newest epoch of a leader that the observer has joined. */
+  readonly epoch: Epoch | null;
 }
 
-const NOTHING: Covers = { from: null, to: null, snapshots: new Map() };
+const NOTHING: Covers = { from: null, to: null, snapshots: new Map(), epoch: null };
 
 /** The histories of a backup, oldest first. */
 export function historiesOf(disk: ReadingDisk, backup: string): HistoryFolder[] {
@@ -101,6 +104,7 @@ export function readCovers(disk: ReadingDisk, history: HistoryFolder): Covers {
         const time = timeOf(value);
         return time === null ? [] : [[name, time]];
       })),
+      epoch: Number.isSafeInteger(value.epoch) ? BigInt(Number(value.epoch)) : null,
     };
   } catch (error) {
     if (isFault(error) || !(error instanceof SyntaxError)) throw error;
@@ -109,7 +113,8 @@ export function readCovers(disk: ReadingDisk, history: HistoryFolder): Covers {
 }
 
 export function writeCovers(disk: Disk, history: HistoryFolder, covers: Covers): void {
-  const value = { ...covers, snapshots: Object.fromEntries(covers.snapshots) };
+  const epoch = covers.epoch === null ? null : Number(covers.epoch);
+  const value = { ...covers, epoch, snapshots: Object.fromEntries(covers.snapshots) };
   const bytes = new TextEncoder().encode(`${JSON.stringify(value, null, 2)}\n`);
   disk.replaceNow(coversPath(history), bytes);
 }

@@ -2,7 +2,7 @@
 // the observer's tree. Each finished snapshot is read back before it counts.
 
 import { Fault, isFault } from "../base/errors.ts";
-import { hex, type Zxid } from "../base/ids.ts";
+import { type Epoch, hex, type Zxid } from "../base/ids.ts";
 import type { Clock, Disk, Millis, Trace } from "../ports.ts";
 import { readSnapshotSteps } from "../store/snapshot/reader.ts";
 import { type SnapshotInfo, SnapshotWriter } from "../store/snapshot/writer.ts";
@@ -91,6 +91,20 @@ export class HistoryWriter {
     this.#snapshot = null;
   }
 
+  /** Bytes of transactions that are not on disk yet. */
+  get backlog(): number {
+    return this.#logs.backlog;
+  }
+
+  /** Calls `go` when the current state is on disk. Without a first snapshot, it is never called. */
+  whenSaved(go: () => void): void {
+    if (this.#covers.from !== null) this.#logs.afterDurable(this.#logs.appended, go);
+  }
+
+  sawEpoch(epoch: Epoch): void {
+    if (epoch > (this.#covers.epoch ?? 0n)) this.#cover({ ...this.#covers, epoch });
+  }
+
   /** Call this every few seconds. */
   tick(): void {
     if (this.#hasFailed) return;
@@ -176,6 +190,7 @@ export class HistoryWriter {
     this.#lastSnapshot = { zxid, size };
     this.#logged = 0;
     this.#cover({
+      ...this.#covers,
       from: this.#covers.from ?? wall,
       to: this.#covers.to ?? wall,
       snapshots: new Map([...this.#covers.snapshots, [name, wall]]),
@@ -197,6 +212,7 @@ export class HistoryWriter {
   }
 
   #cover(covers: Covers): void {
+    if (this.#hasFailed) return;
     this.#covers = covers;
     try {
       writeCovers(this.#ports.disk, this.folder, covers);

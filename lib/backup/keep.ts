@@ -1,6 +1,9 @@
 // Decides which files of a backup are not needed any more. Every state of the kept time can still
 // be restored: the newest snapshot from before that time is kept, with all later logs. Older files
 // are removed when all files together exceed the wanted size.
+//
+// The last state of a history is the newest one known until the next history begins. So its time
+// counts from then, however long the backup was down in between.
 
 import { isFault } from "../base/errors.ts";
 import type { Disk, Millis } from "../ports.ts";
@@ -32,8 +35,13 @@ export function planKeep(
   { keepMs, keepBytes }: KeepOptions,
 ): string[] {
   const histories = historiesOf(disk, backup);
+  const cutoff = now - keepMs;
+  const atCutoff = histories.findLastIndex((history) =>
+    (readCovers(disk, history).from ?? Infinity) <= cutoff &&
+    snapshotsOf(disk, history.files).length > 0
+  );
   const groups = histories.flatMap((history, index) =>
-    spare(disk, history, now - keepMs, index === histories.length - 1)
+    spare(disk, history, cutoff, index < atCutoff)
   );
   const sizeOf = (path: string): number => disk.size(path) ?? 0;
   let total = 0;
@@ -54,11 +62,11 @@ export function planKeep(
 }
 
 /** The files that no state after `cutoff` needs, oldest first. */
-function spare(disk: Disk, history: HistoryFolder, cutoff: Millis, isNewest: boolean): Group[] {
+function spare(disk: Disk, history: HistoryFolder, cutoff: Millis, isReplaced: boolean): Group[] {
   const covers = readCovers(disk, history);
   const snapshots = snapshotsOf(disk, history.files);
   let logs = logsOf(disk, history.files);
-  const isOver = !isNewest && (covers.to ?? 0) < cutoff;
+  const isOver = isReplaced && (covers.to ?? 0) < cutoff;
   // A snapshot without a time may be from after the cutoff.
   const isOld = ({ name }: DataFile): boolean => (covers.snapshots.get(name) ?? Infinity) <= cutoff;
   const base = isOver ? snapshots.length : snapshots.findLastIndex(isOld);

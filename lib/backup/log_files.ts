@@ -20,6 +20,9 @@ export class LogFiles {
   #durable: Zxid;
   /** Bytes in the current file. */
   #size = 0;
+  /** Bytes that are not on disk yet, and those of them that the next flush takes. */
+  #backlog = 0;
+  #batchBytes = 0;
   #isTurnDue = false;
   #isBusy = false;
   #hasFailed = false;
@@ -60,13 +63,14 @@ export class LogFiles {
     return this.#size;
   }
 
-  get isDurable(): boolean {
-    return this.#durable === this.#appended;
+  get backlog(): number {
+    return this.#backlog;
   }
 
   append(txn: Txn): void {
     if (this.#hasFailed) return;
     this.#appended = txn.header.zxid;
+    this.#backlog += txn.bytes.length;
     if (this.#held !== null) this.#held.push(txn);
     else this.#buffer(txn);
   }
@@ -93,6 +97,7 @@ export class LogFiles {
       return this.#fail(error);
     }
     this.#buffered = txn.header.zxid;
+    this.#batchBytes += txn.bytes.length;
     this.#writeSoon();
   }
 
@@ -113,11 +118,14 @@ export class LogFiles {
       return;
     }
     const upTo = this.#buffered;
+    const bytes = this.#batchBytes;
+    this.#batchBytes = 0;
     this.#isBusy = true;
     this.#log.commit((fault) => {
       this.#isBusy = false;
       if (fault !== null) return this.#fail(fault);
       this.#durable = upTo;
+      this.#backlog -= bytes;
       const ready = this.#whenDurable.filter(({ zxid }) => zxid <= upTo);
       this.#whenDurable = this.#whenDurable.filter(({ zxid }) => zxid > upTo);
       for (const { go } of ready) go();

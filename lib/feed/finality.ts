@@ -1,182 +1,221 @@
-// Decides which committed transactions the reader gets. The reader gets each one once and in order,
-// without a gap, even when the observer changes its leader or restarts.
+// Decides which of an observer's transactions are final, and hands each on once and in order, even
+// when the observer changes its leader or restarts. It goes by zxids alone: feed.ts checks that
+// they belong to one history.
 //
 //   joined --> final: sent at once --link lost--> syncing: held back --established--> final
 //
 // Transactions that a leader sends while it syncs us are held back: that leader may fail, and the
-// next one may remove them (quorum.md 6.7). If a snapshot replaced transactions, we ask the leader
-// for them, and later ones wait. If the leader no longer has them, the changes end.
+// next one may remove them (quorum.md 6.7). If a snapshot replaced transactions, later ones wait.
 
 import { Deque } from "../base/deque.ts";
 import { hex, type Zxid } from "../base/ids.ts";
 import type { Txn } from "../txn/txn.ts";
 
-export interface ChangesHandler {
-  change(txn: Txn): void;
-  /**
-   * Whether the reader has room for older changes. Call {@link Changes.goOn} when it has room
-   * again.
-   */
+export interface FinalityHandler {
+  final(txn: Txn): void;
+  /** Whether the reader has room for older txns. Call {@link Finality.goOn} when it has again. */
   hasRoom(): boolean;
   /**
-   * Find the transactions above `after`, up to `upTo` or further. {@link Changes.found} or
-   * {@link Changes.end} answers.
+   * Find the transactions above `after`, up to `upTo` or further. {@link Finality.found} or
+   * {@link Finality.end} answers.
    */
   missing(after: Zxid, upTo: Zxid): void;
-  /** The next change would not follow the last one. The reader gets nothing more. */
-  broken(why: string): void;
+  /** The ensemble lacks transactions that were final. This is the last call. */
+  wentBack(why: string): void;
+  /** Too many transactions wait. This is the last call. */
+  overflowed(why: string): void;
 }
 
-export interface ChangesOptions {
-  /** The last transaction that the reader has. Null: begin with the first one after joining. */
-  readonly after: Zxid | null;
+export interface FinalityOptions {
+  /** The last transaction that the reader has. */
+  readonly after: Zxid;
+  /** The zxid of the observer's tree. */
+  readonly at: Zxid;
   /** How many bytes of new transactions may wait for older ones. */
   readonly bytesMax: number;
 }
 
-export class Changes {
-  readonly #handler: ChangesHandler;
-  readonly #bytesMax: number;
-  /** The last transaction that the reader got or that waits for it; null before we joined. */
-  #told: Zxid | null;
-  /** The zxid of the tree. After the disk was read again, it is below `told`. */
-  #at: Zxid = 0n;
-  /** We received every transaction from here to `at`. */
-  #gaplessAfter: Zxid = 0n;
-  /** Transactions from a leader that may still fail. */
-  #held: Txn[] = [];
-  #isFinal = false;
-  #isMissing = false;
-  /** Transactions that wait for the reader: first older ones that were missing, then newer ones. */
-  #older: Iterator<Txn> | null = null;
-  readonly #newer = new Deque<Txn>();
-  #newerBytes = 0;
-  #last: Zxid;
-  #isBroken = false;
+/** Runs when the reader has everything before it. Later txns wait for {@link Finality.passed}. */
+export type Check = () => void;
 
-  constructor(handler: ChangesHandler, { after, bytesMax }: ChangesOptions) {
+export class Finality {
+  readonly #handler: FinalityHandler;
+  readonly #bytesMax: number;
+  /** The last transaction that the reader got. */
+  #last: Zxid;
+  /** The last transaction that the reader got or that waits for it. */
+  #told: Zxid;
+  /** The zxid of the tree. After the disk was read again, it is below `told`. */
+  #at: Zxid;
+  /** We received every transaction from here to `at`. */
+  #gaplessAfter: Zxid;
+  /** Transactions from a leader that may still fail. */
+  #held: { readonly txn: Txn; readonly check: Check | null }[] = [];
+  #isFinal = false;
+  /** Missed transactions that were found. They come before the queue. */
+  #older: { readonly txns: Iterator<Txn>; readonly isAll: boolean } | null = null;
+  #olderUpTo: Zxid = 0n;
+  readonly #queue = new Deque<Txn | Check>();
+  /** Bytes of the queued txns above `syncedTo`. Those of a sync arrive at once, and do not count. */
+  #newBytes = 0;
+  #syncedTo: Zxid = 0n;
+  #isAsking = false;
+  #isGoing = false;
+  #isEnded = false;
+
+  constructor(handler: FinalityHandler, { after, at, bytesMax }: FinalityOptions) {
     this.#handler = handler;
     this.#bytesMax = bytesMax;
+    this.#last = after;
     this.#told = after;
-    this.#last = after ?? 0n;
+    this.#at = at;
+    this.#gaplessAfter = at;
   }
 
-  /** The last change that the reader got, or the zxid before the first one. */
-  get last(): Zxid {
-    return this.#last;
+  /** A transaction up to this zxid is not new. */
+  get told(): Zxid {
+    return this.#told;
   }
 
-  /** The tree was read from disk, where it is at `zxid`. */
-  started(zxid: Zxid): void {
-    this.#at = zxid;
-    this.#gaplessAfter = zxid;
+  /** Whether the reader has exactly the transactions of the observer's tree. */
+  get isLevel(): boolean {
+    return this.#isFinal && !this.#isEnded && !this.#isWaiting;
   }
 
-  /** The member is synced with an established leader; its tree is at `zxid`. */
-  established(zxid: Zxid): void {
-    if (this.#told === null) {
-      this.#told = zxid;
-      this.#last = zxid;
-      this.started(zxid);
-    }
-    const told = this.#told;
-    if (this.#isBroken) return;
-    if (this.#at < told) return this.#takenBack(this.#at, told);
+  get #isWaiting(): boolean {
+    return this.#isAsking || this.#older !== null || this.#queue.size > 0;
+  }
+
+  /** The observer is synced with a leader that a quorum follows. `check` runs after the sync. */
+  established(check: Check | null = null): void {
+    if (this.#isEnded) return;
+    if (this.#at < this.#told) return this.#wentBack(this.#at);
     this.#isFinal = true;
-    if (told < this.#gaplessAfter) {
-      this.#told = this.#gaplessAfter;
-      this.#isMissing = true;
-      this.#handler.missing(told, this.#gaplessAfter);
+    if (!this.#isWaiting) this.#syncedTo = this.#at;
+    const upTo = this.#gaplessAfter;
+    if (this.#told < upTo) {
+      this.#told = upTo;
+      this.#queue.push(() => this.#missing(upTo));
     }
-    for (const txn of this.#held.splice(0)) this.#tell(txn, false);
+    for (const held of this.#held.splice(0)) this.#enqueue(held.txn, held.check);
+    if (check !== null) this.#queue.push(check);
     this.goOn();
   }
 
   /** The link to the leader is gone. */
-  ended(): void {
+  left(): void {
     this.#isFinal = false;
   }
 
-  committed(txn: Txn): void {
-    const told = this.#told;
-    if (told === null || this.#isBroken) return;
+  /** `check` runs before the reader gets this transaction. */
+  committed(txn: Txn, check: Check | null = null): void {
+    if (this.#isEnded) return;
     const { zxid } = txn.header;
     const before = this.#at;
     this.#at = zxid;
-    if (zxid <= told) return; // sent again
-    if (before < told) return this.#takenBack(before, told);
-    if (this.#isFinal) this.#tell(txn, true);
-    else this.#held.push(txn);
+    if (zxid <= this.#told) return; // sent again
+    if (before < this.#told) return this.#wentBack(before);
+    if (!this.#isFinal) return void this.#held.push({ txn, check });
+    if (check === null && !this.#isWaiting) {
+      this.#told = zxid;
+      return this.#give(txn);
+    }
+    this.#enqueue(txn, check);
+    this.goOn();
+    if (this.#isEnded || this.#newBytes <= this.#bytesMax) return;
+    this.end();
+    this.#handler.overflowed(
+      `the reader is too slow for what it missed: ${this.#bytesMax / 2 ** 20} MiB of newer ` +
+        `transactions wait, up to ${hex(zxid)}`,
+    );
   }
 
-  /** Our tree was replaced. */
+  /** The observer's tree was replaced. */
   treeReplaced(zxid: Zxid): void {
-    if (this.#told === null || this.#isBroken) return;
     const isAhead = zxid > this.#at;
     if (isAhead || zxid < this.#gaplessAfter) this.#gaplessAfter = zxid;
-    this.#held = isAhead ? [] : this.#held.filter(({ header }) => header.zxid <= zxid);
+    this.#held = isAhead ? [] : this.#held.filter(({ txn }) => txn.header.zxid <= zxid);
     this.#at = zxid;
   }
 
-  /** Answers `missing`. The first of `txns` follows the last one that the reader got. */
-  found(txns: Iterator<Txn>): void {
-    this.#isMissing = false;
-    this.#older = txns;
+  /**
+   * Answers `missing`. The first of `txns` follows the last one that the reader got. Unless they
+   * are all, `missing` is called again for the rest.
+   */
+  found(txns: Iterator<Txn>, isAll = true): void {
+    this.#older = { txns, isAll };
+    this.passed();
+  }
+
+  /** Answers a check. */
+  passed(): void {
+    this.#isAsking = false;
     this.goOn();
   }
 
   /** Sends waiting transactions, as long as the reader has room. */
   goOn(): void {
-    while (!this.#isBroken && !this.#isMissing && this.#handler.hasRoom()) {
-      const txn = this.#next();
-      if (txn === null) return;
-      if (txn.header.zxid <= this.#last) continue; // the older ones may reach further than we asked for
-      this.#give(txn);
+    if (this.#isGoing) return;
+    this.#isGoing = true;
+    while (!this.#isEnded && !this.#isAsking && this.#handler.hasRoom()) {
+      const next = this.#nextOlder() ?? this.#nextQueued();
+      if (next === null) break;
+      this.#isAsking = typeof next === "function";
+      if (typeof next === "function") next();
+      else this.#give(next);
     }
+    this.#isGoing = false;
   }
 
   /** The reader gets nothing more. */
-  end(why: string): void {
-    if (this.#isBroken) return;
-    this.#isBroken = true;
+  end(): void {
+    this.#isEnded = true;
     this.#held = [];
-    this.#handler.broken(why);
+    this.#queue.clear();
   }
 
-  #next(): Txn | null {
-    const older = this.#older?.next();
-    if (older?.done === false) return older.value;
+  #missing(upTo: Zxid): void {
+    this.#olderUpTo = upTo;
+    this.#handler.missing(this.#last, upTo);
+  }
+
+  #nextOlder(): Txn | Check | null {
+    if (this.#older === null) return null;
+    const { txns, isAll } = this.#older;
+    const upTo = this.#olderUpTo;
+    const next = txns.next();
+    if (next.done !== true && next.value.header.zxid <= upTo) return next.value;
     this.#older = null;
-    const newer = this.#newer.shift();
-    if (newer === undefined) return null;
-    this.#newerBytes -= newer.bytes.length;
-    return newer;
+    return isAll || this.#last >= upTo ? null : () => this.#missing(upTo);
   }
 
-  #tell(txn: Txn, isNew: boolean): void {
+  #nextQueued(): Txn | Check | null {
+    const next = this.#queue.shift();
+    if (typeof next === "object") this.#newBytes -= this.#costOf(next);
+    return next ?? null;
+  }
+
+  #enqueue(txn: Txn, check: Check | null): void {
+    if (check !== null) this.#queue.push(check);
+    this.#queue.push(txn);
     this.#told = txn.header.zxid;
-    const waits = !isNew || this.#isMissing || this.#older !== null || this.#newer.size > 0;
-    if (!waits) return this.#give(txn);
-    this.#newer.push(txn);
-    this.#newerBytes += txn.bytes.length;
-    if (!isNew || this.#newerBytes <= this.#bytesMax) return;
-    this.end(
-      `the reader is too slow for what it missed: ${this.#bytesMax / 2 ** 20} MiB of newer ` +
-        `transactions wait, up to ${hex(txn.header.zxid)}`,
-    );
+    this.#newBytes += this.#costOf(txn);
+  }
+
+  #costOf({ header, bytes }: Txn): number {
+    return header.zxid > this.#syncedTo ? bytes.length : 0;
   }
 
   #give(txn: Txn): void {
-    if (this.#isBroken) return; // broken while the next one was searched
     this.#last = txn.header.zxid;
-    this.#handler.change(txn);
+    this.#handler.final(txn);
   }
 
-  #takenBack(after: Zxid, told: Zxid): void {
-    this.end(
-      `the ensemble does not have the transactions after ${hex(after)}, up to ${
-        hex(told)
-      }, any more: was an older state restored?`,
+  #wentBack(to: Zxid): void {
+    this.end();
+    this.#handler.wentBack(
+      `the ensemble does not have the transactions after ${hex(to)}, up to ${hex(this.#told)}, ` +
+        "any more: was an older state restored?",
     );
   }
 }

@@ -5,7 +5,7 @@
 // Must agree with Java's LearnerHandler.syncFollower (quorum.md 6.2).
 
 import { Fault } from "../base/errors.ts";
-import { epochOf, hex, type Zxid } from "../base/ids.ts";
+import { epochOf, type Zxid } from "../base/ids.ts";
 import type { Clock, Closable } from "../ports.ts";
 import { PacketLink } from "../peer/links/packet_link.ts";
 import { MachineLoop } from "../peer/machine_loop.ts";
@@ -94,20 +94,4 @@ export function askMissed(
     wire.attach();
   });
   return { close };
-}
-
-/** Why the changes cannot continue after `after`; null if the question can be asked again. */
-export function whyMissing(missed: Missed, after: Zxid, upTo: Zxid): string | null {
-  switch (missed.kind) {
-    case "gone":
-      return `the ensemble no longer has the transactions after ${hex(after)}, up to ${
-        hex(upTo)
-      }: its leader would send a snapshot in their place`;
-    case "unknown":
-      return `the ensemble does not have transaction ${hex(after)}; the last one before it is ${
-        hex(missed.last)
-      }: was an older state restored?`;
-    default:
-      return null;
-  }
 }

@@ -3,6 +3,7 @@
 import type { Epoch, Zxid } from "../base/ids.ts";
 import type { Closable } from "../ports.ts";
 import type { Tree } from "../tree/tree.ts";
+import type { Txn } from "../txn/txn.ts";
 import type { Missed } from "./missed.ts";
 
 export interface Source {
@@ -10,8 +11,16 @@ export interface Source {
   readonly tree: Tree | null;
   /** The epoch of the leader that the observer has joined. */
   readonly epoch: Epoch | null;
+  /** While the tree is being replaced: the new one is a leader's snapshot, and not from disk. */
+  readonly isReceiving: boolean;
+  /** Whether the tree differs from the leader's latest digest. It may read every znode. */
+  readonly missesDigest: boolean;
+  /** The first of these transactions, from the observer's own log. Null if it has none of them. */
+  kept(after: Zxid, upTo: Zxid): Iterator<Txn> | null;
   /** Asks the leader once. `done` is never called from within this call. */
   askMissed(after: Zxid, done: (missed: Missed) => void): Closable;
   /** Leaves the leader, and asks for its whole tree at the next join. */
   askSnapshot(why: string): void;
+  /** Leaves the leader, and comes back after a pause, once `isReady`. */
+  fellBehind(why: string, isReady: () => boolean): void;
 }

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "node:test";
 import { Backup, type BackupOptions } from "../../lib/backup/backup.ts";
 import { find, type Range, rangesIn, type Target } from "../../lib/backup/contents.ts";
-import { Continuity } from "../../lib/backup/continuity.ts";
+import { epochAfter } from "../../lib/backup/epoch.ts";
 import { rebuildSteps, writeDataDir } from "../../lib/backup/rebuild.ts";
 import { finishRemains } from "../../lib/backup/remains.ts";
 import { type Fault, isFault } from "../../lib/base/errors.ts";
@@ -14,7 +14,6 @@ import type { Clock } from "../../lib/ports.ts";
 import type { Tree } from "../../lib/tree/tree.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { silent, Workload } from "../support/data/store_kit.ts";
-import { createPart, txnOf } from "../support/data/tree_txns.ts";
 
 const BACKUP = "/backup";
 const MINUTE = 60_000;
@@ -168,6 +167,34 @@ describe("a backup", () => {
     assert.equal(rangesIn(disk, BACKUP)[0].first.zxid, 0n);
   });
 
+  it("keeps the last state of a history for --keep after the next history has begun", () => {
+    const first = begin();
+    const digests = write(first, 5);
+    close(first);
+    wait(3 * DAY);
+    load = new Workload(2);
+    let isTreeRight = false;
+    begin(open({ isTreeRight: () => isTreeRight }));
+    const oldest = () => rebuild(rangesIn(disk, BACKUP)[0], 5n).digest();
+    wait(3 * DAY);
+    assert.equal(oldest(), digests.get(5n), "the next history has no state yet");
+    isTreeRight = true;
+    wait(MINUTE);
+    wait(DAY - HOUR);
+    assert.equal(oldest(), digests.get(5n));
+    wait(2 * HOUR);
+    assert.deepEqual(names(), []);
+  });
+
+  it("gives a restore an epoch above those that passed without a write", () => {
+    const backup = begin();
+    write(backup, 5);
+    assert.equal(epochAfter(disk, rangesIn(disk, BACKUP)), 10_000n);
+    backup.sawEpoch(20_007n);
+    wait(DAY);
+    assert.equal(epochAfter(disk, rangesIn(disk, BACKUP)), 30_007n);
+  });
+
   it("can be read while a log gets its final name", async () => {
     const backup = begin();
     write(backup, 3);
@@ -286,51 +313,5 @@ describe("a restored data directory", () => {
     put();
     assert.deepEqual(results, ["/new/version-2/snapshot.0", "DATA_DIR"]);
     assert.equal(new TextDecoder().decode(disk.get("/new/version-2/acceptedEpoch")), "7");
-  });
-});
-
-describe("the order of an observer's transactions", () => {
-  const txn = (zxid: bigint) => txnOf(createPart(`/${zxid}`), { zxid });
-  const story = (last: bigint) => {
-    const told: string[] = [];
-    const continuity = new Continuity(last, {
-      final: ({ header }) => void told.push(String(header.zxid)),
-      broken: (why) => void told.push(why.replace(/,.*|:.*/, "")),
-    });
-    return { told, continuity };
-  };
-
-  it("waits for the leader to be established", () => {
-    const { told, continuity } = story(5n);
-    continuity.committed(txn(6n));
-    assert.deepEqual(told, []);
-    continuity.established();
-    continuity.committed(txn(7n));
-    assert.deepEqual(told, ["6", "7"]);
-  });
-
-  it("skips transactions that are sent again after a restart", () => {
-    const { told, continuity } = story(5n);
-    continuity.established();
-    continuity.committed(txn(6n));
-    continuity.ended();
-    continuity.treeReplaced(4n);
-    for (const zxid of [5n, 6n, 7n]) continuity.committed(txn(zxid));
-    continuity.established();
-    assert.deepEqual(told, ["6", "7"]);
-  });
-
-  it("breaks when a snapshot replaces transactions", () => {
-    const { told, continuity } = story(5n);
-    continuity.treeReplaced(9n);
-    continuity.established();
-    assert.deepEqual(told, ["the leader did not have the transactions after 0x5"]);
-  });
-
-  it("breaks when the ensemble has removed transactions", () => {
-    const { told, continuity } = story(5n);
-    continuity.treeReplaced(3n);
-    continuity.established();
-    assert.deepEqual(told, ["the ensemble went back behind 0x5"]);
   });
 });

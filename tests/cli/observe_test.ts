@@ -3,7 +3,15 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
@@ -229,6 +237,24 @@ describe("zkpeer observe", () => {
       assert.deepEqual(all, logged.slice(0, all.length));
     }));
 
+  it("prints only the paths of --path, and its position passes the others", () =>
+    beside(async (ensemble, dir) => {
+      const data = join(dir, "data");
+      const args = ["--changes", "--path", "/app/**", "--path", "/b", "--data-dir", data];
+      const observer = await startObserver(dir, listOf(ensemble), ...args);
+      const zk = connect(ensemble.connectString);
+      for (const path of ["/app", "/app/a", "/apple", "/b"]) await zk.create(path, null);
+      await zk.multi([part.set("/apple", null), part.set("/app/a", null)]);
+      const { mzxid } = await zk.set("/apple", null);
+      const file = join(data, "observer.changes");
+      const position = () => existsSync(file) ? BigInt(readFileSync(file, "utf8")) : 0n;
+      await until(() => position() === mzxid, "the position is at the last write");
+      await zk.close();
+      assert.equal((await observer.child.stop()).code, 0);
+      const printed = observer.changes().map(({ path, type }) => path ?? type);
+      assert.deepEqual(printed, ["/app/a", "/b", "multi"]);
+    }));
+
   it("says that the ensemble no longer has the missed transactions", () =>
     beside(async (ensemble, dir) => {
       const zk = connect(ensemble.connectString);
@@ -322,6 +348,8 @@ describe("zkpeer observe", () => {
         [[join(dir, "none.cfg")], 2, /file is missing/],
         [[alone], 2, /not the configuration of an ensemble/],
         [["a:1:2", "--client", "b:1"], 2, /leave out a:1:2/],
+        [["a:1:2", "--path", "/a"], 2, /--path needs --changes/],
+        [["a:1:2", "--changes", "--path", "app"], 2, /--path .* such as '\/app\/\*\*'/],
         [["a:1:2", "--data"], 2, /--data needs --changes/],
         [["a:1:2", "--changes", "--buffer", "0"], 2, /--buffer must be 1 to/],
         [["a:1:2", "--top", "--changes"], 2, /exclude each other/],

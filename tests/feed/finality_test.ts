@@ -1,9 +1,9 @@
-// Which transactions `zkpeer observe --changes` prints when leaders fail, snapshots replace
+// Which transactions are final when leaders fail, snapshots replace
 // transactions or the observer restarts.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Changes } from "../../lib/feed/finality.ts";
+import { Finality } from "../../lib/feed/finality.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { makeTxn } from "../../lib/txn/txn.ts";
 
@@ -15,27 +15,28 @@ const txn = (zxid: number) =>
   );
 
 /** Changes whose lines are collected; `room` is how many more the reader takes. */
-function began(after: number | null, bytesMax = 1000) {
+function began(after: number, bytesMax = 1000, at = 0) {
   const lines: string[] = [];
   const reader = { room: Infinity };
-  const changes = new Changes({
-    change: ({ header }) => {
+  const changes = new Finality({
+    final: ({ header }) => {
       lines.push(String(header.zxid));
       reader.room -= 1;
     },
     hasRoom: () => reader.room > 0,
     missing: (from, upTo) => void lines.push(`missing after ${from} to ${upTo}`),
-    broken: (why) => void lines.push(why),
-  }, { after: after === null ? null : BigInt(after), bytesMax });
+    wentBack: (why) => void lines.push(why),
+    overflowed: (why) => void lines.push(why),
+  }, { after: BigInt(after), at: BigInt(at), bytesMax });
   return { lines, changes, reader };
 }
 
 function told() {
-  const { lines, changes } = began(null);
+  const { lines, changes } = began(1);
   changes.committed(txn(1)); // from before we joined
-  changes.established(1n);
+  changes.established();
   changes.committed(txn(2));
-  changes.ended();
+  changes.left();
   return { lines, changes };
 }
 
@@ -47,7 +48,7 @@ describe("changes", () => {
     assert.deepEqual(lines, ["2"]);
     changes.treeReplaced(3n); // truncated
     changes.committed(txn(5));
-    changes.established(5n);
+    changes.established();
     changes.committed(txn(6));
     assert.deepEqual(lines, ["2", "3", "5", "6"]);
   });
@@ -56,7 +57,7 @@ describe("changes", () => {
     const { lines, changes } = told();
     changes.treeReplaced(1n);
     for (const zxid of [2, 3]) changes.committed(txn(zxid));
-    changes.established(3n);
+    changes.established();
     assert.deepEqual(lines, ["2", "3"]);
   });
 
@@ -65,7 +66,7 @@ describe("changes", () => {
     changes.treeReplaced(2n); // nothing was missed
     changes.treeReplaced(9n);
     changes.committed(txn(10));
-    changes.established(10n);
+    changes.established();
     changes.committed(txn(11));
     assert.deepEqual(lines.splice(0), ["2", "missing after 2 to 9"]);
     changes.found([3, 9, 10].map(txn).values()); // the leader sends what it has by now
@@ -73,22 +74,39 @@ describe("changes", () => {
     assert.deepEqual(lines, ["3", "9", "10", "11", "12"]);
   });
 
+  it("stay in order when a second snapshot comes before the first gap is closed", () => {
+    const { lines, changes } = told();
+    for (const at of [4, 7]) {
+      changes.treeReplaced(BigInt(at));
+      changes.established();
+      changes.committed(txn(at + 1));
+      changes.left();
+    }
+    changes.found([txn(3)].values(), false);
+    changes.found([4, 5, 6].map(txn).values());
+    changes.found([6, 7].map(txn).values());
+    assert.equal(
+      lines.join(),
+      "2,missing after 2 to 4,3,missing after 3 to 4,4,5,missing after 5 to 7,6,7,8",
+    );
+  });
+
   it("end if no server has the missed transactions", () => {
     const { lines, changes } = told();
     changes.treeReplaced(9n);
-    changes.established(9n);
-    changes.end("gone");
+    changes.established();
+    changes.end();
     changes.committed(txn(10));
     changes.found([txn(3)].values());
-    assert.deepEqual(lines, ["2", "missing after 2 to 9", "gone"]);
+    assert.deepEqual(lines, ["2", "missing after 2 to 9"]);
   });
 
   it("end if the ensemble no longer has a printed transaction", () => {
-    for (const next of [() => {}, (changes: Changes) => changes.committed(txn(7))]) {
+    for (const next of [() => {}, (changes: Finality) => changes.committed(txn(7))]) {
       const { lines, changes } = told();
       changes.treeReplaced(1n);
       next(changes);
-      changes.established(7n);
+      changes.established();
       assert.equal(lines.length, 2);
       assert.match(lines[1], /does not have the transactions after 0x1, up to 0x2, any more/);
     }
@@ -102,11 +120,10 @@ describe("changes", () => {
       [0, 7, ["missing after 5 to 7", "6", "7", "8"]], // a new folder
     ];
     for (const [starts, snapshot, expected] of rows) {
-      const { lines, changes } = began(5);
-      changes.started(BigInt(starts));
+      const { lines, changes } = began(5, 1000, starts);
       if (snapshot !== null) changes.treeReplaced(BigInt(snapshot));
       for (let at = (snapshot ?? starts) + 1; at <= 7; at++) changes.committed(txn(at));
-      changes.established(7n);
+      changes.established();
       if (lines.length === 1) changes.found([6, 7].map(txn).values());
       changes.committed(txn(8));
       assert.deepEqual(lines, expected);
@@ -116,14 +133,14 @@ describe("changes", () => {
   it("are refused after one that the ensemble does not have", () => {
     const { lines, changes } = began(0x105);
     changes.treeReplaced(0x103n);
-    changes.established(0x103n);
+    changes.established();
     assert.match(lines[0], /does not have the transactions after 0x103, up to 0x105/);
   });
 
   it("that were missed wait for the reader, and a limited number of new ones after them", () => {
     const { lines, changes, reader } = began(1, 3 * txn(1).bytes.length);
     changes.treeReplaced(4n);
-    changes.established(4n);
+    changes.established();
     reader.room = 1;
     changes.found([2, 3, 4].map(txn).values());
     changes.committed(txn(5));

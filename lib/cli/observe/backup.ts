@@ -2,20 +2,15 @@
 // observer starts with the newest state of the backup, so the leader sends only what came after it.
 
 import { join } from "node:path";
-import { Backup } from "../../backup/backup.ts";
-import { rangesIn } from "../../backup/contents.ts";
-import { Continuity } from "../../backup/continuity.ts";
 import { historiesOf } from "../../backup/histories.ts";
-import { rebuildSteps } from "../../backup/rebuild.ts";
-import { finishRemains } from "../../backup/remains.ts";
-import { type Fault, isFault } from "../../base/errors.ts";
-import { epochOf, hex, type Zxid } from "../../base/ids.ts";
-import { HostClock } from "../../host/clock.ts";
+import { Recorder, type RecorderOptions } from "../../backup/recorder.ts";
+import { resumeSteps, type Resumption } from "../../backup/resume.ts";
+import type { Fault } from "../../base/errors.ts";
+import { epochOf, type Zxid } from "../../base/ids.ts";
+import { sourceOf } from "../../feed/peer_source.ts";
 import { HostDisk } from "../../host/disk.ts";
 import { exitCodeOf } from "../../host/process.ts";
 import type { Peer } from "../../peer/peer.ts";
-import type { Millis, Trace } from "../../ports.ts";
-import type { Tree } from "../../tree/tree.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { finished, written } from "../../wiring/saved_state.ts";
 import type { OptionRow } from "../frame/args.ts";
@@ -24,6 +19,7 @@ import { type ClaimedFolder, claimedFolder } from "../../host/claimed_folder.ts"
 
 const HOUR_MS = 3_600_000;
 const KEEP = "7d";
+const GIVE_UP = "1h";
 const UNITS: Readonly<Record<string, number>> = { m: 60_000, h: HOUR_MS, d: 24 * HOUR_MS };
 const SIZES: Readonly<Record<string, number>> = { M: 2 ** 20, G: 2 ** 30, T: 2 ** 40 };
 
@@ -43,22 +39,26 @@ export const BACKUP_OPTIONS = [
     value: "SIZE",
     help: "with --backup: also keep older states, up to this size of all files: 500M, 20G",
   },
+  {
+    name: "give-up",
+    value: "TIME",
+    help:
+      `with --backup: end with an error when nothing can be saved for this long (default ${GIVE_UP})`,
+  },
 ] as const satisfies readonly OptionRow[];
 
-export interface BackupOrder {
-  readonly path: string;
-  readonly keepMs: Millis;
-  readonly keepBytes: number;
-}
+export type BackupOrder = RecorderOptions;
 
 /** The settings of the backup, null without `--backup`, or an error message. */
 export function backupOrder(
-  options: Readonly<Record<"backup" | "keep" | "keep-size" | "data-dir", string | null>>,
+  options: Readonly<
+    Record<"backup" | "keep" | "keep-size" | "give-up" | "data-dir", string | null>
+  >,
 ): BackupOrder | null | string {
-  const { backup: path, keep, "keep-size": size } = options;
+  const { backup: path, keep, "keep-size": size, "give-up": giveUp } = options;
   if (path === null) {
-    const lone = keep !== null ? "--keep" : size !== null ? "--keep-size" : null;
-    return lone === null ? null : `${lone} needs --backup`;
+    const lone = BACKUP_OPTIONS.find(({ name }) => options[name] !== null);
+    return lone === undefined ? null : `--${lone.name} needs --backup`;
   }
   if (options["data-dir"] !== null) {
     return "--backup keeps its own data: leave out --data-dir";
@@ -67,7 +67,9 @@ export function backupOrder(
   if (keepMs === null) return `--keep wants a time such as 90m, 12h or 30d, not ${keep}`;
   const keepBytes = size === null ? 0 : amount(size, SIZES);
   if (keepBytes === null) return `--keep-size wants a size such as 500M, 20G or 1T, not ${size}`;
-  return { path, keepMs, keepBytes };
+  const giveUpMs = amount(giveUp ?? GIVE_UP, UNITS);
+  if (giveUpMs === null) return `--give-up wants a time such as 10m or 12h, not ${giveUp}`;
+  return { path, keepMs, keepBytes, giveUpMs };
 }
 
 function amount(text: string, units: Readonly<Record<string, number>>): number | null {
@@ -81,27 +83,19 @@ function amount(text: string, units: Readonly<Record<string, number>>): number |
 /** Writes the backup, besides what another view shows. */
 export class BackupView implements View {
   readonly ownsOutput: boolean;
-  readonly #order: BackupOrder;
+  readonly #options: RecorderOptions;
   readonly #context: ViewContext;
   readonly #shown: View;
   readonly #disk = new HostDisk();
-  readonly #note: Trace["note"];
   #folder: ClaimedFolder | null = null;
-  #backup: Backup | null = null;
-  #peer: Peer | null = null;
-  /** Null while no history can be continued. */
-  #continuity: Continuity | null = null;
-  /** Why the next history begins; empty for the first. */
-  #why = "";
-  #hasFailed = false;
-  #whenFailed: () => void = () => {};
+  #resumption: Omit<Resumption, "tree"> | null = null;
+  #recorder: Recorder | null = null;
 
-  constructor(context: ViewContext, order: BackupOrder, shown: View) {
+  constructor(context: ViewContext, options: RecorderOptions, shown: View) {
     this.ownsOutput = shown.ownsOutput;
     this.#context = context;
-    this.#order = order;
+    this.#options = options;
     this.#shown = shown;
-    this.#note = context.ports.note;
   }
 
   /**
@@ -109,126 +103,69 @@ export class BackupView implements View {
    * DISK, DISK_FULL.
    */
   async prepare(signal: AbortSignal): Promise<void> {
-    const { path, keepMs, keepBytes } = this.#order;
+    const { path } = this.#options;
+    const { config, ports } = this.#context;
     this.#folder = claimedFolder(path, {
       owner: "backup.pid",
       whose: "a backup",
       isOurs: () => historiesOf(this.#disk, path).length > 0,
     });
-    finishRemains(this.#disk, path, this.#note);
-    const last = await this.#newestState(signal);
-    if (signal.aborted) return;
-    const ports = { disk: this.#disk, newClock: () => new HostClock(), note: this.#note };
-    const isTreeRight = (): boolean => this.#peer?.replica.isWrong === false;
-    this.#backup = new Backup(ports, path, { keepMs, keepBytes, isTreeRight }, {
-      failed: (fault) => this.#failed(fault),
-    });
-    if (last === null) return;
-    this.#backup.resume(last);
-    this.#continuity = this.#newContinuity(last);
+    const found = await finished(resumeSteps(this.#disk, path, ports.note), signal);
+    if (found === null) return;
+    const { tree, ...resumption } = found;
+    this.#resumption = resumption;
+    if (tree === null) return;
+    await written(this.#disk, join(config.dataDir, "version-2"), tree, epochOf(tree.lastZxid));
   }
 
   started(peer: Peer): void {
-    this.#peer = peer;
     this.#shown.started?.(peer);
+    if (this.#resumption === null) return;
+    const { ports } = this.#context;
+    this.#recorder = new Recorder(
+      sourceOf(peer, ports.disk),
+      this.#resumption,
+      this.#options,
+      { ...ports, disk: this.#disk },
+      (fault) => this.#failed(fault),
+    );
   }
 
   joined(peer: Peer): void {
     this.#shown.joined(peer);
-    const { tree } = peer;
-    if (tree === null || this.#backup === null || this.#hasFailed) return;
-    this.#continuity?.established();
-    if (this.#continuity === null && !this.#begin(this.#backup, tree)) return;
-    this.#backup.follow(tree);
+    this.#recorder?.feed.joined();
   }
 
   left(): void {
-    this.#continuity?.ended();
-    this.#backup?.follow(null);
+    this.#recorder?.feed.left();
     this.#shown.left();
   }
 
   committed(txn: Txn): void {
-    this.#continuity?.committed(txn);
+    this.#recorder?.feed.committed(txn);
     this.#shown.committed(txn);
   }
 
   treeReplaced(zxid: Zxid): void {
-    this.#continuity?.treeReplaced(zxid);
+    this.#recorder?.feed.treeReplaced(zxid);
     this.#shown.treeReplaced?.(zxid);
   }
 
   /** Completes the files, and lets the next observer use the folder. */
   async finish(asked: Promise<void>): Promise<void> {
-    const backup = this.#backup;
-    if (backup !== null && !this.#hasFailed) {
-      await new Promise<void>((done) => {
-        this.#whenFailed = done;
-        backup.close(done);
-      });
-    }
+    const recorder = this.#recorder;
+    const fault = recorder && await new Promise<Fault | null>((done) => recorder.close(done));
     this.#folder?.release();
     await this.#shown.finish?.(asked);
+    if (fault !== null) throw fault;
   }
 
   #failed(fault: Fault): void {
-    this.#hasFailed = true;
-    this.#whenFailed();
-    this.#note("error", "backup", "the backup ends", {
+    this.#context.log.note("error", "backup", "the backup ends", {
       why: fault.message,
-      hint:
-        "start it again when the disk has room and works; it goes on without a gap as long as " +
-        "the ensemble still has the transactions that it missed",
+      hint: "start it again when the cause is gone; it goes on without a gap as long as the " +
+        "ensemble still has the transactions that it missed",
     });
     this.#context.end(exitCodeOf(fault));
-  }
-
-  /** Begins a history with this tree; false when the disk fails. */
-  #begin(backup: Backup, tree: Tree): boolean {
-    if (this.#why !== "") {
-      const text = "the backup has a gap, and begins again";
-      this.#note("warn", "backup", text, { at: hex(tree.lastZxid), why: this.#why });
-    }
-    try {
-      backup.begin(tree);
-    } catch (error) {
-      if (!isFault(error)) throw error;
-      this.#failed(error);
-      return false;
-    }
-    this.#continuity = this.#newContinuity(tree.lastZxid);
-    this.#continuity.established();
-    return true;
-  }
-
-  #newContinuity(last: Zxid): Continuity {
-    return new Continuity(last, {
-      final: (txn) => this.#backup?.append(txn),
-      broken: (why) => {
-        this.#why = why;
-        this.#continuity = null;
-        this.#backup?.follow(null);
-      },
-    });
-  }
-
-  /** The zxid of that state. Null: there is none, or it cannot be read. */
-  async #newestState(signal: AbortSignal): Promise<Zxid | null> {
-    const disk = this.#disk;
-    const newest = historiesOf(disk, this.#order.path).at(-1);
-    if (newest === undefined) return null;
-    try {
-      const range = rangesIn(disk, newest.path)[0];
-      const { zxid } = range.last;
-      const tree = await finished(rebuildSteps(disk, range.history, zxid, this.#note), signal);
-      if (tree === null) return null;
-      await written(disk, join(this.#context.config.dataDir, "version-2"), tree, epochOf(zxid));
-      this.#note("info", "backup", "going on", { after: hex(zxid) });
-      return zxid;
-    } catch (error) {
-      if (!isFault(error) || error.code.startsWith("DISK")) throw error;
-      this.#why = `the last state of the backup cannot be used: ${error.message}`;
-      return null;
-    }
   }
 }

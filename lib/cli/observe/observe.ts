@@ -5,6 +5,7 @@
 import { resolve } from "node:path";
 import process from "node:process";
 import { parseId } from "../../base/ids.ts";
+import { globToRegExp } from "../../capture/output/filter.ts";
 import { splitRoot } from "../../client/root.ts";
 import { HostRandom } from "../../host/random.ts";
 import type { Peer } from "../../peer/peer.ts";
@@ -52,6 +53,12 @@ const OPTIONS = [
     name: "after",
     value: "ZXID",
     help: "with --changes: begin after this transaction, the last one that you have",
+  },
+  {
+    name: "path",
+    value: "GLOB",
+    many: true,
+    help: "with --changes: only matching paths: * within a segment, ** across segments",
   },
   { name: "data", help: "with --changes: print the data of znodes, not only its length" },
   {
@@ -212,6 +219,9 @@ function readOrder(args: readonly string[], io: CliIo): Order | number | string 
   if (!options.changes && options.data) return "--data needs --changes";
   if (!options.changes && options.buffer !== null) return "--buffer needs --changes";
   if (!options.changes && options.after !== null) return "--after needs --changes";
+  if (!options.changes && options.path.length > 0) return "--path needs --changes";
+  const relative = options.path.find((glob) => !/^(\/|\*\*)/.test(glob));
+  if (relative !== undefined) return `--path wants a pattern such as '/app/**', not ${relative}`;
   const after = options.after === null ? null : parseId(options.after);
   if (options.after !== null && (after === null || after < 0n)) {
     return `--after must be a zxid such as 0x100000103, not ${options.after}`;
@@ -249,6 +259,7 @@ function readOrder(args: readonly string[], io: CliIo): Order | number | string 
     changes: options.changes
       ? {
         withData: options.data,
+        paths: options.path.map(globToRegExp),
         bytesMax: buffer * 2 ** 20,
         after,
         isKept: options["data-dir"] !== null,

@@ -5,7 +5,6 @@ import { Buffer } from "node:buffer";
 import { fstatSync } from "node:fs";
 import { Socket } from "node:net";
 import process from "node:process";
-import type { Zxid } from "../../base/ids.ts";
 
 export interface Outlet {
   /** Calls back when the reader has the text, or the system keeps it for the reader. */
@@ -15,20 +14,21 @@ export interface Outlet {
 /** The most that is handed to the system in one write. */
 const CHUNK = 1 << 20;
 
-export class LineQueue {
+/** A `Place` tells how far a reader is that has a line. */
+export class LineQueue<Place> {
   readonly #outlet: Outlet;
   readonly #bytesMax: number;
-  /** Called when the reader has everything up to this transaction. */
-  readonly #taken: (zxid: Zxid) => void;
+  /** Called when the reader has everything up to this place. */
+  readonly #taken: (place: Place) => void;
   #lines: string[] = [];
-  /** The transaction of each line. */
-  #zxids: Zxid[] = [];
+  /** The place of each line that is being written or waits. */
+  readonly #places: Place[] = [];
   /** Bytes of lines that wait and of those that are being written. */
   #bytes = 0;
   #isWriting = false;
   #whenEmpty: (() => void)[] = [];
 
-  constructor(outlet: Outlet, bytesMax: number, taken: (zxid: Zxid) => void = () => {}) {
+  constructor(outlet: Outlet, bytesMax: number, taken: (place: Place) => void = () => {}) {
     this.#outlet = outlet;
     this.#bytesMax = bytesMax;
     this.#taken = taken;
@@ -43,17 +43,23 @@ export class LineQueue {
   }
 
   /** False when there is no room: the line is dropped, and the caller must drop all later lines. */
-  push(line: string, zxid: Zxid = 0n): boolean {
+  push(line: string, place: Place): boolean {
     const size = Buffer.byteLength(line) + 1;
     if (this.#bytes > 0 && this.#bytes + size > this.#bytesMax) return false;
     this.#bytes += size;
     this.#lines.push(line);
-    this.#zxids.push(zxid);
+    this.#places.push(place);
     if (!this.#isWriting) {
       this.#isWriting = true;
       queueMicrotask(() => this.#write()); // lines of one packet leave together
     }
     return true;
+  }
+
+  /** A reader that has all lines so far has reached this place too. */
+  skipTo(place: Place): void {
+    if (this.#places.length === 0) this.#taken(place);
+    else this.#places[this.#places.length - 1] = place;
   }
 
   /** Resolves when the reader has every line. */
@@ -74,10 +80,9 @@ export class LineQueue {
       return;
     }
     const text = this.#lines.splice(0, count).join("\n") + "\n";
-    const last = this.#zxids.splice(0, count)[count - 1];
     this.#outlet.write(text, () => {
       this.#bytes -= Buffer.byteLength(text);
-      this.#taken(last);
+      this.#taken(this.#places.splice(0, count)[count - 1]);
       this.#write();
     });
   }
@@ -92,7 +97,13 @@ export function processOutlet(closed: () => void): Outlet {
     ? new Socket({ fd: 1, readable: false, writable: true }) // Deno's process.stdout waits
     : process.stdout;
   stream.on("error", closed);
-  return { write: (text, taken) => void stream.write(text, () => taken()) };
+  return {
+    write: (text, taken) =>
+      void stream.write(text, (error) => {
+        if (error) closed();
+        taken();
+      }),
+  };
 }
 
 function isPipe(): boolean {

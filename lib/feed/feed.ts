@@ -1,0 +1,286 @@
+// The final transactions of a running ensemble: once, in order and of one history, or the reason
+// why not. finality.ts keeps the order. This file fetches what is missing, and checks the history.
+//
+// A leader syncs a learner by zxids alone, so it may continue a history that it never had. Each
+// join needs one of two proofs: the first new transaction leads from our tree to its digest (since
+// 3.6), or the leader sends our last transaction once more (inquiry.ts).
+
+import { counterOf, hex, type Zxid } from "../base/ids.ts";
+import type { Clock, Closable, Trace } from "../ports.ts";
+import type { Tree } from "../tree/tree.ts";
+import { DIGEST_VERSION, type Txn } from "../txn/txn.ts";
+import { type Check, Finality } from "./finality.ts";
+import { type Answer, inquire, otherHistory, otherTxnAt } from "./inquiry.ts";
+import { isMarked, type Mark, markAt, markOf } from "./mark.ts";
+import type { Source } from "./source.ts";
+
+export interface Gap {
+  readonly why: string;
+  /** The ensemble has another history, so no later try can close the gap. */
+  readonly isForeign: boolean;
+}
+
+export interface Consumer {
+  /** A whole state: at first, or after a gap. The next transaction follows it. */
+  begin(tree: Tree): void;
+  txn(txn: Txn, mark: Mark): void;
+  /** Whether it takes older transactions now. Call {@link Feed.goOn} when it does again. */
+  hasRoom(): boolean;
+  /** The tree with exactly the consumer's transactions; null while there is none. */
+  level?(tree: Tree | null): void;
+  gap(gap: Gap): "begin again" | "end";
+}
+
+export interface FeedOptions {
+  /** The last transaction that the consumer has. Null: it begins when the observer joins. */
+  readonly after: Mark | null;
+  /** How many bytes of new transactions may wait for older ones. */
+  readonly bytesMax: number;
+  /**
+   * A join without proof is a gap, and `begin` gets only a tree that the current leader has sent.
+   * Otherwise the feed warns and continues.
+   */
+  readonly needsProof: boolean;
+}
+
+export interface FeedPorts {
+  newClock(): Clock;
+  readonly note: Trace["note"];
+}
+
+export class Feed {
+  readonly #source: Source;
+  readonly #consumer: Consumer;
+  readonly #options: FeedOptions;
+  readonly #note: Trace["note"];
+  readonly #clock: Clock;
+  /** Null until the consumer has begun, and after a gap. */
+  #finality: Finality | null = null;
+  /** The last transaction that the consumer got. */
+  #mark: Mark;
+  #isJoined = false;
+  /** No new transaction has come from the current leader. */
+  #isUnchecked = true;
+  /** The tree was replaced since the last new transaction, so its digest proves nothing. */
+  #isReplaced = false;
+  /** The whole tree came from the current leader. */
+  #isLeadersTree: boolean;
+  /** What the current leader has answered about the transactions up to a zxid. */
+  #answered: { readonly upTo: Zxid; readonly isProven: boolean } | null = null;
+  /** An open question. If the leader is lost, the next one is asked. */
+  #question: (() => Closable) | null = null;
+  #inquiry: Closable | null = null;
+  #isLevel = false;
+  #isClosed = false;
+
+  /** The source has read its disk, and has not joined yet. */
+  constructor(source: Source, consumer: Consumer, options: FeedOptions, ports: FeedPorts) {
+    this.#source = source;
+    this.#consumer = consumer;
+    this.#options = options;
+    this.#note = ports.note;
+    this.#clock = ports.newClock();
+    const at = source.tree?.lastZxid ?? 0n;
+    this.#isLeadersTree = at === 0n;
+    this.#mark = options.after ?? markAt(at);
+    if (options.after !== null) this.#finality = this.#newFinality(at);
+  }
+
+  // ---- what happens to the observer -------------------------------------------------------------
+
+  /** It is synced with a leader that a quorum follows. */
+  joined(): void {
+    this.#isJoined = true;
+    if (this.#finality === null) return this.#begin();
+    this.#inquiry = this.#question?.() ?? null;
+    // An idle ensemble may have another history too. If the tree is ours, a digest may prove later
+    // what the leader cannot prove now.
+    this.#finality.established(this.#isUnchecked ? this.#check(this.#isReplaced) : null);
+    this.#tellLevel();
+  }
+
+  left(): void {
+    this.#isJoined = false;
+    this.#isUnchecked = true;
+    this.#isLeadersTree = this.#source.tree?.lastZxid === 0n;
+    this.#answered = null;
+    this.#inquiry?.close();
+    this.#finality?.left();
+    this.#tellLevel();
+  }
+
+  committed(txn: Txn): void {
+    const finality = this.#finality;
+    if (finality === null) return;
+    const { zxid } = txn.header;
+    const mark = this.#mark;
+    if (zxid === mark.zxid && mark.stamp !== null && this.#isUnchecked) {
+      if (!isMarked(txn, mark)) return this.#gap({ why: otherTxnAt(mark), isForeign: true });
+      this.#answered = { upTo: zxid, isProven: true };
+    }
+    // Between two epochs, zxids do not show whether transactions are missing (H-R1).
+    const isSeam = zxid > finality.told && (this.#isUnchecked || counterOf(zxid) === 1n);
+    if (isSeam) this.#crossSeam(finality, txn);
+    else finality.committed(txn);
+    this.#tellLevel();
+  }
+
+  treeReplaced(zxid: Zxid): void {
+    this.#isUnchecked = true;
+    this.#isReplaced = true;
+    this.#isLeadersTree = this.#source.isReceiving || zxid === 0n;
+    this.#finality?.treeReplaced(zxid);
+    if (this.#question === null || !this.#options.needsProof) return;
+    // An answer of this leader says nothing about the transactions that wait from the last one.
+    this.#gap({ why: this.#unproven(), isForeign: false });
+  }
+
+  // ---- what the consumer asks -------------------------------------------------------------------
+
+  /** The consumer has room again. */
+  goOn(): void {
+    this.#finality?.goOn();
+    this.#tellLevel();
+  }
+
+  /** The observer's tree is wrong. The consumer can begin again only with another one. */
+  distrust(why: string): void {
+    this.#isLeadersTree = false;
+    this.#gap({ why, isForeign: false });
+  }
+
+  /** The consumer gets nothing more. */
+  close(): void {
+    this.#isClosed = true;
+    this.#drop();
+  }
+
+  // ---- beginnings and ends ----------------------------------------------------------------------
+
+  #gap(gap: Gap): void {
+    this.#drop();
+    if (this.#consumer.gap(gap) === "end") this.#isClosed = true;
+    else if (this.#isJoined) this.#begin();
+  }
+
+  #begin(): void {
+    const { tree } = this.#source;
+    if (tree === null || this.#isClosed) return;
+    if (this.#options.needsProof && !this.#isLeadersTree) {
+      // The observer is in the middle of a step, and cannot leave now.
+      return this.#clock.soon(() => {
+        if (!this.#isClosed) this.#source.askSnapshot("its tree may not be the ensemble's");
+      });
+    }
+    this.#mark = markAt(tree.lastZxid);
+    this.#isUnchecked = false;
+    this.#isReplaced = false;
+    this.#finality = this.#newFinality(tree.lastZxid);
+    this.#finality.established();
+    this.#consumer.begin(tree);
+    this.#tellLevel();
+  }
+
+  #drop(): void {
+    this.#finality?.end();
+    this.#finality = null;
+    this.#question = null;
+    this.#answered = null;
+    this.#inquiry?.close();
+    this.#tellLevel();
+  }
+
+  #newFinality(at: Zxid): Finality {
+    return new Finality({
+      final: (txn) => {
+        this.#mark = markOf(txn, this.#mark.zxid);
+        this.#consumer.txn(txn, this.#mark);
+      },
+      hasRoom: () => this.#consumer.hasRoom(),
+      missing: (after, upTo) => this.#find(after, upTo),
+      wentBack: (why) => this.#gap({ why, isForeign: true }),
+      overflowed: (why) => this.#gap({ why, isForeign: false }),
+    }, { after: this.#mark.zxid, at, bytesMax: this.#options.bytesMax });
+  }
+
+  #tellLevel(): void {
+    const isLevel = this.#finality?.isLevel === true;
+    if (isLevel === this.#isLevel) return;
+    this.#isLevel = isLevel;
+    if (!isLevel) return this.#consumer.level?.(null);
+    // A leader's snapshot shows parts of later transactions. They follow in the step of the join.
+    this.#clock.soon(() => {
+      if (this.#isLevel) this.#consumer.level?.(this.#source.tree);
+    });
+  }
+
+  // ---- proofs and missed transactions -----------------------------------------------------------
+
+  /** `txn` is the first of a leader or of an epoch. */
+  #crossSeam(finality: Finality, txn: Txn): void {
+    const { tree } = this.#source;
+    const isCompared = txn.digest?.version === DIGEST_VERSION && tree !== null &&
+      tree.options.digest && tree.check.isSure && !this.#isReplaced;
+    if (isCompared && this.#source.missesDigest) {
+      this.#isLeadersTree = false;
+      const why = `the digest of ${hex(txn.header.zxid)} does not fit the transactions before it`;
+      return this.#gap({ why: otherHistory(why), isForeign: true });
+    }
+    const check = this.#isUnchecked && !isCompared ? this.#check(true) : null;
+    this.#isUnchecked = false;
+    this.#isReplaced = false;
+    finality.committed(txn, check);
+  }
+
+  /** Checks that the leader has the consumer's last txn. `isLastChance`: no digest can prove it. */
+  #check(isLastChance: boolean): Check {
+    const conclude = (isProven: boolean): void => {
+      if (!isProven && isLastChance) {
+        if (this.#options.needsProof) return this.#gap({ why: this.#unproven(), isForeign: false });
+        this.#note("warn", "observe", `continuing, although ${this.#unproven()}`);
+        this.#answered = { upTo: this.#mark.zxid, isProven: true };
+      }
+      this.#finality?.passed();
+    };
+    return () => {
+      const { zxid, stamp } = this.#mark;
+      const answered = this.#answered;
+      if (answered !== null && zxid <= answered.upTo) return conclude(answered.isProven);
+      // Every history continues the empty one. A reader that names a bare zxid vouches for it.
+      if (stamp === null) return conclude(zxid === 0n || !this.#options.needsProof);
+      this.#ask(zxid, ({ kind }) => conclude(kind === "found"));
+    };
+  }
+
+  #unproven(): string {
+    return `the leader cannot show that its history has ${hex(this.#mark.zxid)}`;
+  }
+
+  #find(after: Zxid, upTo: Zxid): void {
+    const kept = this.#source.kept(after, upTo);
+    if (kept !== null) return this.#finality?.found(kept, false);
+    const missed = `the transactions after ${hex(after)}, up to ${hex(upTo)}`;
+    const gone =
+      `the ensemble no longer has ${missed}: its leader would send a snapshot in their place`;
+    if (this.#options.needsProof && this.#mark.stamp === null) {
+      return this.#gap({ why: gone, isForeign: false });
+    }
+    this.#ask(upTo, (answer) => {
+      if (answer.kind === "found") return this.#finality?.found(answer.txns.values());
+      const why = answer.kind === "gone" ? gone : `cannot fetch ${missed}: ${answer.why}`;
+      this.#gap({ why, isForeign: false });
+    });
+  }
+
+  #ask(upTo: Zxid, done: (answer: Answer) => void): void {
+    this.#question = () =>
+      inquire(this.#mark, this.#source, this.#clock, (answer) => {
+        this.#question = null;
+        if (answer.kind === "foreign") return this.#gap({ why: answer.why, isForeign: true });
+        this.#answered = { upTo, isProven: answer.kind === "found" };
+        done(answer);
+        this.#tellLevel();
+      });
+    if (this.#isJoined) this.#inquiry = this.#question();
+  }
+}

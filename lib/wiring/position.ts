@@ -1,0 +1,96 @@
+// Stores in an observer's data folder which transaction its reader got last, so that the next start
+// continues after it.
+//
+//   observer.changes   the zxid
+//   observer.stamp     the zxid and its stamp (feed/mark.ts), or the zxid and the word "ended".
+//                      It counts only if both files name the same zxid.
+
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { clearTimeout, setTimeout } from "node:timers";
+import { Fault } from "../base/errors.ts";
+import { hex, parseId } from "../base/ids.ts";
+import { type Mark, markAt } from "../feed/mark.ts";
+
+const ENDED = "ended";
+/** After a kill, the lines of this time may be printed again. */
+const SAVE_MS = 100;
+
+export class Position {
+  readonly #path: string;
+  readonly #stampPath: string;
+  #mark: Mark | null;
+  #isEnded = false;
+  #timer: ReturnType<typeof setTimeout> | null = null;
+
+  /** `named` replaces the stored position. Faults: DATA_DIR. */
+  constructor(dir: string, named: Mark | null) {
+    this.#path = join(dir, "observer.changes");
+    this.#stampPath = join(dir, "observer.stamp");
+    this.#mark = named ?? (existsSync(this.#path) ? this.#read() : null);
+  }
+
+  /** Null: nothing was printed from this folder. */
+  get mark(): Mark | null {
+    return this.#mark;
+  }
+
+  /** Saves the position soon. */
+  reach(mark: Mark): void {
+    this.#mark = mark;
+    this.#timer ??= setTimeout(() => this.save(), SAVE_MS);
+  }
+
+  /** The ensemble continues the position, so a named one is saved too. */
+  confirm(): void {
+    if (this.#mark !== null) this.reach(this.#mark);
+  }
+
+  /** The folder now has data of another history. A restart must not continue with it. */
+  end(): void {
+    this.#isEnded = true;
+    this.save();
+    // A wrong `named` position must not replace the stored one.
+    if (this.#mark !== null) this.#saveStamp(this.#mark);
+  }
+
+  /** Saves the position now, if it has changed. */
+  save(): void {
+    if (this.#timer === null || this.#mark === null) return;
+    clearTimeout(this.#timer);
+    this.#timer = null;
+    this.#saveStamp(this.#mark);
+    replace(this.#path, hex(this.#mark.zxid));
+  }
+
+  #saveStamp({ zxid, stamp }: Mark): void {
+    const words = stamp === null ? [] : [stamp.before, stamp.time, stamp.session].map(hex);
+    replace(this.#stampPath, [hex(zxid), ...(this.#isEnded ? [ENDED] : words)].join(" "));
+  }
+
+  #read(): Mark {
+    const zxid = parseId(lineOf(this.#path));
+    if (zxid === null) {
+      throw new Fault("DATA_DIR", "this file does not name a zxid", {
+        where: this.#path,
+        hint: "remove it, or say where to go on with --after ZXID",
+      });
+    }
+    const words = existsSync(this.#stampPath) ? lineOf(this.#stampPath).split(" ") : [];
+    const [stamped, before = null, time = null, session = null] = words.map(parseId);
+    if (stamped !== zxid) return markAt(zxid);
+    if (words[1] === ENDED) {
+      const text = `the changes ended at ${hex(zxid)}, because the ensemble has another history`;
+      throw new Fault("DATA_DIR", text, { where: this.#stampPath, hint: "name a new --data-dir" });
+    }
+    if (before === null || time === null || session === null) return markAt(zxid);
+    return { zxid, stamp: { before, time, session } };
+  }
+}
+
+const lineOf = (path: string): string => readFileSync(path, "latin1").trim();
+
+function replace(path: string, line: string): void {
+  writeFileSync(`${path}.tmp`, `${line}\n`);
+  renameSync(`${path}.tmp`, path);
+}
