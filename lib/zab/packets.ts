@@ -118,6 +118,10 @@ export const commitAndActivatePacket = (zxid: Zxid, designatedLeader: Sid): Quor
     (out) => writeActivation(out, { designatedLeader }),
   );
 
+/** `designated`: the leader after a reconfig, else null. */
+export const commitPacket = (zxid: Zxid, designated: Sid | null): QuorumPacket =>
+  designated === null ? bare(PacketType.COMMIT, zxid) : commitAndActivatePacket(zxid, designated);
+
 export const informAndActivatePacket = (txn: Txn, designatedLeader: Sid): QuorumPacket =>
   filled(PacketType.INFORMANDACTIVATE, txn.header.zxid, (out) => {
     writeActivation(out, { designatedLeader });

@@ -126,7 +126,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "transactions committed during a learner's sync are not kept for it",
-    file: "zab/leader/traffic.ts",
+    file: "zab/leader/state.ts",
     changes: [["      learner.collect(txn, designated);\n", ""]],
   },
   {
@@ -394,7 +394,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "transactions committed since the sync was planned are not sent after UPTODATE",
-    file: "zab/leader/traffic.ts",
+    file: "zab/serving/learners.ts",
     changes: [[
       "for (const late of learner.takeLate(-1n)) {",
       "for (const late of learner.takeLate(1n << 62n)) {",
@@ -578,7 +578,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a reconfig is committed like any other transaction",
-    file: "zab/leader/traffic.ts",
+    file: "zab/packets.ts",
     isReconfig: true,
     changes: [[": commitAndActivatePacket(zxid, designated);", ": bare(PacketType.COMMIT, zxid);"]],
   },

@@ -116,10 +116,10 @@ export class LeaderRole implements Role, Backend {
     this.#syncs = new LearnerSyncs(context, this.#clock, options, this.#learners, {
       role: "leader",
       membership: () => this.#leader.membership,
-      learners: () => this.#leader.learners(),
+      learners: () => this.#leader.learners.views(),
       planned: (link, learner, plan) => this.#planned(link, learner, plan),
       streamed: (link) => this.#step({ type: "streamed", link }),
-      taken: (link, now) => this.#leader.taken(link, now),
+      taken: (link, now) => this.#leader.learners.taken(link, now),
       close: (link, why) => this.#close(link, why),
     });
     this.#loop = new MachineLoop(this.#leader, this.#clock, {
@@ -155,7 +155,7 @@ export class LeaderRole implements Role, Backend {
   }
 
   learners(): LearnerView[] {
-    return this.#leader.learners();
+    return this.#leader.learners.views();
   }
 
   /** The link of a learner, with its counts. */
@@ -268,7 +268,7 @@ export class LeaderRole implements Role, Backend {
     const packets = new PacketLink(accepted, INTRODUCTION_MAX, {
       heard: () => {
         this.#heardAt = this.#now();
-        this.#leader.heard(link, this.#heardAt);
+        this.#leader.learners.heard(link, this.#heardAt.mono);
         this.#context.heardMember();
       },
       packet: (packet) => {
@@ -319,7 +319,7 @@ export class LeaderRole implements Role, Backend {
   }
 
   #makeRoom(): boolean {
-    const oldest = leastWanted(this.#leader.learners(), this.#leader.membership);
+    const oldest = leastWanted(this.#leader.learners.views(), this.#leader.membership);
     if (oldest === undefined) return false;
     this.#close(oldest.link, "there are too many links");
     return true;

@@ -62,10 +62,10 @@ export class ObserverPort {
     this.#syncs = new LearnerSyncs(context, this.#clock, options, this.#observers, {
       role: "follower",
       membership: () => options.committed,
-      learners: () => this.#master.learners(),
+      learners: () => this.#master.learners.views(),
       planned: (link, _observer, plan) => this.#step({ type: "planned", link, plan }),
       streamed: (link) => this.#step({ type: "streamed", link }),
-      taken: (link, now) => this.#master.heard(link, now),
+      taken: (link, now) => this.#master.learners.taken(link, now),
       close: (link, why) => this.#close(link, why),
     });
     this.#loop = new MachineLoop(this.#master, this.#clock, {
@@ -99,7 +99,7 @@ export class ObserverPort {
   }
 
   learners(): LearnerView[] {
-    return this.#master.learners();
+    return this.#master.learners.views();
   }
 
   /** The link of an observer, with its counts. */
@@ -175,7 +175,7 @@ export class ObserverPort {
     }
     const link = this.#nextLink++;
     const packets = new PacketLink(accepted, INTRODUCTION_MAX, {
-      heard: () => this.#master.heard(link, this.#now().mono),
+      heard: () => this.#master.learners.heard(link, this.#now().mono),
       packet: (packet) => this.#step({ type: "packet", link, packet }),
       drained: () => this.#context.busy(),
       closed: (why) => {

@@ -118,7 +118,7 @@ export class LeaderSyncs {
   #answerFirst({ link }: Question): void {
     this.#questions.shift();
     if (link === null) this.#state.effects.push({ type: "synced" });
-    else if (this.#state.links.has(link)) this.#state.send(link, bare(PacketType.SYNC, 0n));
+    else this.#state.answer(link, bare(PacketType.SYNC, 0n));
   }
 
   #begin(): void {

@@ -66,9 +66,8 @@ export interface ForwardedRequest {
   readonly auth: readonly Id[];
 }
 
-export type LeaderEvent =
-  /** Sent once, when the quorum port is open. */
-  | { readonly type: "started" }
+/** The events of serving/learners.ts, which a leader and an observer master pass on. */
+export type LearnersEvent =
   | { readonly type: "linked"; readonly link: LinkId; readonly remote: string }
   /** The link was closed; not sent after our own `drop`. */
   | { readonly type: "unlinked"; readonly link: LinkId }
@@ -77,6 +76,22 @@ export type LeaderEvent =
   | { readonly type: "batch"; readonly link: LinkId; readonly packets: readonly QuorumPacket[] }
   /** The same as a `packet` with an ACK for each zxid. */
   | { readonly type: "acks"; readonly link: LinkId; readonly run: ZxidRun }
+  /** The answer to `catchUp`. */
+  | { readonly type: "planned"; readonly link: LinkId; readonly plan: CatchUpPlan }
+  /** The answer to `stream`: everything in the plan was written. */
+  | { readonly type: "streamed"; readonly link: LinkId }
+  /** The answer to `revalidate`. */
+  | {
+    readonly type: "revalidated";
+    readonly link: LinkId;
+    readonly sessionId: SessionId;
+    readonly valid: boolean;
+  };
+
+export type LeaderEvent =
+  | LearnersEvent
+  /** Sent once, when the quorum port is open. */
+  | { readonly type: "started" }
   /** An epoch file is durable. */
   | { readonly type: "saved"; readonly file: EpochFile; readonly epoch: Epoch }
   /** Our own log is durable up to `upTo`. This is the leader's ack. */
@@ -89,17 +104,6 @@ export type LeaderEvent =
     readonly type: "proposed";
     readonly txns: readonly Txn[];
     readonly change: MembershipChange | null;
-  }
-  /** The answer to `catchUp`. */
-  | { readonly type: "planned"; readonly link: LinkId; readonly plan: CatchUpPlan }
-  /** The answer to `stream`: everything in the plan was written. */
-  | { readonly type: "streamed"; readonly link: LinkId }
-  /** The answer to `revalidate`. */
-  | {
-    readonly type: "revalidated";
-    readonly link: LinkId;
-    readonly sessionId: SessionId;
-    readonly valid: boolean;
   }
   /**
    * A client requests a sync. With a `link`, that learner gets SYNC. Without one, the client is

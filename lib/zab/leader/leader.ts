@@ -4,40 +4,24 @@
 //
 //   gathering → promising → agreeing → founding → syncing → serving → over
 //
-// Must agree with Java's Leader and LearnerHandler of 3.9.5, with two differences: between
-// NEWLEADER and UPTODATE we send only PINGs (quorum.md 6.8: old followers lose a COMMIT there,
-// H-L9), and no uncommitted proposal before UPTODATE.
+// Must agree with Java's Leader of 3.9.5. serving/learners.ts talks to each learner.
 
-import { assert, unreachable } from "../../base/assert.ts";
+import { assert } from "../../base/assert.ts";
 import { Fault } from "../../base/errors.ts";
 import { type Epoch, epochOf, hex, type Sid, type Zxid, zxidOf } from "../../base/ids.ts";
-import { Input } from "../../codec/input.ts";
 import type { Instant, Millis } from "../../ports.ts";
-import { type QuorumPacket, readAckEpoch } from "../../records/quorum.ts";
-import { PacketType } from "../../txn/opcodes.ts";
-import { makeTxn } from "../../txn/txn.ts";
-import type { CatchUpPlan } from "../serving/catch_up.ts";
+import type { QuorumPacket } from "../../records/quorum.ts";
 import { Discovery } from "./discovery.ts";
-import type { LeaderEffect, LeaderEvent, LeaderOptions, LearnerView } from "./events.ts";
-import { readHello, UNNAMED } from "../serving/hello.ts";
-import { LearnerLink } from "../serving/link.ts";
+import type { LeaderEffect, LeaderEvent, LeaderOptions } from "./events.ts";
+import { UNNAMED } from "../serving/hello.ts";
+import { Learners } from "../serving/learners.ts";
+import type { LearnerLink } from "../serving/link.ts";
 import { LeaderState } from "./state.ts";
 import { LeaderSizes } from "./sizes.ts";
 import { LeaderTraffic } from "./traffic.ts";
 import { Outsiders } from "./outsiders.ts";
 import { UnfinishedCuts } from "./unfinished_cuts.ts";
 import type { LinkId } from "../election/mesh.ts";
-import {
-  bare,
-  dataOf,
-  leaderInfoPacket,
-  markTxn,
-  misplaced,
-  newLeaderPacket,
-  revalidatedPacket,
-  txnPacket,
-  type ZxidRun,
-} from "../packets.ts";
 import { type Membership, QuorumRule } from "../quorums.ts";
 
 export type LeaderPhase =
@@ -58,13 +42,12 @@ export class Leader {
   #traffic: LeaderTraffic;
   #phase: Exclude<LeaderPhase, "over"> = "gathering";
   #phaseSince: Millis = 0;
-  #nextBeat: Millis | null = null;
   #isFullTick = true;
-  #epoch: Epoch = -1n;
   #durable: Zxid;
   readonly #newLeaderAcks = new Set<Sid>();
   readonly #outsiders: Outsiders;
   readonly #cuts = new UnfinishedCuts();
+  readonly learners: Learners;
   /** The maximum size of a txn that the learners accept. */
   readonly sizes: LeaderSizes;
 
@@ -78,6 +61,17 @@ export class Leader {
     this.#traffic = new LeaderTraffic(this.#state, 0n);
     this.sizes = new LeaderSizes(this.#state);
     this.#outsiders = new Outsiders(OUTSIDE_TICKS * options.tickMs);
+    this.learners = new Learners(this.#state, {
+      greeted: (learner) => this.#greeted(learner),
+      accepted: (learner, packet, epoch) => this.#learnerAccepted(learner, packet, epoch),
+      synced: (learner) => this.#synced(learner),
+      joined: (learner) => this.#traffic.join(learner),
+      acked: (learner, first, last) => this.#traffic.ack(learner, first, last),
+      ponged: (learner) => this.#traffic.syncs.ponged(learner),
+      dismissed: (learner, why) => this.#dismissed(learner, why),
+      isNeeded: (learner) => this.#isNeeded(learner),
+      mayMark: (end) => this.#mayMark(end),
+    });
   }
 
   get phase(): LeaderPhase {
@@ -85,7 +79,7 @@ export class Leader {
   }
 
   get epoch(): Epoch {
-    return this.#epoch;
+    return this.#state.epoch;
   }
 
   /**
@@ -96,7 +90,7 @@ export class Leader {
   }
 
   get deadline(): Millis | null {
-    return this.#state.isOver ? null : this.#nextBeat;
+    return this.#state.isOver ? null : this.learners.deadline;
   }
 
   /** Proposals: the outstanding ones, the last zxid, and waiting syncs. */
@@ -137,38 +131,6 @@ export class Leader {
     return quorums.holds([...quorums.voters].filter((sid) => !low.has(sid)));
   }
 
-  learners(): LearnerView[] {
-    return [...this.#state.links.values()].map((l) => ({
-      link: l.link,
-      sid: l.sid,
-      remote: l.remote,
-      isObserver: l.isObserver,
-      isSynced: l.isServing && l.syncedUntil > this.#state.now,
-      isVoter: this.#state.quorums.isVoter(l.sid),
-    }));
-  }
-
-  /**
-   * Bytes arrived on a link. A served learner may be sending a long packet, so this counts as a
-   * sign of life (quorum.md 5.2, 7.6).
-   */
-  heard(link: LinkId, now: Instant): void {
-    const learner = this.#state.links.get(link);
-    if (learner?.isServing) learner.heardAt = now.mono;
-  }
-
-  /**
-   * A learner is reading a long backlog; the PING that it must answer may be at its end (quorum.md
-   * 5.2, 7.6).
-   */
-  taken(link: LinkId, now: Millis): void {
-    const learner = this.#state.links.get(link);
-    if (learner === undefined) return;
-    const { stage } = learner;
-    if (stage === "catchingUp" || stage === "newLeader") learner.heardAt = now;
-    else if (learner.isServing) learner.sentOnly(now);
-  }
-
   step(event: LeaderEvent, now: Instant): readonly LeaderEffect[] {
     this.#state.now = now.mono;
     if (!this.#state.isOver) this.#step(event);
@@ -181,16 +143,8 @@ export class Leader {
     switch (event.type) {
       case "started":
         return this.#started();
-      case "linked":
-        return this.#linked(event.link, event.remote);
       case "unlinked":
         return this.#unlinked(event.link);
-      case "packet":
-        return this.#state.guarded(event.link, this.#packet, event.packet);
-      case "batch":
-        return this.#state.guarded(event.link, this.#batch, event.packets);
-      case "acks":
-        return this.#state.guarded(event.link, this.#acks, event.run);
       case "saved":
         return event.file === "accepted" ? this.#promised() : this.#founded();
       case "durable":
@@ -198,13 +152,6 @@ export class Leader {
       case "proposed":
         assert(this.#phase === "serving", "only an established leader proposes");
         return this.#traffic.propose(event.txns, event.change);
-      case "planned":
-        return this.#state.guarded(event.link, this.#planned.bind(this), event.plan);
-      case "streamed":
-        return this.#state.guarded(event.link, this.#streamed.bind(this), null);
-      case "revalidated":
-        if (!this.#state.links.has(event.link)) return;
-        return this.#state.send(event.link, revalidatedPacket(event.sessionId, event.valid));
       case "syncAsked":
         return this.#traffic.syncs.ask(event.link ?? null);
       case "measure":
@@ -214,14 +161,14 @@ export class Leader {
       case "time":
         return this.#beat();
       default:
-        return unreachable(event);
+        return this.learners.step(event);
     }
   }
 
   // ---- epochs (quorum.md 5.4, 5.5) --------------------------------------------------------------
 
   #started(): void {
-    this.#nextBeat = this.#state.now + this.#state.options.tickMs / 2;
+    this.learners.start(this.#state.now);
     this.#phaseSince = this.#state.now;
     this.#arrived(this.#state.options.sid, this.#state.promised, false);
   }
@@ -233,10 +180,10 @@ export class Leader {
 
   #arrived(sid: Sid, acceptedEpoch: Epoch, isObserver: boolean): void {
     if (!this.#discovery.connected(sid, acceptedEpoch, isObserver)) return;
-    this.#epoch = this.#discovery.epoch ?? this.#epoch;
-    this.#state.promised = this.#epoch;
+    this.#state.epoch = this.#discovery.epoch ?? this.#state.epoch;
+    this.#state.promised = this.#state.epoch;
     this.#enter("promising");
-    this.#state.effects.push({ type: "save", file: "accepted", epoch: this.#epoch });
+    this.#state.effects.push({ type: "save", file: "accepted", epoch: this.#state.epoch });
   }
 
   /** acceptedEpoch is on disk, so the epoch may be sent now. */
@@ -260,16 +207,14 @@ export class Leader {
   #offer(learner: LearnerLink): void {
     if (this.#phase === "gathering" || this.#phase === "promising") return;
     if (this.#phase !== "serving" && !this.#isNeeded(learner)) return;
-    learner.stage = "offered";
-    learner.heardAt = this.#state.now;
-    this.#state.send(learner.link, leaderInfoPacket(this.#epoch));
+    this.learners.offer(learner);
   }
 
   #accepted(sid: Sid, currentEpoch: Epoch, lastZxid: Zxid): boolean {
     const verdict = this.#discovery.accepted(sid, { currentEpoch, lastZxid });
     if (verdict === "agreed") {
       this.#enter("founding");
-      this.#state.effects.push({ type: "save", file: "current", epoch: this.#epoch });
+      this.#state.effects.push({ type: "save", file: "current", epoch: this.#state.epoch });
     }
     return verdict !== "ahead";
   }
@@ -279,7 +224,7 @@ export class Leader {
     assert(this.#phase === "founding", "an epoch is founded once");
     this.#enter("syncing");
     this.#nameMembership();
-    this.#traffic = new LeaderTraffic(this.#state, zxidOf(this.#epoch, 0n));
+    this.#traffic = new LeaderTraffic(this.#state, zxidOf(this.#state.epoch, 0n));
     for (const learner of this.#state.at("agreeing")) this.#catchUp(learner);
     this.#establish();
   }
@@ -288,7 +233,7 @@ export class Leader {
   #nameMembership(): void {
     const { firstConfigText } = this.#state.options;
     if (firstConfigText === null) return;
-    const version = zxidOf(this.#epoch, 0n);
+    const version = zxidOf(this.#state.epoch, 0n);
     const configText = firstConfigText(version);
     this.#state.changeover.name(version, configText);
     this.#state.effects.push({ type: "named", configText });
@@ -303,8 +248,8 @@ export class Leader {
     if (!this.#newLeaderAcks.has(this.#state.options.sid)) return;
     if (!this.#state.quorums.holds(this.#newLeaderAcks)) return;
     this.#enter("serving");
-    this.#state.effects.push({ type: "established", epoch: this.#epoch });
-    for (const learner of this.#state.at("acked")) this.#traffic.serve(learner);
+    this.#state.effects.push({ type: "established", epoch: this.#state.epoch });
+    for (const learner of this.#state.at("acked")) this.learners.serve(learner);
     this.#activate();
     for (const learner of this.#state.at("waiting")) this.#offer(learner);
   }
@@ -344,98 +289,15 @@ export class Leader {
     this.#state.resign(`voter ${sid} looks for a leader and no quorum came within ${limit} ms`);
   }
 
-  // ---- learners
-  // -------------------------------------------------------------------------------------
+  // ---- learners ---------------------------------------------------------------------------------
 
-  #linked(link: LinkId, remote: string): void {
-    const { tickMs, initLimit, syncLimit } = this.#state.options;
-    const syncedUntil = this.#state.now + tickMs * (initLimit + syncLimit);
-    this.#state.links.set(link, new LearnerLink(link, remote, this.#state.now, syncedUntil));
-  }
-
-  readonly #packet = (learner: LearnerLink, packet: QuorumPacket): void => {
-    learner.heardAt = this.#state.now;
-    switch (learner.stage) {
-      case "greeting":
-        return this.#hello(learner, packet);
-      case "offered":
-        return this.#ackEpoch(learner, packet);
-      case "newLeader":
-        return this.#newLeaderAnswer(learner, packet);
-      case "acked":
-        if (packet.type !== PacketType.ACK) throw misplaced(packet, "before UPTODATE");
-        // Old followers acknowledge their diff at this point (quorum.md 6.8).
-        return this.#traffic.ack(learner, packet.zxid);
-      case "serving":
-        return this.#traffic.packet(learner, packet);
-      default:
-        throw misplaced(packet, `while the learner is ${learner.stage}`);
-    }
-  };
-
-  /** A packet may close its link without a fault. */
-  readonly #batch = (learner: LearnerLink, packets: readonly QuorumPacket[]): void => {
-    for (const packet of packets) {
-      if (!this.#isLinked(learner)) return;
-      this.#packet(learner, packet);
-    }
-  };
-
-  /** Until a learner is served, each of its ACKs may change how the next one is handled. */
-  readonly #acks = (learner: LearnerLink, run: ZxidRun): void => {
-    learner.heardAt = this.#state.now;
-    if (learner.isServing) return this.#traffic.acks(learner, run);
-    for (let i = 0, zxid = run.first; i < run.count; i++, zxid++) {
-      if (!this.#isLinked(learner)) return;
-      this.#packet(learner, bare(PacketType.ACK, zxid));
-    }
-  };
-
-  #isLinked(learner: LearnerLink): boolean {
-    return !this.#state.isOver && this.#state.links.has(learner.link);
-  }
-
-  #hello(learner: LearnerLink, packet: QuorumPacket): void {
-    const { sid, isObserver, acceptedEpoch } = readHello(packet, this.#state);
-    if (!isObserver) this.#refuseTwin(sid);
+  #greeted(learner: LearnerLink): void {
+    const { sid, isObserver, acceptedEpoch } = learner;
     if (!isObserver && this.#isTooLateFor(sid, acceptedEpoch)) {
       this.#outsiders.claimed(sid, acceptedEpoch);
     }
-    learner.sid = sid;
-    learner.acceptedEpoch = acceptedEpoch;
-    learner.isObserver = isObserver;
-    learner.stage = "waiting";
     if (this.#phase === "gathering") this.#arrived(sid, acceptedEpoch, isObserver);
     else this.#offer(learner);
-  }
-
-  /**
-   * A follower has only one link, so that its acks match what it has, and it gets its proposals
-   * again when it reconnects (H-F19; Java keeps both). One that is synced or served and answers
-   * keeps its link, so that nobody can take its place by using its sid. A follower that reconnects
-   * before its old link has timed out succeeds with a later attempt.
-   */
-  #refuseTwin(sid: Sid): void {
-    const { now, options } = this.#state;
-    for (const { stage, heardAt, remote } of this.#acceptedBy(sid)) {
-      if (stage === "agreeing" || now - heardAt > options.tickMs) continue;
-      throw new Fault("PROTOCOL", `server ${sid} follows already, from ${remote}`, {
-        hint: "each server needs a myid of its own",
-      });
-    }
-  }
-
-  /** Closes the previous link of a follower that has accepted our epoch on this one. */
-  #makeWayFor({ sid }: LearnerLink): void {
-    this.#refuseTwin(sid);
-    for (const other of this.#acceptedBy(sid)) {
-      this.#state.drop(other, `server ${sid} has come on another link`);
-    }
-  }
-
-  #acceptedBy(sid: Sid): LearnerLink[] {
-    const links = [...this.#state.links.values()];
-    return links.filter((other) => other.sid === sid && !other.isObserver && other.hasAccepted);
   }
 
   /**
@@ -444,20 +306,16 @@ export class Leader {
    */
   #isTooLateFor(sid: Sid, acceptedEpoch: Epoch): boolean {
     const isOpen = this.#phase === "gathering" || this.#phase === "promising";
-    return !isOpen && acceptedEpoch > this.#epoch && this.#state.quorums.committed.isVoter(sid);
+    return !isOpen && acceptedEpoch > this.#state.epoch &&
+      this.#state.quorums.committed.isVoter(sid);
   }
 
-  #ackEpoch(learner: LearnerLink, packet: QuorumPacket): void {
-    if (packet.type !== PacketType.ACKEPOCH) throw misplaced(packet, "in answer to LEADERINFO");
-    const { currentEpoch } = readAckEpoch(new Input(dataOf(packet)));
-    if (!learner.isObserver) this.#makeWayFor(learner);
+  #learnerAccepted(learner: LearnerLink, packet: QuorumPacket, currentEpoch: Epoch): void {
     if (!learner.isObserver) this.#outsiders.joined(learner.sid);
-    learner.lastZxid = packet.zxid;
     learner.mayHaveMore = this.#isNeeded(learner) &&
-      this.#cuts.suspects(learner, packet, BigInt(currentEpoch));
-    learner.stage = "agreeing";
+      this.#cuts.suspects(learner, packet, currentEpoch);
     const voter = learner.isObserver ? UNNAMED : learner.sid;
-    if (!this.#accepted(voter, BigInt(currentEpoch), packet.zxid)) {
+    if (!this.#accepted(voter, currentEpoch, packet.zxid)) {
       throw new Fault("PROTOCOL", `server ${learner.sid} is ahead of this leader`, {
         where: `epoch ${currentEpoch}, zxid ${hex(packet.zxid)}`,
         hint: "its history is newer than this leader's: let it win an election",
@@ -466,14 +324,9 @@ export class Leader {
     if (this.#phase === "syncing" || this.#phase === "serving") this.#catchUp(learner);
   }
 
-  // ---- synchronisation (quorum.md 6)
-  // --------------------------------------------------------------
-
   #catchUp(learner: LearnerLink): void {
     this.#traffic.restart(learner);
-    const { link, lastZxid, mayHaveMore } = learner;
-    const epoch = this.#mayName(learner) ? this.#epoch : null;
-    this.#state.effects.push({ type: "catchUp", link, peerLastZxid: lastZxid, epoch, mayHaveMore });
+    this.learners.catchUp(learner, this.#mayName(learner));
   }
 
   /**
@@ -490,15 +343,6 @@ export class Leader {
     );
   }
 
-  #planned(learner: LearnerLink, plan: CatchUpPlan): void {
-    assert(learner.stage === "catchingUp", "a sync is planned once");
-    if (!this.#isNeeded(learner) && !this.#hasRoomFor(plan)) {
-      return this.#state.drop(learner, `too many learners are being synced by ${plan.syncMode}`);
-    }
-    learner.plan = plan;
-    this.#state.effects.push({ type: "stream", link: learner.link, plan });
-  }
-
   /**
    * Whether the quorums may need this learner: a voter, or an observer that the last-seen
    * membership makes one. It observes until that membership is in force, which needs its ACK of
@@ -510,46 +354,6 @@ export class Leader {
     return lastSeen?.isVoter(sid) === true;
   }
 
-  /** Voters are counted but never refused. Java never refuses any follower (quorum.md 6.10). */
-  #hasRoomFor(plan: CatchUpPlan): boolean {
-    const isSnap = plan.syncMode === "snap";
-    let running = 0;
-    for (const { plan: other, stage } of this.#state.links.values()) {
-      if (other === null || (stage !== "catchingUp" && stage !== "newLeader")) continue;
-      if ((other.syncMode === "snap") === isSnap) running += 1;
-    }
-    return running < (isSnap ? this.#state.options.snapSyncsMax : this.#state.options.diffSyncsMax);
-  }
-
-  /**
-   * The sync was sent. It continues with everything that was committed in the meantime; then
-   * NEWLEADER follows. A SNAP was written while the tree changed, and these txns make it exact.
-   * Digests do not match before the last of them, so they are sent without digests (H-L26; 3.9.5
-   * compares them here). After a TRUNC they are sent later: releases before 3.9.4 apply them here
-   * without adding them to their committed log, and would send others a DIFF without them.
-   */
-  #streamed(learner: LearnerLink): void {
-    assert(learner.stage === "catchingUp" && learner.plan !== null, "a sync ends after its plan");
-    if (learner.plan.syncMode === "cut") {
-      if (this.#mayMark(learner.plan.zxid)) this.#mark(learner.link, learner.plan.zxid);
-      return this.#dismiss(learner, "cuts its log");
-    }
-    const { syncMode, upTo } = learner.plan;
-    const isFuzzy = syncMode === "snap";
-    for (const late of learner.takeLate(upTo)) {
-      if (syncMode === "trunc") {
-        learner.collect(late.txn, late.designated);
-        continue;
-      }
-      const txn = isFuzzy ? makeTxn(late.txn.header, late.txn.body, null) : late.txn;
-      this.#state.send(learner.link, txnPacket(PacketType.PROPOSAL, txn));
-      this.#state.send(learner.link, bare(PacketType.COMMIT, txn.header.zxid));
-    }
-    learner.stage = "newLeader";
-    learner.heardAt = this.#state.now;
-    this.#state.send(learner.link, newLeaderPacket(this.#epoch, this.#state.changeover.configText));
-  }
-
   /**
    * Whether no later history can contain the zxid after `end`: this epoch is established, or a
    * later one than that of `end` was, because we have transactions of it.
@@ -559,25 +363,10 @@ export class Leader {
   }
 
   /**
-   * Moves the tree of a learner one zxid beyond the end of its truncated log. From a snapshot, the
-   * tree may still contain transactions that no quorum has. If this leader dies before the learner
-   * has its snapshot, the zxid shows the next leader that it must do the same (quorum.md 6.11).
+   * If we need a dismissed learner to establish the epoch, this leadership ends, because a looking
+   * member joins only a leader that a quorum follows.
    */
-  #mark(link: LinkId, end: Zxid): void {
-    this.#state.send(link, txnPacket(PacketType.PROPOSAL, markTxn(end + 1n)));
-    this.#state.send(link, bare(PacketType.COMMIT, end + 1n));
-  }
-
-  /**
-   * Disconnects a learner after its log was truncated. Its newest snapshot may contain the same
-   * transactions, so it needs one of ours, and it can only request that in the first packet of a
-   * link (quorum.md 6.11). If we need this learner to establish the epoch, this leadership ends,
-   * because a looking member joins only a leader that a quorum follows.
-   */
-  #dismiss(learner: LearnerLink, does: string): void {
-    const why = `server ${learner.sid} ${does} and comes back for a snapshot`;
-    this.#state.forget(learner);
-    this.#state.effects.push({ type: "dismiss", link: learner.link, why });
+  #dismissed(learner: LearnerLink, why: string): void {
     const isLast = !this.#state.at("catchingUp").some(({ plan }) => plan?.syncMode === "cut");
     if (this.#phase !== "syncing" || learner.isObserver || !isLast) return;
     const left = new Set<Sid>([this.#state.options.sid]);
@@ -585,51 +374,31 @@ export class Leader {
     if (!this.#state.quorums.holds(left)) this.#state.resign(`there is no quorum until ${why}`);
   }
 
-  #newLeaderAnswer(learner: LearnerLink, packet: QuorumPacket): void {
-    if (packet.type !== PacketType.ACK) throw misplaced(packet, "in answer to NEWLEADER");
-    // 3.5.10 to 3.9.1 may first acknowledge what they received before NEWLEADER (ZOOKEEPER-4685).
-    if (packet.zxid !== zxidOf(this.#epoch, 0n)) return this.#traffic.ack(learner, packet.zxid);
-    learner.stage = "acked";
-    const { plan, link } = learner;
-    if (plan?.syncMode === "snap") {
-      learner.isUncovered = !plan.covers;
-      if (plan.covers) this.#state.effects.push({ type: "covered", link });
-    }
-    learner.plan = null;
-    learner.syncedUntil = this.#state.now + this.#state.syncMs;
+  #synced(learner: LearnerLink): void {
     if (this.#isNeeded(learner)) {
       this.#newLeaderAcks.add(learner.sid);
       this.#cuts.clear(learner.sid);
     }
     if (this.#phase !== "serving") return this.#establish();
-    this.#traffic.serve(learner);
+    this.learners.serve(learner);
     this.#cover();
   }
 
   // ---- time (quorum.md 7.6) ---------------------------------------------------------------------
 
   #beat(): void {
-    if (this.#nextBeat === null || this.#state.now < this.#nextBeat) return;
-    const half = this.#state.options.tickMs / 2;
-    const lost = this.#state.now - this.#nextBeat;
-    if (lost > half) { for (const learner of this.#state.links.values()) learner.forgive(lost); }
-    this.#nextBeat = lost > half ? this.#state.now + half : this.#nextBeat + half;
+    if (!this.learners.beats()) return;
     this.#isFullTick = !this.#isFullTick;
     this.#checkPhase();
     if (this.#state.isOver) return;
-    for (const learner of [...this.#state.links.values()]) this.#checkLearner(learner);
+    this.learners.dropSilent();
     if (this.#phase === "serving" && this.#isFullTick && !this.#hasQuorum()) {
       return this.#state.resign("not enough followers are in time to make a quorum");
     }
     // Without its follower, a leader with an oracle commits what that did not acknowledge.
     if (this.#state.options.mayStandAlone !== null) this.#traffic.commitReady();
     if (this.#phase === "serving" && this.#isFullTick) this.#cover();
-    const ping = bare(PacketType.PING, this.#traffic.lastProposed);
-    for (const learner of this.#state.links.values()) {
-      if (!learner.mayBePinged) continue;
-      if (learner.isServing) learner.pinged += 1;
-      this.#state.send(learner.link, ping);
-    }
+    this.learners.ping(this.#traffic.lastProposed);
   }
 
   /**
@@ -639,17 +408,6 @@ export class Leader {
     const limit = this.#state.initMs;
     if (this.#phase === "serving" || this.#state.now - this.#phaseSince <= limit) return;
     this.#state.resign(`no quorum within ${limit} ms while ${this.#phase}`);
-  }
-
-  #checkLearner(learner: LearnerLink): void {
-    const limit = learner.isServing ? this.#state.syncMs : this.#state.initMs;
-    if (learner.isAwaited && this.#state.now - learner.heardAt > limit) {
-      return this.#state.drop(learner, `silent for ${limit} ms`);
-    }
-    const overdue = learner.overdue(this.#state.now, this.#state.syncMs);
-    if (overdue !== null) {
-      this.#state.drop(learner, `no ACK of ${hex(overdue)} in ${this.#state.syncMs} ms`);
-    }
   }
 
   /** Whether enough followers answer in time, not counting `without`. */
@@ -669,7 +427,7 @@ export class Leader {
   #cover(): void {
     const learner = this.#state.at("serving").find(({ isUncovered }) => isUncovered);
     if (learner === undefined || !this.#hasQuorum(learner)) return;
-    this.#dismiss(learner, "has older files");
+    this.learners.dismiss(learner, "has older files");
   }
 
   #unlinked(link: LinkId): void {

@@ -1,17 +1,21 @@
-// The state that the parts of a leader share: its learners, the quorum rules, the time of the
-// current step, and the effects that the step has produced so far. leader.ts establishes an epoch
-// and syncs learners, leader_traffic.ts orders transactions.
+// The state that the parts of a leader or an observer master share: its learners, the quorum rules,
+// the time of the current step, and the effects that the step has produced so far.
 
 import { isFault } from "../../base/errors.ts";
 import type { Epoch, Sid } from "../../base/ids.ts";
 import type { Millis } from "../../ports.ts";
 import type { QuorumPacket } from "../../records/quorum.ts";
+import type { Txn } from "../../txn/txn.ts";
+import { informPacket } from "../packets.ts";
 import { Changeover } from "../changeover.ts";
 import { LeaderEffects } from "./effects.ts";
 import type { LeaderOptions } from "./events.ts";
 import type { LearnerLink, LinkStage } from "../serving/link.ts";
 import type { LinkId } from "../election/mesh.ts";
 import type { Quorums } from "../quorums.ts";
+
+/** If the kept commits of a learner need more memory than this, its link is closed. */
+const LATE_BYTES_MAX = 256 << 20;
 
 export class LeaderState {
   readonly options: LeaderOptions;
@@ -23,6 +27,8 @@ export class LeaderState {
   readonly effects = new LeaderEffects();
   now: Millis = 0;
   isOver = false;
+  /** The epoch that learners are offered; −1 until it is chosen. */
+  epoch: Epoch = -1n;
   /** The highest epoch that this server or another voter is known to have accepted. */
   promised: Epoch;
 
@@ -73,6 +79,23 @@ export class LeaderState {
 
   send(link: LinkId, packet: QuorumPacket): void {
     this.effects.push({ type: "packet", link, packet });
+  }
+
+  /** Answers a request of a learner, if it is still there. */
+  answer(link: LinkId, packet: QuorumPacket): void {
+    if (this.links.has(link)) this.send(link, packet);
+  }
+
+  /** Informs the observers of a commit, and keeps it for the learners that are being synced. */
+  passOn(txn: Txn, designated: Sid | null): void {
+    const { links, followers, observers } = this;
+    for (const { link } of observers) this.send(link, informPacket(txn, designated));
+    if (links.size === followers.length + observers.length) return;
+    for (const learner of links.values()) {
+      if (!learner.isCollecting) continue;
+      learner.collect(txn, designated);
+      if (learner.lateBytes > LATE_BYTES_MAX) this.drop(learner, "it is too slow to catch up");
+    }
   }
 
   warn(learner: LearnerLink, text: string): void {

@@ -1,31 +1,19 @@
 // The broadcast half of a leader: sends proposals, counts acks, sends commits and informs in zxid
-// order, and answers requests of learners (quorum.md 7.1 to 7.6, 7.10, 7.11).
+// order (quorum.md 7.1 to 7.5).
 //
-// Must agree with Java's Leader.propose, processAck, commit and LearnerHandler's packet loop.
+// Must agree with Java's Leader.propose, processAck and commit.
 
 import { assert } from "../../base/assert.ts";
 import { COUNTER_MAX, counterOf, hex, maxOf, minOf, type Sid, type Zxid } from "../../base/ids.ts";
 import type { QuorumPacket } from "../../records/quorum.ts";
-import { OpCode, packetName, PacketType } from "../../txn/opcodes.ts";
+import { OpCode, PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
-import { saysDiskLow } from "../../wire/payloads.ts";
 import { Broadcast, type Proposal } from "./broadcast.ts";
 import type { MembershipChange } from "../changeover.ts";
-import type { Late, LearnerLink } from "../serving/link.ts";
+import type { LearnerLink } from "../serving/link.ts";
 import type { LeaderState } from "./state.ts";
 import { LeaderSyncs } from "./client_syncs.ts";
-import { requestOf, revalidationOf, touchOf } from "../serving/requests.ts";
-import {
-  bare,
-  commitAndActivatePacket,
-  informPacket,
-  lastOf,
-  txnPacket,
-  type ZxidRun,
-} from "../packets.ts";
-
-/** If the kept commits of a learner need more memory than this, its link is closed. */
-export const LATE_BYTES_MAX = 256 << 20;
+import { commitPacket, txnPacket } from "../packets.ts";
 
 export class LeaderTraffic {
   readonly #state: LeaderState;
@@ -74,24 +62,9 @@ export class LeaderTraffic {
     return counterOf(this.#broadcast.lastProposed) >= this.#state.options.counterMax;
   }
 
-  /** Sends UPTODATE, then everything committed since the sync was planned. */
-  serve(learner: LearnerLink): void {
-    const { link, isObserver } = learner;
-    learner.stage = "serving";
-    learner.heardAt = this.#state.now;
-    // After its ACK of NEWLEADER it may have waited long for others (quorum.md 7.6).
-    const { now, syncMs } = this.#state;
-    learner.syncedUntil = Math.max(learner.syncedUntil, now + syncMs);
-    this.#state.send(link, bare(PacketType.UPTODATE, -1n));
-    for (const late of learner.takeLate(-1n)) {
-      if (isObserver) {
-        this.#inform(learner, late);
-      } else {
-        this.#state.send(link, txnPacket(PacketType.PROPOSAL, late.txn));
-        this.#sendCommit(learner, late);
-      }
-    }
-    if (isObserver) {
+  /** The learner has every commit so far. A follower now gets the open proposals. */
+  join(learner: LearnerLink): void {
+    if (learner.isObserver) {
       this.#state.observers.push(learner);
       return;
     }
@@ -140,17 +113,16 @@ export class LeaderTraffic {
   /**
    * The sync of a learner begins. What it has acknowledged but nobody has committed is cut from its
    * log now and proposed again at the end. Its earlier acks must not count until it has that on
-   * disk again. Java continues to count them, and may commit what no quorum has. leader.ts has
-   * closed its earlier link, so no more acks can arrive there.
+   * disk again. Java continues to count them, and may commit what no quorum has. Its earlier
+   * link is closed, so no more acks can arrive there.
    */
   restart(learner: LearnerLink): void {
-    learner.stage = "catchingUp";
     if (learner.isObserver) return;
     this.#broadcast.forget(learner.sid);
   }
 
   /** The learner acknowledges each zxid from `first` to `last`. */
-  ack(learner: LearnerLink, first: Zxid, last: Zxid = first): void {
+  ack(learner: LearnerLink, first: Zxid, last: Zxid): void {
     if (counterOf(last) === 0n) return; // an ACK of NEWLEADER or UPTODATE
     learner.acked(first, last);
     if (learner.isObserver || this.#isRetired) return;
@@ -171,7 +143,6 @@ export class LeaderTraffic {
 
   #commit(proposal: Proposal): void {
     const { txn } = proposal;
-    const { links, followers, observers } = this.#state;
     // The answer to a sync has its place between two COMMITs.
     const isPlain = txn.header.type !== OpCode.reconfig && this.syncs.size === 0;
     this.syncs.committing(txn.header.zxid);
@@ -180,10 +151,10 @@ export class LeaderTraffic {
       this.#addToRun(txn.header.zxid);
     } else {
       this.#run = null;
-      for (const learner of followers) this.#sendCommit(learner, { txn, designated });
+      const packet = commitPacket(txn.header.zxid, designated);
+      for (const { link } of this.#state.followers) this.#state.send(link, packet);
     }
-    for (const learner of observers) this.#inform(learner, { txn, designated });
-    if (links.size > followers.length + observers.length) this.#collect(txn, designated);
+    this.#state.passOn(txn, designated);
     this.#state.effects.commit(txn, designated);
     // This role ends now, even if the same server leads again at another address. The proposals
     // after the reconfig must stay outstanding: the next role finds them there.
@@ -200,17 +171,6 @@ export class LeaderTraffic {
     this.#run.count += 1;
   }
 
-  /** Keeps a commit for the learners that are being synced. */
-  #collect(txn: Txn, designated: Sid | null): void {
-    for (const learner of this.#state.links.values()) {
-      if (!learner.isCollecting) continue;
-      learner.collect(txn, designated);
-      if (learner.lateBytes > LATE_BYTES_MAX) {
-        this.#state.drop(learner, "it is too slow to catch up");
-      }
-    }
-  }
-
   /** Activates the new membership. Returns its leader (quorum.md 8.6 step 2). */
   #activate(reconfig: Proposal): Sid {
     const acks = [reconfig, ...this.#broadcast.outstanding].map((proposal) => proposal.acks);
@@ -218,46 +178,5 @@ export class LeaderTraffic {
     this.#broadcast.reconfigured(this.#state.quorums);
     this.syncs.reconfigured();
     return designated;
-  }
-
-  #sendCommit(learner: LearnerLink, { txn, designated }: Late): void {
-    const { zxid } = txn.header;
-    const packet = designated === null
-      ? bare(PacketType.COMMIT, zxid)
-      : commitAndActivatePacket(zxid, designated);
-    this.#state.send(learner.link, packet);
-  }
-
-  #inform(learner: LearnerLink, late: Late): void {
-    this.#state.send(learner.link, informPacket(late.txn, late.designated));
-  }
-
-  // ---- packets of a serving learner
-  // -----------------------------------------------------------------
-
-  acks(learner: LearnerLink, run: ZxidRun): void {
-    learner.syncedUntil = this.#state.now + this.#state.syncMs;
-    this.ack(learner, run.first, lastOf(run));
-  }
-
-  packet(learner: LearnerLink, packet: QuorumPacket): void {
-    learner.syncedUntil = this.#state.now + this.#state.syncMs;
-    switch (packet.type) {
-      case PacketType.ACK:
-        return this.ack(learner, packet.zxid);
-      case PacketType.PING: {
-        const touch = touchOf(learner.link, packet);
-        if (touch !== null) this.#state.effects.push(touch);
-        learner.isDiskLow = saysDiskLow(packet);
-        return this.syncs.ponged(learner);
-      }
-      case PacketType.REVALIDATE:
-        this.#state.effects.push(revalidationOf(learner.link, packet));
-        return;
-      case PacketType.REQUEST:
-        return this.#state.effects.request(learner.link, requestOf(packet));
-      default:
-        this.#state.warn(learner, `${packetName(packet.type)} is ignored`);
-    }
   }
 }

@@ -1,5 +1,5 @@
 // Reads and checks the first packet of a learner: its identity, its accepted epoch, and whether it
-// can be served at all. leader.ts continues with its link.
+// can be served at all. learners.ts continues with its link.
 //
 // Must agree with the beginning of Java's LearnerHandler.run (quorum.md 5.3).
 
