@@ -8,7 +8,7 @@ import { type QuorumPacket, readAckEpoch, readForwardedHeader } from "../records
 import { opName, packetName, PacketType } from "../txn/opcodes.ts";
 import type { Txn } from "../txn/txn.ts";
 import { PacketReader } from "../wire/learner.ts";
-import { dataOf, txnOf } from "../zab/packets.ts";
+import { dataOf, txnOf } from "../wire/packets.ts";
 import { type Cluster, type Node, QUORUM_PORT } from "./cluster.ts";
 import type { SimLink } from "./network.ts";
 

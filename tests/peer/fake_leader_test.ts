@@ -16,7 +16,7 @@ import { HostNetwork } from "../../lib/host/network.ts";
 import type { QuorumPacket } from "../../lib/records/quorum.ts";
 import { PacketType } from "../../lib/txn/opcodes.ts";
 import { SNAPSHOT_SIGNATURE } from "../../lib/wire/learner.ts";
-import { bare, leaderInfoPacket, txnPacket } from "../../lib/zab/packets.ts";
+import { bare, leaderInfoPacket, txnPacket } from "../../lib/wire/packets.ts";
 import {
   FAKE,
   FakeLeader,

@@ -15,7 +15,7 @@ import { DATA, prepareDisk, zxidsOf } from "../../lib/sim/script_disk.ts";
 import { Process, World } from "../../lib/sim/world.ts";
 import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
 import { PacketReader, type SnapshotPart } from "../../lib/wire/learner.ts";
-import { ackEpochPacket, bare, helloPacket } from "../../lib/zab/packets.ts";
+import { ackEpochPacket, bare, helloPacket } from "../../lib/wire/packets.ts";
 import { requestPacket, shown } from "../support/fakes/zab.ts";
 
 const ACK = (zxid: Zxid): QuorumPacket => bare(PacketType.ACK, zxid);

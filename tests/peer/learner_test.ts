@@ -7,7 +7,7 @@ import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
 import { makeTxn } from "../../lib/txn/txn.ts";
 import { SNAPSHOT_SIGNATURE } from "../../lib/wire/learner.ts";
 import { planCatchUp } from "../../lib/zab/serving/catch_up.ts";
-import { bare, leaderInfoPacket, newLeaderPacket, txnPacket } from "../../lib/zab/packets.ts";
+import { bare, leaderInfoPacket, newLeaderPacket, txnPacket } from "../../lib/wire/packets.ts";
 import { Harness, LEADER_AT, TestMember } from "./role_harness.ts";
 import { treeAfter } from "../support/data/store_open.ts";
 import { zx } from "../support/fakes/zab.ts";

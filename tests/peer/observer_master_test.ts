@@ -10,7 +10,7 @@ import { Cluster } from "../../lib/sim/cluster.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
 import { Process, World } from "../../lib/sim/world.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
-import { helloPacket } from "../../lib/zab/packets.ts";
+import { helloPacket } from "../../lib/wire/packets.ts";
 
 const PORT = 2889;
 

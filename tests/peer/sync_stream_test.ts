@@ -6,7 +6,7 @@ import { PacketLink } from "../../lib/peer/links/packet_link.ts";
 import { SyncStream } from "../../lib/peer/links/sync_stream.ts";
 import { PacketType } from "../../lib/txn/opcodes.ts";
 import { PacketReader } from "../../lib/wire/learner.ts";
-import { markTxn } from "../../lib/zab/packets.ts";
+import { markTxn } from "../../lib/wire/packets.ts";
 
 describe("the sync of a learner with a lost write", () => {
   // A Java member that gets only the TRUNC hides the write from the next leader.

@@ -578,7 +578,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a reconfig is committed like any other transaction",
-    file: "zab/packets.ts",
+    file: "wire/packets.ts",
     isReconfig: true,
     changes: [[": commitAndActivatePacket(zxid, designated);", ": bare(PacketType.COMMIT, zxid);"]],
   },

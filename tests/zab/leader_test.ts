@@ -12,7 +12,7 @@ import { Leader } from "../../lib/zab/leader/leader.ts";
 import { LeaderState } from "../../lib/zab/leader/state.ts";
 import { LeaderTraffic } from "../../lib/zab/leader/traffic.ts";
 import type { LeaderOptions } from "../../lib/zab/leader/events.ts";
-import { ackEpochPacket, bare, helloPacket, revalidatePacket } from "../../lib/zab/packets.ts";
+import { ackEpochPacket, bare, helloPacket, revalidatePacket } from "../../lib/wire/packets.ts";
 import { seeded } from "../support/data/tree_txns.ts";
 import {
   LEADER,

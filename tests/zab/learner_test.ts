@@ -13,7 +13,7 @@ import {
   newLeaderPacket,
   revalidatedPacket,
   txnPacket,
-} from "../../lib/zab/packets.ts";
+} from "../../lib/wire/packets.ts";
 import { LEARNER, LearnerHarness, txnAt, zx } from "../support/fakes/zab.ts";
 
 const P = (zxid: Zxid): QuorumPacket => txnPacket(PacketType.PROPOSAL, txnAt(zxid));

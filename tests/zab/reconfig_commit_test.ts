@@ -8,7 +8,7 @@ import { after, before, describe, it } from "node:test";
 import { zxidOf } from "../../lib/base/ids.ts";
 import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
 import { makeTxn } from "../../lib/txn/txn.ts";
-import { bare, commitAndActivatePacket, txnPacket } from "../../lib/zab/packets.ts";
+import { bare, commitAndActivatePacket, txnPacket } from "../../lib/wire/packets.ts";
 import { FAKE, FakeLeader, layPair, OWN, OwnMember } from "../support/fakes/leader.ts";
 import { statOf } from "../support/data/tree_txns.ts";
 import { until } from "../support/until.ts";

@@ -17,7 +17,7 @@ import type { Txn } from "../../txn/txn.ts";
 import { PacketReader, type SnapshotPart } from "../../wire/learner.ts";
 import { writeBare, writeBareRun, writeForwarded, writeTxnPacket } from "../../wire/payloads.ts";
 import type { ForwardedRequest } from "../../zab/leader/events.ts";
-import { lastOf, type ZxidRun } from "../../zab/packets.ts";
+import { lastOf, type ZxidRun } from "../../wire/packets.ts";
 
 /** With more unsent bytes than this, the other side reads too slowly, and the link is closed. */
 export const UNSENT_MAX = 256 << 20;

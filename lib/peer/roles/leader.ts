@@ -24,7 +24,7 @@ import type {
   LeaderOptions,
   LearnerView,
 } from "../../zab/leader/events.ts";
-import { configOf, lastOf, type ZxidRun } from "../../zab/packets.ts";
+import { configOf, lastOf, type ZxidRun } from "../../wire/packets.ts";
 import { listenAtAny } from "../links/listen_any.ts";
 import { ConnectedLearner, type LearnerMeters, leastWanted } from "./connected_learner.ts";
 import { LearnerSyncs } from "./learner_syncs.ts";

@@ -10,7 +10,7 @@ import type { Txn } from "../../txn/txn.ts";
 import type { MembershipChange } from "../../zab/changeover.ts";
 import type { Leader } from "../../zab/leader/leader.ts";
 import type { LeaderEffect, LeaderEvent } from "../../zab/leader/events.ts";
-import { configOf } from "../../zab/packets.ts";
+import { configOf } from "../../wire/packets.ts";
 import type { MachineLoop } from "../machine_loop.ts";
 import { ConnectedLearner } from "./connected_learner.ts";
 import { LargeWrites } from "./large_writes.ts";

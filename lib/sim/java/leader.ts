@@ -41,7 +41,7 @@ import {
   newLeaderPacket,
   revalidatedPacket,
   txnPacket,
-} from "../../zab/packets.ts";
+} from "../../wire/packets.ts";
 import { Quorums } from "../../zab/quorums.ts";
 import type { JavaHost, JavaRole } from "./host.ts";
 import { planSync, type SyncPlan } from "./sync_plan.ts";

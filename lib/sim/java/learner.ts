@@ -29,7 +29,7 @@ import {
   helloPacket,
   revalidatePacket,
   txnOf,
-} from "../../zab/packets.ts";
+} from "../../wire/packets.ts";
 import type { SyncMode } from "../../zab/serving/catch_up.ts";
 import type { JavaHost, JavaRole } from "./host.ts";
 

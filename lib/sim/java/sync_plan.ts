@@ -6,7 +6,7 @@ import { counterOf, epochOf, type Zxid } from "../../base/ids.ts";
 import type { QuorumPacket } from "../../records/quorum.ts";
 import { PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
-import { bare, txnPacket } from "../../zab/packets.ts";
+import { bare, txnPacket } from "../../wire/packets.ts";
 import type { JavaDatabase } from "./database.ts";
 import type { Release } from "./release.ts";
 

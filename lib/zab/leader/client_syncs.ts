@@ -14,7 +14,7 @@ import { PacketType } from "../../txn/opcodes.ts";
 import type { LearnerLink } from "../serving/link.ts";
 import type { LeaderState } from "./state.ts";
 import type { LinkId } from "../election/mesh.ts";
-import { bare } from "../packets.ts";
+import { bare } from "../../wire/packets.ts";
 
 /** Stands for a link that has been closed. */
 const NO_LINK: LinkId = -1;

@@ -15,7 +15,7 @@ import type { Txn } from "../../txn/txn.ts";
 import type { CatchUpPlan } from "../serving/catch_up.ts";
 import type { MembershipChange } from "../changeover.ts";
 import type { LinkId } from "../election/mesh.ts";
-import type { ZxidRun } from "../packets.ts";
+import type { ZxidRun } from "../../wire/packets.ts";
 import type { MayStandAlone, Membership } from "../quorums.ts";
 
 /** The two epochs on disk (quorum.md 9). */

@@ -6,7 +6,7 @@ import type { Epoch, Sid } from "../../base/ids.ts";
 import type { Millis } from "../../ports.ts";
 import type { QuorumPacket } from "../../records/quorum.ts";
 import type { Txn } from "../../txn/txn.ts";
-import { informPacket } from "../packets.ts";
+import { informPacket } from "../../wire/packets.ts";
 import { Changeover } from "../changeover.ts";
 import { LeaderEffects } from "./effects.ts";
 import type { LeaderOptions } from "./events.ts";

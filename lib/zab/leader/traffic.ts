@@ -13,7 +13,7 @@ import type { MembershipChange } from "../changeover.ts";
 import type { LearnerLink } from "../serving/link.ts";
 import type { LeaderState } from "./state.ts";
 import { LeaderSyncs } from "./client_syncs.ts";
-import { commitPacket, txnPacket } from "../packets.ts";
+import { commitPacket, txnPacket } from "../../wire/packets.ts";
 
 export class LeaderTraffic {
   readonly #state: LeaderState;

@@ -7,7 +7,7 @@ import type { Epoch, SessionId, Sid, Zxid } from "../../base/ids.ts";
 import type { Millis } from "../../ports.ts";
 import type { QuorumPacket } from "../../records/quorum.ts";
 import type { Txn } from "../../txn/txn.ts";
-import type { ZxidRun } from "../packets.ts";
+import type { ZxidRun } from "../../wire/packets.ts";
 import type { EpochFile } from "../leader/events.ts";
 
 export interface LearnerOptions {

@@ -33,7 +33,7 @@ import {
   PROTOCOL_VERSION,
   txnOf,
   type ZxidRun,
-} from "../packets.ts";
+} from "../../wire/packets.ts";
 
 export type LearnerPhase =
   | "idle"

@@ -15,7 +15,7 @@ import type { Txn } from "../../txn/txn.ts";
 import type { LearnerEffects } from "./effects.ts";
 import type { LearnerEvent, LearnerOptions } from "./events.ts";
 import type { LearnerHistory } from "./history.ts";
-import { configOf, dataOf, misplaced, revalidatePacket, txnOf } from "../packets.ts";
+import { configOf, dataOf, misplaced, revalidatePacket, txnOf } from "../../wire/packets.ts";
 
 export class LearnerTraffic {
   readonly #options: LearnerOptions;

@@ -9,7 +9,7 @@ import { Input } from "../../codec/input.ts";
 import { type QuorumPacket, readLearnerInfo } from "../../records/quorum.ts";
 import { PacketType } from "../../txn/opcodes.ts";
 import type { LeaderState } from "../leader/state.ts";
-import { misplaced, PROTOCOL_VERSION } from "../packets.ts";
+import { misplaced, PROTOCOL_VERSION } from "../../wire/packets.ts";
 
 /** The sid of a learner that sends none, and of an observer where only voters count. */
 export const UNNAMED: Sid = -1n;

@@ -31,7 +31,7 @@ import {
   revalidatedPacket,
   txnPacket,
   type ZxidRun,
-} from "../packets.ts";
+} from "../../wire/packets.ts";
 import type { CatchUpPlan } from "./catch_up.ts";
 import { readHello } from "./hello.ts";
 import { LearnerLink } from "./link.ts";

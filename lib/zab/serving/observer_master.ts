@@ -13,7 +13,7 @@ import { Changeover } from "../changeover.ts";
 import type { LinkId } from "../election/mesh.ts";
 import type { LeaderEffect, LeaderOptions, LearnersEvent } from "../leader/events.ts";
 import { LeaderState } from "../leader/state.ts";
-import { bare, misplaced } from "../packets.ts";
+import { bare, misplaced } from "../../wire/packets.ts";
 import { Learners } from "./learners.ts";
 import type { LearnerLink } from "./link.ts";
 

@@ -11,7 +11,7 @@ import {
 } from "../../records/quorum.ts";
 import type { ForwardedRequest, LeaderEffect } from "../leader/events.ts";
 import type { LinkId } from "../election/mesh.ts";
-import { dataOf } from "../packets.ts";
+import { dataOf } from "../../wire/packets.ts";
 
 const requestInput = new Input(new Uint8Array(0));
 

@@ -15,7 +15,7 @@ import { Peer } from "../../../lib/peer/peer.ts";
 import { type QuorumPacket, writeQuorumPacket } from "../../../lib/records/quorum.ts";
 import { PacketType } from "../../../lib/txn/opcodes.ts";
 import { PacketReader } from "../../../lib/wire/learner.ts";
-import { bare, leaderInfoPacket, newLeaderPacket } from "../../../lib/zab/packets.ts";
+import { bare, leaderInfoPacket, newLeaderPacket } from "../../../lib/wire/packets.ts";
 import { type Ensemble, ensemble } from "../servers/java_ensemble.ts";
 import { until } from "../until.ts";
 import { shown } from "./zab.ts";

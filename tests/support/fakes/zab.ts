@@ -17,7 +17,7 @@ import type {
   LearnerEvent,
   LearnerOptions,
 } from "../../../lib/zab/learner/events.ts";
-import { bare, NO_ZXID, txnPacket, type ZxidRun } from "../../../lib/zab/packets.ts";
+import { bare, NO_ZXID, txnPacket, type ZxidRun } from "../../../lib/wire/packets.ts";
 import type { Membership } from "../../../lib/zab/quorums.ts";
 
 /** `zx(5, 9)` is 0x500000009. */
