@@ -1,5 +1,5 @@
-// Creates and reads quorum packets for the machines in this folder, including the few bytes of data
-// that they contain (quorum.md 4). wire/learner.ts converts packets to a stream.
+// Makes quorum packets as values, and takes txns out of them (quorum.md 4). learner.ts reads packets
+// from a stream.
 
 import { Fault } from "../base/errors.ts";
 import {
@@ -26,7 +26,7 @@ import {
 import { OpCode, packetName, PacketType } from "../txn/opcodes.ts";
 import { decodeTxn, makeTxn, type Txn } from "../txn/txn.ts";
 
-/** The only version of the protocol: Zab 1.0. */
+/** Zab 1.0, the protocol of all releases from 3.4 on. */
 export const PROTOCOL_VERSION = 0x10000;
 /** The zxid of packets that do not belong to a txn. */
 export const NO_ZXID: Zxid = -1n;
@@ -56,17 +56,22 @@ function filled(type: PacketType, zxid: Zxid, write: (out: Output) => void): Quo
   return { type, zxid, data: blocks.end(), authinfo: null };
 }
 
+/** `size`: old releases send only the first 8 or 12 bytes. */
 export const helloPacket = (
   isObserver: boolean,
   acceptedEpoch: Epoch,
   sid: Sid,
   configVersion: Zxid,
+  size = 20,
 ): QuorumPacket =>
   filled(
     isObserver ? PacketType.OBSERVERINFO : PacketType.FOLLOWERINFO,
     zxidOf(acceptedEpoch, 0n),
-    (out) =>
-      writeLearnerInfo(out, { serverid: sid, protocolVersion: PROTOCOL_VERSION, configVersion }),
+    (out) => {
+      const start = out.size;
+      writeLearnerInfo(out, { serverid: sid, protocolVersion: PROTOCOL_VERSION, configVersion });
+      out.rewind(start + size);
+    },
   );
 
 export const leaderInfoPacket = (epoch: Epoch): QuorumPacket =>
@@ -84,10 +89,11 @@ export const ackEpochPacket = (lastZxid: Zxid, reported: Epoch): QuorumPacket =>
     (out) => writeAckEpoch(out, { currentEpoch: Number(BigInt.asIntN(32, reported)) }),
   );
 
-export const newLeaderPacket = (epoch: Epoch, configText: string): QuorumPacket => ({
+/** A 3.4 leader sends no `configText`. */
+export const newLeaderPacket = (epoch: Epoch, configText: string | null): QuorumPacket => ({
   type: PacketType.NEWLEADER,
   zxid: zxidOf(epoch, 0n),
-  data: encoder.encode(configText),
+  data: configText === null ? null : encoder.encode(configText),
   authinfo: null,
 });
 

@@ -1,12 +1,11 @@
-// The content of the packets of the learner port: writers for every packet type, and readers of
-// their data (quorum.md 4, 5.3, 7.2, 7.10, 8.6). learner.ts reads the stream of packets. The order
-// and the meaning of packets are decided in lib/zab.
+// The data in the packets of the learner port (quorum.md 4, 5.3, 7.2, 7.10, 8.6): readers for every
+// type, and writers that put frequent packets straight into a link's buffer. packets.ts makes the
+// others, learner.ts reads the stream, and lib/zab decides their order and meaning.
 //
 // Must agree with Java's Leader, Learner, LearnerHandler and Follower.
 
 import { Fault } from "../base/errors.ts";
-import type { Epoch, SessionId, Sid, Zxid } from "../base/ids.ts";
-import { zxidOf } from "../base/ids.ts";
+import type { SessionId, Sid, Zxid } from "../base/ids.ts";
 import { decodeText, Input } from "../codec/input.ts";
 import type { Output } from "../codec/output.ts";
 import type { Id } from "../records/data.ts";
@@ -29,16 +28,12 @@ import { PacketType } from "../txn/opcodes.ts";
 import { decodeTxn, type Txn } from "../txn/txn.ts";
 import { readRequestBody, type RequestBody, writeRequestBody } from "./client.ts";
 import { AUTH_MAGIC } from "./learner.ts";
-
-/** Zab 1.0, the only protocol of all releases from 3.4 on. */
-export const PROTOCOL_VERSION = 0x10000;
+import { NO_ZXID } from "./packets.ts";
 
 /**
  * Bytes of LearnerInfo: only the sid (3.3.x), with the protocol (3.4.x), with the config (3.5+).
  */
 export type LearnerInfoSize = 8 | 12 | 20;
-
-const ZXID_NONE: Zxid = -1n;
 
 /** The config text is plain UTF-8, unlike the strings of records. */
 const encoder = new TextEncoder();
@@ -86,50 +81,11 @@ function closeData(out: Output, length: number, authinfo: readonly Id[] | null =
   out.vector(authinfo, writeId);
 }
 
-/** FOLLOWERINFO or OBSERVERINFO; `epoch` is the accepted epoch. */
-export function writeLearnerHello(
-  out: Output,
-  type: typeof PacketType.FOLLOWERINFO | typeof PacketType.OBSERVERINFO,
-  acceptedEpoch: Epoch,
-  info: LearnerInfo,
-  size: LearnerInfoSize = 20,
-): void {
-  const data = openData(out, type, zxidOf(acceptedEpoch, 0n));
-  writeLearnerInfoPart(out, info, size);
-  closeData(out, data);
-}
-
 function writeLearnerInfoPart(out: Output, info: LearnerInfo, size: LearnerInfoSize): void {
   out.long(info.serverid);
   if (size >= 12) out.int(info.protocolVersion);
   if (size >= 20) out.long(info.configVersion);
 }
-
-export function writeLeaderInfo(out: Output, epoch: Epoch): void {
-  const data = openData(out, PacketType.LEADERINFO, zxidOf(epoch, 0n));
-  out.int(PROTOCOL_VERSION);
-  closeData(out, data);
-}
-
-/** `currentEpoch` is −1 when the learner had accepted this epoch before (quorum.md 5.4). */
-export function writeAckEpoch(out: Output, lastZxid: Zxid, currentEpoch: number): void {
-  const data = openData(out, PacketType.ACKEPOCH, lastZxid);
-  out.int(currentEpoch);
-  closeData(out, data);
-}
-
-/** `config` is null for a 3.4 learner, which gets no config text. */
-export function writeNewLeader(out: Output, epoch: Epoch, config: string | null): void {
-  if (config === null) return writeBare(out, PacketType.NEWLEADER, zxidOf(epoch, 0n));
-  const data = openData(out, PacketType.NEWLEADER, zxidOf(epoch, 0n));
-  out.raw(encoder.encode(config));
-  closeData(out, data);
-}
-
-export const writeUptodate = (out: Output): void => writeBare(out, PacketType.UPTODATE, ZXID_NONE);
-
-/** The answer to a forwarded sync. */
-export const writeSync = (out: Output): void => writeBare(out, PacketType.SYNC, 0n);
 
 /** PROPOSAL or INFORM with the bytes of a txn. */
 export function writeTxnPacket(
@@ -142,24 +98,6 @@ export function writeTxnPacket(
   out.long(zxid);
   out.buffer(txn);
   out.int(-1);
-}
-
-export function writeCommitAndActivate(out: Output, zxid: Zxid, leader: Sid): void {
-  const data = openData(out, PacketType.COMMITANDACTIVATE, zxid);
-  out.long(leader);
-  closeData(out, data);
-}
-
-export function writeInformAndActivate(
-  out: Output,
-  zxid: Zxid,
-  leader: Sid,
-  txn: Uint8Array,
-): void {
-  const data = openData(out, PacketType.INFORMANDACTIVATE, zxid);
-  out.long(leader);
-  out.raw(txn);
-  closeData(out, data);
 }
 
 /**
@@ -195,26 +133,6 @@ export function writePingReply(
   closeData(out, data, isDiskLow ? [DISK_LOW] : null);
 }
 
-export function writeRevalidate(out: Output, sessionId: SessionId, timeoutMs: number): void {
-  const data = openData(out, PacketType.REVALIDATE, ZXID_NONE);
-  out.long(sessionId);
-  out.int(timeoutMs);
-  closeData(out, data);
-}
-
-/** `zxid` is the zxid of the request. */
-export function writeRevalidateReply(
-  out: Output,
-  zxid: Zxid,
-  sessionId: SessionId,
-  valid: boolean,
-): void {
-  const data = openData(out, PacketType.REVALIDATE, zxid);
-  out.long(sessionId);
-  out.boolean(valid);
-  closeData(out, data);
-}
-
 /** A client's request, forwarded to the leader. `body` is the record without its header. */
 export function writeForwarded(
   out: Output,
@@ -222,7 +140,7 @@ export function writeForwarded(
   body: Uint8Array,
   authinfo: readonly Id[] | null,
 ): void {
-  const data = openData(out, PacketType.REQUEST, ZXID_NONE);
+  const data = openData(out, PacketType.REQUEST, NO_ZXID);
   writeForwardedHeader(out, header);
   out.raw(body);
   closeData(out, data, authinfo);

@@ -6,13 +6,14 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
 import { Output } from "../../lib/codec/output.ts";
-import type { QuorumPacket } from "../../lib/records/quorum.ts";
+import { type QuorumPacket, writeQuorumPacket } from "../../lib/records/quorum.ts";
 import type { StatPersisted } from "../../lib/records/data.ts";
 import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
 import { makeTxn } from "../../lib/txn/txn.ts";
 import { REQUESTS } from "../../lib/wire/bodies.ts";
 import { ByteQueue } from "../../lib/wire/frames.ts";
 import * as learner from "../../lib/wire/learner.ts";
+import * as make from "../../lib/wire/packets.ts";
 import * as payloads from "../../lib/wire/payloads.ts";
 import { fromHex, toHex } from "../support/golden.ts";
 
@@ -30,6 +31,7 @@ const txn = makeTxn(
   { kind: "delete", record: { path: "/a" } },
   { version: 2, treeDigest: 9n },
 );
+const writerOf = (packet) => (out) => writeQuorumPacket(out, packet);
 const info = { serverid: 3n, protocolVersion: 0x10000, configVersion: 0x100000000n };
 const authinfo = [{ scheme: "ip", id: "10.0.0.1" }, { scheme: null, id: null }];
 const syncBody = written((out) => REQUESTS[OpCode.sync].write(out, { path: "/s" }));
@@ -38,17 +40,17 @@ type Row = readonly [write: (out: Output) => void, from: payloads.Side, payload:
 const request = { sessionId: 5n, cxid: 7, type: OpCode.sync };
 const rows: readonly Row[] = [
   [
-    (out) => payloads.writeLearnerHello(out, PacketType.FOLLOWERINFO, 5n, info),
+    writerOf(make.helloPacket(false, 5n, info.serverid, info.configVersion)),
     "learner",
     { kind: "learnerInfo", info, size: 20 },
   ],
   [
-    (out) => payloads.writeLearnerHello(out, PacketType.OBSERVERINFO, 5n, info, 12),
+    writerOf(make.helloPacket(true, 5n, info.serverid, info.configVersion, 12)),
     "learner",
     { kind: "learnerInfo", info: { ...info, configVersion: 0n }, size: 12 },
   ],
   [
-    (out) => payloads.writeLearnerHello(out, PacketType.FOLLOWERINFO, 5n, info, 8),
+    writerOf(make.helloPacket(false, 5n, info.serverid, info.configVersion, 8)),
     "learner",
     {
       kind: "learnerInfo",
@@ -56,21 +58,21 @@ const rows: readonly Row[] = [
       size: 8,
     },
   ],
-  [(out) => payloads.writeLeaderInfo(out, 6n), "leader", {
+  [writerOf(make.leaderInfoPacket(6n)), "leader", {
     kind: "leaderInfo",
     protocolVersion: 0x10000,
   }],
-  [(out) => payloads.writeAckEpoch(out, 0x500000007n, -1), "learner", {
+  [writerOf(make.ackEpochPacket(0x500000007n, -1n)), "learner", {
     kind: "ackEpoch",
     currentEpoch: -1,
   }],
-  [(out) => payloads.writeNewLeader(out, 6n, "version=0\nserver.1=ü"), "leader", {
+  [writerOf(make.newLeaderPacket(6n, "version=0\nserver.1=ü")), "leader", {
     kind: "config",
     text: "version=0\nserver.1=ü",
   }],
-  [(out) => payloads.writeNewLeader(out, 6n, null), "leader", { kind: "none" }],
-  [(out) => payloads.writeUptodate(out), "leader", { kind: "none" }],
-  [(out) => payloads.writeSync(out), "leader", { kind: "none" }],
+  [writerOf(make.newLeaderPacket(6n, null)), "leader", { kind: "none" }],
+  [writerOf(make.bare(PacketType.UPTODATE, -1n)), "leader", { kind: "none" }],
+  [writerOf(make.bare(PacketType.SYNC, 0n)), "leader", { kind: "none" }],
   [(out) => payloads.writeBare(out, PacketType.PING, 8n), "leader", { kind: "none" }],
   [
     (out) => payloads.writeTxnPacket(out, PacketType.PROPOSAL, txn.header.zxid, txn.bytes),
@@ -82,11 +84,11 @@ const rows: readonly Row[] = [
     "leader",
     { kind: "txn", txn },
   ],
-  [(out) => payloads.writeCommitAndActivate(out, 7n, 2n), "leader", {
+  [writerOf(make.commitPacket(7n, 2n)), "leader", {
     kind: "activate",
     leader: 2n,
   }],
-  [(out) => payloads.writeInformAndActivate(out, 7n, 2n, txn.bytes), "leader", {
+  [writerOf(make.informPacket(txn, 2n)), "leader", {
     kind: "activateTxn",
     leader: 2n,
     txn,
@@ -96,11 +98,11 @@ const rows: readonly Row[] = [
     sessions: [{ sessionId: 5n, timeout: 4000 }, { sessionId: -6n, timeout: 1 }],
   }],
   [(out) => payloads.writePingReply(out, 8n, []), "learner", { kind: "touched", sessions: [] }],
-  [(out) => payloads.writeRevalidate(out, 5n, 4000), "learner", {
+  [writerOf(make.revalidatePacket(5n, 4000)), "learner", {
     kind: "revalidate",
     request: { sessionId: 5n, timeout: 4000 },
   }],
-  [(out) => payloads.writeRevalidateReply(out, -1n, 5n, true), "leader", {
+  [writerOf(make.revalidatedPacket(5n, true)), "leader", {
     kind: "revalidated",
     reply: { sessionId: 5n, valid: true },
   }],
@@ -403,7 +405,7 @@ describe("quorum SASL", () => {
     });
     assert.deepEqual(reader.nextAuth()?.token, fromHex("aabb"));
     assert.equal(reader.nextAuth(), null);
-    reader.push(written((out) => payloads.writeUptodate(out)));
+    reader.push(written(writerOf(make.bare(PacketType.UPTODATE, -1n))));
     assert.equal(reader.hasAuthMagic(), false);
     assert.equal(reader.next()?.type, PacketType.UPTODATE);
   });

@@ -11,16 +11,13 @@ import { OpCode, PacketType } from "../../txn/opcodes.ts";
 import { makeTxn, type Txn, type TxnBody } from "../../txn/txn.ts";
 import { SNAPSHOT_SIGNATURE, writeSnapshotPart } from "../../wire/learner.ts";
 import {
-  type Payload,
-  readPayload,
-  writeBare,
-  writeLeaderInfo,
-  writeNewLeader,
-  writeRevalidateReply,
-  writeSync,
-  writeTxnPacket,
-  writeUptodate,
-} from "../../wire/payloads.ts";
+  bare,
+  leaderInfoPacket,
+  newLeaderPacket,
+  NO_ZXID,
+  revalidatedPacket,
+} from "../../wire/packets.ts";
+import { type Payload, readPayload, writeBare, writeTxnPacket } from "../../wire/payloads.ts";
 import { same, Wrong } from "./wrong.ts";
 import type { PacketLink } from "./packet_link.ts";
 
@@ -82,7 +79,7 @@ export class Leader {
   /** Sends LEADERINFO. */
   offers(epoch: Epoch): void {
     this.epoch = epoch;
-    this.link.send((out) => writeLeaderInfo(out, epoch));
+    this.link.sendPacket(leaderInfoPacket(epoch));
   }
 
   /** Everything up to ACKEPOCH. */
@@ -113,7 +110,7 @@ export class Leader {
   }
 
   sayNewLeader(): void {
-    this.link.send((out) => writeNewLeader(out, this.epoch, this.#configText));
+    this.link.sendPacket(newLeaderPacket(this.epoch, this.#configText));
   }
 
   /** Ends the synchronisation. The first acknowledgement must be that of NEWLEADER. */
@@ -123,7 +120,7 @@ export class Leader {
   }
 
   sayUpToDate(): void {
-    this.link.send(writeUptodate);
+    this.link.sendPacket(bare(PacketType.UPTODATE, NO_ZXID));
     this.last = zxidOf(this.epoch, 0n);
   }
 
@@ -208,7 +205,7 @@ export class Leader {
         return true;
       case PacketType.REVALIDATE: {
         const { sessionId } = readRevalidateRequest(new Input(packet.data ?? new Uint8Array(0)));
-        this.link.send((out) => writeRevalidateReply(out, packet.zxid, sessionId, true));
+        this.link.sendPacket({ ...revalidatedPacket(sessionId, true), zxid: packet.zxid });
         return true;
       }
       case PacketType.REQUEST: {
@@ -226,7 +223,7 @@ export class Leader {
   }
 
   #serve({ header, body }: Extract<Payload, { readonly kind: "request" }>): void {
-    if (header.type === OpCode.sync) return this.link.send(writeSync);
+    if (header.type === OpCode.sync) return this.link.sendPacket(bare(PacketType.SYNC, 0n));
     const txnBody = this.#bodyOf(header.type, body);
     if (txnBody === null) return;
     const txn = this.txn(this.last + 1n, txnBody, {

@@ -11,15 +11,12 @@ import {
 } from "../../base/ids.ts";
 import type { ForwardedHeader, QuorumPacket } from "../../records/quorum.ts";
 import { OpCode, PacketType } from "../../txn/opcodes.ts";
+import { ackEpochPacket, helloPacket, revalidatePacket } from "../../wire/packets.ts";
 import {
   type LearnerInfoSize,
-  PROTOCOL_VERSION,
-  writeAckEpoch,
   writeBare,
   writeForwarded,
-  writeLearnerHello,
   writePingReply,
-  writeRevalidate,
 } from "../../wire/payloads.ts";
 import { check, same } from "./wrong.ts";
 import type { PacketLink, Snapshot } from "./packet_link.ts";
@@ -65,15 +62,8 @@ export class Learner {
   }
 
   hello(who: Introduction): void {
-    const type = who.isObserver === true ? PacketType.OBSERVERINFO : PacketType.FOLLOWERINFO;
-    const info = {
-      serverid: who.sid,
-      protocolVersion: PROTOCOL_VERSION,
-      configVersion: who.configVersion ?? 0n,
-    };
-    this.link.send((out) =>
-      writeLearnerHello(out, type, who.acceptedEpoch ?? 0n, info, who.size ?? 20)
-    );
+    const { isObserver = false, acceptedEpoch = 0n, sid, configVersion = 0n, size } = who;
+    this.link.sendPacket(helloPacket(isObserver, acceptedEpoch, sid, configVersion, size));
   }
 
   /** Takes LEADERINFO. */
@@ -83,7 +73,7 @@ export class Learner {
   }
 
   ackEpoch(lastZxid: Zxid, currentEpoch: number): void {
-    this.link.send((out) => writeAckEpoch(out, lastZxid, currentEpoch));
+    this.link.sendPacket(ackEpochPacket(lastZxid, BigInt(currentEpoch)));
   }
 
   ack(zxid: Zxid): void {
@@ -98,7 +88,7 @@ export class Learner {
   }
 
   revalidates(sessionId: SessionId): void {
-    this.link.send((out) => writeRevalidate(out, sessionId, SESSION_MS));
+    this.link.sendPacket(revalidatePacket(sessionId, SESSION_MS));
   }
 
   /** The whole handshake, up to the packet that says how this learner is synchronised. */

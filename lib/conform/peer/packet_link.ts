@@ -5,7 +5,7 @@
 import { isFault } from "../../base/errors.ts";
 import { Output } from "../../codec/output.ts";
 import type { Link, Millis } from "../../ports.ts";
-import type { QuorumPacket } from "../../records/quorum.ts";
+import { type QuorumPacket, writeQuorumPacket } from "../../records/quorum.ts";
 import { packetName, PacketType } from "../../txn/opcodes.ts";
 import { PacketReader } from "../../wire/learner.ts";
 import type { Side } from "../../wire/payloads.ts";
@@ -70,6 +70,10 @@ export class PacketLink {
     const from = this.#parts.server === "leader" ? "learner" : "leader";
     if (!isPing) this.#parts.log.message(this.name, "sent", { of: "packet", from }, bytes);
     this.#parts.link.write(bytes);
+  }
+
+  sendPacket(packet: QuorumPacket): void {
+    this.send((out) => writeQuorumPacket(out, packet));
   }
 
   /** Bytes that are not a packet, such as those of a snapshot. */

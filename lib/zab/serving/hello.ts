@@ -4,15 +4,17 @@
 // Must agree with the beginning of Java's LearnerHandler.run (quorum.md 5.3).
 
 import { Fault } from "../../base/errors.ts";
-import { type Epoch, epochOf, hex, type Sid, type Zxid } from "../../base/ids.ts";
-import { Input } from "../../codec/input.ts";
-import { type QuorumPacket, readLearnerInfo } from "../../records/quorum.ts";
+import { type Epoch, epochOf, hex, type Sid } from "../../base/ids.ts";
+import type { LearnerInfo, QuorumPacket } from "../../records/quorum.ts";
 import { PacketType } from "../../txn/opcodes.ts";
+import { readLearnerInfo } from "../../wire/payloads.ts";
 import type { LeaderState } from "../leader/state.ts";
 import { misplaced, PROTOCOL_VERSION } from "../../wire/packets.ts";
 
 /** The sid of a learner that sends none, and of an observer where only voters count. */
 export const UNNAMED: Sid = -1n;
+/** What counts for a first packet without a sid (quorum.md 5.3). */
+const NO_INFO: LearnerInfo = { serverid: UNNAMED, protocolVersion: 1, configVersion: 0n };
 
 /** The last epoch whose zxids are positive. */
 const EPOCH_MAX: Epoch = 0x7fffffffn;
@@ -30,11 +32,13 @@ export interface Hello {
 
 /** Faults: PROTOCOL or UNSUPPORTED when the learner cannot be served. */
 export function readHello(packet: QuorumPacket, state: LeaderState): Hello {
-  const { type } = packet;
+  const { type, data } = packet;
   if (type !== PacketType.FOLLOWERINFO && type !== PacketType.OBSERVERINFO) {
     throw misplaced(packet, "as the first packet");
   }
-  const { sid, protocolVersion, configVersion } = introduction(packet);
+  const { serverid: sid, protocolVersion, configVersion } = data === null || data.length < 8
+    ? NO_INFO
+    : readLearnerInfo(data).info;
   if (sid === state.options.sid) {
     throw new Fault("PROTOCOL", `a learner reports the sid of this server, ${sid}`, {
       hint: "give each server its own myid; otherwise its acks would count as ours",
@@ -64,21 +68,4 @@ export function readHello(packet: QuorumPacket, state: LeaderState): Hello {
     });
   }
   return { sid, isObserver: type === PacketType.OBSERVERINFO, acceptedEpoch };
-}
-
-/** LearnerInfo in all its lengths: null or 8, 12, 20 bytes and more (quorum.md 5.3). */
-function introduction(
-  { data }: QuorumPacket,
-): { sid: Sid; protocolVersion: number; configVersion: Zxid } {
-  if (data === null) return { sid: UNNAMED, protocolVersion: 1, configVersion: 0n };
-  const input = new Input(data);
-  if (data.length >= 20) {
-    const { serverid, protocolVersion, configVersion } = readLearnerInfo(input);
-    return { sid: serverid, protocolVersion, configVersion };
-  }
-  return {
-    sid: data.length >= 8 ? input.long() : 0n,
-    protocolVersion: data.length >= 12 ? input.int() : 1,
-    configVersion: 0n,
-  };
 }

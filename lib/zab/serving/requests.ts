@@ -6,9 +6,8 @@ import {
   type QuorumPacket,
   readForwardedHeader,
   readRevalidateRequest,
-  readSessionTouch,
-  type SessionTouch,
 } from "../../records/quorum.ts";
+import { readTouched } from "../../wire/payloads.ts";
 import type { ForwardedRequest, LeaderEffect } from "../leader/events.ts";
 import type { LinkId } from "../election/mesh.ts";
 import { dataOf } from "../../wire/packets.ts";
@@ -18,11 +17,7 @@ const requestInput = new Input(new Uint8Array(0));
 /** The answer to a PING: the sessions that were used since the last PING, or null. */
 export function touchOf(link: LinkId, packet: QuorumPacket): LeaderEffect | null {
   const data = dataOf(packet);
-  if (data.length === 0) return null;
-  const input = new Input(data);
-  const sessions: SessionTouch[] = [];
-  while (input.left > 0) sessions.push(readSessionTouch(input));
-  return { type: "touch", link, sessions };
+  return data.length === 0 ? null : { type: "touch", link, sessions: readTouched(data) };
 }
 
 /** REVALIDATE: a client wants to continue its session at this learner. */

@@ -6,12 +6,9 @@ import { setTimeout as wait } from "node:timers/promises";
 import { Output } from "../../../lib/codec/output.ts";
 import { writeConnectRequest } from "../../../lib/wire/client.ts";
 import { GREETING_V1, notificationFrame, writeInitialMessage } from "../../../lib/wire/election.ts";
-import {
-  writeAckEpoch,
-  writeBare,
-  writeForwarded,
-  writeLearnerHello,
-} from "../../../lib/wire/payloads.ts";
+import { writeQuorumPacket } from "../../../lib/records/quorum.ts";
+import { ackEpochPacket, helloPacket } from "../../../lib/wire/packets.ts";
+import { writeBare, writeForwarded } from "../../../lib/wire/payloads.ts";
 import { PacketType } from "../../../lib/txn/opcodes.ts";
 
 export interface Attack {
@@ -176,18 +173,14 @@ export function electionAttacks(own: bigint, other: bigint): readonly Attack[] {
 }
 
 const hello = (sid: bigint, acceptedEpoch: bigint, isObserver = false): Uint8Array =>
-  bytesOf((out) => {
-    const type = isObserver ? PacketType.OBSERVERINFO : PacketType.FOLLOWERINFO;
-    const info = { serverid: sid, protocolVersion: 0x10000, configVersion: 0n };
-    writeLearnerHello(out, type, acceptedEpoch, info);
-  });
+  bytesOf((out) => writeQuorumPacket(out, helloPacket(isObserver, acceptedEpoch, sid, 0n)));
 
 const bare = (type: PacketType, zxid: bigint): Uint8Array =>
   bytesOf((out) => writeBare(out, type, zxid));
 
 const joined = (sid: bigint, zxid = 0n): Uint8Array[] => [
   hello(sid, 0n, true),
-  bytesOf((out) => writeAckEpoch(out, zxid, 0)),
+  bytesOf((out) => writeQuorumPacket(out, ackEpochPacket(zxid, 0n))),
 ];
 
 /** Attacks on a leader by a learner. `own`: the leader's sid; `other`: a follower's. */
@@ -217,7 +210,11 @@ export function quorumAttacks(own: bigint, other: bigint, epoch: bigint): readon
     },
     {
       name: "its own sid",
-      bytes: [hello(own, 0n), bytesOf((out) => writeAckEpoch(out, 0n, 0)), ack],
+      bytes: [
+        hello(own, 0n),
+        bytesOf((out) => writeQuorumPacket(out, ackEpochPacket(0n, 0n))),
+        ack,
+      ],
     },
     { name: "no greeting", bytes: [bare(PacketType.ACK, 1n)] },
     { name: "the last of all epochs", bytes: [hello(99n, 0x7fffffffn)] },
@@ -226,7 +223,9 @@ export function quorumAttacks(own: bigint, other: bigint, epoch: bigint): readon
       name: "a follower's sid and a history from the future",
       bytes: [
         hello(other, 0n),
-        bytesOf((out) => writeAckEpoch(out, 0x7000_0000_0000_0000n, 0x70000000)),
+        bytesOf((out) =>
+          writeQuorumPacket(out, ackEpochPacket(0x7000_0000_0000_0000n, 0x70000000n))
+        ),
       ],
     },
     { name: "a sync that is never read", bytes: joined(99n) },
