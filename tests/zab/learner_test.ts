@@ -74,15 +74,22 @@ describe("a learner's handshake", () => {
     assert.deepEqual([...(sent.packet.data ?? [])], [255, 255, 255, 255]);
   });
 
-  it("ends on a lower epoch, another packet type, short data or another protocol", () => {
-    const other = { ...leaderInfoPacket(6n), data: new Uint8Array([0, 1, 0x10, 0]) };
+  it("accepts a later version of the protocol, as Java does", () => {
+    const harness = new LearnerHarness();
+    harness.step({ type: "linked" });
+    const later = { ...leaderInfoPacket(6n), data: new Uint8Array([0, 1, 0x10, 0]) };
+    assert.deepEqual(harness.hear(later), ["save accepted 6"]);
+  });
+
+  it("ends on a lower epoch, another packet type, short data or an older protocol", () => {
+    const other = { ...leaderInfoPacket(6n), data: new Uint8Array([0, 0, 0xff, 0xff]) };
     const cases: readonly [QuorumPacket, RegExp][] = [
       [leaderInfoPacket(4n), /promised itself to epoch 5/],
       [NEWLEADER, /older than Zab 1.0/],
       [DIFF, /DIFF as the first answer/],
       [{ ...leaderInfoPacket(6n), data: null }, /LEADERINFO without data/],
       [{ ...leaderInfoPacket(6n), data: new Uint8Array(3) }, /too early/],
-      [other, /protocol 0x11000/],
+      [other, /protocol 0xffff/],
     ];
     for (const [packet, why] of cases) {
       const harness = new LearnerHarness();

@@ -258,7 +258,7 @@ export class Learner {
     }
     if (packet.type !== PacketType.LEADERINFO) throw misplaced(packet, "as the first answer");
     const { protocolVersion } = readLeaderInfo(new Input(dataOf(packet)));
-    if (protocolVersion !== PROTOCOL_VERSION) {
+    if (protocolVersion < PROTOCOL_VERSION) {
       const protocol = protocolVersion.toString(16);
       throw new Fault("UNSUPPORTED", `the leader speaks protocol 0x${protocol}`);
     }
