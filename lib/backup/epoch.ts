@@ -2,8 +2,10 @@
 // server refuses a client that has seen a later zxid than its own, and a client can see the zxid at
 // which an epoch begins, even if nobody ever writes in that epoch.
 
-import { type Epoch, epochOf, maxOf } from "../base/ids.ts";
+import { type Epoch, epochOf, maxOf, type Zxid } from "../base/ids.ts";
 import type { Disk } from "../ports.ts";
+import { readEpoch } from "../store/epochs.ts";
+import { join } from "../store/names.ts";
 import type { Range } from "./contents.ts";
 import { readCovers } from "./histories.ts";
 
@@ -11,9 +13,11 @@ import { readCovers } from "./histories.ts";
 const UNSEEN_EPOCHS = 10_000n;
 
 /** The same files always give the same epoch, so each member may restore for itself. */
-export function epochAfter(disk: Disk, ranges: readonly Range[]): Epoch {
-  const seen = ranges.map(({ history, last }) =>
-    maxOf(epochOf(last.zxid), readCovers(disk, history).epoch ?? 0n)
-  );
-  return seen.reduce(maxOf) + UNSEEN_EPOCHS;
+export function epochAfter(disk: Disk, ranges: readonly Range[], restored: Zxid): Epoch {
+  const seen = ranges.flatMap(({ history, last }) => [
+    epochOf(last.zxid),
+    readCovers(disk, history).epoch ?? 0n,
+    readEpoch(disk, join(history.files, "acceptedEpoch")) ?? 0n,
+  ]);
+  return seen.reduce(maxOf, epochOf(restored)) + UNSEEN_EPOCHS;
 }

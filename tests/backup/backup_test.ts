@@ -189,10 +189,10 @@ describe("a backup", () => {
   it("gives a restore an epoch above those that passed without a write", () => {
     const backup = begin();
     write(backup, 5);
-    assert.equal(epochAfter(disk, rangesIn(disk, BACKUP)), 10_000n);
+    assert.equal(epochAfter(disk, rangesIn(disk, BACKUP), 5n), 10_000n);
     backup.sawEpoch(20_007n);
     wait(DAY);
-    assert.equal(epochAfter(disk, rangesIn(disk, BACKUP)), 30_007n);
+    assert.equal(epochAfter(disk, rangesIn(disk, BACKUP), 5n), 30_007n);
   });
 
   it("can be read while a log gets its final name", async () => {

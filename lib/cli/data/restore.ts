@@ -3,13 +3,13 @@
 
 import { join, resolve } from "node:path";
 import { type Point, type Range, rangesOf, type Target } from "../../backup/contents.ts";
+import { epochAfter } from "../../backup/epoch.ts";
 import { forgetMembership } from "../../backup/rebuild.ts";
 import type { State } from "../../backup/state.ts";
 import { Fault } from "../../base/errors.ts";
-import { type Epoch, epochOf, hex } from "../../base/ids.ts";
+import { hex } from "../../base/ids.ts";
 import { HostDisk } from "../../host/disk.ts";
 import type { Millis } from "../../ports.ts";
-import { readEpoch } from "../../store/epochs.ts";
 import { readable } from "../../text/safe.ts";
 import { readState, sourceAt, type StateOptions, written } from "../../wiring/saved_state.ts";
 import { whileWritten } from "../../wiring/while_written.ts";
@@ -109,19 +109,11 @@ async function rebuild(
   }
   const disk = new HostDisk();
   const dataDir = resolve(cwd, out);
-  const newest = newestEpoch(disk, ranges);
+  const newest = epochAfter(disk, ranges, found.tree.lastZxid);
   forgetMembership(found.tree);
   const { path } = await written(disk, join(dataDir, "version-2"), found.tree, newest);
   stdout.write(`restored: ${stateText(found)}written: ${path}\n${nextSteps(dataDir)}`);
   return 0;
-}
-
-/** A member must not reuse a zxid that a client has seen. Epochs may have passed without a write. */
-function newestEpoch(disk: HostDisk, ranges: readonly Range[]): Epoch {
-  return ranges.flatMap(({ history, last }) => [
-    epochOf(last.zxid),
-    readEpoch(disk, join(history.files, "acceptedEpoch")) ?? 0n,
-  ]).reduce((a, b) => a > b ? a : b, 0n);
 }
 
 const timeText = (time: Millis | null): string =>
