@@ -4,7 +4,8 @@
 
 import { createInterface } from "node:readline";
 import process from "node:process";
-import { memberLines, observerConfig } from "../../lib/cli/observe/config.ts";
+import { guestConfig } from "../../lib/peer/guest/config.ts";
+import { memberLines } from "../../lib/remote/target.ts";
 import { observerFolder } from "../../lib/cli/observe/folder.ts";
 import { hostPorts } from "../../lib/wiring/host_ports.ts";
 import { HostRandom } from "../../lib/host/random.ts";
@@ -14,16 +15,13 @@ const [list = "", ...settings] = process.argv.slice(2);
 const lines = memberLines(list) ?? [];
 
 /** Returns a visit: it resolves when the observer has joined and left. */
-async function prepare(): Promise<() => Promise<void>> {
+function prepare(): () => Promise<void> {
   const folder = observerFolder(null);
-  const { config } = await observerConfig({ kind: "members", lines }, {
+  const config = guestConfig({
+    members: lines,
     dataDir: folder.path,
     isKept: false,
-    clientPort: null,
-    metricsPort: null,
     settings,
-    env: {},
-    readFile: () => null,
     random: new HostRandom(),
   });
   const ports = hostPorts(config, () => {});
@@ -37,9 +35,9 @@ async function prepare(): Promise<() => Promise<void>> {
     }).finally(folder.release);
 }
 
-let visit = await prepare();
+let visit = prepare();
 for await (const line of createInterface({ input: process.stdin })) {
-  if (line === "prepare") visit = await prepare();
+  if (line === "prepare") visit = prepare();
   else await visit();
   process.stdout.write("done\n");
 }

@@ -40,7 +40,7 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map([
   }],
   ["observe", {
     summary: "see what happens in a running ensemble",
-    load: () => import("./observe/observe.ts"),
+    load: async () => (await import("./observe/observe.ts")).observe,
   }],
   ["restore", {
     summary: "write a data directory from a backup",

@@ -55,15 +55,23 @@ export class Activity {
       }
       default: {
         const path = body.record.path ?? "";
-        this.paths.add(path, kind);
+        this.paths.add(folded(path), kind);
         if (body.kind === "create" && body.record.ephemeral) {
-          this.ephemerals.add(parentOf(path) || "/");
+          this.ephemerals.add(folded(parentOf(path) || "/"));
         }
         return path;
       }
     }
   }
 }
+
+/** What makes a sequential name unique: its counter, and the id that a recipe puts before it. */
+const SEQUENTIAL = /(?<=\/)([^/]*)\d{10}(?=\/|$)/g;
+const RECIPE_ID = /[0-9a-f]{8}(?:-?[0-9a-f]{4}){3}-?[0-9a-f]{12}/;
+
+/** `/jobs/job-0000000017` becomes `/jobs/job-*`, so that all such names share one row. */
+const folded = (path: string): string =>
+  path.replace(SEQUENTIAL, (_, name: string) => `${name.replace(RECIPE_ID, "*")}*`);
 
 function sessionEventOf(type: number, cxid: number): SessionEvent | null {
   if (type === OpCode.createSession) return "opened";

@@ -55,7 +55,10 @@ export function judge(before: Seen, theirs: Seen, after: Seen): Verdict {
     const how = contentDifference(theirs, same);
     if (how !== null) return different(how);
   }
-  const family = [after, before].find((ours) => ours.stat.pzxid === stat.pzxid);
+  // A member that has missed a delete has an older pzxid, and one child more.
+  const family = stat.pzxid < before.stat.pzxid
+    ? before
+    : [after, before].find((ours) => ours.stat.pzxid === stat.pzxid);
   if (family === undefined) return stat.pzxid > after.stat.pzxid ? CHANGING : EQUAL;
   const [their, our] = [stat.numChildren, family.stat.numChildren];
   if (their === our) return EQUAL;

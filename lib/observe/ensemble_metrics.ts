@@ -19,7 +19,7 @@ export class EnsembleMetrics {
   /** The newest transaction that was counted: a leader may send some again. */
   #counted: Zxid;
   /** Null: the member does not answer. */
-  readonly #lags = new Map<Sid, number | null>();
+  #lags: ReadonlyMap<Sid, number | null> = new Map();
 
   /** `from`: where the observer joined. */
   constructor(from: Zxid) {
@@ -33,8 +33,8 @@ export class EnsembleMetrics {
     this.#writes.set(kind, (this.#writes.get(kind) ?? 0) + 1);
   }
 
-  lagging(member: Sid, lag: number | null): void {
-    this.#lags.set(member, lag);
+  lagging(lags: ReadonlyMap<Sid, number | null>): void {
+    this.#lags = lags;
   }
 
   families(tree: Tree): ProcessFamily[] {

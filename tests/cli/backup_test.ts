@@ -153,7 +153,7 @@ describe("the options of a backup", () => {
     it(`${args.join(" ")} is refused with a hint`, async () => {
       const { code, stderr } = await ask(...args);
       assert.equal(code, 2);
-      assert.match(stderr.replace(/^zkpeer restore: /, ""), complaint);
+      assert.match(stderr.replace(/^zkpeer \w+: /, ""), complaint);
     });
   }
 

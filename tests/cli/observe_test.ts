@@ -18,9 +18,9 @@ import { describe, it } from "node:test";
 import { adopt, startChild } from "../../lib/launch/child.ts";
 import { nodeIo } from "../../lib/cli/frame/io.ts";
 import { main } from "../../lib/cli/main.ts";
-import { memberLines } from "../../lib/cli/observe/config.ts";
+import { memberLines } from "../../lib/remote/target.ts";
 import { LineQueue } from "../../lib/cli/observe/output.ts";
-import { WriteCounter } from "../../lib/cli/observe/status_lines.ts";
+import { WriteCounter } from "../../lib/observe/write_counter.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { makeTxn } from "../../lib/txn/txn.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
@@ -344,7 +344,8 @@ describe("zkpeer observe", () => {
     try {
       const rows: [string[], number, RegExp][] = [
         [[], 2, /name the ensemble/],
-        [["127.0.0.1:2181"], 2, /is not a list of members.*--client/],
+        [["a:2181,b:1:2"], 2, /is not a list of members.*HOST:CLIENTPORT/],
+        [["a:1:2", "--client-port", "a:"], 2, /--client-port must be 1 to 65535, or ADDR:PORT/],
         [[join(dir, "none.cfg")], 2, /file is missing/],
         [[alone], 2, /not the configuration of an ensemble/],
         [["a:1:2", "--client", "b:1"], 2, /leave out a:1:2/],

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { digestsOf } from "../../lib/cli/observe/compare.ts";
+import { digestsOf } from "../../lib/remote/facts.ts";
 import { commonTop, digestsAgree, judge, type Seen } from "../../lib/observe/compare.ts";
 
 const stat = {
@@ -42,6 +42,13 @@ it("a changing znode is read again, and a different one is reported", () => {
     ["deleted while we asked", seen(), null, null, "equal"],
     ["created again while we asked", seen(), null, seen({ czxid: 7n, mzxid: 7n }), "changing"],
     ["one child less", seen(), seen({ numChildren: 2 }), seen(), "has 2 children, not 3"],
+    [
+      "a missed delete",
+      seen(),
+      seen({ numChildren: 4, pzxid: 3n }),
+      seen(),
+      "has 4 children, not 3",
+    ],
     ["a new child there", seen(), seen({ numChildren: 4, pzxid: 6n }), seen(), "changing"],
   ];
   for (const [title, before, theirs, after, expected] of rows) {

@@ -57,6 +57,23 @@ const addressOf = (id: string) => id === "0x11" ? "10.0.0.1:40000" : undefined;
 describe("the table of --top", () => {
   const frame = () => frameOf(facts, busy(), [], addressOf);
 
+  it("folds sequential names into one row", () => {
+    const activity = new Activity();
+    for (let i = 0; i < 3; i++) {
+      activity.committed(create(1n, `/jobs/job-000000000${i}/state`, false));
+      activity.committed(
+        create(1n, `/l/_c_0f8fad5b-d9cb-469f-a165-7086772895${i}e-lock-000000000${i}`, true),
+      );
+    }
+    activity.committed(set(1n, "/brokers/1001"));
+    const lines = plainLines(frameOf(facts, activity, [], addressOf), 10);
+    assert.deepEqual(lines.flatMap((line) => /paths: (\S+)/.exec(line)?.[1] ?? []).sort(), [
+      "/brokers/1001",
+      "/jobs/job-*/state",
+      "/l/_c_*-lock-*",
+    ]);
+  });
+
   it("shows writes by client with its address, by path and by kind", () => {
     const screen = new TopScreen();
     const text = screen.lines(frame(), 80, 24);

@@ -242,7 +242,7 @@ export function floorFindings(graph: ReadonlyMap<string, readonly string[]>): Fi
 
 const SHELL = /^(lib\/(host|wiring|launch|cli)|tests|jute|bench)\//;
 const PROMISES =
-  /^(lib\/(host|wiring|launch|cli|conform|remote|testbed)|tests|jute|bench)\/|^lib\/client\/client\.ts$/;
+  /^(lib\/(host|wiring|launch|cli|conform|remote|observe|testbed)|tests|jute|bench)\/|^lib\/client\/client\.ts$/;
 
 /** A pattern over blanked code, the places where it is allowed, and the message. */
 const BANS: readonly [pattern: RegExp, allowed: RegExp | null, message: string][] = [

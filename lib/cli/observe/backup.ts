@@ -13,72 +13,8 @@ import { exitCodeOf } from "../../host/process.ts";
 import type { Peer } from "../../peer/peer.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { finished, written } from "../../wiring/saved_state.ts";
-import type { OptionRow } from "../frame/args.ts";
 import type { View, ViewContext } from "./observation.ts";
 import { type ClaimedFolder, claimedFolder } from "../../host/claimed_folder.ts";
-
-const HOUR_MS = 3_600_000;
-const KEEP = "7d";
-const GIVE_UP = "1h";
-const UNITS: Readonly<Record<string, number>> = { m: 60_000, h: HOUR_MS, d: 24 * HOUR_MS };
-const SIZES: Readonly<Record<string, number>> = { M: 2 ** 20, G: 2 ** 30, T: 2 ** 40 };
-
-export const BACKUP_OPTIONS = [
-  {
-    name: "backup",
-    value: "DIR",
-    help: "write a continuous backup into this folder; zkpeer restore reads it",
-  },
-  {
-    name: "keep",
-    value: "TIME",
-    help: `with --backup: how far back you can restore: 12h, 30d (default ${KEEP})`,
-  },
-  {
-    name: "keep-size",
-    value: "SIZE",
-    help: "with --backup: also keep older states, up to this size of all files: 500M, 20G",
-  },
-  {
-    name: "give-up",
-    value: "TIME",
-    help:
-      `with --backup: end with an error when nothing can be saved for this long (default ${GIVE_UP})`,
-  },
-] as const satisfies readonly OptionRow[];
-
-export type BackupOrder = RecorderOptions;
-
-/** The settings of the backup, null without `--backup`, or an error message. */
-export function backupOrder(
-  options: Readonly<
-    Record<"backup" | "keep" | "keep-size" | "give-up" | "data-dir", string | null>
-  >,
-): BackupOrder | null | string {
-  const { backup: path, keep, "keep-size": size, "give-up": giveUp } = options;
-  if (path === null) {
-    const lone = BACKUP_OPTIONS.find(({ name }) => options[name] !== null);
-    return lone === undefined ? null : `--${lone.name} needs --backup`;
-  }
-  if (options["data-dir"] !== null) {
-    return "--backup keeps its own data: leave out --data-dir";
-  }
-  const keepMs = amount(keep ?? KEEP, UNITS);
-  if (keepMs === null) return `--keep wants a time such as 90m, 12h or 30d, not ${keep}`;
-  const keepBytes = size === null ? 0 : amount(size, SIZES);
-  if (keepBytes === null) return `--keep-size wants a size such as 500M, 20G or 1T, not ${size}`;
-  const giveUpMs = amount(giveUp ?? GIVE_UP, UNITS);
-  if (giveUpMs === null) return `--give-up wants a time such as 10m or 12h, not ${giveUp}`;
-  return { path, keepMs, keepBytes, giveUpMs };
-}
-
-function amount(text: string, units: Readonly<Record<string, number>>): number | null {
-  const match = /^(\d{1,6})([a-zA-Z])$/.exec(text);
-  const unit = units[match?.[2] ?? ""];
-  return match === null || unit === undefined || Number(match[1]) === 0
-    ? null
-    : Number(match[1]) * unit;
-}
 
 /** Writes the backup, besides what another view shows. */
 export class BackupView implements View {

@@ -16,7 +16,7 @@ import type { Txn } from "../../txn/txn.ts";
 import { hostPorts } from "../../wiring/host_ports.ts";
 import type { CliIo } from "../frame/io.ts";
 import { Log, type LogLevels } from "../frame/log.ts";
-import type { MetricsKeeper } from "./metrics.ts";
+import type { MetricsKeeper } from "../../observe/metrics_keeper.ts";
 
 /** Joining a healthy ensemble takes well under a second. */
 const JOIN_HINT_MS = 15_000;
@@ -104,14 +104,14 @@ export class Observation {
   }
 
   /** Resolves to the exit code. */
-  async run(): Promise<number> {
+  async run(codeIfStopped: number): Promise<number> {
     const { signal } = this.#io;
     const over = new Promise<number>((done) => void (this.#end = done));
     const asked = new Promise<void>((done) => {
       if (signal.aborted) done();
       else signal.addEventListener("abort", () => done(), { once: true });
     });
-    asked.then(() => this.#end(0));
+    asked.then(() => this.#end(codeIfStopped));
     this.#expectLeader();
     if (CAN_SUSPEND) process.on("SIGTSTP", this.#suspend);
     try {

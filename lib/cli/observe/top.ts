@@ -4,7 +4,8 @@
 import type { Buffer } from "node:buffer";
 import process from "node:process";
 import { clearInterval, setInterval } from "node:timers";
-import { hex, type Sid } from "../../base/ids.ts";
+import { addressText } from "../../base/address.ts";
+import { hex } from "../../base/ids.ts";
 import { Activity } from "../../observe/activity.ts";
 import { Subtrees } from "../../observe/subtrees.ts";
 import {
@@ -16,7 +17,9 @@ import {
 } from "../../observe/top_screen.ts";
 import type { Peer } from "../../peer/peer.ts";
 import type { Txn } from "../../txn/txn.ts";
-import { askMember, clientsOf, type Place } from "./ask_members.ts";
+import type { Members } from "../../observe/members.ts";
+import { clientsOf } from "../../remote/facts.ts";
+import { askMember } from "../../remote/words.ts";
 import type { CliIo } from "../frame/io.ts";
 import type { View, ViewContext } from "./observation.ts";
 
@@ -35,7 +38,7 @@ const ENTER = "\x1b[?1049h\x1b[?25l"; // a screen of its own, without a cursor
 const LEAVE = "\x1b[?25h\x1b[?1049l";
 
 export interface TopOptions {
-  readonly places: (peer: Peer) => readonly Place[];
+  readonly members: Members;
   readonly everySeconds: number;
 }
 
@@ -92,9 +95,9 @@ export class TopView implements View {
   #isJoined = false;
   #nextLook = 0;
   /** The last answer of each member: the addresses of its clients by session. */
-  readonly #clients = new Map<Sid, ReadonlyMap<string, string>>();
+  readonly #clients = new Map<string, ReadonlyMap<string, string>>();
   /** Members that have not answered yet. */
-  readonly #asked = new Set<Sid>();
+  readonly #asked = new Set<string>();
   #askedAt = -Infinity;
   #hasStranger = false;
 
@@ -158,15 +161,18 @@ export class TopView implements View {
 
   /** Asks the members for the addresses of their clients. */
   #ask(now: number): void {
-    if (this.#peer === null) return;
+    const guest = this.#peer?.guest;
+    if (!guest) return;
+    const { members } = this.#options;
     this.#askedAt = now;
     this.#hasStranger = false;
-    for (const place of this.#options.places(this.#peer)) {
-      if (this.#asked.has(place.sid)) continue;
-      this.#asked.add(place.sid);
-      askMember(place, "cons").then((answer) => {
-        this.#asked.delete(place.sid);
-        this.#clients.set(place.sid, clientsOf(answer ?? ""));
+    for (const place of members.candidates(guest.membership)) {
+      const key = addressText(place.client);
+      if (this.#asked.has(key)) continue;
+      this.#asked.add(key);
+      askMember(members.remote, place, "cons").then((answer) => {
+        this.#asked.delete(key);
+        this.#clients.set(key, clientsOf(typeof answer === "string" ? answer : ""));
         this.#paintSoon();
       });
     }

@@ -18,9 +18,10 @@ import { drawGuestId } from "./ids.ts";
 /** Like any default, a file and `--set` override these. */
 const DEFAULTS = ["tickTime=2000", "initLimit=10", "syncLimit=10"];
 const PROMETHEUS = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
+const REQUIRE_SASL = "sessionRequireClientSASLAuth";
 const SET = "--set";
 
-/** Keys that open nothing on a guest, with what does. */
+/** Keys that a guest does not use, with a hint for each. */
 const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   clientPort: "use --client-port",
   "metricsProvider.httpPort": "use --metrics-port",
@@ -41,6 +42,8 @@ export interface GuestOptions {
   /** Where to listen. Without a host, the configuration decides. */
   readonly client?: HostPort | null;
   readonly metrics?: HostPort | null;
+  /** What the user needs on the members' client ports. The guest's clients need it as well. */
+  readonly demands?: { readonly tls: boolean; readonly sasl: boolean };
   /** `key=value`. */
   readonly settings?: readonly string[];
   readonly env?: ConfigInput["env"];
@@ -55,6 +58,18 @@ export function guestConfig(options: GuestOptions): Config {
   const read = readConfig(options);
   const ports = clientPorts(read, options);
   const hasClients = ports.client !== null || ports.secureClient !== null;
+  const hasLogin = read.requireClientSasl || read.enforceAuthEnabled;
+  if (
+    hasClients && options.demands?.sasl === true && !hasLogin && !isGiven(options, REQUIRE_SASL)
+  ) {
+    throw new Fault(
+      "CONFIG",
+      "you log in to the members with SASL, but --client-port would not ask for it",
+      {
+        hint: `name a member's zoo.cfg, or decide with --set ${REQUIRE_SASL}=true or false`,
+      },
+    );
+  }
   return {
     ...read,
     ...ports,
@@ -102,7 +117,7 @@ function readConfig(options: GuestOptions): Config {
     if (where === SET) warn?.(`${SET}: ${message}${hint === null ? "" : `; ${hint}`}`);
   }
   for (const [key, instead] of Object.entries(WITHOUT_EFFECT)) {
-    if (isGiven(options, key)) warn?.(`${SET}: ${key} opens nothing on an observer; ${instead}`);
+    if (isGiven(options, key)) warn?.(`${SET}: ${key} has no effect on an observer; ${instead}`);
   }
   return result.config;
 }
@@ -111,8 +126,15 @@ function readConfig(options: GuestOptions): Config {
 const isGiven = ({ settings = [] }: GuestOptions, key: string): boolean =>
   settings.some((word) => [key, `zookeeper.${key}`].includes(word.split("=")[0].trim()));
 
+/** Whether the configuration has TLS for clients, and names no port without it. */
+export function servesOnlyTls({ membership, clientPort, secureClientPort, tls }: Config): boolean {
+  const ports = [{ clientPort, secureClientPort }, ...membership.members.values()];
+  return ports.every((each) => each.clientPort === null) &&
+    (tls.keyStoreLocation !== null || ports.some((each) => each.secureClientPort !== null));
+}
+
 function clientPorts(read: Config, options: GuestOptions): Pick<Config, "client" | "secureClient"> {
-  const { client: asked = null, warn } = options;
+  const { client: asked = null, demands, warn } = options;
   const members = [...read.membership.members.values()];
   const listener = (at: HostPort, set: string | null, what: string): HostPort => {
     // An address in a member's line is of that machine, so the guest cannot use it.
@@ -126,10 +148,7 @@ function clientPorts(read: Config, options: GuestOptions): Pick<Config, "client"
   const secure = (at: HostPort): HostPort =>
     listener(at, read.secureClientPortAddress ?? read.clientPortAddress, "clients with TLS");
   const given = isGiven(options, "secureClientPort") ? read.secureClient : null;
-  const hasPlain = read.client !== null || members.some(({ clientPort }) => clientPort !== null);
-  const hasTls = read.secureClient !== null || members.some((m) => m.secureClientPort !== null) ||
-    read.tls.keyStoreLocation !== null;
-  if (asked !== null && hasTls && !hasPlain) {
+  if (asked !== null && (demands?.tls === true || servesOnlyTls(read))) {
     if (given !== null && given.port !== asked.port) {
       warn?.(`${SET}: secureClientPort is not opened, because --client-port is the port for TLS`);
     }

@@ -1,0 +1,132 @@
+// The options of `zkpeer observe`.
+
+import { parseAddress } from "../../base/address.ts";
+import { parseId } from "../../base/ids.ts";
+import type { HostPort } from "../../config/config.ts";
+import { parsePlaces, USUAL_PORTS } from "../../remote/target.ts";
+import { parseDuration } from "../../text/amounts.ts";
+import { type Kind, kind, LOG_LEVELS, matching, SIZE, whole } from "../frame/kinds.ts";
+import type { Options, Values } from "../frame/options.ts";
+import { ACCESS_OPTIONS } from "../frame/target.ts";
+
+const LISTENER: Kind<HostPort> = {
+  value: "[ADDR:]PORT",
+  rule: "must be 1 to 65535, or ADDR:PORT",
+  read: (text) => {
+    const at = /^\d+$/.test(text) ? { host: null, port: Number(text) } : parseAddress(text);
+    return at !== null && at.port >= 1 && at.port <= 65535 ? at : null;
+  },
+};
+
+const ZXID: Kind<bigint> = {
+  value: "ZXID",
+  rule: "must be a zxid such as 0x100000103",
+  read: (text) => (parseId(text) ?? -1n) < 0n ? null : parseId(text),
+};
+
+const CLIENT_PORTS: Kind<string> = {
+  value: "HOST:PORT,...",
+  rule: "must be HOST:PORT, or several separated by commas",
+  read: (text) => /:\d+$/.test(text) && parsePlaces(text, USUAL_PORTS) !== null ? text : null,
+};
+
+const LONG_TIME = kind(
+  "TIME",
+  "a time such as 90m, 12h or 30d, at least 1m",
+  (text) => (parseDuration(text) ?? 0) < 60_000 ? null : parseDuration(text),
+);
+
+export const OPTIONS = {
+  client: {
+    value: "HOST:PORT",
+    help: "read the members from this client port; the same as HOST:PORT alone",
+  },
+  top: { excludes: ["compare", "changes"], help: "show who writes what, in an interactive table" },
+  compare: {
+    excludes: "changes",
+    help: "check that all members have the same data, and show where one differs",
+  },
+  changes: { help: "print every committed transaction as a line of JSON" },
+  after: {
+    kind: ZXID,
+    needs: "changes",
+    help: "with --changes: begin after this transaction, the last one that you have",
+  },
+  path: {
+    kind: matching("GLOB", "a pattern such as '/app/**'", /^(\/|\*\*)/),
+    many: true,
+    needs: "changes",
+    help: "with --changes: only matching paths: * within a segment, ** across segments",
+  },
+  data: { needs: "changes", help: "with --changes: print the data of znodes, not only its length" },
+  buffer: {
+    kind: whole(1, 4096, "MIB"),
+    fallback: 64,
+    needs: "changes",
+    help: "with --changes: buffer for a slow reader",
+  },
+  every: {
+    kind: whole(1, 86_400, "SECONDS"),
+    fallback: 10,
+    excludes: "changes",
+    help: "without --changes: time between status lines",
+  },
+  ask: {
+    kind: CLIENT_PORTS,
+    needs: ["top", "compare", "metrics-port"],
+    help: "client ports of the members, if the configuration lacks them",
+  },
+  "read-max": {
+    kind: whole(1, 999_999, "ZNODES"),
+    fallback: 100_000,
+    needs: "compare",
+    help: "with --compare: read at most this many znodes of a member",
+  },
+  backup: {
+    value: "DIR",
+    help: "write a continuous backup into this folder; zkpeer restore reads it",
+  },
+  keep: {
+    kind: LONG_TIME,
+    fallback: "7d",
+    needs: "backup",
+    help: "with --backup: how far back you can restore: 12h, 30d",
+  },
+  "keep-size": {
+    kind: SIZE,
+    needs: "backup",
+    help: "with --backup: also keep older states, up to this size of all files: 500M, 20G",
+  },
+  "give-up": {
+    kind: LONG_TIME,
+    fallback: "1h",
+    needs: "backup",
+    help: "with --backup: end with an error when nothing can be saved for this long",
+  },
+  "client-port": { kind: LISTENER, help: "also serve clients on this port" },
+  "metrics-port": {
+    kind: LISTENER,
+    help: "serve metrics of the whole ensemble to Prometheus on this port",
+  },
+  "data-dir": {
+    value: "DIR",
+    help: "keep the data in this folder; default: a temporary folder that is removed at the end",
+  },
+  set: {
+    value: "KEY=VALUE",
+    many: true,
+    help: "set a zoo.cfg key, such as those for TLS between members; also -DKEY=VALUE",
+  },
+  ...ACCESS_OPTIONS,
+  "log-level": {
+    kind: {
+      ...LOG_LEVELS,
+      read: (text: string) => LOG_LEVELS.read(`observe=info,audit=info,${text}`),
+    },
+    env: "ZKPEER_LOG_LEVEL",
+    fallback: "warn,store=error",
+    help: "error, warn, info or debug; per area: warn,zab=debug",
+  },
+} as const satisfies Options;
+
+export type ObserveOptions = Values<typeof OPTIONS>;

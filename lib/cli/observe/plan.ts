@@ -1,0 +1,125 @@
+// Turns the arguments of `zkpeer observe` into the observer's configuration, and into the means to
+// ask the members on their client ports.
+
+import { parseAddress } from "../../base/address.ts";
+import { isFault } from "../../base/errors.ts";
+import { splitRoot } from "../../client/root.ts";
+import type { Config } from "../../config/config.ts";
+import { memberLinesFrom } from "../../observe/member_lines.ts";
+import { Members } from "../../observe/members.ts";
+import { guestConfig, refused, servesOnlyTls } from "../../peer/guest/config.ts";
+import type { Address } from "../../ports.ts";
+import { type Remote, usesTls } from "../../remote/remote.ts";
+import { memberLines, parsePlaces, USUAL_PORTS } from "../../remote/target.ts";
+import { hostRemote } from "../../wiring/connect.ts";
+import { startComplaints } from "../../wiring/start_check.ts";
+import { Refusal } from "../frame/command.ts";
+import { readLatin1 } from "../frame/config_files.ts";
+import type { CliIo } from "../frame/io.ts";
+import { remoteOf } from "../frame/target.ts";
+import type { ObserveOptions } from "./options.ts";
+
+/** Where the ensemble is named: in a file, in `server.N` lines, or by client ports. */
+export interface Source {
+  readonly path?: string;
+  readonly members?: readonly string[];
+  readonly servers?: readonly Address[];
+}
+
+/** Throws {@link Refusal}. */
+export function sourceOf(word: string | undefined, client: string | null, io: CliIo): Source {
+  const text = client ?? word;
+  if (text === undefined) {
+    throw new Refusal("name the ensemble: HOST:2181, a zoo.cfg, or HOST:2888:3888,...");
+  }
+  if (client === null) {
+    const members = memberLines(text);
+    if (members !== null) return { members };
+    if (!/,|:\d+(\/|$)/.test(text) || readLatin1(io, text) !== null) return { path: text };
+  } else if (word !== undefined) {
+    throw new Refusal(`--client reads the members from ${client}: leave out ${word}`);
+  }
+  // The connect string of an application may have a root path; the members are above it.
+  const servers = splitRoot(text)[0].split(",").map((part) =>
+    parseAddress(part.trim(), USUAL_PORTS.client)
+  );
+  if (servers.every((server) => server !== null)) return { servers };
+  throw new Refusal(
+    `${text} is not a list of members: write HOST:CLIENTPORT for each, or ` +
+      "HOST:QUORUMPORT:ELECTIONPORT for each, separated by commas",
+  );
+}
+
+/** Faults: CONFIG. */
+export async function planOf(
+  { path, members, servers = [] }: Source,
+  options: ObserveOptions,
+  dataDir: string,
+  io: CliIo,
+): Promise<{ config: Config; members: Members }> {
+  const warn = (text: string): void => void io.stderr.write(`warning: ${text}\n`);
+  const given = remoteOf(options, io);
+  const config = guestConfig({
+    path,
+    members: servers.length > 0 ? await memberLinesFrom(given, servers, io.signal, warn) : members,
+    dataDir,
+    isKept: options["data-dir"] !== null,
+    client: options["client-port"],
+    metrics: options["metrics-port"],
+    demands: { tls: usesTls(given), sasl: given.sasl !== undefined },
+    settings: options.set,
+    env: io.env,
+    readFile: (file) => readLatin1(io, file),
+    random: given.random,
+    warn,
+  });
+  const errors = startComplaints(config).filter(({ severity }) => severity === "error");
+  if (errors.length > 0) throw refused(errors);
+  const asks = options.top || options.compare || options["metrics-port"] !== null;
+  const needsStores = asks && servers.length === 0 && !usesTls(given) && servesOnlyTls(config);
+  const remote = needsStores ? withStoresOf(config, given, io, warn) : given;
+  const port = servers.at(0)?.port;
+  const usual = {
+    client: port ?? config.clientPort ?? USUAL_PORTS.client,
+    admin: config.adminPort,
+  };
+  return {
+    config,
+    members: new Members(remote, {
+      named: options.ask === null ? null : parsePlaces(options.ask, usual),
+      listed: config.membership,
+      servers,
+      usual,
+      securePort: usesTls(remote) ? port ?? config.secureClientPort : null,
+    }),
+  };
+}
+
+/** Speaks TLS to client ports with the stores `ssl.*` of the configuration. */
+function withStoresOf(
+  { tls }: Config,
+  remote: Remote,
+  io: CliIo,
+  warn: (text: string) => void,
+): Remote {
+  const password = (path: string | null, written: string): string =>
+    (path === null ? null : readLatin1(io, path)?.replace(/\r?\n$/, "")) ?? written;
+  const without = (why: string): Remote => {
+    warn(`the members serve clients only with TLS, but ${why}; add --trust-store and --key-store`);
+    return remote;
+  };
+  if (tls.trustStoreLocation === null) return without("ssl.trustStore.location is not set");
+  try {
+    const secured = hostRemote({
+      trustStore: tls.trustStoreLocation,
+      trustStorePassword: password(tls.trustStorePasswordPath, tls.trustStorePassword),
+      keyStore: tls.keyStoreLocation ?? undefined,
+      keyStorePassword: password(tls.keyStorePasswordPath, tls.keyStorePassword),
+      checksHost: tls.hostnameVerification,
+    });
+    return { ...remote, ...secured };
+  } catch (error) {
+    if (!isFault(error, "CONFIG")) throw error;
+    return without(error.message);
+  }
+}

@@ -1,0 +1,129 @@
+// Compares all members with the leader, whose tree the observer has. It first finds out who answers
+// at each address. Then it compares digests. If a member differs or has no digest, it reads the
+// member's znodes. A member that has not answered as itself is never called equal.
+
+import { addressText } from "../base/address.ts";
+import { isFault } from "../base/errors.ts";
+import { hex, type Sid } from "../base/ids.ts";
+import { ZkError } from "../client/client.ts";
+import type { Guest } from "../peer/guest/guest.ts";
+import { digestsOf } from "../remote/facts.ts";
+import type { Place } from "../remote/target.ts";
+import { askMember } from "../remote/words.ts";
+import { readable } from "../text/safe.ts";
+import { commonTop, type Digests, digestsAgree } from "./compare.ts";
+import { type Reading, type ReadingOptions, readMember, SHOWN } from "./member_reading.ts";
+import type { Members } from "./members.ts";
+
+export interface Comparison extends ReadingOptions {
+  readonly guest: Pick<Guest, "leader" | "membership" | "knowsMembers">;
+  readonly members: Members;
+  say(line: string): void;
+}
+
+const nameOf = ({ sid, client }: Place): string => `server ${sid} (${addressText(client)})`;
+
+/** True if every member has answered, and none differs. */
+export async function compareMembers(comparison: Comparison): Promise<boolean> {
+  const { guest: { leader }, members, tree, say, signal } = comparison;
+  const { found, isComplete } = await rollCall(comparison, leader);
+  const digests = await Promise.all(found.map(async (place) => {
+    const answer = await askMember(members.remote, place, "hash");
+    return digestsOf(typeof answer === "string" ? answer : "");
+  }));
+  // Each transaction contains the leader's digest after it.
+  const ours = tree.check.history.list().map(({ zxid, digest }) =>
+    [zxid, BigInt.asUintN(64, digest)] as const
+  );
+  const leaders = digests[found.findIndex(({ sid }) => sid === leader)];
+  const reference: Digests = new Map([...leaders ?? [], ...ours]);
+  if (leaders === undefined) say(`server ${leader}: leads, the others are compared with it`);
+  let areEqual = isComplete;
+  for (const [i, place] of found.entries()) {
+    if (signal.aborted) return false;
+    const agreement = digestsAgree(digests[i], reference);
+    if (place.sid === leader) {
+      say(`${nameOf(place)}: leads, the others are compared with it`);
+    } else if (agreement?.isEqual === true) {
+      say(`${nameOf(place)}: equal at zxid ${hex(agreement.zxid)}, by its digest`);
+    } else {
+      const why = agreement === null
+        ? "no digest to compare"
+        : `DIFFERS: its digest at zxid ${hex(agreement.zxid)} is another`;
+      say(`${nameOf(place)}: ${why}; reading its znodes`);
+      const isEqual = await hasSameZnodes(place, comparison);
+      areEqual &&= isEqual && agreement === null;
+    }
+  }
+  return areEqual;
+}
+
+/** The members that answer, under their own numbers. Says who is missing. */
+async function rollCall(
+  { guest: { membership, knowsMembers }, members, say, signal }: Comparison,
+  leader: Sid | null,
+): Promise<{ found: Place[]; isComplete: boolean }> {
+  const candidates = members.candidates(membership);
+  const answers = await Promise.all(
+    candidates.map((at) => members.identify(at, membership, signal)),
+  );
+  const found = new Map<Sid, Place>();
+  for (const [i, sid] of answers.entries()) {
+    if (typeof sid === "string" || found.has(sid)) continue;
+    if (!knowsMembers || membership.members.has(sid)) found.set(sid, { ...candidates[i], sid });
+  }
+  const answerAt = ({ client }: Place): Sid | string =>
+    answers[candidates.findIndex((at) => addressText(at.client) === addressText(client))];
+  const expected = members.expected(membership);
+  const absent = [...membership.members.keys()].filter((sid) => sid !== leader && !found.has(sid));
+  // The user's numbers may be wrong. Then each place must have a server of its own.
+  const unclaimed = new Set<Sid | string>(found.keys());
+  const missing = knowsMembers && (!members.areNamed || absent.length === 0)
+    ? expected.filter(({ sid }) => absent.includes(sid))
+    : expected.filter((place) => !unclaimed.delete(answerAt(place)));
+  for (const place of missing) {
+    const answer = answerAt(place);
+    const why = typeof answer === "string" ? answer : `server ${answer} answers there`;
+    const hint = members.areNamed ? "" : "; --ask names the client ports";
+    say(`${nameOf(place)}: cannot be read: ${readable(why)}${hint}`);
+  }
+  if (!knowsMembers) say("only the listed servers are compared: 3.4 does not tell its members");
+  else if (missing.length === 0) {
+    for (const sid of absent) say(`server ${sid}: not compared, because --ask does not name it`);
+  }
+  const hasOthers = [...found.keys()].some((sid) => sid !== leader);
+  return {
+    found: [...found.values()].sort((a, b) => Number(a.sid - b.sid)),
+    isComplete: missing.length === 0 && (hasOthers || (knowsMembers && absent.length === 0)),
+  };
+}
+
+/** Reads a member and says what differs. Also false if the member cannot be read. */
+async function hasSameZnodes(place: Place, comparison: Comparison): Promise<boolean> {
+  const { members, say } = comparison;
+  try {
+    const reading = await readMember(members.remote, place.client, comparison);
+    for (const line of linesOf(nameOf(place), reading)) say(line);
+    return reading.different.size === 0;
+  } catch (error) {
+    if (!(error instanceof ZkError) && !isFault(error)) throw error;
+    say(`${nameOf(place)}: cannot be read: ${error.message}`);
+    return false;
+  }
+}
+
+function linesOf(name: string, { different, read, hidden, changing, isWhole }: Reading): string[] {
+  const limits = [
+    ...(isWhole ? [] : ["the others were not read"]),
+    ...(hidden > 0 ? [`${hidden} may not be read by everybody`] : []),
+    ...(changing > 0 ? [`${changing} changed all the time`] : []),
+  ];
+  const of = `${read} znodes read${limits.length > 0 ? ` (${limits.join("; ")})` : ""}`;
+  if (different.size === 0) return [`${name}: no difference in ${of}`];
+  const top = readable(commonTop([...different.keys()]));
+  return [
+    `${name}: DIFFERS in ${different.size} of ${of}, all at or below ${top}`,
+    ...[...different].slice(0, SHOWN).map(([path, how]) => `  ${readable(`${path} ${how}`)}`),
+    ...(different.size > SHOWN ? [`  and ${different.size - SHOWN} more`] : []),
+  ];
+}

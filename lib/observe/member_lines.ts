@@ -1,0 +1,64 @@
+// Finds the quorum and election ports of an ensemble from client ports: in /zookeeper/config, or
+// with the word `conf`, because 3.4 has no such znode.
+
+import { addressText, bracketed } from "../base/address.ts";
+import { Fault } from "../base/errors.ts";
+import { type ZkClient, ZkError } from "../client/client.ts";
+import { configText } from "../config/config.ts";
+import { toldMembership } from "../peer/guest/answers.ts";
+import type { Address } from "../ports.ts";
+import { openSession, type Remote } from "../remote/remote.ts";
+import { askMember } from "../remote/words.ts";
+import { ErrorCode } from "../txn/opcodes.ts";
+import { CONNECT_MS } from "./members.ts";
+
+/** Lines of zoo.cfg. `warn` hears at once of each server that cannot be reached. Faults: CONFIG. */
+export async function memberLinesFrom(
+  remote: Remote,
+  servers: readonly Address[],
+  signal: AbortSignal,
+  warn: (text: string) => void,
+): Promise<string[]> {
+  const where = servers.map(addressText).join(",");
+  const warned = new Set<string>();
+  const onLost = (_why: string, fault: Fault | null): void => {
+    const text = fault?.message ?? `${where} closed the connection; it may need TLS, or a quorum`;
+    if (!warned.has(text)) warn(`cannot read the members yet: ${text}`);
+    warned.add(text);
+  };
+  let client: ZkClient | null = null;
+  try {
+    client = await openSession(remote, { servers, connectWithinMs: CONNECT_MS, onLost }, signal);
+    const { data } = await client.get("/zookeeper/config");
+    const text = new TextDecoder().decode(data ?? undefined);
+    const told = toldMembership(text, (client.server ?? servers[0]).host);
+    if (told !== null) return configText(told).split("\n").filter((line) => /^server/.test(line));
+    throw new Fault("CONFIG", "this server is not a member of an ensemble", { where });
+  } catch (error) {
+    if (!(error instanceof ZkError)) throw error;
+    const hint = "name the members instead: zkpeer observe HOST:2888:3888,...";
+    if (error.code !== ErrorCode.NONODE) {
+      throw new Fault("CONFIG", `cannot read /zookeeper/config: ${error.message}`, {
+        where,
+        hint: `for TLS add --trust-store, for SASL --sasl, or ${hint}`,
+      });
+    }
+    const lines = (await Promise.all(servers.map((server) => ownLine(remote, server)))).flat();
+    if (lines.length > 0) return lines;
+    const text = "this server has no /zookeeper/config, as all before ZooKeeper 3.5";
+    throw new Fault("CONFIG", text, { where, hint });
+  } finally {
+    if (client?.server) await client.close();
+    else client?.abandon();
+  }
+}
+
+/** A member of 3.4 tells only its own ports. */
+async function ownLine(remote: Remote, client: Address): Promise<string[]> {
+  const conf = await askMember(remote, { sid: -1n, client, admin: null }, "conf", CONNECT_MS);
+  if (typeof conf !== "string") return [];
+  const [sid, quorum, election] = ["serverId", "quorumPort", "electionPort"]
+    .map((key) => new RegExp(`^${key}=(\\d+)$`, "m").exec(conf)?.[1]);
+  if (!sid || !quorum || !election) return [];
+  return [`server.${sid}=${bracketed(client.host)}:${quorum}:${election};${client.port}`];
+}

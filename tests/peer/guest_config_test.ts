@@ -1,0 +1,133 @@
+// A guest opens nothing that the members keep shut, and uses none of their files.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { guestConfig } from "../../lib/peer/guest/config.ts";
+import { SimRandom } from "../../lib/sim/world.ts";
+
+const bare = { host: null, port: 9 };
+const at = (host) => ({ host, port: 9 });
+
+function configOf(lines, options = {}) {
+  const warnings: string[] = [];
+  const config = guestConfig({
+    path: "/zoo.cfg",
+    readFile: (path) =>
+      path === "/zoo.cfg" ? ["dataDir=/member", "server.1=a:1:2", ...lines].join("\n") : null,
+    dataDir: "/guest",
+    isKept: false,
+    random: new SimRandom(1, "guest"),
+    warn: (text) => void warnings.push(text),
+    ...options,
+  });
+  return { ...config, warned: warnings.join("\n") };
+}
+
+describe("the client port of a guest", () => {
+  const rows = [
+    ["is shut unless asked for", ["clientPort=1", "secureClientPort=2"], {}, null, null, /^$/],
+    ["warns of all addresses", [], { client: bare }, bare, null, /without TLS on all addresses/],
+    [
+      "has the address of the option",
+      ["clientPortAddress=c"],
+      { client: at("b") },
+      at("b"),
+      null,
+      /^$/,
+    ],
+    [
+      "has the address of the file",
+      ["clientPort=1", "clientPortAddress=c"],
+      { client: bare },
+      at("c"),
+      null,
+      /^$/,
+    ],
+    [
+      "has the address of --set",
+      [],
+      { client: bare, settings: ["clientPortAddress=c"] },
+      at("c"),
+      null,
+      /^$/,
+    ],
+    [
+      "stays on loopback if members serve on one address",
+      ["server.2=b:1:2;b:3"],
+      { client: bare },
+      at("127.0.0.1"),
+      null,
+      /127.0.0.1 only/,
+    ],
+    [
+      "has TLS if the members have no other",
+      ["secureClientPort=2", "secureClientPortAddress=c"],
+      { client: bare },
+      null,
+      at("c"),
+      /^$/,
+    ],
+    [
+      "has TLS if the user needs it",
+      [],
+      { client: at("b"), demands: { tls: true } },
+      null,
+      at("b"),
+      /^$/,
+    ],
+    [
+      "has TLS with --set secureClientPort",
+      [],
+      { settings: ["secureClientPort=9"] },
+      null,
+      bare,
+      /with TLS on all/,
+    ],
+  ] as const;
+  for (const [title, lines, options, client, secureClient, warned] of rows) {
+    it(title, () => {
+      const config = configOf(lines, options);
+      assert.deepEqual([config.client, config.secureClient], [client, secureClient]);
+      assert.match(config.warned, warned);
+    });
+  }
+
+  it("demands the login that the members demand", () => {
+    const lines = ["enforce.auth.enabled=true", "enforce.auth.schemes=digest"];
+    assert.equal(configOf(lines, { client: bare }).enforceAuthEnabled, true);
+    assert.throws(
+      () => configOf([], { client: bare, demands: { sasl: true } }),
+      /would not ask for it/,
+    );
+  });
+});
+
+it("the metrics port of a guest has the address and the TLS that are set", () => {
+  const lines = ["metricsProvider.httpHost=c", "metricsProvider.httpsPort=1"];
+  const { prometheus } = configOf(lines, { metrics: bare });
+  assert.deepEqual([prometheus?.host, prometheus?.port, prometheus?.tls?.clientAuth], [
+    "c",
+    9,
+    "need",
+  ]);
+  assert.equal(configOf(lines, { metrics: at("b") }).prometheus?.host, "b");
+  assert.match(configOf([], { metrics: bare }).warned, /metrics without TLS on all addresses/);
+});
+
+it("a guest uses no file of a member", () => {
+  const lines = ["dataLogDir=/logs", "audit.enable=true", "auditlog.file=/audit"];
+  const config = configOf(lines, { client: at("b"), settings: ["dataDir=/member"] });
+  assert.deepEqual([config.dataDir, config.dataLogDir, config.auditFile, config.configPath], [
+    "/guest",
+    "/guest",
+    null,
+    null,
+  ]);
+  assert.match(config.warned, /dataDir has no effect on an observer; use --data-dir/);
+});
+
+it("a guest reports an unknown key of --set, and ignores an id that it is given", () => {
+  const config = configOf([], { settings: ["sslQuorom=true"], env: { ZKPEER_MYID: "1" } });
+  assert.match(config.warned, /sslQuorom.*sslQuorum/);
+  assert.match(String(config.sid), /^9\d{18}$/);
+});
