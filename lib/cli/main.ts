@@ -8,10 +8,10 @@ import process from "node:process";
 import { pathToFileURL } from "node:url";
 import { isFault } from "../base/errors.ts";
 import { exitCodeOf } from "../host/process.ts";
+import { runtimeComplaint } from "../host/runtime.ts";
 import { completion } from "../text/nearest.ts";
 import { columns } from "../text/table.ts";
 import { type CliIo, type CommandModule, nodeIo } from "./frame/io.ts";
-import { runtimeComplaint } from "./serve/runtime.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../base/version.ts";
 
 interface Command {

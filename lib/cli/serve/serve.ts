@@ -14,6 +14,7 @@ import {
   onEndingSignal,
   onUncaught,
 } from "../../host/process.ts";
+import { runtimeLeak } from "../../host/runtime.ts";
 import { notOurs } from "../../peer/links/clients.ts";
 import { complaintText, type Config, type HostPort } from "../../config/config.ts";
 import { auditOf } from "../../peer/operators/audit.ts";
@@ -24,7 +25,6 @@ import { checkConfig } from "./check_config.ts";
 import { hostPorts } from "../../wiring/host_ports.ts";
 import type { CliIo } from "../frame/io.ts";
 import { Log } from "../frame/log.ts";
-import { runtimeLeak } from "./runtime.ts";
 import { readServe, SERVE_HELP } from "./options.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../../base/version.ts";
 
