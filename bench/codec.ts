@@ -17,10 +17,8 @@ import { optionsOf } from "./support/options.ts";
 
 optionsOf({
   name: "codec",
-  words: "",
-  wordsMax: 0,
   summary: "The cost of a record, next to the npm package node-zookeeper-client",
-  options: [],
+  options: {},
 });
 
 /** The part of the other package that is used here. */

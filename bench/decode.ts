@@ -364,7 +364,7 @@ const { options, words } = optionsOf({
   words: "[messages]",
   wordsMax: 1,
   summary: "How fast a capture is decoded, next to tshark where it is installed",
-  options: [{ name: "long", help: "also decode a capture of ten times the length" }],
+  options: { long: { help: "also decode a capture of ten times the length" } },
 });
 const wanted = countOf("the number of messages", words[0], 1_000_000);
 const folder = mkdtempSync(join(tmpdir(), "zkpeer-bench-"));

@@ -44,16 +44,14 @@ const ALL = [
 
 const { options } = optionsOf({
   name: "ensemble",
-  words: "",
-  wordsMax: 0,
   summary: "Compares ensembles of three: ours, Java's, and ours with one Java member",
-  options: [
-    { name: "only", value: "NAME,...", help: "measure only these" },
-    { name: "rounds", value: "N", help: "rounds of each measurement; 15 by default" },
+  options: {
+    only: { value: "NAME,...", help: "measure only these" },
+    rounds: { value: "N", help: "rounds of each measurement; 15 by default" },
     ...ENTRANT_OPTIONS,
-    { name: "znodes", value: "N", help: "for the measurement `level`; 500000 by default" },
-    { name: "json", help: "print JSON" },
-  ],
+    znodes: { value: "N", help: "for the measurement `level`; 500000 by default" },
+    json: { help: "print JSON" },
+  },
   more: helpOf(ALL),
 });
 const only = namesOf(options.only, ALL.map(({ name }) => name));

@@ -26,16 +26,14 @@ const JVM = ["-Xmx1g"];
 
 const { options } = optionsOf({
   name: "observe",
-  words: "",
-  wordsMax: 0,
   summary: "Compares writes to Java ensembles with and without an observer that comes and goes",
-  options: [
-    { name: "only", value: "RELEASE,...", help: "measure only these releases of ZooKeeper" },
-    { name: "joins", value: "N", help: "how often the observer joins and leaves; 50 by default" },
-    { name: "writes", value: "N", help: "writes of each writer in a round; 250 by default" },
-    { name: "plain", help: "only members that speak without TLS" },
-    { name: "tls", help: "only members that speak TLS" },
-  ],
+  options: {
+    only: { value: "RELEASE,...", help: "measure only these releases of ZooKeeper" },
+    joins: { value: "N", help: "how often the observer joins and leaves; 50 by default" },
+    writes: { value: "N", help: "writes of each writer in a round; 250 by default" },
+    plain: { help: "only members that speak without TLS" },
+    tls: { help: "only members that speak TLS" },
+  },
   more: `The releases: ${RELEASES.join(", ")}.`,
 });
 const releases = namesOf(options.only, RELEASES);

@@ -33,20 +33,18 @@ const ALL = [
 ];
 const { options } = optionsOf({
   name: "server",
-  words: "",
-  wordsMax: 0,
   summary: "Compares one server with Java's, or with that of another checkout",
-  options: [
-    { name: "only", value: "NAME,...", help: "measure only these" },
-    { name: "rounds", value: "N", help: "rounds of each measurement" },
-    { name: "quick", help: "short rounds, and few of them" },
-    { name: "against", value: "DIR", help: "compare with the zkpeer of another checkout" },
+  options: {
+    only: { value: "NAME,...", help: "measure only these" },
+    rounds: { value: "N", help: "rounds of each measurement" },
+    quick: { help: "short rounds, and few of them" },
+    against: { value: "DIR", help: "compare with the zkpeer of another checkout" },
     ...ENTRANT_OPTIONS,
-    { name: "java", value: "ARGS", help: "arguments of Java; by default -Xmx1g a million znodes" },
-    { name: "znodes", value: "N", help: "for the measurement `million`" },
-    { name: "tls", help: "the clients use TLS" },
-    { name: "json", help: "print JSON" },
-  ],
+    java: { value: "ARGS", help: "arguments of Java; by default -Xmx1g a million znodes" },
+    znodes: { value: "N", help: "for the measurement `million`" },
+    tls: { help: "the clients use TLS" },
+    json: { help: "print JSON" },
+  },
   more: helpOf(ALL),
 });
 const only = namesOf(options.only, ALL.map(({ name }) => name));

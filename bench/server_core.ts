@@ -15,7 +15,7 @@ const { words } = optionsOf({
   words: "[seconds]",
   wordsMax: 1,
   summary: "How fast the client side of a server is without sockets and disk",
-  options: [],
+  options: {},
 });
 const SECONDS = countOf("the seconds for each operation", words[0], 2);
 const CONNECTIONS = 20;

@@ -15,7 +15,7 @@ const { words } = optionsOf({
   words: "[znodes] [bytes each]",
   wordsMax: 2,
   summary: "The cost of a million znodes: memory, and the rates of what is done with them",
-  options: [],
+  options: {},
 });
 const COUNT = countOf("the number of znodes", words[0], 1_000_000);
 const SIZE = countOf("the size of their data", words[1], 100);

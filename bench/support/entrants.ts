@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { OptionValues } from "../../lib/cli/frame/args.ts";
+import type { Options, Values } from "../../lib/cli/frame/options.ts";
 import { type Launch, ownRuntime } from "../../tests/support/servers/zkpeer.ts";
 import { refuse, wordsOf } from "./options.ts";
 
@@ -16,17 +16,17 @@ export interface Entrant {
   readonly isServer: boolean;
 }
 
-export const ENTRANT_OPTIONS = [
-  { name: "runtime", value: "NAME,...", help: "what runs our servers: deno, node, or node@24" },
-  { name: "runtime-args", value: "ARGS", help: "arguments of that runtime" },
-  { name: "beside", value: "DIR,...", help: "also measure the zkpeer of other checkouts" },
-  { name: "limit", help: "also measure servers that only read, flush and answer; needs cc" },
-] as const;
+export const ENTRANT_OPTIONS = {
+  runtime: { value: "NAME,...", help: "what runs our servers: deno, node, or node@24" },
+  "runtime-args": { value: "ARGS", help: "arguments of that runtime" },
+  beside: { value: "DIR,...", help: "also measure the zkpeer of other checkouts" },
+  limit: { help: "also measure servers that only read, flush and answer; needs cc" },
+} as const satisfies Options;
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
 /** The first one is zkpeer on the first runtime. */
-export function entrantsOf(options: OptionValues<typeof ENTRANT_OPTIONS>): Entrant[] {
+export function entrantsOf(options: Values<typeof ENTRANT_OPTIONS>): Entrant[] {
   const runtimeArgs = wordsOf(options["runtime-args"] ?? "");
   const entrants = (options.runtime ?? ownRuntime).split(",").map((name): Entrant => ({
     label: ["zkpeer on", name, ...runtimeArgs].join(" "),

@@ -2,31 +2,27 @@
 // help if it is asked for. Wrong arguments end the run with one line that says what was expected.
 
 import process from "node:process";
+import { helpText } from "../../lib/cli/frame/help.ts";
 import {
-  type CommandSpec,
-  helpText,
-  type OptionRow,
-  type OptionValues,
-  readArgs,
-} from "../../lib/cli/frame/args.ts";
+  type Given,
+  type Options,
+  parse,
+  Refusal,
+  type Syntax,
+} from "../../lib/cli/frame/options.ts";
 import { columns } from "../../lib/text/table.ts";
 
-interface Asked<O extends readonly OptionRow[]> {
-  readonly options: OptionValues<O>;
-  readonly words: readonly string[];
-}
-
-export function optionsOf<const O extends readonly OptionRow[]>(
-  bench: Omit<CommandSpec<O>, "program">,
-): Asked<O> {
-  const spec = { ...bench, program: "deno task bench" };
-  const parsed = readArgs<O>(spec, process.argv.slice(2));
-  if (!parsed.ok) return refuse(parsed.error);
-  if (parsed.isHelp) {
-    console.log(helpText(spec).trimEnd());
-    process.exit(0);
+export function optionsOf<const O extends Options>(bench: Syntax<O>): Given<O> {
+  const syntax = { ...bench, program: "deno task bench" };
+  try {
+    const given = parse(syntax, process.argv.slice(2));
+    if (given !== "help") return given;
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    refuse(error.message);
   }
-  return parsed;
+  console.log(helpText(syntax).trimEnd());
+  process.exit(0);
 }
 
 /** A whole number above 0, or `other` when nothing is given. `what` names it in the error. */

@@ -14,49 +14,47 @@ import { columns } from "../text/table.ts";
 import { type CliIo, type CommandModule, nodeIo } from "./frame/io.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../base/version.ts";
 
-interface Command {
-  readonly summary: string;
-  /** Loads the module when the command is used, so that other commands start faster. */
-  readonly load: () => Promise<CommandModule>;
-}
+/** A module is loaded when its command is used, so that other commands start faster. */
+type Row = readonly [summary: string, load: () => Promise<CommandModule>];
 
-/** One line per command; the module exports `run` and `help`. */
-const COMMANDS: ReadonlyMap<string, Command> = new Map([
-  ["decode", {
-    summary: "decode a packet capture",
-    load: async () => (await import("./decode/decode.ts")).decode,
-  }],
-  ["tap", {
-    summary: "decode live traffic as a proxy",
-    load: async () => (await import("./decode/tap.ts")).tap,
-  }],
-  ["ensemble", {
-    summary: "run an ensemble on this machine",
-    load: () => import("./ensemble/ensemble.ts"),
-  }],
-  ["inspect", {
-    summary: "show transaction logs and snapshots",
-    load: async () => (await import("./data/inspect.ts")).inspect,
-  }],
-  ["observe", {
-    summary: "see what happens in a running ensemble",
-    load: async () => (await import("./observe/observe.ts")).observe,
-  }],
-  ["restore", {
-    summary: "write a data directory from a backup",
-    load: async () => (await import("./data/restore.ts")).restore,
-  }],
-  ["conform", {
-    summary: "test whether a server behaves as ZooKeeper",
-    load: () => import("./conform/conform.ts"),
-  }],
-  ["testbed", { summary: "run servers that obey your tests", load: () => import("./testbed.ts") }],
-  ["sim", { summary: "simulate ensembles in virtual time", load: () => import("./sim.ts") }],
-  ["serve", { summary: "run a ZooKeeper server", load: () => import("./serve/serve.ts") }],
-]);
+/** A name of two words is a subcommand. */
+const COMMANDS: Readonly<Record<string, Row>> = {
+  decode: ["decode a packet capture", async () => (await import("./decode/decode.ts")).decode],
+  tap: ["decode live traffic as a proxy", async () => (await import("./decode/tap.ts")).tap],
+  ensemble: [
+    "run an ensemble on this machine",
+    async () => (await import("./ensemble/ensemble.ts")).ensemble,
+  ],
+  inspect: [
+    "show transaction logs and snapshots",
+    async () => (await import("./data/inspect.ts")).inspect,
+  ],
+  observe: [
+    "see what happens in a running ensemble",
+    async () => (await import("./observe/observe.ts")).observe,
+  ],
+  restore: [
+    "write a data directory from a backup",
+    async () => (await import("./data/restore.ts")).restore,
+  ],
+  conform: [
+    "test whether a server behaves as ZooKeeper",
+    async () => (await import("./conform/conform.ts")).conform,
+  ],
+  "conform client": [
+    "test a client library",
+    async () => (await import("./conform/client.ts")).client,
+  ],
+  "conform peer": ["test a member", async () => (await import("./conform/peer.ts")).peer],
+  "conform proxy": ["test a proxy", async () => (await import("./conform/proxy.ts")).proxy],
+  "conform matrix": ["tabulate results", async () => (await import("./conform/matrix.ts")).matrix],
+  testbed: ["run servers that obey your tests", async () => (await import("./testbed.ts")).testbed],
+  sim: ["simulate ensembles in virtual time", async () => (await import("./sim.ts")).sim],
+  serve: ["run a ZooKeeper server", async () => (await import("./serve/serve.ts")).serve],
+};
 
 function overview(): string {
-  const rows: [string, string][] = [...COMMANDS].map(([name, { summary }]) => [name, summary]);
+  const rows = Object.entries(COMMANDS).map(([name, [summary]]) => [name, summary] as const);
   rows.push(["version", "print the versions"], ["help [command]", "show help"]);
   return `zkpeer: a ZooKeeper server that joins ensembles of Apache ZooKeeper servers.
 
@@ -68,55 +66,47 @@ zkpeer <command> --help describes the options of a command.
 `;
 }
 
-function versionText(): string {
-  return `zkpeer ${VERSION} (ZooKeeper ${ZOOKEEPER_VERSION})\n`;
-}
-
 /** Runs one command line; resolves to the exit code. Never throws. */
 export async function main(args: readonly string[], io: CliIo): Promise<number> {
-  const [name, ...rest] = args;
-  switch (name) {
+  const [first, ...rest] = args;
+  switch (first) {
     case undefined:
       io.stderr.write(overview());
       return 2;
     case "--version":
     case "-V":
     case "version":
-      io.stdout.write(versionText());
+      io.stdout.write(`zkpeer ${VERSION} (ZooKeeper ${ZOOKEEPER_VERSION})\n`);
       return 0;
     case "--help":
     case "-h":
       io.stdout.write(overview());
       return 0;
-    case "help":
-      return await help(rest, io);
+    case "help": {
+      const topic = rest.slice(0, 2).filter((word) => !/^(-|help$|version$)/.test(word));
+      return await main([...topic, "--help"], io);
+    }
   }
-  const command = COMMANDS.get(name);
-  if (command === undefined) return unknownCommand(name, io);
+  const name = [`${first} ${rest[0]}`, first].find((name) => Object.hasOwn(COMMANDS, name));
+  if (name === undefined) return unknownCommand(first, io);
   try {
-    const module = await command.load();
-    return await module.run(rest, io);
+    const [, load] = COMMANDS[name];
+    return await (await load()).run(name === first ? rest : rest.slice(1), io);
   } catch (error) {
     io.stderr.write(`zkpeer ${name}: ${wordsOf(error)}\n`);
     return exitCodeOf(error);
   }
 }
 
-async function help(words: readonly string[], io: CliIo): Promise<number> {
-  const [name] = words;
-  if (name === undefined || name === "help" || name === "version") {
-    io.stdout.write(overview());
-    return 0;
-  }
-  const command = COMMANDS.get(name);
-  if (command === undefined) return unknownCommand(name, io);
-  io.stdout.write((await command.load()).help);
-  return 0;
-}
-
 function unknownCommand(name: string, io: CliIo): number {
   const what = name.startsWith("-") ? "option" : "command";
-  const near = completion(name, [...COMMANDS.keys(), "version", "help", "--version", "--help"]);
+  const near = completion(name, [
+    ...Object.keys(COMMANDS),
+    "version",
+    "help",
+    "--version",
+    "--help",
+  ]);
   const hint = near === null ? "try zkpeer --help" : `did you mean ${near}?`;
   io.stderr.write(`unknown ${what} ${name}; ${hint}\n`);
   return 2;

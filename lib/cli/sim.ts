@@ -6,38 +6,52 @@ import { readFileSync } from "node:fs";
 import process from "node:process";
 import { setImmediate } from "node:timers/promises";
 import { isFault } from "../base/errors.ts";
-import { type Profile, PROFILES } from "../sim/nemesis.ts";
+import { PROFILES } from "../sim/nemesis.ts";
 import type { RunOptions, RunResult } from "../sim/run.ts";
 import { runScript, scriptText } from "../sim/script.ts";
 import { shrink, tryRun } from "../sim/shrink.ts";
-import { helpText, readArgs } from "./frame/args.ts";
+import { command } from "./frame/command.ts";
 import type { CliIo } from "./frame/io.ts";
+import { kind, oneOf, positive, whole } from "./frame/kinds.ts";
 
-const spec = {
+/** Maximum number of runs to find a smaller one that fails. */
+const SHRINK_TRIES = 200;
+const SHRINK_MS = 60_000;
+const MINUTES_MAX = 100_000;
+
+const SEEDS = kind("A..B", "a range such as 1..100", (text) => {
+  const [, from, to = from] = /^(\d{1,9})(?:\.\.(\d{1,9}))?$/.exec(text) ?? [];
+  return Number(from) <= Number(to) ? { from: Number(from), to: Number(to) } : null;
+});
+const NUMBERS = kind(
+  "A,B,...",
+  "numbers such as 3,17",
+  (text) => /^[\d, ]*$/.test(text) ? new Set(text.match(/\d+/g)?.map(Number)) : null,
+);
+
+export const sim = command({
   name: "sim",
-  words: "",
-  wordsMax: 0,
   summary: "simulate ensembles with faults, in virtual time",
-  options: [
-    { name: "seeds", value: "A..B", help: "run these seeds (default 1..100)" },
-    { name: "seed", value: "N", help: "run a single seed" },
-    { name: "members", value: "N", help: "number of voters; random by default" },
-    { name: "observers", value: "N", help: "number of observers; random by default" },
-    { name: "clients", value: "N", help: "number of clients; random by default" },
-    { name: "minutes", value: "M", help: "virtual minutes of faults (default 1)" },
-    { name: "profile", value: "NAME", help: `${PROFILES.join(", ")}; random by default` },
-    {
-      name: "script",
-      value: "FILE",
-      help: "run a scenario file (fixtures/scripts) instead of seeds",
+  options: {
+    seeds: { kind: SEEDS, fallback: "1..100", help: "run these seeds" },
+    seed: { kind: SEEDS, value: "N", help: "run a single seed" },
+    members: { kind: whole(1, 9), help: "number of voters; random by default" },
+    observers: { kind: whole(0, 9), help: "number of observers; random by default" },
+    clients: { kind: whole(0, 100), help: "number of clients; random by default" },
+    minutes: {
+      kind: positive(MINUTES_MAX, "MINUTES"),
+      fallback: 1,
+      help: "virtual minutes of faults",
     },
-    { name: "java", help: "some members behave like Apache ZooKeeper (Java)" },
-    { name: "reconfig", help: "the membership changes during the run" },
-    { name: "skip", value: "A,B,...", help: "omit these faults, by number" },
-    { name: "trace", help: "print every event" },
-    { name: "coverage", help: "print how often each kind of event happened" },
-    { name: "keep-going", help: "continue after a seed that fails" },
-  ],
+    profile: { kind: oneOf(PROFILES), help: `${PROFILES.join(", ")}; random by default` },
+    script: { value: "FILE", help: "run a scenario file (fixtures/scripts) instead of seeds" },
+    java: { excludes: "reconfig", help: "some members behave like Apache ZooKeeper (Java)" },
+    reconfig: { help: "the membership changes during the run" },
+    skip: { kind: NUMBERS, help: "omit these faults, by number" },
+    trace: { help: "print every event" },
+    coverage: { help: "print how often each kind of event happened" },
+    "keep-going": { help: "continue after a seed that fails" },
+  },
   more: `
   zkpeer sim --seeds 1..1000 --profile chaos
   zkpeer sim --seed 40 --trace
@@ -49,20 +63,42 @@ up to a minute, and the command for the smallest one that fails in the same way 
 
 Exit codes: 0 no failure, 1 a seed failed, 2 wrong arguments.
 `,
-} as const;
-
-export const help = helpText(spec);
-
-/** Maximum number of runs to find a smaller one that fails. */
-const SHRINK_TRIES = 200;
-const SHRINK_MS = 60_000;
-const MINUTES_MAX = 100_000;
-
-interface Wanted {
-  readonly from: number;
-  readonly to: number;
-  readonly options: Omit<RunOptions, "seed">;
-}
+  async run(given, io) {
+    if (given.script !== null) {
+      return runScenario(io, given.script, given.trace);
+    }
+    const { from, to } = given.seed ?? given.seeds;
+    const { members, observers, clients, minutes, profile, java, reconfig } = given;
+    const wanted = { members, observers, clients, minutes, profile, java, reconfig };
+    const onTraceLine = given.trace ? (line: string) => io.stdout.write(`${line}\n`) : undefined;
+    const totals = new Totals();
+    let shown = performance.now();
+    for (let seed = from; seed <= to; seed++) {
+      const options: RunOptions = { ...wanted, skip: given.skip ?? new Set(), seed };
+      const result = tryRun({ ...options, onTraceLine });
+      totals.add(result);
+      if (result.violations.length > 0) {
+        tell(io, options, result, !given.trace);
+        if (!given["keep-going"]) break;
+      }
+      if (performance.now() - shown > 2000) {
+        shown = performance.now();
+        if (io.isTerminal.stderr) {
+          io.stderr.write(`\r\x1b[K${totals.line().slice(0, io.columns - 1)}`);
+        } else io.stderr.write(`${totals.line()}\n`);
+      }
+      await setImmediate(); // lets signals arrive
+      if (io.signal.aborted) break;
+    }
+    if (io.isTerminal.stderr) io.stderr.write("\r\x1b[K");
+    if (given.coverage) {
+      const rows = [...totals.coverage].sort((a, b) => b[1] - a[1]);
+      for (const [what, count] of rows) io.stdout.write(`${String(count).padStart(10)} ${what}\n`);
+    }
+    io.stdout.write(`${totals.line()}\n`);
+    return totals.failed > 0 ? 1 : 0;
+  },
+});
 
 /** The totals of all runs so far. */
 class Totals {
@@ -110,55 +146,6 @@ class Totals {
     return `${this.seeds} seeds, ${hours.toFixed(1)} h simulated (${rates}), ` +
       `${this.ops} writes and reads, ${parts.join(", ")}; ${this.failed} failed`;
   }
-}
-
-export async function run(args: string[], io: CliIo): Promise<number> {
-  const parsed = readArgs(spec, args);
-  if (!parsed.ok) {
-    io.stderr.write(`zkpeer sim: ${parsed.error}\n`);
-    return 2;
-  }
-  if (parsed.isHelp) {
-    io.stdout.write(help);
-    return 0;
-  }
-  if (parsed.options.script !== null) {
-    return runScenario(io, parsed.options.script, parsed.options.trace);
-  }
-  const wanted = wishesOf(parsed.options);
-  if (typeof wanted === "string") {
-    io.stderr.write(`zkpeer sim: ${wanted}\n`);
-    return 2;
-  }
-  const onTraceLine = parsed.options.trace
-    ? (line: string) => io.stdout.write(`${line}\n`)
-    : undefined;
-  const totals = new Totals();
-  let shown = performance.now();
-  for (let seed = wanted.from; seed <= wanted.to; seed++) {
-    const options: RunOptions = { ...wanted.options, seed };
-    const result = tryRun({ ...options, onTraceLine });
-    totals.add(result);
-    if (result.violations.length > 0) {
-      tell(io, options, result, !parsed.options.trace);
-      if (!parsed.options["keep-going"]) break;
-    }
-    if (performance.now() - shown > 2000) {
-      shown = performance.now();
-      if (io.isTerminal.stderr) {
-        io.stderr.write(`\r\x1b[K${totals.line().slice(0, io.columns - 1)}`);
-      } else io.stderr.write(`${totals.line()}\n`);
-    }
-    await setImmediate(); // lets signals arrive
-    if (io.signal.aborted) break;
-  }
-  if (io.isTerminal.stderr) io.stderr.write("\r\x1b[K");
-  if (parsed.options.coverage) {
-    const rows = [...totals.coverage].sort((a, b) => b[1] - a[1]);
-    for (const [what, count] of rows) io.stdout.write(`${String(count).padStart(10)} ${what}\n`);
-  }
-  io.stdout.write(`${totals.line()}\n`);
-  return totals.failed > 0 ? 1 : 0;
 }
 
 /** Prints the scenario with the current results. The file is not changed. */
@@ -209,40 +196,4 @@ export function commandOf(options: RunOptions): string {
     words.push(`--skip ${[...skip].sort((a, b) => a - b).join(",")}`);
   }
   return `${words.join(" ")} --trace`;
-}
-
-type Given = Extract<ReturnType<typeof readArgs<typeof spec.options>>, { ok: true }>["options"];
-
-function wishesOf(given: Given): Wanted | string {
-  const range = /^(\d{1,9})(?:\.\.(\d{1,9}))?$/.exec(given.seed ?? given.seeds ?? "1..100");
-  const [from, to] = [Number(range?.[1]), Number(range?.[2] ?? range?.[1])];
-  if (!(from <= to)) return "--seeds wants a range such as 1..100";
-  const profile = PROFILES.find((name): name is Profile => name === given.profile) ?? null;
-  if (given.profile !== null && profile === null) {
-    return `unknown profile ${given.profile}; there are ${PROFILES.join(", ")}`;
-  }
-  const minutes = Number(given.minutes ?? 1);
-  if (!(minutes > 0 && minutes <= MINUTES_MAX)) return "--minutes wants a number above 0";
-  const members = small(given.members, 1, 9);
-  const observers = small(given.observers, 0, 9);
-  const clients = small(given.clients, 0, 100);
-  if (members === undefined) return "--members wants a number from 1 to 9";
-  if (observers === undefined) return "--observers wants a number from 0 to 9";
-  if (clients === undefined) return "--clients wants a number from 0 to 100";
-  const skip = new Set((given.skip ?? "").split(",").filter((word) => word !== "").map(Number));
-  if ([...skip].some(Number.isNaN)) return "--skip wants numbers such as 3,17";
-  const { java, reconfig } = given;
-  if (java && reconfig) return "--java and --reconfig cannot be combined yet";
-  return {
-    from,
-    to,
-    options: { members, observers, clients, minutes, profile, skip, java, reconfig },
-  };
-}
-
-/** Null: not given. Undefined: not a number in this range. */
-function small(text: string | null, low: number, high: number): number | null | undefined {
-  if (text === null) return null;
-  const value = Number(text);
-  return Number.isInteger(value) && value >= low && value <= high ? value : undefined;
 }

@@ -4,54 +4,35 @@
 import process from "node:process";
 import { exitWithin } from "../host/process.ts";
 import type { Trace } from "../ports.ts";
-import {
-  type CommandSpec,
-  helpText,
-  type OptionRow,
-  readArgs,
-  settingFault,
-  wholeNumber,
-} from "./frame/args.ts";
 import { startEnsemble, startServer } from "../wiring/embed.ts";
+import { command, Refusal } from "./frame/command.ts";
 import type { CliIo } from "./frame/io.ts";
+import { PORT, SETTING, whole } from "./frame/kinds.ts";
 import { Log } from "./frame/log.ts";
+import type { Options } from "./frame/options.ts";
 
 const MEMBERS_MAX = 9;
-const PORT_MAX = 65_535;
 /** How long clients have to close their connections, in milliseconds. */
 const LINGER_MS = 1000;
 /** The process ends after this time in any case, even if a server hangs. */
 const END_WITHIN_MS = 20_000;
 
-const OPTIONS = [
-  {
-    name: "members",
-    value: "N",
+const OPTIONS = {
+  members: {
+    kind: whole(1, MEMBERS_MAX),
     help: `run an ensemble of N members, 1 to ${MEMBERS_MAX}; default: a standalone server`,
   },
-  {
-    name: "until-eof",
+  "until-eof": {
     help: "end when standard input ends, so also when the process that started this one has died",
   },
-  {
-    name: "port",
-    value: "PORT",
-    help: "port for clients of a standalone server; default: any free one",
-  },
-  { name: "control-port", value: "PORT", help: "port for orders; default: any free one" },
-  {
-    name: "set",
-    value: "KEY=VALUE",
-    many: true,
-    help: "add a line to the zoo.cfg of every member",
-  },
-  { name: "log", help: "write the servers' log to standard error" },
-] as const satisfies readonly OptionRow[];
+  port: { kind: PORT, help: "port for clients of a standalone server; default: any free one" },
+  "control-port": { kind: PORT, help: "port for orders; default: any free one" },
+  set: { kind: SETTING, many: true, help: "add a line to the zoo.cfg of every member" },
+  log: { help: "write the servers' log to standard error" },
+} as const satisfies Options;
 
-const SPEC: CommandSpec<typeof OPTIONS> = {
+export const testbed = command({
   name: "testbed",
-  words: "",
-  wordsMax: 0,
   summary: "run servers that obey your tests",
   options: OPTIONS,
   more: `
@@ -77,60 +58,31 @@ the order "end", or with --until-eof when standard input ends. docs/testing.md h
 Java, Python, Go and TypeScript.
 
 Exit codes: 0 asked to end, 1 the servers could not start, 2 wrong arguments.`,
-};
-
-export const help = helpText(SPEC);
-
-export async function run(args: string[], io: CliIo): Promise<number> {
-  const parsed = readArgs(SPEC, args);
-  if (!parsed.ok) return refuse(io, parsed.error);
-  if (parsed.isHelp) {
-    io.stdout.write(help);
+  async run(options, io) {
+    const { members, port } = options;
+    if (members !== null && port) throw new Refusal("--port is for a standalone server");
+    const ended = endOf(io, options["until-eof"]);
+    ended.then(() => exitWithin(END_WITHIN_MS, 1));
+    const common = { settings: options.set, note: options.log ? noteOf(io) : undefined };
+    const starting = members === null
+      ? startServer({ ...common, clientPort: port ?? 0 })
+      : startEnsemble({ ...common, members });
+    const bed = await starting.catch((error: unknown) => {
+      if (error instanceof TypeError) throw new Refusal(error.message); // a setting is wrong
+      throw error;
+    });
+    try {
+      const control = await bed.control(options["control-port"] ?? 0);
+      const { connectString } = bed;
+      io.stdout.write(`${JSON.stringify({ connectString, control, pid: process.pid })}\n`);
+      await Promise.race([ended, bed.ended]);
+    } finally {
+      await bed.stop();
+    }
+    exitWithin(LINGER_MS, 0);
     return 0;
-  }
-  const { options } = parsed;
-  const members = wholeNumber(options.members, 0, 1, MEMBERS_MAX);
-  if (members === null) {
-    return refuse(io, `--members must be 1 to ${MEMBERS_MAX}, not ${options.members}`);
-  }
-  const clientPort = wholeNumber(options.port, 0, 0, PORT_MAX);
-  if (clientPort === null) {
-    return refuse(io, `--port must be 0 to ${PORT_MAX}, not ${options.port}`);
-  }
-  if (members > 0 && clientPort > 0) return refuse(io, "--port is for a standalone server");
-  const controlPort = wholeNumber(options["control-port"], 0, 0, PORT_MAX);
-  if (controlPort === null) {
-    return refuse(io, `--control-port must be 0 to ${PORT_MAX}, not ${options["control-port"]}`);
-  }
-  const fault = settingFault(options.set);
-  if (fault !== null) return refuse(io, fault);
-  const ended = endOf(io, options["until-eof"]);
-  ended.then(() => exitWithin(END_WITHIN_MS, 1));
-  const common = { settings: options.set, note: options.log ? noteOf(io) : undefined };
-  const starting = members === 0
-    ? startServer({ ...common, clientPort })
-    : startEnsemble({ ...common, members });
-  const bed = await starting.catch((error: unknown) => {
-    if (error instanceof TypeError) return error.message; // a setting is wrong
-    throw error;
-  });
-  if (typeof bed === "string") return refuse(io, bed);
-  try {
-    const control = await bed.control(controlPort);
-    const { connectString } = bed;
-    io.stdout.write(`${JSON.stringify({ connectString, control, pid: process.pid })}\n`);
-    await Promise.race([ended, bed.ended]);
-  } finally {
-    await bed.stop();
-  }
-  exitWithin(LINGER_MS, 0);
-  return 0;
-}
-
-function refuse(io: CliIo, error: string): number {
-  io.stderr.write(`${error}\ntry zkpeer testbed --help\n`);
-  return 2;
-}
+  },
+});
 
 /** Resolves when a signal asks for the end, or when standard input ends if that counts. */
 function endOf({ signal }: CliIo, isInputWatched: boolean): Promise<void> {

@@ -32,7 +32,7 @@ export interface EnsemblePlan {
   readonly settings: readonly string[];
 }
 
-export interface EnsembleMember {
+export interface MemberProcess {
   readonly sid: number;
   readonly kind: string;
   readonly clientPort: number;
@@ -51,7 +51,7 @@ interface Ports {
  * Writes the files of all members and starts them. Faults: PORT_IN_USE; CONFIG (no Java, no
  * folder).
  */
-export async function startMembers(plan: EnsemblePlan): Promise<EnsembleMember[]> {
+export async function startMembers(plan: EnsemblePlan): Promise<MemberProcess[]> {
   const dist = plan.javaCount === 0 ? null : await javaDist(plan.javaVersion);
   const ports = await portsOf(plan);
   const laidOut = ports.map((_, i) => layOut(plan, ports, i + 1, i < plan.javaCount ? dist : null));
@@ -70,7 +70,7 @@ function layOut(
   ports: readonly Ports[],
   sid: number,
   java: JavaDist | null,
-): { command: string[]; logFile: string; member: Omit<EnsembleMember, "child"> } {
+): { command: string[]; logFile: string; member: Omit<MemberProcess, "child"> } {
   const dir = join(plan.dir, `member-${sid}`);
   const dataDir = join(dir, "data");
   const file = join(dir, "zoo.cfg");

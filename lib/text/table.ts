@@ -1,5 +1,8 @@
 // Text in aligned columns that fit a width.
 
+import type { Paint } from "./palette.ts";
+import { fitted, widthOf } from "./safe.ts";
+
 /**
  * Splits text between words into lines of at most `width` columns; a longer word gets its own line.
  */
@@ -30,4 +33,22 @@ export function columns(
       `${indent}${(i === 0 ? name : "").padEnd(left)}  ${line}`.trimEnd() + "\n"
     )
   ).join("");
+}
+
+/**
+ * The lines of a table. Columns beyond `width` are left out from the right, because a wrapped line
+ * cannot be overwritten.
+ */
+export function table(
+  rows: readonly (readonly string[])[],
+  width: number,
+  paintOf: (row: readonly string[], column: number) => Paint,
+): string[] {
+  let used = 0;
+  const widths = rows[0].map((_, i) => Math.max(...rows.map((row) => widthOf(row[i])))).filter((
+    each,
+  ) => (used += each + 2) < width);
+  return rows.map((row) =>
+    widths.map((each, i) => `  ${paintOf(row, i)(fitted(row[i], each))}`).join("")
+  );
 }

@@ -9,13 +9,16 @@ import { join } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { type CommandSpec, helpText, readArgs } from "../../lib/cli/frame/args.ts";
 import { coloursFor } from "../../lib/cli/frame/colour.ts";
+import { helpText } from "../../lib/cli/frame/help.ts";
 import { type CliIo, nodeIo } from "../../lib/cli/frame/io.ts";
+import { DURATION, LOGIN, whole } from "../../lib/cli/frame/kinds.ts";
 import { Log, type LogFormat, parseLevels } from "../../lib/cli/frame/log.ts";
+import { type Options, parse, Refusal, type Syntax } from "../../lib/cli/frame/options.ts";
 import { main } from "../../lib/cli/main.ts";
-import { readServe, SERVE, SERVE_HELP } from "../../lib/cli/serve/options.ts";
+import { loadServe, SERVE } from "../../lib/cli/serve/options.ts";
 import { VERSION } from "../../lib/base/version.ts";
+import { serve } from "../../lib/cli/serve/serve.ts";
 import { loadConfig } from "../../lib/config/config.ts";
 import { complaintAbout, leakOf } from "../../lib/host/runtime.ts";
 import { completion } from "../../lib/text/nearest.ts";
@@ -47,24 +50,76 @@ const SPEC = {
   words: "[file]",
   wordsMax: 1,
   summary: "try it",
-  options: [
-    { name: "port", short: "p", value: "N", help: "where" },
-    { name: "set", value: "KEY=VALUE", many: true, help: "what" },
-    { name: "verbose", short: "v", help: "how much" },
-  ],
-} as const satisfies CommandSpec;
+  options: {
+    port: { short: "p", value: "N", help: "where" },
+    set: { value: "KEY=VALUE", many: true, help: "what" },
+    verbose: { short: "v", help: "how much" },
+  },
+} as const satisfies Syntax;
+
+function given<const O extends Options>(syntax: Syntax<O>, args: string[], env = {}) {
+  const parsed = parse(syntax, args, env);
+  assert.ok(parsed !== "help");
+  return parsed;
+}
+
+function refusal(syntax: Syntax, args: string[], env = {}): string {
+  try {
+    parse(syntax, args, env);
+  } catch (error) {
+    assert.ok(error instanceof Refusal);
+    return error.message;
+  }
+  assert.fail("the arguments were accepted");
+}
+
+function readServe(args: string[], io: CliIo) {
+  const { options, words } = given(SERVE, args, io.env);
+  return loadServe(options, io, words);
+}
 
 describe("arguments", () => {
-  const read = (...args: string[]) => {
-    const parsed = readArgs(SPEC, args);
-    if (!parsed.ok) assert.fail(parsed.error);
-    return parsed;
-  };
-  const refused = (...args: string[]): string => {
-    const parsed = readArgs(SPEC, args);
-    assert.ok(!parsed.ok, "the arguments were accepted");
-    return parsed.error;
-  };
+  const read = (...args: string[]) => given(SPEC, args);
+  const refused = (...args: string[]) => refusal(SPEC, args);
+
+  const CHECKED = {
+    name: "try",
+    summary: "",
+    takesChild: true,
+    options: {
+      top: { excludes: "changes", help: "" },
+      changes: { help: "" },
+      buffer: { kind: whole(1, 99), fallback: 64, env: "BUFFER", needs: "changes", help: "" },
+      keep: { kind: DURATION, many: true, help: "" },
+      auth: { kind: LOGIN, help: "" },
+    },
+  } as const satisfies Syntax;
+
+  it("come from the command line, else from a variable, else from the fallback", () => {
+    const { options, child } = given(
+      CHECKED,
+      "--changes --buffer 3 --keep 1.5s --keep 2m -- a -h".split(" "),
+      { BUFFER: "5" },
+    );
+    assert.deepEqual([options.buffer, options.keep, child], [3, [1500, 120_000], ["a", "-h"]]);
+    assert.equal(given(CHECKED, [], { BUFFER: "5" }).options.buffer, 5);
+    assert.equal(given(CHECKED, []).options.buffer, 64);
+  });
+
+  it("are refused by their kinds and their company, and a password is not repeated", () => {
+    for (
+      const [args, why] of [
+        ["--buffer 3", "--buffer needs --changes"],
+        ["--changes --buffer 100", "--buffer must be 1 to 99, not 100"],
+        ["--changes --buffer=", "--buffer must be 1 to 99, not nothing"],
+        ["--changes --buffer -5", "--buffer must be 1 to 99, not -5"],
+        ["--changes --top", "--top and --changes exclude each other"],
+        ["--top=no", "--top takes no value"],
+        ["--auth hunter2", "--auth wants USER:PASSWORD"],
+      ]
+    ) assert.equal(refusal(CHECKED, args.split(" ")), why);
+    assert.equal(refusal(CHECKED, [], { BUFFER: "x" }), "BUFFER must be 1 to 99, not x");
+  });
 
   it("return typed values: the last one of a single option, all of a repeatable one", () => {
     const { options, words } = read("-p", "1", "--port=2", "--set", "a=1", "x", "--set=b=2", "-v");
@@ -80,7 +135,6 @@ describe("arguments", () => {
       port: null,
       set: [],
       verbose: false,
-      help: false,
       words: ["0123"],
     });
   });
@@ -109,17 +163,19 @@ describe("arguments", () => {
   });
 
   it("show the help even if other arguments are wrong", () => {
-    assert.equal(read("--help", "--nonsense", "a", "b").isHelp, true);
-    assert.equal(read("-h").isHelp, true);
+    assert.equal(parse(SPEC, ["--help", "--nonsense", "a", "b"]), "help");
+    assert.equal(parse(SPEC, ["-h"]), "help");
   });
 
   it("are all listed in the help", () => {
     const text = helpText(SPEC);
     assert.match(text, /^try it\n\nUsage: zkpeer try \[options\] \[file\]\n/);
-    for (const { name, help } of SPEC.options) {
+    for (const [name, { help }] of Object.entries(SPEC.options)) {
       assert.ok(text.includes(`--${name}`) && text.includes(help), name);
     }
-    for (const { name } of SERVE.options) assert.ok(SERVE_HELP.includes(`--${name}`), name);
+    for (const name of Object.keys(SERVE.options)) {
+      assert.ok(serve.help.includes(`--${name}`), name);
+    }
   });
 
   it("are aligned in columns", () => {
@@ -232,7 +288,7 @@ describe("commands", () => {
     const { io: ensemble } = await run(["ensemble", "--help"]);
     assert.match(ensemble.out(), /\n\n {2}zkpeer ensemble\n {2}zkpeer ensemble --members/);
     const own = await run(["serve", "--help"]);
-    assert.deepEqual([own.code, own.io.out()], [0, SERVE_HELP]);
+    assert.deepEqual([own.code, own.io.out()], [0, serve.help]);
   });
 
   it("without a command the overview goes to stderr, with exit code 2", async () => {
@@ -511,25 +567,25 @@ describe("serve", () => {
     assert.match(io.err(), /^error: --client-port: .*clientPort=many/m);
   });
 
-  it("accepts the four forms of arguments", () => {
+  it("accepts the four forms of arguments", async () => {
     const ports = [[], ["2182", "/d"], ["2183", "/d", "500", "3"]].map((words) => {
       const order = readServe(words, fakeIo());
       assert.ok(typeof order !== "number");
       return [order.config.client?.port, order.config.maxClientCnxns, order.config.tickTimeMs];
     });
     assert.deepEqual(ports, [[2181, 60, 2000], [2182, 0, 3000], [2183, 3, 500]]);
-    assert.equal(readServe(["1", "2", "3", "4", "5"], fakeIo()), 2);
+    assert.equal(await serve.run(["1", "2", "3", "4", "5"], fakeIo()), 2);
   });
 
-  it("log level and format come from options, then from variables", () => {
+  it("log level and format come from options, then from variables", async () => {
     const env = { ZKPEER_LOG_LEVEL: "error,zab=debug", ZKPEER_LOG_FORMAT: "json" };
     const order = readServe(["--log-format", "text"], fakeIo(env));
     assert.ok(typeof order !== "number");
     assert.deepEqual([order.levels.base, order.format], ["error", "text"]);
     const io = fakeIo();
-    assert.equal(readServe(["--log-level", "loud"], io), 2);
+    assert.equal(await serve.run(["--log-level", "loud"], io), 2);
     assert.match(io.err(), /--log-level wants LEVEL or LEVEL,AREA=LEVEL, not loud/);
-    assert.equal(readServe(["--log-format", "xml"], fakeIo()), 2);
+    assert.equal(await serve.run(["--log-format", "xml"], fakeIo()), 2);
   });
 
   it("shows no secret, even if a key is given twice", () => {

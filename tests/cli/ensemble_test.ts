@@ -11,7 +11,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import type { Child } from "../../lib/launch/child.ts";
 import { startChild } from "../../lib/launch/child.ts";
 import { coloursFor } from "../../lib/cli/frame/colour.ts";
-import type { EnsembleMember } from "../../lib/launch/members.ts";
+import type { MemberProcess } from "../../lib/launch/members.ts";
 import { changeText, type MemberStatus, statusTable } from "../../lib/cli/ensemble/status.ts";
 import { ZkClient, ZkError } from "../../lib/client/client.ts";
 import { HostClock } from "../../lib/host/clock.ts";
@@ -227,7 +227,7 @@ describe("ensemble command", () => {
 });
 
 describe("status of an ensemble", () => {
-  const member = (sid: number): EnsembleMember => {
+  const member = (sid: number): MemberProcess => {
     const child = startlessChild();
     return { sid, kind: "zkpeer", clientPort: 2180 + sid, dir: "/nowhere", child };
   };

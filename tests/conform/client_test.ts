@@ -125,7 +125,7 @@ describe("zkpeer conform client on the command line", () => {
     const wrong: [string[], RegExp][] = [
       [[], /say either -- COMMAND or --program NAME/],
       [["--program", "kazoo", "--", "sh"], /say either/],
-      [["--program", "kazo"], /there is no program kazo; there are kazoo, /],
+      [["--program", "kazo"], /--program must be kazoo, .*, not kazo/],
       [["--wait", "0", "--", "sh"], /seconds above 0/],
       [["--only", "client/99", "--", "sh"], /no group or case client\/99/],
       [

@@ -200,7 +200,7 @@ a|b fails create/3.
       [[], /say server, list, /],
       [["sever", "127.0.0.1:1"], /unknown word sever/],
       [["server"], /HOST:PORT/],
-      [["server", "127.0.0.1:port"], /not a server address/],
+      [["server", "127.0.0.1:port"], /server wants HOST:PORT, not 127.0.0.1:port/],
       [["server", server.connectString, "--only", "wach"], /no group or case wach/],
       [["server", server.connectString, "--as", "new"], /a release such as 3\.8/],
       [["server", server.connectString, "--wait", "0"], /seconds above 0/],

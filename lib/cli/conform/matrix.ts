@@ -7,15 +7,16 @@ import { CLIENT } from "../../conform/client/cases.ts";
 import { GROUPS } from "../../conform/groups.ts";
 import { matrixText, readColumn } from "../../conform/matrix.ts";
 import { PEER_GROUPS } from "../../conform/peer/groups.ts";
-import { helpText, readArgs } from "../frame/args.ts";
+import { command } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 
-const spec = {
+export const matrix = command({
   name: "conform matrix",
   words: "FILE...",
+  wordsMin: 1,
   wordsMax: 100,
   summary: "make a Markdown table from the results of several programs",
-  options: [],
+  options: {},
   more: `
   zkpeer conform server 127.0.0.1:2181 --json > "Java 3.9.5.json"
   zkpeer conform server 127.0.0.1:2182 --json > mine.json
@@ -23,27 +24,14 @@ const spec = {
 
 A column has the name of its file.
 `,
-} as const;
-
-export const help = helpText(spec);
-
-export function run(args: string[], io: CliIo): Promise<number> {
-  const parsed = readArgs(spec, args);
-  if (parsed.ok && parsed.isHelp) {
-    io.stdout.write(help);
-    return Promise.resolve(0);
-  }
-  if (!parsed.ok || parsed.words.length === 0) {
-    const why = parsed.ok ? "say which files have the results" : parsed.error;
-    io.stderr.write(`zkpeer conform matrix: ${why}\n`);
-    return Promise.resolve(2);
-  }
-  const columns = parsed.words.map((file) =>
-    readColumn(basename(file).replace(/\.jsonl?$/, ""), textOf(file, io))
-  );
-  io.stdout.write(matrixText(columns, [...GROUPS, CLIENT, ...PEER_GROUPS]));
-  return Promise.resolve(0);
-}
+  run(_options, io, files) {
+    const columns = files.map((file) =>
+      readColumn(basename(file).replace(/\.jsonl?$/, ""), textOf(file, io))
+    );
+    io.stdout.write(matrixText(columns, [...GROUPS, CLIENT, ...PEER_GROUPS]));
+    return 0;
+  },
+});
 
 function textOf(file: string, io: CliIo): string {
   try {

@@ -1,5 +1,4 @@
-// What the tests of `zkpeer conform` share on the command line: options with their checks, the
-// command of the tested program, and the results.
+// What the tests of `zkpeer conform` share on the command line: options and results.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
@@ -12,82 +11,48 @@ import { isRelease } from "../../conform/release.ts";
 import { hasPassed, junitReport, textReport } from "../../conform/report.ts";
 import type { Outcome } from "../../conform/run.ts";
 import { PLAIN_RULES, readKnown, type Rules, writtenKnown } from "../../conform/verdict.ts";
+import { USUAL_PORTS } from "../../remote/target.ts";
 import type { Palette } from "../../text/palette.ts";
 import { coloursFor } from "../frame/colour.ts";
 import type { CliIo } from "../frame/io.ts";
-
-export const JSON_OPTION = { name: "json", help: "print one JSON object per case" } as const;
-
-export const JUNIT_OPTION = {
-  name: "junit",
-  value: "FILE",
-  help: "also write the results as JUnit XML",
-} as const;
-
-/** For a program that is not finished. */
-export const KNOWN_OPTIONS = [
-  {
-    name: "expect",
-    value: "FILE",
-    help: "known failures, a line for each: its id and a reason",
-  },
-  {
-    name: "write-expect",
-    value: "FILE",
-    help: "write the failures of this run as such a list, and exit with code 0",
-  },
-] as const;
-
-/** Forms of the results for people. */
-export const PAGE_OPTIONS = [
-  { name: "html", value: "FILE", help: "also write a page with all results and messages" },
-  {
-    name: "badge",
-    value: "FILE",
-    help: "also write an SVG image with the number of passed cases",
-  },
-  { name: "pcap", value: "FILE", help: "also write the conversation, for zkpeer decode" },
-] as const;
-
-export const LIST_OPTION = { name: "list", help: "list the cases and run none" } as const;
-
-export const onlyOption = (examples: string) =>
-  ({
-    name: "only",
-    value: "GROUP|CASE",
-    many: true,
-    help: `only these cases, such as ${examples}`,
-  }) as const;
-
-export const waitOption = (seconds: number, what = "one answer") =>
-  ({
-    name: "wait",
-    value: "SECONDS",
-    help: `how long to wait for ${what}; default: ${seconds}`,
-  }) as const;
+import { address, kind, positive } from "../frame/kinds.ts";
+import type { Options, Values } from "../frame/options.ts";
 
 const WAIT_MAX_SECONDS = 3600;
 
-/** What is wrong with the values of --as and --wait; null when nothing is. */
-export function faultIn(
-  { as = null, wait }: { readonly as?: string | null; readonly wait: string | null },
-): string | null {
-  if (as !== null && !isRelease(as)) {
-    return `--as wants a release such as 3.8 or 3.8.4, not ${as}`;
-  }
-  const seconds = wait === null ? 1 : Number(wait);
-  return seconds > 0 && seconds <= WAIT_MAX_SECONDS
-    ? null
-    : "--wait wants a number of seconds above 0";
-}
+export const RELEASE = kind(
+  "RELEASE",
+  "a release such as 3.8 or 3.8.4",
+  (text) => isRelease(text) ? text : null,
+);
+export const SERVER = address(USUAL_PORTS.client);
 
-/** Divides arguments at `--`, behind which is the command that starts the tested program. */
-export function splitCommand(args: readonly string[]): { own: string[]; command: string[] } {
-  const end = args.indexOf("--");
-  return end < 0
-    ? { own: [...args], command: [] }
-    : { own: args.slice(0, end), command: args.slice(end + 1) };
-}
+/** The options of every test. */
+export const runOptions = (examples: string, seconds: number, awaited = "one answer") => ({
+  only: { value: "GROUP|CASE", many: true, help: `only these cases, such as ${examples}` },
+  json: { help: "print one JSON object per case" },
+  junit: { value: "FILE", help: "also write the results as JUnit XML" },
+  wait: {
+    kind: positive(WAIT_MAX_SECONDS, "SECONDS"),
+    fallback: seconds,
+    help: `how long to wait for ${awaited}`,
+  },
+} as const satisfies Options);
+
+/** The options of tests of a server: which failures count, and results for people. */
+export const VERDICT_OPTIONS = {
+  strict: { help: "failures of should cases count too" },
+  expect: { value: "FILE", help: "known failures, a line for each: its id and a reason" },
+  "write-expect": {
+    value: "FILE",
+    help: "write the failures of this run as such a list, and exit with code 0",
+  },
+  html: { value: "FILE", help: "also write a page with all results and messages" },
+  badge: { value: "FILE", help: "also write an SVG image with the number of passed cases" },
+  pcap: { value: "FILE", help: "also write the conversation, for zkpeer decode" },
+} as const satisfies Options;
+
+export const LIST_OPTION = { help: "list the cases and run none" } as const;
 
 /** What decides about a failure, from the command line. */
 export function rulesOf(
@@ -116,14 +81,6 @@ function knownOf(
   }
 }
 
-/** The files of {@link KNOWN_OPTIONS} and {@link PAGE_OPTIONS}. */
-export interface MoreFiles {
-  readonly "write-expect": string | null;
-  readonly html: string | null;
-  readonly badge: string | null;
-  readonly pcap: string | null;
-}
-
 export interface ResultOptions {
   /** The command, as messages name it. */
   readonly name: string;
@@ -132,7 +89,7 @@ export interface ResultOptions {
   readonly groups: readonly GroupOf<CaseFacts>[];
   readonly release: string;
   readonly rules?: Rules;
-  readonly more?: MoreFiles & {
+  readonly more?: Values<typeof VERDICT_OPTIONS> & {
     /** The tested program, as the page names it. */
     readonly tested: string;
     readonly wire: () => readonly WireEvent[];

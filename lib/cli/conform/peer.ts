@@ -17,58 +17,45 @@ import { Tape } from "../../conform/tape.ts";
 import { HostClock } from "../../host/clock.ts";
 import { HostNetwork, probePort } from "../../host/network.ts";
 import { columns } from "../../text/table.ts";
-import { helpText, readArgs } from "../frame/args.ts";
+import { command, Refusal } from "../frame/command.ts";
 import { printComplaints, readLatin1 } from "../frame/config_files.ts";
 import {
-  faultIn,
-  JSON_OPTION,
-  JUNIT_OPTION,
-  KNOWN_OPTIONS,
   LIST_OPTION,
-  onlyOption,
-  PAGE_OPTIONS,
+  RELEASE,
   rulesOf,
-  splitCommand,
-  waitOption,
+  runOptions,
+  VERDICT_OPTIONS,
   writeResults,
 } from "./options.ts";
 import { TestedServer } from "./peer_server.ts";
-import type { CliIo } from "../frame/io.ts";
 
 const PATIENCE_SECONDS = 5;
 const QUIET_MS = 300;
 /** A start takes longer than an answer. */
 const START_FACTOR = 12;
 
-const spec = {
+export const peer = command({
   name: "conform peer",
   words: "--config zoo.cfg -- COMMAND...",
-  wordsMax: 0,
+  takesChild: true,
   summary:
     "test whether a server behaves as Apache ZooKeeper does among the members of an ensemble",
-  options: [
-    {
-      name: "config",
+  options: {
+    config: {
       value: "FILE",
       help: "the zoo.cfg of the tested server, with three members at 127.0.0.1",
     },
-    onlyOption("election or sync/3"),
-    {
-      name: "as",
-      value: "RELEASE",
+    ...runOptions("election or sync/3", PATIENCE_SECONDS),
+    as: {
+      kind: RELEASE,
       help:
         `compare with this release of Java, such as 3.4 or 3.8.4; default: ${ZOOKEEPER_VERSION}`,
     },
-    { name: "strict", help: "failures of should cases count too" },
-    ...KNOWN_OPTIONS,
-    { name: "slow", help: "also run the cases that wait for initLimit or syncLimit" },
-    { name: "may-harm", help: "also run the cases that stop some releases of Java" },
-    LIST_OPTION,
-    JSON_OPTION,
-    JUNIT_OPTION,
-    ...PAGE_OPTIONS,
-    waitOption(PATIENCE_SECONDS),
-  ],
+    ...VERDICT_OPTIONS,
+    slow: { help: "also run the cases that wait for initLimit or syncLimit" },
+    "may-harm": { help: "also run the cases that stop some releases of Java" },
+    list: LIST_OPTION,
+  },
   more: `
   zkpeer conform peer --config zoo.cfg -- ./my-server zoo.cfg
   zkpeer conform peer --config zoo.cfg --only sync -- bin/zkServer.sh start-foreground zoo.cfg
@@ -80,89 +67,71 @@ in zkpeer-conform.log there.
 Exit codes: 0 every must case passed or is known to fail, 1 another failure or a known failure that
 passes now, 2 wrong arguments or configuration.
 `,
-} as const;
-
-export const help = helpText(spec);
-
-export async function run(args: string[], io: CliIo): Promise<number> {
-  const { own, command } = splitCommand(args);
-  const parsed = readArgs(spec, own);
-  const refuse = (why: string): number => {
-    io.stderr.write(`zkpeer conform peer: ${why}\n`);
-    return 2;
-  };
-  if (!parsed.ok) return refuse(parsed.error);
-  if (parsed.isHelp) {
-    io.stdout.write(help);
-    return 0;
-  }
-  const { options } = parsed;
-  const chosen = chooseFrom(PEER_GROUPS, options.only);
-  if (options.list) {
-    io.stdout.write(columns(chosen.map((one) => {
-      const since = one.since === undefined ? "" : ` (since ${one.since})`;
-      const slow = one.isSlow === undefined ? "" : " (--slow)";
-      const harms = one.harms === undefined ? "" : ` (--may-harm: ${one.harms})`;
-      return [`${one.id.padEnd(14)}${one.level}`, one.title + since + slow + harms] as const;
-    })));
-    return 0;
-  }
-  if (options.config === null) return refuse("say which configuration: --config zoo.cfg");
-  if (command.length === 0) return refuse("say how to start the server: -- COMMAND");
-  const fault = faultIn(options);
-  if (fault !== null) return refuse(fault);
-  const seconds = Number(options.wait ?? PATIENCE_SECONDS);
-  const loaded = loadConfig({
-    path: options.config,
-    readFile: (file) => readLatin1(io, file),
-    platform: process.platform,
-  });
-  if (!loaded.ok) {
-    printComplaints(io, loaded.complaints);
-    return 2;
-  }
-  const ensemble = ensembleOf(loaded.config);
-  await isUnused(ensemble);
-  const subject = new TestedServer(command, loaded.config, io.cwd);
-  const cases = chosen.filter(({ harms, isSlow }) =>
-    (harms === undefined || options["may-harm"]) && (isSlow === undefined || options.slow)
-  );
-  const rules = rulesOf(options, PEER_GROUPS, io);
-  const clock = new HostClock();
-  const network = new HostNetwork();
-  const tape = new Tape(clock);
-  try {
-    const { outcomes, release } = await runPeerCases(cases, {
-      ports: {
-        network: options.pcap === null ? network : tape.recorded(network),
-        newClock: () => new HostClock(),
-      },
-      ensemble,
-      subject,
-      release: options.as,
-      patienceMs: seconds * 1000,
-      quietMs: QUIET_MS,
-      startMs: seconds * 1000 * START_FACTOR,
-      isStopped: () => io.signal.aborted,
-      ended: (outcome, as) => {
-        if (options.json) io.stdout.write(`${jsonLine(outcome, as)}\n`);
-      },
+  async run(options, io, _words, child) {
+    const chosen = chooseFrom(PEER_GROUPS, options.only);
+    if (options.list) {
+      io.stdout.write(columns(chosen.map((one) => {
+        const since = one.since === undefined ? "" : ` (since ${one.since})`;
+        const slow = one.isSlow === undefined ? "" : " (--slow)";
+        const harms = one.harms === undefined ? "" : ` (--may-harm: ${one.harms})`;
+        return [`${one.id.padEnd(14)}${one.level}`, one.title + since + slow + harms] as const;
+      })));
+      return 0;
+    }
+    if (options.config === null) throw new Refusal("say which configuration: --config zoo.cfg");
+    if (child.length === 0) throw new Refusal("say how to start the server: -- COMMAND");
+    const loaded = loadConfig({
+      path: options.config,
+      readFile: (file) => readLatin1(io, file),
+      platform: process.platform,
     });
-    const results = {
-      ...options,
-      name: spec.name,
-      groups: PEER_GROUPS,
-      release,
-      rules,
-      more: { ...options, tested: command.join(" "), wire: () => tape.events },
-    };
-    if (writeResults(outcomes, cases.length, results, io)) return 0;
-    io.stderr.write(`zkpeer conform peer: the output of the server is in ${subject.logFile}\n`);
-    return 1;
-  } finally {
-    subject.clear();
-  }
-}
+    if (!loaded.ok) {
+      printComplaints(io, loaded.complaints);
+      return 2;
+    }
+    const ensemble = ensembleOf(loaded.config);
+    await isUnused(ensemble);
+    const subject = new TestedServer(child, loaded.config, io.cwd);
+    const cases = chosen.filter(({ harms, isSlow }) =>
+      (harms === undefined || options["may-harm"]) && (isSlow === undefined || options.slow)
+    );
+    const rules = rulesOf(options, PEER_GROUPS, io);
+    const clock = new HostClock();
+    const network = new HostNetwork();
+    const tape = new Tape(clock);
+    try {
+      const { outcomes, release } = await runPeerCases(cases, {
+        ports: {
+          network: options.pcap === null ? network : tape.recorded(network),
+          newClock: () => new HostClock(),
+        },
+        ensemble,
+        subject,
+        release: options.as,
+        patienceMs: options.wait * 1000,
+        quietMs: QUIET_MS,
+        startMs: options.wait * 1000 * START_FACTOR,
+        isStopped: () => io.signal.aborted,
+        ended: (outcome, as) => {
+          if (options.json) io.stdout.write(`${jsonLine(outcome, as)}\n`);
+        },
+      });
+      const results = {
+        ...options,
+        name: "conform peer",
+        groups: PEER_GROUPS,
+        release,
+        rules,
+        more: { ...options, tested: child.join(" "), wire: () => tape.events },
+      };
+      if (writeResults(outcomes, cases.length, results, io)) return 0;
+      io.stderr.write(`zkpeer conform peer: the output of the server is in ${subject.logFile}\n`);
+      return 1;
+    } finally {
+      subject.clear();
+    }
+  },
+});
 
 /** A server that runs already would answer in place of the tested one, or lose its data. */
 async function isUnused({ server, lower, higher, client }: Ensemble): Promise<void> {

@@ -6,51 +6,55 @@ import { addressText } from "../../base/address.ts";
 import { isFault } from "../../base/errors.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
 import { wireOf } from "../../conform/capture_file.ts";
-import type { Case } from "../../conform/case.ts";
-import { GROUPS } from "../../conform/groups.ts";
+import { choose, GROUPS } from "../../conform/groups.ts";
 import { likeText } from "../../conform/like.ts";
 import { jsonLine } from "../../conform/report.ts";
-import { type ConformPorts, releaseOf, type Result, runCases } from "../../conform/run.ts";
-import { HostClock } from "../../host/clock.ts";
-import { HostNetwork } from "../../host/network.ts";
-import { HostRandom } from "../../host/random.ts";
+import { releaseOf, type Result, runCases } from "../../conform/run.ts";
 import type { Address } from "../../ports.ts";
 import type { Palette } from "../../text/palette.ts";
-import { type MoreFiles, rulesOf, writeResults } from "./options.ts";
+import { hostRemote } from "../../wiring/connect.ts";
+import { LOGIN } from "../frame/kinds.ts";
+import type { Options, Values } from "../frame/options.ts";
+import { RELEASE, rulesOf, runOptions, SERVER, VERDICT_OPTIONS, writeResults } from "./options.ts";
 import type { CliIo } from "../frame/io.ts";
 
-/** What was asked for on the command line. */
-export interface Plan extends MoreFiles {
-  readonly address: Address;
-  readonly cases: readonly Case[];
-  /** The release to compare with; null: the one that the server reports. */
-  readonly as: string | null;
-  readonly patienceMs: number;
-  readonly strict: boolean;
-  readonly expect: string | null;
-  readonly restart: string | null;
-  readonly second: Address | null;
-  readonly minority: Address | null;
-  /** The reference server. */
-  readonly like: Address | null;
-  readonly super: string | null;
-  readonly "may-harm": boolean;
-  readonly slow: boolean;
-  readonly json: boolean;
-  readonly junit: string | null;
-}
+const PATIENCE_SECONDS = 5;
+
+export const SERVER_OPTIONS = {
+  ...runOptions("watch or create/7", PATIENCE_SECONDS),
+  as: {
+    kind: RELEASE,
+    help: "compare with this release of Java, such as 3.4 or 3.8.4; default: the one that the " +
+      `server reports to srvr, else ${ZOOKEEPER_VERSION}`,
+  },
+  like: {
+    kind: SERVER,
+    help: "run the cases on this server too, and report only what differs from it",
+  },
+  ...VERDICT_OPTIONS,
+  restart: {
+    value: "COMMAND",
+    help: "shell command that stops the server if it runs, starts it, and ends",
+  },
+  second: { kind: SERVER, help: "another member of the same ensemble" },
+  minority: { kind: SERVER, help: "a member of any ensemble that has lost its majority" },
+  super: { kind: LOGIN, help: "a super user of the server" },
+  "may-harm": { help: "also run cases that disturb other clients" },
+  slow: { help: "also run cases that wait, such as for the end of a session" },
+} as const satisfies Options;
 
 /** How long the command of `--restart` may take. */
 const COMMAND_MS = 60_000;
 
-export async function testServer(plan: Plan, io: CliIo): Promise<number> {
-  const { address, cases, patienceMs } = plan;
+export async function testServer(
+  address: Address,
+  plan: Values<typeof SERVER_OPTIONS>,
+  io: CliIo,
+): Promise<number> {
+  const cases = choose(plan.only);
+  const patienceMs = plan.wait * 1000;
   const rules = rulesOf(plan, GROUPS, io);
-  const ports: ConformPorts = {
-    network: new HostNetwork(),
-    newClock: () => new HostClock(),
-    random: new HostRandom(),
-  };
+  const ports = hostRemote();
   const { like } = plan;
   const release = plan.as ?? await releaseOf(ports, like ?? address) ?? ZOOKEEPER_VERSION;
   const common = { ports, release, patienceMs, isStopped: () => io.signal.aborted };
@@ -61,7 +65,7 @@ export async function testServer(plan: Plan, io: CliIo): Promise<number> {
       address,
       second: plan.second ?? undefined,
       minority: plan.minority ?? undefined,
-      superUser: plan.super ?? undefined,
+      superUser: plan.super === null ? undefined : `${plan.super.user}:${plan.super.password}`,
       restart: command === null ? undefined : () => runCommand(command, io.cwd),
       mayHarm: plan["may-harm"],
       slow: plan.slow,

@@ -4,25 +4,21 @@
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { isAbsolute, join } from "node:path";
+import { join, resolve } from "node:path";
 import process from "node:process";
+import { setTimeout } from "node:timers/promises";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
-import {
-  type CommandSpec,
-  helpText,
-  type OptionRow,
-  readArgs,
-  settingFault,
-  wholeNumber,
-} from "../frame/args.ts";
 import { coloursFor } from "../frame/colour.ts";
 import {
-  type EnsembleMember,
   type EnsemblePlan,
   HOST,
+  type MemberProcess,
   startMembers,
   unusable,
 } from "../../launch/members.ts";
+import { command, Refusal } from "../frame/command.ts";
+import { matching, SETTING, whole } from "../frame/kinds.ts";
+import type { Options } from "../frame/options.ts";
 import { changeText, type MemberStatus, statusOf, statusTable } from "./status.ts";
 import type { CliIo } from "../frame/io.ts";
 
@@ -33,41 +29,33 @@ const REFRESH_MS = 500;
 /** A member that is being killed may still create a file, so removing is tried several times. */
 const REMOVE = { recursive: true, force: true, maxRetries: 10, retryDelay: 50 };
 
-const OPTIONS = [
-  { name: "members", value: "N", help: `number of members, 2 to ${MEMBERS_MAX} (default 3)` },
-  {
-    name: "java",
-    value: "N",
-    help: "run members 1 to N as Java servers (default 0)",
+const OPTIONS = {
+  members: {
+    kind: whole(2, MEMBERS_MAX),
+    fallback: 3,
+    help: `number of members, 2 to ${MEMBERS_MAX}`,
   },
-  {
-    name: "java-version",
-    value: "X.Y.Z",
-    help: `release of Apache ZooKeeper (default ${ZOOKEEPER_VERSION})`,
+  java: { kind: whole(0, MEMBERS_MAX), fallback: 0, help: "run members 1 to N as Java servers" },
+  "java-version": {
+    kind: matching("X.Y.Z", `a release such as ${ZOOKEEPER_VERSION}`, /^\d+\.\d+\.\d+$/),
+    fallback: ZOOKEEPER_VERSION,
+    help: "release of Apache ZooKeeper",
   },
-  {
-    name: "dir",
+  dir: {
     value: "DIR",
     help: "keep configuration, data and logs in this folder; default: a temporary folder that is " +
       "removed at the end",
   },
-  {
-    name: "base-port",
-    value: "PORT",
-    help: `client port of member 1 (default ${BASE_PORT}); 0 uses any free ports`,
+  "base-port": {
+    kind: whole(0, 65535 - PORTS_SPAN, "PORT"),
+    fallback: BASE_PORT,
+    help: "client port of member 1; 0 uses any free ports",
   },
-  {
-    name: "set",
-    value: "KEY=VALUE",
-    many: true,
-    help: "add a line to the zoo.cfg of every member",
-  },
-] as const satisfies readonly OptionRow[];
+  set: { kind: SETTING, many: true, help: "add a line to the zoo.cfg of every member" },
+} as const satisfies Options;
 
-const SPEC: CommandSpec<typeof OPTIONS> = {
+export const ensemble = command({
   name: "ensemble",
-  words: "",
-  wordsMax: 0,
   summary: "run an ensemble on this machine, in one terminal",
   options: OPTIONS,
   more: `
@@ -85,64 +73,27 @@ with that data, even if a member changes between zkpeer and Java. Java servers n
 on the PATH, and Maven to download their jars.
 
 Exit codes: 0 asked to stop, 1 all members ended by themselves, 2 wrong arguments or no Java.`,
-};
-
-export const help = helpText(SPEC);
-
-export async function run(args: string[], io: CliIo): Promise<number> {
-  const parsed = readArgs(SPEC, args);
-  if (!parsed.ok) return refuse(io, parsed.error);
-  if (parsed.isHelp) {
-    io.stdout.write(help);
-    return 0;
-  }
-  const { options } = parsed;
-  const isKept = options.dir !== null;
-  const numbers = {
-    count: wholeNumber(options.members, 3, 2, MEMBERS_MAX),
-    javaCount: wholeNumber(options.java, 0, 0, MEMBERS_MAX),
-    basePort: wholeNumber(options["base-port"], BASE_PORT, 0, 65535 - PORTS_SPAN),
-  };
-  if (numbers.count === null) {
-    return refuse(io, `--members must be 2 to ${MEMBERS_MAX}, not ${options.members}`);
-  }
-  const { count, javaCount, basePort } = numbers;
-  if (javaCount === null || javaCount > count) {
-    return refuse(io, `--java must be 0 to ${count}, not ${options.java}`);
-  }
-  if (basePort === null) {
-    const most = 65535 - PORTS_SPAN;
-    return refuse(io, `--base-port must be 0 to ${most}, not ${options["base-port"]}`);
-  }
-  const javaVersion = options["java-version"] ?? ZOOKEEPER_VERSION;
-  if (!/^\d+\.\d+\.\d+$/.test(javaVersion)) {
-    return refuse(
-      io,
-      `--java-version wants a release such as ${ZOOKEEPER_VERSION}, not ${javaVersion}`,
-    );
-  }
-  const fault = settingFault(options.set);
-  if (fault !== null) return refuse(io, fault);
-  const dir = folderOf(options.dir, io);
-  const remove = isKept ? () => {} : () => rmSync(dir, REMOVE);
-  process.on("exit", remove); // the process may end early, when its output is closed
-  try {
-    const plan = { count, javaCount, javaVersion, dir, basePort, settings: options.set };
-    return await new Terminal(plan, isKept, io).run();
-  } finally {
-    process.off("exit", remove);
-    remove();
-  }
-}
-
-function refuse(io: CliIo, error: string): number {
-  io.stderr.write(`${error}\ntry zkpeer ensemble --help\n`);
-  return 2;
-}
+  async run(options, io) {
+    const { members: count, java: javaCount } = options;
+    const { "java-version": javaVersion, "base-port": basePort } = options;
+    if (javaCount > count) throw new Refusal(`--java must be 0 to ${count}, not ${javaCount}`);
+    const isKept = options.dir !== null;
+    const dir = folderOf(options.dir, io);
+    const remove = isKept ? () => {} : () => rmSync(dir, REMOVE);
+    process.on("exit", remove); // the process may end early, when its output is closed
+    try {
+      const plan = { count, javaCount, javaVersion, dir, basePort, settings: options.set };
+      return await new Terminal(plan, isKept, io).run();
+    } finally {
+      process.off("exit", remove);
+      remove();
+    }
+  },
+});
 
 function folderOf(dir: string | null, io: CliIo): string {
   if (dir === null) return mkdtempSync(join(tmpdir(), "zkpeer-ensemble-"));
-  const folder = isAbsolute(dir) ? dir : join(io.cwd, dir);
+  const folder = resolve(io.cwd, dir);
   try {
     mkdirSync(folder, { recursive: true });
   } catch (error) {
@@ -155,11 +106,10 @@ class Terminal {
   readonly #plan: EnsemblePlan;
   readonly #isKept: boolean;
   readonly #io: CliIo;
-  #members: EnsembleMember[] = [];
+  #members: MemberProcess[] = [];
   #statuses: (MemberStatus | null)[] = [];
   /** How many lines of the table are on the screen; the next table overwrites them. */
   #shown = 0;
-  #wake: () => void = () => {};
 
   constructor(plan: EnsemblePlan, isKept: boolean, io: CliIo) {
     this.#plan = plan;
@@ -169,14 +119,13 @@ class Terminal {
 
   async run(): Promise<number> {
     const { signal, stdout } = this.#io;
-    signal.addEventListener("abort", () => this.#wake(), { once: true });
     this.#members = await startMembers(this.#plan);
     this.#statuses = this.#members.map(() => null);
     try {
       this.#greet();
       while (!signal.aborted && this.#members.some(({ child }) => child.exit() === null)) {
         await this.#refresh();
-        await this.#pause();
+        await setTimeout(REFRESH_MS, null, { signal }).catch(() => {}); // a signal ends the pause
       }
       if (!signal.aborted) await this.#refresh();
     } finally {
@@ -226,17 +175,6 @@ class Terminal {
     const up = this.#shown === 0 ? "" : `\x1b[${this.#shown}A`;
     this.#shown = lines.length;
     this.#io.stdout.write(up + lines.map((line) => `\r${line}\x1b[K\n`).join(""));
-  }
-
-  #pause(): Promise<void> {
-    return new Promise((done) => {
-      const timer = setTimeout(done, REFRESH_MS);
-      this.#wake = () => {
-        clearTimeout(timer);
-        done();
-      };
-      if (this.#io.signal.aborted) this.#wake();
-    });
   }
 
   /** All members ended by themselves: the last line of each log shows why. */

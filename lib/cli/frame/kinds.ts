@@ -32,11 +32,11 @@ export const whole = (min: number, max: number, value = "N"): Kind<number> => ({
   read: (text) => /^\d+$/.test(text) && +text >= min && +text <= max ? +text : null,
 });
 
-/** A number above 0, which may have a fraction. */
+/** A number above 0, which may have a fraction. `value` is its unit. */
 export const positive = (max: number, value: string): Kind<number> =>
   kind(
     value,
-    `a number above 0, at most ${max}`,
+    `a number of ${value.toLowerCase()} above 0, at most ${max}`,
     (text) => +text > 0 && +text <= max ? +text : null,
   );
 

@@ -120,10 +120,18 @@ function split(
   const rows = withHelp(options);
   const names = rows.map(([name]) => name);
   const valued = rows.filter(([, option]) => valueName(option) !== null).map(([name]) => name);
-  // Java servers are configured with -Dkey=value.
-  const args = "set" in options ? given.map((arg) => arg.replace(/^-D(?=.+=)/, "--set=")) : given;
+  const takers = rows.filter(([name]) => valued.includes(name)).flatMap(([name, { short }]) =>
+    short ? [`--${name}`, `-${short}`] : `--${name}`
+  );
+  const args: string[] = [];
+  for (const arg of given) {
+    // The parser would take a negative value for an option. Session ids can be negative.
+    if (/^-\d/.test(arg) && takers.includes(args.at(-1) ?? "")) args.push(`${args.pop()}=${arg}`);
+    // Java servers are configured with -Dkey=value.
+    else args.push("set" in options ? arg.replace(/^-D(?=.+=)/, "--set=") : arg);
+  }
   const wrong: string[] = [];
-  const { _: words, ...parsed } = parseArgs([...args], {
+  const { _: words, ...parsed } = parseArgs(args, {
     string: ["_", ...valued],
     collect: valued,
     boolean: names.filter((name) => !valued.includes(name)),

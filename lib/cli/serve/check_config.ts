@@ -8,32 +8,21 @@ import { columns } from "../../text/table.ts";
 import { coloursFor } from "../frame/colour.ts";
 import { printComplaints } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
-import { readServe, SERVE_HELP, type ServeOrder } from "./options.ts";
+import type { ServeOptions } from "./options.ts";
 
-export const help = SERVE_HELP;
-
-/** The command `serve` in a build without a server, where only the check works. */
-export function run(args: string[], io: CliIo): Promise<number> {
-  const order = readServe(args, io);
-  if (typeof order === "number") return Promise.resolve(order);
-  if (order.isCheck) return Promise.resolve(checkConfig(order, io));
-  io.stderr.write("this build has no server; only serve --check-config works\n");
-  return Promise.resolve(1);
-}
-
-/** Prints the configuration of `order`. Returns 0, because errors have been reported before. */
-export function checkConfig(order: ServeOrder, io: CliIo): number {
-  if (order.isJson) io.stdout.write(jsonOf(order));
+/** Prints the configuration of `options`. Returns 0, because errors have been reported before. */
+export function checkConfig(options: ServeOptions, io: CliIo): number {
+  if (options.isJson) io.stdout.write(jsonOf(options));
   else {
-    io.stdout.write(textOf(order, io));
-    printComplaints(io, order.warnings);
+    io.stdout.write(textOf(options, io));
+    printComplaints(io, options.warnings);
   }
   return 0;
 }
 
-function textOf(order: ServeOrder, io: CliIo): string {
+function textOf(options: ServeOptions, io: CliIo): string {
   const { bold } = coloursFor(io, "stdout");
-  const { config } = order;
+  const { config } = options;
   const listener = (at: { host: string | null; port: number } | null): string =>
     at === null ? "none" : listenerText({ host: at.host ?? "", port: at.port });
   const facts: [string, string][] = [
@@ -59,11 +48,11 @@ function textOf(order: ServeOrder, io: CliIo): string {
       sections.push(`${bold("Proposed members, not yet committed")}\n${next}`);
     }
   }
-  const listed = config.effective.filter((row) => order.isAll || row.isSet);
+  const listed = config.effective.filter((row) => options.isAll || row.isSet);
   const used = listed.filter((row) => row.key.verdict === "honoured");
   const unused = listed.filter((row) => row.key.verdict !== "honoured");
   sections.push(
-    `${bold(order.isAll ? "Settings" : "Settings that were set")}\n${table(used, order.isAll)}`,
+    `${bold(options.isAll ? "Settings" : "Settings that were set")}\n${table(used, options.isAll)}`,
   );
   if (unused.length > 0) {
     sections.push(`${bold("Accepted but without effect")}\n${reasons(unused)}`);
@@ -102,7 +91,7 @@ function indented(text: string): string {
   return text.split("\n").map((line) => `  ${line}\n`).join("");
 }
 
-function jsonOf({ config, warnings }: ServeOrder): string {
+function jsonOf({ config, warnings }: ServeOptions): string {
   const settings = config.effective.map(({ key, value, source, isSet }) => ({
     key: key.name,
     value,

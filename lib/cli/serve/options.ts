@@ -14,44 +14,48 @@ import {
   standaloneArguments,
   WITHOUT_FILE,
 } from "../../config/config.ts";
-import { type CommandSpec, helpText, type OptionRow, readArgs } from "../frame/args.ts";
 import { printComplaints, readLatin1 } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
+import { LOG_LEVELS, oneOf } from "../frame/kinds.ts";
+import type { Options, Syntax, Values } from "../frame/options.ts";
 import { startComplaints } from "../../wiring/start_check.ts";
-import { type LogFormat, type LogLevels, parseLevels } from "../frame/log.ts";
+import type { LogFormat, LogLevels } from "../frame/log.ts";
 
-const OPTIONS = [
-  { name: "client-port", value: "P", help: "port for clients (clientPort)" },
-  { name: "data-dir", value: "D", help: "data directory (dataDir)" },
-  {
-    name: "set",
+const OPTIONS = {
+  "client-port": { value: "P", help: "port for clients (clientPort)" },
+  "data-dir": { value: "D", help: "data directory (dataDir)" },
+  set: {
     value: "KEY=VALUE",
     many: true,
     help: "set a zoo.cfg key, overriding the file; also -DKEY=VALUE",
   },
-  {
-    name: "myid",
+  myid: {
     value: "N",
     help:
       'this server\'s id, overriding the file myid; "hostname" takes the number at the end of ' +
       "the host name, plus 1",
   },
-  {
-    name: "check-config",
+  "check-config": {
     help: "print the resulting configuration and the source of each value, then exit",
   },
-  { name: "all", help: "with --check-config: print all keys, with meaning and default" },
-  { name: "json", help: "with --check-config: print JSON" },
-  {
-    name: "log-level",
-    value: "LEVELS",
-    help: "error, warn, info (default) or debug; per area: info,zab=debug,client=warn",
+  all: { help: "with --check-config: print all keys, with meaning and default" },
+  json: { help: "with --check-config: print JSON" },
+  "log-level": {
+    kind: LOG_LEVELS,
+    env: "ZKPEER_LOG_LEVEL",
+    fallback: "info",
+    help: "error, warn, info or debug; per area: info,zab=debug,client=warn",
   },
-  { name: "log-format", value: "FORMAT", help: "text (default) or json" },
-  { name: "no-inner-loop", help: "has no effect; accepted for older start scripts" },
-] as const satisfies readonly OptionRow[];
+  "log-format": {
+    kind: oneOf(["text", "json"], "FORMAT"),
+    env: "ZKPEER_LOG_FORMAT",
+    fallback: "text",
+    help: "text or json",
+  },
+  "no-inner-loop": { help: "has no effect; accepted for older start scripts" },
+} as const satisfies Options;
 
-export const SERVE: CommandSpec<typeof OPTIONS> = {
+export const SERVE: Syntax<typeof OPTIONS> = {
   name: "serve",
   words: "[zoo.cfg | port dataDir [tickTime [maxClientCnxns]]]",
   wordsMax: 4,
@@ -68,8 +72,7 @@ Without a file, the AdminServer is off; --set admin.enableServer=true turns it o
 The keys are those of Apache ZooKeeper's zoo.cfg; --check-config --all lists them. A value comes
 from the first of: these options, environment variables ZKPEER_<KEY> (such as ZKPEER_TICKTIME and
 ZKPEER_SERVER_1), the file, -D flags in SERVER_JVMFLAGS and JVMFLAGS, the default. (In a Java server
-the file overrides -D.) ZKPEER_MYID, ZKPEER_LOG_LEVEL and ZKPEER_LOG_FORMAT set the options of those
-names.
+the file overrides -D.) ZKPEER_MYID sets --myid.
 
 Exit codes: 1 unexpected error, 2 arguments or configuration,
   3 data directory, 4 AdminServer port, 10 disk, 13 truncating the log,
@@ -77,9 +80,7 @@ Exit codes: 1 unexpected error, 2 arguments or configuration,
   1, 2 or 3 if the configuration has errors.`,
 };
 
-export const SERVE_HELP = helpText(SERVE);
-
-export interface ServeOrder {
+export interface ServeOptions {
   readonly config: Config;
   readonly warnings: readonly Complaint[];
   readonly levels: LogLevels;
@@ -92,24 +93,12 @@ export interface ServeOrder {
 const overrideOf = (where: string, key: string, value: string | null): readonly Override[] =>
   value === null ? [] : [{ key, value, where }];
 
-/** Parses `args` and loads the configuration. Returns an exit code if it printed help or errors. */
-export function readServe(args: readonly string[], io: CliIo): ServeOrder | number {
-  const parsed = readArgs(SERVE, args);
-  if (!parsed.ok) return refuse(io, parsed.error);
-  if (parsed.isHelp) {
-    io.stdout.write(SERVE_HELP);
-    return 0;
-  }
-  const { options, words } = parsed;
-  const levelText = options["log-level"] ?? io.env.ZKPEER_LOG_LEVEL ?? "info";
-  const levels = parseLevels(levelText);
-  if (levels === null) {
-    return refuse(io, `--log-level wants LEVEL or LEVEL,AREA=LEVEL, not ${levelText}`);
-  }
-  const format = options["log-format"] ?? io.env.ZKPEER_LOG_FORMAT ?? "text";
-  if (format !== "text" && format !== "json") {
-    return refuse(io, `--log-format must be text or json, not ${format}`);
-  }
+/** Loads the configuration. Returns an exit code if it printed errors. */
+export function loadServe(
+  options: Values<typeof OPTIONS>,
+  io: CliIo,
+  words: readonly string[],
+): ServeOptions | number {
   const path = words.length === 1 ? words[0] : null;
   const result = loadConfig({
     path,
@@ -142,15 +131,10 @@ export function readServe(args: readonly string[], io: CliIo): ServeOrder | numb
   return {
     config: { ...result.config, configPath },
     warnings: [...result.warnings, ...ofStart.filter(({ key }) => isCheck || key !== null)],
-    levels,
-    format,
+    levels: options["log-level"],
+    format: options["log-format"],
     isCheck,
     isAll: options.all,
     isJson: options.json,
   };
-}
-
-function refuse(io: CliIo, error: string): number {
-  io.stderr.write(`${error}\ntry zkpeer serve --help\n`);
-  return 2;
 }

@@ -21,33 +21,38 @@ import { auditOf } from "../../peer/operators/audit.ts";
 import { Peer } from "../../peer/peer.ts";
 import type { Trace } from "../../ports.ts";
 import { versionDirs } from "../../store/data_dirs.ts";
+import { command } from "../frame/command.ts";
 import { checkConfig } from "./check_config.ts";
 import { hostPorts } from "../../wiring/host_ports.ts";
 import type { CliIo } from "../frame/io.ts";
 import { Log } from "../frame/log.ts";
-import { readServe, SERVE_HELP } from "./options.ts";
+import { loadServe, SERVE, type ServeOptions } from "./options.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../../base/version.ts";
-
-export const help = SERVE_HELP;
 
 /** How long clients have to read their last replies and close, in milliseconds. */
 const LINGER_MS = 1000;
 /** Loading this many znodes leaves enough garbage to be worth a collection. */
 const LARGE_TREE = 100_000;
 
-export async function run(args: string[], io: CliIo): Promise<number> {
-  const order = readServe(args, io);
-  if (typeof order === "number") return order;
-  if (order.isCheck) return checkConfig(order, io);
+export const serve = command({
+  ...SERVE,
+  run(given, io, words) {
+    const options = loadServe(given, io, words);
+    if (typeof options === "number") return options;
+    return options.isCheck ? checkConfig(options, io) : runServer(options, io);
+  },
+});
+
+async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
   await tuneEngine();
-  const { config } = order;
+  const { config } = options;
   const log = new Log(io, {
-    levels: order.levels,
-    format: order.format,
+    levels: options.levels,
+    format: options.format,
     myid: config.mode === "quorum" ? String(config.sid) : null,
     now: () => Date.now(),
   });
-  for (const warning of order.warnings) log.note("warn", "config", complaintText(warning));
+  for (const warning of options.warnings) log.note("warn", "config", complaintText(warning));
   log.note("info", "serve", `zkpeer ${VERSION}, compatible with ZooKeeper ${ZOOKEEPER_VERSION}`, {
     mode: config.mode,
     dataDir: config.dataDir,
