@@ -1,6 +1,7 @@
 // Access lists by number (client.md 5.6). Each distinct list is stored once, with a count of the
-// nodes that use it. The numbers are local to a server. A number is never given to another list in
-// the same process, so that a fuzzy snapshot cannot mix up two lists.
+// nodes that use it. The numbers are local to a server. Java's have 64 bits and only grow. Ours have
+// 31 bits and begin again at 1. A fuzzy snapshot still cannot mix up two lists, because it writes
+// each znode with the number that it had at the beginning (dump.ts).
 //
 // Must agree with Java's ReferenceCountedACLCache in what is stored, not in the numbers.
 
@@ -26,6 +27,7 @@ export class AclStore {
   readonly #byId = new Map<number, Entry>();
   readonly #byKey = new TextMap<Entry>();
   #last: Entry | null = null;
+  /** The search for a free number continues after this one. */
   #highest = 0;
 
   /** Distinct lists in use. */
@@ -42,7 +44,7 @@ export class AclStore {
       return last.id;
     }
     const key = keyOf(list);
-    const entry = this.#byKey.get(key) ?? this.#add(this.#highest + 1, list, key);
+    const entry = this.#byKey.get(key) ?? this.#add(this.#freeNumber(), list, key);
     entry.uses += 1;
     this.#last = entry;
     return entry.id;
@@ -90,8 +92,8 @@ export class AclStore {
     const key = keyOf(list);
     const known = this.#byKey.get(key);
     if (known !== undefined) return known.id;
-    const wanted = id > 0n && id < BigInt(ID_MAX) ? Number(id) : this.#highest + 1;
-    return this.#add(this.#byId.has(wanted) ? this.#highest + 1 : wanted, list, key).id;
+    const isKept = id > 0n && id < BigInt(ID_MAX) && !this.#byId.has(Number(id));
+    return this.#add(isKept ? Number(id) : this.#freeNumber(), list, key).id;
   }
 
   /** The number used for a list that is missing from a snapshot; counts one more use. */
@@ -104,8 +106,12 @@ export class AclStore {
     for (const entry of [...this.#byId.values()]) if (entry.uses === 0) this.#forget(entry);
   }
 
+  #freeNumber(): number {
+    do this.#highest = this.#highest % ID_MAX + 1; while (this.#byId.has(this.#highest));
+    return this.#highest;
+  }
+
   #add(id: number, list: readonly ACL[], key: string): Entry {
-    assert(id <= ID_MAX, "there are fewer than 2^31 access lists");
     const entry: Entry = { id, list: list.map(copyOf), key, uses: 0 };
     this.#byId.set(id, entry);
     this.#byKey.set(key, entry);

@@ -145,3 +145,11 @@ describe("loading", () => {
     assert.equal(tree.nodeCount, 4);
   });
 });
+
+test("numbers begin again after the highest one, and skip those in use", () => {
+  const store = new AclStore();
+  const loaded = [1n, 0x7ffffffdn, 1n << 62n, 1n << 61n].map((id, i) => store.load(id, acl(i)));
+  const ids = [...loaded, store.use(acl(4)), store.use(acl(5))];
+  assert.deepEqual(ids, [1, 0x7ffffffd, 0x7ffffffe, 2, 3, 4]);
+  assert.deepEqual(ids.map((id) => store.list(id)), ids.map((_, i) => acl(i)));
+});
