@@ -4,6 +4,7 @@
 //
 // Must agree with QuorumPeer.setLastSeenQuorumVerifier, setQuorumVerifier and processReconfig.
 
+import { isAnyHost } from "../base/address.ts";
 import { isFault } from "../base/errors.ts";
 import { hex, type Sid, type Zxid } from "../base/ids.ts";
 import type { Disk, Trace } from "../ports.ts";
@@ -114,6 +115,16 @@ export class Memberships {
     if (!this.#config.reconfigEnabled) return;
     if (lastZxid > 0n) this.#dropUnlogged(lastZxid);
     const version = /^version=([0-9a-f]{1,16})$/m.exec(text)?.[1] ?? "0";
+    if (BigInt(`0x${version}`) > this.#committed.version && this.#isForeign(text)) {
+      return this.#note(
+        "warn",
+        "config",
+        "the data come from another ensemble; we keep our members",
+        {
+          version: `0x${version}`,
+        },
+      );
+    }
     this.#logged = { version: BigInt(`0x${version}`), text };
     if (this.#committed.version === 0n || !this.isOutdated || !this.seen(text)) return;
     this.#note("warn", "config", "our files have an older membership than our history", {
@@ -122,6 +133,23 @@ export class Memberships {
       hint: "a leader needs quorums of both. To return to the older one, let dynamicConfigFile " +
         "name a file without a version in its name",
     });
+  }
+
+  /**
+   * Whether a membership gives our sid to another address, and has none of our servers. That is the
+   * sign of a copied data directory. A membership that has removed us is not foreign.
+   */
+  #isForeign(text: string): boolean {
+    const other = this.#parse(text);
+    if (other === null || !other.members.has(this.#config.sid)) return false;
+    const places = ({ members }: Membership): string[] =>
+      [...members.values()].flatMap(({ addresses }) => addresses)
+        .filter(({ host }) => !isAnyHost(host))
+        .flatMap((
+          { host, quorumPort, electionPort },
+        ) => [`${host}:${quorumPort}`, `${host}:${electionPort}`]);
+    const ours = new Set([this.#committed, this.#lastSeen ?? this.#committed].flatMap(places));
+    return !places(other).some((place) => ours.has(place));
   }
 
   /**

@@ -274,3 +274,24 @@ describe("a member with several addresses that listens on all of this machine's"
     assert.deepEqual(leader.bind, [{ host: "", port: 2888 }, { host: "", port: 2889 }]);
   });
 });
+
+describe("a newer membership in the data at the start", () => {
+  const rows: [what: string, members: string, isProposed: boolean][] = [
+    ["of another ensemble is ignored", "server.1=x:1:2\nserver.2=y:1:2\nserver.3=z:1:2", false],
+    ["on other ports is ignored", "server.1=a:3:4\nserver.2=b:3:4\nserver.3=c:3:4", false],
+    ["that moved this server counts", "server.1=x:1:2\nserver.2=b:1:2\nserver.3=z:1:2", true],
+    ["that replaced all servers counts", "server.4=x:1:2\nserver.5=y:1:2\nserver.6=z:1:2", true],
+  ];
+  for (const [what, text, isProposed] of rows) {
+    it(what, () => {
+      const disk = new MemoryDisk();
+      disk.makeDir("/conf");
+      const config = configOf(STATIC);
+      const membership = { ...config.membership, version: 0x100000000n };
+      const members = new Memberships({ ...config, membership }, disk, () => {});
+      members.remember(`${text}\nversion=500000001`, 0x500000009n);
+      assert.deepEqual([members.lastSeen !== null, members.isOutdated], [isProposed, false]);
+      assert.deepEqual(disk.list("/conf"), isProposed ? ["zoo.cfg.dynamic.next"] : []);
+    });
+  }
+});
