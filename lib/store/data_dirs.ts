@@ -9,6 +9,8 @@ import { join, LOG, SNAPSHOT } from "./names.ts";
 const VERSION_DIR = "version-2";
 const INITIALIZE = "initialize";
 
+export type FolderDisk = Pick<Disk, "list" | "makeDir" | "isWritable">;
+
 export interface DataDirs {
   /** The parent of `version-2` with snapshots and epoch files. */
   readonly snapshots: string;
@@ -26,7 +28,7 @@ export function versionDirs(dataDir: string, dataLogDir: string): DataDirs {
 
 /** Returns the `version-2` folders, after checking or creating them. */
 export function openDataDirs(
-  disk: Disk,
+  disk: FolderDisk,
   dataDir: string,
   dataLogDir: string,
   mayCreate: boolean,
@@ -51,7 +53,7 @@ export const initializeFiles = (dataDir: string, dataLogDir: string): readonly s
   ...new Set([join(dataLogDir, INITIALIZE), join(dataDir, INITIALIZE)]),
 ];
 
-function openDir(disk: Disk, dir: string, mayCreate: boolean): void {
+function openDir(disk: FolderDisk, dir: string, mayCreate: boolean): void {
   let names: string[] | null | undefined;
   try {
     names = disk.list(dir);
@@ -78,7 +80,13 @@ function openDir(disk: Disk, dir: string, mayCreate: boolean): void {
   }
 }
 
-function refuseFiles(disk: Disk, dir: string, prefix: string, key: string, what: string): void {
+function refuseFiles(
+  disk: FolderDisk,
+  dir: string,
+  prefix: string,
+  key: string,
+  what: string,
+): void {
   const found = (disk.list(dir) ?? []).find((name) => name.startsWith(`${prefix}.`));
   if (found === undefined) return;
   throw new Fault("DATA_DIR", `${key} has ${what}`, {

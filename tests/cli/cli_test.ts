@@ -589,7 +589,7 @@ describe("serve", () => {
   });
 
   it("shows no secret, even if a key is given twice", () => {
-    const text = "dataDir=/d\nssl.keyStore.password=hunter2\nssl.keyStore.password=hunter3";
+    const text = "dataDir=d\nssl.keyStore.password=hunter2\nssl.keyStore.password=hunter3";
     const result = loadConfig({
       path: "zoo.cfg",
       readFile: (path) => path === "zoo.cfg" ? text : null,

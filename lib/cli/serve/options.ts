@@ -18,6 +18,7 @@ import { printComplaints, readLatin1 } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
 import { LOG_LEVELS, oneOf } from "../frame/kinds.ts";
 import type { Options, Syntax, Values } from "../frame/options.ts";
+import { folderComplaints } from "../../wiring/folder_check.ts";
 import { startComplaints } from "../../wiring/start_check.ts";
 import type { LogFormat, LogLevels } from "../frame/log.ts";
 
@@ -116,14 +117,16 @@ export function loadServe(
     platform: process.platform,
   });
   const isCheck = options["check-config"];
-  const ofStart = result.ok ? startComplaints(result.config) : [];
-  const isHindered = ofStart.some(({ severity }) => severity === "error");
-  if (!result.ok || isHindered) {
+  const ofStart = result.ok
+    ? [...startComplaints(result.config), ...folderComplaints(result.config, io.cwd, isCheck)]
+    : [];
+  const hindrance = ofStart.find(({ severity }) => severity === "error");
+  if (!result.ok || hindrance !== undefined) {
     const complaints = result.ok ? [...ofStart, ...result.warnings] : result.complaints;
     if (isCheck && options.json) {
       io.stdout.write(JSON.stringify({ ok: false, complaints }, null, 2) + "\n");
     } else printComplaints(io, complaints);
-    return result.ok ? 2 : result.exitCode;
+    return result.ok ? hindrance?.exitCode ?? 2 : result.exitCode;
   }
   // A reconfig writes the names of files next to this one into it. They must be absolute, because
   // the next start may have another working directory (operations.md 1.5).

@@ -1,0 +1,116 @@
+// Tries the folders that a server will write, so that it does not fail, or forget a membership,
+// long after its start. Leaves nothing behind.
+
+import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { isAnyHost } from "../base/address.ts";
+import { Fault, isFault } from "../base/errors.ts";
+import type { Complaint, Config } from "../config/config.ts";
+import { HostDisk } from "../host/disk.ts";
+import { ExitCode } from "../host/process.ts";
+import { type FolderDisk, openDataDirs } from "../store/data_dirs.ts";
+import { auditPath } from "./audit_log.ts";
+
+const MOUNTS = "/proc/self/mountinfo";
+
+/** `isCheck` includes the data directories. A start opens those itself, with the same code. */
+export function folderComplaints(
+  config: Config,
+  cwd: string,
+  isCheck: boolean,
+  disk: FolderDisk = new HostDisk(),
+): Complaint[] {
+  return [
+    ...membershipComplaints(config, cwd, disk),
+    ...auditComplaints(config, disk),
+    ...(isCheck ? dataComplaints(config, cwd, disk) : []),
+  ];
+}
+
+function* membershipComplaints(config: Config, cwd: string, disk: FolderDisk): Iterable<Complaint> {
+  if (!config.reconfigEnabled || config.mode !== "quorum") return;
+  const about = { exitCode: ExitCode.invocation, key: "reconfigEnabled", where: config.configPath };
+  const why = config.configPath === null
+    ? null
+    : whyNotReplaceable(resolve(cwd, config.configPath), disk);
+  if (why !== null) {
+    yield {
+      ...about,
+      severity: "error",
+      message: `a changed membership could not be stored: ${why}`,
+      hint:
+        "copy the file to a writable folder that outlives the server, or set reconfigEnabled=false",
+    };
+  }
+  if (config.configPath === null) {
+    const message = "without a zoo.cfg, a restart forgets each change of the membership";
+    yield { ...about, severity: "warning", message, hint: "put the settings into a file" };
+  }
+  const own = config.membership.members.get(config.sid)?.addresses ?? [];
+  for (const { host } of own.filter(({ host }) => isAnyHost(host))) {
+    yield {
+      ...about,
+      severity: "warning",
+      message: `server.${config.sid} has the address ${host}, which all members adopt when this ` +
+        "server leads",
+      hint: "write the address that the others reach, and set quorumListenOnAllIPs=true",
+    };
+  }
+}
+
+function whyNotReplaceable(path: string, disk: FolderDisk): string | null {
+  if (!disk.isWritable(dirname(path))) return `${dirname(path)} cannot be written`;
+  return isMounted(path) ? `${path} is mounted as a single file, so it cannot be replaced` : null;
+}
+
+/** As by `docker run -v zoo.cfg:/conf/zoo.cfg`. Only Linux can mount a file. */
+function isMounted(path: string): boolean {
+  if (!existsSync(MOUNTS) || !existsSync(path)) return false;
+  const point = join(realpathSync(dirname(path)), basename(path)).replaceAll(" ", "\\040");
+  return readFileSync(MOUNTS, "utf8").split("\n").some((line) => line.split(" ")[4] === point);
+}
+
+/** start_check.ts tries the file itself. */
+function* auditComplaints(config: Config, disk: FolderDisk): Iterable<Complaint> {
+  const path = auditPath(config);
+  if (path === null || path.startsWith("/dev/") || disk.isWritable(dirname(path))) return;
+  yield {
+    severity: "warning",
+    exitCode: ExitCode.invocation,
+    key: "audit.enable",
+    where: dirname(path),
+    message: "the audit log cannot begin a new file in this folder",
+    hint: "make the folder writable",
+  };
+}
+
+function* dataComplaints(config: Config, cwd: string, disk: FolderDisk): Iterable<Complaint> {
+  const [dataDir, dataLogDir] = [config.dataDir, config.dataLogDir].map((dir) => resolve(cwd, dir));
+  try {
+    openDataDirs(withoutCreating(disk), dataDir, dataLogDir, config.dataDirAutocreate);
+  } catch (error) {
+    if (!isFault(error, "DATA_DIR")) throw error;
+    const { message } = error;
+    yield {
+      severity: "error",
+      exitCode: ExitCode.dataDir,
+      key: null,
+      where: null,
+      message,
+      hint: null,
+    };
+  }
+}
+
+/** Instead of creating a folder, this disk tries the nearest one above it. */
+function withoutCreating(disk: FolderDisk): FolderDisk {
+  return {
+    list: (dir) => disk.list(dir),
+    isWritable: (dir) => disk.list(dir) === null || disk.isWritable(dir),
+    makeDir(dir) {
+      let above = dir;
+      while (disk.list(above) === null && above !== dirname(above)) above = dirname(above);
+      if (!disk.isWritable(above)) throw new Fault("DISK", `${above} cannot be written`);
+    },
+  };
+}
