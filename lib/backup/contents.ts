@@ -199,12 +199,15 @@ export function find(
     }
     case "time": {
       const { time } = target;
-      const range = ranges.findLast(({ first, until }) =>
-        first.time !== null && until !== null && first.time <= time && time <= until
-      );
+      const range =
+        ranges.findLast(({ first, until }) =>
+          first.time !== null && until !== null && first.time <= time && time <= until
+        ) ?? ranges.find(({ first, until }) => first.time === null && time <= (until ?? 0));
       if (range === undefined) return { nearest: nearTime(ranges, time) };
       const found = findIn(disk, range, (txn) => Number(txn.header.time) <= time);
       const { point, next } = found;
+      // The first snapshot of a data directory may have no time, but the transactions after it do.
+      if (point.time === null) return { nearest: [next === null ? point : pointOf(next)] };
       const isInGap = next !== null && hasGap(disk, range.history, point.zxid, next.header.zxid);
       return isInGap ? { nearest: [point, pointOf(next)] } : found;
     }

@@ -1,0 +1,118 @@
+// `zkpeer restore` and `zkpeer inspect data` on the folders of a server with a dataLogDir.
+
+import assert from "node:assert/strict";
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { it } from "node:test";
+import { main } from "../../lib/cli/main.ts";
+import { CONFIG_PATH } from "../../lib/tree/tree.ts";
+import { followingRenames } from "../../lib/wiring/while_written.ts";
+import { closeStore, openStore } from "../support/data/data_dir.ts";
+import { Workload } from "../support/data/store_kit.ts";
+import { feed, newDisk, open } from "../support/data/store_open.ts";
+import { bytes } from "../support/data/tree_txns.ts";
+import { fakeIo } from "../support/fakes/io.ts";
+
+/** Snapshots 0, 10 and 20, and logs 1, 11 and 21 with sixteen transactions each. */
+function writeServer(dir: string): bigint {
+  const work = new Workload(3);
+  const opened = open(newDisk(), { dataLogDir: "/logs" });
+  const { store, disk, found, settle } = opened;
+  found.tree.setConfigNode(bytes("server.1=production:1:2\nversion=900000000"), 0x900000000n, 1);
+  for (let round = 0; round < 3; round++) {
+    if (round > 0) store.takeSnapshot(false, () => {});
+    settle();
+    feed(opened, work.many(16));
+    store.settle(assert.ifError);
+    settle();
+  }
+  for (const folder of ["/data/version-2", "/logs/version-2"]) {
+    fs.mkdirSync(dir + folder, { recursive: true });
+    for (const name of disk.list(folder) ?? []) {
+      fs.writeFileSync(join(dir, folder, name), disk.get(`${folder}/${name}`));
+    }
+  }
+  fs.writeFileSync(join(dir, "data/version-2/acceptedEpoch"), "9");
+  fs.writeFileSync(join(dir, "zoo.cfg"), "dataDir=data\ndataLogDir = logs\nserver.1=a:1:2\n");
+  return work.tree.digest();
+}
+
+async function inServer(work): Promise<void> {
+  const dir = fs.mkdtempSync(join(tmpdir(), "zkpeer-restore-"));
+  const run = async (line: string): Promise<string> => {
+    const io = fakeIo({}, dir);
+    return `${await main(line.split(" "), io)} ${io.out()}${io.err()}`;
+  };
+  try {
+    await work(run, dir, writeServer(dir));
+  } finally {
+    fs.rmSync(dir, { recursive: true });
+  }
+}
+
+const CHANGES = {
+  remove: (path: string) => fs.rmSync(path),
+  cut: (path: string) => fs.truncateSync(path, 100),
+  copy: (path: string) => fs.copyFileSync(path, `${path}.bak`),
+  damage: (path: string) => fs.writeFileSync(path, fs.readFileSync(path).fill(0xee, 300, 304)),
+};
+
+const LATEST = "--to latest --check";
+const ROWS: [changes: string[], line: string, expected: RegExp][] = [
+  [[], `restore data ${LATEST}`, /^2 .*no transaction log.*--data-log-dir/],
+  [["remove snapshot.10", "remove snapshot.20"], `restore data ${LATEST}`, /^2 .*no transaction/],
+  [[], "restore data", /^0 .*0x20.*warning: there is no transaction log/s],
+  [[], `restore logs ${LATEST}`, /^1 .*No snapshot found/],
+  [[], `restore data --data-log-dir logs ${LATEST}`, /^0 can be restored: 0x30 \(2027/],
+  [[], `restore data --data-log-dir typo ${LATEST}`, /^2 .*no transaction log.*typo/],
+  [[], `restore logs --data-log-dir data ${LATEST}`, /^2 .*dataDir has log files/],
+  [[], "restore zoo.cfg --to 0x15 --check", /^0 can be restored: 0x15 .*\nnot in it: .*0x16/],
+  [[], `restore data/version-2/snapshot.20 ${LATEST}`, /^0 can be restored: 0x20 /],
+  [[], `restore logs/version-2/log.1 ${LATEST}`, /^2 .*neither a snapshot nor a zoo.cfg/],
+  [[], "restore zoo.cfg --to 2027-01-15T08:00:00.020Z --check", /^0 can be restored: 0x14 /],
+  [[], "restore zoo.cfg --to 2027-01-15T07:00Z --check", /^2 .*nearest: 0x1 /s],
+  [["damage log.21"], `restore zoo.cfg ${LATEST}`, /^1 .*damaged.*log\.21/],
+  [["cut snapshot.20"], `restore zoo.cfg ${LATEST}`, /^0 .*0x30.*warning.*snapshot\.20/s],
+  [["remove log.11", "remove log.21"], `restore zoo.cfg ${LATEST}`, /^0 .*0x20.*newer than all/s],
+  [
+    ["remove log.11", "remove log.21", "cut snapshot.20"],
+    `restore zoo.cfg ${LATEST}`,
+    /^1 .*do not reach it.*snapshot\.20/s,
+  ],
+  [
+    ["remove log.11"],
+    "restore zoo.cfg --to 2027-01-15T08:00:00.020Z --check",
+    /^2 .*nearest: 0x10 .* or 0x21/s,
+  ],
+  [[], "inspect data zoo.cfg", /^0 .*: 0x30, \d+ znodes, from snapshot.20 and 16 transactions\n$/],
+  [["remove log.11", "remove snapshot.20"], "inspect data zoo.cfg", /^1 .*0x10.*hole.*log\.21/s],
+  [["copy log.21"], "inspect log -q logs", /^0 warning: .*log\.21\.bak.*\n(logs.*\n){3}$/],
+];
+
+for (const [changes, line, expected] of ROWS) {
+  it(`${line} gives the state or the reason${changes.map((c) => `; ${c}`).join("")}`, () =>
+    inServer(async (run, dir) => {
+      for (const [verb, name] of changes.map((change) => change.split(" "))) {
+        CHANGES[verb](join(dir, name.startsWith("log") ? "logs" : "data", "version-2", name));
+      }
+      assert.match(await run(line), expected);
+    }));
+}
+
+it("a restored folder has the tree of its source and a later epoch, but not its members", () =>
+  inServer(async (run, dir, digest) => {
+    assert.match(await run("restore zoo.cfg --to latest --data-dir out"), /^0 restored: 0x30/);
+    const { store, found: { tree } } = openStore(join(dir, "out"));
+    const { accepted } = store.epochs();
+    await closeStore(store);
+    const members = tree.dataOf(tree.get(CONFIG_PATH) ?? 0);
+    assert.deepEqual([tree.digest(), accepted, members?.length], [digest, 10_009n, 0]);
+  }));
+
+it("a log of a running backup stays readable when it gets its final name", () => {
+  const disk = newDisk();
+  disk.put("/log.1", bytes("abc"));
+  const { size, read } = followingRenames(disk);
+  assert.deepEqual([size("/log.1.tmp"), read("/log.1.tmp", 1)], [3, bytes("bc")]);
+});
