@@ -319,7 +319,8 @@ class Surveyor {
   #apply(tree: Tree, record: LogRecord, file: DataFile | null): void {
     const txn = decode(record, file);
     const { lastZxid } = tree;
-    if (record.zxid !== lastZxid + 1n) this.#epochEnds.set(epochOf(lastZxid), lastZxid);
+    const epoch = epochOf(lastZxid);
+    if (epochOf(record.zxid) !== epoch) this.#epochEnds.set(epoch, lastZxid);
     tree.apply(txn, false);
     this.#firstLog ??= file;
     this.#lastLog = file;

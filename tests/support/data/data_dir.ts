@@ -32,8 +32,8 @@ import { compareVersions, type JavaDist, type JavaServer, standalone } from "../
 import { SeededRandom, treeOptions, Workload, type WorkloadKinds } from "./store_kit.ts";
 import { until } from "../until.ts";
 
-const SUPER = "super:secret";
-const DIGEST = createHash("sha1").update(SUPER).digest("base64");
+export const SUPER = "super:secret";
+export const SUPER_DIGEST = createHash("sha1").update(SUPER).digest("base64");
 
 /** Every node that a client can see, with its data and its stat of 68 bytes, both as text. */
 export type Seen = Map<string, string>;
@@ -45,15 +45,16 @@ export async function startJava(
   dist: JavaDist,
   dir: string,
   jvmArgs: readonly string[] = [],
+  settings: Readonly<Record<string, string>> = {},
 ): Promise<JavaServer> {
   return await standalone(dist, {
     dir,
     jvmArgs: [
-      `-Dzookeeper.DigestAuthenticationProvider.superDigest=super:${DIGEST}`,
+      `-Dzookeeper.DigestAuthenticationProvider.superDigest=super:${SUPER_DIGEST}`,
       "-Dzookeeper.extendedTypesEnabled=true",
       ...jvmArgs,
     ],
-    settings: { maxSessionTimeout: "600000" },
+    settings: { maxSessionTimeout: "600000", ...settings },
   });
 }
 
