@@ -16,7 +16,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { setImmediate } from "node:timers";
 import { inspect as command } from "../../lib/cli/data/inspect.ts";
-import { nodeText } from "../../lib/cli/data/show.ts";
+import { nodeText } from "../../lib/cli/frame/show.ts";
 import { hex } from "../../lib/base/ids.ts";
 import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
 import { TreeLoader } from "../../lib/tree/loader.ts";

@@ -23,7 +23,7 @@ import { ID, ZXID_RANGE } from "../frame/kinds.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
 import { inspectData } from "./inspect_data.ts";
 import { adviceFor, kindOfFile } from "../frame/file_kinds.ts";
-import { nodeJson, nodeText, txnJson, txnPaths, txnText } from "./show.ts";
+import { nodeJson, nodeText, txnJson, txnPaths, txnText } from "../frame/show.ts";
 import type { CliIo } from "../frame/io.ts";
 
 export const inspect = command({

@@ -18,7 +18,7 @@ import type { CliIo } from "../frame/io.ts";
 import { kind } from "../frame/kinds.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
 import { parseTarget } from "./restore_target.ts";
-import { txnText } from "./show.ts";
+import { txnText } from "../frame/show.ts";
 
 const TARGET = kind(
   "TIME|ZXID",

@@ -10,7 +10,7 @@ import type { Peer } from "../../peer/peer.ts";
 import { readableJson } from "../../text/safe.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { Position } from "../../wiring/position.ts";
-import { txnJson, txnPaths } from "../data/show.ts";
+import { txnJson, txnPaths } from "../frame/show.ts";
 import type { View, ViewContext } from "./observation.ts";
 import { LineQueue, processOutlet } from "./output.ts";
 
