@@ -17,12 +17,8 @@ export {
   type TestbedSession,
   type TestbedState,
 } from "./lib/wiring/embed.ts";
-export { type ClientTls, connect, type ConnectOptions } from "./lib/wiring/connect.ts";
-export { type ClientOptions, OPEN_ACL, part, ZkClient, ZkError } from "./lib/client/client.ts";
-export type { SessionState } from "./lib/client/session.ts";
-export type { LinkLoss } from "./lib/client/session_link.ts";
+export * from "./lib/wiring/client.ts";
 export { AssertionError } from "./lib/base/assert.ts";
-export { Fault, type FaultCode, isFault } from "./lib/base/errors.ts";
 export {
   counterOf,
   type Epoch,
@@ -40,7 +36,7 @@ export * as quorum from "./lib/records/quorum.ts";
 export * as election from "./lib/records/election.ts";
 export * as txn from "./lib/records/txn.ts";
 export * as disk from "./lib/records/disk.ts";
-export { ErrorCode, errorName, OpCode, opName, packetName, PacketType } from "./lib/txn/opcodes.ts";
+export { OpCode, opName, packetName, PacketType } from "./lib/txn/opcodes.ts";
 export { decodeTxn, makeTxn, type Txn, type TxnBody } from "./lib/txn/txn.ts";
 export { dissectMessage, encodeMessage, type Message } from "./lib/wire/message.ts";
 export {

@@ -39,7 +39,7 @@ const require = createRequire(import.meta.url);
 async function buildCode() {
   await require("esbuild").build({
     absWorkingDir: ROOT,
-    entryPoints: ["mod.ts", "lib/cli/main.ts"],
+    entryPoints: ["mod.ts", "lib/wiring/client.ts", "lib/cli/main.ts"],
     outdir: OUT,
     outbase: ".",
     // Chunks look for files beside themselves, as their sources do.

@@ -1,133 +1,105 @@
-// A ZooKeeper client with promises, on top of ClientSession and the Network port. It tries the
-// servers of its list in turn and resumes the same session. It does not queue requests: without a
-// link, a call waits for one, and a request that was sent when a link broke fails with connection
-// loss.
+// The ZooKeeper client as its users see it (docs/client.md). This file checks arguments and hands
+// each call on: connection.ts keeps the session, requests.ts sends one request, watches.ts shares
+// the watches, and recipes/ has locks, elections, caches and registrations.
 
-import { addressText } from "../base/address.ts";
-import { Fault } from "../base/errors.ts";
-import type { SessionId, Zxid } from "../base/ids.ts";
+import { present } from "../base/assert.ts";
+import type { SessionId } from "../base/ids.ts";
 import type { Output } from "../codec/output.ts";
-import type { Address, Clock, Millis, Network } from "../ports.ts";
-import * as records from "../records/client.ts";
-import type { ACL, Stat } from "../records/data.ts";
-import { readStat } from "../records/data.ts";
-import { ErrorCode, errorName, OpCode } from "../txn/opcodes.ts";
-import {
-  type MultiPart,
-  type MultiResult,
-  readMultiResponse,
-  writeMultiRequest,
-} from "../wire/multi.ts";
-import { partHeader } from "../wire/multi.ts";
-import { PathRoot } from "./root.ts";
-import {
-  ClientSession,
-  type Reply,
-  type SaslLogin,
-  SESSION_DEFAULTS,
-  type SessionState,
-  type WatchKind,
-} from "./session.ts";
-import { type LinkLoss, SessionLink } from "./session_link.ts";
+import type { Address, Clock, Network } from "../ports.ts";
+import { readWhoAmIResponse, writeSyncRequest } from "../records/client.ts";
+import type { Stat } from "../records/data.ts";
+import { ErrorCode, OpCode } from "../txn/opcodes.ts";
+import type { MultiPart, MultiResult } from "../wire/multi.ts";
+import { ACL_LIST, BIGINT, BOOLEAN, DATA, FUNCTION, INT, SIGNAL, TEXT } from "./arguments.ts";
+import { bytesOf, check, checkCall, checkOptions, listOf, ONLY_SIGNAL } from "./arguments.ts";
+import type { Stream } from "./async/queue.ts";
+import { type ClientOptions, type ClientState, Connection } from "./connection.ts";
+import { CREATE_OPTIONS, type CreateOptions, Creator } from "./create.ts";
+import { deleteTree } from "./delete_tree.ts";
+import { nullOn } from "./errors.ts";
+import { namedOptions, PARTS } from "./parts.ts";
+import { readMany, type ReadPart, type ReadResult, READS } from "./read_many.ts";
+import { TreeCache } from "./recipes/cache.ts";
+import type { Context } from "./recipes/context.ts";
+import type { Lock } from "./recipes/hold.ts";
+import { latest } from "./recipes/latest.ts";
+import { acquire, firstInLine, type LockOptions, Mark } from "./recipes/line.ts";
+import { type RegisterOptions, Registration } from "./recipes/registration.ts";
+import { exists, getChildren, getChildren2, getConfig, getData } from "./requests.ts";
+import { multi, namesOf, ownZnode, request, succeeded } from "./requests.ts";
+import type { Read, ReadOptions, Written } from "./requests.ts";
+import type { ClientSession, Reply } from "./session.ts";
+import { type PartResult, transaction } from "./transaction.ts";
+import { type Acl, type CallOptions, type Data, textOf, WatchType, type Znode } from "./values.ts";
+import { type Watch, Watches } from "./watches.ts";
 
-export const OPEN_ACL: readonly ACL[] = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
+export type { ClientOptions } from "./connection.ts";
+export { ZkError } from "./errors.ts";
+export { part } from "./parts.ts";
+export { OPEN_ACL } from "./values.ts";
 
-/** An error reply, or a missing reply. `code` is ZooKeeper's, `path` the path of the request. */
-export class ZkError extends Error {
-  override readonly name = "ZkError";
-  readonly code: number;
-  readonly path: string | null;
-  constructor(code: number, path: string | null, why = "") {
-    const where = path === null ? "" : ` for ${path}`;
-    super(`${errorName(code)}${where}${why === "" ? "" : `: ${why}`}`);
-    this.code = code;
-    this.path = path;
-  }
+export interface WriteOptions extends CallOptions {
+  /** The call fails with BADVERSION unless the znode has this version. */
+  readonly version?: number;
 }
 
-export interface ClientOptions {
-  readonly servers: readonly Address[];
-  /**
-   * A znode that the client takes for the root of the tree, such as `/app`; `/` by default. It must
-   * exist before anything is created below it.
-   */
-  readonly root?: string;
-  readonly timeoutMs?: Millis;
-  readonly readOnly?: boolean;
-  /** Calls fail with AUTHFAILED when a server refuses it. */
-  readonly sasl?: SaslLogin;
-  /**
-   * How long a call waits for a connection before it fails with CONNECTIONLOSS. Default: a minute;
-   * `Infinity` waits for ever. The client continues to try.
-   */
-  readonly connectWithinMs?: Millis;
-  /** Wait before the next server is tried; it grows up to twenty times. */
-  readonly retryMs?: Millis;
-  /** Receives watch events of every kind. */
-  readonly onEvent?: (event: records.WatcherEvent, zxid: Zxid) => void;
-  readonly onState?: (state: SessionState) => void;
-  /** Called with the reason when a link was closed or a server could not be reached. */
-  readonly onLost?: (why: LinkLoss, fault: Fault | null) => void;
+export interface WatchOptions extends CallOptions {
+  /** Also reports every znode below the path. */
+  readonly recursive?: boolean;
 }
 
-const CONNECT_WITHIN_MS: Millis = 60_000;
-
-/** A call that waits for a connection. */
-interface Waiter {
-  readonly deadline: Millis;
-  readonly done: () => void;
-  readonly failed: (error: ZkError) => void;
+export interface WatchTypeOptions extends CallOptions {
+  /** Default: `WatchType.any`. */
+  readonly type?: WatchType;
 }
 
-export interface Written {
-  readonly zxid: Zxid;
+/** Either `members`, or `add` and `remove`. A member is a line such as `server.4=host:2888:3888`. */
+export interface ReconfigOptions extends CallOptions {
+  readonly add?: readonly string[];
+  /** Server ids. */
+  readonly remove?: readonly (number | bigint | string)[];
+  readonly members?: readonly string[];
+  /** The call fails with BADVERSION unless the membership has this version. */
+  readonly version?: bigint;
+}
+
+const READ = { watch: BOOLEAN, signal: SIGNAL };
+const WRITE = { version: INT, signal: SIGNAL };
+const WATCH = { recursive: BOOLEAN, signal: SIGNAL };
+const WATCH_TYPE = { type: INT, signal: SIGNAL };
+const LOCK = { data: DATA, acl: ACL_LIST, signal: SIGNAL };
+const REGISTER = { acl: ACL_LIST, parentAcl: ACL_LIST, signal: SIGNAL };
+const RECONFIG = {
+  add: listOf(TEXT),
+  remove: listOf(["a server id", (id) => /^\d+$/.test(String(id))]),
+  members: listOf(TEXT),
+  version: BIGINT,
+  signal: SIGNAL,
+};
+
+function writeOptions(call: string, path: string, given: WriteOptions | number): WriteOptions {
+  const options = typeof given === "number" ? { version: given } : given;
+  checkCall(call, path, options, WRITE);
+  return options;
 }
 
 export class ZkClient {
   readonly session: ClientSession;
-  readonly #link: SessionLink;
-  readonly #clock: Clock;
-  readonly #options: ClientOptions;
-  readonly #root: PathRoot;
-  #server = 0;
-  #wait: Millis;
-  #waiting: Waiter[] = [];
-  /** When the next server is dialled; null while one is dialled or connected. */
-  #dialAt: Millis | null = null;
-  /** Why the last connection was lost or could not be made. */
-  #lastLoss = "";
-  #isOver = false;
+  readonly #connection: Connection;
+  readonly #context: Context;
 
   /** Each client needs its own `clock`, because a clock has only one alarm. */
   constructor(network: Network, clock: Clock, options: ClientOptions) {
-    if (options.servers.length === 0) throw new Fault("CONFIG", "a client needs a server");
-    this.#clock = clock;
-    this.#options = options;
-    this.#root = new PathRoot(options.root ?? "");
-    this.#wait = options.retryMs ?? 50;
-    this.session = new ClientSession({
-      event: (event, zxid) => {
-        const path = event.path === null ? null : this.#root.inner(event.path);
-        options.onEvent?.({ ...event, path }, zxid);
-      },
-      state: (state) => this.#changed(state),
-      authFailed: () => {},
-    }, {
-      ...SESSION_DEFAULTS,
-      timeoutMs: options.timeoutMs ?? SESSION_DEFAULTS.timeoutMs,
-      readOnly: options.readOnly ?? false,
-      servers: options.servers.length,
-      ...(options.sasl === undefined ? {} : { sasl: options.sasl }),
-    });
-    this.#link = new SessionLink({ network, clock }, this.session, {
-      lost: (why, fault) => {
-        this.#lastLoss = fault?.message ?? `the connection was lost (${why})`;
-        options.onLost?.(why, fault);
-        this.#later();
-      },
-    });
-    this.#dial();
+    const connection = this.#connection = new Connection(network, clock, options);
+    this.#context = {
+      connection,
+      creator: new Creator(connection),
+      watches: new Watches(connection),
+    };
+    this.session = connection.session;
   }
+
+  // ---- the session ------------------------------------------------------------------------------
 
   get sessionId(): SessionId {
     return this.session.id;
@@ -135,280 +107,326 @@ export class ZkClient {
 
   /** The current server, or null. */
   get server(): Address | null {
-    return this.session.isUsable ? this.#options.servers[this.#server] : null;
+    return this.#connection.server;
+  }
+
+  get state(): ClientState {
+    return this.#connection.state;
+  }
+
+  /** Calls `listener` with each later state. The result removes the listener. */
+  onStateChange(listener: (state: ClientState) => unknown): () => void {
+    check("onStateChange", "listener", listener, FUNCTION);
+    return this.#connection.states.add(listener);
   }
 
   /** Resolves when connected; rejects when the session is over, or after `connectWithinMs`. */
-  connected(): Promise<void> {
-    return new Promise((done, failed) => {
-      if (this.session.isUsable) return done();
-      if (this.#isOver) return failed(this.#ending());
-      const within = this.#options.connectWithinMs ?? CONNECT_WITHIN_MS;
-      this.#waiting.push({ deadline: this.#clock.now().mono + within, done, failed });
-      this.#arm();
-    });
+  async connected(options: CallOptions = {}): Promise<void> {
+    checkOptions("connected", options, ONLY_SIGNAL);
+    await this.#connection.connected(options.signal);
   }
 
-  async create(
-    path: string,
-    data: Uint8Array | null = null,
-    flags = 0,
-    acl = OPEN_ACL,
-  ): Promise<string> {
-    const body = await this.ask(
-      OpCode.create,
-      path,
-      (out) =>
-        records.writeCreateRequest(out, { path: this.#outer(path), data, acl: [...acl], flags }),
-    );
-    return this.#root.inner(records.readCreateResponse(body.body).path ?? "");
+  /** Adds a login, such as `auth("digest", "ann:password")`. It holds for later connections too. */
+  async auth(scheme: string, auth: Uint8Array | string, options: CallOptions = {}): Promise<void> {
+    check("auth", "scheme", scheme, TEXT);
+    checkOptions("auth", options, ONLY_SIGNAL);
+    const bytes = bytesOf("auth", auth) ?? new Uint8Array(0);
+    succeeded(await this.#connection.auth(scheme, bytes, options.signal), OpCode.auth, null);
   }
 
-  async delete(path: string, version = -1): Promise<Written> {
-    return await this.ask(
-      OpCode.delete,
-      path,
-      (out) => records.writeDeleteRequest(out, { path: this.#outer(path), version }),
-    );
-  }
-
-  async set(path: string, data: Uint8Array | null, version = -1): Promise<Stat> {
-    const reply = await this.ask(
-      OpCode.setData,
-      path,
-      (out) => records.writeSetDataRequest(out, { path: this.#outer(path), data, version }),
-    );
-    return readStat(reply.body);
-  }
-
-  /** The caller owns the data. */
-  async get(path: string, watch = false): Promise<{ data: Uint8Array | null; stat: Stat }> {
-    const reply = await this.ask(
-      OpCode.getData,
-      path,
-      (out) => records.writeGetDataRequest(out, { path: this.#outer(path), watch }),
-      this.#arming(watch, "data", path),
-    );
-    const { data, stat } = records.readGetDataResponse(reply.body);
-    return { data: data?.slice() ?? null, stat };
-  }
-
-  /** Null when there is no such node. */
-  async exists(path: string, watch = false): Promise<Stat | null> {
-    try {
-      const reply = await this.ask(
-        OpCode.exists,
-        path,
-        (out) => records.writeExistsRequest(out, { path: this.#outer(path), watch }),
-        ({ err }) => {
-          if (!watch) return;
-          if (err === 0) this.session.arm("data", this.#outer(path));
-          else if (err === ErrorCode.NONODE) this.session.arm("exist", this.#outer(path));
-        },
-      );
-      return readStat(reply.body);
-    } catch (error) {
-      if (!(error instanceof ZkError) || error.code !== ErrorCode.NONODE) throw error;
-      return null;
-    }
-  }
-
-  async children(path: string, watch = false): Promise<string[]> {
-    const reply = await this.ask(
-      OpCode.getChildren,
-      path,
-      (out) => records.writeGetChildrenRequest(out, { path: this.#outer(path), watch }),
-      this.#arming(watch, "child", path),
-    );
-    const names = records.readGetChildrenResponse(reply.body).children ?? [];
-    return names.map((name) => name ?? "");
-  }
-
-  async sync(path = "/"): Promise<Written> {
-    return await this.ask(
-      OpCode.sync,
-      path,
-      (out) => records.writeSyncRequest(out, { path: this.#outer(path) }),
-    );
-  }
-
-  async addWatch(path: string, isRecursive: boolean): Promise<void> {
-    await this.ask(
-      OpCode.addWatch,
-      path,
-      (out) =>
-        records.writeAddWatchRequest(out, { path: this.#outer(path), mode: isRecursive ? 1 : 0 }),
-      this.#arming(true, isRecursive ? "persistentRecursive" : "persistent", path),
-    );
-  }
-
-  /** All operations or none. A rejected multi also resolves: check the results. */
-  async multi(parts: readonly MultiPart[]): Promise<readonly MultiResult[]> {
-    const outer = parts.map((part) => this.#root.outerPart(part));
-    const reply = await this.ask(OpCode.multi, null, (out) => writeMultiRequest(out, outer));
-    return readMultiResponse(reply.body).parts.map((result) => this.#root.innerResult(result));
-  }
-
-  async auth(scheme: string, auth: Uint8Array): Promise<void> {
-    while (!this.session.isUsable) await this.connected();
-    const reply = await new Promise<Reply>((done) => {
-      this.session.auth(scheme, auth, done, this.#clock.now());
-      this.#link.flushSoon();
-    });
-    if (reply.err !== 0) throw new ZkError(reply.err, null);
-  }
-
-  /**
-   * Sends any op. Resolves to a successful reply, rejects with a {@link ZkError}. `taken` receives
-   * every reply, before the client reads what follows it in the same chunk. `write` and the reply
-   * have the server's paths, also when the client has a root.
-   */
-  async ask(
-    op: number,
-    path: string | null,
-    write: ((out: Output) => void) | null,
-    taken?: (reply: Reply) => void,
-  ): Promise<Reply> {
-    // The link may be lost again before the promise resolves. After this check we send in the same
-    // turn.
-    while (!this.session.isUsable) await this.connected();
-    const reply = await new Promise<Reply>((done, failed) => {
-      const answered = (reply: Reply): void => {
-        try {
-          taken?.(reply);
-          done(reply);
-        } catch (error) {
-          failed(error); // an unreadable body concerns only its caller, not the link
-        }
-      };
-      this.session.request(op, write, answered, this.#clock.now());
-      this.#link.flushSoon();
-    });
-    if (reply.err !== 0) throw new ZkError(reply.err, path);
-    return reply;
-  }
-
-  #outer(path: string): string {
-    return this.#root.outer(path);
-  }
-
-  /** Sets the watch when the reply is read, because its event may follow directly. */
-  #arming(isAsked: boolean, kind: WatchKind, path: string): (reply: Reply) => void {
-    return ({ err }) => {
-      if (isAsked && err === 0) this.session.arm(kind, this.#outer(path));
-    };
+  /** The logins of this connection. Needs ZooKeeper 3.7. */
+  async whoAmI(options: CallOptions = {}): Promise<{ scheme: string; user: string }[]> {
+    checkOptions("whoAmI", options, ONLY_SIGNAL);
+    const { body } = await this.ask(OpCode.whoAmI, null, null, undefined, options.signal);
+    return (readWhoAmIResponse(body).clientInfo ?? [])
+      .map(({ authScheme, user }) => ({ scheme: authScheme ?? "", user: user ?? "" }));
   }
 
   /** Ends the session on the server, then closes the link. */
   close(): Promise<void> {
-    return new Promise((done) => {
-      this.session.close(() => done(), this.#clock.now());
-      this.#link.flushSoon();
-    });
+    return this.#connection.close();
   }
 
   /** For `await using zk = connect(…)`. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Closes the link like a dead client. The session lives until it expires. */
+  abandon(): void {
+    this.#connection.abandon();
+  }
+
+  // ---- writes -----------------------------------------------------------------------------------
+
+  /** Resolves to the path that the znode got. A number in place of options is a `CreateMode`. */
+  async create(
+    path: string,
+    data: Data = null,
+    options: CreateOptions | number = {},
+    acl?: readonly Acl[],
+  ): Promise<string> {
+    const named = namedOptions(options, acl);
+    checkCall("create", path, named, CREATE_OPTIONS);
+    return (await this.#context.creator.create(path, data, named)).path;
+  }
+
+  /** As `create`, with the stat of the new znode. Needs ZooKeeper 3.5. */
+  async createWithStat(
+    path: string,
+    data: Data = null,
+    options: CreateOptions = {},
+  ): Promise<{ path: string; stat: Stat }> {
+    checkCall("createWithStat", path, options, CREATE_OPTIONS);
+    const made = await this.#context.creator.create(path, data, options, OpCode.create2);
+    return { path: made.path, stat: present(made.stat, "create2 gives a stat") };
+  }
+
+  async set(path: string, data: Data, options: WriteOptions | number = {}): Promise<Stat> {
+    const { version = -1, signal } = writeOptions("set", path, options);
+    const record = { path, data: bytesOf("set", data), version };
+    return (await request(this.#connection, OpCode.setData, record, signal)).stat;
+  }
+
+  /** `version` is that of the list: `stat.aversion`. */
+  async setAcl(path: string, acl: readonly Acl[], options: WriteOptions = {}): Promise<Stat> {
+    const { version = -1, signal } = writeOptions("setAcl", path, options);
+    check("setAcl", "acl", acl, ACL_LIST);
+    const record = { path, acl: [...acl], version };
+    return (await request(this.#connection, OpCode.setACL, record, signal)).stat;
+  }
+
+  async delete(path: string, options: WriteOptions | number = {}): Promise<Written> {
+    const { version = -1, signal } = writeOptions("delete", path, options);
+    return await request(this.#connection, OpCode.delete, { path, version }, signal);
+  }
+
+  /** Deletes a znode and everything below it, one by one. Resolves to their number. */
+  async deleteTree(path: string, options: CallOptions = {}): Promise<number> {
+    checkCall("deleteTree", path, options);
+    return await deleteTree(this.#connection, path, options.signal);
+  }
+
+  /** All parts or none. Rejects with a `TransactionError` that names the failed part. */
+  async transaction(parts: readonly MultiPart[], options: CallOptions = {}): Promise<PartResult[]> {
+    check("transaction", "parts", parts, PARTS);
+    checkOptions("transaction", options, ONLY_SIGNAL);
+    return await transaction(this.#connection, [...parts], options.signal);
+  }
+
+  /** As `transaction`, but a failed multi also resolves: check the results. */
+  async multi(
+    parts: readonly MultiPart[],
+    options: CallOptions = {},
+  ): Promise<readonly MultiResult[]> {
+    check("multi", "parts", parts, PARTS);
+    checkOptions("multi", options, ONLY_SIGNAL);
+    return await multi(this.#connection, OpCode.multi, parts, options.signal);
+  }
+
+  /** Changes the members of the ensemble, and resolves to the new membership. Needs 3.5. */
+  async reconfig(options: ReconfigOptions): Promise<Znode> {
+    checkOptions("reconfig", options, RECONFIG);
+    const response = await request(this.#connection, OpCode.reconfig, {
+      joiningServers: options.add?.join(",") || null,
+      leavingServers: options.remove?.join(",") || null,
+      newMembers: options.members?.join(",") || null,
+      curConfigId: options.version ?? -1n,
+    }, options.signal);
+    return ownZnode(response);
+  }
+
+  // ---- reads ------------------------------------------------------------------------------------
+
+  /** The caller owns the data. */
+  get(path: string, options: ReadOptions | boolean = {}): Promise<Znode> {
+    return this.#read("get", getData, path, options);
+  }
+
+  /** The data as UTF-8 text. */
+  async getText(path: string, options: ReadOptions = {}): Promise<string> {
+    return textOf((await this.#read("getText", getData, path, options)).data);
+  }
+
+  /** Null when there is no such znode. */
+  exists(path: string, options: ReadOptions | boolean = {}): Promise<Stat | null> {
+    return this.#read("exists", exists, path, options);
+  }
+
+  /** Names, in the server's order. */
+  children(path: string, options: ReadOptions | boolean = {}): Promise<string[]> {
+    return this.#read("children", getChildren, path, options);
+  }
+
+  childrenWithStat(
+    path: string,
+    options: ReadOptions = {},
+  ): Promise<{ children: string[]; stat: Stat }> {
+    return this.#read("childrenWithStat", getChildren2, path, options);
+  }
+
+  async getAcl(path: string, options: CallOptions = {}): Promise<{ acl: Acl[]; stat: Stat }> {
+    checkCall("getAcl", path, options);
+    const { acl, stat } = await request(this.#connection, OpCode.getACL, { path }, options.signal);
+    return { acl: [...acl ?? []], stat };
+  }
+
+  /** The number of znodes below `path`, on all levels. Needs ZooKeeper 3.6. */
+  async countDescendants(path: string, options: CallOptions = {}): Promise<number> {
+    checkCall("countDescendants", path, options);
+    const op = OpCode.getAllChildrenNumber;
+    return (await request(this.#connection, op, { path }, options.signal)).totalNumber;
+  }
+
+  /** The ephemerals of this session whose paths begin with `prefix`. Needs ZooKeeper 3.6. */
+  async ephemerals(prefix = "/", options: CallOptions = {}): Promise<string[]> {
+    checkCall("ephemerals", prefix, options);
+    const { root } = this.#connection;
+    const record = { prefixPath: root.outer(prefix) };
+    const found = await request(this.#connection, OpCode.getEphemerals, record, options.signal);
+    return namesOf(found.ephemerals).map((path) => root.inner(path));
+  }
+
+  /** Several reads in one request. Each succeeds or fails by itself. Needs ZooKeeper 3.6. */
+  async readMany(reads: readonly ReadPart[], options: CallOptions = {}): Promise<ReadResult[]> {
+    check("readMany", "reads", reads, READS);
+    checkOptions("readMany", options, ONLY_SIGNAL);
+    return await readMany(this.#connection, reads, options.signal);
+  }
+
+  /** The membership of the ensemble, also for a client with a root. Needs ZooKeeper 3.5. */
+  async getConfig(options: ReadOptions = {}): Promise<Znode> {
+    checkOptions("getConfig", options, READ);
+    return await getConfig(this.#connection, options);
+  }
+
+  /** Lets the server catch up with its leader before the next read. */
+  async sync(path = "/", options: CallOptions = {}): Promise<Written> {
+    checkCall("sync", path, options);
+    const record = { path: this.#connection.root.outer(path) };
+    const write = (out: Output): void => writeSyncRequest(out, record);
+    return await this.ask(OpCode.sync, path, write, undefined, options.signal);
+  }
+
+  async #read<T>(
+    call: string,
+    read: Read<T>,
+    path: string,
+    given: ReadOptions | boolean,
+  ): Promise<T> {
+    const options = typeof given === "boolean" ? { watch: given } : given;
+    checkCall(call, path, options, READ);
+    const result = read(this.#connection, path, options);
+    if (options.watch) this.#context.watches.restore(path);
+    return await result;
   }
 
   /**
-   * Closes the link without ending the session, like a dead client. The session lives until it
-   * expires.
+   * Sends any op. Resolves to a successful reply, rejects with a `ZkError`. `taken` receives every
+   * reply, before the client reads what follows it in the same chunk. `write` and the reply have
+   * the server's paths, also when the client has a root.
    */
-  abandon(): void {
-    this.#isOver = true;
-    this.#link.abandon();
-    this.#wake();
+  ask(
+    op: number,
+    path: string | null,
+    write: ((out: Output) => void) | null,
+    taken?: (reply: Reply) => void,
+    signal?: AbortSignal,
+  ): Promise<Reply> {
+    return this.#connection.call(op, path, write, (reply) => {
+      taken?.(reply);
+      return succeeded(reply, op, path);
+    }, signal);
   }
 
-  #changed(state: SessionState): void {
-    this.#options.onState?.(state);
-    if (state === "connected") this.#wait = this.#options.retryMs ?? 50;
-    if (state === "expired" || state === "closed") {
-      this.#isOver = true;
-      this.#link.end();
-    }
-    if (state !== "disconnected" && state !== "connecting") this.#wake();
+  // ---- watches ----------------------------------------------------------------------------------
+
+  /** The znode now and after changes; null while it does not exist. */
+  watchData(path: string, options: CallOptions = {}): Stream<Znode | null> {
+    checkCall("watchData", path, options);
+    return latest(this.#context, path, getData, ({ stat }) => stat.mzxid, options.signal);
   }
 
-  /** What calls fail with after the end of the session. */
-  #ending(): ZkError {
-    const { loginRefusal } = this.session;
-    return loginRefusal === null
-      ? new ZkError(ErrorCode.SESSIONEXPIRED, null)
-      : new ZkError(ErrorCode.AUTHFAILED, null, loginRefusal);
+  /** The sorted names of the children now and after changes; null without such a znode. */
+  watchChildren(path: string, options: CallOptions = {}): Stream<string[] | null> {
+    checkCall("watchChildren", path, options);
+    const sorted: Read<string[]> = async (...args) => (await getChildren(...args)).sort();
+    return latest(this.#context, path, sorted, (names) => names.join("/"), options.signal);
   }
 
-  #wake(): void {
-    for (const { done, failed } of this.#waiting.splice(0)) {
-      if (this.#isOver) failed(this.#ending());
-      else done();
-    }
+  /** The events of a znode or a subtree. Needs ZooKeeper 3.6. */
+  watch(path: string, options: WatchOptions = {}): Watch {
+    checkCall("watch", path, options, WATCH);
+    return this.#context.watches.watch(path, options.recursive ?? false, options.signal);
   }
 
-  /** Sets the alarm for the next dial, or for the first call whose time is over. */
-  #arm(): void {
-    if (this.#isOver || this.#link.isLinked) return; // then the connection's own deadlines apply
-    const deadlines = this.#waiting.map(({ deadline }) => deadline);
-    const at = Math.min(this.#dialAt ?? Infinity, ...deadlines);
-    if (at < Infinity) this.#clock.wakeAt(at, () => this.#alarm());
+  /** Sets a persistent watch whose events go to `onEvent`. Needs ZooKeeper 3.6. */
+  async addWatch(path: string, options: WatchOptions | boolean = {}): Promise<void> {
+    const named = typeof options === "boolean" ? { recursive: options } : options;
+    checkCall("addWatch", path, named, WATCH);
+    await this.#context.watches.add(path, named.recursive ?? false, named.signal);
   }
 
-  #alarm(): void {
-    const now = this.#clock.now().mono;
-    const late = this.#waiting.filter(({ deadline }) => deadline <= now);
-    this.#waiting = this.#waiting.filter(({ deadline }) => deadline > now);
-    for (const { failed } of late) {
-      failed(new ZkError(ErrorCode.CONNECTIONLOSS, null, this.#unmet()));
-    }
-    if (this.#dialAt !== null && this.#dialAt <= now) this.#dial();
-    this.#arm();
+  /** Removes watches of `addWatch` and of reads. Streams and recipes go on. Needs 3.5. */
+  async removeWatches(path: string, options: WatchTypeOptions = {}): Promise<void> {
+    checkCall("removeWatches", path, options, WATCH_TYPE);
+    await this.#context.watches.remove(path, options.type ?? WatchType.any, options.signal);
   }
 
-  /** Describes why there is no connection. */
-  #unmet(): string {
-    const servers = this.#options.servers.map(addressText);
-    const last = this.#lastLoss === "" ? "" : `; the last try: ${this.#lastLoss}`;
-    return `not connected to ${servers.join(", ")}, session ${this.session.state}${last}`;
+  /** Whether the server has such a watch of this connection. Needs ZooKeeper 3.5. */
+  async hasWatches(path: string, options: WatchTypeOptions = {}): Promise<boolean> {
+    checkCall("hasWatches", path, options, WATCH_TYPE);
+    const { type = WatchType.any, signal } = options;
+    const asked = request(this.#connection, OpCode.checkWatches, { path, type }, signal);
+    return await nullOn(asked, ErrorCode.NOWATCHER) !== null;
   }
 
-  #dial(): void {
-    this.#dialAt = null;
-    const { servers } = this.#options;
-    this.#link.dial(servers[this.#server % servers.length], this.session.patienceMs);
+  // ---- recipes ----------------------------------------------------------------------------------
+
+  /** Waits for the lock, which Curator's InterProcessMutex can share. It is not reentrant. */
+  lock(path: string, options: LockOptions = {}): Promise<Lock> {
+    return this.#acquire("lock", path, Mark.lock, options);
   }
 
-  #later(): void {
-    if (this.#isOver) return;
-    this.#server = (this.#server + 1) % this.#options.servers.length;
-    const wait = this.#wait;
-    this.#wait = Math.min(wait * 2, 20 * (this.#options.retryMs ?? 50));
-    this.#dialAt = this.#clock.now().mono + wait;
-    this.#arm();
+  /** Waits for earlier writers only. Curator's InterProcessReadWriteLock can share the lock. */
+  readLock(path: string, options: LockOptions = {}): Promise<Lock> {
+    return this.#acquire("readLock", path, Mark.read, options);
+  }
+
+  /** Waits for all earlier readers and writers. */
+  writeLock(path: string, options: LockOptions = {}): Promise<Lock> {
+    return this.#acquire("writeLock", path, Mark.write, options);
+  }
+
+  /** Waits until this client leads. Curator's LeaderLatch can take part in the election. */
+  elect(path: string, options: LockOptions = {}): Promise<Lock> {
+    return this.#acquire("elect", path, Mark.leader, options);
+  }
+
+  /** The `data` of an election's leader or of a lock's holder, or null if there is none. */
+  async leader(path: string, options: CallOptions = {}): Promise<string | null> {
+    checkCall("leader", path, options);
+    return await firstInLine(this.#connection, path, options.signal);
+  }
+
+  /** Reads a subtree and keeps the copy up to date. Needs ZooKeeper 3.6. */
+  async cache(path: string, options: CallOptions = {}): Promise<TreeCache> {
+    checkCall("cache", path, options);
+    return await TreeCache.open(this.#context, path, options.signal);
+  }
+
+  /** Creates an ephemeral znode with its parents, and creates it again whenever it is gone. */
+  async register(
+    path: string,
+    data: Data = null,
+    options: RegisterOptions = {},
+  ): Promise<Registration> {
+    checkCall("register", path, options, REGISTER);
+    return await Registration.open(this.#context, path, data, options);
+  }
+
+  async #acquire(call: string, path: string, mark: Mark, options: LockOptions): Promise<Lock> {
+    checkCall(call, path, options, LOCK);
+    return await acquire(this.#context, path, mark, options);
   }
 }
-
-/** Creates the parts of a multi. */
-export const part = {
-  create: (path: string, data: Uint8Array | null, flags = 0, acl = OPEN_ACL): MultiPart => ({
-    kind: "create",
-    header: partHeader(OpCode.create),
-    record: { path, data, acl: [...acl], flags },
-  }),
-  delete: (path: string, version = -1): MultiPart => ({
-    kind: "delete",
-    header: partHeader(OpCode.delete),
-    record: { path, version },
-  }),
-  set: (path: string, data: Uint8Array | null, version = -1): MultiPart => ({
-    kind: "setData",
-    header: partHeader(OpCode.setData),
-    record: { path, data, version },
-  }),
-  check: (path: string, version: number): MultiPart => ({
-    kind: "check",
-    header: partHeader(OpCode.check),
-    record: { path, version },
-  }),
-};

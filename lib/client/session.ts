@@ -1,6 +1,6 @@
 // One client session as a state machine: the handshake, xids, replies in order, pings, and what is
 // sent again after a reconnect (auth, watches). It has no sockets: its owner connects, passes bytes
-// in and sends what the session has written. Used by client.ts, the command line and the simulator.
+// in and sends what the session has written. Used by connection.ts and the simulator.
 //
 // Must agree with what servers expect of a client: client.md 2.2, 3.2, 6.4, 7.5.
 
@@ -133,6 +133,11 @@ export class ClientSession {
     return this.timeoutMs / (this.#options.servers ?? 1);
   }
 
+  /** When the server last sent something. */
+  get heardAt(): Millis {
+    return this.#lastHeard;
+  }
+
   /** Number of unanswered requests. */
   get pending(): number {
     return this.#sent.size;
@@ -233,6 +238,18 @@ export class ClientSession {
 
   disarm(kind: WatchKind, path: string): boolean {
     return this.#watches[kind].delete(path);
+  }
+
+  isWatching(path: string): boolean {
+    return WATCH_KINDS.some((kind) => this.#watches[kind].has(path));
+  }
+
+  /** The next link opens a new session. Logins, watches and the last zxid stay. */
+  renew(): void {
+    assert(this.state === "expired", "only an expired session is renewed");
+    this.password = new Uint8Array(16);
+    this.#frames = null;
+    this.state = "disconnected";
   }
 
   /** Ends the session. `done` is called when the server has confirmed it or the link broke. */

@@ -14,10 +14,12 @@ export interface SessionLinkHandler {
   lost(why: LinkLoss, fault: Fault | null): void;
 }
 
+type LinkClock = Pick<Clock, "now" | "wakeAt" | "soon">;
+
 export class SessionLink {
   #session: ClientSession;
   readonly #network: Network;
-  readonly #clock: Clock;
+  readonly #clock: LinkClock;
   readonly #handler: SessionLinkHandler;
   #link: Link | null = null;
   #dialling: Closable | null = null;
@@ -26,7 +28,7 @@ export class SessionLink {
 
   /** Each link needs its own `clock`, because a clock has only one alarm. */
   constructor(
-    ports: { readonly network: Network; readonly clock: Clock },
+    ports: { readonly network: Network; readonly clock: LinkClock },
     session: ClientSession,
     handler: SessionLinkHandler,
   ) {
@@ -39,11 +41,6 @@ export class SessionLink {
   /** There is no link, and no connection attempt in progress. */
   get isIdle(): boolean {
     return !this.#isOver && this.#dialling === null && this.#link === null;
-  }
-
-  /** There is a connection, whose deadlines use the clock's alarm. */
-  get isLinked(): boolean {
-    return this.#link !== null;
   }
 
   /** Does nothing unless {@link isIdle}. */

@@ -61,7 +61,7 @@ describe("our client with a Java server", { skip }, () => {
       zk.set("/a", null, 7),
       (e: unknown) =>
         e instanceof ZkError && e.code === ErrorCode.BADVERSION &&
-        e.message === "BADVERSION for /a",
+        e.message === "BADVERSION for /a (setData)",
     );
     assert.match(await zk.create("/a/s-", null, 3), /^\/a\/s-\d{10}$/);
     assert.equal((await zk.children("/a")).length, 1);
@@ -107,7 +107,7 @@ describe("our client with a Java server", { skip }, () => {
     const app = connect(`${server.clientHost}:${server.clientPort}/app/one`, {
       onEvent: (event) => events.push(`${event.type} ${event.path}`),
     });
-    await assert.rejects(app.create("/a", null), { message: "NONODE for /a" });
+    await assert.rejects(app.create("/a", null), { message: "NONODE for /a (create)" });
     await whole.create("/app", null);
     await whole.create("/app/one", bytes("root"));
 
@@ -125,7 +125,7 @@ describe("our client with a Java server", { skip }, () => {
     await app.set("/", null);
     await app.sync();
     await app.delete("/b");
-    await assert.rejects(app.create("d", null), { message: "BADARGUMENTS for d" });
+    await assert.rejects(app.create("d", null), { message: "BADARGUMENTS for d (create)" });
 
     await until(() => events.includes("2 /b"));
     assert.deepEqual([...new Set(events)].sort().filter((event) => !event.includes("s-")), [

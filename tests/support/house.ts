@@ -64,7 +64,8 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 const PORT_FACTS = new Set(["Instant", "Millis", "Address", "Trace", "Random"]);
 
 /** Files of layers 4 and 5 that connect ports with machines. */
-const DRIVERS = /^lib\/(peer\/(?!settings)[\w/]+|client\/(client|session_link))\.ts$/;
+const DRIVERS =
+  /^lib\/(peer\/(?!settings)[\w/]+|client\/(client|connection|session_link|async\/alarms))\.ts$/;
 
 /** Packages, and the places that may use them. */
 const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] = [
@@ -242,7 +243,7 @@ export function floorFindings(graph: ReadonlyMap<string, readonly string[]>): Fi
 
 const SHELL = /^(lib\/(host|wiring|launch|cli)|tests|jute|bench)\//;
 const PROMISES =
-  /^(lib\/(host|wiring|launch|cli|conform|remote|observe|testbed)|tests|jute|bench)\/|^lib\/client\/client\.ts$/;
+  /^(lib\/(host|wiring|launch|cli|conform|remote|observe|testbed)|tests|jute|bench)\/|^lib\/client\/(?!session)/;
 
 /** A pattern over blanked code, the places where it is allowed, and the message. */
 const BANS: readonly [pattern: RegExp, allowed: RegExp | null, message: string][] = [

@@ -1,0 +1,320 @@
+// Keeps a session connected: tries the servers in turn, holds calls back while there is no link,
+// and decides the state that users see. A request that was sent when a link broke fails with
+// CONNECTIONLOSS; this file never sends one twice.
+//
+//   connecting → connected ⇄ suspended → lost → closed
+//                    ↑_____________________|   the session has survived, or was renewed
+
+import { addressText } from "../base/address.ts";
+import { Fault } from "../base/errors.ts";
+import type { Zxid } from "../base/ids.ts";
+import type { Output } from "../codec/output.ts";
+import type { Address, Clock, Millis, Network } from "../ports.ts";
+import type { WatcherEvent } from "../records/client.ts";
+import { ErrorCode, OpCode, opName } from "../txn/opcodes.ts";
+import { BOOLEAN, check, DURATION, FUNCTION } from "./arguments.ts";
+import { onAbort } from "./async/abort.ts";
+import { Alarms } from "./async/alarms.ts";
+import { guarded, Listeners, type Report } from "./async/listeners.ts";
+import { ZkError } from "./errors.ts";
+import { PathRoot } from "./root.ts";
+import { ClientSession, SESSION_DEFAULTS } from "./session.ts";
+import type { Reply, SaslLogin, SessionState } from "./session.ts";
+import { type LinkLoss, SessionLink } from "./session_link.ts";
+
+export interface ClientOptions {
+  readonly servers: readonly Address[];
+  /**
+   * A znode that the client takes for the root of the tree, such as `/app`; `/` by default. It must
+   * exist before anything is created below it.
+   */
+  readonly root?: string;
+  readonly timeoutMs?: Millis;
+  readonly readOnly?: boolean;
+  /** Calls fail with AUTHFAILED when a server refuses it. */
+  readonly sasl?: SaslLogin;
+  /**
+   * How long a call waits for a connection before it fails with CONNECTIONLOSS. Default: a minute;
+   * `Infinity` waits for ever. The client continues to try.
+   */
+  readonly connectWithinMs?: Millis;
+  /** Wait before the next server is tried; it grows up to twenty times. */
+  readonly retryMs?: Millis;
+  /** Opens a new session, with the same logins and watches, when the old one has expired. */
+  readonly renewSession?: boolean;
+  /** Receives watch events of every kind. */
+  readonly onEvent?: (event: WatcherEvent, zxid: Zxid) => void;
+  /** Receives each step of the handshake. Most programs want `onStateChange` of the client. */
+  readonly onState?: (state: SessionState) => void;
+  /** Called with the reason when a link was closed or a server could not be reached. */
+  readonly onLost?: (why: LinkLoss, fault: Fault | null) => void;
+  /** Receives exceptions of listeners, and errors of background work. Default: `console.error`. */
+  readonly onError?: (error: unknown) => void;
+}
+
+const OPTION_KINDS = {
+  timeoutMs: DURATION,
+  connectWithinMs: DURATION,
+  retryMs: DURATION,
+  readOnly: BOOLEAN,
+  renewSession: BOOLEAN,
+  onEvent: FUNCTION,
+  onState: FUNCTION,
+  onLost: FUNCTION,
+  onError: FUNCTION,
+};
+
+/**
+ * `suspended`: the connection is gone, and the session may live. `lost`: the session has expired,
+ * or no server has answered for a whole session timeout. `closed` is final.
+ */
+export type ClientState = "connecting" | "connected" | "suspended" | "lost" | "closed";
+
+const CONNECT_WITHIN_MS: Millis = 60_000;
+const RETRY_MS: Millis = 50;
+
+/** A call that waits for a connection. */
+interface Waiter {
+  readonly deadline: Millis;
+  send(): void;
+  fail(code: number, why: string): void;
+}
+
+export class Connection {
+  state: ClientState = "connecting";
+  readonly session: ClientSession;
+  readonly root: PathRoot;
+  readonly clock: Clock;
+  readonly alarms: Alarms;
+  readonly report: Report;
+  readonly states: Listeners<ClientState>;
+  /** Events with the user's paths. */
+  readonly events: Listeners<WatcherEvent>;
+  /** Why the client has closed by itself; null while it runs, and after its user has closed it. */
+  failure: ZkError | null = null;
+  readonly #options: ClientOptions;
+  readonly #link: SessionLink;
+  readonly #waiting = new Set<Waiter>();
+  readonly #alarm: Record<"dial" | "lost" | "waiters", ReturnType<Alarms["add"]>>;
+  #linkEnd = new AbortController();
+  #server = 0;
+  #wait: Millis;
+  /** Why the last connection was lost or could not be made. */
+  #lastLoss = "";
+  #closing: Promise<void> | null = null;
+
+  constructor(network: Network, clock: Clock, options: ClientOptions) {
+    if (options.servers.length === 0) throw new Fault("CONFIG", "a client needs a server");
+    for (const [name, kind] of Object.entries(OPTION_KINDS)) {
+      const value = Reflect.get(options, name) ?? null;
+      if (value !== null) check("connect", name, value, kind);
+    }
+    this.#options = options;
+    this.#wait = options.retryMs ?? RETRY_MS;
+    this.root = new PathRoot(options.root ?? "");
+    this.clock = clock;
+    const alarms = this.alarms = new Alarms(clock);
+    this.#alarm = { dial: alarms.add(), lost: alarms.add(), waiters: alarms.add() };
+    const print: Report = (error) => console.error("zkpeer client:", error);
+    this.report = (error) => guarded(() => (options.onError ?? print)(error), print);
+    this.states = new Listeners(this.report);
+    this.events = new Listeners(this.report);
+    this.session = new ClientSession({
+      event: (event, zxid) => this.#event(event, zxid),
+      state: (state) => this.#sessionChanged(state),
+      authFailed: () => {},
+    }, {
+      ...SESSION_DEFAULTS,
+      timeoutMs: options.timeoutMs ?? SESSION_DEFAULTS.timeoutMs,
+      readOnly: options.readOnly ?? false,
+      servers: options.servers.length,
+      sasl: options.sasl,
+    });
+    this.#link = new SessionLink(
+      {
+        network,
+        clock: { now: () => clock.now(), soon: (task) => clock.soon(task), wakeAt: alarms.add() },
+      },
+      this.session,
+      { lost: (why, fault) => this.#linkLost(why, fault) },
+    );
+    this.#dial();
+  }
+
+  get server(): Address | null {
+    return this.session.isUsable ? this.#options.servers[this.#server] : null;
+  }
+
+  get isClosed(): boolean {
+    return this.state === "closed";
+  }
+
+  /** Aborts when the latest link ends. A call with this signal is never sent on a later link. */
+  get linkEnded(): AbortSignal {
+    return this.#linkEnd.signal;
+  }
+
+  /** What a call fails with after the client has closed. */
+  closedError(path: string | null, operation: string | null): ZkError {
+    const [code, why] = this.#whyClosed();
+    return new ZkError(code, path, why, operation);
+  }
+
+  connected(signal?: AbortSignal): Promise<void> {
+    return this.#whenConnected(null, null, signal, (done) => done());
+  }
+
+  /**
+   * Sends a request. `read` gets every reply, also an error, before the client reads what follows
+   * it. Its result or exception settles the promise.
+   */
+  call<T>(
+    op: number,
+    path: string | null,
+    write: ((out: Output) => void) | null,
+    read: (reply: Reply) => T,
+    signal?: AbortSignal,
+  ): Promise<T> {
+    return this.#whenConnected<T>(op, path, signal, (done, failed) => {
+      this.session.request(op, write, (reply) => {
+        try {
+          done(read(reply));
+        } catch (error) {
+          failed(error);
+        }
+      }, this.clock.now());
+      this.#link.flushSoon();
+    });
+  }
+
+  auth(scheme: string, auth: Uint8Array, signal?: AbortSignal): Promise<Reply> {
+    return this.#whenConnected(OpCode.auth, null, signal, (done) => {
+      this.session.auth(scheme, auth, done, this.clock.now());
+      this.#link.flushSoon();
+    });
+  }
+
+  /** The state changes first, so that holders of locks stop before the server frees them. */
+  close(): Promise<void> {
+    this.#become("closed");
+    return this.#closing ??= new Promise((done) => {
+      this.session.close(done, this.clock.now());
+      this.#link.flushSoon();
+    });
+  }
+
+  abandon(): void {
+    this.#become("closed");
+    this.#link.abandon();
+  }
+
+  /** Runs `send` now, or at the next connect. Calls are sent in the order in which they came. */
+  #whenConnected<T>(
+    op: number | null,
+    path: string | null,
+    signal: AbortSignal | undefined,
+    send: (done: (result: T) => void, failed: Report) => void,
+  ): Promise<T> {
+    const isUsable = this.state === "connected" && this.session.isUsable;
+    if (isUsable && signal === undefined) return new Promise(send);
+    let forget = (): void => {};
+    return new Promise<T>((done, failed) => {
+      signal?.throwIfAborted();
+      const waiter: Waiter = {
+        deadline: this.clock.now().mono + (this.#options.connectWithinMs ?? CONNECT_WITHIN_MS),
+        send: () => guarded(() => send(done, failed), failed),
+        fail: (code, why) => failed(new ZkError(code, path, why, op === null ? null : opName(op))),
+      };
+      forget = onAbort(signal, (reason) => {
+        this.#waiting.delete(waiter);
+        failed(reason);
+      });
+      if (isUsable) return waiter.send();
+      if (this.isClosed) return waiter.fail(...this.#whyClosed());
+      this.#waiting.add(waiter);
+      if (this.#waiting.size === 1) this.#alarm.waiters(waiter.deadline, this.#failLateWaiters);
+    }).finally(() => forget());
+  }
+
+  readonly #failLateWaiters = (): void => {
+    const now = this.clock.now().mono;
+    const servers = this.#options.servers.map(addressText).join(", ");
+    const last = this.#lastLoss === "" ? "" : `; the last try: ${this.#lastLoss}`;
+    const why = `not connected to ${servers}, session ${this.session.state}${last}`;
+    for (const waiter of this.#waiting) {
+      if (waiter.deadline > now) return this.#alarm.waiters(waiter.deadline);
+      this.#waiting.delete(waiter);
+      waiter.fail(ErrorCode.CONNECTIONLOSS, why);
+    }
+  };
+
+  #whyClosed(): [code: number, why: string] {
+    const { loginRefusal, state } = this.session;
+    if (loginRefusal !== null) return [ErrorCode.AUTHFAILED, loginRefusal];
+    const advice = "connect again, or use the option renewSession";
+    return [ErrorCode.SESSIONEXPIRED, state === "expired" ? advice : "the client is closed"];
+  }
+
+  #event(event: WatcherEvent, zxid: Zxid): void {
+    const inner = { ...event, path: event.path === null ? null : this.root.inner(event.path) };
+    this.events.tell(inner);
+    guarded(() => this.#options.onEvent?.(inner, zxid), this.report);
+  }
+
+  #sessionChanged(state: SessionState): void {
+    guarded(() => this.#options.onState?.(state), this.report);
+    if (state === "connected") this.#become("connected");
+    if (state === "disconnected" && this.state === "connected") this.#become("suspended");
+    if (state === "expired") this.#become("lost");
+    if (state === "expired" && this.#options.renewSession === true && !this.isClosed) {
+      this.session.renew();
+      this.#link.renew(this.session);
+      this.#dialLater();
+    } else if (state === "expired" || state === "closed") {
+      if (!this.isClosed) this.failure = this.closedError(null, null);
+      this.#link.end();
+      this.#become("closed");
+    }
+  }
+
+  #become(state: ClientState): void {
+    if (this.state === state || this.isClosed) return;
+    this.state = state;
+    if (state === "connected") {
+      this.#wait = this.#options.retryMs ?? RETRY_MS;
+      if (this.linkEnded.aborted) this.#linkEnd = new AbortController();
+      this.#endWaiting((waiter) => waiter.send());
+    } else if (state === "suspended") {
+      this.#alarm.lost(this.session.heardAt + this.session.timeoutMs, () => this.#become("lost"));
+      this.#linkEnd.abort(new ZkError(ErrorCode.CONNECTIONLOSS, null, "the connection was lost"));
+    } else if (state === "closed") {
+      this.#endWaiting((waiter) => waiter.fail(...this.#whyClosed()));
+      this.#linkEnd.abort(this.closedError(null, null));
+    }
+    // A listener of the signal may have closed the client.
+    if (this.state === state) this.states.tell(state);
+  }
+
+  #endWaiting(settle: (waiter: Waiter) => void): void {
+    for (const alarm of Object.values(this.#alarm)) alarm(null);
+    this.#waiting.forEach(settle);
+    this.#waiting.clear();
+  }
+
+  #linkLost(why: LinkLoss, fault: Fault | null): void {
+    this.#lastLoss = fault?.message ?? `the connection was lost (${why})`;
+    guarded(() => this.#options.onLost?.(why, fault), this.report);
+    this.#dialLater();
+  }
+
+  #dial(): void {
+    this.#link.dial(this.#options.servers[this.#server], this.session.patienceMs);
+  }
+
+  #dialLater(): void {
+    if (this.isClosed) return;
+    this.#server = (this.#server + 1) % this.#options.servers.length;
+    this.#alarm.dial(this.clock.now().mono + this.#wait, () => this.#dial());
+    this.#wait = Math.min(this.#wait * 2, 20 * (this.#options.retryMs ?? RETRY_MS));
+  }
+}

@@ -1,0 +1,56 @@
+// The errors with which calls of the client reject.
+
+import { ErrorCode, errorName } from "../txn/opcodes.ts";
+
+/** An error reply, or a missing reply. */
+export class ZkError extends Error {
+  override readonly name = "ZkError";
+  /** ZooKeeper's code, one of `ErrorCode`. */
+  readonly code: number;
+  readonly path: string | null;
+  /** The protocol's name of the operation, such as `setData`. */
+  readonly operation: string | null;
+
+  constructor(code: number, path: string | null, why = "", operation: string | null = null) {
+    const where = path === null ? "" : ` for ${path}`;
+    const what = operation === null ? "" : ` (${operation})`;
+    super(`${errorName(code)}${where}${what}${why === "" ? "" : `: ${why}`}`);
+    this.code = code;
+    this.path = path;
+    this.operation = operation;
+  }
+}
+
+/** A transaction has changed nothing. Code, path and operation are those of the failed part. */
+export class TransactionError extends ZkError {
+  /** The failed part, counted from 0. */
+  readonly index: number;
+
+  constructor(code: number, path: string | null, operation: string, index: number) {
+    super(code, path, `the transaction failed at index ${index} and changed nothing`, operation);
+    this.index = index;
+  }
+}
+
+/** Whether `error` is a {@link ZkError} with one of these codes, or with any if none is given. */
+export function isZkError(error: unknown, ...codes: number[]): error is ZkError {
+  return error instanceof ZkError && (codes.length === 0 || codes.includes(error.code));
+}
+
+/** The result of a call, or null if it fails with one of these codes. */
+export function nullOn<T>(call: Promise<T>, ...codes: number[]): Promise<T | null> {
+  return call.catch((error) => {
+    if (isZkError(error, ...codes)) return null;
+    throw error;
+  });
+}
+
+/** Errors that concern the connection or the session, and not the request. */
+export const PASSING_ERRORS: readonly number[] = [
+  ErrorCode.CONNECTIONLOSS,
+  ErrorCode.OPERATIONTIMEOUT,
+  ErrorCode.SESSIONEXPIRED,
+  ErrorCode.SESSIONMOVED,
+  ErrorCode.NOTREADONLY,
+  ErrorCode.THROTTLEDOP,
+];

@@ -1,0 +1,172 @@
+// A copy of a subtree that follows the servers. One recursive watch names the znodes to read again.
+// When events may have been missed, the whole subtree is read again and compared.
+
+import { nameOf } from "../../tree/paths.ts";
+import { ErrorCode } from "../../txn/opcodes.ts";
+import { check, FUNCTION } from "../arguments.ts";
+import { onAbort } from "../async/abort.ts";
+import { Listeners } from "../async/listeners.ts";
+import { pipelined } from "../async/pipeline.ts";
+import type { Queue } from "../async/queue.ts";
+import { isZkError, nullOn } from "../errors.ts";
+import { getChildren, getData, type Read } from "../requests.ts";
+import { retried } from "../retry.ts";
+import { levelsOf } from "../subtree.ts";
+import { parentPath, type Znode } from "../values.ts";
+import type { WatchEvent } from "../watches.ts";
+import type { Context } from "./context.ts";
+
+export interface CacheChange {
+  readonly type: "created" | "changed" | "deleted";
+  readonly path: string;
+  /** For `deleted`, the last state that the cache had. */
+  readonly znode: Znode;
+}
+
+export class TreeCache implements Iterable<[string, Znode]>, AsyncDisposable {
+  readonly #context: Context;
+  readonly #top: string;
+  readonly #events: Queue<WatchEvent>;
+  readonly #listeners: Listeners<CacheChange>;
+  readonly #znodes = new Map<string, Znode>();
+  readonly #children = new Map<string, Set<string>>();
+  readonly #unreadable = new Set<string>();
+
+  private constructor(context: Context, top: string, events: Queue<WatchEvent>) {
+    this.#context = context;
+    this.#top = top;
+    this.#events = events;
+    this.#listeners = new Listeners(context.connection.report);
+  }
+
+  /** Resolves when the whole subtree has been read. */
+  static async open(context: Context, top: string, signal?: AbortSignal): Promise<TreeCache> {
+    await context.connection.connected(signal);
+    const events = context.watches.watch(top, true);
+    const cache = new TreeCache(context, top, events);
+    try {
+      await Promise.all([events.ready, cache.#readAll()])
+        .finally(onAbort(signal, (reason) => events.fail(reason)));
+    } catch (error) {
+      events.close();
+      throw error;
+    }
+    cache.#follow().catch((error) => {
+      const { failure, report } = context.connection;
+      if (!events.ended.aborted || failure !== null) report(error);
+      events.fail(error);
+    });
+    return cache;
+  }
+
+  /** Aborts when the cache no longer follows the servers. Its reason says why. */
+  get signal(): AbortSignal {
+    return this.#events.ended;
+  }
+
+  get size(): number {
+    return this.#znodes.size;
+  }
+
+  /** Znodes that the client may not read. They and their subtrees are missing in the cache. */
+  get unreadable(): ReadonlySet<string> {
+    return this.#unreadable;
+  }
+
+  get(path: string): Znode | null {
+    return this.#znodes.get(path) ?? null;
+  }
+
+  /** Names, sorted. */
+  children(path: string): string[] {
+    return [...this.#children.get(path) ?? []].sort();
+  }
+
+  /** Calls `listener` after each later change. The result removes the listener. */
+  onChange(listener: (change: CacheChange) => unknown): () => void {
+    check("onChange", "listener", listener, FUNCTION);
+    return this.#listeners.add(listener);
+  }
+
+  [Symbol.iterator](): IterableIterator<[string, Znode]> {
+    return this.#znodes.entries();
+  }
+
+  close(): void {
+    this.#events.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return Promise.resolve(this.close());
+  }
+
+  async #follow(): Promise<void> {
+    for (let batch; (batch = await this.#events.nextBatch()) !== null;) {
+      if (batch.some(({ type }) => type === "missed")) {
+        await this.#readAll();
+        continue;
+      }
+      const paths = new Set(batch.map(({ path }) => path));
+      for (const { type, path } of batch) {
+        // The parent's stat counts its children.
+        if (type !== "changed" && path !== this.#top) paths.add(parentPath(path));
+      }
+      await pipelined([...paths], (path) => this.#read(path));
+    }
+  }
+
+  async #readAll(): Promise<void> {
+    const unseen = new Set([...this.#znodes.keys(), ...this.#unreadable]);
+    await levelsOf(this.#top, async (path) => {
+      unseen.delete(path);
+      await this.#read(path);
+      if ((this.get(path)?.stat.numChildren ?? 0) === 0) return null;
+      return await nullOn(this.#ask(getChildren, path), ErrorCode.NONODE, ErrorCode.NOAUTH);
+    });
+    for (const path of [...unseen].reverse()) this.#drop(path);
+  }
+
+  #ask<T>(read: Read<T>, path: string): Promise<T> {
+    const { connection } = this.#context;
+    const options = { signal: this.signal };
+    return retried(connection, () => read(connection, path, options), options);
+  }
+
+  async #read(path: string): Promise<void> {
+    try {
+      this.#put(path, await this.#ask(getData, path));
+    } catch (error) {
+      if (!isZkError(error, ErrorCode.NONODE, ErrorCode.NOAUTH)) throw error;
+      this.#drop(path);
+      if (error.code !== ErrorCode.NOAUTH) return;
+      if (path === this.#top) throw error;
+      this.#unreadable.add(path);
+    }
+  }
+
+  #put(path: string, znode: Znode): void {
+    if (this.get(path)?.stat.czxid !== znode.stat.czxid) this.#drop(path);
+    const old = this.get(path);
+    this.#znodes.set(path, znode);
+    if (path !== this.#top) {
+      const parent = parentPath(path);
+      this.#children.set(
+        parent,
+        (this.#children.get(parent) ?? new Set<string>()).add(nameOf(path)),
+      );
+    }
+    if (old?.stat.mzxid === znode.stat.mzxid) return;
+    this.#listeners.tell({ type: old === null ? "created" : "changed", path, znode });
+  }
+
+  #drop(path: string): void {
+    this.#unreadable.delete(path);
+    const znode = this.get(path);
+    if (znode === null) return;
+    this.#znodes.delete(path);
+    const siblings = this.#children.get(parentPath(path));
+    siblings?.delete(nameOf(path));
+    if (siblings?.size === 0) this.#children.delete(parentPath(path));
+    this.#listeners.tell({ type: "deleted", path, znode });
+  }
+}
