@@ -16,7 +16,7 @@ export {
   type TestbedMember,
   type TestbedSession,
   type TestbedState,
-} from "./lib/wiring/embed.ts";
+} from "./lib/testbed/embed.ts";
 export * from "./lib/wiring/client.ts";
 export { AssertionError } from "./lib/base/assert.ts";
 export {

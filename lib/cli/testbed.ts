@@ -4,7 +4,7 @@
 import process from "node:process";
 import { exitWithin } from "../host/process.ts";
 import type { Trace } from "../ports.ts";
-import { startEnsemble, startServer } from "../wiring/embed.ts";
+import { startEnsemble, startServer } from "../testbed/embed.ts";
 import { command, Refusal } from "./frame/command.ts";
 import type { CliIo } from "./frame/io.ts";
 import { PORT, SETTING, whole } from "./frame/kinds.ts";

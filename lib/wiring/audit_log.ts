@@ -6,7 +6,7 @@ import type { Config } from "../config/config.ts";
 import { RollingFile } from "../host/rolling_file.ts";
 import type { Trace } from "../ports.ts";
 import type { AuditSink } from "../server/audit.ts";
-import { javaTime } from "../cli/frame/log.ts";
+import { javaTime } from "./log_time.ts";
 
 const BYTES_MAX = 10 << 20;
 const KEPT = 10;

@@ -14,7 +14,7 @@ import {
   type EmbedOptions,
   startEnsemble,
   startServer,
-} from "../../lib/wiring/embed.ts";
+} from "../../lib/testbed/embed.ts";
 import { connect, ZkError } from "../../mod.ts";
 import { snappyChunks, snappyHeader } from "../../lib/store/snapshot/snappy.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";

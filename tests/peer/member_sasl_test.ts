@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { connect } from "../../lib/wiring/connect.ts";
-import { startEnsemble } from "../../lib/wiring/embed.ts";
+import { startEnsemble } from "../../lib/testbed/embed.ts";
 import { MemberSasl } from "../../lib/peer/links/member_sasl.ts";
 import { ByteQueue } from "../../lib/wire/frames.ts";
 

@@ -10,7 +10,7 @@ import { after, describe, it } from "node:test";
 import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import { answerChallenge, CLIENT_SERVICE } from "../../lib/auth/sasl.ts";
 import { connect } from "../../lib/wiring/connect.ts";
-import { startServer } from "../../lib/wiring/embed.ts";
+import { startServer } from "../../lib/testbed/embed.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
 import { FakeClient, FakeServer } from "../support/fakes/server.ts";
 

@@ -52,7 +52,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   observe: [...ALL_BELOW_HOST, "ports", "feed"],
   host: ["base", "ports", "tls"],
   sim: [...ALL_BELOW_HOST, "ports", "feed", "backup"],
-  testbed: [...ALL_BELOW_HOST, "ports", "host"],
+  testbed: [...ALL_BELOW_HOST, "ports", "host", "wiring"],
   std: [],
   wiring: ["*"],
   launch: ["*"],
@@ -80,7 +80,7 @@ const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] =
   [/^node:zlib$/, /^lib\/(store|capture|host|cli)\/|^tests\/|^bench\//, "lib/store, lib/capture"],
   [
     /^node:/,
-    /^lib\/(host|wiring|launch|cli)\/|^tests\/|^jute\/|^bench\//,
+    /^lib\/(host|wiring|launch|cli)\/|^lib\/testbed\/(embed|folder)\.ts|^tests\/|^jute\/|^bench\//,
     "lib/host, lib/cli, tests, jute",
   ],
 ];

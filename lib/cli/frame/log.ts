@@ -6,6 +6,7 @@
 import { toHex } from "../../base/hex_bytes.ts";
 import type { Level, Trace } from "../../ports.ts";
 import type { Palette } from "../../text/palette.ts";
+import { javaTime } from "../../wiring/log_time.ts";
 import { coloursFor } from "./colour.ts";
 import type { CliIo, Writer } from "./io.ts";
 import { readable, readableJson } from "../../text/safe.ts";
@@ -119,15 +120,6 @@ export class Log implements Trace {
     const { red, yellow, dim } = this.#colours;
     return level === "error" ? red : level === "warn" ? yellow : level === "debug" ? dim : String;
   }
-}
-
-/** `2026-11-21 09:06:43,123` in local time, as in Java's sample configuration. */
-export function javaTime(wall: number): string {
-  const date = new Date(wall);
-  const two = (value: number): string => String(value).padStart(2, "0");
-  const day = `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;
-  const time = `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
-  return `${day} ${time},${String(date.getMilliseconds()).padStart(3, "0")}`;
 }
 
 /**

@@ -10,12 +10,12 @@ import { complaintText, type Config, type HostPort, loadConfig } from "../config
 import { freePorts } from "../host/free_ports.ts";
 import type { Peer, PeerPorts } from "../peer/peer.ts";
 import type { Trace } from "../ports.ts";
-import { type EmbeddedServer, type Surroundings, TestMember } from "../testbed/member.ts";
-import { MemberLinks } from "../testbed/member_links.ts";
-import { MovedTime } from "../testbed/moved_time.ts";
-import type { Orders } from "../testbed/orders.ts";
-import { Testbed } from "../testbed/testbed.ts";
-import { hostPorts } from "./host_ports.ts";
+import { type EmbeddedServer, type Surroundings, TestMember } from "./member.ts";
+import { MemberLinks } from "./member_links.ts";
+import { MovedTime } from "./moved_time.ts";
+import type { Orders } from "./orders.ts";
+import { Testbed } from "./testbed.ts";
+import { hostPorts } from "../wiring/host_ports.ts";
 
 export type { EmbeddedServer };
 export type {
@@ -26,7 +26,7 @@ export type {
   TestbedMember,
   TestbedSession,
   TestbedState,
-} from "../testbed/orders.ts";
+} from "./orders.ts";
 
 export interface EmbedOptions {
   /** 0, the default, uses a free port. */
