@@ -1,21 +1,19 @@
 // Runs a server or a whole ensemble inside your program, for tests that need a real server without
 // another process. It uses real sockets on loopback and real files in a folder of its own.
 
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as wait } from "node:timers/promises";
 import { bracketed } from "../base/address.ts";
 import { complaintText, type Config, type HostPort, loadConfig } from "../config/config.ts";
 import { freePorts } from "../host/free_ports.ts";
-import type { Peer, PeerPorts } from "../peer/peer.ts";
+import type { Peer } from "../peer/peer.ts";
 import type { Trace } from "../ports.ts";
+import { folderFor, removeFolder } from "./folder.ts";
 import { type EmbeddedServer, type Surroundings, TestMember } from "./member.ts";
 import { MemberLinks } from "./member_links.ts";
 import { MovedTime } from "./moved_time.ts";
 import type { Orders } from "./orders.ts";
 import { Testbed } from "./testbed.ts";
-import { hostPorts } from "../wiring/host_ports.ts";
 
 export type { EmbeddedServer };
 export type {
@@ -57,8 +55,9 @@ export interface EmbeddedEnsemble extends Orders {
  * Starts a standalone server. Resolves when it serves, rejects with a `Fault` if it cannot.
  */
 export async function startServer(options: EmbedOptions = {}): Promise<StandaloneServer> {
-  const host = options.host ?? "127.0.0.1";
-  return await inFolder(options.dataDir, async (folder) => {
+  const around = surroundings(options);
+  const { host, folder } = around;
+  try {
     const config = configOf(host, [
       `dataDir=${folder.path}`,
       `clientPort=${options.clientPort ?? 0}`,
@@ -68,11 +67,13 @@ export async function startServer(options: EmbedOptions = {}): Promise<Standalon
       "admin.enableServer=false",
       ...options.settings ?? [],
     ], null);
-    const around = surroundings(host, options.note);
     const server = new TestMember(1, config, around);
     await server.serves();
-    return new Standalone(server, around, folder.remove);
-  });
+    return new Standalone(server, around);
+  } catch (error) {
+    await removeFolder(around.folder);
+    throw error;
+  }
 }
 
 /** Every member gets its own free ports. */
@@ -84,15 +85,21 @@ export async function startEnsemble(options: EnsembleOptions = {}): Promise<Embe
   if (!Number.isInteger(members) || members < 1) {
     throw new TypeError(`members must be a whole number from 1 on, not ${members}`);
   }
-  return await inFolder(options.dataDir, (folder) => startMembers(members, options, folder));
+  const around = surroundings(options);
+  try {
+    return await startMembers(members, options.settings ?? [], around);
+  } catch (error) {
+    await removeFolder(around.folder);
+    throw error;
+  }
 }
 
 async function startMembers(
   count: number,
-  options: EnsembleOptions,
-  folder: Folder,
+  settings: readonly string[],
+  around: Surroundings,
 ): Promise<EmbeddedEnsemble> {
-  const host = options.host ?? "127.0.0.1";
+  const { host, folder } = around;
   const ports = await freePorts(3 * count, host);
   const lines = Array.from(
     { length: count },
@@ -114,10 +121,9 @@ async function startMembers(
       // A single voter is a standalone server unless the configuration says otherwise.
       ...(count === 1 ? ["standaloneEnabled=false"] : []),
       ...lines,
-      ...options.settings ?? [],
+      ...settings,
     ], String(i + 1));
   });
-  const around = surroundings(host, options.note);
   for (const [i] of lines.entries()) around.links.listensAt(i + 1, ports.slice(3 * i, 3 * i + 2));
   const members: TestMember[] = [];
   try {
@@ -125,7 +131,7 @@ async function startMembers(
       members.push(new TestMember(i + 1, config, around));
     }
     await Promise.all(members.map((member) => member.serves()));
-    return new Testbed(members, around, folder.remove);
+    return new Testbed(members, around);
   } catch (error) {
     // The remaining members may be too few, and would search for a leader for ever.
     await Promise.all(members.map((member) => member.stop()));
@@ -133,23 +139,22 @@ async function startMembers(
   }
 }
 
-function surroundings(host: string, note: Trace["note"] = () => {}): Surroundings {
-  const portsOf = (config: Config): PeerPorts => {
-    if (config.mode === "standalone") return hostPorts(config, note);
-    const member = String(config.sid);
-    return hostPorts(config, (level, area, text, detail) => {
-      note(level, area, text, { member, ...detail });
-    });
+function surroundings({ host, note, dataDir }: EmbedOptions): Surroundings {
+  return {
+    host: host ?? "127.0.0.1",
+    note: note ?? (() => {}),
+    folder: folderFor(dataDir),
+    time: new MovedTime(),
+    links: new MemberLinks(),
   };
-  return { host, time: new MovedTime(), links: new MemberLinks(), portsOf };
 }
 
 /** A testbed with one server, which has the server's properties too. */
 class Standalone extends Testbed implements StandaloneServer {
   readonly #server: TestMember;
 
-  constructor(server: TestMember, around: Surroundings, cleanUp: () => Promise<void>) {
-    super([server], around, cleanUp);
+  constructor(server: TestMember, around: Surroundings) {
+    super([server], around);
     this.#server = server;
   }
 
@@ -197,42 +202,4 @@ function confinedTo(host: string, config: Config): Config {
       : { ...prometheus, host },
     quorumListenOnAllIPs: false,
   };
-}
-
-interface Folder {
-  readonly path: string;
-  /** Does nothing to a folder that the caller has given. */
-  readonly remove: () => Promise<void>;
-}
-
-/** Calls `work` with a folder. If it fails, a temporary folder is removed. */
-async function inFolder<T>(
-  dataDir: string | undefined,
-  work: (folder: Folder) => Promise<T>,
-): Promise<T> {
-  const folder = folderFor(dataDir);
-  try {
-    return await work(folder);
-  } catch (error) {
-    await folder.remove();
-    throw error;
-  }
-}
-
-function folderFor(dataDir: string | undefined): Folder {
-  if (dataDir !== undefined) return { path: dataDir, remove: () => Promise.resolve() };
-  const path = mkdtempSync(join(tmpdir(), "zkpeer-"));
-  return { path, remove: () => removeFolder(path) };
-}
-
-/** A server that has ended may still be writing a file. So removing the folder is tried again. */
-async function removeFolder(path: string): Promise<void> {
-  for (let tries = 40;; tries--) {
-    try {
-      return rmSync(path, { recursive: true, force: true });
-    } catch (error) {
-      if (tries === 0) throw error;
-    }
-    await wait(50);
-  }
 }

@@ -5,8 +5,11 @@
 import { addressText } from "../base/address.ts";
 import type { Config } from "../config/config.ts";
 import type { Peer, PeerPorts } from "../peer/peer.ts";
+import type { Trace } from "../ports.ts";
 import type { RoleName } from "../server/request.ts";
+import { hostPorts } from "../wiring/host_ports.ts";
 import { ClientLinks } from "./client_links.ts";
+import type { Folder } from "./folder.ts";
 import { FillableDisk } from "./full_disk.ts";
 import type { MemberLinks } from "./member_links.ts";
 import type { MovedTime } from "./moved_time.ts";
@@ -34,8 +37,8 @@ export interface Surroundings {
   readonly host: string;
   readonly time: MovedTime;
   readonly links: MemberLinks;
-  /** The ports of this machine for a server with this configuration. */
-  readonly portsOf: (config: Config) => PeerPorts;
+  readonly folder: Folder;
+  readonly note: Trace["note"];
 }
 
 export class TestMember implements EmbeddedServer {
@@ -130,8 +133,10 @@ export class TestMember implements EmbeddedServer {
   }
 
   #ports(config: Config): PeerPorts {
-    const { time, links, portsOf } = this.#around;
-    const ports = portsOf(config);
+    const { time, links, note } = this.#around;
+    const named: Trace["note"] = (level, area, text, detail) =>
+      note(level, area, text, { member: String(config.sid), ...detail });
+    const ports = hostPorts(config, config.mode === "standalone" ? note : named);
     const { network, clientNetwork = network, secureNetwork } = ports;
     return {
       ...ports,

@@ -10,6 +10,7 @@ import { HostHttp } from "../host/http.ts";
 import type { Address, Closable, Millis } from "../ports.ts";
 import { expiryRequest, LOCAL } from "../server/request.ts";
 import { answer } from "./control.ts";
+import { removeFolder } from "./folder.ts";
 import type { Surroundings, TestMember } from "./member.ts";
 import { haveReacted } from "./reaction.ts";
 import type { Cut, Obeyed, Orders, TestbedConnection, TestbedState } from "./orders.ts";
@@ -32,7 +33,6 @@ export class Testbed implements Orders {
   readonly connectString: string;
   readonly ended: Promise<void>;
   readonly #around: Surroundings;
-  readonly #cleanUp: () => Promise<void>;
   /** Settles when the last order is obeyed: orders are obeyed one after another. */
   #last: Promise<unknown> = Promise.resolve();
   #stopped: Promise<void> | null = null;
@@ -41,15 +41,10 @@ export class Testbed implements Orders {
   /** An order over HTTP ends this testbed. */
   #isEndOrdered = false;
 
-  constructor(
-    members: readonly TestMember[],
-    around: Surroundings,
-    cleanUp: () => Promise<void>,
-  ) {
+  constructor(members: readonly TestMember[], around: Surroundings) {
     this.members = members;
     this.connectString = members.map((member) => member.connectString).join(",");
     this.#around = around;
-    this.#cleanUp = cleanUp;
     this.ended = new Promise((done) => {
       this.#tellEnd = done;
     });
@@ -62,7 +57,7 @@ export class Testbed implements Orders {
 
   async #stop(): Promise<void> {
     await Promise.all(this.members.map((member) => member.stop()));
-    await this.#cleanUp();
+    await removeFolder(this.#around.folder);
     this.#tellEnd();
     const close = (): void => {
       for (const control of this.#controls) control.close();

@@ -241,7 +241,7 @@ export function floorFindings(graph: ReadonlyMap<string, readonly string[]>): Fi
 
 // ---- bans -----------------------------------------------------------------------------------
 
-const SHELL = /^(lib\/(host|wiring|launch|cli)|tests|jute|bench)\//;
+const SHELL = /^(lib\/(host|wiring|launch|cli)|tests|jute|bench)\/|^lib\/testbed\/folder\.ts$/;
 const PROMISES =
   /^(lib\/(host|wiring|launch|cli|conform|remote|observe|testbed)|tests|jute|bench)\/|^lib\/client\/(?!session)/;
 
