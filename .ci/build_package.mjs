@@ -42,7 +42,7 @@ async function buildCode() {
     entryPoints: ["mod.ts", "lib/wiring/client.ts", "lib/cli/main.ts"],
     outdir: OUT,
     outbase: ".",
-    // Chunks look for files beside themselves, as their sources do.
+    // lib/launch/paths.ts expects its chunk two folders below the root.
     chunkNames: "lib/cli/[name]-[hash]",
     bundle: true,
     splitting: true,

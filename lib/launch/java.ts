@@ -17,8 +17,8 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { setTimeout as wait } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { isAlive } from "../host/process.ts";
+import { ownPath } from "./paths.ts";
 
 /** A release that is ready to run. `version` is the version of the jars. */
 export interface JavaDist {
@@ -43,7 +43,7 @@ const debianJars = "/usr/share/java";
  */
 export function cacheRoot(): string {
   if (process.env.ZKPEER_CACHE !== undefined) return process.env.ZKPEER_CACHE;
-  const root = fileURLToPath(new URL("../../", import.meta.url));
+  const root = ownPath("");
   if (existsSync(join(root, "deno.json"))) return join(root, ".cache");
   return join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "zkpeer");
 }

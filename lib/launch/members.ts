@@ -4,7 +4,6 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { fileURLToPath } from "node:url";
 import { Fault } from "../base/errors.ts";
 import { diskFault, systemCode } from "../host/system_errors.ts";
 import { escapeValue } from "../config/properties.ts";
@@ -13,6 +12,7 @@ import { freePorts } from "../host/free_ports.ts";
 import { listenError } from "../host/network.ts";
 import { type Child, startChild } from "./child.ts";
 import { compareVersions, type JavaDist, JavaUnavailable, prepare } from "./java.ts";
+import { MAIN, ownPath } from "./paths.ts";
 
 export const HOST = "127.0.0.1";
 
@@ -137,8 +137,7 @@ function configOf(
 function ownCommand(): string[] {
   // Node without flags was started with zkpeer.mjs, which loads TypeScript support.
   const isBare = !("Deno" in globalThis) && process.execArgv.length === 0;
-  const main = new URL(isBare ? "../cli/zkpeer.mjs" : "../cli/main.ts", import.meta.url);
-  const script = main.protocol === "file:" ? fileURLToPath(main) : main.href;
+  const script = isBare ? ownPath("lib/cli/zkpeer.mjs") : MAIN;
   return "Deno" in globalThis
     ? [process.execPath, "run", "-A", "--no-check", DENO_ENGINE_OPTION, script]
     : [process.execPath, ...process.execArgv, script];

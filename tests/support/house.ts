@@ -252,6 +252,11 @@ const BANS: readonly [pattern: RegExp, allowed: RegExp | null, message: string][
     SHELL,
     "no clock, timer or process below the shell; take Instant or a port",
   ],
+  [
+    /\bimport\.meta\b/g,
+    /^(?!lib\/)|^lib\/(launch\/paths|cli\/main|host\/gssapi)\.ts$/,
+    "files have other places in the built package; use lib/launch/paths.ts",
+  ],
   [/\bMath\.random\b/g, SHELL, "no randomness below the shell; take the port Random"],
   [
     /(?<![.\w])(?:async\s+(?:function|\*|\(|\w+\s*\(|\w+\s*=>)|await\s|Promise\b)/g,

@@ -3,11 +3,11 @@
 
 import { execFile, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { Fault } from "../../base/errors.ts";
 import type { StartProgram } from "../../conform/client/program.ts";
 import type { ReadyProgram } from "../../conform/client/programs.ts";
 import { adopt } from "../../launch/child.ts";
+import { ownPath } from "../../launch/paths.ts";
 import type { CliIo } from "../frame/io.ts";
 
 /** The rest of a longer line is lost. */
@@ -21,7 +21,7 @@ export async function built(
   folder: string,
   io: CliIo,
 ): Promise<readonly string[]> {
-  const programs = fileURLToPath(new URL("../../conform/client/programs", import.meta.url));
+  const programs = ownPath("lib/conform/client/programs");
   if (!existsSync(programs)) {
     throw new Fault("CONFIG", "there is no such folder", { where: programs });
   }
