@@ -1,7 +1,8 @@
-// The releases of Node and Deno that run zkpeer, and the messages for those that are too old or have
-// a fault that ends a server.
+// The systems and runtimes that run zkpeer, and the messages for those that are too old or have a
+// fault that ends a server.
 
 import process from "node:process";
+import { Fault } from "../base/errors.ts";
 
 const OLDEST = { Node: [20, 0], Deno: [2, 3] } as const;
 
@@ -27,3 +28,9 @@ export function leakOf(versions: Readonly<Record<string, string | undefined>>): 
 
 export const runtimeLeak = (): string | null => leakOf(process.versions);
 export const runtimeComplaint = (): string | null => complaintAbout(process.versions);
+
+/** Throws Fault "CONFIG" on a system where a server cannot start. */
+export function checkSystem(): void {
+  if (process.platform !== "win32") return;
+  throw new Fault("CONFIG", "a server cannot run on Windows", { hint: "run it in WSL" });
+}

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { bracketed } from "../base/address.ts";
 import { complaintText, type Config, type HostPort, loadConfig } from "../config/config.ts";
 import { freePorts } from "../host/free_ports.ts";
+import { checkSystem } from "../host/runtime.ts";
 import type { Peer } from "../peer/peer.ts";
 import type { Trace } from "../ports.ts";
 import { folderFor, removeFolder } from "./folder.ts";
@@ -140,6 +141,7 @@ async function startMembers(
 }
 
 function surroundings({ host, note, dataDir }: EmbedOptions): Surroundings {
+  checkSystem();
   return {
     host: host ?? "127.0.0.1",
     note: note ?? (() => {}),

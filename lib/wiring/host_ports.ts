@@ -8,6 +8,7 @@ import { lockFolder } from "../host/folder_lock.ts";
 import { HostHttp } from "../host/http.ts";
 import { HostNetwork } from "../host/network.ts";
 import { HostRandom } from "../host/random.ts";
+import { checkSystem } from "../host/runtime.ts";
 import type { TlsCounts } from "../peer/operators/operator.ts";
 import type { PeerPorts } from "../peer/peer.ts";
 import type { Trace } from "../ports.ts";
@@ -17,6 +18,7 @@ import { serverSecurity } from "./tls_settings.ts";
 
 /** Every server needs its own ports. Throws Fault "CONFIG" when TLS cannot be set up. */
 export function hostPorts(config: Config, note: Trace["note"]): PeerPorts {
+  checkSystem();
   const { members, clients, secureClients, admin, metrics } = serverSecurity(config, note);
   const clientTls = [clients, secureClients].map((security) => security?.counts);
   const sum = (what: "handshakes" | "failed" | "exceeded"): number =>

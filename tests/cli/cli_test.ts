@@ -600,6 +600,21 @@ describe("serve", () => {
 });
 
 describe("a runtime", () => {
+  it("on Windows starts no server, and points to WSL in one line", async () => {
+    const before = Object.getOwnPropertyDescriptor(process, "platform") ?? {};
+    for (const name of ["serve", "ensemble", "testbed"]) {
+      await run([name, "--help"]); // loads the module on the real system
+      Object.defineProperty(process, "platform", { value: "win32", configurable: true });
+      const { code, io } = await run([name]).finally(() =>
+        Object.defineProperty(process, "platform", before)
+      );
+      assert.deepEqual([code, io.err()], [
+        2,
+        `zkpeer ${name}: a server cannot run on Windows; run it in WSL\n`,
+      ]);
+    }
+  });
+
   it("that is too old is reported with the oldest version that works", () => {
     assert.match(
       complaintAbout({ node: "18.20.4" }) ?? "",

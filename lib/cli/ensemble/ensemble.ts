@@ -8,6 +8,7 @@ import { join, resolve } from "node:path";
 import process from "node:process";
 import { setTimeout } from "node:timers/promises";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
+import { checkSystem } from "../../host/runtime.ts";
 import { coloursFor } from "../frame/colour.ts";
 import {
   type EnsemblePlan,
@@ -77,6 +78,7 @@ Exit codes: 0 asked to stop, 1 all members ended by themselves, 2 wrong argument
     const { members: count, java: javaCount } = options;
     const { "java-version": javaVersion, "base-port": basePort } = options;
     if (javaCount > count) throw new Refusal(`--java must be 0 to ${count}, not ${javaCount}`);
+    checkSystem();
     const isKept = options.dir !== null;
     const dir = folderOf(options.dir, io);
     const remove = isKept ? () => {} : () => rmSync(dir, REMOVE);

@@ -14,7 +14,7 @@ import {
   onEndingSignal,
   onUncaught,
 } from "../../host/process.ts";
-import { runtimeLeak } from "../../host/runtime.ts";
+import { checkSystem, runtimeLeak } from "../../host/runtime.ts";
 import { notOurs } from "../../peer/links/clients.ts";
 import { complaintText, type Config, type HostPort } from "../../config/config.ts";
 import { auditOf } from "../../peer/operators/audit.ts";
@@ -37,6 +37,7 @@ const LARGE_TREE = 100_000;
 export const serve = command({
   ...SERVE,
   run(given, io, words) {
+    if (!given["check-config"]) checkSystem();
     const options = loadServe(given, io, words);
     if (typeof options === "number") return options;
     return options.isCheck ? checkConfig(options, io) : runServer(options, io);
