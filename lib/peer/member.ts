@@ -205,39 +205,9 @@ export class EnsembleMember implements MemberContext, Succession {
     return role instanceof LearnerRole && role.role === "observer" ? "observing" : "following";
   }
 
-  /** The gauges that only members have (operations.md 4.2). */
-  gauges(): [string, number | bigint | string][] {
-    const rows: [string, number | bigint | string][] = [
-      ["peer_state", this.#peerState()],
-      ["quorum_size", this.#votersOf().length],
-    ];
-    if (this.roleName === "observing") rows.push(["observer_master_id", this.master ?? -1n]);
-    if (this.roleName === "following") {
-      const observers = this.observerPort?.learners() ?? [];
-      rows.push(["synced_observers", observers.filter(({ isSynced }) => isSynced).length]);
-    }
-    const { leaderRole } = this;
-    if (leaderRole === null) return rows;
-    const learners = leaderRole.learners();
-    const synced = learners.filter((learner) => learner.isSynced);
-    const followers = synced.filter((learner) => !learner.isObserver);
-    rows.push(
-      ["learners", learners.length],
-      ["synced_followers", followers.filter((learner) => learner.isVoter).length],
-      ["synced_non_voting_followers", followers.filter((learner) => !learner.isVoter).length],
-      ["synced_observers", synced.length - followers.length],
-      ["pending_syncs", leaderRole.pendingSyncs],
-      ["last_proposal_size", leaderRole.proposalSizes.last],
-      ["min_proposal_size", leaderRole.proposalSizes.min],
-      ["max_proposal_size", leaderRole.proposalSizes.max],
-      ["leader_uptime", Math.floor(this.#clock.now().mono - this.#roleBegan)],
-    );
-    return rows;
-  }
-
-  #peerState(): string {
-    const name = this.roleName;
-    return this.phase === "" ? name : `${name} - ${this.phase}`;
+  /** How long the current role has lasted. */
+  get roleMs(): Millis {
+    return this.#clock.now().mono - this.#roleBegan;
   }
 
   /** The phase of the current role; empty between two roles. */
@@ -268,11 +238,6 @@ export class EnsembleMember implements MemberContext, Succession {
     if (!this.#masters.prefer(master, this.#members.committed)) return false;
     if (master !== this.master) this.current.role?.stop("an operator named another master");
     return true;
-  }
-
-  #votersOf(): Sid[] {
-    const members = [...this.membership.members.values()];
-    return members.filter((member) => member.role === "participant").map((member) => member.sid);
   }
 
   // ---- elections --------------------------------------------------------------------------------

@@ -1,7 +1,7 @@
 // Makes the options of every part of the server from one Config. No other file knows both. What a
 // role needs beyond its configuration (epochs, zxids) is added where the role is made.
 
-import type { PagesOptions } from "../admin/pages.ts";
+import type { PagesOptions } from "../admin/routes.ts";
 import { clientName, parseNameRules } from "../auth/kerberos_names.ts";
 import type { NameRule } from "../auth/mechanism.ts";
 import type { AuthOptions } from "../auth/options.ts";

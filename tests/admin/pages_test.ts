@@ -8,12 +8,8 @@ import { fields, jsonText } from "../../lib/admin/json.ts";
 import { Metrics } from "../../lib/admin/metrics.ts";
 import { callerOf, refusalOf } from "../../lib/admin/page_auth.ts";
 import type { MemberView, PagesView } from "../../lib/admin/page_views.ts";
-import {
-  AdminPages,
-  type Page,
-  type PageRequest,
-  type PagesOptions,
-} from "../../lib/admin/pages.ts";
+import { AdminPages } from "../../lib/admin/pages.ts";
+import type { Page, PageRequest, PagesOptions } from "../../lib/admin/routes.ts";
 import { DEFAULT_AUTH, digestIdOf } from "../../lib/auth/mod.ts";
 import { withoutSecrets } from "../../lib/config/secrets.ts";
 import type { ACL } from "../../lib/records/data.ts";

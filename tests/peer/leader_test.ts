@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Zxid } from "../../lib/base/ids.ts";
 import { Output } from "../../lib/codec/output.ts";
+import { memberGauges } from "../../lib/peer/operators/member_view.ts";
 import type { Link } from "../../lib/ports.ts";
 import { type QuorumPacket, writeQuorumPacket } from "../../lib/records/quorum.ts";
 import { writeCreateRequest } from "../../lib/records/client.ts";
@@ -308,7 +309,7 @@ describe("a server that breaks the protocol on the quorum port", () => {
     const { leader } = harness;
     const epoch = harness.write() >> 32n;
     const { follower } = harness;
-    const before = leader.peer?.ensemble?.gauges();
+    const before = memberGauges(leader.peer?.ensemble);
     const strangers = Array.from({ length: 1999 }, () => harness.stranger());
     harness.until(() => strangers[0].isClosed, "room is made");
     assert.equal(strangers.filter(({ isClosed }) => isClosed).length < 100, true);
@@ -316,7 +317,7 @@ describe("a server that breaks the protocol on the quorum port", () => {
     follower.crash();
     follower.start();
     harness.until(() => follower.peer?.server !== null, "a member gets in", 5000);
-    assert.deepEqual(leader.peer?.ensemble?.gauges()[1], before?.[1]);
+    assert.deepEqual(memberGauges(leader.peer?.ensemble)[1], before?.[1]);
     harness.undisturbed(strangers[0], leader, epoch);
   });
 

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Output } from "../../lib/codec/output.ts";
+import { memberGauges } from "../../lib/peer/operators/member_view.ts";
 import { writeQuorumPacket } from "../../lib/records/quorum.ts";
 import { LOCAL } from "../../lib/server/request.ts";
 import { Cluster } from "../../lib/sim/cluster.ts";
@@ -70,7 +71,7 @@ describe("an observer with observerMasterPort", () => {
     const bench = new Bench();
     const { leader, master } = bench;
     assert.notEqual(master, leader.sid);
-    const gauges = () => new Map(bench.node(master).peer.ensemble.gauges());
+    const gauges = () => new Map(memberGauges(bench.node(master).peer.ensemble));
     bench.until(() => gauges().get("synced_observers") === 1, "the follower counts it");
     bench.write();
     bench.node(master).crash();

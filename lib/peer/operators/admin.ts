@@ -4,9 +4,10 @@
 //
 // Must agree with Java's JettyAdminServer and the commands snapshot, restore and shed_connections.
 
+import { done, failed, type Page } from "../../admin/routes.ts";
 import { listenerText } from "../../base/address.ts";
 import { fields, jsonText } from "../../admin/json.ts";
-import { AdminPages, done, failed, type Page } from "../../admin/pages.ts";
+import { AdminPages } from "../../admin/pages.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
 import type { Address, Clock, Closable, Disk, Http, HttpExchange, Trace } from "../../ports.ts";

@@ -2,6 +2,7 @@
 
 import type { MemberView, ObserverView, VoterView } from "../../admin/page_views.ts";
 import type { Sid } from "../../base/ids.ts";
+import { votersOf } from "../../config/dynamic_config.ts";
 import type { Address } from "../../ports.ts";
 import type { Config, Member } from "../../config/config.ts";
 import type { EnsembleMember } from "../member.ts";
@@ -22,7 +23,7 @@ export function memberView(ensemble: EnsembleMember, config: Config): MemberView
     election: electionAddresses(membership, sid),
     client: clientOf(own, sid, config),
     isVoter: own?.role === "participant",
-    voters: () => votersOf(ensemble, config),
+    voters: () => voterViews(ensemble, config),
     observers: () => observersOf(ensemble),
     resetObservers: () => resetObservers(ensemble),
     moveTo: (master) => ensemble.moveTo(master),
@@ -38,7 +39,7 @@ function clientOf(member: Member | undefined, sid: Sid, config: Config): Address
   return own === null ? null : { host: own.host ?? "0.0.0.0", port: own.port };
 }
 
-function* votersOf({ membership }: EnsembleMember, config: Config): Iterable<VoterView> {
+function* voterViews({ membership }: EnsembleMember, config: Config): Iterable<VoterView> {
   for (const member of membership.members.values()) {
     if (member.role !== "participant") continue;
     yield {
@@ -80,4 +81,34 @@ function resetObservers({ leaderRole, observerPort }: EnsembleMember): void {
       counts.requests =
         0;
   }
+}
+
+/** The gauges that only members have (operations.md 4.2). */
+export function memberGauges(member: EnsembleMember): [string, number | bigint | string][] {
+  const rows: [string, number | bigint | string][] = [
+    ["peer_state", member.phase === "" ? member.roleName : `${member.roleName} - ${member.phase}`],
+    ["quorum_size", votersOf(member.membership).length],
+  ];
+  if (member.roleName === "observing") rows.push(["observer_master_id", member.master ?? -1n]);
+  if (member.roleName === "following") {
+    const observers = member.observerPort?.learners() ?? [];
+    rows.push(["synced_observers", observers.filter(({ isSynced }) => isSynced).length]);
+  }
+  const { leaderRole } = member;
+  if (leaderRole === null) return rows;
+  const learners = leaderRole.learners();
+  const synced = learners.filter((learner) => learner.isSynced);
+  const followers = synced.filter((learner) => !learner.isObserver);
+  rows.push(
+    ["learners", learners.length],
+    ["synced_followers", followers.filter((learner) => learner.isVoter).length],
+    ["synced_non_voting_followers", followers.filter((learner) => !learner.isVoter).length],
+    ["synced_observers", synced.length - followers.length],
+    ["pending_syncs", leaderRole.pendingSyncs],
+    ["last_proposal_size", leaderRole.proposalSizes.last],
+    ["min_proposal_size", leaderRole.proposalSizes.min],
+    ["max_proposal_size", leaderRole.proposalSizes.max],
+    ["leader_uptime", Math.floor(member.roleMs)],
+  );
+  return rows;
 }

@@ -17,7 +17,7 @@ import { withoutSecrets } from "../../config/secrets.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { Guest } from "../guest/guest.ts";
 import type { EnsembleMember } from "../member.ts";
-import { memberView } from "./member_view.ts";
+import { memberGauges, memberView } from "./member_view.ts";
 
 /** Facts about the machine; absent in the simulator. */
 export interface HostFacts {
@@ -212,7 +212,7 @@ export class Operator {
     yield ["disk_space_low", isSpaceLow ? 1 : 0];
     const { ensemble, guest } = this.#shown;
     if (guest) yield* guest.gauges();
-    if (ensemble !== null) yield* ensemble.gauges();
+    if (ensemble !== null) yield* memberGauges(ensemble);
   }
 
   *#configuration(): Iterable<readonly [string, string | number]> {
