@@ -7,13 +7,14 @@
 //   history-001/version-2/log.1000001f3.tmp     being written
 //   history-001/covers.json                     times, by the clock of the observer
 
-import { isFault } from "../base/errors.ts";
+import * as z from "zod/mini";
 import type { Epoch } from "../base/ids.ts";
 import type { Disk, Millis } from "../ports.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import type { DataDirs } from "../store/data_dirs.ts";
 import { type DataFile, filesOf, join, LOG, SNAPSHOT, TEMPORARY } from "../store/names.ts";
 import { looksWhole } from "../store/snapshot/reader.ts";
+import { readJson } from "../text/json.ts";
 
 const FOLDER = /^history-(\d{3,9})$/;
 const COVERS = "covers.json";
@@ -89,27 +90,23 @@ export const logsOf = (disk: ReadingDisk, files: string): DataFile[] => filesOf(
 
 export const coversPath = ({ path }: HistoryFolder): string => join(path, COVERS);
 
+const TIME = z.catch(z.nullable(z.number()), null);
+const COVERS_FORM = z.object({
+  from: TIME,
+  to: TIME,
+  snapshots: z.catch(z.record(z.string(), TIME), {}),
+  epoch: z.catch(z.nullable(z.int()), null),
+});
+
 /** If the file is missing or unreadable, the times are unknown. */
 export function readCovers(disk: ReadingDisk, history: HistoryFolder): Covers {
   const path = coversPath(history);
   if (disk.size(path) === null) return NOTHING;
-  try {
-    const value: unknown = JSON.parse(new TextDecoder().decode(disk.read(path)));
-    if (!isRecord(value)) return NOTHING;
-    const snapshots = isRecord(value.snapshots) ? Object.entries(value.snapshots) : [];
-    return {
-      from: timeOf(value.from),
-      to: timeOf(value.to),
-      snapshots: new Map(snapshots.flatMap(([name, value]) => {
-        const time = timeOf(value);
-        return time === null ? [] : [[name, time]];
-      })),
-      epoch: Number.isSafeInteger(value.epoch) ? BigInt(Number(value.epoch)) : null,
-    };
-  } catch (error) {
-    if (isFault(error) || !(error instanceof SyntaxError)) throw error;
-    return NOTHING;
-  }
+  const read = readJson(COVERS_FORM, new TextDecoder().decode(disk.read(path)));
+  if (read === undefined) return NOTHING;
+  const times = Object.entries(read.snapshots);
+  const snapshots = new Map(times.flatMap(([name, time]) => time === null ? [] : [[name, time]]));
+  return { ...read, snapshots, epoch: read.epoch === null ? null : BigInt(read.epoch) };
 }
 
 export function writeCovers(disk: Disk, history: HistoryFolder, covers: Covers): void {
@@ -118,8 +115,3 @@ export function writeCovers(disk: Disk, history: HistoryFolder, covers: Covers):
   const bytes = new TextEncoder().encode(`${JSON.stringify(value, null, 2)}\n`);
   disk.replaceNow(coversPath(history), bytes);
 }
-
-const isRecord = (value: unknown): value is Record<string, unknown> =>
-  typeof value === "object" && value !== null;
-
-const timeOf = (value: unknown): Millis | null => typeof value === "number" ? value : null;

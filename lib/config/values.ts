@@ -3,7 +3,7 @@
 // QuorumPeerConfig strictly, but silently uses a default for an invalid system property
 // (operations.md 1.1). We refuse every invalid value and say what is allowed.
 
-import { z } from "zod";
+import * as z from "zod/mini";
 
 /**
  * S: per server. A: must be equal on all. L: only the leader's counts. C: clients must match as
@@ -62,13 +62,11 @@ const INT_MIN = -2147483648;
  * Uses zod without its error messages. An invalid value fails, and `allowed` says what is allowed.
  */
 function kind<T>(allowed: string, read: (text: string) => T | undefined): Kind<T> {
-  const schema = z.string().transform((text, context): T => {
-    const value = read(text);
-    if (value !== undefined) return value;
-    context.addIssue({ code: "custom", message: allowed });
-    return z.NEVER;
-  });
-  return { allowed, schema };
+  const schema = z.pipe(
+    z.transform<string, unknown>(read),
+    z.custom((value) => value !== undefined),
+  );
+  return { allowed, schema: schema as ValueSchema<T> };
 }
 
 /** A Java int in decimal. Readers of properties also accept 0x, # and octal forms. */

@@ -1,7 +1,9 @@
 // The public table: programs side by side, from the results that `--json` prints. It has a row for
 // each group; below it are the failures of each program.
 
+import * as z from "zod/mini";
 import { Fault } from "../base/errors.ts";
+import { readJson } from "../text/json.ts";
 import type { CaseFacts, GroupOf } from "./case.ts";
 
 /** The results of one program. */
@@ -13,24 +15,27 @@ export interface Column {
   readonly results: ReadonlyMap<string, "passed" | "failed" | "skipped">;
 }
 
+const RESULT = z.object({
+  id: z.string(),
+  result: z.enum(["passed", "failed", "skipped"]),
+  release: z.string(),
+});
+
 /** Reads the lines that `--json` prints. Throws Fault "CONFIG" when `text` is something else. */
 export function readColumn(name: string, text: string): Column {
   const results = new Map<string, "passed" | "failed" | "skipped">();
   let release = "";
-  for (const line of text.split("\n").filter((one) => one.trim() !== "")) {
-    let json: Record<string, unknown>;
-    try {
-      json = JSON.parse(line);
-    } catch {
+  for (const [index, line] of text.split("\n").entries()) {
+    if (line.trim() === "") continue;
+    const json = readJson(RESULT, line);
+    if (json === undefined) {
       throw new Fault("CONFIG", `${name} is not a list of results`, {
+        where: `line ${index + 1}`,
         hint: "zkpeer conform server HOST:PORT --json prints one",
       });
     }
-    const { id, result } = json;
-    if (typeof id !== "string") continue;
-    if (result !== "passed" && result !== "failed" && result !== "skipped") continue;
-    results.set(id, result);
-    release = String(json.release);
+    results.set(json.id, json.result);
+    release = json.release;
   }
   if (results.size === 0) throw new Fault("CONFIG", `${name} has no results`);
   return { name, release, results };

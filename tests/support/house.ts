@@ -69,7 +69,11 @@ const DRIVERS =
 
 /** Packages, and the places that may use them. */
 const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] = [
-  [/^zod$/, /^lib\/(config|cli)\//, "lib/config and lib/cli"],
+  [
+    /^zod\/mini$/,
+    /^lib\/(text|config|backup|peer\/operators|conform|cli)\//,
+    "the readers of settings and of JSON",
+  ],
   [/^@std\/(bytes|cli)(\/[\w-]+)?$/, /^lib\/|^jute\/|^tests\/|^bench\/|^mod\.ts$/, "lib"],
   [/^node:buffer$/, /^/, "anywhere"],
   [

@@ -4,6 +4,8 @@
 //
 // Must agree with Java's JettyAdminServer and the commands snapshot, restore and shed_connections.
 
+import { concat } from "@std/bytes";
+import * as z from "zod/mini";
 import { done, failed, type Page } from "../../admin/routes.ts";
 import { listenerText } from "../../base/address.ts";
 import { fields, jsonText } from "../../admin/json.ts";
@@ -12,6 +14,7 @@ import { Fault, isFault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
 import type { Address, Clock, Closable, Disk, Http, HttpExchange, Trace } from "../../ports.ts";
 import type { SnapshotInfo } from "../../store/store.ts";
+import { readJson } from "../../text/json.ts";
 import type { Tree, TreeOptions } from "../../tree/tree.ts";
 import type { Operator, ShownServer } from "./operator.ts";
 import { removeUploads, Upload } from "./restore.ts";
@@ -230,9 +233,13 @@ export class AdminServer {
   #shed(exchange: HttpExchange): void {
     const refuse = (error: string): void => send(exchange, failed(400, "shed_connections", error));
     smallBody(exchange, (text) => {
-      const percentage = text === null ? null : percentageOf(text);
-      if (percentage === null) return refuse("Invalid JSON or failed to read request body");
-      if (percentage === undefined) return refuse("Missing required field: percentage");
+      const body = readJson(SHED_BODY, text ?? "");
+      if (body === undefined) return refuse("Invalid JSON or failed to read request body");
+      if (body.percentage === undefined) return refuse("Missing required field: percentage");
+      // Java reads 0 where there is no number.
+      const percentage = typeof body.percentage === "object"
+        ? 0
+        : Math.trunc(Number(body.percentage)) || 0;
       if (percentage < 0 || percentage > 100) {
         return refuse("Percentage must be between 0 and 100");
       }
@@ -244,16 +251,8 @@ export class AdminServer {
   }
 }
 
-/** A whole number; undefined when the text gives no percentage, null when it is not JSON. */
-function percentageOf(text: string): number | undefined | null {
-  try {
-    const value: unknown = JSON.parse(text);
-    if (typeof value !== "object" || value === null || !("percentage" in value)) return undefined;
-    return Math.trunc(Number(value.percentage)) || 0; // Java reads 0 where there is no number
-  } catch {
-    return null; // only JSON.parse throws here
-  }
-}
+/** JSON that is not an object has no percentage. */
+const SHED_BODY = z.catch(z.object({ percentage: z.optional(z.unknown()) }), {});
 
 /** A body as text; null when it is too long or incomplete. */
 function smallBody(exchange: HttpExchange, use: (text: string | null) => void): void {
@@ -264,16 +263,7 @@ function smallBody(exchange: HttpExchange, use: (text: string | null) => void): 
       size += chunk.length;
       if (size <= SMALL_BODY_MAX) chunks.push(chunk);
     },
-    ended: () => {
-      if (size > SMALL_BODY_MAX) return use(null);
-      const whole = new Uint8Array(size);
-      let at = 0;
-      for (const chunk of chunks) {
-        whole.set(chunk, at);
-        at += chunk.length;
-      }
-      use(new TextDecoder().decode(whole));
-    },
+    ended: () => use(size > SMALL_BODY_MAX ? null : new TextDecoder().decode(concat(chunks))),
     broken: () => {},
   });
 }
