@@ -1,0 +1,52 @@
+// lib/remote reads the answers of real Java servers, by words and by pages.
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { it } from "node:test";
+import { hex } from "../../lib/base/ids.ts";
+import { clientsOf, factsOf } from "../../lib/remote/facts.ts";
+import { askMember } from "../../lib/remote/words.ts";
+import { connect, hostRemote } from "../../lib/wiring/connect.ts";
+import { freePorts, javaUnavailable, prepare, standalone } from "../support/servers/java.ts";
+import { sliceOf } from "../support/slice.ts";
+
+const host = "127.0.0.1";
+const PATIENT = 60_000;
+
+for (const release of sliceOf(["3.4.14", "3.5.10", "3.9.5"])) {
+  it(
+    `Java ${release} tells its facts and its clients`,
+    { skip: javaUnavailable() ?? false },
+    async () => {
+      const dir = mkdtempSync(join(tmpdir(), "zkpeer-remote-"));
+      const [port] = await freePorts(1);
+      const admin = release === "3.4.14" ? null : { host, port };
+      const settings = admin === null ? {} : {
+        "4lw.commands.whitelist": "srvr",
+        "admin.enableServer": "true",
+        "admin.serverAddress": host,
+        "admin.serverPort": String(port),
+      };
+      const server = await standalone(await prepare(release), { dir, settings });
+      try {
+        await using zk = connect(`${host}:${server.clientPort}`);
+        await zk.create("/a", new Uint8Array(1000));
+        const place = { sid: 1n, client: { host, port: server.clientPort }, admin };
+        const facts = await factsOf(hostRemote(), place, PATIENT);
+        assert.ok(facts.state === "serving");
+        assert.deepEqual(
+          [facts.role, facts.release, facts.isZkpeer, facts.zxid, facts.isDiskFull],
+          ["standalone", release, false, 2n, null],
+        );
+        assert.ok(Number(facts.dataBytes) > 1000, `${facts.dataBytes} bytes`);
+        const cons = await askMember(hostRemote(), place, "cons", PATIENT);
+        assert.deepEqual([...clientsOf(String(cons)).keys()], [hex(zk.sessionId)]);
+      } finally {
+        await server.stop();
+        rmSync(dir, { recursive: true, force: true });
+      }
+    },
+  );
+}
