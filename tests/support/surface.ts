@@ -1,0 +1,147 @@
+// Lists the names that users of a checkout rely on, by running it: exports, commands, options, keys,
+// pages and the fields of its outputs. tests/tools/record/surface.ts records those of a release.
+
+import assert from "node:assert/strict";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { fakeIo } from "./fakes/io.ts";
+import { fourLetter, freePorts } from "./servers/java.ts";
+
+/** Names by group. */
+export type Surface = Record<string, string[]>;
+
+/** No page lists these. */
+const ALIASES =
+  "conf config cons crst env envi gtmk icfg isro lead lsnp mntr obsr orst rest shed " +
+  "snap srst srvr stat stmk sysp wchc wchp wchs";
+const WORDS =
+  "conf cons dirs dump envi gtmk hash isro mntr ruok srvr stat wchc wchp wchs crst srst";
+
+const found = (text: string, pattern: RegExp) =>
+  Array.from(text.matchAll(pattern), (match) => match[1]);
+
+/** Paths to the fields of a value. Keys that are data, such as ids, become `*`. */
+function fieldsOf(value: unknown, at = ""): string[] {
+  if (typeof value !== "object" || value === null) return [];
+  if (Array.isArray(value)) return value.flatMap((item) => fieldsOf(item, at));
+  return Object.entries(value).flatMap(([key, inner]) => {
+    const path = at + (/^[a-z]/i.test(key) ? key : "*");
+    return [path, ...fieldsOf(inner, `${path}/`)];
+  });
+}
+
+const fieldsOfLines = (text: string) =>
+  text.trim().split("\n").flatMap((line) => {
+    const row = JSON.parse(line);
+    return fieldsOf(row, `${row.type ?? row.kind ?? ""}:`);
+  });
+
+/** With the members of namespaces, tables and classes. */
+const exportsOf = (mod: Record<string, { prototype?: object }>) =>
+  Object.entries(mod).flatMap((
+    [name, value],
+  ) => [
+    name,
+    ...Object.getOwnPropertyNames(typeof value === "function" ? value.prototype ?? {} : value)
+      .filter((member) => member !== "constructor").map((member) => `${name}.${member}`),
+  ]);
+
+export async function surfaceOf(root: string): Promise<Surface> {
+  const load = (path: string) => import(pathToFileURL(join(root, path)).href);
+  const mod = await load("mod.ts");
+  const { main } = await load("lib/cli/main.ts");
+  const { KEYS } = await load("lib/config/keys_access.ts");
+  const output = async (...args: string[]) => {
+    const io = fakeIo();
+    assert.equal(await main(args, io), 0, `${args.join(" ")}: ${io.err()}`);
+    return io.out();
+  };
+  const keys = (verdicts: RegExp) =>
+    KEYS.filter(({ verdict }) => verdicts.test(verdict)).map(({ name }) => name);
+  const surface: Surface = {
+    exports: exportsOf(mod),
+    "exports with types": found(
+      readFileSync(join(root, "mod.ts"), "utf8").replace(/\/\/.*/g, ""),
+      /(\w+)(?=,| \})/g,
+    ),
+    commands: found(await output("--help"), /^ {2}(\w+) /gm),
+    "accepted keys": keys(/honoured|ignored/),
+    "supported keys": keys(/honoured/),
+    "serve --check-config --json": fieldsOf(
+      JSON.parse(await output("serve", "--check-config", "--json")),
+    ),
+    "decode --format jsonl": fieldsOfLines(
+      await output("decode", "-f", "jsonl", join(root, "fixtures/captures/3.9.5.pcap.gz")),
+    ),
+  };
+  const parts = ["client", "peer", "proxy", "matrix"].map((name) => `conform ${name}`);
+  for (const name of [...surface.commands, ...parts]) {
+    if (name === "help" || name === "version") continue;
+    const rows = (await output(...name.split(" "), "--help")).matchAll(
+      /^ {2}(?:(-\w),| {3}) (--[\w-]+)( \S)?/gm,
+    );
+    surface[`options of ${name}`] = [...rows].flatMap((
+      [, short, long, value],
+    ) => [long + (value ? "=" : ""), ...(short ? [`${short},${long}`] : [])]);
+  }
+
+  const dataDir = mkdtempSync(join(tmpdir(), "zkpeer-surface-"));
+  const [metricsPort] = await freePorts(1);
+  const settings = [
+    "admin.enableServer=true",
+    "admin.serverPort=0",
+    "admin.serverAddress=127.0.0.1",
+    "4lw.commands.whitelist=*",
+    "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+    "metricsProvider.httpHost=127.0.0.1",
+    `metricsProvider.httpPort=${metricsPort}`,
+  ];
+  const bed = await mod.startEnsemble({ members: 1, dataDir, settings });
+  const zk = mod.connect(bed.connectString);
+  try {
+    const [{ port, adminPort }] = bed.members;
+    const get = async (port: number, path: string) =>
+      (await fetch(`http://127.0.0.1:${port}/${path}`)).text();
+    await zk.create("/a", new Uint8Array(1), 1);
+    await zk.set("/a", new Uint8Array(2));
+    await zk.get("/a", true);
+    surface["testbed state"] = fieldsOf(await bed.heal());
+    surface.prometheus = found(await get(metricsPort, "metrics"), /^# TYPE (\S+)/gm);
+    const pages = found(await get(adminPort, "commands"), />(\w+)</g);
+    surface.pages = [];
+    for (const name of [...pages, ...ALIASES.split(" ")]) {
+      const page = JSON.parse(await get(adminPort, `commands/${name}`));
+      if (!/^Unknown/.test(page.error)) surface.pages.push(name);
+      if (pages.includes(name)) surface[`page ${name}`] = fieldsOf(page);
+    }
+    for (const word of WORDS.split(" ")) {
+      const answer = await fourLetter(port, word);
+      if (/not executed/.test(answer)) continue;
+      surface[`word ${word}`] = found(answer, /(?:^|[(,])([a-z][\w ./]*)[:=\t]/gim).map((name) =>
+        name.replaceAll(" ", "_")
+      );
+    }
+    const only = ["create/1", "delete/1", "multi/1"].flatMap((id) => ["--only", id]);
+    surface["conform --json"] = fieldsOfLines(
+      await output("conform", "server", bed.connectString, "--json", "--wait", "60", ...only),
+    );
+    await zk.close();
+    await bed.stop();
+    const files = join(dataDir, "s1/version-2");
+    for (const kind of ["log", "snapshot"]) {
+      const paths = readdirSync(files).filter((name) => name.startsWith(`${kind}.`)).map((name) =>
+        join(files, name)
+      );
+      surface[`inspect ${kind} --json`] = fieldsOfLines(
+        await output("inspect", kind, "--json", ...paths),
+      );
+    }
+  } finally {
+    zk.abandon();
+    await bed.stop();
+    rmSync(dataDir, { recursive: true, force: true });
+  }
+  return surface;
+}
