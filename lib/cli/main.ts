@@ -11,11 +11,12 @@ import { exitCodeOf } from "../host/process.ts";
 import { runtimeComplaint } from "../host/runtime.ts";
 import { completion } from "../text/nearest.ts";
 import { columns } from "../text/table.ts";
-import { type CliIo, type CommandModule, nodeIo } from "./frame/io.ts";
+import type { Command } from "./frame/command.ts";
+import { type CliIo, nodeIo } from "./frame/io.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../base/version.ts";
 
 /** A module is loaded when its command is used, so that other commands start faster. */
-type Row = readonly [summary: string, load: () => Promise<CommandModule>];
+type Row = readonly [summary: string, load: () => Promise<Command>];
 
 /** A name of two words is a subcommand. */
 const COMMANDS: Readonly<Record<string, Row>> = {

@@ -24,14 +24,6 @@ export interface CliIo {
   readonly signal: AbortSignal;
 }
 
-/** A command: the exports of `lib/cli/<name>.ts`. */
-export interface CommandModule {
-  /** Resolves to the exit code. `args` are the arguments after the command's name. */
-  readonly run: (args: string[], io: CliIo) => Promise<number>;
-  /** The output of `zkpeer <name> --help`, with a newline at the end. */
-  readonly help: string;
-}
-
 /** The terminal of this process. */
 export function nodeIo(signal: AbortSignal): CliIo {
   return {
