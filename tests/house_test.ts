@@ -28,11 +28,6 @@ const root = fileURLToPath(new URL("../", import.meta.url));
 const SOURCES = ["lib", "jute", "tests", "bench"];
 const TEXTS = [...SOURCES, "docs", "fixtures", ".ci"];
 
-/** Pages that are cited before they exist. */
-const PAGES_TO_COME: readonly [name: string, page: Page][] = [
-  ["architecture.md", { anchors: new Set(), sections: new Set(), rows: new Set() }],
-];
-
 const isGenerated = (path: string): boolean => path.startsWith("lib/records/");
 
 function* walk(folder: string): Generator<string> {
@@ -72,7 +67,7 @@ describe("the house", () => {
     assert.ok(sources.length > 20, `only ${sources.length} sources found under ${root}`);
   });
 
-  it("imports point inward", () => {
+  it("imports point inward, and no command imports another", () => {
     none(sources.flatMap(({ path, source, code }) => importFindings(path, source, code)));
   });
 
@@ -116,7 +111,7 @@ describe("the house", () => {
   });
 
   it("cited sections and hazards exist", () => {
-    const byName = new Map<string, Page>(PAGES_TO_COME);
+    const byName = new Map<string, Page>();
     for (const [path, page] of pages) byName.set(path.slice(path.lastIndexOf("/") + 1), page);
     // The references in house_test.ts itself are examples.
     const own = sources.filter(({ path }) => !isGenerated(path) && path !== "tests/house_test.ts");
@@ -140,6 +135,11 @@ describe("the rules", () => {
     ["lib/tree/a.ts", 'import { b } from "../zab/b.ts";', /1: .*goes up/],
     ["lib/tree/a.ts", 'import { b } from "../wire/b.ts";', /sideways/],
     ["lib/store/a.ts", 'import { b } from "../tree/b.ts";', null],
+    ["lib/cli/data/a.ts", 'import { b } from "../serve/b.ts";', /belongs to the command serve/],
+    ["lib/cli/frame/a.ts", 'import { b } from "../sim.ts";', /belongs to the command sim/],
+    ["lib/cli/sim.ts", 'import { b } from "./frame/b.ts";', null],
+    ["lib/wiring/a.ts", 'import { b } from "../testbed/b.ts";', /goes up/],
+    ["lib/conform/a.ts", 'import { b } from "../host/b.ts";', /may not import/],
     ["lib/wire/a.ts", '\nexport * from "../peer/b.ts";', /2: .*goes up/],
     ["lib/wire/a.ts", 'const b = import("../cli/b.ts");', /may not import lib\/cli/],
     ["lib/zab/a.ts", 'import type { Network } from "../ports.ts";', /only drivers use ports/],

@@ -48,16 +48,32 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   peer: [...WIRE, "config", "store", "zab", "server", "admin"],
   client: WIRE,
   remote: [...WIRE, "ports", "config", "admin", "client"],
-  capture: [...WIRE, "store", "zab", "server", "admin"],
+  capture: [...WIRE, "zab"],
   observe: [...ALL_BELOW_HOST, "ports", "feed"],
   host: ["base", "ports", "tls"],
   sim: [...ALL_BELOW_HOST, "ports", "feed", "backup"],
   testbed: [...ALL_BELOW_HOST, "ports", "host", "wiring"],
   std: [],
-  wiring: ["*"],
-  launch: ["*"],
+  wiring: [
+    "base",
+    "text",
+    "ports",
+    "config",
+    "tls",
+    "auth",
+    "tree",
+    "store",
+    "server",
+    "peer",
+    "client",
+    "remote",
+    "feed",
+    "backup",
+    "host",
+  ],
+  launch: ["base", "config", "host"],
+  conform: [...WIRE, "ports", "config", "client", "remote", "capture"],
   cli: ["*"],
-  conform: ["*"],
 };
 
 /** Types of ports.ts that any code may use; the rest is for drivers. */
@@ -121,6 +137,9 @@ function roomOf(path: string): string | null {
   return /^lib\/(\w+)\//.exec(path)?.[1] ?? null;
 }
 
+/** A command is a folder or a file of lib/cli. */
+const commandOf = (path: string): string | null => /^lib\/cli\/(\w+)/.exec(path)?.[1] ?? null;
+
 export function importFindings(path: string, source: string, code = blank(source)): Finding[] {
   const findings: Finding[] = [];
   const room = roomOf(path);
@@ -142,6 +161,13 @@ export function importFindings(path: string, source: string, code = blank(source
     if (to === null) {
       say(`lib imports only lib, not ${target}`);
       continue;
+    }
+    const other = commandOf(target);
+    if (
+      room === "cli" && path !== "lib/cli/main.ts" &&
+      ![null, "frame", commandOf(path)].includes(other)
+    ) {
+      say(`${specifier} belongs to the command ${other}; what commands share is in lib/cli/frame`);
     }
     const allowed = MAY_IMPORT[room];
     if (allowed === undefined) say(`lib/${room} has no row in the import table`);
