@@ -26,3 +26,27 @@ export function parseAddress(
   const port = Number(match?.[3] ?? usualPort);
   return match !== null && port <= 65535 ? { host: match[1] ?? match[2], port } : null;
 }
+
+/** The eight groups of an IPv6 address, without its zone; null for other text. */
+export function ipv6Groups(host: string): number[] | null {
+  const group = (high: string, low: string): string => (+high * 256 + +low).toString(16);
+  const text = host.split("%")[0].replace(
+    /:(\d+)\.(\d+)\.(\d+)\.(\d+)$/,
+    (_, a, b, c, d) => `:${group(a, b)}:${group(c, d)}`,
+  );
+  const [head, tail, ...more] = text.split("::").map((side) => side === "" ? [] : side.split(":"));
+  const missing = 8 - head.length - (tail?.length ?? 0);
+  if (more.length > 0 || (tail === undefined ? missing !== 0 : missing < 1)) return null;
+  const groups = [...head, ...new Array<string>(missing).fill("0"), ...tail ?? []];
+  const isHex = groups.every((each) => /^[0-9a-f]{1,4}$/i.test(each));
+  return isHex ? groups.map((each) => parseInt(each, 16)) : null;
+}
+
+/** A host as Java prints it: IPv4 in IPv6 as IPv4, IPv6 with all eight groups (client.md 5.5). */
+export function javaHost(host: string): string {
+  const groups = host.includes(":") ? ipv6Groups(host) : null;
+  if (groups === null) return host;
+  const text = groups.map((group) => group.toString(16)).join(":");
+  if (!text.startsWith("0:0:0:0:0:ffff:")) return host.replace(/^[^%]*/, text);
+  return groups.slice(6).map((group) => `${group >> 8}.${group & 255}`).join(".");
+}

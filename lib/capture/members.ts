@@ -4,6 +4,7 @@
 // all servers run on one host, only a port tells them apart, so an address alone counts only where
 // one server uses it.
 
+import { ipv6Groups } from "../base/address.ts";
 import type { Sid } from "../base/ids.ts";
 import type { Connection } from "./connection.ts";
 import type { Protocol } from "./message.ts";
@@ -119,11 +120,8 @@ export class Members {
  */
 function asCaptured(name: string): string {
   const match = /^\[([0-9a-fA-F:]+)(?:%[^\]]*)?\](:\d+)$/.exec(name);
-  if (match === null) return name;
-  const [left, right] = match[1].split("::").map((text) => text === "" ? [] : text.split(":"));
-  const between = right === undefined ? 0 : Math.max(0, 8 - left.length - right.length);
-  const groups = [...left, ...new Array<string>(between).fill("0"), ...(right ?? [])];
-  return `[${v6Text(groups.map((group) => parseInt(group, 16)))}]${match[2]}`;
+  const groups = ipv6Groups(match?.[1] ?? "");
+  return match === null || groups === null ? name : `[${v6Text(groups)}]${match[2]}`;
 }
 
 const hostOf = (name: string): string => name.slice(0, name.lastIndexOf(":"));

@@ -3,7 +3,7 @@
 // with QuorumPeer.QuorumServer, QuorumMaj and QuorumHierarchical (operations.md 1.4, quorum.md
 // 8.1). config.ts decides which file is read or written; zab/quorums.ts decides what a quorum is.
 
-import { bracketed } from "../base/address.ts";
+import { bracketed, javaHost } from "../base/address.ts";
 import { Fault } from "../base/errors.ts";
 import type { Sid } from "../base/ids.ts";
 import { lastOfEach, parseProperties, type Property } from "./properties.ts";
@@ -221,25 +221,7 @@ function hostAndRest(property: Property, text: string): string[] {
 
 /** Java prints IPv6 literals with all eight groups. An empty host means this machine. */
 export function canonicalHost(host: string): string {
-  if (host === "") return "localhost";
-  const [literal, zone] = host.split("%", 2);
-  if (!literal.includes(":") || !/^[0-9a-fA-F:.]+$/.test(literal)) return host;
-  const dotted = /^(.*:)([0-9]+)\.([0-9]+)\.([0-9]+)\.([0-9]+)$/.exec(literal);
-  const words = dotted === null ? literal : dotted[1] + [2, 4].map((at) => {
-    return (Number(dotted[at]) * 256 + Number(dotted[at + 1])).toString(16);
-  }).join(":");
-  const [head, tail, ...more] = words.split("::").map((side) => side === "" ? [] : side.split(":"));
-  if (more.length > 0) return host;
-  const missing = 8 - head.length - (tail?.length ?? 0);
-  if (tail === undefined ? missing !== 0 : missing < 1) return host;
-  const groups = [...head, ...new Array<string>(missing).fill("0"), ...tail ?? []];
-  if (!groups.every((group) => /^[0-9a-fA-F]{1,4}$/.test(group))) return host;
-  const numbers = groups.map((group) => Number.parseInt(group, 16));
-  if (numbers.slice(0, 5).every((number) => number === 0) && numbers[5] === 0xffff) {
-    return numbers.slice(6).map((number) => `${number >> 8}.${number & 255}`).join(".");
-  }
-  const text = numbers.map((number) => number.toString(16)).join(":");
-  return zone === undefined ? text : `${text}%${zone}`;
+  return host === "" ? "localhost" : javaHost(host);
 }
 
 function parsePort(property: Property, host: string, text: string): number {

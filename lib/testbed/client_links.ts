@@ -2,11 +2,10 @@
 // time is moved forward, each connected client is kept alive: in reality it would have sent pings
 // in this time.
 
-import { addressText } from "../base/address.ts";
+import { addressText, javaHost } from "../base/address.ts";
 import { Deque } from "../base/deque.ts";
 import { Fault } from "../base/errors.ts";
 import { HostClock } from "../host/clock.ts";
-import { javaHost } from "../peer/links/clients.ts";
 import type { Address, Link, LinkHandler, Millis, Network } from "../ports.ts";
 import { Pings } from "./pings.ts";
 

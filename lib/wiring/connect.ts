@@ -1,6 +1,6 @@
 // Creates a client from a connect string, with the sockets and timers of this process.
 
-import { parseAddress as addressOf } from "../base/address.ts";
+import { parseAddress } from "../base/address.ts";
 import type { ClientOptions, ZkClient } from "../client/client.ts";
 import { splitRoot } from "../client/root.ts";
 import { Fault } from "../base/errors.ts";
@@ -43,7 +43,7 @@ export interface ConnectOptions extends Omit<ClientOptions, "servers" | "root" |
  */
 export function connect(servers: string, options: ConnectOptions = {}): ZkClient {
   const [list, root] = splitRoot(servers.trim());
-  const addresses = list.split(",").map((text) => parseAddress(text.trim()));
+  const addresses = list.split(",").map((text) => serverAddress(text.trim()));
   const { tls, sasl, ...rest } = options;
   return clientOf({ ...hostRemote(tls), sasl }, { ...rest, servers: addresses, root });
 }
@@ -93,8 +93,8 @@ function storeFile(path: string, password = ""): StoreFile {
 }
 
 /** `host:port`, or a host with the default port. Throws Fault "CONFIG" for anything else. */
-export function parseAddress(text: string): Address {
-  const address = addressOf(text, DEFAULT_PORT);
+function serverAddress(text: string): Address {
+  const address = parseAddress(text, DEFAULT_PORT);
   if (address !== null) return address;
   throw new Fault("CONFIG", `'${text}' is not a server address`, {
     hint: "write host:port, and separate several by commas",

@@ -2,6 +2,7 @@
 // decoder reads a live proxy exactly as it reads a file. Sequence numbers count bytes; nothing is
 // ever lost.
 
+import { ipv6Groups } from "../../base/address.ts";
 import { ACK, FIN, RST, SYN } from "../../capture/packets/ip.ts";
 import type { Packet } from "../../capture/packets/pcap.ts";
 
@@ -193,12 +194,6 @@ function mapped(address: Uint8Array): Uint8Array {
 function addressBytes(host: string): Uint8Array {
   const v4 = /(\d+)\.(\d+)\.(\d+)\.(\d+)$/.exec(host);
   if (v4 !== null) return Uint8Array.from(v4.slice(1).map(Number));
-  const [left, right] = host.replace(/%.*/, "").split("::");
-  const groups = (text: string | undefined): number[] =>
-    text === undefined || text === "" ? [] : text.split(":").map((group) => parseInt(group, 16));
-  const [before, after] = [groups(left), groups(right)];
-  const middle = new Array<number>(Math.max(0, 8 - before.length - after.length)).fill(0);
-  return Uint8Array.from(
-    [...before, ...middle, ...after].flatMap((group) => [group >> 8, group & 255]),
-  );
+  const groups = ipv6Groups(host) ?? [0, 0];
+  return Uint8Array.from(groups.flatMap((group) => [group >> 8, group & 255]));
 }

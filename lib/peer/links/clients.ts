@@ -4,7 +4,7 @@
 //
 // Must agree with Java's NIOServerCnxnFactory; the words with operations.md 2.1.
 
-import { isAnyHost, listenerText } from "../../base/address.ts";
+import { isAnyHost, javaHost, listenerText } from "../../base/address.ts";
 import { type AuthOptions, x509Ids } from "../../auth/mod.ts";
 import { assert } from "../../base/assert.ts";
 import { Fault } from "../../base/errors.ts";
@@ -263,19 +263,4 @@ export function notOurs(fault: Fault, at: Address, isSecure: boolean): Fault {
     cause: fault,
     hint: `stop what holds the port, or set ${key} to another`,
   });
-}
-
-/** The address as Java prints it: IPv4 in IPv6 as IPv4, IPv6 with all eight groups (client.md 5.5). */
-export function javaHost(host: string): string {
-  const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(host)?.[1];
-  if (mapped !== undefined) return mapped;
-  if (!host.includes(":")) return host;
-  const [address = "", zone] = host.split("%");
-  const [head = "", tail] = address.split("::");
-  const left = head === "" ? [] : head.split(":");
-  const right = tail === undefined || tail === "" ? [] : tail.split(":");
-  const gap = tail === undefined ? 0 : 8 - left.length - right.length;
-  const groups = [...left, ...Array.from({ length: gap }, () => "0"), ...right];
-  const text = groups.map((group) => parseInt(group, 16).toString(16)).join(":");
-  return zone === undefined ? text : `${text}%${zone}`;
 }
