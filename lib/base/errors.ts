@@ -51,3 +51,17 @@ export class Fault extends Error {
 export function isFault(error: unknown, code?: FaultCode): error is Fault {
   return error instanceof Fault && (code === undefined || error.code === code);
 }
+
+/** The exit codes of Java's servers (operations.md 7). */
+export const ExitCode = {
+  done: 0,
+  unexpected: 1,
+  invocation: 2,
+  dataDir: 3,
+  admin: 4,
+  disk: 10,
+  commitMismatch: 12,
+  quorumPacket: 13,
+  electionPort: 14,
+} as const;
+export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];

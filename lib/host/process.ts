@@ -5,20 +5,7 @@
 import { constants, readFileSync, readlinkSync } from "node:fs";
 import process from "node:process";
 import { setTimeout } from "node:timers";
-import { type Fault, isFault } from "../base/errors.ts";
-
-export const ExitCode = {
-  done: 0,
-  unexpected: 1,
-  invocation: 2,
-  dataDir: 3,
-  admin: 4,
-  disk: 10,
-  commitMismatch: 12,
-  quorumPacket: 13,
-  electionPort: 14,
-} as const;
-export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
+import { ExitCode, type Fault, isFault } from "../base/errors.ts";
 
 /** The exit code for the fault that ended the process. */
 export function exitCodeOf(error: unknown): ExitCode {

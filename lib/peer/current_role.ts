@@ -8,7 +8,7 @@
 // them.
 
 import { assert } from "../base/assert.ts";
-import { Fault } from "../base/errors.ts";
+import { ExitCode, Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
 import type { Done } from "../ports.ts";
 import type { Tree } from "../tree/tree.ts";
@@ -82,7 +82,7 @@ export class CurrentRole {
       this.#context.replica.restore(tree, at, (fault) => {
         this.#replace = null;
         if (fault === null) this.#succession.restored(tree);
-        if (fault !== null) this.#context.fatal(fault, 10);
+        if (fault !== null) this.#context.fatal(fault, ExitCode.disk);
         else if (this.#role === role) goOn();
         else if (!this.#context.isStopped) this.#succession.next();
         done(fault);

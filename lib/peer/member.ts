@@ -6,7 +6,7 @@
 // QuorumPeer.run (quorum.md 0.5).
 
 import { assert } from "../base/assert.ts";
-import type { Fault } from "../base/errors.ts";
+import { ExitCode, type Fault } from "../base/errors.ts";
 import { type Epoch, hex, type Sid, type Zxid, zxidOf } from "../base/ids.ts";
 import type { Clock, Disk, Millis, Network, Random } from "../ports.ts";
 import type { ReconfigAsked, ReconfigPlan } from "../server/request.ts";
@@ -153,7 +153,7 @@ export class EnsembleMember implements MemberContext, Succession {
         decided: (vote, state) => this.#decided(vote, state),
         voterLooks: (sid, isCandidate) => this.leaderRole?.voterLooks(sid, isCandidate),
         newerConfig: (text) => this.#gossiped(text),
-        fatal: (fault) => context.fatal(fault, 14),
+        fatal: (fault) => context.fatal(fault, ExitCode.electionPort),
       },
     );
   }
@@ -351,7 +351,7 @@ export class EnsembleMember implements MemberContext, Succession {
   #begin(newRole: () => Role, logs: boolean): void {
     const begin = (fault: Fault | null): void => {
       if (this.#context.isStopped) return;
-      if (fault !== null) return this.#context.fatal(fault, 10);
+      if (fault !== null) return this.#context.fatal(fault, ExitCode.disk);
       this.current.begin(newRole());
     };
     if (logs) this.#context.replica.whenStored(begin);

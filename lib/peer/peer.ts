@@ -8,7 +8,7 @@
 import { type AcceptingSide, KerberosAcceptor } from "../auth/mechanism.ts";
 import { addressText, listenerText } from "../base/address.ts";
 import { earlier } from "../base/earlier.ts";
-import { Fault } from "../base/errors.ts";
+import { ExitCode, Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
 import { assert } from "../base/assert.ts";
 import type {
@@ -305,7 +305,7 @@ export class Peer implements RoleContext {
         this.#handler.adminBound?.(at.port);
       },
       failed: (fault) => {
-        if (config.mode === "standalone") return this.fatal(fault, 4);
+        if (config.mode === "standalone") return this.fatal(fault, ExitCode.admin);
         note("warn", "admin", fault.message);
         this.#handler.adminBound?.(null);
       },
@@ -326,7 +326,7 @@ export class Peer implements RoleContext {
         });
         this.#handler.metricsBound?.(at.port);
       },
-      failed: (fault) => this.fatal(fault, 1),
+      failed: (fault) => this.fatal(fault, ExitCode.unexpected),
     });
   }
 
@@ -558,7 +558,7 @@ export class Peer implements RoleContext {
           if (secure) this.#handler.secureBound?.(bound.port);
           else this.#handler.bound?.(bound.port);
         },
-        fatal: (fault) => this.fatal(fault, 1),
+        fatal: (fault) => this.fatal(fault, ExitCode.unexpected),
         busy: this.busy,
         inOwnTurn: (handle) => this.#inOwnTurn(handle),
         word: (word, mask) => this.operator.word(word, mask),

@@ -4,10 +4,9 @@
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { isAnyHost } from "../base/address.ts";
-import { Fault, isFault } from "../base/errors.ts";
+import { ExitCode, Fault, isFault } from "../base/errors.ts";
 import type { Complaint, Config } from "../config/config.ts";
 import { HostDisk } from "../host/disk.ts";
-import { ExitCode } from "../host/process.ts";
 import { type FolderDisk, openDataDirs } from "../store/data_dirs.ts";
 import { auditPath } from "./audit_log.ts";
 

@@ -1,7 +1,7 @@
 // A command as a value: its options, its help and its work. The frame parses the arguments, prints
 // the help, and reports every wrong argument in the same form, with exit code 2.
 
-import { ExitCode } from "../../host/process.ts";
+import { ExitCode } from "../../base/errors.ts";
 import { helpText } from "./help.ts";
 import type { CliIo } from "./io.ts";
 import { fullName, type Options, parse, Refusal, type Syntax, type Values } from "./options.ts";

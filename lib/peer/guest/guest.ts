@@ -6,7 +6,7 @@
 // search.ts finds the leader, and pace.ts decides when to leave it and for how long.
 
 import { addressText } from "../../base/address.ts";
-import { Fault } from "../../base/errors.ts";
+import { ExitCode, Fault } from "../../base/errors.ts";
 import type { Epoch, Sid, Zxid } from "../../base/ids.ts";
 import { type Config, configText, type Membership } from "../../config/config.ts";
 import type { Address, Clock, Closable, Link, Millis, Network, Random } from "../../ports.ts";
@@ -210,7 +210,7 @@ export class Guest implements LearnerContext, Succession {
     const { replica, note } = this.#context;
     note("warn", "observe", "the ensemble has another history than this observer: copying it anew");
     const then = (next: () => void) => (fault: Fault | null): void => {
-      if (fault !== null) this.#context.fatal(fault, 10);
+      if (fault !== null) this.#context.fatal(fault, ExitCode.disk);
       else if (!this.#context.isStopped) next();
     };
     const reset = (file: EpochFile, next: () => void) => (): void =>

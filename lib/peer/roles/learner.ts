@@ -7,7 +7,7 @@
 
 import { assert, unreachable } from "../../base/assert.ts";
 import { Deque } from "../../base/deque.ts";
-import { Fault, isFault } from "../../base/errors.ts";
+import { ExitCode, Fault, isFault } from "../../base/errors.ts";
 import { type Epoch, epochOf, hex, type SessionId, type Sid, type Zxid } from "../../base/ids.ts";
 import type { Address, Clock, Closable, Instant, Link, Millis } from "../../ports.ts";
 import type { Backend, Request } from "../../server/request.ts";
@@ -491,7 +491,7 @@ export class LearnerRole implements Role, Backend {
     this.#context.replica.install((fault) => {
       this.#isReplacing = false;
       if (fault !== null) {
-        if (fault.code !== "PROTOCOL") this.#context.fatal(fault, 10);
+        if (fault.code !== "PROTOCOL") this.#context.fatal(fault, ExitCode.disk);
         else this.stop(fault.message);
       }
       if (this.#endedWhy !== null) return this.#cleanUp();
@@ -509,7 +509,7 @@ export class LearnerRole implements Role, Backend {
         if (!this.#context.isStopped) this.#reload();
       } else {
         replica.needsSnapshot = true;
-        if (fault.code !== "CORRUPT") return this.#context.fatal(fault, 13);
+        if (fault.code !== "CORRUPT") return this.#context.fatal(fault, ExitCode.quorumPacket);
         if (this.#endedWhy === null) this.stop(fault.message);
       }
       if (this.#endedWhy !== null) return this.#cleanUp();
@@ -525,7 +525,7 @@ export class LearnerRole implements Role, Backend {
       this.#member.treeReplaced(replica.tree);
     } catch (fault) {
       if (!isFault(fault)) throw fault;
-      this.#context.fatal(fault, 13);
+      this.#context.fatal(fault, ExitCode.quorumPacket);
     }
   }
 

@@ -3,7 +3,7 @@
 //
 // Must agree with ZooKeeperServerMain and ZooKeeperServer.loadData.
 
-import { Fault } from "../../base/errors.ts";
+import { ExitCode, Fault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
 import type { Server } from "../../server/server.ts";
 import { Standalone } from "../../server/standalone.ts";
@@ -77,7 +77,7 @@ export class StandaloneRole implements Role {
     const { replica, note } = this.#context;
     replica.store.takeSnapshot(false, (result) => {
       if (!(result instanceof Fault) || result.code === "PROTOCOL") return;
-      if (result.detail.isEarly !== true) return this.#context.fatal(result, 10);
+      if (result.detail.isEarly !== true) return this.#context.fatal(result, ExitCode.disk);
       note("warn", "store", "startup snapshot skipped", { why: result.message });
     });
   }
