@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { coloursFor } from "../../lib/cli/frame/colour.ts";
 import { helpText } from "../../lib/cli/frame/help.ts";
 import { type CliIo, nodeIo } from "../../lib/cli/frame/io.ts";
@@ -23,6 +23,7 @@ import { loadConfig } from "../../lib/config/config.ts";
 import { complaintAbout, leakOf } from "../../lib/host/runtime.ts";
 import { completion } from "../../lib/text/nearest.ts";
 import { columns } from "../../lib/text/table.ts";
+import { startServer } from "../../mod.ts";
 import { type FakeIo, fakeIo } from "../support/fakes/io.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
@@ -289,6 +290,35 @@ describe("commands", () => {
     assert.match(ensemble.out(), /\n\n {2}zkpeer ensemble\n {2}zkpeer ensemble --members/);
     const own = await run(["serve", "--help"]);
     assert.deepEqual([own.code, own.io.out()], [0, serve.help]);
+  });
+
+  it("all refuse a wrong argument in the same form", async () => {
+    const names =
+      (await run(["--help"])).io.out().match(/(?<=^ {2})(?!version)\w+( \w+)?(?= {2})/gm) ?? [];
+    assert.ok(names.includes("conform peer"));
+    for (const name of names) {
+      const { code, io } = await run([...name.split(" "), "--qqqqqq"]);
+      assert.deepEqual([code, io.err()], [
+        2,
+        `zkpeer ${name}: unknown option --qqqqqq\ntry zkpeer ${name} --help\n`,
+      ]);
+    }
+  });
+
+  it("the example of CONTRIBUTING.md works", async () => {
+    const [, source] = /```ts\n([^]*?)```/.exec(readFileSync(`${root}CONTRIBUTING.md`, "utf8")) ??
+      [];
+    const placed = source.replace(
+      /(?<=from ")[^"]+/g,
+      (to) => pathToFileURL(join(root, "lib/cli", to)).href,
+    );
+    await using server = await startServer();
+    await inDirectory({ "count.mts": placed }, async (directory) => {
+      const { count } = await import(pathToFileURL(join(directory, "count.mts")).href);
+      const io = fakeIo();
+      assert.equal(await count.run(["-s", server.connectString, "--depth", "1"], io), 0);
+      assert.equal(io.out(), "2\n");
+    });
   });
 
   it("without a command the overview goes to stderr, with exit code 2", async () => {
