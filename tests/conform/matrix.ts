@@ -44,8 +44,9 @@ async function main(others: readonly string[]): Promise<void> {
   files.push(await test("zkpeer", (dir) => standaloneZkpeer({ dir, args: ["--set", CHECKS] })));
   const { code, stdout, stderr } = runZkpeer("conform", "matrix", ...files, ...others);
   if (code !== 0) throw new Error(stderr);
+  const table = stdout.replace(/\n.* fails .*\n/g, "");
   const page = readFileSync(PAGE, "utf8");
-  writeFileSync(PAGE, page.replace(TABLE, (_, begin, end) => `${begin}\n${stdout}\n${end}`));
+  writeFileSync(PAGE, page.replace(TABLE, (_, begin, end) => `${begin}\n${table}\n${end}`));
 }
 
 try {
