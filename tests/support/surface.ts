@@ -38,15 +38,29 @@ const fieldsOfLines = (text: string) =>
     return fieldsOf(row, `${row.type ?? row.kind ?? ""}:`);
   });
 
-/** With the members of namespaces, tables and classes. */
-const exportsOf = (mod: Record<string, { prototype?: object }>) =>
-  Object.entries(mod).flatMap((
-    [name, value],
-  ) => [
-    name,
-    ...Object.getOwnPropertyNames(typeof value === "function" ? value.prototype ?? {} : value)
-      .filter((member) => member !== "constructor").map((member) => `${name}.${member}`),
-  ]);
+/** The members of a namespace, a table or a prototype, also inherited ones. */
+function membersOf(value: object | null = null): string[] {
+  if (value === null || [Object.prototype, Error.prototype, Array.prototype].includes(value)) {
+    return [];
+  }
+  const own = Object.getOwnPropertyNames(value).filter((name) => name !== "constructor");
+  return [...own, ...membersOf(Object.getPrototypeOf(value))];
+}
+
+const exportsOf = (mod: Record<string, object>) =>
+  Object.entries(mod).flatMap(([name, value]) => {
+    const members = membersOf(typeof value === "function" ? value.prototype : value);
+    return [name, ...members.map((member) => `${name}.${member}`)];
+  });
+
+/** Types exist only in the source. */
+function namesIn(path: string): string[] {
+  const text = readFileSync(path, "utf8").replace(/\/\/.*/g, "");
+  const others = found(text, /export \* from "(.*)"/g).flatMap((to) =>
+    namesIn(join(path, "..", to))
+  );
+  return [...found(text, /(\w+)(?=,| \})/g), ...others];
+}
 
 export async function surfaceOf(root: string): Promise<Surface> {
   const load = (path: string) => import(pathToFileURL(join(root, path)).href);
@@ -62,10 +76,7 @@ export async function surfaceOf(root: string): Promise<Surface> {
     KEYS.filter(({ verdict }) => verdicts.test(verdict)).map(({ name }) => name);
   const surface: Surface = {
     exports: exportsOf(mod),
-    "exports with types": found(
-      readFileSync(join(root, "mod.ts"), "utf8").replace(/\/\/.*/g, ""),
-      /(\w+)(?=,| \})/g,
-    ),
+    "exports with types": namesIn(join(root, "mod.ts")),
     commands: found(await output("--help"), /^ {2}(\w+) /gm),
     "accepted keys": keys(/honoured|ignored/),
     "supported keys": keys(/honoured/),
