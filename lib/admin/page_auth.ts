@@ -46,8 +46,8 @@ function idsOf(authorization: string, remote: string, options: AuthOptions): rea
 }
 
 /**
- * Refuses a request that a page of another site has sent through a browser. That browser may have an
- * address or a certificate that we accept. Other clients send no `Origin`.
+ * Refuses a request that a page of another site has sent through a browser. That browser may have
+ * an address or a certificate that we accept. Other clients send no `Origin`.
  */
 export function originRefusal(headers: ReadonlyMap<string, string>): Refusal | null {
   const origin = headers.get("origin")?.toLowerCase();
