@@ -155,8 +155,9 @@ function firstStateOf(
   }
 }
 
-const untilOf = ({ to }: Covers, last: Point): Millis | null =>
-  to === null ? last.time : Math.max(to, last.time ?? to);
+/** A copy of a running backup may have times that are newer than its logs. */
+const untilOf = ({ to, toZxid }: Covers, last: Point): Millis | null =>
+  to === null || last.zxid < (toZxid ?? 0n) ? last.time : Math.max(to, last.time ?? to);
 
 const pointOf = ({ header }: Txn): Point => ({ zxid: header.zxid, time: Number(header.time) });
 

@@ -8,7 +8,7 @@
 //   history-001/covers.json                     times, by the clock of the observer
 
 import * as z from "zod/mini";
-import type { Epoch } from "../base/ids.ts";
+import { type Epoch, hex, parseId, type Zxid } from "../base/ids.ts";
 import type { Disk, Millis } from "../ports.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import type { DataDirs } from "../store/data_dirs.ts";
@@ -37,13 +37,15 @@ export interface Covers {
   readonly from: Millis | null;
   /** Every transaction up to this time is in the files. */
   readonly to: Millis | null;
+  /** `to` holds only for files that reach this zxid. Older backups do not name it. */
+  readonly toZxid: Zxid | null;
   /** When each snapshot was complete, by name. */
   readonly snapshots: ReadonlyMap<string, Millis>;
   /** The newest epoch of a leader that the observer has joined. */
   readonly epoch: Epoch | null;
 }
 
-const NOTHING: Covers = { from: null, to: null, snapshots: new Map(), epoch: null };
+const NOTHING: Covers = { from: null, to: null, toZxid: null, snapshots: new Map(), epoch: null };
 
 /** The histories of a backup, oldest first. */
 export function historiesOf(disk: ReadingDisk, backup: string): HistoryFolder[] {
@@ -94,6 +96,7 @@ const TIME = z.catch(z.nullable(z.number()), null);
 const COVERS_FORM = z.object({
   from: TIME,
   to: TIME,
+  toZxid: z.catch(z.string(), ""),
   snapshots: z.catch(z.record(z.string(), TIME), {}),
   epoch: z.catch(z.nullable(z.int()), null),
 });
@@ -106,12 +109,14 @@ export function readCovers(disk: ReadingDisk, history: HistoryFolder): Covers {
   if (read === undefined) return NOTHING;
   const times = Object.entries(read.snapshots);
   const snapshots = new Map(times.flatMap(([name, time]) => time === null ? [] : [[name, time]]));
-  return { ...read, snapshots, epoch: read.epoch === null ? null : BigInt(read.epoch) };
+  const toZxid = parseId(read.toZxid);
+  return { ...read, toZxid, snapshots, epoch: read.epoch === null ? null : BigInt(read.epoch) };
 }
 
 export function writeCovers(disk: Disk, history: HistoryFolder, covers: Covers): void {
   const epoch = covers.epoch === null ? null : Number(covers.epoch);
-  const value = { ...covers, epoch, snapshots: Object.fromEntries(covers.snapshots) };
+  const toZxid = covers.toZxid === null ? null : hex(covers.toZxid);
+  const value = { ...covers, toZxid, epoch, snapshots: Object.fromEntries(covers.snapshots) };
   const bytes = new TextEncoder().encode(`${JSON.stringify(value, null, 2)}\n`);
   disk.replaceNow(coversPath(history), bytes);
 }

@@ -193,6 +193,7 @@ export class HistoryWriter {
       ...this.#covers,
       from: this.#covers.from ?? wall,
       to: this.#covers.to ?? wall,
+      toZxid: this.#covers.to === null ? this.#logs.appended : this.#covers.toZxid,
       snapshots: new Map([...this.#covers.snapshots, [name, wall]]),
     });
     const facts = { file: path, znodes: nodes, bytes: size };
@@ -205,9 +206,12 @@ export class HistoryWriter {
    */
   #coverUntilNow(): void {
     const until = this.#clock.now().wall - SILENCE_MS;
-    this.#logs.afterDurable(this.#logs.appended, () => {
+    const toZxid = this.#logs.appended;
+    this.#logs.afterDurable(toZxid, () => {
       const { from, to } = this.#covers;
-      if (from !== null && until > (to ?? from)) this.#cover({ ...this.#covers, to: until });
+      if (from !== null && until > (to ?? from)) {
+        this.#cover({ ...this.#covers, to: until, toZxid });
+      }
     });
   }
 

@@ -186,6 +186,15 @@ describe("a backup", () => {
     assert.deepEqual(names(), []);
   });
 
+  it("has no state for a time whose log is missing in a copy", () => {
+    write(begin(), 3);
+    wait(3 * MINUTE);
+    const target: Target = { kind: "time", time: time.now - MINUTE };
+    assert.ok("point" in find(disk, rangesIn(disk, BACKUP), target));
+    disk.remove(`${BACKUP}/history-001/version-2/log.1.tmp`);
+    assert.ok("nearest" in find(disk, rangesIn(disk, BACKUP), target));
+  });
+
   it("gives a restore an epoch above those that passed without a write", () => {
     const backup = begin();
     write(backup, 5);
