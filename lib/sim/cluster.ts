@@ -217,7 +217,7 @@ export class Node {
       {
         release: RELEASE[this.kind],
         ownsFolder: this.lastKind !== "zkpeer",
-        isJava: (sid) => this.#cluster.node(sid).peer instanceof JavaPeer,
+        isJava: (sid) => this.#cluster.nodes.find((n) => n.sid === sid)?.peer instanceof JavaPeer,
         closed: (path) => this.storage.writeBack(path),
       },
     );

@@ -1,0 +1,121 @@
+// Backups in the simulator, through elections, restores and ensembles that are made anew.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { World } from "../../lib/sim/world.ts";
+import { MINUTE, playSeed, Story, type StoryOptions } from "../support/backup_story.ts";
+import { createPart, txnOf } from "../support/data/tree_txns.ts";
+
+/** An ensemble whose backup has ten writes in its log. */
+function saved(options: StoryOptions = {}): Story {
+  const story = new Story(new World(1), options);
+  story.save();
+  story.write(10);
+  story.save();
+  return story;
+}
+
+function assertHistories(story: Story, count: number): void {
+  story.save();
+  assert.equal(story.ranges().length, count, story.log.join("\n"));
+  assert.ok(story.check() > 10);
+}
+
+const ENSEMBLES: Record<string, StoryOptions> = {
+  "zkpeer": {},
+  "3.9": { kinds: ["3.9", "3.9", "3.9"] },
+  "3.4": { kinds: ["3.4", "3.4", "3.4"], settings: { "digest.enabled": "false" } },
+};
+
+for (const [name, options] of Object.entries(ENSEMBLES)) {
+  describe(`a backup of a simulated ${name} ensemble`, () => {
+    it("keeps one history through elections, a stop and a power cut", () => {
+      const story = saved(options);
+      for (const end of [() => {}, () => story.stopBackup(), () => story.backup.crash()]) {
+        end();
+        story.elect();
+        story.write(3);
+        story.save();
+      }
+      assertHistories(story, 1);
+    });
+
+    for (const [zxid, writes] of [["an earlier", 5], ["the same", 10], ["a later", 20]]) {
+      it(`begins a new history when a new ensemble has reached ${zxid} zxid`, () => {
+        const story = saved(options);
+        const { last } = story.ranges()[0];
+        story.stopBackup();
+        story.makeAnew();
+        story.newClient();
+        story.write(writes);
+        assertHistories(story, 2);
+        assert.deepEqual(story.ranges()[0].last, last);
+      });
+    }
+
+    it("follows a new ensemble that has a lower epoch and no transaction", () => {
+      const story = saved(options);
+      story.elect();
+      story.write(1);
+      story.save();
+      story.makeAnew();
+      assertHistories(story, 2);
+    });
+
+    it("lets a running client connect after a restore, although it missed elections", () => {
+      const story = saved(options);
+      story.stopBackup();
+      for (let i = 0; i < 3; i++) story.elect();
+      story.write(1);
+      const [range] = story.ranges();
+      story.restore(range, range.last.zxid - 3n);
+      story.write(1);
+      assertHistories(story, 2);
+    });
+  });
+}
+
+describe("a simulated backup", () => {
+  const SLOW_TICKS = { settings: { tickTime: "5000" } };
+  const STALLS = [
+    ["has no leader", /can be reached/, ({ cluster }) => cluster.nodes.forEach((n) => n.crash())],
+    ["waits for its disk", /check the disk/, (story) => {
+      story.backup.storage.hold();
+      story.write(1);
+    }],
+  ];
+  for (const [what, hint, stall] of STALLS) {
+    it(`ends with an error when it ${what} for too long`, () => {
+      const story = saved(SLOW_TICKS);
+      stall(story);
+      story.wait(9 * MINUTE);
+      assert.ok(story.backup.isUp);
+      story.wait(2 * MINUTE);
+      assert.match(story.backup.faults.join(), /nothing could be saved for 10 min/);
+      assert.match(story.backup.faults.join(), hint);
+    });
+  }
+
+  it("keeps running beside an idle ensemble", () => {
+    const story = saved(SLOW_TICKS);
+    story.wait(12 * MINUTE);
+    assertHistories(story, 1);
+  });
+
+  it("copies the leader's tree again when its own misses the digests", () => {
+    const story = saved(SLOW_TICKS);
+    const { tree } = story.backup.peer;
+    tree.apply(txnOf(createPart("/stray"), { zxid: tree.lastZxid }), false);
+    for (let i = 0; i < 3; i++) {
+      story.write(1);
+      story.wait(MINUTE / 2);
+    }
+    assertHistories(story, 2);
+  });
+
+  for (const seed of [1, 2, 3, 4]) {
+    it(`offers only states that the ensemble had, seed ${seed}`, () => {
+      assert.ok(playSeed(seed) > 0);
+    });
+  }
+});

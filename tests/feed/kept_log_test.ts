@@ -1,0 +1,30 @@
+// Which transactions an observer's own log can supply without a gap.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { keptLog } from "../../lib/feed/kept_log.ts";
+import { LogWriter } from "../../lib/store/log/writer.ts";
+import { createPart, txnOf } from "../support/data/tree_txns.ts";
+import { MemoryDisk } from "../support/fakes/memory_disk.ts";
+
+const [A, B, C] = [0x100000001n, 0x100000002n, 0x200000001n];
+const ROWS = [
+  ["continues in the next epoch", [A, B, C], "snapshot.0", [B, C]],
+  ["continues a snapshot in the next epoch", [C], "snapshot.100000001", [C]],
+  ["ends before a leader's snapshot between two epochs", [A, B, C], "snapshot.200000000", [B]],
+  ["has nothing if the end of the epoch was purged", [C], "snapshot.200000001", null],
+];
+
+for (const [claim, logged, snapshot, expected] of ROWS) {
+  it(`the kept log ${claim}`, () => {
+    const disk = new MemoryDisk();
+    disk.makeDir("/data");
+    disk.put(`/data/${snapshot}`, new Uint8Array(1));
+    const log = new LogWriter(disk, "/data", { preallocate: 0, sizeLimit: 0, flushes: true });
+    for (const zxid of logged) log.append(txnOf(createPart("/a"), { zxid }));
+    log.commit(assert.ifError);
+    while (disk.run() > 0);
+    const kept = keptLog(disk, "/data", A, C);
+    assert.deepEqual(kept && [...kept].map(({ header }) => header.zxid), expected);
+  });
+}
