@@ -16,19 +16,12 @@ import { main } from "../../lib/cli/main.ts";
 import { parseTarget } from "../../lib/cli/data/restore_target.ts";
 import { HostDisk } from "../../lib/host/disk.ts";
 import { connect, type EmbeddedEnsemble, startEnsemble, startServer } from "../../mod.ts";
-import { startObserver } from "../support/servers/observer.ts";
+import { listOf, startObserver } from "../support/servers/observer.ts";
 import { fourTimes, unbroken, until } from "../support/until.ts";
 import { runZkpeer } from "../support/servers/zkpeer_process.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (data: Uint8Array | null): string => new TextDecoder().decode(data ?? bytes("null"));
-
-function listOf(ensemble: EmbeddedEnsemble): string {
-  const { members } = ensemble.members[0].peer.config.membership;
-  return [...members.values()].map(({ addresses: [{ host, quorumPort, electionPort }] }) =>
-    `${host}:${quorumPort}:${electionPort}`
-  ).join(",");
-}
 
 async function beside(work: (ensemble: EmbeddedEnsemble, dir: string) => Promise<void>) {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-backup-"));

@@ -28,19 +28,11 @@ import { connect, type EmbeddedEnsemble, part, startEnsemble } from "../../mod.t
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { freePorts } from "../support/servers/java.ts";
-import { loggedAfter, startObserver } from "../support/servers/observer.ts";
+import { listOf, loggedAfter, startObserver } from "../support/servers/observer.ts";
 import { doneOnce, fourTimes, unbroken, until } from "../support/until.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-
-/** The members as the arguments of `zkpeer observe` name them. */
-function listOf(ensemble: EmbeddedEnsemble): string {
-  const { members } = ensemble.members[0].peer.config.membership;
-  return [...members.values()].map(({ addresses: [{ host, quorumPort, electionPort }] }) =>
-    `${host}:${quorumPort}:${electionPort}`
-  ).join(",");
-}
 
 const leaderOf = (ensemble: EmbeddedEnsemble) => {
   const leader = ensemble.members.find(({ peer }) => peer.ensemble?.leaderRole);

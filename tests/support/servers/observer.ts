@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type Child, startChild } from "../../../lib/launch/child.ts";
+import type { EmbeddedEnsemble } from "../../../mod.ts";
 import { runZkpeer } from "./zkpeer_process.ts";
 import { until } from "../until.ts";
 import { zkpeerCommand } from "./zkpeer.ts";
@@ -18,6 +19,14 @@ export interface Observer {
   changes(): Record<string, unknown>[];
   /** Resolves when the change at `zxid` is printed. */
   reached(zxid: bigint): Promise<void>;
+}
+
+/** The members as the arguments of `zkpeer observe` name them. */
+export function listOf(ensemble: EmbeddedEnsemble): string {
+  const { members } = ensemble.members[0].peer.config.membership;
+  return [...members.values()].map(({ addresses: [{ host, quorumPort, electionPort }] }) =>
+    `${host}:${quorumPort}:${electionPort}`
+  ).join(",");
 }
 
 const joined = /joined server \d+ \(.*\) as observer \d+, zxid (0x[0-9a-f]+)/;

@@ -1,0 +1,68 @@
+// Records fixtures/released/observers.tar.gz with the code of an earlier release: the folders of an
+// ensemble, its backup, and the data folder of `observe --changes`. Both observers end before the
+// last writes. expected.json has what that release says about them.
+//
+//   deno run -A tests/tools/record/released_backup.ts CHECKOUT_OF_9368254
+
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import process from "node:process";
+import { hex } from "../../../lib/base/ids.ts";
+import { startChild } from "../../../lib/launch/child.ts";
+import { listOf } from "../../support/servers/observer.ts";
+import { until } from "../../support/until.ts";
+
+const checkout = resolve(process.argv[2]);
+const { connect, startEnsemble } = await import(join(checkout, "mod.ts"));
+const zkpeer = ["run", "-A", "--no-check", join(checkout, "lib/cli/main.ts")];
+const dir = mkdtempSync(join(tmpdir(), "zkpeer-released-"));
+const backup = join(dir, "backup");
+const settings = ["preAllocSize=8", "snapshotSizeFactor=-1"];
+const ensemble = await startEnsemble({ dataDir: join(dir, "members"), settings });
+const zk = connect(ensemble.connectString);
+let count = 0;
+
+async function write(): Promise<string> {
+  const path = `/n${++count}`;
+  await zk.create(path, new TextEncoder().encode(path));
+  return hex((await zk.get(path)).stat.czxid);
+}
+
+async function observe(...args: string[]) {
+  const command = [process.execPath, ...zkpeer, "observe", listOf(ensemble), "--changes", ...args];
+  const child = startChild(command, { logFile: join(dir, `${count}${args[0]}.log`) });
+  await until(() => child.log().includes("joined"), "an observer joins");
+  return child;
+}
+
+const saved: string[] = [];
+for (const history of ["history-001", "history-002"]) {
+  const isLast = history === "history-002";
+  // More than the leader remembers, so that a new history begins.
+  if (isLast) await Promise.all(Array.from({ length: 510 }, () => zk.set("/n1", null)));
+  else await write();
+  const saver = await observe("--backup", backup);
+  const reader = isLast ? await observe("--data-dir", join(dir, "kept")) : saver;
+  await until(() => existsSync(join(backup, history, "covers.json")), "a snapshot");
+  for (let i = 0; i < 3; i++) saved.push(await write());
+  await until(() => [saver, reader].every((c) => c.log().includes(saved.at(-1))), "the last write");
+  await reader.stop();
+  saver.kill("SIGKILL");
+  await saver.exited;
+}
+const missed = [await write(), await write()];
+await zk.close();
+await ensemble.stop();
+
+const states = Object.fromEntries(saved.map((zxid) => {
+  const args = [...zkpeer, "restore", backup, "--to", zxid, "--check"];
+  return [zxid, execFileSync(process.execPath, args, { encoding: "utf8" }).split("\n")[0]];
+}));
+writeFileSync(join(dir, "expected.json"), JSON.stringify({ states, missed }, null, 2));
+mkdirSync("fixtures/released", { recursive: true });
+const names = ["backup", "kept", "members", "expected.json"];
+const owner = ["--owner=0", "--group=0"];
+execFileSync("tar", ["czf", "fixtures/released/observers.tar.gz", ...owner, "-C", dir, ...names]);
+rmSync(dir, { recursive: true });
