@@ -136,7 +136,7 @@ export class Recorder {
     if (isWrong) this.#wrong(tree);
     else if (tree !== null) this.#right(tree);
     const { giveUpMs } = this.#options;
-    if (this.#idleLooks * LOOK_MS < giveUpMs) return;
+    if (this.#idleLooks * LOOK_MS <= giveUpMs) return;
     const hint = tree === null && this.#backup.backlog === 0
       ? "check that the ensemble has a leader and can be reached"
       : isWrong

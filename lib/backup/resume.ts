@@ -4,7 +4,7 @@
 import { isFault } from "../base/errors.ts";
 import { hex } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
-import { type Mark, markAt, markOf } from "../feed/mark.ts";
+import { type Bookmark, markAt, markOf } from "../feed/bookmark.ts";
 import type { Disk, Trace } from "../ports.ts";
 import { LogReader } from "../store/log/reader.ts";
 import type { Tree } from "../tree/tree.ts";
@@ -17,7 +17,7 @@ import { finishRemains } from "./remains.ts";
 export interface Resumption {
   /** The newest state and its last transaction. Both are null if a new history must begin. */
   readonly tree: Tree | null;
-  readonly mark: Mark | null;
+  readonly mark: Bookmark | null;
   /** Why an existing history cannot be continued. */
   readonly why: string | null;
 }
@@ -43,7 +43,7 @@ export function* resumeSteps(
   }
 }
 
-function lastMark(disk: Disk, { history, last }: Range): Mark {
+function lastMark(disk: Disk, { history, last }: Range): Bookmark {
   let before = last.zxid - 1n;
   // The transaction before the last one may be in the previous file.
   for (const { path } of logsOf(disk, history.files).slice(-2)) {

@@ -11,7 +11,7 @@ import type { Tree } from "../tree/tree.ts";
 import { DIGEST_VERSION, type Txn } from "../txn/txn.ts";
 import { type Check, Finality } from "./finality.ts";
 import { type Answer, inquire, otherHistory, otherTxnAt } from "./inquiry.ts";
-import { isMarked, type Mark, markAt, markOf } from "./mark.ts";
+import { type Bookmark, isMarked, markAt, markOf } from "./bookmark.ts";
 import type { Source } from "./source.ts";
 
 export interface Gap {
@@ -23,7 +23,7 @@ export interface Gap {
 export interface Consumer {
   /** A whole state: at first, or after a gap. The next transaction follows it. */
   begin(tree: Tree): void;
-  txn(txn: Txn, mark: Mark): void;
+  txn(txn: Txn, mark: Bookmark): void;
   /** Whether it takes older transactions now. Call {@link Feed.goOn} when it does again. */
   hasRoom(): boolean;
   /** The tree with exactly the consumer's transactions; null while there is none. */
@@ -33,7 +33,7 @@ export interface Consumer {
 
 export interface FeedOptions {
   /** The last transaction that the consumer has. Null: it begins when the observer joins. */
-  readonly after: Mark | null;
+  readonly after: Bookmark | null;
   /** How many bytes of new transactions may wait for older ones. */
   readonly bytesMax: number;
   /**
@@ -57,7 +57,7 @@ export class Feed {
   /** Null until the consumer has begun, and after a gap. */
   #finality: Finality | null = null;
   /** The last transaction that the consumer got. */
-  #mark: Mark;
+  #mark: Bookmark;
   #isJoined = false;
   /** No new transaction has come from the current leader. */
   #isUnchecked = true;

@@ -5,7 +5,7 @@
 import { counterOf, hex } from "../base/ids.ts";
 import type { Clock, Closable } from "../ports.ts";
 import type { Txn } from "../txn/txn.ts";
-import { isMarked, type Mark } from "./mark.ts";
+import { type Bookmark, isMarked } from "./bookmark.ts";
 import type { Missed } from "./missed.ts";
 import type { Source } from "./source.ts";
 
@@ -24,12 +24,12 @@ export type Answer =
 export const otherHistory = (evidence: string): string =>
   `${evidence}: was the ensemble made anew, or was an older state restored?`;
 
-export const otherTxnAt = ({ zxid }: Mark): string =>
+export const otherTxnAt = ({ zxid }: Bookmark): string =>
   otherHistory(`the ensemble does not have the transaction that was seen at ${hex(zxid)}`);
 
 /** `done` is called once, unless the inquiry is closed before. */
 export function inquire(
-  mark: Mark,
+  mark: Bookmark,
   source: Source,
   clock: Clock,
   done: (answer: Answer) => void,
@@ -50,7 +50,7 @@ export function inquire(
   };
 }
 
-function answerOf(missed: Missed, mark: Mark): Answer {
+function answerOf(missed: Missed, mark: Bookmark): Answer {
   if (missed.kind === "unknown") {
     const asked = mark.stamp?.before ?? mark.zxid;
     // The beginning of an epoch is not a transaction, so no leader has it.

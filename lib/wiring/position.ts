@@ -2,7 +2,7 @@
 // continues after it.
 //
 //   observer.changes   the zxid
-//   observer.stamp     the zxid and its stamp (feed/mark.ts), or the zxid and the word "ended".
+//   observer.stamp     the zxid and its stamp (feed/bookmark.ts), or the zxid and the word "ended".
 //                      It counts only if both files name the same zxid.
 
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { clearTimeout, setTimeout } from "node:timers";
 import { Fault } from "../base/errors.ts";
 import { hex, parseId } from "../base/ids.ts";
-import { type Mark, markAt } from "../feed/mark.ts";
+import { type Bookmark, markAt } from "../feed/bookmark.ts";
 
 const ENDED = "ended";
 /** After a kill, the lines of this time may be printed again. */
@@ -19,24 +19,24 @@ const SAVE_MS = 100;
 export class Position {
   readonly #path: string;
   readonly #stampPath: string;
-  #mark: Mark | null;
+  #mark: Bookmark | null;
   #isEnded = false;
   #timer: ReturnType<typeof setTimeout> | null = null;
 
   /** `named` replaces the stored position. Faults: DATA_DIR. */
-  constructor(dir: string, named: Mark | null) {
+  constructor(dir: string, named: Bookmark | null) {
     this.#path = join(dir, "observer.changes");
     this.#stampPath = join(dir, "observer.stamp");
     this.#mark = named ?? (existsSync(this.#path) ? this.#read() : null);
   }
 
   /** Null: nothing was printed from this folder. */
-  get mark(): Mark | null {
+  get mark(): Bookmark | null {
     return this.#mark;
   }
 
   /** Saves the position soon. */
-  reach(mark: Mark): void {
+  reach(mark: Bookmark): void {
     this.#mark = mark;
     this.#timer ??= setTimeout(() => this.save(), SAVE_MS);
   }
@@ -63,12 +63,12 @@ export class Position {
     replace(this.#path, hex(this.#mark.zxid));
   }
 
-  #saveStamp({ zxid, stamp }: Mark): void {
+  #saveStamp({ zxid, stamp }: Bookmark): void {
     const words = stamp === null ? [] : [stamp.before, stamp.time, stamp.session].map(hex);
     replace(this.#stampPath, [hex(zxid), ...(this.#isEnded ? [ENDED] : words)].join(" "));
   }
 
-  #read(): Mark {
+  #read(): Bookmark {
     const zxid = parseId(lineOf(this.#path));
     if (zxid === null) {
       throw new Fault("DATA_DIR", "this file does not name a zxid", {

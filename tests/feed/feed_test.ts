@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Feed } from "../../lib/feed/feed.ts";
-import { markAt, markOf } from "../../lib/feed/mark.ts";
+import { markAt, markOf } from "../../lib/feed/bookmark.ts";
 import { Process, SimClock, World } from "../../lib/sim/world.ts";
 import { Tree } from "../../lib/tree/tree.ts";
 import { DIGEST_VERSION, makeTxn } from "../../lib/txn/txn.ts";

@@ -4,7 +4,7 @@ import process from "node:process";
 import { setTimeout } from "node:timers";
 import { hex, type Zxid } from "../../base/ids.ts";
 import { type Consumer, Feed } from "../../feed/feed.ts";
-import { type Mark, markAt } from "../../feed/mark.ts";
+import { type Bookmark, markAt } from "../../feed/bookmark.ts";
 import { sourceOf } from "../../feed/peer_source.ts";
 import type { Peer } from "../../peer/peer.ts";
 import { readableJson } from "../../text/safe.ts";
@@ -36,9 +36,9 @@ export class ChangesView implements View {
   readonly ownsOutput = true;
   readonly #context: ViewContext;
   readonly #options: ChangesOptions;
-  readonly #lines: LineQueue<Mark>;
+  readonly #lines: LineQueue<Bookmark>;
   readonly #position: Position | null;
-  readonly #after: Mark | null;
+  readonly #after: Bookmark | null;
   readonly #savePosition = (): void => this.#position?.save();
   #feed: Feed | null = null;
   #hasReader = true;
@@ -107,7 +107,7 @@ export class ChangesView implements View {
     process.off("exit", this.#savePosition);
   }
 
-  #print(txn: Txn, mark: Mark): void {
+  #print(txn: Txn, mark: Bookmark): void {
     const { withData, bytesMax, paths } = this.#options;
     if (paths.length > 0 && !mayTouch(txn, paths)) return this.#lines.skipTo(mark);
     if (this.#lines.push(readableJson(txnJson(txn, withData)), mark)) return;

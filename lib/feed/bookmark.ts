@@ -4,7 +4,7 @@
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { Txn } from "../txn/txn.ts";
 
-export interface Mark {
+export interface Bookmark {
   readonly zxid: Zxid;
   /** Null: the transaction at this zxid was not seen. */
   readonly stamp: Stamp | null;
@@ -18,12 +18,12 @@ export interface Stamp {
   readonly session: SessionId;
 }
 
-export const markAt = (zxid: Zxid): Mark => ({ zxid, stamp: null });
+export const markAt = (zxid: Zxid): Bookmark => ({ zxid, stamp: null });
 
-export const markOf = ({ header }: Txn, before: Zxid): Mark => ({
+export const markOf = ({ header }: Txn, before: Zxid): Bookmark => ({
   zxid: header.zxid,
   stamp: { before, time: header.time, session: header.clientId },
 });
 
-export const isMarked = ({ header }: Txn, { zxid, stamp }: Mark): boolean =>
+export const isMarked = ({ header }: Txn, { zxid, stamp }: Bookmark): boolean =>
   header.zxid === zxid && header.time === stamp?.time && header.clientId === stamp.session;
