@@ -3,4 +3,4 @@
 // (operations.md 2.2).
 
 export const VERSION = "0.1.0";
-export const ZOOKEEPER_VERSION = "3.9.5";
+export const ZOOKEEPER_VERSION = "3.9.6";

@@ -1,9 +1,10 @@
 // setWatches: a client that reconnects sends its watches and the newest zxid it has seen. It gets
 // the events that it missed, and the other watches are set again (client.md 6.4).
 //
-// Must agree with Java's DataTree.setWatches.
+// Must agree with Java's DataTree.setWatches of 3.9.6.
 
 import type { Zxid } from "../base/ids.ts";
+import type { Znode } from "./nodes.ts";
 import type { Tree } from "./tree.ts";
 import { EventType, NULL_PATH, type Watcher, WatchMode } from "./watches.ts";
 
@@ -21,9 +22,9 @@ type PathList = readonly (string | null)[] | null;
 const NO_ZXID = -1n;
 
 /**
- * Sends the events before the reply, in the order of the lists, without checking access lists.
- * Returns false when a list is null or contains a null path that must be looked up, and stops
- * there.
+ * Sends the events before the reply, in the order of the lists. A missed change of a znode that the
+ * client may not read gives no event and no watch. A deleted znode has no access list to check.
+ * Returns false when a list is null or contains a null path that must be looked up, and stops there.
  */
 export function setWatches(
   tree: Tree,
@@ -32,19 +33,23 @@ export function setWatches(
   lists: WatchLists,
 ): boolean {
   const { data, child } = tree.watches;
+  const missed = (type: EventType, path: string, node: Znode): void => {
+    if (watcher.canRead(tree.acl(node))) watcher.notify(type, path, NO_ZXID);
+  };
   if (lists.dataWatches === null) return false;
   for (const path of lists.dataWatches) {
     if (path === null) return false;
     const node = tree.get(path);
     if (node === undefined) watcher.notify(EventType.NodeDeleted, path, NO_ZXID);
     else if (tree.mzxidOf(node) > relativeZxid) {
-      watcher.notify(EventType.NodeDataChanged, path, NO_ZXID);
+      missed(EventType.NodeDataChanged, path, node);
     } else data.add(path, watcher, WatchMode.standard);
   }
   if (lists.existWatches === null) return false;
   for (const path of lists.existWatches) {
     if (path === null) return false;
-    if (tree.get(path) !== undefined) watcher.notify(EventType.NodeCreated, path, NO_ZXID);
+    const node = tree.get(path);
+    if (node !== undefined) missed(EventType.NodeCreated, path, node);
     else data.add(path, watcher, WatchMode.standard);
   }
   if (lists.childWatches === null) return false;
@@ -53,7 +58,7 @@ export function setWatches(
     const node = tree.get(path);
     if (node === undefined) watcher.notify(EventType.NodeDeleted, path, NO_ZXID);
     else if (tree.pzxidOf(node) > relativeZxid) {
-      watcher.notify(EventType.NodeChildrenChanged, path, NO_ZXID);
+      missed(EventType.NodeChildrenChanged, path, node);
     } else child.add(path, watcher, WatchMode.standard);
   }
   if (lists.persistentWatches === null) return false;

@@ -179,7 +179,7 @@ describe("ensemble command", () => {
       assert.match(made.child.log(), /last log line of member 1: .*3/);
     }));
 
-  const skip = javaUnavailable("3.9.5") ?? false;
+  const skip = javaUnavailable("3.9.6") ?? false;
   it(
     "Java members continue with the data of ours, and the reverse",
     { skip },
@@ -208,7 +208,7 @@ describe("ensemble command", () => {
     [["--members", "1"], /--members must be 2 to 9, not 1/],
     [["--java", "4"], /--java must be 0 to 3, not 4/],
     [["--base-port", "65000"], /--base-port must be 0 to \d+, not 65000/],
-    [["--java-version", "new"], /--java-version wants a release such as 3.9.5, not new/],
+    [["--java-version", "new"], /--java-version wants a release such as 3.9.6, not new/],
     [["--set", "tickTime"], /--set wants KEY=VALUE, not tickTime/],
     [["--member", "3"], /did you mean --members/],
   ];

@@ -25,7 +25,7 @@ const run = (start: StartProgram, ids: readonly string[], patienceMs: number) =>
   runClientCases(CLIENT.cases.filter(({ id }) => ids.length === 0 || ids.includes(id)), {
     ports,
     start,
-    release: "3.9.5",
+    release: "3.9.6",
     patienceMs,
     casesAtOnce: CLIENT.cases.length,
   });

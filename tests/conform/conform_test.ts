@@ -51,7 +51,7 @@ describe("zkpeer conform server", () => {
   it("passes our own server in every case and leaves nothing behind", async () => {
     const { code, out, err } = await conform("server", server.connectString, "--wait", "60");
     assert.equal(err, "");
-    assert.match(out, /^compared with Java 3\.9\.5: must (\d+)\/\1, should (\d+)\/\2$/m);
+    assert.match(out, /^compared with Java 3\.9\.6: must (\d+)\/\1, should (\d+)\/\2$/m);
     assert.match(out, /^5 skipped, because they need --second$/m);
     assert.equal(code, 0);
     assert.deepEqual(await rootChildren(), ["zookeeper"]);
@@ -85,7 +85,7 @@ describe("zkpeer conform server", () => {
     };
     try {
       const address = { host: "127.0.0.1", port };
-      const options = { ports: PORTS, address, release: "3.9.5", patienceMs: 60_000, restart };
+      const options = { ports: PORTS, address, release: "3.9.6", patienceMs: 60_000, restart };
       const { outcomes } = await runCases(choose(["session/11"]), options);
       assert.deepEqual(outcomes.map(({ result, wrong }) => [result, wrong]), [["passed", []]]);
     } finally {
@@ -128,7 +128,7 @@ describe("zkpeer conform server", () => {
     try {
       const { code } = await conform(
         ...["server", `127.0.0.1:${faulty.port}`, "--only", "read", "--wait", "60"],
-        ...["--as", "3.9.5", "--html", html, "--badge", svg, "--pcap", pcap],
+        ...["--as", "3.9.6", "--html", html, "--badge", svg, "--pcap", pcap],
       );
       assert.equal(code, 1);
       const page = readFileSync(html, "utf8");
@@ -155,7 +155,7 @@ describe("zkpeer conform server", () => {
     const files = ["mine", "a|b"].map((name) => join(folder, `${name}.json`));
     try {
       for (const [i, port] of [server.port, broken.port].entries()) {
-        const only = ["--only", "create/3", "--only", "delete", "--as", "3.9.5", "--wait", "60"];
+        const only = ["--only", "create/3", "--only", "delete", "--as", "3.9.6", "--wait", "60"];
         const { out } = await conform("server", `127.0.0.1:${port}`, "--json", ...only);
         writeFileSync(files[i], out);
       }
@@ -165,7 +165,7 @@ describe("zkpeer conform server", () => {
         out,
         `|  | mine | a\\|b |
 | --- | --- | --- |
-| compared with Java | 3.9.5 | 3.9.5 |
+| compared with Java | 3.9.6 | 3.9.6 |
 | **must** | 7/7 | 6/7 |
 | **should** | 1/1 | 1/1 |
 | create | 1/1 | 0/1 |
@@ -286,7 +286,7 @@ describe("a reference server", () => {
       const only = ["create/1", "create/3", "framing/17"].flatMap((id) => ["--only", id]);
       const { code, out } = await conform(
         ...["server", `127.0.0.1:${one.port}`, "--like", `127.0.0.1:${other.port}`],
-        ...["--as", "3.9.5", "--wait", "60", ...only],
+        ...["--as", "3.9.6", "--wait", "60", ...only],
       );
       assert.match(out, /^create +1\/2 {2}\(create\/1\)$/m);
       assert.match(out, /1 fail on the reference server too/);
@@ -305,7 +305,7 @@ describe("a server that ends", () => {
     behind = await startServer();
   });
   after(() => behind.stop());
-  const release = "3.9.5";
+  const release = "3.9.6";
 
   it("is started again, and only the case that ended it fails for this reason", async () => {
     let faulty = await startFaulty(behind.port, ends);
@@ -478,7 +478,7 @@ describe("a failure", () => {
       try {
         const address = `127.0.0.1:${faulty.port}`;
         const { code, out } = await conform(
-          ...["server", address, "--only", found, "--as", "3.9.5", "--wait", "60"],
+          ...["server", address, "--only", found, "--as", "3.9.6", "--wait", "60"],
         );
         assert.match(out, says);
         assert.match(out, /^ {2}see docs\/protocol\/client\.md, section \d/m);

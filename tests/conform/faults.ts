@@ -737,7 +737,7 @@ async function failures(
         random: new HostRandom(),
       },
       address,
-      release: "3.9.5",
+      release: "3.9.6",
       patienceMs: PATIENCE_MS,
       ...means,
       ...(second === undefined ? {} : { second }),

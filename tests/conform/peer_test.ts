@@ -56,7 +56,7 @@ describe("zkpeer conform peer --config zoo.cfg -- COMMAND", () => {
       const { code, out, err } = await conform([...args, "--wait", "60"], command);
       assert.deepEqual([code, err], [0, ""], out);
       const { id, result, release } = JSON.parse(out);
-      assert.deepEqual([id, result, release], ["sync/1", "passed", "3.9.5"]);
+      assert.deepEqual([id, result, release], ["sync/1", "passed", "3.9.6"]);
       assert.match(readFileSync(junit, "utf8"), /<testsuite name="sync" tests="1" failures="0"/);
       assert.deepEqual(readdirSync(dataDir).sort(), ["myid", "zkpeer-conform.log"]);
     });

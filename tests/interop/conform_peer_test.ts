@@ -17,7 +17,7 @@ const SHORT_LIMIT_TICKS = 10;
 const VERSIONS: readonly [version: string, only: readonly string[], least: number][] = [
   ["3.4.14", ["sync"], 16],
   ["3.6.4", ["sync"], 18],
-  ["3.9.5", [], 65],
+  ["3.9.6", [], 65],
 ];
 
 describe("zkpeer conform peer", () => {

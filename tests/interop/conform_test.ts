@@ -20,8 +20,8 @@ import { ensemble } from "../support/servers/java_ensemble.ts";
 import { until } from "../support/until.ts";
 import { runZkpeer } from "../support/servers/zkpeer_process.ts";
 
-const VERSIONS = ["3.4.14", "3.9.5"];
-const NEWEST = "3.9.5";
+const VERSIONS = ["3.4.14", "3.9.6"];
+const NEWEST = "3.9.6";
 const SUPER = "super:secret";
 
 async function rootChildren(address: string): Promise<readonly string[]> {

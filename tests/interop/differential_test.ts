@@ -1,4 +1,4 @@
-// The long differential test: 50,000 random requests a seed to Java 3.9.5 and to our server.
+// The long differential test: 50,000 random requests a seed to Java 3.9.6 and to our server.
 // ZKPEER_SEED=SEED:REQUESTS runs one seed instead, as the message of a failure says.
 
 import process from "node:process";

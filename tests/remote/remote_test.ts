@@ -126,7 +126,7 @@ describe("the facts of a member", () => {
       assert.deepEqual([role, isZkpeer, release, zxid, znodes, sessions, isDiskFull], [
         "standalone",
         true,
-        "3.9.5",
+        "3.9.6",
         2n,
         6,
         1,

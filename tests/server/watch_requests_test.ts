@@ -24,7 +24,7 @@ describe("setWatches", () => {
     world.create("/quiet"); // 4
     world.apply(setDataPart("/new", bytes("1"), 1)); // 5
     world.create("/parent/c"); // 6
-    const w = world.watcher("w", () => false); // the filter does not apply here
+    const w = world.watcher("w");
     setWatches(world.tree, w, 4n, {
       dataWatches: ["/old", "/new", "/gone"],
       existWatches: ["/old", "/missing"],
@@ -51,6 +51,17 @@ describe("setWatches", () => {
       0,
       WatchMode.persistent,
     ]);
+  });
+
+  test("sends only deletions to a client that may not read, and sets no watch in their place", () => {
+    const world = new World();
+    world.create("/a");
+    const w = world.watcher("w", () => false);
+    const lists = { dataWatches: ["/a", "/gone"], existWatches: ["/a"], childWatches: ["/a"] };
+    setWatches(world.tree, w, 0n, { ...none, ...lists });
+    assert.deepEqual(world.taken(), [["w", "NodeDeleted", "/gone", -1]]);
+    const { data, child } = world.tree.watches;
+    assert.deepEqual([data.modes("/a", w), child.modes("/a", w)], [0, 0]);
   });
 
   test("sends no event if mzxid or pzxid is what the client saw", () => {

@@ -18,9 +18,9 @@ export const matrix = command({
   summary: "make a Markdown table from the results of several programs",
   options: {},
   more: `
-  zkpeer conform server 127.0.0.1:2181 --json > "Java 3.9.5.json"
+  zkpeer conform server 127.0.0.1:2181 --json > "Java 3.9.6.json"
   zkpeer conform server 127.0.0.1:2182 --json > mine.json
-  zkpeer conform matrix "Java 3.9.5.json" mine.json
+  zkpeer conform matrix "Java 3.9.6.json" mine.json
 
 A column has the name of its file.
 `,

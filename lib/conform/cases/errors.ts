@@ -91,7 +91,7 @@ export const ERRORS: Group = {
       level: "must",
       since: "3.5.1",
       needs: ["harm"],
-      java: "deletes the container and makes a session",
+      java: "makes a session, and before 3.9.6 deletes the container",
       title: "a client cannot use the requests with which servers delete containers",
       see: "client.md 3.3",
       steps: [

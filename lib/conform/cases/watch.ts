@@ -37,7 +37,7 @@ const CROWD = Array.from({ length: MANY }, (_, i) => `$/${i}`);
 const PERSISTENT = 0;
 const RECURSIVE = 1;
 const DATA_WATCH = 2;
-const WRITE = 2;
+const [WRITE, ADMIN, ALL] = [2, 16, 31];
 /** The connection that changes things, while `a` watches. */
 const other = { on: "b" };
 const X = text("x");
@@ -435,6 +435,31 @@ export const WATCH: Group = {
         ok(getData("$/a", true)),
         ok(setACL("$/a", [acl(WRITE, "world", "anyone"), OWNER]), other),
         ok(setData("$/a", X), other),
+        events("a"),
+      ],
+    },
+    {
+      id: "watch/29",
+      level: "must",
+      since: "3.8.7, 3.9.6",
+      title: "setWatches reports no missed change of a node that the client may not read",
+      see: "client.md 6.4",
+      steps: [
+        ok(create("$/a")),
+        ok(setACL("$/a", [acl(ADMIN, "world", "anyone"), OWNER])),
+        ask(
+          setWatches("0x0", {
+            dataWatches: ["$/a", "$/gone"],
+            existWatches: ["$/a"],
+            childWatches: ["$/a"],
+          }),
+          null,
+          { ...rearm, events: [[DELETED, "$/gone"]] },
+        ),
+        // A watch would fire now.
+        ok(setACL("$/a", [acl(ALL, "world", "anyone")]), other),
+        ok(setData("$/a", X), other),
+        ok(create("$/a/b"), other),
         events("a"),
       ],
     },

@@ -8,7 +8,7 @@ import { digestOf, SUPER_AUTH } from "./generate.ts";
 import { prepare, standalone, type TestServer } from "../servers/java.ts";
 import { standaloneZkpeer } from "../servers/zkpeer.ts";
 
-export const JAVA_VERSION = "3.9.5";
+export const JAVA_VERSION = "3.9.6";
 
 export interface Servers {
   readonly dir: string;

@@ -23,7 +23,7 @@ async function trial(
 ): Promise<readonly Outcome[]> {
   const member = await faultyMember(fault, times);
   try {
-    const { outcomes } = await runPeerCases(cases, { ...member.options, release: "3.9.5" });
+    const { outcomes } = await runPeerCases(cases, { ...member.options, release: "3.9.6" });
     return outcomes;
   } finally {
     member.clear();
