@@ -4,7 +4,6 @@
 import type { Entry, Report } from "./entries.ts";
 import { METRICS_PROVIDERS } from "./keys.ts";
 import { AUTH_PROVIDERS, keyNamed, KEYS, type PLAIN, type Values } from "./keys_access.ts";
-import { missingFor } from "./unbuilt.ts";
 import { type Key, shown } from "./values.ts";
 
 /** One resulting setting, for `--check-config` and the pages of the AdminServer. */
@@ -66,7 +65,7 @@ export class SettingReader {
       const made = this.#made.has(key.name) ? this.#made.get(key.name) : key.fallback;
       const isSet = entry !== undefined;
       const value = isSet || key.fallbackText === null ? shown(key, made) : key.fallbackText;
-      return { key: asBuilt(key), value, source: entry?.where ?? "default", isSet };
+      return { key, value, source: entry?.where ?? "default", isSet };
     });
   }
 
@@ -103,13 +102,6 @@ export class SettingReader {
       surplus(entry.value) ?? `allowed: ${key.kind.allowed}`,
     );
   }
-}
-
-/** The row as it is in this version. */
-function asBuilt(key: Key): Key {
-  const missing = key.verdict === "honoured" ? missingFor(key.name) : null;
-  if (missing === null) return key;
-  return { ...key, verdict: "unbuilt", remark: `this version does not have ${missing}` };
 }
 
 /** Hints for characters that people add to a value and that Java takes as a part of it. */
@@ -162,21 +154,7 @@ export function checkSettings(plain: Plain, values: SettingReader, report: Repor
       surplusInList(word) ? "remove the quotes" : "separate the words by commas, as ruok, mntr",
     );
   }
-  if (plain.enforceAuthEnabled && plain.enforceAuthSchemes.length === 0) {
-    report.error(
-      "enforce.auth.enabled",
-      values.where("enforce.auth.enabled"),
-      "enforce.auth.schemes must be configured when enforce.auth.enabled is true",
-    );
-  }
-  for (const scheme of plain.enforceAuthEnabled ? plain.enforceAuthSchemes : []) {
-    if (["ip", "digest", "x509", "sasl", "ensemble", "world"].includes(scheme)) continue;
-    report.error(
-      "enforce.auth.schemes",
-      values.where("enforce.auth.schemes"),
-      `Authentication scheme ${scheme} is not available`,
-    );
-  }
+  if (plain.enforceAuthEnabled) checkEnforced(plain.enforceAuthSchemes, values, report);
   if (!plain.forceSync) {
     report.warn(
       "forceSync",
@@ -187,6 +165,24 @@ export function checkSettings(plain: Plain, values: SettingReader, report: Repor
 }
 
 const surplusInList = (word: string): boolean => /["']/.test(word);
+
+/** The schemes that give a client an id. */
+const LOGIN_SCHEMES = ["digest", "ip", "x509", "sasl"];
+
+function checkEnforced(schemes: readonly string[], values: SettingReader, report: Report): void {
+  const key = "enforce.auth.schemes";
+  const unknown = schemes.filter((one) => ![...LOGIN_SCHEMES, "ensemble", "world"].includes(one));
+  for (const scheme of unknown) {
+    report.error(key, values.where(key), `Authentication scheme ${scheme} is not available`);
+  }
+  if (schemes.length === 0) {
+    const on = "enforce.auth.enabled";
+    report.error(on, values.where(on), `${key} must be configured when ${on} is true`);
+  } else if (unknown.length === 0 && !schemes.some((one) => LOGIN_SCHEMES.includes(one))) {
+    const message = "no client can authenticate with the enforced schemes";
+    report.error(key, values.where(key), message, `add one of ${LOGIN_SCHEMES.join(", ")}`);
+  }
+}
 
 function checkSasl(plain: Plain, values: SettingReader, report: Report): void {
   const on = "quorum.auth.enableSasl";

@@ -14,9 +14,8 @@ export type Scope = "S" | "A" | "L" | "AC";
 /**
  * honoured: supported. ignored: accepted and listed, but has no effect here. refused: any value
  * other than the default prevents the start, because the server would not do what it asks for.
- * unbuilt: belongs to a feature that this version does not have (unbuilt.ts).
  */
-export type Verdict = "honoured" | "ignored" | "refused" | "unbuilt";
+export type Verdict = "honoured" | "ignored" | "refused";
 
 /**
  * The part of a zod schema that this folder uses, so that the package's types do not depend on zod.

@@ -55,7 +55,6 @@ import {
   prepareOptions,
   serverOptions,
   treeOptions,
-  unbuilt,
 } from "./settings.ts";
 
 /** An alarm that rings later than this shows that the process was stalled. */
@@ -222,7 +221,7 @@ export class Peer implements RoleContext {
 
   #start(): void {
     const { config, store } = this;
-    this.#refuseUnbuilt();
+    this.#warnOfLocalSessions();
     this.#lockFolders();
     const began = this.#clock.now().mono;
     const recovered = store.recover(this.treeOptions);
@@ -345,17 +344,7 @@ export class Peer implements RoleContext {
     });
   }
 
-  #refuseUnbuilt(): void {
-    const { refused, missing } = unbuilt(this.config);
-    if (refused.length > 0) {
-      throw new Fault("CONFIG", `this version has no ${refused.join(", and no ")}`, {
-        hint: "take the setting out, or keep a Java server for it: to serve without what was " +
-          "asked for would be less safe than not to serve",
-      });
-    }
-    for (const what of missing) {
-      this.note("warn", "config", `this version does not have ${what}; it serves without`);
-    }
+  #warnOfLocalSessions(): void {
     if (this.config.localSessionsEnabled && this.config.mode === "standalone") {
       const text = "localSessionsEnabled has no effect on a server that stands alone";
       this.note("warn", "config", text);

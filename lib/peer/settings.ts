@@ -22,8 +22,6 @@ import type { ElectionPlace, ElectionServiceOptions } from "./links/election.ts"
 import type { LeaderRoleOptions } from "./roles/leader.ts";
 import type { LearnerRoleOptions } from "./roles/learner.ts";
 
-export { unbuilt } from "../config/unbuilt.ts";
-
 export function authOptions(config: Config): AuthOptions {
   const enforced = config.requireClientSasl
     ? ["sasl"] // with both, Java ignores the list

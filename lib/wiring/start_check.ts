@@ -5,7 +5,6 @@ import { parseNameRules } from "../auth/kerberos_names.ts";
 import { checkAuthOptions } from "../auth/mod.ts";
 import { isFault } from "../base/errors.ts";
 import type { Complaint, Config } from "../config/config.ts";
-import { unbuilt } from "../config/unbuilt.ts";
 import { whyNotWritable } from "../host/rolling_file.ts";
 import { authOptions } from "../peer/settings.ts";
 import { auditPath } from "./audit_log.ts";
@@ -37,22 +36,13 @@ function tlsComplaints(config: Config): Complaint[] {
 }
 
 /**
- * What prevents the start, as errors, and which features will be missing, as warnings. The server
+ * What prevents the start, as errors, and what will not work, as warnings. The server
  * itself logs complaints without a key.
  */
 export function startComplaints(config: Config): Complaint[] {
-  const { refused, missing } = unbuilt(config);
   const complaints: Complaint[] = [];
-  if (refused.length > 0) {
-    complaints.push(complaint(
-      "error",
-      `this version has no ${refused.join(", and no ")}`,
-      "remove the setting, or keep a Java server for it: serving without it would be less safe " +
-        "than not serving",
-    ));
-  }
   try {
-    if (refused.length === 0) checkAuthOptions(authOptions(config));
+    checkAuthOptions(authOptions(config));
   } catch (error) {
     if (!isFault(error, "CONFIG")) throw error;
     complaints.push(complaint("error", error.message, null));
@@ -69,10 +59,6 @@ export function startComplaints(config: Config): Complaint[] {
   const why = auditFile === null ? null : whyNotWritable(auditFile);
   if (why !== null) {
     complaints.push(complaint("error", `the audit log cannot be written: ${why}`, null));
-  }
-  for (const what of missing) {
-    const message = `this version does not have ${what}; the server serves without it`;
-    complaints.push(complaint("warning", message, null));
   }
   if (config.readOnlyModeEnabled && config.mode === "quorum" && !config.localSessionsEnabled) {
     const message = "read-only mode lets no client in without local sessions";

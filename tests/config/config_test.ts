@@ -18,7 +18,6 @@ import {
 } from "../../lib/config/config.ts";
 import { keyNamed, KEYS, nearestKey, PLAIN } from "../../lib/config/keys_access.ts";
 import { variableOf } from "../../lib/config/entries.ts";
-import { missingFor } from "../../lib/config/unbuilt.ts";
 import { versionOfFileName } from "../../lib/config/membership.ts";
 import { parseProperties } from "../../lib/config/properties.ts";
 import {
@@ -883,14 +882,14 @@ describe("the key table", () => {
     }
   });
 
-  it("every supported key is used, or belongs to a missing feature", () => {
+  it("every supported key is used", () => {
     const folder = new URL("../../lib/", import.meta.url);
     const names = readdirSync(folder, { recursive: true }).map(String);
     const readers = names.filter((n) => n.endsWith(".ts") && !/^config\W/.test(n));
     const text = readers.map((n) => readFileSync(new URL(n, folder), "utf8")).join("\n");
     const isRead = (field: string): boolean => new RegExp(`\\b${field}\\b`).test(text);
-    const unread = Object.entries(PLAIN).filter(([field, { name }]) =>
-      !isRead(field) && !FOR_CONFIG.has(field) && missingFor(name) === null
+    const unread = Object.entries(PLAIN).filter(([field]) =>
+      !isRead(field) && !FOR_CONFIG.has(field)
     );
     assert.deepEqual(unread.map(([field]) => field), []);
   });
