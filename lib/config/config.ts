@@ -19,13 +19,14 @@ import {
   Report,
 } from "./entries.ts";
 import { plainText, utf8Text } from "./encoding.ts";
-import { jvmEntries, warnOfScripts } from "./jvm_flags.ts";
+import { flagEntries, judgeFlags } from "./flag_settings.ts";
+import { readFlags, systemProperty } from "./jvm_flags.ts";
 import { METRICS_PROVIDERS } from "./keys.ts";
 import { PLAIN, QUORUM_TLS, TLS, type Values } from "./keys_access.ts";
 import { judgePaths } from "./paths.ts";
 import { type PrometheusSettings, prometheusSettings } from "./prometheus.ts";
 import { decideMode, membershipRules, readMembership } from "./membership.ts";
-import { readSasl, type SaslSettings } from "./sasl_users.ts";
+import { type JaasInput, readSasl, type SaslSettings } from "./sasl_users.ts";
 import {
   checkSettings,
   type Effective,
@@ -103,6 +104,8 @@ export interface ConfigInput {
   readonly overrides?: readonly Override[];
   /** Variables `ZKPEER_<KEY>`. The command line overrides them, and they override the file. */
   readonly env?: Readonly<Record<string, string | undefined>>;
+  /** False: the scripts of Java's launcher beside the file do not count. */
+  readonly readsScripts?: boolean;
   /** `--myid`: a number, or `hostname` for the number at the end of `hostname`. */
   readonly myid?: string | null;
   /**
@@ -139,14 +142,18 @@ export function loadConfig(given: ConfigInput): ConfigResult {
     configFileText = content;
     file = fileEntries(content, input.path, report);
   }
-  const effective = judgePaths(input, effectiveEntries(input, file, report), report);
-  if (input.path !== null) warnOfScripts(input.path, input.readFile, effective, report);
-  // A JAAS file is UTF-8, unlike the others.
+  // Scripts and JAAS files are UTF-8, unlike the others.
   const readUtf8 = (path: string): string | null => {
     const content = given.readFile(path);
     return content === null ? null : utf8Text(content);
   };
-  const config = build(input, configFileText, effective, readUtf8, report);
+  const { env = {}, readsScripts = true } = input;
+  const flags = readFlags(env, readsScripts ? input.path : null, readUtf8, report);
+  const entries = effectiveEntries(input, file, flagEntries(flags), report);
+  const effective = judgePaths(input, entries, report);
+  judgeFlags(flags, effective, report);
+  const jaas = { readFile: readUtf8, property: (name: string) => systemProperty(flags, env, name) };
+  const config = build(input, configFileText, effective, jaas, report);
   if (config === null || report.hasErrors) return report.failed();
   return { ok: true, config, warnings: report.complaints };
 }
@@ -178,11 +185,11 @@ function plainReader(
 function effectiveEntries(
   input: ConfigInput,
   file: readonly Entry[],
+  flags: readonly Entry[],
   report: Report,
 ): ReadonlyMap<string, Entry> {
   const { defaults = [], overrides = [], env = {} } = input;
   const below = builtIn(defaults);
-  const flags = jvmEntries(env, report);
   const known = file.filter((entry) => entry.unknownToJava === undefined);
   const unknown = file.filter((entry) => entry.unknownToJava !== undefined);
   const isMember = unknown.length > 0 &&
@@ -256,7 +263,7 @@ function build(
   input: ConfigInput,
   configFileText: string,
   entries: ReadonlyMap<string, Entry>,
-  readUtf8: (path: string) => string | null,
+  jaas: JaasInput,
   report: Report,
 ): Config | null {
   const values = new SettingReader(entries, report);
@@ -267,7 +274,7 @@ function build(
   const rest = leftovers(entries, report);
   checkSettings(plain, values, report);
   const settings = { ...plain, authSchemes: rest.authSchemes };
-  const sasl = readSasl(settings, values, readUtf8, input.env ?? {}, report);
+  const sasl = readSasl(settings, values, jaas, report);
 
   if (plain.dataDir === null) {
     report.error("dataDir", null, "dataDir is not set", "every server needs a place for its data");

@@ -35,6 +35,8 @@ export interface Entry {
   readonly line: number;
   /** The key as written in a file, if Java would take it for another key there and ignore it. */
   readonly unknownToJava?: string;
+  /** It comes from a flag for the JVM. */
+  readonly isFlag?: boolean;
 }
 
 export class Report {

@@ -1,18 +1,174 @@
-// The settings that a Java server would get from JVM flags: `-DNAME=VALUE` in the variables that
-// zkServer.sh passes on. A server of ours that replaces a Java server must use them as well. The
-// file overrides them, as in Java (operations.md 1.1).
+// Finds the `-DNAME=VALUE` flags that a Java server would get in our place: from variables, from
+// scripts beside zoo.cfg, and from argument files. flag_settings.ts decides what they mean.
+//
+// Must agree with the `java` command, and with the launchers of Apache ZooKeeper, Kafka and Debian.
 
 import { isFault } from "../base/errors.ts";
-import type { Entry, Report } from "./entries.ts";
-import { KEYS } from "./keys_access.ts";
-import type { Key } from "./values.ts";
+import type { Report } from "./entries.ts";
+import { COMPUTED, folderOf, isKnown, Shell } from "./shell_script.ts";
 
-/** In the order in which zkServer.sh joins them. The last of equal flags counts. */
-export const FLAG_VARIABLES = ["SERVER_JVMFLAGS", "JVMFLAGS"] as const;
-/** Scripts next to zoo.cfg that Java's launcher runs to set variables. */
-const SCRIPTS = ["java.env", "zookeeper-env.sh"];
-/** Numbered properties: every name with one of these beginnings is valid. */
-const FAMILIES = ["zookeeper.authProvider.", "zookeeper.superUser."];
+type Env = Readonly<Record<string, string | undefined>>;
+type ReadFile = (path: string) => string | null;
+/** Null: the JVM itself reads the variable, with any launcher. */
+type Launcher = "Apache" | "Kafka" | "Debian" | null;
+
+export interface Flag {
+  readonly property: string;
+  readonly value: string;
+  /** A variable, or a line of a script. */
+  readonly where: string;
+  readonly isInScript: boolean;
+  readonly launcher: Launcher;
+}
+
+export interface JvmFlags {
+  /** The flags that the JVM would get. The last one for a property counts. */
+  readonly given: readonly Flag[];
+  /** Flags that scripts and other variables name, whether or not a JVM would get them. */
+  readonly named: readonly Flag[];
+}
+
+/** In the order in which the JVM gets them. */
+const VARIABLES: ReadonlyMap<string, Launcher> = new Map([
+  ["JAVA_TOOL_OPTIONS", null],
+  ["JDK_JAVA_OPTIONS", null],
+  ["JAVA_OPTS", "Debian"],
+  ["KAFKA_HEAP_OPTS", "Kafka"],
+  ["KAFKA_JVM_PERFORMANCE_OPTS", "Kafka"],
+  ["KAFKA_JMX_OPTS", "Kafka"],
+  ["KAFKA_LOG4J_OPTS", "Kafka"],
+  ["KAFKA_OPTS", "Kafka"],
+  ["EXTRA_ARGS", "Kafka"],
+  ["SERVER_JVMFLAGS", "Apache"],
+  ["JVMFLAGS", "Apache"],
+  ["_JAVA_OPTIONS", null],
+]);
+/** In the order in which launchers run them. The first is Debian's. */
+const SCRIPTS = ["environment", "zookeeper-env.sh", "java.env"];
+/** Variables such as CLIENT_JVMFLAGS. */
+const FOR_CLIENTS = /CLIENT_(JVM|JAVA)?_?(FLAGS|OPTS)$/;
+
+/** `configPath`: the file beside which the scripts are; null: no script is read. */
+export function readFlags(
+  env: Env,
+  configPath: string | null,
+  readFile: ReadFile,
+  report: Report,
+): JvmFlags {
+  const read = tolerant(readFile, report);
+  const shell = readScripts(env, configPath, read, report);
+  const inScripts = shell.texts.filter(({ variable }) => !FOR_CLIENTS.test(variable ?? ""))
+    .flatMap(({ text, where }) => namedIn(argumentsIn(text, read), where, true));
+  const given = [...VARIABLES].flatMap(([variable, launcher]) => {
+    const readArguments: ReadFile = (path) => {
+      const text = read(path);
+      const message = `the argument file ${isKnown(path) ? path : "of a script"} cannot be read`;
+      if (text === null) {
+        report.error(null, variable, message, "write its whole path, or remove it");
+      }
+      return text;
+    };
+    const flagsOf = (text = ""): Flag[] =>
+      flagsIn(argumentsIn(text, readArguments).filter(isKnown), variable, false);
+    const own = flagsOf(env[variable]);
+    const final = shell.variables.get(variable);
+    const scripted = final === env[variable]
+      ? []
+      : flagsOf(final).map((flag) =>
+        [...own, ...inScripts].find((one) => idOf(one) === idOf(flag)) ?? flag
+      );
+    return [...own, ...scripted].map((flag) => ({ ...flag, launcher }));
+  });
+  // A flag is repeated in each later assignment to its variable. Its first place counts.
+  const seen = new Set<string>();
+  const named = [...inScripts, ...inOtherVariables(env)]
+    .filter((flag) => !seen.has(idOf(flag)) && seen.add(idOf(flag)));
+  return { given, named };
+}
+
+const idOf = ({ property, value }: Flag): string => `${property}=${value}`;
+
+/** The value of a system property, from a flag or as every JVM has it; null when it has none. */
+export function systemProperty({ given }: JvmFlags, env: Env, name: string): string | null {
+  const standard = new Map([
+    ["user.home", env.HOME ?? env.USERPROFILE],
+    ["user.name", env.USER ?? env.LOGNAME ?? env.USERNAME],
+    ["user.dir", "."],
+    ["java.home", env.JAVA_HOME],
+    ["java.io.tmpdir", "/tmp"],
+    ["file.separator", "/"],
+  ]);
+  return given.findLast(({ property }) => property === name)?.value ?? standard.get(name) ?? null;
+}
+
+/** A launcher also goes on without a script that it may not read. */
+const tolerant = (readFile: ReadFile, report: Report): ReadFile => (path) => {
+  try {
+    return readFile(path);
+  } catch (error) {
+    if (!isFault(error, "CONFIG")) throw error;
+    const why = "this file for Java's launcher cannot be read";
+    report.warn(null, path, why, "see whether it sets flags that this server needs");
+    return null;
+  }
+};
+
+function readScripts(env: Env, configPath: string | null, read: ReadFile, report: Report): Shell {
+  const shell = new Shell(new Map(), read);
+  for (const [name, value] of Object.entries(env)) {
+    if (value !== undefined) shell.variables.set(name, value);
+  }
+  if (configPath === null) return shell;
+  const folder = folderOf(configPath);
+  shell.variables.set("ZOOCFGDIR", env.ZOOCFGDIR ?? (folder === "" ? "." : folder.slice(0, -1)));
+  for (const name of SCRIPTS) shell.source(folder + name);
+  const computed = shell.texts.find(({ variable, text }) =>
+    variable !== null && VARIABLES.has(variable) && flagWords(text).includes(COMPUTED)
+  );
+  for (const where of [...shell.lostSources, ...(computed === undefined ? [] : [computed.where])]) {
+    const hint = "run the script first and export its variables";
+    report.warn(null, where, "this line may add flags that zkpeer cannot read", hint);
+  }
+  return shell;
+}
+
+/** A site's own launcher may pass any variable on. The JDK's flags in MAVEN_OPTS are not ours. */
+const inOtherVariables = (env: Env): Flag[] =>
+  Object.entries(env).flatMap(([name, text = ""]) => {
+    if (VARIABLES.has(name) || FOR_CLIENTS.test(name) || !text.includes("-D")) return [];
+    return namedIn(flagWords(text), name, false)
+      .filter(({ property }) => property.startsWith("zookeeper.") || /ZK|ZOO|KAFKA/.test(name));
+  });
+
+const flagsIn = (words: readonly string[], where: string, isInScript: boolean): Flag[] =>
+  words.flatMap((word) => {
+    const [, property, value = ""] = /^-D([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
+    if (property === undefined) return [];
+    return [{ property, value: value.trim(), where, isInScript, launcher: null }];
+  });
+
+/** Also finds flags in the middle of a word. */
+const namedIn = (words: readonly string[], where: string, isInScript: boolean): Flag[] =>
+  flagsIn(words.flatMap((word) => word.split(/(?=-D(?:zookeeper|java)\.)/)), where, isInScript);
+
+/** The arguments in a variable, with the content of each `@file` in its place. */
+const argumentsIn = (text: string, read: ReadFile): string[] =>
+  flagWords(text).flatMap((word) => {
+    const path = /^(?:@(?!@)|-XX:VMOptionsFile=)(.+)/.exec(word)?.[1];
+    return path === undefined ? [word] : fileWords(read(path) ?? "");
+  });
+
+/** In an argument file, a quote ends with its line, and a backslash counts only within quotes. */
+const QUOTED = /(["'])((?:\\\r?\n|\\.|(?!\1).)*)\1?/g;
+const FILE_WORD = new RegExp(`#.*|(?:[^\\s"'#]|${QUOTED.source})+`, "g");
+const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", f: "\f" };
+
+function fileWords(text: string): string[] {
+  const unescaped = (inner: string): string =>
+    inner.replace(/\\\r?\n\s*|\\(.)/g, (_, char = "") => ESCAPES[char] ?? char);
+  return (text.match(FILE_WORD) ?? []).filter((word) => !word.startsWith("#"))
+    .map((word) => word.replace(QUOTED, (_, _quote, inner: string) => unescaped(inner)));
+}
 
 /** Splits a variable into arguments, and removes quotes around arguments or their parts. */
 export function flagWords(text: string): string[] {
@@ -34,89 +190,4 @@ export function flagWords(text: string): string[] {
   // docker-compose's lists put quotes around the whole value, which then contains several
   // arguments.
   return words.flatMap((word) => /^-\S+\s+-/.test(word) ? word.split(/\s+/) : [word]);
-}
-
-interface Flag {
-  readonly key: string;
-  readonly row: Key | null;
-  readonly property: string;
-  readonly value: string;
-}
-
-const BY_PROPERTY: ReadonlyMap<string, Key> = new Map(
-  KEYS.flatMap((key) => key.property === null ? [] : [[key.property, key]]),
-);
-
-/** The settings among the arguments; other flags are for the JVM. */
-function* settingsIn(words: readonly string[]): Generator<Flag> {
-  for (const word of words) {
-    const [, property, value = ""] = /^-D([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
-    if (property === undefined) continue;
-    const row = BY_PROPERTY.get(property) ?? null;
-    const isNumbered = FAMILIES.some((family) => property.startsWith(family));
-    const key = row?.name ?? (isNumbered ? property.slice("zookeeper.".length) : null);
-    if (key !== null) yield { key, row, property, value: value.trim() };
-  }
-}
-
-/** The settings from the flags in `env`. Reports values that Java would silently ignore. */
-export function jvmEntries(
-  env: Readonly<Record<string, string | undefined>>,
-  report: Report,
-): readonly Entry[] {
-  const entries: Entry[] = [];
-  for (const where of FLAG_VARIABLES) {
-    for (const { key, row, property, value } of settingsIn(flagWords(env[where] ?? ""))) {
-      if (row !== null && !row.kind.schema.safeParse(value).success) {
-        const text = `-D${property}=${row.secret ? "***" : value} has no effect`;
-        report.warn(key, where, text, `allowed: ${row.kind.allowed}`);
-      } else entries.push({ key, value, where, line: 0 });
-    }
-  }
-  return entries;
-}
-
-/** The value of any system property that the flags in `env` set; null when none does. */
-export function systemProperty(
-  env: Readonly<Record<string, string | undefined>>,
-  name: string,
-): string | null {
-  const start = `-D${name}=`;
-  const words = FLAG_VARIABLES.flatMap((variable) => flagWords(env[variable] ?? ""));
-  return words.findLast((word) => word.startsWith(start))?.slice(start.length) ?? null;
-}
-
-/** Warns about flags in scripts next to the file, because only Java's launcher runs these. */
-export function warnOfScripts(
-  path: string,
-  readFile: (path: string) => string | null,
-  entries: ReadonlyMap<string, Entry>,
-  report: Report,
-): void {
-  const folder = path.includes("/") ? path.slice(0, path.lastIndexOf("/") + 1) : "";
-  const linesOf = (script: string): string[] => {
-    try {
-      return (readFile(script) ?? "").split("\n");
-    } catch (error) {
-      if (!isFault(error, "CONFIG")) throw error;
-      const why = "this script for Java's launcher cannot be read";
-      report.warn(null, script, why, "see whether it sets flags that this server needs");
-      return [];
-    }
-  };
-  for (const name of SCRIPTS) {
-    for (const [index, line] of linesOf(folder + name).entries()) {
-      const assigned = /^\s*(?:export\s+)?(?:SERVER_)?JVMFLAGS=(["']?)(.*)\1\s*$/.exec(line);
-      for (const { key, row, property, value } of settingsIn(flagWords(assigned?.[2] ?? ""))) {
-        if (entries.get(key)?.value === value) continue;
-        const shown = `-D${property}=${row?.secret === false ? value : "***"}`;
-        report.warn(
-          key,
-          `${folder}${name}:${index + 1}`,
-          `${shown} is not read from this script`,
-          "run it before zkpeer starts, so that the variable is set",
-        );
-      }
-    }
-  }
 }

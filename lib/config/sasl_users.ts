@@ -14,7 +14,6 @@ import {
   saslUsers,
   sectionProblem,
 } from "./jaas.ts";
-import { systemProperty } from "./jvm_flags.ts";
 import type { Plain, SettingReader } from "./settings.ts";
 
 const FILE_KEY = "java.security.auth.login.config";
@@ -47,15 +46,21 @@ export interface SaslSettings {
   readonly memberLogins: MemberLogins | null;
 }
 
+export interface JaasInput {
+  /** A whole file, decoded as UTF-8; null when it is missing. */
+  readonly readFile: (path: string) => string | null;
+  /** The value of a system property, for `${name}`. */
+  readonly property: (name: string) => string | null;
+}
+
 export function readSasl(
   asked: Asked,
   values: SettingReader,
-  readFile: (path: string) => string | null,
-  env: Readonly<Record<string, string | undefined>>,
+  input: JaasInput,
   report: Report,
 ): SaslSettings {
   const path = asked.jaasConfigPath?.replace(/^=/, "") ?? null; // Java's sign for "this file alone"
-  const sections = path === null ? null : readSections(path, values, readFile, env, report);
+  const sections = path === null ? null : readSections(path, values, input, report);
   if (path !== null && sections === null) {
     return { saslUsers: null, saslService: null, memberLogins: null };
   }
@@ -161,17 +166,16 @@ function memberLogins(
 function readSections(
   path: string,
   values: SettingReader,
-  readFile: (path: string) => string | null,
-  env: Readonly<Record<string, string | undefined>>,
+  input: JaasInput,
   report: Report,
 ): JaasSections | null {
-  const content = readFile(path);
+  const content = input.readFile(path);
   if (content === null) {
     report.error(FILE_KEY, values.where(FILE_KEY), `the JAAS file ${path} is missing`);
     return null;
   }
   try {
-    return parseJaas(content, (name) => systemProperty(env, name));
+    return parseJaas(content, input.property);
   } catch (error) {
     report.fault(error, (_key, line) => `${path}:${line}`);
     return null;

@@ -84,6 +84,7 @@ passes now, 2 wrong arguments or configuration.
       path: options.config,
       readFile: (file) => readLatin1(io, file),
       platform: process.platform,
+      readsScripts: false, // the tested server runs them itself
     });
     if (!loaded.ok) {
       printComplaints(io, loaded.complaints);

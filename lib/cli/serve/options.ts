@@ -72,7 +72,7 @@ Without a file, the AdminServer is off; --set admin.enableServer=true turns it o
 
 The keys are those of Apache ZooKeeper's zoo.cfg; --check-config --all lists them. A value comes
 from the first of: these options, environment variables ZKPEER_<KEY> (such as ZKPEER_TICKTIME and
-ZKPEER_SERVER_1), the file, -D flags in SERVER_JVMFLAGS and JVMFLAGS, the default. (In a Java server
+ZKPEER_SERVER_1), the file, Java's -D flags (JVMFLAGS, java.env, ...), the default. (In a Java server
 the file overrides -D.) ZKPEER_MYID sets --myid.
 
 Exit codes: 1 unexpected error, 2 arguments or configuration,

@@ -1,0 +1,132 @@
+// Makes settings of JVM flags, and checks that no security flag is lost on the way: a server without
+// it would let in those whom the Java server refuses. zoo.cfg overrides flags, as in Java
+// (operations.md 1.1).
+
+import type { Entry, Report } from "./entries.ts";
+import type { Flag, JvmFlags } from "./jvm_flags.ts";
+import { keyNamed, KEYS } from "./keys_access.ts";
+import { isSecret } from "./secrets.ts";
+import { isKnown } from "./shell_script.ts";
+
+type Entries = ReadonlyMap<string, Entry>;
+
+const BY_PROPERTY: ReadonlyMap<string | null, string> = new Map(
+  KEYS.map((key) => [key.property, key.name]),
+);
+/** Numbered properties: every name with one of these beginnings is valid. */
+const FAMILY = /^zookeeper\.((?:authProvider|superUser)\..*)/;
+
+/** The key that a system property sets; null for the properties of the JVM and of libraries. */
+const keyOf = (property: string): string | null =>
+  BY_PROPERTY.get(property) ?? FAMILY.exec(property)?.[1] ?? null;
+
+/** Names of keys that decide who gets in, what they may do, and whether that is recorded. */
+const SECURITY =
+  /^ssl|sasl|auth|secur|kerberos|realm|superUser|skipACL|fips|portUnification|^4lw|^audit\.|^admin\.(.*enable|serverAddress|forceHttps)/i;
+
+const isSecurity = (key: string): boolean =>
+  SECURITY.test(key) && keyNamed(key)?.verdict !== "ignored";
+
+const isValid = (key: string, value: string): boolean =>
+  keyNamed(key)?.kind.schema.safeParse(value).success ?? true;
+
+const valueText = (key: string, { value }: Flag): string =>
+  isSecret(key) ? "***" : isKnown(value) ? value : "...";
+
+const flagText = (key: string, flag: Flag): string => `-D${flag.property}=${valueText(key, flag)}`;
+
+/** The settings from the flags. The last one for a key counts. */
+export const flagEntries = ({ given }: JvmFlags): readonly Entry[] =>
+  given.flatMap(({ property, value, where }) => {
+    const key = keyOf(property);
+    if (key === null || !isValid(key, value)) return [];
+    return [{ key, value, where, line: 0, isFlag: true }];
+  });
+
+/** Reports each flag that `entries`, the settings from all sources, do not put in force. */
+export function judgeFlags(flags: JvmFlags, entries: Entries, report: Report): void {
+  const reported = new Set<string>();
+  for (const flag of [...flags.given, ...flags.named]) {
+    if (reported.has(flag.property)) continue;
+    const key = keyOf(flag.property) ?? keyNamed(flag.property)?.name ?? null;
+    const loss = key === null ? lossOfForeign(flag, entries) : lossOf(key, flag, flags, entries);
+    if (loss === null) continue;
+    const message = `${flagText(key ?? flag.property, flag)} ${loss.what}`;
+    report[loss.isUnsafe ? "error" : "warn"](key, flag.where, message, loss.hint);
+    if (loss.isUnsafe) reported.add(flag.property);
+  }
+}
+
+interface Loss {
+  readonly what: string;
+  readonly hint: string;
+  readonly isUnsafe: boolean;
+}
+
+function lossOf(key: string, flag: Flag, flags: JvmFlags, entries: Entries): Loss | null {
+  const entry = entries.get(key);
+  const row = keyNamed(key);
+  const { property, value } = flag;
+  if (entry !== undefined && (entry.isFlag !== true || entry.value === value)) return null;
+  const isUnsafe = isSecurity(key) && value !== "";
+  const set = `start zkpeer with --set ${key}=${valueText(key, flag)}`;
+  const lost = (why: string, hint = `${set}, or remove the flag`): Loss => (
+    { what: `is not in force, because ${why}`, hint, isUnsafe }
+  );
+  if (keyOf(property) === null) {
+    return isUnsafe ? lost("not even Java reads this key from such a flag") : null;
+  }
+  const winner = flags.given.findLast((one) =>
+    one.property === property && one.value === entry?.value
+  );
+  if (!flags.given.includes(flag)) {
+    const isGiven = flags.given.some((one) => one.property === property && one.value === value);
+    if (isGiven || row?.verdict === "ignored") return null;
+    if (!flag.isInScript) return isUnsafe ? lost("zkpeer reads no flags from this variable") : null;
+    const hasRun = winner?.isInScript === false &&
+      flags.named.some((one) =>
+        one.isInScript && one.property === property &&
+        (one.value === winner.value || !isKnown(one.value))
+      );
+    if (hasRun) return null;
+    const hint = `${set}, or run the script first and export its variables`;
+    return lost("no plain assignment passes it to the server, and zkpeer runs no script", hint);
+  }
+  if (!isValid(key, value)) {
+    // Java, too, checks access lists unless skipACL is exactly "yes".
+    const isHarmless = winner === undefined
+      ? value === "" || key === "skipACL"
+      : flags.given.indexOf(winner) > flags.given.indexOf(flag);
+    const hint = `allowed: ${row?.kind.allowed}`;
+    return { what: "has no effect", hint, isUnsafe: isSecurity(key) && !isHarmless };
+  }
+  if (winner === undefined) return value === "" ? null : lost("an empty value overrides it");
+  const isLaterFlag = flag.launcher === null || winner.launcher === null ||
+    flag.launcher === winner.launcher;
+  return isLaterFlag ? null : lost(`${winner.where} gives another launcher another value`);
+}
+
+/** Properties of the JDK that restrict TLS, and the keys after `ssl.` that do the same. */
+const JDK_TLS: ReadonlyMap<string, readonly string[]> = new Map([
+  ["com.sun.net.ssl.checkRevocation", ["crl", "ocsp"]],
+  ["javax.net.ssl.trustStore", ["trustStore.location"]],
+  ["jdk.tls.server.protocols", ["enabledProtocols", "protocol"]],
+  ["jdk.tls.server.cipherSuites", ["ciphersuites"]],
+]);
+
+/** The same for a property that is not one of our keys. */
+function lossOfForeign({ property, value }: Flag, entries: Entries): Loss | null {
+  const used = ["ssl", "ssl.quorum"].filter((side) => entries.has(`${side}.keyStore.location`));
+  const keys = JDK_TLS.get(property);
+  if (keys !== undefined) {
+    const side = used.find((side) => !keys.some((key) => entries.has(`${side}.${key}`)));
+    if (side === undefined || value === "false") return null;
+    const what = "is not in force, because only a JVM reads it";
+    return { what, hint: `set ${side}.${keys[0]} in zoo.cfg`, isUnsafe: true };
+  }
+  const isSuspect = property.startsWith("zookeeper.")
+    ? SECURITY.test(property.slice("zookeeper.".length))
+    : used.length > 0 && /^(jdk\.(tls|certpath)\.|java\.security\.properties$)/.test(property);
+  const hint = "zkpeer serve --check-config --all lists the keys";
+  return isSuspect ? { what: "has no effect", hint, isUnsafe: false } : null;
+}
