@@ -28,9 +28,17 @@ export class DigestAcceptor implements AcceptingSide {
   readonly #service: SaslService;
   readonly #nonce: string;
   readonly #users: ReadonlyMap<string, string>;
+  readonly #nameOf: NameRule | null;
   #isChallenged = false;
 
-  constructor(service: SaslService, nonce: string, users: ReadonlyMap<string, string>) {
+  /** `nameOf` gives the id of a user whose name has an @: Java takes it for a principal. */
+  constructor(
+    service: SaslService,
+    nonce: string,
+    users: ReadonlyMap<string, string>,
+    nameOf: NameRule | null = null,
+  ) {
+    this.#nameOf = nameOf;
     this.#service = service;
     this.#nonce = nonce;
     this.#users = users;
@@ -43,7 +51,10 @@ export class DigestAcceptor implements AcceptingSide {
       return { token: digestChallenge(this.#service, this.#nonce), user: null };
     }
     const checked = checkResponse(this.#service, this.#nonce, token, this.#users);
-    return "why" in checked ? checked : { token: checked.proof, user: checked.user };
+    if ("why" in checked) return checked;
+    const { user, proof } = checked;
+    const id = this.#nameOf !== null && user.includes("@") ? this.#nameOf(user, user) : user;
+    return typeof id === "string" ? { token: proof, user: id } : id;
   }
 }
 

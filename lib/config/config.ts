@@ -6,6 +6,7 @@
 // default.
 
 import type { Sid } from "../base/ids.ts";
+import { readable } from "../text/safe.ts";
 import {
   BUILT_IN,
   builtIn,
@@ -14,8 +15,8 @@ import {
   type Entry,
   fileEntries,
   judgeUnknownToJava,
+  listenerText,
   type Override,
-  readable,
   Report,
 } from "./entries.ts";
 import { plainText, utf8Text } from "./encoding.ts";
@@ -254,7 +255,7 @@ export function standaloneArguments(args: readonly string[]): readonly string[] 
 export function complaintText(complaint: Complaint): string {
   const where = complaint.where === null ? "" : ` ${complaint.where}:`;
   const hint = complaint.hint === null ? "" : `; ${complaint.hint}`;
-  return `${complaint.severity}:${where} ${complaint.message}${hint}`;
+  return readable(`${complaint.severity}:${where} ${complaint.message}${hint}`);
 }
 
 // ---- from entries to a Config ---------------------------------------------------------------
@@ -388,15 +389,17 @@ function mergedClient(
       "clientPort",
       values.where("clientPort"),
       `client address for this server (id = ${own.sid}) in static config file is ` +
-        `${readable(fixed)} is different from client address found in dynamic file: ` +
-        readable(dynamic),
+        `${listenerText(fixed)} is different from client address found in dynamic file: ` +
+        listenerText(dynamic),
       "give it in one place only",
     );
   } else if (isSame === null) {
     report.warn(
       "clientPortAddress",
       values.where("clientPortAddress"),
-      `${readable(fixed)} must be the same as ${readable(dynamic)} of server.${own.sid}, which ` +
+      `${listenerText(fixed)} must be the same as ${
+        listenerText(dynamic)
+      } of server.${own.sid}, which ` +
         "counts",
       "give it in one place only",
     );

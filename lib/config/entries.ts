@@ -7,7 +7,7 @@ import { addressText } from "../base/address.ts";
 import { isFault } from "../base/errors.ts";
 import { nearest } from "../text/nearest.ts";
 import { keyNamed, KEYS, nearestKey } from "./keys_access.ts";
-import { parseProperties, type Property } from "./properties.ts";
+import { parseProperties, type PropertyLines } from "./properties.ts";
 import { isSecret } from "./secrets.ts";
 import { isMembershipKey } from "./dynamic_config.ts";
 
@@ -93,7 +93,7 @@ export class Report {
  * are marked, and kept next to a valid entry for the same key.
  */
 export function fileEntries(content: string, path: string, report: Report): readonly Entry[] {
-  let properties: readonly Property[];
+  let properties: readonly PropertyLines[];
   try {
     properties = parseProperties(content);
   } catch (error) {
@@ -101,9 +101,15 @@ export function fileEntries(content: string, path: string, report: Report): read
     return [];
   }
   const entries = new Map<string, Entry>();
+  const lines = content.split(/\r\n|\r|\n/);
   for (const property of properties) {
     const where = `${path}:${property.line}`;
     const key = plainKey(property.key);
+    if (/[\x80-\xff]/.test(lines.slice(property.line - 1, property.lastLine).join())) {
+      const result = isSecret(key) ? "" : `, and counts as ${property.value}`;
+      const hint = "write characters beyond ASCII as \\uXXXX";
+      report.warn(key, where, `${key} is read as ISO-8859-1, as by Java${result}`, hint);
+    }
     const isUnknownToJava = key !== property.key || hasOtherProperty(key);
     const place = `${isUnknownToJava ? "unknown to Java " : ""}${key}`;
     const before = entries.get(place);
@@ -191,8 +197,11 @@ export function collect(
   report: Report,
 ): ReadonlyMap<string, Entry> {
   const all = new Map<string, Entry>();
-  for (const entry of file) all.set(entry.key, entry);
-  for (const entry of variables(env, report)) all.set(entry.key, entry);
+  for (const entry of file) {
+    if (isLeftEmpty(entry)) all.delete(entry.key); // as in Java, it overrides a flag
+    else all.set(entry.key, entry);
+  }
+  for (const entry of variables(env, report)) if (!isLeftEmpty(entry)) all.set(entry.key, entry);
   for (const word of overrides) {
     if (typeof word !== "string") {
       all.set(word.key, { ...word, line: 0 });
@@ -206,9 +215,24 @@ export function collect(
     const key = plainKey(word.slice(0, cut).trim());
     const entry = { key, value: word.slice(cut + 1).trim(), where: "--set", line: 0 };
     warnIfUnknown(entry, report);
-    all.set(key, entry);
+    if (!isLeftEmpty(entry)) all.set(key, entry);
   }
   return all;
+}
+
+/** These are on by default, and Java takes an empty value for "off". */
+const OFF_IF_EMPTY = /^(DigestAuthenticationProvider|admin\.(snapshot|restore))\.enabled$/;
+
+/**
+ * Whether a property has no value, as templates leave it. That means "not set". The keys of
+ * zoo.cfg's own parser need a value.
+ */
+export function isLeftEmpty({ key, value }: Pick<Entry, "key" | "value">): boolean {
+  if (value !== "" || OFF_IF_EMPTY.test(key)) return false;
+  const row = keyNamed(key);
+  if (row === null) return FAMILIES.some((family) => key.startsWith(family));
+  return row.property !== null &&
+    (row.verdict === "refused" || !row.kind.schema.safeParse("").success);
 }
 
 /** Prefix of the variables for keys: `ZKPEER_TICKTIME`, `ZKPEER_SERVER_1`. */
@@ -296,6 +320,8 @@ function warnIfUnknown(entry: Entry, report: Report): void {
 }
 
 /** The address of a listener for messages. */
-export function readable(address: { readonly host: string | null; readonly port: number }): string {
+export function listenerText(
+  address: { readonly host: string | null; readonly port: number },
+): string {
   return addressText({ host: address.host ?? "0.0.0.0", port: address.port });
 }

@@ -2,7 +2,7 @@
 // it would let in those whom the Java server refuses. zoo.cfg overrides flags, as in Java
 // (operations.md 1.1).
 
-import type { Entry, Report } from "./entries.ts";
+import { type Entry, isLeftEmpty, type Report } from "./entries.ts";
 import type { Flag, JvmFlags } from "./jvm_flags.ts";
 import { keyNamed, KEYS } from "./keys_access.ts";
 import { isSecret } from "./secrets.ts";
@@ -21,8 +21,11 @@ const keyOf = (property: string): string | null =>
   BY_PROPERTY.get(property) ?? FAMILY.exec(property)?.[1] ?? null;
 
 /** Names of keys that decide who gets in, what they may do, and whether that is recorded. */
-const SECURITY =
-  /^ssl|sasl|auth|secur|kerberos|realm|superUser|skipACL|fips|portUnification|^4lw|^audit\.|^admin\.(.*enable|serverAddress|forceHttps)/i;
+const SECURITY = new RegExp(
+  "^ssl|sasl|auth|secur|kerberos|realm|superUser|skipACL|fips|portUnification|^4lw|^audit\\.|" +
+    "^admin\\.(.*enable|serverAddress|forceHttps)",
+  "i",
+);
 
 const isSecurity = (key: string): boolean =>
   SECURITY.test(key) && keyNamed(key)?.verdict !== "ignored";
@@ -95,7 +98,7 @@ function lossOf(key: string, flag: Flag, flags: JvmFlags, entries: Entries): Los
   if (!isValid(key, value)) {
     // Java, too, checks access lists unless skipACL is exactly "yes".
     const isHarmless = winner === undefined
-      ? value === "" || key === "skipACL"
+      ? isLeftEmpty({ key, value }) || key === "skipACL"
       : flags.given.indexOf(winner) > flags.given.indexOf(flag);
     const hint = `allowed: ${row?.kind.allowed}`;
     return { what: "has no effect", hint, isUnsafe: isSecurity(key) && !isHarmless };

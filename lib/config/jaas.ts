@@ -7,6 +7,7 @@
 // Must agree with the JDK's ConfigFile, which reads a file with a StreamTokenizer. One difference: a
 // quote that is not closed on its line is an error here, and ends with the line there.
 
+import { Buffer } from "node:buffer";
 import { Fault } from "../base/errors.ts";
 
 export interface LoginModule {
@@ -18,6 +19,12 @@ export interface LoginModule {
 export type JaasSections = ReadonlyMap<string, readonly LoginModule[]>;
 
 const DIGEST_MODULE = "org.apache.zookeeper.server.auth.DigestLoginModule";
+/** For clients, Java takes the users of any module. These check nothing when it logs in. */
+const PASSWORD_MODULES = [
+  DIGEST_MODULE,
+  "org.apache.kafka.common.security.plain.PlainLoginModule",
+  "org.apache.kafka.common.security.scram.ScramLoginModule",
+];
 const FLAGS = ["required", "requisite", "sufficient", "optional"];
 const USER_PREFIX = "user_";
 
@@ -27,11 +34,27 @@ interface Token {
   readonly line: number;
 }
 
+/** Returns the value of a Java system property, for `${name}`. */
+type Property = (name: string) => string | null;
+
+/** The path in `java.security.auth.login.config`, which may be a URL and may have properties. */
+export function jaasPath(setting: string, property: Property): string {
+  const path = setting.replace(/^=/, "") // Java's sign for "this file alone"
+    .replace(/\$\{([^}]*)\}/g, (whole, name) => name === "/" ? "/" : property(name) ?? whole);
+  const inUrl = /^file:(?:\/\/(?:localhost)?(?=\/))?(.*)/i.exec(path)?.[1];
+  const decoded = (run: string): string => Buffer.from(run.replaceAll("%", ""), "hex").toString();
+  return inUrl?.replace(/(?:%[0-9a-f]{2})+/gi, decoded) ?? path;
+}
+
 /**
- * Reads a file. `property` returns the value of a Java system property, for `${name}`. Throws Fault
- * "CONFIG" with the line.
+ * Reads a file. Properties are replaced only in the sections that are used, because a JVM has more
+ * of them than we know. Throws Fault "CONFIG" with the line.
  */
-export function parseJaas(text: string, property: (name: string) => string | null): JaasSections {
+export function parseJaas(
+  text: string,
+  property: Property,
+  isUsed: (section: string) => boolean = () => true,
+): JaasSections {
   const tokens = tokensOf(text);
   let at = 0;
   const isNext = (sign: string): boolean => tokens[at].kind === "sign" && tokens[at].text === sign;
@@ -43,7 +66,7 @@ export function parseJaas(text: string, property: (name: string) => string | nul
     if (!isNext(wanted)) throw unexpected(tokens[at], `'${wanted}'`);
     at += 1;
   };
-  const module = (): LoginModule => {
+  const module = (section: string): LoginModule => {
     const className = textFor("the class of a login module, or '}'").text;
     const flag = textFor(`one of ${FLAGS.join(", ")}`);
     if (!FLAGS.includes(flag.text.toLowerCase())) {
@@ -53,7 +76,8 @@ export function parseJaas(text: string, property: (name: string) => string | nul
     while (!isNext(";")) {
       const name = textFor("an option, or ';' after the last one").text;
       sign("=");
-      options.set(name, expanded(textFor(`the value of ${name}`), property));
+      const value = textFor(`the value of ${name}`);
+      options.set(name, isUsed(section) ? expanded(value, property) : value.text);
     }
     sign(";");
     return { className, options };
@@ -63,7 +87,7 @@ export function parseJaas(text: string, property: (name: string) => string | nul
     const name = textFor("the name of a section");
     const modules: LoginModule[] = [];
     sign("{");
-    while (!isNext("}")) modules.push(module());
+    while (!isNext("}")) modules.push(module(name.text));
     sign("}");
     sign(";");
     if (sections.has(name.text)) throw wrong(name.line, `section ${name.text} comes twice`);
@@ -125,16 +149,15 @@ export function kerberosLogin(
 type Problem = readonly [what: string, hint: string];
 
 /** Why a server's section cannot be used; null when it can. */
-export function sectionProblem(modules: readonly LoginModule[]): Problem | null {
-  const problem = moduleProblem(modules, 'user_NAME="password"');
-  if (problem !== null) return problem;
-  const users = saslUsers(modules);
-  if (users.size === 0) return ["has no users", 'add user_NAME="password" to its login module'];
-  const principal = [...users.keys()].find((user) => user.includes("@"));
-  return principal === undefined ? null : [
-    `has the user ${principal}, and Java changes names with an @ by its Kerberos rules`,
-    "use a name without @",
-  ];
+export function sectionProblem(
+  modules: readonly LoginModule[],
+  whom: "clients" | "members",
+): Problem | null {
+  // Java lets no member in with the users of another module.
+  const allowed = whom === "members" ? [DIGEST_MODULE] : PASSWORD_MODULES;
+  const problem = moduleProblem(modules, allowed, 'user_NAME="password"');
+  if (problem !== null || saslUsers(modules).size > 0) return problem;
+  return ["has no users", 'add user_NAME="password" to its login module'];
 }
 
 /** The user of a section for the side that authenticates. */
@@ -142,7 +165,7 @@ export function loginOf(
   modules: readonly LoginModule[],
 ): { readonly user: string; readonly password: string } | { problem: string; hint: string } {
   const wanted = 'username="NAME" password="..."';
-  const [what, hint] = moduleProblem(modules, wanted) ?? [];
+  const [what, hint] = moduleProblem(modules, PASSWORD_MODULES, wanted) ?? [];
   if (what !== undefined && hint !== undefined) return { problem: what, hint };
   const options = new Map(modules.flatMap((module) => [...module.options]));
   const [user, password] = [options.get("username"), options.get("password")];
@@ -150,8 +173,12 @@ export function loginOf(
   return { problem: "has no username or no password", hint: `write ${wanted}` };
 }
 
-function moduleProblem(modules: readonly LoginModule[], wanted: string): Problem | null {
-  const other = modules.find(({ className }) => className !== DIGEST_MODULE)?.className;
+function moduleProblem(
+  modules: readonly LoginModule[],
+  allowed: readonly string[],
+  wanted: string,
+): Problem | null {
+  const other = modules.find(({ className }) => !allowed.includes(className))?.className;
   if (other === undefined) return null;
   const what = `has the login module ${other}, which is not available`;
   return [what, `use ${DIGEST_MODULE} with ${wanted}, or Krb5LoginModule`];
@@ -166,7 +193,7 @@ function unexpected({ kind, text, line }: Token, wanted: string): Fault {
 }
 
 /** Replaces `${name}` as Java does. */
-function expanded({ text, line }: Token, property: (name: string) => string | null): string {
+function expanded({ text, line }: Token, property: Property): string {
   return text.replace(/\$\{\{.*?\}\}|\$\{([^}]*)\}/g, (whole, name: string | undefined) => {
     if (name === undefined) return whole; // Java leaves ${{...}} as it is
     const value = name === "/" ? "/" : property(name);

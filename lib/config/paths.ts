@@ -64,14 +64,6 @@ export function judgePaths(
       judged.set(key, { ...entry, value: bare });
     }
     const path = bare ?? value;
-    if (entry.line > 0 && /[\x80-\xff]/.test(path)) {
-      report.warn(
-        key,
-        where,
-        `${key} is read as ISO-8859-1, as by Java, and counts as ${path}`,
-        "write characters beyond ASCII as \\uXXXX",
-      );
-    }
     const isForeign = WINDOWS.test(path) && input.platform !== undefined &&
       input.platform !== "win32";
     const [, what, hint] = isForeign

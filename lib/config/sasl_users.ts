@@ -6,6 +6,7 @@
 
 import type { Report } from "./entries.ts";
 import {
+  jaasPath,
   type JaasSections,
   type KerberosLogin,
   kerberosLogin,
@@ -40,6 +41,8 @@ export interface MemberPasswords {
 export interface SaslSettings {
   /** Passwords of the users whom clients may authenticate as; null: SASL is off for them. */
   readonly saslUsers: ReadonlyMap<string, string> | null;
+  /** The default realm for users whose name has an @; empty when there is none. */
+  readonly saslUsersRealm: string;
   /** The principal to which clients authenticate; null: they do not use Kerberos. */
   readonly saslService: KerberosLogin | null;
   /** Null: members do not use SASL. */
@@ -59,16 +62,30 @@ export function readSasl(
   input: JaasInput,
   report: Report,
 ): SaslSettings {
-  const path = asked.jaasConfigPath?.replace(/^=/, "") ?? null; // Java's sign for "this file alone"
-  const sections = path === null ? null : readSections(path, values, input, report);
+  const { jaasConfigPath, quorumSaslEnabled } = asked;
+  const path = jaasConfigPath === null ? null : jaasPath(jaasConfigPath, input.property);
+  const sections = path === null ? null : readSections(path, asked, values, input, report);
   if (path !== null && sections === null) {
-    return { saslUsers: null, saslService: null, memberLogins: null };
+    return { saslUsers: null, saslUsersRealm: "", saslService: null, memberLogins: null };
   }
   const file = path === null || sections === null ? null : { path, sections };
-  return {
-    ...clientLogins(asked, file, values, report),
-    memberLogins: asked.quorumSaslEnabled ? memberLogins(asked, file, values, report) : null,
-  };
+  const clients = clientLogins(asked, file, values, report);
+  const members = quorumSaslEnabled ? memberLogins(asked, file, values, report) : null;
+  const usesPasswords = clients.saslUsers !== null || (members !== null && "users" in members);
+  // Java 3.9.6 also refuses passwords by default. That would shut out the users of earlier releases.
+  if (usesPasswords && asked.fipsMode && values.where("fips-mode") !== null) {
+    const message = `fips-mode=true forbids DIGEST-MD5, which the passwords in ${path} need`;
+    report.error(
+      "fips-mode",
+      values.where("fips-mode"),
+      message,
+      "use Kerberos, or remove fips-mode",
+    );
+  }
+  const hasRealms = [...clients.saslUsers?.keys() ?? []].some((user) => user.includes("@"));
+  const krb5 = hasRealms ? input.readFile(asked.kerberosConfigPath ?? "/etc/krb5.conf") : null;
+  const saslUsersRealm = /^[ \t]*default_realm[ \t]*=[ \t]*(\S+)/m.exec(krb5 ?? "")?.[1] ?? "";
+  return { ...clients, saslUsersRealm, memberLogins: members };
 }
 
 interface JaasFile {
@@ -91,7 +108,7 @@ function clientLogins(
   }
   const service = kerberosLogin(modules, true);
   const problem = service === null
-    ? sectionProblem(modules)
+    ? sectionProblem(modules, "clients")
     : "problem" in service
     ? service.problem
     : null;
@@ -152,7 +169,7 @@ function memberLogins(
     const names = `${quorumServerLoginContext} and ${quorumLearnerLoginContext}`;
     return refuse(`only one of the sections ${names} uses Kerberos`, "use it in both, or in none");
   }
-  const problem = sectionProblem(accepting);
+  const problem = sectionProblem(accepting, "members");
   if (problem !== null) {
     return refuse(`section ${quorumServerLoginContext} ${problem[0]}`, problem[1]);
   }
@@ -165,6 +182,7 @@ function memberLogins(
 
 function readSections(
   path: string,
+  asked: Asked,
   values: SettingReader,
   input: JaasInput,
   report: Report,
@@ -174,8 +192,10 @@ function readSections(
     report.error(FILE_KEY, values.where(FILE_KEY), `the JAAS file ${path} is missing`);
     return null;
   }
+  const ofMembers = [asked.quorumServerLoginContext, asked.quorumLearnerLoginContext];
+  const used = [asked.saslServerContext, ...(asked.quorumSaslEnabled ? ofMembers : [])];
   try {
-    return parseJaas(content, input.property);
+    return parseJaas(content, input.property, (section) => used.includes(section));
   } catch (error) {
     report.fault(error, (_key, line) => `${path}:${line}`);
     return null;

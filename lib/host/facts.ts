@@ -109,3 +109,6 @@ export function processFamilies(): {
     },
   ].filter(({ samples }) => samples.length > 0);
 }
+
+/** Undefined for a user without one, as in some containers. */
+export const homeFolder = (): string | undefined => process.env.HOME ?? process.env.USERPROFILE;

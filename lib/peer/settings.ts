@@ -90,6 +90,7 @@ export function serverOptions(config: Config): ServerOptions {
     recordLimit: recordLimit(config),
     auth,
     saslUsers: config.saslUsers,
+    saslNames: config.saslUsers === null ? null : clientNames(config, config.saslUsersRealm),
     keepsSaslFailures: config.allowSaslFailedClients,
     eagerAclCheck: config.enableEagerAclCheck,
     localSessions: config.localSessionsEnabled,

@@ -3,6 +3,7 @@
 
 import type { AuthOptions } from "../auth/mod.ts";
 import type { ThrottleOptions } from "./throttle.ts";
+import type { NameRule } from "../auth/mechanism.ts";
 
 export interface ServerOptions {
   readonly tickTimeMs: number;
@@ -15,6 +16,8 @@ export interface ServerOptions {
   readonly auth: AuthOptions;
   /** Passwords by user for SASL; null: there are none. */
   readonly saslUsers: ReadonlyMap<string, string> | null;
+  /** Makes the ids of those users whose name has an @; null: they keep their names. */
+  readonly saslNames: NameRule | null;
   /** `allowSaslFailedClients`: clients that fail SASL stay connected, without a sasl id. */
   readonly keepsSaslFailures: boolean;
   /** `enableEagerACLCheck`: refuse what the applied tree already forbids, without a txn. */
@@ -42,6 +45,7 @@ export function defaultServerOptions(auth: AuthOptions, tickTimeMs = 3000): Serv
     recordLimit: 2 * JUTE_MAX_BUFFER,
     auth,
     saslUsers: null,
+    saslNames: null,
     keepsSaslFailures: false,
     eagerAclCheck: false,
     localSessions: false,

@@ -42,11 +42,11 @@ export class SaslExchanges {
 
   /** Null: clients cannot authenticate with SASL. */
   #newSide(): AcceptingSide | null {
-    const { options: { saslUsers }, acceptTicket, random } = this.#state;
+    const { options: { saslUsers, saslNames }, acceptTicket, random } = this.#state;
     if (acceptTicket !== null) return acceptTicket();
     if (saslUsers === null) return null;
     const nonce = nonceText(random.bytes(NONCE_BYTES, "SASL nonce"));
-    return new DigestAcceptor(CLIENT_SERVICE, nonce, saslUsers);
+    return new DigestAcceptor(CLIENT_SERVICE, nonce, saslUsers, saslNames);
   }
 
   /** Adds the ids of a user. Returns why that is impossible, or null. */

@@ -2,9 +2,10 @@
 // another process. It uses real sockets on loopback and real files in a folder of its own.
 
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { bracketed } from "../base/address.ts";
 import { complaintText, type Config, type HostPort, loadConfig } from "../config/config.ts";
+import { homeFolder } from "../host/facts.ts";
 import { freePorts } from "../host/free_ports.ts";
 import { checkSystem } from "../host/runtime.ts";
 import type { Peer } from "../peer/peer.ts";
@@ -178,11 +179,13 @@ class Standalone extends Testbed implements StandaloneServer {
 }
 
 function configOf(host: string, lines: readonly string[], myid: string | null): Config {
-  // Other files that settings can name belong to members that existed before.
-  const jaas = (path: string): boolean =>
-    lines.includes(`java.security.auth.login.config=${path}`) && existsSync(path);
-  const readFile = (path: string) => jaas(path) ? readFileSync(path, "latin1") : null;
-  const result = loadConfig({ path: null, readFile, overrides: lines, myid });
+  // Files with a membership or an id belong to members that existed before.
+  const isOfMember = (path: string): boolean =>
+    basename(path) === "myid" || lines.includes(`dynamicConfigFile=${path}`);
+  const readFile = (path: string): string | null =>
+    !isOfMember(path) && existsSync(path) ? readFileSync(path, "latin1") : null;
+  const env = { HOME: homeFolder() }; // for ${user.home} in a JAAS file
+  const result = loadConfig({ path: null, readFile, overrides: lines, myid, env });
   if (result.ok) return confinedTo(host, result.config);
   throw new TypeError(result.complaints.map(complaintText).join("; "));
 }

@@ -24,7 +24,8 @@ const NO_ZXID = -1n;
 /**
  * Sends the events before the reply, in the order of the lists. A missed change of a znode that the
  * client may not read gives no event and no watch. A deleted znode has no access list to check.
- * Returns false when a list is null or contains a null path that must be looked up, and stops there.
+ * Returns false when a list is null or contains a null path that must be looked up, and stops
+ * there.
  */
 export function setWatches(
   tree: Tree,

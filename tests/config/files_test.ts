@@ -180,3 +180,48 @@ describe("a member without a file", () => {
     assert.match(told(set)[0], /is different from client address/);
   });
 });
+
+describe("a value of zoo.cfg", () => {
+  const withLines = (lines: string, env = {}) => {
+    const text = `dataDir=/data\nclientPort=2181\n${lines}\n`;
+    return loadConfig({
+      path: "zoo.cfg",
+      readFile: (path) => path === "zoo.cfg" ? text : null,
+      env,
+    });
+  };
+
+  it("is not set if a template has left it empty", () => {
+    const keys = [
+      ...["ssl.keyStore.type", "ssl.quorum.trustStore.location", "ssl.clientAuth"],
+      ...["ssl.authProvider", "superUser", "superUser.2", "authProvider.1", "snapCount"],
+    ];
+    const { config, warnings, complaints } = withLines(keys.map((key) => `${key}=`).join("\n"));
+    assert.deepEqual(complaints ?? warnings, []);
+    assert.deepEqual(config.effective, withLines("").config.effective);
+    assert.equal(config.superUsers.size, 0);
+  });
+
+  it("must not be empty where the default would allow more than Java", () => {
+    for (const key of ["clientPortAddress", "sslQuorum", "admin.restore.enabled"]) {
+      assert.equal(withLines(`${key}=`).complaints[0].key, key);
+    }
+  });
+
+  it("never removes a security setting in silence by being empty", () => {
+    assert.equal(withLines("ssl.crl=true", { ZKPEER_SSL_CRL: "" }).config.tls.crl, true);
+    const { complaints } = withLines("ssl.crl=", { JVMFLAGS: "-Dzookeeper.ssl.crl=true" });
+    assert.match(complaints[0].message, /an empty value overrides it/);
+  });
+
+  it("causes a warning if it has bytes beyond ASCII, which shows no secret", () => {
+    const said = (line: string) => withLines(line).warnings.map(({ message }) => message);
+    assert.deepEqual(said("superUser=zo\xc3\xab"), [
+      "superUser is read as ISO-8859-1, as by Java, and counts as zoÃ«",
+    ]);
+    assert.deepEqual(said("ssl.keyStore.password=a\\\n\xc3\xab"), [
+      "ssl.keyStore.password is read as ISO-8859-1, as by Java",
+    ]);
+    assert.deepEqual(said("# \xc3\xab\nsuperUser=zo\\u00eb"), []);
+  });
+});

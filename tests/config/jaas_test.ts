@@ -150,6 +150,40 @@ describe("the users of SASL", () => {
     assert.deepEqual(usersOf(result), { ann: "secret" });
   });
 
+  it("may be in the login modules of Kafka", () => {
+    for (const module of ["plain.PlainLoginModule", "scram.ScramLoginModule"]) {
+      const jaas = server("user_ann=x").replace(
+        DIGEST,
+        `org.apache.kafka.common.security.${module}`,
+      );
+      assert.deepEqual(usersOf(load(jaas)), { ann: "x" });
+    }
+  });
+
+  it("may have an @, and then the default realm of krb5.conf counts", () => {
+    const files = {
+      [FILE]: server('"user_ann@EXAMPLE"=x'),
+      "/etc/krb5.conf": "[libdefaults]\n# default_realm = OLD\n  default_realm = EXAMPLE\n",
+    };
+    const result = load(null, [], { readFile: (path) => files[path] ?? null });
+    assert.deepEqual(usersOf(result), { "ann@EXAMPLE": "x" });
+    assert.equal(result.config.saslUsersRealm, "EXAMPLE");
+  });
+
+  it("come from a file that a URL or a property names", () => {
+    const names = ["file:/etc/jaas.conf", "=file:///etc/j%61as.conf", "${user.home}${/}jaas.conf"];
+    for (const name of names) {
+      const set = [`java.security.auth.login.config=${name}`];
+      const result = load(server('user_ann="${user.home}"'), set, { env: { HOME: "/etc" } });
+      assert.deepEqual(usersOf(result), { ann: "/etc" });
+    }
+  });
+
+  it("do not depend on the properties of other sections", () => {
+    const jaas = server("user_ann=x") + server('keyTab="${java.home}/k"', "Client");
+    assert.deepEqual(usersOf(load(jaas)), { ann: "x" });
+  });
+
   it("super has the password of superPassword, if it is a user", () => {
     const set = ["SASLAuthenticationProvider.superPassword=new"];
     assert.deepEqual(usersOf(load(server("user_super=old"), set)), { super: "new" });
@@ -188,7 +222,7 @@ describe("the users of SASL", () => {
     ["no key table", kerberos('principal="a/b"'), [], /section Server has no key table/],
     ["an unknown module", "Server { a.B required user_ann=x; };", [], /login module a\.B/],
     ["no users", server('username="x"'), [], /section Server has no users/],
-    ["a user like a principal", server('"user_ann@EXAMPLE"=x'), [], /the user ann@EXAMPLE/],
+    ["FIPS mode", server("user_ann=x"), ["fips-mode=true"], /forbids DIGEST-MD5/],
     [
       "SASL required, no section",
       server("user_ann=x", "Client"),

@@ -205,6 +205,7 @@ describe("a security flag", () => {
     [{ KAFKA_OPTS: FLAG, JVMFLAGS: OTHER }, /KAFKA_OPTS: .* JVMFLAGS gives another launcher/],
     [{ JVMFLAGS: "-Dzookeeper.enforce.auth.enabled=yes" }, /allowed: true or false/],
     [{ JVMFLAGS: "-Dzookeeper.skipACL=yes -Dzookeeper.skipACL=false" }, /allowed: yes or no/],
+    [{ JVMFLAGS: "-Dzookeeper.admin.restore.enabled=" }, /allowed: true or false/],
     [{ JVMFLAGS: "-Dzookeeper.sslQuorum=true" }, /--set sslQuorum=true/],
     [{ A: "-Dzookeeper.ssl.keyStore.password=hunter" }, /^(?!.*hunter).*password=\*\*\*/],
     [

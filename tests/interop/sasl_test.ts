@@ -20,12 +20,14 @@ import {
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
 
-const VERSION = "3.9.5";
+const VERSION = "3.9.6";
 const skip = javaUnavailable(VERSION) ?? false;
 const MODULE = "org.apache.zookeeper.server.auth.DigestLoginModule required";
 const settings = {
   "authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
   "superUser": "root",
+  "security.auth_to_local": "RULE:[1:$1@$0](.*@HERE)s/@.*//",
+  "kerberos.removeRealmFromPrincipal": "true",
 };
 const ANN = { user: "ann", password: 'pä"ss, \\ x' };
 
@@ -34,9 +36,9 @@ const jaas = join(dir, "server.conf");
 writeFileSync(
   jaas,
   `Server {\n  ${MODULE}\n    user_ann="pä\\"ss, \\\\ x" // as in Java\n` +
-    '    user_bob="b0b" user_root="r" user_super="s";\n};\n',
+    '    user_bob="b0b" user_root="r" user_super="s" "user_ann@HERE"=h "user_ann@FAR"=f;\n};\n',
 );
-const flag = `-Djava.security.auth.login.config=${jaas}`;
+const flag = `-Djava.security.auth.login.config=file:${jaas}`;
 after(() => rmSync(dir, { recursive: true, force: true }));
 
 /** The same for every server: who may read a node of ann's. */
@@ -47,9 +49,13 @@ async function checkRights(hosts: string): Promise<void> {
   await ann.create("/ann", null, 0, [{ perms: 31, id: { scheme: "sasl", id: "ann" } }]);
   await using bob = open({ user: "bob", password: "b0b" });
   await assert.rejects(bob.get("/ann"), isRefused);
+  await using far = open({ user: "ann@FAR", password: "f" }); // no rule shortens this name
+  await assert.rejects(far.get("/ann"), isRefused);
+  await far.create("/far", null, 0, [{ perms: 31, id: { scheme: "sasl", id: "ann@FAR" } }]);
+  await far.get("/far");
   await using stranger = open();
   await assert.rejects(stranger.get("/ann"), isRefused);
-  for (const [user, password] of [["root", "r"], ["super", "s"]]) {
+  for (const [user, password] of [["root", "r"], ["super", "s"], ["ann@HERE", "h"]]) {
     await using all = open({ user, password });
     await all.get("/ann");
   }
@@ -113,11 +119,26 @@ describe("our server with SASL", () => {
 });
 
 describe("a Java server with SASL", { skip }, () => {
+  it("refuses passwords in FIPS mode", async () => {
+    const options = { dir: join(dir, "fips"), settings, jvmArgs: [flag] };
+    const server = await standalone(await prepare(VERSION), options);
+    try {
+      await using ann = connect(`${server.clientHost}:${server.clientPort}`, { sasl: ANN });
+      await assert.rejects(ann.get("/"), { code: ErrorCode.AUTHFAILED });
+    } finally {
+      await server.stop();
+    }
+  });
+
   it("gives our client its rights", async () => {
     const folder = join(dir, "java");
     mkdirSync(folder);
     const dist = await prepare(VERSION);
-    const server = await standalone(dist, { dir: folder, settings, jvmArgs: [flag] });
+    const server = await standalone(dist, {
+      dir: folder,
+      settings,
+      jvmArgs: [flag, "-Dzookeeper.fips-mode=false"],
+    });
     try {
       await checkRights(`${server.clientHost}:${server.clientPort}`);
     } finally {
