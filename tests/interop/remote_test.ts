@@ -22,7 +22,8 @@ for (const release of sliceOf(["3.4.14", "3.5.10", "3.9.5"])) {
     async () => {
       const dir = mkdtempSync(join(tmpdir(), "zkpeer-remote-"));
       const [port] = await freePorts(1);
-      const admin = release === "3.4.14" ? null : { host, port };
+      // Only the jars of 3.9 include Jetty, which the AdminServer needs.
+      const admin = release.startsWith("3.9") ? { host, port } : null;
       const settings = admin === null ? {} : {
         "4lw.commands.whitelist": "srvr",
         "admin.enableServer": "true",
