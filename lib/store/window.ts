@@ -1,6 +1,7 @@
 // A moving window over bytes that arrive in pieces: large files, unpacked streams. Bytes that were
 // returned stay valid, because no piece is written to again. A RecyclingWindow is the exception.
 
+import { concat } from "@std/bytes";
 import { Output } from "../codec/output.ts";
 import type { ReadingDisk } from "./reading_disk.ts";
 
@@ -69,7 +70,7 @@ export class Window {
       pieces.push(piece);
       length += piece.length;
     }
-    return pieces.length === 1 ? pieces[0] : joined(pieces, length);
+    return pieces.length === 1 ? pieces[0] : concat(pieces);
   }
 
   /** The int `ahead` bytes after the current position. Call `has` before. */
@@ -105,14 +106,4 @@ export class RecyclingWindow extends Window {
     }
     return memory.view();
   }
-}
-
-function joined(pieces: readonly Uint8Array[], length: number): Uint8Array {
-  const whole = new Uint8Array(length);
-  let at = 0;
-  for (const piece of pieces) {
-    whole.set(piece, at);
-    at += piece.length;
-  }
-  return whole;
 }
