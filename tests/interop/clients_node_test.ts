@@ -4,42 +4,22 @@
 import { join } from "node:path";
 import { casesOf, compareClient } from "../support/clients/compare.ts";
 import { install, scripts } from "../support/clients/install.ts";
+import { NATIVE, NATIVE_CLIENT, PURE, PURE_CLIENT } from "../support/clients/npm.ts";
 
-const PURE = "1.1.3";
-const NATIVE = "7.3.0";
 const cases = /^ {2}async (\w+)\(zk\) \{$/gm;
-const npmInstall = ["npm", "install", "--no-audit", "--no-fund", "--loglevel=error"];
 
 const pure = join(scripts, "node_pure.cjs");
 compareClient({
   title: `npm node-zookeeper-client ${PURE}`,
-  installed: await install({
-    name: `node-zookeeper-client-${PURE}`,
-    needs: [["npm", "--version"], ["node", "--version"]],
-    steps: [["npm", "init", "-y"], [...npmInstall, `node-zookeeper-client@${PURE}`]],
-  }),
+  installed: await install(PURE_CLIENT),
   cases: casesOf(pure, cases),
   command: (hosts, dir) => ["node", pure, hosts, dir],
 });
 
 const native = join(scripts, "node_native.cjs");
-const folder = join("node_modules", "zookeeper");
 compareClient({
   title: `npm zookeeper ${NATIVE}`,
-  installed: await install({
-    name: `zookeeper-${NATIVE}`,
-    needs: [["npm", "--version"], ["node", "--version"], ["make", "--version"], [
-      "cc",
-      "--version",
-    ]],
-    steps: [
-      ["npm", "init", "-y"],
-      // Newer npm versions run install scripts only on request, so the test runs them itself.
-      [...npmInstall, "--ignore-scripts", `zookeeper@${NATIVE}`],
-      ["npm", "run", "install", "--prefix", folder],
-      ["node", "-e", `require("./${folder}")`],
-    ],
-  }),
+  installed: await install(NATIVE_CLIENT),
   cases: casesOf(native, cases),
   command: (hosts, dir) => ["node", native, hosts, dir],
 });

@@ -2,7 +2,7 @@
 // a folder. Each is used in an empty folder with an empty home, as on a new machine.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import {
   cpSync,
   existsSync,
@@ -17,9 +17,11 @@ import { dirname, join } from "node:path";
 import process from "node:process";
 import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { connect } from "../../mod.ts";
+import { promisify } from "node:util";
+import { connect, startServer } from "../../mod.ts";
 import { startChild } from "../support/servers/child.ts";
 import { freePorts } from "../support/servers/java.ts";
+import { denoPath } from "../support/servers/zkpeer.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const page = readFileSync(join(root, "docs/embedding.md"), "utf8");
@@ -128,6 +130,61 @@ describe("the npm package", () => {
     await serves(folder);
     usedBy(folder);
     assert.match(run(folder, "npx", "zkpeer", "version"), /^zkpeer \d/);
+  });
+
+  it("as packed: zkpeer/client loads no code of a server", () => {
+    const files = new Set([join(place, "packed/node_modules/zkpeer/dist/lib/wiring/client.js")]);
+    const rooms = new Set();
+    for (const file of files) {
+      const code = readFileSync(file, "utf8");
+      for (const [, path] of code.matchAll(/(?:from|import) "(\.[^"]+)"/g)) {
+        files.add(join(dirname(file), path));
+      }
+      for (const [, room] of code.matchAll(/^\/\/ lib\/(\w+)\//gm)) rooms.add(room);
+    }
+    assert.deepEqual(
+      ["client", "server", "peer", "zab", "store", "admin", "cli"].filter((room) =>
+        rooms.has(room)
+      ),
+      ["client"],
+    );
+  });
+
+  it("as packed: the examples of the client's manual compile, and print what they say", async () => {
+    const folder = join(place, "packed");
+    const server = await startServer();
+    try {
+      const examples = ["typescript_client", "recipes"]
+        .flatMap((name) =>
+          readFileSync(join(root, "docs", `${name}.md`), "utf8").match(/(?<=```ts\n)[^]*?(?=```)/g)
+        )
+        .map((code) => code.replaceAll("127.0.0.1:2181", server.connectString));
+      const files = examples.map((_, at) => `example${at}.ts`);
+      files.forEach((file, at) => writeFileSync(join(folder, file), examples[at]));
+      const compilerOptions = { ...STRICT.compilerOptions, noEmit: false, skipLibCheck: true };
+      writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions, files }));
+      run(folder, "node", join(root, "node_modules", "typescript", "bin", "tsc"), "-p", ".");
+      for (const [at, code] of examples.entries()) {
+        const stdout = code.match(/(?<=console\.log.*; +\/\/ ).*\n/g).join("");
+        for (
+          const [program, ...words] of [["node", `example${at}.js`], [
+            denoPath(),
+            "run",
+            "-qA",
+            files[at],
+          ]]
+        ) {
+          const printed = await promisify(execFile)(program, words, {
+            cwd: folder,
+            env: { ...env, NO_COLOR: "1" },
+            timeout: 120_000,
+          });
+          assert.deepEqual({ ...printed }, { stdout, stderr: "" });
+        }
+      }
+    } finally {
+      await server.stop();
+    }
   });
 
   it("from a git address: serves, and works in plain and in strict programs", async () => {
