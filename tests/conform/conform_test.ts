@@ -177,7 +177,7 @@ a|b fails create/3.
       writeFileSync(files[0], "not a result\n");
       const refused = await conform("matrix", files[0]);
       assert.equal(refused.code, 2);
-      assert.match(refused.err, /mine is not a list of results; .*--json/);
+      assert.match(refused.err, /mine is not a list of results \(line 1\); .*--json/);
     } finally {
       await broken.stop();
       rmSync(folder, { recursive: true });
