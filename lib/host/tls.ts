@@ -3,6 +3,7 @@
 // handshakes, plain bytes and wrong certificates cost their sender only: each has a time limit and
 // a log line at most.
 
+import { concat } from "@std/bytes";
 import * as dns from "node:dns"; // Deno before 2.6 has no export `lookupService`
 import { isIP, type Socket } from "node:net";
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
@@ -11,7 +12,6 @@ import { bracketed } from "../base/address.ts";
 import { Fault } from "../base/errors.ts";
 import type { Millis, Trace } from "../ports.ts";
 import { decideChain, type RevocationCheck } from "../tls/chain.ts";
-import { joined } from "../tls/der.ts";
 import type { CredentialFiles, Credentials } from "./credentials.ts";
 import type { RevocationProofs } from "./revocation_proofs.ts";
 import type { SecuredSocket, SocketSecurity } from "./security.ts";
@@ -109,7 +109,7 @@ export class TlsSecurity implements SocketSecurity {
       const before = hello.length;
       // Reading until nothing is left makes the runtime tell of the next bytes.
       for (let chunk = socket.read(); chunk !== null; chunk = socket.read()) {
-        hello = hello.length === 0 ? chunk : joined([hello, chunk]);
+        hello = hello.length === 0 ? chunk : concat([hello, chunk]);
       }
       if (hello.length === before) return refuse("closed before the TLS handshake");
       if (hello[0] !== HANDSHAKE_BYTE) {

@@ -5,6 +5,7 @@
 // Must agree with Java's PKIX checks: every certificate of a trust store is an anchor, whether it is
 // a root or not.
 
+import { equals } from "@std/bytes";
 import {
   type Certificate,
   parseCertificate,
@@ -12,7 +13,6 @@ import {
   rsaBits,
   signatureProblem,
 } from "./certificate.ts";
-import { sameBytes } from "./der.ts";
 import { hostsOf, namesHost } from "./host_names.ts";
 import { answerProblem, type OcspAnswer, ocspQuestion } from "./ocsp.ts";
 import { type RevocationList, revocationProblem, REVOKED } from "./revocation.ts";
@@ -135,7 +135,7 @@ class PathSearch {
   /** `certificate` first, the anchor last; null with {@link problem} when there is no path. */
   from(certificate: Certificate, below: readonly Certificate[] = []): Certificate[] | null {
     const path = [...below, certificate];
-    if (this.#anchors.some(({ der }) => sameBytes(der, certificate.der))) return path;
+    if (this.#anchors.some(({ der }) => equals(der, certificate.der))) return path;
     for (const anchor of this.#anchors) {
       // An anchor counts by its name and key. Its own dates and issuer do not matter.
       if (!this.#hasIssued(anchor, path)) continue;

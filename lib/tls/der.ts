@@ -2,6 +2,7 @@
 // lengths are accepted, because some tools write stores with them. Values are views into the bytes
 // that were given; nothing is copied.
 
+import { concat } from "@std/bytes";
 import { Fault } from "../base/errors.ts";
 
 export const Tag = {
@@ -106,7 +107,7 @@ export class Der {
   /** An octet string; its parts joined where it is written in parts. */
   get octets(): Uint8Array {
     return this.tag === (Tag.octetString | CONSTRUCTED)
-      ? joined(this.children().map((part) => part.octets))
+      ? concat(this.children().map((part) => part.octets))
       : this.expect(Tag.octetString).content;
   }
 
@@ -145,28 +146,15 @@ export class Der {
 
 /** An element with `parts` as its content, of less than 64 KiB. */
 export function derOf(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
-  const content = joined(parts);
+  const content = concat(parts);
   const { length } = content;
   const size = length < 128
     ? [length]
     : length < 256
     ? [0x81, length]
     : [0x82, length >> 8, length & 255];
-  return joined([Uint8Array.from([tag, ...size]), content]);
+  return concat([Uint8Array.from([tag, ...size]), content]);
 }
-
-export function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    all.set(part, at);
-    at += part.length;
-  }
-  return all;
-}
-
-export const sameBytes = (a: Uint8Array, b: Uint8Array): boolean =>
-  a.length === b.length && a.every((byte, at) => byte === b[at]);
 
 function elementAt(bytes: Uint8Array, start: number, depth: number): { element: Der; end: number } {
   const tag = bytes[start];

@@ -3,9 +3,9 @@
 // Must agree with ZKHostnameVerifier: alternative names decide; the common name counts only when a
 // certificate has neither a DNS name nor an address among them.
 
+import { equals } from "@std/bytes";
 import { parseAddress } from "../auth/ip.ts";
 import type { Certificate } from "./certificate.ts";
-import { sameBytes } from "./der.ts";
 
 /** `host` is a name, or an address as text. */
 export function namesHost(certificate: Certificate, host: string): boolean {
@@ -16,7 +16,7 @@ export function namesHost(certificate: Certificate, host: string): boolean {
   const address = parseAddress(host.split("%", 1)[0]);
   if (address === null) return dnsNames.some((name) => matches(name, host));
   const bytes = Uint8Array.from(address);
-  return addresses.some((own) => sameBytes(own, bytes));
+  return addresses.some((own) => equals(own, bytes));
 }
 
 /** For log lines: what a certificate was issued for. */

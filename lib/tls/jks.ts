@@ -1,10 +1,11 @@
 // JKS, the key store that keytool wrote by default before Java 9 (tls-sasl.md 4). Its key protection
 // is Sun's own: the key is XORed with a chain of SHA-1 hashes of the password.
 
+import { equals } from "@std/bytes";
 import { createHash } from "node:crypto";
 import { Buffer } from "node:buffer";
 import { Fault } from "../base/errors.ts";
-import { Der, sameBytes, Tag } from "./der.ts";
+import { Der, Tag } from "./der.ts";
 
 const MAGIC = 0xfeedfeed;
 const SEAL_BYTES = 20;
@@ -32,7 +33,7 @@ export function readJks(bytes: Uint8Array, password: string): JksEntry[] {
   const secret = passwordBytes(password);
   const body = bytes.subarray(0, bytes.length - SEAL_BYTES);
   const seal = createHash("sha1").update(secret).update(SEAL_TEXT, "latin1").update(body).digest();
-  if (!sameBytes(seal, bytes.subarray(body.length))) {
+  if (!equals(seal, bytes.subarray(body.length))) {
     throw new Fault("CHECKSUM", "the password is wrong, or the store is damaged");
   }
   const input = new Cursor(body);
@@ -70,7 +71,7 @@ function unprotected(bytes: Uint8Array, secret: Uint8Array): Uint8Array {
     for (let i = 0; i < SEAL_BYTES && at + i < key.length; i++) key[at + i] ^= stream[i];
   }
   const check = createHash("sha1").update(secret).update(key).digest();
-  if (sameBytes(check, octets.subarray(octets.length - SEAL_BYTES))) return key;
+  if (equals(check, octets.subarray(octets.length - SEAL_BYTES))) return key;
   throw new Fault("CHECKSUM", "the key has another password than the store");
 }
 

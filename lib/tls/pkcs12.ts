@@ -1,10 +1,11 @@
 // PKCS12 stores (RFC 7292), as keytool, OpenSSL and browsers write them, with every kind of
 // encryption in use: AES and, from Java 8 and earlier, triple DES and RC2 (tls-sasl.md 4).
 
+import { concat, equals } from "@std/bytes";
 import { createDecipheriv, createHash, createHmac, pbkdf2Sync } from "node:crypto";
 import { Buffer } from "node:buffer";
 import { Fault } from "../base/errors.ts";
-import { contextTag, Der, joined, sameBytes, Tag } from "./der.ts";
+import { contextTag, Der, Tag } from "./der.ts";
 import { decryptRc2 } from "./rc2.ts";
 import { sha1Again } from "./sha1_rounds.ts";
 
@@ -94,7 +95,7 @@ function partOf(info: Der, password: string, secret: Uint8Array): Uint8Array {
   const [, inner] = content.children(contextTag(0, true))[0].children(Tag.sequence);
   const [, algorithm, sealed] = inner.children(Tag.sequence);
   const octets = sealed.isConstructed
-    ? joined(sealed.children().map((piece) => piece.octets))
+    ? concat(sealed.children().map((piece) => piece.octets))
     : sealed.content;
   return decrypt(algorithm, octets, password, secret);
 }
@@ -115,7 +116,7 @@ function secretOf(password: string, content: Uint8Array, seal: Der | undefined):
   const found = [secret, ...(password === "" ? [new Uint8Array(0)] : [])].find((candidate) => {
     const size = createHash(hash).digest().length;
     const key = derive(hash, candidate, salt.octets, roundsOf(rounds), 3, size);
-    return sameBytes(createHmac(hash, key).update(content).digest(), expected.octets);
+    return equals(createHmac(hash, key).update(content).digest(), expected.octets);
   });
   if (found !== undefined) return found;
   throw new Fault("CHECKSUM", "the password is wrong, or the store is damaged");
@@ -185,7 +186,7 @@ function derive(
       { length: block * Math.ceil(bytes.length / block) },
       (_, i) => bytes[i % bytes.length],
     );
-  const mixed = joined([filled(salt), filled(secret)]);
+  const mixed = concat([filled(salt), filled(secret)]);
   const parts: Uint8Array[] = [];
   for (let made = 0; made < size;) {
     let digest: Uint8Array = createHash(hash).update(new Uint8Array(block).fill(id)).update(mixed)
@@ -206,5 +207,5 @@ function derive(
       }
     }
   }
-  return joined(parts).subarray(0, size);
+  return concat(parts).subarray(0, size);
 }

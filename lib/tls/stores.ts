@@ -4,11 +4,11 @@
 //
 // Must agree with Java's FileKeyStoreLoader and TrustManagerFactory.
 
+import { equals } from "@std/bytes";
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { Buffer } from "node:buffer";
 import { Fault } from "../base/errors.ts";
 import { type Certificate, parseCertificate } from "./certificate.ts";
-import { sameBytes } from "./der.ts";
 import { isJks, readJks } from "./jks.ts";
 import { pemBlocks, pemKey, pemText } from "./pem.ts";
 import { readPkcs12 } from "./pkcs12.ts";
@@ -106,7 +106,7 @@ function privateKey(pem: string, password: string): KeyObject {
 function material(key: KeyObject, ders: readonly Uint8Array[]): KeyMaterial {
   const certificates = ders.map(parseCertificate);
   const publicKey = createPublicKey(key).export({ type: "spki", format: "der" });
-  const own = certificates.find((one) => sameBytes(one.publicKey.whole, publicKey));
+  const own = certificates.find((one) => equals(one.publicKey.whole, publicKey));
   if (own === undefined) {
     throw new Fault("CONFIG", "none of its certificates belongs to its private key");
   }
