@@ -57,7 +57,8 @@ export function tlsKeys(prefix: "ssl" | "ssl.quorum") {
       "the only protocol; enabledProtocols allows several",
       {
         shown: "TLSv1.2 and TLSv1.3",
-        remark: "Java 3.9.2 and later take only TLSv1.3 from clients, earlier ones only TLSv1.2",
+        remark:
+          "Java 3.9.6 takes both from clients, 3.9.2 to 3.9.5 only TLSv1.3, earlier ones only TLSv1.2",
       },
     ),
     enabledProtocols: honoured(
@@ -77,7 +78,7 @@ export function tlsKeys(prefix: "ssl" | "ssl.quorum") {
       "S",
       "cipher suites, separated by commas",
       {
-        shown: "the runtime's",
+        shown: "those with forward secrecy",
         remark: "JDK names and OpenSSL names are understood; on Deno it cannot be set",
       },
     ),
@@ -87,6 +88,7 @@ export function tlsKeys(prefix: "ssl" | "ssl.quorum") {
       true,
       "S",
       "check the names in certificates",
+      prefix === "ssl" ? {} : { shown: "true if fips-mode=false" },
     ),
     clientHostnameVerification: honoured(
       `${prefix}.clientHostnameVerification`,

@@ -2,16 +2,25 @@
 // again, at most once a second, and use changed ones. If new stores cannot be used, the old ones
 // stay in use. Symbolic links, as in Kubernetes secrets, are followed.
 
+import { equals } from "@std/bytes";
 import { Buffer } from "node:buffer";
 import { readFileSync, statSync } from "node:fs";
 import process from "node:process";
 import { createSecureContext, getCiphers, type SecureContext } from "node:tls";
 import { Fault } from "../base/errors.ts";
 import type { Millis, Trace } from "../ports.ts";
-import type { Certificate } from "../tls/certificate.ts";
+import type { Certificate, Side } from "../tls/certificate.ts";
 import { opensslCipher } from "../tls/ciphers.ts";
 import { pemText } from "../tls/pem.ts";
-import { type KeyMaterial, readKeyStore, readTrustStore, type StoreType } from "../tls/stores.ts";
+import {
+  chooseKey,
+  type KeyMaterial,
+  readKeyStore,
+  readTrustStore,
+  type StoreType,
+  withIssuers,
+} from "../tls/stores.ts";
+import { formProblem, STRICT_FORM_HINT } from "../tls/strict_form.ts";
 import { diskFault } from "./system_errors.ts";
 
 export interface StoreFile {
@@ -30,10 +39,12 @@ export interface CredentialOptions {
   /** Null: this side trusts no certificate. */
   readonly trustStore: StoreFile | null;
   readonly versions: readonly TlsVersion[];
-  /** Names of the JDK or of OpenSSL; null: the runtime's. */
+  /** Names of the JDK or of OpenSSL; null: the suites with forward secrecy. */
   readonly ciphers: readonly string[] | null;
   /** False: the stores of the start stay in use. */
   readonly reloads: boolean;
+  /** Whether other members see the certificate. Then the log tells if they must refuse it. */
+  readonly isMember?: boolean;
 }
 
 export interface Credentials {
@@ -41,14 +52,24 @@ export interface Credentials {
   readonly anchors: readonly Certificate[];
 }
 
+type Contexts = Readonly<Record<Side, SecureContext>>;
+
+interface Loaded {
+  readonly anchors: readonly Certificate[];
+  /** The choice among several keys depends on the time, so each connection makes it. */
+  readonly contextFor: (side: Side, now: number) => SecureContext;
+}
+
 const LOOK_EVERY: Millis = 1000;
+/** Node's own default has RSA key exchange too. Deno has only suites with forward secrecy. */
+const FORWARD_SECRET = "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES:!AESCCM";
 
 export const isDeno = "deno" in process.versions;
 
 export class CredentialFiles {
   readonly #options: CredentialOptions;
   readonly #note: Trace["note"];
-  #current: Credentials;
+  #current: Loaded;
   #seen: string;
   #lookedAt = Date.now();
   #lastProblem = "";
@@ -62,14 +83,14 @@ export class CredentialFiles {
     this.#current = this.#load();
   }
 
-  /** For the next connection. */
-  get current(): Credentials {
+  /** For the next connection, in which we are `side`. */
+  current(side: Side): Credentials {
     const now = Date.now();
     if (this.#options.reloads && Math.abs(now - this.#lookedAt) >= LOOK_EVERY) {
       this.#lookedAt = now;
       this.#look();
     }
-    return this.#current;
+    return { context: this.#current.contextFor(side, now), anchors: this.#current.anchors };
   }
 
   #look(): void {
@@ -113,40 +134,112 @@ export class CredentialFiles {
     }).join();
   }
 
-  #load(): Credentials {
-    const { keyStore, trustStore, versions, ciphers } = this.#options;
-    const own = keyStore === null ? null : readStore(keyStore, readKeyStore);
+  #load(): Loaded {
+    const { keyStore, trustStore } = this.#options;
+    const found = keyStore === null ? [] : readStore(keyStore, readKeyStore);
     const anchors = trustStore === null ? [] : readStore(trustStore, readTrustStore);
-    const { path } = keyStore ?? trustStore ?? { path: "" };
-    try {
-      const context = createSecureContext({
-        ...(own === null ? {} : { key: own.key, cert: own.chain.map(pemOf).join("") }),
-        // Names the authorities to the other side, which may choose its certificate by them.
-        ca: anchors.map(pemOf),
-        minVersion: versions.includes("TLSv1.2") ? "TLSv1.2" : "TLSv1.3",
-        maxVersion: versions.includes("TLSv1.3") ? "TLSv1.3" : "TLSv1.2",
-        ...(ciphers === null ? {} : { ciphers: cipherList(ciphers) }),
-        // A resumed session would not show the certificates again.
-        secureOptions: SSL_OP_NO_TICKET,
-      });
-      this.#warnOfExpiry(own, path);
-      return { context, anchors };
-    } catch (error) {
-      if (error instanceof Fault) throw error;
-      const { message } = error as Error;
-      throw new Fault("CONFIG", `the runtime cannot use this key store: ${message}`, {
-        where: path,
-        hint: "RSA keys need 2048 bits, and signatures SHA-256 or better",
-        cause: error,
+    const first = chooseKey(found, "server", Date.now());
+    const usual = contextsOf(first, anchors, this.#options);
+    const keys = found.flatMap((key) => {
+      try {
+        return [{
+          ...key,
+          contexts: key === first ? usual : contextsOf(key, anchors, this.#options),
+        }];
+      } catch (error) {
+        this.#note("warn", "tls", "one of several keys is left out", {
+          certificate: key.chain[0].name,
+          why: (error as Error).message,
+        });
+        return [];
+      }
+    });
+    this.#warnOfRefusals(keys);
+    return {
+      anchors,
+      contextFor: (side, now) => (chooseKey(keys, side, now)?.contexts ?? usual)[side],
+    };
+  }
+
+  #warnOfRefusals(keys: readonly KeyMaterial[]): void {
+    const { keyStore, isMember = false } = this.#options;
+    const file = keyStore?.path ?? "";
+    const now = Date.now();
+    const sides: Side[] = isMember ? ["server", "client"] : ["server"];
+    for (
+      const own of new Set(sides.flatMap((side) => chooseKey(keys, side, now)?.chain[0] ?? []))
+    ) {
+      if (own.notAfter < now) {
+        this.#note("warn", "tls", "our own certificate has expired; others will refuse it", {
+          expired: own.lastDay,
+          file,
+        });
+      }
+      const form = isMember ? formProblem(own) : null;
+      if (form === null) continue;
+      this.#note("warn", "tls", "members that run zkpeer on Deno will refuse our own certificate", {
+        why: `${form}; ${STRICT_FORM_HINT}`,
+        file,
       });
     }
   }
+}
 
-  #warnOfExpiry(own: KeyMaterial | null, path: string): void {
-    if (own === null || own.chain[0].notAfter > Date.now()) return;
-    this.#note("warn", "tls", "our own certificate has expired; others will refuse it", {
-      expired: own.chain[0].lastDay,
-      file: path,
+/**
+ * The option `ca` names the authorities to a client, which may choose its certificate by them. Deno
+ * also appends all of them to a server's chain. So it gets them only if they end that chain anyway.
+ */
+function contextsOf(
+  own: KeyMaterial | undefined,
+  anchors: readonly Certificate[],
+  options: CredentialOptions,
+): Contexts {
+  if (!isDeno) {
+    const context = contextOf(own, anchors, options);
+    return { server: context, client: context };
+  }
+  const client = contextOf(own, [], options);
+  if (own === undefined) return { server: client, client };
+  // As on Node, the trust store may supply issuers that the key store lacks.
+  const chain = withIssuers(own.chain, anchors);
+  const end = chain.slice(Math.max(1, chain.length - anchors.length));
+  const named = anchors.every((anchor) => end.some(({ der }) => equals(der, anchor.der)))
+    ? end
+    : [];
+  const begin = chain.slice(0, chain.length - named.length);
+  return { server: contextOf({ key: own.key, chain: begin }, named, options), client };
+}
+
+function contextOf(
+  own: KeyMaterial | undefined,
+  authorities: readonly Certificate[],
+  { keyStore, trustStore, versions, ciphers }: CredentialOptions,
+): SecureContext {
+  const suites = ciphers === null ? null : cipherList(ciphers);
+  // Node offers all suites of TLS 1.3 when a list has none of them. Only their names begin with TLS_.
+  const hasTls13 = versions.includes("TLSv1.3") && (suites?.includes("TLS_") ?? true);
+  const hasTls12 = versions.includes("TLSv1.2");
+  if (!hasTls12 && !hasTls13) {
+    throw new Fault("CONFIG", "only TLSv1.3 is enabled, and ciphersuites has no suite for it", {
+      hint: "add TLS_AES_256_GCM_SHA384, or enable TLSv1.2",
+    });
+  }
+  try {
+    return createSecureContext({
+      ...(own === undefined ? {} : { key: own.key, cert: own.chain.map(pemOf).join("") }),
+      ca: authorities.map(pemOf),
+      minVersion: hasTls12 ? "TLSv1.2" : "TLSv1.3",
+      maxVersion: hasTls13 ? "TLSv1.3" : "TLSv1.2",
+      ...(isDeno ? {} : { ciphers: suites ?? FORWARD_SECRET }),
+      // On Node, a resumed session would not show the whole chain again.
+      secureOptions: SSL_OP_NO_TICKET,
+    });
+  } catch (error) {
+    const { message } = error as Error;
+    throw new Fault("CONFIG", `the runtime cannot use this key store: ${message}`, {
+      where: (keyStore ?? trustStore)?.path ?? "",
+      hint: "RSA keys need 2048 bits, and signatures SHA-256 or better",
+      cause: error,
     });
   }
 }

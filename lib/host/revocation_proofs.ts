@@ -1,6 +1,6 @@
 // What tells whether certificates are revoked: lists and answers of responders, over HTTP from the
-// addresses that trusted certificates name. Each is used for a while and then fetched again; if that
-// fails, the old one counts until it is out of date.
+// addresses that trusted certificates name. Each is used for a while and then fetched again. If that
+// fails, the old one no longer counts, as in Java: it could hide a revocation.
 
 import { Buffer } from "node:buffer";
 import { get, type IncomingMessage } from "node:http";
@@ -13,6 +13,8 @@ import { parseRevocationList } from "../tls/revocation.ts";
 
 const FRESH: Millis = 30_000;
 const WITHIN: Millis = 5_000;
+const REDIRECTS_MAX = 10;
+const REDIRECTS: readonly number[] = [301, 302, 303, 307];
 const BYTES_MAX = 64 << 20;
 /** Each certificate has an answer of its own. */
 const PROOFS_MAX = 10_000;
@@ -50,8 +52,8 @@ export class RevocationProofs implements Proofs {
   }
 
   #fetchOne(url: string, kept: Kept): void {
-    download(url, (result) => {
-      if (typeof result !== "string" || typeof kept.proof === "string") kept.proof = result;
+    download(url, AbortSignal.timeout(WITHIN), REDIRECTS_MAX, (result) => {
+      kept.proof = result;
       kept.fetchedAt = Date.now();
       for (const tell of kept.waiting.splice(0)) tell();
     });
@@ -65,7 +67,12 @@ function read(bytes: Uint8Array): Proof {
     : parseRevocationList(bytes);
 }
 
-function download(url: string, done: (result: Proof) => void): void {
+function download(
+  url: string,
+  signal: AbortSignal,
+  redirectsLeft: number,
+  done: (result: Proof) => void,
+): void {
   let isOver = false;
   const finish = (result: Proof): void => {
     if (isOver) return;
@@ -73,8 +80,20 @@ function download(url: string, done: (result: Proof) => void): void {
     request?.destroy();
     done(result);
   };
+  const follow = (location: string): void => {
+    if (redirectsLeft === 0) return finish("too many redirects");
+    const next = URL.canParse(location, url) ? new URL(location, url) : null;
+    // As in Java, a redirect may not change the protocol.
+    if (next?.protocol !== new URL(url).protocol) return finish("a redirect to another protocol");
+    isOver = true;
+    request?.destroy();
+    download(next.href, signal, redirectsLeft - 1, done);
+  };
   const answered = (response: IncomingMessage): void => {
-    if (response.statusCode !== 200) return finish(`status ${response.statusCode}`);
+    const { statusCode = 0, headers: { location } } = response;
+    response.on("error", (error) => finish(error.message));
+    if (REDIRECTS.includes(statusCode) && location !== undefined) return follow(location);
+    if (statusCode !== 200) return finish(`status ${statusCode}`);
     const chunks: Uint8Array[] = [];
     let size = 0;
     response.on("data", (chunk: Uint8Array) => {
@@ -82,7 +101,6 @@ function download(url: string, done: (result: Proof) => void): void {
       if (size > BYTES_MAX) return finish("it is too large");
       chunks.push(chunk);
     });
-    response.on("error", (error) => finish(error.message));
     response.on("end", () => {
       try {
         finish(read(new Uint8Array(Buffer.concat(chunks))));
@@ -94,7 +112,7 @@ function download(url: string, done: (result: Proof) => void): void {
   let request: ReturnType<typeof get> | null = null;
   try {
     const begin = /^https:/i.test(url) ? getSecure : get;
-    request = begin(url, { agent: false, signal: AbortSignal.timeout(WITHIN) }, answered);
+    request = begin(url, { agent: false, signal }, answered);
     request.on("error", (error) => finish(error.message));
   } catch (error) {
     finish((error as Error).message);

@@ -11,8 +11,9 @@ import { connect, type PeerCertificate, TLSSocket } from "node:tls";
 import { bracketed } from "../base/address.ts";
 import { Fault } from "../base/errors.ts";
 import type { Millis, Trace } from "../ports.ts";
+import type { Side } from "../tls/certificate.ts";
 import { decideChain, type RevocationCheck } from "../tls/chain.ts";
-import type { CredentialFiles, Credentials } from "./credentials.ts";
+import { type CredentialFiles, type Credentials, isDeno } from "./credentials.ts";
 import type { RevocationProofs } from "./revocation_proofs.ts";
 import type { SecuredSocket, SocketSecurity } from "./security.ts";
 import { plainHost } from "./socket_link.ts";
@@ -33,6 +34,11 @@ export interface TlsPolicy {
   readonly detectionMs: Millis;
   /** Handshakes at the same time; -1 for any number. */
   readonly handshakesMax: number;
+  /**
+   * A second check that a client's certificate must pass to give its owner a name. A client that
+   * fails it stays connected without one. Null: nobody gets a name.
+   */
+  readonly namedBy?: TlsSecurity | null;
 }
 
 const HANDSHAKE_WITHIN: Millis = 10_000;
@@ -137,7 +143,7 @@ export class TlsSecurity implements SocketSecurity {
     done: (secured: SecuredSocket) => void,
   ): void {
     const { clientAuth, checksClientName } = this.#policy;
-    const credentials = this.#files.current;
+    const credentials = this.#files.current("server");
     const secure = new TLSSocket(socket, {
       isServer: true,
       secureContext: credentials.context,
@@ -153,8 +159,18 @@ export class TlsSecurity implements SocketSecurity {
       const hosts = checksClientName ? [plainHost(socket.remoteAddress)] : null;
       this.#decide(secure, credentials, "client", hosts, (outcome) => {
         if (outcome instanceof Fault) refuse(outcome.message);
-        else done({ socket: secure, certificateName: outcome });
+        else {this.#name(secure, outcome, (certificateName) =>
+            done({ socket: secure, certificateName }));}
       });
+    });
+  }
+
+  #name(secure: TLSSocket, name: string | null, done: (name: string | null) => void): void {
+    const { namedBy } = this.#policy;
+    if (namedBy === undefined) return done(name);
+    if (namedBy === null) return done(null);
+    namedBy.#decide(secure, namedBy.#files.current("server"), "client", null, (outcome) => {
+      done(outcome instanceof Fault ? null : outcome);
     });
   }
 
@@ -162,7 +178,7 @@ export class TlsSecurity implements SocketSecurity {
     if (this.#policy.dials === "plain") return done({ socket, certificateName: null });
     const address = plainHost(socket.remoteAddress);
     const where = `${bracketed(address)}:${socket.remotePort}`;
-    const credentials = this.#files.current;
+    const credentials = this.#files.current("client");
     const secure = connect({
       socket,
       secureContext: credentials.context,
@@ -196,22 +212,37 @@ export class TlsSecurity implements SocketSecurity {
   #decide(
     secure: TLSSocket,
     { anchors }: Credentials,
-    side: "client" | "server",
+    side: Side,
     hosts: readonly string[] | null,
     done: (outcome: string | null | Fault) => void,
   ): void {
     const { clientAuth, revocation, reverseLookup } = this.#policy;
-    const shown = shownBy(secure);
     const isOptional = side === "client" && clientAuth === "want";
     const refuse = (why: string): void => done(new Fault("LINK", why));
+    let shown: Uint8Array[];
+    try {
+      shown = shownBy(secure);
+    } catch (error) {
+      // Deno parses the certificates after the first one only now.
+      return refuse(`a certificate cannot be read: ${(error as Error).message}`);
+    }
+    // As in Java, a host that was dialled by name has no other name.
+    const mayLookUp = reverseLookup && hosts !== null && hosts.every((host) => isIP(host) !== 0);
     const decide = (known: readonly string[] | null, tries: number): void => {
-      const rules = { anchors, side, isOptional, revocation, hosts: known };
+      const rules = {
+        anchors,
+        side,
+        isOptional,
+        revocation,
+        hosts: known,
+        needsStrictForm: isDeno,
+      };
       const decision = decideChain(shown, rules, Date.now(), this.#proofs);
       if (decision.kind === "accepted") return done(decision.certificate?.name ?? null);
       if (decision.kind === "proof wanted" && tries > 0) {
         return this.#proofs.fetch(decision.urls, () => decide(known, tries - 1));
       }
-      if (decision.kind === "other host" && known === hosts && hosts !== null && reverseLookup) {
+      if (decision.kind === "other host" && known === hosts && mayLookUp) {
         return nameOf(hosts[0], (name) => {
           if (name === null) refuse(decision.why);
           else decide([...hosts, name], tries);

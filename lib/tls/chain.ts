@@ -1,6 +1,6 @@
 // Decides whether the certificate of the other side of a TLS link is accepted. Every runtime uses
-// this code, because the runtimes' own checks differ (tls-sasl.md 9). The runtime has proved
-// already that the other side holds the key of the first certificate.
+// this code, because the runtimes' own checks differ (tls-sasl.md 9). The runtime proves that the
+// other side holds the key of the first certificate; strict_form.ts says when Deno does not.
 //
 // Must agree with Java's PKIX checks: every certificate of a trust store is an anchor, whether it is
 // a root or not.
@@ -8,14 +8,17 @@
 import { equals } from "@std/bytes";
 import {
   type Certificate,
+  type CrlPoint,
+  keyWeakness,
   parseCertificate,
-  Purpose,
-  rsaBits,
+  type Side,
   signatureProblem,
+  useProblem,
 } from "./certificate.ts";
 import { hostsOf, namesHost } from "./host_names.ts";
-import { answerProblem, type OcspAnswer, ocspQuestion } from "./ocsp.ts";
+import { judgeAnswer, type OcspAnswer, ocspQuestion } from "./ocsp.ts";
 import { type RevocationList, revocationProblem, REVOKED } from "./revocation.ts";
+import { formProblem, STRICT_FORM_HINT } from "./strict_form.ts";
 
 /** Who is asked whether a certificate is revoked: nobody, its lists, or first its responder. */
 export type RevocationCheck = "none" | "lists" | "responder";
@@ -23,7 +26,9 @@ export type RevocationCheck = "none" | "lists" | "responder";
 export interface ChainRules {
   readonly anchors: readonly Certificate[];
   /** Whether the other side accepted the connection or dialled. */
-  readonly side: "server" | "client";
+  readonly side: Side;
+  /** Whether the runtime proves the key only for version 3 certificates in strict DER. */
+  readonly needsStrictForm: boolean;
   /** Whether a side without a certificate is accepted. A wrong certificate never is. */
   readonly isOptional: boolean;
   readonly revocation: RevocationCheck;
@@ -46,6 +51,8 @@ export type Proofs = Pick<ReadonlyMap<string, Proof>, "get">;
 
 const NO_PROOFS: Proofs = new Map();
 const PATH_MAX = 10;
+/** Most lists fetched for one certificate. */
+const LISTS_MAX = 3;
 /** Most signatures checked for one chain, because the other side chooses its length. */
 const SIGNATURES_MAX = 30;
 
@@ -80,7 +87,7 @@ function decideParsed(
 ): Decision {
   const [leaf] = chain;
   const of = `the certificate of ${leaf.name || "nobody"}`;
-  const problem = ownProblem(leaf, rules.side, now);
+  const problem = ownProblem(leaf, rules, now);
   if (problem !== null) return refused(`${of}: ${problem}`);
   const search = new PathSearch(chain, rules.anchors, now);
   const path = search.from(leaf);
@@ -98,22 +105,23 @@ function decideParsed(
   return { kind: "accepted", certificate: leaf };
 }
 
-function ownProblem(leaf: Certificate, side: "server" | "client", now: number): string | null {
-  const { purposes, keyUsage } = leaf;
-  if (purposes !== null && !purposes.includes(Purpose[side]) && !purposes.includes(Purpose.any)) {
-    return `its extended key usage does not allow TLS as a ${side}`;
+function ownProblem(leaf: Certificate, rules: ChainRules, now: number): string | null {
+  const form = rules.needsStrictForm ? formProblem(leaf) : null;
+  if (form !== null) {
+    return `${form}, so Deno does not prove that the ${rules.side} holds its key; ${STRICT_FORM_HINT}`;
   }
-  if (side === "client" && keyUsage?.digitalSignature === false) {
-    return "its key usage does not allow TLS as a client";
-  }
-  if (rsaBits(leaf.publicKey) < 1024) return "its RSA key is too short";
-  return commonProblem(leaf, now);
+  const weakness = keyWeakness(leaf.publicKey);
+  if (weakness !== null) return `its ${weakness}`;
+  return useProblem(leaf, rules.side) ?? commonProblem(leaf, now);
 }
 
 function commonProblem(certificate: Certificate, now: number): string | null {
   const { unknownCritical } = certificate;
   if (now > certificate.notAfter) return `it expired on ${certificate.lastDay}`;
   if (now < certificate.notBefore) return `it is not valid before ${certificate.firstDay}`;
+  if (certificate.demandsPolicy) {
+    return "it demands a certificate policy, and this version cannot check which";
+  }
   if (unknownCritical.length === 0) return null;
   return `it has critical extensions that are not understood: ${unknownCritical.join(", ")}`;
 }
@@ -139,6 +147,11 @@ class PathSearch {
     for (const anchor of this.#anchors) {
       // An anchor counts by its name and key. Its own dates and issuer do not matter.
       if (!this.#hasIssued(anchor, path)) continue;
+      const { issuerKeyId } = certificate;
+      if (issuerKeyId !== null && anchor.keyId !== null && issuerKeyId !== anchor.keyId) {
+        this.problem = `it names another key identifier than its issuer ${anchor.name} has`;
+        continue;
+      }
       // Certificates of version 1 do not say whether they are a CA's.
       if (anchor.version < 3 || this.#mayIssue(anchor, path)) return [...path, anchor];
     }
@@ -215,15 +228,36 @@ function checkByResponder(
     const found = typeof answer === "string"
       ? `its responder ${certificate.ocspUrls[0]} cannot be asked: ${answer}`
       : "states" in answer
-      ? answerProblem(certificate, issuer, answer, now)
+      ? checkByAnswer(certificate, issuer, answer, proofs, now)
       : "its responder sends a revocation list";
-    if (found === null) return [];
-    if (found === REVOKED) return found;
+    if (typeof found !== "string" || found === REVOKED) return found;
     problem = found;
   }
   const outcome = checkByLists(certificate, issuer, proofs, now);
   return typeof outcome === "string" && outcome !== REVOKED ? `${problem}; ${outcome}` : outcome;
 }
+
+/** A responder with a certificate of its own may be revoked too. Only a list can tell. */
+function checkByAnswer(
+  certificate: Certificate,
+  issuer: Certificate,
+  answer: OcspAnswer,
+  proofs: Proofs,
+  now: number,
+): string | readonly string[] {
+  const signer = judgeAnswer(certificate, issuer, answer, now);
+  if (typeof signer === "string") return signer;
+  if (signer === issuer || signer.needsNoCheck) return [];
+  // A responder that names no list needs none, but the list of `certificate` may contain it.
+  const namesList = httpPoints(signer).length > 0;
+  const { crlPoints } = namesList ? signer : certificate;
+  const outcome = checkByLists({ ...signer, crlPoints }, issuer, proofs, now);
+  if (typeof outcome !== "string") return outcome;
+  return namesList || outcome === REVOKED ? `its responder ${signer.name}: ${outcome}` : [];
+}
+
+const httpPoints = ({ crlPoints }: Certificate): CrlPoint[] =>
+  crlPoints.filter(({ url }) => /^https?:/i.test(url)).slice(0, LISTS_MAX);
 
 function checkByLists(
   certificate: Certificate,
@@ -231,22 +265,17 @@ function checkByLists(
   proofs: Proofs,
   now: number,
 ): string | readonly string[] {
-  const urls = certificate.crlUrls.filter((url) => /^https?:/i.test(url)).slice(0, 3);
-  if (urls.length === 0) return "it names no revocation list that can be fetched over HTTP";
-  const missing = urls.filter((url) => proofs.get(url) === undefined);
+  const points = httpPoints(certificate);
+  if (points.length === 0) return "it names no revocation list that can be fetched over HTTP";
+  const missing = points.map(({ url }) => url).filter((url) => proofs.get(url) === undefined);
   if (missing.length > 0) return missing;
-  // One good list is enough. Else the problem of the last one is reported.
-  let problem = "";
-  for (const url of urls) {
-    const list = proofs.get(url) ?? "";
-    const found = typeof list === "string"
-      ? `its revocation list ${url} cannot be had: ${list}`
-      : "revoked" in list
-      ? revocationProblem(certificate, issuer, list, now)
-      : `there is no revocation list at ${url}`;
-    if (found === null) return [];
-    problem = found;
-    if (problem === REVOKED) break;
-  }
-  return problem;
+  const problems = points.map((point) => {
+    const list = proofs.get(point.url) ?? "";
+    if (typeof list === "string") return `its revocation list ${point.url} cannot be had: ${list}`;
+    if ("revoked" in list) return revocationProblem(certificate, issuer, point, list, now);
+    return `there is no revocation list at ${point.url}`;
+  });
+  if (problems.includes(REVOKED)) return REVOKED;
+  // One good list is enough.
+  return problems.includes(null) ? [] : problems.join("; ");
 }

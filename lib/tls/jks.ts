@@ -16,8 +16,8 @@ const CERTIFICATE_ENTRY = 2;
 
 export interface JksEntry {
   readonly alias: string;
-  /** PKCS#8 in DER; null for a certificate without a key. */
-  readonly key: Uint8Array | null;
+  /** Decrypts the key to PKCS#8 in DER; null for a certificate without a key. */
+  readonly key: (() => Uint8Array) | null;
   /** Certificates in DER, that of the key first. */
   readonly chain: readonly Uint8Array[];
 }
@@ -44,7 +44,8 @@ export function readJks(bytes: Uint8Array, password: string): JksEntry[] {
     const tag = input.int();
     const alias = Buffer.from(input.take(input.short())).toString("utf8");
     input.take(8); // when it was made
-    const key = tag === KEY_ENTRY ? unprotected(input.take(input.int()), secret) : null;
+    const sealed = tag === KEY_ENTRY ? input.take(input.int()) : null;
+    const key = sealed === null ? null : () => unprotected(sealed, secret);
     if (key === null && tag !== CERTIFICATE_ENTRY) {
       throw new Fault("UNSUPPORTED", `entry ${alias} is neither a key nor a certificate`);
     }

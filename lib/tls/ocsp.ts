@@ -17,10 +17,13 @@ import {
   type Signed,
 } from "./certificate.ts";
 import { contextTag, Der, derOf, Tag } from "./der.ts";
-import { REVOKED } from "./revocation.ts";
+import { isCurrent, REVOKED } from "./revocation.ts";
+import { comparableName } from "./subject_name.ts";
 
 export interface OcspAnswer {
   readonly signed: Signed;
+  /** Who says to have signed: `[1]` a name, or `[2]` the hash of a key. */
+  readonly responderId: Der;
   /** In DER. The key of one of them may have signed the answer. */
   readonly certificates: readonly Uint8Array[];
   readonly states: readonly CertificateState[];
@@ -38,8 +41,6 @@ interface CertificateState {
 
 const SHA1 = "1.3.14.3.2.26";
 const BASIC_ANSWER = "1.3.6.1.5.5.7.48.1.1";
-/** How far the clock of a responder may be off, as in Java. */
-const CLOCK_SKEW_MS = 900_000;
 /** Most certificates of one answer that are read. */
 const CERTIFICATES_MAX = 3;
 /** Words for the statuses of answers that have no content (RFC 6960, section 4.2.1). */
@@ -53,10 +54,12 @@ const REFUSALS: Readonly<Record<number, string>> = {
 
 const sha1 = (bytes: Uint8Array): Uint8Array => createHash("sha1").update(bytes).digest();
 
+const keyHash = ({ publicKey }: Certificate): Uint8Array =>
+  sha1(publicKey.children(Tag.sequence)[1].bits);
+
 /** The hashes and the number by which a responder knows a certificate. */
 function idParts(certificate: Certificate, issuer: Certificate): Uint8Array[] {
-  const key = issuer.publicKey.children(Tag.sequence)[1].bits;
-  return [sha1(certificate.issuerDer), sha1(key), Buffer.from(certificate.serial, "hex")];
+  return [sha1(certificate.issuerDer), keyHash(issuer), Buffer.from(certificate.serial, "hex")];
 }
 
 /** The URL that asks about a certificate; null when it names no responder for HTTP. */
@@ -94,12 +97,13 @@ export function parseOcspAnswer(whole: Der): OcspAnswer {
   const signed = parseSigned(basic);
   const fields = signed.body.children(Tag.sequence);
   if (fields[0]?.tag === contextTag(0, true)) fields.shift(); // the version
-  const [, , states, extensions] = fields;
+  const [responderId, , states, extensions] = fields;
   const certificates = basic.children()[3]?.children()[0]?.children(Tag.sequence) ?? [];
   const entries = states.children(Tag.sequence).map((state) => state.children(Tag.sequence));
   const extensionLists = [extensions, ...entries.map((entry) => entry.find(isExtensions))];
   return {
     signed,
+    responderId,
     certificates: certificates.slice(0, CERTIFICATES_MAX).map((one) => one.whole),
     states: entries.map(stateOf),
     hasUnknownCritical: extensionLists.some((list) =>
@@ -131,40 +135,57 @@ function stateOf([id, state, thisUpdate, ...rest]: readonly Der[]): CertificateS
 
 const idText = (parts: readonly Uint8Array[]): string => parts.map(hexOf).join(" ");
 
-/** Why an answer does not allow `certificate`, or null. */
-export function answerProblem(
+/** The signer who vouches for `certificate`, or why the answer does not allow it. */
+export function judgeAnswer(
   certificate: Certificate,
   issuer: Certificate,
   answer: OcspAnswer,
   now: number,
-): string | null {
+): Certificate | string {
   const wanted = idText(idParts(certificate, issuer));
-  const found = answer.states.find(({ id }) => id === wanted);
-  if (found === undefined) return "its responder's answer is about another certificate";
+  const found = answer.states.filter(({ id }) => id === wanted);
+  if (found.length === 0) return "its responder's answer is about another certificate";
+  const isRevoked = found.some(({ state }) => state === "revoked");
+  const signer = signerOf(answer, issuer, isRevoked ? "any" : "strong", now);
+  const unusable = "its responder's answer is not usable";
+  if (signer === undefined) {
+    return `${unusable}: neither its issuer nor a responder of its issuer has signed it with SHA-256 or better`;
+  }
+  if (isRevoked) return REVOKED;
+  if (!isNamed(signer, answer.responderId)) return `${unusable}: it names another signer`;
+  if (
+    signer !== issuer &&
+    (signer.unknownCritical.length > 0 || signer.keyUsage?.digitalSignature === false)
+  ) {
+    return `${unusable}: the extensions of ${signer.name} do not let it sign`;
+  }
   if (answer.hasUnknownCritical) return "its responder's answer has unknown critical extensions";
-  const problem = signerProblem(answer, issuer, now);
-  if (problem !== null) return `its responder's answer is not usable: ${problem}`;
-  if (found.state === "revoked") return REVOKED;
-  if (now + CLOCK_SKEW_MS < found.thisUpdate || now - CLOCK_SKEW_MS > found.nextUpdate) {
+  if (
+    !answer.states.every(({ thisUpdate, nextUpdate }) => isCurrent(thisUpdate, nextUpdate, now))
+  ) {
     return "its responder's answer is out of date";
   }
-  return found.state === "good" ? null : "its responder does not know it";
+  return found.every(({ state }) => state === "good") ? signer : "its responder does not know it";
 }
 
 /** The authority signs answers itself, or has issued a certificate for that purpose. */
-function signerProblem(
+function signerOf(
   { signed, certificates }: OcspAnswer,
   issuer: Certificate,
+  hashes: "strong" | "any",
   now: number,
-): string | null {
-  const problem = signatureProblem(signed, issuer.publicKey);
-  if (problem === null) return null;
-  for (const signer of certificates.map(parseCertificate)) {
-    const isDelegated = signer.purposes?.includes(Purpose.ocspSigning) === true &&
-      signer.issuer === issuer.subject && signer.unknownCritical.length === 0 &&
-      now >= signer.notBefore && now <= signer.notAfter;
-    if (!isDelegated || signatureProblem(signed, signer.publicKey) !== null) continue;
-    if (signatureProblem(signer.signed, issuer.publicKey) === null) return null;
-  }
-  return "neither its issuer nor a responder of its issuer has signed it";
+): Certificate | undefined {
+  if (signatureProblem(signed, issuer.publicKey, hashes) === null) return issuer;
+  return certificates.map(parseCertificate).find((signer) =>
+    signer.purposes?.includes(Purpose.ocspSigning) === true && signer.issuer === issuer.subject &&
+    now >= signer.notBefore && now <= signer.notAfter &&
+    signatureProblem(signed, signer.publicKey, hashes) === null &&
+    signatureProblem(signer.signed, issuer.publicKey, hashes) === null
+  );
+}
+
+function isNamed(signer: Certificate, responderId: Der): boolean {
+  const [value] = responderId.children();
+  if (responderId.tag === contextTag(1, true)) return comparableName(value) === signer.subject;
+  return [signer.keyId, hexOf(keyHash(signer))].includes(hexOf(value.octets));
 }

@@ -3,14 +3,13 @@
 
 import { concat, equals } from "@std/bytes";
 import { createHash, createHmac } from "node:crypto";
-import { Buffer } from "node:buffer";
 import { Fault } from "../base/errors.ts";
 import { contextTag, Der, Tag } from "./der.ts";
-import { decrypt, derive, roundsOf } from "./password_encryption.ts";
+import { decrypt, decryptKey, derive, roundsOf, wideSecret } from "./password_encryption.ts";
 
 export interface Pkcs12 {
-  /** PKCS#8, DER. */
-  readonly keys: readonly Uint8Array[];
+  /** Each decrypts a key to PKCS#8 in DER. A key may have another password than the store. */
+  readonly keys: readonly (() => Uint8Array)[];
   readonly certificates: readonly { readonly der: Uint8Array; readonly isTrusted: boolean }[];
 }
 
@@ -37,17 +36,14 @@ export function readPkcs12(bytes: Uint8Array, password: string): Pkcs12 {
   if (authSafe === undefined) throw new Fault("SHORT", "this is not a PKCS12 store");
   const content = dataOf(authSafe);
   const secret = secretOf(password, content, seal);
-  const keys: Uint8Array[] = [];
+  const keys: (() => Uint8Array)[] = [];
   const certificates: { der: Uint8Array; isTrusted: boolean }[] = [];
   for (const part of Der.only(content).children(Tag.sequence)) {
     for (const bag of Der.only(partOf(part, password, secret)).children(Tag.sequence)) {
       const [type, holder, attributes] = bag.children(Tag.sequence);
       const value = holder.children(contextTag(0, true))[0];
-      if (type.oid === Oid.keyBag) keys.push(value.whole);
-      if (type.oid === Oid.shroudedKeyBag) {
-        const [algorithm, sealed] = value.children(Tag.sequence);
-        keys.push(decrypt(algorithm, sealed.octets, password, secret));
-      }
+      if (type.oid === Oid.keyBag) keys.push(() => value.whole);
+      if (type.oid === Oid.shroudedKeyBag) keys.push(() => decryptKey(value, password, secret));
       if (type.oid !== Oid.certBag) continue;
       const der = value.children(Tag.sequence)[1].children(contextTag(0, true))[0].octets;
       const isTrusted = attributes?.children(Tag.set).some((attribute) =>
@@ -84,7 +80,7 @@ function partOf(info: Der, password: string, secret: Uint8Array): Uint8Array {
  * password is right.
  */
 function secretOf(password: string, content: Uint8Array, seal: Der | undefined): Uint8Array {
-  const secret = new Uint8Array(Buffer.from(`${password}\0`, "utf16le").swap16());
+  const secret = wideSecret(password);
   if (seal === undefined) return secret;
   const [digestInfo, salt, rounds] = seal.children(Tag.sequence);
   const [algorithm, expected] = digestInfo.children(Tag.sequence);

@@ -4,12 +4,15 @@
 //
 // Must agree with Java's PKIXRevocationChecker with ssl.crl=true.
 
-import { Buffer } from "node:buffer";
+import { equals } from "@std/bytes";
 import { Fault } from "../base/errors.ts";
 import {
   type Certificate,
+  type CrlPoint,
+  Extensions,
   hexOf,
   parseSigned,
+  pointNames,
   signatureProblem,
   type Signed,
 } from "./certificate.ts";
@@ -21,7 +24,7 @@ export interface RevocationList {
   readonly issuer: string;
   readonly thisUpdate: number;
   /** After this time there is a newer list. */
-  readonly nextUpdate: number;
+  readonly nextUpdate: number | null;
   /** Serial numbers. */
   readonly revoked: ReadonlySet<string>;
   readonly signed: Signed;
@@ -31,7 +34,8 @@ export interface RevocationList {
 
 /** The certificates that a list is limited to (issuingDistributionPoint). */
 interface Scope {
-  readonly urls: readonly string[];
+  /** The names of its partition; null when the issuer has one list for all. */
+  readonly names: readonly Der[] | null;
   readonly onlyUsers: boolean;
   readonly onlyCas: boolean;
   /** Only some reasons, only attribute certificates, or certificates of several issuers. */
@@ -41,8 +45,15 @@ interface Scope {
 /** The problem of a revoked certificate, which no other list or answer can outweigh. */
 export const REVOKED = "it is revoked";
 
+/** How far the clock of an authority may be off, as in Java. */
+const CLOCK_SKEW_MS = 900_000;
+
+/** Whether a list or an answer with these dates counts now. */
+export const isCurrent = (thisUpdate: number, nextUpdate: number, now: number): boolean =>
+  thisUpdate - CLOCK_SKEW_MS <= now && now <= nextUpdate + CLOCK_SKEW_MS;
+
 const ISSUING_POINT = "2.5.29.28";
-const EVERYTHING: Scope = { urls: [], onlyUsers: false, onlyCas: false, isOther: false };
+const EVERYTHING: Scope = { names: null, onlyUsers: false, onlyCas: false, isOther: false };
 
 /** `bytes` are DER or PEM. Throws Fault "SHORT" when they are not a list. */
 export function parseRevocationList(bytes: Uint8Array): RevocationList {
@@ -55,23 +66,18 @@ export function parseRevocationList(bytes: Uint8Array): RevocationList {
   if (thisUpdate === undefined) throw new Fault("SHORT", "a revocation list lacks fields");
   const isTime = ({ tag }: Der): boolean => tag === Tag.utcTime || tag === Tag.generalizedTime;
   const revoked = rest.find(({ tag }) => tag === Tag.sequence)?.children() ?? [];
-  const extensions = rest.find(({ tag }) => tag === contextTag(0, true))?.children()[0];
-  let scope = EVERYTHING;
-  const unknownCritical: string[] = [];
-  for (const extension of extensions?.children(Tag.sequence) ?? []) {
-    const [id, ...more] = extension.children(Tag.sequence);
-    const value = more.at(-1);
-    if (id.oid === ISSUING_POINT && value !== undefined) scope = scopeOf(Der.only(value.octets));
-    else if (more.length > 1 && more[0].bool) unknownCritical.push(id.oid);
-  }
+  const extensions = new Extensions(
+    rest.find(({ tag }) => tag === contextTag(0, true))?.children()[0],
+  );
+  const point = extensions.get(ISSUING_POINT);
   return {
     issuer: comparableName(issuer),
     thisUpdate: thisUpdate.time,
-    nextUpdate: rest.find(isTime)?.time ?? Infinity,
+    nextUpdate: rest.find(isTime)?.time ?? null,
     revoked: new Set(revoked.map((entry) => hexOf(entry.children(Tag.sequence)[0].content))),
     signed,
-    scope,
-    unknownCritical,
+    scope: point === undefined ? EVERYTHING : scopeOf(point),
+    unknownCritical: extensions.critical.filter((id) => id !== ISSUING_POINT),
   };
 }
 
@@ -79,36 +85,37 @@ function scopeOf(point: Der): Scope {
   const fields = point.children(Tag.sequence);
   const isOn = (n: number): boolean =>
     fields.some(({ tag, content }) => tag === contextTag(n, false) && content[0] !== 0);
-  const fullName = fields.find(({ tag }) => tag === contextTag(0, true))?.children()[0];
-  const urls = fullName?.tag !== contextTag(0, true) ? [] : fullName.children()
-    .filter(({ tag }) => tag === contextTag(6, false))
-    .map(({ content }) => Buffer.from(content).toString("latin1"));
   const hasReasons = fields.some(({ tag }) => tag === contextTag(3, false));
   return {
-    urls,
+    names: pointNames(point),
     onlyUsers: isOn(1),
     onlyCas: isOn(2),
     isOther: hasReasons || isOn(4) || isOn(5),
   };
 }
 
-/** Why one list of `issuer` does not allow `certificate`, or null. */
+/** Why the list from `point` does not allow `certificate`, or null. */
 export function revocationProblem(
   certificate: Certificate,
   issuer: Certificate,
+  point: CrlPoint,
   list: RevocationList,
   now: number,
 ): string | null {
   const { scope } = list;
   const isCovered = !scope.isOther && !(certificate.isCa ? scope.onlyUsers : scope.onlyCas) &&
-    (scope.urls.length === 0 || scope.urls.some((url) => certificate.crlUrls.includes(url)));
+    (scope.names?.some((name) => point.names.some(({ whole }) => equals(whole, name.whole))) ??
+      true);
   if (!isCovered || list.unknownCritical.length > 0 || list.issuer !== certificate.issuer) {
     return "its revocation list does not cover it";
   }
   if (issuer.keyUsage?.crlSign === false) return "its issuer may not sign revocation lists";
-  const problem = signatureProblem(list.signed, issuer.publicKey);
+  const isRevoked = list.revoked.has(certificate.serial);
+  const problem = signatureProblem(list.signed, issuer.publicKey, isRevoked ? "any" : "strong");
   if (problem !== null) return `its revocation list is not usable: ${problem}`;
-  if (list.revoked.has(certificate.serial)) return REVOKED;
-  if (now > list.nextUpdate || now < list.thisUpdate) return "its revocation list is out of date";
-  return null;
+  if (isRevoked) return REVOKED;
+  if (list.nextUpdate === null) return "its revocation list does not say when it ends (nextUpdate)";
+  return isCurrent(list.thisUpdate, list.nextUpdate, now)
+    ? null
+    : "its revocation list is out of date";
 }

@@ -43,22 +43,30 @@ export function serverSecurity(config: Config, note: Trace["note"]): ServerSecur
   if (hasClientTls) refuseClientNames(config);
 
   const forMembers = hasMemberTls
-    ? filesOf(quorumTls, "ssl.quorum", config.sslQuorumReloadCertFiles, true, note)
+    ? filesOf(quorumTls, "ssl.quorum", {
+      reloads: config.sslQuorumReloadCertFiles,
+      needsTrust: true,
+      isMember: true,
+    }, note)
     : null;
   // Java's AdminServer reads its stores once.
   const forAdmin = hasAdminTls
-    ? filesOf(quorumTls, "ssl.quorum", false, config.adminNeedClientAuth, note)
+    ? filesOf(
+      quorumTls,
+      "ssl.quorum",
+      { reloads: false, needsTrust: config.adminNeedClientAuth },
+      note,
+    )
     : null;
   const forClients = hasClientTls
-    ? filesOf(tls, "ssl", true, tls.clientAuth !== "none", note)
+    ? filesOf(tls, "ssl", { reloads: true, needsTrust: tls.clientAuth !== "none" }, note)
     : null;
 
   const metricsTls = config.prometheus?.tls ?? null;
   const forMetrics = metricsTls === null ? null : filesOf(
     metricsTls,
     "metricsProvider.ssl",
-    true,
-    metricsTls.clientAuth !== "none",
+    { reloads: true, needsTrust: metricsTls.clientAuth !== "none" },
     note,
   );
 
@@ -72,7 +80,11 @@ export function serverSecurity(config: Config, note: Trace["note"]): ServerSecur
     checksClientName: tls.hostnameVerification && tls.clientHostnameVerification,
     handshakesMax: config.outstandingHandshakeLimit,
   });
-  const checksMembers = quorumTls.hostnameVerification && !config.fipsMode;
+  const checksMembers = hasMemberTls && checksMemberNames(config, note);
+  // Java's x509 provider checks a caller of the AdminServer against the clients' trust store too.
+  const forCallers = hasAdminTls && config.adminNeedClientAuth
+    ? forClients ?? providerFiles(config, note)
+    : null;
   return {
     members: secure(forMembers, {
       ...policyOf(quorumTls),
@@ -88,6 +100,7 @@ export function serverSecurity(config: Config, note: Trace["note"]): ServerSecur
       accepts: adminForceHttps ? "tls" : "any",
       dials: "plain",
       clientAuth: config.adminNeedClientAuth ? "need" : "none",
+      namedBy: secure(forCallers, clientPolicy("tls")),
       checksServerName: false,
       checksClientName: false,
     }),
@@ -103,6 +116,34 @@ export function serverSecurity(config: Config, note: Trace["note"]): ServerSecur
       handshakesMax: -1,
     }),
   };
+}
+
+/**
+ * In FIPS mode Java 3.9.0 to 3.9.5 never check the names of members, so their certificates may have
+ * none. Java 3.9.6 checks them. We do where the configuration asks for it, and warn elsewhere.
+ */
+function checksMemberNames(config: Config, note: Trace["note"]): boolean {
+  if (!config.quorumTls.hostnameVerification) return false;
+  const isAskedFor = config.effective.some(({ key, isSet, value }) =>
+    isSet && value === "true" && NAME_CHECKS.includes(key.name)
+  );
+  if (isAskedFor || !config.fipsMode) return true;
+  note("warn", "tls", "host names in the certificates of members are not checked", {
+    hint: "set ssl.quorum.hostnameVerification to true, as in Java 3.8 and 3.9.6, or to false",
+  });
+  return false;
+}
+
+const NAME_CHECKS = ["ssl.quorum.hostnameVerification", "ssl.quorum.clientHostnameVerification"];
+
+/** The trust store of an x509 provider on a server that has no TLS port for clients. */
+function providerFiles(config: Config, note: Trace["note"]): CredentialFiles | null {
+  const trustStore = config.authSchemes.has("x509")
+    ? storeOf(config.tls, "ssl", "trustStore")
+    : null;
+  if (trustStore === null) return null;
+  const options = { keyStore: null, trustStore, versions: VERSIONS, ciphers: null, reloads: true };
+  return new CredentialFiles(options, note);
 }
 
 /** With FIPS mode on, Java servers accept this setting and then refuse every client. */
@@ -128,8 +169,7 @@ const policyOf = (settings: TlsSettings) => ({
 function filesOf(
   settings: StoreSettings,
   prefix: Prefix,
-  reloads: boolean,
-  needsTrust: boolean,
+  { needsTrust, ...use }: { reloads: boolean; needsTrust: boolean; isMember?: boolean },
   note: Trace["note"],
 ): CredentialFiles {
   const keyStore = storeOf(settings, prefix, "keyStore");
@@ -144,7 +184,7 @@ function filesOf(
   }
   const ciphers = settings.cipherSuites?.split(",").map((name) => name.trim()).filter((n) => n);
   const versions = versionsOf(settings, prefix, note);
-  const options = { keyStore, trustStore, versions, ciphers: ciphers ?? null, reloads };
+  const options = { keyStore, trustStore, versions, ciphers: ciphers ?? null, ...use };
   return new CredentialFiles(options, note);
 }
 

@@ -5,7 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { readKeyStore, readTrustStore, typeBySuffix } from "../../lib/tls/stores.ts";
+import { chooseKey, readKeyStore, readTrustStore, typeBySuffix } from "../../lib/tls/stores.ts";
+import { Purpose } from "../../lib/tls/certificate.ts";
 import { issue } from "../support/pki/certificates.ts";
 import {
   ASCII_PASSWORD,
@@ -95,11 +96,59 @@ after(() => rmSync(dir, { recursive: true, force: true }));
 describe("key stores", () => {
   for (const [file, type, password] of KEY_STORES) {
     it(`${file} read as ${type} has the key and its chain in order`, () => {
-      const { key, chain } = readKeyStore(bytes(file), type, password);
+      const [{ key, chain }, ...others] = readKeyStore(bytes(file), type, password);
+      assert.deepEqual(others, []);
       assert.equal(key, own.keyPem);
       assert.deepEqual(chain.map(({ name }) => name), ["CN=zk1", "CN=Middle", "CN=Root"]);
     });
   }
+
+  const schemes = [
+    "MD5-DES",
+    "SHA1-DES",
+    "MD5-RC2-64",
+    "SHA1-RC2-64",
+    "SHA1-2DES",
+    "SHA1-3DES",
+    "SHA1-RC2-40",
+    "SHA1-RC2-128",
+    "SHA1-RC4-40",
+    "SHA1-RC4-128",
+  ];
+  for (
+    const form of [
+      ...schemes.map((name) => `-v1 PBE-${name}`),
+      "-v2 des3",
+      "-v2 aes128",
+      "-v2 aes192",
+      "-scrypt",
+    ]
+  ) {
+    it(`a PEM key from openssl pkcs8 ${form} opens with its password only`, () => {
+      const args = `pkcs8 -topk8 -passout pass:secret -provider legacy -provider default ${form}`;
+      const key = execFileSync("openssl", [...args.split(" "), "-in", at("own.pem")]);
+      const store = new TextEncoder().encode(key + own.pem);
+      assert.equal(readKeyStore(store, "PEM", "secret")[0].key, own.keyPem);
+      assert.throws(() => readKeyStore(store, "PEM", "wrong"), /password/);
+    });
+  }
+
+  it("of several keys, one for the side and the day is chosen", () => {
+    const keys = [
+      { name: "expired", days: [-9, -2] },
+      { name: "client", purposes: [Purpose.client], days: [-1, 99] },
+      { name: "next", days: [20, 60] },
+      { name: "server", purposes: [Purpose.server] },
+    ].map(issue).flatMap(({ keyPem, pem }) =>
+      readKeyStore(new TextEncoder().encode(keyPem + pem), "PEM", "")
+    );
+    const chosen = (side, day) =>
+      chooseKey(keys, side, Date.now() + day * 86_400_000).chain[0].name;
+    assert.equal(chosen("server", 0), "CN=server");
+    assert.equal(chosen("client", 0), "CN=client");
+    assert.equal(chosen("server", 40), "CN=next");
+    assert.equal(chosen("server", 70), "CN=expired");
+  });
 
   it("a wrong password is reported as such", () => {
     for (const [file, type, password] of KEY_STORES) {
@@ -129,10 +178,12 @@ describe("trust stores", () => {
     });
   }
 
-  it("the certificate of a key is an anchor, its issuers are not", () => {
+  it("the certificates of a key entry are not anchors", () => {
     for (const file of ["keytool.jks", "keytool.p12"]) {
-      const anchors = readTrustStore(bytes(file), "JKS", ASCII_PASSWORD);
-      assert.deepEqual(anchors.map(({ name }) => name), ["CN=zk1"], file);
+      assert.throws(
+        () => readTrustStore(bytes(file), "JKS", ASCII_PASSWORD),
+        /key entry does not count/,
+      );
     }
   });
 
