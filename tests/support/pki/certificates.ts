@@ -1,14 +1,24 @@
-// Makes certificates and revocation lists for tests: any field, any date, good ones and bad ones,
+// Makes certificates, revocation lists and OCSP answers for tests: any field, any date, good or bad,
 // without a process for each. Stores are made of them by openssl and keytool (key_stores.ts).
 
 import { Buffer } from "node:buffer";
-import { generateKeyPairSync, type KeyObject, randomBytes, sign } from "node:crypto";
+import {
+  createHash,
+  createPublicKey,
+  generateKeyPairSync,
+  type KeyObject,
+  randomBytes,
+  sign,
+} from "node:crypto";
 import { isIP } from "node:net";
 import { parseAddress } from "../../../lib/auth/ip.ts";
-import { derOf } from "../../../lib/tls/der.ts";
+import { Der, derOf } from "../../../lib/tls/der.ts";
 import { pemText } from "../../../lib/tls/pem.ts";
 
 const DAY = 86_400_000;
+
+type KeyType = "ec" | "p384" | "rsa" | "rsa1024" | "rsa1020" | "ed25519";
+type Hash = "sha1" | "sha256";
 
 export interface CertificateSpec {
   /** `[type OID or CN, C, O, OU, value]` in the order of the certificate, or a common name. */
@@ -25,8 +35,13 @@ export interface CertificateSpec {
   readonly purposes?: readonly string[];
   readonly crlUrl?: string;
   readonly ocspUrl?: string;
-  readonly version?: 1 | 3;
-  readonly keyType?: "ec" | "rsa" | "ed25519";
+  readonly version?: 1 | 2 | 3;
+  readonly keyType?: KeyType;
+  /** Has the same key as this one. */
+  readonly keyOf?: Issued;
+  readonly hash?: Hash;
+  /** More extensions, from {@link extension}. */
+  readonly extensions?: readonly Uint8Array[];
   /** Signed with another key than the issuer's. */
   readonly isForged?: boolean;
   /** A CA that may issue only some names; the extension is not critical, as many write it. */
@@ -42,7 +57,7 @@ export interface Issued {
   readonly key: KeyObject;
   readonly serial: Uint8Array;
   readonly name: Uint8Array;
-  readonly keyType: "ec" | "rsa" | "ed25519";
+  readonly keyType: KeyType;
 }
 
 const OIDS: Readonly<Record<string, string>> = {
@@ -60,8 +75,9 @@ export function tlv(
   return derOf(tag, ...parts.map((part) => Uint8Array.from(part)));
 }
 
-const seq = (...parts: readonly Uint8Array[]): Uint8Array => tlv(0x30, ...parts);
-const text = (tag: number, value: string): Uint8Array => tlv(tag, Buffer.from(value, "utf8"));
+export const seq = (...parts: readonly Uint8Array[]): Uint8Array => tlv(0x30, ...parts);
+export const text = (tag: number, value: string): Uint8Array =>
+  tlv(tag, Buffer.from(value, "utf8"));
 const bits = (bytes: Uint8Array): Uint8Array => tlv(3, [0], bytes);
 
 export function oid(dotted: string): Uint8Array {
@@ -77,9 +93,9 @@ export function oid(dotted: string): Uint8Array {
   return tlv(6, bytes);
 }
 
-function time(days: number): Uint8Array {
+function time(days: number, isLong = false): Uint8Array {
   const digits = new Date(Date.now() + days * DAY).toISOString().replace(/[-:T]|\.\d+/g, "");
-  return text(0x17, digits.slice(2));
+  return isLong ? text(0x18, digits) : text(0x17, digits.slice(2));
 }
 
 const nameOf = (name: NonNullable<CertificateSpec["name"]>): Uint8Array =>
@@ -89,30 +105,46 @@ const nameOf = (name: NonNullable<CertificateSpec["name"]>): Uint8Array =>
     ),
   );
 
-const SIGNATURES = {
-  ec: seq(oid("1.2.840.10045.4.3.2")),
-  rsa: seq(oid("1.2.840.113549.1.1.11"), tlv(5)),
-  ed25519: seq(oid("1.3.101.112")),
-};
+export const extension = (id: string, value: Uint8Array, isCritical = false): Uint8Array =>
+  seq(oid(id), ...(isCritical ? [tlv(1, [255])] : []), tlv(4, value));
 
-function signed(body: Uint8Array, keyType: Issued["keyType"], key: KeyObject): Uint8Array {
-  const signature = sign(keyType === "ed25519" ? null : "sha256", body, key);
-  return seq(body, SIGNATURES[keyType], bits(signature));
+function algorithmOf(keyType: KeyType, hash: Hash = "sha256"): Uint8Array {
+  if (keyType === "ed25519") return seq(oid("1.3.101.112"));
+  if (keyType.startsWith("rsa")) {
+    return seq(oid(`1.2.840.113549.1.1.${hash === "sha1" ? 5 : 11}`), tlv(5));
+  }
+  return seq(oid(`1.2.840.10045.4.${hash === "sha1" ? "1" : "3.2"}`));
 }
 
-function newKeys(keyType: Issued["keyType"]) {
-  if (keyType === "ec") return generateKeyPairSync("ec", { namedCurve: "prime256v1" });
-  if (keyType === "rsa") return generateKeyPairSync("rsa", { modulusLength: 2048 });
-  return generateKeyPairSync("ed25519");
+function signed(
+  body: Uint8Array,
+  { keyType, key }: Pick<Issued, "keyType" | "key">,
+  hash: Hash = "sha256",
+  ...more: readonly Uint8Array[]
+): Uint8Array {
+  const signature = sign(keyType === "ed25519" ? null : hash, body, key);
+  return seq(body, algorithmOf(keyType, hash), bits(signature), ...more);
 }
+
+function newKey(keyType: KeyType): KeyObject {
+  if (keyType === "ed25519") return generateKeyPairSync("ed25519").privateKey;
+  if (keyType.startsWith("rsa")) {
+    return generateKeyPairSync("rsa", { modulusLength: Number(keyType.slice(3) || 2048) })
+      .privateKey;
+  }
+  const namedCurve = keyType === "ec" ? "prime256v1" : "secp384r1";
+  return generateKeyPairSync("ec", { namedCurve }).privateKey;
+}
+
+const publicKeyOf = (key: KeyObject): Uint8Array =>
+  new Uint8Array(createPublicKey(key).export({ type: "spki", format: "der" }));
 
 export function issue(spec: CertificateSpec = {}): Issued {
-  const { issuer = null, hosts = [], days = [-1, 30], version = 3, keyType = "ec" } = spec;
-  const keys = newKeys(keyType);
+  const { issuer = null, hosts = [], days = [-1, 30], version = 3 } = spec;
+  const { keyType = "ec" } = spec.keyOf ?? spec;
+  const key = spec.keyOf?.key ?? newKey(keyType);
   const name = nameOf(spec.name ?? "test");
   const serial = Uint8Array.from([1, ...randomBytes(8)]);
-  const extension = (id: string, value: Uint8Array, isCritical = false): Uint8Array =>
-    seq(oid(id), ...(isCritical ? [tlv(1, [255])] : []), tlv(4, value));
   const constraints = [
     ...(spec.isCa ? [tlv(1, [255])] : []),
     ...(spec.pathLength === undefined ? [] : [tlv(2, [spec.pathLength])]),
@@ -129,25 +161,26 @@ export function issue(spec: CertificateSpec = {}): Issued {
       : [extension("1.3.6.1.5.5.7.1.1", responder(spec.ocspUrl))]),
     ...(spec.limitsNames ? [extension("2.5.29.30", seq())] : []),
     ...(spec.critical === undefined ? [] : [extension(spec.critical, tlv(5), true)]),
+    ...spec.extensions ?? [],
   ];
   const signerType = issuer?.keyType ?? keyType;
   const body = seq(
-    ...(version === 3 ? [tlv(0xa0, tlv(2, [2]))] : []),
+    ...(version > 1 ? [tlv(0xa0, tlv(2, [version - 1]))] : []),
     tlv(2, serial),
-    SIGNATURES[signerType],
+    algorithmOf(signerType, spec.hash),
     issuer?.name ?? name,
     seq(time(days[0]), time(days[1])),
     name,
-    new Uint8Array(keys.publicKey.export({ type: "spki", format: "der" })),
+    publicKeyOf(key),
     ...(version === 3 ? [tlv(0xa3, seq(...extensions))] : []),
   );
-  const signer = spec.isForged ? newKeys(signerType).privateKey : issuer?.key ?? keys.privateKey;
-  const der = signed(body, signerType, signer);
+  const signer = spec.isForged ? newKey(signerType) : issuer?.key ?? key;
+  const der = signed(body, { keyType: signerType, key: signer }, spec.hash);
   return {
     der,
     pem: pemText("CERTIFICATE", der),
-    keyPem: String(keys.privateKey.export({ type: "pkcs8", format: "pem" })),
-    key: keys.privateKey,
+    keyPem: String(key.export({ type: "pkcs8", format: "pem" })),
+    key,
     serial,
     name,
     keyType,
@@ -157,7 +190,10 @@ export function issue(spec: CertificateSpec = {}): Issued {
 const altName = (host: string): Uint8Array =>
   isIP(host) === 0 ? text(0x82, host) : tlv(0x87, parseAddress(host) ?? []);
 
-const crlPoint = (url: string): Uint8Array => seq(seq(tlv(0xa0, tlv(0xa0, text(0x86, url)))));
+/** The first field of a distribution point. */
+export const pointName = (name: Uint8Array): Uint8Array => tlv(0xa0, tlv(0xa0, name));
+
+const crlPoint = (url: string): Uint8Array => seq(seq(pointName(text(0x86, url))));
 
 const responder = (url: string): Uint8Array => seq(seq(oid("1.3.6.1.5.5.7.48.1"), text(0x86, url)));
 
@@ -165,16 +201,57 @@ const responder = (url: string): Uint8Array => seq(seq(oid("1.3.6.1.5.5.7.48.1")
 export function revoke(
   issuer: Issued,
   revoked: readonly Issued[],
-  days: readonly [number, number] = [-1, 7],
+  days: readonly [number, number?] = [-1, 7],
+  { hash, extensions = [] }: Pick<CertificateSpec, "hash" | "extensions"> = {},
 ): Uint8Array {
   const entries = revoked.map(({ serial }) => seq(tlv(2, serial), time(-1)));
   const body = seq(
     tlv(2, [1]),
-    SIGNATURES[issuer.keyType],
+    algorithmOf(issuer.keyType, hash),
     issuer.name,
-    time(days[0]),
-    time(days[1]),
+    ...days.map((day) => time(day)),
     ...(entries.length === 0 ? [] : [seq(...entries)]),
+    ...(extensions.length === 0 ? [] : [tlv(0xa0, seq(...extensions))]),
   );
-  return signed(body, issuer.keyType, issuer.key);
+  return signed(body, issuer, hash);
+}
+
+export interface AnswerSpec extends Pick<CertificateSpec, "hash" | "extensions"> {
+  readonly state?: "good" | "revoked" | "unknown";
+  readonly days?: readonly [number, number?];
+  readonly signer?: Issued;
+  /** Whom the answer names as its signer. */
+  readonly named?: Issued;
+  readonly isNamedByKey?: boolean;
+}
+
+/** An OCSP answer in DER, also of kinds that `openssl ocsp` (ocsp_responder.ts) does not write. */
+export function ocspAnswer(issuer: Issued, about: Issued, spec: AnswerSpec = {}): Uint8Array {
+  const { state = "good", days = [-1, 1], signer = issuer, named = signer, extensions = [] } = spec;
+  const hashOf = (bytes: Uint8Array) => tlv(4, createHash("sha1").update(bytes).digest());
+  const keyHash = ({ key }: Issued) => hashOf(Der.only(publicKeyOf(key)).children()[1].bits);
+  const entry = seq(
+    seq(
+      seq(oid("1.3.14.3.2.26"), tlv(5)),
+      hashOf(issuer.name),
+      keyHash(issuer),
+      tlv(2, about.serial),
+    ),
+    { good: tlv(0x80), revoked: tlv(0xa1, time(-1, true)), unknown: tlv(0x82) }[state],
+    time(days[0], true),
+    ...(days[1] === undefined ? [] : [tlv(0xa0, time(days[1], true))]),
+  );
+  const body = seq(
+    spec.isNamedByKey ? tlv(0xa2, keyHash(named)) : tlv(0xa1, named.name),
+    time(0, true),
+    seq(entry),
+    ...(extensions.length === 0 ? [] : [tlv(0xa1, seq(...extensions))]),
+  );
+  const basic = signed(
+    body,
+    signer,
+    spec.hash,
+    ...(signer === issuer ? [] : [tlv(0xa0, seq(signer.der))]),
+  );
+  return seq(tlv(0x0a, [0]), tlv(0xa0, seq(oid("1.3.6.1.5.5.7.48.1.1"), tlv(4, basic))));
 }
