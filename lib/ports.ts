@@ -106,6 +106,8 @@ export interface HttpExchange {
   /** Names in lower case; values of repeated headers are joined. */
   readonly headers: ReadonlyMap<string, string>;
   readonly remote: Address;
+  /** Owner of the caller's certificate, as in ids of the scheme x509. */
+  readonly certificateName?: string;
   /**
    * Starts to receive the body; without this call the body is discarded. Either `ended` or `broken`
    * is called, once; neither is called after {@link destroy}.

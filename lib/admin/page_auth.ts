@@ -5,7 +5,7 @@
 //
 // Must agree with handleAuthentication and handleAuthorization of Java's Commands.
 
-import { authenticate, type AuthOptions, ipIdOf, Perm, permits } from "../auth/mod.ts";
+import { authenticate, type AuthOptions, ipIdOf, Perm, permits, x509Ids } from "../auth/mod.ts";
 import type { ACL, Id } from "../records/data.ts";
 
 export interface Refusal {
@@ -15,17 +15,19 @@ export interface Refusal {
 
 const NOT_AUTHENTICATED: Refusal = { status: 401, error: "Not authenticated" };
 
-/** Null: allowed. `remote` is the address of the caller. */
+/** Null: allowed. `remote` is the address of the caller, `certificateName` its subject. */
 export function refusalOf(
   authorization: string | undefined,
   remote: string,
   rootAcl: readonly ACL[] | null,
   options: AuthOptions,
+  certificateName?: string,
 ): Refusal | null {
   if (authorization === undefined) {
     return { status: 401, error: "Auth info is missing for the command" };
   }
-  const ids = idsOf(authorization, remote, options);
+  const certified = certificateName === undefined ? [] : x509Ids(certificateName, options);
+  const ids = idsOf(authorization, remote, certified, options);
   if (ids.length === 0) return NOT_AUTHENTICATED;
   for (let bit = 1; bit <= Perm.ALL; bit <<= 1) {
     if (!permits(rootAcl, bit, ids, options)) return { status: 403, error: "Not authorized" };
@@ -33,14 +35,20 @@ export function refusalOf(
   return null;
 }
 
-function idsOf(authorization: string, remote: string, options: AuthOptions): readonly Id[] {
+function idsOf(
+  authorization: string,
+  remote: string,
+  certified: readonly Id[],
+  options: AuthOptions,
+): readonly Id[] {
   const words = authorization.split(" ");
   while (words.length > 1 && words.at(-1) === "") words.pop(); // as Java's split does
   const [scheme, credential] = words;
   if (words.length > 2) return [];
   const bytes = credential === undefined ? null : new TextEncoder().encode(credential);
-  // A caller has its address as an id only when it uses the scheme ip.
+  // A caller has its address or its certificate as an id only when it uses that scheme.
   const known: Id[] = scheme === "ip" ? [{ scheme: "ip", id: ipIdOf(remote) }] : [];
+  if (scheme === "x509") known.push(...certified);
   const { ok, ids } = authenticate(scheme, bytes, known, options);
   return ok ? ids : [];
 }

@@ -75,6 +75,7 @@ export class AdminPages {
         callerOf(remote, forwarded),
         serving.rootAcl(),
         auth,
+        request.certificateName,
       );
       if (refusal !== null) return failed(refusal.status, name, refusal.error);
     }

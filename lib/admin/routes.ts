@@ -33,6 +33,7 @@ export interface PageRequest {
   readonly target: string;
   readonly headers: ReadonlyMap<string, string>;
   readonly remote: string;
+  readonly certificateName?: string;
 }
 
 /** The result of a request: a response, or an order for the code that has the disk. */

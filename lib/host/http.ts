@@ -28,6 +28,9 @@ const CONNECTIONS_MAX = 200;
 /** Java's server sends this over HTTPS. */
 const ONLY_SECURE = { "Strict-Transport-Security": "max-age=86400; includeSubDomains" };
 
+/** The owners of the certificates that connections have shown. */
+const certificateNames = new WeakMap<Socket, string>();
+
 export class HostHttp implements Http {
   readonly #security: SocketSecurity | null;
 
@@ -110,6 +113,9 @@ function frontOf(server: Server, security: SocketSecurity) {
     open.add(socket);
     socket.on("close", () => open.delete(socket));
     security.accept(socket, (secured) => {
+      if (secured.certificateName !== null) {
+        certificateNames.set(secured.socket, secured.certificateName);
+      }
       server.emit("connection", secured.socket);
       secured.socket.resume();
     });
@@ -128,6 +134,7 @@ class NodeExchange implements HttpExchange {
   readonly target: string;
   readonly headers: ReadonlyMap<string, string>;
   readonly remote: Address;
+  readonly certificateName?: string;
   onDrained: () => void = () => {};
   onGone: () => void = () => {};
   readonly #request: IncomingMessage;
@@ -154,6 +161,7 @@ class NodeExchange implements HttpExchange {
     );
     const { remoteAddress, remotePort } = request.socket;
     this.remote = { host: plainHost(remoteAddress), port: remotePort ?? 0 };
+    this.certificateName = certificateNames.get(request.socket);
     response.on("drain", () => this.onDrained());
     response.on("close", () => this.#gone());
     response.on("error", () => this.#gone());

@@ -95,8 +95,8 @@ export class AdminServer {
   }
 
   #asked(exchange: HttpExchange): void {
-    const { method, target, headers, remote } = exchange;
-    const request = { method, target, headers, remote: remote.host };
+    const { method, target, headers, remote, certificateName } = exchange;
+    const request = { method, target, headers, remote: remote.host, certificateName };
     const view = this.#server.operator.pagesView();
     const page = this.#pages.answer(request, view, this.#clock.now().mono);
     switch (page.kind) {
