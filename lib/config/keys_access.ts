@@ -198,7 +198,7 @@ export const ACCESS = {
     bool,
     true,
     "S",
-    "members check each other's certificates, but not the names in them",
+    "members check each other's names only if ssl.quorum.hostnameVerification is set",
     { remark: "the default of Java 3.9; in 3.8 it is false" },
   ),
 };

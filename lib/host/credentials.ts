@@ -194,8 +194,9 @@ function contextsOf(
   anchors: readonly Certificate[],
   options: CredentialOptions,
 ): Contexts {
-  if (!isDeno) {
-    const context = contextOf(own, anchors, options);
+  const isEndless = haveCircle(anchors);
+  if (!isDeno || isEndless) {
+    const context = contextOf(own, isEndless ? [] : anchors, options);
     return { server: context, client: context };
   }
   const client = contextOf(own, [], options);
@@ -208,6 +209,23 @@ function contextsOf(
     : [];
   const begin = chain.slice(0, chain.length - named.length);
   return { server: contextOf({ key: own.key, chain: begin }, named, options), client };
+}
+
+/**
+ * Whether authorities have issued each other. Both runtimes complete the other side's chain from `ca`,
+ * and would follow such a circle for ever.
+ */
+function haveCircle(anchors: readonly Certificate[]): boolean {
+  let left = anchors.filter(({ issuer, subject, issuerKeyId, keyId }) =>
+    issuer !== subject || (issuerKeyId ?? keyId) !== keyId
+  );
+  for (;;) {
+    const issued = left.filter((one) =>
+      left.some((other) => other !== one && other.subject === one.issuer)
+    );
+    if (issued.length === left.length) return left.length > 0;
+    left = issued;
+  }
 }
 
 function contextOf(
@@ -232,7 +250,7 @@ function contextOf(
       maxVersion: hasTls13 ? "TLSv1.3" : "TLSv1.2",
       ...(isDeno ? {} : { ciphers: suites ?? FORWARD_SECRET }),
       // On Node, a resumed session would not show the whole chain again.
-      secureOptions: SSL_OP_NO_TICKET,
+      secureOptions: SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION,
     });
   } catch (error) {
     const { message } = error as Error;
@@ -257,6 +275,8 @@ export function refuseOldDeno(version: string | undefined): void {
 }
 
 const SSL_OP_NO_TICKET = 0x4000;
+/** Node's `disableRenegotiation()` has no effect on a socket that no `tls.Server` has made. */
+const SSL_OP_NO_RENEGOTIATION = 0x4000_0000;
 
 const pemOf = ({ der }: Certificate): string => pemText("CERTIFICATE", der);
 

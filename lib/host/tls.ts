@@ -154,7 +154,6 @@ export class TlsSecurity implements SocketSecurity {
     secure.on("close", () => refuse("closed during the TLS handshake"));
     secure.once("secure", () => {
       secure.pause();
-      secure.disableRenegotiation?.();
       if (clientAuth === "none") return done({ socket: secure, certificateName: null });
       const hosts = checksClientName ? [plainHost(socket.remoteAddress)] : null;
       this.#decide(secure, credentials, "client", hosts, (outcome) => {

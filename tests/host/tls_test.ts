@@ -2,6 +2,8 @@
 // refusal costs others.
 
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
 import { createServer } from "node:http";
@@ -17,8 +19,11 @@ import { HostHttp } from "../../lib/host/http.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
 import { RevocationProofs } from "../../lib/host/revocation_proofs.ts";
 import { TlsSecurity } from "../../lib/host/tls.ts";
-import { issue, revoke } from "../support/pki/certificates.ts";
-import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { Purpose } from "../../lib/tls/certificate.ts";
+import { issue, revoke, seq, tlv } from "../support/pki/certificates.ts";
+import { ASCII_PASSWORD, pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { looseCertificates } from "../support/pki/loose_forms.ts";
+import { PROTOCOLS, TlsProbe } from "../support/pki/tls_probe.ts";
 import { until } from "../support/until.ts";
 
 const HOST = "127.0.0.1";
@@ -46,7 +51,8 @@ function side(options = {}) {
     keyStore: keyStore ?? (chain === null ? null : storeOf(...chain)),
     trustStore: trustOf(...trust),
     versions: policy.versions ?? ["TLSv1.2", "TLSv1.3"],
-    ciphers: null,
+    ciphers: policy.ciphers ?? null,
+    isMember: policy.isMember,
     reloads: true,
   }, note);
   const security = new TlsSecurity(
@@ -231,6 +237,27 @@ describe("TLS links", () => {
     });
   });
 
+  it("ask for the name of a server's address only if it was dialled by that address", async () => {
+    const { security } = caller({ checksServerName: true, reverseLookup: true });
+    await listening(
+      side({ chain: [issue({ issuer: root, hosts: ["localhost"] })] }),
+      async (port) => {
+        const dialledAs = async (host) => {
+          const socket = connectTcp(port, HOST);
+          await once(socket, "connect");
+          const result = await new Promise((done) => security.dialled(socket, host, done));
+          result.socket?.destroy();
+          return result.message ?? result.certificateName;
+        };
+        assert.equal(await dialledAs(HOST), "CN=test");
+        assert.match(
+          await dialledAs("zk9.test"),
+          /is for localhost, not for 127.0.0.1 or zk9.test/,
+        );
+      },
+    );
+  });
+
   it("follow the revocation list that the certificate names", async () => {
     let revoked = [];
     const http = createServer((_request, response) => response.end(revoke(root, revoked)));
@@ -250,6 +277,153 @@ describe("TLS links", () => {
     } finally {
       http.close();
       http.closeAllConnections();
+    }
+  });
+});
+
+/** What `openssl s_client` prints until the server answers `input` or closes. */
+async function openssl(port, args, input = "hi\n") {
+  const own = storeOf(issue({ name: "openssl", issuer: root })).path;
+  const child = spawn("openssl", [
+    "s_client",
+    "-connect",
+    `${HOST}:${port}`,
+    "-cert",
+    own,
+    ...args,
+  ]);
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.on("data", (chunk) => {
+      output += chunk;
+      if (/\d of CN=/.test(output)) child.stdin.end();
+      else if (/RENEGOTIATING/.test(chunk)) child.stdin.write("hi\n");
+    });
+  }
+  child.stdin.on("error", (error) => output += error.message).write(input);
+  await once(child, "close");
+  return output;
+}
+
+// SECURITY.md has the list.
+describe("what is left to the runtime", () => {
+  const SERVED = /3 of CN=openssl/;
+  const shownBy = (own, protocol = "TLSv1.3", signer = own) => ({
+    protocol,
+    chain: [own.der],
+    signer,
+  });
+  const direct = issue({ issuer: root });
+  let probe;
+  before(() => void (probe = new TlsProbe()));
+  after(() => probe.close());
+
+  /** Whether `ours` accepts the probe as a client, and as a server. */
+  const bothWays = (ours, shown) =>
+    listening(ours, async (port) => [
+      (await probe.dial(port, shown)).isAccepted,
+      await probe.listen(shown, (at) => ask(ours, at)),
+    ]);
+
+  it("a certificate of any version needs its key, also if it is in the trust store", async () => {
+    for (const version of [1, 2, 3]) {
+      const own = issue({ issuer: root, version });
+      const isProved = version === 3 || !isDeno;
+      for (const ours of [side(), side({ trust: [own] })]) {
+        for (const protocol of PROTOCOLS) {
+          assert.deepEqual(await bothWays(ours, shownBy(own, protocol, other)), [false, false]);
+          assert.deepEqual(await bothWays(ours, shownBy(own, protocol)), [isProved, isProved]);
+        }
+        if (!isProved) assert.match(ours.notes.join(), /version \d, so Deno .* version 3 .* Node/);
+      }
+    }
+  });
+
+  it("a certificate needs its key, whichever of its elements is not strict DER", async () => {
+    const own = issue({ issuer: root, hosts: [HOST], purposes: [Purpose.any] });
+    const ours = side();
+    const forms = looseCertificates(own, root);
+    assert.ok(forms.length > 100);
+    for (const [n, der] of forms.entries()) {
+      const shown = shownBy({ der }, PROTOCOLS[n % 2], other);
+      assert.deepEqual(await bothWays(ours, shown), [false, false], `form ${n}`);
+    }
+  });
+
+  it("a chain with something that is not a certificate closes its connection only", async () => {
+    const ours = side();
+    const shown = { ...shownBy(direct), chain: [direct.der, seq(tlv(5))] };
+    assert.deepEqual(await bothWays(ours, shown), [false, false]);
+    assert.deepEqual(await bothWays(ours, shownBy(direct)), [true, true]);
+  });
+
+  it("a server sends only its own chain, whatever the size of its trust store", async () => {
+    const many = Array.from({ length: 12 }, (_, n) => issue({ name: `CA ${n}`, isCa: true }));
+    for (const trust of [[root], [root, middle], [...many, root]]) {
+      const seen = await listening(
+        side({ chain: [server, middle, root], trust }),
+        (port) => probe.dial(port, shownBy(direct)),
+      );
+      assert.deepEqual([seen.isAccepted, seen.chain], [true, "CN=server;CN=Middle;CN=Root"]);
+      assert.equal(seen.authorities.includes("CN=Root"), !isDeno || trust.length <= 2);
+    }
+  });
+
+  it("trusted authorities may have issued each other", async () => {
+    const trust = [
+      issue({ name: "Root", isCa: true, keyOf: root, issuer: other }),
+      issue({ name: "Other", isCa: true, keyOf: other, issuer: root }),
+    ];
+    assert.deepEqual(await bothWays(side({ trust }), shownBy(direct)), [true, true]);
+  });
+
+  it("one store may have a key for dialling and another for accepting", async () => {
+    const keys = ["client", "server"].map((name) =>
+      issue({ name, issuer: root, purposes: [Purpose[name]] })
+    );
+    const path = await probe.store(join(dir, "two.p12"), keys, []);
+    const ours = side({ keyStore: { ...file(path), type: "PKCS12", password: ASCII_PASSWORD } });
+    assert.equal(await listening(ours, (port) => ask(ours, port)), "3 of CN=client");
+  });
+
+  it("a server with a version 1 certificate serves; a member warns of it", async () => {
+    const chain = [issue({ issuer: root, version: 1 })];
+    const ours = side({ chain });
+    assert.match(await listening(ours, (port) => openssl(port, [])), SERVED);
+    assert.deepEqual(ours.notes, []);
+    assert.match(side({ chain, isMember: true }).notes.join(), /on Deno will refuse .* version 1/);
+  });
+
+  it("old versions, weak suites and renegotiation are refused", async () => {
+    await listening(side({ chain: [issue({ issuer: root, keyType: "rsa" })] }), async (port) => {
+      const offer = (version, suites) =>
+        openssl(port, [version, "-cipher", `${suites}:@SECLEVEL=0`]);
+      assert.match(await offer("-tls1_2", "ECDHE"), SERVED);
+      assert.match(await offer("-tls1_1", "ALL"), /Cipher is \(NONE\)/);
+      assert.match(await offer("-tls1_2", "kRSA:aNULL:eNULL"), /Cipher is \(NONE\)/);
+      const again = await openssl(port, ["-tls1_2"], "R\n");
+      assert.match(again, /RENEGOTIATING/);
+      assert.doesNotMatch(again, SERVED);
+    });
+  });
+
+  it("a list of suites without one for TLS 1.3 turns that version off", async () => {
+    const limited = () => side({ ciphers: ["TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"] });
+    if (isDeno) return assert.throws(limited, /run zkpeer on Node/);
+    assert.match(
+      await listening(limited(), (port) => openssl(port, [])),
+      /Cipher is ECDHE-ECDSA-AES256-GCM/,
+    );
+  });
+
+  it("a session of one port does not open a port with another trust store", async () => {
+    for (const version of ["-tls1_2", "-tls1_3"]) {
+      const session = join(dir, `session${version}`);
+      const through = (ours, option) =>
+        listening(ours, (port) => openssl(port, [version, option, session]));
+      assert.match(await through(side(), "-sess_out"), SERVED);
+      assert.match(await through(side(), "-sess_in"), SERVED);
+      assert.doesNotMatch(await through(side({ trust: [other] }), "-sess_in"), SERVED);
     }
   });
 });

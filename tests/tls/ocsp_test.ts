@@ -5,6 +5,7 @@ import { after, before, describe, it } from "node:test";
 import { RevocationProofs } from "../../lib/host/revocation_proofs.ts";
 import { parseCertificate, Purpose } from "../../lib/tls/certificate.ts";
 import { decideChain } from "../../lib/tls/chain.ts";
+import { ocspQuestion } from "../../lib/tls/ocsp.ts";
 import { parseRevocationList } from "../../lib/tls/revocation.ts";
 import { issue, revoke } from "../support/pki/certificates.ts";
 import { OcspResponder } from "../support/pki/ocsp_responder.ts";
@@ -95,6 +96,19 @@ describe("a responder", () => {
     assert.match(await decide([alone]), /cannot be asked: .*; it names no revocation list/);
     const nowhere = issue({ issuer: root });
     assert.match(await decide([nowhere]), /names no responder .*; it names no revocation list/);
+  });
+
+  it("that goes down is not represented by its old answer", async () => {
+    const gone = await OcspResponder.open(root);
+    const own = issue({ issuer: root, ocspUrl: gone.url });
+    gone.state = { signer: root, good: [own], revoked: [], isSilent: false };
+    const url = ocspQuestion(parseCertificate(own.der), parseCertificate(root.der));
+    const proofs = new RevocationProofs();
+    const fetched = () => new Promise((done) => proofs.fetch([url], () => done(proofs.get(url))));
+    const answer = await fetched();
+    gone.close();
+    assert.equal(answer.states[0].state, "good");
+    assert.match(await fetched(), /ECONNRE/);
   });
 
   it("that knows it as revoked is believed, whatever the revocation list says", async () => {

@@ -30,6 +30,7 @@ const partition = (...fields) => has("2.5.29.28", seq(...fields), true);
 const PRIVATE = has("1.2.3.4", new TextEncoder().encode("plain text"));
 const CRITICAL = has("1.2.3.5", tlv(5), true);
 const LOOSE = seq(oid("2.5.29.15"), tlv(1, [1]), tlv(4, tlv(3, [7, 0x80])));
+const CONDITIONS = seq(seq(oid("1.3.6.1.5.5.7.2.1"), text(0x16, "terms")));
 const EXPIRED = { days: [-9, -2] };
 const first = (change) => ([leaf, ...rest]) => [change(leaf), ...rest];
 
@@ -72,8 +73,11 @@ export const CHAIN_TRAITS = {
     leaf: { extensions: [...PRIVATE.extensions, ...PRIVATE.extensions] },
   },
   "leaf has a critical policy": { leaf: policy(), row: Row.critical },
-  "leaf has a critical policy with conditions": {
-    leaf: policy(seq(seq(oid("1.3.6.1.5.5.7.2.1"), text(0x16, "terms")))),
+  "leaf has a critical policy with conditions": { leaf: policy(CONDITIONS), row: Row.constraints },
+  "leaf has such a policy from a trusted issuer": {
+    leaf: policy(CONDITIONS),
+    trusts: "middle",
+    row: Row.constraints,
   },
   "leaf has malformed names": { leaf: has("2.5.29.17", tlv(5)), row: Row.malformed },
   "middle has an Ed25519 key": { middle: { keyType: "ed25519" } },

@@ -116,7 +116,7 @@ function algorithmOf(keyType: KeyType, hash: Hash = "sha256"): Uint8Array {
   return seq(oid(`1.2.840.10045.4.${hash === "sha1" ? "1" : "3.2"}`));
 }
 
-function signed(
+export function signed(
   body: Uint8Array,
   { keyType, key }: Pick<Issued, "keyType" | "key">,
   hash: Hash = "sha256",
@@ -209,7 +209,7 @@ export function revoke(
     tlv(2, [1]),
     algorithmOf(issuer.keyType, hash),
     issuer.name,
-    ...days.map((day) => time(day)),
+    ...days.flatMap((day) => day === undefined ? [] : [time(day)]),
     ...(entries.length === 0 ? [] : [seq(...entries)]),
     ...(extensions.length === 0 ? [] : [tlv(0xa0, seq(...extensions))]),
   );

@@ -1,7 +1,7 @@
 // Writes an ASN.1 element in the ways that lenient parsers read and strict ones refuse.
 
 import { Der } from "../../../lib/tls/der.ts";
-import { tlv } from "./certificates.ts";
+import { type Issued, seq, signed, tlv } from "./certificates.ts";
 
 /** With a longer length than needed, without a length, and with bytes after its end. */
 export function looseForms(bytes: Uint8Array): Uint8Array[] {
@@ -15,7 +15,18 @@ export function looseForms(bytes: Uint8Array): Uint8Array[] {
 }
 
 /** Every copy of a certificate in which one element is loose, also inside its extensions. */
-export function loosenedEverywhere(bytes: Uint8Array): Uint8Array[] {
+export function looseCertificates({ der }: Issued, issuer: Issued): Uint8Array[] {
+  const [body, algorithm, signature] = Der.only(der).children().map(({ whole }) => whole);
+  return [
+    ...loosenedEverywhere(body).map((loose) => signed(loose, issuer)),
+    // These need no new signature, so anybody can make them.
+    ...looseForms(der),
+    ...loosenedEverywhere(algorithm).map((loose) => seq(body, loose, signature)),
+    ...looseForms(signature).map((loose) => seq(body, algorithm, loose)),
+  ];
+}
+
+function loosenedEverywhere(bytes: Uint8Array): Uint8Array[] {
   const element = Der.only(bytes);
   const parts = element.isConstructed
     ? element.children().map(({ whole }) => whole)
