@@ -130,6 +130,10 @@ describe("the npm package", () => {
     await serves(folder);
     usedBy(folder);
     assert.match(run(folder, "npx", "zkpeer", "version"), /^zkpeer \d/);
+    // This command starts a file of the package.
+    const conform = "conform client --program node-zookeeper-client --only client/1 --wait 60";
+    const zkpeer = ["env", `NODE_PATH=${join(root, "node_modules")}`, "npx", "zkpeer"];
+    assert.match(run(folder, ...zkpeer, ...conform.split(" ")), /must 1\/1/);
   });
 
   it("as packed: zkpeer/client loads no code of a server", () => {
