@@ -50,7 +50,8 @@ export async function spoilFolders(version: string, seeds: number): Promise<obje
         const result = outcome(left, read);
         const what = `${read.name}, seed ${seed}: ${story} in ${[...files.keys()]}\n${result.said}`;
         const verdict = judge(result, left, states, loaded[seed], what);
-        if (story === "") assert.equal(verdict, "whole", what);
+        const hasOnlyCopies = story.split(", ").every((step) => /^(copy|$)/.test(step));
+        if (hasOnlyCopies) assert.equal(verdict, "whole", what);
         if (read === restore) assert.notEqual(verdict, "likeJava", what);
         counts[verdict] += 1;
       }
@@ -170,11 +171,15 @@ async function writtenBy(dist: JavaDist, dir: string) {
   return { files, states };
 }
 
-/** Seed 0 changes nothing. */
+/** Seed 0 changes nothing. Seed 1 adds an early copy of every file. */
 function spoiled(original: Files, seed: number): { files: Files; story: string } {
   const random = new SeededRandom(seed);
   const pick = (list) => list[random.below(list.length)];
   const files = new Map(original);
+  if (seed === 1) {
+    for (const [name, bytes] of original) files.set(`${name}.bak`, bytes.slice(0, 500));
+    return { files, story: "copy the beginning of each file" };
+  }
   const story: string[] = [];
   for (let left = seed === 0 ? 0 : 1 + random.below(4); left > 0; left--) {
     const name = pick([...files.keys()].slice(pick([0, -4]))); // the newest files matter most
