@@ -91,12 +91,12 @@ class RecipeRun {
       this.wrong.push(`two holders at ${this.sim.world.now}: ${other.lock.path} and ${lock.path}`);
     }
     this.#holders.add(holder);
-    const { any, exclusive } = this.#tokens.get(path) ?? { any: 0n, exclusive: 0n };
-    if (lock.token <= (isShared ? exclusive : any)) {
+    const { highest, exclusive } = this.#tokens.get(path) ?? { highest: 0n, exclusive: 0n };
+    if (lock.token <= (isShared ? exclusive : highest)) {
       this.wrong.push(`the token of ${lock.path} does not rise`);
     }
     this.#tokens.set(path, {
-      any: lock.token > any ? lock.token : any,
+      highest: lock.token > highest ? lock.token : highest,
       exclusive: isShared ? exclusive : lock.token,
     });
   }
