@@ -17,9 +17,9 @@ import {
   type Cluster,
   type ClusterObserver,
   CURRENT_EPOCH,
+  isLearnerPort,
   type LogLine,
   type Node,
-  QUORUM_PORT,
 } from "./cluster.ts";
 import { type ConfigFiles, quorumOf } from "./config_files.ts";
 import type { SimFile } from "./file.ts";
@@ -144,8 +144,8 @@ export class Checks implements ClusterObserver {
   watch(cluster: Cluster): void {
     this.#cluster = cluster;
     cluster.internet.tap = (link, bytes) => {
-      if (link.remote.port === QUORUM_PORT) this.#said(link, bytes);
-      else if (link.local.port === QUORUM_PORT) this.#offers(link, bytes);
+      if (isLearnerPort(link.remote.port)) this.#said(link, bytes);
+      else if (isLearnerPort(link.local.port)) this.#offers(link, bytes);
     };
   }
 

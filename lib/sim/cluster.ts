@@ -37,6 +37,8 @@ export interface ClusterOptions {
    * members yet.
    */
   readonly spares?: number;
+  /** Two voters have an oracle, which lets this one lead alone. */
+  readonly favourite?: Sid | null;
 }
 
 /**
@@ -59,6 +61,12 @@ const SETTINGS: Readonly<Record<string, string>> = {
 export const CLIENT_PORT = 2181;
 const ELECTION_PORT = 3888;
 export const QUORUM_PORT = 2888;
+/** The `observerMasterPort` of ensembles that have one. */
+export const OBSERVER_PORT = 2191;
+const ORACLE = "/data/oracle";
+
+export const isLearnerPort = (port: number): boolean =>
+  port === QUORUM_PORT || port === OBSERVER_PORT;
 
 /** A line of a member's log. */
 export interface LogLine {
@@ -327,7 +335,12 @@ export class Cluster {
     this.world = world;
     this.observer = observer;
     this.internet = new SimInternet(world, options.weather);
-    this.#settings = { ...SETTINGS, ...options.settings };
+    const { favourite = null } = options;
+    this.#settings = {
+      ...SETTINGS,
+      ...options.settings,
+      ...(favourite === null ? {} : { oraclePath: ORACLE }),
+    };
     const members = options.voters + options.observers;
     const count = members + (options.spares ?? 0);
     this.files = options.spares === undefined ? null : new ConfigFiles(
@@ -339,7 +352,10 @@ export class Cluster {
       { length: count },
       (_, i) => new Node(this, BigInt(i + 1), i >= options.voters, options.kinds?.[i] ?? "zkpeer"),
     );
-    this.isQuorum = quorumRuleOf(this.#settings, this.voters.map(({ sid }) => sid));
+    // A voter that may lead alone must have every commit, and needs no other.
+    const deciding = favourite === null ? this.voters.map(({ sid }) => sid) : [favourite];
+    this.isQuorum = quorumRuleOf(this.#settings, deciding);
+    if (favourite !== null) this.node(favourite).storage.put(ORACLE, "1");
     for (const { storage } of this.nodes) storage.bytesPerMs = options.bytesPerMs ?? Infinity;
   }
 

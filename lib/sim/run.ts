@@ -68,14 +68,14 @@ export function runSeed(options: RunOptions): RunResult {
   const world = new World(options.seed);
   world.onTraceLine = options.onTraceLine ?? null;
   const shape = drawShape(world.random("shape"), options);
-  const { voters, observers, profile, hasGroups, settings, bytesPerMs } = shape;
+  const { voters, observers, profile, hasGroups, settings, bytesPerMs, favourite } = shape;
   const checks = new Checks(world);
   const weather = weatherOf(profile);
   const kinds = options.java === true ? drawKinds(world, voters + observers) : [];
   const changes = options.reconfig === true ? changeable(world, settings) : { settings };
   const cluster = new Cluster(
     world,
-    { voters, observers, weather, bytesPerMs, kinds, ...changes },
+    { voters, observers, weather, bytesPerMs, kinds, favourite, ...changes },
     checks,
   );
   checks.watch(cluster);
@@ -86,6 +86,7 @@ export function runSeed(options: RunOptions): RunResult {
     seed: options.seed,
     profile,
     members: `${voters}${observers > 0 ? `+${observers}` : ""}${hasGroups ? " in groups" : ""}` +
+      (favourite === null ? "" : " with an oracle") +
       (kinds.length > 0 ? ` (at first ${kinds.join(", ")})` : ""),
     violations: checks.violations,
     hash: world.hash(),

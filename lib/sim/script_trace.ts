@@ -9,7 +9,7 @@ import { opName, packetName, PacketType } from "../txn/opcodes.ts";
 import type { Txn } from "../txn/txn.ts";
 import { PacketReader } from "../wire/learner.ts";
 import { dataOf, txnOf } from "../wire/packets.ts";
-import { type Cluster, type Node, QUORUM_PORT } from "./cluster.ts";
+import { type Cluster, isLearnerPort, type Node } from "./cluster.ts";
 import type { SimLink } from "./network.ts";
 
 /** One packet between two members. */
@@ -56,7 +56,7 @@ export class ScriptTrace {
     const before = internet.tap;
     internet.tap = (link, bytes) => {
       before?.(link, bytes);
-      if (link.remote.port === QUORUM_PORT || link.local.port === QUORUM_PORT) {
+      if (isLearnerPort(link.remote.port) || isLearnerPort(link.local.port)) {
         this.#wrote(link, bytes);
       }
     };

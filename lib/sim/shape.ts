@@ -2,7 +2,9 @@
 // before the run, so that the seed alone defines it. Each can be overridden, to make a failing run
 // smaller.
 
+import type { Sid } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
+import { OBSERVER_PORT } from "./cluster.ts";
 import type { Profile } from "./nemesis.ts";
 import type { SimRandom } from "./world.ts";
 import type { WorkloadOptions } from "./workload.ts";
@@ -14,6 +16,9 @@ export interface ShapeWishes {
   readonly observers?: number | null;
   readonly profile?: Profile | null;
   readonly clients?: number | null;
+  /** Ensembles with Java members or a changing membership have no oracle. */
+  readonly java?: boolean;
+  readonly reconfig?: boolean;
 }
 
 export interface Shape {
@@ -22,6 +27,8 @@ export interface Shape {
   readonly observers: number;
   /** Whether votes are weighted in groups instead of counted. */
   readonly hasGroups: boolean;
+  /** The one of two voters that its oracle lets lead alone; null without an oracle. */
+  readonly favourite: Sid | null;
   readonly tickMs: Millis;
   readonly workload: WorkloadOptions;
   /** Number of nodes with {@link BALLAST_BYTES} that make a snapshot longer than one slice. */
@@ -83,6 +90,8 @@ export function drawShape(dice: SimRandom, wishes: ShapeWishes): Shape {
     ballast: dice.pick([0, 0, 1, 2, 6, 6]),
     // From unlimited to a slow disk that writes two megabytes per second.
     bytesPerMs: dice.pick([Infinity, Infinity, 64 << 10, 8 << 10, 2 << 10]),
+    hasObserverMasters: dice.oneIn(2),
+    favourite: dice.pick([null, 1n, 2n]),
   };
   const profile = wishes.profile ?? drawn.profile;
   const voters = wishes.members ?? drawn.voters;
@@ -97,6 +106,8 @@ export function drawShape(dice: SimRandom, wishes: ShapeWishes): Shape {
   if (drawn.rollsOverAt !== null) {
     settings["testingonly.zxidCounterMax"] = String(drawn.rollsOverAt);
   }
+  if (drawn.hasObserverMasters) settings.observerMasterPort = String(OBSERVER_PORT);
+  const mayHaveOracle = voters === 2 && wishes.java !== true && wishes.reconfig !== true;
   // A single voter is a quorum only if the configuration says so.
   if (voters === 1) settings.standaloneEnabled = "false";
   groups?.forEach((members, i) => (settings[`group.${i + 1}`] = members));
@@ -106,6 +117,7 @@ export function drawShape(dice: SimRandom, wishes: ShapeWishes): Shape {
     voters,
     observers: wishes.observers ?? drawn.observers,
     hasGroups: groups !== null,
+    favourite: mayHaveOracle ? drawn.favourite : null,
     tickMs: drawn.tickMs,
     workload: {
       clients: wishes.clients ?? drawn.clients,

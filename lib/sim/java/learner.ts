@@ -13,10 +13,15 @@ import {
 } from "../../base/ids.ts";
 import { isFault } from "../../base/errors.ts";
 import { Input } from "../../codec/input.ts";
-import type { Clock, Closable, Link } from "../../ports.ts";
+import type { Address, Clock, Closable, Link } from "../../ports.ts";
 import { type QuorumPacket, readRevalidateReply } from "../../records/quorum.ts";
 import { PacketLink } from "../../peer/links/packet_link.ts";
-import { quorumAddresses, recordLimit } from "../../peer/settings.ts";
+import {
+  observerMasterAddresses,
+  quorumAddresses,
+  recordLimit,
+  votersOf,
+} from "../../peer/settings.ts";
 import type { Backend, Request } from "../../server/request.ts";
 import type { Server } from "../../server/server.ts";
 import { OpCode, packetName, PacketType } from "../../txn/opcodes.ts";
@@ -136,9 +141,20 @@ export class JavaLearner implements JavaRole, Backend {
 
   // ---- the link -----------------------------------------------------------------------------------
 
+  /** An observer tries observer masters first. Only zkpeers are such masters here. */
+  #addressOf(attempt: number): Address {
+    const { config } = this.#host;
+    const { membership, observerMasterPort } = config;
+    if (this.role !== "observer" || observerMasterPort === 0 || attempt === DIAL_TRIES) {
+      return quorumAddresses(membership, this.#leader)[0];
+    }
+    const voters = votersOf(membership);
+    return observerMasterAddresses(config, membership, voters[attempt % voters.length])[0];
+  }
+
   #tryLeader(until: number, attempt: number): void {
-    const { network, config } = this.#host;
-    const address = quorumAddresses(config.membership, this.#leader)[0];
+    const { network } = this.#host;
+    const address = this.#addressOf(attempt);
     this.#dial = network.dial(address, Math.max(1, until - this.#now()), (link) => {
       if (this.#stage !== "dialling") return isFault(link) ? undefined : link.destroy();
       if (!isFault(link)) return this.#linked(link);
