@@ -223,6 +223,13 @@ export const SYSTEM = {
     "L",
     "for tests of the roll-over: a leader makes room for a new epoch at this counter",
   ),
+  backlogBytes: honoured(
+    "testingonly.backlogBytes",
+    long(1),
+    4 << 20,
+    "L",
+    "for tests: memory for the commits that a learner misses in its sync; the log has the rest",
+  ),
   maxConcurrentSnapSyncs: honoured(
     "leader.maxConcurrentSnapSyncs",
     int(1),

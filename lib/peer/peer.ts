@@ -637,7 +637,10 @@ export class Peer implements RoleContext {
       this.store.tick(now);
       this.#ensemble?.lookAtSpace();
     }
-    if (due(this.#purge?.deadline)) this.#purge?.tick(now);
+    if (due(this.#purge?.deadline)) {
+      // A learner can begin again, but a full disk would end this server.
+      this.#purge?.tick(now, this.store.isSpaceLow ? null : this.#current?.role?.logNeededFrom);
+    }
     this.busy();
     this.#schedule();
   };

@@ -8,12 +8,14 @@
 import { epochOf, type Sid, type Zxid } from "../base/ids.ts";
 import type { Disk, Done, Instant } from "../ports.ts";
 import { attempt } from "../store/log/disk_log.ts";
+import { LogTail } from "../store/log/tail.ts";
 import { filesOf, SNAPSHOT } from "../store/names.ts";
 import type { Store, StoreRecovered } from "../store/store.ts";
 import { charsetOfDigest } from "../tree/locale_digest.ts";
 import { Tree, type TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import { CommittedLog, type DiskLog } from "../zab/serving/catch_up.ts";
+import type { LogSource } from "./links/log_stream.ts";
 
 /** Applies txns to the tree and answers the clients that asked for them: a Server. */
 export interface ClientSide {
@@ -206,6 +208,15 @@ export class Replica {
   /** The log on disk for {@link planCatchUp}. It stops where a snapshot replaced history. */
   diskLog(): DiskLog {
     return { open: (from) => this.#openLog(from) };
+  }
+
+  /** The log on disk for the backlog of one learner. */
+  logSource(): LogSource {
+    const tail = new LogTail(this.#disk, this.store.dirs.logs);
+    return {
+      durable: () => this.store.durable,
+      read: (first, last) => attempt(() => tail.read(first, last), this.#treeOptions.note),
+    };
   }
 
   #openLog(from: Zxid): Iterator<Txn> | null {

@@ -286,6 +286,7 @@ export function leaderRoleOptions(
     snapSyncsMax: config.maxConcurrentSnapSyncs,
     diffSyncsMax: config.maxConcurrentDiffSyncs,
     maxTimeToWaitForEpochMs: config.maxTimeToWaitForEpochMs || -1,
+    backlogBytes: config.backlogBytes,
     counterMax: BigInt(Math.min(config.zxidCounterMax, Number(COUNTER_MAX))),
     mayStandAlone,
     forceSnapshot: config.forceSnapshotSync,

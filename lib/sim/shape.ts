@@ -92,6 +92,8 @@ export function drawShape(dice: SimRandom, wishes: ShapeWishes): Shape {
     bytesPerMs: dice.pick([Infinity, Infinity, 64 << 10, 8 << 10, 2 << 10]),
     hasObserverMasters: dice.oneIn(2),
     favourite: dice.pick([null, 1n, 2n]),
+    // With little memory, learners get what they miss during a sync from the log on disk.
+    backlogBytes: dice.pick([null, "1", "1", "1000"]),
   };
   const profile = wishes.profile ?? drawn.profile;
   const voters = wishes.members ?? drawn.voters;
@@ -102,7 +104,8 @@ export function drawShape(dice: SimRandom, wishes: ShapeWishes): Shape {
     snapshotSizeFactor: drawn.sizeFactor,
     commitLogCount: drawn.memory,
   };
-  if (drawn.purge) settings["autopurge.purgeInterval"] = "1";
+  if (drawn.purge) settings["autopurge.purgeInterval"] = "2s";
+  if (drawn.backlogBytes !== null) settings["testingonly.backlogBytes"] = drawn.backlogBytes;
   if (drawn.rollsOverAt !== null) {
     settings["testingonly.zxidCounterMax"] = String(drawn.rollsOverAt);
   }

@@ -3,7 +3,7 @@
 // that we keep files whose names cannot be parsed; Java deletes them.
 
 import { type Fault, isFault } from "../base/errors.ts";
-import { hex } from "../base/ids.ts";
+import { hex, minOf, type Zxid } from "../base/ids.ts";
 import type { Disk, Millis, Random, Trace } from "../ports.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import {
@@ -90,21 +90,29 @@ export interface PurgePlan {
  * What may be removed when the newest `keep` valid snapshots are kept: older snapshots, logs that
  * no kept snapshot needs, and files that a leader's data replaced before. Logs are removed first,
  * the oldest before the others: a snapshot from a leader may be the only sign that transactions are
- * missing between two of them.
+ * missing between two of them. `neededFrom`: a learner still needs the log from this zxid on.
  */
-export function planPurge(disk: Disk, dirs: DataDirs, keep: number): PurgePlan {
+export function planPurge(
+  disk: Disk,
+  dirs: DataDirs,
+  keep: number,
+  neededFrom: Zxid | null = null,
+): PurgePlan {
   const kept = wholeSnapshots(disk, dirs.snapshots, Math.max(SNAPSHOTS_MIN, keep));
   const oldest = kept.at(-1) ?? null;
   if (oldest === null) return { remove: [], bytes: 0, oldest };
   const logs = filesOf(disk, dirs.logs, LOG);
   // The newest log at or below the snapshot may hold transactions after it (ZOOKEEPER-2574).
   const needed = new Set(filesFrom(logs, oldest.zxid).map(({ zxid }) => zxid));
+  const limit = neededFrom === null
+    ? oldest.zxid
+    : minOf(oldest.zxid, filesFrom(logs, neededFrom)[0]?.zxid ?? neededFrom);
   const remove = [
-    ...replacedFiles(disk, dirs).filter(({ zxid }) => zxid < oldest.zxid),
+    ...replacedFiles(disk, dirs).filter(({ zxid }) => zxid < limit),
     ...[...copiesOf(disk, dirs.logs, LOG), ...logs].filter(({ zxid }) =>
-      zxid < oldest.zxid && !needed.has(zxid)
+      zxid < limit && !needed.has(zxid)
     ),
-    ...filesAndCopiesOf(disk, dirs.snapshots, SNAPSHOT).filter(({ zxid }) => zxid < oldest.zxid),
+    ...filesAndCopiesOf(disk, dirs.snapshots, SNAPSHOT).filter(({ zxid }) => zxid < limit),
   ];
   const bytes = remove.reduce((sum, { path }) => sum + (disk.size(path) ?? 0), 0);
   return { remove, bytes, oldest };
@@ -174,14 +182,15 @@ export class Autopurge {
 
   /** Bytes that a purge would free; null when the folders cannot be read now. */
   reclaimable(): number | null {
-    return this.#plan()?.bytes ?? null;
+    return this.#plan(null)?.bytes ?? null;
   }
 
-  tick(now: Millis): void {
+  /** `neededFrom`: as in {@link planPurge}. */
+  tick(now: Millis, neededFrom: Zxid | null = null): void {
     if (this.#next === null || now < this.#next) return;
     this.#next = now + this.#options.purgeIntervalMs;
     if (this.#isRunning) return;
-    const plan = this.#plan();
+    const plan = this.#plan(neededFrom);
     if (plan === null || plan.remove.length === 0) return;
     this.#isRunning = true;
     purge(this.#disk, plan, ({ removed, bytes, fault }) => {
@@ -196,9 +205,9 @@ export class Autopurge {
   }
 
   /** Null when the folders cannot be read now. Old files can wait. */
-  #plan(): PurgePlan | null {
+  #plan(neededFrom: Zxid | null): PurgePlan | null {
     try {
-      return planPurge(this.#disk, this.#dirs, this.#options.snapRetainCount);
+      return planPurge(this.#disk, this.#dirs, this.#options.snapRetainCount, neededFrom);
     } catch (error) {
       if (!isFault(error)) throw error;
       this.#failed(error);

@@ -127,7 +127,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "transactions committed during a learner's sync are not kept for it",
     file: "zab/leader/state.ts",
-    changes: [["      learner.collect(txn, designated);\n", ""]],
+    changes: [["backlog?.addTxn(txn, designated);", ";"]],
   },
   {
     name: "a new follower does not get the outstanding proposals",
@@ -396,8 +396,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: "transactions committed since the sync was planned are not sent after UPTODATE",
     file: "zab/serving/learners.ts",
     changes: [[
-      "for (const late of learner.takeLate(-1n)) {",
-      "for (const late of learner.takeLate(1n << 62n)) {",
+      'if (!this.#sendBacklog(learner, learner.isObserver ? "observer" : "follower")) return;',
+      "",
     ]],
   },
   {
@@ -557,6 +557,26 @@ export const MUTANTS: readonly Mutant[] = [
     name: "a link's send buffer is used again while its bytes are queued",
     file: "peer/links/packet_link.ts",
     changes: [["else out.renew();", "else out.reset();"]],
+  },
+  {
+    name: "a Java voter gets a DIFF after an unfinished cut",
+    file: "zab/leader/unfinished_cuts.ts",
+    changes: [["return !this.#cleared.has(sid);", "return false;"]],
+  },
+  {
+    name: "a purge removes logs that a learner still needs",
+    file: "store/retention.ts",
+    changes: [["this.#plan(neededFrom);", "this.#plan(null);"]],
+  },
+  {
+    name: "a backlog is read from the log before it is durable",
+    file: "peer/links/log_stream.ts",
+    changes: [[" || this.#log.durable() < last", ""]],
+  },
+  {
+    name: "the answer to a sync overtakes a learner's backlog",
+    file: "zab/leader/state.ts",
+    changes: [["else learner.backlog.addAnswer(packet);", "else this.send(link, packet);"]],
   },
   {
     name: "a reconfig needs only a quorum of the old membership",

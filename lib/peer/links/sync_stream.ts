@@ -19,8 +19,8 @@ export const SLICE_BYTES = 256 << 10;
 export type StreamState =
   /** There is more to write, and it may be written at once. */
   | "more"
-  /** There is more to write after the other side has received the previous bytes. */
-  | "full"
+  /** There is more to write when the link has drained, or when the log is flushed. */
+  | "waiting"
   | "done"
   /** The logs do not join: the learner needs a snapshot, on another link. */
   | "gap";
@@ -49,12 +49,7 @@ export class SyncStream {
     // This TRUNC must share a write with the txn that the leader adds next (quorum.md 6.11).
     if (this.#plan.syncMode === "cut") return state;
     const hasRoom = this.#wire.flush();
-    return state === "more" && !hasRoom ? "full" : state;
-  }
-
-  /** Call this when the stream is given up before its end. */
-  cancel(): void {
-    this.#dump?.cancel();
+    return state === "more" && !hasRoom ? "waiting" : state;
   }
 
   #begin(): void {

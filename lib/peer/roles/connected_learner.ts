@@ -10,6 +10,7 @@ import type { Tally } from "../../server/stats.ts";
 import type { TreeDump } from "../../tree/dump.ts";
 import type { LearnerView } from "../../zab/leader/events.ts";
 import type { Membership } from "../../zab/quorums.ts";
+import type { LogSource, LogStream } from "../links/log_stream.ts";
 import type { PacketLink } from "../links/packet_link.ts";
 import type { AckSample } from "./own_acks.ts";
 import type { SyncStream } from "../links/sync_stream.ts";
@@ -27,8 +28,10 @@ export class ConnectedLearner implements Owner {
   readonly packets: PacketLink;
   /** Wall-clock ms at which it connected. */
   readonly established: number;
-  stream: SyncStream | null = null;
-  /** Taken when a SNAP was planned. */
+  stream: SyncStream | LogStream | null = null;
+  /** Its place in our log, once it has needed txns from there. */
+  log: LogSource | null = null;
+  /** From the planning of a SNAP until it is sent. */
   dump: TreeDump | null = null;
   sid: Sid | null = null;
   /** How the learner is being synced; null before and after. */
@@ -65,7 +68,6 @@ export class ConnectedLearner implements Owner {
 
   /** Gives up the sync that is being sent, if there is one. */
   cancelSync(): void {
-    this.stream?.cancel();
     this.dump?.cancel();
   }
 

@@ -154,6 +154,10 @@ export class LeaderRole implements Role, Backend {
     return this.#leader.traffic.pendingSyncs;
   }
 
+  get logNeededFrom(): Zxid | null {
+    return this.#leader.learners.logNeededFrom;
+  }
+
   learners(): LearnerView[] {
     return this.#leader.learners.views();
   }
@@ -393,6 +397,8 @@ export class LeaderRole implements Role, Backend {
         return saveEpoch(this.#context, this.#member, effect, this.#loop);
       case "catchUp":
         return this.#syncs.plan(effect);
+      case "streamLog":
+        return this.#syncs.beginLog(effect);
       case "stream":
         return this.#syncs.begin(effect);
       case "established":

@@ -166,6 +166,10 @@ export class LearnerRole implements Role, Backend {
     return this.#learner.syncMode;
   }
 
+  get logNeededFrom(): Zxid | null {
+    return this.observers?.logNeededFrom ?? null;
+  }
+
   get phase(): string {
     const { phase, syncMode } = this.#learner;
     if (phase === "serving" || phase === "left") return "broadcast";

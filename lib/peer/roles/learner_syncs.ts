@@ -8,6 +8,7 @@ import type { Clock, Millis } from "../../ports.ts";
 import { type CatchUpPlan, planCatchUp } from "../../zab/serving/catch_up.ts";
 import type { LeaderEffect, LearnerView } from "../../zab/leader/events.ts";
 import type { Membership } from "../../zab/quorums.ts";
+import { LogStream } from "../links/log_stream.ts";
 import { PEER_PACKET_MAX } from "../links/packet_link.ts";
 import { SyncStream } from "../links/sync_stream.ts";
 import type { ConnectedLearner } from "./connected_learner.ts";
@@ -97,18 +98,33 @@ export class LearnerSyncs {
     const learner = this.#learners.get(link);
     if (learner === undefined) return;
     learner.stream = new SyncStream(plan, learner.packets, learner.dump, this.#clock.now().mono);
-    learner.dump = null;
+    this.#context.busy();
+  }
+
+  beginLog(part: LeaderEffect & { type: "streamLog" }): void {
+    const learner = this.#learners.get(part.link);
+    if (learner === undefined) return;
+    const { replica, note } = this.#context;
+    if (learner.log === null) {
+      learner.log = replica.logSource();
+      note("info", this.#handler.role, "a learner catches up from the log on disk", {
+        learner: learner.packets.remote,
+        sid: learner.sid,
+        from: hex(part.first),
+      });
+    }
+    learner.stream = new LogStream(part, learner.packets, learner.log, this.#clock.now().mono);
     this.#context.busy();
   }
 
   /** Sends one slice. Call this once per turn, so that clients and other learners get theirs. */
-  send(link: number, learner: ConnectedLearner, stream: SyncStream): void {
+  send(link: number, learner: ConnectedLearner, stream: SyncStream | LogStream): void {
     if (learner.packets.isFull) return;
     switch (stream.run(this.#clock.now().mono)) {
       case "more":
         return this.#context.busy();
-      case "full":
-        return; // `drained` makes the next turn
+      case "waiting":
+        return; // `drained` or `durable` makes the next turn
       case "gap":
         this.#snapshotIsDue(learner.sid, 0n);
         return this.#handler.close(
@@ -117,6 +133,7 @@ export class LearnerSyncs {
         );
       case "done":
         learner.stream = null;
+        learner.dump = null;
         learner.packets.believe(this.#limitOf(learner));
         return this.#handler.streamed(link);
     }

@@ -7,7 +7,7 @@
 
 import { listenerText } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
-import type { Epoch, SessionId, Sid } from "../../base/ids.ts";
+import type { Epoch, SessionId, Sid, Zxid } from "../../base/ids.ts";
 import type { Clock, Closable, Instant, Link, Millis } from "../../ports.ts";
 import type { Txn } from "../../txn/txn.ts";
 import type { ForwardedRequest, LeaderEffect, LearnerView } from "../../zab/leader/events.ts";
@@ -96,6 +96,10 @@ export class ObserverPort {
       },
     });
     this.#step({ type: "time" });
+  }
+
+  get logNeededFrom(): Zxid | null {
+    return this.#master.learners.logNeededFrom;
   }
 
   learners(): LearnerView[] {
@@ -234,6 +238,8 @@ export class ObserverPort {
       }
       case "catchUp":
         return this.#syncs.plan(effect);
+      case "streamLog":
+        return this.#syncs.beginLog(effect);
       case "stream":
         return this.#syncs.begin(effect);
       case "covered":

@@ -113,6 +113,8 @@ export type LearnerContext = Pick<
 
 /** A role that has begun: standalone, leading, following or observing. */
 export interface Role {
+  /** Learners that catch up need the log from this zxid on. */
+  readonly logNeededFrom?: Zxid | null;
   /** The clients' side; null while they are not served. */
   readonly server: Server | null;
   /** The phase that operators see: discovery, synchronization (perhaps with its mode), broadcast. */

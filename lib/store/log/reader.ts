@@ -102,9 +102,13 @@ export class LogReader {
 
   /** Continues after the end when the file has grown, as that of a running server does. */
   again(): void {
-    if (this.#end === null) return;
+    if (this.#end !== null) this.continueAt(this.#end.at);
+  }
+
+  /** `at`: the position of a record. */
+  continueAt(at: number): void {
     this.#size = this.#disk.size(this.path) ?? 0;
-    this.#window = new Window(fileSource(this.#disk, this.path, this.#end.at), this.#end.at);
+    this.#window = new Window(fileSource(this.#disk, this.path, at), at);
     this.#end = null;
   }
 

@@ -12,6 +12,7 @@ import type { Millis } from "../../ports.ts";
 import type { Id } from "../../records/data.ts";
 import type { QuorumPacket, SessionTouch } from "../../records/quorum.ts";
 import type { Txn } from "../../txn/txn.ts";
+import type { MissedForm } from "../serving/backlog.ts";
 import type { CatchUpPlan } from "../serving/catch_up.ts";
 import type { MembershipChange } from "../changeover.ts";
 import type { LinkId } from "../election/mesh.ts";
@@ -52,6 +53,8 @@ export interface LeaderOptions {
    * The last counter of an epoch (quorum.md 7.7). Only tests of the roll-over set a lower one.
    */
   readonly counterMax: bigint;
+  /** Memory for the commits that one learner misses during its sync. */
+  readonly backlogBytes: number;
   /** Asks the oracle of an ensemble of two voters; null without one. */
   readonly mayStandAlone: MayStandAlone | null;
 }
@@ -78,7 +81,7 @@ export type LearnersEvent =
   | { readonly type: "acks"; readonly link: LinkId; readonly run: ZxidRun }
   /** The answer to `catchUp`. */
   | { readonly type: "planned"; readonly link: LinkId; readonly plan: CatchUpPlan }
-  /** The answer to `stream`: everything in the plan was written. */
+  /** The answer to `stream` and `streamLog`: everything was written. */
   | { readonly type: "streamed"; readonly link: LinkId }
   /** The answer to `revalidate`. */
   | {
@@ -150,6 +153,14 @@ export type LeaderEffect =
   }
   /** Send DIFF with its txns, TRUNC, or SNAP with the tree, with back-pressure; then `streamed`. */
   | { readonly type: "stream"; readonly link: LinkId; readonly plan: CatchUpPlan }
+  /** Send these committed txns from the log on disk, with back-pressure; then `streamed`. */
+  | {
+    readonly type: "streamLog";
+    readonly link: LinkId;
+    readonly first: Zxid;
+    readonly last: Zxid;
+    readonly form: MissedForm;
+  }
   /** A quorum has this leader's history, so it serves. The next zxid is (epoch, 1). */
   | { readonly type: "established"; readonly epoch: Epoch }
   /** The first membership now has a version. It is the last-seen one until it is activated. */

@@ -391,7 +391,7 @@ export class Leader {
     this.#isFullTick = !this.#isFullTick;
     this.#checkPhase();
     if (this.#state.isOver) return;
-    this.learners.dropSilent();
+    this.learners.dropSlow();
     if (this.#phase === "serving" && this.#isFullTick && !this.#hasQuorum()) {
       return this.#state.resign("not enough followers are in time to make a quorum");
     }

@@ -14,9 +14,6 @@ import type { LearnerLink, LinkStage } from "../serving/link.ts";
 import type { LinkId } from "../election/mesh.ts";
 import type { Quorums } from "../quorums.ts";
 
-/** If the kept commits of a learner need more memory than this, its link is closed. */
-const LATE_BYTES_MAX = 256 << 20;
-
 export class LeaderState {
   readonly options: LeaderOptions;
   changeover: Changeover;
@@ -40,7 +37,7 @@ export class LeaderState {
     // A follower that is served must acknowledge, as long as it is there.
     const isAlone = mayStandAlone === null
       ? null
-      : () => this.followers.length === 0 && mayStandAlone();
+      : () => this.at("serving").every(({ isObserver }) => isObserver) && mayStandAlone();
     this.changeover = new Changeover(committed, lastSeen, configText, isAlone);
   }
 
@@ -81,9 +78,12 @@ export class LeaderState {
     this.effects.push({ type: "packet", link, packet });
   }
 
-  /** Answers a request of a learner, if it is still there. */
+  /** Answers a request of a learner, after all commits so far. */
   answer(link: LinkId, packet: QuorumPacket): void {
-    if (this.links.has(link)) this.send(link, packet);
+    const learner = this.links.get(link);
+    if (learner === undefined) return;
+    if (learner.backlog === null) this.send(link, packet);
+    else learner.backlog.addAnswer(packet);
   }
 
   /** Informs the observers of a commit, and keeps it for the learners that are being synced. */
@@ -91,11 +91,7 @@ export class LeaderState {
     const { links, followers, observers } = this;
     for (const { link } of observers) this.send(link, informPacket(txn, designated));
     if (links.size === followers.length + observers.length) return;
-    for (const learner of links.values()) {
-      if (!learner.isCollecting) continue;
-      learner.collect(txn, designated);
-      if (learner.lateBytes > LATE_BYTES_MAX) this.drop(learner, "it is too slow to catch up");
-    }
+    for (const { backlog } of links.values()) backlog?.addTxn(txn, designated);
   }
 
   warn(learner: LearnerLink, text: string): void {

@@ -1,5 +1,5 @@
 // The way of each learner from its first packet to being served: handshake, sync, NEWLEADER,
-// UPTODATE, pings and timeouts (quorum.md 5.2 to 6.11). A leader and an observer master each own one
+// UPTODATE, pings and timeouts (quorum.md 5.2 to 6.12). A leader and an observer master each own one
 // of these machines. The owner decides when a learner may take the steps that need a quorum.
 //
 // Must agree with Java's LearnerHandler of 3.9.5, with two differences: between NEWLEADER and
@@ -8,21 +8,18 @@
 
 import { assert, unreachable } from "../../base/assert.ts";
 import { Fault } from "../../base/errors.ts";
-import { type Epoch, hex, type Sid, type Zxid, zxidOf } from "../../base/ids.ts";
+import { type Epoch, hex, minOf, type Sid, type Zxid, zxidOf } from "../../base/ids.ts";
 import { Input } from "../../codec/input.ts";
 import type { Millis } from "../../ports.ts";
 import { type QuorumPacket, readAckEpoch } from "../../records/quorum.ts";
 import { packetName, PacketType } from "../../txn/opcodes.ts";
-import { makeTxn } from "../../txn/txn.ts";
 import { saysDiskLow } from "../../wire/payloads.ts";
 import type { LinkId } from "../election/mesh.ts";
 import type { LearnersEvent, LearnerView } from "../leader/events.ts";
 import type { LeaderState } from "../leader/state.ts";
 import {
   bare,
-  commitPacket,
   dataOf,
-  informPacket,
   lastOf,
   leaderInfoPacket,
   markTxn,
@@ -32,6 +29,7 @@ import {
   txnPacket,
   type ZxidRun,
 } from "../../wire/packets.ts";
+import { Backlog, type MissedForm, missedPackets } from "./backlog.ts";
 import type { CatchUpPlan } from "./catch_up.ts";
 import { readHello } from "./hello.ts";
 import { LearnerLink } from "./link.ts";
@@ -102,7 +100,7 @@ export class Learners {
       sid: l.sid,
       remote: l.remote,
       isObserver: l.isObserver,
-      isSynced: l.isServing && l.syncedUntil > this.#state.now,
+      isSynced: l.isServing && l.backlog === null && l.syncedUntil > this.#state.now,
       isVoter: this.#state.quorums.isVoter(l.sid),
     }));
   }
@@ -236,6 +234,7 @@ export class Learners {
   /** `mayName`: a snapshot for this learner may be named after our epoch. */
   catchUp(learner: LearnerLink, mayName: boolean): void {
     learner.stage = "catchingUp";
+    learner.backlog = new Backlog(this.#state.options.backlogBytes);
     const { link, lastZxid, mayHaveMore } = learner;
     const epoch = mayName ? this.#state.epoch : null;
     this.#state.effects.push({ type: "catchUp", link, peerLastZxid: lastZxid, epoch, mayHaveMore });
@@ -247,6 +246,7 @@ export class Learners {
       return this.#state.drop(learner, `too many learners are being synced by ${plan.syncMode}`);
     }
     learner.plan = plan;
+    learner.logNeededFrom = plan.syncMode === "diff" ? learner.lastZxid : plan.upTo;
     this.#state.effects.push({ type: "stream", link: learner.link, plan });
   }
 
@@ -262,29 +262,19 @@ export class Learners {
   }
 
   /**
-   * The sync was sent. It continues with everything that was committed in the meantime; then
-   * NEWLEADER follows. A SNAP was written while the tree changed, and these txns make it exact.
-   * Digests do not match before the last of them, so they are sent without digests (H-L26; 3.9.5
-   * compares them here). After a TRUNC they are sent later: releases before 3.9.4 apply them here
-   * without adding them to their committed log, and would send others a DIFF without them.
+   * The sync was sent, or a part of the backlog. NEWLEADER follows when the backlog is empty. After
+   * a TRUNC the backlog waits for UPTODATE: releases before 3.9.4 apply it here without adding it
+   * to their committed log, and would send others a DIFF without it.
    */
   #streamed(learner: LearnerLink): void {
+    if (learner.isServing) return this.#join(learner);
     assert(learner.stage === "catchingUp" && learner.plan !== null, "a sync ends after its plan");
     if (learner.plan.syncMode === "cut") {
       if (this.#owner.mayMark(learner.plan.zxid)) this.#mark(learner.link, learner.plan.zxid);
       return this.dismiss(learner, "cuts its log");
     }
-    const { syncMode, upTo } = learner.plan;
-    const isFuzzy = syncMode === "snap";
-    for (const late of learner.takeLate(upTo)) {
-      if (syncMode === "trunc") {
-        learner.collect(late.txn, late.designated);
-        continue;
-      }
-      const txn = isFuzzy ? makeTxn(late.txn.header, late.txn.body, null) : late.txn;
-      this.#state.send(learner.link, txnPacket(PacketType.PROPOSAL, txn));
-      this.#state.send(learner.link, bare(PacketType.COMMIT, txn.header.zxid));
-    }
+    const { syncMode } = learner.plan;
+    if (syncMode !== "trunc" && !this.#sendBacklog(learner, syncMode)) return;
     learner.stage = "newLeader";
     learner.heardAt = this.#state.now;
     this.#state.send(
@@ -333,22 +323,46 @@ export class Learners {
 
   /** Sends UPTODATE, then everything committed since the sync was planned. */
   serve(learner: LearnerLink): void {
-    const { link, isObserver } = learner;
     learner.stage = "serving";
     learner.heardAt = this.#state.now;
     // After its ACK of NEWLEADER it may have waited long for others (quorum.md 7.6).
     const { now, syncMs } = this.#state;
     learner.syncedUntil = Math.max(learner.syncedUntil, now + syncMs);
-    this.#state.send(link, bare(PacketType.UPTODATE, -1n));
-    for (const late of learner.takeLate(-1n)) {
-      if (isObserver) {
-        this.#state.send(link, informPacket(late.txn, late.designated));
-      } else {
-        this.#state.send(link, txnPacket(PacketType.PROPOSAL, late.txn));
-        this.#state.send(link, commitPacket(late.txn.header.zxid, late.designated));
-      }
-    }
+    this.#state.send(learner.link, bare(PacketType.UPTODATE, -1n));
+    this.#join(learner);
+  }
+
+  /** A served learner takes part in the broadcast when its backlog is empty. */
+  #join(learner: LearnerLink): void {
+    if (!this.#sendBacklog(learner, learner.isObserver ? "observer" : "follower")) return;
+    learner.backlog = null;
+    learner.logNeededFrom = null;
     this.#owner.joined(learner);
+  }
+
+  /** True: everything is sent. False: a part of the log is being sent, and `streamed` follows. */
+  #sendBacklog(learner: LearnerLink, form: MissedForm): boolean {
+    const { link, backlog } = learner;
+    assert(backlog !== null, "a learner has a backlog until it joins the broadcast");
+    for (let missed = backlog.take(); missed !== null; missed = backlog.take()) {
+      if (missed.kind === "log") {
+        const { first, last } = missed;
+        learner.logNeededFrom = first;
+        this.#state.effects.push({ type: "streamLog", link, first, last, form });
+        return false;
+      }
+      const packets = missed.kind === "answer"
+        ? [missed.packet]
+        : missedPackets(form, missed.txn, missed.designated);
+      for (const packet of packets) this.#state.send(link, packet);
+    }
+    return true;
+  }
+
+  /** A purge must keep the log from this zxid on; null when no learner needs it. */
+  get logNeededFrom(): Zxid | null {
+    const zxids = [...this.#state.links.values()].flatMap((l) => l.logNeededFrom ?? []);
+    return zxids.length === 0 ? null : zxids.reduce(minOf);
   }
 
   // ---- time (quorum.md 7.6) ---------------------------------------------------------------------
@@ -373,13 +387,15 @@ export class Learners {
     return true;
   }
 
-  dropSilent(): void {
+  dropSlow(): void {
     const { now, links, initMs, syncMs } = this.#state;
     for (const learner of links.values()) {
       const limit = learner.isServing ? syncMs : initMs;
       const overdue = learner.overdue(now, syncMs);
       if (learner.isAwaited && now - learner.heardAt > limit) {
         this.#state.drop(learner, `silent for ${limit} ms`);
+      } else if (learner.backlog?.isHopeless === true) {
+        this.#state.drop(learner, "it is too slow to catch up: its link is slower than the writes");
       } else if (overdue !== null) {
         this.#state.drop(learner, `no ACK of ${hex(overdue)} in ${syncMs} ms`);
       }
@@ -411,8 +427,7 @@ export class Learners {
   taken(link: LinkId, now: Millis): void {
     const learner = this.#state.links.get(link);
     if (learner === undefined) return;
-    const { stage } = learner;
-    if (stage === "catchingUp" || stage === "newLeader") learner.heardAt = now;
+    if (learner.backlog !== null) learner.heardAt = now;
     else if (learner.isServing) learner.sentOnly(now);
   }
 }

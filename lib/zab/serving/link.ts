@@ -7,8 +7,8 @@
 
 import type { Epoch, Sid, Zxid } from "../../base/ids.ts";
 import type { Millis } from "../../ports.ts";
-import type { Txn } from "../../txn/txn.ts";
 import { PACKET_BUFFER_LEAST } from "../../wire/learner.ts";
+import type { Backlog } from "./backlog.ts";
 import type { CatchUpPlan } from "./catch_up.ts";
 import type { LinkId } from "../election/mesh.ts";
 
@@ -29,13 +29,6 @@ export type LinkStage =
   | "acked"
   | "serving";
 
-/** A committed txn that a learner gets after its sync. */
-export interface Late {
-  readonly txn: Txn;
-  /** For a reconfig: the leader from then on. */
-  readonly designated: Sid | null;
-}
-
 export class LearnerLink {
   readonly link: LinkId;
   readonly remote: string;
@@ -55,11 +48,10 @@ export class LearnerLink {
   plan: CatchUpPlan | null = null;
   /** Its newest snapshot is not ours: what it had before comes back at its next start. */
   isUncovered = false;
-  /**
-   * Committed since its sync was planned. These txns are sent after UPTODATE (quorum.md 6.8).
-   */
-  late: Late[] = [];
-  lateBytes = 0;
+  /** Exists from the planning of its sync until it has every commit, at UPTODATE or later. */
+  backlog: Backlog | null = null;
+  /** While it has a backlog: it needs nothing of our log below this zxid. */
+  logNeededFrom: Zxid | null = null;
   /** PINGs sent while it was served, and its answers. It answers each of them, in order. */
   pinged = 0;
   ponged = 0;
@@ -86,12 +78,7 @@ export class LearnerLink {
 
   /** Whether it has accepted our epoch. */
   get hasAccepted(): boolean {
-    return this.stage === "agreeing" || this.isCollecting || this.isServing;
-  }
-
-  /** From the planning of its sync until UPTODATE, every commit must be kept for it. */
-  get isCollecting(): boolean {
-    return this.stage === "catchingUp" || this.stage === "newLeader" || this.stage === "acked";
+    return this.stage === "agreeing" || this.backlog !== null || this.isServing;
   }
 
   /**
@@ -105,19 +92,6 @@ export class LearnerLink {
   get isAwaited(): boolean {
     return this.stage === "greeting" || this.stage === "offered" || this.stage === "newLeader" ||
       this.stage === "serving";
-  }
-
-  collect(txn: Txn, designated: Sid | null): void {
-    this.late.push({ txn, designated });
-    this.lateBytes += txn.bytes.length;
-  }
-
-  /** Removes all kept commits, and returns those above `zxid`. */
-  takeLate(above: Zxid): Late[] {
-    const late = this.late.filter(({ txn }) => txn.header.zxid > above);
-    this.late = [];
-    this.lateBytes = 0;
-    return late;
   }
 
   /**

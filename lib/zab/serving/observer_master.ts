@@ -80,7 +80,7 @@ export class ObserverMaster {
         return;
       case "time":
         if (!this.learners.beats()) return;
-        this.learners.dropSilent();
+        this.learners.dropSlow();
         return this.learners.ping(this.#last);
       default:
         return this.learners.step(event);

@@ -103,6 +103,7 @@ export const LEADER: LeaderOptions = {
   snapSyncsMax: 10,
   diffSyncsMax: 100,
   maxTimeToWaitForEpochMs: -1,
+  backlogBytes: 4 << 20,
   counterMax: 0xfffffffen,
   mayStandAlone: null,
 };
@@ -318,6 +319,10 @@ export class LeaderHarness {
         return `${effect.link}> (${effect.plan.syncMode} to 0x${effect.plan.upTo.toString(16)})`;
       case "catchUp":
         return `catchUp ${effect.link} 0x${BigInt.asUintN(64, effect.peerLastZxid).toString(16)}`;
+      case "streamLog":
+        return `${effect.link}> (log 0x${effect.first.toString(16)} to 0x${
+          effect.last.toString(16)
+        })`;
       case "covered":
         return `covered ${effect.link}`;
       case "drop":
