@@ -765,6 +765,42 @@ describe("a leader that broadcasts", () => {
   });
 });
 
+describe("a voter that has accepted an epoch and never joined it (quorum.md 6.11)", () => {
+  const modeOf = (lines) => /\((\w+) to/.exec(lines.join())[1];
+  const comes = (harness, link, hello, ackEpoch) => {
+    harness.step({ type: "unlinked", link: link - 1 });
+    harness.step({ type: "linked", link, remote: "c" });
+    return modeOf(harness.hear(link, hello, ackEpoch));
+  };
+  const AGAIN = EPOCH(zx(5, 7), -1);
+
+  it("gets a SNAP until it has acknowledged one", () => {
+    const harness = serving();
+    assert.equal(comes(harness, 4, HELLO(3, 6), AGAIN), "snap");
+    assert.equal(comes(harness, 5, HELLO(3, 6), AGAIN), "snap");
+    harness.hear(5, ACK(zx(6, 0)));
+    assert.equal(comes(harness, 6, HELLO(3, 6), AGAIN), "diff");
+  });
+
+  it("gets a DIFF if only a sync of this leader was interrupted", () => {
+    const harness = serving();
+    assert.equal(comes(harness, 4, HELLO(3), EPOCH()), "diff");
+    assert.equal(comes(harness, 5, HELLO(3, 6), AGAIN), "diff");
+  });
+});
+
+describe("a leader with an oracle", () => {
+  it("does not commit on the ack of a lost follower before its own flush", () => {
+    const harness = serving({ committed: voters(1, 2), mayStandAlone: () => true });
+    harness.propose(txnAt(zx(6, 1)));
+    harness.hear(2, ACK(zx(6, 1)));
+    harness.step({ type: "unlinked", link: 2 });
+    harness.now += LEADER.tickMs / 2;
+    assert.deepEqual(harness.step({ type: "time" }), []);
+    assert.deepEqual(durable(harness, zx(6, 1)), ["commit 0x600000001"]);
+  });
+});
+
 describe("a leader that serves learners", () => {
   it("takes a REQUEST unchanged, and closes the link if it is too short (H-F14)", () => {
     const harness = serving();

@@ -133,7 +133,10 @@ export class LeaderTraffic {
   }
 
   commitReady(): void {
+    // With an oracle, one ack may be enough. It must be ours, because we may also restart alone.
+    const needsOwnAck = this.#state.quorums.hasOracle && this.#state.followers.length === 0;
     while (!this.#isRetired) {
+      if (needsOwnAck && this.#selfAcked <= this.#broadcast.lastCommitted) break;
       const proposal = this.#broadcast.takeCommitted();
       if (proposal === null) break;
       this.#commit(proposal);
