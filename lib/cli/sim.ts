@@ -8,7 +8,7 @@ import { setImmediate } from "node:timers/promises";
 import { isFault } from "../base/errors.ts";
 import { PROFILES } from "../sim/nemesis.ts";
 import type { RunOptions, RunResult } from "../sim/run.ts";
-import { runScript, scriptText } from "../sim/script.ts";
+import { parseScript, runScript, scriptText } from "../sim/script.ts";
 import { shrink, tryRun } from "../sim/shrink.ts";
 import { command } from "./frame/command.ts";
 import type { CliIo } from "./frame/io.ts";
@@ -148,7 +148,7 @@ class Totals {
   }
 }
 
-/** Prints the scenario with the current results. The file is not changed. */
+/** Prints the scenario with the current results. A file without a trace is not compared. */
 function runScenario(io: CliIo, path: string, isTraced: boolean): number {
   let text: string;
   try {
@@ -162,12 +162,13 @@ function runScenario(io: CliIo, path: string, isTraced: boolean): number {
   const result = runScript(text, onTraceLine);
   if (!isTraced) io.stdout.write(result.text);
   for (const what of result.violations) io.stderr.write(`zkpeer sim: ${path}: ${what}\n`);
-  if (result.text !== text) {
+  const differs = parseScript(text).some(({ trace }) => trace.length > 0) && result.text !== text;
+  if (differs) {
     const [was, is] = [text.split("\n"), result.text.split("\n")];
     const at = is.findIndex((line, i) => line !== was[i]);
     io.stderr.write(`zkpeer sim: ${path}: the trace differs from line ${at + 1} on\n`);
   }
-  return result.violations.length > 0 || result.text !== text ? 1 : 0;
+  return result.violations.length > 0 || differs ? 1 : 0;
 }
 
 function tell(io: CliIo, options: RunOptions, result: RunResult, mayShrink: boolean): void {

@@ -398,6 +398,19 @@ describe("commands", () => {
 });
 
 describe("sim", () => {
+  it("runs the scenario of the manual, and compares a trace only if there is one", async () => {
+    const manual = readFileSync(join(root, "docs/simulator.md"), "utf8");
+    const [script] = /^ensemble 3\n[^`]*/m.exec(manual);
+    await inDirectory({ typed: script, traced: `${script}----\nother\n` }, async (directory) => {
+      const typed = await run(["sim", "--script", join(directory, "typed")]);
+      assert.deepEqual([typed.code, typed.io.err()], [0, ""]);
+      assert.match(typed.io.out(), /all is well/);
+      const traced = await run(["sim", "--script", join(directory, "traced")]);
+      assert.equal(traced.code, 1);
+      assert.match(traced.io.err(), /the trace differs/);
+    });
+  });
+
   it("rejects a range without a seed", async () => {
     const { code, io } = await run(["sim", "--seeds", "10..1"]);
     assert.equal(code, 2);
