@@ -163,7 +163,7 @@ export class Node {
 
   /**
    * The last txn whose changes its tree may show. After a TRUNC of a Java server, that may be an
-   * open proposal above the zxid of the tree (quorum.md 6.11, rule 7).
+   * open proposal above the zxid of the tree (quorum.md 6.11).
    */
   get mayShowUpTo(): Zxid {
     return this.peer instanceof JavaPeer ? this.peer.database.mayShowUpTo : 0n;
