@@ -18,9 +18,6 @@ import {
   type RequestRecords,
   REQUESTS,
   responseCodec,
-  type ResponseOp,
-  type ResponseRecords,
-  RESPONSES,
 } from "./bodies.ts";
 import * as multi from "./multi.ts";
 
@@ -94,8 +91,6 @@ const isMulti = (op: number): boolean => op === OpCode.multi || op === OpCode.mu
 /** The request record of an op that is known at compile time. */
 export const readRequestRecord = <O extends RequestOp>(input: Input, op: O): RequestRecords[O] =>
   REQUESTS[op].read(input);
-export const readResponseRecord = <O extends ResponseOp>(input: Input, op: O): ResponseRecords[O] =>
-  RESPONSES[op].read(input);
 
 /**
  * The body of a request, as a client sends it and as a REQUEST packet forwards it.

@@ -112,7 +112,6 @@ export type NotificationForm = 28 | 36 | 40 | 44;
 
 /** The value of the version field in each form. */
 const VERSIONS = { 28: 0, 36: 0, 40: 1, 44: 2 } as const;
-export const notificationVersion = (form: NotificationForm): number => VERSIONS[form];
 
 const STATE_MAX = 3;
 

@@ -2,7 +2,7 @@
 // links with seeded delays, cuts and restarts in virtual time. lib/sim simulates whole ensembles;
 // this file has only the election port.
 
-import { Heap } from "../../lib/base/heap.ts";
+import { Heap } from "./heap.ts";
 import type { Sid, Zxid } from "../../lib/base/ids.ts";
 import type { Notification } from "../../lib/records/election.ts";
 import { Election, ELECTION_DEFAULTS, type Electorate } from "../../lib/zab/election/election.ts";

@@ -147,13 +147,6 @@ export const connects = (...wanted: readonly Value[]): ClientStep => ({
   acts: ["connect"],
   wanted,
 });
-/** The same, and later steps find the connect request and its response under this name. */
-export const connectsAs = (as: string, ...wanted: readonly Value[]): ClientStep => ({
-  kind: "does",
-  acts: ["connect"],
-  wanted,
-  as,
-});
 export const sends = (op: number | readonly number[], ...wanted: readonly Value[]): ClientStep => ({
   kind: "does",
   acts: typeof op === "number" ? [op] : op,

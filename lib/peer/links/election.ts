@@ -7,7 +7,7 @@
 
 import { addressText, isAnyHost, listenerText } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
-import { type Epoch, epochOf, hex, type Sid, type Zxid } from "../../base/ids.ts";
+import { type Epoch, hex, type Sid, type Zxid } from "../../base/ids.ts";
 import { Rarely } from "../../base/rarely.ts";
 import { Output } from "../../codec/output.ts";
 import type { Address, Clock, Closable, Link, Millis, Network, Trace } from "../../ports.ts";
@@ -627,9 +627,3 @@ function rethrow(fault: Fault): never {
 
 const areEqual = (a: readonly Address[], b: readonly Address[]): boolean =>
   a.length === b.length && a.every(({ host, port }, i) => b[i].host === host && b[i].port === port);
-
-/** A vote as text, for logs. */
-export const voteText = (vote: Vote): string =>
-  `leader ${vote.leader}, zxid ${hex(vote.zxid)} (epoch ${
-    epochOf(vote.zxid)
-  }), round ${vote.round}`;

@@ -1,5 +1,5 @@
 // A binary heap with stable order: of equal elements, the one pushed first is popped first. The
-// simulator's event queue needs that: one seed must always give one trace.
+// events of election_world.ts need that: one seed must always give one trace.
 
 export class Heap<T> {
   readonly #items: { readonly value: T; readonly order: number }[] = [];
