@@ -25,12 +25,19 @@ pemTrust(stores.ca, root);
 let server: Awaited<ReturnType<typeof standaloneZkpeer>>;
 let ports: number[] = [];
 before(async () => {
-  ports = await freePorts(3);
+  ports = await freePorts(4);
   const settings = {
     "secureClientPort": String(ports[0]),
     "netty.server.outstandingHandshake.limit": "10",
     "ssl.keyStore.location": stores.own,
     "ssl.trustStore.location": stores.ca,
+    "admin.enableServer": "true",
+    "admin.serverAddress": HOST,
+    "admin.serverPort": String(ports[3]),
+    "admin.portUnification": "true",
+    "admin.needClientAuth": "true",
+    "ssl.quorum.keyStore.location": stores.own,
+    "ssl.quorum.trustStore.location": stores.ca,
     "metricsProvider.className":
       "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
     "metricsProvider.httpsPort": String(ports[1]),
@@ -61,18 +68,26 @@ it("a server closes connections above its limit on handshakes, and serves later 
   await zk.get("/");
 });
 
+const page = (port: number, path: string, identity = {}): Promise<string> =>
+  new Promise((done, failed) => {
+    const options = { host: HOST, port, path, ca: root.pem, agent: false };
+    get({ ...options, ...identity }, (answer) => {
+      let text = "";
+      answer.on("data", (part) => text += part);
+      answer.on("end", () => done(text));
+    }).on("error", failed);
+  });
+const identity = { cert: own.pem, key: own.keyPem };
+
 it("metrics over HTTPS need a client certificate", async () => {
-  const scrape = (identity: { cert?: string; key?: string }): Promise<string> =>
-    new Promise((done, failed) => {
-      const options = { host: HOST, port: ports[1], path: "/metrics", ca: root.pem, agent: false };
-      get({ ...options, ...identity }, (answer) => {
-        let text = "";
-        answer.on("data", (part) => text += part);
-        answer.on("end", () => done(text));
-      }).on("error", failed);
-    });
-  assert.match(await scrape({ cert: own.pem, key: own.keyPem }), /^znode_count /m);
-  await assert.rejects(scrape({}));
+  assert.match(await page(ports[1], "/metrics", identity), /^znode_count /m);
+  await assert.rejects(page(ports[1], "/metrics"));
+});
+
+it("the AdminServer speaks HTTP and HTTPS with client certificates on one port", async () => {
+  assert.match(await page(ports[3], "/commands/ruok", identity), /"ruok"/);
+  await assert.rejects(page(ports[3], "/commands/ruok"));
+  assert.match(await (await fetch(`http://${HOST}:${ports[3]}/commands/ruok`)).text(), /"ruok"/);
 });
 
 describe("tap with TLS on both sides", () => {

@@ -149,6 +149,14 @@ export const ROWS: readonly Row[] = [
     caughtBy: `${TREES}; a start that finds a gap`,
   },
   {
+    issues: [5088],
+    fault: "an observer master does not pass on proposals that were open during its own sync",
+    verdict: "immune",
+    because: "it informs its observers of each txn that it applies, however that txn came",
+    scripts: ["observer_master_with_open_proposal"],
+    caughtBy: TREES,
+  },
+  {
     issues: [3644, 3056, 3781],
     fault: "a 3.4 server's data without a snapshot cannot be used, or only while it is trusted",
     verdict: "immune",
