@@ -96,7 +96,7 @@ export class Story {
   async said(sid: number, what: RegExp): Promise<void> {
     const { file } = this.made.seat(sid).logs.at(-1) ?? assert.fail("it never ran");
     const deadline = performance.now() + SERVE_MS;
-    while (!what.test(readFileSync(file, "utf8"))) {
+    while (!existsSync(file) || !what.test(readFileSync(file, "utf8"))) {
       assert.ok(performance.now() < deadline, `server ${sid} does not log ${what}`);
       await new Promise((done) => setTimeout(done, 1));
     }
