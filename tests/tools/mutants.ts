@@ -88,8 +88,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: "setWatches forgets a watch when a session moves",
     file: "tree/rearm.ts",
     changes: [[
-      "notify(EventType.NodeDataChanged, path, NO_ZXID);\n    } else data.add(path, watcher, WatchMode.standard);",
-      "notify(EventType.NodeDataChanged, path, NO_ZXID);\n    }",
+      "missed(EventType.NodeDataChanged, path, node);\n    } else data.add(path, watcher, WatchMode.standard);",
+      "missed(EventType.NodeDataChanged, path, node);\n    }",
     ]],
   },
   {
@@ -519,8 +519,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: "setWatches does not report a node that was created in the meantime",
     file: "tree/rearm.ts",
     changes: [[
-      "if (tree.get(path) !== undefined) watcher.notify(EventType.NodeCreated, path, NO_ZXID);",
-      "if (tree.get(path) !== undefined) continue;",
+      "missed(EventType.NodeCreated, path, node);",
+      "continue;",
     ]],
   },
   {
