@@ -4,7 +4,7 @@
 import { mkdirSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
 import type { MemberSpec } from "../../tests/support/servers/java_ensemble.ts";
-import { Mixed, OURS } from "../../tests/support/servers/mixed.ts";
+import { MixedEnsemble, OURS } from "../../tests/support/servers/mixed_ensemble.ts";
 import type { Side } from "./contest.ts";
 import type { Entrant } from "./entrants.ts";
 import { burstOf, LoadConnection, type Target } from "./load.ts";
@@ -33,9 +33,9 @@ export class BenchEnsemble implements Side {
   readonly label: string;
   readonly tag: string | undefined;
   readonly isServer: boolean;
-  readonly mixed: Mixed;
+  readonly mixed: MixedEnsemble;
 
-  private constructor(kind: Kind, mixed: Mixed) {
+  private constructor(kind: Kind, mixed: MixedEnsemble) {
     this.label = kind.label;
     this.tag = kind.tag;
     this.isServer = kind.isServer;
@@ -47,25 +47,26 @@ export class BenchEnsemble implements Side {
     const specs = SIDS.map((sid): MemberSpec => ({
       version: sid <= kind.javaMembers ? java : OURS,
     }));
-    const mixed = await Mixed.lay(specs, {
+    const mixed = await MixedEnsemble.lay(specs, {
       dir,
       settings: SETTINGS,
       jvmArgs: JVM,
       isMeasured: true,
+      launch: kind.launch,
+      host: "127.0.0.1",
     });
-    mixed.launch = kind.launch;
     const made = new BenchEnsemble(kind, mixed);
     await mixed.start(...SIDS);
-    await mixed.serving(...SIDS);
+    await mixed.serving(SIDS);
     return made;
   }
 
   stop(): Promise<void> {
-    return this.mixed.stopAll();
+    return this.mixed.close();
   }
 
   target(sid: number): Target {
-    const { host, clientPort } = this.mixed.layout.member(sid);
+    const { host, clientPort } = this.mixed.seat(sid);
     return { host, port: clientPort };
   }
 
@@ -79,7 +80,7 @@ export class BenchEnsemble implements Side {
 
   async roles(): Promise<{ leader: number; followers: number[] }> {
     for (;;) {
-      const roles = await this.mixed.serving(...SIDS);
+      const roles = await this.mixed.serving(SIDS);
       const leader = SIDS[roles.indexOf("leader")];
       if (leader !== undefined) {
         return { leader, followers: SIDS.filter((sid) => sid !== leader) };
@@ -97,7 +98,7 @@ export class BenchEnsemble implements Side {
     const { leader, followers } = await this.roles();
     const burst = burstOf([setAsk("/bench/n1")]);
     const begun = performance.now();
-    const gone = this.mixed.stop(leader, "SIGKILL");
+    const gone = this.mixed.kill(leader);
     await firstWrite(followers.map((sid) => this.target(sid)), burst);
     const took = performance.now() - begun;
     await gone;

@@ -16,7 +16,7 @@ import { TreeLoader } from "../../lib/tree/loader.ts";
 import { http, type HttpAnswer } from "../support/clients/http.ts";
 import { freePorts, javaUnavailable, prepare, standalone } from "../support/servers/java.ts";
 import type { TestServer } from "../support/servers/java.ts";
-import { Mixed, OURS } from "../support/servers/mixed.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
 
 const JAVA = "3.9.5";
@@ -234,7 +234,7 @@ describe(`members of ensembles, and Java ${JAVA}'s`, { skip }, () => {
   it("have the same fields in each response, as leader, follower and observer", async () => {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-admin-"));
     const ports = await freePorts(6);
-    const sides: Mixed[] = [];
+    const sides: MixedEnsemble[] = [];
     const clients: ZkClient[] = [];
     try {
       for (const [side, version] of [JAVA, OURS].entries()) {
@@ -243,17 +243,20 @@ describe(`members of ensembles, and Java ${JAVA}'s`, { skip }, () => {
           observer: at === 2,
           settings: settingsOf(ports[3 * side + at]),
         }));
-        const mixed = await Mixed.lay(specs, { dir: join(dir, String(side)) });
+        const mixed = await MixedEnsemble.lay(specs, {
+          dir: join(dir, String(side)),
+          host: "127.0.0.1",
+        });
         sides.push(mixed);
         await mixed.start(1, 2, 3);
       }
       const roles: string[][] = [];
       for (const mixed of sides) {
-        roles.push(await mixed.serving(1, 2, 3));
-        clients.push(mixed.client(1));
+        roles.push(await mixed.serving([1, 2, 3]));
+        clients.push(mixed.client([1]));
         await populate(clients[clients.length - 1]);
         for (const sid of [1, 2, 3]) {
-          const client = mixed.client(sid);
+          const client = mixed.client([sid]);
           clients.push(client);
           await client.create(`/level${sid}`); // after its own write, the session sees everything before
           await client.exists("/app", true);
@@ -265,7 +268,7 @@ describe(`members of ensembles, and Java ${JAVA}'s`, { skip }, () => {
       }
     } finally {
       for (const client of clients) client.abandon();
-      for (const mixed of sides) await mixed.stopAll();
+      for (const mixed of sides) await mixed.close();
       rmSync(dir, { recursive: true, force: true });
     }
   });
@@ -275,7 +278,7 @@ describe(`members of ensembles, and Java ${JAVA}'s`, { skip }, () => {
       await mixed.stop(1);
       mixed.wipe(1);
       await mixed.start(1);
-      await mixed.serving(1);
+      await mixed.serving([1]);
       await goOn(mixed, ports);
     });
   });
@@ -288,24 +291,24 @@ describe(`members of ensembles, and Java ${JAVA}'s`, { skip }, () => {
 /** Restores a mixed ensemble, led by its last member, from a Java server's snapshot. */
 async function withRestored(
   versions: readonly string[],
-  work: (mixed: Mixed, ports: readonly number[]) => Promise<void>,
+  work: (mixed: MixedEnsemble, ports: readonly number[]) => Promise<void>,
 ): Promise<void> {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-admin-"));
   const ports = await freePorts(3);
   const specs = versions.map((version, at) => ({ version, settings: settingsOf(ports[at]) }));
-  const mixed = await Mixed.lay(specs, { dir });
+  const mixed = await MixedEnsemble.lay(specs, { dir, host: "127.0.0.1" });
   const roles = ["follower", "follower", "leader"];
   try {
     await mixed.start(1, 3); // 3 has the higher sid and is elected
-    await mixed.serving(1, 3);
+    await mixed.serving([1, 3]);
     await mixed.start(2);
-    assert.deepEqual(await mixed.serving(1, 2, 3), roles);
-    const writer = mixed.client(3);
+    assert.deepEqual(await mixed.serving([1, 2, 3]), roles);
+    const writer = mixed.client([3]);
     await populate(writer);
     await writer.close(); // deletes its ephemeral now, so that restored servers do not change later
     await areLevel(ports);
     const { bytes } = await get(ports[1], "snapshot");
-    const more = mixed.client(2);
+    const more = mixed.client([2]);
     for (let i = 0; i < 20; i++) await more.create(`/later${i}`, bytesOf("x"));
     await more.close();
     await areLevel(ports); // a member that is behind would apply old txns to the restored tree
@@ -314,9 +317,9 @@ async function withRestored(
       assert.equal(answer.status, 200, answer.text);
       // Restoring a Java leader sets back its zxids. A member that is behind then would stay
       // behind.
-      await mixed.serving(1, 2, 3);
+      await mixed.serving([1, 2, 3]);
     }
-    assert.deepEqual(await mixed.serving(1, 2, 3), roles, "all members keep their roles");
+    assert.deepEqual(await mixed.serving([1, 2, 3]), roles, "all members keep their roles");
     const digest = digestIn(bytes);
     assert.deepEqual(await digestsOf(ports), [digest, digest, digest]);
     await work(mixed, ports);
@@ -324,7 +327,7 @@ async function withRestored(
     if (error instanceof ZkError) error.message += `\n${mixed.server(3).log().slice(-2000)}`;
     throw error;
   } finally {
-    await mixed.stopAll();
+    await mixed.close();
     rmSync(dir, { recursive: true, force: true });
   }
 }
@@ -349,9 +352,9 @@ async function areLevel(ports: readonly number[]): Promise<void> {
 /**
  * Writes through each member. Then all must have the same data, and none from before the restore.
  */
-async function goOn(mixed: Mixed, ports: readonly number[]): Promise<void> {
+async function goOn(mixed: MixedEnsemble, ports: readonly number[]): Promise<void> {
   for (const sid of [1, 2, 3]) {
-    const client = mixed.client(sid);
+    const client = mixed.client([sid]);
     await client.create(`/by${sid}`, bytesOf("x"));
     assert.equal(await client.exists("/later0"), null, `server ${sid}`);
     await client.close();

@@ -17,7 +17,7 @@ import {
   strike,
   type Struck,
 } from "../support/clients/hostile.ts";
-import { Mixed, OURS } from "../support/servers/mixed.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 
 const SIDS = [1, 2, 3];
 /** No port waits more than ten seconds for the first bytes. Links that may stay, stay that long. */
@@ -32,7 +32,7 @@ const GROWTH_MAX = 256 * MIB;
 
 /** Three members, each with a client whose session must survive every attack. */
 class Scene {
-  readonly mixed: Mixed;
+  readonly mixed: MixedEnsemble;
   readonly dir: string;
   leader = 0;
   #clients: ZkClient[] = [];
@@ -40,17 +40,19 @@ class Scene {
   #rounds: string[] = [];
   #resident: number[] = [];
 
-  private constructor(mixed: Mixed, dir: string) {
+  private constructor(mixed: MixedEnsemble, dir: string) {
     this.mixed = mixed;
     this.dir = dir;
   }
 
   static async open(): Promise<Scene> {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-hostile-"));
-    const mixed = await Mixed.lay(SIDS.map(() => ({ version: OURS })), {
+    const mixed = await MixedEnsemble.lay(SIDS.map(() => OURS), {
+      host: "127.0.0.1",
       dir,
       settings: {
         tickTime: "1000",
+        initLimit: "10",
         syncLimit: "8",
         quorumCnxnTimeoutMs: "8000",
         maxSessionTimeout: "60000",
@@ -58,9 +60,9 @@ class Scene {
     });
     const scene = new Scene(mixed, dir);
     await mixed.start(...SIDS);
-    const roles = await mixed.serving(...SIDS);
+    const roles = await mixed.serving(SIDS);
     scene.leader = SIDS[roles.indexOf("leader")];
-    for (const sid of SIDS) scene.#clients.push(mixed.client(sid, 60_000));
+    for (const sid of SIDS) scene.#clients.push(mixed.client([sid], { timeoutMs: 60_000 }));
     await scene.#clients[0].create("/big", new Uint8Array(500_000));
     await scene.#clients[0].create("/n", null);
     scene.#rounds = await scene.#lookings();
@@ -71,7 +73,7 @@ class Scene {
 
   async close(): Promise<void> {
     for (const client of this.#clients) await client.close();
-    await this.mixed.stopAll();
+    await this.mixed.close();
     rmSync(this.dir, { recursive: true, force: true });
   }
 
@@ -84,7 +86,7 @@ class Scene {
       const took = performance.now() - begun;
       assert.ok(took < WRITE_MS, `a write at member ${SIDS[i]} took ${Math.round(took)} ms`);
     }
-    const roles = await this.mixed.serving(...SIDS);
+    const roles = await this.mixed.serving(SIDS);
     assert.equal(SIDS[roles.indexOf("leader")], this.leader);
     assert.deepEqual(await this.#lookings(), this.#rounds, "no member has started an election");
     const gauges = await this.mixed.gauges(this.leader);
@@ -141,34 +143,34 @@ describe("hostile connections to an ensemble of ours", () => {
 
   it("lose only their own links at a follower's election port", async () => {
     const { follower, leader, mixed } = scene;
-    const { electionPort } = mixed.layout.member(follower);
+    const { electionPort } = mixed.seat(follower);
     await scene.endures(electionPort, electionAttacks(BigInt(follower), BigInt(leader)));
   });
 
   it("lose only their own links at the leader's election port", async () => {
     const { follower, leader, mixed } = scene;
-    const { electionPort } = mixed.layout.member(leader);
+    const { electionPort } = mixed.seat(leader);
     await scene.endures(electionPort, electionAttacks(BigInt(leader), BigInt(follower)));
   });
 
   it("lose only their own links at the leader's quorum port", async () => {
     const { follower, leader, mixed } = scene;
-    const { quorumPort } = mixed.layout.member(leader);
+    const { quorumPort } = mixed.seat(leader);
     await scene.endures(quorumPort, quorumAttacks(BigInt(leader), BigInt(follower), 1n));
   });
 
   for (const role of ["follower", "leader"] as const) {
     it(`lose only their own links at a ${role}'s client port`, async () => {
-      const { clientPort } = scene.mixed.layout.member(scene[role]);
+      const { clientPort } = scene.mixed.seat(scene[role]);
       await scene.endures(clientPort, clientAttacks("/big"));
     });
   }
 
   for (
     const [name, portOf] of [
-      ["election", (sid: number) => scene.mixed.layout.member(sid).electionPort],
-      ["quorum", (sid: number) => scene.mixed.layout.member(sid).quorumPort],
-      ["client", (sid: number) => scene.mixed.layout.member(sid).clientPort],
+      ["election", (sid: number) => scene.mixed.seat(sid).electionPort],
+      ["quorum", (sid: number) => scene.mixed.seat(sid).quorumPort],
+      ["client", (sid: number) => scene.mixed.seat(sid).clientPort],
     ] as const
   ) {
     it(`in large numbers keep nobody out of the leader's ${name} port`, async () => {

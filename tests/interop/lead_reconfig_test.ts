@@ -18,8 +18,8 @@ import { HostNetwork } from "../../lib/host/network.ts";
 import { installC, libraryOf } from "../support/clients/c_library.ts";
 import { install, scripts } from "../support/clients/install.ts";
 import { javaTools, javaUnavailable, prepare, runJava } from "../support/servers/java.ts";
-import { Mixed, OURS } from "../support/servers/mixed.ts";
-import { until } from "../support/until.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { eventually, until } from "../support/until.ts";
 
 const JAVA = "3.9.5";
 /** 3 has the highest sid of the first members, so it leads. The others join later. */
@@ -28,6 +28,7 @@ const SETTINGS = {
   tickTime: "500",
   initLimit: "60",
   syncLimit: "30",
+  maxSessionTimeout: "10000",
   reconfigEnabled: "true",
   skipACL: "yes",
   standaloneEnabled: "false",
@@ -64,41 +65,41 @@ class CClient {
 }
 
 class Story {
-  readonly mixed: Mixed;
+  readonly mixed: MixedEnsemble;
   readonly acknowledged: string[] = [];
   readonly kazoo: string;
   #isWriting = true;
 
-  constructor(mixed: Mixed, kazoo: string) {
+  constructor(mixed: MixedEnsemble, kazoo: string) {
     this.mixed = mixed;
     this.kazoo = kazoo;
   }
 
   client(...sids: number[]): ZkClient {
-    const servers = sids.map((sid) => this.mixed.layout.member(sid))
+    const servers = sids.map((sid) => this.mixed.seat(sid))
       .map(({ host, clientPort: port }) => ({ host, port }));
     return new ZkClient(new HostNetwork(), new HostClock(), { servers, timeoutMs: 30_000 });
   }
 
   addresses(...sids: number[]): string {
-    return sids.map((sid) => this.mixed.layout.member(sid))
+    return sids.map((sid) => this.mixed.seat(sid))
       .map(({ host, clientPort }) => `${host}:${clientPort}`).join(",");
   }
 
   line(sid: number): string {
-    const { host, quorumPort, electionPort, clientPort } = this.mixed.layout.member(sid);
+    const { host, quorumPort, electionPort, clientPort } = this.mixed.seat(sid);
     return `server.${sid}=${host}:${quorumPort}:${electionPort}:participant;${host}:${clientPort}`;
   }
 
   async zkCli(at: number, ...order: string[]): Promise<void> {
-    const { host, clientPort } = this.mixed.layout.member(at);
+    const { host, clientPort } = this.mixed.seat(at);
     const args = ["-server", `${host}:${clientPort}`, "reconfig", ...order];
     const { stdout, stderr } = await runJava(await prepare(JAVA), javaTools.cli, args);
     assert.match(stdout + stderr, /Committed new configuration/);
   }
 
   async kazooReconfig(at: number, joining: string, leaving: string): Promise<void> {
-    const { host, clientPort } = this.mixed.layout.member(at);
+    const { host, clientPort } = this.mixed.seat(at);
     const python = join(this.kazoo, "env", "bin", "python");
     const script = join(scripts, "kazoo_reconfig.py");
     const args = [script, `${host}:${clientPort}`, joining, leaving];
@@ -128,15 +129,15 @@ class Story {
 
   /** Waits until exactly these members are in /zookeeper/config of each of them, with one text. */
   async agree(...sids: number[]): Promise<void> {
-    const deadline = performance.now() + LIMIT_MS;
-    for (;;) {
-      const texts = await Promise.all(sids.map((sid) => this.#config(sid).catch(String)));
+    let texts: string[] = [];
+    const isAgreed = async () => {
+      texts = await Promise.all(sids.map((sid) => this.#config(sid).catch(String)));
       const members = [...texts[0].matchAll(/^server\.(\d+)=/gm)].map(([, sid]) => Number(sid));
       const lines = new Set(texts.map((text) => text.split("\n").sort().join("\n")));
-      if (lines.size === 1 && members.sort().join() === sids.join()) return;
-      if (performance.now() > deadline) assert.fail(`wanted ${sids}, got\n${texts.join("\n--\n")}`);
-      await wait(200);
-    }
+      return lines.size === 1 && members.sort().join() === sids.join();
+    };
+    const state = () => `wanted ${sids}, got\n${texts.join("\n--\n")}`;
+    await eventually(isAgreed, state, { limitMs: LIMIT_MS, everyMs: 200 });
   }
 
   async #config(sid: number): Promise<string> {
@@ -152,7 +153,7 @@ class Story {
 
   /** The dynamic file that the configuration of a member names. */
   dynamicFile(sid: number): string {
-    const { dir } = this.mixed.layout.member(sid);
+    const { dir } = this.mixed.seat(sid);
     const [, path = ""] = /^dynamicConfigFile=(.*)$/m.exec(
       readFileSync(join(dir, "zoo.cfg"), "latin1"),
     ) ?? [];
@@ -171,15 +172,11 @@ class Story {
   }
 
   async leader(...sids: number[]): Promise<number> {
-    const deadline = performance.now() + LIMIT_MS;
-    for (;;) {
-      for (const sid of sids) {
-        const gauges = await this.mixed.gauges(sid).catch(() => new Map<string, string>());
-        if (gauges.get("server_state") === "leader") return sid;
-      }
-      if (performance.now() > deadline) assert.fail(`none of ${sids} leads`);
-      await wait(100);
-    }
+    const leader = async () => {
+      const roles = await this.mixed.roles();
+      return sids.find((sid) => roles.get(sid) === "leader");
+    };
+    return await eventually(leader, `one of ${sids} leads`, { limitMs: LIMIT_MS });
   }
 }
 
@@ -206,14 +203,20 @@ describe("a mixed ensemble whose leader is ours", { skip }, () => {
       host: `127.0.0.${i + 11}`, // the C client takes servers of one host for the same server
     }));
     const jvmArgs = ["-Dzookeeper.skipACL=yes"];
-    const mixed = await Mixed.lay(specs, { dir, settings: SETTINGS, jvmArgs });
+    const mixed = await MixedEnsemble.lay(specs, {
+      dir,
+      settings: SETTINGS,
+      jvmArgs,
+      keepsCfg: true,
+      host: "127.0.0.1",
+    });
     const story = new Story(mixed, "dir" in kazoo ? kazoo.dir : "");
     let follower: CClient | null = null;
     try {
       await mixed.start(2, 3);
-      await mixed.serving(2, 3);
+      await mixed.serving([2, 3]);
       await mixed.start(1);
-      await mixed.serving(1);
+      await mixed.serving([1]);
       assert.equal(await story.leader(1, 2, 3), 3);
       const writing = story.writes(2, 3);
       follower = new CClient("dir" in c ? c.dir : "", story.addresses(1, 2, 3));
@@ -222,12 +225,12 @@ describe("a mixed ensemble whose leader is ours", { skip }, () => {
       const first = [1, 2, 3].map((sid) => story.line(sid)).join(",");
       await follower.ask(`add ${first}`, /^reconfig 0$/m);
       await mixed.start(4, 5);
-      await mixed.serving(4, 5);
+      await mixed.serving([4, 5]);
       await story.zkCli(1, "-add", story.line(4));
       await story.kazooReconfig(2, story.line(5), "");
       await story.agree(1, 2, 3, 4, 5);
       await mixed.start(6, 7);
-      await mixed.serving(6, 7);
+      await mixed.serving([6, 7]);
       await follower.ask(`add ${story.line(6)},${story.line(7)}`, /^reconfig 0$/m);
       await story.agree(1, 2, 3, 4, 5, 6, 7);
       await follower.ask("remove 6,7", /^reconfig 0$/m);
@@ -247,9 +250,9 @@ describe("a mixed ensemble whose leader is ours", { skip }, () => {
       assert.ok(story.acknowledged.length > 50, `${story.acknowledged.length} writes`);
       await story.hasEverything(2, 3, 4);
       assert.equal(new Set([2, 3, 4].map((sid) => story.dynamicFile(sid))).size, 1);
-      await Promise.all([1, 2, 3, 4, 5, 6, 7].map((sid) => mixed.stop(sid)));
+      await mixed.stop(...mixed.sids.filter((sid) => mixed.isRunning(sid)));
       await mixed.start(2, 3, 4);
-      await mixed.serving(2, 3, 4);
+      await mixed.serving([2, 3, 4]);
       await story.agree(2, 3, 4);
       const leader = await story.leader(2, 3, 4);
       const others = [2, 3, 4].filter((sid) => sid !== leader);
@@ -260,7 +263,7 @@ describe("a mixed ensemble whose leader is ours", { skip }, () => {
     } finally {
       story.stopWriting();
       follower?.kill();
-      await mixed.stopAll();
+      await mixed.close();
     }
     rmSync(dir, { recursive: true });
   });

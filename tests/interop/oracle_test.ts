@@ -8,12 +8,12 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { connect } from "../../mod.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
-import { Mixed, OURS } from "../support/servers/mixed.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { unbroken } from "../support/until.ts";
 
 const JAVA = "3.9.5";
 const skip = javaUnavailable(JAVA) ?? false;
-const SETTINGS = { tickTime: "500", initLimit: "20", syncLimit: "6" };
+const SETTINGS = { tickTime: "500", initLimit: "20", syncLimit: "6", maxSessionTimeout: "10000" };
 
 describe("an ensemble of a Java server and ours with an oracle", { skip }, () => {
   for (const survivor of [1, 2]) {
@@ -25,28 +25,28 @@ describe("an ensemble of a Java server and ours with an oracle", { skip }, () =>
         { version, sid: i + 1, settings: { oraclePath: oracle(i + 1) } }
       ));
       for (const sid of [1, 2]) writeFileSync(oracle(sid), "0");
-      const mixed = await Mixed.lay(specs, { dir, settings: SETTINGS });
+      const mixed = await MixedEnsemble.lay(specs, { dir, settings: SETTINGS });
       const clientOf = (sid) => {
-        const { host, clientPort } = mixed.layout.member(sid);
+        const { host, clientPort } = mixed.seat(sid);
         return connect(`${host}:${clientPort}`, { timeoutMs: 30_000 });
       };
       try {
         await mixed.start(1, 2);
-        await mixed.serving(1, 2);
+        await mixed.serving([1, 2]);
         const zk = clientOf(survivor);
         await zk.create("/both", null);
         const other = 3 - survivor;
-        await mixed.stop(other, "SIGKILL");
+        await mixed.kill(other);
         writeFileSync(oracle(survivor), "1");
         await unbroken(() => zk.set("/both", new TextEncoder().encode("alone")));
         await mixed.start(other);
-        assert.deepEqual(await mixed.serving(other), ["follower"]);
+        assert.deepEqual(await mixed.serving([other]), ["follower"]);
         const back = clientOf(other);
         await back.sync("/");
         assert.equal(new TextDecoder().decode((await back.get("/both")).data), "alone");
         await Promise.all([zk.close(), back.close()]);
       } finally {
-        await mixed.stopAll();
+        await mixed.close();
         rmSync(dir, { recursive: true, force: true });
       }
     });

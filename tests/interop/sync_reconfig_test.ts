@@ -14,8 +14,9 @@ import {
   prepare,
   runJava,
 } from "../support/servers/java.ts";
-import { Mixed, OURS } from "../support/servers/mixed.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { sliceOf } from "../support/slice.ts";
+import { eventually } from "../support/until.ts";
 
 /** Reconfig exists since 3.5. 1 and 3 are Java servers, 3 is the leader; 2 and later 4 are ours. */
 const VERSIONS = ["3.5.10", "3.9.5"];
@@ -23,28 +24,29 @@ const SETTINGS = {
   tickTime: "500",
   initLimit: "60",
   syncLimit: "30",
+  maxSessionTimeout: "10000",
   reconfigEnabled: "true",
   skipACL: "yes",
   standaloneEnabled: "false",
 };
 
 class Story {
-  readonly mixed: Mixed;
+  readonly mixed: MixedEnsemble;
   readonly dir: string;
 
-  constructor(mixed: Mixed, dir: string) {
+  constructor(mixed: MixedEnsemble, dir: string) {
     this.mixed = mixed;
     this.dir = dir;
   }
 
   line(sid: number, role: "participant" | "observer"): string {
-    const { host, quorumPort, electionPort, clientPort } = this.mixed.layout.member(sid);
+    const { host, quorumPort, electionPort, clientPort } = this.mixed.seat(sid);
     return `server.${sid}=${host}:${quorumPort}:${electionPort}:${role};${host}:${clientPort}`;
   }
 
   /** Sends a reconfig to a member with Java's command-line client. */
   async reconfig(at: number, ...order: string[]): Promise<void> {
-    const { host, clientPort } = this.mixed.layout.member(at);
+    const { host, clientPort } = this.mixed.seat(at);
     const dist = await prepare("3.9.5");
     const args = ["-server", `${host}:${clientPort}`, "reconfig", ...order];
     const { stdout, stderr } = await runJava(dist, javaTools.cli, args);
@@ -58,24 +60,24 @@ class Story {
     servers: readonly number[],
   ): Promise<void> {
     const want = JSON.stringify([roles, servers]);
-    const deadline = performance.now() + 180_000;
-    for (;;) {
+    let got = "";
+    const isSettled = async () => {
+      const current = await this.mixed.roles();
       const seen: Record<number, string> = {};
       const known = new Set<string>();
       for (const sid of Object.keys(roles).map(Number)) {
-        seen[sid] = (await this.mixed.gauges(sid).catch(() => new Map())).get("server_state") ?? "";
+        seen[sid] = current.get(sid) ?? "";
         known.add(await this.#servers(sid).catch(String));
       }
-      const got = JSON.stringify([seen, [...known].flatMap((k) => k.split(",").map(Number))]);
-      if (got === want) return;
-      if (performance.now() > deadline) assert.fail(`wanted ${want}, got ${got}`);
-      await wait(100);
-    }
+      got = JSON.stringify([seen, [...known].flatMap((k) => k.split(",").map(Number))]);
+      return got === want;
+    };
+    await eventually(isSettled, () => `wanted ${want}, got ${got}`, { limitMs: 180_000 });
   }
 
   /** The sids in /zookeeper/config, as a client of `sid` reads them. */
   async #servers(sid: number): Promise<string> {
-    const client = this.mixed.client(sid, 10_000);
+    const client = this.mixed.client([sid], { timeoutMs: 10_000 });
     const ask = async (): Promise<string> => {
       const { data } = await client.get("/zookeeper/config");
       await client.close(); // otherwise its session would expire later, with a txn at a random time
@@ -91,14 +93,13 @@ class Story {
 
   /** Waits until a leader has no session left that could expire. */
   async isIdle(sid: number): Promise<void> {
-    const { host, clientPort } = this.mixed.layout.member(sid);
-    const deadline = performance.now() + 120_000;
-    for (;;) {
-      const dump = await fourLetter(clientPort, "dump", host).catch(() => "0x1");
-      if (!/^\s*0x[0-9a-f]+$/m.test(dump)) return;
-      if (performance.now() > deadline) assert.fail(`sessions do not end:\n${dump}`);
-      await wait(200);
-    }
+    const { host, clientPort } = this.mixed.seat(sid);
+    let dump = "";
+    const hasNone = async () => {
+      dump = await fourLetter(clientPort, "dump", host).catch(() => "0x1");
+      return !/^\s*0x[0-9a-f]+$/m.test(dump);
+    };
+    await eventually(hasNone, () => `sessions do not end:\n${dump}`, { limitMs: 120_000 });
   }
 }
 
@@ -114,15 +115,20 @@ for (const version of sliceOf(VERSIONS)) {
         joinsLater: i === 3,
       }));
       const jvmArgs = ["-Dzookeeper.skipACL=yes"];
-      const mixed = await Mixed.lay(specs, { dir, settings: SETTINGS, jvmArgs });
+      const mixed = await MixedEnsemble.lay(specs, {
+        dir,
+        settings: SETTINGS,
+        jvmArgs,
+        keepsCfg: true,
+      });
       story = new Story(mixed, dir);
       await mixed.start(1, 3); // so that the Java server with the highest sid leads
-      await mixed.serving(1, 3);
+      await mixed.serving([1, 3]);
       await mixed.start(2);
-      assert.deepEqual(await mixed.serving(1, 2, 3), ["follower", "follower", "leader"]);
+      assert.deepEqual(await mixed.serving([1, 2, 3]), ["follower", "follower", "leader"]);
     });
     after(async () => {
-      await story.mixed.stopAll();
+      await story.mixed.close();
       rmSync(story.dir, { recursive: true });
     });
 
@@ -136,7 +142,7 @@ for (const version of sliceOf(VERSIONS)) {
     it("a new member joins, becomes a voter, then an observer", async () => {
       const four = (role: string) => ({ 2: "follower", 3: "leader", 4: role });
       await story.mixed.start(4);
-      await story.mixed.serving(4);
+      await story.mixed.serving([4]);
       await story.reconfig(3, "-add", story.line(4, "participant"));
       await story.settles(four("follower"), [1, 2, 3, 4]);
       await story.reconfig(3, "-add", story.line(4, "observer"));
@@ -152,7 +158,7 @@ for (const version of sliceOf(VERSIONS)) {
     });
 
     it("the files contain the current configuration, and a restart begins with it", async () => {
-      const { dir } = story.mixed.layout.member(2);
+      const { dir } = story.mixed.seat(2);
       const text = readFileSync(join(dir, "zoo.cfg"), "latin1");
       const [, dynamic = ""] = /^dynamicConfigFile=(.*)$/m.exec(text) ?? [];
       assert.match(
@@ -161,9 +167,9 @@ for (const version of sliceOf(VERSIONS)) {
       );
       // If a session expired now, only the leader would log it, and it would win the next election.
       await story.isIdle(1);
-      await story.mixed.stop(2, "SIGKILL");
+      await story.mixed.kill(2);
       await story.mixed.start(2);
-      await story.mixed.serving(2);
+      await story.mixed.serving([2]);
       // Two voters need each other for a quorum, so there was an election, which the higher sid
       // wins.
       await story.settles({ 1: "follower", 2: "leader", 4: "observer" }, [1, 2, 4]);

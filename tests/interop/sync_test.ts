@@ -5,13 +5,14 @@
 // Runs first: it is long.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { compareVersions, javaUnavailable } from "../support/servers/java.ts";
-import { Mixed, OURS } from "../support/servers/mixed.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { newestAndSlice } from "../support/slice.ts";
+import { eventually } from "../support/until.ts";
 
 const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"];
 
@@ -28,18 +29,18 @@ const SETTINGS = {
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 class Story {
-  readonly mixed: Mixed;
+  readonly mixed: MixedEnsemble;
   readonly dir: string;
   #written = 0;
 
-  constructor(mixed: Mixed, dir: string) {
+  constructor(mixed: MixedEnsemble, dir: string) {
     this.mixed = mixed;
     this.dir = dir;
   }
 
   /** Writes through the leader, many at a time. */
   async write(count: number): Promise<void> {
-    const client = this.mixed.client(LEADS);
+    const client = this.mixed.client([LEADS]);
     await client.connected();
     const first = this.#written;
     this.#written += count;
@@ -50,18 +51,20 @@ class Story {
 
   /** Stops the joiners, calls `between` and starts them again; returns how they were synced. */
   async rejoin(between: () => Promise<void> | void): Promise<string[]> {
-    for (const sid of JOINERS) await this.mixed.stop(sid, "SIGKILL");
+    for (const sid of JOINERS) await this.mixed.kill(sid);
     await between();
-    const offsets = [STAYS, FOLLOWER, LEADS, OBSERVER].map((sid) => this.mixed.printed(sid));
+    const offsets = this.mixed.seats.map(({ logs }) => readFileSync(logs[0].file, "utf8").length);
     await this.mixed.start(...JOINERS);
-    assert.deepEqual(await this.mixed.serving(...JOINERS), ["follower", "observer"]);
+    assert.deepEqual(await this.mixed.serving(JOINERS), ["follower", "observer"]);
     return await Promise.all(JOINERS.map((sid) => this.#way(sid, offsets[sid - 1] ?? 0)));
   }
 
   async #way(sid: number, offset: number): Promise<string> {
     const ours = /synced with the leader .*by=(diff|trunc|snap)/;
     const java = /Getting a (diff|snap)[a-z]* from|(Trunc)ating log to get in sync/;
-    const match = await this.mixed.prints(sid, this.mixed.isOurs(sid) ? ours : java, offset);
+    const pattern = this.mixed.seat(sid).kind === OURS ? ours : java;
+    const log = () => this.mixed.server(sid).log().slice(offset);
+    const match = await eventually(() => pattern.exec(log()), () => `${pattern} in\n${log()}`);
     return (match[1] ?? match[2] ?? "").toLowerCase();
   }
 
@@ -69,7 +72,7 @@ class Story {
   async check(): Promise<void> {
     const seen: string[] = [];
     for (const sid of [STAYS, FOLLOWER, LEADS, OBSERVER]) {
-      const client = this.mixed.client(sid);
+      const client = this.mixed.client([sid]);
       await client.connected();
       await client.sync("/");
       const names = (await client.children("/")).filter((name) => name !== "zookeeper").sort();
@@ -86,9 +89,7 @@ class Story {
   }
 
   async #checkDigests(sid: number): Promise<void> {
-    const { version } = this.mixed.layout.member(sid);
-    const knows = version === OURS || compareVersions(version, "3.6.0") >= 0;
-    if (!knows) return;
+    if (!this.mixed.knowsDigests(sid)) return;
     assert.doesNotMatch(this.mixed.server(sid).log(), /[Dd]igests? (are|is) not matching|differ/);
     const gauges = await this.mixed.gauges(sid);
     assert.equal(gauges.get("digest_mismatches_count"), "0", `server ${sid}`);
@@ -100,20 +101,38 @@ class Story {
    */
   async makeTail(): Promise<void> {
     const { mixed } = this;
-    const client = mixed.client(LEADS, 60_000);
+    const client = mixed.client([LEADS], { timeoutMs: 60_000 });
     await client.connected();
     await client.set("/n0", bytes("marks the end of what is committed"));
     mixed.server(STAYS).kill("SIGSTOP");
     client.create("/tail", bytes("never committed")).catch(() => {}); // its answer never comes
-    await mixed.logged(LEADS, "never committed");
-    for (const sid of [LEADS, STAYS]) await mixed.stop(sid, "SIGKILL");
+    await this.logged(LEADS, "never committed");
+    for (const sid of [LEADS, STAYS]) await mixed.kill(sid);
     client.abandon();
-    for (const sid of JOINERS) mixed.copyLog(LEADS, sid); // a 3.4 server may have no snapshot yet
-    mixed.copyData(STAYS, LEADS);
+    for (const sid of JOINERS) this.#copyLog(LEADS, sid); // a 3.4 server may have no snapshot yet
+    mixed.wipe(LEADS);
+    cpSync(mixed.versionDir(STAYS), mixed.versionDir(LEADS), { recursive: true });
     await mixed.start(STAYS, LEADS);
-    assert.deepEqual(await mixed.serving(STAYS, LEADS), ["follower", "leader"]);
+    assert.deepEqual(await mixed.serving([STAYS, LEADS]), ["follower", "leader"]);
+  }
+
+  /** Waits until a text is in the transaction log of a member. */
+  async logged(sid: number, text: string): Promise<void> {
+    const dir = this.mixed.versionDir(sid);
+    const isThere = () => logsIn(dir).some((name) => readFileSync(join(dir, name)).includes(text));
+    await eventually(isThere, `${text} in the log of server ${sid}`);
+  }
+
+  /** Copies the log of `from` to `to`, which keeps its snapshots. Neither may run. */
+  #copyLog(from: number, to: number): void {
+    const [source, target] = [this.mixed.versionDir(from), this.mixed.versionDir(to)];
+    for (const name of logsIn(target)) rmSync(join(target, name));
+    for (const name of logsIn(source)) cpSync(join(source, name), join(target, name));
   }
 }
+
+const logsIn = (dir: string): string[] =>
+  existsSync(dir) ? readdirSync(dir).filter((name) => name.startsWith("log.")) : [];
 
 async function begin(stayers: string, joiners: string): Promise<Story> {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-sync-"));
@@ -122,15 +141,15 @@ async function begin(stayers: string, joiners: string): Promise<Story> {
     sid: i + 1,
     observer: i + 1 === OBSERVER,
   }));
-  const mixed = await Mixed.lay(specs, {
+  const mixed = await MixedEnsemble.lay(specs, {
     dir,
     settings: SETTINGS,
     jvmArgs: ["-Dzookeeper.snapshotSizeFactor=0"],
   });
   await mixed.start(STAYS, LEADS);
-  assert.deepEqual(await mixed.serving(STAYS, LEADS), ["follower", "leader"]);
+  assert.deepEqual(await mixed.serving([STAYS, LEADS]), ["follower", "leader"]);
   await mixed.start(...JOINERS);
-  await mixed.serving(...JOINERS);
+  await mixed.serving(JOINERS);
   return new Story(mixed, dir);
 }
 
@@ -142,14 +161,14 @@ function cells(stayers: string, joiners: string): void {
     story = await begin(stayers, joiners);
   });
   after(async () => {
-    await story.mixed.stopAll();
+    await story.mixed.close();
     rmSync(story.dir, { recursive: true });
   });
 
   it("empty DIFF", async () => {
     await story.write(1);
     // Killed earlier, an observer has nothing on disk, and then only a SNAP would be correct.
-    for (const sid of JOINERS) await story.mixed.logged(sid, "data of /n0");
+    for (const sid of JOINERS) await story.logged(sid, "data of /n0");
     assert.deepEqual(await story.rejoin(() => {}), ["diff", "diff"]);
     await story.check();
   });

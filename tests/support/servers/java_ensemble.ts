@@ -6,7 +6,6 @@ import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import {
   commonCfg,
-  compareVersions,
   fourLetter,
   freePorts,
   type JavaDist,
@@ -235,9 +234,4 @@ class JavaEnsemble implements Ensemble {
   async stopAll(): Promise<void> {
     await Promise.all(this.members.map((member) => this.stop(member.sid)));
   }
-}
-
-/** True when the release is at least `first`. External members count as the newest release. */
-export function isSince(version: string, first: string): boolean {
-  return version === "external" || compareVersions(version, first) >= 0;
 }

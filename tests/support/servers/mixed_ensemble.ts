@@ -3,7 +3,7 @@
 // members can go through proxies that a test can block in one or both directions.
 
 import { randomInt } from "node:crypto";
-import { mkdtempSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
@@ -20,9 +20,9 @@ import {
   startServer,
   type TestServer,
 } from "./java.ts";
-import { type Ensemble, ensemble, type PeerAddress } from "./java_ensemble.ts";
-import { unbroken } from "../until.ts";
-import { startZkpeer } from "./zkpeer.ts";
+import { type Ensemble, ensemble, type MemberSpec, type PeerAddress } from "./java_ensemble.ts";
+import { eventually, unbroken } from "../until.ts";
+import { type Launch, startZkpeer } from "./zkpeer.ts";
 
 /** A server of ours. Every other kind is a release of Java's server. */
 export const OURS = "zkpeer";
@@ -41,6 +41,16 @@ export interface Seat extends PeerAddress {
 }
 
 export interface MixedOptions {
+  /** Gets one folder for each member; a new temporary folder by default. */
+  readonly dir?: string;
+  /** The address of all members; a separate loopback address by default. */
+  readonly host?: string;
+  /** A restart keeps the member's zoo.cfg, which the server changes at a reconfig. */
+  readonly keepsCfg?: boolean;
+  /** What runs as our members. */
+  readonly launch?: Launch;
+  /** Java runs with its own defaults, and not with those for a quick start. */
+  readonly isMeasured?: boolean;
   readonly settings?: Readonly<Record<string, string>>;
   readonly jvmArgs?: readonly string[];
   /** Variables of our servers. */
@@ -108,17 +118,23 @@ export class MixedEnsemble {
   }
 
   /** Writes the configurations of members with sids from 1 on, and starts none. */
-  static async lay(kinds: readonly string[], options: MixedOptions = {}): Promise<MixedEnsemble> {
+  static async lay(
+    members: readonly (string | Omit<MemberSpec, "jvmArgs">)[],
+    options: MixedOptions = {},
+  ): Promise<MixedEnsemble> {
+    const plans = members.map((each) => typeof each === "string" ? { version: each } : each);
+    const kinds = plans.map(({ version }) => version);
     for (const kind of new Set(kinds)) if (kind !== OURS) await prepare(kind);
-    const dir = mkdtempSync(join(tmpdir(), "zkpeer-mixed-"));
-    const host = await loopback();
+    const dir = options.dir ?? mkdtempSync(join(tmpdir(), "zkpeer-mixed-"));
+    const host = options.host ?? await loopback();
     const hosts = await Promise.all(
       kinds.map(() => options.ownHosts === true ? loopback() : host),
     );
     const specs = hosts.map((host, i) => ({
-      version: "external",
       host,
       observer: options.observers?.includes(i + 1) === true,
+      ...plans[i],
+      version: "external",
     }));
     const seen: { made: MixedEnsemble | null } = { made: null };
     const settings = { ...SETTINGS, ...options.settings };
@@ -217,12 +233,15 @@ export class MixedEnsemble {
       const { dir, host, clientPort, kind } = seat;
       const logTo = join(dir, `${kind}.log`);
       if (!seat.logs.some((log) => log.file === logTo)) seat.logs.push({ kind, file: logTo });
-      const cfg = this.#layout.cfg(sid);
+      const { jvmArgs, env, launch, isMeasured, keepsCfg = false } = this.#options;
+      const cfgFile = join(dir, "zoo.cfg");
+      const cfg = keepsCfg && existsSync(cfgFile)
+        ? readFileSync(cfgFile, "utf8")
+        : this.#layout.cfg(sid);
       const common = { dir, cfg, clientHost: host, clientPort, myid: sid, logTo };
-      const { jvmArgs = [], env } = this.#options;
       seat.server = kind === OURS
-        ? startZkpeer({ ...common, env })
-        : startServer(await prepare(kind), { ...common, jvmArgs });
+        ? startZkpeer({ ...launch, ...common, env })
+        : startServer(await prepare(kind), { ...common, jvmArgs, isMeasured });
       seat.isPaused = false;
     }
   }
@@ -286,6 +305,16 @@ export class MixedEnsemble {
       await this.server(sid).stop();
       this.seat(sid).server = null;
     }));
+  }
+
+  /** The folder of a member's logs and snapshots. */
+  versionDir(sid: number): string {
+    return join(this.seat(sid).dataDir, "version-2");
+  }
+
+  /** Deletes all data of a stopped member except its id. */
+  wipe(sid: number): void {
+    rmSync(this.versionDir(sid), { recursive: true, force: true });
   }
 
   pause(sid: number): void {
@@ -402,11 +431,7 @@ export class MixedEnsemble {
     limitMs: number,
     condition: () => Promise<boolean>,
   ): Promise<void> {
-    const deadline = performance.now() + limitMs;
-    while (!await condition()) {
-      if (performance.now() > deadline) throw new Error(`timeout: ${what}`);
-      await wait(50);
-    }
+    await eventually(condition, what, { limitMs });
   }
 
   /** A client that knows only these members. */
