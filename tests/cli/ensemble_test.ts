@@ -7,7 +7,6 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
 import type { Child } from "../../lib/launch/child.ts";
 import { startChild } from "../../lib/launch/child.ts";
 import { coloursFor } from "../../lib/cli/frame/colour.ts";
@@ -19,18 +18,12 @@ import { HostNetwork } from "../../lib/host/network.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
-import { doneOnce, unbroken } from "../support/until.ts";
+import { doneOnce, eventually, unbroken } from "../support/until.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 
 /** Polls until `claim` returns a value. */
 async function until<T>(what: string, claim: () => T | null, seen: () => string): Promise<T> {
-  const deadline = performance.now() + 240_000;
-  for (;;) {
-    const found = claim();
-    if (found !== null) return found;
-    if (performance.now() > deadline) assert.fail(`${what}: not in time\n${seen()}`);
-    await wait(25);
-  }
+  return await eventually(claim, () => `${what}\n${seen()}`, { limitMs: 240_000, everyMs: 25 });
 }
 
 const isOpen = (port: number): Promise<boolean> =>
@@ -71,12 +64,10 @@ async function running(dir: string, ...args: string[]): Promise<Running> {
       }, () => child.log());
     },
     gone: async () => {
-      const deadline = performance.now() + 90_000;
       for (const port of ports) {
-        while (await isOpen(port)) {
-          if (performance.now() > deadline) assert.fail(`port ${port} is still open`);
-          await wait(25);
-        }
+        await eventually(async () => !await isOpen(port), `port ${port} closes`, {
+          limitMs: 90_000,
+        });
       }
     },
   };

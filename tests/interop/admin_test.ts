@@ -6,7 +6,6 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
 import { ZkClient, ZkError } from "../../lib/client/client.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostDisk } from "../../lib/host/disk.ts";
@@ -18,6 +17,7 @@ import { freePorts, javaUnavailable, prepare, standalone } from "../support/serv
 import type { TestServer } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
+import { eventually } from "../support/until.ts";
 
 const JAVA = "3.9.5";
 const skip = javaUnavailable(JAVA) ?? false;
@@ -339,14 +339,12 @@ const digestsOf = async (ports: readonly number[]): Promise<bigint[]> =>
 
 /** Waits until all members have applied the same txns. */
 async function areLevel(ports: readonly number[]): Promise<void> {
-  const deadline = performance.now() + 60_000;
-  for (;;) {
+  let zxids: (string | undefined)[] = [];
+  await eventually(async () => {
     const texts = await Promise.all(ports.map(async (port) => (await get(port, "zabstate")).text));
-    const zxids = texts.map((text) => /"last_zxid" : "(\w+)"/.exec(text)?.[1]);
-    if (new Set(zxids).size === 1) return;
-    assert.ok(performance.now() < deadline, `members have different zxids: ${zxids}`);
-    await wait(50);
-  }
+    zxids = texts.map((text) => /"last_zxid" : "(\w+)"/.exec(text)?.[1]);
+    return new Set(zxids).size === 1;
+  }, () => `members have different zxids: ${zxids}`);
 }
 
 /**

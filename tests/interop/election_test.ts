@@ -10,6 +10,7 @@ import { javaUnavailable } from "../support/servers/java.ts";
 import { ensemble } from "../support/servers/java_ensemble.ts";
 import { electionMember } from "../support/servers/zkpeer_election.ts";
 import { newestAndSlice } from "../support/slice.ts";
+import { eventually } from "../support/until.ts";
 
 const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"];
 const skip = (await javaUnavailable()) ?? false;
@@ -18,13 +19,10 @@ const LIMIT_MS = 90_000;
 /** A Java leader waits this many ticks for its followers. The test needs it to lead until then. */
 const SETTINGS = { initLimit: "400" };
 
-/** Polls until `claim` is true. The error message contains what `seen` returns. */
-async function until(what: string, claim: () => boolean, seen: () => string): Promise<void> {
-  const deadline = performance.now() + LIMIT_MS;
-  while (!claim()) {
-    if (performance.now() > deadline) assert.fail(`${what}: not in time\n${seen()}`);
-    await new Promise((done) => setTimeout(done, 25));
-  }
+/** Waits until the log of a Java member matches. */
+function logs({ server }, pattern: RegExp) {
+  const state = () => `${pattern} in\n${server.log().slice(-2000)}`;
+  return eventually(() => pattern.test(server.log()), state, { limitMs: LIMIT_MS });
 }
 
 for (const version of newestAndSlice(VERSIONS)) {
@@ -49,8 +47,7 @@ for (const version of newestAndSlice(VERSIONS)) {
         assert.equal(decided.vote.leader, 3n);
         assert.equal(decided.state, ServerState.following);
         for (const [sid, role] of [[2, /FOLLOWING/], [3, /LEADING/]] as const) {
-          const log = (): string => made.member(sid).server?.log() ?? "";
-          await until(`sid ${sid} settles`, () => role.test(log()), () => log().slice(-2000));
+          await logs(made.member(sid), role);
         }
         const late = electionMember(made, 4, { zxid: 0n, currentEpoch: 0n });
         const observer = electionMember(made, 5, { zxid: 0n, currentEpoch: 0n, isObserver: true });
@@ -80,13 +77,7 @@ for (const version of newestAndSlice(VERSIONS)) {
         const decided = await best.decision(LIMIT_MS);
         assert.equal(decided.vote.leader, 2n);
         assert.equal(decided.state, ServerState.leading);
-        const java = made.member(3).server;
-        assert.ok(java !== null);
-        await until(
-          "Java follows",
-          () => /FOLLOWING/.test(java.log()),
-          () => java.log().slice(-2000),
-        );
+        await logs(made.member(3), /FOLLOWING/);
       } finally {
         best.port.stop();
         await made.stopAll();

@@ -22,6 +22,7 @@ import { fourLetter, javaUnavailable, prepare, standalone } from "../support/ser
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { RawClient } from "../support/clients/raw_client.ts";
 import { digestTrouble, equalTrees, logTrouble } from "../support/servers/trees.ts";
+import { eventually } from "../support/until.ts";
 
 const NEWEST = "3.9.5";
 const OLDER = "3.6.4";
@@ -198,16 +199,12 @@ describe(`Java ${NEWEST} alone`, { skip }, () => {
         }
         const client = await login(at.clientPort, at.host);
         client.send(frameOf(1, hazard.op, hazard.body));
-        const deadline = performance.now() + 90_000;
         const serves = (): Promise<boolean> =>
           fourLetter(at.clientPort, "srvr", at.host).then(
             (text) => /^Mode/m.test(text),
             () => false,
           );
-        while (await serves()) {
-          assert.ok(performance.now() < deadline, "it is still serving");
-          await wait(50);
-        }
+        await eventually(async () => !await serves(), "it stops serving", { limitMs: 90_000 });
         client.destroy();
         assert.match(
           java.log(),

@@ -12,7 +12,7 @@ import { compareVersions, fourLetter, javaUnavailable } from "../support/servers
 import { ensemble, type Member } from "../support/servers/java_ensemble.ts";
 import { loggedAfter, startObserver } from "../support/servers/observer.ts";
 import { Folder } from "../support/safety/folders.ts";
-import { fourTimes, unbroken } from "../support/until.ts";
+import { eventually, fourTimes, unbroken } from "../support/until.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 import { sliceOf } from "../support/slice.ts";
 
@@ -30,8 +30,7 @@ const learners = async (leader: Member) =>
   await mntrOf(leader, "learners") ?? await mntrOf(leader, "followers");
 
 async function becomes(expected: string, ask: () => Promise<string | undefined>, what: string) {
-  const deadline = performance.now() + 60_000;
-  while (await ask() !== expected) assert.ok(performance.now() < deadline, what);
+  await eventually(async () => await ask() === expected, what, { everyMs: 1 });
 }
 
 for (const version of sliceOf(["3.9.5", "3.6.4", "3.4.14"])) {

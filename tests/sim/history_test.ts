@@ -12,7 +12,7 @@ import {
   judgeRefusals,
 } from "../../lib/sim/history_effects.ts";
 import { beginOperation, type Operation } from "../../lib/sim/operation.ts";
-import { statWith } from "./stat.ts";
+import { statWith } from "../support/data/stats.ts";
 
 const SESSION = 7n as SessionId;
 const ONE = { name: "a server" };

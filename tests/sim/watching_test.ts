@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Stat } from "../../lib/records/data.ts";
 import { Change, Watching } from "../../lib/sim/watching.ts";
-import { statWith } from "./stat.ts";
+import { statWith } from "../support/data/stats.ts";
 
 const statOf = (czxid: bigint, mzxid: bigint, version: number, pzxid = czxid): Stat =>
   statWith({ czxid, mzxid, version, pzxid });

@@ -24,7 +24,7 @@ import {
   type TestServer,
 } from "../servers/java.ts";
 import { SeededRandom, silent, storeOptions, treeOptions } from "../data/store_kit.ts";
-import { until } from "../until.ts";
+import { eventually, until } from "../until.ts";
 import { standaloneCfg, startZkpeer } from "../servers/zkpeer.ts";
 
 export interface CrashPlan {
@@ -263,14 +263,16 @@ class CrashRounds {
   async #abandonedAreGone(): Promise<void> {
     const client = await this.#client();
     for (const { folder, gone } of this.#writers) {
-      const deadline = performance.now() + 60_000;
-      for (;;) {
-        const { nodes } = await readFolder(client, folder);
-        const left = [...nodes].filter(([, { owner }]) => gone.has(owner));
-        if (left.length === 0) break;
-        assert.ok(performance.now() < deadline, `${folder}: ${left[0][0]} outlives its session`);
-        await wait(100);
-      }
+      let left: string | undefined;
+      await eventually(
+        async () => {
+          const { nodes } = await readFolder(client, folder);
+          left = [...nodes].find(([, { owner }]) => gone.has(owner))?.[0];
+          return left === undefined;
+        },
+        () => `${folder}: ${left} outlives its session`,
+        { everyMs: 100 },
+      );
     }
     await client.close();
   }

@@ -1,6 +1,6 @@
-// Stats as they are stored on disk, for tests that create nodes themselves.
+// Stats, for tests that create nodes themselves or need only some fields.
 
-import type { StatPersisted } from "../../../lib/records/data.ts";
+import type { Stat, StatPersisted } from "../../../lib/records/data.ts";
 
 export const ZERO_STAT: Readonly<StatPersisted> = {
   czxid: 0n,
@@ -13,3 +13,11 @@ export const ZERO_STAT: Readonly<StatPersisted> = {
   ephemeralOwner: 0n,
   pzxid: 0n,
 };
+
+/** A stat of zeros, except for these fields. */
+export const statWith = (fields: Partial<Stat>): Stat => ({
+  ...ZERO_STAT,
+  dataLength: 0,
+  numChildren: 0,
+  ...fields,
+});

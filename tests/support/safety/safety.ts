@@ -14,6 +14,7 @@ import { recordsOf } from "../servers/java_errors.ts";
 import { MixedEnsemble, OURS } from "../servers/mixed_ensemble.ts";
 import { Folder } from "./folders.ts";
 import { readTree } from "../servers/trees.ts";
+import { eventually } from "../until.ts";
 
 /** What one seat of a story is, and what it has been through before the story begins. */
 export interface Part {
@@ -95,11 +96,8 @@ export class Story {
   /** Waits until a member has logged something, and no longer. */
   async said(sid: number, what: RegExp): Promise<void> {
     const { file } = this.made.seat(sid).logs.at(-1) ?? assert.fail("it never ran");
-    const deadline = performance.now() + SERVE_MS;
-    while (!existsSync(file) || !what.test(readFileSync(file, "utf8"))) {
-      assert.ok(performance.now() < deadline, `server ${sid} does not log ${what}`);
-      await new Promise((done) => setTimeout(done, 1));
-    }
+    const isLogged = (): boolean => existsSync(file) && what.test(readFileSync(file, "utf8"));
+    await eventually(isLogged, `server ${sid} logs ${what}`, { limitMs: SERVE_MS, everyMs: 1 });
   }
 
   /** Kills members at once and starts them again together. */

@@ -4,11 +4,11 @@
 
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as wait } from "node:timers/promises";
 import { fourLetter } from "../../support/servers/java.ts";
 import { create, dial, getData, granted, greet, ops, setData, type Story } from "./story.ts";
 import { superAuth } from "./story.ts";
 import { bool, cat, long, type StoryClient, text } from "./story_client.ts";
+import { eventually } from "../../support/until.ts";
 
 /** Polls `isTrue` every 50 ms; throws with `what` after `timeoutMs`. */
 async function until(
@@ -16,11 +16,7 @@ async function until(
   isTrue: () => boolean | Promise<boolean>,
   timeoutMs = 30_000,
 ): Promise<void> {
-  const deadline = Date.now() + timeoutMs;
-  while (!await isTrue()) {
-    if (Date.now() > deadline) throw new Error(`story: not in ${timeoutMs} ms: ${what}`);
-    await wait(50);
-  }
+  await eventually(isTrue, what, { limitMs: timeoutMs });
 }
 
 /** The current leader and the two other voters, lower sid first. */
