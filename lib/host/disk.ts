@@ -60,7 +60,7 @@ export class HostDisk implements Disk {
       // Deno checks only the mode bits, which do not show that a file system is mounted read-only.
       const probe = `${dir}/.zkpeer-probe`;
       withSpare(() => fs.closeSync(fs.openSync(probe, "w")));
-      fs.rmSync(probe);
+      fs.rmSync(probe, { force: true }); // another member may probe the same folder
       return true;
     } catch (error) {
       // A full disk is reported when something is written. Any other error means not writable; the
