@@ -48,7 +48,7 @@ export const helpOf = (measurements: readonly { name: string; title: string }[])
 ${columns(measurements.map(({ name, title }) => [name, title]), "  ")}
 The servers are measured in turn, in short rounds. A figure is the median of
 its rounds. \`ratio\` is our figure divided by Java's, and \`CPU\` the same for
-processor time. Run it on an idle machine. See docs/performance.md.`;
+processor time. Run it on an idle machine. See bench/README.md.`;
 
 export const wordsOf = (text: string): string[] => text.split(" ").filter((word) => word !== "");
 
