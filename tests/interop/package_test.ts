@@ -191,14 +191,29 @@ describe("the npm package", () => {
     }
   });
 
-  it("from a git address: serves, and works in plain and in strict programs", async () => {
-    const clone = join(place, "clone");
+  /** A copy of the project's files, without anything that is installed or built. */
+  function cloneAs(name) {
+    const clone = join(place, name);
     const files = execFileSync("git", ["ls-files", "-co", "--exclude-standard", "-z"], {
       cwd: root,
     });
     for (const file of files.toString().split("\0").filter((f) => f && existsSync(join(root, f)))) {
       cpSync(join(root, file), join(clone, file), { recursive: true });
     }
+    return clone;
+  }
+
+  it("as the sources of a clone: works through tsx in a program outside it", () => {
+    const clone = cloneAs("sources");
+    run(clone, "npm", "install", "--no-audit", "--no-fund");
+    const byPath = importLine.replace(/"zkpeer.*"/, '"./sources/mod.ts"');
+    writeFileSync(join(place, "program.mts"), PROGRAM.replace(importLine, byPath));
+    const tsx = join(clone, "node_modules", ".bin", "tsx");
+    assert.equal(run(place, tsx, "program.mts"), "world\n3\n");
+  });
+
+  it("from a git address: serves, and works in plain and in strict programs", async () => {
+    const clone = cloneAs("clone");
     const git = ["git", "-c", "user.name=test", "-c", "user.email=test@localhost"];
     run(clone, "git", "init", "--quiet");
     run(clone, "git", "add", ".");
