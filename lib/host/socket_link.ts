@@ -13,6 +13,10 @@ import { linkFault } from "./system_errors.ts";
 const QUEUE_BYTES = 1 << 20;
 /** Longer writes are split: the runtime reports a write only when all of it was accepted. */
 const PIECE_BYTES = 256 * 1024;
+/** After this many bytes in long chunks, a link lets other events run. */
+const READ_TURN_BYTES = 256 * 1024;
+/** A shorter chunk shows that the sender has paused. This is the size of a full record of TLS. */
+const LONG_CHUNK_BYTES = 16 * 1024;
 /** How long the other side may read nothing of the rest, or not close, after we have ended. */
 export const LINGER: Millis = 10_000;
 
@@ -34,6 +38,7 @@ export class SocketLink implements Link {
   #restBytes = 0;
   /** How many pieces the runtime has not written yet. */
   #pieces = 0;
+  #readInTurn = 0;
   #isHeld = false;
   #isWaitingForDrain = false;
   #hasEnded = false;
@@ -53,6 +58,7 @@ export class SocketLink implements Link {
     socket.on("data", (chunk: Uint8Array) => {
       // A Uint8Array, because slice() of the runtime's Buffer does not copy.
       this.#handler?.bytes(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength));
+      if (chunk.length >= LONG_CHUNK_BYTES) this.#takeTurns(chunk.length);
     });
     socket.on("drain", () => this.#tellDrained());
     socket.on("end", () => {
@@ -129,6 +135,15 @@ export class SocketLink implements Link {
     if (this.#socket.writableLength >= this.#socket.writableHighWaterMark) return;
     this.#isWaitingForDrain = false;
     this.#handler?.drained();
+  }
+
+  /** The runtime reads megabytes from one socket in a row, which would delay all heartbeats. */
+  #takeTurns(length: number): void {
+    this.#readInTurn += length;
+    if (this.#readInTurn < READ_TURN_BYTES) return;
+    this.#readInTurn = 0;
+    this.#socket.pause();
+    setImmediate(() => this.hold(this.#isHeld));
   }
 
   hold(on: boolean): void {

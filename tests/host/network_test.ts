@@ -5,6 +5,7 @@ import { Buffer } from "node:buffer";
 import { spawn } from "node:child_process";
 import { connect } from "node:net";
 import { describe, it } from "node:test";
+import { setImmediate } from "node:timers";
 import { setTimeout as wait } from "node:timers/promises";
 import { HostHttp } from "../../lib/host/http.ts";
 import { HostNetwork, probePort } from "../../lib/host/network.ts";
@@ -56,6 +57,28 @@ describe("a link whose other side exits", () => {
       assert.deepEqual(closed, [code]);
     });
   }
+});
+
+it("a link that always has more to read lets other events run", async (t) => {
+  const SIZE = 16 << 20;
+  const pause = new Int32Array(new SharedArrayBuffer(4));
+  let [total, inTurn, most] = [0, 0, 0];
+  const bytes = ({ length }) => {
+    if (inTurn === 0) setImmediate(() => inTurn = 0);
+    total += length;
+    inTurn += length;
+    most = Math.max(most, inTurn);
+    Atomics.wait(pause, 0, 0, 1); // the sender is faster than this handler
+  };
+  const { host, port } = await new Promise((done) => {
+    const accepted = (link) => link.attach({ bytes, drained() {}, closed() {} });
+    const listener = new HostNetwork().listen({ host: "127.0.0.1", port: 0 }, accepted, done);
+    t.after(() => listener.close());
+  });
+  const script = `head -c ${SIZE} /dev/zero > /dev/tcp/${host}/${port}`;
+  const far = spawn("bash", ["-c", script], { stdio: "ignore" });
+  await until(() => total === SIZE && far.exitCode !== null);
+  assert.ok(most <= 1 << 20, `one turn has read ${most} bytes`);
 });
 
 describe("a link that has ended", () => {
