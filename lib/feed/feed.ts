@@ -1,9 +1,9 @@
 // The final transactions of a running ensemble: once, in order and of one history, or the reason
 // why not. finality.ts keeps the order. This file fetches what is missing, and checks the history.
 //
-// A leader syncs a learner by zxids alone, so it may continue a history that it never had. Each
-// join needs one of two proofs: the first new transaction leads from our tree to its digest (since
-// 3.6), or the leader sends our last transaction once more (inquiry.ts).
+// A leader syncs a learner by zxids alone, so it may continue a history that it never had. So each
+// leader must send our last transaction once more (inquiry.ts). If it no longer has that, its first
+// new transaction must lead from our tree to its digest. That is weaker: it leaves out sessions.
 
 import { counterOf, hex, type Zxid } from "../base/ids.ts";
 import type { Clock, Closable, Trace } from "../ports.ts";
@@ -226,7 +226,7 @@ export class Feed {
       const why = `the digest of ${hex(txn.header.zxid)} does not fit the transactions before it`;
       return this.#gap({ why: otherHistory(why), isForeign: true });
     }
-    const check = this.#isUnchecked && !isCompared ? this.#check(true) : null;
+    const check = this.#isUnchecked ? this.#check(!isCompared) : null;
     this.#isUnchecked = false;
     this.#isReplaced = false;
     finality.committed(txn, check);
@@ -273,8 +273,9 @@ export class Feed {
   }
 
   #ask(upTo: Zxid, done: (answer: Answer) => void): void {
+    const extent = upTo > this.#mark.zxid ? "all" : "first";
     this.#question = () =>
-      inquire(this.#mark, this.#source, this.#clock, (answer) => {
+      inquire(this.#mark, extent, this.#source, this.#clock, (answer) => {
         this.#question = null;
         if (answer.kind === "foreign") return this.#gap({ why: answer.why, isForeign: true });
         this.#answered = { upTo, isProven: answer.kind === "found" };

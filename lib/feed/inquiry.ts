@@ -6,7 +6,7 @@ import { counterOf, hex } from "../base/ids.ts";
 import type { Clock, Closable } from "../ports.ts";
 import type { Txn } from "../txn/txn.ts";
 import { type Bookmark, isMarked } from "./bookmark.ts";
-import type { Missed } from "./missed.ts";
+import type { Extent, Missed } from "./missed.ts";
 import type { Source } from "./source.ts";
 
 const FIRST_PAUSE_MS = 500;
@@ -30,13 +30,14 @@ export const otherTxnAt = ({ zxid }: Bookmark): string =>
 /** `done` is called once, unless the inquiry is closed before. */
 export function inquire(
   mark: Bookmark,
+  extent: Extent,
   source: Source,
   clock: Clock,
   done: (answer: Answer) => void,
 ): Closable {
   let asking: Closable | null = null;
   const ask = (tries: number): void => {
-    asking = source.askMissed(mark.stamp?.before ?? mark.zxid, (missed) => {
+    asking = source.askMissed(mark.stamp?.before ?? mark.zxid, extent, (missed) => {
       if (missed.kind !== "failed" || tries === TRIES) return done(answerOf(missed, mark));
       clock.wakeAt(clock.now().mono + FIRST_PAUSE_MS * 2 ** (tries - 1), () => ask(tries + 1));
     });

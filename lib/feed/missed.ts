@@ -10,12 +10,16 @@ import type { Clock, Closable } from "../ports.ts";
 import { PacketLink } from "../peer/links/packet_link.ts";
 import { MachineLoop } from "../peer/machine_loop.ts";
 import type { SideLink } from "../peer/guest/guest.ts";
+import { PacketType } from "../txn/opcodes.ts";
 import type { Txn } from "../txn/txn.ts";
+import { txnOf } from "../wire/packets.ts";
 import { Learner } from "../zab/learner/learner.ts";
 import type { LearnerEffect, LearnerEvent } from "../zab/learner/events.ts";
 
+export type Extent = "first" | "all";
+
 export type Missed =
-  /** All committed transactions after the zxid. */
+  /** The committed transactions after the zxid: all, or at least the first. */
   | { readonly kind: "found"; readonly txns: readonly Txn[] }
   /** The leader would send a snapshot instead. */
   | { readonly kind: "gone" }
@@ -27,11 +31,14 @@ export type Missed =
 /** `done` is called once, unless the call is closed before. */
 export function askMissed(
   after: Zxid,
+  extent: Extent,
   { options, network, limit }: SideLink,
   clock: Clock,
   done: (missed: Missed) => void,
 ): Closable {
   const txns: Txn[] = [];
+  /** The first txn was a reconfig in a packet of its own kind. Then all are read. */
+  let isPastFirst = false;
   let wire: PacketLink | null = null;
   const epoch = epochOf(after);
   const learner = new Learner({
@@ -86,7 +93,15 @@ export function askMissed(
     if (link instanceof Fault) return answer({ kind: "failed", why: link.message });
     wire = new PacketLink(link, options.packetLimit, {
       heard: () => learner.heard(clock.now()),
-      packet: (packet) => loop.step({ type: "packet", packet }),
+      packet: (packet) => {
+        loop.step({ type: "packet", packet });
+        // The learner has accepted this packet, but would hand it on only after the whole DIFF.
+        const isTxn = packet.type === PacketType.PROPOSAL || packet.type === PacketType.INFORM;
+        if (extent === "first" && isTxn && loop.isRunning && !isPastFirst) {
+          answer({ kind: "found", txns: [txnOf(packet, 0)] });
+        }
+        isPastFirst ||= packet.type === PacketType.INFORMANDACTIVATE;
+      },
       drained: () => {},
       closed: (why) => answer({ kind: "failed", why }),
     });

@@ -25,10 +25,10 @@ export function sourceOf(peer: Peer, disk: Disk): Source {
       return peer.replica.missesDigest;
     },
     kept: (after, upTo) => keptLog(disk, peer.store.dirs.logs, after, upTo),
-    askMissed(after, done) {
+    askMissed(after, extent, done) {
       const clock = peer.newClock();
       const side = guest.sideLink();
-      if (side !== null) return askMissed(after, side, clock, done);
+      if (side !== null) return askMissed(after, extent, side, clock, done);
       clock.wakeAt(clock.now().mono, () => done({ kind: "failed", why: "there is no leader" }));
       return { close: () => clock.wakeAt(null, () => {}) };
     },

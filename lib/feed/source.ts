@@ -4,7 +4,7 @@ import type { Epoch, Zxid } from "../base/ids.ts";
 import type { Closable } from "../ports.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
-import type { Missed } from "./missed.ts";
+import type { Extent, Missed } from "./missed.ts";
 
 export interface Source {
   /** The observer's tree. A transaction is applied to it before the feed hears of it. */
@@ -18,7 +18,7 @@ export interface Source {
   /** The first of these transactions, from the observer's own log. Null if it has none of them. */
   kept(after: Zxid, upTo: Zxid): Iterator<Txn> | null;
   /** Asks the leader once. `done` is never called from within this call. */
-  askMissed(after: Zxid, done: (missed: Missed) => void): Closable;
+  askMissed(after: Zxid, extent: Extent, done: (missed: Missed) => void): Closable;
   /** Leaves the leader, and asks for its whole tree at the next join. */
   askSnapshot(why: string): void;
   /** Leaves the leader, and comes back after a pause, once `isReady`. */

@@ -113,7 +113,8 @@ describe("a simulated backup", () => {
     assertHistories(story, 2);
   });
 
-  for (const seed of [1, 2, 3, 4]) {
+  // In seed 76, two histories differ only in their sessions.
+  for (const seed of [1, 2, 3, 76]) {
     it(`offers only states that the ensemble had, seed ${seed}`, () => {
       assert.ok(playSeed(seed) > 0);
     });

@@ -45,7 +45,7 @@ function play({ needsProof = true, after = markOf(OURS[5], 4n) } = {}) {
       return this.tree.check.missed !== null;
     },
     kept: () => null,
-    askMissed(zxid, done) {
+    askMissed(zxid, _extent, done) {
       say(`ask after ${zxid}`);
       answer = done;
       return { close: () => void (answer = null) };
@@ -86,14 +86,23 @@ function play({ needsProof = true, after = markOf(OURS[5], 4n) } = {}) {
 }
 
 describe("the feed", () => {
-  it("waits for the leader to be established, and asks nothing if the digest fits", () => {
-    const { feed, commit, told } = play();
+  it("waits for the leader to be established, and takes a digest if the leader cannot tell", () => {
+    const { feed, commit, answer, told } = play();
     const txns = history(1n, true);
     commit(txns[6]);
     assert.equal(told(), "");
     feed.joined();
     commit(txns[7]);
-    assert.equal(told(), "6, 7");
+    answer({ kind: "gone" });
+    assert.equal(told(), "ask after 4, 6, 7");
+  });
+
+  it("finds another history although its digest fits", () => {
+    const { feed, commit, answer, told } = play({ needsProof: false });
+    commit(history(1n, true)[6]);
+    feed.joined();
+    answer([OTHER[5]]);
+    assert.equal(told(), "ask after 4, foreign");
   });
 
   it("finds another history by its digest, also after a bare zxid", () => {
