@@ -1,4 +1,4 @@
-// Finds functions and branches of lib/zab and lib/store that the simulator never runs. It runs all
+// Finds branches of lib/zab, lib/store and lib/peer that the simulator never runs. It runs all
 // scenarios of fixtures/scripts and some seeds with V8's block coverage. Each seed also runs with
 // `--java` and with `--reconfig`. fixtures/unreached.txt lists what cannot be reached there, with
 // reasons; for anything else the program exits with 1. It can be started with Node or Deno, and
@@ -19,7 +19,7 @@ const SELF = fileURLToPath(import.meta.url);
 const ROOT = dirname(dirname(dirname(SELF)));
 const SCRIPTS = join(ROOT, "fixtures", "scripts");
 const LIST = join(ROOT, "fixtures", "unreached.txt");
-const WATCHED = "lib/(zab|store)/";
+const WATCHED = "lib/(zab|store|peer)/";
 const SEEDS = "1..60";
 
 /** Code that never ran: a line, or the first of several. */
@@ -60,6 +60,7 @@ export function unreachedIn(lcov: string, sourceOf: (path: string) => readonly s
 
 /**
  * Reads the list of code that cannot be reached: `= reason`, followed by lines `file: first line`.
+ * `path: *` stands for a whole file or folder.
  */
 export function readList(text: string): Map<string, string> {
   const reasons = new Map<string, string>();
@@ -107,10 +108,12 @@ function main(args: readonly string[]): number {
   }
   const seeds = args.includes("--seeds") ? valueOf("--seeds") ?? SEEDS : SEEDS;
   const sourceOf = (path: string): string[] => readFileSync(path, "utf8").split("\n");
+  const known = readList(readFileSync(LIST, "utf8"));
+  const whole = [...known.keys()].filter((key) => key.endsWith(": *"));
   const places = unreachedIn(lcovOf(seeds), sourceOf)
     .map((place) => ({ ...place, file: place.file.slice(ROOT.length + 1) }));
-  const known = readList(readFileSync(LIST, "utf8"));
-  const keyOf = ({ file, source }: Place): string => `${file}: ${source}`;
+  const keyOf = ({ file, source }: Place): string =>
+    whole.find((key) => file.startsWith(key.slice(0, -3))) ?? `${file}: ${source}`;
   const unknown = places.filter((place) => !known.has(keyOf(place)));
   for (const place of args.includes("--all") ? places : unknown) {
     const span = place.length > 1 ? ` (${place.length} lines)` : "";
@@ -122,7 +125,7 @@ function main(args: readonly string[]): number {
   const reached = [...known.keys()].filter((key) => !met.has(key));
   for (const key of reached) console.log(`listed, but reached: ${key}`);
   console.log(
-    `seeds ${seeds} and the scenarios: ${places.length} places in lib/zab and lib/store never ran, ` +
+    `seeds ${seeds} and the scenarios: ${places.length} places never ran, ` +
       `${unknown.length} of them without a reason in fixtures/unreached.txt`,
   );
   return unknown.length > 0 ? 1 : 0;
