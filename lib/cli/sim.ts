@@ -46,6 +46,7 @@ export const sim = command({
     profile: { kind: oneOf(PROFILES), help: `${PROFILES.join(", ")}; random by default` },
     script: { value: "FILE", help: "run a scenario file (fixtures/scripts) instead of seeds" },
     java: { excludes: "reconfig", help: "some members behave like Apache ZooKeeper (Java)" },
+    guests: { help: "guests of zkpeer observe come and go, also with wrong lists" },
     reconfig: { help: "the membership changes during the run" },
     skip: { kind: NUMBERS, help: "omit these faults, by number" },
     trace: { help: "print every event" },
@@ -68,8 +69,8 @@ Exit codes: 0 no failure, 1 a seed failed, 2 wrong arguments.
       return runScenario(io, given.script, given.trace);
     }
     const { from, to } = given.seed ?? given.seeds;
-    const { members, observers, clients, minutes, profile, java, reconfig } = given;
-    const wanted = { members, observers, clients, minutes, profile, java, reconfig };
+    const { members, observers, clients, minutes, profile, java, reconfig, guests } = given;
+    const wanted = { members, observers, clients, minutes, profile, java, reconfig, guests };
     const onTraceLine = given.trace ? (line: string) => io.stdout.write(`${line}\n`) : undefined;
     const totals = new Totals();
     let shown = performance.now();
@@ -187,11 +188,12 @@ function tell(io: CliIo, options: RunOptions, result: RunResult, mayShrink: bool
 /** The command line that repeats this run. */
 export function commandOf(options: RunOptions): string {
   const words = ["zkpeer sim", `--seed ${options.seed}`];
-  const { members, observers, clients, minutes, profile, skip, java, reconfig } = options;
+  const { members, observers, clients, minutes, profile, skip, java, reconfig, guests } = options;
   for (const [name, value] of Object.entries({ members, observers, clients, minutes, profile })) {
     if (value !== null && value !== undefined) words.push(`--${name} ${value}`);
   }
   if (java === true) words.push("--java");
+  if (guests === true) words.push("--guests");
   if (reconfig === true) words.push("--reconfig");
   if (skip !== undefined && skip.size > 0) {
     words.push(`--skip ${[...skip].sort((a, b) => a - b).join(",")}`);

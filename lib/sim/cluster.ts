@@ -59,7 +59,7 @@ const SETTINGS: Readonly<Record<string, string>> = {
 };
 
 export const CLIENT_PORT = 2181;
-const ELECTION_PORT = 3888;
+export const ELECTION_PORT = 3888;
 export const QUORUM_PORT = 2888;
 /** The `observerMasterPort` of ensembles that have one. */
 export const OBSERVER_PORT = 2191;

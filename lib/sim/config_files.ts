@@ -60,6 +60,12 @@ export class ConfigFiles {
     throw new TypeError(found.complaints.map(({ message }) => message).join("; "));
   }
 
+  /** An operator writes new files by hand, in which these servers are all members. */
+  force(owners: readonly Owner[]): void {
+    this.#newest = parseMembership(owners.map(({ sid }) => this.#lineOf(sid)).join("\n"));
+    for (const owner of owners) this.#write(owner);
+  }
+
   /** The current content of a server's files. */
   onDisk(owner: Owner): Membership | null {
     const found = this.#read(owner);

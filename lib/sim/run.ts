@@ -4,6 +4,7 @@
 import type { Node } from "./cluster.ts";
 import { Cluster } from "./cluster.ts";
 import { Checks } from "./checks.ts";
+import { Guests } from "./guests.ts";
 import { type FinalState, judge } from "./history.ts";
 import { judgeLost, judgeNodes, judgeRefusals } from "./history_effects.ts";
 import { Nemesis, type Profile, weatherOf } from "./nemesis.ts";
@@ -33,6 +34,8 @@ export interface RunOptions {
   readonly java?: boolean;
   /** The membership changes during the run. Not together with `java`. */
   readonly reconfig?: boolean;
+  /** Guests come and go, as with `zkpeer observe`. */
+  readonly guests?: boolean;
   /** Faults to omit, by number, to find a smaller run that fails. */
   readonly skip?: ReadonlySet<number>;
   readonly onTraceLine?: (line: string) => void;
@@ -131,13 +134,19 @@ class Run {
   }
 
   all(): void {
+    const guests = this.#options.guests === true
+      ? new Guests(this.#cluster, (what) => this.#checks.violation(what))
+      : null;
+    guests?.start();
     for (const node of this.#cluster.nodes) node.start();
     if (!this.#within(PROGRESS_MS, () => this.#isLevel(), "the first election")) return;
     if (!this.#makeNodes()) return;
     this.#rage();
     if (this.#checks.violations.length > 0) return;
     this.#cluster.heal();
+    guests?.stop();
     this.#quiet();
+    if (this.#checks.violations.length === 0) guests?.finish((...wait) => this.#within(...wait));
   }
 
   /** Runs with checks at each step until `claim` is true. A timeout is a violation. */

@@ -21,7 +21,23 @@ export interface Mutant {
   readonly changes: readonly (readonly [from: string, to: string, file?: string])[];
   /** Only seeds whose membership changes can find it. */
   readonly isReconfig?: boolean;
+  /** Only seeds with guests can find it. */
+  readonly hasGuests?: boolean;
 }
+
+/** Changes of guest/search.ts by which each question carries this membership. */
+const guestTells = (membership: string): Mutant["changes"] => [
+  ["const ROUND_MIN", 'import { configText } from "../../config/config.ts";\nconst ROUND_MIN'],
+  [
+    "!== false) continue;",
+    `!== false) continue; informant.text = ${membership} && configText(${membership});`,
+  ],
+  [
+    "(QUESTION, 40)",
+    "({ ...QUESTION, config: this.text }, this.text ? 44 : 40)",
+    "peer/guest/informant.ts",
+  ],
+];
 
 /** Two places wait for the log, and one of them is enough, so a mutant must change both. */
 const EPOCH_DOES_NOT_WAIT = [
@@ -620,6 +636,38 @@ export const MUTANTS: readonly Mutant[] = [
     isReconfig: true,
     changes: [['return hasMoved ? "a reconfig moved the leader" : null', "return null"]],
   },
+  {
+    name: "a guest takes the next id above those of its list",
+    file: "peer/guest/config.ts",
+    hasGuests: true,
+    changes: [[
+      "    ...ports,",
+      "    ...ports, sid: [...read.membership.members.keys()].reduce((a, b) => a > b ? a : b) + 1n,",
+    ]],
+  },
+  {
+    name: "a guest sends its list as a membership",
+    file: "peer/guest/search.ts",
+    hasGuests: true,
+    changes: guestTells("this.#config.membership"),
+  },
+  {
+    name: "a guest sends the membership that it has learned",
+    file: "peer/guest/search.ts",
+    hasGuests: true,
+    isReconfig: true,
+    changes: guestTells("this.#known"),
+  },
+  {
+    name: "a guest goes to a leader that is only elected",
+    file: "peer/guest/answers.ts",
+    hasGuests: true,
+    changes: [["answer.peerEpoch > epochOf(answer.zxid)", "true"], [
+      "if (hasOldEpoch)",
+      "if (false)",
+      "peer/guest/search.ts",
+    ]],
+  },
 ];
 
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
@@ -707,12 +755,13 @@ function huntByScript(built: Build): Found | null {
 function huntBySeed(
   { runSeed }: Build,
   seedsMax: number,
-  reconfig: boolean | undefined,
+  { isReconfig: reconfig, hasGuests: guests }: Mutant,
 ): Found | null {
   for (let seed = 1; seed <= seedsMax; seed++) {
     let what: string | undefined;
     try {
-      what = runSeed({ seed, members: null, minutes: 1, profile: null, reconfig }).violations[0];
+      what =
+        runSeed({ seed, members: null, minutes: 1, profile: null, reconfig, guests }).violations[0];
     } catch (error) {
       what = messageOf(error);
     }
@@ -725,7 +774,7 @@ function huntBySeed(
 export async function hunt(mutant: Mutant, seedsMax: number): Promise<Found | null> {
   const built = await build(mutant);
   try {
-    return huntByScript(built) ?? huntBySeed(built, seedsMax, mutant.isReconfig);
+    return huntByScript(built) ?? huntBySeed(built, seedsMax, mutant);
   } finally {
     built.remove();
   }
@@ -735,7 +784,8 @@ const HEAD = `# Deliberate bugs, and what finds them
 
 Written by \`npx tsx tests/tools/mutants.ts --write\`. Each mutant is a copy of lib/ with one bug
 in it; the simulator runs the scenarios of fixtures/scripts on it, and seeds from 1 on, of one minute
-of faults each. Bugs of the membership are looked for with \`--reconfig\`.
+of faults each. Bugs of the membership are looked for with \`--reconfig\`, those of guests with
+\`--guests\`.
 
 | bug | scenario | what it says | seed | what it says |
 |---|---|---|---|---|
@@ -770,10 +820,10 @@ async function main(args: readonly string[]): Promise<void> {
     if (names.length > 0 && !names.some((name) => mutant.name.includes(name))) continue;
     const built = await build(mutant);
     try {
-      const byScript = mutant.isReconfig === true ? null : huntByScript(built);
+      const byScript = mutant.isReconfig || mutant.hasGuests ? null : huntByScript(built);
       // What a scenario finds need not be looked for as long.
       const seedsMax = byScript === null ? most : Math.ceil(most / 4);
-      const bySeed = huntBySeed(built, seedsMax, mutant.isReconfig);
+      const bySeed = huntBySeed(built, seedsMax, mutant);
       const row = `| ${mutant.name} | ${cells(byScript, "none")} | ` +
         `${cells(bySeed, `none of ${seedsMax}`)} |`;
       console.log(row);

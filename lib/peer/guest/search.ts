@@ -59,6 +59,8 @@ interface Heard {
   readonly answer: Notification;
   /** Since when the member has told of this role. */
   readonly since: Millis;
+  /** It told the same epoch in its role before. So if it leads, it has no epoch of its own yet. */
+  readonly hasOldEpoch: boolean;
 }
 
 export class LeaderSearch {
@@ -164,13 +166,15 @@ export class LeaderSearch {
     }
     const now = this.#clock.now().mono;
     const before = this.#heard.get(key);
-    const since = before !== undefined && isSameRole(before.answer, answer) ? before.since : now;
-    this.#heard.set(key, { answer, since });
+    const heard = before !== undefined && isSameRole(before.answer, answer)
+      ? { ...before, answer }
+      : { answer, since: now, hasOldEpoch: before?.answer.peerEpoch === answer.peerEpoch };
+    this.#heard.set(key, heard);
     const membership = toldMembership(answer.config, informant.address.host);
     if (membership !== null) this.#told.set(key, membership);
-    else if (now - since > 2 * SETTLE_34) this.#warnOfUnlisted(answer);
+    else if (now - heard.since > 2 * SETTLE_34) this.#warnOfUnlisted(answer);
     if (!claimsToLead(answer)) return;
-    if (now - since < this.#doubtMs(answer, membership, wanted.epoch)) return;
+    if (now - heard.since < this.#doubtMs(heard, membership, wanted.epoch)) return;
     this.#wanted = null;
     this.#clock.wakeAt(null, () => {});
     const addresses = this.#quorumPorts(informant.address, answer.leader, membership);
@@ -179,10 +183,13 @@ export class LeaderSearch {
   }
 
   /** For how long a member must say that it leads until the guest believes it. */
-  #doubtMs(answer: Notification, told: Membership | null, seen: Epoch): Millis {
-    const { syncLimitTicks, tickTimeMs, membership: listed } = this.#config;
+  #doubtMs({ answer, hasOldEpoch }: Heard, told: Membership | null, seen: Epoch): Millis {
+    const { initLimitTicks, syncLimitTicks, tickTimeMs, membership: listed } = this.#config;
     const least = told === null ? SETTLE_34 : 0;
-    if (!tellsEpoch(answer) || answer.peerEpoch >= seen) return least;
+    if (!tellsEpoch(answer)) return least;
+    // A leader that finds no quorum has given up by then (quorum.md 5.4).
+    if (hasOldEpoch) return least + 2 * initLimitTicks * tickTimeMs;
+    if (answer.peerEpoch >= seen) return least;
     // Either the ensemble was put back, or this leader has not noticed yet that it was replaced.
     if (this.#isFollowed(answer, told ?? listed)) return least;
     return least + 2 * syncLimitTicks * tickTimeMs;

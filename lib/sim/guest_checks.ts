@@ -1,0 +1,128 @@
+// What must hold for guests: no quorum contains one, no member takes its configuration from one, and
+// no leader keeps bytes for one for long. The checks read the links, and judge by the rules of the
+// least careful Java release, whichever kind of server is at the other end.
+
+import { Deque } from "../base/deque.ts";
+import { epochOf, hex, type Sid } from "../base/ids.ts";
+import { Input } from "../codec/input.ts";
+import { observersOf, parseMembership, votersOf } from "../config/dynamic_config.ts";
+import type { Millis } from "../ports.ts";
+import type { Notification } from "../records/election.ts";
+import { type QuorumPacket, readAckEpoch, readLearnerInfo } from "../records/quorum.ts";
+import { PacketType } from "../txn/opcodes.ts";
+import { readNotification } from "../wire/election.ts";
+import { PacketReader } from "../wire/learner.ts";
+import { dataOf } from "../wire/packets.ts";
+import { type Cluster, ELECTION_PORT, type Node } from "./cluster.ts";
+import type { GuestMachine } from "./guest_machine.ts";
+import type { SimLink } from "./network.ts";
+
+/** What docs/observing.md promises for a sync, and time for the leader to hear of the end. */
+const QUEUED_MAX: Millis = 20_000 + 10_000;
+/** A member has read a notification by then, unless its link is slow. */
+const READ_MS: Millis = 100;
+const GREETING_BYTES = 8;
+
+/** What a leader has written to a guest: in all, and up to each moment. */
+interface Backlog {
+  written: number;
+  readonly marks: Deque<{ readonly at: Millis; readonly upTo: number }>;
+}
+
+export class GuestChecks {
+  readonly #cluster: Cluster;
+  readonly #violation: (what: string) => void;
+  /** For each link of a guest; null if it speaks the protocol of elections. */
+  readonly #readers = new WeakMap<SimLink, PacketReader | null>();
+  readonly #backlogs = new WeakMap<SimLink, Backlog>();
+
+  constructor(cluster: Cluster, violation: (what: string) => void) {
+    this.#cluster = cluster;
+    this.#violation = violation;
+  }
+
+  watch(guests: readonly GuestMachine[]): void {
+    const { internet, nodes } = this.#cluster;
+    const hosts = new Set(guests.map(({ host }) => host));
+    const others = internet.tap;
+    internet.tap = (link, bytes) => {
+      const isFromGuest = hosts.has(link.local.host);
+      if (!isFromGuest && !hosts.has(link.remote.host)) return others?.(link, bytes);
+      const node = nodes.find(({ host }) => host === (isFromGuest ? link.remote : link.local).host);
+      if (node === undefined) return;
+      if (isFromGuest) this.#said(link, bytes.slice(), node);
+      else if (link.local.port !== ELECTION_PORT) this.#served(link, bytes, node);
+    };
+  }
+
+  #said(link: SimLink, bytes: Uint8Array, to: Node): void {
+    if (!this.#readers.has(link)) {
+      const isGreeting = bytes.length === GREETING_BYTES;
+      this.#readers.set(link, isGreeting ? null : new PacketReader());
+      if (isGreeting) return this.#named(new Input(bytes).long(), to);
+    }
+    const reader = this.#readers.get(link);
+    if (!reader) return this.#voted(readNotification(bytes.subarray(4)).notification, to);
+    reader.push(bytes);
+    for (let packet = reader.next(); packet !== null; packet = reader.next()) {
+      this.#sent(packet, to);
+    }
+  }
+
+  /** Java counts votes, epochs and ACKs by the id on their link. */
+  #named(sid: Sid, to: Node): void {
+    if (!this.#cluster.voters.some((voter) => voter.sid === sid)) return;
+    this.#violation(`a quorum of ${to.name} can contain a guest: it has the id of voter ${sid}`);
+  }
+
+  #voted({ leader, config }: Notification, to: Node): void {
+    if (leader >= 0n) this.#violation(`a guest votes for server ${leader}`);
+    if (config === null) return;
+    const told = parseMembership(config);
+    // quorum.md 2.3
+    if (votersOf(told).length < 2 && observersOf(told).length > 0) {
+      this.#violation(`a guest sends ${to.name} a membership that ends Java's thread for votes`);
+    }
+    if (to.membership === null || told.version <= to.membership.version) return;
+    this.#cluster.world.after(READ_MS, () => {
+      if (to.membership?.version !== told.version) return;
+      this.#violation(`${to.name} has taken the membership ${hex(told.version)} from a guest`);
+    });
+  }
+
+  #sent(packet: QuorumPacket, to: Node): void {
+    if (packet.type === PacketType.FOLLOWERINFO) this.#violation("a guest joins as a follower");
+    if (packet.type === PacketType.OBSERVERINFO) {
+      const { serverid, configVersion } = readLearnerInfo(new Input(dataOf(packet)));
+      this.#named(serverid, to);
+      if (packet.zxid === 0n && configVersion === 0n) return;
+      this.#violation(`a guest tells ${to.name} an epoch or the version of a membership`);
+    }
+    if (packet.type !== PacketType.ACKEPOCH) return;
+    if (readAckEpoch(new Input(dataOf(packet))).currentEpoch === -1) return;
+    this.#violation(`a quorum of ${to.name} can contain a guest: its ACKEPOCH has an epoch`);
+  }
+
+  #served(link: SimLink, bytes: Uint8Array, leader: Node): void {
+    const { now } = this.#cluster.world;
+    let backlog = this.#backlogs.get(link);
+    if (backlog === undefined) {
+      this.#backlogs.set(link, backlog = { written: 0, marks: new Deque() });
+      if (leader.peer?.server === null) this.#cameEarly(leader);
+    }
+    const { marks } = backlog;
+    backlog.written += bytes.length;
+    marks.push({ at: now, upTo: backlog.written });
+    while ((marks.first()?.upTo ?? Infinity) <= backlog.written - link.queued) marks.shift();
+    if (now - (marks.first()?.at ?? now) <= QUEUED_MAX) return;
+    this.#violation(`${leader.name} keeps the writes of more than ${QUEUED_MAX} ms for a guest`);
+  }
+
+  /** After an epoch without a txn, a vote does not show whether its leader is established. */
+  #cameEarly({ name, currentEpoch, peer }: Node): void {
+    if ((currentEpoch ?? 0n) > epochOf(peer?.tree?.lastZxid ?? 0n)) {
+      return this.#cluster.world.count("a guest came early, after an epoch without a txn");
+    }
+    this.#violation(`a guest goes to ${name}, which is not established`);
+  }
+}

@@ -1,0 +1,151 @@
+// Users who run `zkpeer observe` during a run: with right and wrong lists, over slow and cut links,
+// with slow disks and stopped processes. At the end, an operator may force fewer members on the
+// ensemble while guests still know the old ones. guest_checks.ts has the rules.
+
+import { PAUSE_MAX } from "../peer/guest/pace.ts";
+import type { Millis } from "../ports.ts";
+import { type Cluster, ELECTION_PORT, type Node, QUORUM_PORT } from "./cluster.ts";
+import { GuestChecks } from "./guest_checks.ts";
+import { GuestMachine } from "./guest_machine.ts";
+import type { SimRandom } from "./world.ts";
+
+const LISTS = ["right", "some", "renumbered", "one voter", "a stranger", "ports swapped"] as const;
+const TROUBLES = [
+  "restart",
+  "restart",
+  "restart",
+  "slow link",
+  "slow disk",
+  "cut",
+  "stop",
+] as const;
+/** The longest time of a trouble. Most are much shorter. */
+const TROUBLE_MAX: Millis = 40_000;
+const JOIN_MS: Millis = PAUSE_MAX + 60_000;
+/** For how long the first member is alone with the guests after a forced change. */
+const ALONE_MS: Millis = 10_000;
+
+/** Runs the world until `claim` is true. False, and a violation, if it is not within `ms`. */
+type Within = (ms: Millis, claim: () => boolean, what: string) => boolean;
+
+export class Guests {
+  readonly #cluster: Cluster;
+  readonly #random: SimRandom;
+  readonly #machines: readonly GuestMachine[];
+  readonly #violation: (what: string) => void;
+  #isStopped = false;
+
+  constructor(cluster: Cluster, violation: (what: string) => void) {
+    this.#cluster = cluster;
+    this.#violation = violation;
+    this.#random = cluster.world.random("guests");
+    const length = this.#random.between(2, 3);
+    this.#machines = Array.from({ length }, (_, i) => new GuestMachine(cluster, i + 1));
+    new GuestChecks(cluster, violation).watch(this.#machines);
+  }
+
+  start(): void {
+    for (const machine of this.#machines) this.#trouble(machine, "restart");
+  }
+
+  /** No more troubles begin. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** After the repairs, each guest must get the leader's tree, whatever its list is. */
+  finish(within: Within): void {
+    const isLevel = ({ isJoined, peer }: GuestMachine): boolean =>
+      isJoined && peer?.tree?.digest() === this.#cluster.leader()?.peer?.tree?.digest();
+    const isWell = within(JOIN_MS, () => this.#machines.every(isLevel), "guests after healing");
+    for (const { name, faults } of this.#machines) {
+      for (const { message } of faults) this.#violation(`${name} ends by itself: ${message}`);
+    }
+    if (isWell) this.#forceMembers(within, isLevel);
+  }
+
+  /** Most servers are lost. The operator writes new files for the others, and starts one by one. */
+  #forceMembers(within: Within, isLevel: (machine: GuestMachine) => boolean): void {
+    const { files, nodes, voters, world } = this.#cluster;
+    if (files === null) return;
+    const left = voters.slice(0, 2);
+    for (const node of nodes) node.crash();
+    files.force(left);
+    world.count("a forced change of members beside guests");
+    left[0].start();
+    for (const node of left.slice(1)) world.after(ALONE_MS, () => node.start());
+    const serves = ({ peer, membership }: Node): boolean =>
+      Boolean(peer?.server) && membership?.members.size === left.length;
+    within(
+      JOIN_MS,
+      () => left.every(serves) && this.#machines.every(isLevel),
+      "the forced members",
+    );
+  }
+
+  #trouble(machine: GuestMachine, trouble: (typeof TROUBLES)[number]): void {
+    const { world } = this.#cluster;
+    const random = this.#random;
+    world.note(machine.name, trouble);
+    world.count(`guest: ${trouble}`);
+    const repair = this.#begin(machine, trouble);
+    world.after(random.below(random.oneIn(3) ? TROUBLE_MAX : TROUBLE_MAX / 10), () => {
+      repair();
+      if (!this.#isStopped) this.#trouble(machine, random.pick(TROUBLES));
+    });
+  }
+
+  /** Returns what ends the trouble. */
+  #begin(machine: GuestMachine, trouble: (typeof TROUBLES)[number]): () => void {
+    const { internet, nodes } = this.#cluster;
+    switch (trouble) {
+      case "restart":
+        machine.start(this.#list(), { isKept: this.#random.oneIn(2) });
+        return () => {};
+      case "slow link":
+        machine.bytesPerMs = this.#random.pick([0.2, 1, 5]);
+        return () => void (machine.bytesPerMs = Infinity);
+      case "slow disk":
+        machine.storage.hold();
+        return () => machine.storage.release();
+      case "cut": {
+        const { host } = this.#cluster.leader() ?? this.#random.pick(nodes);
+        internet.cut(host, machine.host);
+        return () => internet.heal(host, machine.host);
+      }
+      case "stop":
+        machine.proc?.pause();
+        return () => machine.proc?.resume();
+    }
+  }
+
+  /** A list in which at least one address is right. */
+  #list(): string[] {
+    const random = this.#random;
+    const { nodes, world } = this.#cluster;
+    const line = (sid: bigint, host: string, ports = `${QUORUM_PORT}:${ELECTION_PORT}`): string =>
+      `server.${sid}=${host}:${ports}`;
+    const right = ({ sid, host }: Node): string => line(sid, host);
+    const one = random.pick(nodes);
+    const kind = random.pick(LISTS);
+    world.count(`guest's list: ${kind}`);
+    switch (kind) {
+      case "right":
+        return nodes.map(right);
+      case "some":
+        return nodes.filter((node) => node === one || random.oneIn(2)).map(right);
+      case "renumbered": {
+        const first = BigInt(nodes.length) + random.pick([0n, 1n, 247n, 1n << 40n]);
+        return nodes.map(({ sid, host }) => line(first - sid, host));
+      }
+      case "one voter":
+        return [right(one), `${line(one.sid + 1n, random.pick(nodes).host)}:observer`];
+      case "a stranger":
+        return [right(one), line(one.sid + 1n, "10.0.9.9")];
+      case "ports swapped":
+        return nodes.map((node) =>
+          node === one ? right(node) : line(node.sid, node.host, `${ELECTION_PORT}:${QUORUM_PORT}`)
+        );
+    }
+  }
+}

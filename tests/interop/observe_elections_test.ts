@@ -1,0 +1,15 @@
+// Guests beside the elections of Java servers. tests/soak/guests_test.ts has ten times as many.
+
+import { it } from "node:test";
+import { joinDuringElections } from "../support/safety/guest_joins.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { sliceOf } from "../support/slice.ts";
+
+for (const version of sliceOf(["3.4.14", "3.9.5"])) {
+  const skip = javaUnavailable(version) ?? false;
+  it(
+    `20 guests with wrong lists do no harm to Java ${version}`,
+    { skip },
+    () => joinDuringElections(version, 20),
+  );
+}

@@ -1,0 +1,34 @@
+// Guests at full size: beside the elections of each line of Java releases, and in the simulator.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { tryRun } from "../../lib/sim/shrink.ts";
+import { joinDuringElections } from "../support/safety/guest_joins.ts";
+import { javaUnavailable } from "../support/servers/java.ts";
+
+for (const version of ["3.4.14", "3.5.10", "3.6.4", "3.8.6", "3.9.5"]) {
+  const skip = javaUnavailable(version) ?? false;
+  it(
+    `200 guests with wrong lists do no harm to Java ${version}`,
+    { skip },
+    () => joinDuringElections(version, 200),
+  );
+}
+
+it("simulated ensembles keep every guarantee beside guests", () => {
+  const failed: string[] = [];
+  for (let seed = 1; seed <= 100; seed++) {
+    for (const kind of ["java", "reconfig"]) {
+      const { violations } = tryRun({
+        seed,
+        members: null,
+        minutes: 1,
+        profile: null,
+        guests: true,
+        [kind]: true,
+      });
+      if (violations.length > 0) failed.push(`--${kind} --seed ${seed}: ${violations[0]}`);
+    }
+  }
+  assert.deepEqual(failed, []);
+});
