@@ -66,6 +66,8 @@ export interface Config extends Settings, Leftovers, SaslSettings {
   readonly isObserver: boolean;
   /** An observer that the ensemble's configuration does not name: nobody dials it. */
   readonly isGuest: boolean;
+  /** For a guest: the most bytes of missed txns that it asks for (peer/guest/gap.ts). */
+  readonly catchUpMax?: number;
   /** The parent folders of `version-2`. */
   readonly dataDir: string;
   readonly dataLogDir: string;

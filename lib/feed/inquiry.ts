@@ -60,6 +60,7 @@ function answerOf(missed: Missed, mark: Bookmark): Answer {
       `it is ${hex(missed.last)}`;
     return { kind: "foreign", why: otherHistory(why) };
   }
+  if (missed.kind === "costly") return { kind: "failed", why: missed.why };
   if (missed.kind !== "found" || mark.stamp === null) return missed;
   const [first, ...txns] = missed.txns;
   if (first !== undefined && isMarked(first, mark)) return { kind: "found", txns };

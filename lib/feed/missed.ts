@@ -25,6 +25,8 @@ export type Missed =
   | { readonly kind: "gone" }
   /** The leader does not have the transaction at this zxid. Its newest one before that is `last`. */
   | { readonly kind: "unknown"; readonly last: Zxid }
+  /** They would cost the leader too much memory. */
+  | { readonly kind: "costly"; readonly why: string }
   /** The link broke. Ask again. */
   | { readonly kind: "failed"; readonly why: string };
 
@@ -90,7 +92,9 @@ export function askMissed(
   const limited = limit((why) => answer({ kind: "failed", why }));
   const [address] = options.addresses;
   const dial = network.dial(address, options.connectWithinMs, (link) => {
-    if (link instanceof Fault) return answer({ kind: "failed", why: link.message });
+    if (link instanceof Fault) {
+      return answer({ kind: link.code === "LENGTH" ? "costly" : "failed", why: link.message });
+    }
     wire = new PacketLink(link, options.packetLimit, {
       heard: () => learner.heard(clock.now()),
       packet: (packet) => {

@@ -27,7 +27,7 @@ export function sourceOf(peer: Peer, disk: Disk): Source {
     kept: (after, upTo) => keptLog(disk, peer.store.dirs.logs, after, upTo),
     askMissed(after, extent, done) {
       const clock = peer.newClock();
-      const side = guest.sideLink();
+      const side = guest.sideLink(after);
       if (side !== null) return askMissed(after, extent, side, clock, done);
       clock.wakeAt(clock.now().mono, () => done({ kind: "failed", why: "there is no leader" }));
       return { close: () => clock.wakeAt(null, () => {}) };

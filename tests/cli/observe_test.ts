@@ -85,7 +85,7 @@ describe("zkpeer observe", () => {
       assert.deepEqual(changes, loggedAfter(observer.from, others[0].peer.config.dataDir));
     }));
 
-  it("leaves neither a folder nor an observer behind, and shows writes by kind", () =>
+  it("leaves neither a folder nor an observer behind, also on Ctrl-Z, and shows writes by kind", () =>
     beside(async (ensemble, dir) => {
       const folders = () => readdirSync(dir).filter((name) => name.startsWith("zkpeer-observe-"));
       const [member] = ensemble.members;
@@ -104,6 +104,15 @@ describe("zkpeer observe", () => {
       const { leaderRole } = leaderOf(ensemble).peer.ensemble ?? {};
       const observers = () => leaderRole?.learners().filter((learner) => learner.isObserver).length;
       assert.equal(observers(), 1);
+      observer.child.kill("SIGTSTP");
+      await until(
+        () => /left server .*suspended/.test(observer.child.log()),
+        "it leaves on Ctrl-Z",
+      );
+      const state = () => readFileSync(`/proc/${observer.child.pid}/stat`, "utf8");
+      await until(() => state().includes(") T ") && observers() === 0, "it stands still");
+      observer.child.kill("SIGCONT");
+      await until(() => observers() === 1, "it comes back");
       assert.deepEqual(await observer.child.stop(), { code: 0, signal: null });
       await until(() => observers() === 0, "the leader forgets the observer");
       assert.deepEqual(folders(), []);

@@ -3,6 +3,7 @@
 import { parseAddress } from "../../base/address.ts";
 import { parseId } from "../../base/ids.ts";
 import type { HostPort } from "../../config/config.ts";
+import { CATCH_UP_MAX } from "../../peer/guest/gap.ts";
 import { parsePlaces, USUAL_PORTS } from "../../remote/target.ts";
 import { parseDuration } from "../../text/amounts.ts";
 import { type Kind, kind, LOG_LEVELS, matching, SIZE, whole } from "../frame/kinds.ts";
@@ -111,6 +112,11 @@ export const OPTIONS = {
   "data-dir": {
     value: "DIR",
     help: "keep the data in this folder; default: a temporary folder that is removed at the end",
+  },
+  "catch-up": {
+    kind: SIZE,
+    fallback: `${CATCH_UP_MAX / 2 ** 20}M`,
+    help: "ask for missed transactions up to about this size; a Java leader needs that much memory",
   },
   set: {
     value: "KEY=VALUE",

@@ -67,6 +67,7 @@ export async function planOf(
     client: options["client-port"],
     metrics: options["metrics-port"],
     demands: { tls: usesTls(given), sasl: given.sasl !== undefined },
+    catchUpMax: options["catch-up"],
     settings: options.set,
     env: io.env,
     readFile: (file) => readLatin1(io, file),

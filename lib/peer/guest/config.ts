@@ -39,6 +39,7 @@ export interface GuestOptions {
   readonly dataDir: string;
   /** Whether the folder stays, so that the next start needs only the newest transactions. */
   readonly isKept: boolean;
+  readonly catchUpMax?: number;
   /** Where to listen. Without a host, the configuration decides. */
   readonly client?: HostPort | null;
   readonly metrics?: HostPort | null;
@@ -73,6 +74,7 @@ export function guestConfig(options: GuestOptions): Config {
   return {
     ...read,
     ...ports,
+    catchUpMax: options.catchUpMax,
     configPath: null,
     dynamicConfigPath: null,
     nextMembership: null,

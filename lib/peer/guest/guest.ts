@@ -21,6 +21,7 @@ import { LearnerRole, type LearnerRoleOptions } from "../roles/learner.ts";
 import type { LearnerContext, Role, RoleContext } from "../roles/role.ts";
 import { learnerRoleOptions } from "../settings.ts";
 import { differences, misnumbered, toldMembership } from "./answers.ts";
+import { CATCH_UP_MAX, weighGap } from "./gap.ts";
 import { freeSessionByte, usesGuestId, usesSessionByte } from "./ids.ts";
 import { LAG_MAX, Pace, Pauses, PROBE_MS } from "./pace.ts";
 import { type FoundLeader, LeaderSearch } from "./search.ts";
@@ -28,6 +29,7 @@ import { type FoundLeader, LeaderSearch } from "./search.ts";
 /** What a second, short link to the leader needs. */
 export interface SideLink {
   readonly options: LearnerRoleOptions;
+  /** Fault LENGTH: the missed txns would cost the leader too much. */
   readonly network: Pick<Network, "dial">;
   /** Calls `cut` when the link has lasted too long or the guest leaves, unless closed before. */
   limit(cut: (why: string) => void): Closable;
@@ -64,6 +66,10 @@ export class Guest implements LearnerContext, Succession {
   /** Visits that failed since the last sync. Each tries another address of the leader. */
   #failures = 0;
   #stay: Stay | null = null;
+  /** The last visit ended before its sync began. */
+  #wasRefused = false;
+  /** The guest has all that was committed before this time. */
+  #levelAt: Millis = -Infinity;
   #pause: Millis = 0;
   #isReady: () => boolean = () => true;
 
@@ -164,14 +170,14 @@ export class Guest implements LearnerContext, Succession {
     this.#leave(why);
   }
 
-  /** Null unless the guest is synced. */
-  sideLink(): SideLink | null {
+  /** For the txns after a zxid. Null unless the guest is synced. */
+  sideLink(after: Zxid): SideLink | null {
     if (this.#stay === null || this.#stay.servedSince === null) return null;
     const { leader, address } = this.#stay;
     return {
       // An id of its own: a leader may remember that this learner needs a snapshot.
       options: { ...this.#optionsFor(leader, address), sid: this.#config.sid + 1n },
-      network: { dial: (to, _within, done) => this.#search.connect(leader, to, done) },
+      network: { dial: (to, _within, done) => this.#linkFor(after, leader, to, done) },
       limit: (cut) => {
         const clock = this.#context.newClock();
         clock.wakeAt(clock.now().mono + this.#syncMaxMs, () => cut("the leader sends too slowly"));
@@ -200,7 +206,7 @@ export class Guest implements LearnerContext, Succession {
     if (this.#context.isStopped) return;
     const isPutBack = leader.epoch !== null && leader.epoch < this.#epochs.accepted;
     // A leader without a txn sends no snapshot, not even to a learner that asks for one.
-    const mayBeEmpty = replica.needsSnapshot && leader.answer.zxid <= 0n;
+    const mayBeEmpty = replica.needsSnapshot && leader.answer.zxid <= 0n && this.#wasRefused;
     if (isPutBack || mayBeEmpty) this.#forget(() => this.#connect(leader));
     else this.#connect(leader);
   }
@@ -224,11 +230,62 @@ export class Guest implements LearnerContext, Succession {
   #connect(leader: FoundLeader): void {
     const address = leader.addresses.at(this.#failures % leader.addresses.length);
     if (address === undefined) return this.#missed(leader, "its quorum port is unknown");
-    this.#connecting = this.#search.connect(leader, address, (link) => {
+    const { replica, note } = this.#context;
+    const linked = (link: Link | Fault): void => {
       this.#connecting = null;
-      if (link instanceof Fault) this.#missed(leader, link.message);
-      else this.#visit(leader, address, link);
-    });
+      if (!(link instanceof Fault)) return this.#visit(leader, address, link);
+      if (link.code !== "LENGTH") return this.#missed(leader, link.message);
+      note(
+        "warn",
+        "observe",
+        `asking for a snapshot, not for missed transactions: ${link.message}`,
+      );
+      replica.needsSnapshot = true;
+      this.#connect(leader);
+    };
+    const isRecent = this.#clock.now().mono - this.#levelAt < LAG_MAX;
+    this.#connecting = isRecent || replica.needsSnapshot
+      ? this.#search.connect(leader, address, linked)
+      : this.#linkFor(replica.tree.lastZxid, leader, address, linked);
+  }
+
+  /** A link on which to ask for the txns after a zxid. Fault LENGTH: they are too large. */
+  #linkFor(
+    after: Zxid,
+    leader: FoundLeader,
+    to: Address,
+    done: (link: Link | Fault) => void,
+  ): Closable {
+    const connect = (linked: typeof done): Closable => this.#search.connect(leader, to, linked);
+    // Leaders of 3.4 do not read their logs for learners.
+    if (after <= 0n || leader.membership === null) return connect(done);
+    const { tree, log } = this.#context.replica;
+    const { sid, catchUpMax: bytesMax = CATCH_UP_MAX } = this.#config;
+    const clock = this.#context.newClock();
+    const proceed = (isTooLarge: boolean | Fault): void => {
+      current.close();
+      if (isTooLarge === false) current = connect(done);
+      else done(isTooLarge === true ? tooLarge(bytesMax) : isTooLarge);
+    };
+    clock.wakeAt(
+      clock.now().mono + LAG_MAX,
+      () => proceed(new Fault("TIMEOUT", "it sends too slowly")),
+    );
+    let current = weighGap({
+      after,
+      head: this.#stay === null ? null : tree.lastZxid,
+      elected: leader.answer.zxid,
+      seen: log.after(0n),
+      bytesMax,
+      sid: sid + 2n,
+      connect,
+    }, (result) => clock.wakeAt(clock.now().mono, () => proceed(result)));
+    return {
+      close: () => {
+        clock.wakeAt(null, () => {});
+        current.close();
+      },
+    };
   }
 
   #missed({ sid }: FoundLeader, why: string): void {
@@ -327,12 +384,16 @@ export class Guest implements LearnerContext, Succession {
     if (stay === null || this.#context.isStopped) return;
     const now = this.#clock.now().mono;
     const { servedSince, isBehind, role, leader, address } = stay;
-    if (role.syncMode === null) this.#failures += 1;
+    this.#wasRefused = role.syncMode === null;
+    if (this.#wasRefused) this.#failures += 1;
+    // Without a log, a sync that was broken off leads back to an old snapshot.
+    this.#levelAt = servedSince === null ? -Infinity : stay.pace.levelAt;
     this.#pause = this.#pauses.after({
       lastedMs: now - stay.began,
       servedMs: servedSince === null ? 0 : Math.max(1, now - servedSince),
       tookSnapshot: role.syncMode === "snap",
-      wasBehind: isBehind,
+      // A leader with short time limits drops a slow guest before the guest leaves.
+      wasBehind: isBehind || now - stay.pace.levelAt > LAG_MAX / 2,
     });
     const isUsual = servedSince !== null && this.#pause < PROBE_MS;
     const text = `the observer left server ${leader.sid} (${addressText(address)}): ${why}`;
@@ -394,3 +455,12 @@ export class Guest implements LearnerContext, Succession {
     else if (next !== stay.leader.sid) this.#leave("a reconfig designated another leader");
   }
 }
+
+const tooLarge = (bytesMax: number): Fault =>
+  new Fault(
+    "LENGTH",
+    `they would take more than ${bytesMax / 2 ** 20} MiB of the leader's memory`,
+    {
+      hint: "raise --catch-up if it has more",
+    },
+  );

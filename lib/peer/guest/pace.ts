@@ -18,6 +18,7 @@ export class Pace {
   /** When the probes were sent that have no answer yet. */
   readonly #probes = new Deque<Millis>();
   #deadline: Millis;
+  #levelAt: Millis;
   #isSyncing = true;
   /** The txn whose way to the disk is timed. */
   #logging: { readonly zxid: Zxid; readonly since: Millis } | null = null;
@@ -26,11 +27,17 @@ export class Pace {
   constructor(now: Millis, syncMaxMs: Millis) {
     this.#syncMaxMs = syncMaxMs;
     this.#deadline = now + syncMaxMs;
+    this.#levelAt = now;
   }
 
   /** The guest is behind if no answer comes until then. */
   get deadline(): Millis {
     return this.#deadline;
+  }
+
+  /** A guest that is synced has all that the leader committed before this time. */
+  get levelAt(): Millis {
+    return this.#levelAt;
   }
 
   probed(now: Millis): void {
@@ -43,6 +50,7 @@ export class Pace {
   answered(): void {
     const sent = this.#probes.shift();
     if (sent === undefined) return;
+    this.#levelAt = sent;
     this.#deadline = sent + LAG_MAX;
     this.#isSyncing = false;
   }

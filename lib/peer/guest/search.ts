@@ -39,8 +39,8 @@ const ROUND_MAX: Millis = 2000;
  */
 const SETTLE_34: Millis = 2000;
 const REPEAT_WARNING_MS: Millis = 60_000;
-/** The first two ids of a guest are for its links to the leader. */
-const LEARNER_IDS = 2;
+/** The first three ids of a guest are for its links to the leader. */
+const LEARNER_IDS = 3;
 const ADDRESSES_MAX = IDS_OF_A_GUEST - LEARNER_IDS;
 
 export interface FoundLeader {

@@ -14,7 +14,7 @@ import { ErrorCode } from "../../../lib/txn/opcodes.ts";
 import { hostPorts } from "../../../lib/wiring/host_ports.ts";
 import { connect } from "../../../mod.ts";
 import { fourLetter } from "../servers/java.ts";
-import { type Ensemble, ensemble, isSince, type Member } from "../servers/java_ensemble.ts";
+import { type Ensemble, ensemble, type Member } from "../servers/java_ensemble.ts";
 import { doneOnce, eventually, fourTimes, unbroken, within } from "../until.ts";
 
 const GUESTS_OF_AN_ELECTION = 20;
@@ -27,7 +27,7 @@ const LASTING = { timeoutMs: 120_000, connectWithinMs: 120_000 };
 export async function joinDuringElections(version: string, joins: number): Promise<void> {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-guests-"));
   const random = new SimRandom(1, version);
-  const tellsMembers = isSince(version, "3.5.0");
+  const tellsMembers = !version.startsWith("3.4.");
   const settings = { maxSessionTimeout: "120000", reconfigEnabled: "true", forceSync: "no" };
   const java = await ensemble([252, 253, 254].map((sid) => ({ version, sid })), { dir, settings });
   const zk = connect(fourTimes(java.connectString).join(","), LASTING);
@@ -66,6 +66,11 @@ export async function joinDuringElections(version: string, joins: number): Promi
       const names = new Set(await read.finally(() => reader.abandon()));
       assert.deepEqual(acknowledged.filter((name) => !names.has(name)), []);
     }
+  } catch (cause) {
+    const logs = java.members.map(({ sid, server }) =>
+      `server ${sid}, exit ${JSON.stringify(server?.exit())}:\n${server?.log().slice(-6000)}`
+    );
+    throw new Error([cause, ...logs].join("\n"), { cause });
   } finally {
     zk.abandon();
     await Promise.all(java.members.map(({ sid }) => java.stop(sid, "SIGKILL")));

@@ -1,0 +1,224 @@
+// A guest beside simulated members that behave as Java: what it sends, when it goes to a leader, and
+// what it costs that leader.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { parseMembership } from "../../lib/config/config.ts";
+import { sourceOf } from "../../lib/feed/peer_source.ts";
+import { missedCount } from "../../lib/peer/guest/gap.ts";
+import { freeSessionByte } from "../../lib/peer/guest/ids.ts";
+import { LAG_MAX, PAUSE_MAX, Pauses } from "../../lib/peer/guest/pace.ts";
+import { Cluster, ELECTION_PORT, memberLine, QUORUM_PORT } from "../../lib/sim/cluster.ts";
+import { GuestMachine } from "../../lib/sim/guest_machine.ts";
+import { SimClient } from "../../lib/sim/workload.ts";
+import { SimRandom, World } from "../../lib/sim/world.ts";
+
+const ALL = [1n, 2n, 3n].map((sid) => memberLine(sid, false));
+
+function stage(kind: "3.9" | "zkpeer" = "3.9") {
+  const world = new World(1);
+  const settings = { initLimit: "100", snapCount: "100000", snapshotSizeFactor: "0" };
+  const cluster = new Cluster(world, {
+    voters: 3,
+    observers: 0,
+    kinds: [kind, kind, kind],
+    settings,
+  });
+  const guest = new GuestMachine(cluster, 1);
+  const sent: { port: number; bytes: Uint8Array }[] = [];
+  const leader = { queuedMax: 0 };
+  cluster.internet.tap = ({ local, remote, queued }, bytes) => {
+    if (local.host === guest.host) sent.push({ port: remote.port, bytes: bytes.slice() });
+    if (remote.host === guest.host) leader.queuedMax = Math.max(leader.queuedMax, queued);
+  };
+  const reach = (claim, ms = 60_000) =>
+    assert.ok(world.runFor(ms, claim), `${claim}\n${world.tail(20).join("\n")}`);
+  const pass = (ms) => world.runUntil(world.now + ms);
+  const workload = { clients: 1, registers: 1, timeoutMs: 10_000, thinkMs: 1000, burst: 1 };
+  const client = new SimClient(1, cluster, workload, { violation: assert.fail });
+  let made = 0;
+  /** Each write has 1000 bytes of data. */
+  const write = (count, everyMs = 0) => {
+    if (made === 0) client.start();
+    for (let i = 0; i < count; i++) {
+      client.make(`/${made}`, new Uint8Array(1000), () => void (made += 1));
+      const before = made;
+      reach(() => made > before);
+      pass(everyMs);
+    }
+  };
+  const join = (list = ALL, options = {}) => {
+    guest.start(list, options);
+    reach(() => guest.isJoined);
+  };
+  const isLevel = () =>
+    guest.isJoined && guest.peer?.tree?.digest() === cluster.leader()?.peer?.tree?.digest();
+  client.stop();
+  for (const node of cluster.nodes) node.start();
+  return {
+    cluster,
+    guest,
+    sent,
+    leader,
+    reach,
+    pass,
+    write,
+    join,
+    isLevel,
+    warned: () => guest.warnings.join("\n"),
+  };
+}
+
+describe("a guest", () => {
+  it("sends only a vote for nobody, without a membership", () => {
+    const { sent, join } = stage();
+    join();
+    const votes = sent.filter(({ port, bytes }) => port === ELECTION_PORT && bytes.length > 8);
+    const nobody = "8000000000000000";
+    const texts = votes.map(({ bytes }) =>
+      Array.from(bytes, (b) => b.toString(16).padStart(2, "0")).join("")
+    );
+    assert.deepEqual([...new Set(texts)], [
+      `0000002800000000${nobody}${nobody}${"0".repeat(16)}${nobody}00000001`,
+    ]);
+  });
+
+  it("learns the members from one of them, and says how its list differs", () => {
+    const { cluster, guest, join, reach, warned } = stage();
+    join(["server.7=10.0.0.3:2888:3888:observer"]);
+    assert.match(
+      warned(),
+      /server 1 at 10.0.0.1:2888:3888 is not listed.*server 7 is not a member/,
+    );
+    assert.equal(guest.peer?.guest?.leader, 3n);
+    cluster.node(3n).crash();
+    reach(() => guest.isJoined && guest.peer?.guest?.leader !== 3n);
+  });
+
+  for (const isAfterEmptyEpoch of [false, true]) {
+    it(`stays away from a leader that is only elected${isAfterEmptyEpoch ? ", after an empty epoch" : ""}`, () => {
+      const { cluster, guest, sent, reach, pass } = stage("zkpeer");
+      if (isAfterEmptyEpoch) reach(() => cluster.nodes.every(({ peer }) => peer?.server));
+      for (const node of cluster.nodes) node.crash();
+      const [, follower, leader] = cluster.nodes;
+      leader.start();
+      if (isAfterEmptyEpoch) guest.start(ALL);
+      pass(1000);
+      follower.start();
+      reach(() => leader.roleName === "leading");
+      follower.pause();
+      if (!isAfterEmptyEpoch) guest.start(ALL);
+      pass(3000);
+      assert.deepEqual(sent.filter(({ port }) => port === QUORUM_PORT), []);
+      follower.resume();
+      reach(() => guest.isJoined, 10_000);
+    });
+  }
+
+  it("leaves when its link is slower than the writes, and comes back", () => {
+    const { guest, leader, join, write, reach, isLevel, warned } = stage();
+    join();
+    guest.bytesPerMs = 2;
+    while (guest.isJoined && leader.queuedMax < 1e6) write(1, 100);
+    assert.ok(leader.queuedMax < LAG_MAX / 100 * 1200, `${leader.queuedMax} bytes`);
+    assert.match(warned(), /it is 10 s behind the leader/);
+    guest.bytesPerMs = Infinity;
+    reach(isLevel);
+  });
+
+  it("stays on a slow link that carries the writes", () => {
+    const { guest, join, write, warned } = stage();
+    write(1);
+    join();
+    guest.bytesPerMs = 2;
+    write(60, 1000);
+    assert.equal(warned(), "");
+  });
+
+  it("leaves when its disk falls behind", () => {
+    const { guest, join, write, warned } = stage();
+    join(ALL, { isKept: true });
+    guest.storage.hold();
+    write(13, 1000);
+    assert.match(warned(), /its disk is 10 s behind/);
+  });
+
+  it("gives up a snapshot that takes too long, and asks for the next ever more rarely", () => {
+    const { guest, write, pass, warned } = stage();
+    write(100);
+    guest.bytesPerMs = 2;
+    guest.start(ALL);
+    // Each try takes 20 s, and the pauses between them take 40, 80 and 160 s.
+    const tries = [22_000, 50_000, 15_000, 85_000, 15_000, 160_000].map((ms) => {
+      pass(ms);
+      return warned().match(/the sync took more than 20 s/g)?.length;
+    });
+    assert.deepEqual(tries, [1, 1, 2, 2, 3, 3]);
+  });
+
+  for (const [catchUpMax, answer] of [[500_000, "costly"], [800_000, "found"]] as const) {
+    it(`weighs 660 kB of missed txns against a limit of ${catchUpMax} bytes`, () => {
+      const { guest, join, write, pass, reach, isLevel, warned } = stage();
+      write(2);
+      join(ALL, { isKept: true });
+      const after = guest.peer.tree.lastZxid;
+      pass(1000);
+      guest.kill();
+      write(600);
+      join(ALL, { isKept: true, catchUpMax });
+      reach(isLevel);
+      assert.equal(/asking for a snapshot/.test(warned()), answer === "costly");
+      let missed;
+      sourceOf(guest.peer, null).askMissed(after, "all", (result) => missed = result);
+      reach(() => missed !== undefined);
+      assert.equal(missed.kind, answer);
+    });
+  }
+
+  it("copies an ensemble that was made anew", () => {
+    const { cluster, guest, join, write, reach, isLevel } = stage("zkpeer");
+    write(3);
+    cluster.leader()?.crash();
+    join();
+    assert.equal(guest.peer?.guest?.epoch, 2n);
+    for (const node of cluster.nodes) {
+      node.crash();
+      node.storage.wipe();
+      node.start();
+    }
+    reach(() => guest.peer?.guest?.epoch === 1n && isLevel(), 10_000);
+  });
+});
+
+it("the sessions of a guest begin with a byte that no member and no open session has", () => {
+  const sids = Array.from({ length: 252 }, (_, i) => 256 + i + 1);
+  const membership = parseMembership(sids.map((sid) => `server.${sid}=a:1:2`).join("\n"));
+  const byteBeside = (...bytes) =>
+    freeSessionByte(
+      membership,
+      bytes.map((byte) => BigInt.asIntN(64, byte << 56n)),
+      new SimRandom(1, ""),
+    );
+  assert.deepEqual([byteBeside(253n), byteBeside(254n), byteBeside(253n, 254n)], [254, 253, null]);
+});
+
+it("pauses double with each further snapshot, and begin anew after a long stay", () => {
+  const pauses = new Pauses();
+  const after = (servedMs) =>
+    pauses.after({ lastedMs: servedMs, servedMs, tookSnapshot: true, wasBehind: false });
+  assert.deepEqual([5000, 5000, 5000, 5000, PAUSE_MAX, 5000].map(after), [
+    0,
+    2000,
+    4000,
+    8000,
+    0,
+    2000,
+  ]);
+});
+
+it("missed txns are counted across the last election", () => {
+  const counts = [0x300000005n, 0x200000004n, 0x100000009n, 0x400000001n].map((after) =>
+    missedCount(after, 0x20000000an, 0x300000007n)
+  );
+  assert.deepEqual(counts, [2, 13, 17, 0]);
+});
