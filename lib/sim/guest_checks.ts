@@ -79,8 +79,8 @@ export class GuestChecks {
     if (leader >= 0n) this.#violation(`a guest votes for server ${leader}`);
     if (config === null) return;
     const told = parseMembership(config);
-    // quorum.md 2.3
-    if (votersOf(told).length < 2 && observersOf(told).length > 0) {
+    // quorum.md 2.3. Ensembles whose members change have standaloneEnabled=false.
+    if (this.#cluster.files === null && votersOf(told).length < 2 && observersOf(told).length > 0) {
       this.#violation(`a guest sends ${to.name} a membership that ends Java's thread for votes`);
     }
     if (to.membership === null || told.version <= to.membership.version) return;

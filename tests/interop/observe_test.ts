@@ -55,7 +55,8 @@ for (const version of sliceOf(["3.9.5", "3.6.4", "3.4.14"])) {
       const list = java.members.map((m) => `${m.host}:${m.quorumPort}:${m.electionPort}`).join(",");
       const observe = (name: string) => {
         mkdirSync(join(dir, name));
-        const args = [list, "--changes", "--data", "--data-dir", join(dir, "observer")];
+        const source = name === "first" ? list : java.connectString;
+        const args = [source, "--changes", "--data", "--data-dir", join(dir, "observer")];
         return startObserver(join(dir, name), ...args);
       };
       const first = await observe("first");

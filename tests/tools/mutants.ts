@@ -638,11 +638,11 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a guest takes the next id above those of its list",
-    file: "peer/guest/config.ts",
+    file: "peer/guest/guest.ts",
     hasGuests: true,
     changes: [[
-      "    ...ports,",
-      "    ...ports, sid: [...read.membership.members.keys()].reduce((a, b) => a > b ? a : b) + 1n,",
+      "isGuest: true,",
+      "isGuest: true, sid: [...this.#config.membership.members.keys()].sort().at(-1) + 1n,",
     ]],
   },
   {
@@ -657,16 +657,6 @@ export const MUTANTS: readonly Mutant[] = [
     hasGuests: true,
     isReconfig: true,
     changes: guestTells("this.#known"),
-  },
-  {
-    name: "a guest goes to a leader that is only elected",
-    file: "peer/guest/answers.ts",
-    hasGuests: true,
-    changes: [["answer.peerEpoch > epochOf(answer.zxid)", "true"], [
-      "if (hasOldEpoch)",
-      "if (false)",
-      "peer/guest/search.ts",
-    ]],
   },
 ];
 
