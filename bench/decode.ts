@@ -14,20 +14,14 @@ import process from "node:process";
 import { Output } from "../lib/codec/output.ts";
 import { Decoder } from "../lib/capture/decoder.ts";
 import { Summary } from "../lib/capture/output/summary.ts";
-import { ACK, FIN, SYN } from "../lib/capture/packets/ip.ts";
+import { TcpWriter, writePcapHeader, writePcapPacket } from "../lib/capture/packets/write.ts";
+import type { Address } from "../lib/ports.ts";
 import { OpCode, PacketType, Xid } from "../lib/txn/opcodes.ts";
 import { countOf, optionsOf } from "./support/options.ts";
 
 const CLIENTS = 64;
 const SERVERS = 3;
 const CHUNK = 1 << 20;
-
-/** One TCP connection with its sequence numbers. */
-interface Wire {
-  readonly client: readonly [number, number];
-  readonly server: readonly [number, number];
-  readonly seq: [number, number];
-}
 
 /** Writes packets of raw IPv4 into a file, with the times of the generated traffic. */
 class Tape {
@@ -38,44 +32,20 @@ class Tape {
 
   constructor(path: string) {
     this.#file = openSync(path, "w");
-    this.#out.int(0xa1b2c3d4 | 0);
-    this.#out.int(0x00020004);
-    this.#out.long(0n);
-    this.#out.int(262144);
-    this.#out.int(101);
+    writePcapHeader(this.#out);
   }
 
-  /**
-   * Sends a message, or only flags. It acknowledges the bytes that the other side has sent so far.
-   */
-  packet(wire: Wire, side: 0 | 1, flags: number, payload: Uint8Array): void {
-    const out = this.#out;
-    const [from, to] = side === 0 ? [wire.client, wire.server] : [wire.server, wire.client];
-    const length = 40 + payload.length;
-    this.#micros += 7;
-    out.int(1_700_000_000 + Math.floor(this.#micros / 1e6));
-    out.int(this.#micros % 1_000_000);
-    out.int(length);
-    out.int(length);
-    out.int(0x45000000 | length);
-    out.int(0x00004000);
-    out.int(0x40060000);
-    out.int(from[0]);
-    out.int(to[0]);
-    out.int((from[1] << 16) | to[1]);
-    out.int(wire.seq[side] | 0);
-    out.int((flags & ACK) === 0 ? 0 : wire.seq[side ^ 1] | 0);
-    out.int((0x50 << 24) | (flags << 16) | 0xffff);
-    out.int(0);
-    out.rawRange(payload, 0, payload.length);
-    wire.seq[side] = (wire.seq[side] + payload.length + ((flags & (SYN | FIN)) === 0 ? 0 : 1)) >>>
-      0;
-    if (out.size > CHUNK) this.flush();
+  open(client: Address, server: Address): TcpWriter {
+    return new TcpWriter(client, server, (packet) => {
+      this.#micros += 7;
+      writePcapPacket(this.#out, 1.7e15 + this.#micros, packet);
+      if (this.#out.size > CHUNK) this.flush();
+    });
   }
 
-  say(wire: Wire, side: 0 | 1, payload: Uint8Array): void {
+  say(wire: TcpWriter, side: 0 | 1, payload: Uint8Array): void {
     this.messages += 1;
-    this.packet(wire, side, PSH | ACK, payload);
+    wire.send(side, payload);
   }
 
   flush(): void {
@@ -89,16 +59,10 @@ class Tape {
   }
 }
 
-const EMPTY = new Uint8Array(0);
-const PSH = 8;
-
-function open(tape: Tape, wire: Wire): void {
-  tape.packet(wire, 0, SYN, EMPTY);
-  tape.packet(wire, 1, SYN | ACK, EMPTY);
-  tape.packet(wire, 0, ACK, EMPTY);
-}
-
-const address = (group: number, host: number): number => (10 << 24) | (group << 8) | host;
+const address = (group: number, host: number, port: number): Address => ({
+  host: `10.0.${group}.${host}`,
+  port,
+});
 
 /**
  * The traffic: clients that read and write, followers that forward writes, a leader that proposes.
@@ -106,24 +70,21 @@ const address = (group: number, host: number): number => (10 << 24) | (group << 
 class Workload {
   readonly #tape: Tape;
   readonly #out = new Output();
-  readonly #clients: Wire[];
-  readonly #learners: Wire[];
+  readonly #clients: TcpWriter[];
+  readonly #learners: TcpWriter[];
   readonly #xids = new Int32Array(CLIENTS);
   #zxid = 0;
   #dice = 12345;
 
   constructor(tape: Tape) {
     this.#tape = tape;
-    this.#clients = Array.from({ length: CLIENTS }, (_, i) => ({
-      client: [address(1, 1 + (i >> 2)), 40000 + i],
-      server: [address(0, 1 + (i % SERVERS)), 2181],
-      seq: [i * 7919, i * 104729],
-    }));
-    this.#learners = [1, 2].map((sid): Wire => ({
-      client: [address(0, sid), 50000 + sid],
-      server: [address(0, 3), 2888],
-      seq: [sid * 1000, sid * 2000],
-    }));
+    this.#clients = Array.from(
+      { length: CLIENTS },
+      (_, i) => tape.open(address(1, 1 + (i >> 2), 40000 + i), address(0, 1 + (i % SERVERS), 2181)),
+    );
+    this.#learners = [1, 2].map((sid) =>
+      tape.open(address(0, sid, 50000 + sid), address(0, 3, 2888))
+    );
     for (const [i, wire] of this.#clients.entries()) this.#connect(wire, i);
     for (const [i, wire] of this.#learners.entries()) this.#learn(wire, i + 1);
   }
@@ -139,8 +100,7 @@ class Workload {
 
   #session = (i: number): bigint => (BigInt(1 + (i % SERVERS)) << 56n) | BigInt(i);
 
-  #connect(wire: Wire, i: number): void {
-    open(this.#tape, wire);
+  #connect(wire: TcpWriter, i: number): void {
     const connect = this.#message((out) => {
       out.int(0);
       out.long(0n);
@@ -174,8 +134,7 @@ class Workload {
     }, false);
   }
 
-  #learn(wire: Wire, sid: number): void {
-    open(this.#tape, wire);
+  #learn(wire: TcpWriter, sid: number): void {
     const hello = this.#packet(PacketType.FOLLOWERINFO, 0, (out) => {
       out.long(BigInt(sid));
       out.int(0x10000);
@@ -206,7 +165,7 @@ class Workload {
     this.#write(wire, i, xid, path);
   }
 
-  #request(wire: Wire, xid: number, op: number, path: string | null): void {
+  #request(wire: TcpWriter, xid: number, op: number, path: string | null): void {
     const request = this.#message((out) => {
       out.int(xid);
       out.int(op);
@@ -217,12 +176,12 @@ class Workload {
     this.#tape.say(wire, 0, request);
   }
 
-  #exchange(wire: Wire, xid: number, op: number, path: string | null, body: number): void {
+  #exchange(wire: TcpWriter, xid: number, op: number, path: string | null, body: number): void {
     this.#request(wire, xid, op, path);
     this.#reply(wire, xid, body);
   }
 
-  #reply(wire: Wire, xid: number, body: number): void {
+  #reply(wire: TcpWriter, xid: number, body: number): void {
     const reply = this.#message((out) => {
       out.int(xid);
       out.words(1, this.#zxid);
@@ -232,7 +191,7 @@ class Workload {
     this.#tape.say(wire, 1, reply);
   }
 
-  #write(wire: Wire, i: number, xid: number, path: string): void {
+  #write(wire: TcpWriter, i: number, xid: number, path: string): void {
     const data = ZEROS.subarray(0, 100);
     const request = this.#message((out) => {
       out.int(xid);

@@ -224,12 +224,9 @@ export class Tap {
     this.#sockets.add(client).add(server);
     const flow = this.#packets.open(
       { host: client.remoteAddress ?? "0.0.0.0", port: client.remotePort ?? 0 },
-      { host: isIp(host) ? host : "0.0.0.0", port },
+      to,
     );
-    server.once(isTls ? "secureConnect" : "connect", () => {
-      if (!isIp(host) && server.remoteAddress !== undefined) flow.serverIs(server.remoteAddress);
-      flow.begin();
-    });
+    server.once(isTls ? "secureConnect" : "connect", () => flow.begin(server.remoteAddress));
     this.#pass(client, server, (bytes) => flow.data(0, bytes), () => flow.end(0));
     this.#pass(server, client, (bytes) => flow.data(1, bytes), () => flow.end(1));
     const over = (): void => {
