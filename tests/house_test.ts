@@ -28,7 +28,7 @@ const root = fileURLToPath(new URL("../", import.meta.url));
 const SOURCES = ["lib", "jute", "tests", "bench"];
 const TEXTS = [...SOURCES, "docs", "fixtures", ".ci"];
 
-const isGenerated = (path: string): boolean => path.startsWith("lib/records/");
+const isGenerated = (path: string): boolean => /^lib\/(records\/|web\/built)/.test(path);
 
 function* walk(folder: string): Generator<string> {
   if (!existsSync(root + folder)) return;

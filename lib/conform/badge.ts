@@ -1,6 +1,7 @@
 // A badge for a README: an SVG image that says how many must cases passed.
 
-import { escaped, levelCount } from "./report.ts";
+import { escaped } from "../web/page.ts";
+import { levelCount } from "./report.ts";
 import type { Outcome } from "./run.ts";
 import { hasPassed, type Rules } from "./verdict.ts";
 

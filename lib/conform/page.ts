@@ -2,24 +2,12 @@
 // for each case that did not pass the whole conversation.
 
 import { UNPAINTED } from "../text/palette.ts";
+import { CONFORM_CSS } from "../web/built.ts";
+import { escaped, htmlPage } from "../web/page.ts";
 import type { CaseFacts, GroupOf } from "./case.ts";
-import { escaped, failureText, levelCount, reference } from "./report.ts";
+import { failureText, levelCount, reference } from "./report.ts";
 import type { Outcome } from "./run.ts";
 import { type Rules, type Verdict, verdictOf } from "./verdict.ts";
-
-const STYLE = `
-:root{color-scheme:light dark}
-body{font:15px/1.5 system-ui,sans-serif;max-width:60rem;margin:2rem auto;padding:0 1rem}
-h1{font-size:1.4rem}h2{font-size:1.1rem;margin:1.6rem 0 .3rem}
-.cases{display:flex;flex-wrap:wrap;gap:.3rem}
-.cases a{min-width:2.2rem;padding:.1rem .3rem;text-align:center;border-radius:.2rem;color:#fff;
-text-decoration:none;font-variant-numeric:tabular-nums}
-.passed{background:#2a7d3f}.failed,.fixed{background:#b02a37}.told{background:#8a5a00}
-.known,.alike,.skipped{background:#667}
-article{border-top:1px solid #8886;padding:.6rem 0}
-article:target{outline:2px solid #2a6fdb;outline-offset:.3rem}
-pre{overflow-x:auto;font-size:12px}
-`;
 
 const WORDS: { readonly [verdict in Verdict]: string } = {
   passed: "passed",
@@ -53,15 +41,8 @@ export function pageOf(
     ];
   });
   const title = `${tested} compared with ZooKeeper ${release}`;
-  return [
-    "<!doctype html>",
-    `<html lang="en"><head><meta charset="utf-8">`,
-    `<meta name="viewport" content="width=device-width">`,
-    `<title>${escaped(title)}</title><style>${STYLE}</style></head><body>`,
-    `<h1>${escaped(title)}</h1><p>${escaped(total)}</p>`,
-    ...sections,
-    "</body></html>\n",
-  ].join("\n");
+  const body = [`<h1>${escaped(title)}</h1><p>${escaped(total)}</p>`, ...sections].join("\n");
+  return htmlPage({ title, body, style: CONFORM_CSS });
 }
 
 const square = ({ case: { id, title } }: Outcome, verdict: Verdict): string => {

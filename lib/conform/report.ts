@@ -8,6 +8,7 @@ import { jsonOf } from "../capture/output/fields.ts";
 import type { Json } from "../codec/json.ts";
 import { type Palette, UNPAINTED } from "../text/palette.ts";
 import { opName, packetName } from "../txn/opcodes.ts";
+import { escaped } from "../web/page.ts";
 import type { CaseFacts, GroupOf, Level } from "./case.ts";
 import type { Said } from "./conversation.ts";
 import { isEvent, type Shown } from "./message.ts";
@@ -211,10 +212,6 @@ const saidJson = ({ on, what, message, text }: Said): Json =>
   };
 
 // ---- JUnit --------------------------------------------------------------------------------------
-
-/** Text that stands for itself in XML and HTML. */
-export const escaped = (text: string): string =>
-  text.replace(/[<>&"']/g, (letter) => `&#${letter.charCodeAt(0)};`);
 
 /** A suite for each group. A failure that does not count for the exit code is called skipped. */
 export function junitReport(

@@ -22,6 +22,7 @@ import type { CliIo } from "../../lib/cli/frame/io.ts";
 import { Tap, tap } from "../../lib/cli/decode/tap.ts";
 import { TapPackets } from "../../lib/cli/decode/tap_packets.ts";
 import { parse } from "../../lib/cli/frame/options.ts";
+import { escaped } from "../../lib/web/page.ts";
 import { b32, Conversation, HELLO, pcapFile, pcapngFile, put, WELCOME } from "./capture_build.ts";
 import { decodeAll } from "./capture_damage.ts";
 import { captureBytes, capturedVersions } from "../support/captures/recorded.ts";
@@ -400,9 +401,8 @@ describe("the HTML report", () => {
   });
   it("text of a capture cannot end an attribute of the page", async () => {
     const { out } = await command("-f", "html", file);
-    const esc = /^const (esc=.*);$/m.exec(out)?.[1] ?? "";
-    const escape = new Function(`let ${esc}; return esc;`)() as (text: string) => string;
-    assert.equal(escape("<a b='c' d=\"&\">"), "&#60;a b=&#39;c&#39; d=&#34;&#38;&#34;&#62;");
+    assert.doesNotMatch(out, /innerHTML|outerHTML|insertAdjacentHTML|document\.write/);
+    assert.equal(escaped("<a b='c' d=\"&\">"), "&#60;a b=&#39;c&#39; d=&#34;&#38;&#34;&#62;");
   });
   it("says how many messages were left out", async () => {
     const { out } = await command("-f", "html", "--limit", "10", file);

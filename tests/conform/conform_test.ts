@@ -134,7 +134,7 @@ describe("zkpeer conform server", () => {
       const page = readFileSync(html, "utf8");
       assert.match(page, /<a class="failed" href="#read\/3"/);
       assert.match(page, /&#60;script&#62;alert/);
-      assert.doesNotMatch(page, /<script|src=|http/);
+      assert.doesNotMatch(page, /<script|src=|http(?!-equiv)/);
       assert.match(readFileSync(svg, "utf8"), /<title>ZooKeeper 3\.9 · must 14\/15<\/title>/);
       const decoded = await runHere(["decode", pcap, "--port", `client=${faulty.port}`]);
       assert.equal(decoded.err, "");

@@ -30,6 +30,7 @@ const ALL_BELOW_HOST = [
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   base: [],
   text: ["base"],
+  web: [],
   ports: ["base"],
   codec: ["base"],
   records: CODEC,
@@ -48,7 +49,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   peer: [...WIRE, "config", "store", "zab", "server", "admin"],
   client: WIRE,
   remote: [...WIRE, "ports", "config", "admin", "client"],
-  capture: [...WIRE, "zab"],
+  capture: [...WIRE, "zab", "web"],
   observe: [...ALL_BELOW_HOST, "ports", "feed"],
   host: ["base", "ports", "tls"],
   sim: [...ALL_BELOW_HOST, "ports", "feed", "backup"],
@@ -69,7 +70,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "host",
   ],
   launch: ["base", "config", "host"],
-  conform: [...WIRE, "ports", "config", "client", "remote", "capture"],
+  conform: [...WIRE, "ports", "config", "client", "remote", "capture", "web"],
   cli: ["*"],
 };
 
@@ -268,9 +269,10 @@ export function floorFindings(graph: ReadonlyMap<string, readonly string[]>): Fi
 
 // ---- bans -----------------------------------------------------------------------------------
 
-const SHELL = /^(lib\/(host|wiring|launch|cli)|tests|jute|bench)\/|^lib\/testbed\/folder\.ts$/;
+const SHELL =
+  /^(lib\/(web\/browser|host|wiring|launch|cli)|tests|jute|bench)\/|^lib\/testbed\/folder\.ts$/;
 const PROMISES =
-  /^(lib\/(host|wiring|launch|cli|conform|remote|observe|testbed)|tests|jute|bench)\/|^lib\/client\/(?!session)/;
+  /^(lib\/(web\/browser|host|wiring|launch|cli|conform|remote|observe|testbed)|tests|jute|bench)\/|^lib\/client\/(?!session)/;
 
 /** A pattern over blanked code, the places where it is allowed, and the message. */
 const BANS: readonly [pattern: RegExp, allowed: RegExp | null, message: string][] = [

@@ -1,23 +1,18 @@
 // `--format html`: gathers messages and incidents and packs them into one page that works without a
-// network. Only the data is made here; report_page.ts has the markup and style, report_script.ts
-// what runs in the browser.
+// network. Only the data is made here; lib/web/browser has the markup, the style and the script.
 
 import { Buffer } from "node:buffer";
 import { hex } from "../../base/ids.ts";
 import { spanJson } from "../../codec/dissect.ts";
-import type { Json } from "../../codec/json.ts";
 import { errorName } from "../../txn/opcodes.ts";
-import {
-  type CaptureFacts,
-  type Decoded,
-  type Incident,
-  type Message,
-  PROTOCOLS,
-} from "../message.ts";
+import { REPORT_CSS, REPORT_HTML, REPORT_JS } from "../../web/built.ts";
+import { htmlPage } from "../../web/page.ts";
+import type { IncidentRow, MessageRow, ReportData } from "../../web/report_data.ts";
+import type { CaptureFacts, Decoded, Incident, Message, WriteIncident } from "../message.ts";
 import { spansOf } from "./fields.ts";
 import { isoTime } from "./json.ts";
 import type { Output, OutputContext } from "./output.ts";
-import { reportPage } from "./report_page.ts";
+import { lanesOf } from "./lanes.ts";
 import { byteCount, duration, incidentWords } from "./text.ts";
 import { readable } from "../../text/safe.ts";
 
@@ -37,8 +32,6 @@ export function reportOutput(context: OutputContext): Output {
 const BYTES_MAX = 1024;
 const VALUE_MAX = 120;
 const INCIDENTS_MAX = 2000;
-/** With more client addresses than this, each host gets one column. */
-const CLIENT_LANES_MAX = 8;
 
 /** Distances in the page are milliseconds after the first packet. */
 const ms = (ns: number): number => Math.round(ns) / 1e6;
@@ -47,7 +40,7 @@ export class Report {
   readonly #limit: number;
   /** Messages keep only the bytes that the page shows, but their fields come from all bytes. */
   readonly #messages: Message[] = [];
-  readonly #spans: Json[] = [];
+  readonly #spans: MessageRow["spans"][] = [];
   readonly #fields = new Names();
   readonly #incidents: Incident[] = [];
   #left = 0;
@@ -94,23 +87,25 @@ export class Report {
 
   /** The page. */
   page(facts: CaptureFacts): string {
-    const lanes = new Lanes(this.#messages);
-    const messages = this.#messages.map((message, i) => messageRow(message, lanes, this.#spans[i]));
+    const [lanes, ends] = lanesOf(this.#messages);
+    const messages = this.#messages.map((message, i) =>
+      messageRow(message, ends[i], this.#spans[i])
+    );
     const end = Math.max(facts.end, ...this.#messages.slice(-1).map((message) => message.time));
-    const data: Json = {
+    const data: ReportData = {
       start: isoTime(facts.origin),
       origin: String(facts.origin),
       end: ms(end),
-      protocols: [...PROTOCOLS],
       facts: factRows(facts),
       left: this.#left,
       more: this.#more(),
-      lanes: lanes.list,
+      lanes,
       messages,
       incidents: this.#incidents.map(incidentRow),
       fields: this.#fields.list,
     };
-    return reportPage(JSON.stringify(data).replaceAll("<", "\\u003c"));
+    const title = "zkpeer decode";
+    return htmlPage({ title, body: REPORT_HTML, style: REPORT_CSS, script: REPORT_JS, data });
   }
 }
 
@@ -142,48 +137,9 @@ class Names {
   }
 }
 
-/** The columns of the sequence diagram: servers by sid, then servers by address, then clients. */
-class Lanes {
-  readonly list: string[];
-  readonly #laneOf = new Map<string, number>();
-
-  constructor(messages: readonly Message[]) {
-    const sids = new Map<string, bigint>();
-    const servers = new Set<string>();
-    const clients = new Set<string>();
-    for (const { from, to, fromSid, toSid, direction, protocol } of messages) {
-      if (fromSid !== null) sids.set(from, fromSid);
-      if (toSid !== null) sids.set(to, toSid);
-      const [dialler, listener] = direction === "up" ? [from, to] : [to, from];
-      servers.add(listener);
-      if (protocol === "quorum" || protocol === "election") servers.add(dialler);
-      else clients.add(dialler);
-    }
-    const isGrouped = [...clients].filter((name) => !sids.has(name)).length > CLIENT_LANES_MAX;
-    const nameOf = (name: string): string => {
-      const sid = sids.get(name);
-      if (sid !== undefined) return `server.${sid}`;
-      if (servers.has(name)) return name;
-      return isGrouped ? `clients ${name.slice(0, name.lastIndexOf(":"))}` : name;
-    };
-    const rank = (name: string): number =>
-      name.startsWith("clients ") || !/^server\./.test(name) ? 0 : Number(name.slice(7)) + 1;
-    const all = [...new Set([...clients, ...servers].map(nameOf))];
-    this.list = all.sort((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1));
-    for (const name of [...clients, ...servers]) {
-      this.#laneOf.set(name, this.list.indexOf(nameOf(name)));
-    }
-  }
-
-  of(name: string): number {
-    return this.#laneOf.get(name) ?? 0;
-  }
-}
-
-/** The fields of a message: from, to, number of the name, and value, one after another. */
-function spanRow(message: Message, fields: Names): Json {
-  return spansOf(message).filter((span) => span.start < BYTES_MAX).flatMap(
-    (span): Json[] => {
+function spanRow(message: Message, fields: Names): MessageRow["spans"] {
+  return spansOf(message).filter((span) => span.start < BYTES_MAX).map(
+    (span) => {
       const json = spanJson(span);
       const bytes = span.value instanceof Uint8Array ? span.value : null;
       const isText = bytes !== null && bytes.length > 0 &&
@@ -199,65 +155,53 @@ function spanRow(message: Message, fields: Names): Json {
   );
 }
 
-/** One message for the page's script, which relies on the order of the fields. */
-function messageRow(message: Message, lanes: Lanes, spans: Json): Json {
-  const { session, zxid, error, latency } = message;
-  return [
-    message.n,
-    ms(message.time),
-    PROTOCOLS.indexOf(message.protocol),
-    lanes.of(message.from),
-    lanes.of(message.to),
-    message.kind,
-    readable(message.name),
-    message.from,
-    message.to,
-    message.connection,
-    message.size,
-    message.lost,
-    message.xid,
-    session === null ? null : hex(session),
-    zxid === null ? null : hex(zxid),
-    message.path === null ? null : readable(message.path),
-    error,
-    error === null ? null : errorName(error),
-    latency === null ? null : ms(latency),
-    message.about,
-    readable(message.note),
-    Buffer.from(message.bytes).toString("base64"),
-    spans,
-  ];
-}
-
-function incidentRow(incident: Incident): Json {
-  const from = incident.type === "election"
-    ? incident.from
-    : incident.type === "sync"
-    ? incident.started
-    : incident.type === "write"
-    ? incident.requested ?? incident.time
-    : incident.time;
-  return [ms(incident.time), ms(from), incident.type, incidentWords(incident), stepsOf(incident)];
-}
-
-/** The hops of a write, for the little chart in its details. */
-function stepsOf(incident: Incident): Json {
-  if (incident.type !== "write") return null;
-  const steps: [string, number][] = [];
-  const add = (name: string, time: number | null): void => {
-    if (time !== null) steps.push([name, ms(time)]);
+function messageRow(
+  message: Message,
+  lanes: MessageRow["lanes"],
+  spans: MessageRow["spans"],
+): MessageRow {
+  const { n, protocol, kind, from, to, connection, size, lost, xid, about } = message;
+  const { session, zxid, path, error, latency } = message;
+  return {
+    ...{ n, protocol, kind, from, to, connection, size, lost, xid, about, lanes, spans },
+    time: ms(message.time),
+    name: readable(message.name),
+    session: session === null ? null : hex(session),
+    zxid: zxid === null ? null : hex(zxid),
+    path: path === null ? null : readable(path),
+    result: error === null ? null : error === 0 ? "OK" : `${errorName(error)} (${error})`,
+    latency: latency === null ? null : ms(latency),
+    note: readable(message.note),
+    base64: Buffer.from(message.bytes).toString("base64"),
   };
-  add("request", incident.requested);
-  add(
-    incident.forwardedBy === null ? "REQUEST" : `REQUEST by ${incident.forwardedBy}`,
-    incident.forwarded,
-  );
-  for (const hop of incident.hops) {
-    const who = hop.sid === null ? hop.to : `server.${hop.sid}`;
-    add(`PROPOSAL → ${who}`, hop.proposed);
-    add(`ACK ← ${who}`, hop.acked);
-    add(`${hop.proposed === null ? "INFORM" : "COMMIT"} → ${who}`, hop.committed);
-  }
-  add("reply", incident.replied);
-  return steps.sort(([, a], [, b]) => a - b);
+}
+
+function incidentRow(incident: Incident): IncidentRow {
+  const { type, time } = incident;
+  const hops = type === "write" ? hopsOf(incident) : [];
+  const from = type === "election" ? incident.from : type === "sync" ? incident.started : time;
+  return {
+    type,
+    from: hops[0]?.[1] ?? ms(from),
+    time: ms(time),
+    words: incidentWords(incident),
+    hops,
+  };
+}
+
+/** The stretches of a write whose beginning and end were both captured. */
+function hopsOf({ requested, forwarded, hops, replied }: WriteIncident): IncidentRow["hops"] {
+  const proposed = Math.min(...hops.map((hop) => hop.proposed ?? Infinity));
+  const committed = Math.min(...hops.map((hop) => hop.committed ?? Infinity));
+  const stretch = (name: string, from: number | null, to: number | null): IncidentRow["hops"] =>
+    from !== null && to !== null && from <= to && to < Infinity ? [[name, ms(from), ms(to)]] : [];
+  return [
+    ...stretch("server forwards", requested, forwarded),
+    ...stretch("leader prepares", forwarded ?? requested, proposed),
+    ...hops.flatMap(({ sid, to, proposed, acked }) =>
+      stretch(`${sid === null ? to : `server.${sid}`} logs`, proposed, acked)
+    ),
+    ...stretch("quorum agrees", proposed, committed),
+    ...stretch("server replies", committed, replied),
+  ];
 }

@@ -1,0 +1,42 @@
+// Chooses the columns of the report's sequence diagram: one for each session, then one for each
+// server. An end of a connection gets the best name that any of its messages shows.
+
+import { hex } from "../../base/ids.ts";
+import type { Lane } from "../../web/report_data.ts";
+import type { Message } from "../message.ts";
+
+/** Returns the lanes in their order, and for each message the lanes of its sender and receiver. */
+export function lanesOf(messages: readonly Message[]): [Lane[], [number, number][]] {
+  const names = new Map<string, string>();
+  const ends = messages.map((message) => {
+    const { from, to, fromSid, toSid, direction, protocol, session, connection } = message;
+    return ([[from, fromSid, "up"], [to, toSid, "down"]] as const).map(([address, sid, way]) => {
+      const isClient = way === direction && protocol !== "quorum" && protocol !== "election";
+      const key = way === direction ? `${connection}` : address;
+      if (sid !== null) names.set(key, `server.${sid}`);
+      else if (isClient && session) names.set(key, `session ${hex(session)}`);
+      // The port of a tool such as `nc` changes with each question.
+      const isTool = isClient && (protocol === "words" || protocol === "http");
+      return { key, isClient, address: isTool ? address.replace(/\d+$/, "*") : address };
+    });
+  });
+  const lanes = new Map<string, Lane>();
+  for (const { key, isClient, address } of ends.flat()) {
+    const name = names.get(key) ?? address;
+    if (!lanes.has(name)) lanes.set(name, { name, heading: headingOf(name, isClient), isClient });
+  }
+  const { compare } = new Intl.Collator("en", { numeric: true });
+  const list = [...lanes.values()]
+    .sort((a, b) => Number(b.isClient) - Number(a.isClient) || compare(a.name, b.name));
+  const places = new Map(list.map(({ name }, at) => [name, at]));
+  const placeOf = ({ key, address }: typeof ends[0][0]): number =>
+    places.get(names.get(key) ?? address) ?? 0;
+  return [list, ends.map(([from, to]) => [placeOf(from), placeOf(to)])];
+}
+
+/** Keeps the parts that differ: a session's server and counter, an address's last number and port. */
+function headingOf(name: string, isClient: boolean): [string, string] {
+  if (name.startsWith("server.")) return [name, ""];
+  if (name.startsWith("session ")) return ["session", `${name.slice(10, -14)}…${name.slice(-4)}`];
+  return [isClient ? "client" : "server", /[.:]\w*\]?:[\d*]+$/.exec(name)?.[0] ?? name];
+}

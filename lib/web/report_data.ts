@@ -1,0 +1,43 @@
+// What the decoder hands to the script of its report. Times are milliseconds after the first packet.
+
+export interface ReportData {
+  /** Wall clock of the first packet, nanoseconds since 1970. */
+  readonly origin: string;
+  readonly start: string;
+  readonly end: number;
+  readonly facts: readonly (readonly [name: string, value: string])[];
+  /** How many messages were left out, and a sentence about all that was. */
+  readonly left: number;
+  readonly more: string;
+  readonly lanes: readonly Lane[];
+  readonly messages: readonly MessageRow[];
+  readonly incidents: readonly IncidentRow[];
+  /** Names of fields, by number. */
+  readonly fields: readonly string[];
+}
+
+/** A column of the sequence diagram. Its heading has two short lines. */
+export interface Lane {
+  readonly name: string;
+  readonly heading: readonly [string, string];
+  readonly isClient: boolean;
+}
+
+export interface MessageRow
+  extends
+    Readonly<Record<"n" | "time" | "connection" | "size" | "lost", number>>,
+    Readonly<Record<"protocol" | "kind" | "name" | "from" | "to" | "note" | "base64", string>>,
+    Readonly<Record<"xid" | "latency" | "about", number | null>>,
+    Readonly<Record<"session" | "zxid" | "path" | "result", string | null>> {
+  readonly lanes: readonly [from: number, to: number];
+  readonly spans: readonly (readonly [start: number, end: number, field: number, value: string])[];
+}
+
+export interface IncidentRow {
+  readonly type: string;
+  readonly from: number;
+  readonly time: number;
+  readonly words: string;
+  /** The stretches of a write. */
+  readonly hops: readonly (readonly [name: string, from: number, to: number])[];
+}
