@@ -5,13 +5,15 @@
 // leader must send our last transaction once more (inquiry.ts). If it no longer has that, its first
 // new transaction must lead from our tree to its digest. That is weaker: it leaves out sessions.
 
-import { counterOf, hex, type Zxid } from "../base/ids.ts";
+import { counterOf, hex, type SessionId, type Zxid } from "../base/ids.ts";
 import type { Clock, Closable, Trace } from "../ports.ts";
 import type { Tree } from "../tree/tree.ts";
+import { OpCode } from "../txn/opcodes.ts";
 import { DIGEST_VERSION, type Txn } from "../txn/txn.ts";
 import { type Check, Finality } from "./finality.ts";
 import { type Answer, inquire, otherHistory, otherTxnAt } from "./inquiry.ts";
 import { type Bookmark, isMarked, markAt, markOf } from "./bookmark.ts";
+import type { Extent } from "./missed.ts";
 import type { Source } from "./source.ts";
 
 export interface Gap {
@@ -58,6 +60,8 @@ export class Feed {
   #finality: Finality | null = null;
   /** The last transaction that the consumer got. */
   #mark: Bookmark;
+  /** The sessions of the tree with which the consumer began. */
+  #firstSessions: ReadonlySet<SessionId> = new Set();
   #isJoined = false;
   /** No new transaction has come from the current leader. */
   #isUnchecked = true;
@@ -191,6 +195,7 @@ export class Feed {
   }
 
   #newFinality(at: Zxid): Finality {
+    this.#firstSessions = new Set(this.#source.tree?.sessions.keys());
     return new Finality({
       final: (txn) => {
         this.#mark = markOf(txn, this.#mark.zxid);
@@ -247,9 +252,30 @@ export class Feed {
       const answered = this.#answered;
       if (answered !== null && zxid <= answered.upTo) return conclude(answered.isProven);
       // Every history continues the empty one. A reader that names a bare zxid vouches for it.
-      if (stamp === null) return conclude(zxid === 0n || !this.#options.needsProof);
-      this.#ask(zxid, ({ kind }) => conclude(kind === "found"));
+      if (stamp === null && (zxid === 0n || !this.#options.needsProof)) return conclude(true);
+      if (stamp === null) return this.#checkSession(() => conclude(false));
+      this.#ask(this.#mark, "first", ({ kind }) => {
+        this.#answered = { upTo: zxid, isProven: kind === "found" };
+        conclude(kind === "found");
+      });
     };
+  }
+
+  /**
+   * The consumer has only a tree. The leader's txn at its zxid cannot prove that tree, but it
+   * must exist, and be of a session that the tree knows.
+   */
+  #checkSession(passed: () => void): void {
+    const { zxid } = this.#mark;
+    if (counterOf(zxid) <= 1n) return passed(); // the zxid before it is unknown
+    this.#ask(markAt(zxid - 1n), "first", (answer) => {
+      this.#answered = { upTo: zxid, isProven: false };
+      const header = answer.kind === "found" ? answer.txns.at(0)?.header : undefined;
+      const fits = header !== undefined &&
+        (header.type === OpCode.closeSession || this.#firstSessions.has(header.clientId));
+      if (fits) passed();
+      else this.#gap({ why: this.#unproven(), isForeign: false });
+    });
   }
 
   #unproven(): string {
@@ -265,20 +291,19 @@ export class Feed {
     if (this.#options.needsProof && this.#mark.stamp === null) {
       return this.#gap({ why: gone, isForeign: false });
     }
-    this.#ask(upTo, (answer) => {
+    this.#ask(this.#mark, "all", (answer) => {
+      this.#answered = { upTo, isProven: answer.kind === "found" };
       if (answer.kind === "found") return this.#finality?.found(answer.txns.values());
       const why = answer.kind === "gone" ? gone : `cannot fetch ${missed}: ${answer.why}`;
       this.#gap({ why, isForeign: false });
     });
   }
 
-  #ask(upTo: Zxid, done: (answer: Answer) => void): void {
-    const extent = upTo > this.#mark.zxid ? "all" : "first";
+  #ask(after: Bookmark, extent: Extent, done: (answer: Answer) => void): void {
     this.#question = () =>
-      inquire(this.#mark, extent, this.#source, this.#clock, (answer) => {
+      inquire(after, extent, this.#source, this.#clock, (answer) => {
         this.#question = null;
         if (answer.kind === "foreign") return this.#gap({ why: answer.why, isForeign: true });
-        this.#answered = { upTo, isProven: answer.kind === "found" };
         done(answer);
         this.#tellLevel();
       });

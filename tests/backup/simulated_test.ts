@@ -96,6 +96,14 @@ describe("a simulated backup", () => {
     });
   }
 
+  it("continues a history that has only its snapshot", () => {
+    const story = new Story(new World(1));
+    story.save();
+    story.stopBackup();
+    story.write(12);
+    assertHistories(story, 1);
+  });
+
   it("keeps running beside an idle ensemble", () => {
     const story = saved(SLOW_TICKS);
     story.wait(12 * MINUTE);
@@ -113,8 +121,8 @@ describe("a simulated backup", () => {
     assertHistories(story, 2);
   });
 
-  // In seed 76, two histories differ only in their sessions.
-  for (const seed of [1, 2, 3, 76]) {
+  // In seeds 76 and 205, two histories differ only in their sessions.
+  for (const seed of [1, 3, 76, 205]) {
     it(`offers only states that the ensemble had, seed ${seed}`, () => {
       assert.ok(playSeed(seed) > 0);
     });
