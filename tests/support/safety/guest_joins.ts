@@ -68,7 +68,9 @@ export async function joinDuringElections(version: string, joins: number): Promi
     }
   } catch (cause) {
     const logs = java.members.map(({ sid, server }) =>
-      `server ${sid}, exit ${JSON.stringify(server?.exit())}:\n${server?.log().slice(-6000)}`
+      `server ${sid}, exit ${JSON.stringify(server?.exit())}:\n${
+        server?.log().replace(/.*srvr command.*\n/g, "").slice(-6000)
+      }`
     );
     throw new Error([cause, ...logs].join("\n"), { cause });
   } finally {
