@@ -17,7 +17,7 @@ export interface Silence {
 /** What `srvr` tells, which every server allows. */
 type Basics = Pick<
   ServingView,
-  "mode" | "lastZxid" | "latency" | "nodeCount" | "connectionCount" | "outstanding"
+  "mode" | "lastZxid" | "latency" | "nodeCount" | "connectionCount" | "outstanding" | "received"
 >;
 
 export interface Serving {
@@ -33,6 +33,8 @@ export interface Serving {
   readonly znodes: number;
   readonly connections: number;
   readonly outstanding: number;
+  /** Packets from clients since its start. */
+  readonly received: number;
   readonly sessions: number | null;
   readonly dataBytes: number | null;
   /** Only zkpeer tells this. */
@@ -41,12 +43,15 @@ export interface Serving {
   readonly gauges: ReadonlyMap<string, string>;
 }
 
+export const gaugeOf = ({ gauges }: Pick<Serving, "gauges">, name: string): number | null =>
+  gauges.has(name) ? Number(gauges.get(name)) : null;
+
 export function servingFacts(
   version: string,
   basics: Basics,
   gauges: ReadonlyMap<string, string>,
 ): Serving {
-  const gauge = (name: string): number | null => gauges.has(name) ? Number(gauges.get(name)) : null;
+  const gauge = (name: string): number | null => gaugeOf({ gauges }, name);
   return {
     state: "serving",
     role: basics.mode,
@@ -57,6 +62,7 @@ export function servingFacts(
     znodes: basics.nodeCount,
     connections: basics.connectionCount,
     outstanding: basics.outstanding,
+    received: basics.received,
     sessions: gauge("global_sessions"),
     dataBytes: gauge("approximate_data_size"),
     isDiskFull: gauges.has("disk_space_low") ? gauge("disk_space_low") === 1 : null,

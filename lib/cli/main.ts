@@ -30,6 +30,10 @@ const COMMANDS: Readonly<Record<string, Row>> = {
     "show transaction logs and snapshots",
     async () => (await import("./data/inspect.ts")).inspect,
   ],
+  status: [
+    "show whether an ensemble is healthy",
+    async () => (await import("./status/status.ts")).status,
+  ],
   observe: [
     "see what happens in a running ensemble",
     async () => (await import("./observe/observe.ts")).observe,

@@ -127,8 +127,11 @@ function configOf(
   if (since("3.4.10")) lines.push("4lw.commands.whitelist=*");
   // All members would use the same port.
   if (since("3.5.0")) lines.push("admin.enableServer=false");
-  const servers = ports.map(({ quorum, election }, i) =>
-    `server.${i + 1}=${HOST}:${quorum}:${election}`
+  // With the client ports in the lines, `status` finds all members from one. Java 3.4 cannot read them.
+  const namesClients = !plan.settings.some((line) => line.startsWith("clientPort")) &&
+    (plan.javaCount === 0 || !plan.javaVersion.startsWith("3.4"));
+  const servers = ports.map(({ client, quorum, election }, i) =>
+    `server.${i + 1}=${HOST}:${quorum}:${election}${namesClients ? `;${HOST}:${client}` : ""}`
   );
   return [...lines, ...plan.settings, ...servers, ""].join("\n");
 }

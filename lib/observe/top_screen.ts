@@ -4,6 +4,7 @@
 import { hex, type Zxid } from "../base/ids.ts";
 import type { Activity } from "./activity.ts";
 import { type Rates, WINDOW_SECONDS } from "./rates.ts";
+import { sizeText } from "../text/amounts.ts";
 import { fitted, readable, widthOf } from "../text/safe.ts";
 import type { Subtree } from "./subtrees.ts";
 
@@ -126,14 +127,6 @@ export function rateText(rate: number): string {
   if (rate === 0) return "0";
   if (rate < 0.05) return "<0.1";
   return rate < 1000 ? rate.toFixed(1) : String(Math.round(rate));
-}
-
-function sizeText(bytes: number): string {
-  const units = ["bytes", "KiB", "MiB", "GiB"];
-  let unit = 0;
-  let size = bytes;
-  for (; size >= 1024 && unit < units.length - 1; unit++) size /= 1024;
-  return `${unit === 0 ? size : size.toFixed(1)} ${units[unit]}`;
 }
 
 /** Fits a number into its column. Larger numbers are shortened. */

@@ -32,6 +32,7 @@ export function readFacts(srvr: string, mntr = ""): MemberFacts {
   const counts = {
     nodeCount: Number(row("Node count", "node_count")),
     connectionCount: Number(row("Connections", "num_alive_client_connections")),
+    received: Number(row("Received", "packets_received") ?? 0),
     outstanding: Number(row("Outstanding", "outstanding_requests")),
   };
   const numbers = [min, average, max, ...Object.values(counts)];

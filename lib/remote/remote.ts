@@ -3,7 +3,7 @@
 
 import { NONCE_BYTES, nonceText } from "../auth/sasl.ts";
 import { type ClientOptions, ZkClient } from "../client/client.ts";
-import type { Address, Clock, Network, Random } from "../ports.ts";
+import type { Address, Clock, Millis, Network, Random } from "../ports.ts";
 
 export interface Login {
   readonly user: string;
@@ -60,4 +60,28 @@ export async function openSession(
   } finally {
     signal?.removeEventListener("abort", abandon);
   }
+}
+
+/** Runs `work` in a session of its own. After `within`, its calls reject with a `ZkError`. */
+export async function withSession<T>(
+  remote: Remote,
+  options: Omit<ClientOptions, "sasl">,
+  within: Millis,
+  work: (zk: ZkClient) => Promise<T>,
+): Promise<T> {
+  const clock = remote.newClock();
+  const late = new AbortController();
+  clock.wakeAt(clock.now().mono + within, () => late.abort());
+  try {
+    const zk = await openSession(remote, options, late.signal);
+    late.signal.addEventListener("abort", () => zk.abandon());
+    return await work(zk).finally(() => zk.close());
+  } finally {
+    clock.wakeAt(null, () => {});
+  }
+}
+
+export function pause({ newClock }: Remote, ms: Millis): Promise<void> {
+  const clock = newClock();
+  return new Promise((done) => clock.wakeAt(clock.now().mono + ms, () => done()));
 }

@@ -26,6 +26,10 @@ export interface Place {
 
 export interface Target extends Remote {
   readonly members: readonly Place[];
+  /** Whether the sids of the places are real, and not only positions. */
+  readonly hasSids: boolean;
+  /** Null for a connect string, and for a server that stands alone. */
+  readonly membership: Membership | null;
   /** The path behind a connect string; empty without one. */
   readonly root: string;
 }
@@ -53,18 +57,18 @@ export function findTarget(
     throw new Fault("CONFIG", "there is no such file", { where: text });
   }
   const [servers, root] = file === null ? splitRoot(text) : ["", ""];
-  const members = file !== null
+  const listed = file === null && lines !== null ? parseMembership(lines.join("\n")) : null;
+  const [members, membership] = file !== null
     ? placesInFile(file, readFile, usual, usesTls(remote))
-    : lines !== null
-    ? placesOf(parseMembership(lines.join("\n")), usual)
-    : parsePlaces(servers, usual);
+    : [listed === null ? parsePlaces(servers, usual) : placesOf(listed, usual), listed];
   const hint = "write the client ports as HOST:PORT,HOST:PORT";
   if (members === null) throw new Fault("CONFIG", `'${text}' does not name servers`, { hint });
   // One server would answer for several members.
   if (new Set(members.map(({ client }) => addressText(client))).size < members.length) {
     throw new Fault("CONFIG", `'${text}' gives two members the same client address`, { hint });
   }
-  return { ...remote, members, root };
+  const hasSids = membership !== null || servers.split(",").every((part) => part.includes("="));
+  return { ...remote, members, hasSids, membership, root };
 }
 
 /** `[N=]HOST[:PORT]`, separated by commas: client ports. Null when the text has another form. */
@@ -111,7 +115,7 @@ function placesInFile(
   readFile: ReadFile,
   other: UsualPorts,
   isTls: boolean,
-): Place[] | null {
+): [Place[] | null, Membership | null] {
   const entries = lastOfEach(parseProperties(text));
   const value = (key: string): string | null => entries.get(key)?.value.trim() ?? null;
   const port = (key: string): number | null => {
@@ -128,13 +132,16 @@ function placesInFile(
   const lines = dynamic === null ? text : readFile(dynamic);
   if (lines === null) throw new Fault("CONFIG", `dynamicConfigFile ${dynamic} does not exist`);
   const servers = [...lastOfEach(parseProperties(lines)).values()].filter(({ key }) =>
-    /^server\.\d+$/.test(key)
+    /^(server|group|weight)\.\d+$/.test(key)
   );
-  if (servers.length > 0) return placesOf(membershipOf(servers, TOLERANT), usual, securePort);
+  if (servers.length > 0) {
+    const membership = membershipOf(servers, TOLERANT);
+    return [placesOf(membership, usual, securePort), membership];
+  }
   const key = securePort === null ? "clientPort" : "secureClientPort";
   const [bound, own] = [value(`${key}Address`), port(key)];
   const host = bound === null || isAnyHost(bound) ? "127.0.0.1" : bound.replace(/^\[|\]$/g, "");
-  return own === null ? null : [placeOf(1n, { host, port: own }, usual)];
+  return [own === null ? null : [placeOf(1n, { host, port: own }, usual)], null];
 }
 
 function placeOf(sid: Sid, client: Address, { admin }: UsualPorts): Place {

@@ -16,6 +16,14 @@ export const parseDuration = (text: string): number | null => amount(text, MILLI
 /** `500M` or `1.5G`, in bytes. */
 export const parseSize = (text: string): number | null => amount(text, BYTES);
 
+export function sizeText(bytes: number): string {
+  const units = ["bytes", "KiB", "MiB", "GiB"];
+  let unit = 0;
+  let size = bytes;
+  for (; size >= 1024 && unit < units.length - 1; unit++) size /= 1024;
+  return `${unit === 0 ? size : size.toFixed(1)} ${units[unit]}`;
+}
+
 /** Both ends are included; null is an open end. */
 export interface ZxidRange {
   readonly from: Zxid | null;

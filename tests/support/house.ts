@@ -48,7 +48,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   admin: WIRE,
   peer: [...WIRE, "config", "store", "zab", "server", "admin"],
   client: WIRE,
-  remote: [...WIRE, "ports", "config", "admin", "client"],
+  remote: [...WIRE, "ports", "config", "zab", "admin", "client"],
   capture: [...WIRE, "zab", "web"],
   observe: [...ALL_BELOW_HOST, "ports", "feed"],
   host: ["base", "ports", "tls"],

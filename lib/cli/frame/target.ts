@@ -4,11 +4,12 @@
 import { resolve } from "node:path";
 import type { Remote } from "../../remote/remote.ts";
 import { findTarget, type Target, USUAL_PORTS } from "../../remote/target.ts";
+import { ANSWER_MS } from "../../remote/words.ts";
 import { hostRemote } from "../../wiring/connect.ts";
 import { readLatin1 } from "./config_files.ts";
 import type { CliIo } from "./io.ts";
-import { LOGIN, PORT } from "./kinds.ts";
-import type { Options, Values } from "./options.ts";
+import { LOGIN, PORT, positive } from "./kinds.ts";
+import { type Options, Refusal, type Values } from "./options.ts";
 
 /** TLS and logins. */
 export const ACCESS_OPTIONS = {
@@ -65,4 +66,27 @@ export function remoteOf(options: Values<typeof ACCESS_OPTIONS>, { cwd }: CliIo)
 export function targetOf(options: Values<typeof TARGET_OPTIONS>, io: CliIo): Target {
   const usual = { ...USUAL_PORTS, admin: options["admin-port"] || null };
   return findTarget(options.server, remoteOf(options, io), (path) => readLatin1(io, path), usual);
+}
+
+/** For commands that ask all members, and take the ensemble as their only word. */
+export const ENSEMBLE_WORD = { words: "[zoo.cfg | HOST:PORT,...]", wordsMax: 1 } as const;
+
+export const ENSEMBLE_OPTIONS = {
+  timeout: {
+    kind: positive(600, "SECONDS"),
+    fallback: ANSWER_MS / 1000,
+    help: "how long a member may take to answer",
+  },
+  ...TARGET_OPTIONS,
+} as const satisfies Options;
+
+export function ensembleOf(
+  options: Values<typeof TARGET_OPTIONS>,
+  io: CliIo,
+  [server]: readonly string[],
+): Target {
+  if (server !== undefined && options.server !== TARGET_OPTIONS.server.fallback) {
+    throw new Refusal(`give either ${server} or --server, not both`);
+  }
+  return targetOf({ ...options, server: server ?? options.server }, io);
 }

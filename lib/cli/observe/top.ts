@@ -21,6 +21,7 @@ import type { Members } from "../../observe/members.ts";
 import { clientsOf } from "../../remote/facts.ts";
 import { askMember } from "../../remote/words.ts";
 import type { CliIo } from "../frame/io.ts";
+import { ENTER, LEAVE, screenRows } from "../frame/screen.ts";
 import type { View, ViewContext } from "./observation.ts";
 
 const SECOND_MS = 1000;
@@ -31,11 +32,6 @@ const LOOK_LEAST_MS = 2000;
 const ASK_MS = 10_000;
 /** Plain lines of each table. */
 const PLAIN_ROWS = 5;
-/** The height of a terminal that does not report its size. */
-const ROWS = 24;
-
-const ENTER = "\x1b[?1049h\x1b[?25l"; // a screen of its own, without a cursor
-const LEAVE = "\x1b[?25h\x1b[?1049l";
 
 export interface TopOptions {
   readonly members: Members;
@@ -235,7 +231,7 @@ export class TopView implements View {
   readonly #paint = (): void => {
     this.#isDue = false;
     const { io } = this.#context;
-    const height = process.stdout.rows || ROWS;
+    const height = screenRows();
     const message = this.#quiet?.latest ?? "";
     const lines = this.#screen.lines(this.#frame(), io.columns, height, message);
     io.stdout.write(`\x1b[H${lines.map((line) => `${line}\x1b[K`).join("\r\n")}\x1b[J`);

@@ -1,0 +1,398 @@
+// Judges an ensemble: the verdict, its reasons, what to do, and what could not be checked. Each check
+// is one function. docs/status.md lists them for operators.
+
+import { counterOf, hex, maxOf, type Sid } from "../base/ids.ts";
+import { gaugeOf } from "./facts.ts";
+import {
+  active,
+  LAG_MS,
+  lagOf,
+  leaderOf,
+  nameOf,
+  namesOf,
+  type SeenMember,
+  type Sight,
+  SLOW_FLUSH_MS,
+  withRole,
+} from "./sight.ts";
+
+export type Verdict = "healthy" | "degraded" | "down";
+
+export interface Finding {
+  readonly code:
+    | "no-quorum"
+    | "two-leaders"
+    | "digests-differ"
+    | "memberships-differ"
+    | "member-down"
+    | "member-syncing"
+    | "member-outside"
+    | "member-lags"
+    | "no-spare-voter"
+    | "disk-full"
+    | "disk-slow"
+    | "zxid-near-end"
+    | "not-asked";
+  readonly members: readonly SeenMember[];
+  readonly reason: string;
+  readonly advice: string;
+}
+
+export interface Unknown {
+  readonly what: string;
+  readonly advice: string;
+}
+
+export interface Health {
+  readonly verdict: Verdict;
+  readonly reason: string;
+  /** The worst comes first. */
+  readonly findings: readonly Finding[];
+  readonly unknown: readonly Unknown[];
+}
+
+/** The last sixteenth of the counter lasts three days at 1,000 writes a second. */
+const COUNTER_HIGH = 0xf0000000n;
+const NAME_ALL = "give the zoo.cfg, or the client ports of all members";
+
+const CHECKS = [
+  leaders,
+  quorum,
+  digests,
+  memberships,
+  absent,
+  dropped,
+  disks,
+  lags,
+  spare,
+  counter,
+  unasked,
+];
+
+export function healthOf(sight: Sight): Health {
+  const findings = CHECKS.flatMap((check) => [...check(sight)]);
+  const isDown = findings.some(({ code }) => code === "no-quorum" || code === "two-leaders");
+  return {
+    verdict: isDown ? "down" : findings.length > 0 ? "degraded" : "healthy",
+    reason: findings[0]?.reason ?? allWell(sight),
+    findings,
+    unknown: [...unknowns(sight)],
+  };
+}
+
+/** Whether a quorum of sound voters remains without this member. In doubt, the answer is no. */
+export function mayStop(sight: Sight, sid: Sid): { isSafe: boolean; reason: string } {
+  const no = (reason: string) => ({ isSafe: false, reason });
+  const { members, rule } = sight;
+  const [grave] = [leaders, quorum, memberships, dropped].flatMap((check) => [...check(sight)]);
+  if (grave !== undefined) return no(grave.reason);
+  const leader = leaderOf(members);
+  if (leader?.facts.role === "standalone") return no("it is the only server");
+  if (rule === null) return no("the voters are unknown; give the zoo.cfg");
+  if (leader === null) return no(`the leader did not answer; ${NAME_ALL}`);
+  if (!rule.voters.has(sid)) return { isSafe: true, reason: "it does not vote" };
+  const voters = servingVoters(sight);
+  const diverged = [...digests(sight)].flatMap((finding) => finding.members);
+  const rest = voters.filter((voter) =>
+    voter.sid !== sid && !voter.isLagging && !voter.facts.isDiskFull && !diverged.includes(voter)
+  );
+  if (!rule.holds(sidsOf(rest))) {
+    return no(
+      `${rest.length} of ${rule.voters.size} voters would remain in good order, which is not a quorum`,
+    );
+  }
+  const election = leader.sid === sid ? "; it leads, so clients will wait for an election" : "";
+  return { isSafe: true, reason: `a quorum remains with ${namesOf(rest)}${election}` };
+}
+
+const sidsOf = (members: readonly SeenMember[]): Set<Sid> =>
+  new Set(members.flatMap(({ sid }) => sid ?? []));
+
+const servingVoters = ({ members, rule }: Sight) =>
+  withRole(members, "leader", "follower")
+    .filter(({ sid }) => rule === null || sid === null || rule.voters.has(sid));
+
+const isUnasked = ({ address, facts }: SeenMember): boolean =>
+  address === null || facts.state === "refusing";
+
+/** Without a membership, every listed member that is not an observer counts as a voter. */
+const voterCount = ({ members, rule }: Sight): number =>
+  rule?.voters.size ?? members.length - withRole(members, "observer").length;
+
+const isQuorum = (sight: Sight, some: readonly SeenMember[]): boolean =>
+  sight.rule?.holds(sidsOf(some)) ?? some.length > voterCount(sight) / 2;
+
+/** The serving voters without which there is no quorum. */
+function indispensable(sight: Sight): SeenMember[] {
+  const voters = servingVoters(sight);
+  return voters.filter((one) => !isQuorum(sight, voters.filter((other) => other !== one)));
+}
+
+function allWell(sight: Sight): string {
+  const { members, rule } = sight;
+  if (members.length === 1) return "the only server serves clients";
+  const needed = indispensable(sight);
+  const margin = needed.length === 0 ? "any one may fail" : `the quorum needs ${namesOf(needed)}`;
+  return rule === null
+    ? `all ${members.length} listed members serve`
+    : `all ${members.length} members serve, and ${margin}`;
+}
+
+// ---- the checks -----------------------------------------------------------------------------------
+
+function* leaders(sight: Sight): Iterable<Finding> {
+  const members = withRole(sight.members, "leader", "standalone");
+  if (members.length < 2) return;
+  yield {
+    code: "two-leaders",
+    members,
+    reason: `${namesOf(members)} each lead or stand alone`,
+    advice:
+      "a leader that is cut off gives up after syncLimit; if this lasts, these are separate " +
+      "ensembles: stop the writers, and compare the server.N lines",
+  };
+}
+
+function* quorum(sight: Sight): Iterable<Finding> {
+  const { members, rule } = sight;
+  const lost = (reason: string): Finding => ({
+    code: "no-quorum",
+    members: [],
+    reason: `no quorum: ${reason}`,
+    advice:
+      "start the voters that are down; if they run, check the quorum and election ports between them",
+  });
+  if (active(members).length === 0) {
+    if (members.some(({ facts }) => facts.state === "refusing")) return;
+    if (members.some(({ facts }) => facts.state !== "silent")) {
+      return yield lost("no member that was asked has a leader");
+    }
+    const advice = "check the addresses, and start the servers; a port for TLS needs --trust-store";
+    return yield { ...lost("no member answers"), advice };
+  }
+  if (rule === null || members.some(isUnasked) || [...leaders(sight)].length > 0) return;
+  const voters = servingVoters(sight);
+  if (withRole(members, "leader", "standalone").length === 0) {
+    // With leaderServes=no, the leader answers as if it were looking.
+    const isHidden = voters.length === rule.voters.size - 1 &&
+      members.some(({ facts }) => facts.state === "looking");
+    if (!isHidden) yield lost("no leader answers");
+  } else if (!isQuorum(sight, voters) && rule.voters.size > 2) { // one of two may have an oracle
+    yield lost(`${voters.length} of ${rule.voters.size} voters can be seen serving`);
+  }
+}
+
+function* digests(sight: Sight): Iterable<Finding> {
+  const all = active(sight.members);
+  const members = all.filter((member) => {
+    if ((gaugeOf(member.facts, "digest_mismatches_count") ?? 0) > 0) return true;
+    const votes = all.flatMap((other) => haveSameDigest(member, other) ?? []);
+    return votes.length > 0 && votes.filter((isSame) => isSame).length <= votes.length / 2;
+  });
+  if (members.length === 0) return;
+  yield {
+    code: "digests-differ",
+    members,
+    reason: `the digests show different data on ${namesOf(members)}`,
+    advice:
+      "find the right data with zkpeer observe --compare; then stop one wrong member, move its " +
+      "version-2 folders aside, and start it",
+  };
+}
+
+/** Compares at the newest zxid for which both have a digest. Null if there is none. */
+function haveSameDigest({ digests: a }: SeenMember, { digests: b }: SeenMember): boolean | null {
+  if (a === null || b === null) return null;
+  const newest = [...a.keys()].filter((zxid) => b.has(zxid)).reduce(maxOf, -1n);
+  return newest < 0n ? null : a.get(newest) === b.get(newest);
+}
+
+function* memberships({ members }: Sight): Iterable<Finding> {
+  const ideas = [...new Set(members.flatMap(({ membership }) => membership ?? []))];
+  if (ideas.length < 2) return;
+  const sides = ideas.map((idea) =>
+    `${idea} (${namesOf(members.filter(({ membership }) => membership === idea))})`
+  );
+  yield {
+    code: "memberships-differ",
+    members: [],
+    reason: `the members disagree on the membership: ${sides.join(" against ")}`,
+    advice: "give all members the same server.N lines, and restart the changed ones one at a time",
+  };
+}
+
+function* absent({ members }: Sight): Iterable<Finding> {
+  const leader = leaderOf(members);
+  const outside = members.filter(({ facts }) =>
+    facts.state === "serving" ? facts.role === "read-only" : facts.state === "looking"
+  );
+  const links = leader && (gaugeOf(leader.facts, "learners") ?? gaugeOf(leader.facts, "followers"));
+  const areLinked =
+    (links ?? 0) >= withRole(members, "follower", "observer").length + outside.length;
+  for (const member of members.filter((member) => !isUnasked(member))) {
+    if (member.facts.state === "silent") {
+      yield {
+        code: "member-down",
+        members: [member],
+        reason: `${nameOf(member)} is down or out of reach: ${member.facts.why}`,
+        advice:
+          `read the end of its log, and start it; if it runs, check that ${member.address} is its client port`,
+      };
+    } else if (outside.includes(member) && areLinked) {
+      yield {
+        code: "member-syncing",
+        members: [member],
+        reason: `${nameOf(member)} has not finished its sync with the leader`,
+        advice: "wait; if the sync starts again and again, raise initLimit on all members",
+      };
+    } else if (outside.includes(member) && active(members).length > 0) {
+      yield {
+        code: "member-outside",
+        members: [member],
+        reason: `${nameOf(member)} runs, but is still looking for the leader or syncing`,
+        advice:
+          "if this lasts, read its log, and check initLimit and its way to the quorum and election ports",
+      };
+    }
+  }
+}
+
+/** A follower may notice only after syncLimit that the leader has dropped it. */
+function* dropped(sight: Sight): Iterable<Finding> {
+  const leader = leaderOf(sight.members);
+  const counted = leader && gaugeOf(leader.facts, "synced_followers");
+  const claimed = servingVoters(sight).length - 1;
+  if (counted === null || counted >= claimed) return;
+  yield {
+    code: "member-outside",
+    members: [],
+    reason: `the leader counts only ${counted} of the ${claimed} voters that claim to follow it`,
+    advice: "the leader's log names the member that it has lost; check the link between them",
+  };
+}
+
+function* disks({ members }: Sight): Iterable<Finding> {
+  for (const member of active(members)) {
+    if (member.facts.isDiskFull) {
+      yield {
+        code: "disk-full",
+        members: [member],
+        reason: `the disk of ${nameOf(member)} is almost full`,
+        advice:
+          "free some space or enlarge the disk; autopurge.purgeInterval removes old snapshots and logs",
+      };
+    }
+    const { flushes } = member;
+    if (flushes === null) continue;
+    if ("meanMs" in flushes ? flushes.meanMs < SLOW_FLUSH_MS : flushes.newWarnings === 0) continue;
+    const taken = "meanMs" in flushes
+      ? `${Math.round(flushes.meanMs)} ms on average ${flushes.span}`
+      : "longer than fsync.warningthresholdms";
+    yield {
+      code: "disk-slow",
+      members: [member],
+      reason: `the disk of ${nameOf(member)} is slow: flushes have taken ${taken}`,
+      advice: "find what else uses that disk, or give dataLogDir a device of its own",
+    };
+  }
+}
+
+function* lags({ members }: Sight): Iterable<Finding> {
+  const leader = leaderOf(members);
+  if (leader === null) return;
+  for (const member of active(members).filter(({ isLagging }) => isLagging)) {
+    const lag = lagOf(member.facts.zxid, leader.facts.zxid);
+    yield {
+      code: "member-lags",
+      members: [member],
+      reason: `${nameOf(member)} is more than ${LAG_MS / 1000} s behind the leader (lag ${lag})`,
+      advice: "its clients read old data; check its disk, its processor and its link to the leader",
+    };
+  }
+}
+
+function* spare(sight: Sight): Iterable<Finding> {
+  const [serving, all] = [servingVoters(sight).length, voterCount(sight)];
+  if (serving >= all || sight.members.some(isUnasked) || [...quorum(sight)].length > 0) return;
+  const needed = indispensable(sight);
+  if (needed.length === 0) return;
+  yield {
+    code: "no-spare-voter",
+    members: [],
+    reason:
+      `no spare voter is left: ${serving} of ${all} serve, and one more failure can end the quorum`,
+    advice: `do not stop ${namesOf(needed)} until another voter is back`,
+  };
+}
+
+function* counter({ members }: Sight): Iterable<Finding> {
+  // A server that stands alone just counts on.
+  for (const leader of withRole(members, "leader")) {
+    if (counterOf(leader.facts.zxid) < COUNTER_HIGH) continue;
+    yield {
+      code: "zxid-near-end",
+      members: [leader],
+      reason: `the counter of zxid ${
+        hex(leader.facts.zxid)
+      } is near its end, which forces an election`,
+      advice: `restart ${nameOf(leader)} at a quiet time; the next leader counts from 0`,
+    };
+  }
+}
+
+function* unasked(sight: Sight): Iterable<Finding> {
+  for (const member of sight.members.filter(isUnasked)) {
+    if (member.facts.state === "serving") continue;
+    yield {
+      code: "not-asked",
+      members: [member],
+      reason: `the state of ${nameOf(member)} is unknown: ${member.facts.why}`,
+      advice: member.address === null ? "list the client ports of all members" : allow("srvr"),
+    };
+  }
+  if (
+    sight.rule !== null || withRole(sight.members, "leader", "follower", "observer").length === 0
+  ) return;
+  const [leader] = withRole(sight.members, "leader");
+  const least = leader === undefined ? Infinity : gaugeOf(leader.facts, "quorum_size") ??
+    Math.max(3, 1 + (gaugeOf(leader.facts, "synced_followers") ?? 0));
+  if (voterCount(sight) >= least) return;
+  const reason = `the state of ${
+    leader === undefined ? "the leader" : "the other voters"
+  } is unknown`;
+  yield { code: "not-asked", members: [], reason, advice: NAME_ALL };
+}
+
+// ---- what could not be checked --------------------------------------------------------------------
+
+const allow = (word: string): string =>
+  `add ${word} to 4lw.commands.whitelist, or let the AdminServer answer (--admin-port)`;
+
+function* unknowns(sight: Sight): Iterable<Unknown> {
+  const all = active(sight.members);
+  const about = (what: string, members: readonly SeenMember[], advice: string): Unknown[] =>
+    members.length === 0 ? [] : [{ what: `${what} of ${namesOf(members)}`, advice }];
+  const terse = all.filter(({ facts }) => facts.gauges.size === 0);
+  const untimed = all.filter((member) => member.flushes === null && !terse.includes(member));
+  const java = all.filter(({ facts }) => !facts.isZkpeer);
+  yield* about("disk and data size", terse, allow("mntr"));
+  yield* about("disk speed", untimed, "it needs release 3.4.13 or later");
+  yield* about("free disk space", java, "Java does not report it, so watch it on the host");
+  if (all.length === 1 && all[0].facts.role === "standalone") return;
+  if (sight.rule === null) {
+    yield { what: "whether there are more members", advice: "give the zoo.cfg" };
+  }
+  const old = all.filter(({ facts }) => /^3\.[0-5]\./.test(facts.release ?? ""));
+  const unhashed = all.filter((member) => member.digests === null && !old.includes(member));
+  yield* about(
+    "digests",
+    old,
+    "they need release 3.6; zkpeer observe --compare compares the trees",
+  );
+  yield* about("digests", unhashed, allow("hash"));
+  yield* about(
+    "the server.N lines",
+    all.filter(({ membership }) => membership === null),
+    "it needs release 3.5, and conf in 4lw.commands.whitelist or a login",
+  );
+}

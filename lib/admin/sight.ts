@@ -1,0 +1,65 @@
+// What one look at a whole ensemble has found. remote/monitor.ts fills it, and health.ts judges it.
+
+import { counterOf, epochOf, type Sid, type Zxid } from "../base/ids.ts";
+import type { MemberFacts, Serving } from "./facts.ts";
+
+export interface Sight {
+  readonly members: readonly SeenMember[];
+  /** Null if neither a member nor a zoo.cfg names the voters. */
+  readonly rule: { readonly voters: ReadonlySet<Sid>; holds(sids: Iterable<Sid>): boolean } | null;
+}
+
+export interface SeenMember {
+  readonly sid: Sid | null;
+  /** Its client port. Null if that is unknown, so that it was not asked. */
+  readonly address: string | null;
+  readonly facts: MemberFacts;
+  /** Its own idea of who votes, as text that is equal for equal ideas. */
+  readonly membership: string | null;
+  readonly digests: ReadonlyMap<Zxid, bigint> | null;
+  readonly flushes: Flushes | null;
+  /** After {@link LAG_MS}, it still lacked a txn that the leader had applied. */
+  readonly isLagging: boolean;
+}
+
+export type ServingMember = SeenMember & { readonly facts: Serving };
+
+export type Flushes =
+  | { readonly meanMs: number; readonly span: "lately" | "since its start" }
+  /** Before 3.6, Java only counts the flushes above `fsync.warningthresholdms`. */
+  | { readonly newWarnings: number };
+
+export const LAG_MS = 2000;
+export const SLOW_FLUSH_MS = 100;
+
+export const withRole = <M extends SeenMember>(
+  members: readonly M[],
+  ...roles: string[]
+): (M & ServingMember)[] =>
+  members.filter((member): member is M & ServingMember =>
+    member.facts.state === "serving" && roles.includes(member.facts.role)
+  );
+
+/** The members that accept writes. */
+export const active = (members: readonly SeenMember[]): ServingMember[] =>
+  withRole(members, "leader", "follower", "observer", "standalone");
+
+/** Null unless exactly one member leads. */
+export function leaderOf(members: readonly SeenMember[]): ServingMember | null {
+  const leaders = withRole(members, "leader", "standalone");
+  return leaders.length === 1 ? leaders[0] : null;
+}
+
+/** How many txns of the leader's epoch a member lacks. */
+export function lagOf(zxid: Zxid, leader: Zxid): number {
+  if (zxid >= leader) return 0;
+  return Number(epochOf(zxid) === epochOf(leader) ? leader - zxid : counterOf(leader));
+}
+
+export const nameOf = ({ sid, address }: SeenMember): string => `member ${sid ?? address}`;
+
+/** "member 1" or "members 1, 2" */
+export const namesOf = (members: readonly SeenMember[]): string =>
+  `member${members.length === 1 ? "" : "s"} ${
+    members.map(({ sid, address }) => sid ?? address).join(", ")
+  }`;

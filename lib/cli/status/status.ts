@@ -1,0 +1,126 @@
+// `zkpeer status`: whether an ensemble is healthy, and whether a member may stop.
+
+import process from "node:process";
+import { setTimeout as wait } from "node:timers/promises";
+import { mayStop } from "../../admin/health.ts";
+import type { Sight } from "../../admin/sight.ts";
+import { type Status, statusOf } from "../../admin/status.ts";
+import type { Sid } from "../../base/ids.ts";
+import { Monitor } from "../../remote/monitor.ts";
+import { readableJson } from "../../text/safe.ts";
+import { coloursFor } from "../frame/colour.ts";
+import { command, Refusal } from "../frame/command.ts";
+import type { CliIo } from "../frame/io.ts";
+import { kind, positive } from "../frame/kinds.ts";
+import { ENTER, LEAVE, screenRows } from "../frame/screen.ts";
+import { ENSEMBLE_OPTIONS, ENSEMBLE_WORD, ensembleOf } from "../frame/target.ts";
+import { labelled, statusLines } from "./lines.ts";
+
+const EXIT_CODES = { healthy: 0, degraded: 1, down: 2 } as const;
+
+export const status = command({
+  name: "status",
+  summary: "show whether an ensemble is healthy, and what to do if not",
+  ...ENSEMBLE_WORD,
+  options: {
+    json: { help: "print JSON; with --watch, one line for each look" },
+    watch: { short: "w", help: "look again and again, until Ctrl-C" },
+    every: {
+      kind: positive(3600, "SECONDS"),
+      fallback: 1,
+      needs: "watch",
+      help: "pause between two looks",
+    },
+    "may-stop": {
+      kind: kind(
+        "N",
+        "the id of a member",
+        (text) => /^\d{1,19}$/.test(text) ? BigInt(text) : null,
+      ),
+      excludes: "watch",
+      help: "exit with 0 if a quorum remains without member N, else with 1",
+    },
+    ...ENSEMBLE_OPTIONS,
+  },
+  more: "One address is enough if the other members can be found from it. " +
+    "The exit code is 0 for healthy, 1 for degraded and 2 for down.",
+  async run(options, io, words) {
+    const monitor = new Monitor(ensembleOf(options, io, words), { within: options.timeout * 1000 });
+    if (options.watch) return await watch(monitor, options.every * 1000, options.json, io);
+    const sight = await monitor.look();
+    const found = statusOf(sight, Date.now());
+    const sid = options["may-stop"];
+    const answer = sid === null ? undefined : stopAnswer(sight, sid);
+    const lines = linesOf(found, io);
+    if (answer !== undefined) {
+      const text = `member ${sid} ${answer.isSafe ? "may" : "must not"} stop now: ${answer.reason}`;
+      lines.push(
+        "",
+        ...labelled(
+          answer.isSafe ? "yes:" : "no:",
+          text,
+          widthFor(io),
+          coloursFor(io, "stdout").bold,
+        ),
+      );
+    }
+    io.stdout.write(
+      `${options.json ? readableJson({ ...found, mayStop: answer }, 2) : lines.join("\n")}\n`,
+    );
+    return answer === undefined ? EXIT_CODES[found.verdict] : Number(!answer.isSafe);
+  },
+});
+
+const widthFor = (io: CliIo): number => io.isTerminal.stdout ? io.columns || 80 : Infinity;
+
+const linesOf = (found: Status, io: CliIo): string[] =>
+  statusLines(found, widthFor(io), coloursFor(io, "stdout"));
+
+function stopAnswer(sight: Sight, sid: Sid): ReturnType<typeof mayStop> {
+  const sids = new Set([
+    ...sight.members.flatMap(({ sid }) => sid ?? []),
+    ...sight.rule?.voters ?? [],
+  ]);
+  if (sight.rule === null || sids.has(sid)) return mayStop(sight, sid);
+  throw new Refusal(`there is no member ${sid}; the members are ${[...sids].join(", ")}`);
+}
+
+/** Resolves to the exit code of the last verdict. */
+async function watch(
+  monitor: Monitor,
+  everyMs: number,
+  isJson: boolean,
+  io: CliIo,
+): Promise<number> {
+  let found = statusOf(await monitor.look(), Date.now());
+  const hasScreen = io.isTerminal.stdout && !isJson && io.env.TERM !== "dumb";
+  const print = (): void => {
+    const lines = [new Date(found.time).toISOString(), ...linesOf(found, io), ""];
+    io.stdout.write(`${isJson ? readableJson(found) : lines.join("\n")}\n`);
+  };
+  const paint = (): void => {
+    const clock = new Date(found.time).toTimeString().slice(0, 8);
+    const lines = [`${clock}  ${found.verdict}  (Ctrl-C ends)`, "", ...linesOf(found, io)];
+    if (lines.length > screenRows()) lines.splice(screenRows() - 1, Infinity, "…");
+    // Erasing behind a full line would take its last character.
+    io.stdout.write(`\x1b[H\x1b[J${lines.join("\r\n")}`);
+  };
+  if (hasScreen) {
+    io.stdout.write(ENTER);
+    process.stdout.on("resize", paint);
+  }
+  try {
+    for (;;) {
+      (hasScreen ? paint : print)();
+      const goesOn = await wait(everyMs, true, { signal: io.signal }).catch(() => false);
+      if (!goesOn) return EXIT_CODES[found.verdict];
+      found = statusOf(await monitor.look(), Date.now());
+    }
+  } finally {
+    if (hasScreen) {
+      process.stdout.off("resize", paint);
+      io.stdout.write(LEAVE);
+      print();
+    }
+  }
+}

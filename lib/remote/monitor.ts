@@ -1,0 +1,174 @@
+// Looks at a whole ensemble: asks the given addresses, finds the other members from their answers, and
+// decides which address is which member. All are asked at once, so silent members share one wait.
+
+import { lagOf, leaderOf, type SeenMember, type Sight, withRole } from "../admin/sight.ts";
+import { addressText, isAnyHost } from "../base/address.ts";
+import type { Membership } from "../config/dynamic_config.ts";
+import type { Millis } from "../ports.ts";
+import { QuorumRule } from "../zab/quorums.ts";
+import { type Asking, Probe, unknownMember } from "./probe.ts";
+import { usesTls } from "./remote.ts";
+import { type Place, placesOf, type Target } from "./target.ts";
+import { ANSWER_MS, askMember, countdown } from "./words.ts";
+
+/** How long refusals and the results of sessions are kept while no role changes. */
+const REMEMBER_MS: Millis = 60_000;
+/** A membership comes from outside. Further members count as not asked. */
+const MEMBERS_MAX = 255;
+
+type Row = SeenMember & { readonly probe: Probe };
+
+const keyOf = ({ client }: Place): string => addressText(client);
+
+export class Monitor {
+  readonly #target: Target;
+  readonly #asking: Asking;
+  readonly #probes = new Map<string, Probe>();
+  /** It outlives its source, so the others are still found when the given member is down. */
+  #membership: Membership | null;
+  #rows: readonly Row[] = [];
+  #memoryLeft = (): Millis => 0;
+
+  constructor(target: Target, asking: Partial<Asking> = {}) {
+    this.#target = target;
+    this.#asking = { within: ANSWER_MS, ask: askMember, ...asking };
+    this.#membership = target.membership;
+  }
+
+  /** The members that served at the last look. */
+  get serving(): readonly Row[] {
+    return this.#rows.filter(({ facts }) => facts.state === "serving");
+  }
+
+  /** Call it again only when it has resolved. */
+  async look(): Promise<Sight> {
+    if (this.#memoryLeft() <= 0) this.#forget();
+    const rows = await withLag(await this.#askAll());
+    if (this.#rows.length > 0 && rolesText(rows) !== rolesText(this.#rows)) this.#forget();
+    this.#rows = rows;
+    const members = withUnplaced(rows, this.#membership);
+    const order = ({ sid }: SeenMember): number => Number(sid ?? Number.MAX_VALUE);
+    return {
+      members: members.sort((a, b) => order(a) - order(b)),
+      rule: this.#membership && new QuorumRule(this.#membership),
+    };
+  }
+
+  #forget(): void {
+    for (const probe of this.#probes.values()) probe.forget();
+    this.#memoryLeft = countdown(this.#target, REMEMBER_MS);
+  }
+
+  async #askAll(): Promise<Row[]> {
+    const { members: given, hasSids } = this.#target;
+    const asked = new Map<string, Promise<Row>>();
+    const ask = (place: Place, told: (membership: Membership) => void = () => {}): Promise<Row> => {
+      const key = keyOf(place);
+      const probe = this.#probes.get(key) ?? new Probe(this.#target, place, this.#asking);
+      const row = asked.get(key) ?? probe.look(told).then((seen) => ({ ...seen, probe }));
+      this.#probes.set(key, probe);
+      asked.set(key, row);
+      return row;
+    };
+    const askAhead = (membership: Membership | null): void => {
+      if (given.length >= (membership?.members.size ?? 0)) return;
+      const sids = given.map((place) => this.#probes.get(keyOf(place))?.sid);
+      for (const place of this.#placesIn(membership)) if (!sids.includes(place.sid)) ask(place);
+    };
+    const answers = given.map((place) => ask(place, askAhead));
+    askAhead(this.#membership);
+    let rows = await Promise.all(answers);
+    if (hasSids) rows = rows.map((row, i) => ({ ...row, sid: row.sid ?? given[i].sid }));
+    // The second pass uses the leader's membership, if the first one has found the leader.
+    for (let pass = 0; pass < 2; pass++) {
+      this.#membership = bestMembership(rows) ?? this.#membership;
+      const places = this.#placesIn(this.#membership);
+      rows = named(rows, places);
+      const missing = places.filter((place) =>
+        !rows.some(({ sid, address }) => sid === place.sid || address === keyOf(place))
+      );
+      rows = named([...rows, ...await Promise.all(missing.map((place) => ask(place)))], places);
+    }
+    for (const key of this.#probes.keys()) if (!asked.has(key)) this.#probes.delete(key);
+    return rows.filter((row, i) => !rows.slice(0, i).some((other) => isSameServer(row, other)));
+  }
+
+  /** A line without a client port gets that of the first address, unless two would then share it. */
+  #placesIn(membership: Membership | null): Place[] {
+    if (membership === null) return [];
+    const [{ client, admin }] = this.#target.members;
+    const usual = { client: client.port, admin: admin?.port ?? null };
+    const places = placesOf(membership, usual, usesTls(this.#target) ? client.port : null)
+      .slice(0, MEMBERS_MAX);
+    return places.filter((place) =>
+      !isAnyHost(place.client.host) &&
+      places.every((other) => other === place || keyOf(other) !== keyOf(place))
+    );
+  }
+}
+
+/** The newest one; among equals, the leader's. */
+function bestMembership(rows: readonly Row[]): Membership | null {
+  const all = [...withRole(rows, "leader"), ...rows].flatMap(({ probe }) => probe.membership ?? []);
+  return all.sort((a, b) => Number(b.version - a.version))[0] ?? null;
+}
+
+/** Names the members that did not tell their id: by address, or by port or host if that is unique. */
+function named(rows: readonly Row[], places: readonly Place[]): Row[] {
+  const taken = new Set(rows.map(({ sid }) => sid));
+  return rows.map((row) => {
+    if (row.sid !== null) return row;
+    const { host, port } = row.probe.place.client;
+    const found = [
+      places.filter((place) => keyOf(place) === row.address),
+      places.filter(({ client }) => client.port === port),
+      places.filter(({ client }) => client.host === host),
+    ].find((some) => some.length === 1 && !taken.has(some[0].sid));
+    const sid = found?.[0].sid ?? null;
+    taken.add(sid);
+    return { ...row, sid };
+  });
+}
+
+/** One server under two names must not count as two voters, or as two leaders. */
+function isSameServer(a: Row, b: Row): boolean {
+  const own = ({ sid, probe }: Row): string =>
+    JSON.stringify(
+      (sid !== null && probe.membership?.members.get(sid)?.addresses) || probe.place.client,
+    );
+  return a.sid !== null && a.sid === b.sid && own(a) === own(b);
+}
+
+/** Adds the members without a known address, unless the nameless addresses account for them. */
+function withUnplaced(rows: readonly Row[], membership: Membership | null): SeenMember[] {
+  const sids = [...membership?.members.keys() ?? []].filter((sid) =>
+    !rows.some((row) => row.sid === sid)
+  );
+  const nameless = rows.filter(({ sid }) => sid === null);
+  if (sids.length === 1 && nameless.length === 1) {
+    return rows.map((row) => ({ ...row, sid: row.sid ?? sids[0] }));
+  }
+  if (nameless.filter(({ facts }) => facts.state !== "serving").length >= sids.length) {
+    return [...rows];
+  }
+  const facts = { state: "silent", why: "its server.N line names no client port" } as const;
+  return [...rows, ...sids.map((sid) => unknownMember(sid, null, facts))];
+}
+
+async function withLag(rows: readonly Row[]): Promise<readonly Row[]> {
+  const zxid = leaderOf(rows)?.facts.zxid;
+  if (zxid === undefined) return rows;
+  const behind: Row[] = withRole(rows, "follower", "observer").filter(({ facts }) =>
+    lagOf(facts.zxid, zxid) > 0
+  );
+  return await Promise.all(
+    rows.map(async (row) =>
+      behind.includes(row) ? { ...row, ...await row.probe.awaitZxid(zxid) } : row
+    ),
+  );
+}
+
+const rolesText = (rows: readonly Row[]): string =>
+  rows.map(({ facts, membership }) =>
+    facts.state === "serving" ? `${facts.role} ${membership}` : ""
+  ).join();

@@ -1,0 +1,135 @@
+// Asks one address for all that it allows, again and again. It remembers what a single answer cannot
+// tell: who served there, which words are refused, and how the disk did before.
+
+import type { MemberFacts, Silence } from "../admin/facts.ts";
+import { LAG_MS, lagOf, type SeenMember } from "../admin/sight.ts";
+import { addressText } from "../base/address.ts";
+import type { Sid, Zxid } from "../base/ids.ts";
+import type { Membership } from "../config/dynamic_config.ts";
+import type { Millis } from "../ports.ts";
+import { digestsOf, readFacts } from "./facts.ts";
+import { FlushTimes } from "./flush_times.ts";
+import { type Identity, identityBySession, identityInConf, votersText } from "./identity.ts";
+import { pause, type Remote } from "./remote.ts";
+import type { Place } from "./target.ts";
+import { type askMember, countdown } from "./words.ts";
+
+/** The time between the first two samples of a disk that was slow once. */
+const SAMPLE_MS: Millis = 1000;
+const CATCH_UP_STEP_MS: Millis = 200;
+
+export interface Asking {
+  /** How long a member may take for all its answers. */
+  readonly within: Millis;
+  readonly ask: typeof askMember;
+}
+
+export class Probe {
+  readonly place: Place;
+  /** The member that last served here. */
+  sid: Sid | null = null;
+  /** Null while it does not serve. */
+  membership: Membership | null = null;
+  readonly #remote: Remote;
+  readonly #asking: Asking;
+  readonly #flushTimes = new FlushTimes();
+  /** Java logs each refusal, so these words rest until {@link forget}. */
+  readonly #refused = new Set<string>();
+  #bySession: Promise<Identity | null> | null = null;
+
+  constructor(remote: Remote, place: Place, asking: Asking) {
+    this.#remote = remote;
+    this.place = place;
+    this.#asking = asking;
+  }
+
+  /** Makes the next look ask everything again. */
+  forget(): void {
+    this.#refused.clear();
+    this.#bySession = null;
+  }
+
+  /** `told` gets the membership as soon as it is known. */
+  async look(told: (membership: Membership) => void): Promise<SeenMember> {
+    const left = countdown(this.#remote, this.#asking.within);
+    const srvr = await this.ask("srvr");
+    const seen = unknownMember(this.sid, addressText(this.place.client), factsIn(srvr));
+    if (typeof srvr !== "string" || seen.facts.state !== "serving") {
+      this.forget();
+      this.membership = null;
+      return seen;
+    }
+    const { role, release } = seen.facts;
+    const isMember = role !== "standalone" && role !== "read-only";
+    if (!isMember) this.membership = null;
+    const [measured, hash] = await Promise.all([
+      this.#measure(srvr, left),
+      isMember && !/^3\.[0-5]\./.test(release ?? "") ? this.#optional("hash", left()) : null,
+      isMember && this.#identify(left).then(() => this.membership && told(this.membership)),
+    ]);
+    return {
+      ...seen,
+      ...measured,
+      sid: this.sid,
+      membership: this.membership && votersText(this.membership),
+      digests: hash === null ? null : digestsOf(hash),
+    };
+  }
+
+  /** Members answer at different moments, so a lower zxid counts only if it stays lower. */
+  async awaitZxid(zxid: Zxid): Promise<Partial<SeenMember>> {
+    const left = countdown(this.#remote, LAG_MS);
+    for (;;) {
+      const isLast = left() <= 0;
+      const facts = factsIn(await this.ask("srvr"));
+      if (facts.state !== "serving") return { facts };
+      if (lagOf(facts.zxid, zxid) === 0) return {};
+      if (isLast) return { isLagging: true };
+      await pause(this.#remote, CATCH_UP_STEP_MS);
+    }
+  }
+
+  ask(word: string, within = this.#asking.within, place = this.place): Promise<string | Silence> {
+    return this.#asking.ask(this.#remote, place, word, within);
+  }
+
+  async #optional(word: string, within: Millis, place = this.place): Promise<string | null> {
+    if (this.#refused.has(word)) return null;
+    const answer = await this.ask(word, within, place);
+    if (typeof answer === "string") return answer;
+    if (answer.state === "refusing") this.#refused.add(word);
+    return null;
+  }
+
+  async #measure(srvr: string, left: () => Millis): Promise<Partial<SeenMember>> {
+    const mntr = await this.#optional("mntr", left());
+    const facts = mntr === null ? null : readFacts(srvr, mntr);
+    if (facts?.state !== "serving") return {};
+    const flushes = this.#flushTimes.add(facts, this.#remote.newClock().now().mono);
+    if (!this.#flushTimes.needsAnother(facts) || left() < SAMPLE_MS) return { facts, flushes };
+    await pause(this.#remote, SAMPLE_MS);
+    return { facts, flushes, ...await this.#measure(srvr, left) };
+  }
+
+  async #identify(left: () => Millis): Promise<void> {
+    // The page `conf` has no membership.
+    const conf = await this.#optional("conf", left(), { ...this.place, admin: null });
+    const identity = conf !== null
+      ? identityInConf(conf)
+      : await (this.#bySession ??= identityBySession(this.#remote, this.place.client, left()));
+    if (left() <= 0 && identity === null) this.#bySession = null;
+    this.sid = identity?.sid ?? this.sid;
+    this.membership = identity?.membership ?? null;
+  }
+}
+
+const factsIn = (srvr: string | Silence): MemberFacts =>
+  typeof srvr === "string" ? readFacts(srvr) : srvr;
+
+export function unknownMember(
+  sid: Sid | null,
+  address: string | null,
+  facts: MemberFacts,
+): SeenMember {
+  return { sid, address, facts, membership: null, digests: null, flushes: null, isLagging: false };
+}

@@ -1,0 +1,85 @@
+// `zkpeer status`: finding members, the forms of its output, and its refusals.
+// tests/interop/status_test.ts has the faults of Java servers.
+
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "node:test";
+import { fakeIo, runHere } from "../support/fakes/io.ts";
+import { Door } from "../support/servers/doors.ts";
+import { becomes, findableEnsemble, PATIENT, runStatus } from "../support/status.ts";
+import { until } from "../support/until.ts";
+
+describe("zkpeer status", () => {
+  let ensemble;
+  let addresses: string[];
+
+  before(async () => {
+    ensemble = await findableEnsemble(["4lw.commands.whitelist=srvr"]);
+    addresses = ensemble.addresses;
+  });
+  after(() => ensemble.close());
+
+  const doorTo = (address: string, isOpen: boolean) =>
+    Door.open("127.0.0.1", {
+      target: () => ({ host: "127.0.0.1", port: Number(address.split(":")[1]) }),
+      passesIn: () => isOpen,
+      passesOut: () => isOpen,
+    });
+
+  it("finds all members and their ids from one address", async () => {
+    const { members } = await becomes(addresses[2], "healthy");
+    assert.deepEqual(
+      members.map(({ id, address, server }) => [id, address, server]),
+      addresses.map((address, i) => [`${i + 1}`, address, "zkpeer"]),
+    );
+  });
+
+  it("counts a server once that is given under two addresses", async () => {
+    const doors = await Promise.all(addresses.map((address) => doorTo(address, true)));
+    try {
+      const twice = [...doors.map(({ port }) => `127.0.0.1:${port}`), ...addresses].join();
+      assert.equal((await becomes(twice, "healthy")).members.length, 3);
+    } finally {
+      await Promise.all(doors.map((door) => door.close()));
+    }
+  });
+
+  it("gives up on a silent member", async () => {
+    const door = await doorTo(addresses[0], false);
+    const { code, out } = await runStatus(`127.0.0.1:${door.port}`, "--timeout", "0.2");
+    await door.close();
+    assert.equal(code, 2);
+    assert.match(out, /^down: no quorum: no member answers$/m);
+  });
+
+  it("prints all columns into a pipe, and fits a terminal", async () => {
+    const { out } = await runStatus(addresses[0]);
+    assert.match(out, /^member +address +server +role +zxid +lag +sessions +latency +size\n1 /);
+    assert.match(out, /^healthy: all 3 members serve, and any one may fail$/m);
+    for (const columns of [80, 50]) {
+      const io = { ...fakeIo({ NO_COLOR: "1" }, "/", true), columns };
+      const { out } = await runHere(["status", addresses[0], ...PATIENT], io);
+      assert.deepEqual(out.split("\n").filter((line) => line.length > columns), []);
+      assert.match(out, /^member +server +role +zxid +lag/);
+    }
+  });
+
+  it("refuses a member that does not exist", async () => {
+    const { code, out, err } = await runStatus(addresses[0], "--may-stop", "7");
+    assert.deepEqual([code, out], [2, ""]);
+    assert.match(err, /there is no member 7; the members are 1, 2, 3/);
+  });
+
+  it("keeps watching the others when the given member stops", async () => {
+    const stop = new AbortController();
+    const io = fakeIo({}, "/", false, stop.signal);
+    const ended = runHere(["status", addresses[0], ...PATIENT, "--watch", "--every", "0.1"], io);
+    try {
+      await until(() => io.out().includes("healthy:"));
+      await ensemble.stop(1);
+      await until(() => io.out().includes("do not stop members 2, 3"));
+    } finally {
+      stop.abort();
+    }
+    assert.equal((await ended).code, 1);
+  });
+});

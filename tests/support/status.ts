@@ -1,0 +1,77 @@
+// Runs `zkpeer status` in this process.
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Status } from "../../lib/admin/status.ts";
+import { loadConfig } from "../../lib/config/config.ts";
+import { Peer } from "../../lib/peer/peer.ts";
+import { hostPorts } from "../../lib/wiring/host_ports.ts";
+import { freePorts } from "./servers/java.ts";
+import { runHere } from "./fakes/io.ts";
+import type { MixedEnsemble } from "./servers/mixed_ensemble.ts";
+import { eventually } from "./until.ts";
+
+/** Port 8080 is not the test's own, and a busy machine must not look like a silent member. */
+export const PATIENT = ["--admin-port", "0", "--timeout", "30"];
+
+export const addressesOf = ({ seats }: MixedEnsemble): string =>
+  seats.map(({ host, clientPort }) => `${host}:${clientPort}`).join();
+
+export const runStatus = (servers: string, ...more: string[]) =>
+  runHere(["status", servers, ...PATIENT, ...more]);
+
+/** Waits for exactly this verdict and these findings, as in "degraded member-lags". */
+export function becomes(servers: string, wanted: string, ...more: string[]): Promise<Status> {
+  let last = "";
+  return eventually(
+    async () => {
+      const { code, out, err } = await runStatus(servers, "--json", ...more);
+      assert.equal(err, "");
+      const status: Status = JSON.parse(out);
+      assert.equal(["healthy", "degraded", "down"][code], status.verdict);
+      last = JSON.stringify(status);
+      return [status.verdict, ...status.findings.map(({ code }) => code)].join(" ") === wanted &&
+        status;
+    },
+    () => `${wanted}, but it is ${last}`,
+    { limitMs: 120_000, everyMs: 300 },
+  );
+}
+
+/** Three members in this process, whose `server.N` lines name their client ports. */
+export async function findableEnsemble(settings: readonly string[]) {
+  const dir = mkdtempSync(join(tmpdir(), "zkpeer-status-"));
+  const ports = await freePorts(9);
+  const lines = [0, 1, 2].map((i) =>
+    `server.${i + 1}=127.0.0.1:${ports[i + 3]}:${ports[i + 6]};127.0.0.1:${ports[i]}`
+  );
+  const peers = lines.map((_, i) => {
+    const overrides = [
+      `dataDir=${mkdtempSync(join(dir, "s"))}`,
+      "initLimit=20",
+      "syncLimit=20",
+      "admin.enableServer=false",
+      ...lines,
+      ...settings,
+    ];
+    const { config } = loadConfig({
+      path: null,
+      readFile: () => null,
+      overrides,
+      myid: `${i + 1}`,
+      env: {},
+    });
+    const peer = new Peer(config, hostPorts(config, () => {}), { failed: assert.fail });
+    peer.start();
+    return peer;
+  });
+  const running = new Set(peers);
+  const stop = (peer) => running.delete(peer) && new Promise((done) => peer.stop(done));
+  return {
+    addresses: ports.slice(0, 3).map((port) => `127.0.0.1:${port}`),
+    stop: (sid: number) => stop(peers[sid - 1]),
+    close: () => Promise.all(peers.map(stop)).then(() => rmSync(dir, { recursive: true })),
+  };
+}
