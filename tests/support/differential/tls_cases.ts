@@ -77,6 +77,8 @@ function caseOf(names, n, url, protocol) {
     /** The rows that may explain a refusal by zkpeer alone. */
     rows,
     shown: { protocol, chain: plan.send([leaf.der, middle.der], root.der), signer },
+    /** Java checks the dates of a root only for a chain out of order, and Node hides the order. */
+    inOrder: plan.isUnordered && plan.root?.days ? [leaf.der, middle.der, root.der] : null,
     trusted: plan.isKeyEntry ? [] : entries,
     keyEntries: plan.isKeyEntry ? entries : [],
     files: filesOf(plan, parts, url),

@@ -106,7 +106,10 @@ export const CHAIN_TRAITS = {
   "root allows no authority below it": { root: { pathLength: 0 }, row: Row.anchor },
   "nothing is sent": { send: () => [] },
   "middle is not sent": { send: ([leaf]) => [leaf] },
-  "root is sent before middle": { send: ([leaf, middle], root) => [leaf, root, middle] },
+  "root is sent before middle": {
+    send: ([leaf, middle], root) => [leaf, root, middle],
+    isUnordered: true,
+  },
   "a stranger is sent too": { send: (chain) => [...chain, stranger.der] },
   "something that is not a certificate is sent too": { send: (chain) => [...chain, seq(tlv(5))] },
   "nothing is trusted": { trusts: null },

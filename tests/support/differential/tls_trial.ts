@@ -68,11 +68,15 @@ export async function tlsTrial(probe: TlsProbe, trial: TlsTrial): Promise<string
 async function compare(probe, cases, [java, ...ours]): Promise<string[]> {
   const differences = [];
   const seen = [];
-  for (const { title, shown, rows, isMixed } of cases) {
+  for (const { title, shown, rows, isMixed, inOrder } of cases) {
     const expected = (await probe.dial(java.clientPort, shown)).isAccepted;
     for (const [at, runtime] of RUNTIMES.entries()) {
       const { isAccepted } = await probe.dial(ours[at].clientPort, shown);
       if (isAccepted === expected) continue;
+      // The one exception of docs/security.md: Java must accept the same certificates in order.
+      if (isAccepted && inOrder !== null) {
+        if ((await probe.dial(java.clientPort, { ...shown, chain: inOrder })).isAccepted) continue;
+      }
       const reasons = rows.filter((row) => runtime === "deno" || !row.startsWith("on Deno"));
       if (isAccepted) differences.push(`${runtime} accepts, Java refuses: ${title}`);
       else if (reasons.length === 0) differences.push(`${runtime} refuses, Java accepts: ${title}`);
