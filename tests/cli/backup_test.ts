@@ -13,7 +13,7 @@ import { isFault } from "../../lib/base/errors.ts";
 import { rangesIn } from "../../lib/backup/contents.ts";
 import { nodeIo } from "../../lib/cli/frame/io.ts";
 import { main } from "../../lib/cli/main.ts";
-import { parseTarget } from "../../lib/cli/data/restore_target.ts";
+import { parseTarget } from "../../lib/cli/frame/moment.ts";
 import { HostDisk } from "../../lib/host/disk.ts";
 import { connect, type EmbeddedEnsemble, startEnsemble, startServer } from "../../mod.ts";
 import { listOf, startObserver } from "../support/servers/observer.ts";

@@ -17,7 +17,7 @@ import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { kind } from "../frame/kinds.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
-import { parseTarget } from "./restore_target.ts";
+import { parseTarget } from "../frame/moment.ts";
 import { txnText } from "../frame/show.ts";
 
 const TARGET = kind(
