@@ -20,6 +20,9 @@ type Row = readonly [summary: string, load: () => Promise<Command>];
 
 /** A name of two words is a subcommand. */
 const COMMANDS: Readonly<Record<string, Row>> = {
+  shell: ["read and write znodes", async () => (await import("./shell/shell.ts")).shell],
+  cli: ["the same as shell", async () => (await import("./shell/shell.ts")).cli],
+  lock: ["run a command under a lock", async () => (await import("./lock.ts")).lock],
   decode: ["decode a packet capture", async () => (await import("./decode/decode.ts")).decode],
   tap: ["decode live traffic as a proxy", async () => (await import("./decode/tap.ts")).tap],
   ensemble: [

@@ -240,8 +240,8 @@ export class ClientSession {
     return this.#watches[kind].delete(path);
   }
 
-  isWatching(path: string): boolean {
-    return WATCH_KINDS.some((kind) => this.#watches[kind].has(path));
+  isWatching(path: string, kinds: readonly WatchKind[] = WATCH_KINDS): boolean {
+    return kinds.some((kind) => this.#watches[kind].has(path));
   }
 
   /** The next link opens a new session. Logins, watches and the last zxid stay. */

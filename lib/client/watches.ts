@@ -28,7 +28,7 @@ export interface Watch extends Stream<WatchEvent> {
 /** By the numbers of the protocol. */
 const EVENT_TYPES = [undefined, "created", "deleted", "changed", "children"] as const;
 
-const KINDS: Readonly<Record<WatchType, readonly WatchKind[]>> = {
+export const KINDS_OF_TYPE: Readonly<Record<WatchType, readonly WatchKind[]>> = {
   [WatchType.children]: ["child"],
   [WatchType.data]: ["data", "exist"],
   [WatchType.any]: ["child", "data", "exist", "persistent", "persistentRecursive"],
@@ -105,7 +105,7 @@ export class Watches {
   async remove(path: string, type: WatchType, signal?: AbortSignal): Promise<void> {
     const { session, root } = this.#connection;
     await request(this.#connection, OpCode.removeWatches, { path, type }, signal);
-    for (const kind of KINDS[type]) session.disarm(kind, root.outer(path));
+    for (const kind of KINDS_OF_TYPE[type]) session.disarm(kind, root.outer(path));
     if (type === WatchType.any) this.#kept.delete(path);
     if (this.#paths.get(path)?.reach === "once") this.#missed(path);
     else this.restore(path);

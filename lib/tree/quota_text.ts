@@ -62,8 +62,16 @@ export class QuotaText {
     return this.#values.get(COUNT_HARD) ?? -1n;
   }
 
+  set countHardLimit(value: bigint) {
+    this.#values.set(COUNT_HARD, value);
+  }
+
   get byteHardLimit(): bigint {
     return this.#values.get(BYTES_HARD) ?? -1n;
+  }
+
+  set byteHardLimit(value: bigint) {
+    this.#values.set(BYTES_HARD, value);
   }
 
   toString(): string {

@@ -24,6 +24,9 @@ export interface ClientTls {
   /** This client's own key and certificate, where servers ask for one. */
   readonly keyStore?: string;
   readonly keyStorePassword?: string;
+  /** For stores whose names do not show their format. */
+  readonly trustStoreType?: StoreFile["type"];
+  readonly keyStoreType?: StoreFile["type"];
   /** Whether the server's certificate must be for the host that is dialled; true by default. */
   readonly checksHost?: boolean;
 }
@@ -59,8 +62,10 @@ export function hostRemote(tls?: ClientTls): Remote {
 function securityOf(tls: ClientTls): TlsSecurity {
   const note = (): void => {};
   const files = new CredentialFiles({
-    keyStore: tls.keyStore === undefined ? null : storeFile(tls.keyStore, tls.keyStorePassword),
-    trustStore: storeFile(tls.trustStore, tls.trustStorePassword),
+    keyStore: tls.keyStore === undefined
+      ? null
+      : storeFile(tls.keyStore, tls.keyStorePassword, tls.keyStoreType),
+    trustStore: storeFile(tls.trustStore, tls.trustStorePassword, tls.trustStoreType),
     versions: ["TLSv1.2", "TLSv1.3"],
     ciphers: null,
     reloads: true,
@@ -83,8 +88,7 @@ function securityOf(tls: ClientTls): TlsSecurity {
   );
 }
 
-function storeFile(path: string, password = ""): StoreFile {
-  const type = typeBySuffix(path);
+function storeFile(path: string, password = "", type = typeBySuffix(path)): StoreFile {
   if (type !== null) return { path, type, password, passwordPath: null };
   throw new Fault("CONFIG", "the type of this store cannot be told by its name", {
     where: path,

@@ -2,29 +2,21 @@
 // directory of a server. Any ZooKeeper server can start on it.
 
 import { join, resolve } from "node:path";
-import { type Point, type Range, rangesOf, type Target } from "../../backup/contents.ts";
+import { type Range, rangesOf, type Target } from "../../backup/contents.ts";
 import { epochAfter } from "../../backup/epoch.ts";
 import { forgetMembership } from "../../backup/rebuild.ts";
 import type { State } from "../../backup/state.ts";
 import { Fault } from "../../base/errors.ts";
 import { hex } from "../../base/ids.ts";
 import { HostDisk } from "../../host/disk.ts";
-import type { Millis } from "../../ports.ts";
 import { readable } from "../../text/safe.ts";
 import { readState, sourceAt, type StateOptions, written } from "../../wiring/saved_state.ts";
 import { whileWritten } from "../../wiring/while_written.ts";
 import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
-import { kind } from "../frame/kinds.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
-import { parseTarget } from "../frame/moment.ts";
+import { MOMENT, pointText, timeText } from "../frame/moment.ts";
 import { txnText } from "../frame/show.ts";
-
-const TARGET = kind(
-  "TIME|ZXID",
-  "a time such as 2026-05-04T14:03:00Z or 14:03, a zxid such as 0x1000001ef, or latest",
-  (text) => parseTarget(text, new Date()),
-);
 
 export const restore = command({
   name: "restore",
@@ -33,7 +25,7 @@ export const restore = command({
   summary: "write a data directory with the state of a backup at a time or zxid",
   options: {
     to: {
-      kind: TARGET,
+      kind: MOMENT,
       help: "the state to restore: 2026-05-04T14:03:00Z, '2026-05-04 14:03' or 14:03 (local " +
         "times), 0x1000001ef, or latest",
     },
@@ -115,11 +107,6 @@ async function rebuild(
   stdout.write(`restored: ${stateText(found)}written: ${path}\n${nextSteps(dataDir)}`);
   return 0;
 }
-
-const timeText = (time: Millis | null): string =>
-  time === null ? "time unknown" : new Date(time).toISOString();
-
-const pointText = ({ zxid, time }: Point): string => `${hex(zxid)} (${timeText(time)})`;
 
 function rangesText(ranges: readonly Range[]): string {
   return ranges.map(({ first, last, until }) => {

@@ -3,14 +3,19 @@
 
 import { writeSync } from "node:fs";
 import process from "node:process";
+import type { Readable } from "node:stream";
 
 const encoder = new TextEncoder();
 
 export interface Writer {
   write(data: string | Uint8Array): void;
+  /** A command sets this to go on when its reader closes the pipe. By default, it exits with 0. */
+  closed?: () => void;
 }
 
 export interface CliIo {
+  /** A function, because opening standard input is not free of effects. */
+  readonly stdin: () => Readable & { readonly isTTY?: boolean };
   readonly stdout: Writer;
   readonly stderr: Writer;
   readonly isTerminal: { readonly stdout: boolean; readonly stderr: boolean };
@@ -27,6 +32,7 @@ export interface CliIo {
 /** The terminal of this process. */
 export function nodeIo(signal: AbortSignal): CliIo {
   return {
+    stdin: () => process.stdin,
     stdout: writer(process.stdout),
     stderr: lastingWriter(process.stderr, 2),
     isTerminal: { stdout: process.stdout.isTTY === true, stderr: process.stderr.isTTY === true },
@@ -40,16 +46,14 @@ export function nodeIo(signal: AbortSignal): CliIo {
 }
 
 function writer(stream: NodeJS.WriteStream): Writer {
+  const made: Writer = { write: (data) => void stream.write(data) };
   // A reader such as `| head` may close the pipe early. That is not an error.
   stream.on("error", (error: NodeJS.ErrnoException) => {
     if (error.code !== "EPIPE") throw error;
-    process.exit(0);
+    if (made.closed === undefined) process.exit(0);
+    made.closed();
   });
-  return {
-    write(data) {
-      stream.write(data);
-    },
-  };
+  return made;
 }
 
 /**

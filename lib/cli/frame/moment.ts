@@ -1,7 +1,20 @@
-// Reads what `zkpeer restore --to` names: a zxid, a time, or the newest state.
+// Reads and prints a moment of saved data: a zxid, a time, or the newest state.
 
-import type { Target } from "../../backup/contents.ts";
-import { parseId } from "../../base/ids.ts";
+import type { Point, Target } from "../../backup/contents.ts";
+import { hex, parseId } from "../../base/ids.ts";
+import type { Millis } from "../../ports.ts";
+import { kind } from "./kinds.ts";
+
+export const MOMENT = kind(
+  "TIME|ZXID",
+  "a time such as 2026-05-04T14:03:00Z or 14:03, a zxid such as 0x1000001ef, or latest",
+  (text) => parseTarget(text, new Date()),
+);
+
+export const timeText = (time: Millis | null): string =>
+  time === null ? "time unknown" : new Date(time).toISOString();
+
+export const pointText = ({ zxid, time }: Point): string => `${hex(zxid)} (${timeText(time)})`;
 
 const TIME =
   /^(?:(\d{4})-(\d\d)-(\d\d)[T ])?(\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?\s?(Z|UTC|[+-]\d\d:?\d\d)?$/;

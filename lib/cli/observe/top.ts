@@ -53,6 +53,7 @@ export class QuietIo {
       this.#lines = [...this.#lines, String(data)].slice(-100);
     };
     this.io = {
+      stdin: io.stdin,
       stdout: io.stdout,
       stderr: { write },
       isTerminal: io.isTerminal,

@@ -1,6 +1,7 @@
 // `zkpeer serve`: runs one server in this process, from its configuration to its exit code.
 // Connects the peer to this machine, prints its log, and shuts it down when a signal asks for that.
 
+import { existsSync } from "node:fs";
 import type { Fault } from "../../base/errors.ts";
 import { releaseMemory, tuneEngine } from "../../host/engine.ts";
 import { lockedBy } from "../../host/folder_lock.ts";
@@ -27,6 +28,7 @@ import { hostPorts } from "../../wiring/host_ports.ts";
 import type { CliIo } from "../frame/io.ts";
 import { Log } from "../frame/log.ts";
 import { loadServe, SERVE, type ServeOptions } from "./options.ts";
+import { shellLine } from "./shell_line.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../../base/version.ts";
 
 /** How long clients have to read their last replies and close, in milliseconds. */
@@ -58,6 +60,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
     mode: config.mode,
     dataDir: config.dataDir,
   });
+  const isFirstStart = !existsSync(versionDirs(config.dataDir, config.dataLogDir).snapshots);
   const leak = runtimeLeak();
   if (leak !== null) log.note("warn", "serve", leak);
   return await new Promise<number>((done) => {
@@ -95,7 +98,11 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
     const begin = (): void => {
       if (isOver) return;
       try {
-        peer = new Peer(config, hostPorts(config, note), { failed });
+        const bound = (port: number): void => {
+          if (!isFirstStart) return;
+          note("info", "serve", `to read and write znodes, type: ${shellLine(config, port, io)}`);
+        };
+        peer = new Peer(config, hostPorts(config, note), { failed, bound });
         peer.start();
         if ((peer.tree?.nodeCount ?? 0) >= LARGE_TREE) releaseMemory();
       } catch (error) {

@@ -1,5 +1,6 @@
 // Runs commands in this process, without a terminal, and keeps what they write.
 
+import { Readable } from "node:stream";
 import type { CliIo } from "../../../lib/cli/frame/io.ts";
 import { main } from "../../../lib/cli/main.ts";
 
@@ -16,6 +17,7 @@ export function fakeIo(
 ): FakeIo {
   const written = { out: "", err: "" };
   return {
+    stdin: () => Readable.from([]),
     stdout: { write: (data) => void (written.out += String(data)) },
     stderr: { write: (data) => void (written.err += String(data)) },
     isTerminal: { stdout: isTerminal, stderr: isTerminal },
@@ -39,3 +41,9 @@ export async function runHere(args: readonly string[], io: FakeIo = fakeIo()): P
   const code = await main([...args], io);
   return { code, out: io.out(), err: io.err() };
 }
+
+/** Gives `io` a standard input. */
+export const withInput = (input: string | Uint8Array, io: FakeIo = fakeIo()): FakeIo => ({
+  ...io,
+  stdin: () => Readable.from([typeof input === "string" ? new TextEncoder().encode(input) : input]),
+});

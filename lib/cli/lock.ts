@@ -1,0 +1,142 @@
+// `zkpeer lock`: runs a command while it holds a lock, and ends the command when the lock may be lost.
+
+import { hostname } from "node:os";
+import process from "node:process";
+import { onAbort } from "../client/async/abort.ts";
+import type { ZkClient } from "../client/client.ts";
+import { isZkError } from "../client/errors.ts";
+import type { Lock } from "../client/recipes/hold.ts";
+import { exitCodeOfSignal, onEndingSignal } from "../host/process.ts";
+import { startGroup } from "../launch/group.ts";
+import { openSession } from "../remote/remote.ts";
+import { readable } from "../text/safe.ts";
+import { validatePath } from "../tree/paths.ts";
+import { SESSION_OPTIONS, sessionTarget } from "./frame/client_config.ts";
+import { command, Refusal } from "./frame/command.ts";
+import type { CliIo } from "./frame/io.ts";
+import { DURATION } from "./frame/kinds.ts";
+
+/** Numbers of sysexits.h, which few commands use themselves. */
+const Exit = { unavailable: 69, busy: 75, lost: 76 } as const;
+/** The time between SIGTERM and SIGKILL, as a share of the session timeout. */
+const GRACE = 1 / 6;
+const QUIET_MS = 1000;
+/** A timer cannot wait longer. */
+const WAIT_MS_MAX = 2 ** 31 - 1;
+
+export const lock = command({
+  name: "lock",
+  words: "PATH -- COMMAND [ARGUMENT...]",
+  wordsMin: 1,
+  wordsMax: 1,
+  takesChild: true,
+  summary: "run a command under a lock, and end it when the lock is lost",
+  options: {
+    wait: { kind: DURATION, help: "give up if getting the lock takes longer" },
+    ...SESSION_OPTIONS,
+  },
+  more: `
+  zkpeer lock -s zk1:2181 /locks/report --wait 5s -- ./report.sh
+
+The command gets a fencing token in $ZK_LOCK_TOKEN, and the holder's znode in $ZK_LOCK_PATH. When
+the lock may be lost, its process group gets SIGTERM, and SIGKILL a sixth of the session timeout
+later.
+
+Exit codes: that of the command; 2 wrong arguments; 69 no server, or it refuses; 75 --wait has
+passed; 76 the lock was lost; 126 or 127 the command cannot be started.`,
+  async run(options, given, [path], child) {
+    const { wait, timeout: timeoutMs } = options;
+    if (child.length === 0) throw new Refusal("name the command behind --");
+    if (wait !== null && (wait < 1 || wait > WAIT_MS_MAX)) {
+      throw new Refusal("--wait must be 1ms to 24d; even a free lock takes a few writes");
+    }
+    const flaw = validatePath(path);
+    if (flaw !== null) throw new Refusal(`${readable(path)}: ${flaw}`);
+    const target = sessionTarget(options, given);
+    const servers = target.members.map(({ client }) => client);
+    // Unlike the frame's signal, this one respects nohup.
+    const asked = new AbortController();
+    const forget = onEndingSignal((signal) => asked.abort(signal));
+    if (given.signal.aborted) asked.abort(given.signal.reason);
+    const io = { ...given, signal: asked.signal };
+    const connectWithinMs = Math.min(timeoutMs, Math.max(wait ?? Infinity, QUIET_MS));
+    let zk: ZkClient | null = null;
+    try {
+      const settings = {
+        servers,
+        root: target.root,
+        timeoutMs,
+        connectWithinMs,
+        renewSession: true,
+      };
+      zk = await openSession(target, settings, io.signal);
+      const held = await acquire(zk, path, wait, io);
+      return held === null ? Exit.busy : await runUnder(held, child, zk.session.timeoutMs, io);
+    } catch (error) {
+      if (io.signal.aborted) return exitCodeOfSignal(io.signal.reason);
+      if (!isZkError(error)) throw error;
+      say(io, error.message);
+      return Exit.unavailable;
+    } finally {
+      // The end of the session frees the lock. Without a connection, others wait for its expiry.
+      await zk?.connected({ signal: AbortSignal.timeout(QUIET_MS) }).catch(() => null);
+      await zk?.close();
+      forget();
+    }
+  },
+});
+
+const say = ({ stderr }: CliIo, text: string): void =>
+  stderr.write(`zkpeer lock: ${readable(text)}\n`);
+
+/** Null when `waitMs` has passed. */
+async function acquire(
+  zk: ZkClient,
+  path: string,
+  waitMs: number | null,
+  io: CliIo,
+): Promise<Lock | null> {
+  const end = new AbortController();
+  const forget = onAbort(io.signal, () => end.abort());
+  const timers = [
+    waitMs === null ? undefined : setTimeout(() => end.abort(), waitMs),
+    io.isTerminal.stderr ? setTimeout(() => say(io, `waiting for ${path}`), QUIET_MS) : undefined,
+  ];
+  try {
+    return await zk.lock(path, { data: `${process.pid}@${hostname()}`, signal: end.signal });
+  } catch (error) {
+    if (io.signal.aborted || !end.signal.aborted) throw error;
+    say(io, `did not get ${path} in time, so the command did not run`);
+    return null;
+  } finally {
+    forget();
+    for (const timer of timers) clearTimeout(timer);
+  }
+}
+
+async function runUnder(
+  held: Lock,
+  child: readonly string[],
+  timeoutMs: number,
+  io: CliIo,
+): Promise<number> {
+  const env = { ...io.env, ZK_LOCK_TOKEN: String(held.token), ZK_LOCK_PATH: held.path };
+  const group = startGroup(child, { cwd: io.cwd, env });
+  // Ctrl-Z would stop only this process, and the command would outlive its lock.
+  const ignore = (): void => {};
+  process.on("SIGTSTP", ignore);
+  const listeners = [
+    () => process.off("SIGTSTP", ignore),
+    onAbort(io.signal, () => group.end(io.signal.reason, GRACE * timeoutMs)),
+    onAbort(held.signal, () => {
+      group.end("SIGTERM", GRACE * timeoutMs);
+      say(io, `the lock may be lost, ending the command: ${held.signal.reason.message}`);
+    }),
+  ];
+  try {
+    const code = await group.exited;
+    return held.isHeld ? code : Exit.lost;
+  } finally {
+    for (const forget of listeners) forget();
+  }
+}

@@ -1,0 +1,82 @@
+// The file of `export` and `import`: JSON lines. A head comes first, then each znode after its
+// parent. The last line has their number, so that a cut file is noticed.
+
+import * as z from "zod/mini";
+import { type Acl, type Data, parentPath, type Znode } from "../../client/values.ts";
+import { readJson } from "../../text/json.ts";
+import { readableJson } from "../../text/safe.ts";
+import { validatePath } from "../../tree/paths.ts";
+import { Failure } from "./failure.ts";
+import { aclJson, aclOfJson, dataJson, fromBase64 } from "./formats.ts";
+
+const FORMAT = "zkpeer-export-1";
+
+const PATH = z.string().check(z.refine((path) => validatePath(path) === null));
+const HEAD = z.object({ format: z.literal(FORMAT), root: PATH });
+const PERMS = z.string().check(z.regex(/^[cdrwa]*$/));
+const ZNODE = {
+  path: PATH,
+  acl: z.array(z.object({ scheme: z.string(), id: z.string(), perms: PERMS })).check(
+    z.minLength(1),
+  ),
+  ephemeral: z.optional(z.boolean()),
+};
+const BASE64 = z.string().check(z.refine((text) => fromBase64(text) !== null));
+const LINE = z.union([
+  z.strictObject({ ...ZNODE, data: z.nullable(z.string()) }),
+  z.strictObject({ ...ZNODE, base64: BASE64 }),
+  z.strictObject({ znodes: z.number() }),
+]);
+
+export interface Exported {
+  /** `/` is the root of the export. */
+  readonly path: string;
+  readonly data: Data;
+  readonly acl: readonly Acl[];
+  readonly isEphemeral: boolean;
+  isParent: boolean;
+}
+
+export const headLine = (root: string): string => readableJson({ format: FORMAT, root });
+export const lastLine = (znodes: number): string => readableJson({ znodes });
+
+export function znodeLine(path: string, { data, stat }: Znode, acl: readonly Acl[]): string {
+  const ephemeral = stat.ephemeralOwner !== 0n || undefined;
+  return readableJson({ path, ...dataJson(data), acl: acl.map(aclJson), ephemeral });
+}
+
+/** Reads and checks the whole file. */
+export async function readExport(
+  name: string,
+  lines: AsyncIterable<string>,
+  step: (path: string) => Promise<void>,
+): Promise<{ root: string; znodes: Exported[] }> {
+  const znodes = new Map<string, Exported>();
+  let root: string | undefined;
+  let count: number | null = null;
+  let number = 0;
+  const wrong = (what: string): Failure =>
+    new Failure(`${name}:${number}: ${what}; nothing was imported`);
+  for await (const line of lines) {
+    if (++number === 1) root = readJson(HEAD, line)?.root;
+    if (root === undefined) throw wrong("this is not a file of export");
+    if (number === 1 || line === "") continue;
+    const entry = readJson(LINE, line);
+    if (entry === undefined) throw wrong("this is not a znode with a valid path, data and acl");
+    if ("znodes" in entry) {
+      count = entry.znodes;
+      continue;
+    }
+    const { path, acl, ephemeral: isEphemeral = false } = entry;
+    if (znodes.has(path)) throw wrong(`${path} comes twice`);
+    const parent = znodes.get(parentPath(path));
+    if (parent?.isEphemeral === false) parent.isParent = true;
+    else if (path !== "/") throw wrong(`${path} has no persistent parent before it`);
+    const data = "data" in entry ? entry.data : fromBase64(entry.base64);
+    znodes.set(path, { path, data, acl: acl.map(aclOfJson), isEphemeral, isParent: false });
+    await step(path);
+  }
+  if (root === undefined || count === null) throw wrong("the file is cut short");
+  if (count !== znodes.size) throw wrong(`the file has ${znodes.size} znodes, not ${count}`);
+  return { root, znodes: [...znodes.values()] };
+}

@@ -1,0 +1,236 @@
+// What `zkpeer shell` has beyond zkCli. interop/shell_test.ts compares the rest with zkCli itself.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { complete } from "../../lib/cli/shell/completion.ts";
+import { HistoryFile } from "../../lib/cli/shell/history_file.ts";
+import { runLine } from "../../lib/cli/shell/interpreter.ts";
+import { ShellState } from "../../lib/cli/shell/state.ts";
+import { findTarget } from "../../lib/remote/target.ts";
+import { hostRemote } from "../../lib/wiring/connect.ts";
+import { connect, startEnsemble, startServer } from "../../mod.ts";
+import { fakeIo, runHere, withInput } from "../support/fakes/io.ts";
+import { issue } from "../support/pki/certificates.ts";
+import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { freePorts } from "../support/servers/java.ts";
+import { standaloneZkpeer, zkpeerCommand } from "../support/servers/zkpeer.ts";
+import { until } from "../support/until.ts";
+
+const TREE = "create /t top\ncreate /t/a One\ncreate /t/a/x.y three\ncreate /t/b\n";
+
+describe("the shell", () => {
+  let dir, server, zk;
+  const shell = (args, input = "", io = fakeIo({}, dir)) =>
+    runHere(["shell", ...args], withInput(input, io));
+  const run = (args, input?, io?) => shell(["-s", server.connectString, ...args], input, io);
+  const ok = async (script, ...args) => {
+    const { code, out, err } = await run(["--strict", ...args], script);
+    assert.equal(code, 0, out + err);
+    return out;
+  };
+  const fails = async (script, pattern, ...args) => {
+    const { code, out, err } = await run(args, script);
+    assert.match(out + err, pattern);
+    assert.equal(code, 1);
+  };
+  before(async () => {
+    dir = mkdtempSync(join(tmpdir(), "zkpeer-shell-"));
+    server = await startServer();
+    zk = connect(server.connectString);
+    await ok(TREE);
+  });
+  after(async () => {
+    await zk.close();
+    await server.stop();
+    rmSync(dir, { recursive: true });
+  });
+
+  for (
+    const [script, expected] of [
+      ["tree /t", "/t\n├── a\n│   └── x.y\n└── b\n"],
+      ["tree --depth 1 /t", "/t\n├── a (+1)\n└── b\n"],
+      ["find /t -name *.?", "/t/a/x.y\n"],
+      ["find /t --larger 0.004K --newer 1h\nfind /t --older 1h", "/t/a/x.y\n"],
+      ["create -e /e\nfind --ephemeral\nfind --owner 0x7", "/e\n"],
+      ["grep -i ^one /t\ngrep -l t /t", "/t/a:One\n/t\n/t/a/x.y\n"],
+      ["du --json --depth 0 /t", '{"path":"/t","bytes":11,"znodes":4}\n'],
+      ["cd /t\r\ncd a\nls\nget ../a/x.y\ncd -\npwd", "[x.y]\nthree\n/t\n"],
+      ["create -p /p/q a\u2028b\u00a0c\nget /p/q", "a\u2028b\u00a0c\n"],
+    ]
+  ) {
+    it(`answers ${JSON.stringify(script)}`, async () => assert.equal(await ok(script), expected));
+  }
+
+  it("deletes nothing for an empty name, after a failed cd, or after a fatal error", async () => {
+    await fails("deleteall t", /must start with/);
+    await fails("cd /\ndeleteall t/\ndeleteall t//a", /must not end[^]*empty node name/);
+    await fails("cd /t\ncd missing\ndeleteall a", /must start with/);
+    await fails("delete -v x /t/b\ndeleteall /t", /whole number/);
+    await fails("deleteall / -b 1\ndeleteall /t", /Failed to delete/, "--strict");
+    assert.equal(await zk.countDescendants("/t"), 3);
+  });
+
+  it("reports a search without a result, and errors as JSON", async () => {
+    await fails("grep -F . /t\nquit", /^$/);
+    await fails("grep ( /t", /-F takes plain text/);
+    await fails("get /no", /^{"error":"Node does not exist: \/no","code":"NONODE"/, "--json");
+  });
+
+  it("keeps every byte of a file", async () => {
+    const bytes = Uint8Array.from({ length: 256 }, (_, at) => at);
+    await run(["create", "/bin", "--file", "-"], bytes);
+    await ok("get /bin --file one\nset /bin x\nset /bin --file one\nget /bin --file two");
+    assert.deepEqual(new Uint8Array(readFileSync(join(dir, "two"))), bytes);
+    assert.equal(JSON.parse(await ok("get --json /bin")).base64.length, 344);
+    await fails("set /bin --file missing", /no such file/i);
+  });
+
+  it("exports and imports data and access lists, also those that lock it out", async () => {
+    const ann = ["--auth", "ann:pw"];
+    const made = 'create /s "" auth::cdrwa\ncreate /s/n\ncreate /s/n/b\nset -b /s/n/b /wA=\n';
+    await ok(`${made}setAcl /s/n world:anyone:r\ncreate -e /s/e\nexport /s s.jsonl`, ...ann);
+    const znodes = async (path) => (await ok(`export ${path}`, ...ann)).split("\n").slice(1);
+    assert.match(await ok("import s.jsonl /new/copy"), /3 znodes created, 1 ephemeral left out/);
+    assert.deepEqual(await znodes("/new/copy"), await znodes("/s"));
+    await fails("import s.jsonl", /already exists: \/s;/, ...ann);
+    await ok("create /old mine\nimport --keep s.jsonl /old");
+    assert.equal(await zk.getText("/old"), "mine");
+    await ok("create /over mine\nimport --overwrite s.jsonl /over");
+    assert.deepEqual(await znodes("/over"), await znodes("/s"));
+  });
+
+  it("never takes a part of a subtree or of a file for the whole", async () => {
+    await ok("create -p /w/hidden x auth::ra\ncreate /m x auth::a,world:anyone:r", "--auth", "a:b");
+    await fails("export /w part", /\/w\/hidden\nincomplete: 1 znode/);
+    await fails("export /m part", /hides the password hashes/);
+    assert.deepEqual(readdirSync(dir).filter((name) => name.startsWith("part")), []);
+    writeFileSync(join(dir, "cut"), (await ok("export /t")).replace(/.*\n$/, ""));
+    await fails("import cut /cut", /cut:5: the file is cut short/);
+    assert.equal(await zk.exists("/cut"), null);
+  });
+
+  it("watches through a lost connection until it is interrupted", async () => {
+    const stop = new AbortController();
+    const io = fakeIo({}, dir, false, stop.signal);
+    const ended = run(["watch", "-R", "/seen"], "", io);
+    await until(() => io.err().includes("watching"));
+    await server.cut();
+    await until(() => io.out().includes("missed"));
+    await ok("create -p /seen/a 1");
+    await until(() => io.out().includes("created  /seen/a = 1"));
+    stop.abort("SIGINT");
+    assert.equal((await ended).code, 130);
+    assert.doesNotMatch(io.out(), /WATCHER/);
+  });
+
+  it("completes words, and shows and accepts escapes on a terminal", async () => {
+    await zk.create("/odd/a\u202e b", "\x1b[2J", { parents: true });
+    const io = fakeIo({}, dir, true);
+    const targetOf = (text) => findTarget(text, hostRemote(), () => null);
+    const state = new ShellState(io, { input: "terminal", targetOf }, server.connectString);
+    const offers = [];
+    for (const line of ["setA", "ls --a", "ls t/a", "get /odd/"]) {
+      offers.push(...(await complete(state, line))[0]);
+    }
+    for (const line of ["ls odd/", `get odd/${offers[3]}`]) await runLine(state, line, io.signal);
+    await state.session.close();
+    assert.deepEqual(offers, ["setAcl ", "--all ", "a/", "a\\u202e\\u0020b"]);
+    assert.equal(io.out(), "[a\\u202e b]\n\\u001b[2J\n");
+  });
+
+  it("saves a history without passwords", () => {
+    const file = new HistoryFile({ HOME: dir }, assert.fail);
+    for (const line of ["ls /", "addauth digest a:b", " set /a b", "pwd"]) file.add(line);
+    assert.deepEqual(file.load(), ["pwd", "ls /"]);
+    assert.equal(statSync(join(dir, ".zkpeer_history")).mode & 0o77, 0);
+  });
+
+  it("runs a script to its end when nobody reads the output", async () => {
+    const [program, ...args] = [...zkpeerCommand(), "shell", "-s", server.connectString];
+    const child = spawn(program, args, { stdio: ["pipe", "pipe", "ignore"] });
+    child.stdin.write("create /pipe\nls /\n");
+    await once(child.stdout, "data");
+    child.stdout.destroy();
+    child.stdin.end(`${"stat /\ncreate -s /pipe/n\n".repeat(20)}get /missing\n`);
+    assert.equal((await once(child, "exit"))[0], 1);
+    assert.equal(await zk.countDescendants("/pipe"), 20);
+  });
+
+  it("names a server that it cannot reach", async () => {
+    const { code, err } = await shell(["-s", `127.0.0.1:${(await freePorts(1))[0]}`, "ls", "/x"]);
+    assert.match(err, /^cannot reach 127.*\nKeeperErrorCode = ConnectionLoss for \/x\n$/);
+    assert.equal(code, 1);
+  });
+
+  it("follows the hint of a new server, and later reads the same from its files", async () => {
+    const own = await standaloneZkpeer({ dir: join(dir, "own") });
+    const reads = "get -s /t/a\nls -R /t\ngetAcl /t\ndu /t\nexport /t\ngetAllChildrenNumber /t\n";
+    const [, address] = /type: .* shell -s (\S+)/.exec(own.log());
+    const live = await shell(["-s", address], TREE + reads).finally(() => own.stop());
+    const from = ["--from", "own/zoo.cfg"];
+    assert.equal((await shell(from, reads)).out, live.out);
+    assert.equal((await shell([...from, "--at", "0x3", "ls", "-R", "/t"])).out, "/t\n/t/a\n");
+    assert.match((await shell([...from, "--at", "0x999"])).err, /no state.*nearest is 0x6/);
+    assert.match((await shell(from, "delete /t/b")).err, /can only be read/);
+  });
+
+  it("takes TLS and SASL from the settings of a Java client", async () => {
+    const root = issue({ name: "Root", isCa: true });
+    const own = issue({ name: "m", issuer: root, hosts: ["127.0.0.1"] });
+    const module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
+    writeFileSync(
+      join(dir, "jaas"),
+      `Server { ${module} user_u="p"; }; Client { ${module} username="u" password="p"; };`,
+    );
+    const jaas = `java.security.auth.login.config=${join(dir, "jaas")}`;
+    const stores = [
+      `ssl.keyStore.location=${pemStore(join(dir, "own.pem"), own)}`,
+      `ssl.trustStore.location=${pemTrust(join(dir, "ca"), root)}`,
+      "ssl.trustStore.type=PEM",
+    ];
+    const lines = ["client.secure=true", ...stores].map((line) => `zookeeper.${line}\n`);
+    writeFileSync(join(dir, "client"), lines.join(""));
+    const secure = await startServer({
+      settings: [
+        ...stores,
+        jaas,
+        "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+        "client.portUnification=true",
+      ],
+    });
+    const whoami = (file) =>
+      shell(
+        ["-s", secure.connectString, "-client-configuration", file, "whoami"],
+        "",
+        fakeIo({ CLIENT_JVMFLAGS: `-D${jaas}` }, dir),
+      );
+    const { out, err } = await whoami("client").finally(() => secure.stop());
+    assert.ok(out.includes("sasl: u\n") && out.includes("x509: CN=m\n"), out + err);
+    assert.equal((await whoami("missing")).code, 2);
+  });
+
+  it("removes a member, and adds it again from a file", async () => {
+    const ensemble = await startEnsemble({ settings: ["reconfigEnabled=true", "skipACL=yes"] });
+    try {
+      const leader = ensemble.members.find(({ peer }) => peer.ensemble?.leaderRole);
+      const { sid } = ensemble.members.find((member) => member !== leader).peer.config;
+      const ask = async (script) => (await shell(["-s", leader.connectString], script)).out;
+      const addresses = ensemble.members.map(({ connectString }) => connectString);
+      const withClient = (line, id) => `${line};${addresses[id - 1]}`;
+      writeFileSync(
+        join(dir, "members"),
+        (await ask("config")).replace(/server.(\d).*/g, withClient),
+      );
+      assert.match(await ask(`reconfig -remove ${sid}`), /^Committed.*\n(server.*\n){2}version/);
+      assert.match(await ask("reconfig -file members"), /^Committed.*\n(server.*\n){3}version/);
+      assert.equal((await ask("config -c")).replace(/^\w+ /, ""), `${addresses}\n`);
+    } finally {
+      await ensemble.stop();
+    }
+  });
+});
