@@ -45,6 +45,7 @@ const COMMANDS: Readonly<Record<string, Row>> = {
     "write a data directory from a backup",
     async () => (await import("./data/restore.ts")).restore,
   ],
+  purge: ["remove old snapshots and logs", async () => (await import("./data/purge.ts")).purge],
   conform: [
     "test whether a server behaves as ZooKeeper",
     async () => (await import("./conform/conform.ts")).conform,

@@ -1,62 +1,14 @@
 // `zkpeer restore` and `zkpeer inspect data` on the folders of a server with a dataLogDir.
 
 import assert from "node:assert/strict";
-import * as fs from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
-import { main } from "../../lib/cli/main.ts";
 import { CONFIG_PATH } from "../../lib/tree/tree.ts";
 import { followingRenames } from "../../lib/wiring/while_written.ts";
 import { closeStore, openStore } from "../support/data/data_dir.ts";
-import { Workload } from "../support/data/store_kit.ts";
-import { feed, newDisk, open } from "../support/data/store_open.ts";
+import { newDisk } from "../support/data/store_open.ts";
 import { bytes } from "../support/data/tree_txns.ts";
-import { fakeIo } from "../support/fakes/io.ts";
-
-/** Snapshots 0, 10 and 20, and logs 1, 11 and 21 with sixteen transactions each. */
-function writeServer(dir: string): bigint {
-  const work = new Workload(3);
-  const opened = open(newDisk(), { dataLogDir: "/logs" });
-  const { store, disk, found, settle } = opened;
-  found.tree.setConfigNode(bytes("server.1=production:1:2\nversion=900000000"), 0x900000000n, 1);
-  for (let round = 0; round < 3; round++) {
-    if (round > 0) store.takeSnapshot(false, () => {});
-    settle();
-    feed(opened, work.many(16));
-    store.settle(assert.ifError);
-    settle();
-  }
-  for (const folder of ["/data/version-2", "/logs/version-2"]) {
-    fs.mkdirSync(dir + folder, { recursive: true });
-    for (const name of disk.list(folder) ?? []) {
-      fs.writeFileSync(join(dir, folder, name), disk.get(`${folder}/${name}`));
-    }
-  }
-  fs.writeFileSync(join(dir, "data/version-2/acceptedEpoch"), "9");
-  fs.writeFileSync(join(dir, "zoo.cfg"), "dataDir=data\ndataLogDir = logs\nserver.1=a:1:2\n");
-  return work.tree.digest();
-}
-
-async function inServer(work): Promise<void> {
-  const dir = fs.mkdtempSync(join(tmpdir(), "zkpeer-restore-"));
-  const run = async (line: string): Promise<string> => {
-    const io = fakeIo({}, dir);
-    return `${await main(line.split(" "), io)} ${io.out()}${io.err()}`;
-  };
-  try {
-    await work(run, dir, writeServer(dir));
-  } finally {
-    fs.rmSync(dir, { recursive: true });
-  }
-}
-
-const CHANGES = {
-  remove: (path: string) => fs.rmSync(path),
-  cut: (path: string) => fs.truncateSync(path, 100),
-  copy: (path: string) => fs.copyFileSync(path, `${path}.bak`),
-  damage: (path: string) => fs.writeFileSync(path, fs.readFileSync(path).fill(0xee, 300, 304)),
-};
+import { CHANGES, inServer } from "./server_folders.ts";
 
 const LATEST = "--to latest --check";
 const ROWS: [changes: string[], line: string, expected: RegExp][] = [
