@@ -12,7 +12,7 @@ import { runtimeComplaint } from "../host/runtime.ts";
 import { completion } from "../text/nearest.ts";
 import { columns } from "../text/table.ts";
 import type { Command } from "./frame/command.ts";
-import { type CliIo, nodeIo } from "./frame/io.ts";
+import { type CliIo, exitDespiteInput, nodeIo } from "./frame/io.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../base/version.ts";
 
 /** A module is loaded when its command is used, so that other commands start faster. */
@@ -152,6 +152,7 @@ export async function start(): Promise<void> {
     return;
   }
   process.exitCode = await main(process.argv.slice(2), nodeIo(asked.signal));
+  exitDespiteInput();
 }
 
 if (isEntry()) await start();

@@ -6,6 +6,7 @@ import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import process from "node:process";
 import { after, before, describe, it } from "node:test";
 import { complete } from "../../lib/cli/shell/completion.ts";
 import { HistoryFile } from "../../lib/cli/shell/history_file.ts";
@@ -150,15 +151,26 @@ describe("the shell", () => {
     assert.equal(statSync(join(dir, ".zkpeer_history")).mode & 0o77, 0);
   });
 
-  it("runs a script to its end when nobody reads the output", async () => {
+  it("runs a script up to quit when nobody reads the output and the input stays open", async () => {
     const [program, ...args] = [...zkpeerCommand(), "shell", "-s", server.connectString];
     const child = spawn(program, args, { stdio: ["pipe", "pipe", "ignore"] });
     child.stdin.write("create /pipe\nls /\n");
     await once(child.stdout, "data");
     child.stdout.destroy();
-    child.stdin.end(`${"stat /\ncreate -s /pipe/n\n".repeat(20)}get /missing\n`);
+    child.stdin.write(`${"stat /\ncreate -s /pipe/n\n".repeat(20)}get /missing\nquit\n`);
     assert.equal((await once(child, "exit"))[0], 1);
+    child.stdin.destroy();
     assert.equal(await zk.countDescendants("/pipe"), 20);
+  });
+
+  it("ends at SIGINT while it waits for input", async () => {
+    const [program, ...args] = [...zkpeerCommand(), "shell", "-s", server.connectString];
+    const child = spawn(program, args);
+    child.stdin.write("ls /\n");
+    await once(child.stdout, "data");
+    process.kill(child.pid, "SIGINT"); // after child.kill, Deno reports no exit code
+    assert.equal((await once(child, "exit"))[0], 130);
+    child.stdin.destroy();
   });
 
   it("names a server that it cannot reach", async () => {

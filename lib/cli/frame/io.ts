@@ -29,10 +29,21 @@ export interface CliIo {
   readonly signal: AbortSignal;
 }
 
+let hasOpenedInput = false;
+
+/** Deno cannot cancel a read of standard input, so a process would stay until its writer leaves. */
+export function exitDespiteInput(): void {
+  if (!hasOpenedInput) return;
+  process.stdout.write("", () => process.stderr.write("", () => process.exit()));
+}
+
 /** The terminal of this process. */
 export function nodeIo(signal: AbortSignal): CliIo {
   return {
-    stdin: () => process.stdin,
+    stdin() {
+      hasOpenedInput = true;
+      return process.stdin;
+    },
     stdout: writer(process.stdout),
     stderr: lastingWriter(process.stderr, 2),
     isTerminal: { stdout: process.stdout.isTTY === true, stderr: process.stderr.isTTY === true },
@@ -46,13 +57,25 @@ export function nodeIo(signal: AbortSignal): CliIo {
 }
 
 function writer(stream: NodeJS.WriteStream): Writer {
-  const made: Writer = { write: (data) => void stream.write(data) };
   // A reader such as `| head` may close the pipe early. That is not an error.
-  stream.on("error", (error: NodeJS.ErrnoException) => {
-    if (error.code !== "EPIPE") throw error;
+  const failed = (error: NodeJS.ErrnoException): void => {
+    if (error.code !== "EPIPE") {
+      process.stderr.write(`zkpeer: cannot write the output: ${error.message}\n`);
+      process.exit(1);
+    }
     if (made.closed === undefined) process.exit(0);
     made.closed();
-  });
+  };
+  const made: Writer = {
+    write(data) {
+      try {
+        stream.write(data);
+      } catch (error) {
+        failed(error as NodeJS.ErrnoException); // Deno throws where Node sends an event
+      }
+    },
+  };
+  stream.on("error", failed);
   return made;
 }
 

@@ -7,7 +7,7 @@ import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { resolve } from "node:path";
 import type { Readable } from "node:stream";
-import { onAbort } from "../../client/async/abort.ts";
+import { abortable } from "../../client/async/abort.ts";
 import type { Call } from "./call.ts";
 import { Failure } from "./failure.ts";
 
@@ -27,12 +27,16 @@ export function openInput(call: Call, name: string): Readable {
 }
 
 async function* chunksOf(input: Readable, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-  const forget = onAbort(signal, () => input.destroy());
+  const chunks = input[Symbol.asyncIterator]();
   try {
-    yield* input;
+    for (;;) {
+      // On Deno, destroying standard input does not end a read that waits.
+      const { done, value } = await abortable(chunks.next(), signal);
+      if (done) return;
+      yield value;
+    }
   } finally {
-    forget();
-    signal.throwIfAborted();
+    input.destroy();
   }
 }
 
