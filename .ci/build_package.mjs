@@ -59,6 +59,10 @@ async function buildCode() {
     filter: (path) => !path.endsWith(".ts"),
   });
   copyFileSync(join(dirname(require.resolve("zod")), "LICENSE"), join(OUT, "zod.LICENSE"));
+  // lib/wiring/chart_library.ts reads these.
+  for (const file of ["LICENSE", "dist/uPlot.iife.min.js", "dist/uPlot.min.css"]) {
+    cpSync(require.resolve(`uplot/${file}`), join(OUT, "uplot", file));
+  }
 }
 
 function buildTypes() {

@@ -347,7 +347,9 @@ function* unasked(sight: Sight): Iterable<Finding> {
       code: "not-asked",
       members: [member],
       reason: `the state of ${nameOf(member)} is unknown: ${member.facts.why}`,
-      advice: member.address === null ? "list the client ports of all members" : allow("srvr"),
+      advice: member.address === null
+        ? "list the client ports of all members, or end each server.N line with ;PORT"
+        : allow("srvr"),
     };
   }
   if (

@@ -49,7 +49,7 @@ export class AdminPages {
     const { commandUrl } = this.#options;
     const base = commandUrl === "/" ? "" : commandUrl;
     const { path, parameters } = asked;
-    const isWhole = path.startsWith("/") && BY_NAME.has(path);
+    const isWhole = path.startsWith("/") && BY_NAME.has(path) && path !== commandUrl;
     if (!isWhole && path !== base && !path.startsWith(`${base}/`)) {
       return text(404, `not found; the commands are under ${commandUrl}\n`);
     }
@@ -57,7 +57,7 @@ export class AdminPages {
       return text(405, "only the methods GET, HEAD and POST are supported\n");
     }
     const name = isWhole ? path : path.slice(base.length + 1);
-    const route = BY_NAME.get(name);
+    const route = isWhole || !name.startsWith("/") ? BY_NAME.get(name) : undefined;
     if (route === undefined) return failed(200, name, `Unknown command: ${name}`);
     const [options, words, limits] = [this.#options, this.#words, this.#limits];
     return this.#run(route, name, { request, parameters, view, nowMono, options, words, limits });

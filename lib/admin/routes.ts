@@ -41,6 +41,7 @@ export type Page =
   | { readonly kind: "json"; readonly status: number; readonly body: ReadonlyMap<string, Json> }
   | { readonly kind: "text"; readonly status: number; readonly type: string; readonly text: string }
   | { readonly kind: "snapshot"; readonly streams: boolean }
+  | { readonly kind: "console" }
   | { readonly kind: "restore" }
   | { readonly kind: "shed" };
 
@@ -88,6 +89,7 @@ const get = (names: string[], fill: Fill): Route => ({
 });
 
 export const ROUTES: readonly Route[] = [
+  route(["/", "/console"], null, "nothing", () => ({ kind: "console" })),
   route([""], null, "nothing", index),
   route(["get_trace_mask", "gtmk"], "GET", "nothing", getTraceMask),
   route(["set_trace_mask", "stmk"], "GET", "nothing", setTraceMask),

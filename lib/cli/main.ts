@@ -37,6 +37,7 @@ const COMMANDS: Readonly<Record<string, Row>> = {
     "show whether an ensemble is healthy",
     async () => (await import("./status/status.ts")).status,
   ],
+  console: ["show an ensemble in a browser", async () => (await import("./console.ts")).webConsole],
   observe: [
     "see what happens in a running ensemble",
     async () => (await import("./observe/observe.ts")).observe,

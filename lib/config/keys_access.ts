@@ -38,6 +38,22 @@ export const ACCESS = {
     "close idle connections",
   ),
   adminCommandUrl: honoured("admin.commandURL", text, "/commands", "S", "path of the commands"),
+  adminConsoleTree: honoured(
+    "admin.console.tree",
+    bool,
+    false,
+    "S",
+    "visitors of the console may read the tree",
+    { remark: "Java has no console" },
+  ),
+  adminConsoleHosts: honoured(
+    "admin.console.hosts",
+    text,
+    "",
+    "S",
+    "more host names under which the console answers",
+    { remark: "Java has no console" },
+  ),
   adminPortUnification: honoured(
     "admin.portUnification",
     bool,

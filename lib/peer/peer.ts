@@ -12,6 +12,7 @@ import { ExitCode, Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
 import { assert } from "../base/assert.ts";
 import type {
+  Address,
   Clock,
   Closable,
   Disk,
@@ -35,7 +36,7 @@ import type { SnapshotInfo } from "../store/snapshot/writer.ts";
 import { Store, type StoreRecovered } from "../store/store.ts";
 import type { TreeDifference } from "../tree/digest_check.ts";
 import type { Tree, TreeOptions } from "../tree/tree.ts";
-import { AdminServer } from "./operators/admin.ts";
+import { AdminServer, type AdminServers } from "./operators/admin.ts";
 import { auditOf } from "./operators/audit.ts";
 import { ClientListener } from "./links/clients.ts";
 import { AuthenticatedNetwork, MemberSasl } from "./links/member_sasl.ts";
@@ -80,6 +81,7 @@ export interface PeerPorts {
   readonly http?: Http;
   /** For the AdminServer, if it differs from `http`. */
   readonly adminHttp?: Http;
+  readonly console?: AdminServers["console"];
   /** For the Kerberos logins of the configuration. */
   readonly kerberos?: Kerberos;
   /** Gets the lines of the audit log, if the configuration asks for one. */
@@ -122,6 +124,7 @@ export class Peer implements RoleContext {
   /** Alarm of the server and the store. */
   readonly #clock: Clock;
   /** One for plain connections and one for TLS, as configured. */
+  clientAddress: Address | null = null;
   readonly #clientPorts: readonly ClientListener[];
   readonly #ids: SessionIds;
   /** Sessions of this server alone; null when they are off (client.md 7.4). */
@@ -291,12 +294,12 @@ export class Peer implements RoleContext {
 
   /** If the port is in use, a standalone server ends. A member continues, as in Java. */
   #listenForOperators(): void {
-    const { newClock, disk, note } = this.#ports;
+    const { note } = this.#ports;
     const http = this.#ports.adminHttp ?? this.#ports.http;
     const { config } = this;
     const scheme = config.adminForceHttps ? "https" : "http";
     if (!config.adminEnabled || http === undefined) return;
-    this.#admin = new AdminServer({ http, disk, note, newClock }, this, {
+    this.#admin = new AdminServer({ ...this.#ports, http }, this, {
       bound: (at) => {
         note("info", "admin", "AdminServer is listening", {
           at: `${scheme}://${addressText(at)}${config.adminCommandUrl}`,
@@ -544,6 +547,7 @@ export class Peer implements RoleContext {
         bound: (bound) => {
           const at = listenerText(bound);
           this.note("info", "client", `listening for clients${secure ? " with TLS" : ""}`, { at });
+          if (!secure) this.clientAddress = bound;
           if (secure) this.#handler.secureBound?.(bound.port);
           else this.#handler.bound?.(bound.port);
         },

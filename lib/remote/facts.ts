@@ -55,20 +55,39 @@ function rowsOf(answer: string, line: RegExp): Map<string, string> {
   );
 }
 
-/** The clients in an answer to `cons`: address by session. */
-export function clientsOf(answer: string): Map<string, string> {
-  const clients = new Map<string, string>();
-  for (
-    const [, address, session] of answer.matchAll(/\/(\S+?)\[\d+\]\([^)\n]*?sid=(0x[0-9a-f]+)/g)
-  ) {
-    clients.set(session, address);
-  }
-  const rows = /"remote_socket_address"\s*:\s*"\/?([^"]+)"[^}]*?"session_id"\s*:\s*(-?\d+)/g;
-  for (const [, address, session] of answer.matchAll(rows)) {
-    if (session !== "0") clients.set(hex(BigInt(session)), address);
-  }
-  return clients;
+export interface ConnectedSession {
+  readonly id: string;
+  readonly client: string;
+  readonly timeoutMs: number;
+  readonly received: number;
+  readonly lastOp: string;
+  readonly latencyMs: number;
 }
+
+/** The sessions in an answer to `cons`. */
+export function sessionsOf(answer: string): ConnectedSession[] {
+  const parts = answer.match(answer.startsWith("{") ? /\{[^{}]*\}/g : /.+/g) ?? [];
+  return parts.flatMap((part) => {
+    const rows = rowsOf(part, /[(,](\w+)=([^,)]*)/g);
+    const row = (ofWord: string, ofPage: string): string =>
+      rows.get(ofWord) ?? rows.get(ofPage) ?? "";
+    const id = row("sid", "session_id");
+    const client = rows.get("remote_socket_address") ?? /\/(\S+?)\[\d+\]\(/.exec(part)?.[1];
+    if (client === undefined || !/^(0x[\da-f]+|-?[1-9]\d*)$/.test(id)) return [];
+    return {
+      id: hex(BigInt(id)),
+      client: client.replace(/^\//, ""),
+      timeoutMs: Number(row("to", "session_timeout")),
+      received: Number(row("recved", "packets_received")),
+      lastOp: row("lop", "last_operation"),
+      latencyMs: Number(row("avglat", "avg_latency")),
+    };
+  });
+}
+
+/** The clients in an answer to `cons`: address by session. */
+export const clientsOf = (answer: string): Map<string, string> =>
+  new Map(sessionsOf(answer).map(({ id, client }) => [id, client]));
 
 /** The digests in an answer to `hash`, of the four-letter word or of the AdminServer. */
 export function digestsOf(answer: string): Map<Zxid, bigint> {

@@ -38,6 +38,13 @@ export function hostPorts(config: Config, note: Trace["note"]): PeerPorts {
     lockFolder,
     http: new HostHttp(metrics),
     adminHttp: new HostHttp(admin),
+    console: (exchange, server) =>
+      void import("./admin_console.ts").then(({ serveConsole }) =>
+        serveConsole(exchange, server, note)
+      ).catch((error) => {
+        note("error", "admin", "the console cannot be loaded", { why: String(error) });
+        exchange.destroy();
+      }),
     random: new HostRandom(),
     facts: { environment, gauges: processGauges, processFamilies, fileTime, tlsCounts },
     note,

@@ -163,12 +163,16 @@ describe("the index", () => {
     const moved = world({ commandUrl: "/zk" });
     const page = moved.ask("/zk");
     assert.ok(page.kind === "text" && page.text.includes('href="/zk/ruok"'));
-    for (const target of ["/commands", "/", "/zkk", "/commands/ruok"]) {
+    for (const target of ["/commands", "/x", "/zkk", "/commands/ruok"]) {
       const page = moved.ask(target);
       assert.ok(page.kind === "text" && page.status === 404, target);
     }
     const root = new World(new FakeServer(), { commandUrl: "/" });
     assert.equal(root.ask("/ruok").kind, "json");
+    assert.deepEqual(
+      [moved.ask("/"), root.ask("/"), root.ask("/console")].map(({ kind }) => kind),
+      ["console", "text", "console"],
+    );
   });
 });
 

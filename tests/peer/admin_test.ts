@@ -117,7 +117,7 @@ describe("the AdminServer", () => {
         assert.equal(answer.text === "", method === "HEAD" || method === "OPTIONS");
       }
       const port = server.adminPort ?? 0;
-      assert.equal((await http({ port, path: "/" })).status, 404);
+      assert.equal((await http({ port, path: "/x" })).status, 404);
       assert.equal((await http({ port, path: "/commands/snapshot" })).status, 401);
     });
   });

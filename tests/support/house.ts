@@ -30,7 +30,7 @@ const ALL_BELOW_HOST = [
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   base: [],
   text: ["base"],
-  web: [],
+  web: ["base", "text", "admin"],
   ports: ["base"],
   codec: ["base"],
   records: CODEC,
@@ -49,6 +49,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   peer: [...WIRE, "config", "store", "zab", "server", "admin"],
   client: WIRE,
   remote: [...WIRE, "ports", "config", "zab", "admin", "client"],
+  console: [...WIRE, "ports", "admin", "peer", "client", "remote", "web"],
   capture: [...WIRE, "zab", "web"],
   observe: [...ALL_BELOW_HOST, "ports", "feed"],
   host: ["base", "ports", "tls"],
@@ -65,6 +66,9 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "peer",
     "client",
     "remote",
+    "admin",
+    "console",
+    "launch",
     "feed",
     "backup",
     "host",
@@ -85,10 +89,11 @@ const DRIVERS =
 const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] = [
   [
     /^zod\/mini$/,
-    /^lib\/(text|config|backup|peer\/operators|conform|cli)\//,
+    /^lib\/(text|config|backup|peer\/operators|console|conform|cli)\//,
     "the readers of settings and of JSON",
   ],
   [/^@std\/(bytes|cli)(\/[\w-]+)?$/, /^lib\/|^jute\/|^tests\/|^bench\/|^mod\.ts$/, "lib"],
+  [/^uplot$/, /^lib\/web\/browser\/console\//, "the charts of the console"],
   [/^node:buffer$/, /^/, "anywhere"],
   [
     /^node:crypto$/,
@@ -272,7 +277,7 @@ export function floorFindings(graph: ReadonlyMap<string, readonly string[]>): Fi
 const SHELL =
   /^(lib\/(web\/browser|host|wiring|launch|cli)|tests|jute|bench)\/|^lib\/testbed\/folder\.ts$/;
 const PROMISES =
-  /^(lib\/(web\/browser|host|wiring|launch|cli|conform|remote|observe|testbed)|tests|jute|bench)\/|^lib\/client\/(?!session)/;
+  /^(lib\/(web\/browser|host|wiring|launch|cli|conform|remote|console|observe|testbed)|tests|jute|bench)\/|^lib\/client\/(?!session)/;
 
 /** A pattern over blanked code, the places where it is allowed, and the message. */
 const BANS: readonly [pattern: RegExp, allowed: RegExp | null, message: string][] = [

@@ -1,4 +1,4 @@
-// Runs `zkpeer status` in this process.
+// Runs `zkpeer status` and `zkpeer console` in this process.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -9,7 +9,7 @@ import { loadConfig } from "../../lib/config/config.ts";
 import { Peer } from "../../lib/peer/peer.ts";
 import { hostPorts } from "../../lib/wiring/host_ports.ts";
 import { freePorts } from "./servers/java.ts";
-import { runHere } from "./fakes/io.ts";
+import { fakeIo, runHere } from "./fakes/io.ts";
 import type { MixedEnsemble } from "./servers/mixed_ensemble.ts";
 import { eventually } from "./until.ts";
 
@@ -47,6 +47,7 @@ export async function findableEnsemble(settings: readonly string[]) {
   const lines = [0, 1, 2].map((i) =>
     `server.${i + 1}=127.0.0.1:${ports[i + 3]}:${ports[i + 6]};127.0.0.1:${ports[i]}`
   );
+  const adminPorts = [];
   const peers = lines.map((_, i) => {
     const overrides = [
       `dataDir=${mkdtempSync(join(dir, "s"))}`,
@@ -63,15 +64,32 @@ export async function findableEnsemble(settings: readonly string[]) {
       myid: `${i + 1}`,
       env: {},
     });
-    const peer = new Peer(config, hostPorts(config, () => {}), { failed: assert.fail });
+    const peer = new Peer(config, hostPorts(config, () => {}), {
+      failed: assert.fail,
+      adminBound: (port) => adminPorts[i] = port,
+    });
     peer.start();
     return peer;
   });
   const running = new Set(peers);
   const stop = (peer) => running.delete(peer) && new Promise((done) => peer.stop(done));
   return {
+    adminPorts,
     addresses: ports.slice(0, 3).map((port) => `127.0.0.1:${port}`),
     stop: (sid: number) => stop(peers[sid - 1]),
     close: () => Promise.all(peers.map(stop)).then(() => rmSync(dir, { recursive: true })),
   };
+}
+
+/** Runs `zkpeer console` on a free port. */
+export async function startConsole(servers: string, ...more: string[]) {
+  const over = new AbortController();
+  const io = fakeIo({}, "/", false, over.signal);
+  const ended = runHere(["console", servers, "--port", "0", ...PATIENT, ...more], io);
+  const [url, port] = await eventually(() => /http:\S+:(\d+)\//.exec(io.out()), io.err);
+  const stop = async () => {
+    over.abort();
+    assert.deepEqual([(await ended).code, io.err()], [0, ""]);
+  };
+  return { url, port: Number(port), stop, [Symbol.asyncDispose]: stop };
 }

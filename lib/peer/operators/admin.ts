@@ -4,9 +4,8 @@
 //
 // Must agree with Java's JettyAdminServer and the commands snapshot, restore and shed_connections.
 
-import { concat } from "@std/bytes";
 import * as z from "zod/mini";
-import { done, failed, type Page } from "../../admin/routes.ts";
+import { done, failed, type Page, text } from "../../admin/routes.ts";
 import { listenerText } from "../../base/address.ts";
 import { fields, jsonText } from "../../admin/json.ts";
 import { AdminPages } from "../../admin/pages.ts";
@@ -18,18 +17,23 @@ import { readJson } from "../../text/json.ts";
 import type { Tree, TreeOptions } from "../../tree/tree.ts";
 import type { Operator, ShownServer } from "./operator.ts";
 import { removeUploads, Upload } from "./restore.ts";
+import { smallBody } from "./small_body.ts";
 import { adminPagesOptions } from "../settings.ts";
 
 export interface AdminServers {
   readonly http: Http;
   readonly disk: Disk;
   readonly note: Trace["note"];
+  /** Serves the console, which is a client of the ensemble and so lives outside the server. */
+  readonly console?: (exchange: HttpExchange, server: AdministeredServer) => void;
   newClock(): Clock;
 }
 
 /** The server that is administered. */
 export interface AdministeredServer extends ShownServer {
   readonly operator: Operator;
+  /** Where it listens for clients without TLS. */
+  readonly clientAddress: Address | null;
   readonly treeOptions: TreeOptions;
   readonly tree: Tree | null;
   /** Replaces the database. `zxid` is that of the snapshot; `done` gets that of the new tree. */
@@ -46,8 +50,6 @@ export interface AdminHandler {
 
 /** Bytes of a streamed snapshot that are read and written in one step. */
 const SLICE_BYTES = 256 << 10;
-/** Longest body of a request that does not bring a snapshot. */
-const SMALL_BODY_MAX = 64 << 10;
 
 export class AdminServer {
   readonly #ports: AdminServers;
@@ -106,6 +108,9 @@ export class AdminServer {
         return this.#restore(exchange);
       case "shed":
         return this.#shed(exchange);
+      case "console":
+        if (this.#ports.console !== undefined) return this.#ports.console(exchange, this.#server);
+        return send(exchange, text(404, "this server has no console\n"));
       default:
         return send(exchange, page);
     }
@@ -253,20 +258,6 @@ export class AdminServer {
 
 /** JSON that is not an object has no percentage. */
 const SHED_BODY = z.catch(z.object({ percentage: z.optional(z.unknown()) }), {});
-
-/** A body as text; null when it is too long or incomplete. */
-function smallBody(exchange: HttpExchange, use: (text: string | null) => void): void {
-  const chunks: Uint8Array[] = [];
-  let size = 0;
-  exchange.receive({
-    bytes: (chunk) => {
-      size += chunk.length;
-      if (size <= SMALL_BODY_MAX) chunks.push(chunk);
-    },
-    ended: () => use(size > SMALL_BODY_MAX ? null : new TextDecoder().decode(concat(chunks))),
-    broken: () => {},
-  });
-}
 
 function send(
   exchange: HttpExchange,

@@ -1,0 +1,151 @@
+// Answers the questions of the console's page. It only reads, and only while somebody asks. Visitors
+// share the answers about members, so more of them do not mean more work for the ensemble.
+
+import { nameOf } from "../admin/sight.ts";
+import { type Status, statusOf } from "../admin/status.ts";
+import { isZkError } from "../client/errors.ts";
+import type { Millis } from "../ports.ts";
+import { sessionsOf } from "../remote/facts.ts";
+import type { Monitor } from "../remote/monitor.ts";
+import { type Remote, usesTls, withSession } from "../remote/remote.ts";
+import type { Target } from "../remote/target.ts";
+import { countdown } from "../remote/words.ts";
+import { validatePath } from "../tree/paths.ts";
+import { ErrorCode } from "../txn/opcodes.ts";
+import type { Answers, Question, SessionList } from "../web/console_data.ts";
+import { containing, readZnode, search, type Visit } from "./tree.ts";
+
+const FRESH_MS: Millis = 700;
+const SEARCH_MS: Millis = 5000;
+const VISIT_MS: Millis = 20_000;
+const VISITS_MAX = 4;
+const SESSION_ROWS = 200;
+
+/** A question that gets no answer, with the status of HTTP. */
+export class Declined extends Error {
+  readonly status: number;
+
+  constructor(status: number, why: string) {
+    super(why);
+    this.status = status;
+  }
+}
+
+export class Answerer {
+  readonly #target: Target;
+  readonly #monitor: Monitor;
+  readonly #treeRefusal: string | null;
+  readonly #status: () => Promise<Status>;
+  readonly #sessions: () => Promise<SessionList>;
+  #visits = 0;
+
+  constructor(target: Target, monitor: Monitor, treeRefusal: string | null) {
+    this.#target = target;
+    this.#monitor = monitor;
+    this.#treeRefusal = treeRefusal;
+    this.#status = shared(
+      target,
+      async () => {
+        // The counters are read at the start of a look, and the charts divide them by this time.
+        const { wall } = target.newClock().now();
+        return statusOf(await monitor.look(), wall);
+      },
+    );
+    this.#sessions = shared(target, () => this.#allSessions());
+  }
+
+  /** Rejects with {@link Declined}. */
+  async answer(question: Question): Promise<Answers[keyof Answers]> {
+    switch (question.ask) {
+      case "status":
+        return await this.#status();
+      case "sessions": {
+        const { rows, unknown } = await this.#sessions();
+        const matches = containing(question.find);
+        const found = rows.filter(({ id, client }) => matches(id) || matches(client));
+        return { rows: found.slice(0, SESSION_ROWS), count: found.length, unknown };
+      }
+      case "znode":
+        return await this.#visit(question, (visit) => readZnode(visit, question));
+      case "search":
+        return await this.#visit(
+          question,
+          (visit) => search(visit, question, countdown(this.#target, SEARCH_MS)),
+        );
+    }
+  }
+
+  async #allSessions(): Promise<SessionList> {
+    const { members } = await this.#status();
+    const unknown = members.filter(({ role }) => role === "down" || role === "unknown")
+      .map(({ id, address }) => `member ${id ?? address} has not answered`);
+    const lists = await Promise.all(this.#monitor.serving.map(async (seen) => {
+      const cons = await seen.probe.ask("cons");
+      const member = `${seen.sid ?? seen.address}`;
+      if (typeof cons === "string") return sessionsOf(cons).map((row) => ({ ...row, member }));
+      unknown.push(`${nameOf(seen)}: ${cons.why}`);
+      return [];
+    }));
+    const rows = lists.flat().sort((a, b) => b.received - a.received);
+    return { rows, count: rows.length, unknown };
+  }
+
+  /** Each question has a session of its own, so no login is kept or shared. */
+  async #visit<T>({ path, login }: Question, read: (visit: Visit) => Promise<T>): Promise<T> {
+    if (this.#treeRefusal !== null) throw new Declined(403, this.#treeRefusal);
+    const flaw = validatePath(path);
+    if (flaw !== null) throw new Declined(400, `${path} is not a path: ${flaw}`);
+    if (this.#monitor.serving.length === 0) await this.#status();
+    const servers = this.#monitor.serving.filter(({ isLagging }) => !isLagging).map(({ probe }) =>
+      probe.place.client
+    );
+    if (servers.length === 0) throw new Declined(503, "no member serves clients");
+    if (this.#visits >= VISITS_MAX) {
+      throw new Declined(429, "too many reads are under way; try again");
+    }
+    const remote: Remote = {
+      ...this.#target,
+      sasl: login?.scheme === "sasl" ? login : undefined,
+      digest: login?.scheme === "digest" ? login : undefined,
+    };
+    const options = { servers, root: this.#target.root, readOnly: true };
+    this.#visits += 1;
+    try {
+      return await withSession(
+        remote,
+        options,
+        VISIT_MS,
+        (zk) => read({ zk, login, isTls: usesTls(remote) }),
+      );
+    } catch (error) {
+      throw declined(error, path);
+    } finally {
+      this.#visits -= 1;
+    }
+  }
+}
+
+function declined(error: unknown, path: string): unknown {
+  if (!isZkError(error)) return error;
+  switch (error.code) {
+    case ErrorCode.NONODE:
+      return new Declined(404, `${path} does not exist`);
+    case ErrorCode.NOAUTH:
+      return new Declined(403, `${path} is protected; log in as a user who may read it`);
+    case ErrorCode.AUTHFAILED:
+      return new Declined(403, "the server refused this login");
+    default:
+      return new Declined(502, `the tree cannot be read: ${error.message}`);
+  }
+}
+
+/** Callers share one run of `work`, and its result while that is fresh. */
+function shared<T>(remote: Remote, work: () => Promise<T>): () => Promise<T> {
+  let result: Promise<T> | null = null;
+  let left = (): Millis => Infinity;
+  return () => {
+    if (result !== null && left() > 0) return result;
+    left = () => Infinity;
+    return result = work().finally(() => left = countdown(remote, FRESH_MS));
+  };
+}

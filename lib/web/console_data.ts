@@ -1,0 +1,70 @@
+// What the page of the console asks its server, and what it gets. Ids are hexadecimal strings.
+
+import type { Status } from "../admin/status.ts";
+
+export interface ConsoleData {
+  /** Why the tree cannot be read here; null if it can. */
+  readonly treeRefusal: string | null;
+}
+
+export interface VisitorLogin {
+  readonly scheme: "digest" | "sasl";
+  readonly user: string;
+  readonly password: string;
+}
+
+export interface Question {
+  readonly ask: keyof Answers;
+  readonly path: string;
+  /** Only names or sessions that contain this text are listed. */
+  readonly find: string;
+  /** The list of children continues behind this name. */
+  readonly after: string;
+  readonly login: VisitorLogin | null;
+}
+
+export interface Answers {
+  readonly status: Status;
+  readonly sessions: SessionList;
+  readonly znode: ZnodeView;
+  readonly search: SearchResult;
+}
+
+export interface SessionList {
+  /** The busiest ones. */
+  readonly rows: readonly {
+    readonly id: string;
+    readonly client: string;
+    readonly member: string;
+    readonly timeoutMs: number;
+    readonly received: number;
+    readonly lastOp: string;
+    readonly latencyMs: number;
+  }[];
+  readonly count: number;
+  /** A sentence for each member that did not tell its sessions. */
+  readonly unknown: readonly string[];
+}
+
+export interface ZnodeView {
+  readonly base64: string;
+  readonly dataLength: number;
+  readonly version: number;
+  readonly created: { readonly zxid: string; readonly time: number };
+  readonly changed: { readonly zxid: string; readonly time: number };
+  /** The session of an ephemeral. */
+  readonly owner: string | null;
+  readonly acl: readonly { readonly id: string; readonly rights: string }[];
+  /** One page of the matching names, sorted. */
+  readonly children: readonly string[];
+  /** How many names match, and how many of them come before this page. */
+  readonly count: number;
+  readonly skipped: number;
+}
+
+export interface SearchResult {
+  readonly paths: readonly string[];
+  /** Znodes whose children the visitor may not see. */
+  readonly shut: number;
+  readonly isComplete: boolean;
+}

@@ -1,0 +1,15 @@
+// Reads uPlot for the page of the console. A clone has it from npm, and the package has a copy.
+
+import { readFileSync } from "node:fs";
+import type { SiteOptions } from "../console/site.ts";
+import { dependencyPath } from "../launch/paths.ts";
+
+/** Empty if uPlot is not installed. The page then says so, and works without charts. */
+export function chartLibrary(): SiteOptions["charts"] {
+  const read = (name: string): string => readFileSync(dependencyPath(`uplot/dist/${name}`), "utf8");
+  try {
+    return { script: read("uPlot.iife.min.js"), style: read("uPlot.min.css") };
+  } catch {
+    return { script: "", style: "" };
+  }
+}
