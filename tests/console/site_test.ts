@@ -1,16 +1,19 @@
 // The console over HTTP: who gets an answer, and with whose rights the tree is read.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { connect, digestAcl, Perm, startServer } from "../../mod.ts";
+import { connect, CREATOR_ACL, digestAcl, Perm, startServer } from "../../mod.ts";
 import { loadConfig } from "../../lib/config/config.ts";
 import { Peer } from "../../lib/peer/peer.ts";
 import { hostPorts } from "../../lib/wiring/host_ports.ts";
 import { exchange } from "../../lib/remote/words.ts";
 import { hostRemote } from "../../lib/wiring/connect.ts";
+import { issue } from "../support/pki/certificates.ts";
+import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { freePorts } from "../support/servers/java.ts";
 import { findableEnsemble, startConsole } from "../support/status.ts";
 import { eventually } from "../support/until.ts";
 
@@ -65,6 +68,51 @@ describe("the console", () => {
       await ask(site.port, { ask: "znode", path: "/ann", login: { ...ANN, user: "bob" } }),
       403,
     );
+  });
+
+  it("takes a SASL login over TLS, and does not lend its certificate", async () => {
+    const dir = mkdtempSync(join(tmpdir(), "zkpeer-console-"));
+    try {
+      const [keyStore, trustStore, jaas] = ["own.pem", "ca.pem", "jaas"].map((name) =>
+        join(dir, name)
+      );
+      const ca = issue({ name: "Root", isCa: true });
+      pemStore(keyStore, issue({ name: "own", issuer: ca, hosts: ["127.0.0.1"] }));
+      pemTrust(trustStore, ca);
+      writeFileSync(
+        jaas,
+        'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_ann="pw"; };',
+      );
+      const [port] = await freePorts(1);
+      await using _secured = await startServer({
+        settings: [
+          `secureClientPort=${port}`,
+          `ssl.keyStore.location=${keyStore}`,
+          `ssl.trustStore.location=${trustStore}`,
+          `java.security.auth.login.config=${jaas}`,
+          "fips-mode=false",
+          "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+        ],
+      });
+      await using owner = connect(`127.0.0.1:${port}`, { tls: { keyStore, trustStore } });
+      await owner.create("/certified", "x", { acl: CREATOR_ACL });
+      await owner.create("/ann", "x", {
+        acl: [{ perms: Perm.READ, id: { scheme: "sasl", id: "ann" } }],
+      });
+      await using site = await startConsole(
+        `127.0.0.1:${port}`,
+        "--key-store",
+        keyStore,
+        "--trust-store",
+        trustStore,
+      );
+      const read = (path, password) =>
+        ask(site.port, { ask: "znode", path, login: { scheme: "sasl", user: "ann", password } });
+      assert.equal((await read("/ann", "pw")).base64, btoa("x"));
+      assert.deepEqual([await read("/ann", "wrong"), await read("/certified", "pw")], [403, 403]);
+    } finally {
+      rmSync(dir, { recursive: true });
+    }
   });
 
   it("searches only what the visitor may list", async () => {
