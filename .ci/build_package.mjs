@@ -53,6 +53,7 @@ async function buildCode() {
     logLevel: "warning",
   });
   copyFileSync(join(ROOT, "lib/cli/zkpeer.mjs"), join(OUT, "lib/cli/zkpeer.mjs"));
+  cpSync(join(ROOT, "lib/wireshark/lua"), join(OUT, "lib/wireshark/lua"), { recursive: true });
   // `zkpeer conform client` starts these programs.
   cpSync(join(ROOT, "lib/conform/client/programs"), join(OUT, "lib/conform/client/programs"), {
     recursive: true,

@@ -25,6 +25,10 @@ const COMMANDS: Readonly<Record<string, Row>> = {
   lock: ["run a command under a lock", async () => (await import("./lock.ts")).lock],
   decode: ["decode a packet capture", async () => (await import("./decode/decode.ts")).decode],
   tap: ["decode live traffic as a proxy", async () => (await import("./decode/tap.ts")).tap],
+  wireshark: [
+    "print a dissector for Wireshark",
+    async () => (await import("./wireshark.ts")).wireshark,
+  ],
   ensemble: [
     "run an ensemble on this machine",
     async () => (await import("./ensemble/ensemble.ts")).ensemble,

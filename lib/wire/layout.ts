@@ -21,9 +21,10 @@ import * as txns from "../records/txn.ts";
 import type { Txn, TxnBody } from "../txn/txn.ts";
 import type { Body, ReplyFrame, RequestFrame } from "./client.ts";
 import type { InitialMessage, NotificationForm } from "./election.ts";
+import { LEARNER_INFO_FIELDS, NOTIFICATION_FIELDS, TXN_SHAPES } from "./forms.ts";
 import type { SnapshotPart } from "./learner.ts";
 import { type Multi, type MultiPart, type MultiResult, partCodec, resultCodec } from "./multi.ts";
-import type { LearnerInfoSize, Payload } from "./payloads.ts";
+import type { Payload } from "./payloads.ts";
 
 const field = (name: string, type: FieldType, tag?: Tag): Piece =>
   tag === undefined ? { field: name, type } : { field: name, type, tag };
@@ -103,8 +104,6 @@ export const initialMessageLayout = (message: InitialMessage): Layout => {
   return [group("greeting", [version, sid, field("addresses", "ustring")])];
 };
 
-const NOTIFICATION_FIELDS = { 28: 4, 36: 5, 40: 6, 44: 7 } as const;
-
 export const notificationLayout = (form: NotificationForm): Layout => [
   group("notification", firstOf(NotificationShape, NOTIFICATION_FIELDS[form])),
 ];
@@ -123,8 +122,6 @@ export const packetLayout = (payload: Payload): Layout => [
     field("authinfo", { vector: IdShape }),
   ]),
 ];
-
-const LEARNER_INFO_FIELDS: Record<LearnerInfoSize, number> = { 8: 1, 12: 2, 20: 3 };
 
 export function payloadLayout(payload: Payload): Layout {
   switch (payload.kind) {
@@ -206,14 +203,3 @@ function txnBodyLayout(body: TxnBody): Layout {
       return [fieldsOf(TXN_SHAPES[body.kind])];
   }
 }
-
-const TXN_SHAPES: Record<Exclude<TxnBody["kind"], "create" | "closeSession" | "multi">, Shape> = {
-  createContainer: txns.CreateContainerTxnShape,
-  createTTL: txns.CreateTTLTxnShape,
-  delete: txns.DeleteTxnShape,
-  setData: txns.SetDataTxnShape,
-  setACL: txns.SetACLTxnShape,
-  check: txns.CheckVersionTxnShape,
-  createSession: txns.CreateSessionTxnShape,
-  error: txns.ErrorTxnShape,
-};

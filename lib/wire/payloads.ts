@@ -27,6 +27,7 @@ import {
 import { PacketType } from "../txn/opcodes.ts";
 import { decodeTxn, type Txn } from "../txn/txn.ts";
 import { readRequestBody, type RequestBody, writeRequestBody } from "./client.ts";
+import { PAYLOAD_FORMS } from "./forms.ts";
 import { AUTH_MAGIC } from "./learner.ts";
 import { NO_ZXID } from "./packets.ts";
 
@@ -183,31 +184,29 @@ export function readPayload(packet: QuorumPacket, from: Side): Payload {
   const { type, data } = packet;
   if (data === null) return { kind: "none" };
   const input = new Input(data);
-  switch (type) {
-    case PacketType.FOLLOWERINFO:
-    case PacketType.OBSERVERINFO:
+  switch (PAYLOAD_FORMS[type as keyof typeof PAYLOAD_FORMS]) {
+    case "learnerInfo":
       return { kind: "learnerInfo", ...readLearnerInfo(data) };
-    case PacketType.LEADERINFO:
+    case "leaderInfo":
       return { kind: "leaderInfo", protocolVersion: input.int() };
-    case PacketType.ACKEPOCH:
+    case "ackEpoch":
       return { kind: "ackEpoch", currentEpoch: input.int() };
-    case PacketType.NEWLEADER:
+    case "config":
       return { kind: "config", text: readConfigText(data) };
-    case PacketType.PROPOSAL:
-    case PacketType.INFORM:
+    case "txn":
       return { kind: "txn", txn: decodeTxn(data.slice()) };
-    case PacketType.COMMITANDACTIVATE:
+    case "activate":
       return { kind: "activate", leader: input.long() };
-    case PacketType.INFORMANDACTIVATE:
+    case "activateTxn":
       return { kind: "activateTxn", leader: input.long(), txn: decodeTxn(data.slice(8)) };
-    case PacketType.PING:
+    case "touched":
       if (from === "leader") break;
       return { kind: "touched", sessions: readTouched(data) };
-    case PacketType.REVALIDATE:
+    case "revalidate":
       return from === "learner"
         ? { kind: "revalidate", request: readRevalidateRequest(input) }
         : { kind: "revalidated", reply: readRevalidateReply(input) };
-    case PacketType.REQUEST: {
+    case "request": {
       const header = readForwardedHeader(input);
       return { kind: "request", header, body: readRequestBody(input, header.type) };
     }

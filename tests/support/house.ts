@@ -50,6 +50,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   client: WIRE,
   remote: [...WIRE, "ports", "config", "zab", "admin", "client"],
   console: [...WIRE, "ports", "admin", "peer", "client", "remote", "web"],
+  wireshark: [...WIRE, "zab", "client"],
   capture: [...WIRE, "zab", "web"],
   observe: [...ALL_BELOW_HOST, "ports", "feed"],
   host: ["base", "ports", "tls"],
