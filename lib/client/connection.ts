@@ -16,7 +16,7 @@ import { BOOLEAN, check, DURATION, FUNCTION } from "./arguments.ts";
 import { onAbort } from "./async/abort.ts";
 import { Alarms } from "./async/alarms.ts";
 import { guarded, Listeners, type Report } from "./async/listeners.ts";
-import { ZkError } from "./errors.ts";
+import { unsentError, ZkError } from "./errors.ts";
 import { PathRoot } from "./root.ts";
 import { ClientSession, SESSION_DEFAULTS } from "./session.ts";
 import type { Reply, SaslLogin, SessionState } from "./session.ts";
@@ -157,7 +157,7 @@ export class Connection {
   /** What a call fails with after the client has closed. */
   closedError(path: string | null, operation: string | null): ZkError {
     const [code, why] = this.#whyClosed();
-    return new ZkError(code, path, why, operation);
+    return unsentError(code, path, why, operation);
   }
 
   connected(signal?: AbortSignal): Promise<void> {
@@ -223,7 +223,7 @@ export class Connection {
       const waiter: Waiter = {
         deadline: this.clock.now().mono + (this.#options.connectWithinMs ?? CONNECT_WITHIN_MS),
         send: () => guarded(() => send(done, failed), failed),
-        fail: (code, why) => failed(new ZkError(code, path, why, op === null ? null : opName(op))),
+        fail: (code, why) => failed(unsentError(code, path, why, op === null ? null : opName(op))),
       };
       forget = onAbort(signal, (reason) => {
         this.#waiting.delete(waiter);

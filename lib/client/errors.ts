@@ -21,6 +21,19 @@ export class ZkError extends Error {
   }
 }
 
+/** The error of a call that was never sent. Its message begins with the reason. */
+export function unsentError(
+  code: number,
+  path: string | null,
+  why: string,
+  operation: string | null,
+): ZkError {
+  const error = new ZkError(code, path, why, operation);
+  const call = [operation, path].filter((word) => word !== null).join(" ");
+  error.message = `${errorName(code)}: ${why}${call === "" ? "" : ` (${call})`}`;
+  return error;
+}
+
 /** A transaction has changed nothing. Code, path and operation are those of the failed part. */
 export class TransactionError extends ZkError {
   /** The failed part, counted from 0. */

@@ -29,7 +29,7 @@ describe("a client", () => {
       assert.deepEqual(states, [["suspended", 2000], ["lost", 3000]]);
       await assert.rejects(watch.next(), { code: ErrorCode.SESSIONEXPIRED });
       assert.equal(zk.state, "closed");
-      await assert.rejects(zk.get("/a"), /SESSIONEXPIRED for \/a \(getData\): .*renewSession/);
+      await assert.rejects(zk.get("/a"), /SESSIONEXPIRED: .*renewSession \(getData \/a\)/);
     }),
   );
 
