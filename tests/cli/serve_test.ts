@@ -133,7 +133,7 @@ describe("a server that receives a signal", () => {
       const of = (file: string): string => JSON.stringify(join(root, "lib/cli", file));
       writeFileSync(
         program,
-        `import { main } from ${of("main.ts")};\nimport { nodeIo } from ${of("io.ts")};\n` +
+        `import { main } from ${of("main.ts")};\nimport { nodeIo } from ${of("frame/io.ts")};\n` +
           `const io = nodeIo(AbortSignal.abort("SIGTERM"));\n` +
           `process.exitCode = await main(["serve", ${JSON.stringify(place.cfgFile)}], io);\n`,
       );

@@ -1,5 +1,7 @@
 // `zkpeer conform peer`: our own server passes every case, and planted faults are found. The faults
 // that only show after a while are in tests/interop/conform_peer_test.ts.
+//
+// Runs alone: the sessions of its cases expire on a busy machine.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
