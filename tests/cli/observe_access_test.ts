@@ -125,5 +125,6 @@ it("a refused connection is named before the observer gives up", () =>
       const [first] = child.log().split("\n");
       await child.stop();
       assert.match(first, new RegExp(`(members yet|who leads): .*refused.*127.0.0.1:${b}`, "i"));
+      assert.equal((await child.exited).code, 0, child.log());
     }
   }));

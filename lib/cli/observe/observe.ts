@@ -57,8 +57,15 @@ async function run(options: ObserveOptions, io: CliIo, words: readonly string[])
   }
   const folder = observerFolder(dataDir === null ? null : resolve(io.cwd, dataDir));
   process.on("exit", folder.release); // the process may end early, when its output is closed
+  // A comparison that is stopped has not shown that the members are equal.
+  const stoppedCode = options.compare ? 1 : 0;
   try {
-    const { config, members } = await planOf(source, options, folder.path, io);
+    const plan = await planOf(source, options, folder.path, io).catch((error) => {
+      if (io.signal.aborted) return null;
+      throw error;
+    });
+    if (plan === null) return stoppedCode;
+    const { config, members } = plan;
     const quiet = options.top && io.isTerminal.stdout ? new QuietIo(io) : null;
     const view = (context: ViewContext): View => {
       const shown = viewOf(options, context, members, quiet);
@@ -78,8 +85,7 @@ async function run(options: ObserveOptions, io: CliIo, words: readonly string[])
       view,
       metrics,
     );
-    // A comparison that is stopped has not shown that the members are equal.
-    return await observation.run(options.compare ? 1 : 0);
+    return await observation.run(stoppedCode);
   } finally {
     process.off("exit", folder.release);
     folder.release();
