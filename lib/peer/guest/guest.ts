@@ -197,7 +197,8 @@ export class Guest implements LearnerContext, Succession {
   #look(): void {
     if (!this.#isReady()) return this.#after(PROBE_MS, () => this.#look());
     this.#context.tally("looking_count").add(1);
-    this.#search.find(this.#epochs.accepted, (leader) => this.#found(leader));
+    const seen = { epoch: this.#epochs.accepted, zxid: this.#context.replica.newestZxid };
+    this.#search.find(seen, (leader) => this.#found(leader));
   }
 
   #found(leader: FoundLeader): void {

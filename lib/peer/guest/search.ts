@@ -1,6 +1,6 @@
 // How a guest finds the leader without taking part in elections. It asks the listed addresses, then
 // also those that members tell, until one of them says that it leads an established epoch. The
-// numbers and roles in the user's list decide nothing.
+// numbers and roles in the user's list decide only how long it waits.
 //
 //   ask ... "I lead epoch E" --> connect to its quorum port --> ask again: the same? --> the link
 //
@@ -9,9 +9,10 @@
 
 import { addressText } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
-import type { Epoch, Sid } from "../../base/ids.ts";
+import { type Epoch, type Sid, type Zxid, zxidOf } from "../../base/ids.ts";
 import { Rarely } from "../../base/rarely.ts";
 import type { Config, Membership } from "../../config/config.ts";
+import { votersOf } from "../../config/dynamic_config.ts";
 import type { Address, Clock, Closable, Link, Millis, Network } from "../../ports.ts";
 import type { Notification } from "../../records/election.ts";
 import { ServerState } from "../../zab/election/election.ts";
@@ -38,6 +39,8 @@ const ROUND_MAX: Millis = 2000;
  * stay the same for this long. Its followers try to connect once a second.
  */
 const SETTLE_34: Millis = 2000;
+/** Its followers must have answered for this long. They may be heard one round later than it. */
+const FOLLOWED_34: Millis = SETTLE_34 / 2;
 const REPEAT_WARNING_MS: Millis = 60_000;
 /** The first three ids of a guest are for its links to the leader. */
 const LEARNER_IDS = 3;
@@ -55,10 +58,17 @@ export interface FoundLeader {
   readonly informant: Informant;
 }
 
+/** The newest epoch that the guest has accepted, and its last txn. */
+export interface Seen {
+  readonly epoch: Epoch;
+  readonly zxid: Zxid;
+}
+
 interface Heard {
   readonly answer: Notification;
-  /** Since when the member has told of this role. */
+  /** When the member has first and last told of this role. */
   readonly since: Millis;
+  readonly until: Millis;
   /** It told the same epoch in its role before. So if it leads, it has no epoch of its own yet. */
   readonly hasOldEpoch: boolean;
 }
@@ -75,7 +85,8 @@ export class LeaderSearch {
   readonly #warnings = new Rarely(REPEAT_WARNING_MS);
   /** The membership of the last leader. */
   #known: Membership | null = null;
-  #wanted: { readonly epoch: Epoch; readonly found: (leader: FoundLeader) => void } | null = null;
+  #lastLeader: Notification | null = null;
+  #wanted: { readonly seen: Seen; readonly found: (leader: FoundLeader) => void } | null = null;
 
   /** `quorumNetwork` runs SASL by itself; the network of `ports` does not. */
   constructor(config: Config, ports: ElectionPorts, quorumNetwork: Network) {
@@ -89,9 +100,9 @@ export class LeaderSearch {
     return this.#wanted !== null;
   }
 
-  /** Asks until it has `found` a leader. `epoch`: the newest one that the guest has seen. */
-  find(epoch: Epoch, found: (leader: FoundLeader) => void): void {
-    this.#wanted = { epoch, found };
+  /** Asks until it has `found` a leader. */
+  find(seen: Seen, found: (leader: FoundLeader) => void): void {
+    this.#wanted = { seen, found };
     this.#heard.clear();
     this.#round(ROUND_MIN);
   }
@@ -167,14 +178,21 @@ export class LeaderSearch {
     const now = this.#clock.now().mono;
     const before = this.#heard.get(key);
     const heard = before !== undefined && isSameRole(before.answer, answer)
-      ? { ...before, answer }
-      : { answer, since: now, hasOldEpoch: before?.answer.peerEpoch === answer.peerEpoch };
+      ? { ...before, answer, until: now }
+      : {
+        answer,
+        since: now,
+        until: now,
+        hasOldEpoch: before?.answer.peerEpoch === answer.peerEpoch,
+      };
     this.#heard.set(key, heard);
     const membership = toldMembership(answer.config, informant.address.host);
     if (membership !== null) this.#told.set(key, membership);
     else if (now - heard.since > 2 * SETTLE_34) this.#warnOfUnlisted(answer);
     if (!claimsToLead(answer)) return;
-    if (now - heard.since < this.#doubtMs(heard, membership, wanted.epoch)) return;
+    const doubtMs = this.#doubtMs(heard, membership, wanted.seen);
+    if (now - heard.since < doubtMs) return this.#warnOfDoubt(heard, doubtMs);
+    this.#lastLeader = answer;
     this.#wanted = null;
     this.#clock.wakeAt(null, () => {});
     const addresses = this.#quorumPorts(informant.address, answer.leader, membership);
@@ -183,16 +201,33 @@ export class LeaderSearch {
   }
 
   /** For how long a member must say that it leads until the guest believes it. */
-  #doubtMs({ answer, hasOldEpoch }: Heard, told: Membership | null, seen: Epoch): Millis {
+  #doubtMs({ answer, hasOldEpoch }: Heard, told: Membership | null, seen: Seen): Millis {
     const { initLimitTicks, syncLimitTicks, tickTimeMs, membership: listed } = this.#config;
-    const least = told === null ? SETTLE_34 : 0;
+    // A leader gives up if it has no quorum by then, in each of two steps (quorum.md 5.4).
+    const initMs = initLimitTicks * tickTimeMs;
+    const least = told !== null ? 0 : SETTLE_34 + (this.#hasLiveMajority(answer) ? 0 : initMs);
     if (!tellsEpoch(answer)) return least;
-    // A leader that finds no quorum has given up by then (quorum.md 5.4).
-    if (hasOldEpoch) return least + 2 * initLimitTicks * tickTimeMs;
-    if (answer.peerEpoch >= seen) return least;
+    if (hasOldEpoch || this.#repeatsEmptyEpoch(answer, seen)) return least + 2 * initMs;
+    if (answer.peerEpoch >= seen.epoch) return least;
     // Either the ensemble was put back, or this leader has not noticed yet that it was replaced.
     if (this.#isFollowed(answer, told ?? listed)) return least;
     return least + 2 * syncLimitTicks * tickTimeMs;
+  }
+
+  /** Whether a later leader tells the epoch of the last one, in which the guest saw no txn. */
+  #repeatsEmptyEpoch(answer: Notification, { zxid }: Seen): boolean {
+    const last = this.#lastLeader;
+    return last?.peerEpoch === answer.peerEpoch && !isSameRole(last, answer) &&
+      zxid <= zxidOf(answer.peerEpoch, 0n);
+  }
+
+  /** Whether as many members stay with this leader as are a majority of the listed voters. */
+  #hasLiveMajority({ leader }: Notification): boolean {
+    const staying = [...this.#heard.values()].filter(({ answer, since, until }) =>
+      answer.leader === leader && until - since >= FOLLOWED_34 &&
+      (answer.state === ServerState.following || answer.state === ServerState.leading)
+    );
+    return 2 * staying.length > votersOf(this.#config.membership).length;
   }
 
   /** Whether a quorum says that it is in the epoch of this leader. */
@@ -218,6 +253,14 @@ export class LeaderSearch {
       .map(quorumPortOf).filter((at) => !taken.includes(addressText(at)));
     const isAsked = ({ host }: Address): number => Number(host === asked.host);
     return [...listed, ...own.sort((a, b) => isAsked(b) - isAsked(a))];
+  }
+
+  #warnOfDoubt({ answer, since, until }: Heard, doubtMs: Millis): void {
+    if (until - since <= 2 * SETTLE_34) return;
+    this.#warn(
+      `server ${answer.leader} says that it leads, but may have no quorum yet: ` +
+        `waiting up to ${doubtMs / 1000} s`,
+    );
   }
 
   #warnOfUnlisted({ state, leader }: Notification): void {
