@@ -5,6 +5,7 @@ import { Fault, isFault } from "../base/errors.ts";
 import { counterOf, hex, type Zxid } from "../base/ids.ts";
 import type { Millis, Trace } from "../ports.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
+import { NO_LOGS } from "../store/survey.ts";
 import { noteStrays } from "../store/copies.ts";
 import { follows } from "../store/log/history.ts";
 import { LogReader } from "../store/log/reader.ts";
@@ -107,8 +108,7 @@ export function noteMissingLogs(
 ): void {
   const { logs } = dirsOf(history);
   if (logsOf(disk, logs).length > 0 || isBackup(disk, history)) return;
-  const text = "there is no transaction log; the server may have had newer states";
-  note("warn", "backup", text, { in: logs });
+  note("warn", "backup", NO_LOGS, { in: logs });
 }
 
 /** The last transaction that can be read, and whether damage hides later ones. */

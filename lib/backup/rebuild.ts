@@ -39,7 +39,8 @@ export function* rebuildSteps(
     const options = upTo === null ? { without } : { without, upTo };
     const found: Survey = yield* survey(disk, dirs, offlineTreeOptions(note), options);
     const { tree, snapshot } = found;
-    const fault = found.damage ?? shortfall(found, upTo, dirs.logs, without);
+    const fault = found.damage ?? cutLogOf(disk, history, found) ??
+      shortfall(found, upTo, dirs.logs, without);
     if (fault !== null || snapshot === null) {
       if (unsure === null) throw refusal ?? fault ?? noSnapshot(dirs.snapshots);
       const text = "a snapshot does not say when it ended, and no older one can replace it; " +
@@ -65,6 +66,18 @@ export function* rebuildSteps(
     } else if (fuzziness === "exact") return tree;
     else unsure ??= { tree, file: snapshot.path };
   }
+}
+
+/** A backup gives a log its final name when it is complete. So no crash explains a torn end. */
+export function cutLogOf(disk: ReadingDisk, history: HistoryFolder, found: Survey): Fault | null {
+  const torn = found.repairs.find(({ kind, file }) =>
+    (kind === "cut" || kind === "remove") && !file.name.endsWith(TEMPORARY)
+  );
+  if (torn === undefined || !isBackup(disk, history)) return null;
+  return new Fault("CORRUPT", "a finished log of the backup has lost its end", {
+    where: torn.file.path,
+    hint: `copy the file again, or restore what is left with --to ${hex(found.tree.lastZxid)}`,
+  });
 }
 
 /** Why the logs do not give the whole state. The newest state need not reach `without`. */

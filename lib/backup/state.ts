@@ -5,6 +5,7 @@ import { Fault } from "../base/errors.ts";
 import { hex } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import type { Millis, Trace } from "../ports.ts";
+import { refuseNewerStrays } from "../store/copies.ts";
 import { type DataFile, filesOf, SNAPSHOT, TEMPORARY } from "../store/names.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import { loadSnapshot } from "../store/survey.ts";
@@ -72,7 +73,16 @@ function* latest(
       },
     );
   }
+  const { toZxid } = readCovers(disk, history); // before the logs, which may grow
   const tree = yield* rebuildSteps(disk, history, null, note);
+  refuseNewerStrays(disk, logs, tree.lastZxid);
+  if (toZxid !== null && toZxid > tree.lastZxid) {
+    note("warn", "backup", "the backup has saved newer states than these files have", {
+      in: logs,
+      saved: hex(toZxid),
+      hint: "if this is a copy, the original may have the newest logs",
+    });
+  }
   // The ranges are read afterwards, so that they include the tree while a backup is written.
   const ranges = rangesOf(disk, histories, note);
   const own = ranges.filter((range) => range.history === history);

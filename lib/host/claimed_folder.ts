@@ -47,6 +47,15 @@ export function claimedFolder(path: string, { owner, whose, isOurs }: Claim): Cl
   }
 }
 
+/** Lets only the owner into a folder. Fault DISK. */
+export function makePrivate(path: string): void {
+  try {
+    fs.chmodSync(path, PRIVATE);
+  } catch (error) {
+    throw diskFault(error, "setting the mode", path);
+  }
+}
+
 /** Locks the file and writes our number into it. Returns the function that undoes both. */
 function own(file: string): () => void {
   const pid = (): number => Number(fs.readFileSync(file, "utf8"));

@@ -58,9 +58,21 @@ export function refuseRicherCopies(
   }
 }
 
+/**
+ * Fault CORRUPT if a file such as `log.1~` has a transaction after `last`. This is not for a start:
+ * Java ignores these names, so they stay in place when a leader truncates the history.
+ */
+export function refuseNewerStrays(disk: ReadingDisk, dir: string, last: Zxid): void {
+  for (const name of strayNames(disk, dir, LOG)) {
+    const stray = { path: join(dir, name) };
+    const found = firstLacking(disk, stray, (zxid) => zxid > last);
+    if (typeof found === "bigint") throw richer(stray, `has the transaction ${hex(found)}`);
+  }
+}
+
 function firstLacking(
   disk: ReadingDisk,
-  copy: DataFile,
+  copy: Pick<DataFile, "path">,
   lacks: (zxid: Zxid) => boolean,
 ): Zxid | "unreadable" | null {
   try {
@@ -75,7 +87,7 @@ function firstLacking(
   }
 }
 
-const richer = (copy: DataFile, what: string): Fault =>
+const richer = (copy: Pick<DataFile, "path">, what: string): Fault =>
   new Fault("CORRUPT", `a copied or renamed file ${what}, which the other files lack`, {
     where: copy.path,
     hint:

@@ -100,6 +100,8 @@ export interface LoadedSnapshot extends DataFile {
   readonly digest: bigint | null;
 }
 
+export const NO_LOGS = "there is no transaction log; the server may have had newer states";
+
 /** Transactions that are applied in one step. */
 const STEP = 1000;
 
@@ -247,6 +249,9 @@ class Surveyor {
     const snapshot = this.#snapshot;
     const after = snapshot?.zxid ?? 0n;
     const logs = filesOf(disk, dirs.logs, LOG);
+    if (logs.length === 0 && after > 0n && dirs.logs !== dirs.snapshots) {
+      this.#note("warn", "store", NO_LOGS, { in: dirs.logs }); // its volume may not be mounted
+    }
     const unfinished = filesOf(disk, dirs.snapshots, SNAPSHOT)
       .filter(({ name }) => name.endsWith(TEMPORARY) && name !== snapshot?.name);
     const files = snapshot === null ? logs : logsAfter(disk, logs, after);

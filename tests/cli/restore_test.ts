@@ -1,6 +1,7 @@
 // `zkpeer restore` and `zkpeer inspect data` on the folders of a server with a dataLogDir.
 
 import assert from "node:assert/strict";
+import * as fs from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
 import { CONFIG_PATH } from "../../lib/tree/tree.ts";
@@ -24,6 +25,9 @@ const ROWS: [changes: string[], line: string, expected: RegExp][] = [
   [[], `restore logs/version-2/log.1 ${LATEST}`, /^2 .*neither a snapshot nor a zoo.cfg/],
   [[], "restore zoo.cfg --to 2027-01-15T08:00:00.020Z --check", /^0 can be restored: 0x14 /],
   [[], "restore zoo.cfg --to 2027-01-15T07:00Z --check", /^2 .*nearest: 0x1 /s],
+  [["rename log.21"], `restore zoo.cfg ${LATEST}`, /^1 .*has the transaction 0x21.*log\.21-old/s],
+  [["rename log.1"], `restore zoo.cfg ${LATEST}`, /^0 .*0x30.*warning.*log\.1-old/s],
+  [["empty log.21"], `restore zoo.cfg ${LATEST}`, /^0 .*ends in an incomplete header.*was cut/s],
   [["damage log.21"], `restore zoo.cfg ${LATEST}`, /^1 .*damaged.*log\.21/],
   [["cut snapshot.20"], `restore zoo.cfg ${LATEST}`, /^0 .*0x30.*warning.*snapshot\.20/s],
   [["remove log.11", "remove log.21"], `restore zoo.cfg ${LATEST}`, /^0 .*0x20.*newer than all/s],
@@ -60,6 +64,44 @@ it("a restored folder has the tree of its source and a later epoch, but not its 
     await closeStore(store);
     const members = tree.dataOf(tree.get(CONFIG_PATH) ?? 0);
     assert.deepEqual([tree.digest(), accepted, members?.length], [digest, 10_009n, 0]);
+  }));
+
+it("a restore makes a new folder private, and tells one server to give up its logs", () =>
+  inServer(async (run, dir) => {
+    const output = await run("restore zoo.cfg --to latest --data-dir new/out");
+    assert.match(output, /One server:.*dataLogDir.*An ensemble:/s);
+    assert.equal(fs.statSync(join(dir, "new/out")).mode & 0o777, 0o700);
+  }));
+
+/** Copies the server's files into a backup, and returns the path of the newest log. */
+function writeBackup(dir: string): string {
+  const history = join(dir, "backup/history-001");
+  for (const name of ["data", "logs"]) fs.cpSync(join(dir, name), history, { recursive: true });
+  fs.writeFileSync(join(history, "covers.json"), '{"from":1,"to":2,"toZxid":"0x30"}');
+  return join(history, "version-2/log.21");
+}
+
+for (const size of [0, 16, 500]) {
+  it(`a finished log of a backup that is cut to ${size} bytes is damage`, () =>
+    inServer(async (run, dir) => {
+      const log = writeBackup(dir);
+      fs.truncateSync(log, size);
+      for (const line of [`restore backup ${LATEST}`, "inspect data backup"]) {
+        assert.match(await run(line), /^1 .*finished log.*log\.21/s);
+      }
+      const [, last] = /--to (0x\w+)/.exec(await run(`restore backup ${LATEST}`)) ?? [];
+      assert.match(await run(`restore backup --to ${last} --check`), /^0 /);
+      fs.renameSync(log, `${log}.tmp`);
+      assert.match(await run(`restore backup ${LATEST}`), /^0 /);
+    }));
+}
+
+it("a restore warns if a backup has had newer states than its files", () =>
+  inServer(async (run, dir) => {
+    const log = writeBackup(dir);
+    assert.doesNotMatch(await run(`restore backup ${LATEST}`), /warning/);
+    fs.rmSync(log);
+    assert.match(await run(`restore backup ${LATEST}`), /^0 .*0x20.*warning: .*saved newer.*0x30/s);
   }));
 
 it("a log of a running backup stays readable when it gets its final name", () => {

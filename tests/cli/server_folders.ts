@@ -51,6 +51,8 @@ export const CHANGES = {
   remove: (path: string) => fs.rmSync(path),
   cut: (path: string) => fs.truncateSync(path, 100),
   copy: (path: string) => fs.copyFileSync(path, `${path}.bak`),
+  rename: (path: string) => fs.renameSync(path, `${path}-old`),
+  empty: (path: string) => fs.truncateSync(path),
   damage: (path: string) => fs.writeFileSync(path, fs.readFileSync(path).fill(0xee, 300, 304)),
 };
 

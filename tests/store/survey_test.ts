@@ -89,6 +89,19 @@ describe("a copy beside a log", () => {
 });
 
 describe("a survey", () => {
+  test("warns of an empty dataLogDir beside a snapshot with data", () => {
+    const disk = folder();
+    const warned = (): unknown[] => {
+      const folders: unknown[] = [];
+      const options = treeOptions((_l, _a, _t, detail) => folders.push(detail?.in));
+      atOnce(survey(disk, { snapshots: DIR, logs: "/logs" }, options));
+      return folders;
+    };
+    assert.deepEqual(warned(), ["/logs"]);
+    disk.remove(`${DIR}/snapshot.a`);
+    assert.deepEqual(warned(), []);
+  });
+
   test("reads the log before an empty one", () => {
     assert.equal(open(folder({ "log.5": new Uint8Array(0) })).found.lastZxid, 40n);
   });

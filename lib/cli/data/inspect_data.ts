@@ -2,7 +2,7 @@
 // is what a start would load and repair, or why it would refuse.
 
 import { dirsOf } from "../../backup/histories.ts";
-import { offlineTreeOptions } from "../../backup/rebuild.ts";
+import { cutLogOf, offlineTreeOptions } from "../../backup/rebuild.ts";
 import { hex } from "../../base/ids.ts";
 import { HostDisk } from "../../host/disk.ts";
 import type { Repair } from "../../store/mend.ts";
@@ -44,7 +44,8 @@ export async function inspectData(name: string, options: DataOptions, io: CliIo)
       () => finished(survey(disk, dirsOf(history), offlineTreeOptions(note)), io.signal),
     );
     if (found === null) return false;
-    const facts = factsOf(history.files, found);
+    const damage = found.damage ?? cutLogOf(disk, history, found);
+    const facts = factsOf(history.files, { ...found, damage });
     if (!options.isQuiet) {
       io.stdout.write(`${options.isJson ? readableJson(facts) : textOf(facts)}\n`);
     }

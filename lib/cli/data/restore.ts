@@ -8,6 +8,7 @@ import { forgetMembership } from "../../backup/rebuild.ts";
 import type { State } from "../../backup/state.ts";
 import { Fault } from "../../base/errors.ts";
 import { hex } from "../../base/ids.ts";
+import { makePrivate } from "../../host/claimed_folder.ts";
 import { HostDisk } from "../../host/disk.ts";
 import { readable } from "../../text/safe.ts";
 import { readState, sourceAt, type StateOptions, written } from "../../wiring/saved_state.ts";
@@ -103,6 +104,10 @@ async function rebuild(
   const dataDir = resolve(cwd, out);
   const newest = epochAfter(disk, ranges, found.tree.lastZxid);
   forgetMembership(found.tree);
+  if (disk.list(dataDir) === null) {
+    disk.makeDir(dataDir);
+    makePrivate(dataDir);
+  }
   const { path } = await written(disk, join(dataDir, "version-2"), found.tree, newest);
   stdout.write(`restored: ${stateText(found)}written: ${path}\n${nextSteps(dataDir)}`);
   return 0;
@@ -132,6 +137,7 @@ function stateText({ point, next, until, tree }: State): string {
 
 const nextSteps = (dataDir: string): string => `
 One server: start it with dataDir=${dataDir}
+  If it has a dataLogDir, first move version-2 away from there. Its logs would undo the restore.
 
 An ensemble:
   1. Stop all members, including observers.

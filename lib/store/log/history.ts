@@ -100,7 +100,7 @@ export class LogHistory {
       file: file.path,
       at: end.at,
       zxidBefore: hex(this.#last),
-      cause: "the server was stopped while it wrote; nothing of it was acknowledged",
+      cause: "the server was stopped during an unacknowledged write, or the file was cut later",
     });
   }
 

@@ -119,7 +119,7 @@ export class LogReader {
       const head = window.bytes.subarray(0, LOG_HEADER_SIZE);
       const isBegun = head.every((byte, i) => byte === 0 || byte === HEADER[i]);
       const isTorn = isBegun && endOfData(this.#disk, this.path, 0) <= LOG_HEADER_SIZE;
-      const why = isShort ? "the file ends inside its header" : "not a transaction log";
+      const why = isShort ? "an incomplete header" : "not a transaction log";
       return this.#finish(isTorn ? "torn" : "damaged", 0, why);
     }
     this.version = window.int(4);
