@@ -248,9 +248,8 @@ function contextOf(
       ca: authorities.map(pemOf),
       minVersion: hasTls12 ? "TLSv1.2" : "TLSv1.3",
       maxVersion: hasTls13 ? "TLSv1.3" : "TLSv1.2",
-      ...(isDeno ? {} : { ciphers: suites ?? FORWARD_SECRET }),
-      // On Node, a resumed session would not show the whole chain again.
-      secureOptions: SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION,
+      ...SAFE_CONTEXT,
+      ...(suites === null ? {} : { ciphers: suites }),
     });
   } catch (error) {
     const { message } = error as Error;
@@ -278,10 +277,17 @@ const SSL_OP_NO_TICKET = 0x4000;
 /** Node's `disableRenegotiation()` has no effect on a socket that no `tls.Server` has made. */
 const SSL_OP_NO_RENEGOTIATION = 0x4000_0000;
 
+/** Forward secrecy, and a connection keeps the certificate that was checked. */
+export const SAFE_CONTEXT = {
+  ...(isDeno ? {} : { ciphers: FORWARD_SECRET }),
+  // On Node, a resumed session would not show the whole chain again.
+  secureOptions: SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION,
+} as const;
+
 const pemOf = ({ der }: Certificate): string => pemText("CERTIFICATE", der);
 
 /** Throws Fault "CONFIG" with the file and the cause. */
-function readStore<T>(
+export function readStore<T>(
   store: StoreFile,
   read: (bytes: Uint8Array, type: StoreType, password: string) => T,
 ): T {

@@ -11,7 +11,7 @@ import { connect, type PeerCertificate, TLSSocket } from "node:tls";
 import { bracketed } from "../base/address.ts";
 import { Fault } from "../base/errors.ts";
 import type { Millis, Trace } from "../ports.ts";
-import type { Side } from "../tls/certificate.ts";
+import { type Certificate, parseCertificate, type Side } from "../tls/certificate.ts";
 import { decideChain, type RevocationCheck } from "../tls/chain.ts";
 import { type CredentialFiles, type Credentials, isDeno } from "./credentials.ts";
 import type { RevocationProofs } from "./revocation_proofs.ts";
@@ -250,6 +250,35 @@ export class TlsSecurity implements SocketSecurity {
       refuse(decision.kind === "proof wanted" ? "revocation lists change too fast" : decision.why);
     };
     decide(hosts, 3);
+  }
+}
+
+/**
+ * Why a server that was dialled as `host` is refused; null if it is accepted. Without `anchors`, the
+ * runtime's authorities must have issued its certificate.
+ */
+export function serverProblem(
+  secure: TLSSocket,
+  anchors: readonly Certificate[] | null,
+  host: string,
+): string | null {
+  if (anchors === null && !secure.authorized) {
+    return `the system does not trust its certificate: ${secure.authorizationError}`;
+  }
+  try {
+    const shown = shownBy(secure);
+    const decision = decideChain(shown, {
+      anchors: anchors ?? shown.slice(0, 1).map(parseCertificate),
+      side: "server",
+      isOptional: false,
+      revocation: "none",
+      hosts: [host],
+      needsStrictForm: isDeno,
+    }, Date.now());
+    if (decision.kind === "accepted") return null;
+    return "why" in decision ? decision.why : decision.kind;
+  } catch (error) {
+    return `a certificate cannot be read: ${(error as Error).message}`;
   }
 }
 

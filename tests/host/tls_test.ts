@@ -20,9 +20,10 @@ import { HostNetwork } from "../../lib/host/network.ts";
 import { RevocationProofs } from "../../lib/host/revocation_proofs.ts";
 import { TlsSecurity } from "../../lib/host/tls.ts";
 import { Purpose } from "../../lib/tls/certificate.ts";
+import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { issue, revoke, seq, tlv } from "../support/pki/certificates.ts";
 import { ASCII_PASSWORD, pemStore, pemTrust } from "../support/pki/key_stores.ts";
-import { looseCertificates } from "../support/pki/loose_forms.ts";
+import { looseCertificates, looseForms } from "../support/pki/loose_forms.ts";
 import { PROTOCOLS, TlsProbe } from "../support/pki/tls_probe.ts";
 import { until } from "../support/until.ts";
 
@@ -348,6 +349,44 @@ describe("what is left to the runtime", () => {
       const shown = shownBy({ der }, PROTOCOLS[n % 2], other);
       assert.deepEqual(await bothWays(ours, shown), [false, false], `form ${n}`);
     }
+  });
+
+  it("tap forwards only to a trusted server that has its key and its name", async () => {
+    const ca = ["--tls-ca", trustOf(root).path];
+    async function forwards(shown, trust = ca): Promise<boolean> {
+      const stop = new AbortController();
+      const io = fakeIo({}, "/", false, stop.signal);
+      let running, socket;
+      const hasHeard = await probe.listen(shown, async (port) => {
+        running = runHere(["tap", "--listen", "0", "--to", `tls://${HOST}:${port}`, ...trust], io);
+        await until(() => io.err().includes("tapping"), "the tap listens");
+        socket = connectTcp(Number(/:(\d+)/.exec(io.err())[1]), HOST);
+        socket.on("error", () => socket.destroy()).end("ruok");
+      });
+      stop.abort();
+      socket.destroy();
+      await running;
+      return hasHeard;
+    }
+    const own = issue({ issuer: root, hosts: [HOST] });
+    const unproved = [
+      issue({ name: HOST, issuer: root, version: 1 }).der,
+      own.der,
+      ...looseForms(own.der),
+    ];
+    for (const protocol of PROTOCOLS) {
+      assert.equal(await forwards(shownBy(own, protocol)), true);
+      for (const [n, der] of unproved.entries()) {
+        assert.equal(await forwards(shownBy({ der }, protocol, other)), false, `form ${n}`);
+      }
+    }
+    for (const wrong of [{ issuer: other }, { hosts: ["elsewhere"] }, { days: [-9, -2] }]) {
+      const shown = shownBy(issue({ issuer: root, hosts: [HOST], ...wrong }));
+      assert.equal(await forwards(shown), false, Object.keys(wrong)[0]);
+    }
+    assert.equal(await forwards(shownBy(own), []), false, "the system's authorities");
+    const trusted = issue({ issuer: middle, hosts: [HOST] });
+    assert.equal(await forwards(shownBy(trusted), ["--tls-ca", trustOf(middle).path]), true);
   });
 
   it("a chain with something that is not a certificate closes its connection only", async () => {

@@ -5,11 +5,17 @@
 
 import { readFileSync } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
+import process from "node:process";
 import { connect as connectTls, createServer as createTlsServer, TLSSocket } from "node:tls";
 import { addressText, parseAddress } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
+import { readStore, refuseOldDeno, SAFE_CONTEXT } from "../../host/credentials.ts";
 import { diskFault } from "../../host/system_errors.ts";
+import { serverProblem } from "../../host/tls.ts";
 import type { Address } from "../../ports.ts";
+import { readable } from "../../text/safe.ts";
+import type { Certificate } from "../../tls/certificate.ts";
+import { readTrustStore } from "../../tls/stores.ts";
 import { command, Refusal } from "../frame/command.ts";
 import { kind, oneOf, PORT } from "../frame/kinds.ts";
 import type { Options } from "../frame/options.ts";
@@ -88,6 +94,7 @@ Ends at SIGINT or SIGTERM; with --format summary or html the result is written t
         `each --listen needs a --to: there are ${listen.length} --listen and ${to.length} --to`,
       );
     }
+    if (to.some(({ isTls }) => isTls)) refuseOldDeno(process.versions.deno);
     const routes = listen.map((at, i): Route => ({ listen: at, ...to[i] }));
     const port = [...options.port, ...routes.map(({ to }) => [to.port, options.kind] as const)];
     const session = new DecodeSession({ ...options, port }, io);
@@ -112,12 +119,12 @@ export interface Route {
   readonly isTls?: boolean;
 }
 
-/** The tap's own certificate and key, and the authorities that it trusts, as PEM text. */
+/** The tap's own certificate and key as PEM text, and the authorities that it trusts. */
 export interface TapIdentity {
   /** Null: clients connect without TLS. */
   readonly own: { readonly cert: string; readonly key: string } | null;
   /** Null: the system's authorities. */
-  readonly ca: string | null;
+  readonly ca: readonly Certificate[] | null;
 }
 
 const PLAIN: TapIdentity = { own: null, ca: null };
@@ -132,7 +139,9 @@ function identityOf(files: Readonly<Record<"tls-cert" | "tls-key" | "tls-ca", st
   };
   const { "tls-cert": cert, "tls-key": key, "tls-ca": ca } = files;
   const own = cert === null || key === null ? null : { cert: read(cert), key: read(key) };
-  return { own, ca: ca === null ? null : read(ca) };
+  if (ca === null) return { own, ca };
+  const store = { path: ca, type: "PEM", password: "", passwordPath: null } as const;
+  return { own, ca: readStore(store, readTrustStore) };
 }
 
 /** The host may be empty: a listener then takes all addresses of the machine. */
@@ -207,13 +216,13 @@ export class Tap {
 
   #dial({ host, port }: Address, isTls: boolean): Socket {
     if (!isTls) return connect({ host, port, ...HALF_OPEN });
-    const { own, ca } = this.#identity;
     return connectTls({
       host,
       port,
       ...HALF_OPEN,
-      ...own,
-      ...(ca === null ? {} : { ca }),
+      ...SAFE_CONTEXT,
+      ...this.#identity.own,
+      rejectUnauthorized: false, // `serverProblem` decides
       ...(isIp(host) ? {} : { servername: host }),
     });
   }
@@ -226,19 +235,33 @@ export class Tap {
       { host: client.remoteAddress ?? "0.0.0.0", port: client.remotePort ?? 0 },
       to,
     );
-    server.once(isTls ? "secureConnect" : "connect", () => flow.begin(server.remoteAddress));
-    this.#pass(client, server, (bytes) => flow.data(0, bytes), () => flow.end(0));
-    this.#pass(server, client, (bytes) => flow.data(1, bytes), () => flow.end(1));
+    const forward = (): void => {
+      this.#pass(client, server, (bytes) => flow.data(0, bytes), () => flow.end(0));
+      this.#pass(server, client, (bytes) => flow.data(1, bytes), () => flow.end(1));
+    };
     const over = (): void => {
       flow.reset();
       cut(client);
       cut(server);
     };
     client.on("error", over);
-    server.on("error", (error) => {
-      this.#io.stderr.write(`tap: ${addressText({ host, port })}: ${error.message}\n`);
+    const fail = (why: string): void => {
+      this.#io.stderr.write(`tap: ${addressText({ host, port })}: ${readable(why)}\n`);
       over();
-    });
+    };
+    server.on("error", (error) => fail(error.message));
+    if (server instanceof TLSSocket) {
+      // The client's first bytes may hold a password, so they wait for the check.
+      server.once("secureConnect", () => {
+        const problem = serverProblem(server, this.#identity.ca, host || "localhost");
+        if (problem !== null) return fail(problem);
+        flow.begin(server.remoteAddress);
+        forward();
+      });
+    } else {
+      server.once("connect", () => flow.begin(server.remoteAddress));
+      forward();
+    }
     for (const [one, other] of [[client, server], [server, client]]) {
       one.once("close", () => {
         this.#sockets.delete(one);
@@ -256,10 +279,12 @@ export class Tap {
       }
       show(bytes);
     });
-    from.once("end", () => {
+    const ended = (): void => {
       to.end();
       end();
-    });
+    };
+    if (from.readableEnded) ended();
+    else from.once("end", ended);
   }
 }
 
