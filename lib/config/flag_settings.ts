@@ -70,7 +70,8 @@ function lossOf(key: string, flag: Flag, flags: JvmFlags, entries: Entries): Los
   const entry = entries.get(key);
   const row = keyNamed(key);
   const { property, value } = flag;
-  if (entry !== undefined && (entry.isFlag !== true || entry.value === value)) return null;
+  if (entry !== undefined && entry.isFlag !== true) return null;
+  if (entry?.value === value) return doubtOf(key, flag, flags);
   const isUnsafe = isSecurity(key) && value !== "";
   const set = `start zkpeer with --set ${key}=${valueText(key, flag)}`;
   const lost = (why: string, hint = `${set}, or remove the flag`): Loss => (
@@ -108,6 +109,27 @@ function lossOf(key: string, flag: Flag, flags: JvmFlags, entries: Entries): Los
     flag.launcher === winner.launcher;
   return isLaterFlag ? null : lost(`${winner.where} gives another launcher another value`);
 }
+
+/** The opposite of a loss: a flag that grants rights is in force, but Java may not get it. */
+function doubtOf(key: string, flag: Flag, { given }: JvmFlags): Loss | null {
+  const opensAll = key === "skipACL" && flag.value === "yes";
+  if (!opensAll && !/superUser|superDigest|superPassword/.test(key)) return null;
+  const same = given.filter((one) => one.property === flag.property && one.value === flag.value);
+  if (flag !== same[0] || same.some(reachesJava)) return null;
+  const why = flag.isRemoved
+    ? "a script replaces this variable"
+    : "the launcher of this script does not pass its variable on";
+  return {
+    what: `grants rights that a Java server may not grant, because ${why}`,
+    hint: `set ${key} in zoo.cfg, or remove the flag`,
+    isUnsafe: opensAll && flag.isInScript,
+  };
+}
+
+const reachesJava = ({ isRemoved, isInScript, launcher, where }: Flag): boolean =>
+  isInScript
+    ? launcher === "Apache" || (launcher === "Debian" && /\benvironment:\d+$/.test(where))
+    : isRemoved !== true;
 
 /** Properties of the JDK that restrict TLS, and the keys after `ssl.` that do the same. */
 const JDK_TLS: ReadonlyMap<string, readonly string[]> = new Map([

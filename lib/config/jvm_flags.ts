@@ -19,6 +19,8 @@ export interface Flag {
   readonly where: string;
   readonly isInScript: boolean;
   readonly launcher: Launcher;
+  /** Whether a script takes this flag of the environment out of its variable. */
+  readonly isRemoved?: boolean;
 }
 
 export interface JvmFlags {
@@ -77,7 +79,12 @@ export function readFlags(
       : flagsOf(final).map((flag) =>
         [...own, ...inScripts].find((one) => idOf(one) === idOf(flag)) ?? flag
       );
-    return [...own, ...scripted].map((flag) => ({ ...flag, launcher }));
+    const kept = final === env[variable] ? own : scripted;
+    return [...own, ...scripted].map((flag) => ({
+      ...flag,
+      launcher,
+      isRemoved: !kept.some(({ property }) => property === flag.property),
+    }));
   });
   // A flag is repeated in each later assignment to its variable. Its first place counts.
   const seen = new Set<string>();
@@ -123,7 +130,7 @@ function readScripts(env: Env, configPath: string | null, read: ReadFile, report
   shell.variables.set("ZOOCFGDIR", env.ZOOCFGDIR ?? (folder === "" ? "." : folder.slice(0, -1)));
   for (const name of SCRIPTS) shell.source(folder + name);
   const computed = shell.texts.find(({ variable, text }) =>
-    variable !== null && VARIABLES.has(variable) && flagWords(text).includes(COMPUTED)
+    variable !== null && VARIABLES.has(variable) && flagWords(text).some(isUnknownFlag)
   );
   for (const where of [...shell.lostSources, ...(computed === undefined ? [] : [computed.where])]) {
     const hint = "run the script first and export its variables";
@@ -131,6 +138,9 @@ function readScripts(env: Env, configPath: string | null, read: ReadFile, report
   }
   return shell;
 }
+
+const isUnknownFlag = (word: string): boolean =>
+  word === COMPUTED || (word.startsWith("-D") && !isKnown(word.split("=", 1)[0]));
 
 /** A site's own launcher may pass any variable on. The JDK's flags in MAVEN_OPTS are not ours. */
 const inOtherVariables = (env: Env): Flag[] =>

@@ -81,6 +81,10 @@ export function readSasl(
       message,
       "use Kerberos, or remove fips-mode",
     );
+  } else if (usesPasswords && asked.fipsMode) {
+    const message = "DIGEST-MD5 passwords are accepted, which Java 3.9.6 refuses by default";
+    const hint = "to keep them, set fips-mode=false; members with TLS then check host names too";
+    report.warn("fips-mode", path, message, hint);
   }
   const hasRealms = [...clients.saslUsers?.keys() ?? []].some((user) => user.includes("@"));
   const krb5 = hasRealms ? input.readFile(asked.kerberosConfigPath ?? "/etc/krb5.conf") : null;

@@ -203,6 +203,11 @@ describe("the users of SASL", () => {
     assert.match(warnings[0].message, /access lists cannot have ids of the scheme sasl/);
   });
 
+  it("cause a warning until fips-mode allows passwords", () => {
+    assert.match(load(server("user_ann=x")).warnings[0].message, /Java 3.9.6 refuses by default/);
+    assert.deepEqual(load(server("user_ann=x"), ["fips-mode=false"]).warnings, []);
+  });
+
   const kerberos = (options: string) =>
     `Server { com.sun.security.auth.module.Krb5LoginModule required ${options}; };`;
 
@@ -265,6 +270,7 @@ describe("the logins of members", () => {
         "clientPort=2181",
         "dataDir=/data",
         "quorum.auth.enableSasl=true",
+        "fips-mode=false",
         ...(jaas === null ? [] : [`java.security.auth.login.config=${FILE}`]),
       ],
     });

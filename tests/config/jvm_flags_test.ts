@@ -88,6 +88,7 @@ describe("flags of the JVM", () => {
         /java.env:1: -Djute.maxbuffer=... is not in force/,
       ],
       ['JVMFLAGS="-Xmx1g $(cat flags)"', /java.env:1: this line may add flags/],
+      ['for p in a b; do JVMFLAGS+=" -Dzookeeper.$p=true"; done', /java.env:1: this line may add/],
       [". $ZOOBINDIR/more.sh", /java.env:1: this line may add flags/],
     ];
     for (const [script, warning] of rows) {
@@ -120,6 +121,23 @@ describe("a security flag", () => {
     assert.equal(result.exitCode, 2);
     return complaintText(result.complaints[0]);
   }
+
+  it("that grants rights is reported if Java may not get it", () => {
+    const open = "-Dzookeeper.skipACL=yes";
+    for (const variable of ["JAVA_OPTS", "KAFKA_OPTS", "JAVA_TOOL_OPTIONS"]) {
+      assert.match(refusal({}, script(`${variable}=${open}`)), /skipACL=yes grants rights/);
+      assert.match(load({}, script(`${variable}=%`)).warnings.join(), /ann grants rights/);
+    }
+    const replaced = load({ JVMFLAGS: open }, script("JVMFLAGS=-Xmx1g"));
+    assert.match(replaced.warnings.join(), /a script replaces this variable/);
+    for (
+      const { config, warnings } of [
+        load({ JVMFLAGS: open }, script('JVMFLAGS+=" -Xmx1g"')),
+        load({}, script(`JAVA_OPTS=${open}; JVMFLAGS=$JAVA_OPTS`)),
+        load({}, { "conf/environment": `JAVA_OPTS=${open}` }),
+      ]
+    ) assert.deepEqual([config.skipAcl, warnings], [true, []]);
+  });
 
   it("is read from the variables of each launcher, in the JVM's order", () => {
     for (const own of ["JVMFLAGS", "KAFKA_OPTS", "EXTRA_ARGS", "JAVA_OPTS"]) {
