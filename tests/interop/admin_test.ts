@@ -19,7 +19,7 @@ import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
 import { eventually } from "../support/until.ts";
 
-const JAVA = "3.9.5";
+const JAVA = "3.9.6";
 const skip = javaUnavailable(JAVA) ?? false;
 const AUTH = { authorization: "digest a:b" };
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -13,7 +13,7 @@ import { OpCode } from "../../lib/txn/opcodes.ts";
 import { javaUnavailable, prepare, standalone, type TestServer } from "../support/servers/java.ts";
 import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
 
-const VERSION = "3.9.5";
+const VERSION = "3.9.6";
 const skip = javaUnavailable(VERSION) ?? false;
 const dir = mkdtempSync(join(tmpdir(), "zkpeer-audit-"));
 after(() => rmSync(dir, { recursive: true, force: true }));

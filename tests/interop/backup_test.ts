@@ -19,7 +19,7 @@ import { type Observer, startObserver } from "../support/servers/observer.ts";
 import { doneOnce, fourTimes, unbroken, until } from "../support/until.ts";
 import { runZkpeer } from "../support/servers/zkpeer_process.ts";
 
-const RELEASES = ["3.4.14", "3.6.4", "3.9.5"];
+const RELEASES = ["3.4.14", "3.6.4", "3.9.6"];
 /** Servers of 3.4 may have no snapshot before their first restart. */
 const TRUST_EMPTY = "-Dzookeeper.snapshot.trust.empty=true";
 const WRITES = 96;
@@ -62,7 +62,7 @@ function digestAt(dataDir: string, zxid: bigint): string {
   return digest;
 }
 
-for (const version of ["3.9.5", "3.4.14"]) {
+for (const version of ["3.9.6", "3.4.14"]) {
   const missing = [version, ...RELEASES].map((each) => javaUnavailable(each)).find(Boolean);
   const title = `restores a state in the middle of a load on Java ${version} as its servers had it`;
   it(title, { skip: missing ?? false }, async () => {
@@ -103,7 +103,7 @@ for (const version of ["3.9.5", "3.4.14"]) {
       const place = join(dir, "place");
       cpSync(others[0].dataDir, join(place, "cut/data"), { recursive: true });
       cut(join(place, "cut/data"), target);
-      const expected = await startedOn("3.9.5", join(place, "cut"), TRUST_EMPTY);
+      const expected = await startedOn("3.9.6", join(place, "cut"), TRUST_EMPTY);
       const digest = digestAt(join(place, "cut/data"), target);
       const restored = runZkpeer(
         ...["restore", backup, "--to", String(target), "--data-dir", join(place, "restored")],

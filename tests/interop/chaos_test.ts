@@ -12,11 +12,11 @@ import { sliceOf } from "../support/slice.ts";
 const SEED = Number(process.env.CHAOS_SEED ?? randomInt(1, 1_000_000));
 const FOR_MS = 24_000;
 const ENSEMBLES = [
-  [OURS, OURS, "3.9.5"],
+  [OURS, OURS, "3.9.6"],
   [OURS, OURS, "3.6.4"], // two of 3.6.4 may break each other (ZOOKEEPER-4394)
   ["3.4.14", OURS, "3.4.14"],
   [OURS, OURS, OURS],
-  [OURS, "3.9.5", OURS, "3.9.5", OURS],
+  [OURS, "3.9.6", OURS, "3.9.6", OURS],
 ];
 
 describe(`chaos with seed ${SEED}`, { skip: javaUnavailable() ?? false }, () => {

@@ -18,7 +18,7 @@ import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { until } from "../support/until.ts";
 
-const JAVA = "3.9.5";
+const JAVA = "3.9.6";
 const skip = javaUnavailable(JAVA);
 
 const kazoo = await install({

@@ -1,4 +1,4 @@
-// The unmodified command-line client of Apache ZooKeeper 3.9.5, with every command that a
+// The unmodified command-line client of Apache ZooKeeper 3.9.6, with every command that a
 // standalone server supports (operations.md 5.2). Its output on both streams must be the same with
 // Java's server and with ours.
 

@@ -8,14 +8,14 @@ import { it } from "node:test";
 import { crashRounds } from "../support/crash/rounds.ts";
 import { javaUnavailable, prepare } from "../support/servers/java.ts";
 
-const skip = javaUnavailable("3.9.5") ?? false;
+const skip = javaUnavailable("3.9.6") ?? false;
 
 it(
   "a folder goes from us to Java and back after each kill, and loses nothing",
   { skip },
   async () => {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-crash-"));
-    const java = await prepare("3.9.5");
+    const java = await prepare("3.9.6");
     const report = await crashRounds({ dir, rounds: 50, seed: 2, java });
     console.log(JSON.stringify(report));
     assert.ok(

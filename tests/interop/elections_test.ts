@@ -115,7 +115,7 @@ const SHAPE = [...ALL.map((sid) => `server.${sid}=ADDRESS:participant`), "versio
 
 const ENSEMBLES = [
   ["3.5.10", "3.6.4", OURS, "3.7.2", "3.8.6"],
-  [OLD, OURS, "3.5.10", "3.9.5", OURS],
+  [OLD, OURS, "3.5.10", "3.9.6", OURS],
 ];
 for (const kinds of sliceOf(ENSEMBLES)) {
   const missing = kinds.filter((kind) => kind !== OURS)

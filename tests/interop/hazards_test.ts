@@ -24,7 +24,7 @@ import { RawClient } from "../support/clients/raw_client.ts";
 import { digestTrouble, equalTrees, logTrouble } from "../support/servers/trees.ts";
 import { eventually } from "../support/until.ts";
 
-const NEWEST = "3.9.5";
+const NEWEST = "3.9.6";
 const OLDER = "3.6.4";
 /** The log messages for requests that cannot be decoded. */
 const UNDECODABLE = /cannot decode a request|FinalRequestProcessor.* - Failed to process/;

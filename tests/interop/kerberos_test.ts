@@ -21,7 +21,7 @@ import { type Kdc, kdcUnavailable, startKdc } from "../support/servers/kdc.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
 
-const VERSION = "3.9.5";
+const VERSION = "3.9.6";
 const skip = kdcUnavailable() ?? javaUnavailable(VERSION) ?? false;
 const dir = mkdtempSync(join(tmpdir(), "zkpeer-kerberos-"));
 let kdc: Kdc;

@@ -21,7 +21,7 @@ import { javaTools, javaUnavailable, prepare, runJava } from "../support/servers
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { eventually, until } from "../support/until.ts";
 
-const JAVA = "3.9.5";
+const JAVA = "3.9.6";
 /** 3 has the highest sid of the first members, so it leads. The others join later. */
 const KINDS = [JAVA, OURS, OURS, JAVA, OURS, JAVA, OURS];
 const SETTINGS = {

@@ -16,7 +16,7 @@ import { javaUnavailable } from "../support/servers/java.ts";
 import { mountProblem, onSmallDisk } from "../support/servers/small_disk.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 
-const JAVA = "3.9.5";
+const JAVA = "3.9.6";
 const skip = javaUnavailable(JAVA) ?? false;
 
 async function withEnsemble(made, work) {

@@ -12,7 +12,7 @@ import { freePorts, javaUnavailable, prepare, startServer } from "../support/ser
 import { ensemble } from "../support/servers/java_ensemble.ts";
 import { startZkpeer } from "../support/servers/zkpeer.ts";
 
-const JAVA = "3.9.5";
+const JAVA = "3.9.6";
 /** The provider is a plug-in of its own. It only turns the server's metrics into text. */
 const PROVIDER = "3.9.4";
 const jar = (name) => [

@@ -8,7 +8,7 @@ import { freePorts, javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { digestTrouble, equalTrees, logTrouble } from "../support/servers/trees.ts";
 
-const JAVA = "3.9.5";
+const JAVA = "3.9.6";
 const EPHEMERAL = 1;
 const bytes = (text) => new TextEncoder().encode(text);
 

@@ -11,7 +11,7 @@ import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { unbroken } from "../support/until.ts";
 
-const JAVA = "3.9.5";
+const JAVA = "3.9.6";
 const skip = javaUnavailable(JAVA) ?? false;
 const SETTINGS = { tickTime: "500", initLimit: "20", syncLimit: "6", maxSessionTimeout: "10000" };
 

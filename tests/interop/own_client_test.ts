@@ -13,7 +13,7 @@ import { within } from "../support/until.ts";
 
 const jvmArgs = ["-Dzookeeper.extendedTypesEnabled=true", "-Dznode.container.checkIntervalMs=200"];
 
-for (const version of ["3.4.14", "3.6.4", "3.9.5"]) {
+for (const version of ["3.4.14", "3.6.4", "3.9.6"]) {
   describe(`our client with Java ${version}`, { skip: javaUnavailable() ?? false }, () => {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-client-"));
     const clients = [];

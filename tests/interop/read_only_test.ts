@@ -12,7 +12,7 @@ import { adopt } from "../support/servers/child.ts";
 import { javaTools, javaUnavailable, prepare } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 
-const JAVA = "3.9.5";
+const JAVA = "3.9.6";
 const KAZOO = "2.11.0";
 const FLAG = "-Dreadonlymode.enabled=true";
 const bytes = (text) => new TextEncoder().encode(text);

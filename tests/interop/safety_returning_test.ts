@@ -12,7 +12,7 @@ import { type Part, Story, tell } from "../support/safety/safety.ts";
 import { founded, PASTS, shared } from "../support/safety/pasts.ts";
 import { sliceOf } from "../support/slice.ts";
 
-const RELEASES = ["3.4.14", "3.6.4", "3.9.5"];
+const RELEASES = ["3.4.14", "3.6.4", "3.9.6"];
 const skip = RELEASES.map((release) => javaUnavailable(release)).find(Boolean) ?? false;
 /** The leader; a Java release shows what Java does in its place. */
 const LEADS = process.env.SAFETY_LEADER ?? OURS;
@@ -104,7 +104,7 @@ describe("a leader that establishes its epoch leaves no lost write in", { skip }
 describe("a leader that establishes its epoch with one other voter leaves no lost write in", {
   skip,
 }, () => {
-  const voter = { ...PASTS[1], kind: "3.9.5" };
+  const voter = { ...PASTS[1], kind: "3.9.6" };
   tell({
     lay: () => Story.lay([voter, { kind: OURS }, { kind: LEADS, past: founded }], ["/a"]),
     run: async (story) => {

@@ -20,7 +20,7 @@ import { shared } from "../support/safety/pasts.ts";
 import { mountProblem, onSmallDisk } from "../support/servers/small_disk.ts";
 import { until } from "../support/until.ts";
 
-const RELEASES = ["3.4.14", "3.6.4", "3.9.5"];
+const RELEASES = ["3.4.14", "3.6.4", "3.9.6"];
 const skip = RELEASES.map((release) => javaUnavailable(release)).find(Boolean) ?? false;
 
 /** What all have: a write of one epoch, and one of the next. */
@@ -41,7 +41,7 @@ const FOLDERS = [
   { title: "with half a snapshot of a write that was truncated", past: strays(0.5) },
 ];
 
-for (const leading of ["3.9.5", OURS]) {
+for (const leading of ["3.9.6", OURS]) {
   describe(`zkpeer continues on a folder of Java's under a leader of ${leading}`, { skip }, () => {
     const stayers = [1, 2, 3].map(() => ({ kind: leading, past: later }));
     const takers = FOLDERS.flatMap((folder) =>

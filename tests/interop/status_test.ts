@@ -17,7 +17,7 @@ import { sliceOf } from "../support/slice.ts";
 import { addressesOf, becomes, runStatus } from "../support/status.ts";
 
 const skip = javaUnavailable() ?? false;
-const RELEASE = "3.9.5";
+const RELEASE = "3.9.6";
 
 describe("status of three Java servers", { skip }, () => {
   let java: MixedEnsemble;

@@ -19,7 +19,7 @@ import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 
 /** Reconfig exists since 3.5. 1 and 3 are Java servers, 3 is the leader; 2 and later 4 are ours. */
-const VERSIONS = ["3.5.10", "3.9.5"];
+const VERSIONS = ["3.5.10", "3.9.6"];
 const SETTINGS = {
   tickTime: "500",
   initLimit: "60",
@@ -47,7 +47,7 @@ class Story {
   /** Sends a reconfig to a member with Java's command-line client. */
   async reconfig(at: number, ...order: string[]): Promise<void> {
     const { host, clientPort } = this.mixed.seat(at);
-    const dist = await prepare("3.9.5");
+    const dist = await prepare("3.9.6");
     const args = ["-server", `${host}:${clientPort}`, "reconfig", ...order];
     const { stdout, stderr } = await runJava(dist, javaTools.cli, args);
     // A leader that removes itself closes the connection before it replies.
@@ -104,7 +104,7 @@ class Story {
 }
 
 for (const version of sliceOf(VERSIONS)) {
-  const skip = javaUnavailable(version) ?? javaUnavailable("3.9.5") ?? false;
+  const skip = javaUnavailable(version) ?? javaUnavailable("3.9.6") ?? false;
   describe(`members of ours follow a reconfig of a ${version} leader`, { skip }, () => {
     let story: Story;
     before(async () => {

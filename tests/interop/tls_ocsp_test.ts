@@ -15,7 +15,7 @@ import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { OcspResponder } from "../support/pki/ocsp_responder.ts";
 import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
 
-const JAVA = "3.9.5";
+const JAVA = "3.9.6";
 const skip = javaUnavailable(JAVA) ?? false;
 const root = issue({ name: "Root", isCa: true, keyType: "rsa" });
 const other = issue({ name: "Other", isCa: true, keyType: "rsa" });

@@ -23,7 +23,7 @@ const REFUSES = {
 const REFUSED = /server [12] closes our election connections at once .*refuses our certificate/;
 
 describe("a member with a bad certificate", () => {
-  const rows = [["3.8.6", [OURS, OURS, "3.8.6"]], ["3.9.5", ["3.9.5", "3.9.5", OURS]]];
+  const rows = [["3.8.6", [OURS, OURS, "3.8.6"]], ["3.9.6", ["3.9.6", "3.9.6", OURS]]];
   for (const [version, kinds] of rows) {
     const skip = javaUnavailable(version) ?? false;
     const who = kinds[2] === OURS

@@ -55,7 +55,7 @@ async function withEnsemble(kinds, type, settings, use) {
 }
 
 describe("members over TLS", { skip }, () => {
-  const rows = [["3.9.5", "JKS"], ["3.8.6", "PKCS12"], ["3.5.10", "PEM"]];
+  const rows = [["3.9.6", "JKS"], ["3.8.6", "PKCS12"], ["3.5.10", "PEM"]];
   for (const [version, type] of sliceOf(rows)) {
     it(`we lead and follow servers of ${version} with ${type} stores`, async () => {
       const settings = { sslQuorum: "true" };
@@ -84,7 +84,7 @@ describe("clients with certificates", { skip }, () => {
       serverCnxnFactory: "org.apache.zookeeper.server.NettyServerCnxnFactory",
       "authProvider.1": "org.apache.zookeeper.server.auth.X509AuthenticationProvider",
     };
-    await withEnsemble(["3.9.5", "3.9.5", OURS], "JKS", settings, async (made, dir) => {
+    await withEnsemble(["3.9.6", "3.9.6", OURS], "JKS", settings, async (made, dir) => {
       await made.startAll();
       const name = [["C", "DE"], ["O", "Audit, Inc."], ["CN", "alice"]];
       const alice = issue({ name, issuer: root, keyType: "rsa" });
@@ -111,7 +111,7 @@ describe("clients with certificates", { skip }, () => {
       // Java's own client, with its certificate in a PKCS12 store.
       const { host, clientPort } = made.seat(3);
       const p12 = opensslStore(join(dir, "alice.p12"), storeOf.alice, ASCII_PASSWORD);
-      const { stdout, stderr } = await runJava(await prepare("3.9.5"), javaTools.cli, [
+      const { stdout, stderr } = await runJava(await prepare("3.9.6"), javaTools.cli, [
         "-server",
         `${host}:${clientPort}`,
         "getAcl",
@@ -134,7 +134,7 @@ describe("clients with certificates", { skip }, () => {
 
 describe("an ensemble of Java's servers and ours", { skip }, () => {
   it("moves from plain links to TLS and back by rolling restarts and loses no write", async () => {
-    await withEnsemble(["3.9.5", "3.9.5", OURS], "PEM", {}, async (made) => {
+    await withEnsemble(["3.9.6", "3.9.6", OURS], "PEM", {}, async (made) => {
       await made.startAll();
       await made.persist(made.sids, "/load");
       const client = made.client(made.sids, { timeoutMs: 60_000 });

@@ -11,7 +11,7 @@ import { javaUnavailable, prepare, standalone, type TestServer } from "../server
 import { standaloneZkpeer } from "../servers/zkpeer.ts";
 import type { Installed } from "./install.ts";
 
-export const SERVER_VERSION = "3.9.5";
+export const SERVER_VERSION = "3.9.6";
 
 const settings = {
   tickTime: "500",

@@ -49,7 +49,7 @@ export function testContention(kills) {
   it(`Curator and our client take turns while ${kills} Java leaders are killed`, {
     skip: installed.why ?? false,
   }, async () => {
-    const ensemble = await MixedEnsemble.lay(["3.9.5", "3.9.5", "3.9.5"], {
+    const ensemble = await MixedEnsemble.lay(["3.9.6", "3.9.6", "3.9.6"], {
       settings: { maxSessionTimeout: "60000" },
     });
     const stop = new AbortController();
