@@ -4,6 +4,7 @@
 import { spawn, spawnSync } from "node:child_process";
 import { statSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
+import { adopt } from "../../../lib/launch/child.ts";
 
 /** The counts that tcpdump prints at its end. */
 export interface RecorderCounts {
@@ -26,9 +27,13 @@ export function recorderUnavailable(): string | null {
 }
 
 /** Starts to record all TCP traffic of `network` (such as `127.0.7.0/24`) to a pcap file. */
-export async function startRecorder(network: string, file: string): Promise<Recorder> {
+export async function startRecorder(
+  network: string,
+  file: string,
+  device = "lo",
+): Promise<Recorder> {
   const child = spawn("tcpdump", [
-    ...["-i", "lo", "-s", "0", "-B", "65536", "-n", "-U", "--immediate-mode"],
+    ...["-i", device, "-s", "0", "-B", "65536", "-n", "-U", "--immediate-mode"],
     ...["-Z", "root", "-w", file, `tcp and net ${network}`],
   ], { stdio: ["ignore", "ignore", "pipe"] });
   let said = "";
@@ -36,7 +41,7 @@ export async function startRecorder(network: string, file: string): Promise<Reco
   const ended = new Promise<void>((resolve) => child.on("close", () => resolve()));
   let over = false;
   ended.then(() => over = true);
-  process.on("exit", () => over || child.kill("SIGKILL"));
+  adopt(child);
   while (!said.includes("listening on")) {
     if (over) throw new Error(`tcpdump: ${said}`);
     await wait(20);
