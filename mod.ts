@@ -54,6 +54,7 @@ export { Decoder, type DecoderOptions } from "./lib/capture/decoder.ts";
 export type {
   CaptureFacts,
   Decoded,
+  Finding,
   Incident,
   Message as CapturedMessage,
   Story,

@@ -32,6 +32,10 @@ export class Connection {
   /** The side that dialled, if known; the other side is the server. */
   clientSide: Side = 0;
   conversation: Conversation | null = null;
+  /** The session, where a first pass has found it. */
+  knownSession: SessionId | null = null;
+  /** When each side last sent bytes before the connection was closed. */
+  readonly heard: [number, number] = [-Infinity, -Infinity];
   messages = 0;
   bytes = 0;
   lost = 0;

@@ -3,9 +3,10 @@
 // streams, and the correlator finds incidents in the messages of several connections. It only calls
 // a listener, and has no other effect.
 
+import type { SessionId, Sid } from "../base/ids.ts";
 import { Connection } from "./connection.ts";
 import { Correlator } from "./incidents/correlator.ts";
-import type { CaptureFacts, Incident, Message, Protocol } from "./message.ts";
+import type { CaptureFacts, Finding, Incident, Message, Protocol } from "./message.ts";
 import type { Flow } from "./packets/flows.ts";
 import { IpReader } from "./packets/ip.ts";
 import type { Skipped } from "./packets/link.ts";
@@ -22,6 +23,13 @@ export type { CaptureFacts } from "./message.ts";
 export interface DecoderOptions {
   /** Ports whose protocol is a hint, besides the usual ones. */
   readonly ports?: ReadonlyMap<number, Protocol>;
+  /** What a first pass over the same capture has found, for each connection in order. */
+  readonly ends?: readonly KnownEnds[];
+}
+
+export interface KnownEnds {
+  readonly sids: readonly [Sid | null, Sid | null];
+  readonly session: SessionId | null;
 }
 
 /** @deprecated Name the method for incidents `incident`. */
@@ -69,6 +77,9 @@ export class Decoder implements TcpSink {
   #unreadable = 0;
   #unknown = 0;
   #leftOver = 0;
+  #encrypted = 0;
+  #findings: readonly Finding[] = [];
+  readonly #ends: readonly KnownEnds[];
 
   /** Without a `listener` messages are only counted, which is several times faster. */
   constructor(
@@ -79,6 +90,7 @@ export class Decoder implements TcpSink {
     this.state = new CaptureState(listener === null ? null : asListener(listener), counter);
     this.correlator = new Correlator(this.state);
     this.#context = { state: this.state, handler: this.correlator, undecided: this.undecided };
+    this.#ends = options.ends ?? [];
     this.#tcp = new TcpReader(this);
     this.#ports = new Map([...USUAL_PORTS, ...(options.ports ?? [])]);
     this.#reader = new CaptureReader({ packet: (packet) => this.packet(packet) });
@@ -132,7 +144,8 @@ export class Decoder implements TcpSink {
     this.endFile();
     this.#tcp.end();
     while (this.#closed.length > 0) this.#decideOldest();
-    this.correlator.end(this.#now);
+    this.#findings = this.correlator.end(this.#now);
+    for (const finding of this.#findings) this.state.tell(finding);
   }
 
   facts(): CaptureFacts {
@@ -154,6 +167,8 @@ export class Decoder implements TcpSink {
       unknown: this.#unknown,
       skipped: this.#skipped,
       leftOver: this.#leftOver,
+      encrypted: this.#encrypted,
+      findings: this.#findings,
     };
   }
 
@@ -166,6 +181,14 @@ export class Decoder implements TcpSink {
     const hint = this.#ports.get(flow.ports[1]) ?? this.#ports.get(flow.ports[0]) ?? null;
     conn.conversation = new Detector(conn, this.#context, hint);
     this.#conns.set(flow, conn);
+    this.introduce(conn);
+  }
+
+  protected introduce(conn: Connection): void {
+    const known = this.#ends.at(conn.id - 1);
+    if (known === undefined) return;
+    [conn.sids[0], conn.sids[1]] = known.sids;
+    conn.knownSession = known.session;
   }
 
   #forgetAddresses(): void {
@@ -188,6 +211,7 @@ export class Decoder implements TcpSink {
     const conn = this.#conn(flow);
     if (conn === null) return;
     conn.bytes += piece.size;
+    if (piece.time <= flow.closeTime) conn.heard[piece.side] = piece.time;
     this.#payload += piece.size;
     conn.conversation?.data(piece);
   }
@@ -223,12 +247,13 @@ export class Decoder implements TcpSink {
 
   #over(conn: Connection, why: CloseReason, time: number): void {
     if (conn.protocol === "unknown") this.#unknown += conn.bytes;
+    if (conn.protocol === "tls") this.#encrypted += conn.bytes;
     this.#lost += conn.lost;
     this.#unreadable += conn.unreadable;
     if (conn.bytes === 0 && conn.lost === 0) return;
     this.state.tell({
       type: "connection",
-      time,
+      time: why === "end of capture" ? this.#now : time,
       what: "closed",
       connection: conn.id,
       protocol: conn.protocol,

@@ -5,7 +5,7 @@
 // one server uses it.
 
 import { ipv6Groups } from "../base/address.ts";
-import type { Sid } from "../base/ids.ts";
+import type { SessionId, Sid } from "../base/ids.ts";
 import type { Connection } from "./connection.ts";
 import type { Protocol } from "./message.ts";
 import { v6Text } from "./packets/ip.ts";
@@ -15,6 +15,16 @@ const LINE = /^server\.(\d+)=(.+)$/;
 /** The source address of every connection within one machine. */
 const LOCAL = /^(127\.0\.0\.1|\[::1\]):/;
 
+const CLUES_MAX = 1024;
+/** One write may only seem to be the leader's own, because its REQUEST was not captured. */
+const OWN_WRITES = 3;
+
+/** An end of a connection between servers. */
+interface End {
+  readonly conn: Connection;
+  readonly side: Side;
+}
+
 export class Members {
   /** `address:port` of a listening socket → sid. */
   readonly #listeners = new Map<string, Sid>();
@@ -22,6 +32,16 @@ export class Members {
   readonly #hosts = new Map<string, Set<Sid>>();
   readonly #voters = new Set<Sid>();
   #lastConfig = "";
+  /** Client port → the end by which its last writes left, and how many did. */
+  readonly #exits = new Map<string, End & { count: number }>();
+  /** Address of such an end → the client ports of its writes. */
+  readonly #twins = new Map<string, End & { readonly ports: Set<string> }>();
+  /** Connection and side of an unnamed voter → its first vote. */
+  readonly #firstVotes = new Map<number, End & { readonly sid: Sid }>();
+  /** Client port → the server that made its sessions; null if several did. */
+  readonly #makers = new Map<string, Sid | null>();
+  /** Hosts with several servers. */
+  readonly #shared = new Set(["127.0.0.1", "[::1]"]);
 
   /** `address:port` of a listening socket → the protocol that it speaks, once that is known. */
   readonly services = new Map<string, Protocol>();
@@ -84,7 +104,7 @@ export class Members {
     for (const one of servers.split("|")) {
       const match = /^(\[[^\]]+\]|[^:]+):(\d+):(\d+)/.exec(one);
       if (match === null) continue;
-      host = match[1];
+      host = match[1] === "localhost" ? "127.0.0.1" : match[1];
       this.listens(`${host}:${match[2]}`, sid);
       this.listens(`${host}:${match[3]}`, sid);
       this.services.set(asCaptured(`${host}:${match[2]}`), "quorum");
@@ -95,6 +115,87 @@ export class Members {
     const at = client.slice(0, -port.length - 1);
     const isAny = at === "" || at === "0.0.0.0" || asCaptured(`${at}:0`) === "[::]:0";
     this.listens(`${isAny ? host : at}:${port}`, sid);
+  }
+
+  /** A write that came to the client port `port` reached the other servers by this end. */
+  passed(port: string, conn: Connection, side: Side): void {
+    const address = conn.names[side];
+    let exit = this.#exits.get(port);
+    if (exit === undefined || (exit.conn !== conn && exit.conn.names[exit.side] !== address)) {
+      if (Math.max(this.#exits.size, this.#twins.size) >= CLUES_MAX) return;
+      this.#exits.set(port, exit = { conn, side, count: 0 });
+    }
+    const isLeader = side === conn.serverSide;
+    if (++exit.count !== (isLeader ? OWN_WRITES : 1)) return;
+    if (isLeader && hostOf(port) !== hostOf(address)) return;
+    const ports = this.#twins.get(address)?.ports ?? new Set();
+    this.#twins.set(address, { conn, side, ports: ports.add(port) });
+  }
+
+  /** An unnamed server voted. It begins each election with a vote for itself. */
+  voted(conn: Connection, side: Side, sid: Sid): void {
+    const key = conn.id * 2 + side;
+    if (this.#firstVotes.size >= CLUES_MAX || this.#firstVotes.has(key)) return;
+    this.#firstVotes.set(key, { conn, side, sid });
+  }
+
+  /** A session is on this client port. It may have moved there, so its id is only a hint. */
+  serves(port: string, session: SessionId): void {
+    const [sid, before] = [BigInt.asUintN(8, session >> 56n), this.#makers.get(port)];
+    if (this.#makers.size < CLUES_MAX) {
+      this.#makers.set(port, before === undefined || before === sid ? sid : null);
+    }
+  }
+
+  /**
+   * The capture is over: passes each name on to the other ends of the same server. Elections that
+   * begin after `ledSince` are in the capture from their first vote on.
+   */
+  conclude(ledSince: number): void {
+    for (const [key, { conn, side, sid }] of this.#firstVotes) {
+      // A new connection begins with the latest vote, which may be for another server.
+      const other = this.#firstVotes.get(key ^ 1)?.sid ?? this.sidOf(conn, (side ^ 1) as Side);
+      if (
+        sid < 0n || sid === other || conn.flow.opener !== null || this.sidOf(conn, side) !== null
+      ) continue;
+      if (conn.lost > 0 || conn.flow.firstTime < ledSince) continue;
+      conn.sids[side] = sid;
+      this.runsAt(conn.names[side], sid);
+    }
+    const twins = [...this.#twins.values()].filter(({ ports }) => ports.size === 1);
+    for (const { conn, side, ports: [port] } of twins) {
+      const sid = this.sidOf(conn, side);
+      if (sid !== null && !this.isListener(port)) this.listens(port, sid);
+    }
+    for (const { conn, side, ports: [port] } of twins) {
+      conn.sids[side] = this.sidOf(conn, side) ?? this.#listeners.get(port) ?? null;
+    }
+    const seen = new Set<string>();
+    for (const [address, protocol] of this.services) {
+      const key = `${protocol} ${hostOf(address)}`;
+      if (seen.has(key)) this.#shared.add(hostOf(address));
+      seen.add(key);
+    }
+  }
+
+  /** The name of a server for people, after {@link conclude}. */
+  nameOf(conn: Connection, side: Side): string {
+    const sid = this.sidOf(conn, side);
+    return sid === null ? this.nameAt(conn.names[side]) : `server.${sid}`;
+  }
+
+  /** `server.2`, `10.0.0.2 (probably server.2)` or `10.0.0.2`: the same for all ends of a server. */
+  nameAt(address: string): string {
+    const placeOf = (name: string): string => this.#shared.has(hostOf(name)) ? name : hostOf(name);
+    const [port = address] = this.#twins.get(address)?.ports ?? [];
+    const place = placeOf(port);
+    const sids = [...this.#hosts.get(place) ?? []];
+    const sid = this.#listeners.get(port) ?? (sids.length === 1 ? sids[0] : null);
+    if (sid !== null) return `server.${sid}`;
+    const makers = [...this.#makers];
+    const guess = makers.find(([one]) => placeOf(one) === place)?.[1] ?? null;
+    const isLikely = guess !== null && makers.filter(([, one]) => one === guess).length === 1;
+    return isLikely ? `${place} (probably server.${guess})` : place;
   }
 
   /** The sid of one end of a connection: it said so itself, or its address is known. */
@@ -124,4 +225,4 @@ function asCaptured(name: string): string {
   return match === null || groups === null ? name : `[${v6Text(groups)}]${match[2]}`;
 }
 
-const hostOf = (name: string): string => name.slice(0, name.lastIndexOf(":"));
+export const hostOf = (name: string): string => name.slice(0, name.lastIndexOf(":"));

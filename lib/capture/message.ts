@@ -253,6 +253,40 @@ export interface TlsIncident extends IncidentBase {
   readonly note: string;
 }
 
+/** Something that went wrong. Findings are made at the end of a capture. */
+export interface Finding extends IncidentBase {
+  readonly type: "finding";
+  readonly what:
+    | "no leader"
+    | "leader change"
+    | "failed sync"
+    | "repeated sync"
+    | "follower left"
+    | "slow member"
+    | "large packet"
+    | "expired session"
+    | "reconnect loop"
+    | "herd"
+    | "busy session";
+  /** A word for programs, where a kind has several causes: "cut off". */
+  readonly cause: string | null;
+  readonly severity: "critical" | "warning" | "notice";
+  /** When it happened. */
+  readonly from: number;
+  readonly until: number;
+  /** What the capture shows. */
+  readonly text: string;
+  /** A likely reason, which the capture cannot prove. */
+  readonly guess: string | null;
+  /** What its messages have in common, besides their time. */
+  readonly sid: Sid | null;
+  readonly session: SessionId | null;
+  readonly address: string | null;
+  readonly path: string | null;
+  /** Arguments of `zkpeer decode` that show these messages. */
+  readonly filter: readonly string[];
+}
+
 /** What several messages mean together, or what the capture lacks. */
 export type Incident =
   | ConnectionIncident
@@ -262,7 +296,8 @@ export type Incident =
   | ElectionIncident
   | SyncIncident
   | EpochIncident
-  | TlsIncident;
+  | TlsIncident
+  | Finding;
 
 /** @deprecated Use {@link Incident}. */
 export type Story = Incident;
@@ -292,4 +327,8 @@ export interface CaptureFacts {
   readonly skipped: ReadonlyMap<Skipped, number>;
   /** Bytes of an unfinished last record of the file. */
   readonly leftOver: number;
+  /** Payload bytes of TLS connections that have ended. */
+  readonly encrypted: number;
+  /** Worst first; empty until the capture has ended. */
+  readonly findings: readonly Finding[];
 }

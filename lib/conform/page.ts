@@ -1,5 +1,5 @@
-// The results as one HTML page without scripts and without other files: a square for each case, and
-// for each case that did not pass the whole conversation.
+// The results as one HTML page without scripts and without other files. It opens with the failures
+// and their conversations. A square for each case follows, and skipped cases come last.
 
 import { UNPAINTED } from "../text/palette.ts";
 import { CONFORM_CSS } from "../web/built.ts";
@@ -32,23 +32,37 @@ export function pageOf(
     const own = outcomes.filter((outcome) => group.cases.includes(outcome.case));
     if (own.length === 0) return [];
     const squares = own.map((outcome) => square(outcome, verdictOf(outcome, rules)));
-    const others = own.filter(({ result }) => result !== "passed")
-      .map((outcome) => article(outcome, verdictOf(outcome, rules)));
     return [
       `<h2>${escaped(group.name)}: ${escaped(group.about)}</h2>`,
       `<div class="cases">${squares.join("")}</div>`,
-      ...others,
     ];
   });
+  const part = (heading: string, ...verdicts: Verdict[]): string[] => {
+    const articles = verdicts.flatMap((verdict) =>
+      outcomes.filter((one) => verdictOf(one, rules) === verdict).map((one) =>
+        article(one, verdict)
+      )
+    );
+    return articles.length === 0 ? [] : [`<h2>${heading}: ${articles.length}</h2>`, ...articles];
+  };
+  const failures = part("Failures", "failed", "fixed", "told", "known", "alike");
+  const legend = [...new Set(outcomes.map((one) => verdictOf(one, rules)))]
+    .map((verdict) => `<span class="${verdict}">${WORDS[verdict]}</span>`);
   const title = `${tested} compared with ZooKeeper ${release}`;
-  const body = [`<h1>${escaped(title)}</h1><p>${escaped(total)}</p>`, ...sections].join("\n");
+  const body = [
+    `<h1>${escaped(title)}</h1><p>${escaped(total)}</p>`,
+    ...failures.length === 0 ? ["<p>No case failed.</p>"] : failures,
+    `<h2>All cases</h2><div class="cases">${legend.join("")}</div>`,
+    ...sections,
+    ...part("Skipped", "skipped"),
+  ].join("\n");
   return htmlPage({ title, body, style: CONFORM_CSS });
 }
 
 const square = ({ case: { id, title } }: Outcome, verdict: Verdict): string => {
   const label = escaped(`${id}: ${title} (${WORDS[verdict]})`);
   const [, number] = id.split("/");
-  const target = verdict === "passed" || verdict === "fixed" ? "" : ` href="#${escaped(id)}"`;
+  const target = verdict === "passed" ? "" : ` href="#${escaped(id)}"`;
   return `<a class="${verdict}"${target} title="${label}" aria-label="${label}">${number}</a>`;
 };
 

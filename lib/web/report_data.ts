@@ -6,6 +6,9 @@ export interface ReportData {
   readonly start: string;
   readonly end: number;
   readonly facts: readonly (readonly [name: string, value: string])[];
+  readonly findings: readonly FindingRow[];
+  /** A sentence after the findings, or in their place. */
+  readonly verdict: string;
   /** How many messages were left out, and a sentence about all that was. */
   readonly left: number;
   readonly more: string;
@@ -14,6 +17,15 @@ export interface ReportData {
   readonly incidents: readonly IncidentRow[];
   /** Names of fields, by number. */
   readonly fields: readonly string[];
+}
+
+export interface FindingRow {
+  readonly severity: "critical" | "warning" | "notice";
+  readonly time: number;
+  readonly words: string;
+  /** Its messages, for the command line and for the page. */
+  readonly filter: string;
+  readonly shows: { readonly from: number; readonly to: number; readonly find: string };
 }
 
 /** A column of the sequence diagram. Its heading has two short lines. */

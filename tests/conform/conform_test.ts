@@ -133,6 +133,7 @@ describe("zkpeer conform server", () => {
       assert.equal(code, 1);
       const page = readFileSync(html, "utf8");
       assert.match(page, /<a class="failed" href="#read\/3"/);
+      assert.match(page, /<\/h1><p>[^<]*<\/p>\n<h2>Failures: \d+<\/h2>\n<article id="read\/3"/);
       assert.match(page, /&#60;script&#62;alert/);
       assert.doesNotMatch(page, /<script|src=|http(?!-equiv)/);
       assert.match(readFileSync(svg, "utf8"), /<title>ZooKeeper 3\.9 · must 14\/15<\/title>/);

@@ -4,6 +4,7 @@
 import type { SessionId, Sid, Zxid } from "../../base/ids.ts";
 import type { Notification } from "../../records/election.ts";
 import type { Connection } from "../connection.ts";
+import type { Finding } from "../message.ts";
 import type { Side } from "../packets/piece.ts";
 import type {
   ClientConnection,
@@ -14,6 +15,7 @@ import type {
 } from "../protocols/handler.ts";
 import type { CaptureState } from "../state.ts";
 import { Elections } from "./elections.ts";
+import { Findings } from "./findings/findings.ts";
 import { Sessions } from "./sessions.ts";
 import { LearnerSync } from "./syncs.ts";
 import { Writes } from "./writes.ts";
@@ -23,6 +25,7 @@ const REMEMBERED_MAX = 4096;
 
 export class Correlator implements ConversationHandler {
   readonly sessions: Sessions;
+  readonly #findings: Findings;
   readonly #writes: Writes;
   readonly #elections: Elections;
   readonly #state: CaptureState;
@@ -33,9 +36,16 @@ export class Correlator implements ConversationHandler {
 
   constructor(state: CaptureState) {
     this.#state = state;
-    this.sessions = new Sessions(state);
-    this.#writes = new Writes(state, this.sessions);
-    this.#elections = new Elections(state);
+    const findings = this.#findings = new Findings(state);
+    this.sessions = new Sessions(state, (incident) => {
+      findings.clients.session(incident);
+      state.tell(incident);
+    });
+    this.#writes = new Writes(state, this.sessions, findings.slowness);
+    this.#elections = new Elections(state, (incident) => {
+      findings.election(incident);
+      state.tell(incident);
+    });
   }
 
   /** Call this as time passes; cheap if nothing is due. */
@@ -46,9 +56,10 @@ export class Correlator implements ConversationHandler {
     this.#elections.tick(time);
   }
 
-  end(time: number): void {
+  end(time: number): Finding[] {
     this.#writes.end();
     this.#elections.end(time);
+    return this.#findings.end(time);
   }
 
   // ---- clients --------------------------------------------------------------------------------------
@@ -67,7 +78,24 @@ export class Correlator implements ConversationHandler {
     this.sessions.closed(client, time);
   }
 
+  left(client: ClientConnection): void {
+    this.#findings.clients.left(client);
+  }
+
+  fired(conn: Connection, path: number, time: number): void {
+    this.#findings.herds.fired(conn.id, path, time);
+  }
+
   replied(client: ClientConnection, at: number, high: number, low: number, time: number): void {
+    const { conn, pending } = client;
+    this.#findings.written(high, time);
+    this.#findings.slowness.waited(
+      "request to reply",
+      conn,
+      conn.serverSide,
+      pending.timeAt(at),
+      time,
+    );
     this.#writes.replied(client, at, high, low, time);
   }
 
@@ -75,7 +103,7 @@ export class Correlator implements ConversationHandler {
 
   learner(conn: Connection): LearnerProgress {
     this.#writes.learners += 1;
-    return new LearnerSync(conn, this.#state, () => {
+    return new LearnerSync(this.#findings.link(conn), this.#state, () => {
       this.#writes.learners -= 1;
     });
   }

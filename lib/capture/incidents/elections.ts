@@ -6,7 +6,7 @@ import type { Sid } from "../../base/ids.ts";
 import type { Notification } from "../../records/election.ts";
 import { ServerState } from "../../zab/election/election.ts";
 import type { Connection } from "../connection.ts";
-import type { ElectionVote } from "../message.ts";
+import type { ElectionIncident, ElectionVote } from "../message.ts";
 import type { Side } from "../packets/piece.ts";
 import { stateName } from "../protocols/election.ts";
 import type { CaptureState } from "../state.ts";
@@ -39,10 +39,12 @@ export class Elections {
   readonly #rounds = new Map<bigint, Round>();
   /** The last vote of each server, with its round. */
   readonly #lastVotes = new Map<Sid, string>();
+  readonly #report: (incident: ElectionIncident) => void;
   /** Leader of the election that ended last. */
   lastLeader: Sid | null = null;
 
-  constructor(state: CaptureState) {
+  constructor(state: CaptureState, report: (incident: ElectionIncident) => void) {
+    this.#report = report;
     this.#state = state;
   }
 
@@ -65,6 +67,7 @@ export class Elections {
     // An observer is sent the last result with the present round (quorum.md 2.4 rule 1).
     const receiver = members.sidOf(conn, (side ^ 1) as Side);
     if (receiver !== null && members.observers.has(receiver)) return;
+    if (sid === null) members.voted(conn, side, sent.leader);
     this.#looking(vote, sid, sent.electionEpoch, time);
   }
 
@@ -245,7 +248,13 @@ export class Elections {
   ): void {
     this.#rounds.delete(round.round);
     if (leader !== null) this.lastLeader = leader;
-    this.#state.tell({
+    // An observer that asks who leads is no election.
+    const { observers } = this.#state.members;
+    const asking = [...round.looking.values(), ...round.unnamed.values()];
+    if (asking.every(({ sid, leader }) => leader < 0n || (sid !== null && observers.has(sid)))) {
+      return;
+    }
+    this.#report({
       type: "election",
       time,
       round: round.round,

@@ -20,8 +20,10 @@ interface Session {
 export class Sessions {
   readonly #state: CaptureState;
   readonly #sessions = new Map<SessionId, Session>();
+  readonly #report: (incident: SessionIncident) => void;
 
-  constructor(state: CaptureState) {
+  constructor(state: CaptureState, report: (incident: SessionIncident) => void) {
+    this.#report = report;
     this.#state = state;
   }
 
@@ -59,6 +61,7 @@ export class Sessions {
   /** A transaction has shown which session a connection has. */
   learned(client: ClientConnection, session: SessionId): void {
     client.session = session;
+    this.#state.members.serves(client.conn.server, session);
     this.#keep(session, { client, server: client.conn.server, timeoutMs: 0, isClosing: false });
   }
 
@@ -80,7 +83,7 @@ export class Sessions {
     const known = this.#sessions.get(session);
     if (known?.isClosing === true) return;
     const conn = known?.client.conn;
-    this.#state.tell({
+    this.#report({
       type: "session",
       time,
       session,
@@ -112,7 +115,7 @@ export class Sessions {
     time: number,
     more: Partial<Pick<SessionIncident, "timeoutMs" | "latency" | "note">>,
   ): void {
-    this.#state.tell({
+    this.#report({
       type: "session",
       time,
       session,

@@ -9,6 +9,7 @@ import type { Piece } from "../packets/piece.ts";
 import type { LearnerProgress } from "../protocols/handler.ts";
 import { PACKET_HEADER } from "../protocols/quorum_packets.ts";
 import type { CaptureState } from "../state.ts";
+import type { Link } from "./findings/link.ts";
 
 const SYNC_KINDS: ReadonlyMap<number, SyncIncident["kind"]> = new Map([
   [PacketType.DIFF, "DIFF"],
@@ -18,6 +19,7 @@ const SYNC_KINDS: ReadonlyMap<number, SyncIncident["kind"]> = new Map([
 
 export class LearnerSync implements LearnerProgress {
   readonly #conn: Connection;
+  readonly #link: Link;
   readonly #state: CaptureState;
   readonly #onClose: () => void;
   sid: bigint | null = null;
@@ -39,8 +41,9 @@ export class LearnerSync implements LearnerProgress {
   #acked = NaN;
   #isOver = false;
 
-  constructor(conn: Connection, state: CaptureState, onClose: () => void) {
-    this.#conn = conn;
+  constructor(link: Link, state: CaptureState, onClose: () => void) {
+    this.#link = link;
+    this.#conn = link.conn;
     this.#state = state;
     this.#onClose = onClose;
   }
@@ -69,6 +72,7 @@ export class LearnerSync implements LearnerProgress {
   }
 
   packet(isLearner: boolean, type: number, piece: Piece): void {
+    this.#link.packet(isLearner, type, piece);
     if (this.#isOver) return;
     const { bytes, start, size, time } = piece;
     switch (type) {

@@ -10,6 +10,7 @@ import type { WriteHop } from "../message.ts";
 import { NO_PATH } from "../paths.ts";
 import type { ClientConnection, SeenTxn } from "../protocols/handler.ts";
 import type { CaptureState } from "../state.ts";
+import type { Slowness } from "./findings/slowness.ts";
 import type { Sessions } from "./sessions.ts";
 
 const WRITES_MAX = 1 << 16;
@@ -52,6 +53,7 @@ interface Forwarded {
 export class Writes {
   readonly #state: CaptureState;
   readonly #sessions: Sessions;
+  readonly #slowness: Slowness;
   readonly #writes = new Map<number, Write>();
   readonly #forwarded = new Map<string, Forwarded>();
   /** Transactions that open a session: the answer to the connect request names it. */
@@ -59,7 +61,8 @@ export class Writes {
   /** How many learners are connected now: a write has at most this many hops. */
   learners = 0;
 
-  constructor(state: CaptureState, sessions: Sessions) {
+  constructor(state: CaptureState, sessions: Sessions, slowness: Slowness) {
+    this.#slowness = slowness;
     this.#state = state;
     this.#sessions = sessions;
   }
@@ -106,13 +109,15 @@ export class Writes {
     const { pending } = client;
     const write = this.#get(high, low);
     if (write === null || write.cxid !== pending.xidAt(at)) return;
-    if (client.session === null) this.#sessions.learned(client, write.session);
+    const isKnownEarly = write.origin === null && client.conn.knownSession === write.session;
+    if (client.session === null || isKnownEarly) this.#sessions.learned(client, write.session);
     if (write.session !== client.session || !Number.isNaN(write.replied)) return;
     if (Number.isNaN(write.requested)) {
       write.requested = pending.timeAt(at);
       const path = pending.pathAt(at);
       if (path !== NO_PATH) write.path ??= this.#state.paths.text(path);
     }
+    write.origin = client;
     write.replied = time;
     write.last = time;
     this.#finishIfDone(write);
@@ -203,7 +208,35 @@ export class Writes {
     if (write.hops.length >= this.learners) this.#finish(write);
   }
 
+  /** Reports where the write has waited, and which ends on its way belong to one server. */
+  #judge({ hops, origin, forwardedBy, requested, forwarded, replied }: Write): void {
+    const [first] = hops;
+    let [acked, committed] = [-Infinity, first.committed];
+    let isOneLeader = true;
+    for (const hop of hops) {
+      if (!Number.isNaN(hop.proposed)) acked = Math.max(acked, hop.acked);
+      if (hop.conn === forwardedBy) committed = hop.committed;
+      isOneLeader &&= hop.conn.lost === 0 && hop.conn.server === first.conn.server;
+    }
+    const slowness = this.#slowness;
+    const leader = first.conn.serverSide;
+    slowness.waited("REQUEST to PROPOSAL", first.conn, leader, forwarded, first.proposed);
+    if (acked > -Infinity) {
+      slowness.waited("last ACK to COMMIT", first.conn, leader, acked, first.committed);
+    }
+    if (origin === null || Number.isNaN(replied)) return;
+    const { conn } = origin;
+    slowness.waited("request to REQUEST", conn, conn.serverSide, requested, forwarded);
+    slowness.waited("COMMIT to reply", conn, conn.serverSide, committed, replied);
+    // An observer master forwards the requests of other servers too.
+    if (!isOneLeader) return;
+    const { members } = this.#state;
+    if (forwardedBy === null) members.passed(conn.server, first.conn, leader);
+    else members.passed(conn.server, forwardedBy, forwardedBy.clientSide);
+  }
+
   #finish(write: Write): void {
+    this.#judge(write);
     this.#writes.delete(keyOf(write.high, write.low));
     if (write.op === OpCode.createSession) this.#opening.delete(write.session);
     const zxid: Zxid = (BigInt(write.high) << 32n) | BigInt(write.low >>> 0);

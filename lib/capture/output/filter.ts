@@ -66,7 +66,7 @@ export class Filter {
   }
 
   accepts(decoded: Decoded): boolean {
-    if (!this.#isInTime(decoded.time)) return false;
+    if (!this.#isInTime(decoded.type === "finding" ? decoded.from : decoded.time)) return false;
     return decoded.type === "message" ? this.message(decoded) : this.#incident(decoded);
   }
 
@@ -189,7 +189,10 @@ export class Filter {
     if (this.#paths.length > 0 && !("path" in incident && this.#isPath(incident.path))) {
       return false;
     }
-    if (sessions !== undefined && !("session" in incident && sessions.has(incident.session))) {
+    if (
+      sessions !== undefined &&
+      !("session" in incident && incident.session !== null && sessions.has(incident.session))
+    ) {
       return false;
     }
     if (sids !== undefined && !this.#isSid(sidsOf(incident))) return false;
@@ -209,6 +212,7 @@ function sidsOf(incident: Incident): (Sid | null)[] {
       return [incident.leader];
     case "session":
     case "sync":
+    case "finding":
       return [incident.sid];
     default:
       return [];
@@ -216,6 +220,7 @@ function sidsOf(incident: Incident): (Sid | null)[] {
 }
 
 function namesOf(incident: Incident): string[] {
+  if (incident.type === "finding") return incident.address === null ? [] : [incident.address];
   if (incident.type === "session") return incident.client === null ? [] : [incident.client];
   return "from" in incident && typeof incident.from === "string" && "to" in incident
     ? [incident.from, incident.to]

@@ -21,7 +21,8 @@ export const jsonlOutput = (context: OutputContext): Output => ({
 const HEX = new Set(["zxid", "session", "learnerZxid", "firstZxid", "lastZxid"]);
 /** Times of incidents: nanoseconds after the first packet, shown as seconds. */
 const TIMES = new Set([
-  "from", // of an election; elsewhere an address
+  "from", // of an election or a finding; elsewhere an address
+  "until",
   "requested",
   "forwarded",
   "replied",

@@ -3,10 +3,14 @@
 
 import { hex } from "../../base/ids.ts";
 import type { Lane } from "../../web/report_data.ts";
+import type { Members } from "../members.ts";
 import type { Message } from "../message.ts";
 
 /** Returns the lanes in their order, and for each message the lanes of its sender and receiver. */
-export function lanesOf(messages: readonly Message[]): [Lane[], [number, number][]] {
+export function lanesOf(
+  messages: readonly Message[],
+  members?: Members,
+): [Lane[], [number, number][]] {
   const names = new Map<string, string>();
   const ends = messages.map((message) => {
     const { from, to, fromSid, toSid, direction, protocol, session, connection } = message;
@@ -15,6 +19,7 @@ export function lanesOf(messages: readonly Message[]): [Lane[], [number, number]
       const key = way === direction ? `${connection}` : address;
       if (sid !== null) names.set(key, `server.${sid}`);
       else if (isClient && session) names.set(key, `session ${hex(session)}`);
+      else if (!isClient && !names.has(key)) names.set(key, members?.nameAt(address) ?? address);
       // The port of a tool such as `nc` changes with each question.
       const isTool = isClient && (protocol === "words" || protocol === "http");
       return { key, isClient, address: isTool ? address.replace(/\d+$/, "*") : address };
@@ -37,6 +42,8 @@ export function lanesOf(messages: readonly Message[]): [Lane[], [number, number]
 /** Keeps the parts that differ: a session's server and counter, an address's last number and port. */
 function headingOf(name: string, isClient: boolean): [string, string] {
   if (name.startsWith("server.")) return [name, ""];
+  const [, place, guess] = /^(\S+) \(probably (.*)\)$/.exec(name) ?? [];
+  if (guess !== undefined) return [`${guess}?`, headingOf(place, false)[1]];
   if (name.startsWith("session ")) return ["session", `${name.slice(10, -14)}…${name.slice(-4)}`];
-  return [isClient ? "client" : "server", /[.:]\w*\]?:[\d*]+$/.exec(name)?.[0] ?? name];
+  return [isClient ? "client" : "server", /[.:]\w*\]?[.:][\w*]+\]?$/.exec(name)?.[0] ?? name];
 }

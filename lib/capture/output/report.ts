@@ -7,9 +7,19 @@ import { spanJson } from "../../codec/dissect.ts";
 import { errorName } from "../../txn/opcodes.ts";
 import { REPORT_CSS, REPORT_HTML, REPORT_JS } from "../../web/built.ts";
 import { htmlPage } from "../../web/page.ts";
-import type { IncidentRow, MessageRow, ReportData } from "../../web/report_data.ts";
-import type { CaptureFacts, Decoded, Incident, Message, WriteIncident } from "../message.ts";
+import type { FindingRow, IncidentRow, MessageRow, ReportData } from "../../web/report_data.ts";
+import { MARGIN_NS } from "../incidents/findings/findings.ts";
+import type { Members } from "../members.ts";
+import type {
+  CaptureFacts,
+  Decoded,
+  Finding,
+  Incident,
+  Message,
+  WriteIncident,
+} from "../message.ts";
 import { spansOf } from "./fields.ts";
+import { filterText, headlines } from "./findings.ts";
 import { isoTime } from "./json.ts";
 import type { Output, OutputContext } from "./output.ts";
 import { lanesOf } from "./lanes.ts";
@@ -24,7 +34,7 @@ export function reportOutput(context: OutputContext): Output {
       report.add(decoded);
       return "";
     },
-    end: (facts) => report.page(facts),
+    end: (facts, { members }) => report.page(facts, members),
   };
 }
 
@@ -55,7 +65,7 @@ export class Report {
     if (decoded.type === "message") {
       if (this.#messages.length < this.#limit) this.#show(decoded);
       else this.#left += 1;
-    } else if (decoded.type !== "connection") {
+    } else if (decoded.type !== "connection" && decoded.type !== "finding") {
       if (this.#incidents.length < INCIDENTS_MAX) this.#incidents.push(decoded);
       else this.#leftIncidents += 1;
     }
@@ -86,8 +96,9 @@ export class Report {
   }
 
   /** The page. */
-  page(facts: CaptureFacts): string {
-    const [lanes, ends] = lanesOf(this.#messages);
+  page(facts: CaptureFacts, members?: Members): string {
+    const [lanes, ends] = lanesOf(this.#messages, members);
+    const [findings, verdict] = headlines(facts);
     const messages = this.#messages.map((message, i) =>
       messageRow(message, ends[i], this.#spans[i])
     );
@@ -97,6 +108,8 @@ export class Report {
       origin: String(facts.origin),
       end: ms(end),
       facts: factRows(facts),
+      findings: findings.map(findingRow),
+      verdict,
       left: this.#left,
       more: this.#more(),
       lanes,
@@ -173,6 +186,18 @@ function messageRow(
     latency: latency === null ? null : ms(latency),
     note: readable(message.note),
     base64: Buffer.from(message.bytes).toString("base64"),
+  };
+}
+
+function findingRow(finding: Finding): FindingRow {
+  const { severity, from, until, sid, session, address, path } = finding;
+  const find = sid !== null ? `server.${sid}` : session !== null ? hex(session) : address ?? path;
+  return {
+    severity,
+    time: ms(from),
+    words: incidentWords(finding),
+    filter: filterText(finding),
+    shows: { from: ms(from - MARGIN_NS), to: ms(until + MARGIN_NS), find: readable(find ?? "") },
   };
 }
 

@@ -3,8 +3,10 @@
 // comes through here, so it uses typed arrays and makes no objects. summary_text.ts prints the
 // result.
 
+import type { SessionId } from "../../base/ids.ts";
 import { OpCode, opName, packetName } from "../../txn/opcodes.ts";
 import type { Connection } from "../connection.ts";
+import { added } from "../incidents/findings/finding.ts";
 import type {
   ElectionIncident,
   EpochIncident,
@@ -26,6 +28,7 @@ const OPS = 128;
 const OP_BASE = -OpCode.closeSession;
 const ERRORS = 256;
 const CLIENTS_MAX = 100_000;
+const OPEN_MIN = 256;
 const INCIDENTS_MAX = 1000;
 /** How many of the slowest requests are kept. */
 const SLOWEST = 10;
@@ -54,7 +57,18 @@ export interface MemberRow {
   conn: Connection;
 }
 
+/** One session, or one connection whose session is unknown. */
+export interface SessionRow {
+  readonly session: SessionId | null;
+  readonly address: string;
+  requests: number;
+  errors: number;
+}
+
 interface ConnRow {
+  readonly conn: Connection;
+  requests: number;
+  errors: number;
   readonly client: ClientRow;
   readonly member: MemberRow;
 }
@@ -83,6 +97,10 @@ export class Summary implements Counter {
   notifications = 0;
   readonly members = new Map<string, MemberRow>();
   readonly clients = new Map<string, ClientRow>();
+  /** A connection is added at its end, when its session is best known. */
+  readonly #bySession = new Map<SessionId | string, SessionRow>();
+  #open: ConnRow[] = [];
+  #openMax = OPEN_MIN;
   readonly slowest: SlowRequest[] = [];
   #threshold = 0;
   #pathCounts = new Float64Array(1 << 12);
@@ -97,6 +115,8 @@ export class Summary implements Counter {
   writes = 0;
   readonly hops = new Map<string, Histogram>();
 
+  /** The names of hops are kept, because making one for each write is slow. */
+  readonly #logNames = new Map<bigint | string, string>();
   #paths: PathTable | null = null;
   readonly #wanted: Wanted | null;
 
@@ -126,8 +146,10 @@ export class Summary implements Counter {
     const { op, error, latency, path } = exchange;
     const slot = slotOf(op);
     const row = this.#row(conn);
+    row.requests += 1;
     row.client.requests += 1;
     if (error !== 0) {
+      row.errors += 1;
       row.client.errors += 1;
       this.opErrors[slot] += 1;
       this.errors[error < 0 && error > -ERRORS ? -error : 0] += 1;
@@ -171,9 +193,36 @@ export class Summary implements Counter {
       this.members.set(conn.server, member);
     }
     member.conn = conn;
-    const row: ConnRow = { client, member };
+    const row: ConnRow = { conn, requests: 0, errors: 0, client, member };
+    if (this.#open.length >= this.#openMax) this.#sumSessions();
+    this.#open.push(row);
     conn.counted = row;
     return row;
+  }
+
+  #sumSessions(): void {
+    for (const { conn, requests, errors } of this.#open) {
+      if (conn.flow.state !== "closed" || requests === 0) continue;
+      const [session, address] = [conn.conversation?.session ?? null, conn.client];
+      const key = session ?? address;
+      const row = this.#bySession.get(key) ??
+        added(
+          this.#bySession,
+          key,
+          { session, address, requests: 0, errors: 0 },
+          (one) => one.requests,
+        );
+      row.requests += requests;
+      row.errors += errors;
+    }
+    this.#open = this.#open.filter(({ conn }) => conn.flow.state !== "closed");
+    this.#openMax = OPEN_MIN + 2 * this.#open.length;
+  }
+
+  /** The sessions with most requests, once the capture has ended. */
+  topSessions(count: number): SessionRow[] {
+    this.#sumSessions();
+    return [...this.#bySession.values()].sort((a, b) => b.requests - a.requests).slice(0, count);
   }
 
   #slow({ client, server }: Connection, exchange: Exchange): void {
@@ -262,12 +311,12 @@ export class Summary implements Counter {
   /** How long each stretch of a write takes. */
   #write(incident: WriteIncident): void {
     this.writes += 1;
-    const first = (times: (number | null)[]): number | null => {
-      const known = times.filter((time): time is number => time !== null);
-      return known.length === 0 ? null : Math.min(...known);
-    };
-    const proposed = first(incident.hops.map((hop) => hop.proposed));
-    const committed = first(incident.hops.map((hop) => hop.committed));
+    let proposed: number | null = null;
+    let committed: number | null = null;
+    for (const hop of incident.hops) {
+      if (hop.proposed !== null) proposed = Math.min(proposed ?? Infinity, hop.proposed);
+      if (hop.committed !== null) committed = Math.min(committed ?? Infinity, hop.committed);
+    }
     this.#hop(
       "client → server → leader (request to REQUEST)",
       incident.requested,
@@ -275,8 +324,12 @@ export class Summary implements Counter {
     );
     this.#hop("leader prepares (REQUEST to PROPOSAL)", incident.forwarded, proposed);
     for (const hop of incident.hops) {
-      const who = hop.sid === null ? hop.to : `server.${hop.sid}`;
-      this.#hop(`${who} logs (PROPOSAL to ACK)`, hop.proposed, hop.acked);
+      let name = this.#logNames.get(hop.sid ?? hop.to);
+      if (name === undefined) {
+        name = `${hop.sid === null ? hop.to : `server.${hop.sid}`} logs (PROPOSAL to ACK)`;
+        this.#logNames.set(hop.sid ?? hop.to, name);
+      }
+      this.#hop(name, hop.proposed, hop.acked);
     }
     this.#hop("quorum agrees (PROPOSAL to COMMIT)", proposed, committed);
     this.#hop("server applies (COMMIT to reply)", committed, incident.replied);

@@ -1,11 +1,13 @@
 // `--format summary`: the page of tables, printed from what summary.ts counted.
 
+import { hex } from "../../base/ids.ts";
 import type { Palette } from "../../text/palette.ts";
 import { errorName, packetName } from "../../txn/opcodes.ts";
 import type { Members } from "../members.ts";
 import type { CaptureFacts } from "../message.ts";
 import type { PathTable } from "../paths.ts";
 import { eventName } from "../protocols/client_messages.ts";
+import { findingsText } from "./findings.ts";
 import { Histogram } from "./histogram.ts";
 import { isoTime } from "./json.ts";
 import type { Output, OutputContext } from "./output.ts";
@@ -52,6 +54,7 @@ export function summaryText(
     ],
     ["slowest requests", slowestSection(summary, facts)],
     ["busiest clients", clientsSection(summary)],
+    ["busiest sessions", topSessionsSection(summary)],
     ["watch events", eventsSection(summary)],
     ["sessions", sessionsSection(summary)],
     ["packets between servers", packetsSection(summary)],
@@ -60,7 +63,7 @@ export function summaryText(
     ["TLS", summary.tls.slice(0, 20).map((incident) => `  ${incidentWords(incident)}\n`).join("")],
     ["lost", lostSection(summary, facts)],
   ];
-  return sections.filter(([, text]) => text !== "")
+  return `${findingsText(facts, palette)}\n` + sections.filter(([, text]) => text !== "")
     .map(([title, text]) => `${palette.bold(title)}\n${text}`).join("\n");
 }
 
@@ -134,7 +137,8 @@ function membersSection(summary: Summary, members: Members): string {
   const sorted = [...summary.members.values()].sort((a, b) => (a.server < b.server ? -1 : 1));
   for (const member of sorted) {
     const sid = members.sidOf(member.conn, member.conn.serverSide);
-    const name = sid === null ? member.server : `server.${sid} ${member.server}`;
+    const guess = / \(.*/.exec(members.nameAt(member.server))?.[0] ?? "";
+    const name = sid === null ? member.server + guess : `server.${sid} ${member.server}`;
     const all = new Histogram();
     const byOp: [number, Row][] = [];
     for (const [slot, histogram] of member.byOp.entries()) {
@@ -181,6 +185,18 @@ function clientsSection(summary: Summary): string {
     .sort((a, b) => b.requests - a.requests).slice(0, 10)
     .map((row) => [row.host, number(row.requests), number(row.errors), byteCount(row.bytes)]);
   return rows.length === 0 ? "" : table([["client", "answered", "errors", "sent"], ...rows]);
+}
+
+function topSessionsSection(summary: Summary): string {
+  const rows = summary.topSessions(10).map((
+    { session, address, requests, errors },
+  ) => [
+    session === null ? "not captured" : hex(session),
+    address,
+    number(requests),
+    number(errors),
+  ]);
+  return rows.length === 0 ? "" : table([["session", "client", "answered", "errors"], ...rows], 2);
 }
 
 function eventsSection(summary: Summary): string {
@@ -231,5 +247,5 @@ function lostSection(summary: Summary, facts: CaptureFacts): string {
     byteCount(bytes),
   ]);
   if (facts.unknown > 0) rows.push(["of other protocols", "", byteCount(facts.unknown)]);
-  return rows.length === 0 ? table([["nothing"]]) : table(rows);
+  return table(rows);
 }

@@ -42,7 +42,7 @@ export const byteCount = (bytes: number): string =>
     ? `${(bytes / 1000).toFixed(1)} kB`
     : `${(bytes / 1e6).toFixed(1)} MB`;
 
-const clock = (origin: bigint, time: number): string =>
+export const clock = (origin: bigint, time: number): string =>
   isoTime(origin + BigInt(Math.round(time))).slice(11, 26);
 
 const party = (name: string, sid: Sid | null): string => sid === null ? name : `server.${sid}`;
@@ -167,7 +167,8 @@ export function hexText(message: Bytes, palette: Palette): string {
 function incidentText(incident: Incident, origin: bigint, options: TextOptions): string {
   const { palette } = options;
   if (incident.type === "connection" && !options.verbose) return "";
-  const words = incidentWords(incident);
+  const when = incident.type === "finding" ? `finding at ${clock(origin, incident.from)}: ` : "";
+  const words = when + incidentWords(incident);
   const paint = incident.type === "loss"
     ? palette.red
     : incident.type === "connection" || incident.type === "write"
@@ -191,6 +192,8 @@ function wordsOf(incident: Incident): string {
         ? `${incident.bytes} bytes from ${incident.from} to ${incident.to} belong to no whole message`
         : `${incident.bytes} bytes from ${incident.from} to ${incident.to} ` +
           (incident.why === "cut" ? "were cut off by the snap length" : "are not in the capture");
+    case "finding":
+      return `${incident.text}.${incident.guess === null ? "" : ` Guess: ${incident.guess}.`}`;
     case "session":
       return sessionWords(incident);
     case "write":

@@ -35,6 +35,8 @@ export interface Half {
   lostBytes: number;
   packets: number;
   retransmitted: number;
+  /** When the last retransmission was seen. */
+  resentTime: number;
   outOfOrder: number;
 }
 
@@ -55,6 +57,11 @@ export interface Flow {
   state: "settling" | "open" | "closed";
   /** When it was reset, or null. Packets that were captured out of order may still follow. */
   resetTime: number | null;
+  /** The side that sent the first FIN or RST, and when; Infinity while none did. */
+  closer: Side | null;
+  closeTime: number;
+  /** The first packet of the other side after that. */
+  answerTime: number;
   chained: Flow | null;
 }
 
@@ -73,6 +80,7 @@ function newHalf(): Half {
     lostBytes: 0,
     packets: 0,
     retransmitted: 0,
+    resentTime: -Infinity,
     outOfOrder: 0,
   };
 }
@@ -117,6 +125,9 @@ export class FlowTable {
       opener: null,
       state: "settling",
       resetTime: null,
+      closer: null,
+      closeTime: Infinity,
+      answerTime: Infinity,
       chained: this.#buckets[bucket],
     };
     this.#buckets[bucket] = flow;

@@ -141,6 +141,12 @@ export class TcpReader {
     half.packets += 1;
     const { flags, time } = segment;
     const hasAck = (flags & ACK) !== 0;
+    if (flow.closer !== null) {
+      if (side !== flow.closer && time < flow.answerTime) flow.answerTime = time;
+    } else if ((flags & (FIN | RST)) !== 0) {
+      flow.closer = side;
+      flow.closeTime = time;
+    }
     if ((flags & RST) !== 0) {
       flow.resetTime ??= time;
       this.#waiting.add(flow);
@@ -298,6 +304,7 @@ export class TcpReader {
     const known = (half.next - seq) | 0;
     if (known >= wireLength + (isFin && !half.isEnded ? 1 : 0)) {
       half.retransmitted += 1;
+      half.resentTime = time;
       return;
     }
     if (half.debt > 0 && wireLength > known) this.#lose(flow, side, 0, time);

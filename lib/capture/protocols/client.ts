@@ -9,7 +9,7 @@ import type { Message, Protocol } from "../message.ts";
 import { i32, i64 } from "../packets/bytes.ts";
 import { NO_BYTES, type Piece, type Side } from "../packets/piece.ts";
 import type { LossReason } from "../packets/tcp.ts";
-import { NO_PATH } from "../paths.ts";
+import { NO_PATH, OTHER_PATH } from "../paths.ts";
 import type { Exchange } from "../state.ts";
 import {
   checkReply,
@@ -19,16 +19,17 @@ import {
   isConnectRequest,
   isConnectResponse,
   isCutConnect,
+  isWrite,
   mayBeConnectRequest,
   PATHLESS,
   REPLY_HEADER,
   REQUEST_HEADER,
-  WRITES,
 } from "./client_messages.ts";
 import { FramedConversation } from "./conversation.ts";
 import type { ClientConnection, ConversationHandler } from "./handler.ts";
 import { type Asked, PendingRequests } from "./pending.ts";
 import type { Opening, ProtocolDefinition, Sign } from "./protocol.ts";
+import { MAX_BUFFER, Tally } from "./tally.ts";
 import { isArming, Watches } from "./watches.ts";
 
 const CONNECT_REQUEST: Sign = { role: "client", why: "a connect request" };
@@ -57,7 +58,8 @@ const CONNECT_RESPONSE_WITH_FLAG = 41;
 export class ClientConversation extends FramedConversation implements ClientConnection {
   readonly protocol: Protocol = "client";
   readonly pending = new PendingRequests();
-  session: SessionId | null = null;
+  readonly tally = new Tally();
+  session: SessionId | null = this.conn.knownSession;
   readonly #handler: ConversationHandler;
   readonly #clientSide: Side;
   readonly #watches = new Watches();
@@ -66,9 +68,8 @@ export class ClientConversation extends FramedConversation implements ClientConn
   /** Requests were lost: a reply with a special xid may belong to one of them. */
   #isUncertain: boolean;
   #connectTime = NaN;
-  /** Number of the connect request, and the session that it asked for. */
+  /** Number of the connect request. */
   #connect: number | null = null;
-  #asked: SessionId | null = null;
   readonly #exchange: Exchange = {
     op: 0,
     error: 0,
@@ -94,6 +95,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
 
   override close(time: number): void {
     super.close(time);
+    this.#handler.left(this);
     for (let i = 0; i < this.pending.size; i++) {
       this.state.counter?.unanswered(this.conn, this.pending.opAt(i));
     }
@@ -176,14 +178,14 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const { bytes, start, end } = piece;
     this.#connectTime = piece.time;
     const isCut = end - start < 28;
-    this.#asked = isCut ? null : i64(bytes, start + 20);
+    this.tally.asked = isCut ? null : i64(bytes, start + 20);
     this.#isUncertain = false;
     if (!this.state.wantsMessages) return;
     const message = this.state.emit(this.conn, {
       kind: "connect",
       name: "connect",
       layout: { of: "connectRequest" },
-      session: this.#asked,
+      session: this.tally.asked,
       zxid: isCut ? null : i64(bytes, start + 8),
       note: isCut ? "" : `timeout ${i32(bytes, start + 16)} ms`,
     }, piece);
@@ -222,7 +224,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const hasFlag = piece.size === CONNECT_RESPONSE_WITH_FLAG;
     const isFlagCut = end - start < CONNECT_RESPONSE_WITH_FLAG;
     this.#handler.connected(this, {
-      asked: Number.isNaN(latency) ? null : this.#asked,
+      asked: Number.isNaN(latency) ? null : this.tally.asked,
       session,
       timeoutMs,
       isReadOnly: hasFlag && (isFlagCut || bytes[start + CONNECT_RESPONSE_WITH_FLAG - 1] !== 0),
@@ -236,7 +238,10 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const xid = i32(bytes, start + 4);
     const op = i32(bytes, start + 8);
     const body = start + REQUEST_HEADER;
-    const path = this.#path(op, bytes, body, end);
+    const path = PATHLESS.has(op) ? NO_PATH : this.#path(bytes, body, end);
+    this.tally.request(op, path);
+    const length = piece.size - 4;
+    if (length > MAX_BUFFER) this.tally.large = { isReply: false, xid, op, path, length, time };
     let asked: Asked | null = null;
     if (this.state.wantsMessages) {
       const message = this.state.emit(this.conn, {
@@ -254,9 +259,9 @@ export class ClientConversation extends FramedConversation implements ClientConn
     if (op === OpCode.closeSession) this.#handler.closing(this, time);
   }
 
-  /** Number of the path that the body begins with. */
-  #path(op: number, bytes: Uint8Array, at: number, end: number): number {
-    if (PATHLESS.has(op) || end - at < 4) return NO_PATH;
+  /** Number of the path at `at`. */
+  #path(bytes: Uint8Array, at: number, end: number): number {
+    if (end - at < 4) return NO_PATH;
     const length = i32(bytes, at);
     if (length <= 0 || length > end - at - 4) return NO_PATH;
     return this.state.paths.numberOf(bytes, at + 4, at + 4 + length);
@@ -300,7 +305,11 @@ export class ClientConversation extends FramedConversation implements ClientConn
       }, piece);
     }
     if (op === null) return;
-    if (WRITES.has(op)) this.#handler.replied(this, at, high, low, time);
+    const length = piece.size - 4;
+    if (length > MAX_BUFFER) {
+      this.tally.large = { isReply: true, xid, op, path: pending.pathAt(at), length, time };
+    }
+    if (isWrite(op)) this.#handler.replied(this, at, high, low, time);
     if (request !== null) this.#watches.answered(request, op, error, time);
     if (op === OpCode.closeSession && error === ErrorCode.OK) this.#handler.closed(this, time);
     if (xid > 0) this.#isUncertain = false;
@@ -313,6 +322,8 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const body = start + REPLY_HEADER;
     const type = end - body >= 4 ? i32(bytes, body) : 0;
     this.state.counter?.event(this.conn, type, time);
+    const number = this.#path(bytes, body + 8, end);
+    if (number > OTHER_PATH) this.#handler.fired(this.conn, number, time);
     if (!this.state.wantsMessages) return;
     // Type, state, and the path with its length.
     const path = end - body >= 12 ? textOf(bytes, body + 8, end) : null;

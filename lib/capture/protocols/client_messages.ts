@@ -32,7 +32,7 @@ export const PATHLESS: ReadonlySet<number> = new Set([
 ]);
 
 /** Ops that become transactions. */
-export const WRITES: ReadonlySet<number> = new Set([
+const WRITES: ReadonlySet<number> = new Set([
   OpCode.create,
   OpCode.create2,
   OpCode.createContainer,
@@ -46,6 +46,11 @@ export const WRITES: ReadonlySet<number> = new Set([
   OpCode.check,
   OpCode.closeSession,
 ]);
+
+/** A bit for each of them from 0 to 31, which is faster than the set. */
+const WRITE_BITS = [...WRITES].reduce((bits, op) => op >>> 5 === 0 ? bits | 1 << op : bits, 0);
+export const isWrite = (op: number): boolean =>
+  op >>> 5 === 0 ? (WRITE_BITS >> op & 1) === 1 : WRITES.has(op);
 
 const EVENT_NAMES: ReadonlyMap<number, string> = new Map([
   [-1, "None"], // a change of the connection's state

@@ -7,6 +7,7 @@ import type { Connection } from "../connection.ts";
 import type { SnapshotPartName } from "../message.ts";
 import type { Piece, Side } from "../packets/piece.ts";
 import type { PendingRequests } from "./pending.ts";
+import type { Tally } from "./tally.ts";
 
 /** A client's connection: its session, and the requests that wait for their replies. */
 export interface ClientConnection {
@@ -14,6 +15,7 @@ export interface ClientConnection {
   /** Null until the connect response or one of its transactions contains it. */
   session: SessionId | null;
   readonly pending: PendingRequests;
+  readonly tally: Tally;
 }
 
 /** A server's answer to a connect request. */
@@ -63,6 +65,10 @@ export interface ConversationHandler {
   /** The client asked to close its session. */
   closing(client: ClientConnection, time: number): void;
   closed(client: ClientConnection, time: number): void;
+  /** The connection is over, or the capture is. */
+  left(client: ClientConnection): void;
+  /** A watch event about the path with this number. */
+  fired(conn: Connection, path: number, time: number): void;
   /** A write has its reply; `at` is its place among the client's pending requests. */
   replied(client: ClientConnection, at: number, high: number, low: number, time: number): void;
 

@@ -19,7 +19,7 @@ import { hostRemote } from "../../wiring/connect.ts";
 import { command, Refusal } from "../frame/command.ts";
 import { oneOf } from "../frame/kinds.ts";
 import { built, processOf } from "./client_program.ts";
-import { LIST_OPTION, runOptions, writeResults } from "./options.ts";
+import { LIST_OPTION, runOptions, VERDICT_OPTIONS, writeResults } from "./options.ts";
 
 const PATIENCE_SECONDS = 10;
 const CASES_AT_ONCE = 4;
@@ -33,6 +33,7 @@ export const client = command({
   options: {
     program: { kind: oneOf(NAMES), help: `instead of COMMAND: ${NAMES.join(", ")}` },
     ...runOptions("client/7", PATIENCE_SECONDS, "what must happen soon"),
+    html: VERDICT_OPTIONS.html,
     list: LIST_OPTION,
   },
   more: `
@@ -97,6 +98,7 @@ not connect.
         json,
         junit,
         groups: [CLIENT],
+        more: { html: options.html, tested: options.program ?? child.join(" ") },
         release: ZOOKEEPER_VERSION,
       };
       return writeResults(outcomes, cases.length, results, io) ? 0 : 1;

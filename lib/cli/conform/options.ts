@@ -89,10 +89,10 @@ export interface ResultOptions {
   readonly groups: readonly GroupOf<CaseFacts>[];
   readonly release: string;
   readonly rules?: Rules;
-  readonly more?: Values<typeof VERDICT_OPTIONS> & {
+  readonly more?: Partial<Values<typeof VERDICT_OPTIONS>> & {
     /** The tested program, as the page names it. */
     readonly tested: string;
-    readonly wire: () => readonly WireEvent[];
+    readonly wire?: () => readonly WireEvent[];
   };
   /** What the text has behind the results. */
   readonly after?: (palette: Palette) => string;
@@ -120,7 +120,7 @@ export function writeResults(
   write(junit, () => junitReport(outcomes, groups, rules));
   write(more?.html, () => pageOf(outcomes, groups, release, more?.tested ?? "", rules));
   write(more?.badge, () => badgeOf(outcomes, release, rules));
-  write(more?.pcap, () => captureOf(more?.wire() ?? []));
+  write(more?.pcap, () => captureOf(more?.wire?.() ?? []));
   const missing = count - outcomes.length;
   if (missing > 0) {
     io.stderr.write(`zkpeer ${name}: stopped; ${missing} cases were not run\n`);

@@ -2,13 +2,16 @@
 // report. Reads and writes; lib/capture does everything else.
 
 import { Fault, isFault } from "../../base/errors.ts";
-import { Decoder } from "../../capture/decoder.ts";
+import { Decoder, type KnownEnds } from "../../capture/decoder.ts";
+import { FirstPass } from "../../capture/first_pass.ts";
 import type { Decoded } from "../../capture/message.ts";
 import { Filter, type Wanted } from "../../capture/output/filter.ts";
 import type { Output } from "../../capture/output/output.ts";
 import { hideSecrets } from "../../capture/output/secrets.ts";
+import { TimeOrder } from "../../capture/output/time_order.ts";
 import { command } from "../frame/command.ts";
-import { chunksOf } from "./files.ts";
+import { chunksOf, sizeOf } from "./files.ts";
+import { Progress } from "./progress.ts";
 import { coloursFor } from "../frame/colour.ts";
 import { criteriaOf, OUTPUT_OPTIONS, type OutputOptions, unknownOp } from "./options.ts";
 import { adviceFor, kindOfFile } from "../frame/file_kinds.ts";
@@ -24,7 +27,7 @@ export const decode = command({
   more: `
 Several files are read as one capture, in the order given. "-" is standard input:
 
-  tcpdump -U -w - 'port 2181' | zkpeer decode -
+  tcpdump -i any -U -w - 'port 2181' | zkpeer decode -
   zkpeer decode --format summary sick.pcap
   zkpeer decode --format jsonl sick.pcap | jq 'select(.latencyMs > 100)'
   zkpeer decode --format html sick.pcap > sick.html
@@ -33,27 +36,66 @@ Each line of jsonl is an object with a type. "message": n, time, at (seconds fro
 connection, protocol, from, to, fromSid, toSid, direction, kind, name, size, lost, xid, session,
 zxid, path, error, errorName, latencyMs, about (n of the request answered, or of the one that armed
 the watch), note, fields. Others tell what became of something: connection, loss, session, write
-(each hop of it), election, sync, epoch, tls. Absent fields are unknown or do not apply.
+(each hop of it), election, sync, epoch, tls. Last comes a "finding" for each thing that went wrong;
+the summary and the report open with these. Absent fields are unknown or do not apply.
 `,
   run,
 });
 
 async function run(options: OutputOptions, io: CliIo, words: readonly string[]): Promise<number> {
-  const session = new DecodeSession(options, io);
+  const size = await sizeOf(words);
+  const progress = new Progress(io, size);
+  const ends = size === null ? [] : await endsOf(words, options, io.signal);
+  const write = (text: string | Uint8Array): void => {
+    if (io.isTerminal.stdout) progress.erase();
+    io.stdout.write(text);
+  };
+  const session = new DecodeSession(options, { ...io, stdout: { write } }, ends);
+  // Somebody may be looking at a pipe while it happens.
+  const live = size === null ? setInterval(() => session.tick(), LIVE_MS) : undefined;
+  let failure: unknown = null;
   for (const word of words) {
     try {
-      for await (const chunk of chunksOf(word, io.signal)) {
+      for await (const chunk of chunksOf(word, io.signal, (bytes) => progress.read(bytes))) {
         session.push(chunk);
-        if (word === "-") session.flush(0); // somebody may be looking on while it happens
       }
       session.endFile();
     } catch (error) {
-      session.end(true);
-      throw located(error, word);
+      failure = located(error, word);
+      break;
     }
   }
-  session.end();
+  clearInterval(live);
+  progress.erase();
+  session.end(failure !== null);
+  if (failure !== null) throw failure;
   return 0;
+}
+
+const LIVE_MS = 150;
+const FIRST_PASS_BYTES = 32 << 20;
+
+/** Learns the names of servers and sessions from the beginning of the capture. */
+async function endsOf(
+  files: readonly string[],
+  options: OutputOptions,
+  signal: AbortSignal,
+): Promise<KnownEnds[]> {
+  const pass = new FirstPass({ ports: new Map(options.port) });
+  let left = FIRST_PASS_BYTES;
+  try {
+    for (const file of files) {
+      for await (const chunk of chunksOf(file, signal)) {
+        pass.push(chunk.subarray(0, left));
+        left -= chunk.length;
+        if (left <= 0) return pass.ends();
+      }
+      pass.endFile();
+    }
+    return pass.ends();
+  } catch {
+    return []; // the second pass meets the same error, and reports it after what precedes it
+  }
 }
 
 const READ_ERRORS: ReadonlyMap<string, string> = new Map([
@@ -84,6 +126,7 @@ export class DecodeSession {
   readonly #io: CliIo;
   readonly #options: OutputOptions;
   readonly #output: Output;
+  readonly #order = new TimeOrder((decoded) => this.#output.show(decoded));
   #filter: Filter | null = null;
   #text = "";
   /** Nothing was found that the filters accept. */
@@ -91,7 +134,7 @@ export class DecodeSession {
   /** Wall clock of the start if no file contains it, nanoseconds since 1970. */
   liveOrigin: bigint | null = null;
 
-  constructor(options: OutputOptions, io: CliIo) {
+  constructor(options: OutputOptions, io: CliIo, ends: readonly KnownEnds[] = []) {
     this.#options = options;
     this.#io = io;
     const isOpen = new Filter(criteriaOf(options, 0n)).isOpen;
@@ -111,11 +154,11 @@ export class DecodeSession {
     const show = (decoded: Decoded): void => {
       if (!isOpen && !this.#given().accepts(decoded)) return;
       this.#isEmpty = false;
-      this.#text += this.#output.show(showsSecrets ? decoded : hideSecrets(decoded));
+      this.#text += this.#order.add(showsSecrets ? decoded : hideSecrets(decoded));
     };
     const { counter = null } = this.#output;
     const listener = counter === null ? { message: show, incident: show } : null;
-    this.decoder = new Decoder(listener, counter, { ports: new Map(options.port) });
+    this.decoder = new Decoder(listener, counter, { ports: new Map(options.port), ends });
     if (counter !== null) this.decoder.state.onIncident(show);
     this.#output.begin?.(this.decoder.state);
   }
@@ -134,7 +177,7 @@ export class DecodeSession {
   end(hasFailed = false): void {
     this.decoder.end();
     const facts = { ...this.decoder.facts(), origin: this.#origin };
-    this.#text += this.#output.end(facts, this.decoder.state);
+    this.#text += this.#order.release(Infinity) + this.#output.end(facts, this.decoder.state);
     this.flush(0);
     if (this.#output.hasLosses === true) return;
     const parts: string[] = [];
@@ -147,6 +190,12 @@ export class DecodeSession {
     if (facts.unreadable > 0) parts.push(`${facts.unreadable} bytes belong to no whole message`);
     if (facts.leftOver > 0) parts.push("the file ends within a packet");
     if (parts.length > 0) this.#io.stderr.write(`zkpeer decode: ${parts.join("; ")}\n`);
+  }
+
+  /** Call this regularly for live traffic: it writes the lines that have waited since the last call. */
+  tick(): void {
+    this.#text += this.#order.tick();
+    this.flush(0);
   }
 
   /** Writes the text so far if it has more than `least` characters. */

@@ -1,44 +1,38 @@
 // Reads capture files and standard input piece by piece, unpacked when they are gzip.
 
-import { open } from "node:fs/promises";
+import { open, stat } from "node:fs/promises";
 import process from "node:process";
-import { constants as zlib, createGunzip } from "node:zlib";
-import { isGzip } from "../../capture/packets/pcap.ts";
+import { unpacked } from "../../capture/packets/gzip.ts";
 
-/** The bytes of a file, or of standard input for "-". Each piece is only valid until the next. */
-export async function* chunksOf(file: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-  const raw = file === "-" ? stdinChunks(signal) : fileChunks(file, signal);
-  try {
-    yield* unpacked(raw);
-  } finally {
-    await raw.return(undefined); // a caller that stops early must not leave the file open
-  }
-}
-
-async function* unpacked(raw: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const first = await raw.next();
-  if (first.done === true) return;
-  const rest = resumed(first.value, raw);
-  if (!isGzip(first.value)) return yield* rest;
-  // Of a file that ends too early, the part that is there is decoded, as of one that is not packed.
-  const unpack = createGunzip({ finishFlush: zlib.Z_SYNC_FLUSH });
-  const feed = (async () => {
-    for await (const chunk of rest) {
-      if (!unpack.write(chunk.slice())) await new Promise((done) => unpack.once("drain", done));
-    }
-    unpack.end();
-  })();
-  feed.catch((error: Error) => unpack.destroy(error));
-  yield* unpack;
-  await feed;
-}
-
-async function* resumed(
-  first: Uint8Array,
-  rest: AsyncIterable<Uint8Array>,
+/**
+ * The bytes of a file, or of standard input for "-". Each piece is only valid until the next.
+ * `onRead` gets the sizes before unpacking.
+ */
+export function chunksOf(
+  file: string,
+  signal: AbortSignal,
+  onRead?: (bytes: number) => void,
 ): AsyncGenerator<Uint8Array> {
-  yield first;
-  yield* rest;
+  async function* counted(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of file === "-" ? stdinChunks(signal) : fileChunks(file, signal)) {
+      onRead?.(chunk.length);
+      yield chunk;
+    }
+  }
+  return unpacked(counted());
+}
+
+/** The size of all files; null unless all are plain files, which can be read twice. */
+export async function sizeOf(files: readonly string[]): Promise<number | null> {
+  let size = 0;
+  for (const file of files) {
+    const facts = file === "-" || file.startsWith("/dev/")
+      ? null
+      : await stat(file).catch(() => null);
+    if (facts?.isFile() !== true) return null;
+    size += facts.size;
+  }
+  return size;
 }
 
 async function* fileChunks(file: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {

@@ -194,7 +194,7 @@ export class Tap {
 
   async #untilStopped(): Promise<void> {
     const decoding = setInterval(() => {
-      this.#packets.decodeSliced(SLICE_MS, () => this.#session.flush(0));
+      this.#packets.decodeSliced(SLICE_MS, () => this.#session.tick());
     }, DECODE_EVERY_MS);
     await new Promise<void>((done) => {
       if (this.#io.signal.aborted) return done();

@@ -12,6 +12,35 @@ for (const [name, value] of data.facts) {
   byId("facts").append(tag("span", { class: style }, `${name} `, tag("b", {}, value)));
 }
 byId("more").textContent = data.more;
+for (const { severity, time, words, filter, shows } of data.findings) {
+  const isCut = data.left > 0 && shows.to > (data.messages.at(-1)?.time ?? 0);
+  const show = (): void => {
+    narrow({ ...OPEN, ...shows });
+    select(view.rows.find((row) => row.time >= time) ?? view.rows.at(-1));
+    byId("scroll").focus();
+  };
+  const way = isCut
+    ? tag(
+      "span",
+      { class: "dim" },
+      "For all its messages, decode again with ",
+      tag("code", {}, filter),
+    )
+    : tag("span", { class: "link", title: filter }, "Show its messages");
+  const made = button(
+    "",
+    show,
+    tag("b", {}, `${clock(time).slice(0, 12)} ${severity}: `),
+    `${words} `,
+    way,
+  );
+  made.style.setProperty(
+    "--severity",
+    colour({ critical: "bad", warning: "warn", notice: "accent" }[severity]),
+  );
+  byId("findings").append(made);
+}
+byId("findings").append(data.verdict);
 for (const incident of data.incidents) {
   const link = button("link", () => zoomTo(incident), clock(incident.time));
   byId("incidents").append(tag("p", {}, link, ` ${incident.words}`));
@@ -34,7 +63,12 @@ const swatch = (name: string): Node =>
 const toggle = (name: string): void =>
   narrow({ hidden: protocols.filter((one) => filter.hidden.includes(one) !== (one === name)) });
 const switches = protocols.map((name) => button("", () => toggle(name), swatch(name), name));
-byId("legend").append(...switches);
+byId("legend").append(
+  ...switches,
+  tag("span", {}, swatch("bad"), "error or loss"),
+  tag("span", {}, swatch("warn"), "new epoch"),
+  "bars: messages · dots: latency · bands: elections and syncs · dashed: replies",
+);
 
 const [find, slower] = ["find", "slower"].map((id) => byId<HTMLInputElement>(id));
 find.oninput = () => narrow({ find: find.value });

@@ -1,0 +1,307 @@
+// Finds what went wrong for clients: sessions that expired, loops of connections, packets over the
+// limit, and a session that sends most requests. It looks at each connection once, at its end.
+
+import { hex, type SessionId } from "../../../base/ids.ts";
+import { opName } from "../../../txn/opcodes.ts";
+import { hostOf } from "../../members.ts";
+import type { SessionIncident } from "../../message.ts";
+import type { ClientConnection } from "../../protocols/handler.ts";
+import { MAX_BUFFER, type Tally } from "../../protocols/tally.ts";
+import type { CaptureState } from "../../state.ts";
+import { added, counted, type Draft, grouped, span } from "./finding.ts";
+
+/** A busy session sends this many requests, at this rate, and this many times those of all others. */
+const BUSY = { count: 1000, perSecond: 100, factor: 2 };
+/** How many connections of a kind make a loop, and how far apart they may be. */
+const LOOPS = { "reconnected": 5, "was refused": 10, "opened a short session": 30 };
+const LOOP_GAP_NS = 10e9;
+const SHORT_NS = 1e9;
+const EVENTS_MAX = 100_000;
+
+/** One session, or one connection whose session is unknown. */
+interface Client {
+  readonly session: SessionId | null;
+  readonly from: number;
+  reads: number;
+  writes: number;
+  /** Its connection with most requests. */
+  tally: Tally;
+  last: Visit;
+}
+
+interface Visit {
+  readonly address: string;
+  readonly server: string;
+  readonly from: number;
+  /** When the client last sent something. */
+  readonly heard: number;
+  readonly closed: number;
+  readonly isClosedByServer: boolean;
+}
+
+/** A finding that is made once for something that repeats. */
+interface Series {
+  from: number;
+  until: number;
+  count: number;
+  readonly least: number;
+  readonly draft: (count: number, took: number) => Omit<Draft, "from" | "until" | "severity">;
+}
+
+const nameOf = (session: SessionId | null, address: string): string =>
+  session === null ? `client ${address}` : `session ${hex(session)} of ${hostOf(address)}`;
+const focusOf = (session: SessionId | null, address: string): Partial<Draft> =>
+  session === null ? { address } : { session };
+
+export class Clients {
+  readonly #state: CaptureState;
+  readonly #clients = new Map<SessionId | string, Client>();
+  readonly #series = new Map<string, Series>();
+  readonly #all = { reads: 0, writes: 0 };
+  /** Connections that a server closed, or that outlast the capture. */
+  readonly #visits = new Map<number, Visit>();
+  readonly #returns: Pick<SessionIncident, "time" | "session">[] = [];
+  readonly #expired = new Map<SessionId, SessionIncident>();
+
+  constructor(state: CaptureState) {
+    this.#state = state;
+  }
+
+  session(incident: SessionIncident): void {
+    const { what, session, time, client } = incident;
+    if ((what === "expired" || what === "refused") && session !== 0n) {
+      const isNew = !this.#expired.has(session) && this.#expired.size < EVENTS_MAX;
+      if (isNew) this.#expired.set(session, incident);
+    } else if (what === "moved" || what === "resumed") {
+      if (this.#returns.length >= EVENTS_MAX) this.#returns.splice(0, EVENTS_MAX / 2);
+      this.#returns.push({ time, session });
+      this.#looped("reconnected", session, client ?? "", time);
+    }
+  }
+
+  left(client: ClientConnection): void {
+    const { conn, session, tally } = client;
+    const { firstTime: from, closeTime: closed, closer } = conn.flow;
+    const { client: address, server } = conn;
+    const isClosedByServer = closer === conn.serverSide;
+    const heard = Math.max(from, conn.heard[conn.clientSide]);
+    const last = { address, server, from, heard, closed, isClosedByServer };
+    if (tally.asked !== null && session === null && conn.lost === 0 && closer !== null) {
+      return this.#looped("was refused", null, hostOf(address), from);
+    }
+    if (tally.asked === 0n && closed - from < SHORT_NS) {
+      this.#looped("opened a short session", null, hostOf(address), from);
+    }
+    if (closer !== conn.clientSide) added(this.#visits, conn.id, last, () => 0);
+    const key = session ?? address;
+    const fresh = { session, from, reads: 0, writes: 0, tally, last };
+    const row = this.#clients.get(key) ??
+      added(this.#clients, key, fresh, (one) => one.reads + one.writes);
+    for (const sum of [row, this.#all]) {
+      sum.reads += tally.reads;
+      sum.writes += tally.writes;
+    }
+    if (from > row.last.from) row.last = last;
+    if (tally.reads + tally.writes > row.tally.reads + row.tally.writes) row.tally = tally;
+    this.#oversized(client, last);
+  }
+
+  /** The limit is a setting, so a large packet counts only if its receiver then hangs up. */
+  #oversized({ session, tally: { large }, pending }: ClientConnection, visit: Visit): void {
+    const { address, closed, isClosedByServer } = visit;
+    if (large === null || closed - large.time > SHORT_NS) return;
+    const { isReply, xid, op, path, length, time } = large;
+    if (isReply ? isClosedByServer : !isClosedByServer || pending.find(xid) < 0) return;
+    const packet = `${isReply ? "got a reply to" : "sent"} ${
+      this.#request(op, path)
+    } of ${length} bytes`;
+    const receiver = isReply ? "client" : "server";
+    this.#repeat(`large ${session ?? address} ${op}`, time, 1, (count) => ({
+      what: "large packet",
+      text: `${nameOf(session, address)} ${packet}, over the default limit of ${MAX_BUFFER}; ` +
+        `the ${receiver} closed the connection${count > 1 ? `, ${count} times` : ""}`,
+      guess: `the packet exceeds the ${receiver}'s jute.maxbuffer`,
+      ...focusOf(session, address),
+    }));
+  }
+
+  #looped(
+    cause: keyof typeof LOOPS,
+    session: SessionId | null,
+    address: string,
+    time: number,
+  ): void {
+    this.#repeat(`${cause} ${session ?? address}`, time, LOOPS[cause], (count, took) => ({
+      what: "reconnect loop",
+      cause,
+      text: `${nameOf(session, address)} connects in a loop: it ${cause} ${count} times in ${
+        span(took)
+      }`,
+      ...focusOf(session, address),
+    }));
+  }
+
+  #repeat(key: string, time: number, least: number, draft: Series["draft"]): void {
+    let series = this.#series.get(key);
+    if (series === undefined || (series.count < least && time - series.until > LOOP_GAP_NS)) {
+      const fresh = { from: time, until: time, count: 0, least, draft };
+      series = added(this.#series, key, fresh, (one) => one.count / one.least);
+    }
+    series.count += 1;
+    series.from = Math.min(series.from, time);
+    series.until = Math.max(series.until, time);
+  }
+
+  #request(op: number, path: number): string {
+    return `${opName(op)} ${this.#state.paths.text(path)}`.trimEnd();
+  }
+
+  /** When a server closed the connections of the clients that it had at this time. */
+  closesAt(name: string, time: number): number[] {
+    const open = [...this.#visits.values()].filter(({ from, closed }) =>
+      from < time && closed > time - SHORT_NS / 10
+    );
+    return [...grouped(open, ({ server }) => server)]
+      .filter(([server]) => this.#state.members.nameAt(server) === name)
+      .flatMap(([, visits]) => visits.map(({ closed }) => closed));
+  }
+
+  /** What became of sessions in this time; nothing if the capture has no clients. */
+  aftermath(from: number, until: number): string[] {
+    const isInside = ({ time }: { time: number }): boolean => time >= from && time <= until;
+    const back = new Set(this.#returns.filter(isInside).map(({ session }) => session)).size;
+    const expired = [...this.#expired.values()].filter(isInside).length;
+    return this.#clients.size === 0
+      ? []
+      : [`${counted(back, "session")} reconnected, ${expired || "none"} expired`];
+  }
+
+  /** Servers refuse all clients during `changes` of the leader. */
+  findings(changes: readonly Draft[]): Draft[] {
+    const isExplained = ({ cause, from, until }: Draft): boolean =>
+      cause === "was refused" &&
+      changes.some((change) =>
+        from >= change.from - SHORT_NS && until <= change.until + LOOP_GAP_NS
+      );
+    const series = [...this.#series.values()].filter(({ count, least }) => count >= least)
+      .map(({ from, until, count, draft }): Draft => ({
+        ...draft(count, until - from),
+        severity: "warning",
+        from,
+        until,
+      }));
+    return [
+      ...this.#expiries(),
+      ...series.filter((one) => !isExplained(one)),
+      ...this.#busiest("writes"),
+      ...this.#busiest("reads"),
+    ];
+  }
+
+  /** One finding for each cause. */
+  #expiries(): Draft[] {
+    // A server closes the connection of an expired session, which hints at an unnamed client.
+    const unnamed = grouped(
+      [...this.#clients.values()].filter(({ session, last }) =>
+        session === null && last.isClosedByServer
+      ),
+      ({ last }) => Math.floor(last.closed / SHORT_NS),
+    );
+    const closedAfter = (time: number): Visit | undefined =>
+      [0, 1].map((later) =>
+        unnamed.get(Math.floor(time / SHORT_NS) + later)
+          ?.find(({ last }) => last.closed >= time && time - last.heard > SHORT_NS)?.last
+      ).find(Boolean);
+    const all = [...this.#expired.values()].map((one) =>
+      expiryOf(one, this.#clients.get(one.session)?.last, closedAfter(one.time))
+    );
+    return [...grouped(all, ({ cause }) => cause).values()].map(([first, ...others]) =>
+      others.length === 0 ? first : {
+        ...first,
+        text: `${first.text}; the same happened to ${counted(others.length, "other session")}`,
+      }
+    );
+  }
+
+  #busiest(kind: "reads" | "writes"): Draft[] {
+    if (this.#clients.size < 2) return [];
+    const top = [...this.#clients.values()].reduce((a, b) => b[kind] > a[kind] ? b : a);
+    const { session, from, tally, last: { address, heard: until }, [kind]: count } = top;
+    const rate = Math.round(count / Math.max(1, (until - from) / 1e9));
+    const all = this.#all[kind];
+    if (count < BUSY.count || rate < BUSY.perSecond || count < BUSY.factor * (all - count)) {
+      return [];
+    }
+    const usual = tally.lead * 2 > top.reads + top.writes
+      ? `; its usual request is ${this.#request(tally.op, tally.path)}`
+      : "";
+    const text = `${
+      nameOf(session, address)
+    } ${kind} most: ${count} of all ${all} ${kind}, ${rate} a second${usual}`;
+    return [{
+      what: "busy session",
+      cause: kind,
+      severity: "notice",
+      from,
+      until,
+      text,
+      ...focusOf(session, address),
+    }];
+  }
+}
+
+function expiryOf(
+  incident: SessionIncident,
+  last: Visit | undefined,
+  likely: Visit | undefined,
+): Draft {
+  const { session, time, timeoutMs, what } = incident;
+  const who = last === undefined ? `session ${hex(session)}` : nameOf(session, last.address);
+  const timeout = timeoutMs === null ? "" : `; its timeout is ${span(timeoutMs * 1e6)}`;
+  const draft = (cause: string, why: string, guess: string | null): Draft => ({
+    what: "expired session",
+    severity: "warning",
+    text: `${who} ${what === "expired" ? what : "was refused"}: ${why}${timeout}`,
+    from: Math.min(time, last?.heard ?? time),
+    until: time,
+    cause,
+    guess,
+    session,
+  });
+  if (last === undefined) {
+    const guess = likely &&
+      `its client is ${likely.address}, which was silent for ${span(time - likely.heard)}`;
+    return draft("unknown", "the capture does not show which connection it had", guess ?? null);
+  }
+  if (what === "refused" && time - last.heard < SHORT_NS) {
+    return draft(
+      "refused",
+      "it was in use too recently to time out",
+      "it was closed, or the password was wrong",
+    );
+  }
+  const silence = Math.min(time, last.closed) - last.heard;
+  // A working client pings after a third of its timeout.
+  const isSilent = silence > Math.max(SHORT_NS, (timeoutMs ?? 0) * 1e6 / 2);
+  if (isSilent && (last.closed >= time || (what === "refused" && last.isClosedByServer))) {
+    return draft(
+      "silent",
+      `its client sent nothing for ${span(silence)} on an open connection`,
+      "the client was paused or cut off",
+    );
+  }
+  if (last.closed >= time) {
+    const guess = what === "refused"
+      ? "the password was wrong"
+      : "its server did not report it to the leader in time";
+    return draft("active", "its client was still sending", guess);
+  }
+  const closed = `closed the connection ${span(time - last.closed)} before`;
+  return last.isClosedByServer
+    ? draft("dropped", `its server ${closed}`, "the client found no other server in time")
+    : draft(
+      "gone",
+      `its client ${closed}`,
+      "the client ended without closing its session, or found no server",
+    );
+}

@@ -1,0 +1,35 @@
+// What the sources of findings share: the draft of a finding, its words, and bounded tables.
+
+import type { Finding } from "../../message.ts";
+
+export type Draft =
+  & Pick<Finding, "what" | "severity" | "from" | "until" | "text">
+  & Partial<Pick<Finding, "cause" | "guess" | "sid" | "session" | "address" | "path">>;
+
+export const counted = (count: number, noun: string): string =>
+  `${count} ${noun}${count === 1 ? "" : "s"}`;
+
+/** 4 ms, 0.37 s. */
+export const span = (ns: number): string =>
+  ns < 100e6 ? `${Math.max(1, Math.ceil(ns / 1e6))} ms` : `${(ns / 1e9).toFixed(2)} s`;
+
+export function grouped<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, T[]> {
+  const groups = new Map<K, T[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
+  }
+  return groups;
+}
+
+export const ROWS_MAX = 8192;
+
+/** Adds a row. A full table first forgets the half that weighs least, of equals the oldest. */
+export function added<K, V>(table: Map<K, V>, key: K, row: V, weight: (row: V) => number): V {
+  if (table.size >= ROWS_MAX) {
+    const rows = [...table].sort(([, a], [, b]) => weight(a) - weight(b));
+    for (const [light] of rows.slice(0, ROWS_MAX / 2)) table.delete(light);
+  }
+  table.set(key, row);
+  return row;
+}

@@ -1,0 +1,146 @@
+// Finds each change of leader and its cause. The cause shows in how the links of the followers end:
+//
+//   ended            the leader closes them
+//   silent           it stops sending, but its machine still acknowledges TCP segments
+//   cut off          nothing gets through, not even an acknowledgement
+//   lost its quorum  too many followers leave or fall silent first
+
+import type { Members } from "../../members.ts";
+import type { Clients } from "./clients.ts";
+import { counted, type Draft, grouped, span } from "./finding.ts";
+import type { Link } from "./link.ts";
+
+/** The time in which one server leads. */
+export interface Term {
+  readonly epoch: number;
+  readonly from: number;
+  readonly links: readonly Link[];
+}
+
+/** A machine that is up acknowledges a FIN within this time. */
+const ANSWER_NS = 1e9;
+/** Connections that end within this time have ended together. */
+export const TOGETHER_NS = 1e9;
+/** Sessions time out after 20 ticks at most, usually 40 seconds. */
+const AFTERMATH_NS = 45e9;
+
+const closedAt = ({ conn }: Link): number => conn.flow.closeTime;
+const isClosedByLeader = ({ conn }: Link): boolean => conn.flow.closer === conn.serverSide;
+const isAnswered = (link: Link): boolean => link.conn.flow.answerTime - closedAt(link) < ANSWER_NS;
+/** TCP repeats the last bytes or the FIN of one side. A packet that was captured twice comes sooner. */
+const isResending = ({ conn: { flow, heard } }: Link): boolean =>
+  flow.halves.some(({ resentTime }, side) => resentTime - heard[side] > ANSWER_NS / 2);
+
+export function termsOf(links: readonly Link[]): Term[] {
+  const served = links.filter((link) =>
+    link.serving < Infinity && link.epoch >= 0 && !link.isObserver
+  );
+  return [...grouped(served, ({ epoch }) => epoch)].map(([epoch, links]) => ({
+    epoch,
+    from: Math.min(...links.map(({ serving }) => serving)),
+    links,
+  })).sort((a, b) => a.from - b.from);
+}
+
+/** A leader that no message names is the one voter that does not follow it. */
+export function nameLeader({ links }: Term, members: Members): void {
+  const [{ conn }] = links;
+  const followers = new Set(links.map(({ conn }) => members.sidOf(conn, conn.clientSide)));
+  const others = [...members.voters].filter((sid) => !followers.has(sid));
+  const sid = members.sidOf(conn, conn.serverSide) ?? (others.length === 1 ? others[0] : null);
+  if (sid !== null) members.listens(conn.server, sid);
+}
+
+export function leaderFindings(
+  terms: readonly Term[],
+  members: Members,
+  clients: Clients,
+  end: number,
+): Draft[] {
+  const leaderOf = ({ links: [{ conn }] }: Term): string => members.nameOf(conn, conn.serverSide);
+  return terms.flatMap((term, i): Draft[] => {
+    const next = terms.at(i + 1);
+    const until = next?.from ?? end;
+    const ending = endingOf(term, until, members, clients);
+    if (next === undefined && ending.cause === "unknown") return [];
+    const { from } = ending;
+    const lastWrite = Math.max(...term.links.map(({ lastCommit }) => lastCommit));
+    const nextWrite = Math.min(end, ...next?.links.map(({ firstCommit }) => firstCommit) ?? []);
+    const parts = [
+      `leader ${leaderOf(term)} ${ending.text}`,
+      next === undefined
+        ? `no leader is seen in the remaining ${span(end - from)}`
+        : `${leaderOf(next)} leads ${span(until - from)} later`,
+      ...lastWrite > -Infinity ? [`no write was committed for ${span(nextWrite - lastWrite)}`] : [],
+      ...clients.aftermath(from, Math.min(until + AFTERMATH_NS, terms.at(i + 2)?.from ?? end)),
+    ];
+    return [{
+      ...ending,
+      what: "leader change",
+      severity: "critical",
+      until,
+      text: parts.join("; "),
+    }];
+  });
+}
+
+type Ending = Pick<Draft, "cause" | "from" | "text" | "guess">;
+
+function endingOf(term: Term, until: number, members: Members, clients: Clients): Ending {
+  const nameOf = ({ conn }: Link): string => members.nameOf(conn, conn.clientSide);
+  const links = [...new Map(term.links.map((link) => [nameOf(link), link])).values()];
+  const heard = Math.min(until, Math.max(...links.map(({ conn }) => conn.heard[conn.serverSide])));
+  const endOf = (link: Link): number => Math.min(closedAt(link), until);
+  const isMute = (link: Link): boolean =>
+    endOf(link) - link.conn.heard[link.conn.clientSide] > link.silenceMax;
+  const last = links.filter((link) => closedAt(link) >= heard - link.silenceMax);
+  const waiting = last.filter((link) => endOf(link) - heard > link.silenceMax);
+  const isQuiet = waiting.length > 0 || last.every(isMute);
+
+  if (isQuiet && last.some(isResending) && !last.some(isAnswered)) {
+    const from = Math.max(term.from, ...last.map(({ conn }) => Math.min(...conn.heard)));
+    const text = "was cut off: not even TCP acknowledgements passed between it and its followers";
+    return { cause: "cut off", from, text, guess: "the network failed, or a machine is down" };
+  }
+  if (waiting.some(isAnswered)) {
+    const silence = span(Math.min(...waiting.map(endOf)) - heard);
+    const text = `was silent for ${silence}, while its machine still answered`;
+    return {
+      cause: "silent",
+      from: heard,
+      text,
+      guess: "its process was stopped, or paused for garbage collection",
+    };
+  }
+  if (waiting.length > 0) {
+    return { cause: "silent", from: heard, text: "fell silent", guess: "it is paused or cut off" };
+  }
+  const gone = links.filter((link) =>
+    closedAt(link) < Infinity && (!isClosedByLeader(link) || isMute(link))
+  );
+  const staying = last.filter((link) => !gone.includes(link));
+  const voters = members.voters.size || Math.max(3, links.length + 1);
+  if (Math.max(voters - gone.length, staying.length + 1) * 2 <= voters) {
+    const who = gone.map((link) => `${nameOf(link)} ${isMute(link) ? "fell silent" : "left"}`);
+    const from = Math.max(...gone.map(endOf));
+    return { cause: "lost its quorum", from, text: `lost its quorum: ${who.join(", ")}` };
+  }
+  if (staying.length === 0 || !staying.every(isClosedByLeader)) {
+    return {
+      cause: "unknown",
+      from: heard,
+      text: "was replaced, and the capture does not show why",
+    };
+  }
+  const [{ conn }] = staying;
+  const at = conn.flow.closeTime;
+  const others = clients.closesAt(members.nameOf(conn, conn.serverSide), at);
+  const isAll = others.every((time) => time - at < TOGETHER_NS);
+  const times = [...staying.map(closedAt), ...isAll ? others : []];
+  const from = Math.min(...times);
+  const which = isAll
+    ? "all its connections"
+    : `its ${counted(staying.length, "connection")} to followers`;
+  const text = `closed ${which} within ${span(Math.max(...times) - from)}`;
+  return { cause: "ended", from, text, guess: "its process ended, or it gave up the lead" };
+}

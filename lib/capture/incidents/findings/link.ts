@@ -1,0 +1,115 @@
+// Notes what happens on one connection between a leader and a learner, in a few numbers.
+
+import { PacketType } from "../../../txn/opcodes.ts";
+import type { Connection } from "../../connection.ts";
+import { i32 } from "../../packets/bytes.ts";
+import type { Piece } from "../../packets/piece.ts";
+import { Waits } from "./waits.ts";
+
+/** A leader pings twice a tick, and the usual tick has two seconds. */
+const USUAL_PING_NS = 1e9;
+const SILENCE_MIN_NS = 300e6;
+
+export class Link {
+  readonly conn: Connection;
+  isObserver = false;
+  /** The capture shows the beginning of a sync. */
+  hasSync = false;
+  /** The last packet of an unfinished sync. */
+  step = 0;
+  epoch = -1;
+  /** Since when the learner is known to serve. */
+  serving = Infinity;
+  firstCommit = Infinity;
+  lastCommit = -Infinity;
+  /** One proposal and one ping at a time are timed. */
+  readonly acks = new Waits();
+  readonly pings = new Waits();
+  #proposal = 0;
+  #proposed = NaN;
+  #pinged = NaN;
+  #firstPing = NaN;
+  #pingCount = 0;
+  #pingEvery = USUAL_PING_NS;
+
+  constructor(conn: Connection) {
+    this.conn = conn;
+  }
+
+  /** A side that sends nothing for this long has missed several pings. */
+  get silenceMax(): number {
+    return Math.max(SILENCE_MIN_NS, 3 * this.#pingEvery);
+  }
+
+  packet(isLearner: boolean, type: number, { bytes, start, time }: Piece): void {
+    if (this.serving === Infinity) this.#joining(isLearner, type, i32(bytes, start + 4), time);
+    if (this.serving === Infinity) return;
+    switch (type) {
+      case PacketType.PROPOSAL:
+        if (!Number.isNaN(this.#proposed)) return;
+        this.#proposal = i32(bytes, start + 8);
+        this.#proposed = time;
+        return;
+      case PacketType.ACK: {
+        const ahead = (i32(bytes, start + 8) - this.#proposal) | 0;
+        if (ahead === 0) this.acks.add(this.#proposed, time);
+        if (ahead >= 0) this.#proposed = NaN;
+        return;
+      }
+      case PacketType.COMMIT:
+        if (time < this.firstCommit) this.firstCommit = time;
+        this.lastCommit = time;
+        return;
+      case PacketType.INFORM:
+        this.isObserver = true;
+        return;
+      case PacketType.PING:
+        return this.#ping(isLearner, time);
+    }
+  }
+
+  /** Counts a proposal that still waits for its ACK, unless the capture may lack that. */
+  end(): void {
+    const { lost, heard, clientSide } = this.conn;
+    if (lost === 0) this.acks.add(this.#proposed, heard[clientSide]);
+  }
+
+  #ping(isAnswer: boolean, time: number): void {
+    if (isAnswer) {
+      if (this.conn.lost === 0) this.pings.add(this.#pinged, time);
+      this.#pinged = NaN;
+      return;
+    }
+    if (Number.isNaN(this.#pinged)) this.#pinged = time;
+    if (this.#pingCount === 0) this.#firstPing = time;
+    else this.#pingEvery = (time - this.#firstPing) / this.#pingCount;
+    this.#pingCount += 1;
+  }
+
+  #joining(isLearner: boolean, type: number, epoch: number, time: number): void {
+    if (type === PacketType.OBSERVERINFO) this.isObserver = true;
+    if (type === PacketType.LEADERINFO || type === PacketType.NEWLEADER) this.epoch = epoch;
+    if (SYNC_STEPS.has(type)) {
+      this.hasSync = true;
+      this.step = type;
+    } else if (type === PacketType.UPTODATE) this.serving = time;
+    else if (!isLearner && !this.hasSync && epoch > 0) {
+      this.epoch = epoch;
+      this.serving = time;
+    }
+  }
+}
+
+const SYNC_STEPS: ReadonlySet<number> = new Set(
+  ([
+    "FOLLOWERINFO",
+    "OBSERVERINFO",
+    "LEADERINFO",
+    "ACKEPOCH",
+    "DIFF",
+    "TRUNC",
+    "SNAP",
+    "NEWLEADER",
+  ] as const)
+    .map((name) => PacketType[name]),
+);

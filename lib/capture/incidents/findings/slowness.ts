@@ -1,0 +1,77 @@
+// Finds members that are slow, and the hop of a write where their time goes.
+
+import type { Connection } from "../../connection.ts";
+import type { Members } from "../../members.ts";
+import type { Side } from "../../packets/piece.ts";
+import { added, type Draft, span } from "./finding.ts";
+import type { Link } from "./link.ts";
+import { type Run, SLOW_NS, Waits } from "./waits.ts";
+
+/** The hops, each with its likely cause. */
+const GUESSES = {
+  "request to REQUEST": "it is overloaded or pauses",
+  "REQUEST to PROPOSAL": "it is overloaded or pauses",
+  "PROPOSAL to ACK": "its disk or its network is slow, or it pauses",
+  "last ACK to COMMIT": "its disk is slow, or it waits for a follower that was not captured",
+  "COMMIT to reply": "it is overloaded or pauses",
+  "request to reply": "a disk is slow, or a server is overloaded",
+  "PING to PING": "its network is slow, or it pauses",
+} as const;
+type Hop = keyof typeof GUESSES;
+
+export class Slowness {
+  /** Only servers that were slow once have a row. */
+  readonly #servers = new Map<string, { conn: Connection; side: Side; hops: Map<Hop, Waits> }>();
+
+  /** A write waited at the server on this side of the connection. */
+  waited(hop: Hop, conn: Connection, side: Side, from: number, until: number): void {
+    const isSlow = until - from >= SLOW_NS;
+    if (!isSlow && this.#servers.size === 0) return;
+    let server = this.#servers.get(conn.names[side]);
+    if (isSlow) {
+      server ??= added(this.#servers, conn.names[side], { conn, side, hops: new Map() }, () => 0);
+      if (!server.hops.has(hop)) server.hops.set(hop, new Waits());
+    }
+    server?.hops.get(hop)?.add(from, until);
+  }
+
+  findings(links: readonly Link[], members: Members): Draft[] {
+    const found: Draft[] = [];
+    const tell = (
+      hop: Hop,
+      conn: Connection,
+      side: Side,
+      run: Run,
+      guess: string = GUESSES[hop],
+    ): void => {
+      const { from, until, count, sum } = run;
+      const often = count === 1 ? "once" : `on average, for ${span(until - from)}`;
+      const text = `${members.nameOf(conn, side)} is slow: it took ${
+        span(sum / count)
+      } from ${hop} ${often}`;
+      const address = conn.names[side];
+      found.push({
+        what: "slow member",
+        cause: hop,
+        severity: "warning",
+        from,
+        until,
+        text,
+        guess,
+        address,
+      });
+    };
+    for (const { conn, acks, pings } of links) {
+      const isDisk = pings.count > 0 && pings.worst === null;
+      const guess = isDisk ? "its disk is slow, because it answers pings in time" : undefined;
+      if (acks.worst !== null) tell("PROPOSAL to ACK", conn, conn.clientSide, acks.worst, guess);
+      else if (pings.worst !== null) tell("PING to PING", conn, conn.clientSide, pings.worst);
+    }
+    for (const { conn, side, hops } of this.#servers.values()) {
+      for (const [hop, { worst }] of hops) if (worst !== null) tell(hop, conn, side, worst);
+    }
+    // The whole way of a write says nothing new where one of its hops is known to be slow.
+    const exact = found.filter(({ cause }) => cause !== "request to reply");
+    return exact.length > 0 ? exact : found;
+  }
+}

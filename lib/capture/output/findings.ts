@@ -1,0 +1,51 @@
+// The words with which the summary and the report open.
+
+import type { Palette } from "../../text/palette.ts";
+import { readable } from "../../text/safe.ts";
+import { wrapped } from "../../text/table.ts";
+import { grouped } from "../incidents/findings/finding.ts";
+import type { CaptureFacts, Finding } from "../message.ts";
+import { clock, incidentWords } from "./text.ts";
+
+const OF_A_KIND_MAX = 5;
+const INDENT = " ".repeat(16);
+const WIDTH = 100;
+
+/** The findings to show, and a last sentence; that is empty if they say all. */
+export function headlines(facts: CaptureFacts): [shown: Finding[], rest: string] {
+  const { findings, messages, encrypted, lost } = facts;
+  const shown = [...grouped(findings, ({ what }) => what).values()].flatMap((same) =>
+    same.slice(0, OF_A_KIND_MAX)
+  );
+  const more = findings.length - shown.length;
+  if (more > 0) return [shown, `${more} more of these kinds are in --format jsonl`];
+  if (shown.length > 0) return [shown, ""];
+  if (messages === 0) return [[], "no findings: the capture has no ZooKeeper messages"];
+  if (encrypted > 0) return [[], "no findings, but connections with TLS could not be read"];
+  if (lost > 0) return [[], `no findings, but the capture lacks ${lost} bytes`];
+  return [[], "no findings: the captured traffic looks healthy"];
+}
+
+/** The filter as it is typed into a shell. */
+export const filterText = ({ filter }: Finding): string =>
+  readable(
+    filter.map((word) => /^[\w+./:-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)
+      .join(" "),
+  );
+
+/** A number stays in one line with its unit. */
+const paragraph = (text: string): string =>
+  wrapped(text.replace(/(\d) (m?s\b)/g, "$1\0$2"), WIDTH - INDENT.length).join(`\n${INDENT}`)
+    .replaceAll("\0", " ");
+
+export function findingsText(facts: CaptureFacts, palette: Palette): string {
+  const [shown, rest] = headlines(facts);
+  if (shown.length === 0) return `${palette.bold(rest)}\n`;
+  const paints = { critical: palette.red, warning: palette.yellow, notice: palette.cyan };
+  const lines = shown.map((finding) =>
+    `  ${paints[finding.severity](clock(facts.origin, finding.from).slice(0, 12))}  ` +
+    `${paragraph(incidentWords(finding))}\n` +
+    `${INDENT}${palette.dim(`see ${filterText(finding)}`)}\n`
+  );
+  return `${palette.bold("findings, worst first")}\n${lines.join("")}${rest && `  ${rest}\n`}`;
+}

@@ -1,0 +1,44 @@
+// Counts the requests of one client connection for the findings, in a few numbers.
+
+import type { SessionId } from "../../base/ids.ts";
+import { OpCode } from "../../txn/opcodes.ts";
+import { NO_PATH } from "../paths.ts";
+import { isWrite } from "./client_messages.ts";
+
+/** The default of jute.maxbuffer. */
+export const MAX_BUFFER = 0xfffff;
+
+export interface LargePacket {
+  readonly isReply: boolean;
+  readonly xid: number;
+  readonly op: number;
+  readonly path: number;
+  readonly length: number;
+  readonly time: number;
+}
+
+export class Tally {
+  /** The session in the connect request: 0 for a new one, null if it was not captured. */
+  asked: SessionId | null = null;
+  reads = 0;
+  writes = 0;
+  /** The majority vote of Boyer and Moore: this request was sent at least `lead` times. */
+  op = 0;
+  path = NO_PATH;
+  lead = 0;
+  /** The last packet over {@link MAX_BUFFER}. */
+  large: LargePacket | null = null;
+
+  request(op: number, path: number): void {
+    // A client that goes on has accepted the reply.
+    if (this.large?.isReply === true) this.large = null;
+    if (op === OpCode.ping) return;
+    if (isWrite(op)) this.writes += 1;
+    else this.reads += 1;
+    if (this.lead === 0) {
+      this.op = op;
+      this.path = path;
+    }
+    this.lead += op === this.op && path === this.path ? 1 : -1;
+  }
+}
