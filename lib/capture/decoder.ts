@@ -30,6 +30,8 @@ export interface DecoderOptions {
 export interface KnownEnds {
   readonly sids: readonly [Sid | null, Sid | null];
   readonly session: SessionId | null;
+  /** A connection with only a server id is otherwise recognised long after its end. */
+  readonly isElection: boolean;
 }
 
 /** @deprecated Name the method for incidents `incident`. */
@@ -117,7 +119,8 @@ export class Decoder implements TcpSink {
 
   /** Decodes the packets that end in this piece of the capture file. Faults: BAD_MAGIC, CORRUPT. */
   push(chunk: Uint8Array): void {
-    this.#reader.push(chunk);
+    // Not as a Buffer, whose slice() does not copy.
+    this.#reader.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
   }
 
   /** One file of the capture is over; another may follow. */
@@ -178,7 +181,9 @@ export class Decoder implements TcpSink {
     this.#connections += 1;
     if (this.#ip.addresses.size > ADDRESSES_MAX) this.#forgetAddresses();
     const conn = new Connection(this.#connections, flow, this.#ip.addresses);
-    const hint = this.#ports.get(flow.ports[1]) ?? this.#ports.get(flow.ports[0]) ?? null;
+    const hint = this.#ends.at(conn.id - 1)?.isElection === true
+      ? "election"
+      : this.#ports.get(flow.ports[1]) ?? this.#ports.get(flow.ports[0]) ?? null;
     conn.conversation = new Detector(conn, this.#context, hint);
     this.#conns.set(flow, conn);
     this.introduce(conn);

@@ -23,6 +23,7 @@ export class FirstPass extends Decoder {
     const { members } = this.state;
     return this.#seen.map((conn) => ({
       sids: [members.sidOf(conn, 0), members.sidOf(conn, 1)],
+      isElection: conn.protocol === "election",
       session: conn.flow.opener === null ? conn.conversation?.session ?? null : null,
     }));
   }

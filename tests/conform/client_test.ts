@@ -107,9 +107,10 @@ describe("zkpeer conform client on the command line", () => {
 
   it("tests our own client, and writes a JUnit file", async () => {
     const args = ["--program", "zkpeer", "--only", "client/7", "--junit", "junit.xml"];
-    const { code, out, err } = await conform(...args);
+    const { code, out, err } = await conform(...args, "--html", "page.html");
     assert.deepEqual([code, err], [0, ""]);
     assert.match(out, /^client +1\/1\n/);
+    assert.match(readFileSync(join(folder, "page.html"), "utf8"), /No case failed[^]*client\/7/);
     const junit = readFileSync(join(folder, "junit.xml"), "utf8");
     assert.match(junit, /<testsuite name="client" tests="1" failures="0"/);
   });

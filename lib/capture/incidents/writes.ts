@@ -17,6 +17,9 @@ const WRITES_MAX = 1 << 16;
 const FORWARDED_MAX = 1 << 14;
 /** A write is reported after this time without a message. */
 const QUIET_NS = 2e9;
+/** This many writes of a session with an unknown connection wait for a reply that shows it. */
+const SEARCHES = 8;
+const SEARCHED_MAX = 1 << 14;
 
 interface Hop {
   readonly conn: Connection;
@@ -40,6 +43,7 @@ interface Write {
   replied: number;
   /** The client's connection, where the reply will be seen; null when it was not captured. */
   origin: ClientConnection | null;
+  readonly awaitsReply: boolean;
   last: number;
 }
 
@@ -58,6 +62,7 @@ export class Writes {
   readonly #forwarded = new Map<string, Forwarded>();
   /** Transactions that open a session: the answer to the connect request names it. */
   readonly #opening = new Map<SessionId, Write>();
+  readonly #searches = new Map<SessionId, number>();
   /** How many learners are connected now: a write has at most this many hops. */
   learners = 0;
 
@@ -176,6 +181,7 @@ export class Writes {
       hops: [],
       replied: NaN,
       origin,
+      awaitsReply: origin !== null || (client === null && cxid !== 0 && this.#searchFor(session)),
       last: time,
     };
     if (this.#writes.size >= WRITES_MAX) {
@@ -185,6 +191,15 @@ export class Writes {
     this.#writes.set(keyOf(high, low), write);
     if (write.op === OpCode.createSession) this.#opening.set(session, write);
     return write;
+  }
+
+  /** False once the session's client seems to be outside the capture. */
+  #searchFor(session: SessionId): boolean {
+    const count = this.#searches.get(session) ?? 0;
+    if (count >= SEARCHES) return false;
+    if (this.#searches.size >= SEARCHED_MAX) this.#searches.clear();
+    this.#searches.set(session, count + 1);
+    return true;
   }
 
   /** Whether the server of the client is the learner that forwarded the request. */
@@ -198,7 +213,7 @@ export class Writes {
   }
 
   #finishIfDone(write: Write): void {
-    const isAwaited = write.origin !== null || write.op === OpCode.createSession;
+    const isAwaited = write.awaitsReply || write.op === OpCode.createSession;
     if (isAwaited && Number.isNaN(write.replied)) return;
     for (const hop of write.hops) {
       if (Number.isNaN(hop.committed)) return;

@@ -45,5 +45,5 @@ function headingOf(name: string, isClient: boolean): [string, string] {
   const [, place, guess] = /^(\S+) \(probably (.*)\)$/.exec(name) ?? [];
   if (guess !== undefined) return [`${guess}?`, headingOf(place, false)[1]];
   if (name.startsWith("session ")) return ["session", `${name.slice(10, -14)}…${name.slice(-4)}`];
-  return [isClient ? "client" : "server", /[.:]\w*\]?[.:][\w*]+\]?$/.exec(name)?.[0] ?? name];
+  return [isClient ? "client" : "server", name.replace(/^.*[.:](?=\w*\]?[.:][\w*]+\]?$)/, "…")];
 }

@@ -15,11 +15,13 @@ import { fileURLToPath } from "node:url";
 const PICTURE = fileURLToPath(
   new URL("../../../fixtures/pictures/decode_report.png", import.meta.url),
 );
-const CAPTURE = fileURLToPath(new URL("../../../fixtures/captures/3.9.5.pcap.gz", import.meta.url));
+const CAPTURE = fileURLToPath(
+  new URL("../../../fixtures/captures/sick/killed_leader.pcap.gz", import.meta.url),
+);
 const MAIN = fileURLToPath(new URL("../../../lib/cli/main.ts", import.meta.url));
 
-/** The report shows a quarter of a second and the details of one create. */
-const VIEW = "range=5190,5440&n=573";
+/** The report shows a change of leader and the details of one write. */
+const VIEW = "n=233";
 
 const browser = ["chromium", "chromium-browser", "google-chrome"].find((name) =>
   spawnSync(name, ["--version"]).status === 0

@@ -135,7 +135,7 @@ function endingOf(term: Term, until: number, members: Members, clients: Clients)
   const [{ conn }] = staying;
   const at = conn.flow.closeTime;
   const others = clients.closesAt(members.nameOf(conn, conn.serverSide), at);
-  const isAll = others.every((time) => time - at < TOGETHER_NS);
+  const isAll = others.length > 0 && others.every((time) => time - at < TOGETHER_NS);
   const times = [...staying.map(closedAt), ...isAll ? others : []];
   const from = Math.min(...times);
   const which = isAll

@@ -80,7 +80,7 @@ function arrowOf(message: MessageRow, paint: string): HTMLElement[] {
   const line = /reply|connected|text/.test(message.kind) ? "dashed" : "solid";
   const place = `left:${Math.min(from, to)}px;width:${length}px;scale:${to < from ? -1 : 1} 1`;
   const label = labelOf(message);
-  const room = Math.min(Math.max(length, Math.min(LABEL_MIN, label.length * 9)), width - left);
+  const room = Math.min(Math.max(length, Math.min(LABEL_MIN, label.length * 9 + 20)), width - left);
   const x = Math.min(Math.max(left, (from + to - room) / 2), width - room);
   return [
     tag("i", { class: "arrow", style: `${place};border-top-style:${line};${paint}` }),

@@ -31,7 +31,7 @@ for (const { severity, time, words, filter, shows } of data.findings) {
     "",
     show,
     tag("b", {}, `${clock(time).slice(0, 12)} ${severity}: `),
-    `${words} `,
+    `${words.replace(/(\d) (m?s\b)/g, "$1\u00a0$2")} `,
     way,
   );
   made.style.setProperty(

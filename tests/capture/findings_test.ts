@@ -1,0 +1,331 @@
+// Findings and names, from recordings of sick Java ensembles. facts.json has what the recorder did.
+
+import assert from "node:assert/strict";
+import { createReadStream, readFileSync } from "node:fs";
+import { describe, it } from "node:test";
+import { fileURLToPath } from "node:url";
+import { gunzipSync } from "node:zlib";
+import { added, ROWS_MAX } from "../../lib/capture/incidents/findings/finding.ts";
+import { decodeCapture } from "../../lib/capture/iterate.ts";
+import { filterText, headlines } from "../../lib/capture/output/findings.ts";
+import { Progress } from "../../lib/cli/decode/progress.ts";
+import { PacketType } from "../../lib/txn/opcodes.ts";
+import { runHere } from "../support/fakes/io.ts";
+import {
+  b32,
+  Conversation,
+  damage,
+  DAMAGES,
+  HELLO,
+  merged,
+  pcapFile,
+  put,
+  WELCOME,
+} from "./capture_build.ts";
+import { decodeAll, framesOf } from "./capture_damage.ts";
+
+const FOLDER = fileURLToPath(new URL("../../fixtures/captures/sick/", import.meta.url));
+const FACTS = JSON.parse(readFileSync(`${FOLDER}facts.json`, "utf8"));
+const fileOf = (name) => `${FOLDER}${name}.pcap.gz`;
+const recorded = (name) => framesOf(gunzipSync(readFileSync(fileOf(name))));
+const decode = async (name, ...args) => (await runHere(["decode", ...args, fileOf(name)])).out;
+const rowsOf = async (name, ...args) =>
+  (await decode(name, "-f", "jsonl", ...args)).trimEnd().split("\n").map((line) =>
+    JSON.parse(line)
+  );
+const findingsOf = (frames) => decodeAll(pcapFile(frames)).facts.findings;
+const kinds = (findings) => findings.map(({ what, cause }) => cause ? `${what}: ${cause}` : what);
+
+const CHANGE =
+  ".*; server.<next> leads .* no write was committed for .*; 3 sessions reconnected, none expired";
+/** The first words of the summary, a message that the filter must show, and all findings. */
+const SICK = {
+  killed_leader: [
+    `leader server.<leader> closed all its connections${CHANGE}`,
+    "LOOKING",
+    "leader change: ended",
+  ],
+  stopped_leader: [
+    `leader server.<leader> was silent for 4${CHANGE}`,
+    "LOOKING",
+    "leader change: silent",
+  ],
+  cut_off_leader: [
+    `leader server.<leader> was cut off${CHANGE}`,
+    "LOOKING",
+    "leader change: cut off",
+  ],
+  lost_quorum: [
+    `leader server.<leader> lost its quorum${CHANGE}`,
+    "LOOKING",
+    "leader change: lost its quorum",
+    "follower left",
+  ],
+  slow_disk: [
+    "10.7.0.<slow> .probably server.<slow>. is slow.* Guess: its disk is slow",
+    "ACK",
+    "slow member: PROPOSAL to ACK",
+  ],
+  paused_client: [
+    "session <session> .* expired: its client sent nothing for [45].* Guess: .* paused",
+    "PROPOSAL",
+    "expired session: silent",
+  ],
+  herd: ["a herd of 60 sessions watches /app: .* 2 times", "NodeDataChanged", "herd"],
+  large_packet: [
+    "session <session> .* setData /app of 1200024 bytes.* 6 times",
+    "setData",
+    "large packet",
+    "reconnect loop: reconnected",
+  ],
+  chatty_client: [
+    "session <session> .* reads most: 1600 of .* exists /app/flag",
+    "exists",
+    "busy session: reads",
+  ],
+};
+
+describe("a sick Java ensemble", () => {
+  for (const [name, [words, message, ...all]] of Object.entries(SICK)) {
+    it(`${name}: the summary opens with the cause, and a filter leads to its messages`, async () => {
+      const top = (await decode(name, "-f", "summary")).split("\n").slice(0, 10).join("\n");
+      const pattern = words.replace(/<(\w+)>/g, (_, key) => FACTS[name][key]);
+      assert.match(top.replace(/\s+/g, " "), new RegExp(`^findings, worst first \\S+ ${pattern}`));
+      const rows = await rowsOf(name);
+      assert.deepEqual(kinds(rows.filter(({ type }) => type === "finding")), all);
+      assert.equal(rows.find((row, i) => i > 0 && row.at < rows[i - 1].at), undefined);
+      const some = await rowsOf(name, ...(/ see (.*)/.exec(top)[1].split(" ")));
+      assert.ok(some.length < rows.length && some.some((row) => row.name === message));
+    });
+  }
+
+  it("shows the same cause at one follower, and where each packet is captured twice", () => {
+    for (const name of ["stopped_leader", "cut_off_leader"]) {
+      const frames = recorded(name);
+      const atOne = frames.filter(({ bytes }) => bytes[29] === 1 || bytes[33] === 1);
+      for (const seen of [atOne, frames.flatMap((frame) => [frame, frame])]) {
+        assert.deepEqual(kinds(findingsOf(seen)), SICK[name].slice(2));
+      }
+    }
+  });
+
+  it("of 3.4 is printed in the order of time, although some greetings are recognised late", async () => {
+    const times = (await decode("../3.4.14")).match(/^\S+/gm);
+    assert.equal(times.find((time, i) => time < times[i - 1]), undefined);
+  });
+
+  it("shows less on one port", () => {
+    const on = (name, port) =>
+      kinds(
+        findingsOf(
+          recorded(name).filter(({ bytes }) =>
+            [34, 36].some((at) => (bytes[at] << 8 | bytes[at + 1]) === port)
+          ),
+        ),
+      );
+    assert.deepEqual(on("stopped_leader", 2181), ["leader change: unknown"]);
+    assert.deepEqual(on("slow_disk", 2888), ["slow member: PROPOSAL to ACK"]);
+  });
+
+  it("is not called healthy when a filter hides the cause", async () => {
+    assert.match(await decode("killed_leader", "-f", "summary", "--op", "ping"), /^findings/);
+  });
+
+  it("has names for all servers and sessions from the first line on", async () => {
+    for (const name of ["killed_leader", "stopped_leader", "cut_off_leader"]) {
+      const sidOf = (address) =>
+        Number(/^10.7.0.(\d):|^127.0.0.1:(?:181|888|1888)(\d)$/.exec(address)?.slice(1).join(""));
+      for (const row of (await rowsOf(name)).filter(({ type }) => type === "message")) {
+        const where = `${name} #${row.n}`;
+        for (const [address, sid] of [[row.from, row.fromSid], [row.to, row.toSid]]) {
+          if (sidOf(address)) assert.equal(sid, sidOf(address), where);
+        }
+        if (/quorum|election/.test(row.protocol)) {
+          assert.ok(row.fromSid && row.toSid && row.fromSid !== row.toSid, where);
+        }
+        if (row.kind === "request") assert.ok(row.session, where);
+      }
+    }
+    const summary = await decode("chatty_client", "-f", "summary");
+    assert.match(
+      summary,
+      new RegExp(`busiest sessions\n.*\n +${FACTS.chatty_client.session} .* 1,601 `),
+    );
+  });
+});
+
+describe("a healthy Java ensemble", () => {
+  it("gets one line, and its new observer is no election", async () => {
+    const summary = await decode("healthy", "-f", "summary");
+    assert.match(summary, /^no findings: the captured traffic looks healthy\n\n/);
+    assert.match(summary, /observer server.4 synchronised/);
+    assert.doesNotMatch(summary, /election round/);
+  });
+
+  it("has no finding in a damaged or short capture either", () => {
+    const frames = recorded("healthy");
+    for (let seed = 0; seed < 5; seed++) {
+      for (const kind of DAMAGES) {
+        assert.deepEqual(findingsOf(damage(frames, kind, seed)), [], `${kind} ${seed}`);
+      }
+      assert.deepEqual(findingsOf(frames.slice(0, frames.length * (seed + 4) / 9)), []);
+    }
+    for (const name of Object.keys(SICK)) {
+      assert.deepEqual(findingsOf(recorded(name).slice(0, 150)), [], name);
+    }
+  });
+});
+
+describe("findings", () => {
+  const framed = (...parts) => put(b32(put(...parts).length), ...parts);
+  const packet = (name, low = 0, data = null) =>
+    put(b32(PacketType[name]), b32(1), b32(low), b32(data?.length ?? -1), data ?? [], b32(-1));
+  const talk = (port, i = 0) =>
+    new Conversation(["10.0.0.1", 40_000 + i], ["10.0.0.2", port], { time: i * 1e8 }).open();
+  const learner = (i = 0) =>
+    talk(2888, i).send(0, packet("FOLLOWERINFO", 0, put(b32(0), b32(1)))).send(1, packet("DIFF"))
+      .send(1, packet("NEWLEADER"));
+  const follower = (i = 0) => learner(i).send(1, packet("UPTODATE"));
+  const client = (i = 0) => talk(2181, i).send(0, HELLO).send(1, WELCOME);
+  const many = (count, make) => Array.from({ length: count }, (_, i) => make(i));
+  const of = (...talks) => kinds(findingsOf(merged(...talks)));
+  const proposal = (low, type) =>
+    packet(
+      "PROPOSAL",
+      low,
+      put(WELCOME.subarray(12, 20), b32(0), b32(1), b32(low), b32(0), b32(0), b32(type)),
+    );
+
+  it("tell a failed sync from one that is under way, and count repeated ones", () => {
+    assert.deepEqual(findingsOf(learner().wait(5e9).reset(1).frames).map(({ text }) => text), [
+      "server.1 failed to sync: the leader closed the connection after 5.00 s; the last step was NEWLEADER",
+    ]);
+    assert.deepEqual(of(learner()), []);
+    assert.deepEqual(of(follower(0).close(), follower(1).close(), follower(2)), ["repeated sync"]);
+  });
+
+  it("blame the leader for late commits, but not for one hiccup", () => {
+    const late = (count) => {
+      const link = follower();
+      for (let low = 1; low <= count; low++) {
+        link.send(1, proposal(low, 5)).send(0, packet("ACK", low)).wait(200e6).send(
+          1,
+          packet("COMMIT", low),
+        );
+      }
+      return of(link);
+    };
+    assert.deepEqual([late(4), late(5)], [[], ["slow member: last ACK to COMMIT"]]);
+  });
+
+  it("name a slow server from its clients alone", () => {
+    const write = client().send(0, framed(b32(1), b32(2), b32(2), [47, 97], b32(-1)));
+    write.wait(3e9).send(1, framed(...[1, 1, 1, 0].map(b32)));
+    assert.deepEqual(of(write), ["slow member: request to reply"]);
+  });
+
+  it("say who closed the connection of an expired session", () => {
+    const expiry = follower(90).send(1, proposal(1, -11));
+    assert.deepEqual(of(client().close(), expiry), ["expired session: gone"]);
+    assert.deepEqual(of(client().reset(1), expiry), ["expired session: dropped"]);
+    assert.deepEqual(of(expiry), ["expired session: unknown"]);
+  });
+
+  it("name a host that is refused or opens sessions in a loop", () => {
+    const refused = (i) => talk(2181, i).send(0, HELLO).reset(1);
+    assert.deepEqual(of(...many(9, refused)), []);
+    assert.deepEqual(of(...many(10, refused)), ["reconnect loop: was refused"]);
+    assert.deepEqual(of(...many(30, (i) => client(i).close())), [
+      "reconnect loop: opened a short session",
+    ]);
+  });
+
+  it("name a large reply only if the client hangs up", () => {
+    const read = () =>
+      client().send(0, framed(b32(1), b32(4), b32(1), [47, 0])).send(
+        1,
+        framed(b32(1), new Uint8Array(1 << 20)),
+      );
+    assert.deepEqual([of(read()), of(read().reset(0))], [[], ["large packet"]]);
+  });
+
+  it("name the session that writes most", () => {
+    const busy = talk(2181, 1);
+    for (let xid = 1; xid <= 1000; xid++) {
+      busy.send(0, framed(b32(xid), b32(2), b32(2), [47, 97], b32(-1)));
+    }
+    assert.deepEqual(of(client(), busy), ["busy session: writes"]);
+  });
+
+  it("name votes that find no leader", () => {
+    const vote = framed(...[0, 0, 2, 0, 0, 0, 1, 0, 0, 1].map(b32));
+    assert.deepEqual(
+      of(talk(3888).send(0, put(b32(0), b32(2))).send(0, vote).wait(5e9).send(0, vote)),
+      ["no leader"],
+    );
+  });
+
+  it("do not call an empty capture healthy", () => {
+    assert.match(headlines(decodeAll(pcapFile([])).facts)[1], /has no ZooKeeper messages/);
+  });
+
+  it("quote a path for the shell", () => {
+    assert.equal(filterText({ filter: ["--path", "/it's $HOME"] }), `--path '/it'\\''s $HOME'`);
+  });
+
+  it("keep bounded tables that forget light rows first", () => {
+    const table = new Map([[-1, 9]]);
+    for (let i = 0; i < 5 * ROWS_MAX; i++) added(table, i, 1, (weight) => weight);
+    assert.ok(table.size <= ROWS_MAX && table.has(-1));
+  });
+});
+
+describe("decodeCapture of an async stream", () => {
+  const file = fileOf("healthy");
+  const packed = new Uint8Array(readFileSync(file));
+  const all = async (stream) => {
+    const found = [];
+    for await (const one of decodeCapture(stream)) {
+      found.push([one.type, one.time, one.bytes?.join?.()]);
+    }
+    return found;
+  };
+  async function* pieces(bytes, failure?) {
+    yield* [bytes.subarray(0, 1), bytes.subarray(1, 700), bytes.subarray(700)];
+    if (failure) throw failure;
+  }
+
+  it("gives the same as of bytes, packed or not", async () => {
+    const expected = await all(packed);
+    for (
+      const stream of [
+        createReadStream(file),
+        new Blob([packed]).stream(),
+        pieces(packed),
+        pieces(gunzipSync(packed)),
+      ]
+    ) {
+      assert.deepEqual(await all(stream), expected);
+    }
+  });
+
+  it("rejects when the stream fails, is damaged or gives text", async () => {
+    await assert.rejects(all(pieces(packed.subarray(0, 900), new Error("unplugged"))), /unplugged/);
+    await assert.rejects(all(pieces(packed.with(10, 7))), /the gzip stream is damaged/);
+    await assert.rejects(all(createReadStream(file, "utf8")), /without an encoding/);
+  });
+});
+
+describe("the progress of decode", () => {
+  it("appears after a second, only on a terminal, and is erased", () => {
+    const shown = (stderr) => {
+      let [text, now] = ["", 0];
+      const io = { isTerminal: { stderr }, env: {}, stderr: { write: (more) => text += more } };
+      const progress = new Progress(io, 40e6, () => now);
+      for (now of [500, 1000, 1001]) progress.read(10e6);
+      progress.erase();
+      return text;
+    };
+    assert.deepEqual([shown(true), shown(false)], ["\r\x1b[Kdecoding: 50% of 40.0 MB\r\x1b[K", ""]);
+  });
+});
