@@ -79,6 +79,7 @@ export async function openBrowser(url: string) {
     type,
     events: (method: string) =>
       events.filter((event) => event.method === method).map(({ params }) => params),
+    press: (key: string) => send("Input.dispatchKeyEvent", { type: "keyDown", key }),
     /** Focuses an element, types the text, and presses Enter. */
     async enter(selector: string, text = "") {
       await type(selector, text);
