@@ -26,6 +26,8 @@ import { eventually } from "../support/until.ts";
 
 const NEWEST = "3.9.6";
 const OLDER = "3.6.4";
+/** The release whose faults the list of hazards records. */
+const RECORDED = "3.9.5";
 /** The log messages for requests that cannot be decoded. */
 const UNDECODABLE = /cannot decode a request|FinalRequestProcessor.* - Failed to process/;
 /** A write that takes this long will not be answered at all. */
@@ -187,11 +189,11 @@ describe(`above followers of ${NEWEST} and ${OLDER}, hazards`, { skip }, () => {
   endures(() => scene, 2, `passed on by a follower of ${OLDER}`, false);
 });
 
-describe(`Java ${NEWEST} alone`, { skip }, () => {
+describe(`Java ${RECORDED} alone`, { skip: javaUnavailable(RECORDED) ?? false }, () => {
   for (const hazard of hazards.filter(({ javaDoes }) => javaDoes === "halts")) {
     it(`halts on ${hazard.name}`, async () => {
       const dir = mkdtempSync(join(tmpdir(), "zkpeer-hazard-"));
-      const java = await standalone(await prepare(NEWEST), { dir });
+      const java = await standalone(await prepare(RECORDED), { dir });
       try {
         const at = { clientPort: java.clientPort, host: java.clientHost };
         for (const [op, body] of quotaSteps) {
@@ -219,7 +221,7 @@ describe(`Java ${NEWEST} alone`, { skip }, () => {
   }
 
   it("takes no more writes after one that its leader cannot decode", async () => {
-    const made = await MixedEnsemble.lay([NEWEST, NEWEST]);
+    const made = await MixedEnsemble.lay([RECORDED, RECORDED]);
     try {
       await made.startAll();
       const { clientPort, host } = made.seat(1);

@@ -43,7 +43,7 @@ async function withEnsemble(kinds, type, settings, use) {
     settings: { ...settingsFor(dir, type), ...settings },
   });
   try {
-    // Releases before 3.9 check the address of a member in its certificate.
+    // All releases but 3.9.0 to 3.9.5 check the address of a member in its certificate.
     const hosts = [made.seat(1).host, "127.0.0.1"];
     storesOf(dir, issue({ name: "member", issuer: root, hosts, keyType: "rsa" }), root);
     await use(made, dir);
