@@ -210,6 +210,7 @@ export class Server {
     state.readClock();
     state.flow.renew();
     this.#expiry.run();
+    state.tree.watches.sweep();
     for (const request of this.#reaper?.due(state.mono, state.wall) ?? []) {
       state.backend.submit(request);
     }
@@ -232,6 +233,7 @@ export class Server {
   touched(): [SessionId, number][] {
     this.#state.readClock();
     this.#state.flow.renew();
+    this.#state.tree.watches.sweep(); // a learner may have no ticks
     return this.#intake.touched();
   }
 

@@ -6,28 +6,9 @@
 
 import type { Zxid } from "../base/ids.ts";
 import type { ACL } from "../records/data.ts";
-import { Counts } from "./counts.ts";
-import { TextMap } from "./text_map.ts";
+import { ALL_MODES, EventType, type Watcher, WatchMode, WatchTable } from "./watch_table.ts";
 
-/** The part of a client connection that watches need. */
-export interface Watcher {
-  /** `zxid` is −1 for events that setWatches produces. */
-  notify(type: number, path: string, zxid: Zxid): void;
-  /** Whether this connection may READ a node with this access list; null is open to the world. */
-  canRead(acl: readonly ACL[] | null): boolean;
-}
-
-export const EventType = {
-  NodeCreated: 1,
-  NodeDeleted: 2,
-  NodeDataChanged: 3,
-  NodeChildrenChanged: 4,
-} as const;
-export type EventType = (typeof EventType)[keyof typeof EventType];
-
-/** Bits: a connection may have several modes on one path. */
-export const WatchMode = { standard: 1, persistent: 2, recursive: 4 } as const;
-export type WatchMode = (typeof WatchMode)[keyof typeof WatchMode];
+export { EventType, type Watcher, WatchMode };
 
 /** The modes of addWatch (client.md 6.1). */
 export const AddWatchMode = { persistent: 0, persistentRecursive: 1 } as const;
@@ -46,211 +27,8 @@ export const WatcherType = {
  */
 export const NULL_PATH = "\ud800";
 
-const ALL_MODES = WatchMode.standard | WatchMode.persistent | WatchMode.recursive;
-
-/** The watches on one path. Most paths have a single watcher, which needs no map. */
-interface PathWatches {
-  readonly path: string;
-  only: Watcher | null;
-  modes: number;
-  more: Map<Watcher, number> | null;
-}
-
-export class WatchTable {
-  /** Called with the number of watches that an event fired. */
-  onFired: (type: EventType, count: number) => void = () => {};
-  readonly #byPath = new TextMap<PathWatches>();
-  readonly #byWatcher = new Map<Watcher, PathWatches | Set<PathWatches>>();
-  #watches = 0;
-  /**
-   * Lengths of the paths that have recursive watches. Ancestors of other lengths need no lookup,
-   * which saves most lookups for a very deep path.
-   */
-  readonly #recursive = new Counts();
-
-  /** Number of pairs of path and connection. */
-  get size(): number {
-    return this.#watches;
-  }
-
-  get pathCount(): number {
-    return this.#byPath.size;
-  }
-
-  watchers(): IterableIterator<Watcher> {
-    return this.#byWatcher.keys();
-  }
-
-  add(path: string, watcher: Watcher, mode: WatchMode): void {
-    let watches = this.#byPath.get(path);
-    if (watches === undefined) {
-      watches = { path, only: null, modes: 0, more: null };
-      this.#byPath.set(path, watches);
-    }
-    const modes = modesOf(watches, watcher);
-    if ((modes & mode) !== 0) return;
-    if (modes === 0) {
-      this.#watches += 1;
-      this.#remember(watcher, watches);
-    }
-    if (mode === WatchMode.recursive) this.#recursive.add(path.length);
-    setModes(watches, watcher, modes | mode);
-  }
-
-  modes(path: string, watcher: Watcher): number {
-    const watches = this.#byPath.get(path);
-    return watches === undefined ? 0 : modesOf(watches, watcher);
-  }
-
-  /** Removes modes; false when none of them was set. */
-  remove(path: string, watcher: Watcher, modes: number): boolean {
-    const watches = this.#byPath.get(path);
-    if (watches === undefined || (modesOf(watches, watcher) & modes) === 0) return false;
-    this.#take(watches, watcher, modes);
-    this.#tidy(watches);
-    return true;
-  }
-
-  /** Removes all watches of a connection. */
-  drop(watcher: Watcher): void {
-    const known = this.#byWatcher.get(watcher);
-    if (known === undefined) return;
-    for (const watches of known instanceof Set ? [...known] : [known]) {
-      this.#take(watches, watcher, ALL_MODES);
-      this.#tidy(watches);
-    }
-  }
-
-  /**
-   * Fires the watches on a path. Each connection gets one event, even if several of its modes
-   * match. Connections in `skip` get none. All matching connections are added to `notified`.
-   */
-  trigger(
-    type: EventType,
-    path: string,
-    zxid: Zxid,
-    acl: readonly ACL[] | null,
-    notified: Set<Watcher> | null,
-    skip: ReadonlySet<Watcher> | null,
-  ): void {
-    if (this.#watches === 0) return;
-    const watches = this.#byPath.get(path);
-    const ancestors = this.#recursive.isEmpty ? null : this.#above(path);
-    if (watches === undefined && ancestors === null) return;
-    const matched = watches === undefined ? [] : watchersOf(watches);
-    if (ancestors !== null) {
-      for (const watcher of matched) ancestors.delete(watcher);
-      for (const watcher of ancestors) matched.push(watcher);
-    }
-    if (watches !== undefined) this.#removeStandard(watches);
-    if (matched.length > 0) this.onFired(type, matched.length);
-    for (const watcher of matched) {
-      notified?.add(watcher);
-      if (skip?.has(watcher) !== true && watcher.canRead(acl)) watcher.notify(type, path, zxid);
-    }
-  }
-
-  /** Calls `use` for each pair. */
-  forEach(use: (path: string, watcher: Watcher, modes: number) => void): void {
-    for (const watches of this.#byPath.values()) {
-      for (const watcher of watchersOf(watches)) {
-        use(watches.path, watcher, modesOf(watches, watcher));
-      }
-    }
-  }
-
-  /** Connections with a recursive watch on a strict ancestor of `path`. */
-  #above(path: string): Set<Watcher> | null {
-    let found: Set<Watcher> | null = null;
-    let slash = path.length > 1 ? path.lastIndexOf("/") : -1;
-    while (slash >= 0) {
-      const length = slash === 0 ? 1 : slash; // the path of the root is its slash
-      const watches = this.#recursive.has(length)
-        ? this.#byPath.get(path.slice(0, length))
-        : undefined;
-      if (watches !== undefined) {
-        for (const watcher of watchersOf(watches)) {
-          if ((modesOf(watches, watcher) & WatchMode.recursive) !== 0) {
-            (found ??= new Set()).add(watcher);
-          }
-        }
-      }
-      slash = slash === 0 ? -1 : path.lastIndexOf("/", slash - 1);
-    }
-    return found;
-  }
-
-  /** Removes the standard watches, which fire only once. */
-  #removeStandard(watches: PathWatches): void {
-    if (watches.more === null) {
-      if (watches.only !== null) this.#take(watches, watches.only, WatchMode.standard);
-    } else {
-      for (const watcher of [...watches.more.keys()]) {
-        this.#take(watches, watcher, WatchMode.standard);
-      }
-    }
-    this.#tidy(watches);
-  }
-
-  #take(watches: PathWatches, watcher: Watcher, modes: number): void {
-    const before = modesOf(watches, watcher);
-    const after = before & ~modes;
-    if (before === after) return;
-    if ((before & ~after & WatchMode.recursive) !== 0) this.#recursive.remove(watches.path.length);
-    setModes(watches, watcher, after);
-    if (after === 0) {
-      this.#watches -= 1;
-      this.#unremember(watcher, watches);
-    }
-  }
-
-  #tidy(watches: PathWatches): void {
-    if (watches.more !== null && watches.more.size === 0) watches.more = null;
-    if (watches.only === null && watches.more === null) this.#byPath.delete(watches.path);
-  }
-
-  #remember(watcher: Watcher, watches: PathWatches): void {
-    const known = this.#byWatcher.get(watcher);
-    if (known === undefined) this.#byWatcher.set(watcher, watches);
-    else if (known instanceof Set) known.add(watches);
-    else this.#byWatcher.set(watcher, new Set([known, watches]));
-  }
-
-  #unremember(watcher: Watcher, watches: PathWatches): void {
-    const known = this.#byWatcher.get(watcher);
-    if (known instanceof Set) {
-      known.delete(watches);
-      if (known.size === 0) this.#byWatcher.delete(watcher);
-    } else if (known === watches) {
-      this.#byWatcher.delete(watcher);
-    }
-  }
-}
-
-function modesOf(watches: PathWatches, watcher: Watcher): number {
-  if (watches.more !== null) return watches.more.get(watcher) ?? 0;
-  return watches.only === watcher ? watches.modes : 0;
-}
-
-/** Sets the modes of a watcher; 0 removes it. */
-function setModes(watches: PathWatches, watcher: Watcher, modes: number): void {
-  if (watches.more !== null) {
-    if (modes === 0) watches.more.delete(watcher);
-    else watches.more.set(watcher, modes);
-  } else if (watches.only === watcher || watches.only === null) {
-    watches.only = modes === 0 ? null : watcher;
-    watches.modes = modes;
-  } else if (modes !== 0) {
-    watches.more = new Map([[watches.only, watches.modes], [watcher, modes]]);
-    watches.only = null;
-    watches.modes = 0;
-  }
-}
-
-function watchersOf(watches: PathWatches): Watcher[] {
-  if (watches.more !== null) return [...watches.more.keys()];
-  return watches.only === null ? [] : [watches.only];
-}
+/** Words of a table that are swept between two requests: a few milliseconds. */
+const SWEPT_AT_ONCE = 20_000;
 
 export class Watches {
   readonly data = new WatchTable();
@@ -316,6 +94,12 @@ export class Watches {
   drop(watcher: Watcher): void {
     this.data.drop(watcher);
     this.child.drop(watcher);
+  }
+
+  /** Frees some watches of ended connections. Call it now and then. */
+  sweep(): void {
+    this.data.sweep(SWEPT_AT_ONCE);
+    this.child.sweep(SWEPT_AT_ONCE);
   }
 
   created(path: string, parent: string, zxid: Zxid, acl: AclOrNull, parentAcl: AclOrNull): void {
