@@ -39,6 +39,8 @@ export interface Range {
 
 export type Target =
   | { readonly kind: "zxid"; readonly zxid: Zxid }
+  /** The state to which this transaction was applied. It may be the first one of its epoch. */
+  | { readonly kind: "before"; readonly zxid: Zxid }
   | { readonly kind: "time"; readonly time: Millis }
   | { readonly kind: "latest" };
 
@@ -184,6 +186,7 @@ export function find(
       const range = ranges[ranges.length - 1];
       return { range, point: range.last, next: null };
     }
+    case "before":
     case "zxid": {
       const { zxid } = target;
       const others = ranges.filter(({ first, last }) => first.zxid <= zxid && zxid <= last.zxid);
@@ -194,8 +197,12 @@ export function find(
           hint: `name ${history.path} to use the older one`,
         });
       }
-      const found = findIn(disk, range, (txn) => txn.header.zxid <= zxid);
-      if (found.point.zxid === zxid) return found;
+      const upTo = target.kind === "before" ? zxid - 1n : zxid;
+      const found = findIn(disk, range, (txn) => txn.header.zxid <= upTo);
+      const isFound = target.kind === "before"
+        ? found.next?.header.zxid === zxid && !hasGap(disk, range.history, found.point.zxid, zxid)
+        : found.point.zxid === zxid;
+      if (isFound) return found;
       return { nearest: [found.point, ...(found.next === null ? [] : [pointOf(found.next)])] };
     }
     case "time": {

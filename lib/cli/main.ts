@@ -47,9 +47,11 @@ const COMMANDS: Readonly<Record<string, Row>> = {
     async () => (await import("./observe/observe.ts")).observe,
   ],
   restore: [
-    "write a data directory from a backup",
+    "bring back a past state or subtree",
     async () => (await import("./data/restore.ts")).restore,
   ],
+  diff: ["compare two saved states", async () => (await import("./data/diff.ts")).diff],
+  repair: ["repair a data directory", async () => (await import("./data/repair.ts")).repair],
   purge: ["remove old snapshots and logs", async () => (await import("./data/purge.ts")).purge],
   conform: [
     "test whether a server behaves as ZooKeeper",

@@ -16,6 +16,14 @@ export const parseDuration = (text: string): number | null => amount(text, MILLI
 /** `500M` or `1.5G`, in bytes. */
 export const parseSize = (text: string): number | null => amount(text, BYTES);
 
+export const numberText = (count: number): string => count.toLocaleString("en-US");
+
+/** `1 znode`, `1,200 znodes` */
+export const countText = (count: number, noun: string): string =>
+  `${numberText(count)} ${noun}${count === 1 ? "" : "s"}`;
+
+export const znodesText = (count: number): string => countText(count, "znode");
+
 export function sizeText(bytes: number): string {
   const units = ["bytes", "KiB", "MiB", "GiB"];
   let unit = 0;

@@ -23,6 +23,7 @@ const ALL_BELOW_HOST = [
   "peer",
   "client",
   "remote",
+  "undo",
   "capture",
 ];
 
@@ -51,6 +52,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   remote: [...WIRE, "ports", "config", "zab", "admin", "client"],
   console: [...WIRE, "ports", "admin", "peer", "client", "remote", "web"],
   wireshark: [...WIRE, "zab", "client"],
+  undo: [...WIRE, "client"],
   capture: [...WIRE, "zab", "web"],
   observe: [...ALL_BELOW_HOST, "ports", "feed"],
   host: ["base", "ports", "tls"],
@@ -278,7 +280,7 @@ export function floorFindings(graph: ReadonlyMap<string, readonly string[]>): Fi
 const SHELL =
   /^(lib\/(web\/browser|host|wiring|launch|cli)|tests|jute|bench)\/|^lib\/testbed\/folder\.ts$/;
 const PROMISES =
-  /^(lib\/(web\/browser|host|wiring|launch|cli|conform|remote|console|observe|testbed)|tests|jute|bench)\/|^lib\/client\/(?!session)|^lib\/capture\/(iterate|packets\/gzip)/;
+  /^(lib\/(web\/browser|host|wiring|launch|cli|conform|remote|undo|console|observe|testbed)|tests|jute|bench)\/|^lib\/client\/(?!session)|^lib\/capture\/(iterate|packets\/gzip)/;
 
 /** A pattern over blanked code, the places where it is allowed, and the message. */
 const BANS: readonly [pattern: RegExp, allowed: RegExp | null, message: string][] = [

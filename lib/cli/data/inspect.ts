@@ -23,7 +23,7 @@ import { ID, ZXID_RANGE } from "../frame/kinds.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
 import { inspectData } from "./inspect_data.ts";
 import { adviceFor, kindOfFile } from "../frame/file_kinds.ts";
-import { nodeJson, nodeText, txnJson, txnPaths, txnText } from "../frame/show.ts";
+import { nodeJson, nodeText, txnJson, txnPaths, txnSummary, txnText } from "../frame/show.ts";
 import type { CliIo } from "../frame/io.ts";
 
 export const inspect = command({
@@ -40,11 +40,12 @@ export const inspect = command({
       many: true,
       help: "only matching paths: * within a segment, ** across segments",
     },
+    full: { help: "print every part of a large multi, as --json does" },
     quiet: { short: "q", help: "only check the files; print no transactions and no znodes" },
     ...SOURCE_OPTIONS,
   },
   more: `
-  zkpeer inspect log version-2/log.* --path '/app/**'
+  zkpeer inspect log /backup --path '/app/**'
   zkpeer inspect log --json version-2/log.1 | jq 'select(.type == "delete")'
   zkpeer inspect snapshot --json snapshot.1f.gz | jq 'select(.kind == "node")'
   zkpeer inspect data /conf/zoo.cfg
@@ -75,6 +76,7 @@ stopped while it wrote it), 1 a file is damaged, 2 wrong arguments.
       paths: path.map(globToRegExp),
       isJson,
       isQuiet,
+      isFull: options.full,
     };
     let isWhole = true;
     for (const name of kind === "data" ? names : names.flatMap((each) => filesIn(each, kind, io))) {
@@ -98,6 +100,7 @@ interface Wanted {
   readonly paths: readonly RegExp[];
   readonly isJson: boolean;
   readonly isQuiet: boolean;
+  readonly isFull: boolean;
 }
 
 /** The files of a kind in a data directory, its version-2 or a backup; a file stands for itself. */
@@ -188,7 +191,8 @@ class Inspector {
     const txn = this.#decoded(at, entry);
     if (sessions.size > 0 && !sessions.has(txn.header.clientId)) return;
     if (paths.length > 0 && !txnPaths(txn.body).some((path) => this.#isPath(path))) return;
-    this.#show(isJson ? { file: this.#name, at, ...txnJson(txn) } : txnText(txn));
+    const textOf = this.#wanted.isFull ? txnText : txnSummary;
+    this.#show(isJson ? { file: this.#name, at, ...txnJson(txn) } : textOf(txn));
   }
 
   #decoded(at: number, entry: Uint8Array): Txn {

@@ -78,7 +78,7 @@ const factsOf = (folder: string, found: Survey): Facts => ({
 });
 
 /** A server starts in spite of the later ones, as Java's does. */
-function damageOf({ damage, unreached, snapshot, tree, digest }: Survey): string | null {
+export function damageOf({ damage, unreached, snapshot, tree, digest }: Survey): string | null {
   if (damage !== null) return damage.message;
   if (unreached.length > 0) return `the logs do not reach the incomplete ${unreached[0].path}`;
   if (snapshot !== null && snapshot.reach > tree.lastZxid) {

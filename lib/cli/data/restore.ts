@@ -1,34 +1,39 @@
-// `zkpeer restore`: writes a data directory with a past state, from a backup or from the data
-// directory of a server. Any ZooKeeper server can start on it.
+// `zkpeer restore`: rebuilds a past state from a backup or from the data directory of a server. It
+// writes a data directory on which any ZooKeeper server can start, or calls restore_into.ts.
 
 import { join, resolve } from "node:path";
-import { type Range, rangesOf, type Target } from "../../backup/contents.ts";
+import { rangesOf, type Target } from "../../backup/contents.ts";
 import { epochAfter } from "../../backup/epoch.ts";
 import { forgetMembership } from "../../backup/rebuild.ts";
-import type { State } from "../../backup/state.ts";
+import type { Lookup, State } from "../../backup/state.ts";
 import { Fault } from "../../base/errors.ts";
-import { hex } from "../../base/ids.ts";
 import { makePrivate } from "../../host/claimed_folder.ts";
 import { HostDisk } from "../../host/disk.ts";
-import { readable } from "../../text/safe.ts";
-import { readState, sourceAt, type StateOptions, written } from "../../wiring/saved_state.ts";
+import { sourceAt, type StateOptions, written } from "../../wiring/saved_state.ts";
 import { whileWritten } from "../../wiring/while_written.ts";
 import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
-import { MOMENT, pointText, timeText } from "../frame/moment.ts";
-import { txnText } from "../frame/show.ts";
+import { MOMENT } from "../frame/moment.ts";
+import { withProgress } from "./progress.ts";
+import { destinationOf, INTO_OPTIONS, restoreInto } from "./restore_into.ts";
+import { rangesText, stateOf, stateText } from "./states.ts";
 
 export const restore = command({
   name: "restore",
   words: "SOURCE",
   wordsMax: 1,
-  summary: "write a data directory with the state of a backup at a time or zxid",
+  summary: "bring back a past state, as a data directory or as a subtree of a running ensemble",
   options: {
     to: {
       kind: MOMENT,
       help: "the state to restore: 2026-05-04T14:03:00Z, '2026-05-04 14:03' or 14:03 (local " +
-        "times), 0x1000001ef, or latest",
+        "times), '10 minutes ago', 0x1000001ef, or latest",
+    },
+    before: {
+      kind: MOMENT,
+      excludes: "to",
+      help: "the state just before this transaction or time",
     },
     "data-dir": {
       value: "DIR",
@@ -39,9 +44,11 @@ export const restore = command({
       help: "write nothing, only check that the state can be restored",
     },
     ...SOURCE_OPTIONS,
+    ...INTO_OPTIONS,
   },
   more: `
   zkpeer restore /backup                                       # list the states
+  zkpeer restore /backup --before 0x10000075e --path /prod/billing --into zk1:2181
   zkpeer restore /backup --to 14:03 --data-dir /tmp/restored
   zkpeer restore /backup --to latest --check
   zkpeer restore /conf/zoo.cfg --to latest --data-dir /tmp/restored
@@ -50,20 +57,53 @@ SOURCE is the folder of zkpeer observe --backup or a copy of it, the dataDir or 
 that is stopped, or one snapshot. A time includes every transaction up to then, by the leader's
 clock.
 
-Java servers and zkpeer can start on the result. The output says how to use it in an ensemble.
+Java servers and zkpeer can start on a --data-dir. The output says how to use it in an ensemble.
 
-Exit codes: 0 done; 1 the backup is damaged; 2 wrong arguments, or a state that the backup does not
-have; 3 the data directory has data already; 10 disk.`,
-  run({ to: target, check: isCheck, "data-dir": out, "data-log-dir": dataLogDir }, io, [source]) {
+--into prints its plan, and creates the znodes that are missing. It deletes none. If it is
+interrupted, run the same command again.
+
+Exit codes: 0 done; 1 the backup is damaged, or --into did not finish; 2 wrong arguments, missing
+rights, or a state that the backup does not have; 3 the data directory has data already; 10 disk.`,
+  run(options, io, [source]) {
     if (source === undefined) throw new Refusal("name the folder of the backup");
-    const options = { cwd: io.cwd, signal: io.signal, dataLogDir, note: warningsTo(io) };
-    const hasWork = out !== null || isCheck;
-    if (target === null && !hasWork) return list(source, options, io);
-    if (target === null) throw new Refusal("say which state: --to TIME, ZXID or latest");
-    if (!hasWork) throw new Refusal("name a new folder: --data-dir DIR");
-    return rebuild(source, { ...options, target }, out, io);
+    const { "data-dir": out, "data-log-dir": dataLogDir } = options;
+    const target = options.before === null ? options.to : justBefore(options.before);
+    const destination = destinationOf(options, io);
+    const hasWork = out !== null || options.check || destination !== null;
+    if (target === null && !hasWork) {
+      return list(source, { cwd: io.cwd, signal: io.signal, dataLogDir, note: warningsTo(io) }, io);
+    }
+    if (target === null) {
+      throw new Refusal("say which state: --to TIME, ZXID or latest, or --before ZXID");
+    }
+    if (!hasWork) {
+      throw new Refusal("name a new folder: --data-dir DIR, or an ensemble: --into SERVERS");
+    }
+    // A reader such as `head` must not end the writes halfway.
+    io.stdout.closed = () => {};
+    return withProgress(io, "rebuilding the state", async (working) => {
+      const found = await stateOf(source, target, dataLogDir, working.io);
+      if (typeof found === "number") return found;
+      if (!found.isExact) {
+        throw new Fault("CORRUPT", "this snapshot alone does not give an exact state", {
+          where: source,
+          hint: "name its data directory, which has the logs",
+        });
+      }
+
+      return destination === null
+        ? writeFolder(found, out, working.io)
+        : restoreInto(found, destination, options, working);
+    });
   },
 });
+
+function justBefore(target: Target): Target {
+  if (target.kind === "latest") throw new Refusal("--before wants a zxid or a time");
+  return target.kind === "time"
+    ? { kind: "time", time: target.time - 1 }
+    : { kind: "before", zxid: target.zxid };
+}
 
 async function list(name: string, options: StateOptions, io: CliIo): Promise<number> {
   const disk = new HostDisk();
@@ -74,35 +114,19 @@ async function list(name: string, options: StateOptions, io: CliIo): Promise<num
   return 0;
 }
 
-/** Without `out`, nothing is written. Faults: CONFIG, CORRUPT, DATA_DIR, DISK, DISK_FULL. */
-async function rebuild(
-  source: string,
-  options: StateOptions & { readonly target: Target },
+/** Without `out`, nothing is written. Faults: CORRUPT, DATA_DIR, DISK, DISK_FULL. */
+async function writeFolder(
+  found: Lookup & State,
   out: string | null,
-  { stdout, stderr, cwd }: CliIo,
+  { stdout, cwd }: CliIo,
 ): Promise<number> {
-  const found = await readState(source, options);
-  if (found === null) return 130;
-  const { ranges } = found;
-  if (!("tree" in found)) {
-    const has = ranges.length === 0 ? "" : `. It has\n${rangesText(ranges)}`;
-    stderr.write(`the backup does not have ${targetText(options.target)}${has}\n`);
-    stderr.write(`nearest: ${found.nearest.map(pointText).join(" or ") || "unknown"}\n`);
-    return 2;
-  }
-  if (!found.isExact) {
-    throw new Fault("CORRUPT", "this snapshot alone does not give an exact state", {
-      where: source,
-      hint: "name its data directory, which has the logs",
-    });
-  }
   if (out === null) {
     stdout.write(`can be restored: ${stateText(found)}`);
     return 0;
   }
   const disk = new HostDisk();
   const dataDir = resolve(cwd, out);
-  const newest = epochAfter(disk, ranges, found.tree.lastZxid);
+  const newest = epochAfter(disk, found.ranges, found.tree.lastZxid);
   forgetMembership(found.tree);
   if (disk.list(dataDir) === null) {
     disk.makeDir(dataDir);
@@ -111,28 +135,6 @@ async function rebuild(
   const { path } = await written(disk, join(dataDir, "version-2"), found.tree, newest);
   stdout.write(`restored: ${stateText(found)}written: ${path}\n${nextSteps(dataDir)}`);
   return 0;
-}
-
-function rangesText(ranges: readonly Range[]): string {
-  return ranges.map(({ first, last, until }) => {
-    const rest = until !== null && until > (last.time ?? 0)
-      ? `, no further transaction until ${timeText(until)}`
-      : "";
-    return `  ${pointText(first)} to ${pointText(last)}${rest}`;
-  }).join("\n");
-}
-
-function targetText(target: Target): string {
-  if (target.kind === "latest") return "a state";
-  return target.kind === "zxid" ? hex(target.zxid) : timeText(target.time);
-}
-
-function stateText({ point, next, until, tree }: State): string {
-  const after = next === null
-    ? `the end of this part of the backup, ${timeText(until)}`
-    : readable(txnText(next));
-  return `${pointText(point)}, ${tree.nodeCount} znodes, digest ${hex(tree.digest())}\n` +
-    `not in it: ${after}\n`;
 }
 
 const nextSteps = (dataDir: string): string => `

@@ -3,11 +3,13 @@
 import type { Point, Target } from "../../backup/contents.ts";
 import { hex, parseId } from "../../base/ids.ts";
 import type { Millis } from "../../ports.ts";
+import { parseDuration } from "../../text/amounts.ts";
 import { kind } from "./kinds.ts";
 
 export const MOMENT = kind(
   "TIME|ZXID",
-  "a time such as 2026-05-04T14:03:00Z or 14:03, a zxid such as 0x1000001ef, or latest",
+  "a time such as 2026-05-04T14:03:00Z, 14:03 or '10 minutes ago', a zxid such as " +
+    "0x1000001ef, or latest",
   (text) => parseTarget(text, new Date()),
 );
 
@@ -27,8 +29,15 @@ export function parseTarget(text: string, now: Date): Target | null {
   if (text === "latest") return { kind: "latest" };
   const zxid = parseId(text);
   if (zxid !== null) return zxid < 0n ? null : { kind: "zxid", zxid };
-  const time = parseTime(text, now);
+  const time = parseAgo(text, now) ?? parseTime(text, now);
   return time === null ? null : { kind: "time", time };
+}
+
+/** `10 minutes ago`, `1 hour ago` or `90s ago`. */
+function parseAgo(text: string, now: Date): number | null {
+  const match = /^([\d.]+) ?([smhd]|(?:sec|second|min|minute|hour|day)s?) ago$/.exec(text);
+  const millis = match && parseDuration(match[1] + match[2][0]);
+  return millis === null || millis > now.getTime() ? null : now.getTime() - Math.round(millis);
 }
 
 function parseTime(text: string, now: Date): number | null {

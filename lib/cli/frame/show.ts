@@ -3,6 +3,7 @@
 
 import { Buffer } from "node:buffer";
 import { hex } from "../../base/ids.ts";
+import { parentPath } from "../../client/values.ts";
 import type { Json } from "../../codec/json.ts";
 import type { ACL, StatPersisted } from "../../records/data.ts";
 import { errorName, opName } from "../../txn/opcodes.ts";
@@ -12,16 +13,36 @@ type JsonObject = { readonly [key: string]: Json };
 
 /** In text output, longer data is cut. */
 const TEXT_MAX = 120;
+/** A summary counts the parts of a longer multi. */
+const PARTS_MAX = 10;
 
 const time = (millis: bigint): string => {
   const date = new Date(Number(millis));
   return Number.isNaN(date.getTime()) ? `${millis} ms` : date.toISOString();
 };
 
-export function txnText({ header, body, digest }: Txn): string {
+export function txnText({ header, body, digest }: Txn, what: string = bodyText(body)): string {
   const sum = digest === null ? "" : ` digest ${hex(digest.treeDigest)}`;
   return `${time(header.time)} zxid ${hex(header.zxid)} session ${hex(header.clientId)} ` +
-    `cxid ${header.cxid} ${opName(header.type)} ${bodyText(body)}${sum}`;
+    `cxid ${header.cxid} ${opName(header.type)} ${what}${sum}`;
+}
+
+/** As {@link txnText}, but a large multi is `of 1000 parts: 1000 delete in /app`. */
+export function txnSummary(txn: Txn): string {
+  const { body } = txn;
+  if (body.kind !== "multi" || body.parts.length <= PARTS_MAX) return txnText(txn);
+  const counts = new Map<number, number>();
+  for (const { type } of body.parts) counts.set(type, (counts.get(type) ?? 0) + 1);
+  const ops = [...counts].map(([type, count]) => `${count} ${opName(type)}`).join(", ");
+  const paths = txnPaths(body);
+  const where = paths.length === 0 ? "" : ` in ${paths.reduce(commonSubtree)}`;
+  return txnText(txn, `of ${body.parts.length} parts: ${ops}${where}`);
+}
+
+function commonSubtree(one: string, other: string): string {
+  let top = one;
+  while (top !== "/" && !`${other}/`.startsWith(`${top}/`)) top = parentPath(top);
+  return top;
 }
 
 /** Without data, its length takes its place. */
@@ -164,12 +185,12 @@ export function nodeJson(
   };
 }
 
-function aclText(acl: readonly ACL[] | null): string {
+export function aclText(acl: readonly ACL[] | null): string {
   if (acl === null) return "acl none";
   return `acl ${acl.map(({ perms, id }) => `${id.scheme}:${id.id}=${perms}`).join(",")}`;
 }
 
-function aclJson(acl: readonly ACL[] | null): Json {
+export function aclJson(acl: readonly ACL[] | null): Json {
   if (acl === null) return null;
   return acl.map(({ perms, id }) => ({ perms, scheme: id.scheme, id: id.id }));
 }
@@ -186,7 +207,7 @@ function asText(data: Uint8Array): string | null {
 const base64 = (data: Uint8Array): string =>
   Buffer.from(data.buffer, data.byteOffset, data.length).toString("base64");
 
-function dataText(data: Uint8Array | null): string {
+export function dataText(data: Uint8Array | null): string {
   if (data === null) return "no data";
   let end = Math.min(data.length, TEXT_MAX);
   // Do not cut within a character: the rest would not be recognised as text.
@@ -197,7 +218,7 @@ function dataText(data: Uint8Array | null): string {
   return text === null ? `base64:${base64(shown)}${more}` : JSON.stringify(text) + more;
 }
 
-function dataJson(data: Uint8Array | null): JsonObject {
+export function dataJson(data: Uint8Array | null): JsonObject {
   if (data === null) return { data: null };
   const text = asText(data);
   return text === null ? { dataBase64: base64(data) } : { data: text };

@@ -1,8 +1,8 @@
 // What the Tab key offers: commands, their options, and the paths of znodes.
 
 import { childPath } from "../../client/values.ts";
+import { znodesText } from "../../text/amounts.ts";
 import { failureOf } from "./failure.ts";
-import { znodesText } from "./formats.ts";
 import { COMMANDS, flagsOf } from "./interpreter.ts";
 import { escaped, withoutLastSlash } from "./paths.ts";
 import type { ShellState } from "./state.ts";

@@ -113,7 +113,3 @@ export function hexLines(data: Uint8Array): string[] {
   }
   return [...lines, rule];
 }
-
-/** `1 znode`, `1,200 znodes` */
-export const znodesText = (count: number): string =>
-  `${count.toLocaleString("en-US")} znode${count === 1 ? "" : "s"}`;

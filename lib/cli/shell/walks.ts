@@ -4,9 +4,9 @@ import { nullOn } from "../../client/errors.ts";
 import { childPath } from "../../client/values.ts";
 import { type Visit, walk } from "../../remote/walk.ts";
 import { ErrorCode } from "../../txn/opcodes.ts";
+import { znodesText } from "../../text/amounts.ts";
 import type { Call } from "./call.ts";
 import { Failure } from "./failure.ts";
-import { znodesText } from "./formats.ts";
 
 /** So many siblings are listed at once. */
 const READ_AHEAD = 64;

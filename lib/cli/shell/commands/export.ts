@@ -3,11 +3,11 @@
 import { nullOn } from "../../../client/errors.ts";
 import { OPEN_ACL, type Znode } from "../../../client/values.ts";
 import { ErrorCode } from "../../../txn/opcodes.ts";
+import { znodesText } from "../../../text/amounts.ts";
 import type { Call, ShellCommand } from "../call.ts";
 import { headLine, lastLine, znodeLine } from "../export_file.ts";
 import { Failure } from "../failure.ts";
 import { writeWhole } from "../files.ts";
-import { znodesText } from "../formats.ts";
 import { readSubtree } from "../walks.ts";
 
 /** The access lists of so many znodes are read at once. */

@@ -10,11 +10,12 @@ import type { ZkClient } from "../../../client/client.ts";
 import { nullOn } from "../../../client/errors.ts";
 import { type Acl, digestAcl, OPEN_ACL, parentPath } from "../../../client/values.ts";
 import { ErrorCode } from "../../../txn/opcodes.ts";
+import { znodesText } from "../../../text/amounts.ts";
 import type { Call, ShellCommand } from "../call.ts";
 import { type Exported, readExport } from "../export_file.ts";
 import { Failure } from "../failure.ts";
 import { linesOf, openInput } from "../files.ts";
-import { aclJson, znodesText } from "../formats.ts";
+import { aclJson } from "../formats.ts";
 
 const USER = "zkpeer-import";
 

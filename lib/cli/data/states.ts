@@ -1,0 +1,59 @@
+// Reads a saved state for `restore` and `diff`, and puts states into words.
+
+import type { Range, Target } from "../../backup/contents.ts";
+import type { Lookup, State } from "../../backup/state.ts";
+import { hex } from "../../base/ids.ts";
+import { readable } from "../../text/safe.ts";
+import { validatePath } from "../../tree/paths.ts";
+import { readState } from "../../wiring/saved_state.ts";
+import type { CliIo } from "../frame/io.ts";
+import { kind } from "../frame/kinds.ts";
+import { pointText, timeText } from "../frame/moment.ts";
+import { warningsTo } from "../frame/saved_state.ts";
+import { txnSummary } from "../frame/show.ts";
+
+export const ZNODE_PATH = kind(
+  "PATH",
+  "the path of a znode, such as /prod/billing",
+  (text) => validatePath(text) === null ? text : null,
+);
+
+/** An exit code if the source lacks the state, or a signal came. Faults: those of `readState`. */
+export async function stateOf(
+  source: string,
+  target: Target,
+  dataLogDir: string | null,
+  io: CliIo,
+): Promise<(Lookup & State) | number> {
+  const { cwd, signal, stderr } = io;
+  const found = await readState(source, { cwd, signal, target, dataLogDir, note: warningsTo(io) });
+  if (found === null) return 130;
+  if ("tree" in found) return found;
+  const has = found.ranges.length === 0 ? "" : `. It has\n${rangesText(found.ranges)}`;
+  stderr.write(`the backup does not have ${targetText(target)}${has}\n`);
+  stderr.write(`nearest: ${found.nearest.map(pointText).join(" or ") || "unknown"}\n`);
+  return 2;
+}
+
+export function rangesText(ranges: readonly Range[]): string {
+  return ranges.map(({ first, last, until }) => {
+    const rest = until !== null && until > (last.time ?? 0)
+      ? `, no further transaction until ${timeText(until)}`
+      : "";
+    return `  ${pointText(first)} to ${pointText(last)}${rest}`;
+  }).join("\n");
+}
+
+function targetText(target: Target): string {
+  if (target.kind === "latest") return "a state";
+  if (target.kind === "before") return `the state before ${hex(target.zxid)}`;
+  return target.kind === "zxid" ? hex(target.zxid) : timeText(target.time);
+}
+
+export function stateText({ point, next, until, tree }: State): string {
+  const after = next === null
+    ? `the end of this part of the backup, ${timeText(until)}`
+    : readable(txnSummary(next));
+  return `${pointText(point)}, ${tree.nodeCount} znodes, digest ${hex(tree.digest())}\n` +
+    `not in it: ${after}\n`;
+}

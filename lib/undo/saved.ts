@@ -1,0 +1,110 @@
+// Chooses the znodes of a saved tree that a restore into a live ensemble wants: a subtree and the
+// znodes above it, without ephemerals and without /zookeeper.
+
+import { Perm } from "../auth/acl.ts";
+import { Fault } from "../base/errors.ts";
+import { maxOf, type Zxid } from "../base/ids.ts";
+import type { ZnodeOptions } from "../client/parts.ts";
+import { type Acl, childPath, parentPath } from "../client/values.ts";
+import { nearest } from "../text/nearest.ts";
+import { readable } from "../text/safe.ts";
+import type { Znode } from "../tree/nodes.ts";
+import { nameOf } from "../tree/paths.ts";
+import type { TreeView } from "../tree/view.ts";
+
+export interface Saved {
+  readonly path: string;
+  readonly parent: Saved | null;
+  readonly depth: number;
+  /** Above the subtree: it is created if it is missing, but never overwritten. */
+  readonly isAbove: boolean;
+  /** A view into the saved tree. */
+  readonly data: Uint8Array | null;
+  readonly acl: readonly Acl[];
+  readonly kind: Pick<ZnodeOptions, "container" | "ttlMs">;
+  /** The number that the next sequential child would have got. */
+  readonly counter: number;
+  /** Both count only children that are restored. */
+  children: number;
+  hasSequentialChild: boolean;
+}
+
+export interface Subtree {
+  /** Each parent is directly before its first child, so it is empty only for a moment. */
+  readonly znodes: readonly Saved[];
+  readonly ephemerals: number;
+  /** The newest change of the subtree, if that was a deletion. */
+  readonly lastDeletion: Zxid | null;
+}
+
+export const isReserved = (path: string): boolean => /^\/zookeeper(\/|$)/.test(path);
+
+export const isProtected = ({ acl }: Saved): boolean =>
+  !acl.some(({ perms, id }) => id.scheme === "world" && perms === Perm.ALL);
+
+export function sortedChildren(tree: TreeView, node: Znode | undefined): string[] {
+  const names: string[] = [];
+  if (node !== undefined) tree.forEachChild(node, (name) => names.push(name));
+  return names.sort();
+}
+
+/** Fault CONFIG if the tree has nothing to restore at `top`. */
+export function subtreeOf(tree: TreeView, top: string, withCounters: boolean): Subtree {
+  const names = top.split("/").filter((name) => name !== "");
+  const znodes: Saved[] = [];
+  const stack: [path: string, parent: Saved | null][] = [["/", null]];
+  let [ephemerals, written, listed] = [0, 0n, 0n];
+  for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
+    const [path, parent] = next;
+    const node = tree.get(path);
+    if (node === undefined) throw noSuchZnode(tree, path);
+    const depth = parent === null ? 0 : parent.depth + 1;
+    const isAbove = depth < names.length;
+    if (!isAbove) {
+      written = maxOf(written, tree.mzxidOf(node));
+      listed = maxOf(listed, tree.pzxidOf(node));
+    }
+    const kind = tree.kindOf(node);
+    if (kind === "ephemeral") {
+      if (depth <= names.length) {
+        throw new Fault(
+          "CONFIG",
+          `${readable(path)} is ephemeral; only its owner can create it again`,
+        );
+      }
+      ephemerals += 1;
+      continue;
+    }
+    const saved: Saved = {
+      path,
+      parent,
+      depth,
+      isAbove,
+      data: tree.dataOf(node),
+      acl: tree.aclShown(node),
+      kind: kind === "ttl" ? { ttlMs: tree.ttlOf(node) } : { container: kind === "container" },
+      counter: withCounters ? tree.createdChildren(node) : 0,
+      children: 0,
+      hasSequentialChild: false,
+    };
+    znodes.push(saved);
+    if (parent !== null) {
+      parent.children += 1;
+      parent.hasSequentialChild ||= /\d{10}$/.test(path);
+    }
+    for (const name of isAbove ? [names[depth]] : sortedChildren(tree, node).reverse()) {
+      const child = childPath(path, name);
+      if (!isReserved(child)) stack.push([child, saved]);
+    }
+  }
+  return { znodes, ephemerals, lastDeletion: listed > written ? listed : null };
+}
+
+function noSuchZnode(tree: TreeView, path: string): Fault {
+  const parent = parentPath(path);
+  const near = nearest(nameOf(path), sortedChildren(tree, tree.get(parent)));
+  const other = near === null ? "check the path" : `try ${readable(childPath(parent, near))}`;
+  return new Fault("CONFIG", `this state has no znode ${readable(path)}`, {
+    hint: `${other}, or choose a moment before it was deleted`,
+  });
+}

@@ -1,0 +1,86 @@
+// Brings saved znodes back into a live ensemble, as a client: read, plan, rehearse, write. A lost
+// connection or another client's write begins the next round, exactly as a second run would.
+
+import { Fault } from "../base/errors.ts";
+import type { ZkClient } from "../client/client.ts";
+import { isZkError, PASSING_ERRORS } from "../client/errors.ts";
+import { readable } from "../text/safe.ts";
+import { ErrorCode } from "../txn/opcodes.ts";
+import { type Progress, readLive } from "./live.ts";
+import { type Plan, planOf } from "./plan.ts";
+import { checkSupport, missingRights } from "./rehearsal.ts";
+import type { Saved } from "./saved.ts";
+import { Writer } from "./writer.ts";
+
+export interface UndoOptions {
+  readonly overwrites: boolean;
+  readonly isDry: boolean;
+  readonly progress: Progress;
+  /** Gets the plan of each round before its first write. */
+  readonly planned: (plan: Plan) => void;
+  /** Hears why another round begins, and may delay it. */
+  readonly interrupted: (why: string) => Promise<void>;
+}
+
+/** The restore gives up after so many rounds in a row without a write. */
+const IDLE_ROUNDS_MAX = 12;
+const RACES = [ErrorCode.NODEEXISTS, ErrorCode.NONODE, ErrorCode.BADVERSION, ErrorCode.NOAUTH];
+
+/** Resolves to the last plan. Rejects with a `ZkError`, or with Fault CONFIG. */
+export async function undo(
+  zk: ZkClient,
+  znodes: readonly Saved[],
+  options: UndoOptions,
+): Promise<Plan> {
+  const writer = new Writer(zk, options.progress);
+  for (let idleRounds = 0;;) {
+    const { requests } = writer;
+    let isWriting = false;
+    try {
+      const { plan, denial } = await rehearsedPlan(zk, znodes, writer.written, options);
+      options.planned(plan);
+      isWriting = true;
+      if (!options.isDry) await writer.write(plan);
+      if (denial !== null) throw denial;
+      return plan;
+    } catch (error) {
+      if (zk.state === "closed" || !isZkError(error, ...PASSING_ERRORS, ...RACES)) throw error;
+      idleRounds = writer.requests > requests ? 0 : idleRounds + 1;
+      if (idleRounds === IDLE_ROUNDS_MAX) throw error;
+      if (isWriting && idleRounds > 0 && error.code === ErrorCode.CONNECTIONLOSS) writer.shrink();
+      await options.interrupted(error.message);
+      await zk.connected();
+    }
+  }
+}
+
+/**
+ * A missing right prevents every write, unless an earlier run has left held znodes. They would stay
+ * locked, so the plan then has what is allowed, and `denial` names the rest.
+ */
+async function rehearsedPlan(
+  zk: ZkClient,
+  znodes: readonly Saved[],
+  written: ReadonlySet<Saved>,
+  { overwrites, progress }: UndoOptions,
+): Promise<{ readonly plan: Plan; readonly denial: Fault | null }> {
+  const tree = await readLive(zk, znodes, progress);
+  let plan = planOf(znodes, tree, { overwrites, written, denied: new Set() });
+  const denied = await missingRights(zk, plan, tree);
+  const denial = denialOf(denied);
+  if (denial !== null) {
+    if (plan.existing.unfinished.length === 0) throw denial;
+    plan = planOf(znodes, tree, { overwrites, written, denied });
+  }
+  await checkSupport(zk, plan);
+  return { plan, denial };
+}
+
+function denialOf(denied: ReadonlyMap<Saved, string>): Fault | null {
+  if (denied.size === 0) return null;
+  const [[{ path }, what]] = denied;
+  const others = denied.size > 1 ? `, and lacks rights on ${denied.size - 1} more` : "";
+  return new Fault("CONFIG", `this login may not ${what} ${readable(path)}${others}`, {
+    hint: "log in as the owner or as a superuser, with --auth, --sasl or --key-store",
+  });
+}

@@ -1,0 +1,216 @@
+// `restore --into` and `diff` on a server in this process. A copy of its data is the backup.
+
+import assert from "node:assert/strict";
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { it } from "node:test";
+import { parseTarget } from "../../lib/cli/frame/moment.ts";
+import { OPEN_ACL } from "../../lib/client/values.ts";
+import { subtreeOf } from "../../lib/undo/saved.ts";
+import { undo } from "../../lib/undo/undo.ts";
+import { readState } from "../../lib/wiring/saved_state.ts";
+import { connect, startServer } from "../../mod.ts";
+import { filesIn } from "../cli/server_folders.ts";
+import { fakeIo, runHere } from "../support/fakes/io.ts";
+import {
+  accidentIn,
+  contentOf,
+  deleteAll,
+  fill,
+  itemPath,
+  leaksTo,
+  OWNER,
+  PRIVATE,
+  protectedIn,
+  TOP,
+} from "./accident.ts";
+
+const SETTINGS = ["extendedTypesEnabled=true", "preAllocSize=64", "forceSync=no"];
+
+function story(title: string, work, { items = 30, prepare = (_zk): unknown => null } = {}): void {
+  it(title, async () => {
+    const dir = fs.mkdtempSync(join(tmpdir(), "zkpeer-undo-"));
+    const server = await startServer({ dataDir: join(dir, "live"), settings: SETTINGS });
+    const [zk, stranger] = [connect(server.connectString), connect(server.connectString)];
+    const run = async (line: string): Promise<string> => {
+      const { code, out, err } = await runHere(line.trim().split(" "), fakeIo({ HOME: dir }, dir));
+      return `${code} ${out}${err}`;
+    };
+    try {
+      await zk.auth("digest", OWNER);
+      await fill(zk, items);
+      await prepare(zk);
+      const content = await contentOf(zk, "/prod");
+      await deleteAll(zk, content);
+      fs.cpSync(join(dir, "live"), join(dir, "backup"), { recursive: true });
+      const zxid = BigInt(accidentIn(await run("inspect log backup")) ?? "no accident");
+      const restore = (more = "") =>
+        run(`restore backup --before ${zxid} --path ${TOP} --into ${server.connectString} ${more}`);
+      /** Ends a restore without any cleanup after so many writes. False if it finishes before. */
+      const dieAfter = async (writes: number, overwrites = false): Promise<boolean> => {
+        const { signal } = new AbortController();
+        const state = await readState("backup", {
+          cwd: dir,
+          signal,
+          note() {},
+          target: { kind: "before", zxid },
+        });
+        assert.ok(state !== null && "tree" in state);
+        const real = connect(server.connectString);
+        await real.auth("digest", "zkpeer-restore:pw");
+        let left = Infinity;
+        const dying = new Proxy(real, {
+          get: (_, name) => (...args) => left-- > 0 ? real[name](...args) : Promise.reject("dead"),
+        });
+        const options = {
+          overwrites,
+          isDry: false,
+          progress() {},
+          planned: () => void (left = writes),
+          interrupted: assert.fail,
+        };
+        await undo(dying, subtreeOf(state.tree, TOP, true).znodes, options).catch((error) =>
+          assert.equal(error, "dead")
+        );
+        await real.close();
+        return left < 0;
+      };
+      await work({ zk, stranger, run, restore, dieAfter, content, dir, zxid });
+    } finally {
+      await Promise.all([zk.close(), stranger.close()]);
+      await server.stop();
+      fs.rmSync(dir, { recursive: true });
+    }
+  });
+}
+
+story("restore brings back parents, kinds, lists and counters, but no ephemeral", async (t) => {
+  assert.match(await t.restore(), /^0 from: .*create 33 znodes.*leave out 1 ephemeral\nrestored/s);
+  t.content.delete(`${TOP}/worker`);
+  assert.deepEqual(await contentOf(t.zk, "/prod"), t.content);
+  assert.match(
+    await t.run(`diff live --from ${t.zxid - 1n}`),
+    /^0 - \S+worker no data \(ephemeral 0x\w+\)\n.* 1 deleted, 0 created, 0 changed/,
+  );
+  assert.match(await t.restore("--path /"), /^0 .*write nothing.*could not compare 4 znodes/s);
+  assert.match(await t.restore(`--path ${TOP}/worker`), /^2 .*is ephemeral/);
+  assert.equal(await t.zk.create(`${TOP}/queue/item-`, null, { sequential: true }), itemPath(30));
+  assert.equal(fs.statSync(`${t.dir}/.local/state/zkpeer/restore-password`).mode & 0o77, 0);
+}, { prepare: (zk) => zk.create(`${TOP}/worker`, null, { ephemeral: true }) });
+
+for (const overwrites of [false, true]) {
+  story(
+    `a restore that dies after any write leaks nothing and can be finished${
+      overwrites ? ", with --overwrite" : ""
+    }`,
+    async (t) => {
+      const more = `--own-password pw ${overwrites ? `--overwrite --auth ${OWNER}` : ""}`;
+      for (let writes = 0;; writes++) {
+        if (overwrites) await t.zk.create(`${TOP}/vault`, "public", { parents: true });
+        if (overwrites) await t.zk.set("/prod", "production");
+        if (!await t.dieAfter(writes, overwrites)) return assert.ok(writes >= 8);
+        for (const path of await leaksTo(t.stranger, protectedIn(t.content))) {
+          assert.equal(await t.stranger.getText(path), "public");
+        }
+        assert.match(await t.restore(more), /^0 /);
+        assert.deepEqual(await contentOf(t.zk, "/prod"), t.content);
+        await deleteAll(t.zk, t.content);
+      }
+    },
+  );
+}
+
+story(
+  "an unfinished queue gives out no number, and a restore with another password says so",
+  async (t) => {
+    await t.dieAfter(1);
+    await assert.rejects(t.zk.create(`${TOP}/queue/item-`, null, { sequential: true }), /NOAUTH/);
+    assert.match(await t.restore(), /^2 .*another login has not finished/);
+  },
+);
+
+story("restore keeps later writes unless it is told to overwrite them", async (t) => {
+  await t.zk.create(`${TOP}/config`, "newer", { parents: true });
+  await t.zk.create(`${TOP}/queue/item-`, "new job", { parents: true, sequential: true });
+  assert.match(await t.restore(), /^0 .*with other content.*config/s);
+  assert.equal(await t.zk.getText(`${TOP}/config`), "newer");
+  assert.match(await t.restore("--overwrite"), /^2 .*may not read/);
+  assert.match(await t.restore(`--overwrite --auth ${OWNER}`), /^0 /);
+  assert.equal(await t.zk.getText(`${TOP}/config`), "grüße");
+  assert.equal(await t.zk.getText(itemPath(0)), "new job");
+  assert.equal(await t.zk.getText("/prod"), "");
+  assert.ok(await t.zk.create(`${TOP}/queue/item-`, null, { sequential: true }) >= itemPath(30));
+});
+
+story("a dry run, a diff and each refusal change no znode and no byte", async (t) => {
+  await t.zk.create(`${TOP}/vault`, null, { parents: true });
+  await t.zk.setAcl(`${TOP}/vault`, PRIVATE.acl);
+  const all = async () => [await contentOf(t.zk, "/"), filesIn(`${t.dir}/backup`)];
+  const before = await all();
+  assert.match(await t.restore(`--dry-run --auth ${OWNER}`), /^0 .*create 30 znodes.*dry run/s);
+  assert.deepEqual(fs.readdirSync(t.dir).sort(), ["backup", "live"]);
+  assert.match(await t.restore(), /^2 .*may not create children of \/prod\/billing\/vault; log in/);
+  assert.match(await t.restore("--path /prod/biling"), /^2 .*no znode.*try \/prod\/billing/);
+  assert.match(await t.restore("--path prod"), /^2 .*--path wants/);
+  assert.match(await t.restore("--path /zookeeper/quota"), /^2 .*never restored/);
+  assert.match(await t.restore(`--before ${t.zxid + 1n}`), /^2 .*does not have the state before/);
+  assert.match(
+    await t.run(`diff backup --from ${t.zxid - 1n} --exit-code`),
+    /^4 - \/prod "production"\n.*33 deleted/s,
+  );
+  assert.match(await t.run("diff backup backup --exit-code"), /^0 0x/);
+  assert.match(await t.run("diff backup"), /^2 .*--from/);
+  assert.match(await t.run("diff backup live --path /typo"), /^2 .*neither state/);
+  assert.match(await t.run("diff backup/version-2/snapshot.0 live"), /^0 \+ \/prod .*3 created/s);
+  assert.match(await t.run("inspect log backup --full"), /\[delete \/prod\]/);
+  assert.deepEqual(await all(), before);
+});
+
+story("diff shows other data, another list and another kind", async (t) => {
+  await t.zk.create(`${TOP}/vault/key`, "x\u202e", {
+    parents: true,
+    ttlMs: 900_000,
+    acl: OPEN_ACL,
+  });
+  const line = `diff live --from ${t.zxid - 1n} --path ${TOP}/vault/key`;
+  assert.match(
+    await t.run(line),
+    /^0 ~ \S+ base64:AP8= -> "x[ -~]+"; acl digest.* -> acl world.*; persistent -> ttl 900000\n/,
+  );
+  const { fields, from, to } = JSON.parse((await t.run(`${line} -j`)).slice(2).split("\n")[0]);
+  assert.deepEqual([fields, from.dataBase64, to.data], [
+    ["data", "acl", "kind"],
+    "AP8=",
+    "x\u202e",
+  ]);
+});
+
+story("restore fits a lower packet limit, and refuses what a server cannot store", async (t) => {
+  const rows: [string[], RegExp, boolean][] = [
+    [[], /^2 .*does not support znodes with a TTL/, false],
+    [[...SETTINGS, "jute.maxbuffer=8000"], /^2 .*9000 bytes exceeds/, false],
+    [[...SETTINGS, "jute.maxbuffer=16000"], /^0 .*comparing again/s, true],
+  ];
+  for (const [settings, expected, isWritten] of rows) {
+    await using other = await startServer({ settings });
+    await using zk = connect(other.connectString);
+    await zk.auth("digest", OWNER);
+    assert.match(await t.restore(`--into ${other.connectString}`), expected);
+    if (isWritten) assert.deepEqual(await contentOf(zk, "/prod"), t.content);
+    else assert.equal(await zk.exists("/prod"), null);
+  }
+}, { items: 200, prepare: (zk) => zk.set(TOP, new Uint8Array(9000)) });
+
+it("a moment can be some time ago", () => {
+  const rows = {
+    "10 minutes ago": 6e5,
+    "1 hour ago": 36e5,
+    "90s ago": 9e4,
+    "2 months ago": null,
+    "5ms ago": null,
+  };
+  for (const [text, ago] of Object.entries(rows)) {
+    assert.deepEqual(parseTarget(text, new Date(1e12)), ago && { kind: "time", time: 1e12 - ago });
+  }
+});
