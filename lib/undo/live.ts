@@ -1,5 +1,5 @@
-// Reads what a live ensemble has in the places of saved znodes. It asks for each znode by its path,
-// because a list of children may be forbidden, or too long for a packet.
+// Reads what a live ensemble has in the places of saved znodes.
+// It keeps only how each differs, and not its data.
 
 import { maskDigest } from "../auth/acl.ts";
 import { Fault } from "../base/errors.ts";
@@ -7,10 +7,14 @@ import { pipelined } from "../client/async/pipeline.ts";
 import { part, type ZkClient } from "../client/client.ts";
 import { nullOn } from "../client/errors.ts";
 import { readable } from "../text/safe.ts";
+import { nameOf } from "../tree/paths.ts";
 import { ErrorCode } from "../txn/opcodes.ts";
 import { aclKey, sameData } from "./diff.ts";
 import { holderOf } from "./hold.ts";
 import type { Saved } from "./saved.ts";
+
+/** A list of children saves one request for each missing child, but it must fit a packet. */
+const LISTED_MAX = 10_000;
 
 export interface Live {
   readonly isHeld: boolean;
@@ -21,6 +25,8 @@ export interface Live {
   readonly version: number;
   readonly aversion: number;
   readonly counter: number;
+  /** The names of the children. With null, each saved child is asked for by its path. */
+  readonly names: ReadonlySet<string> | null;
 }
 
 /** A missing znode has no entry. */
@@ -43,7 +49,9 @@ export async function readLive(
   for (const level of levels) {
     await pipelined(level, async (saved) => {
       progress("comparing znodes", done++, znodes.length);
-      if (saved.parent !== null && !found.has(saved.parent)) return;
+      const parent = saved.parent && found.get(saved.parent);
+      if (parent === undefined) return;
+      if (parent !== "unreadable" && parent?.names?.has(nameOf(saved.path)) === false) return;
       const live = await nullOn(compared(zk, saved), ErrorCode.NONODE);
       if (live !== null) found.set(saved, live);
     });
@@ -70,6 +78,7 @@ async function compared(zk: ZkClient, saved: Saved): Promise<Live | "unreadable"
   }
   const { version, cversion, numChildren, ephemeralOwner } = znode.stat;
   const key = aclKey(list.acl);
+  const isListed = numChildren < Math.min(saved.children, LISTED_MAX);
   return {
     isHeld: holder === "us",
     isEphemeral: ephemeralOwner !== 0n,
@@ -83,5 +92,6 @@ async function compared(zk: ZkClient, saved: Saved): Promise<Live | "unreadable"
     aversion: list.stat.aversion,
     // Clients see the sum of creations and deletions, in 32 bits (client.md 1.4).
     counter: (cversion + numChildren) >>> 1,
+    names: isListed ? new Set(await zk.children(saved.path)) : null,
   };
 }

@@ -27,7 +27,7 @@ import {
   TOP,
 } from "./accident.ts";
 
-const PATIENT = { limitMs: 300_000, everyMs: 5 };
+const PATIENT = { limitMs: 300_000, everyMs: 10 };
 
 export async function undoInJava(version: string, items: number, kills: number): Promise<void> {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-undo-java-"));

@@ -96,7 +96,7 @@ export async function restoreInto(
     say(`comparing again after ${why}`);
     return pause(target, ROUND_PAUSE_MS);
   };
-  progress(`connecting to ${name}`);
+  progress(`connecting to ${readable(name)}`);
   try {
     const zk = await openSession(target, {
       servers: target.members.map(({ client }) => client),
