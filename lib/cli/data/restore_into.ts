@@ -90,6 +90,12 @@ export async function restoreInto(
     if (!isPlanned) io.stdout.write(`from: ${stateText(state)}`);
     const title = readable(isPlanned ? "plan for the rest:" : `plan for ${path} in ${name}:`);
     io.stdout.write(`${title}\n${planText(plan, ephemerals, verbose ? Infinity : EXAMPLES_MAX)}`);
+    if (!isPlanned && lastDeletion !== null && state.point.zxid - lastDeletion < RECENT_TXNS) {
+      say(
+        `note: ${hex(lastDeletion)} had already deleted znodes below ${path}; ` +
+          "if it was part of the accident, choose an earlier moment",
+      );
+    }
     isPlanned = true;
   };
   const interrupted = (why: string): Promise<void> => {
@@ -123,12 +129,6 @@ export async function restoreInto(
     say(hasBegun ? "the restore is incomplete; run it again to finish it" : "no znode was changed");
     if (io.signal.aborted) return 130;
     return isFault(error) && !hasBegun ? 2 : 1;
-  }
-  if (lastDeletion !== null && state.point.zxid - lastDeletion < RECENT_TXNS) {
-    say(
-      `note: ${hex(lastDeletion)} had already deleted znodes below ${path}; ` +
-        "if it was part of the accident, choose an earlier moment",
-    );
   }
   return 0;
 }
