@@ -1,6 +1,9 @@
 // Checks what callers pass. Plain JavaScript has no compiler, and the codec would turn a wrong
-// value into valid bytes with another meaning. Every refusal is a TypeError that names the call.
+// value into valid bytes with another meaning. Every refusal names the call.
 
+import { validatePath } from "../tree/paths.ts";
+import { ErrorCode } from "../txn/opcodes.ts";
+import { ZkError } from "./errors.ts";
 import type { Acl, Data } from "./values.ts";
 
 /** What an argument must be: in words, and as a test. */
@@ -81,6 +84,21 @@ export const ONLY_SIGNAL: Readonly<Record<string, Kind>> = { signal: SIGNAL };
 export function checkCall(call: string, path: string, options: object, kinds = ONLY_SIGNAL): void {
   check(call, "path", path, TEXT);
   checkOptions(call, options, kinds);
+}
+
+/**
+ * For calls that accept a missing znode. A server answers the read of an invalid path with NONODE,
+ * so they would wait for ever or report an empty result.
+ */
+export function checkZnodeCall(
+  call: string,
+  path: string,
+  options: object,
+  kinds = ONLY_SIGNAL,
+): void {
+  checkCall(call, path, options, kinds);
+  const flaw = validatePath(path);
+  if (flaw !== null) throw new ZkError(ErrorCode.BADARGUMENTS, path, flaw, call);
 }
 
 const encoder = new TextEncoder();

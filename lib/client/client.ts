@@ -1,6 +1,6 @@
-// The ZooKeeper client as its users see it (docs/client.md). This file checks arguments and hands
-// each call on: connection.ts keeps the session, requests.ts sends one request, watches.ts shares
-// the watches, and recipes/ has locks, elections, caches and registrations.
+// The ZooKeeper client as its users see it (docs/typescript_client.md). This file checks arguments
+// and hands each call on: connection.ts keeps the session, requests.ts sends one request, watches.ts
+// shares the watches, and recipes/ has locks, elections, caches and registrations.
 
 import { present } from "../base/assert.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -11,7 +11,15 @@ import type { Stat } from "../records/data.ts";
 import { ErrorCode, OpCode } from "../txn/opcodes.ts";
 import type { MultiPart, MultiResult } from "../wire/multi.ts";
 import { ACL_LIST, BIGINT, BOOLEAN, DATA, FUNCTION, INT, SIGNAL, TEXT } from "./arguments.ts";
-import { bytesOf, check, checkCall, checkOptions, listOf, ONLY_SIGNAL } from "./arguments.ts";
+import {
+  bytesOf,
+  check,
+  checkCall,
+  checkOptions,
+  checkZnodeCall,
+  listOf,
+  ONLY_SIGNAL,
+} from "./arguments.ts";
 import type { Stream } from "./async/queue.ts";
 import { type ClientOptions, type ClientState, Connection } from "./connection.ts";
 import { CREATE_OPTIONS, type CreateOptions, Creator } from "./create.ts";
@@ -203,7 +211,7 @@ export class ZkClient {
 
   /** Deletes a znode and everything below it, one by one. Resolves to their number. */
   async deleteTree(path: string, options: CallOptions = {}): Promise<number> {
-    checkCall("deleteTree", path, options);
+    checkZnodeCall("deleteTree", path, options);
     return await deleteTree(this.#connection, path, options.signal);
   }
 
@@ -343,20 +351,20 @@ export class ZkClient {
 
   /** The znode now and after changes; null while it does not exist. */
   watchData(path: string, options: CallOptions = {}): Stream<Znode | null> {
-    checkCall("watchData", path, options);
+    checkZnodeCall("watchData", path, options);
     return latest(this.#context, path, getData, ({ stat }) => stat.mzxid, options.signal);
   }
 
   /** The sorted names of the children now and after changes; null without such a znode. */
   watchChildren(path: string, options: CallOptions = {}): Stream<string[] | null> {
-    checkCall("watchChildren", path, options);
+    checkZnodeCall("watchChildren", path, options);
     const sorted: Read<string[]> = async (...args) => (await getChildren(...args)).sort();
     return latest(this.#context, path, sorted, (names) => names.join("/"), options.signal);
   }
 
   /** The events of a znode or a subtree. Needs ZooKeeper 3.6. */
   watch(path: string, options: WatchOptions = {}): Watch {
-    checkCall("watch", path, options, WATCH);
+    checkZnodeCall("watch", path, options, WATCH);
     return this.#context.watches.watch(path, options.recursive ?? false, options.signal);
   }
 
@@ -405,13 +413,13 @@ export class ZkClient {
 
   /** The `data` of an election's leader or of a lock's holder, or null if there is none. */
   async leader(path: string, options: CallOptions = {}): Promise<string | null> {
-    checkCall("leader", path, options);
+    checkZnodeCall("leader", path, options);
     return await firstInLine(this.#connection, path, options.signal);
   }
 
   /** Reads a subtree and keeps the copy up to date. Needs ZooKeeper 3.6. */
   async cache(path: string, options: CallOptions = {}): Promise<TreeCache> {
-    checkCall("cache", path, options);
+    checkZnodeCall("cache", path, options);
     return await TreeCache.open(this.#context, path, options.signal);
   }
 
@@ -421,12 +429,12 @@ export class ZkClient {
     data: Data = null,
     options: RegisterOptions = {},
   ): Promise<Registration> {
-    checkCall("register", path, options, REGISTER);
+    checkZnodeCall("register", path, options, REGISTER);
     return await Registration.open(this.#context, path, data, options);
   }
 
   async #acquire(call: string, path: string, mark: Mark, options: LockOptions): Promise<Lock> {
-    checkCall(call, path, options, LOCK);
+    checkZnodeCall(call, path, options, LOCK);
     return await acquire(this.#context, path, mark, options);
   }
 }

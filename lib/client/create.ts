@@ -7,7 +7,7 @@ import { nameOf } from "../tree/paths.ts";
 import { ErrorCode, type OpCode } from "../txn/opcodes.ts";
 import { ACL_LIST, BOOLEAN, type Kind, SIGNAL } from "./arguments.ts";
 import type { Connection } from "./connection.ts";
-import { isZkError, nullOn, PASSING_ERRORS } from "./errors.ts";
+import { isZkError, nullOn, PASSING_ERRORS, ZkError } from "./errors.ts";
 import { createPart, ZNODE_OPTIONS, type ZnodeOptions } from "./parts.ts";
 import { exists, getChildren, remove, request } from "./requests.ts";
 import { cleanUp, retried } from "./retry.ts";
@@ -74,7 +74,11 @@ export class Creator {
       try {
         return await this.#send(path, data, options, op);
       } catch (error) {
-        if (parent === "/" || !isZkError(error, ErrorCode.NONODE)) throw error;
+        if (!isZkError(error, ErrorCode.NONODE)) throw error;
+        if (parent === "/") {
+          const why = `the client's root ${this.#connection.root.outer("/")} does not exist`;
+          throw new ZkError(error.code, path, why, error.operation);
+        }
       }
       await this.#makeParent(parent, options);
     }

@@ -18,7 +18,7 @@ export async function deleteTree(
   top: string,
   signal?: AbortSignal,
 ): Promise<number> {
-  if (["", "/", "/zookeeper"].includes(connection.root.outer(top))) {
+  if (["/", "/zookeeper"].includes(connection.root.outer(top))) {
     throw new ZkError(ErrorCode.BADARGUMENTS, top, "this znode cannot be deleted", "delete");
   }
   await connection.connected(signal);

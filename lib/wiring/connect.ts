@@ -1,6 +1,7 @@
 // Creates a client from a connect string, with the sockets and timers of this process.
 
 import { parseAddress } from "../base/address.ts";
+import { check, TEXT } from "../client/arguments.ts";
 import type { ClientOptions, ZkClient } from "../client/client.ts";
 import { splitRoot } from "../client/root.ts";
 import { Fault } from "../base/errors.ts";
@@ -45,9 +46,15 @@ export interface ConnectOptions extends Omit<ClientOptions, "servers" | "root" |
  * Fault "CONFIG" when an address, the root or a store cannot be used.
  */
 export function connect(servers: string, options: ConnectOptions = {}): ZkClient {
+  check("connect", "servers", servers, TEXT);
   const [list, root] = splitRoot(servers.trim());
   const addresses = list.split(",").map((text) => serverAddress(text.trim()));
   const { tls, sasl, ...rest } = options;
+  if (tls) check("connect", "tls.trustStore", tls.trustStore, TEXT);
+  if (sasl) {
+    check("connect", "sasl.user", sasl.user, TEXT);
+    check("connect", "sasl.password", sasl.password, TEXT);
+  }
   return clientOf({ ...hostRemote(tls), sasl }, { ...rest, servers: addresses, root });
 }
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { UNREAD_EVENTS_MAX } from "../../lib/client/watches.ts";
-import { CREATOR_ACL, ErrorCode, part, textOf } from "../../lib/wiring/client.ts";
+import { CREATOR_ACL, ErrorCode, OPEN_ACL, part, textOf } from "../../lib/wiring/client.ts";
 import { events, next } from "./calls.ts";
 import { simulated, TIMEOUT_MS } from "./sim_clients.ts";
 
@@ -241,5 +241,58 @@ it(
     old.abandon();
     await zk.register("/r", "new");
     assert.equal(await zk.getText("/r"), "new");
+  }),
+);
+
+it(
+  "a registration writes its data to a znode that its session has already",
+  simulated(async (sim) => {
+    const zk = sim.client();
+    await zk.create("/r", "old", { ephemeral: true });
+    await zk.register("/r", "new");
+    assert.equal(await zk.getText("/r"), "new");
+  }),
+);
+
+it(
+  "a cache has a subtree wholly, or names its top as unreadable",
+  simulated(async (sim) => {
+    const ann = sim.client();
+    await ann.auth("digest", "ann:pw");
+    await ann.create("/c/u/a/x", "", { parents: true });
+    const cache = await sim.client().cache("/c");
+    const after = async (acl, created) => {
+      await ann.setAcl("/c/u", acl);
+      await ann.create(created);
+      await sim.sleep(500);
+      return [[...cache].map(([path]) => path).sort().join(" "), ...cache.unreadable];
+    };
+    assert.deepEqual(await after(CREATOR_ACL, "/c/u/b"), ["/c", "/c/u"]);
+    assert.deepEqual(await after(CREATOR_ACL, "/c/u/b/y"), ["/c", "/c/u"]);
+    assert.deepEqual(await after(OPEN_ACL, "/c/u/d"), [
+      "/c /c/u /c/u/a /c/u/a/x /c/u/b /c/u/b/y /c/u/d",
+    ]);
+  }),
+);
+
+it(
+  "recipes, streams and deleteTree refuse a path that no znode can have",
+  simulated(async (sim) => {
+    await sim.client().create("/app/a", "", { parents: true });
+    const zk = sim.client({ root: "/app" });
+    const calls = "deleteTree lock elect leader cache register watch watchData watchChildren";
+    for (const call of calls.split(" ")) {
+      for (const path of ["/a/", "a", ""]) {
+        const refusal = { code: ErrorCode.BADARGUMENTS, operation: call, path };
+        await assert.rejects(async () => await zk[call](path), refusal);
+      }
+    }
+  }),
+);
+
+it(
+  "a lock says that the client's root is missing",
+  simulated(async (sim) => {
+    await assert.rejects(sim.client({ root: "/app" }).lock("/l"), /root \/app does not exist/);
   }),
 );

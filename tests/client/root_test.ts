@@ -48,3 +48,10 @@ describe("the paths of a client with a root", () => {
     assert.deepEqual([root.outer("/a"), root.inner("/a"), root.outer("/")], ["/a", "/a", "/"]);
   });
 });
+
+it("connect names an argument of the wrong type", () => {
+  assert.throws(() => connect(undefined), /TypeError: connect: servers must be a string/);
+  for (const options of [{ tls: true }, { sasl: "ann:pw" }, { sasl: { user: "ann" } }]) {
+    assert.throws(() => connect("127.0.0.1:1", options).close(), /TypeError: connect: (tls|sasl)/);
+  }
+});

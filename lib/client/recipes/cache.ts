@@ -12,7 +12,7 @@ import { isZkError, nullOn } from "../errors.ts";
 import { getChildren, getData, type Read } from "../requests.ts";
 import { retried } from "../retry.ts";
 import { levelsOf } from "../subtree.ts";
-import { parentPath, type Znode } from "../values.ts";
+import { childPath, parentPath, type Znode } from "../values.ts";
 import type { WatchEvent } from "../watches.ts";
 import type { Context } from "./context.ts";
 
@@ -111,19 +111,34 @@ export class TreeCache implements Iterable<[string, Znode]>, AsyncDisposable {
         // The parent's stat counts its children.
         if (type !== "changed" && path !== this.#top) paths.add(parentPath(path));
       }
-      await pipelined([...paths], (path) => this.#read(path));
+      // A znode that has become readable brings a subtree for which no events come.
+      await pipelined(
+        [...paths].filter((path) => !this.#isBelowUnreadable(path)),
+        (path) => this.#unreadable.has(path) ? this.#readSubtree(path) : this.#read(path),
+      );
+      for (const path of paths) if (this.#unreadable.has(path)) this.#dropBelow(path);
     }
+  }
+
+  #isBelowUnreadable(path: string): boolean {
+    if (path === this.#top || this.#unreadable.size === 0) return false;
+    const parent = parentPath(path);
+    return this.#unreadable.has(parent) || this.#isBelowUnreadable(parent);
   }
 
   async #readAll(): Promise<void> {
     const unseen = new Set([...this.#znodes.keys(), ...this.#unreadable]);
-    await levelsOf(this.#top, async (path) => {
-      unseen.delete(path);
+    await this.#readSubtree(this.#top, unseen);
+    for (const path of [...unseen].reverse()) this.#drop(path);
+  }
+
+  async #readSubtree(top: string, unseen?: Set<string>): Promise<void> {
+    await levelsOf(top, async (path) => {
+      unseen?.delete(path);
       await this.#read(path);
       if ((this.get(path)?.stat.numChildren ?? 0) === 0) return null;
       return await nullOn(this.#ask(getChildren, path), ErrorCode.NONODE, ErrorCode.NOAUTH);
     });
-    for (const path of [...unseen].reverse()) this.#drop(path);
   }
 
   #ask<T>(read: Read<T>, path: string): Promise<T> {
@@ -157,6 +172,13 @@ export class TreeCache implements Iterable<[string, Znode]>, AsyncDisposable {
     }
     if (old?.stat.mzxid === znode.stat.mzxid) return;
     this.#listeners.tell({ type: old === null ? "created" : "changed", path, znode });
+  }
+
+  #dropBelow(path: string): void {
+    for (const child of this.children(path).map((name) => childPath(path, name))) {
+      this.#dropBelow(child);
+      this.#drop(child);
+    }
   }
 
   #drop(path: string): void {

@@ -3,7 +3,7 @@
 
 import { ErrorCode, OpCode } from "../../txn/opcodes.ts";
 import { bytesOf } from "../arguments.ts";
-import { onAbort } from "../async/abort.ts";
+import { abortable, onAbort } from "../async/abort.ts";
 import { isZkError, nullOn, PASSING_ERRORS, ZkError } from "../errors.ts";
 import { exists, remove, request } from "../requests.ts";
 import { cleanUp, retried } from "../retry.ts";
@@ -87,7 +87,11 @@ export class Registration implements AsyncDisposable {
     const { path, signal } = this;
     const forget = onAbort(this.#options.signal, (reason) => this.#end.abort(reason));
     try {
-      await retried(connection, () => this.#create(), { signal, isBounded: true });
+      const create = async (isRepeat: boolean): Promise<boolean> =>
+        await this.#create() === null && !isRepeat;
+      const existed = await retried(connection, create, { signal, isBounded: true });
+      // An earlier znode of this session has other data.
+      if (existed) await abortable(this.set(this.#data), signal);
       await watches.until(path, (watch) => this.#look(watch), signal);
     } catch (error) {
       const mayExist = signal.aborted || isZkError(error, ...PASSING_ERRORS);
