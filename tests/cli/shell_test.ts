@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
@@ -171,6 +172,42 @@ describe("the shell", () => {
     process.kill(child.pid, "SIGINT"); // after child.kill, Deno reports no exit code
     assert.equal((await once(child, "exit"))[0], 130);
     child.stdin.destroy();
+  });
+
+  it("writes nothing when a server is named behind the command", async () => {
+    const { code, err } = await run(["set", "/t/b", "x", "-s", server.connectString]);
+    assert.match(err, /before the command/);
+    assert.deepEqual([code, await zk.getText("/t/b")], [2, ""]);
+  });
+
+  it("keeps the file behind a symbolic link when an export fails", async () => {
+    const file = join(dir, "linked");
+    writeFileSync(file, "yesterday");
+    symlinkSync(file, join(dir, "latest"));
+    await fails("export /missing latest", /does not exist/);
+    assert.equal(readFileSync(file, "utf8"), "yesterday");
+    await ok("export /t latest");
+    assert.equal(readFileSync(file, "utf8"), await ok("export /t"));
+  });
+
+  it("sets access lists back when an import loses its connection", async () => {
+    const acl = [{ scheme: "world", id: "anyone", perms: "r" }];
+    // The server hangs up on the large znode while the replies for its siblings are due.
+    const znodes = Array.from({ length: 100 }, (_, i) => [
+      { path: `/${i}`, data: i === 99 ? "x".repeat(1 << 20) : "", acl },
+      { path: `/${i}/a`, data: "", acl },
+    ]).flat();
+    const head = [{ format: "zkpeer-export-1", root: "/cut" }, { path: "/", data: "", acl }];
+    const lines = [...head, ...znodes, { znodes: 201 }].map((line) => JSON.stringify(line));
+    await fails(lines.join("\n"), /ConnectionLoss/, "import", "-");
+    assert.doesNotMatch(await ok("export /cut"), /zkpeer-import/);
+  });
+
+  it("exports and imports below a root path", async () => {
+    await ok("create -p /rooted/zookeeper/own 1");
+    const args = ["--strict", "-s", `${server.connectString}/rooted`];
+    assert.equal((await shell(args, "export / rooted\nimport rooted /copy")).code, 0);
+    assert.equal(await zk.getText("/rooted/copy/zookeeper/own"), "1");
   });
 
   it("names a server that it cannot reach", async () => {

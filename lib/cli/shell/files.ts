@@ -3,7 +3,7 @@
 import { Buffer } from "node:buffer";
 import { randomUUID } from "node:crypto";
 import { closeSync, createReadStream, fsyncSync, lstatSync, openSync } from "node:fs";
-import { renameSync, rmSync, writeFileSync } from "node:fs";
+import { realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { resolve } from "node:path";
 import type { Readable } from "node:stream";
@@ -15,6 +15,8 @@ import { Failure } from "./failure.ts";
 const DATA_MAX = 64 << 20;
 /** In an export, one byte of data can take six characters. */
 const LINE_MAX = 6 * DATA_MAX;
+/** A link such as /dev/stdout stands for an open file, which must not be replaced. */
+const OPEN_FILE = /^\/(dev\/std|dev\/fd\/|proc\/)/;
 
 const pathOf = ({ shell }: Call, name: string): string =>
   resolve(shell.io.cwd, name.replace(/^~(?=\/)/, () => homedir()));
@@ -72,7 +74,9 @@ export async function writeWhole(
   name: string,
   fill: (write: (data: string | Uint8Array) => void) => void | Promise<void>,
 ): Promise<void> {
-  const path = pathOf(call, name);
+  const named = pathOf(call, name);
+  const isFile = statSync(named, { throwIfNoEntry: false })?.isFile();
+  const path = isFile && !OPEN_FILE.test(named) ? realpathSync(named) : named;
   const isRegular = lstatSync(path, { throwIfNoEntry: false })?.isFile() ?? true;
   const draft = isRegular ? `${path}.${randomUUID().slice(0, 8)}.tmp` : path;
   const file = openSync(draft, isRegular ? "wx" : "w", 0o600);

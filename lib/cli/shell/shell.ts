@@ -7,7 +7,7 @@ import { hex } from "../../base/ids.ts";
 import { exitCodeOfSignal } from "../../host/process.ts";
 import { readState } from "../../wiring/saved_state.ts";
 import { SESSION_OPTIONS, sessionTarget } from "../frame/client_config.ts";
-import { type Command, command, type Definition } from "../frame/command.ts";
+import { type Command, command, type Definition, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { MOMENT, pointText } from "../frame/moment.ts";
 import { type Options, valueName, type Values, withHelp } from "../frame/options.ts";
@@ -42,6 +42,9 @@ const ZKCLI_SPELLINGS: ReadonlyMap<string, readonly string[]> = new Map([
   ["-client-configuration", ["--client-configuration"]],
 ]);
 
+/** Addresses with a port, and perhaps a root path. */
+const SERVERS = /^[\w.,:[\]-]+:\d+(\/|$)/;
+
 const DEFINITION: Definition<typeof OPTIONS> = {
   name: "shell",
   words: "[COMMAND [ARGUMENT...]]",
@@ -63,6 +66,7 @@ Commands: ${[...COMMANDS.keys()].join(", ")}. "zkpeer shell help COMMAND" descri
 The exit code is that of the last command: 0 done, 1 failed, 127 unknown. Wrong options give 2.`,
   async run(options, io, words) {
     const { from, server } = options;
+    if (!options.zkcli) refuseLateServer(words);
     const source = from === null ? server : await openSaved(from, options, io);
     if (source === null) return Exit.interrupted;
     const shell = new ShellState(io, {
@@ -112,6 +116,14 @@ function forFrame(args: readonly string[]): string[] {
     else own.push(...ZKCLI_SPELLINGS.get(arg) ?? [arg]);
   }
   return own;
+}
+
+/** Several commands have their own `-s` and ignore more words. They would use another server. */
+function refuseLateServer(words: readonly string[]): void {
+  if (!words.some((word, at) => words[at - 1] === "-s" && SERVERS.test(word))) return;
+  throw new Refusal(
+    "write -s SERVERS before the command, and the command's own -s before its path",
+  );
 }
 
 async function runAll(shell: ShellState, words: readonly string[]): Promise<void> {

@@ -7,7 +7,7 @@ import { randomUUID } from "node:crypto";
 import { Perm } from "../../../auth/acl.ts";
 import { pipelined } from "../../../client/async/pipeline.ts";
 import type { ZkClient } from "../../../client/client.ts";
-import { nullOn } from "../../../client/errors.ts";
+import { isZkError, nullOn, PASSING_ERRORS } from "../../../client/errors.ts";
 import { type Acl, digestAcl, OPEN_ACL, parentPath } from "../../../client/values.ts";
 import { ErrorCode } from "../../../txn/opcodes.ts";
 import { znodesText } from "../../../text/amounts.ts";
@@ -72,7 +72,7 @@ class Importer {
   readonly #call: Call;
   readonly #zk: ZkClient;
   readonly #password = randomUUID();
-  /** Znodes that have the additional entry. */
+  /** Znodes that may have the additional entry. */
   readonly #widened: Exported[] = [];
   #login: Promise<void> | null = null;
 
@@ -99,8 +99,19 @@ class Importer {
       call.out.note(`the import stopped after writing ${znodesText(created + replaced)}`);
       throw error;
     } finally {
-      await pipelined(this.#widened, ({ path, acl }) => zk.setAcl(path, acl))
-        .finally(() => zk.close());
+      await this.#setListsBack().finally(() => zk.close());
+    }
+  }
+
+  async #setListsBack(): Promise<void> {
+    try {
+      await pipelined(
+        this.#widened,
+        ({ path, acl }) => nullOn(this.#zk.setAcl(path, acl), ErrorCode.NONODE),
+      );
+    } catch (error) {
+      this.#call.out.note(`access lists may still name the user ${USER}; --overwrite removes it`);
+      throw error;
     }
   }
 
@@ -127,7 +138,11 @@ class Importer {
 
   async #widen(znode: Exported, write: (acl: readonly Acl[]) => Promise<unknown>): Promise<void> {
     await (this.#login ??= this.#zk.auth("digest", `${USER}:${this.#password}`));
-    await write([...znode.acl, digestAcl(USER, this.#password)]);
+    await write([...znode.acl, digestAcl(USER, this.#password)]).catch((error) => {
+      // The server may have executed a write whose reply was lost.
+      if (isZkError(error, ...PASSING_ERRORS)) this.#widened.push(znode);
+      throw error;
+    });
     this.#widened.push(znode);
   }
 }
