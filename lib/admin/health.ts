@@ -28,6 +28,7 @@ export interface Finding {
     | "member-syncing"
     | "member-outside"
     | "member-lags"
+    | "member-ahead"
     | "no-spare-voter"
     | "disk-full"
     | "disk-slow"
@@ -60,10 +61,12 @@ const CHECKS = [
   quorum,
   digests,
   memberships,
+  outdated,
   absent,
   dropped,
   disks,
   lags,
+  ahead,
   spare,
   counter,
   unasked,
@@ -84,7 +87,8 @@ export function healthOf(sight: Sight): Health {
 export function mayStop(sight: Sight, sid: Sid): { isSafe: boolean; reason: string } {
   const no = (reason: string) => ({ isSafe: false, reason });
   const { members, rule } = sight;
-  const [grave] = [leaders, quorum, memberships, dropped].flatMap((check) => [...check(sight)]);
+  const [grave] = [leaders, quorum, memberships, outdated, dropped, ahead]
+    .flatMap((check) => [...check(sight)]);
   if (grave !== undefined) return no(grave.reason);
   const leader = leaderOf(members);
   if (leader?.facts.role === "standalone") return no("it is the only server");
@@ -221,6 +225,23 @@ function* memberships({ members }: Sight): Iterable<Finding> {
   };
 }
 
+/** If no member tells its membership, the voters come from a zoo.cfg, which may be old. */
+function* outdated({ members, rule }: Sight): Iterable<Finding> {
+  const leader = leaderOf(members);
+  if (leader === null || rule === null) return;
+  if (members.some(({ membership }) => membership !== null)) return;
+  const least = gaugeOf(leader.facts, "quorum_size") ??
+    1 + (gaugeOf(leader.facts, "synced_followers") ?? 0);
+  if (least <= rule.voters.size) return;
+  yield {
+    code: "memberships-differ",
+    members: [],
+    reason:
+      `the leader counts ${least} voters, but the given server.N lines name ${rule.voters.size}`,
+    advice: "give the zoo.cfg that the leader uses",
+  };
+}
+
 function* absent({ members }: Sight): Iterable<Finding> {
   const leader = leaderOf(members);
   const outside = members.filter(({ facts }) =>
@@ -307,6 +328,20 @@ function* lags({ members }: Sight): Iterable<Finding> {
       members: [member],
       reason: `${nameOf(member)} is more than ${LAG_MS / 1000} s behind the leader (lag ${lag})`,
       advice: "its clients read old data; check its disk, its processor and its link to the leader",
+    };
+  }
+}
+
+/** Another ensemble often has the same ids, so only its zxids give its members away. */
+function* ahead({ members }: Sight): Iterable<Finding> {
+  for (const member of members.filter(({ isAhead }) => isAhead)) {
+    yield {
+      code: "member-ahead",
+      members: [member],
+      reason: `${nameOf(member)} has transactions that the leader still lacks after ${
+        LAG_MS / 1000
+      } s`,
+      advice: `check that ${member.address} belongs to this ensemble; if so, read the leader's log`,
     };
   }
 }

@@ -20,6 +20,8 @@ export interface SeenMember {
   readonly flushes: Flushes | null;
   /** After {@link LAG_MS}, it still lacked a txn that the leader had applied. */
   readonly isLagging: boolean;
+  /** After {@link LAG_MS}, the leader still lacked a txn that this member had applied. */
+  readonly isAhead: boolean;
 }
 
 export type ServingMember = SeenMember & { readonly facts: Serving };
@@ -45,7 +47,7 @@ export const active = (members: readonly SeenMember[]): ServingMember[] =>
   withRole(members, "leader", "follower", "observer", "standalone");
 
 /** Null unless exactly one member leads. */
-export function leaderOf(members: readonly SeenMember[]): ServingMember | null {
+export function leaderOf<M extends SeenMember>(members: readonly M[]): (M & ServingMember) | null {
   const leaders = withRole(members, "leader", "standalone");
   return leaders.length === 1 ? leaders[0] : null;
 }

@@ -96,9 +96,8 @@ export class Answerer {
     const flaw = validatePath(path);
     if (flaw !== null) throw new Declined(400, `${path} is not a path: ${flaw}`);
     if (this.#monitor.serving.length === 0) await this.#status();
-    const servers = this.#monitor.serving.filter(({ isLagging }) => !isLagging).map(({ probe }) =>
-      probe.place.client
-    );
+    const servers = this.#monitor.serving.filter(({ isLagging, isAhead }) => !isLagging && !isAhead)
+      .map(({ probe }) => probe.place.client);
     if (servers.length === 0) throw new Declined(503, "no member serves clients");
     if (this.#visits >= VISITS_MAX) {
       throw new Declined(429, "too many reads are under way; try again");

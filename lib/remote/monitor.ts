@@ -156,16 +156,15 @@ function withUnplaced(rows: readonly Row[], membership: Membership | null): Seen
 }
 
 async function withLag(rows: readonly Row[]): Promise<readonly Row[]> {
-  const zxid = leaderOf(rows)?.facts.zxid;
-  if (zxid === undefined) return rows;
-  const behind: Row[] = withRole(rows, "follower", "observer").filter(({ facts }) =>
-    lagOf(facts.zxid, zxid) > 0
-  );
-  return await Promise.all(
-    rows.map(async (row) =>
-      behind.includes(row) ? { ...row, ...await row.probe.awaitZxid(zxid) } : row
-    ),
-  );
+  const leader = leaderOf(rows);
+  if (leader === null) return rows;
+  const { zxid } = leader.facts;
+  return await Promise.all(rows.map(async (row) => {
+    const own = withRole([row], "follower", "observer").at(0)?.facts.zxid ?? zxid;
+    if (lagOf(own, zxid) > 0) return { ...row, ...await row.probe.awaitZxid(zxid) };
+    if (lagOf(zxid, own) === 0) return row;
+    return { ...row, isAhead: (await leader.probe.awaitZxid(own)).isLagging === true };
+  }));
 }
 
 const rolesText = (rows: readonly Row[]): string =>

@@ -131,5 +131,6 @@ export function unknownMember(
   address: string | null,
   facts: MemberFacts,
 ): SeenMember {
-  return { sid, address, facts, membership: null, digests: null, flushes: null, isLagging: false };
+  const unknown = { membership: null, digests: null, flushes: null };
+  return { sid, address, facts, ...unknown, isLagging: false, isAhead: false };
 }

@@ -44,6 +44,13 @@ describe("the health of an ensemble", () => {
     ["a member that was not asked", sight("LF?"), "degraded not-asked", "3"],
     ["a list without a membership", sight("LFF", null), "healthy", ""],
     ["too short a list", sight("LFF", null, { synced_followers: "4" }), "degraded not-asked", ""],
+    ["an old zoo.cfg", sight("LFF", "", { quorum_size: "5" }), "degraded memberships-differ", ""],
+    [
+      "an old zoo.cfg of 3.4",
+      sight("LFF", "", { synced_followers: "3" }),
+      "degraded memberships-differ",
+      "",
+    ],
     [
       "a follower that the leader has dropped",
       sight("LFF", "", { synced_followers: "1" }),

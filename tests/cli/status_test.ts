@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
+import { connect } from "../../lib/wiring/connect.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { Door } from "../support/servers/doors.ts";
 import { becomes, findableEnsemble, PATIENT, runStatus } from "../support/status.ts";
@@ -40,6 +41,32 @@ describe("zkpeer status", () => {
       assert.equal((await becomes(twice, "healthy")).members.length, 3);
     } finally {
       await Promise.all(doors.map((door) => door.close()));
+    }
+  });
+
+  it("does not count a follower of another ensemble as a voter", async () => {
+    const other = await findableEnsemble(["4lw.commands.whitelist=srvr"]);
+    try {
+      const [ours, theirs] = await Promise.all(
+        [addresses, other.addresses].map(async (all) =>
+          (await becomes(all.join(), "healthy")).members
+        ),
+      );
+      const at = ours.findIndex(({ role }, i) => role === "follower" && theirs[i].role === role);
+      // A stranger that is behind would only lag, so it comes from the ensemble that is ahead.
+      const isAhead = BigInt(ours[at].zxid) > BigInt(theirs[at].zxid);
+      const [home, stranger] = isAhead ? [theirs, ours[at]] : [ours, theirs[at]];
+      await using zk = connect(stranger.address);
+      await Promise.all(Array.from({ length: 100 }, (_, i) => zk.create(`/n${i}`)));
+      const list = home.with(at, stranger).map(({ address }) => address).join();
+      const { code, out } = await runStatus(list, "--may-stop", home[(at + 1) % 3].id);
+      assert.match(
+        out,
+        new RegExp(`^degraded: member ${stranger.id} has transactions that the leader`, "m"),
+      );
+      assert.equal(code, 1);
+    } finally {
+      await other.close();
     }
   });
 
