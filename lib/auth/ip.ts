@@ -1,14 +1,10 @@
-// Addresses in access lists (client.md 5.5): `address[/bits]`, IPv4 or IPv6. Also the id text of a
-// connection's own address.
+// Addresses in access lists (client.md 5.5): `address[/bits]`, IPv4 or IPv6.
 //
-// Must agree with Java's IPAuthenticationProvider of 3.9.4 and later, and with
-// InetAddress.getHostAddress for the address of the caller.
+// Must agree with Java's IPAuthenticationProvider of 3.9.4 and later.
 
 const V4_BYTES = 4;
-const V6_BYTES = 16;
 const V6_GROUPS = 8;
 const GROUP_DIGITS = 4;
-const MAPPED_PREFIX = "::ffff:";
 
 export interface IpRange {
   readonly bytes: readonly number[];
@@ -73,27 +69,6 @@ function wordsOf(bytes: readonly number[]): number[] {
     words.push((bytes[i] << 24) | (bytes[i + 1] << 16) | (bytes[i + 2] << 8) | bytes[i + 3]);
   }
   return words;
-}
-
-/**
- * The id text for a connection from the address that the system reports. An IPv4 address inside
- * IPv6 becomes an IPv4 address. IPv6 is written with all eight groups, followed by the zone.
- */
-export function ipIdOf(remote: string): string {
-  const lower = remote.toLowerCase();
-  if (lower.startsWith(MAPPED_PREFIX) && lower.includes(".")) {
-    return remote.slice(MAPPED_PREFIX.length);
-  }
-  if (!remote.includes(":")) return remote;
-  const [address, zone] = remote.split("%", 2);
-  const bytes = parseV6(address);
-  if (bytes === null) return remote;
-  if (bytes.slice(0, 12).every((byte, i) => byte === (i < 10 ? 0 : 0xff))) {
-    return bytes.slice(12).join(".");
-  }
-  const groups: string[] = [];
-  for (let i = 0; i < V6_BYTES; i += 2) groups.push(((bytes[i] << 8) | bytes[i + 1]).toString(16));
-  return groups.join(":") + (zone === undefined ? "" : `%${zone}`);
 }
 
 /** Null when the text is not a range. */

@@ -3,6 +3,7 @@
 import { Perm } from "../auth/acl.ts";
 import { digestIdOf } from "../auth/schemes.ts";
 import type { ACL, Stat } from "../records/data.ts";
+import { WatcherType } from "../tree/watches.ts";
 
 /** One entry of an access list. */
 export type Acl = ACL;
@@ -32,13 +33,7 @@ export const CreateMode = {
 export type CreateMode = (typeof CreateMode)[keyof typeof CreateMode];
 
 /** Which watches `removeWatches` and `hasWatches` mean. The last two need ZooKeeper 3.9. */
-export const WatchType = {
-  children: 1,
-  data: 2,
-  any: 3,
-  persistent: 4,
-  persistentRecursive: 5,
-} as const;
+export const WatchType: typeof WatcherType = WatcherType;
 export type WatchType = (typeof WatchType)[keyof typeof WatchType];
 
 const ANYONE = { scheme: "world", id: "anyone" };

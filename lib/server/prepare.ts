@@ -6,7 +6,7 @@
 // be decoded takes a new zxid, and a txn that would halt other servers is never proposed.
 
 import { isFault } from "../base/errors.ts";
-import { hex, type SessionId, type Zxid } from "../base/ids.ts";
+import { hex, type Zxid } from "../base/ids.ts";
 import { Input } from "../codec/input.ts";
 import type { AuthOptions } from "../auth/mod.ts";
 import type { Instant, Trace } from "../ports.ts";
@@ -287,9 +287,6 @@ function createAsk(op: MultiOp & { readonly kind: "create" }): CreateAsk {
 
 const errorTxn = (header: TxnHeader, err: number): Txn =>
   makeTxn({ ...header, type: OpCode.error }, { kind: "error", record: { err } }, null);
-
-/** Sessions of requests that no client sent. */
-export const NO_SESSION: SessionId = 0n;
 
 /** Deletions are allowed, also in a multi: an operator can free space with them. */
 function addsData(op: number): boolean {

@@ -16,6 +16,7 @@ import {
   ttlOwner,
 } from "../tree/owner.ts";
 import { parentOf, sequenceSuffix, validatePartialPath, validatePath } from "../tree/paths.ts";
+import { freshStat } from "../tree/tree.ts";
 import { ErrorCode, OpCode } from "../txn/opcodes.ts";
 import type { TxnBody } from "../txn/txn.ts";
 import { isBadQuotaText, isNamelessQuota } from "./hazards.ts";
@@ -314,18 +315,4 @@ const isVersion = (current: number, asked: number): boolean => asked === -1 || a
 /** delete checks the path only in part, as in Java (client.md 3.7). */
 function isDeletable(path: string): boolean {
   return validatePartialPath(path) === null && !RESERVED.has(path);
-}
-
-function freshStat(zxid: Zxid, time: bigint, ephemeralOwner: bigint): StatPersisted {
-  return {
-    czxid: zxid,
-    mzxid: zxid,
-    ctime: time,
-    mtime: time,
-    version: 0,
-    cversion: 0,
-    aversion: 0,
-    ephemeralOwner,
-    pzxid: zxid,
-  };
 }

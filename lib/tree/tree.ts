@@ -88,7 +88,7 @@ export class Tree extends TreeView {
   #plant(path: string, acl: readonly ACL[] | null, aversion: number): void {
     const store = this.store;
     store.locate(path);
-    store.make(path, new Uint8Array(0), store.acls.use(acl), statOf(0n, 0n, 0n, aversion));
+    store.make(path, new Uint8Array(0), store.acls.use(acl), freshStat(0n, 0n, 0n, aversion));
   }
 
   /** Starts a dump of the current state, which is then written in slices. */
@@ -218,7 +218,7 @@ export class Tree extends TreeView {
       return answer(type, ErrorCode.NODEEXISTS, path);
     }
     const aclId = store.acls.use(acl);
-    const node = store.make(path, data, aclId, statOf(header.zxid, header.time, owner, 0));
+    const node = store.make(path, data, aclId, freshStat(header.zxid, header.time, owner));
     if (owner !== 0n && store.nodes.kind(node) === "ttl") store.ttlsCreated += 1;
     this.quotas.created(path, data === null ? 0 : data.length);
     if (this.#isWatched()) {
@@ -378,7 +378,7 @@ export class Tree extends TreeView {
   }
 }
 
-function statOf(zxid: Zxid, time: bigint, owner: bigint, aversion: number): StatPersisted {
+export function freshStat(zxid: Zxid, time: bigint, owner: bigint, aversion = 0): StatPersisted {
   return {
     czxid: zxid,
     mzxid: zxid,

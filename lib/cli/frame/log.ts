@@ -58,11 +58,6 @@ export class Log implements Trace {
     this.#options = options;
   }
 
-  /** The same log with another `[myid:N]`. */
-  withMyid(io: CliIo, myid: string): Log {
-    return new Log(io, { ...this.#options, myid });
-  }
-
   isOn(level: Level, area: string): boolean {
     let limit = this.#limits.get(area);
     if (limit === undefined) {

@@ -176,7 +176,7 @@ export class ElectionService {
     this.#mesh.start();
   }
 
-  get election(): Pick<Election, "state" | "round" | "currentVote"> {
+  get election(): Pick<Election, "state" | "round"> {
     return this.#machines.election;
   }
 

@@ -20,11 +20,9 @@ export interface SyncPlan {
 /** The queue of LearnerHandler while a sync is planned. */
 class Queue {
   packets: QuorumPacket[] = [];
-  readonly #peer: Zxid;
   readonly #max: Zxid;
 
-  constructor(peer: Zxid, max: Zxid) {
-    this.#peer = peer;
+  constructor(max: Zxid) {
     this.#max = max;
   }
 
@@ -80,7 +78,7 @@ export function planSync(
   if (peer > max && counterOf(peer) !== 0n) {
     return { packets: [bare(PacketType.TRUNC, max)], upTo: max };
   }
-  const queue = new Queue(peer, max);
+  const queue = new Queue(max);
   if (peer >= min && peer <= max) {
     return queue.plan(queue.add(database.committed, peer, null), last);
   }

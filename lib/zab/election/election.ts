@@ -242,10 +242,6 @@ export class Election {
     return this.#round;
   }
 
-  get currentVote(): Vote {
-    return this.#current;
-  }
-
   /** Uses another configuration from now on, also in a round in progress. */
   reconfigure(electorate: Electorate): void {
     this.#electorate = electorate;
