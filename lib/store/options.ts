@@ -31,25 +31,6 @@ export interface StoreOptions {
   readonly diskReserveKb?: number;
 }
 
-export const storeDefaults = {
-  dataDirAutocreate: true,
-  dbAutocreate: true,
-  snapshotTrustEmpty: false,
-  snapshotCompression: "",
-  serializeLastProcessedZxid: true,
-  digestEnabled: true,
-  snapCount: 100_000,
-  snapSizeLimitKb: 4_194_304,
-  preAllocSizeKb: 65_536,
-  txnLogSizeLimitKb: -1,
-  forceSync: true,
-  fsyncWarningThresholdMs: 1000,
-  flushDelayMs: 0,
-  maxBatchSize: 1000,
-  commitLogCount: 500,
-  snapshotSizeFactor: 0.33,
-} as const satisfies Omit<StoreOptions, "dataDir" | "dataLogDir">;
-
 export interface StorePorts {
   readonly disk: Disk;
   readonly clock: Clock;

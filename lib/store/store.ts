@@ -33,7 +33,7 @@ import { SpaceWatch } from "./space_watch.ts";
 export type { DiskLog } from "./log/disk_log.ts";
 export type { EpochName, Epochs } from "./epochs.ts";
 export type { FlushInfo } from "./log/group_commit.ts";
-export { storeDefaults, type StoreOptions, type StorePorts } from "./options.ts";
+export type { StoreOptions, StorePorts } from "./options.ts";
 export type { SnapshotInfo } from "./snapshot/writer.ts";
 
 export interface StoreRecovered extends Omit<Survey, "lastZxid"> {

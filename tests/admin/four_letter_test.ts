@@ -9,7 +9,7 @@ import { METRIC_KINDS } from "../../lib/admin/metric_names.ts";
 import { Metrics, PercentileSummary } from "../../lib/admin/metrics.ts";
 import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import * as records from "../../lib/records/client.ts";
-import { defaultServerOptions } from "../../lib/server/options.ts";
+import { defaultServerOptions } from "../support/fakes/options.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { isBrisk } from "../support/brisk.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";

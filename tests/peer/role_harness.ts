@@ -10,7 +10,7 @@ import { Replica } from "../../lib/peer/replica.ts";
 import type { MemberContext, Role, RoleContext } from "../../lib/peer/roles/role.ts";
 import type { Clock, Link, Network } from "../../lib/ports.ts";
 import { type QuorumPacket, writeQuorumPacket } from "../../lib/records/quorum.ts";
-import { defaultServerOptions } from "../../lib/server/options.ts";
+import { defaultServerOptions } from "../support/fakes/options.ts";
 import { SessionIds } from "../../lib/server/passwords.ts";
 import type { Prepare } from "../../lib/server/prepare.ts";
 import type { Backend } from "../../lib/server/request.ts";

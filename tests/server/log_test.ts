@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
 import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
-import { defaultServerOptions } from "../../lib/server/options.ts";
+import { defaultServerOptions } from "../support/fakes/options.ts";
 import { FakeServer } from "../support/fakes/server.ts";
 
 const MINUTE = 60_000;

@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { Output } from "../../lib/codec/output.ts";
 import * as records from "../../lib/records/client.ts";
 import { DEFAULT_AUTH, digestIdOf } from "../../lib/auth/mod.ts";
-import { defaultServerOptions } from "../../lib/server/options.ts";
+import { defaultServerOptions } from "../support/fakes/options.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
 import { writeConnectRequest } from "../../lib/wire/client.ts";
 import { isBrisk } from "../support/brisk.ts";

@@ -7,7 +7,7 @@ import { describe, it } from "node:test";
 import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import type { Output } from "../../lib/codec/output.ts";
 import * as records from "../../lib/records/client.ts";
-import { defaultServerOptions } from "../../lib/server/options.ts";
+import { defaultServerOptions } from "../support/fakes/options.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
 import { MULTI_END } from "../../lib/wire/multi.ts";
 import { FakeClient, type FakeOptions, FakeServer, OPEN } from "../support/fakes/server.ts";

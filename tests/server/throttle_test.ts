@@ -7,7 +7,7 @@ import { type Counter, Metrics, type Summary } from "../../lib/admin/metrics.ts"
 import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import type { Output } from "../../lib/codec/output.ts";
 import * as records from "../../lib/records/client.ts";
-import { defaultServerOptions } from "../../lib/server/options.ts";
+import { defaultServerOptions } from "../support/fakes/options.ts";
 import {
   ConnectionCount,
   ConnectThrottle,

@@ -18,12 +18,8 @@ import {
   writeSetACLRequest,
 } from "../../../lib/records/client.ts";
 import { type ACL, type Stat, writeStat } from "../../../lib/records/data.ts";
-import {
-  Store,
-  storeDefaults,
-  type StoreOptions,
-  type StoreRecovered,
-} from "../../../lib/store/store.ts";
+import { Store, type StoreOptions, type StoreRecovered } from "../../../lib/store/store.ts";
+import { storeDefaults } from "../fakes/options.ts";
 import { readSnapshot } from "../../../lib/store/snapshot/reader.ts";
 import { TreeLoader } from "../../../lib/tree/loader.ts";
 import type { Tree } from "../../../lib/tree/tree.ts";

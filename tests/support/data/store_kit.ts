@@ -4,7 +4,8 @@
 import type { Zxid } from "../../../lib/base/ids.ts";
 import type { Clock, Instant, Random, Trace } from "../../../lib/ports.ts";
 import type { ACL } from "../../../lib/records/data.ts";
-import { storeDefaults, type StoreOptions, type StorePorts } from "../../../lib/store/store.ts";
+import type { StoreOptions, StorePorts } from "../../../lib/store/store.ts";
+import { storeDefaults } from "../fakes/options.ts";
 import { Tree, type TreeOptions } from "../../../lib/tree/tree.ts";
 import { OpCode } from "../../../lib/txn/opcodes.ts";
 import {

@@ -3,7 +3,7 @@
 
 import { type FakeOptions, FakeServer } from "./server.ts";
 import { DEFAULT_AUTH } from "../../../lib/auth/mod.ts";
-import { defaultServerOptions } from "../../../lib/server/options.ts";
+import { defaultServerOptions } from "./options.ts";
 import { SessionIds } from "../../../lib/server/passwords.ts";
 import type { Backend, Request, RoleName } from "../../../lib/server/request.ts";
 import { Server } from "../../../lib/server/server.ts";
