@@ -30,6 +30,8 @@ import { strangerBy } from "./strangers.ts";
 import { wordOf } from "./words.ts";
 
 const HEADER_SIZE = 8;
+/** Length, xid, zxid and error code. */
+const EMPTY_REPLY_SIZE = 20;
 
 export class Intake {
   readonly #state: ServerState;
@@ -285,7 +287,7 @@ export class Intake {
       // The reply to an eager refusal has no zxid. Only eager refusals give these two codes here.
       const isEager = err === ErrorCode.NOAUTH || err === ErrorCode.INVALIDACL;
       outbox.reply(conn, xid, isEager ? 0n : state.tree.lastZxid, err);
-      outbox.answered(conn, NO_OP, xid, waited, HEADER_SIZE);
+      outbox.answered(conn, NO_OP, xid, waited, EMPTY_REPLY_SIZE);
     } else if (op === OpCode.closeSession) {
       this.#locals.close(conn);
       outbox.replyNow(conn, xid, 0);

@@ -14,6 +14,8 @@ import type { Meters, ServerStats, Tally } from "./stats.ts";
 
 /** A buffer starts small, because one write may send an event to thousands of connections. */
 const BUFFER_START = 512;
+/** Java's metrics do not count the length before a frame. */
+const LENGTH_SIZE = 4;
 /** Bytes of buffers kept for the next turn. One that grew beyond the second limit is not kept. */
 const POOL_MAX = 16 * 1024 * 1024;
 const BUFFER_MAX = 256 * 1024;
@@ -35,6 +37,7 @@ export class Outbox implements ConnectionOutput {
   readonly #flow: FlowControl;
   readonly #turn: { readonly mono: Millis };
   readonly #watchBytes: Tally;
+  readonly #responseBytes: Tally;
   /** Connections with something to send or to close at the end of the turn. */
   readonly #dirty = new Deque<Connection>();
   readonly #pool: Output[] = [];
@@ -48,6 +51,7 @@ export class Outbox implements ConnectionOutput {
     this.#flow = deps.flow;
     this.#turn = deps;
     this.#watchBytes = deps.meters.tally("watch_bytes");
+    this.#responseBytes = deps.meters.tally("response_bytes");
   }
 
   lend(conn: Connection): Output {
@@ -76,7 +80,8 @@ export class Outbox implements ConnectionOutput {
 
   eventWritten(conn: Connection, size: number): void {
     this.countSent(conn);
-    this.#watchBytes.add(size);
+    this.#stats.responses.add(size - LENGTH_SIZE);
+    this.#watchBytes.add(size - LENGTH_SIZE);
     this.#flow.eventWritten(conn, size);
   }
 
@@ -88,7 +93,8 @@ export class Outbox implements ConnectionOutput {
   /** Counts a reply of `size` bytes to a request that arrived `waited` ms ago. */
   answered(conn: Connection, name: string, xid: number, waited: Millis, size: number): void {
     this.countSent(conn);
-    this.#stats.responses.add(size);
+    this.#stats.responses.add(size - LENGTH_SIZE);
+    this.#responseBytes.add(size - LENGTH_SIZE);
     this.done(conn, name, xid, waited);
   }
 

@@ -15,7 +15,7 @@ import {
   writeWhoAmIResponse,
 } from "../records/client.ts";
 import { writeACL } from "../records/data.ts";
-import { ROOT } from "../tree/nodes.ts";
+import { ROOT, STAT_SIZE } from "../tree/nodes.ts";
 import { setWatches } from "../tree/rearm.ts";
 import type { Tree, Znode } from "../tree/tree.ts";
 import { NULL_PATH, WatchMode } from "../tree/watches.ts";
@@ -148,8 +148,10 @@ export class Reads {
     if (watch) tree.watches.child.add(path, conn, WatchMode.standard);
     const at = out.size;
     tree.writeChildren(node, out);
+    const count = tree.childCount(node);
+    // Java counts the names and a stat, also if it sends no stat.
+    this.#namespaces.add(path, out.size - at - INT_SIZE * (1 + count) + STAT_SIZE);
     if (withStat) tree.writeStat(node, out);
-    this.#namespaces.add(path, out.size - at);
     return 0;
   }
 

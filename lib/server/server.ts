@@ -50,7 +50,6 @@ export class Server {
   readonly #rejected: Tally;
   readonly #updateLatency: Tally;
   readonly #propagation: Tally;
-  readonly #responseBytes: Tally;
   readonly #drops: Tally;
   readonly #staleReplies: Tally;
   readonly #namespaces: NamespaceMeter;
@@ -76,7 +75,6 @@ export class Server {
     this.#rejected = deps.meters.tally("connection_rejected");
     this.#updateLatency = deps.meters.tally("updatelatency");
     this.#propagation = deps.meters.tally("propagation_latency");
-    this.#responseBytes = deps.meters.tally("response_bytes");
     this.#drops = deps.meters.tally("connection_drop_count");
     this.#staleReplies = deps.meters.tally("stale_replies");
     this.#namespaces = new NamespaceMeter(deps.meters, "write_per_namespace");
@@ -297,7 +295,6 @@ export class Server {
     const size = out.size - at;
     const waited = mono - write.arrivedMono;
     this.#updateLatency.add(waited);
-    this.#responseBytes.add(size);
     const name = applied.type === OpCode.error ? NO_OP : shortName(op);
     outbox.answered(conn, name, xid, waited, size);
     if (op === OpCode.closeSession) this.#state.close(conn);

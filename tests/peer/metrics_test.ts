@@ -31,7 +31,8 @@ describe("a leader", () => {
     assert.equal(keys(leader, "learner_handler_qp_size"), 2);
     assert.equal(keys(follower, "learner_handler_qp_size"), 0);
     for (const [, size] of leader.sets.get("learner_handler_qp_size").byKey) {
-      assert.ok(size.count > 0 && size.min >= 1);
+      assert.ok(size.count > 0);
+      assert.equal(size.max, 0, "these learners keep up");
     }
   });
 });

@@ -41,6 +41,7 @@ export class ConnectedLearner implements Owner {
   lastRequested: Zxid = 0n;
   /** Since when packets wait because the learner does not read; null while none wait. */
   #waitsSince: Millis | null = null;
+  #counted = 0;
   #taken = 0;
   #hadBacklog = false;
 
@@ -55,7 +56,10 @@ export class ConnectedLearner implements Owner {
   flush(clock: Clock): void {
     const { packets, meters } = this;
     if (meters === null || packets.out.size === 0) return void packets.flush();
-    meters.queueSize.add(packets.queuedPackets);
+    // As in Java, each packet is one sample, which is 0 while the learner keeps up.
+    const fresh = Math.max(1, packets.counts.sent - this.#counted);
+    this.#counted = packets.counts.sent;
+    meters.queueSize.add(Math.max(0, packets.queuedPackets - fresh), fresh);
     if (!packets.flush()) this.#waitsSince ??= clock.now().mono;
     else meters.queueTime.add(0);
   }
