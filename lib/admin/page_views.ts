@@ -79,4 +79,5 @@ export interface PagesView extends AdminView {
   lastSnapshot(): { readonly zxid: Zxid; readonly seconds: number } | null;
   /** Log flushes that took longer than `fsync.warningthresholdms`. */
   readonly slowFlushes: number;
+  readonly isDiskLow: boolean;
 }

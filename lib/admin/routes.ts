@@ -14,6 +14,7 @@ import {
   votersRow,
 } from "./page_rows.ts";
 import type { PagesView, ServingPages } from "./page_views.ts";
+import { LIVE, type Probe, readinessOf } from "./readiness.ts";
 
 export interface PagesOptions {
   /** The path of the commands, for example `/commands`. */
@@ -91,6 +92,8 @@ const get = (names: string[], fill: Fill): Route => ({
 export const ROUTES: readonly Route[] = [
   route(["/", "/console"], null, "nothing", () => ({ kind: "console" })),
   route([""], null, "nothing", index),
+  route(["/health/live"], "GET", "nothing", () => probed(LIVE)),
+  route(["/health/ready"], "GET", "nothing", ready),
   route(["get_trace_mask", "gtmk"], "GET", "nothing", getTraceMask),
   route(["set_trace_mask", "stmk"], "GET", "nothing", setTraceMask),
   get(["connection_stat_reset", "crst"], (_page, _view, serving) => serving.resetConnections()),
@@ -215,6 +218,13 @@ function index({ options }: Asked): Page {
   const names = ROUTES.map(({ names }) => names[0]).filter((name) => /^\w/.test(name)).sort();
   const links = names.map((name) => `<a href="${options.commandUrl}/${name}">${name}</a>\n<br/>\n`);
   return { kind: "text", status: 200, type: "text/html;charset=utf-8", text: links.join("") };
+}
+
+const probed = ({ isGood, line }: Probe): Page => text(isGood ? 200 : 503, line);
+
+function ready({ view: { serving, member, isDiskLow } }: Asked): Page {
+  const [mode, zabState] = [serving?.mode ?? null, member?.zabState ?? null];
+  return probed(readinessOf({ mode, zabState, isDiskLow }));
 }
 
 function getTraceMask({ words }: Asked): Page {

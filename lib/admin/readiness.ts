@@ -1,0 +1,32 @@
+// Whether one server should get clients, and why. `/health/ready` and `zkpeer health` both ask here.
+// health.ts judges a whole ensemble.
+
+export interface ServerCondition {
+  /** As in `srvr`; null while it serves no clients. A member serves only after its sync. */
+  readonly mode: string | null;
+  /** As on the page `zabstate`; null if unknown. */
+  readonly zabState: string | null;
+  readonly isDiskLow: boolean;
+}
+
+export interface Probe {
+  readonly isGood: boolean;
+  readonly line: string;
+}
+
+/** A restart mends neither a lost quorum nor a full disk, so every server that answers is live. */
+export const LIVE: Probe = { isGood: true, line: "live: the server answers\n" };
+
+const WHY_NOT_SERVING: ReadonlyMap<string | null, string> = new Map([
+  ["election", "has no quorum"],
+  ["discovery", "is agreeing on an epoch with its quorum"],
+  ["synchronization", "is syncing"],
+]);
+
+export function readinessOf({ mode, zabState, isDiskLow }: ServerCondition): Probe {
+  const no = (why: string): Probe => ({ isGood: false, line: `not ready: the server ${why}\n` });
+  if (mode === null) return no(WHY_NOT_SERVING.get(zabState) ?? "has no quorum or is syncing");
+  if (mode === "read-only") return no("has no quorum and serves only reads");
+  if (isDiskLow) return no("has too little free disk space");
+  return { isGood: true, line: `ready: the server serves as ${mode}\n` };
+}
