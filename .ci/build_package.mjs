@@ -1,6 +1,7 @@
 // Builds what the npm package ships: JavaScript with type declarations in dist/, compiled from the
-// TypeScript sources. npm runs this as the script `prepare`, at `npm pack` and at an installation
-// from a git address. A plain `npm install` in a checkout runs the sources and needs no build.
+// TypeScript sources. npm runs this as `prepack`, and as `postprepare` at an installation from a git
+// address. A script `prepare` would do both, but npm warns everyone who installs a package with one.
+// A plain `npm install` in a checkout runs the sources and needs no build.
 //
 //   node .ci/build_package.mjs [FOLDER]     with a folder: only the code, for the tests
 
@@ -20,7 +21,7 @@ const isGitInstall = env._PACOTE_NO_PREPARE_ !== undefined;
 const isOwnInstall = ["install", "ci"].includes(env.npm_command ?? "") &&
   env.npm_config_local_prefix === ROOT && !isGitInstall;
 
-/** npm may run `prepare` twice for one installation. */
+/** npm may run this twice for one installation. */
 function isBuilt() {
   const built = join(OUT, "lib/cli/zkpeer.mjs");
   if (!existsSync(built)) return false;
