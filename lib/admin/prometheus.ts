@@ -71,7 +71,10 @@ export function prometheusText(
     else text.metrics(name, [...byKey].map(([key, metric]) => [{ key }, metric]));
   }
   for (const { name, type, samples } of view.process) {
-    text.family(name, type, samples.map(({ labels, value }) => [labels, value]));
+    const rows = samples.map(({ labels, value }) => [labels, value] as const);
+    text.family(name, type, rows);
+    const later = name.replace(/^jvm_memory_bytes_(.*)/, "jvm_memory_$1_bytes");
+    if (naming === "total" && later !== name) text.family(later, type, rows);
   }
   return text.lines.join("");
 }

@@ -7,6 +7,7 @@ import { realpathSync } from "node:fs";
 import process from "node:process";
 import { pathToFileURL } from "node:url";
 import { isFault } from "../base/errors.ts";
+import { onLauncherEnd } from "../host/launcher.ts";
 import { exitCodeOf } from "../host/process.ts";
 import { runtimeComplaint } from "../host/runtime.ts";
 import { completion } from "../text/nearest.ts";
@@ -66,6 +67,8 @@ const COMMANDS: Readonly<Record<string, Row>> = {
   "conform matrix": ["tabulate results", async () => (await import("./conform/matrix.ts")).matrix],
   testbed: ["run servers that obey your tests", async () => (await import("./testbed.ts")).testbed],
   sim: ["simulate ensembles in virtual time", async () => (await import("./sim.ts")).sim],
+  health: ["probe the server on this machine", async () => (await import("./health.ts")).health],
+  init: ["prepare a new data directory", async () => (await import("./data/init.ts")).init],
   serve: ["run a ZooKeeper server", async () => (await import("./serve/serve.ts")).serve],
 };
 
@@ -152,6 +155,7 @@ export async function start(): Promise<void> {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     process.on(signal, () => asked.abort(signal));
   }
+  onLauncherEnd(() => asked.signal.aborted || process.emit("SIGTERM"));
   const complaint = runtimeComplaint();
   if (complaint !== null) {
     process.stderr.write(`${complaint}\n`);

@@ -12,6 +12,7 @@ import type { Disk, Done } from "../ports.ts";
 import { FileQueue } from "./file_queue.ts";
 import { FlushWaiter } from "./flush_waiter.ts";
 import { keepHandles, withSpare } from "./handles.ts";
+import { plainEnv } from "./proc.ts";
 import { diskFault, systemCode } from "./system_errors.ts";
 
 /** Bytes per read and write when a part of a file is rewritten. */
@@ -231,7 +232,11 @@ function makeFolders(path: string): void {
 
 /** The same from `df`, which counts in units of 1024 bytes everywhere; null without an answer. */
 export function blockSizeByDf(path: string, blocks: number): number | null {
-  const { stdout } = spawnSync("df", ["-Pk", path], { encoding: "utf8", timeout: 5000 });
+  const { stdout } = spawnSync("df", ["-Pk", path], {
+    encoding: "utf8",
+    timeout: 5000,
+    env: plainEnv(),
+  });
   const kibibytes = Number(/\s(\d+)\s+\d+\s+\d+\s+\d+%/.exec(stdout ?? "")?.[1]);
   const size = Math.round((kibibytes * 1024) / blocks);
   return Number.isFinite(size) && size > 0 ? size : null;

@@ -33,7 +33,7 @@ const isOldV8 = parseInt(process.versions.v8) < 12;
 
 const FLAGS = [YOUNG_TXNS, EARLY_OPTIMIZING, MORE_INLINING, FEWER_COLLECTIONS, COLLECTOR];
 
-/** Deno takes flags only on its command line. The tasks in deno.json have the same option. */
+/** Deno takes flags only on its command line. cli/deno_flags.ts prints them for launchers. */
 export const DENO_ENGINE_OPTION: string = `--v8-flags=${FLAGS.join(",")}`;
 
 /** Sets the flags on Node. */

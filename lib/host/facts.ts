@@ -1,8 +1,10 @@
 // Facts about the machine and the process, for `envi` and `mntr`. Secrets are not among them.
 
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { freemem, hostname, release, totalmem, userInfo } from "node:os";
 import process from "node:process";
+import { getHeapStatistics } from "node:v8";
+import { isProcSlow, procCount, procText } from "./proc.ts";
 import { memoryUse } from "./process.ts";
 
 const MIB = 1024 * 1024;
@@ -30,7 +32,7 @@ export function environment(zookeeperVersion: string): [string, string][] {
     ["user.home", process.env.HOME ?? ""],
     ["user.dir", process.cwd()],
     ["os.memory.free", `${Math.floor(freemem() / MIB)}MB`],
-    ["os.memory.max", `${Math.floor(totalmem() / MIB)}MB`],
+    ["os.memory.max", `${Math.floor(memoryLimit() / MIB)}MB`],
     ["os.memory.total", `${Math.floor(memoryUse().resident / MIB)}MB`],
   ];
 }
@@ -44,18 +46,24 @@ export function fileTime(path: string): number | null {
   }
 }
 
+/** Any client may ask for `mntr`, so it must not start programs more often than this. */
+const SLOW_GAUGES_MS = 15_000;
+let kept: { rows: [string, number][]; until: number } | null = null;
+
 /** Gauges of the process. Values that the system does not provide are omitted. */
 export function processGauges(): [string, number][] {
+  if (kept !== null && performance.now() < kept.until) return kept.rows;
   const rows: [string, number][] = [];
-  try {
-    rows.push(["open_file_descriptor_count", readdirSync("/proc/self/fd").length]);
-    const limit = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1];
-    if (limit !== undefined) rows.push(["max_file_descriptor_count", Number(limit)]);
-  } catch {
-    return rows; // this system has no /proc, so two gauges are missing
-  }
+  const open = procCount("self/fd");
+  if (open !== null) rows.push(["open_file_descriptor_count", open]);
+  const limit = /^Max open files\s+(\d+)/m.exec(procText("self/limits") ?? "")?.[1];
+  if (limit !== undefined) rows.push(["max_file_descriptor_count", Number(limit)]);
+  if (isProcSlow()) kept = { rows, until: performance.now() + SLOW_GAUGES_MS };
   return rows;
 }
+
+/** The bytes that the container or the machine has. Older Deno cannot name a container's limit. */
+const memoryLimit = (): number => Math.min(totalmem(), process.constrainedMemory?.() || Infinity);
 
 function userName(): string {
   try {
@@ -75,6 +83,10 @@ export function processFamilies(): {
   const { user, system } = process.cpuUsage();
   const files = new Map(processGauges());
   const one = (value: number | undefined) => value === undefined ? [] : [{ labels: {}, value }];
+  // Java keeps the tree in its heap. Ours is in buffers, so they count as heap.
+  const committed = heapTotal + external;
+  const rest = Math.max(0, resident - committed);
+  const max = Math.min(memoryLimit() - rest, getHeapStatistics().heap_size_limit + external);
   const areas = (heap: number, nonheap: number) => [
     { labels: { area: "heap" }, value: heap },
     { labels: { area: "nonheap" }, value: nonheap },
@@ -101,11 +113,16 @@ export function processFamilies(): {
       type: "gauge" as const,
       samples: one(files.get("max_file_descriptor_count")),
     },
-    { name: "jvm_memory_bytes_used", type: "gauge" as const, samples: areas(heapUsed, external) },
+    {
+      name: "jvm_memory_bytes_used",
+      type: "gauge" as const,
+      samples: areas(heapUsed + external, rest),
+    },
+    { name: "jvm_memory_bytes_max", type: "gauge" as const, samples: areas(max, -1) },
     {
       name: "jvm_memory_bytes_committed",
       type: "gauge" as const,
-      samples: areas(heapTotal, external),
+      samples: areas(committed, rest),
     },
   ].filter(({ samples }) => samples.length > 0);
 }

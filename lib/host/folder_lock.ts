@@ -15,6 +15,7 @@ import process from "node:process";
 import { Fault, isFault } from "../base/errors.ts";
 import type { Closable } from "../ports.ts";
 import { lockFile } from "./file_lock.ts";
+import { procLink, procStat, procText } from "./proc.ts";
 import { isAlive } from "./process.ts";
 import { diskFault } from "./system_errors.ts";
 
@@ -95,13 +96,13 @@ const thisProcess = (path: string): LockOwner => ({
   pid: process.pid,
   host: hostname(),
   started: startOf(process.pid),
-  boot: lineOf("/proc/sys/kernel/random/boot_id"),
+  boot: procText("sys/kernel/random/boot_id"),
   pidSpace: pidSpace(),
   file: numberOf(path),
 });
 
 function isRunning(owner: LockOwner | null, path: string): boolean {
-  return owner !== null && owner.boot === lineOf("/proc/sys/kernel/random/boot_id") &&
+  return owner !== null && owner.boot === procText("sys/kernel/random/boot_id") &&
     owner.pidSpace === pidSpace() && owner.file === numberOf(path) &&
     isAlive(owner.pid) && owner.started === startOf(owner.pid);
 }
@@ -116,11 +117,9 @@ function nameOf(owner: LockOwner | null): string {
 
 /** When a process began, comparable only on this machine; null if unknown or if it has ended. */
 function startOf(pid: number): string | null {
-  const stat = lineOf(`/proc/${pid}/stat`);
-  // The second field is the program's name, which may have spaces and brackets.
-  const fields = stat?.slice(stat.lastIndexOf(")") + 2).split(" ");
-  if (fields !== undefined) return fields[0] === "Z" ? null : fields[19];
-  if (fs.existsSync("/proc/self")) return null;
+  const fields = procStat(pid);
+  if (fields !== null) return fields[0] === "Z" ? null : fields[19];
+  if (process.platform === "linux") return null;
   const { stdout } = spawnSync("ps", ["-o", "state=", "-o", "lstart=", "-p", String(pid)], {
     encoding: "utf8",
   });
@@ -128,18 +127,4 @@ function startOf(pid: number): string | null {
 }
 
 /** Each container has its own process numbers. */
-function pidSpace(): string | null {
-  try {
-    return fs.readlinkSync("/proc/self/ns/pid");
-  } catch {
-    return null; // not on Linux
-  }
-}
-
-function lineOf(path: string): string | null {
-  try {
-    return fs.readFileSync(path, "utf8").trim();
-  } catch {
-    return null; // not on Linux, or no such process
-  }
-}
+const pidSpace = (): string | null => procLink("self/ns/pid");

@@ -2,10 +2,11 @@
 // Java's (ExitCode, operations.md 7), so that service units and charts written for it keep working.
 // One difference: we never exit with 0 after a failed log write.
 
-import { constants, readFileSync, readlinkSync } from "node:fs";
+import { constants } from "node:fs";
 import process from "node:process";
 import { setTimeout } from "node:timers";
 import { ExitCode, type Fault, isFault } from "../base/errors.ts";
+import { procLink, procText } from "./proc.ts";
 
 /** The exit code for the fault that ended the process. */
 export function exitCodeOf(error: unknown): ExitCode {
@@ -42,15 +43,11 @@ const SIGHUP_BIT = 1n;
  */
 function ignoresHangups(): boolean {
   if (process.env._?.split("/").at(-1) === "nohup") return true;
-  try {
-    const ignored = /^SigIgn:\s*([0-9a-f]+)$/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1];
-    if ((BigInt(`0x${ignored ?? 0}`) & SIGHUP_BIT) !== 0n) return true;
-    const flags = /^flags:\s*([0-7]+)$/m.exec(readFileSync("/proc/self/fdinfo/0", "utf8"))?.[1];
-    const isWriteOnly = (parseInt(flags ?? "0", 8) & 3) === constants.O_WRONLY;
-    return isWriteOnly && readlinkSync("/proc/self/fd/0") === "/dev/null";
-  } catch {
-    return false; // a system without these files
-  }
+  const ignored = /^SigIgn:\s*([0-9a-f]+)$/m.exec(procText("self/status") ?? "")?.[1];
+  if ((BigInt(`0x${ignored ?? 0}`) & SIGHUP_BIT) !== 0n) return true;
+  const flags = /^flags:\s*([0-7]+)$/m.exec(procText("self/fdinfo/0") ?? "")?.[1];
+  const isWriteOnly = (parseInt(flags ?? "0", 8) & 3) === constants.O_WRONLY;
+  return isWriteOnly && procLink("self/fd/0") === "/dev/null";
 }
 
 /**

@@ -7,7 +7,7 @@ import type { Disk } from "../ports.ts";
 import { join, LOG, SNAPSHOT } from "./names.ts";
 
 const VERSION_DIR = "version-2";
-const INITIALIZE = "initialize";
+export const INITIALIZE = "initialize";
 
 export type FolderDisk = Pick<Disk, "list" | "makeDir" | "isWritable">;
 

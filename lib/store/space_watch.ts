@@ -26,6 +26,11 @@ export class SpaceWatch {
     return this.#isLow;
   }
 
+  /** With this many free bytes, a disk is not low, whatever it was before. */
+  get relief(): number {
+    return this.reserve * RELIEF;
+  }
+
   get deadline(): Millis {
     return this.#next;
   }
@@ -35,7 +40,7 @@ export class SpaceWatch {
     if (now < this.#next) return;
     this.#next = now + EVERY;
     const free = this.free(dirs);
-    const isLow = this.#isLow ? free < this.reserve * RELIEF : free < this.reserve;
+    const isLow = this.#isLow ? free < this.relief : free < this.reserve;
     if (isLow === this.#isLow) return;
     this.#isLow = isLow;
     changed(isLow, free);

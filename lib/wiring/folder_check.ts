@@ -1,16 +1,15 @@
 // Tries the folders that a server will write, so that it does not fail, or forget a membership,
 // long after its start. Leaves nothing behind.
 
-import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { isAnyHost } from "../base/address.ts";
 import { ExitCode, Fault, isFault } from "../base/errors.ts";
 import type { Complaint, Config } from "../config/config.ts";
 import { HostDisk } from "../host/disk.ts";
+import { procText } from "../host/proc.ts";
 import { type FolderDisk, openDataDirs } from "../store/data_dirs.ts";
 import { auditPath } from "./audit_log.ts";
-
-const MOUNTS = "/proc/self/mountinfo";
 
 /** `isCheck` includes the data directories. A start opens those itself, with the same code. */
 export function folderComplaints(
@@ -64,9 +63,11 @@ function whyNotReplaceable(path: string, disk: FolderDisk): string | null {
 
 /** As by `docker run -v zoo.cfg:/conf/zoo.cfg`. Only Linux can mount a file. */
 function isMounted(path: string): boolean {
-  if (!existsSync(MOUNTS) || !existsSync(path)) return false;
+  if (!existsSync(path)) return false;
   const point = join(realpathSync(dirname(path)), basename(path)).replaceAll(" ", "\\040");
-  return readFileSync(MOUNTS, "utf8").split("\n").some((line) => line.split(" ")[4] === point);
+  return (procText("self/mountinfo") ?? "").split("\n").some((line) =>
+    line.split(" ")[4] === point
+  );
 }
 
 /** start_check.ts tries the file itself. */

@@ -7,13 +7,17 @@ import type { KerberosLogin } from "../config/jaas.ts";
 import { GssLibrary, type KeyStore } from "../host/gssapi.ts";
 import type { GssAcceptor, Kerberos } from "../ports.ts";
 
+const memberLoginsOf = ({ mode, memberLogins }: Config) =>
+  mode === "quorum" && memberLogins !== null && "accepting" in memberLogins ? memberLogins : null;
+
+export const usesKerberos = (config: Config): boolean =>
+  config.saslService !== null || memberLoginsOf(config) !== null;
+
 /** Undefined: no login uses Kerberos. */
 export function kerberosOf(config: Config): Kerberos | undefined {
-  const { saslService, memberLogins, kerberosConfigPath, mode } = config;
-  const members = mode === "quorum" && memberLogins !== null && "accepting" in memberLogins
-    ? memberLogins
-    : null;
-  if (saslService === null && members === null) return undefined;
+  if (!usesKerberos(config)) return undefined;
+  const { saslService, kerberosConfigPath } = config;
+  const members = memberLoginsOf(config);
   const library = new GssLibrary(kerberosConfigPath);
   const defaultRealm = library.defaultRealm();
   const acceptorOf = (login: KerberosLogin | undefined): () => GssAcceptor => {

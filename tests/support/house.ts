@@ -170,7 +170,7 @@ export function importFindings(path: string, source: string, code = blank(source
     }
     const other = commandOf(target);
     if (
-      room === "cli" && path !== "lib/cli/main.ts" &&
+      room === "cli" && !["lib/cli/main.ts", "lib/cli/deno_flags.ts"].includes(path) &&
       ![null, "frame", commandOf(path)].includes(other)
     ) {
       say(`${specifier} belongs to the command ${other}; what commands share is in lib/cli/frame`);

@@ -7,7 +7,7 @@ import { Fault } from "../../base/errors.ts";
 import { jaasPath, loginOf, parseJaas } from "../../config/jaas.ts";
 import { flagWords } from "../../config/jvm_flags.ts";
 import { parseProperties } from "../../config/properties.ts";
-import type { Login } from "../../remote/remote.ts";
+import type { Login, Remote } from "../../remote/remote.ts";
 import { findTarget, type Target } from "../../remote/target.ts";
 import { parseDuration } from "../../text/amounts.ts";
 import { type ClientTls, hostRemote } from "../../wiring/connect.ts";
@@ -46,6 +46,17 @@ export function sessionTarget(options: Values<typeof SESSION_OPTIONS>, io: CliIo
     sasl: options.sasl ?? saslOf(property, io),
   };
   return findTarget(options.server, remote, (path) => readLatin1(io, path));
+}
+
+/** For a port that speaks only TLS: the stores of the options, or else those of the flags. */
+export function tlsRemote(options: Values<typeof ACCESS_OPTIONS>, io: CliIo): Remote {
+  if (options["trust-store"] !== null) return remoteOf(options, io);
+  const property = propertiesOf(null, io);
+  const ssl: Property = (name) => property(`zookeeper.ssl.${name}`);
+  if (ssl("trustStore.location") !== null) return hostRemote(tlsOf(ssl, io));
+  throw new Fault("CONFIG", "the client port needs TLS", {
+    hint: "give --trust-store, or -Dzookeeper.ssl.trustStore.location in CLIENT_JVMFLAGS",
+  });
 }
 
 const isOn = (value: string | null): boolean => value?.toLowerCase() === "true";

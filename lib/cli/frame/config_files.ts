@@ -1,12 +1,38 @@
 // What commands that read a zoo.cfg share: reading its files, and printing complaints.
 
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+import { hostname } from "node:os";
 import { resolve } from "node:path";
+import process from "node:process";
 import { Fault } from "../../base/errors.ts";
-import { type Complaint, complaintText } from "../../config/config.ts";
+import {
+  type Complaint,
+  complaintText,
+  type ConfigInput,
+  loadConfig,
+} from "../../config/config.ts";
 import { diskFault, systemCode } from "../../host/system_errors.ts";
 import { coloursFor } from "./colour.ts";
 import type { CliIo } from "./io.ts";
+
+export const SCRIPT_OPTIONS = {
+  "no-scripts": { help: "do not read java.env and other scripts: the launcher has run them" },
+} as const;
+
+/** The configuration of a server on this machine. */
+export function localConfig(
+  io: CliIo,
+  input: Omit<ConfigInput, "readFile">,
+): ReturnType<typeof loadConfig> {
+  return loadConfig({
+    readFile: (file) => readLatin1(io, file),
+    env: io.env,
+    hostname: hostname(),
+    existing: (path) => existsSync(resolve(io.cwd, path)) ? resolve(io.cwd, path) : null,
+    platform: process.platform,
+    ...input,
+  });
+}
 
 export function printComplaints(io: CliIo, complaints: readonly Complaint[]): void {
   const { red, yellow } = coloursFor(io, "stderr");

@@ -2,24 +2,21 @@
 // Java's launcher (operations.md 1.1): one argument is a configuration file; two to four are port,
 // data directory, tick time and connections; none means a standalone server on port 2181.
 
-import { existsSync } from "node:fs";
-import { hostname } from "node:os";
 import { resolve } from "node:path";
-import process from "node:process";
 import {
   type Complaint,
   type Config,
-  loadConfig,
   type Override,
   standaloneArguments,
   WITHOUT_FILE,
 } from "../../config/config.ts";
-import { printComplaints, readLatin1 } from "../frame/config_files.ts";
+import { localConfig, printComplaints, SCRIPT_OPTIONS } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
 import { LOG_LEVELS, oneOf } from "../frame/kinds.ts";
 import type { Options, Syntax, Values } from "../frame/options.ts";
 import { folderComplaints } from "../../wiring/folder_check.ts";
 import { startComplaints } from "../../wiring/start_check.ts";
+import { imageComplaints } from "./image_check.ts";
 import type { LogFormat, LogLevels } from "../frame/log.ts";
 
 const OPTIONS = {
@@ -53,6 +50,7 @@ const OPTIONS = {
     fallback: "text",
     help: "text or json",
   },
+  ...SCRIPT_OPTIONS,
   "no-inner-loop": { help: "has no effect; accepted for older start scripts" },
 } as const satisfies Options;
 
@@ -94,6 +92,23 @@ export interface ServeOptions {
 const overrideOf = (where: string, key: string, value: string | null): readonly Override[] =>
   value === null ? [] : [{ key, value, where }];
 
+export const configOf = (
+  options: Values<typeof OPTIONS>,
+  io: CliIo,
+  words: readonly string[],
+): ReturnType<typeof localConfig> =>
+  localConfig(io, {
+    path: words.length === 1 ? words[0] : null,
+    defaults: words.length === 0 ? WITHOUT_FILE : standaloneArguments(words) ?? [],
+    overrides: [
+      ...options.set,
+      ...overrideOf("--client-port", "clientPort", options["client-port"]),
+      ...overrideOf("--data-dir", "dataDir", options["data-dir"]),
+    ],
+    myid: options.myid,
+    readsScripts: !options["no-scripts"],
+  });
+
 /** Loads the configuration. Returns an exit code if it printed errors. */
 export function loadServe(
   options: Values<typeof OPTIONS>,
@@ -101,24 +116,14 @@ export function loadServe(
   words: readonly string[],
 ): ServeOptions | number {
   const path = words.length === 1 ? words[0] : null;
-  const result = loadConfig({
-    path,
-    readFile: (file) => readLatin1(io, file),
-    defaults: words.length === 0 ? WITHOUT_FILE : standaloneArguments(words) ?? [],
-    overrides: [
-      ...options.set,
-      ...overrideOf("--client-port", "clientPort", options["client-port"]),
-      ...overrideOf("--data-dir", "dataDir", options["data-dir"]),
-    ],
-    env: io.env,
-    myid: options.myid,
-    hostname: hostname(),
-    existing: (path) => existsSync(resolve(io.cwd, path)) ? resolve(io.cwd, path) : null,
-    platform: process.platform,
-  });
+  const result = configOf(options, io, words);
   const isCheck = options["check-config"];
   const ofStart = result.ok
-    ? [...startComplaints(result.config), ...folderComplaints(result.config, io.cwd, isCheck)]
+    ? [
+      ...imageComplaints(result.config, io.env),
+      ...startComplaints(result.config),
+      ...folderComplaints(result.config, io.cwd, isCheck),
+    ]
     : [];
   const hindrance = ofStart.find(({ severity }) => severity === "error");
   if (!result.ok || hindrance !== undefined) {

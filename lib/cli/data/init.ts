@@ -1,0 +1,89 @@
+// `zkpeer init`: prepares the folders of a server, with the arguments and words of Apache's
+// zkServer-initialize.sh (operations.md 5.1).
+
+import { rmSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { Fault } from "../../base/errors.ts";
+import type { Sid } from "../../base/ids.ts";
+import type { Config } from "../../config/config.ts";
+import { HostDisk } from "../../host/disk.ts";
+import { lockedBy } from "../../host/folder_lock.ts";
+import { listenError } from "../../host/network.ts";
+import { diskFault, systemCode } from "../../host/system_errors.ts";
+import { INITIALIZE, versionDirs } from "../../store/data_dirs.ts";
+import { command } from "../frame/command.ts";
+import { localConfig, printComplaints } from "../frame/config_files.ts";
+
+/** Lets the file of an ensemble load before this server has an id. */
+const NO_MEMBER = (2n ** 62n) as Sid;
+
+export const init = command({
+  name: "init",
+  summary: "prepare the data directory for a member of a new ensemble",
+  options: {
+    configfile: { value: "FILE", required: true, help: "the server's zoo.cfg" },
+    myid: { value: "N", help: "write this id to the file myid" },
+    force: { help: "delete the snapshots, logs and myid that are there" },
+  },
+  more: `
+The server may then vote although it has no data. Do not use this for a member that lost its data.
+
+Exit codes: 0 done, 1 there is data, 2 arguments or configuration, 3 a server runs, 10 disk.`,
+  async run({ configfile: path, myid, force }, io) {
+    const input = { path, myid, readsScripts: false };
+    let result = localConfig(io, input);
+    if (!result.ok && myid === null) {
+      result = localConfig(io, {
+        ...input,
+        guestId: () => NO_MEMBER,
+      });
+    }
+    if (!result.ok) {
+      printComplaints(io, result.complaints);
+      return 2;
+    }
+    const { config } = result;
+    const say = (line: string): void => io.stdout.write(`${line}\n`);
+    const disk = new HostDisk();
+    const [data, txnlog] = [config.dataDir, config.dataLogDir].map((dir) => resolve(io.cwd, dir));
+    const { snapshots, logs } = versionDirs(data, txnlog);
+    const idFile = join(data, "myid");
+    if (force) {
+      await checkStopped(config, [snapshots, logs]);
+      say("Force enabled, data/txnlog directories will be re-initialized");
+      [snapshots, logs, idFile].forEach(remove);
+    }
+    for (const [kind, parent, dir] of [["data", data, snapshots], ["txnlog", txnlog, logs]]) {
+      if (disk.list(dir) === null) continue;
+      const hint = "or use --force to force re-initialization";
+      say(`ZooKeeper ${kind} directory already exists at ${parent} (${hint})`);
+      return 1;
+    }
+    for (const dir of [snapshots, logs]) disk.makeDir(dir);
+    if (myid === null) {
+      say(`No myid provided, be sure to specify it in ${idFile} if using non-standalone`);
+    } else {
+      disk.replaceNow(idFile, new TextEncoder().encode(`${config.sid}\n`));
+      say(`Using myid of ${config.sid}`);
+    }
+    disk.replaceNow(join(data, INITIALIZE), new Uint8Array());
+    return 0;
+  },
+});
+
+/** A Java server takes no lock, so only its port shows it. */
+async function checkStopped(config: Config, dirs: readonly string[]): Promise<void> {
+  for (const fault of dirs.map(lockedBy)) if (fault !== null) throw fault;
+  const at = config.client ?? config.secureClient;
+  const error = at && await listenError({ host: at.host ?? "", port: at.port });
+  if (at === null || error === null || systemCode(error) !== "EADDRINUSE") return;
+  throw new Fault("DATA_DIR", `a server listens on port ${at.port}`, { hint: "stop it first" });
+}
+
+function remove(path: string): void {
+  try {
+    rmSync(path, { recursive: true, force: true });
+  } catch (error) {
+    throw diskFault(error, "removing", path);
+  }
+}

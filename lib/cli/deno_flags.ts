@@ -1,0 +1,13 @@
+// Prints the flags that Deno needs for a command line of zkpeer, one on each line. Launchers run
+// this program first, because a running Deno takes no more flags.
+
+import process from "node:process";
+import { DENO_ENGINE_OPTION } from "../host/engine.ts";
+import { nodeIo } from "./frame/io.ts";
+
+const [name, ...args] = process.argv.slice(2);
+const io = nodeIo(new AbortController().signal);
+const rights = name === "serve"
+  ? (await import("./serve/rights.ts")).serverRights(args, io)
+  : ["--allow-all"];
+io.stdout.write([...rights, DENO_ENGINE_OPTION, ""].join("\n"));

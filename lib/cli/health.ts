@@ -1,0 +1,91 @@
+// `zkpeer health`: probes the server of a zoo.cfg on this machine, ours or Java's. It asks the client
+// port, because the AdminServer may be off or belong to another server.
+
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { LIVE, type Probe, readinessOf } from "../admin/readiness.ts";
+import { addressText, isAnyHost } from "../base/address.ts";
+import { Fault } from "../base/errors.ts";
+import type { Config } from "../config/config.ts";
+import { HostDisk } from "../host/disk.ts";
+import { askMember } from "../remote/words.ts";
+import { versionDirs } from "../store/data_dirs.ts";
+import { SpaceWatch } from "../store/space_watch.ts";
+import { hostRemote } from "../wiring/connect.ts";
+import { tlsRemote } from "./frame/client_config.ts";
+import { command, Refusal } from "./frame/command.ts";
+import { localConfig, printComplaints, SCRIPT_OPTIONS } from "./frame/config_files.ts";
+import type { CliIo } from "./frame/io.ts";
+import { ACCESS_OPTIONS, ENSEMBLE_OPTIONS } from "./frame/target.ts";
+
+export const health = command({
+  name: "health",
+  words: "[zoo.cfg]",
+  wordsMax: 1,
+  summary: "probe whether the server on this machine is ready for clients",
+  options: {
+    live: { help: "ask only whether it answers" },
+    mode: { excludes: ["live"], help: "print its mode, as zkServer.sh status does" },
+    timeout: { ...ENSEMBLE_OPTIONS.timeout, fallback: 5 },
+    ...SCRIPT_OPTIONS,
+    ...ACCESS_OPTIONS,
+  },
+  more: `
+A server is ready if it has a quorum, has finished its sync and has free disk space. Without an
+argument, zoo.cfg is looked up in $ZOOCFGDIR and $ZOO_DATA_DIR. zkpeer status judges an ensemble.
+
+Exit codes: 0 yes, 1 no, 2 wrong arguments or configuration.`,
+  async run(options, io, [path = usualFile(io)]) {
+    const result = localConfig(io, { path, readsScripts: !options["no-scripts"] });
+    if (!result.ok) {
+      printComplaints(io, result.complaints);
+      return 2;
+    }
+    const { config } = result;
+    const listener = config.client ?? config.secureClient;
+    if (listener === null) throw new Fault("CONFIG", "there is no client port", { where: path });
+    const { host, port } = listener;
+    const client = { host: host === null || isAnyHost(host) ? "localhost" : host, port };
+    const isSecure = config.client === null;
+    const remote = isSecure ? tlsRemote(options, io) : hostRemote();
+    const place = { sid: config.sid, client, admin: null };
+    const answer = await askMember(remote, place, "srvr", options.timeout * 1000);
+    const mode = typeof answer === "string" ? /^Mode: ([\w-]+)$/m.exec(answer)?.[1] ?? null : null;
+
+    const report = ({ isGood, line }: Probe): number => {
+      io.stdout.write(line);
+      return isGood ? 0 : 1;
+    };
+    if (options.mode) {
+      const at = `Client port found: ${port}. Client address: ${client.host}.`;
+      const state = mode
+        ? `Mode: ${mode}`
+        : "Error contacting service. It is probably not running.";
+      return report({ isGood: mode !== null, line: `${at} Client SSL: ${isSecure}.\n${state}\n` });
+    }
+    if (typeof answer === "string" ? mode === null : answer.state !== "looking") {
+      const why = typeof answer === "string" ? "it is not a ZooKeeper server" : answer.why;
+      return report({ isGood: false, line: `not live: ${addressText(client)}: ${why}\n` });
+    }
+    if (options.live) return report(LIVE);
+    return report(readinessOf({ mode, zabState: null, isDiskLow: isDiskLow(config, io) }));
+  },
+});
+
+function usualFile({ env }: CliIo): string {
+  const files = [env.ZOOCFGDIR, env.ZOO_DATA_DIR].flatMap((dir) => dir ? join(dir, "zoo.cfg") : []);
+  const found = files.find((file) => existsSync(file));
+  if (found === undefined) throw new Refusal("name the server's zoo.cfg");
+  return found;
+}
+
+function isDiskLow({ dataDir, dataLogDir, diskReserveKb }: Config, { cwd }: CliIo): boolean {
+  const dirs = versionDirs(resolve(cwd, dataDir), resolve(cwd, dataLogDir));
+  const watch = new SpaceWatch(new HostDisk(), Number(diskReserveKb) * 1024);
+  const free = watch.free(dirs);
+  if (free !== Infinity) return free <= watch.relief;
+  throw new Fault("CONFIG", "the free disk space cannot be read", {
+    where: dirs.logs,
+    hint: "run this command as the server's user, in its working directory",
+  });
+}

@@ -1,0 +1,66 @@
+// The permissions that Deno gives to a server, from its configuration. Reading and the network stay
+// open, because a reconfig adds members and key stores are links that move.
+
+import { existsSync, realpathSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import process from "node:process";
+import { isFault } from "../../base/errors.ts";
+import type { Config } from "../../config/config.ts";
+import { auditPath } from "../../wiring/audit_log.ts";
+import { usesKerberos } from "../../wiring/kerberos.ts";
+import type { CliIo } from "../frame/io.ts";
+import { parse, Refusal } from "../frame/options.ts";
+import { configOf, SERVE } from "./options.ts";
+
+const ALL = ["--allow-all"];
+/** For host/proc.ts, host/launcher.ts and host/disk.ts. None of these programs writes a file. */
+const TOOLS = "--allow-run=cat,df,ls,readlink,tail";
+const READING = ["--allow-read", "--allow-env", "--allow-sys", TOOLS];
+/** Deno opens these only with all permissions. */
+const GUARDED = /^\/(dev|proc|sys)\//;
+
+/** `args` are the arguments of `zkpeer serve`. */
+export function serverRights(args: readonly string[], io: CliIo): string[] {
+  // Elsewhere, the lock of the data directory needs `flock` or `ps`.
+  if (process.platform !== "linux" || /^2\.[0-8]\./.test(process.versions.deno ?? "")) return ALL;
+  if (args.some((arg) => GUARDED.test(arg))) return ALL;
+  const config = validConfig(args, io);
+  if (config === null) return READING; // enough to print the help or the errors
+  const paths = writtenPaths(config).flatMap((path) => namesOf(resolve(io.cwd, path)));
+  // Kerberos needs native code, which Deno cannot restrict.
+  if (usesKerberos(config) || paths.some((path) => GUARDED.test(`${path}/`))) return ALL;
+  // The check tries the folders above those that are missing.
+  if (args.includes("--check-config")) return [...READING, "--allow-write"];
+  const list = [...new Set(paths)].map((path) => path.replaceAll(",", ",,")).join(",");
+  return [...READING, "--allow-net", `--allow-write=${list}`];
+}
+
+function validConfig(args: readonly string[], io: CliIo): Config | null {
+  try {
+    const given = parse(SERVE, args, io.env);
+    const result = given === "help" ? null : configOf(given.options, io, given.words);
+    return result?.ok ? result.config : null;
+  } catch (error) {
+    if (error instanceof Refusal || isFault(error)) return null;
+    throw error;
+  }
+}
+
+function writtenPaths(config: Config): string[] {
+  const { dataDir, dataLogDir, configPath, dynamicConfigPath } = config;
+  const files = [
+    auditPath(config),
+    ...config.reconfigEnabled ? [configPath, dynamicConfigPath] : [],
+  ];
+  return [
+    ...[dataDir, dataLogDir].flatMap((dir) => [dir, `${dir}/version-2`]),
+    ...files.flatMap((file) => file === null ? [] : [dirname(file), file]),
+  ];
+}
+
+/** A path and the target of its links. For a missing path, the first folder that must be made. */
+function namesOf(path: string): string[] {
+  if (GUARDED.test(`${path}/`)) return [path];
+  if (existsSync(path)) return [path, realpathSync(path)];
+  return existsSync(dirname(path)) ? [path] : namesOf(dirname(path));
+}
