@@ -40,7 +40,7 @@ const require = createRequire(import.meta.url);
 async function buildCode() {
   await require("esbuild").build({
     absWorkingDir: ROOT,
-    entryPoints: ["mod.ts", "lib/wiring/client.ts", "lib/cli/main.ts"],
+    entryPoints: ["mod.ts", "lib/wiring/client.ts", "lib/cli/main.ts", "lib/cli/deno_flags.ts"],
     outdir: OUT,
     outbase: ".",
     // lib/launch/paths.ts expects its chunk two folders below the root.

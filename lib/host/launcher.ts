@@ -10,7 +10,7 @@ import { isAlive } from "./process.ts";
 const EVERY_MS = 250;
 
 /** Command lines that only wait for their child. A shell with a single `&` may end before it. */
-const WAITING = /^(\S*\/)?(deno task |node .*\/(deno|tsx)(\/\S+)? |(ba)?sh -c ([^&]|[&>]&)*$)/;
+const WAITING = /^(\S*\/)?(deno task |node [^-].*\/(deno|tsx)(\/\S+)? |(ba)?sh -c ([^&]|[&>]&)*$)/;
 
 /** The child of npm that waits for this process; null if there is none. */
 function launcher(): number | null {

@@ -6,7 +6,13 @@ import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import process from "node:process";
 
 /** Deno starts no program with variables such as LD_LIBRARY_PATH, unless it may start all. */
-export const plainEnv = (): Record<string, string> => ({ PATH: process.env.PATH ?? "" });
+export function plainEnv(): Record<string, string> {
+  const forLoader = Object.keys(process.env).filter((name) => /^(DY)?LD_/i.test(name));
+  return {
+    PATH: process.env.PATH ?? "",
+    ...Object.fromEntries(forLoader.map((name) => [name, ""])),
+  };
+}
 
 /** Whether each question starts a program. */
 export function isProcSlow(): boolean {

@@ -6,11 +6,29 @@ import { readFileSync } from "node:fs";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { DENO_ENGINE_OPTION } from "../../lib/host/engine.ts";
+import { ownPath } from "../../lib/launch/paths.ts";
+import { inPlace } from "../support/servers/zkpeer_process.ts";
+import { denoPath } from "../support/servers/zkpeer.ts";
+import { startChild } from "../support/servers/child.ts";
+import { eventually } from "../support/until.ts";
+import { procText } from "../../lib/host/proc.ts";
 
-it("the tasks that serve give Deno the flags of a server", () => {
-  const { tasks } = JSON.parse(readFileSync(new URL("../../deno.json", import.meta.url), "utf8"));
-  for (const name of ["start", "zkpeer"]) {
-    assert.ok(tasks[name].command.split(" ").includes(DENO_ENGINE_OPTION), name);
+it("the tasks that serve give Deno the flags of a server", async () => {
+  for (const task of [["start"], ["zkpeer", "serve"]]) {
+    await inPlace({}, async ({ dir, dataDir, cfgFile }) => {
+      const options = { cwd: ownPath(""), logFile: `${dir}/task.log` };
+      const child = startChild([denoPath(), "task", ...task, cfgFile], options);
+      try {
+        await eventually(() => child.log().includes("listening for clients"), child.log);
+        const { pid } = JSON.parse(readFileSync(`${dataDir}/version-2/zkpeer.lock`, "utf8"));
+        const words = procText(`${pid}/cmdline`).split("\0");
+        assert.ok(words.includes(DENO_ENGINE_OPTION), task[0]);
+        assert.equal(words.includes("--allow-all"), task[0] !== "start");
+      } finally {
+        child.kill("SIGTERM");
+        await child.exited;
+      }
+    });
   }
 });
 

@@ -1,0 +1,47 @@
+// Builds zkpeer-VERSION-OS-ARCH.tar.gz for this machine: the layout of Apache's archive, with a
+// runtime. The unpacked folder stays beside it. Prints the path of the archive.
+//
+//   node .ci/build_archive.mjs [FOLDER]
+
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import process from "node:process";
+import { fileURLToPath } from "node:url";
+
+/** The runtime, and the library that calls Kerberos. */
+const PINNED = ["deno@2.9.6", "koffi@3.3.6"];
+
+const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
+const OUT = resolve(process.argv[2] ?? join(ROOT, ".cache/archive"));
+const { platform, arch } = process;
+const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
+const name = `zkpeer-${version}-${platform}-${arch}`;
+const home = join(OUT, name);
+const code = join(home, "lib/zkpeer");
+const modules = join(code, "node_modules");
+
+const run = (program, ...words) => execFileSync(program, words, { stdio: ["ignore", 2, 2] });
+const copy = (from, to) => cpSync(resolve(ROOT, from), join(home, to), { recursive: true });
+const remove = (path) => rmSync(path, { recursive: true, force: true });
+
+if (platform !== "linux") throw new Error("the archive can be built only on Linux");
+remove(home);
+mkdirSync(code, { recursive: true });
+run("node", join(ROOT, ".ci/build_package.mjs"), code);
+writeFileSync(join(code, "package.json"), '{ "type": "module" }\n');
+run("npm", "install", "--prefix", code, "--no-save", "--ignore-scripts", "--no-audit", ...PINNED);
+renameSync(join(modules, `@deno/linux-${arch}-glibc/deno`), join(home, "lib/deno"));
+run("chmod", "+x", join(home, "lib/deno"));
+
+copy("lib/deploy", ".");
+for (const file of ["docs", "README.md", "SECURITY.md", "LICENSE"]) copy(file, file);
+copy(join(modules, "deno/LICENSE"), "licenses/deno");
+copy(join(modules, "koffi/LICENSE.txt"), "licenses/koffi");
+copy(join(code, "uplot/LICENSE"), "licenses/uplot");
+copy(join(code, "zod.LICENSE"), "licenses/zod");
+for (const rest of ["deno", "@deno", ".bin", ".package-lock.json"]) remove(join(modules, rest));
+
+run("tar", "-czf", `${home}.tmp`, "--owner=0", "--group=0", "--sort=name", "-C", OUT, name);
+renameSync(`${home}.tmp`, `${home}.tar.gz`);
+console.log(`${home}.tar.gz`);

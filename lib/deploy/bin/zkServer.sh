@@ -1,0 +1,116 @@
+#!/usr/bin/env bash
+# Starts, asks and stops a server, with the words and exit codes of Apache's script.
+
+# shellcheck source-path=SCRIPTDIR source=zkEnv.sh
+. "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/zkEnv.sh"
+
+STOP_SECONDS=60
+
+case $2 in
+  "") ;;
+  */*) ZOOCFG=$2 ;;
+  *) ZOOCFG=$ZOOCFGDIR/$2 ;;
+esac
+echo "Using config: $ZOOCFG" >&2
+
+serve=("$zkpeer" serve "$ZOOCFG" --no-scripts)
+out=$ZOO_LOG_DIR/zookeeper-$USER-server-$HOSTNAME.out
+SERVER_JVMFLAGS="'-Dzookeeper.log.dir=$ZOO_LOG_DIR' $SERVER_JVMFLAGS"
+
+fail() {
+  echo "$1"
+  exit 1
+}
+
+check_folders() {
+  [[ $ZOO_DATADIR_AUTOCREATE_DISABLE ]] || return 0
+  local pair folder
+  for pair in data:dataDir txnlog:dataLogDir; do
+    folder=$(setting "${pair#*:}")
+    [[ -z $folder || -d $folder/version-2 ]] ||
+      fail "ZooKeeper ${pair%:*} directory is missing at $folder fix the path or run initialize"
+  done
+  SERVER_JVMFLAGS="-Dzookeeper.datadir.autocreate=false $SERVER_JVMFLAGS"
+}
+
+find_pid() {
+  if [[ -z $ZOOPIDFILE ]]; then
+    local folder
+    folder=$(setting dataDir)
+    [[ $folder ]] || fail "Unable to determine dataDir from $ZOOCFG"
+    ZOOPIDFILE=$folder/zookeeper_server.pid
+  fi
+  pid=
+  [[ ! -f $ZOOPIDFILE ]] || pid=$(<"$ZOOPIDFILE")
+}
+
+# /proc also shows the processes of other users, and those that have ended but are not reaped yet.
+is_running() {
+  [[ $pid =~ ^[1-9][0-9]*$ ]] || return 1
+  if [[ -d /proc/$pid ]]; then
+    grep -qs '^State:.[^ZX]' "/proc/$pid/status"
+  else
+    kill -0 "$pid" 2>/dev/null
+  fi
+}
+
+start() {
+  check_folders
+  find_pid
+  echo -n "Starting zookeeper ... "
+  ! is_running || fail "already running as process $pid."
+  mkdir -p "$ZOO_LOG_DIR" "$(dirname "$ZOOPIDFILE")"
+  "${serve[@]}" --check-config >"$out" 2>&1 || fail "FAILED TO START"
+  true >"$ZOOPIDFILE" || fail "FAILED TO WRITE PID"
+  # The server recognizes nohup by an input that cannot be read.
+  nohup "${serve[@]}" >"$out" 2>&1 0>/dev/null &
+  pid=$!
+  echo -n "$pid" >"$ZOOPIDFILE" || fail "FAILED TO WRITE PID"
+  sleep 1
+  is_running || fail "FAILED TO START"
+  echo STARTED
+}
+
+stop() {
+  find_pid
+  echo -n "Stopping zookeeper ... "
+  if [[ ! -f $ZOOPIDFILE ]]; then
+    echo "no zookeeper to stop (could not find file $ZOOPIDFILE)"
+    return
+  fi
+  ! is_running || kill "$pid" || fail "FAILED TO STOP"
+  SECONDS=0
+  while is_running; do
+    ((SECONDS < STOP_SECONDS)) || fail "FAILED TO STOP: process $pid still runs"
+    sleep 0.1
+  done
+  rm -f "$ZOOPIDFILE"
+  echo STOPPED
+}
+
+case $1 in
+  start) start ;;
+  stop) stop ;;
+  restart) stop && start ;;
+  start-foreground)
+    check_folders
+    mkdir -p "$ZOO_LOG_DIR" 2>/dev/null # Only the audit log needs it, and the server checks that.
+    [[ $ZOO_NOEXEC ]] || exec "${serve[@]}"
+    "${serve[@]}"
+    ;;
+  status) "$zkpeer" health "$ZOOCFG" --no-scripts --mode || exit 1 ;;
+  version)
+    set -o pipefail
+    "$zkpeer" version | sed -E 's/zkpeer (.*) \(ZooKeeper (.*)\)/Apache ZooKeeper, version \2-zkpeer \1/'
+    ;;
+  print-cmd)
+    check_folders
+    for name in JAVA_OPTS SERVER_JVMFLAGS JVMFLAGS; do printf '%s=%q ' "$name" "${!name}"; done
+    printf '%q ' "${serve[@]}"
+    printf '> %q 2>&1 < /dev/null\n' "$out"
+    ;;
+  *)
+    echo "Usage: $0 [--config <conf-dir>] {start|start-foreground|stop|version|restart|status|print-cmd}" >&2
+    exit 2
+    ;;
+esac

@@ -1,0 +1,107 @@
+# Three members. Clients connect to zk:2181. Set `image` to the place where you have pushed yours.
+apiVersion: v1
+kind: Service
+metadata: { name: zk-members }
+spec:
+  clusterIP: None
+  # A member is ready only with a quorum, so the members must find each other before that.
+  publishNotReadyAddresses: true
+  selector: { app: zk }
+  ports:
+    - { name: quorum, port: 2888 }
+    - { name: election, port: 3888 }
+    - { name: metrics, port: 7000 }
+---
+apiVersion: v1
+kind: Service
+metadata: { name: zk }
+spec:
+  selector: { app: zk }
+  ports:
+    - { name: client, port: 2181 }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: zk }
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: zk }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: zk }
+spec:
+  serviceName: zk-members
+  replicas: 3
+  # The first member cannot become ready alone.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app: zk }
+  template:
+    metadata:
+      labels: { app: zk }
+    spec:
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      securityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app: zk }
+      containers:
+        - name: zkpeer
+          image: localhost/zkpeer
+          imagePullPolicy: IfNotPresent
+          command:
+            - bash
+            - -c
+            - let id=${HOSTNAME##*-}+1; ZOO_MY_ID=$id exec /docker-entrypoint.sh zkServer.sh start-foreground
+          env:
+            - { name: ZOO_DATA_LOG_DIR, value: /data }
+            - { name: ZOO_AUTOPURGE_PURGEINTERVAL, value: "1" }
+            - name: ZOO_SERVERS
+              value: >-
+                server.1=zk-0.zk-members:2888:3888;2181
+                server.2=zk-1.zk-members:2888:3888;2181
+                server.3=zk-2.zk-members:2888:3888;2181
+            - name: ZOO_CFG_EXTRA
+              value: >-
+                quorumListenOnAllIPs=true
+                metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
+          ports:
+            - { name: client, containerPort: 2181 }
+            - { name: admin, containerPort: 8080 }
+            - { name: metrics, containerPort: 7000 }
+          # A server answers nothing while it loads its data.
+          startupProbe:
+            httpGet: { path: /health/live, port: admin }
+            periodSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: { path: /health/live, port: admin }
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /health/ready, port: admin }
+            periodSeconds: 2
+          resources:
+            requests: { cpu: 250m, memory: 1Gi }
+            limits: { memory: 1Gi }
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: logs, mountPath: /logs }
+      volumes:
+        - { name: logs, emptyDir: {} }
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 10Gi }

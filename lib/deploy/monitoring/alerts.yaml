@@ -1,0 +1,62 @@
+# Alert rules for Prometheus. They expect a scrape job with the name "zookeeper".
+groups:
+  - name: zookeeper
+    rules:
+      - alert: ZooKeeperDown
+        expr: up{job="zookeeper"} == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The server does not answer. Read its log.
+      - alert: ZooKeeperNotServing
+        expr: up{job="zookeeper"} == 1 unless znode_count{job="zookeeper"}
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The server has no quorum or is syncing. Run zkpeer status.
+      - alert: ZooKeeperFollowerMissing
+        expr: synced_followers{job="zookeeper"} < quorum_size{job="zookeeper"} - 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A voter does not follow this leader. Run zkpeer status.
+      - alert: ZooKeeperFrequentElections
+        expr: increase(election_time_count{job="zookeeper"}[15m]) > 5
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Leaders change often. Check the network and the disks.
+      - alert: ZooKeeperDigestMismatch
+        expr: digest_mismatches_count{job="zookeeper"} > 0 or digest_mismatches_count_total{job="zookeeper"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: The data differs from the leader's. Run zkpeer observe --compare.
+      - alert: ZooKeeperDiskLow
+        expr: disk_space_low{job="zookeeper"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: The disk is nearly full. Remove old snapshots and logs.
+      - alert: ZooKeeperSlowDisk
+        expr: rate(fsynctime_sum{job="zookeeper"}[5m]) / rate(fsynctime_count{job="zookeeper"}[5m]) > 100
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A flush takes more than 100 ms. Give the log a faster disk.
+      - alert: ZooKeeperRequestsQueue
+        expr: outstanding_requests{job="zookeeper"} > 500
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Requests wait. Find their sender with zkpeer observe --top.
+      - alert: ZooKeeperMemoryHigh
+        expr: jvm_memory_bytes_used{job="zookeeper",area="heap"} / ignoring(area) jvm_memory_bytes_max{job="zookeeper",area="heap"} > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The heap is nearly full. Delete znodes or add memory.
+      - alert: ZooKeeperFilesHigh
+        expr: open_file_descriptor_count{job="zookeeper"} / max_file_descriptor_count{job="zookeeper"} > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Few file descriptors are left. Raise the limit.

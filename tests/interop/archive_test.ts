@@ -1,0 +1,137 @@
+// The archive in the place of Apache's: its scripts, its needs, and the rights of its server.
+
+import assert from "node:assert/strict";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import process from "node:process";
+import { after, before, describe, it } from "node:test";
+import { procText } from "../../lib/host/proc.ts";
+import {
+  apacheHome,
+  bareRoot,
+  debianFiles,
+  output,
+  run,
+  service,
+  unpackedArchive,
+} from "../support/servers/archive.ts";
+import { fourLetter, freePorts, javaUnavailable } from "../support/servers/java.ts";
+import { mountProblem } from "../support/servers/small_disk.ts";
+import { eventually } from "../support/until.ts";
+
+const debian = await debianFiles("zookeeper");
+
+describe("the archive", { skip: debian.why ?? javaUnavailable() ?? false }, () => {
+  let dir, home;
+  before(async () => {
+    dir = mkdtempSync(join(tmpdir(), "zkpeer-archive-"));
+    home = await unpackedArchive(dir);
+  });
+  after(() => rmSync(dir, { recursive: true, force: true }));
+
+  const serving = (call, home) => eventually(async () => (await call(home, "status")).code === 0);
+
+  it("has scripts in which shellcheck finds nothing", async () => {
+    const scripts = readdirSync(`${home}/bin`).map((name) => `${home}/bin/${name}`);
+    assert.equal(
+      await output("shellcheck", "-x", ...scripts, `${home}/image/docker-entrypoint.sh`),
+      "",
+    );
+  });
+
+  it("answers with the words and exit codes of Apache's zkServer.sh", async () => {
+    const [port, quorum, election] = await freePorts(3);
+    const call = service(`${dir}/words`, 1, [
+      `clientPort=${port}`,
+      "standaloneEnabled=false",
+      `server.1=127.0.0.1:${quorum}:${election}`,
+    ]);
+    const story = async (home) => {
+      const said = [];
+      try {
+        for (const verb of ["status", "stop", "start", "start", "restart", "status", "stop"]) {
+          const { code, stdout, stderr } = await call(home, verb);
+          said.push([
+            verb,
+            code,
+            stdout.replace(/process \d+/, "process N"),
+            stderr.replace(/^JMX.*\n/gm, "").split("\n")[0],
+          ]);
+          if (!stdout.endsWith("STARTED\n")) continue;
+          await serving(call, home);
+          assert.equal(await fourLetter(port, "ruok"), "imok");
+        }
+      } finally {
+        await call(home, "stop");
+      }
+      assert.match((await call(home, "version")).stdout, /^Apache ZooKeeper, version 3\.9\./);
+      return [said, readdirSync(`${dir}/words/logs`)];
+    };
+    const java = await story(await apacheHome(debian.dir, dir));
+    assert.deepEqual(java[0].map(([, code]) => code), [1, 0, 0, 1, 0, 0, 0]);
+    assert.deepEqual(await story(home), java);
+  });
+
+  it("does not say STARTED with an invalid configuration", async () => {
+    const { code, stdout } = await service(`${dir}/bad`, 1, ["clientPort=x"])(home, "start");
+    assert.deepEqual([code, stdout], [1, "Starting zookeeper ... FAILED TO START\n"]);
+    const [out] = readdirSync(`${dir}/bad/logs`);
+    assert.match(readFileSync(`${dir}/bad/logs/${out}`, "utf8"), /clientPort=x/);
+  });
+
+  it("runs a server that may write only its data, and has tools for that data", async () => {
+    const [port] = await freePorts(1);
+    const data = `${dir}/tools/data`;
+    const call = service(`${dir}/tools`, 1, [`clientPort=${port}`]);
+    const tool = (
+      name,
+      ...words
+    ) => [`${home}/bin/${name}.sh`, "--config", `${dir}/tools`, ...words];
+    assert.equal(await output(...tool("zkServer-initialize", "--myid=7")), "Using myid of 7");
+    try {
+      assert.equal((await call(home, "start")).code, 0);
+      await serving(call, home);
+      const pid = Number(readFileSync(`${data}/zookeeper_server.pid`, "utf8"));
+      const rights = procText(`${pid}/cmdline`).split("\0").filter((word) =>
+        /^(-A|--allow-(all|ffi|write))/.test(word)
+      );
+      assert.deepEqual(rights, [`--allow-write=${data},${data}/version-2`]);
+      process.kill(pid, "SIGHUP");
+      await output(...tool("zkCli", "-server", `127.0.0.1:${port}`, "create", "/kept", "x"));
+      assert.match(await fourLetter(port, "mntr"), /zk_open_file_descriptor_count\t[1-9]\d/);
+      assert.equal((await run(tool("zkServer-initialize", "--force"))).code, 1);
+    } finally {
+      await call(home, "stop");
+    }
+    for (const zxid of [5, 6, 7]) {
+      await output("cp", `${data}/version-2/snapshot.0`, `${data}/version-2/snapshot.${zxid}`);
+    }
+    assert.match(
+      await output(...tool("zkTxnLogToolkit", "-d", `${data}/version-2/log.1`)),
+      /\/kept/,
+    );
+    assert.match(
+      await output(...tool("zkSnapShotToolkit", `${data}/version-2/snapshot.0`)),
+      /\/zookeeper\/quota/,
+    );
+    assert.match(await output(...tool("zkCleanup", "-n", "3")), /Removing file: .*snapshot\.0/);
+  });
+
+  it("serves in a root with only a shell and the C library", { skip: mountProblem() }, async () => {
+    const root = `${dir}/root`;
+    const [port] = await freePorts(1);
+    await bareRoot(root);
+    await output("cp", "-al", home, `${root}/zk`);
+    await output("cp", "-a", "/dev/null", "/dev/urandom", `${root}/dev`);
+    const script =
+      `cd /zk; { sed s/2181/${port}/ conf/zoo_sample.cfg; echo admin.enableServer=false; } >conf/zoo.cfg
+      bin/zkServer.sh start || { cat logs/*; exit 1; }
+      until bin/zkpeer health conf/zoo.cfg; do ((SECONDS < 60)); sleep 0.2; done
+      bin/zkServer.sh stop`;
+    const inside =
+      `mount -t proc proc "$0/proc" && exec chroot "$0" env -i PATH=/bin bash -ec "$1"`;
+    const said = await output("unshare", "-mpf", "--kill-child", "sh", "-c", inside, root, script);
+    assert.match(said, /STARTED\n[^]*serves as standalone\n.*STOPPED$/);
+  });
+});
