@@ -1,9 +1,10 @@
 // Facts about the machine and the process, for `envi` and `mntr`. Secrets are not among them.
 
 import { statSync } from "node:fs";
-import { freemem, hostname, release, totalmem, userInfo } from "node:os";
+import { freemem, hostname, release, userInfo } from "node:os";
 import process from "node:process";
 import { getHeapStatistics } from "node:v8";
+import { memoryLimit } from "./memory_limit.ts";
 import { isProcSlow, procCount, procText } from "./proc.ts";
 import { memoryUse } from "./process.ts";
 
@@ -61,9 +62,6 @@ export function processGauges(): [string, number][] {
   if (isProcSlow()) kept = { rows, until: performance.now() + SLOW_GAUGES_MS };
   return rows;
 }
-
-/** The bytes that the container or the machine has. Older Deno cannot name a container's limit. */
-const memoryLimit = (): number => Math.min(totalmem(), process.constrainedMemory?.() || Infinity);
 
 function userName(): string {
   try {

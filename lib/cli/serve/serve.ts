@@ -5,6 +5,7 @@ import { existsSync } from "node:fs";
 import type { Fault } from "../../base/errors.ts";
 import { releaseMemory, tuneEngine } from "../../host/engine.ts";
 import { lockedBy } from "../../host/folder_lock.ts";
+import { collectNearLimit } from "../../host/memory_limit.ts";
 import { probePort } from "../../host/network.ts";
 import {
   type EndingSignal,
@@ -48,6 +49,7 @@ export const serve = command({
 
 async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
   await tuneEngine();
+  collectNearLimit();
   const { config } = options;
   const log = new Log(io, {
     levels: options.levels,
