@@ -102,9 +102,9 @@ async function compare(java: number, ours: number, role: string): Promise<void> 
       // Java's observers have no snapshot on disk until one is requested.
       assert.doesNotMatch(answer.text, /: -1/, `${what} names a file`);
     }
-    // Also compares the layout, without numbers and texts.
+    // Also compares the layout, without numbers and texts. Commas depend on Java's drawn order.
     const bare = (text: string): string[] =>
-      [...new Set(text.replaceAll(/"[^"]*"|[\d.E-]+/g, "_").split("\n"))].sort();
+      [...new Set(text.replaceAll(/"[^"]*"|[\d.E-]+/g, "_").split(/,?\n/))].sort();
     if (!DRAWN.test(command) && !/stats|dump/.test(command)) {
       assert.deepEqual(bare(answer.text), bare(theirs.text), what);
     }

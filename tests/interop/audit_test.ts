@@ -115,8 +115,8 @@ describe("the audit log", { skip }, () => {
     mkdirSync(folder);
     const java = await standalone(await prepare(VERSION), { dir: folder, settings });
     await run(java);
-    // Java lets a client forge a line; we show the line end in its text.
-    const log = java.log().replaceAll("znode=/a\nforged", "znode=/a\\u000aforged");
+    // Java drops a line end in a path; we show it as an escape.
+    const log = java.log().replaceAll("znode=/aforged", "znode=/a\\u000aforged");
     expected = audited(log, JAVA_LINE);
     assert.ok(expected.length > 30, java.log());
     const ours = join(dir, "file");
