@@ -102,6 +102,17 @@ describe("the client port of a guest", () => {
   });
 });
 
+it("a guest needs the users of a member that demands SASL only for clients of its own", () => {
+  const enforced = ["enforce.auth.enabled=true", "enforce.auth.schemes=sasl"];
+  for (const lines of [["sessionRequireClientSASLAuth=true"], enforced]) {
+    const { requireClientSasl, enforceAuthEnabled } = configOf(lines);
+    assert.deepEqual([requireClientSasl, enforceAuthEnabled], [false, false]);
+    for (const options of [{ client: bare }, { settings: ["secureClientPort=9"] }]) {
+      assert.throws(() => configOf(lines, options), /there are no users/);
+    }
+  }
+});
+
 it("the metrics port of a guest has the address and the TLS that are set", () => {
   const lines = ["metricsProvider.httpHost=c", "metricsProvider.httpsPort=1"];
   const { prometheus } = configOf(lines, { metrics: bare });

@@ -82,7 +82,6 @@ export function guestConfig(options: GuestOptions): Config {
     prometheus: metrics === null ? null : metricsPort(read, metrics, options),
     readOnlyModeEnabled: false,
     observerMasterPort: 0,
-    ...(hasClients ? {} : { requireClientSasl: false, enforceAuthEnabled: false }),
     // Writes of its own clients go to its own log.
     auditEnabled: read.auditEnabled && hasClients,
     auditFile: isGiven(options, "auditlog.file") ? read.auditFile : null,
@@ -98,6 +97,7 @@ export const refused = (complaints: readonly Complaint[]): Fault =>
 function readConfig(options: GuestOptions): Config {
   const { path = null, members = [], settings = [], dataDir, env, random, warn } = options;
   const own = (key: string, value: string) => ({ key, value, where: "zkpeer observe" });
+  const hasClients = Boolean(options.client) || isGiven(options, "secureClientPort");
   const result = loadConfig({
     path,
     readFile: options.readFile ?? (() => null),
@@ -107,6 +107,8 @@ function readConfig(options: GuestOptions): Config {
       own("autopurge.purgeInterval", "1"),
       own("admin.enableServer", "false"),
       ...settings,
+      // Without clients, the guest needs no users. A Java member has them outside its zoo.cfg.
+      ...(hasClients ? [] : [own(REQUIRE_SASL, "false"), own("enforce.auth.enabled", "false")]),
       own("dataDir", dataDir),
       own("dataLogDir", dataDir),
       ...(options.metrics ? [own("metricsProvider.className", PROMETHEUS)] : []),
