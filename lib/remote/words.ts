@@ -1,16 +1,14 @@
 // Asks a member as an operator does: by a four-letter word on its client port, or by the page of its
 // AdminServer if the word is not allowed (operations.md 2 and 3).
 
-import { concat } from "@std/bytes";
 import type { Silence } from "../admin/facts.ts";
 import { addressText } from "../base/address.ts";
-import { Fault } from "../base/errors.ts";
-import type { Address, Link, Millis } from "../ports.ts";
+import { exchangeBytes, LATE } from "../admin/exchange.ts";
+import type { Address, Millis } from "../ports.ts";
 import { type Remote, usesTls } from "./remote.ts";
 import type { Place } from "./target.ts";
 
 export const ANSWER_MS: Millis = 2000;
-const ANSWER_MAX = 64 << 20;
 
 /**
  * The whole answer to a word such as `cons`: its text, or JSON from the AdminServer. All attempts
@@ -73,44 +71,16 @@ async function askPage(
   return null;
 }
 
-/**
- * Sends `request` as Latin-1 and reads until the other side closes. `trouble` says why the bytes may
- * not be all. `isShut`: the sending side is shut behind the request.
- */
+/** {@link exchangeBytes} as a promise. */
 export function exchange(
-  { network, newClock }: Pick<Remote, "network" | "newClock">,
+  ports: Pick<Remote, "network" | "newClock">,
   to: Address,
   request: string,
   within: Millis,
   isShut = false,
 ): Promise<{ bytes: Uint8Array; trouble: string | null }> {
-  const late = "it did not answer in time";
   return new Promise((done) => {
-    if (within <= 0) return done({ bytes: new Uint8Array(), trouble: late });
-    const clock = newClock();
-    const chunks: Uint8Array[] = [];
-    let size = 0;
-    let open: Link | null = null;
-    const end = (trouble: string | null): void => {
-      clock.wakeAt(null, () => {});
-      if (open === null) dial.close();
-      else open.destroy();
-      done({ bytes: concat(chunks), trouble });
-    };
-    clock.wakeAt(clock.now().mono + within, () => end(late));
-    const dial = network.dial(to, within, (link) => {
-      if (link instanceof Fault) return end(link.message);
-      open = link;
-      link.attach({
-        bytes: (chunk) => {
-          chunks.push(chunk);
-          if ((size += chunk.length) > ANSWER_MAX) end("its answer is too long");
-        },
-        drained: () => {},
-        closed: (why) => end(why?.message ?? null),
-      });
-      link.write(Uint8Array.from(request, (letter) => letter.charCodeAt(0)));
-      if (isShut) link.end();
-    });
+    if (within <= 0) done({ bytes: new Uint8Array(), trouble: LATE });
+    else exchangeBytes(ports, to, request, within, isShut, done);
   });
 }

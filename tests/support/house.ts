@@ -86,7 +86,7 @@ const PORT_FACTS = new Set(["Instant", "Millis", "Address", "Trace", "Random"]);
 
 /** Files of layers 4 and 5 that connect ports with machines. */
 const DRIVERS =
-  /^lib\/(peer\/(?!settings)[\w/]+|client\/(client|connection|session_link|async\/alarms))\.ts$/;
+  /^lib\/(peer\/(?!settings)[\w/]+|admin\/exchange|client\/(client|connection|session_link|async\/alarms))\.ts$/;
 
 /** Packages, and the places that may use them. */
 const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] = [
