@@ -95,7 +95,9 @@ async function measure(release: string, isTls: boolean, root: string): Promise<v
     jvmArgs: JVM,
     isMeasured: true,
   });
-  const list = java.members.map((m) => `${m.host}:${m.quorumPort}:${m.electionPort}`).join(",");
+  const list = java.members.map((m) =>
+    `${m.host}:${m.quorumPort}:${m.electionPort};${m.clientPort}`
+  ).join(",");
   const script = fileURLToPath(new URL("./support/guest.ts", import.meta.url));
   const runner = "Deno" in globalThis ? ["run", "-A", script] : ["--import", "tsx", script];
   const given = Object.entries(tls).map(([key, value]) => `${key}=${value}`);

@@ -71,7 +71,9 @@ for (const version of ["3.9.6", "3.4.14"]) {
     let observer: Observer | null = null;
     try {
       const backup = join(dir, "backup");
-      const list = java.members.map((m) => `${m.host}:${m.quorumPort}:${m.electionPort}`).join(",");
+      const list = java.members.map((m) =>
+        `${m.host}:${m.quorumPort}:${m.electionPort};${m.clientPort}`
+      ).join(",");
       const leader = await java.leader() ?? 0;
       const others = java.members.filter(({ sid }) => sid !== leader);
       const zk = connect(fourTimes(others.map((m) => `${m.host}:${m.clientPort}`)).join(","));

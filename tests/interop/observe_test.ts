@@ -52,7 +52,9 @@ for (const version of sliceOf(["3.9.6", "3.6.4", "3.4.14"])) {
         for (let i = 0; i < count; i++) await unbroken(() => zk.set("/a", bytes(`${name} ${i}`)));
         return (await unbroken(() => zk.get("/a"))).stat.mzxid;
       };
-      const list = java.members.map((m) => `${m.host}:${m.quorumPort}:${m.electionPort}`).join(",");
+      const list = java.members.map((m) =>
+        `${m.host}:${m.quorumPort}:${m.electionPort};${m.clientPort}`
+      ).join(",");
       const observe = (name: string) => {
         mkdirSync(join(dir, name));
         const source = name === "first" ? list : java.connectString;

@@ -38,7 +38,9 @@ for (const version of sliceOf(["3.4.14", "3.5.10", "3.9.6"])) {
   it(title, { skip: javaUnavailable(version) ?? false }, async () => {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-other-history-"));
     const java = await ensemble([version, version], { dir });
-    const list = java.members.map((m) => `${m.host}:${m.quorumPort}:${m.electionPort}`).join(",");
+    const list = java.members.map((m) =>
+      `${m.host}:${m.quorumPort}:${m.electionPort};${m.clientPort}`
+    ).join(",");
     const backup = join(dir, "backup");
     const changes = ["--changes", "--data-dir", join(dir, "kept")];
     const children = [];

@@ -10,10 +10,12 @@ import { notificationFrame } from "../../lib/wire/election.ts";
 import { ServerState } from "../../lib/zab/election/election.ts";
 
 const LIST = [1, 2, 3].map((sid) => `server.${sid}=zk${sid}:2888:3888`);
+const WITH_PORTS = LIST.map((line) => `${line};2181`);
+const NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n";
 const GREETING_BYTES = 8;
 
 /** Server 3 leads. Its vote fits both an established epoch 1 and an election after an empty one. */
-function stage(membership: string | null) {
+function stage(membership: string | null, members = LIST) {
   const world = new World(1);
   const proc = new Process(world, "guest");
   const vote = { leader: 3n, zxid: 0n, electionEpoch: 1n, peerEpoch: 1n, config: membership };
@@ -23,9 +25,15 @@ function stage(membership: string | null) {
     const state = host === "zk3" ? ServerState.leading : ServerState.following;
     return notificationFrame({ ...vote, state, version: membership ? 2 : 1 }, membership ? 44 : 40);
   };
-  const dial = ({ host }, _within, done) => {
+  const srvr = new Map<string, string>();
+  const dial = ({ host, port }, _within, done) => {
     let reader;
     const write = ({ length }) => {
+      if (port === 2181) {
+        if (!srvr.has(host)) return;
+        proc.after(1, () => reader.bytes(new TextEncoder().encode(srvr.get(host))));
+        return void proc.after(2, () => reader.closed(null));
+      }
       if (length === GREETING_BYTES || silent.has(host)) return;
       proc.after(1, () => reader.bytes(answerOf(host)));
     };
@@ -34,7 +42,7 @@ function stage(membership: string | null) {
   };
   const network = { dial, listen: () => assert.fail("a guest does not listen") };
   const random = world.random("guest");
-  const config = guestConfig({ members: LIST, dataDir: "/data", isKept: false, random });
+  const config = guestConfig({ members, dataDir: "/data", isKept: false, random });
   const search = new LeaderSearch(config, {
     network,
     newClock: () => new SimClock(proc, { offset: 0 }),
@@ -47,18 +55,54 @@ function stage(membership: string | null) {
     assert.ok(world.runFor(leastMs * 1.25 + 100, () => isFound), "the leader is found");
     assert.ok(world.now - began >= leastMs, `found after ${world.now - began} ms`);
   };
-  return { world, vote, silent, warnings, assertFoundAfter };
+  return { world, srvr, vote, silent, warnings, assertFoundAfter };
 }
 
-it("a guest believes a leader of 3.4 that a majority has followed for a while", () => {
+it("a starting guest outwaits a leader of 3.4 without a client port, and says so", () => {
   const { warnings, assertFoundAfter } = stage(null);
+  assertFoundAfter(22_000);
+  assert.match(warnings.join("\n"), /waiting up to 22 s; with 3.4, name client ports/);
+});
+
+for (const [release, told] of [["3.4", null], ["3.5", LIST.join("\n")]]) {
+  for (const [host, mode] of [["zk3", "leader"], ["zk2", "follower"]]) {
+    it(`a starting guest waits until a ${mode} of ${release} serves`, () => {
+      const { world, srvr, assertFoundAfter } = stage(told, WITH_PORTS);
+      srvr.set("zk2", NOT_SERVING).set("zk3", NOT_SERVING);
+      world.after(10_000, () => srvr.set(host, `Mode: ${mode}\n`));
+      assertFoundAfter(10_000);
+    });
+  }
+}
+
+it("a guest takes no proof from a standalone server or from a member without a vote", () => {
+  const { srvr, assertFoundAfter } = stage(null, WITH_PORTS);
+  srvr.set("zk1", "Mode: leader\n").set("zk3", "Mode: standalone\n");
+  assertFoundAfter(22_000);
+});
+
+it("a guest joins a current leader at once, or after a second if srvr is not answered", () => {
+  const { srvr, assertFoundAfter } = stage(WITH_PORTS.join("\n"));
+  assertFoundAfter(1000);
+  srvr.set("zk3", "Mode: leader\n");
+  assertFoundAfter(0);
+});
+
+it("a running guest believes the next leader of 3.4 that a majority has followed for a while", () => {
+  const { vote, warnings, assertFoundAfter } = stage(null);
+  assertFoundAfter(22_000);
+  warnings.length = 0;
+  vote.peerEpoch = 2n;
   assertFoundAfter(2000);
   assert.deepEqual(warnings, []);
+  vote.peerEpoch = 4n;
+  assertFoundAfter(22_000);
 });
 
 for (const ms of [0, 500]) {
   it(`a guest outwaits a leader of 3.4 whose follower is silent after ${ms} ms`, () => {
     const { world, silent, warnings, assertFoundAfter } = stage(null);
+    assertFoundAfter(22_000);
     world.after(ms, () => silent.add("zk2"));
     assertFoundAfter(22_000);
     assert.match(warnings.join("\n"), /server 3 .* may have no quorum yet: waiting up to 22 s/);

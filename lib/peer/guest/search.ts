@@ -30,6 +30,7 @@ import {
 } from "./answers.ts";
 import { IDS_OF_A_GUEST } from "./ids.ts";
 import { Informant } from "./informant.ts";
+import { type Testimony, Witnesses } from "./witnesses.ts";
 
 /** The pause between two rounds of questions grows, because Java members log each question. */
 const ROUND_MIN: Millis = 200;
@@ -78,10 +79,11 @@ export class LeaderSearch {
   readonly #ports: ElectionPorts;
   readonly #quorumNetwork: Network;
   readonly #clock: Clock;
-  /** These three are by the text of an election address. */
+  /** These four are by the text of an election address. */
   readonly #informants = new Map<string, Informant>();
   readonly #heard = new Map<string, Heard>();
   readonly #told = new Map<string, Membership>();
+  readonly #witnesses = new Map<string, Witnesses>();
   readonly #warnings = new Rarely(REPEAT_WARNING_MS);
   /** The membership of the last leader. */
   #known: Membership | null = null;
@@ -118,6 +120,7 @@ export class LeaderSearch {
     this.#wanted = null;
     this.#clock.wakeAt(null, () => {});
     for (const informant of this.#informants.values()) informant.close();
+    for (const witnesses of this.#witnesses.values()) witnesses.close();
   }
 
   /** Connects to the quorum port of this leadership, and of no later one. */
@@ -168,8 +171,7 @@ export class LeaderSearch {
   }
 
   #answered(informant: Informant, answer: Notification | Fault): void {
-    const wanted = this.#wanted;
-    if (wanted === null) return;
+    if (this.#wanted === null) return;
     const key = addressText(informant.address);
     if (answer instanceof Fault) {
       this.#heard.delete(key);
@@ -190,8 +192,27 @@ export class LeaderSearch {
     if (membership !== null) this.#told.set(key, membership);
     else if (now - heard.since > 2 * SETTLE_34) this.#warnOfUnlisted(answer);
     if (!claimsToLead(answer)) return;
-    const doubtMs = this.#doubtMs(heard, membership, wanted.seen);
-    if (now - heard.since < doubtMs) return this.#warnOfDoubt(heard, doubtMs);
+    if (before === undefined || !isSameRole(before.answer, answer)) {
+      this.#witnesses.get(key)?.close();
+      this.#witnesses.set(key, new Witnesses(this.#ports, () => this.#judge(informant)));
+    }
+    for (const at of this.#clientPorts(answer)) this.#witnesses.get(key)?.ask(at);
+    this.#judge(informant);
+  }
+
+  /** Ends the search if this member leads and no doubt is left. */
+  #judge(informant: Informant): void {
+    const key = addressText(informant.address);
+    const wanted = this.#wanted;
+    const heard = this.#heard.get(key);
+    if (wanted === null || heard === undefined || !claimsToLead(heard.answer)) return;
+    const { answer } = heard;
+    const membership = toldMembership(answer.config, informant.address.host);
+    const testimony = this.#witnesses.get(key)?.testimonyOf(this.#clientPorts(answer)) ?? "unknown";
+    const doubtMs = this.#doubtMs(heard, membership, wanted.seen, testimony);
+    if (heard.until - heard.since < doubtMs) {
+      return this.#warnOfDoubt(heard, doubtMs, membership === null && testimony === "unknown");
+    }
     this.#lastLeader = answer;
     this.#wanted = null;
     this.#clock.wakeAt(null, () => {});
@@ -201,17 +222,55 @@ export class LeaderSearch {
   }
 
   /** For how long a member must say that it leads until the guest believes it. */
-  #doubtMs({ answer, hasOldEpoch }: Heard, told: Membership | null, seen: Seen): Millis {
+  #doubtMs(
+    { answer, hasOldEpoch }: Heard,
+    told: Membership | null,
+    seen: Seen,
+    testimony: Testimony,
+  ): Millis {
     const { initLimitTicks, syncLimitTicks, tickTimeMs, membership: listed } = this.#config;
     // A leader gives up if it has no quorum by then, in each of two steps (quorum.md 5.4).
     const initMs = initLimitTicks * tickTimeMs;
-    const least = told !== null ? 0 : SETTLE_34 + (this.#hasLiveMajority(answer) ? 0 : initMs);
+    // The votes of 3.5.0 to 3.5.3 look like those of current releases, which must not wait.
+    const needsNoProof = told !== null ||
+      (this.#succeedsLast(answer) && this.#hasLiveMajority(answer));
+    const isTrusted = testimony === "serving" || (testimony === "unknown" && needsNoProof);
+    const least = (told === null ? SETTLE_34 : 0) + (isTrusted ? 0 : initMs);
     if (!tellsEpoch(answer)) return least;
     if (hasOldEpoch || this.#repeatsEmptyEpoch(answer, seen)) return least + 2 * initMs;
     if (answer.peerEpoch >= seen.epoch) return least;
     // Either the ensemble was put back, or this leader has not noticed yet that it was replaced.
     if (this.#isFollowed(answer, told ?? listed)) return least;
     return least + 2 * syncLimitTicks * tickTimeMs;
+  }
+
+  /** The known client ports of this leader and its followers, unless another member may be there. */
+  #clientPorts({ leader, peerEpoch }: Notification): Address[] {
+    const { membership: listed, clientPort: usual, sslQuorum } = this.#config;
+    // Releases with TLS between members do not count a guest.
+    if (sslQuorum) return [];
+    const members = [listed, ...this.#told.values()].flatMap((
+      { members },
+    ) => [...members.values()]);
+    const places = [...this.#informants].flatMap(([key, { address: { host } }]) => {
+      const answer = this.#heard.get(key)?.answer;
+      const port = members.find(({ addresses, clientPort }) =>
+        clientPort !== null && addresses.some((at) =>
+          addressText(electionPortOf(at)) === key
+        )
+      )?.clientPort ?? usual;
+      if (answer === undefined || port === null) return [];
+      const agrees = answer.leader === leader && answer.peerEpoch === peerEpoch &&
+        answer.state !== ServerState.looking;
+      return [{ at: { host, port }, agrees }];
+    });
+    const doubted = places.filter(({ agrees }) => !agrees).map(({ at }) => addressText(at));
+    return places.map(({ at }) => at).filter((at) => !doubted.includes(addressText(at)));
+  }
+
+  /** Whether this leader tells the epoch of the last one, or the next. A long wait would cost txns. */
+  #succeedsLast({ peerEpoch }: Notification): boolean {
+    return this.#lastLeader !== null && [0n, 1n].includes(peerEpoch - this.#lastLeader.peerEpoch);
   }
 
   /** Whether a later leader tells the epoch of the last one, in which the guest saw no txn. */
@@ -255,11 +314,12 @@ export class LeaderSearch {
     return [...listed, ...own.sort((a, b) => isAsked(b) - isAsked(a))];
   }
 
-  #warnOfDoubt({ answer, since, until }: Heard, doubtMs: Millis): void {
+  #warnOfDoubt({ answer, since, until }: Heard, doubtMs: Millis, lacksPort: boolean): void {
     if (until - since <= 2 * SETTLE_34) return;
     this.#warn(
       `server ${answer.leader} says that it leads, but may have no quorum yet: ` +
-        `waiting up to ${doubtMs / 1000} s`,
+        `waiting up to ${doubtMs / 1000} s` +
+        (lacksPort ? "; with 3.4, name client ports that answer srvr to join sooner" : ""),
     );
   }
 

@@ -99,13 +99,15 @@ async function replace(java: Ensemble, leader: Member, how: "killed" | "stopped"
   await eventually(async () => await modes() === "follower,follower,leader", "all serve", LIMIT);
 }
 
-/** Members of 3.4 tell no addresses, so their list must have all. */
+/** Members of 3.4 tell no addresses, so their list must have all, with client ports. */
 function wrongList(members: readonly Member[], mayLack: boolean, random: SimRandom): string[] {
   const one = random.pick(members);
   const chosen = members.filter((member) => !mayLack || member === one || random.oneIn(2));
   const first = random.pick([1, 250, 251, 252, 253]);
-  const lines = chosen.map(({ host, quorumPort, electionPort }, i) =>
-    `server.${first + i}=${host}:${quorumPort}:${electionPort}${random.oneIn(2) ? ":observer" : ""}`
+  const lines = chosen.map(({ host, quorumPort, electionPort, clientPort }, i) =>
+    `server.${first + i}=${host}:${quorumPort}:${electionPort}${
+      random.oneIn(2) ? ":observer" : ""
+    }` + (mayLack ? "" : `;${clientPort}`)
   );
   const notForVotes = random.pick([one.quorumPort, one.clientPort]);
   if (random.oneIn(3)) lines.push(`server.9=${one.host}:${one.electionPort}:${notForVotes}`);
