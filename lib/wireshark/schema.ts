@@ -30,6 +30,7 @@ import {
 import { AUTH_MAGIC } from "../wire/learner.ts";
 import { partCodec, resultCodec } from "../wire/multi.ts";
 import { ServerState } from "../zab/election/election.ts";
+import { CLIENT_FRAME_MAX } from "../wire/frames.ts";
 
 const SHAPES: readonly Shape[] = [
   ...[dataCodecs, clientCodecs, txnCodecs, quorumCodecs, electionCodecs].flat().map(({ shape }) =>
@@ -136,6 +137,7 @@ export function schemaSource(): string {
     PARTS: byOp(partCodec),
     RESULTS: byOp(resultCodec),
     TXNS: mapped(TXN_SHAPES, ([op, shape]) => [op, shape.name]),
+    CLIENT_FRAME_MAX,
     PAYLOAD_FORMS,
     NOTIFICATION_FIELDS,
     LEARNER_INFO_FIELDS,

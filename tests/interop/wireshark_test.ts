@@ -107,10 +107,15 @@ function assertAgrees(capture, ...words) {
   const streams = new Map(shown.map(({ ports }) => [ports, []]));
   for (const one of shown) streams.get(one.ports).push(one);
   const ours = decoded(capture);
+  const sessions = new Map(ours.map(({ connection, session }) => [connection, session]));
   const differences = ours.flatMap((one) => {
     const stream = streams.get(`${portOf(one.from)}>${portOf(one.to)}`) ?? [];
     while (one.kind !== "text" && stream[0]?.kind === "text") stream.shift();
-    return compared(one, stream.shift() ?? {}).map((text) => `${one.n} ${one.from} ${text}`);
+    const theirs = stream.shift() ?? {};
+    // tshark may learn the session of an old connection a few messages before the decoder.
+    const isEarly = one.protocol === "client" && one.session === null && "session" in theirs;
+    const session = isEarly ? sessions.get(one.connection) : one.session;
+    return compared({ ...one, session }, theirs).map((text) => `${one.n} ${one.from} ${text}`);
   });
   assert.deepEqual(differences.slice(0, 20), []);
   assert.deepEqual([...streams.values()].flat().filter(({ kind }) => kind !== "text"), []);
@@ -164,6 +169,22 @@ describe("the dissector for Wireshark", { skip }, () => {
     });
   }
 
+  for (const name of readdirSync(`${CAPTURES}sick`).filter((name) => name.endsWith(".pcap.gz"))) {
+    it(`agrees on sick/${name}, which begins in mid-connection`, () => {
+      const capture = readFileSync(join(CAPTURES, "sick", name));
+      const count = assertAgrees(capture, "-o", "tcp.try_heuristic_first:TRUE");
+      console.log(`${name}: ${count} messages`);
+      assert.ok(count > 200);
+    });
+  }
+
+  it("names the session of an old connection from its first request on, in a second pass", () => {
+    const requests = dissected(readFileSync(`${CAPTURES}sick/slow_disk.pcap.gz`), "-2")
+      .filter(({ kind }) => kind === "request");
+    assert.ok(requests.every(({ session }) => session !== undefined));
+    assert.equal(new Set(requests.map(({ session }) => session)).size, 3);
+  });
+
   it("reassembles messages from segments of seven bytes, also in a second pass", () => {
     assert.ok(assertAgrees(pcapFile(replayed(7)), "-2") > 60);
   });
@@ -200,6 +221,16 @@ describe("the dissector for Wireshark", { skip }, () => {
       "continuation",
       "request /b",
     ]);
+  });
+
+  it("shows the beginning of an oversized request, and the request behind it", () => {
+    const data = framed(new Uint8Array(1 << 20));
+    const large = framed(b32(1), b32(OpCode.setData), framed(text("/a")), data, b32(-1));
+    const { frames } = talk(2181, { segmentMax: 60000 }).open().send(0, HELLO).send(1, WELCOME)
+      .send(0, put(large, getData(2, "/b"))).send(1, noNode(1));
+    const shown = dissected(pcapFile(frames), "-2").slice(2);
+    assert.deepEqual(titles(shown), ["request /a", "request /b", "reply /a"]);
+    assert.ok("oversized" in shown[0]);
   });
 
   it("reads SASL between members", () => {

@@ -30,7 +30,9 @@ local malformed = ProtoExpert.new(
   "zookeeper.malformed", "Malformed message", expert.group.MALFORMED, expert.severity.ERROR)
 local continuation = ProtoExpert.new("zookeeper.continuation",
   "The capture lacks a part of this message", expert.group.UNDECODED, expert.severity.NOTE)
-zookeeper.experts = { malformed, continuation }
+local oversized = ProtoExpert.new("zookeeper.oversized",
+  "Over the default jute.maxbuffer; only the beginning is shown", expert.group.PROTOCOL, expert.severity.WARN)
+zookeeper.experts = { malformed, continuation, oversized }
 
 local tcp_stream = Field.new("tcp.stream")
 local tcp_loss = Field.new("tcp.analysis.lost_segment")
@@ -94,31 +96,41 @@ local function add_message(root, tvb, bytes, message)
   derive("path", request.path ~= c.first.path and request.path)
   derive("error", message.error)
   add_nodes(tree, tvb, c.nodes)
-  local session = message.session ~= c.first.session and message.session
-  derive("session", session and UInt64.fromhex(session))
+  local session = message.session or message.connection and message.connection.learned
+  derive("session", session ~= c.first.session and session and UInt64.fromhex(session))
   derive("request_in", request.frame)
   derive("response_time", request.time and time_of(message.time - request.time))
   derive("response_in", message.reply and message.reply.frame)
+  if message.unread then tree:add_proto_expert_info(oversized) end
   if c.malformed then tree:add_proto_expert_info(malformed, c.malformed) end
   return summary
 end
 
 -- Connections by layer and stream, and the results of `cut` by frame and bytes.
-local connections, results
+local connections, results, txns
+-- Java sends the length of a vote in a segment of its own, which is too short for a guess.
+local lengths
 
-function zookeeper.init() connections, results = {}, {} end
+function zookeeper.init() connections, results, txns, lengths = {}, {}, {}, {} end
 
 -- Nil if the bytes are not ours. `is_ours`: the port, or "Decode As", says that they are.
 local function first_pass(layer, bytes, pinfo, is_ours, is_whole)
   local stream = tcp_stream()
   if stream == nil then return nil end
   local key = layer .. stream.value
-  local connection = connections[key] or new_connection()
+  local connection = connections[key] or new_connection(txns, is_ours)
   local source, target = tostring(pinfo.src) .. " " .. pinfo.src_port, tostring(pinfo.dst) .. " " .. pinfo.dst_port
   local from = source < target and 1 or 2
   if tcp_loss() then lose_step(connection.sides[from]) end
   local result = cut(connection, from, bytes)
-  if connection.protocol == nil and not (is_ours and result.wait) then return nil end
+  if connection.protocol == nil and not (is_ours and result.wait) then
+    local length = lengths[key .. source]
+    lengths[key .. source] = #bytes == 4 and bytes or nil
+    if length == nil then return nil end
+    result = cut(connection, from, length .. bytes)
+    if connection.protocol == nil then return nil end
+    result.prefix = length
+  end
   connections[key] = connection
   if not is_whole or result.wait and pinfo.can_desegment == 0 then
     result.wait = nil
@@ -140,10 +152,15 @@ local function dissect(layer, is_ours, tvb, pinfo, root)
   end
   local result = results[key]
   if result == nil then return false end
+  local prefix = result.prefix or ""
+  if prefix ~= "" then
+    bytes = prefix .. bytes
+    tvb = ByteArray.new(bytes, true):tvb("Reassembled ZooKeeper")
+  end
   local summaries = {}
   for i, message in ipairs(result.messages) do summaries[i] = add_message(root, tvb, bytes, message) end
   if result.wait then
-    pinfo.desegment_offset = result.rest
+    pinfo.desegment_offset = result.rest - #prefix
     pinfo.desegment_len = result.wait.is_exact and result.wait.missing or DESEGMENT_ONE_MORE_SEGMENT
   elseif result.rest < #bytes then
     local tree = root:add(zookeeper, tvb(result.rest))

@@ -3,6 +3,7 @@
 
 local READERS = {}
 local DIGEST_SIZE = 12
+local OVERSIZED_HEAD = 512
 local ZERO = ("0"):rep(16)
 
 local function name_of(tag, code) return NAMES[tag][code] or ("%s%d"):format(tag, code) end
@@ -46,7 +47,21 @@ function READERS.connect(c, message) read_connect(c, message, "ConnectRequest", 
 
 function READERS.connected(c, message) read_connect(c, message, "ConnectResponse", 20) end
 
+-- A server hangs up before the end of such a request, so reassembly would never show it.
+local function read_oversized(c, message)
+  c:peek(OVERSIZED_HEAD)
+  local size = c:show("length", 4, c:peek_int())
+  message.unread = size - c:left()
+  local op = c:record("RequestHeader").type
+  message.name = name_of("op", op)
+  c:within(c:left(), read_body, op, REQUESTS, PARTS)
+  c.malformed = nil
+end
+
 function READERS.request(c, message)
+  local size = c:peek_int()
+  local is_oversized = size > CLIENT_FRAME_MAX and size <= LENGTH_MAX and size + 4 > c:left()
+  if is_oversized and not c.is_guess then return read_oversized(c, message) end
   if c.is_guess then c:expect(NAMES.op[c:peek_int(8)] and c:peek_int(8) ~= OP.notification) end
   c:frame(8, function()
     local header = c:record("RequestHeader")
@@ -61,13 +76,14 @@ function READERS.reply(c, message)
   c:frame(16, function()
     local header = c:record("ReplyHeader")
     local op = message.request and message.request.op or header.xid == XID.ping and OP.ping
-    message.name = op and name_of("op", op) or "unknown"
+    message.name = op and name_of("op", op) or "(unseen request)"
     c:expect(NAMES.error[header.err] and is_zxid(header.zxid))
     if header.xid == XID.watchEvent then
       message.kind = "event"
       message.name = name_of("event", c:record("WatcherEvent").type)
     else
-      c:expect(op)
+      c:expect(op or message.may_be_unasked and header.xid > 0)
+      if not op then c:rest("undecoded") end
       if op and header.err == 0 then read_body(c, op, RESPONSES, RESULTS) end
     end
   end)
@@ -131,7 +147,8 @@ end
 local PAYLOADS = {}
 
 function PAYLOADS.txn(c)
-  local op = c:record("TxnHeader").type
+  c.txn = c:record("TxnHeader")
+  local op = c.txn.type
   if op ~= OP.multi then read_txn_body(c, op) end
   for _ = 1, op == OP.multi and c:length() or 0 do
     c:group(name_of("op", c:peek_int()), function()

@@ -24,7 +24,10 @@ local NEXT_PIECE = {
 local GUESS_WAIT_MAX = 512
 local SESSION_EXPIRED = -112
 
-local function new_connection() return { sides = { {}, {} }, open = {} } end
+-- All connections share `txns`, the headers of transactions by zxid.
+local function new_connection(txns, is_ours)
+  return { sides = { {}, {} }, open = {}, txns = txns, is_ours = is_ours }
+end
 
 -- Returns the cursor behind the message, and what the reader has thrown.
 local function read(message, bytes, is_guess)
@@ -54,7 +57,19 @@ local function guess(connection, side, bytes, at)
       may_fit = may_fit or #bytes - at + (failure.missing or math.huge) <= GUESS_WAIT_MAX
     end
   end
+  -- A reply without its request looks like many protocols, so it needs the port or earlier messages.
+  if connection.protocol == "client" or connection.protocol == nil and connection.is_ours then
+    local _, failure = read({ reader = "reply", at = at, may_be_unasked = true }, bytes, true)
+    if failure == nil then return "reply" end
+  end
   return nil, may_fit
+end
+
+-- Without the handshake, the transaction of a write shows the session. A read has another's zxid.
+local function learn_session(connection, request, reply)
+  local txn = connection.txns[reply.zxid]
+  local is_write = TXNS[NAMES.op[request.op]] or request.op == OP.multi
+  if is_write and txn and txn.cxid == reply.xid then connection.learned = txn.clientId end
 end
 
 local function follow_client(connection, message, first)
@@ -67,11 +82,12 @@ local function follow_client(connection, message, first)
   elseif open[xid] then
     message.request = table.remove(open[xid], 1)
     message.request.reply = message
+    if connection.session == nil then learn_session(connection, message.request, first) end
     if #open[xid] == 0 then open[xid] = nil end
   end
   if reader == "connected" then message.error = (first.timeout or 0) > 0 and 0 or SESSION_EXPIRED end
   if first.session and first.session ~= ZERO then connection.session = first.session end
-  message.session = connection.session
+  message.session, message.connection = connection.session, connection
 end
 
 local function follow_snapshot(side, piece, count)
@@ -94,13 +110,14 @@ local function follow(connection, side, other, message, first)
   if first.packet == PACKET.SNAP then side.next, side.piece = "snapshot", "sessionCount" end
 end
 
-local function lose_step(side) side.next, side.piece = nil, nil end
+local function lose_step(side) side.next, side.piece, side.unread = nil, nil, nil end
 
 -- Cuts the bytes of side 1 or 2 into `messages`. The `rest` begins behind them. If it is the start of
 -- a message, `wait` says what is missing. If it is nonsense, `wrong` says why.
 local function cut(connection, from, bytes)
   local side, other = connection.sides[from], connection.sides[3 - from]
-  local result = { messages = {}, rest = 0 }
+  local result = { messages = {}, rest = math.min(side.unread or 0, #bytes) }
+  side.unread = (side.unread or 0) - result.rest
   while result.rest < #bytes do
     local reader, may_fit = side.next, false
     if reader == nil then reader, may_fit = guess(connection, side, bytes, result.rest) end
@@ -119,6 +136,8 @@ local function cut(connection, from, bytes)
       break
     end
     follow(connection, side, other, message, c.first)
+    side.unread = message.unread
+    if c.txn then connection.txns[c.txn.zxid] = c.txn end
     table.insert(result.messages, message)
     result.rest = c.at
   end
