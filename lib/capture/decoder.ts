@@ -80,6 +80,7 @@ export class Decoder implements TcpSink {
   #unknown = 0;
   #leftOver = 0;
   #encrypted = 0;
+  #hasQuorum = false;
   #findings: readonly Finding[] = [];
   readonly #ends: readonly KnownEnds[];
 
@@ -171,6 +172,8 @@ export class Decoder implements TcpSink {
       skipped: this.#skipped,
       leftOver: this.#leftOver,
       encrypted: this.#encrypted,
+      hasQuorum: this.#hasQuorum,
+      isPartial: this.#leftOver > 0,
       findings: this.#findings,
     };
   }
@@ -253,6 +256,7 @@ export class Decoder implements TcpSink {
   #over(conn: Connection, why: CloseReason, time: number): void {
     if (conn.protocol === "unknown") this.#unknown += conn.bytes;
     if (conn.protocol === "tls") this.#encrypted += conn.bytes;
+    if (conn.protocol === "quorum") this.#hasQuorum = true;
     this.#lost += conn.lost;
     this.#unreadable += conn.unreadable;
     if (conn.bytes === 0 && conn.lost === 0) return;

@@ -259,6 +259,7 @@ export interface Finding extends IncidentBase {
   readonly what:
     | "no leader"
     | "leader change"
+    | "no answer"
     | "failed sync"
     | "repeated sync"
     | "follower left"
@@ -329,6 +330,10 @@ export interface CaptureFacts {
   readonly leftOver: number;
   /** Payload bytes of TLS connections that have ended. */
   readonly encrypted: number;
+  /** A connection between a leader and a learner was read to its end or to that of the capture. */
+  readonly hasQuorum: boolean;
+  /** A file ends within a packet, or could not be read. */
+  readonly isPartial: boolean;
   /** Worst first; empty until the capture has ended. */
   readonly findings: readonly Finding[];
 }

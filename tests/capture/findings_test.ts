@@ -34,6 +34,8 @@ const rowsOf = async (name, ...args) =>
     JSON.parse(line)
   );
 const findingsOf = (frames) => decodeAll(pcapFile(frames)).facts.findings;
+const hasHost = (bytes, last) => bytes[29] === last || bytes[33] === last;
+const hasPort = (bytes, port) => [34, 36].some((at) => (bytes[at] << 8 | bytes[at + 1]) === port);
 const kinds = (findings) => findings.map(({ what, cause }) => cause ? `${what}: ${cause}` : what);
 
 const CHANGE =
@@ -102,7 +104,7 @@ describe("a sick Java ensemble", () => {
   it("shows the same cause at one follower, and where each packet is captured twice", () => {
     for (const name of ["stopped_leader", "cut_off_leader"]) {
       const frames = recorded(name);
-      const atOne = frames.filter(({ bytes }) => bytes[29] === 1 || bytes[33] === 1);
+      const atOne = frames.filter(({ bytes }) => hasHost(bytes, 1));
       for (const seen of [atOne, frames.flatMap((frame) => [frame, frame])]) {
         assert.deepEqual(kinds(findingsOf(seen)), SICK[name].slice(2));
       }
@@ -118,13 +120,39 @@ describe("a sick Java ensemble", () => {
     const on = (name, port) =>
       kinds(
         findingsOf(
-          recorded(name).filter(({ bytes }) =>
-            [34, 36].some((at) => (bytes[at] << 8 | bytes[at + 1]) === port)
-          ),
+          recorded(name).filter(({ bytes }) => hasPort(bytes, port)),
         ),
       );
     assert.deepEqual(on("stopped_leader", 2181), ["leader change: unknown"]);
     assert.deepEqual(on("slow_disk", 2888), ["slow member: PROPOSAL to ACK"]);
+  });
+
+  it("names a hanging server from its clients alone, before another one leads", () => {
+    const frames = recorded("stopped_leader").filter(({ bytes }) =>
+      hasPort(bytes, 2181) && hasHost(bytes, 3)
+    );
+    const findings = findingsOf(frames);
+    assert.deepEqual(kinds(findings), ["no answer: requests"]);
+    assert.match(findings[0].text, /^10.7.0.3\b.* did not answer \d connections? for /);
+  });
+
+  it("claims no outage that the old leader's machine cannot see", () => {
+    const [{ text }] = findingsOf(
+      recorded("stopped_leader").filter(({ bytes }) => hasHost(bytes, 3)),
+    );
+    assert.match(text, /answered; no leader is seen in the remaining 13.39 s$/);
+  });
+
+  it("is not called healthy from its clients alone", () => {
+    const frames = recorded("paused_client").filter(({ bytes }) => hasPort(bytes, 2181));
+    assert.match(headlines(decodeAll(pcapFile(frames)).facts)[1], /but .* no quorum traffic/);
+  });
+
+  it("is not called healthy when a file cannot be read to its end", async () => {
+    const { out } = await runHere(["decode", "-f", "summary", fileOf("healthy"), fileOf("none")]);
+    assert.match(out, /^no findings, but only a part/);
+    const cut = pcapFile(recorded("healthy")).subarray(0, -1);
+    assert.match(headlines(decodeAll(cut).facts)[1], /^no findings, but only a part/);
   });
 
   it("is not called healthy when a filter hides the cause", async () => {
@@ -205,10 +233,10 @@ describe("findings", () => {
   });
 
   it("blame the leader for late commits, but not for one hiccup", () => {
-    const late = (count) => {
+    const late = (count, ns = 200e6) => {
       const link = follower();
       for (let low = 1; low <= count; low++) {
-        link.send(1, proposal(low, 5)).send(0, packet("ACK", low)).wait(200e6).send(
+        link.send(1, proposal(low, 5)).send(0, packet("ACK", low)).wait(ns).send(
           1,
           packet("COMMIT", low),
         );
@@ -216,12 +244,56 @@ describe("findings", () => {
       return of(link);
     };
     assert.deepEqual([late(4), late(5)], [[], ["slow member: last ACK to COMMIT"]]);
+    assert.deepEqual(late(1, 3e9), ["slow member: last ACK to COMMIT"]);
   });
 
   it("name a slow server from its clients alone", () => {
     const write = client().send(0, framed(b32(1), b32(2), b32(2), [47, 97], b32(-1)));
     write.wait(3e9).send(1, framed(...[1, 1, 1, 0].map(b32)));
     assert.deepEqual(of(write), ["slow member: request to reply"]);
+  });
+
+  it("name a server that does not answer a handshake, but not a client that gives up at once", () => {
+    const waiting = (ns) => of(talk(2181).send(0, HELLO).wait(ns).reset(0));
+    assert.deepEqual([waiting(1e9), waiting(3e9)], [[], ["no answer: requests"]]);
+  });
+
+  it("name a follower that hangs on an open connection", () => {
+    const pinged = (count) => {
+      const link = follower();
+      for (let i = 0; i < count; i++) link.wait(1e9).send(1, packet("PING"));
+      return of(link);
+    };
+    assert.deepEqual([pinged(2), pinged(5)], [[], ["no answer: pings"]]);
+  });
+
+  it("name each hop that is slow", () => {
+    const hops = ["request to REQUEST", "REQUEST to PROPOSAL", "COMMIT to reply"];
+    const session = WELCOME.subarray(12, 20);
+    const body = put(b32(2), [47, 97], b32(-1));
+    const txn = put(session, ...[1, 1, 1, 0, 0, 2, 2].map(b32), [47, 97]);
+    for (const hop of hops) {
+      const [first, second, third] = hops.map((one) => one === hop ? 2.5e9 : 5e6);
+      const write = client().send(0, framed(b32(1), b32(2), body))
+        .wait(first + second + third).send(1, framed(...[1, 1, 1, 0].map(b32)));
+      const link = follower().wait(first)
+        .send(0, packet("REQUEST", 0, put(session, b32(1), b32(2), body))).wait(second)
+        .send(1, packet("PROPOSAL", 1, txn)).send(0, packet("ACK", 1)).send(1, packet("COMMIT", 1));
+      assert.deepEqual(of(write, link), [`slow member: ${hop}`]);
+    }
+    const pinged = follower().send(1, packet("PING")).wait(2.5e9).send(0, packet("PING", 0, []));
+    assert.deepEqual(of(pinged), ["slow member: PING to PING"]);
+  });
+
+  it("tell a session that expired in use from one that was refused", () => {
+    assert.deepEqual(of(client(), follower(1).send(1, proposal(1, -11))), [
+      "expired session: active",
+    ]);
+    const again = put(HELLO.subarray(0, 20), WELCOME.subarray(12, 20), HELLO.subarray(28));
+    const refusal = framed(new Uint8Array(16), b32(16), new Uint8Array(17));
+    assert.deepEqual(of(client(), talk(2181, 1).send(0, again).send(1, refusal).close()), [
+      "expired session: refused",
+    ]);
   });
 
   it("say who closed the connection of an expired session", () => {

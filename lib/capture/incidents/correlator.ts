@@ -80,6 +80,7 @@ export class Correlator implements ConversationHandler {
 
   left(client: ClientConnection): void {
     this.#findings.clients.left(client);
+    this.#findings.silences.left(client);
   }
 
   fired(conn: Connection, path: number, time: number): void {

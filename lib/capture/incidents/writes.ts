@@ -10,6 +10,7 @@ import type { WriteHop } from "../message.ts";
 import { NO_PATH } from "../paths.ts";
 import type { ClientConnection, SeenTxn } from "../protocols/handler.ts";
 import type { CaptureState } from "../state.ts";
+import { added } from "./findings/finding.ts";
 import type { Slowness } from "./findings/slowness.ts";
 import type { Sessions } from "./sessions.ts";
 
@@ -45,6 +46,7 @@ interface Write {
   origin: ClientConnection | null;
   readonly awaitsReply: boolean;
   last: number;
+  isReported: boolean;
 }
 
 interface Forwarded {
@@ -59,6 +61,8 @@ export class Writes {
   readonly #sessions: Sessions;
   readonly #slowness: Slowness;
   readonly #writes = new Map<number, Write>();
+  /** Writes that were reported before their COMMIT or reply. That still shows the slow hop. */
+  readonly #stalled = new Map<number, Write>();
   readonly #forwarded = new Map<string, Forwarded>();
   /** Transactions that open a session: the answer to the connect request names it. */
   readonly #opening = new Map<SessionId, Write>();
@@ -101,7 +105,7 @@ export class Writes {
   }
 
   committed(conn: Connection, high: number, low: number, time: number): void {
-    const write = this.#get(high, low);
+    const write = this.#get(high, low) ?? this.#get(high, low, this.#stalled);
     const hop = write?.hops.find((one) => one.conn === conn);
     if (write === null || hop === undefined) return;
     hop.committed = time;
@@ -112,7 +116,7 @@ export class Writes {
   /** The client got the reply to its pending request `at`. */
   replied(client: ClientConnection, at: number, high: number, low: number, time: number): void {
     const { pending } = client;
-    const write = this.#get(high, low);
+    const write = this.#get(high, low) ?? this.#get(high, low, this.#stalled);
     if (write === null || write.cxid !== pending.xidAt(at)) return;
     const isKnownEarly = write.origin === null && client.conn.knownSession === write.session;
     if (client.session === null || isKnownEarly) this.#sessions.learned(client, write.session);
@@ -141,7 +145,12 @@ export class Writes {
   /** Reports the writes that have been quiet long enough. */
   tick(time: number): void {
     for (const write of this.#writes.values()) {
-      if (time - write.last >= QUIET_NS) this.#finish(write);
+      if (time - write.last < QUIET_NS) continue;
+      this.#finish(write);
+      const isUnanswered = write.origin !== null && Number.isNaN(write.replied);
+      if (isUnanswered || Number.isNaN(write.hops[0].committed)) {
+        added(this.#stalled, keyOf(write.high, write.low), write, () => 0);
+      }
     }
   }
 
@@ -149,8 +158,8 @@ export class Writes {
     for (const write of this.#writes.values()) this.#finish(write);
   }
 
-  #get(high: number, low: number): Write | null {
-    const write = this.#writes.get(keyOf(high, low));
+  #get(high: number, low: number, table = this.#writes): Write | null {
+    const write = table.get(keyOf(high, low));
     return write !== undefined && write.high === high && write.low === low ? write : null;
   }
 
@@ -183,6 +192,7 @@ export class Writes {
       origin,
       awaitsReply: origin !== null || (client === null && cxid !== 0 && this.#searchFor(session)),
       last: time,
+      isReported: false,
     };
     if (this.#writes.size >= WRITES_MAX) {
       const [oldest] = this.#writes.values();
@@ -213,6 +223,7 @@ export class Writes {
   }
 
   #finishIfDone(write: Write): void {
+    if (write.isReported) return this.#judge(write);
     const isAwaited = write.awaitsReply || write.op === OpCode.createSession;
     if (isAwaited && Number.isNaN(write.replied)) return;
     for (const hop of write.hops) {
@@ -251,6 +262,7 @@ export class Writes {
   }
 
   #finish(write: Write): void {
+    write.isReported = true;
     this.#judge(write);
     this.#writes.delete(keyOf(write.high, write.low));
     if (write.op === OpCode.createSession) this.#opening.delete(write.session);

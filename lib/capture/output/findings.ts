@@ -13,16 +13,23 @@ const WIDTH = 100;
 
 /** The findings to show, and a last sentence; that is empty if they say all. */
 export function headlines(facts: CaptureFacts): [shown: Finding[], rest: string] {
-  const { findings, messages, encrypted, lost } = facts;
+  const { findings, messages, encrypted, lost, hasQuorum, isPartial } = facts;
   const shown = [...grouped(findings, ({ what }) => what).values()].flatMap((same) =>
     same.slice(0, OF_A_KIND_MAX)
   );
   const more = findings.length - shown.length;
   if (more > 0) return [shown, `${more} more of these kinds are in --format jsonl`];
   if (shown.length > 0) return [shown, ""];
+  if (isPartial) return [[], "no findings, but only a part of the capture could be read"];
   if (messages === 0) return [[], "no findings: the capture has no ZooKeeper messages"];
   if (encrypted > 0) return [[], "no findings, but connections with TLS could not be read"];
   if (lost > 0) return [[], `no findings, but the capture lacks ${lost} bytes`];
+  if (!hasQuorum) {
+    return [
+      [],
+      "no findings, but the capture has no quorum traffic, which shows expiries and slow members",
+    ];
+  }
   return [[], "no findings: the captured traffic looks healthy"];
 }
 

@@ -177,6 +177,7 @@ export class DecodeSession {
   end(hasFailed = false): void {
     this.decoder.end();
     const facts = { ...this.decoder.facts(), origin: this.#origin };
+    facts.isPartial ||= hasFailed;
     this.#text += this.#order.release(Infinity) + this.#output.end(facts, this.decoder.state);
     this.flush(0);
     if (this.#output.hasLosses === true) return;

@@ -11,12 +11,14 @@ import { Herds } from "./herds.ts";
 import { leaderFindings, nameLeader, termsOf } from "./leaders.ts";
 import { learnerFindings } from "./learners.ts";
 import { Link } from "./link.ts";
+import { Silences } from "./silences.ts";
 import { Slowness } from "./slowness.ts";
 
 /** Causes come before their usual effects. */
 const ORDER: readonly Finding["what"][] = [
   "no leader",
   "leader change",
+  "no answer",
   "failed sync",
   "repeated sync",
   "follower left",
@@ -35,6 +37,7 @@ const ELECTION_NS = 3e9;
 export class Findings {
   readonly clients: Clients;
   readonly herds = new Herds();
+  readonly silences = new Silences();
   readonly slowness = new Slowness();
   readonly #state: CaptureState;
   readonly #links = new Map<number, Link>();
@@ -105,6 +108,7 @@ export class Findings {
     );
     return [
       ...changes,
+      ...this.silences.findings(links, changes, members),
       ...learnerFindings(links, changes, members),
       ...this.slowness.findings(links, members),
       ...this.clients.findings(changes),

@@ -66,20 +66,22 @@ export function leaderFindings(
     const { from } = ending;
     const lastWrite = Math.max(...term.links.map(({ lastCommit }) => lastCommit));
     const nextWrite = Math.min(end, ...next?.links.map(({ firstCommit }) => firstCommit) ?? []);
-    const parts = [
-      `leader ${leaderOf(term)} ${ending.text}`,
-      next === undefined
-        ? `no leader is seen in the remaining ${span(end - from)}`
-        : `${leaderOf(next)} leads ${span(until - from)} later`,
-      ...lastWrite > -Infinity ? [`no write was committed for ${span(nextWrite - lastWrite)}`] : [],
-      ...clients.aftermath(from, Math.min(until + AFTERMATH_NS, terms.at(i + 2)?.from ?? end)),
-    ];
+    // Another member may lead and commit where the capture does not see it.
+    const sequel = next === undefined
+      ? [`no leader is seen in the remaining ${span(end - from)}`]
+      : [
+        `${leaderOf(next)} leads ${span(until - from)} later`,
+        ...lastWrite > -Infinity
+          ? [`no write was committed for ${span(nextWrite - lastWrite)}`]
+          : [],
+        ...clients.aftermath(from, Math.min(until + AFTERMATH_NS, terms.at(i + 2)?.from ?? end)),
+      ];
     return [{
       ...ending,
       what: "leader change",
       severity: "critical",
       until,
-      text: parts.join("; "),
+      text: [`leader ${leaderOf(term)} ${ending.text}`, ...sequel].join("; "),
     }];
   });
 }

@@ -41,6 +41,11 @@ export class Link {
     return Math.max(SILENCE_MIN_NS, 3 * this.#pingEvery);
   }
 
+  /** The time of the oldest ping without an answer, or NaN. */
+  get pinged(): number {
+    return this.#pinged;
+  }
+
   packet(isLearner: boolean, type: number, { bytes, start, time }: Piece): void {
     if (this.serving === Infinity) this.#joining(isLearner, type, i32(bytes, start + 4), time);
     if (this.serving === Infinity) return;

@@ -1,0 +1,61 @@
+// Finds members that hang: they send nothing more, although a client or their leader waits.
+
+import type { Members } from "../../members.ts";
+import type { ClientConnection } from "../../protocols/handler.ts";
+import { added, counted, type Draft, grouped, span } from "./finding.ts";
+import type { Link } from "./link.ts";
+
+const SILENCE_NS = 2e9;
+const COMMON = {
+  what: "no answer",
+  guess: "it is paused, cut off or waiting for another member, or the capture lacks its packets",
+} as const;
+
+interface Silence {
+  readonly server: string;
+  readonly from: number;
+  readonly until: number;
+}
+
+export class Silences {
+  readonly #silences = new Map<number, Silence>();
+
+  left({ conn, pending, tally }: ClientConnection): void {
+    const heard = conn.heard[conn.serverSide];
+    let from = tally.asked !== null && heard === -Infinity ? conn.heard[conn.clientSide] : Infinity;
+    for (let i = 0; i < pending.size; i++) {
+      if (pending.timeAt(i) >= heard) from = Math.min(from, pending.timeAt(i));
+    }
+    const until = Math.min(conn.flow.closeTime, conn.flow.lastTime);
+    if (conn.lost > 0 || until - from < SILENCE_NS) return;
+    added(this.#silences, conn.id, { server: conn.server, from, until }, () => 0);
+  }
+
+  /** `changes` of the leader explain the silences during them. */
+  findings(links: readonly Link[], changes: readonly Draft[], members: Members): Draft[] {
+    const isUnexplained = ({ from, until }: Pick<Draft, "from" | "until">): boolean =>
+      !changes.some((change) => from <= change.until && until >= change.from);
+    const byServer = grouped(
+      [...this.#silences.values()].filter(isUnexplained),
+      (one) => one.server,
+    );
+    const servers = [...byServer].map(([address, all]): Draft => {
+      const { from, until } = all.reduce((a, b) => b.until - b.from > a.until - a.from ? b : a);
+      const text =
+        `${members.nameAt(address)} did not answer ${counted(all.length, "connection")} ` +
+        `for ${all.length > 1 ? "up to " : ""}${span(until - from)}`;
+      return { ...COMMON, cause: "requests", severity: "critical", from, until, text, address };
+    });
+    const learners = links.flatMap(({ conn, pinged, silenceMax }): Draft[] => {
+      const from = Math.max(pinged, conn.heard[conn.clientSide]);
+      const until = conn.heard[conn.serverSide];
+      const isSilent = conn.lost === 0 && until - from > Math.max(SILENCE_NS, silenceMax);
+      if (!isSilent) return [];
+      const name = members.nameOf(conn, conn.clientSide);
+      const text = `${name} did not answer its leader's pings for ${span(until - from)}`;
+      const address = conn.client;
+      return [{ ...COMMON, cause: "pings", severity: "warning", from, until, text, address }];
+    });
+    return [...servers, ...learners.filter(isUnexplained)];
+  }
+}
