@@ -99,7 +99,16 @@ export function planPurge(
   neededFrom: Zxid | null = null,
 ): PurgePlan {
   const kept = wholeSnapshots(disk, dirs.snapshots, Math.max(SNAPSHOTS_MIN, keep));
-  const oldest = kept.at(-1) ?? null;
+  return planPurgeBefore(disk, dirs, kept.at(-1) ?? null, neededFrom);
+}
+
+/** The same for a caller that has chosen the oldest snapshot to keep. */
+export function planPurgeBefore(
+  disk: Disk,
+  dirs: DataDirs,
+  oldest: DataFile | null,
+  neededFrom: Zxid | null = null,
+): PurgePlan {
   if (oldest === null) return { remove: [], bytes: 0, oldest };
   const logs = filesOf(disk, dirs.logs, LOG);
   // The newest log at or below the snapshot may hold transactions after it (ZOOKEEPER-2574).

@@ -12,6 +12,12 @@ const ROWS: [line: string, output: RegExp, removed: string, change?: (dir: strin
   ["logs data -n 3", /^0 /, OLD],
   ["zoo.cfg -n 4", /^0 /, "snapshot.0", (dir) => CHANGES.cut(`${dir}/data/version-2/snapshot.40`)],
   ["zoo.cfg -n 3 --dry-run", /^0 Would remove file: .*log.1\n/, ""],
+  [
+    "logs data --keep 3",
+    /^0 .*stays is snapshot.0\n.*damaged snapshot.*snapshot.50/s,
+    "",
+    (dir) => [30, 40, 50].forEach((at) => CHANGES.damage(`${dir}/data/version-2/snapshot.${at}`)),
+  ],
   ["zoo.cfg -n 2", /^2 .*--keep/, ""],
   ["data logs -n 3", /^2 .*dataDir has log files/, ""],
   [

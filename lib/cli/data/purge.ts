@@ -3,8 +3,12 @@
 
 import { noteMissingLogs } from "../../backup/contents.ts";
 import { dirsOf } from "../../backup/histories.ts";
+import { isFault } from "../../base/errors.ts";
 import { HostDisk } from "../../host/disk.ts";
-import { planPurge, SNAPSHOTS_MIN } from "../../store/retention.ts";
+import type { Disk, Trace } from "../../ports.ts";
+import type { DataFile } from "../../store/names.ts";
+import { planPurgeBefore, SNAPSHOTS_MIN } from "../../store/retention.ts";
+import { NO_SINK, readSnapshot, wholeSnapshots } from "../../store/snapshot/reader.ts";
 import { sizeText } from "../../text/amounts.ts";
 import { readable } from "../../text/safe.ts";
 import { command, Refusal } from "../frame/command.ts";
@@ -43,8 +47,10 @@ Exit codes: 0 done; 2 wrong arguments; 10 disk.`,
     const disk = new HostDisk();
     const advice = "zkpeer observe --keep removes its old files";
     const history = serverFolders(disk, dataDir, { cwd: io.cwd, dataLogDir }, advice);
-    noteMissingLogs(disk, history, warningsTo(io));
-    const { remove, bytes, oldest } = planPurge(disk, dirsOf(history), keep);
+    const note = warningsTo(io);
+    noteMissingLogs(disk, history, note);
+    const oldest = readableSnapshots(disk, history.files, keep, note).at(-1) ?? null;
+    const { remove, bytes } = planPurgeBefore(disk, dirsOf(history), oldest);
     io.stdout.closed = () => {};
     for (const { path } of remove) {
       io.stdout.write(`${isDry ? "Would remove" : "Removing"} file: ${readable(path)}\n`);
@@ -57,3 +63,24 @@ Exit codes: 0 done; 2 wrong arguments; 10 disk.`,
     return 0;
   },
 });
+
+/** Newest first. A damaged snapshot can look complete, and must not displace the last good one. */
+function readableSnapshots(
+  disk: Disk,
+  dir: string,
+  limit: number,
+  note: Trace["note"],
+): DataFile[] {
+  const files: DataFile[] = [];
+  for (const file of wholeSnapshots(disk, dir, Infinity)) {
+    if (files.length === limit) break;
+    try {
+      readSnapshot(disk, file.path, NO_SINK);
+      files.push(file);
+    } catch (error) {
+      if (!isFault(error) || error.code === "DISK") throw error;
+      note("warn", "store", "a damaged snapshot does not count", { why: error.message });
+    }
+  }
+  return files;
+}
