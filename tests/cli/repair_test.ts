@@ -80,6 +80,7 @@ for (const [changes, zxid, report] of ROWS) {
 
 it("repair refuses a folder that is in use, or whose logs are elsewhere", () =>
   inServer(async (run, dir) => {
+    assert.match(await run("repair data"), /^2 .*--data-log-dir/s);
     CHANGES.damage(`${dir}/data/version-2/snapshot.20`);
     assert.match(await run("repair data --yes"), /^2 .*--data-log-dir/s);
     const lock = lockFolder(`${dir}/data/version-2`);

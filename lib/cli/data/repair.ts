@@ -73,15 +73,15 @@ async function examine(
   const say = (line: string): void => io.stdout.write(`${readable(line)}\n`);
   const seen = fingerprint(dirs);
   noteMissingLogs(disk, history, note);
+  if (history.logs === null && logsOf(disk, dirs.logs).length === 0) {
+    throw new Refusal("name the folder of the logs with --data-log-dir, even if it is this one");
+  }
   const found = await finished(survey(disk, dirs, offlineTreeOptions(note)), io.signal);
   if (found === null) return 130;
   const problems = problemsOf(disk, history, found);
   if (problems.length === 0) {
     say(`nothing to repair: ${hex(found.tree.lastZxid)}, ${znodesText(found.tree.nodeCount)}`);
     return 0;
-  }
-  if (history.logs === null && logsOf(disk, dirs.logs).length === 0) {
-    throw new Refusal("name the folder of the logs with --data-log-dir, even if it is this one");
   }
   for (const problem of problems) say(`damage: ${problem}`);
   const saved = await finished(salvage(disk, history, note), io.signal);
