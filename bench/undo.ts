@@ -69,7 +69,7 @@ async function measure(znodes: number): Promise<Record<string, Cost>> {
     ];
     return {
       restore: await costOf(...restore),
-      "restore again": await costOf(...restore),
+      "restore again": await costOf(...restore, "--auth", OWNER),
       diff: await costOf("diff", dataDir, "--from", "1"),
     };
   } finally {

@@ -6,6 +6,8 @@ import { Fault } from "../base/errors.ts";
 import { pipelined } from "../client/async/pipeline.ts";
 import { part, type ZkClient } from "../client/client.ts";
 import { nullOn } from "../client/errors.ts";
+import { levelsOf } from "../client/subtree.ts";
+import { childPath } from "../client/values.ts";
 import { readable } from "../text/safe.ts";
 import { nameOf } from "../tree/paths.ts";
 import { ErrorCode } from "../txn/opcodes.ts";
@@ -25,6 +27,7 @@ export interface Live {
   readonly version: number;
   readonly aversion: number;
   readonly counter: number;
+  readonly children: number;
   /** The names of the children. With null, each saved child is asked for by its path. */
   readonly names: ReadonlySet<string> | null;
 }
@@ -62,6 +65,37 @@ export async function readLive(
   });
 }
 
+/** Held znodes that the saved state lacks. A run with another moment has left them. */
+export async function strayHolds(zk: ZkClient, tree: LiveTree): Promise<string[]> {
+  const visible = <T>(request: Promise<T>): Promise<T | null> =>
+    nullOn(nullOn(request, ErrorCode.NOAUTH), ErrorCode.NONODE);
+  const namesIn = async (path: string, count: number): Promise<readonly string[]> =>
+    count === 0 || count > LISTED_MAX ? [] : await visible(zk.children(path)) ?? [];
+  const known = new Set<string>();
+  const counts = new Map<Saved | null, number>();
+  for (const { path, parent } of tree.keys()) {
+    known.add(path);
+    counts.set(parent, (counts.get(parent) ?? 0) + 1);
+  }
+  const tops: string[] = [];
+  await pipelined([...tree], async ([saved, live]) => {
+    if (saved.isAbove || live === "unreadable" || live.children === counts.get(saved)) return;
+    for (const name of await namesIn(saved.path, live.children)) {
+      const path = childPath(saved.path, name);
+      if (!known.has(path)) tops.push(path);
+    }
+  });
+  const held: string[] = [];
+  await pipelined(tops, async (top) => {
+    await levelsOf(top, async (path) => {
+      const list = await visible(zk.getAcl(path));
+      if (list !== null && holderOf(list.acl) !== null) held.push(path);
+      return list && await namesIn(path, list.stat.numChildren);
+    });
+  });
+  return held.sort();
+}
+
 async function compared(zk: ZkClient, saved: Saved): Promise<Live | "unreadable"> {
   const znode = await nullOn(zk.get(saved.path), ErrorCode.NOAUTH);
   const list = znode && await nullOn(zk.getAcl(saved.path), ErrorCode.NOAUTH);
@@ -92,6 +126,7 @@ async function compared(zk: ZkClient, saved: Saved): Promise<Live | "unreadable"
     aversion: list.stat.aversion,
     // Clients see the sum of creations and deletions, in 32 bits (client.md 1.4).
     counter: (cversion + numChildren) >>> 1,
+    children: numChildren,
     names: isListed ? new Set(await zk.children(saved.path)) : null,
   };
 }

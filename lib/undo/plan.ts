@@ -5,7 +5,7 @@ import { Fault } from "../base/errors.ts";
 import { readable } from "../text/safe.ts";
 import { needsHold } from "./hold.ts";
 import type { Live, LiveTree } from "./live.ts";
-import type { Saved } from "./saved.ts";
+import { isProtected, type Saved } from "./saved.ts";
 
 /** The write fails if somebody has changed the znode since it had this version. */
 export interface Update {
@@ -69,7 +69,10 @@ export function planOf(znodes: readonly Saved[], tree: LiveTree, options: PlanOp
     } else if (live === "unreadable") {
       const needsCounter = added > 0 && saved.hasSequentialChild && saved.counter > added;
       if (needsCounter || (isCompared && options.overwrites)) plan.unreadable.push(saved);
-      if (isCompared) plan.existing.unknown.push(saved);
+      // Another restore may hold a parent, unless this one can create children there.
+      const mayBeHeld = saved.parent !== null && isProtected(saved) && added === 0 &&
+        !options.written.has(saved);
+      if (isCompared || mayBeHeld) plan.existing.unknown.push(saved);
     } else if (live.isHeld) {
       plan.existing.unfinished.push(saved);
       if (!live.hasSameData) plan.sets.push({ saved, version: live.version });

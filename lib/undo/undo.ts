@@ -6,7 +6,8 @@ import type { ZkClient } from "../client/client.ts";
 import { isZkError, PASSING_ERRORS } from "../client/errors.ts";
 import { readable } from "../text/safe.ts";
 import { ErrorCode } from "../txn/opcodes.ts";
-import { type Progress, readLive } from "./live.ts";
+import { holderOf } from "./hold.ts";
+import { type Progress, readLive, strayHolds } from "./live.ts";
 import { type Plan, planOf } from "./plan.ts";
 import { checkSupport, missingRights } from "./rehearsal.ts";
 import type { Saved } from "./saved.ts";
@@ -72,8 +73,30 @@ async function rehearsedPlan(
     if (plan.existing.unfinished.length === 0) throw denial;
     plan = planOf(znodes, tree, { overwrites, written, denied });
   }
+  checkSavedLists(plan);
   await checkSupport(zk, plan);
-  return { plan, denial };
+  return { plan, denial: denial ?? strayFault(await strayHolds(zk, tree)) };
+}
+
+/** A backup also saves the temporary lists. As a final list, one would lock its znode for good. */
+function checkSavedLists({ lists }: Plan): void {
+  const held = lists.find(({ saved }) => holderOf(saved.acl) !== null)?.saved;
+  if (held === undefined) return;
+  throw new Fault("CONFIG", `in this state, a restore had not finished ${readable(held.path)}`, {
+    hint: "choose a moment before the accident",
+  });
+}
+
+function strayFault(paths: readonly string[]): Fault | null {
+  if (paths.length === 0) return null;
+  const names = readable(paths[0]) + (paths.length > 1 ? ` and ${paths.length - 1} more` : "");
+  return new Fault(
+    "CONFIG",
+    `an earlier restore has not finished ${names}, which this state lacks`,
+    {
+      hint: 'give --to the zxid that it printed after "from:"',
+    },
+  );
 }
 
 function denialOf(denied: ReadonlyMap<Saved, string>): Fault | null {

@@ -26,6 +26,9 @@ const createBytes = (saved: Saved): number =>
 
 const optionsOf = (saved: Saved): ZnodeOptions => ({ ...saved.kind, acl: firstAcl(saved) });
 
+const createPart = (saved: Saved): MultiPart =>
+  part.create(saved.path, saved.data, optionsOf(saved));
+
 export const fillerOf = ({ path }: Saved): string => childPath(path, "zkpeer-restore-counter");
 
 /** Only a new child raises a counter. The same multi deletes it, so no crash leaves it behind. */
@@ -99,9 +102,7 @@ export class Writer {
       const [first] = batch;
       // The largest znodes leave no room for the headers of a multi.
       if (batch.length === 1) await this.#zk.create(first.path, first.data, optionsOf(first));
-      else {await this.#zk.transaction(batch.map((each) =>
-          part.create(each.path, each.data, optionsOf(each))
-        ));}
+      else await this.#zk.transaction(batch.map(createPart));
       for (const saved of batch) this.written.add(saved);
       this.requests += 1;
       this.#progress("creating znodes", done += batch.length, creates.length);

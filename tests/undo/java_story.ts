@@ -11,6 +11,7 @@ import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { connect } from "../../mod.ts";
 import { SeededRandom } from "../support/data/store_kit.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
+import { javaTools, prepare, runJava } from "../support/servers/java.ts";
 import { ensemble } from "../support/servers/java_ensemble.ts";
 import { startObserver } from "../support/servers/observer.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
@@ -18,7 +19,6 @@ import { doneOnce, eventually, unbroken } from "../support/until.ts";
 import {
   accidentIn,
   contentOf,
-  deleteAll,
   fill,
   itemPath,
   leaksTo,
@@ -62,7 +62,15 @@ export async function undoInJava(version: string, items: number, kills: number):
       return count;
     })();
     load.catch(() => {}); // it is awaited below
-    await deleteAll(zk, content);
+    // Older releases of zkCli delete one znode at a time.
+    const cli = await runJava(await prepare("3.9.5"), javaTools.cli, [
+      "-server",
+      java.connectString,
+    ], {
+      stdin: `addauth digest ${OWNER}\ndeleteall ${TOP}\nquit\n`,
+    });
+    await zk.sync();
+    assert.equal(await zk.exists(TOP), null, cli.stdout + cli.stderr);
     const zxid = await eventually(
       async () => accidentIn((await run("inspect", "log", backup, "--path", `${TOP}/**`)).out),
       "the backup has the accident",
@@ -123,7 +131,9 @@ export async function undoInJava(version: string, items: number, kills: number):
     await kill(survivor);
     const last = await run(...restore);
     console.log(last.out, last.err);
-    assert.equal(last.code, 0);
+    assert.equal(last.code, 4, "only the owner can compare the finished protected znodes");
+    const checked = await run(...restore, "--auth", OWNER);
+    assert.match(`${checked.code} ${checked.out}`, /^0 .*write nothing/s);
 
     isLoading = false;
     const written = await load;

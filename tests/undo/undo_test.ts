@@ -15,6 +15,7 @@ import { filesIn } from "../cli/server_folders.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import {
   accidentIn,
+  CONSUMED,
   contentOf,
   deleteAll,
   fill,
@@ -93,7 +94,7 @@ story("restore brings back parents, kinds, lists and counters, but no ephemeral"
     await t.run(`diff live --from ${t.zxid - 1n}`),
     /^0 - \S+worker no data \(ephemeral 0x\w+\)\n.* 1 deleted, 0 created, 0 changed/,
   );
-  assert.match(await t.restore("--path /"), /^0 .*write nothing.*could not compare 4 znodes/s);
+  assert.match(await t.restore("--path /"), /^4 .*write nothing.*could not compare 4 znodes/s);
   assert.match(await t.restore(`--path ${TOP}/worker`), /^2 .*is ephemeral/);
   assert.equal(await t.zk.create(`${TOP}/queue/item-`, null, { sequential: true }), itemPath(30));
   assert.equal(fs.statSync(`${t.dir}/.local/state/zkpeer/restore-password`).mode & 0o77, 0);
@@ -113,7 +114,10 @@ for (const overwrites of [false, true]) {
         for (const path of await leaksTo(t.stranger, protectedIn(t.content))) {
           assert.equal(await t.stranger.getText(path), "public");
         }
-        assert.match(await t.restore(more), /^0 /);
+        // Without the owner's login, a finished protected znode cannot be compared.
+        const isHidden = !overwrites &&
+          (await leaksTo(t.zk, protectedIn(t.content))).length > 0;
+        assert.match(await t.restore(more), isHidden ? /^4 / : /^0 /);
         assert.deepEqual(await contentOf(t.zk, "/prod"), t.content);
         await deleteAll(t.zk, t.content);
       }
@@ -129,6 +133,52 @@ story(
     assert.match(await t.restore(), /^2 .*another login has not finished/);
   },
 );
+
+story("znodes that another password has locked do not count as restored", async (t) => {
+  await t.dieAfter(1);
+  const vault = `--path ${TOP}/vault`;
+  assert.match(await t.restore(vault), /^4 .*\nnot confirmed: .*could not compare 2 znodes/s);
+  assert.match(await t.restore(`${vault} --dry-run`), /^4 /);
+  assert.match(await t.restore(`${vault}/open`), /^4 .*could not compare 1 znode/s);
+  assert.match(await t.restore(`${vault} --own-password pw`), /^0 /);
+  assert.match(await t.restore(`${vault} --auth ${OWNER}`), /^0 .*write nothing/s);
+});
+
+story("a second run with another moment names the znodes that stay locked", async (t) => {
+  await t.dieAfter(1);
+  assert.match(
+    await t.restore(`--own-password pw --before ${t.zxid - 2n}`),
+    /^1 .*has not finished \/prod\/billing\/late\/key, which this state lacks/s,
+  );
+  assert.match(await t.restore(`--own-password pw --auth ${OWNER}`), /^0 /);
+  assert.deepEqual(await contentOf(t.zk, "/prod"), t.content);
+}, {
+  async prepare(zk) {
+    await zk.create(`${TOP}/late`);
+    await zk.create(`${TOP}/late/key`, null, PRIVATE);
+  },
+});
+
+story("restore refuses a state that was saved during another restore", async (t) => {
+  await t.dieAfter(1);
+  await using other = await startServer({ settings: SETTINGS });
+  assert.match(
+    await t.run(`restore live --to latest --path ${TOP} --into ${other.connectString}`),
+    /^2 .*in this state, a restore had not finished/,
+  );
+});
+
+story("restore writes below a root path, and can skip the counters", async (t) => {
+  await using other = await startServer({ settings: SETTINGS });
+  await using zk = connect(other.connectString);
+  const more = `--into ${other.connectString}/scratch --skip-counters`;
+  assert.match(await t.restore(more), /^2 .*root path/);
+  await zk.create("/scratch");
+  assert.match(await t.restore(more), /^0 /);
+  assert.equal(await zk.getText(`/scratch${TOP}/config`), "grüße");
+  assert.equal((await zk.get(`/scratch${TOP}/queue`)).stat.cversion, 30 - CONSUMED);
+  assert.equal(await zk.exists("/prod"), null);
+});
 
 story("restore keeps later writes unless it is told to overwrite them", async (t) => {
   await t.zk.create(`${TOP}/config`, "newer", { parents: true });

@@ -63,7 +63,8 @@ Java servers and zkpeer can start on a --data-dir. The output says how to use it
 interrupted, run the same command again.
 
 Exit codes: 0 done; 1 the backup is damaged, or --into did not finish; 2 wrong arguments, missing
-rights, or a state that the backup does not have; 3 the data directory has data already; 10 disk.`,
+rights, or a state that the backup does not have; 3 the data directory has data already; 4 --into
+could not compare some znodes; 10 disk.`,
   run(options, io, [source]) {
     if (source === undefined) throw new Refusal("name the folder of the backup");
     const { "data-dir": out, "data-log-dir": dataLogDir } = options;

@@ -52,6 +52,7 @@ export interface Destination {
 const UNKNOWN_WARNING = "warning: znodes that this login cannot compare may differ, or may be " +
   "locked by an interrupted restore with another password; log in as their owner to check them";
 
+const EXIT_UNCHECKED = 4;
 const EXAMPLES_MAX = 5;
 const ROUND_PAUSE_MS = 200;
 const CONNECT_WITHIN_MS = 30_000;
@@ -116,7 +117,9 @@ export async function restoreInto(
       if (password !== null) await zk.auth("digest", `${OWN_USER}:${password}`);
       const plan = await undo(zk, znodes, { overwrites, isDry, progress, planned, interrupted });
       io.stdout.write(isDry ? "dry run: no znode was changed\n" : resultText(path, plan));
-      if (plan.existing.unknown.length > 0) say(UNKNOWN_WARNING);
+      if (plan.existing.unknown.length === 0) return 0;
+      say(UNKNOWN_WARNING);
+      return EXIT_UNCHECKED;
     } finally {
       await zk.close();
       io.signal.removeEventListener("abort", abandon);
@@ -130,7 +133,6 @@ export async function restoreInto(
     if (io.signal.aborted) return 130;
     return isFault(error) && !hasBegun ? 2 : 1;
   }
-  return 0;
 }
 
 function planText(plan: Plan, ephemerals: number, examplesMax: number): string {
@@ -163,7 +165,7 @@ function planText(plan: Plan, ephemerals: number, examplesMax: number): string {
 }
 
 function resultText(path: string, { existing: { kept, unknown } }: Plan): string {
-  const parts = [`restored: ${readable(path)}`];
+  const parts = [`${unknown.length > 0 ? "not confirmed" : "restored"}: ${readable(path)}`];
   if (kept.length > 0) parts.push(`kept ${znodesText(kept.length)} with other content`);
   if (unknown.length > 0) parts.push(`could not compare ${znodesText(unknown.length)}`);
   return `${parts.join("; ")}\n`;
