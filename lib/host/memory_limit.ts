@@ -5,13 +5,22 @@ import { totalmem } from "node:os";
 import process from "node:process";
 import { setInterval } from "node:timers";
 import { releaseMemory } from "./engine.ts";
+import { procText } from "./proc.ts";
 import { memoryUse } from "./process.ts";
 
 const EVERY_MS = 50;
 
-/** The bytes that the container or the machine has. Older Deno cannot name a container's limit. */
+/** The runtime misses these if a container sees the name of its group, but not the groups above. */
+const LIMIT_FILES = ["memory.max", "memory/memory.limit_in_bytes"];
+let known: number | undefined;
+
+/** The bytes that the container or the machine had at the first call. */
 export const memoryLimit = (): number =>
-  Math.min(totalmem(), process.constrainedMemory?.() || Infinity);
+  known ??= Math.min(
+    totalmem(),
+    process.constrainedMemory?.() || Infinity,
+    ...LIMIT_FILES.map((name) => Number(procText(`../sys/fs/cgroup/${name}`)) || Infinity),
+  );
 
 /** Above half of a container's limit, collects each time a sixteenth of it has been allocated. */
 export function collectNearLimit(): void {

@@ -47,6 +47,7 @@ import { EnsembleMember, type MemberHandler } from "./member.ts";
 import { MetricsEndpoint } from "./operators/metrics_endpoint.ts";
 import { type HostFacts, Operator } from "./operators/operator.ts";
 import { type HistoryHandler, Replica } from "./replica.ts";
+import { committedBytesMax, CommittedLog } from "../zab/serving/catch_up.ts";
 import type { RoleContext } from "./roles/role.ts";
 import { StandaloneRole } from "./roles/standalone.ts";
 import {
@@ -73,6 +74,8 @@ export interface PeerPorts {
   readonly disk: Disk;
   /** Locks a folder for this process. Fault DATA_DIR: another process uses it. */
   readonly lockFolder?: (dir: string) => Closable;
+  /** The bytes that this process may use. */
+  readonly memoryLimit?: number;
   readonly random: Random;
   readonly note: Trace["note"];
   /** Facts about the machine, for operators. */
@@ -235,7 +238,7 @@ export class Peer implements RoleContext {
       store,
       recovered,
       this.treeOptions,
-      config.commitLogCount,
+      new CommittedLog(config.commitLogCount, committedBytesMax(this.#ports.memoryLimit)),
       disk,
       this.#handler,
     );

@@ -14,7 +14,7 @@ import type { Store, StoreRecovered } from "../store/store.ts";
 import { charsetOfDigest } from "../tree/locale_digest.ts";
 import { Tree, type TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
-import { CommittedLog, type DiskLog } from "../zab/serving/catch_up.ts";
+import type { CommittedLog, DiskLog } from "../zab/serving/catch_up.ts";
 import type { LogSource } from "./links/log_stream.ts";
 
 /** Applies txns to the tree and answers the clients that asked for them: a Server. */
@@ -54,7 +54,7 @@ export class Replica {
     store: Store,
     recovered: StoreRecovered,
     treeOptions: TreeOptions,
-    commitLogCount: number,
+    log: CommittedLog,
     disk: Disk,
     handler: HistoryHandler = {},
   ) {
@@ -63,7 +63,7 @@ export class Replica {
     this.#disk = disk;
     this.#treeOptions = treeOptions;
     this.#tree = recovered.tree;
-    this.log = new CommittedLog(commitLogCount);
+    this.log = log;
     for (const txn of recovered.recent) this.log.push(txn);
     this.#judge(recovered);
   }

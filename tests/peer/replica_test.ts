@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Replica } from "../../lib/peer/replica.ts";
+import { CommittedLog } from "../../lib/zab/serving/catch_up.ts";
 import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
 import { DIGEST_VERSION, makeTxn, type Txn } from "../../lib/txn/txn.ts";
 import { treeOptions, Workload } from "../support/data/store_kit.ts";
@@ -27,7 +28,7 @@ describe("a member's folder", () => {
     tree.lastZxid = 20n;
     SnapshotWriter.writeNow(disk, "/data/version-2", tree, { digest: true, lastZxid: true });
     const { store, found } = open(disk);
-    return new Replica(store, found, treeOptions(), 500, disk);
+    return new Replica(store, found, treeOptions(), new CommittedLog(), disk);
   }
 
   it("makes it ask for a snapshot if the tree has a write that its leaders did not have", () => {

@@ -7,6 +7,7 @@ import type { Epoch, Sid, Zxid } from "../../lib/base/ids.ts";
 import { Output } from "../../lib/codec/output.ts";
 import { LearnerRole, type LearnerRoleOptions } from "../../lib/peer/roles/learner.ts";
 import { Replica } from "../../lib/peer/replica.ts";
+import { CommittedLog } from "../../lib/zab/serving/catch_up.ts";
 import type { MemberContext, Role, RoleContext } from "../../lib/peer/roles/role.ts";
 import type { Clock, Link, Network } from "../../lib/ports.ts";
 import { type QuorumPacket, writeQuorumPacket } from "../../lib/records/quorum.ts";
@@ -157,7 +158,13 @@ export class TestMember implements RoleContext, MemberContext {
     });
     const recovered = this.store.recover(treeOptions(this.note));
     this.epochs = this.store.epochs();
-    this.replica = new Replica(this.store, recovered, treeOptions(this.note), 500, disk);
+    this.replica = new Replica(
+      this.store,
+      recovered,
+      treeOptions(this.note),
+      new CommittedLog(),
+      disk,
+    );
   }
 
   follow(options: Partial<LearnerRoleOptions> = {}): LearnerRole {

@@ -28,6 +28,10 @@ export const COMMITTED_LOG_DEFAULTS = {
   bytes: 128 << 20,
 } as const;
 
+/** The share is small, because large txns cost about twice their size in resident memory. */
+export const committedBytesMax = (memoryLimit = Infinity): number =>
+  Math.min(COMMITTED_LOG_DEFAULTS.bytes, memoryLimit / 32);
+
 /** The newest committed transactions in memory, without a gap. */
 export class CommittedLog {
   readonly #count: number;
