@@ -1,7 +1,10 @@
 // The archive in the place of Apache's: its scripts, its needs, and the rights of its server.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
@@ -78,6 +81,38 @@ describe("the archive", { skip: debian.why ?? javaUnavailable() ?? false }, () =
     assert.deepEqual([code, stdout], [1, "Starting zookeeper ... FAILED TO START\n"]);
     const [out] = readdirSync(`${dir}/bad/logs`);
     assert.match(readFileSync(`${dir}/bad/logs/${out}`, "utf8"), /clientPort=x/);
+  });
+
+  it("does not say STARTED when a slow server finds its port in use", async () => {
+    const [port] = await freePorts(1);
+    const call = service(`${dir}/slow`, 1, [`clientPort=${port}`]);
+    writeFileSync(`${dir}/slow/java.env`, 'nohup() { sleep 1.5; exec nohup "$@"; }');
+    const other = createServer().listen(port);
+    try {
+      const { code, stdout } = await call(home, "start");
+      assert.deepEqual([code, stdout], [1, "Starting zookeeper ... FAILED TO START\n"]);
+    } finally {
+      await call(home, "stop");
+      other.close();
+    }
+  });
+
+  it("does not stop another program that has the id of an old pid file", async () => {
+    const call = service(`${dir}/stale`, 1, []);
+    const other = spawn("sleep", ["300"], { stdio: "ignore" });
+    const ended = once(other, "exit");
+    writeFileSync(`${dir}/stale/data/zookeeper_server.pid`, `${other.pid}`);
+    const { code, stderr } = await call(home, "stop");
+    other.kill("SIGKILL");
+    assert.deepEqual([code, await ended], [0, [null, "SIGKILL"]]);
+    assert.match(stderr, /process \d+ is not a ZooKeeper server/);
+  });
+
+  it("keeps flags that the site's scripts set with declare", async () => {
+    const call = service(`${dir}/declare`, 1, []);
+    writeFileSync(`${dir}/declare/zookeeper-env.sh`, "declare -x SERVER_JVMFLAGS=-Dfirst=1");
+    writeFileSync(`${dir}/declare/java.env`, "declare JVMFLAGS=-Dsecond=2");
+    assert.match((await call(home, "print-cmd")).stdout, /-Dfirst=1 JVMFLAGS=-Dsecond=2/);
   });
 
   it("runs a server that may write only its data, and has tools for that data", async () => {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The other scripts source this one. It takes `--config DIR` from their arguments, finds zoo.cfg, and
 # runs the site's scripts beside it (operations.md 1.8).
-# shellcheck disable=SC1090,SC2034
+# shellcheck disable=SC1091,SC2034
 
 ZOOBINDIR=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 ZOOKEEPER_PREFIX=$ZOOBINDIR/..
@@ -14,21 +14,21 @@ fi
 [[ -e $ZOOKEEPER_PREFIX/conf ]] || : "${ZOOCFGDIR:=$ZOOKEEPER_PREFIX/etc/zookeeper}"
 : "${ZOOCFGDIR:=$ZOOKEEPER_PREFIX/conf}"
 
-site_script() {
-  [[ -f $ZOOCFGDIR/$1 ]] || return 0
+# The caller sources the script, because `declare` in a function would make its flags local.
+has_script() {
+  [[ -f $ZOOCFGDIR/$1 ]] || return 1
   if [[ ! -r $ZOOCFGDIR/$1 ]]; then
     echo "$ZOOCFGDIR/$1 may set security flags, but this user cannot read it" >&2
     exit 1
   fi
-  . "$ZOOCFGDIR/$1"
 }
 
-site_script environment # Debian's
-site_script zookeeper-env.sh
+if has_script environment; then . "$ZOOCFGDIR/environment"; fi # Debian's
+if has_script zookeeper-env.sh; then . "$ZOOCFGDIR/zookeeper-env.sh"; fi
 [[ $ZOOCFG == /* ]] || ZOOCFG=$ZOOCFGDIR/${ZOOCFG:-zoo.cfg}
 # In an image with a read-only root, the entry point writes the file to the data volume.
 [[ -f $ZOOCFG || -z $ZOO_DATA_DIR || ! -f $ZOO_DATA_DIR/zoo.cfg ]] || ZOOCFG=$ZOO_DATA_DIR/zoo.cfg
-site_script java.env
+if has_script java.env; then . "$ZOOCFGDIR/java.env"; fi
 : "${ZOO_LOG_DIR:=$ZOOKEEPER_PREFIX/logs}"
 export JVMFLAGS SERVER_JVMFLAGS CLIENT_JVMFLAGS JAVA_OPTS ZOO_LOG_DIR
 

@@ -4,7 +4,10 @@
 # shellcheck source-path=SCRIPTDIR source=zkEnv.sh
 . "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/zkEnv.sh"
 
+START_SECONDS=20
 STOP_SECONDS=60
+# An argument that marks a server, ours or Java's.
+SERVER_WORD='^(serve$|-Dzookeeper\.log\.dir=|org\.apache\.zookeeper\.)'
 
 case $2 in
   "") ;;
@@ -42,6 +45,11 @@ find_pid() {
   fi
   pid=
   [[ ! -f $ZOOPIDFILE ]] || pid=$(<"$ZOOPIDFILE")
+  # After a crash or a reboot, another program may have this id.
+  if is_running && [[ -r /proc/$pid/cmdline ]] && ! grep -qszE "$SERVER_WORD" "/proc/$pid/cmdline"; then
+    echo "Ignoring $ZOOPIDFILE: process $pid is not a ZooKeeper server" >&2
+    pid=
+  fi
 }
 
 # /proc also shows the processes of other users, and those that have ended but are not reaped yet.
@@ -52,6 +60,12 @@ is_running() {
   else
     kill -0 "$pid" 2>/dev/null
   fi
+}
+
+# A probe of the port would not do, because another server may answer it. State 0A is LISTEN.
+is_listening() {
+  readlink "/proc/$pid/fd/"* | sed -n -E 's/^socket:.([0-9]+).$/ 0A .* \1 /p' |
+    grep -qsf - /proc/net/tcp /proc/net/tcp6
 }
 
 start() {
@@ -66,6 +80,8 @@ start() {
   nohup "${serve[@]}" >"$out" 2>&1 0>/dev/null &
   pid=$!
   echo -n "$pid" >"$ZOOPIDFILE" || fail "FAILED TO WRITE PID"
+  SECONDS=0
+  while ((SECONDS < START_SECONDS)) && is_running && ! is_listening; do sleep 0.1; done
   sleep 1
   is_running || fail "FAILED TO START"
   echo STARTED
