@@ -48,7 +48,7 @@ export const restore = command({
   },
   more: `
   zkpeer restore /backup                                       # list the states
-  zkpeer restore /backup --before 0x10000075e --path /prod/billing --into zk1:2181
+  zkpeer restore /backup --before 0x10000075e --path /billing --into zk1:2181
   zkpeer restore /backup --to 14:03 --data-dir /tmp/restored
   zkpeer restore /backup --to latest --check
   zkpeer restore /conf/zoo.cfg --to latest --data-dir /tmp/restored
