@@ -3,13 +3,25 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { after, before, describe, it } from "node:test";
 import { procText } from "../../lib/host/proc.ts";
+import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { connect } from "../../mod.ts";
+import { issue } from "../support/pki/certificates.ts";
+import { opensslStore, pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import {
   apacheHome,
   bareRoot,
@@ -151,6 +163,57 @@ describe("the archive", { skip: debian.why ?? javaUnavailable() ?? false }, () =
       /\/zookeeper\/quota/,
     );
     assert.match(await output(...tool("zkCleanup", "-n", "3")), /Removing file: .*snapshot\.0/);
+  });
+
+  it("has TLS with a reloaded store, SASL and an audit log under restricted rights", async () => {
+    const [port, secure] = await freePorts(2);
+    const site = `${dir}/secured`;
+    const call = service(site, 1, [
+      `clientPort=${port}`,
+      `secureClientPort=${secure}`,
+      `ssl.keyStore.location=${site}/own.p12`,
+      "ssl.keyStore.password=secret",
+      `ssl.trustStore.location=${site}/first.pem`,
+      "ssl.clientAuth=none",
+      "client.certReload=true",
+      "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+      "audit.enable=true",
+      "auditlog.file=audit.log",
+    ]);
+    const module = "org.apache.zookeeper.server.auth.DigestLoginModule";
+    writeFileSync(`${site}/jaas`, `Server { ${module} required user_ann="right"; };`);
+    writeFileSync(`${site}/java.env`, `JVMFLAGS=-Djava.security.auth.login.config=${site}/jaas`);
+    mkdirSync(`${site}/logs`);
+    writeFileSync(`${site}/logs/audit.log`, "\n".repeat(10 << 20)); // The next line rotates it.
+    const renew = (name) => {
+      const own = issue({ name, hosts: ["127.0.0.1"] });
+      pemTrust(`${site}/${name}.pem`, own);
+      opensslStore(`${site}/next.p12`, pemStore(`${site}/key.pem`, own), "secret");
+      renameSync(`${site}/next.p12`, `${site}/own.p12`);
+    };
+    const create = async (name, password) => {
+      await using zk = connect(`127.0.0.1:${secure}`, {
+        tls: { trustStore: `${site}/${name}.pem` },
+        sasl: { user: "ann", password },
+      });
+      await zk.create(`/${name}`, null);
+    };
+    renew("first");
+    try {
+      assert.equal((await call(home, "start")).code, 0);
+      const flags = procText(`${readFileSync(`${site}/data/zookeeper_server.pid`)}/cmdline`);
+      assert.match(flags, /--allow-write=/);
+      assert.doesNotMatch(flags, /--allow-all/);
+      await assert.rejects(create("first", "wrong"), { code: ErrorCode.AUTHFAILED });
+      await create("first", "right");
+      renew("second");
+      await create("second", "right"); // This client trusts only the new certificate.
+    } finally {
+      await call(home, "stop");
+    }
+    const audit = readFileSync(`${site}/logs/audit.log`, "utf8");
+    assert.match(audit, /user=\S*ann.*operation=create\tznode=\/second.*result=success/);
+    assert.ok(readdirSync(`${site}/logs`).includes("audit.log.1"));
   });
 
   it("serves in a root with only a shell and the C library", { skip: mountProblem() }, async () => {
