@@ -78,9 +78,9 @@ const TOOLS =
   "bash sh env cat chown df dirname grep ls mkdir nohup readlink rm sed setpriv sleep tail";
 
 /** Makes a root folder with a shell, its usual tools and the C library. */
-export async function bareRoot(root: string): Promise<void> {
+export async function bareRoot(root: string, moreTools = ""): Promise<void> {
   const script = `mkdir -p "$0"/{usr/bin,etc,dev,proc,tmp} && cd "$0" && ln -s usr/bin bin
-    tools=$(type -P ${TOOLS})
+    tools=$(type -P ${TOOLS} ${moreTools})
     cp $tools usr/bin
     libc=$(ldd /bin/sh | grep -o '/.*/libc.so')
     cp --parents $(ldd $tools | grep -oP '\\s\\K/\\S+' | sort -u) .
