@@ -176,6 +176,8 @@ export interface Disk {
   replaceNow(path: string, bytes: Uint8Array, like?: string): void;
   /** Free bytes of the file system that holds `path`; null when unknown. */
   free(path: string): number | null;
+  /** Tries to create a file in `dir`. Null: the file system has nothing against it. */
+  obstacle?(dir: string): DiskObstacle | null;
 
   // Asynchronous calls, for the time of serving. Calls on one path are executed in order. After one
   // has failed, every later call on that path fails with the same fault until `release`.
@@ -195,6 +197,8 @@ export interface Disk {
   /** Removes a file that is no longer needed. After a crash it may exist again. */
   discard(path: string, done: Done): void;
 }
+
+export type DiskObstacle = "full" | "no-inodes" | "read-only" | "failing";
 
 /** Null: done. Never called from within the call that it reports on. */
 export type Done = (fault: Fault | null) => void;

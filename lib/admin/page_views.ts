@@ -2,7 +2,7 @@
 // Interfaces only, so that pages depend on nothing else.
 
 import type { SessionId, Sid, Zxid } from "../base/ids.ts";
-import type { Address } from "../ports.ts";
+import type { Address, DiskObstacle } from "../ports.ts";
 import type { ACL } from "../records/data.ts";
 import type { AdminView, ServingView } from "./four_letter.ts";
 
@@ -79,5 +79,5 @@ export interface PagesView extends AdminView {
   lastSnapshot(): { readonly zxid: Zxid; readonly seconds: number } | null;
   /** Log flushes that took longer than `fsync.warningthresholdms`. */
   readonly slowFlushes: number;
-  readonly isDiskLow: boolean;
+  diskObstacle(): DiskObstacle | null;
 }

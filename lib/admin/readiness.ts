@@ -1,12 +1,14 @@
 // Whether one server should get clients, and why. `/health/ready` and `zkpeer health` both ask here.
 // health.ts judges a whole ensemble.
 
+import type { DiskObstacle } from "../ports.ts";
+
 export interface ServerCondition {
   /** As in `srvr`; null while it serves no clients. A member serves only after its sync. */
   readonly mode: string | null;
   /** As on the page `zabstate`; null if unknown. */
   readonly zabState: string | null;
-  readonly isDiskLow: boolean;
+  readonly disk: DiskObstacle | null;
 }
 
 export interface Probe {
@@ -23,10 +25,17 @@ const WHY_NOT_SERVING: ReadonlyMap<string | null, string> = new Map([
   ["synchronization", "is syncing"],
 ]);
 
-export function readinessOf({ mode, zabState, isDiskLow }: ServerCondition): Probe {
+const WHY_NOT_WRITING: Readonly<Record<DiskObstacle, string>> = {
+  "full": "has too little free disk space",
+  "no-inodes": "has no free inodes on its disk",
+  "read-only": "has a read-only disk",
+  "failing": "has a disk that reports errors",
+};
+
+export function readinessOf({ mode, zabState, disk }: ServerCondition): Probe {
   const no = (why: string): Probe => ({ isGood: false, line: `not ready: the server ${why}\n` });
   if (mode === null) return no(WHY_NOT_SERVING.get(zabState) ?? "has no quorum or is syncing");
   if (mode === "read-only") return no("has no quorum and serves only reads");
-  if (isDiskLow) return no("has too little free disk space");
+  if (disk !== null) return no(WHY_NOT_WRITING[disk]);
   return { isGood: true, line: `ready: the server serves as ${mode}\n` };
 }

@@ -222,9 +222,9 @@ function index({ options }: Asked): Page {
 
 const probed = ({ isGood, line }: Probe): Page => text(isGood ? 200 : 503, line);
 
-function ready({ view: { serving, member, isDiskLow } }: Asked): Page {
+function ready({ view: { serving, member, diskObstacle } }: Asked): Page {
   const [mode, zabState] = [serving?.mode ?? null, member?.zabState ?? null];
-  return probed(readinessOf({ mode, zabState, isDiskLow }));
+  return probed(readinessOf({ mode, zabState, disk: diskObstacle() }));
 }
 
 function getTraceMask({ words }: Asked): Page {

@@ -8,6 +8,7 @@ import { addressText, isAnyHost } from "../base/address.ts";
 import { Fault } from "../base/errors.ts";
 import type { Config } from "../config/config.ts";
 import { HostDisk } from "../host/disk.ts";
+import type { DiskObstacle } from "../ports.ts";
 import { askMember } from "../remote/words.ts";
 import { versionDirs } from "../store/data_dirs.ts";
 import { SpaceWatch } from "../store/space_watch.ts";
@@ -31,7 +32,7 @@ export const health = command({
     ...ACCESS_OPTIONS,
   },
   more: `
-A server is ready if it has a quorum, has finished its sync and has free disk space. Without an
+A server is ready if it has a quorum, has finished its sync and can write its disk. Without an
 argument, zoo.cfg is looked up in $ZOOCFGDIR and $ZOO_DATA_DIR. zkpeer status judges an ensemble.
 
 Exit codes: 0 yes, 1 no, 2 wrong arguments or configuration.`,
@@ -68,7 +69,7 @@ Exit codes: 0 yes, 1 no, 2 wrong arguments or configuration.`,
       return report({ isGood: false, line: `not live: ${addressText(client)}: ${why}\n` });
     }
     if (options.live) return report(LIVE);
-    return report(readinessOf({ mode, zabState: null, isDiskLow: isDiskLow(config, io) }));
+    return report(readinessOf({ mode, zabState: null, disk: diskObstacle(config, io) }));
   },
 });
 
@@ -79,11 +80,14 @@ function usualFile({ env }: CliIo): string {
   return found;
 }
 
-function isDiskLow({ dataDir, dataLogDir, diskReserveKb }: Config, { cwd }: CliIo): boolean {
+function diskObstacle(
+  { dataDir, dataLogDir, diskReserveKb }: Config,
+  { cwd }: CliIo,
+): DiskObstacle | null {
   const dirs = versionDirs(resolve(cwd, dataDir), resolve(cwd, dataLogDir));
   const watch = new SpaceWatch(new HostDisk(), Number(diskReserveKb) * 1024);
   const free = watch.free(dirs);
-  if (free !== Infinity) return free <= watch.relief;
+  if (free !== Infinity) return free <= watch.relief ? "full" : watch.obstacle(dirs);
   throw new Fault("CONFIG", "the free disk space cannot be read", {
     where: dirs.logs,
     hint: "run this command as the server's user, in its working directory",

@@ -8,12 +8,20 @@ import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
 import { Fault } from "../base/errors.ts";
-import type { Disk, Done } from "../ports.ts";
+import type { Disk, DiskObstacle, Done } from "../ports.ts";
 import { FileQueue } from "./file_queue.ts";
 import { FlushWaiter } from "./flush_waiter.ts";
 import { keepHandles, withSpare } from "./handles.ts";
 import { plainEnv } from "./proc.ts";
 import { diskFault, systemCode } from "./system_errors.ts";
+
+/** EACCES is absent, because another user than the server's may ask. */
+const OBSTACLES = new Map<unknown, DiskObstacle>([
+  ["ENOSPC", "full"],
+  ["EDQUOT", "full"],
+  ["EROFS", "read-only"],
+  ["EIO", "failing"],
+]);
 
 /** Bytes per read and write when a part of a file is rewritten. */
 const REWRITE_PIECE = 1 << 20;
@@ -59,14 +67,23 @@ export class HostDisk implements Disk {
     try {
       fs.accessSync(dir, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK);
       // Deno checks only the mode bits, which do not show that a file system is mounted read-only.
-      const probe = `${dir}/.zkpeer-probe`;
-      withSpare(() => fs.closeSync(fs.openSync(probe, "w")));
-      fs.rmSync(probe, { force: true }); // another member may probe the same folder
+      createProbe(dir);
       return true;
     } catch (error) {
       // A full disk is reported when something is written. Any other error means not writable; the
       // caller knows what it needs the folder for and reports that.
       return systemCode(error) === "ENOSPC" || systemCode(error) === "EDQUOT";
+    }
+  }
+
+  obstacle(dir: string): DiskObstacle | null {
+    try {
+      const { files, ffree } = fs.statfsSync(dir);
+      if (files > 0 && ffree === 0) return "no-inodes";
+      createProbe(dir);
+      return null;
+    } catch (error) {
+      return OBSTACLES.get(systemCode(error)) ?? null;
     }
   }
 
@@ -258,6 +275,12 @@ function copyPermissions(from: string, to: string): void {
   // Another group gets only what everybody was allowed.
   const wanted = hasGroup ? mode & 0o777 : (mode & 0o707) | ((mode & 0o007) << 3);
   if (wanted !== (own.mode & 0o777)) fs.chmodSync(to, wanted);
+}
+
+function createProbe(dir: string): void {
+  const probe = `${dir}/.zkpeer-probe`;
+  withSpare(() => fs.closeSync(fs.openSync(probe, "w")));
+  fs.rmSync(probe, { force: true }); // another member may probe the same folder
 }
 
 function changeOwner(path: string, uid: number, gid: number): boolean {

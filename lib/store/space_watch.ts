@@ -3,10 +3,12 @@
 // that.
 
 import { Fault } from "../base/errors.ts";
-import type { Disk, Millis } from "../ports.ts";
+import type { Disk, DiskObstacle, Millis } from "../ports.ts";
 import type { DataDirs } from "./data_dirs.ts";
 
 const EVERY: Millis = 1000;
+/** Clients and probes wait for the end of a shortage. */
+const EVERY_WHILE_LOW: Millis = 250;
 /** Writes are accepted again when the free space is this many times the reserve. */
 const RELIEF = 1.25;
 
@@ -38,9 +40,9 @@ export class SpaceWatch {
   /** Checks the space when it is time, and calls `changed` when the result has changed. */
   tick(now: Millis, dirs: DataDirs, changed: (isLow: boolean, free: number) => void): void {
     if (now < this.#next) return;
-    this.#next = now + EVERY;
     const free = this.free(dirs);
     const isLow = this.#isLow ? free < this.relief : free < this.reserve;
+    this.#next = now + (isLow ? EVERY_WHILE_LOW : EVERY);
     if (isLow === this.#isLow) return;
     this.#isLow = isLow;
     changed(isLow, free);
@@ -52,6 +54,15 @@ export class SpaceWatch {
       this.#disk.free(dirs.logs) ?? Infinity,
       this.#disk.free(dirs.snapshots) ?? Infinity,
     );
+  }
+
+  /** What prevents a new file in one of the two folders, or null. */
+  obstacle({ logs, snapshots }: DataDirs): DiskObstacle | null {
+    for (const dir of new Set([logs, snapshots])) {
+      const found = this.#disk.obstacle?.(dir);
+      if (found) return found;
+    }
+    return null;
   }
 
   /** The reason why a snapshot of about `size` bytes must not be started, or null. */

@@ -11,7 +11,7 @@ import { assert } from "../base/assert.ts";
 import { type Fault, isFault } from "../base/errors.ts";
 import { type Epoch, hex, type Zxid } from "../base/ids.ts";
 import { atOnce } from "../base/steps.ts";
-import type { Done, Millis } from "../ports.ts";
+import type { DiskObstacle, Done, Millis } from "../ports.ts";
 import type { Tree, TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import { type DataDirs, initializeFiles, openDataDirs } from "./data_dirs.ts";
@@ -173,6 +173,11 @@ export class Store {
   get freeBytes(): number | null {
     const free = this.#space.free(this.dirs);
     return free === Infinity ? null : free;
+  }
+
+  /** What prevents writes, or null. This creates and removes a file. */
+  diskObstacle(): DiskObstacle | null {
+    return this.isSpaceLow || this.freeBytes === 0 ? "full" : this.#space.obstacle(this.dirs);
   }
 
   /** Bytes that should stay free. */

@@ -1,45 +1,64 @@
 // The commands behind the scripts and the image: health, init, and the check of ZOO_SERVERS.
 
 import assert from "node:assert/strict";
-import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  writeFileSync,
+} from "node:fs";
 import { it } from "node:test";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { freePorts } from "../support/servers/java.ts";
-import { mountProblem, onSmallDisk } from "../support/servers/small_disk.ts";
+import { mountProblem, onSmallDisk, whileReadOnly } from "../support/servers/small_disk.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
 import { eventually } from "../support/until.ts";
 
 const MEMBERS = ["server.1=127.0.0.1:2888:3888", "server.2=127.0.0.1:2889:3889"];
 
-it("a server with a full disk is live but not ready", { skip: mountProblem() }, async () => {
+it("a server that cannot write is live but not ready", { skip: mountProblem() }, async () => {
   const [admin] = await freePorts(1);
   const settings = {
     "admin.enableServer": "true",
     "admin.serverPort": `${admin}`,
     diskReserveSize: "1024",
   };
-  await inPlace(settings, ({ dataDir, cfgFile, start }) =>
-    onSmallDisk(dataDir, "8m", async () => {
-      const says = async (code, out) => {
-        assert.deepEqual(await runHere(["health", cfgFile]), { code, out, err: "" });
-        await eventually(async () =>
-          await (await fetch(`http://127.0.0.1:${admin}/health/ready`)).text() === out
-        );
-      };
-      const server = start();
-      try {
-        await server.waitServing();
-        assert.throws(() => writeFileSync(`${dataDir}/filler`, new Uint8Array(9 << 20)));
-        await says(1, "not ready: the server has too little free disk space\n");
-        assert.equal((await runHere(["health", cfgFile, "--live"])).code, 0);
-        rmSync(`${dataDir}/filler`);
-        await says(0, "ready: the server serves as standalone\n");
-      } finally {
-        server.kill("SIGKILL");
-        await server.exited;
-      }
-      assert.equal((await runHere(["health", cfgFile, "--live"])).code, 1);
-    }));
+  await inPlace(
+    settings,
+    ({ dataDir, cfgFile, start }) =>
+      onSmallDisk(dataDir, "8m", async ({ remount }) => {
+        const says = async (code, out) => {
+          assert.deepEqual(await runHere(["health", cfgFile]), { code, out, err: "" });
+          await eventually(async () =>
+            await (await fetch(`http://127.0.0.1:${admin}/health/ready`)).text() === out
+          );
+        };
+        const server = start();
+        try {
+          await server.waitServing();
+          assert.throws(() => writeFileSync(`${dataDir}/filler`, new Uint8Array(9 << 20)));
+          await says(1, "not ready: the server has too little free disk space\n");
+          assert.equal((await runHere(["health", cfgFile, "--live"])).code, 0);
+          rmSync(`${dataDir}/filler`);
+          await says(0, "ready: the server serves as standalone\n");
+          await whileReadOnly(
+            dataDir,
+            () => says(1, "not ready: the server has a read-only disk\n"),
+          );
+          const { files, ffree } = statfsSync(dataDir);
+          remount(`nr_inodes=${files - ffree}`);
+          await says(1, "not ready: the server has no free inodes on its disk\n");
+          remount(`nr_inodes=${files}`);
+          await says(0, "ready: the server serves as standalone\n");
+        } finally {
+          server.kill("SIGKILL");
+          await server.exited;
+        }
+        assert.equal((await runHere(["health", cfgFile, "--live"])).code, 1);
+      }),
+  );
 });
 
 it("init replaces data only with --force and a valid id", () =>

@@ -38,5 +38,5 @@ it("a member is ready from the end of its sync until it loses its quorum", () =>
 });
 
 it("a member in read-only mode is not ready", () => {
-  assert.equal(readinessOf({ mode: "read-only", zabState: null, isDiskLow: false }).isGood, false);
+  assert.equal(readinessOf({ mode: "read-only", zabState: null, disk: null }).isGood, false);
 });

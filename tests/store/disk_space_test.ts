@@ -100,6 +100,17 @@ describe("the space watch", () => {
     }
   });
 
+  it("notices within a quarter of a second that a full disk has room again", () => {
+    const disk = new MemoryDisk();
+    const watch = new SpaceWatch(disk, 1000);
+    const heard: boolean[] = [];
+    for (const [now, free] of [[0, 0], [250, 2000]]) {
+      disk.freeBytes = free;
+      watch.tick(now, dirs, (isLow) => void heard.push(isLow));
+    }
+    assert.deepEqual(heard, [true, false]);
+  });
+
   it("keeps the reserve in addition to the space for a snapshot", () => {
     const disk = new MemoryDisk();
     const watch = new SpaceWatch(disk, 1000);

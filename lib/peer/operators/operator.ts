@@ -108,7 +108,7 @@ export class Operator {
       ...this.#view(),
       serving: this.#serving(),
       member: ensemble === null ? null : memberView(ensemble, config),
-      isDiskLow: store.isSpaceLow || store.freeBytes === 0,
+      diskObstacle: () => store.diskObstacle(),
       slowFlushes: this.#slowFlushes,
       configuration: () => this.#configuration(),
       initialConfiguration: () =>

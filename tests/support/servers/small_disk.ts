@@ -27,6 +27,16 @@ export async function onSmallDisk(
   }
 }
 
+/** Covers a folder with a read-only view. A remount would fail while a server has files open. */
+export async function whileReadOnly(folder: string, work: () => Promise<void>): Promise<void> {
+  mount("--bind", "-o", "ro", folder, folder);
+  try {
+    await work();
+  } finally {
+    run("umount", "--lazy", folder);
+  }
+}
+
 /** Mounts ext4 from the new file `image`. That file holds what a power cut would leave. */
 export async function onDiskImage(
   folder: string,
