@@ -2,7 +2,7 @@
 // sockets, files and timers, lib/sim with virtual ones. Results arrive by callback, never by
 // promise, so that a whole ensemble can run in plain calls (docs/architecture.md).
 
-import type { Fault } from "./base/errors.ts";
+import type { DiskObstacle, Fault } from "./base/errors.ts";
 
 export type Millis = number;
 
@@ -197,8 +197,6 @@ export interface Disk {
   /** Removes a file that is no longer needed. After a crash it may exist again. */
   discard(path: string, done: Done): void;
 }
-
-export type DiskObstacle = "full" | "no-inodes" | "read-only" | "failing";
 
 /** Null: done. Never called from within the call that it reports on. */
 export type Done = (fault: Fault | null) => void;

@@ -2,10 +2,10 @@
 // order of the fields are Java's, even the odd ones, since dashboards read them (operations.md
 // 3.4).
 
+import type { ConnectionLine } from "../base/connection_line.ts";
 import { addressText } from "../base/address.ts";
 import { epochOf, hex, type SessionId } from "../base/ids.ts";
 import type { Address } from "../ports.ts";
-import type { ConnectionLine } from "./four_letter.ts";
 import { fields, type Json } from "./json.ts";
 import type { MemberView, ObserverView, PagesView, ServingPages } from "./page_views.ts";
 

@@ -1,7 +1,7 @@
 // Whether one server should get clients, and why. `/health/ready` and `zkpeer health` both ask here.
 // health.ts judges a whole ensemble.
 
-import type { DiskObstacle } from "../ports.ts";
+import type { DiskObstacle } from "../base/errors.ts";
 
 export interface ServerCondition {
   /** As in `srvr`; null while it serves no clients. A member serves only after its sync. */

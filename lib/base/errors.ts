@@ -65,3 +65,6 @@ export const ExitCode = {
   electionPort: 14,
 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
+
+/** Why a disk takes no new file. */
+export type DiskObstacle = "full" | "no-inodes" | "read-only" | "failing";

@@ -59,7 +59,7 @@ interface Closed {
 export class Decoder implements TcpSink {
   readonly state: CaptureState;
   readonly correlator: Correlator;
-  readonly undecided = new UndecidedConnections();
+  readonly undecided: UndecidedConnections = new UndecidedConnections();
   readonly #context: DetectorContext;
   readonly #reader: CaptureReader;
   readonly #ip = new IpReader();

@@ -44,12 +44,12 @@ export class Members {
   readonly #shared = new Set(["127.0.0.1", "[::1]"]);
 
   /** `address:port` of a listening socket → the protocol that it speaks, once that is known. */
-  readonly services = new Map<string, Protocol>();
+  readonly services: Map<string, Protocol> = new Map();
 
   /** Every sid that was seen. */
-  readonly known = new Set<Sid>();
+  readonly known: Set<Sid> = new Set();
   /** Servers that said that they do not vote. */
-  readonly observers = new Set<Sid>();
+  readonly observers: Set<Sid> = new Set();
 
   /** Voters of the last configuration seen; empty before one was. */
   get voters(): ReadonlySet<Sid> {

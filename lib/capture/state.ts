@@ -59,8 +59,8 @@ export interface Draft {
 }
 
 export class CaptureState {
-  readonly paths = new PathTable();
-  readonly members = new Members();
+  readonly paths: PathTable = new PathTable();
+  readonly members: Members = new Members();
   readonly counter: Counter | null;
   readonly #listener: Listener | null;
   #onIncident: ((incident: Incident) => void) | null = null;

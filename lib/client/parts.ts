@@ -94,8 +94,21 @@ function versionOf(call: string, path: string, given: Version): number {
   return options.version ?? -1;
 }
 
+interface PartMakers {
+  create(
+    path: string,
+    data?: Data,
+    options?: ZnodeOptions | number,
+    acl?: readonly Acl[],
+  ): MultiPart;
+  delete(path: string, version?: Version): MultiPart;
+  set(path: string, data: Data, version?: Version): MultiPart;
+  /** Fails unless the znode has this version. With −1 it only has to exist. */
+  check(path: string, version: Version): MultiPart;
+}
+
 /** Makes the parts of a transaction. The arguments are those of the client's calls. */
-export const part = {
+export const part: PartMakers = {
   create(
     path: string,
     data: Data = null,
@@ -116,7 +129,6 @@ export const part = {
     header: partHeader(OpCode.setData),
     record: { path, data: bytesOf("set", data), version: versionOf("set", path, version) },
   }),
-  /** Fails unless the znode has this version. With −1 it only has to exist. */
   check(path: string, version: Version): MultiPart {
     // A missing version must not become a check that always passes.
     check("check", "version", typeof version === "object" ? version?.version : version, INT);

@@ -3,6 +3,7 @@
 // keys_system.ts, keys_clients.ts and keys_access.ts; dynamic_config.ts reads the lines `server.N`,
 // `group.N` and `weight.N`. Must agree with QuorumPeerConfig.parseProperties.
 
+import type { NamedFields, Table } from "./fields.ts";
 import {
   bool,
   honoured,
@@ -21,7 +22,7 @@ import {
 const NO_JVM = "there is no JVM that pauses";
 
 /** Supported keys of operations.md 1.3, by the field of Config. Fields name their units. */
-export const NAMED = {
+export const NAMED: Table<NamedFields> = {
   dataDir: parsed("dataDir", name, null, "S", "snapshots, myid and epoch files", {
     shown: "required",
   }),

@@ -3,6 +3,7 @@
 // weaken security.
 
 import { nearest } from "../text/nearest.ts";
+import type { AccessFields, Table, TlsFields } from "./fields.ts";
 import { NAMED, NAMED_REST } from "./keys.ts";
 import { CLIENTS, SYSTEM_REST } from "./keys_clients.ts";
 import { SYSTEM } from "./keys_system.ts";
@@ -26,7 +27,7 @@ import {
 const SUPER = { secret: true };
 
 /** Supported keys for administration and access, by the field of Config. */
-export const ACCESS = {
+export const ACCESS: Table<AccessFields> = {
   adminEnabled: honoured("admin.enableServer", bool, true, "S", "the AdminServer over HTTP"),
   adminAddress: honoured("admin.serverAddress", text, "0.0.0.0", "S", "its bind address"),
   adminPort: honoured("admin.serverPort", port, 8080, "S", "its port"),
@@ -219,7 +220,7 @@ export const ACCESS = {
   ),
 };
 
-export const TLS = tlsKeys("ssl");
+export const TLS: Table<TlsFields> = tlsKeys("ssl");
 export const QUORUM_TLS = tlsKeys("ssl.quorum");
 
 const OWN_TICKETS = "the Kerberos library renews tickets";
@@ -284,7 +285,12 @@ export const AUTH_PROVIDERS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Supported rows whose values are plain fields of Config. */
-export const PLAIN = { ...NAMED, ...SYSTEM, ...CLIENTS, ...ACCESS };
+export const PLAIN: typeof NAMED & typeof SYSTEM & typeof CLIENTS & typeof ACCESS = {
+  ...NAMED,
+  ...SYSTEM,
+  ...CLIENTS,
+  ...ACCESS,
+};
 
 type Rows = Readonly<Record<string, unknown>>;
 

@@ -1,13 +1,14 @@
 // The rows of the property keys for client connections, throttles and the request pipeline
 // (operations.md 1.8), and of properties without effect here.
 
+import type { ClientFields, Table } from "./fields.ts";
 import { bool, honoured, ignored, int, type Key, list, long, real, text } from "./values.ts";
 
 const ms = (from = 0) => int(from, 2147483647, "ms");
 const bytes = (from = 0) => int(from, 2147483647, "bytes");
 
 /** Supported keys for client connections and the pipeline, by the field of Config. */
-export const CLIENTS = {
+export const CLIENTS: Table<ClientFields> = {
   maxCnxns: honoured("maxCnxns", int(0), 0, "S", "connections per listener; 0 = no limit"),
   clientTcpKeepAlive: honoured("clientTcpKeepAlive", bool, false, "S", "keep-alive to clients"),
   sessionlessCnxnTimeoutMs: honoured(

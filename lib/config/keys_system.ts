@@ -2,6 +2,7 @@
 // and those without the prefix `zookeeper.`, which can be written in zoo.cfg here like any other
 // key. Keys for clients and the request pipeline are in keys_clients.ts.
 
+import type { SystemFields, Table } from "./fields.ts";
 import { bool, honoured, int, long, maybeOneOf, name, oneOf, real, text, yesNo } from "./values.ts";
 
 const ms = (from = 0) => int(from, 2147483647, "ms");
@@ -9,7 +10,7 @@ const bytes = (from = 0) => int(from, 2147483647, "bytes");
 const bare = (property: string) => ({ property });
 
 /** Supported property keys, by the field of Config. */
-export const SYSTEM = {
+export const SYSTEM: Table<SystemFields> = {
   snapCount: honoured("snapCount", int(), 100000, "S", "transactions between snapshots", {
     adjust: (value) => value < 2 ? { value: 2, why: "SnapCount should be 2 or more" } : null,
   }),

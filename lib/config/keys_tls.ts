@@ -1,10 +1,11 @@
 // The rows of the TLS keys (operations.md 1.8, quorum.md 10.1, client.md 9.1): the same settings
 // for clients and for members.
 
+import type { Table, TlsFields } from "./fields.ts";
 import { bool, honoured, int, maybeOneOf, name, oneOf, text } from "./values.ts";
 
 /** TLS settings exist twice, for clients (`ssl.`) and for members (`ssl.quorum.`). */
-export function tlsKeys(prefix: "ssl" | "ssl.quorum") {
+export function tlsKeys(prefix: "ssl" | "ssl.quorum"): Table<TlsFields> {
   const who = prefix === "ssl" ? "clients" : "members";
   const store = maybeOneOf("PEM", "JKS", "PKCS12");
   const storeMore = {

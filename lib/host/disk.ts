@@ -7,8 +7,8 @@
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
-import { Fault } from "../base/errors.ts";
-import type { Disk, DiskObstacle, Done } from "../ports.ts";
+import { type DiskObstacle, Fault } from "../base/errors.ts";
+import type { Disk, Done } from "../ports.ts";
 import { FileQueue } from "./file_queue.ts";
 import { FlushWaiter } from "./flush_waiter.ts";
 import { keepHandles, withSpare } from "./handles.ts";

@@ -48,7 +48,7 @@ export class Replica {
    * each had reached. Their log was cut, or the logs here have a gap. This map outlives the role,
    * which may end when it closes their links.
    */
-  readonly snapshotDue = new Map<Sid, Zxid>();
+  readonly snapshotDue: Map<Sid, Zxid> = new Map();
 
   constructor(
     store: Store,

@@ -62,7 +62,7 @@ export interface ConnectionOutput {
 
 export class Connection implements Watcher, Expiring {
   readonly client: ClientConn;
-  readonly stats = new ConnectionStats();
+  readonly stats: ConnectionStats = new ConnectionStats();
   readonly frames: FrameSplitter;
   /** Java's form of the other side's address. */
   readonly address: string;

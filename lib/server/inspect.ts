@@ -1,6 +1,7 @@
 // The state of a running server for operators: plain data for four-letter words, pages and gauges.
 // Only the two resets change anything. Data is built only when it is asked for.
 
+import type { ConnectionLine } from "../base/connection_line.ts";
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { ACL } from "../records/data.ts";
 import { ROOT } from "../tree/nodes.ts";
@@ -54,7 +55,7 @@ export class Inspection {
     return this.#state.tree.nodeCount;
   }
 
-  *connections(): IterableIterator<ReturnType<typeof lineOf>> {
+  *connections(): IterableIterator<ConnectionLine> {
     for (const conn of this.#state.connections) yield lineOf(conn);
   }
 
@@ -205,7 +206,7 @@ export class Inspection {
   }
 }
 
-function lineOf(conn: Connection) {
+function lineOf(conn: Connection): ConnectionLine {
   const { stats, client, sessionId } = conn;
   const average = stats.count === 0 ? 0 : stats.totalLatency / stats.count;
   return {

@@ -56,8 +56,8 @@ export class ServerState {
   readonly acceptTicket: (() => AcceptingSide) | null;
   readonly audit: Audit | null;
   readonly stats: ServerStats;
-  readonly connections = new Set<Connection>();
-  readonly bySession = new Map<SessionId, Connection>();
+  readonly connections: Set<Connection> = new Set();
+  readonly bySession: Map<SessionId, Connection> = new Map();
   /** When each connection is closed for saying nothing. */
   readonly idle: ExpiryBuckets<Connection>;
   /** One cursor for all requests, because no two are read at the same time. */

@@ -2,8 +2,8 @@
 // finish what has begun. Java notices a full disk only when a write fails, and cannot recover from
 // that.
 
-import { Fault } from "../base/errors.ts";
-import type { Disk, DiskObstacle, Millis } from "../ports.ts";
+import { type DiskObstacle, Fault } from "../base/errors.ts";
+import type { Disk, Millis } from "../ports.ts";
 import type { DataDirs } from "./data_dirs.ts";
 
 const EVERY: Millis = 1000;

@@ -8,10 +8,10 @@
 // files.
 
 import { assert } from "../base/assert.ts";
-import { type Fault, isFault } from "../base/errors.ts";
+import { type DiskObstacle, type Fault, isFault } from "../base/errors.ts";
 import { type Epoch, hex, type Zxid } from "../base/ids.ts";
 import { atOnce } from "../base/steps.ts";
-import type { DiskObstacle, Done, Millis } from "../ports.ts";
+import type { Done, Millis } from "../ports.ts";
 import type { Tree, TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import { type DataDirs, initializeFiles, openDataDirs } from "./data_dirs.ts";

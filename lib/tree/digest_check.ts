@@ -31,7 +31,7 @@ interface Differences {
 }
 
 export class DigestCheck {
-  readonly history = new DigestHistory();
+  readonly history: DigestHistory = new DigestHistory();
   /** While the disk is read, its reader reports the differences and their reasons. */
   isReplaying = false;
   readonly #sum: DigestSum;

@@ -34,17 +34,17 @@ export interface NodeStoreOptions extends OwnerOptions {
 }
 
 export class NodeStore {
-  readonly nodes = new Nodes();
-  readonly acls = new AclStore();
+  readonly nodes: Nodes = new Nodes();
+  readonly acls: AclStore = new AclStore();
   readonly options: NodeStoreOptions;
-  readonly ephemerals = new Map<SessionId, Set<Znode>>();
-  readonly containers = new Set<Znode>();
-  readonly ttls = new Set<Znode>();
+  readonly ephemerals: Map<SessionId, Set<Znode>> = new Map();
+  readonly containers: Set<Znode> = new Set();
+  readonly ttls: Set<Znode> = new Set();
   /** How many TTL nodes txns have created, and how many were removed. */
   ttlsCreated = 0;
   ttlsRemoved = 0;
-  readonly dumps = new Set<DumpListener>();
-  readonly digestSum = new DigestSum();
+  readonly dumps: Set<DumpListener> = new Set();
+  readonly digestSum: DigestSum = new DigestSum();
   ephemeralCount = 0;
   /** Characters of all paths plus bytes of all data. */
   dataSize = 0;

@@ -64,8 +64,8 @@ export interface Applied {
 }
 
 export class Tree extends TreeView {
-  readonly sessions = new Map<SessionId, number>();
-  readonly watches = new Watches();
+  readonly sessions: Map<SessionId, number> = new Map();
+  readonly watches: Watches = new Watches();
   readonly quotas: Quotas;
   /** Compares the tree's digest with the digests in transactions and snapshots. */
   readonly check: DigestCheck;

@@ -31,8 +31,8 @@ export const NULL_PATH = "\ud800";
 const SWEPT_AT_ONCE = 20_000;
 
 export class Watches {
-  readonly data = new WatchTable();
-  readonly child = new WatchTable();
+  readonly data: WatchTable = new WatchTable();
+  readonly child: WatchTable = new WatchTable();
 
   /** Sets the function that counts fired watches. */
   set onFired(notified: (type: EventType, count: number) => void) {

@@ -99,7 +99,11 @@ export class PacketReader {
   lo = 0;
 
   /** `limit`: longest buffer or string accepted. `where` names the link in faults. */
-  constructor(limit = PACKET_BUFFER_MAX, where = "learner port", queue = new ByteQueue()) {
+  constructor(
+    limit = PACKET_BUFFER_MAX,
+    where = "learner port",
+    queue: ByteQueue = new ByteQueue(),
+  ) {
     this.queue = queue;
     this.#where = where;
     this.#input.limit = limit;

@@ -87,16 +87,16 @@ export const slotName = (slot: number): string =>
 
 export class Summary implements Counter {
   readonly byOp: (Histogram | null)[] = new Array<Histogram | null>(OPS).fill(null);
-  readonly opErrors = new Float64Array(OPS);
-  readonly opUnanswered = new Float64Array(OPS);
+  readonly opErrors: Float64Array = new Float64Array(OPS);
+  readonly opUnanswered: Float64Array = new Float64Array(OPS);
   /** Count by error code, negated. */
-  readonly errors = new Float64Array(ERRORS);
-  readonly events = new Float64Array(16);
-  readonly packets = new Float64Array(32);
-  readonly packetBytes = new Float64Array(32);
+  readonly errors: Float64Array = new Float64Array(ERRORS);
+  readonly events: Float64Array = new Float64Array(16);
+  readonly packets: Float64Array = new Float64Array(32);
+  readonly packetBytes: Float64Array = new Float64Array(32);
   notifications = 0;
-  readonly members = new Map<string, MemberRow>();
-  readonly clients = new Map<string, ClientRow>();
+  readonly members: Map<string, MemberRow> = new Map();
+  readonly clients: Map<string, ClientRow> = new Map();
   /** A connection is added at its end, when its session is best known. */
   readonly #bySession = new Map<SessionId | string, SessionRow>();
   #open: ConnRow[] = [];
@@ -109,11 +109,12 @@ export class Summary implements Counter {
   readonly syncs: SyncIncident[] = [];
   readonly epochs: EpochIncident[] = [];
   readonly tls: TlsIncident[] = [];
-  readonly sessions = new Map<SessionIncident["what"], number>();
-  readonly protocols = new Map<string, { connections: number; messages: number; bytes: number }>();
-  readonly losses = new Map<string, { count: number; bytes: number }>();
+  readonly sessions: Map<SessionIncident["what"], number> = new Map();
+  readonly protocols: Map<string, { connections: number; messages: number; bytes: number }> =
+    new Map();
+  readonly losses: Map<string, { count: number; bytes: number }> = new Map();
   writes = 0;
-  readonly hops = new Map<string, Histogram>();
+  readonly hops: Map<string, Histogram> = new Map();
 
   /** The names of hops are kept, because making one for each write is slow. */
   readonly #logNames = new Map<bigint | string, string>();

@@ -46,7 +46,7 @@ export interface PacketHandler {
 
 export class PacketLink {
   readonly remote: string;
-  readonly out = new Output(4096);
+  readonly out: Output = new Output(4096);
   /**
    * For operators: packets received and sent, the requests among them, and the newest zxid sent.
    */

@@ -66,7 +66,7 @@ interface Serving {
 export class LeaderRole implements Role, Backend {
   readonly role = "leader";
   /** Bytes of the proposals. */
-  readonly proposalSizes = new Sizes();
+  readonly proposalSizes: Sizes = new Sizes();
   readonly #context: RoleContext;
   readonly #member: MemberContext;
   readonly #options: LeaderRoleOptions;
