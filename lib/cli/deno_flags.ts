@@ -2,7 +2,8 @@
 // this program first, because a running Deno takes no more flags.
 
 import process from "node:process";
-import { DENO_ENGINE_OPTION } from "../host/engine.ts";
+import { denoEngineOption } from "../host/engine.ts";
+import { heapMib } from "../host/memory_limit.ts";
 import { nodeIo } from "./frame/io.ts";
 
 const [name, ...args] = process.argv.slice(2);
@@ -10,4 +11,5 @@ const io = nodeIo(new AbortController().signal);
 const rights = name === "serve"
   ? (await import("./serve/rights.ts")).serverRights(args, io)
   : ["--allow-all"];
-io.stdout.write([...rights, DENO_ENGINE_OPTION, ""].join("\n"));
+const engine = denoEngineOption(name === "serve" ? heapMib() : null);
+io.stdout.write([...rights, engine, ""].join("\n"));

@@ -68,6 +68,10 @@ const COMMANDS: Readonly<Record<string, Row>> = {
   testbed: ["run servers that obey your tests", async () => (await import("./testbed.ts")).testbed],
   sim: ["simulate ensembles in virtual time", async () => (await import("./sim.ts")).sim],
   health: ["probe the server on this machine", async () => (await import("./health.ts")).health],
+  "copy-log": [
+    "chop a log, or renew its checksums",
+    async () => (await import("./data/copy_log.ts")).copyLog,
+  ],
   init: ["prepare a new data directory", async () => (await import("./data/init.ts")).init],
   serve: ["run a ZooKeeper server", async () => (await import("./serve/serve.ts")).serve],
 };

@@ -36,6 +36,10 @@ const FLAGS = [YOUNG_TXNS, EARLY_OPTIMIZING, MORE_INLINING, FEWER_COLLECTIONS, C
 /** Deno takes flags only on its command line. cli/deno_flags.ts prints them for launchers. */
 export const DENO_ENGINE_OPTION: string = `--v8-flags=${FLAGS.join(",")}`;
 
+/** The same with a limit for V8's heap. */
+export const denoEngineOption = (heapMib: number | null): string =>
+  DENO_ENGINE_OPTION + (heapMib === null ? "" : `,--max-old-space-size=${heapMib}`);
+
 /** Sets the flags on Node. */
 export async function tuneEngine(): Promise<void> {
   if (process.versions.deno !== undefined) return;

@@ -4,7 +4,7 @@ import { statSync } from "node:fs";
 import { freemem, hostname, release, userInfo } from "node:os";
 import process from "node:process";
 import { getHeapStatistics } from "node:v8";
-import { memoryLimit } from "./memory_limit.ts";
+import { heapLimit, memoryLimit } from "./memory_limit.ts";
 import { isProcSlow, procCount, procText } from "./proc.ts";
 import { memoryUse } from "./process.ts";
 
@@ -84,7 +84,11 @@ export function processFamilies(): {
   // Java keeps the tree in its heap. Ours is in buffers, so they count as heap.
   const committed = heapTotal + external;
   const rest = Math.max(0, resident - committed);
-  const max = Math.min(memoryLimit() - rest, getHeapStatistics().heap_size_limit + external);
+  const max = Math.min(
+    heapLimit(),
+    memoryLimit() - rest,
+    getHeapStatistics().heap_size_limit + external,
+  );
   const areas = (heap: number, nonheap: number) => [
     { labels: { area: "heap" }, value: heap },
     { labels: { area: "nonheap" }, value: nonheap },

@@ -14,15 +14,29 @@ const EVERY_MS = 50;
 const LIMIT_FILES = ["memory.max", "memory/memory.limit_in_bytes"];
 let known: number | undefined;
 
-/** The bytes that the container or the machine had at the first call. */
+const MIB = 2 ** 20;
+export const HEAP_MIN_MIB = 32;
+/** About what the runtime needs beside the heap and the buffers. */
+const RUNTIME_BYTES = 128 * MIB;
+
+/** The MiB of ZK_SERVER_HEAP; null if it is absent or invalid. */
+export function heapMib(text: string = process.env.ZK_SERVER_HEAP ?? ""): number | null {
+  return /^\d{1,8}$/.test(text) && Number(text) >= HEAP_MIN_MIB ? Number(text) : null;
+}
+
+/** The bytes that the operator allows for the heap and the buffers. */
+export const heapLimit = (): number => (heapMib() ?? Infinity) * MIB;
+
+/** The bytes that the operator, the container or the machine allowed at the first call. */
 export const memoryLimit = (): number =>
   known ??= Math.min(
     totalmem(),
+    heapLimit() + RUNTIME_BYTES,
     process.constrainedMemory?.() || Infinity,
     ...LIMIT_FILES.map((name) => Number(procText(`../sys/fs/cgroup/${name}`)) || Infinity),
   );
 
-/** Above half of a container's limit, collects each time a sixteenth of it has been allocated. */
+/** Above half of a limit, collects each time a sixteenth of it has been allocated. */
 export function collectNearLimit(): void {
   const limit = memoryLimit();
   if (limit === totalmem()) return;

@@ -39,11 +39,13 @@ export class RollingFile {
 
   /** All lines of one turn are written together, at its end. */
   add(line: string): void {
-    if (this.#lines.length === 0) setImmediate(() => this.#write());
+    if (this.#lines.length === 0) setImmediate(() => this.flush());
     this.#lines.push(line);
   }
 
-  #write(): void {
+  /** Writes the waiting lines now. */
+  flush(): void {
+    if (this.#lines.length === 0) return;
     const text = this.#lines.map((line) => `${line}\n`).join("");
     this.#lines = [];
     try {

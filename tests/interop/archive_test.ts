@@ -31,7 +31,14 @@ import {
   service,
   unpackedArchive,
 } from "../support/servers/archive.ts";
-import { fourLetter, freePorts, javaUnavailable } from "../support/servers/java.ts";
+import {
+  fourLetter,
+  freePorts,
+  javaTools,
+  javaUnavailable,
+  prepare,
+  runJava,
+} from "../support/servers/java.ts";
 import { mountProblem } from "../support/servers/small_disk.ts";
 import { eventually } from "../support/until.ts";
 
@@ -214,6 +221,78 @@ describe("the archive", { skip: debian.why ?? javaUnavailable() ?? false }, () =
     const audit = readFileSync(`${site}/logs/audit.log`, "utf8");
     assert.match(audit, /user=\S*ann.*operation=create\tznode=\/second.*result=success/);
     assert.ok(readdirSync(`${site}/logs`).includes("audit.log.1"));
+  });
+
+  it("follows ZK_SERVER_HEAP and ZOO_LOG_FILE", async () => {
+    const [port, metrics] = await freePorts(2);
+    const site = `${dir}/variables`;
+    const call = service(site, 1, [
+      `clientPort=${port}`,
+      `metricsProvider.httpPort=${metrics}`,
+      "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+    ]);
+    writeFileSync(`${site}/java.env`, "ZK_SERVER_HEAP=64 JVMFLAGS=-Xmx8g");
+    assert.match((await call(home, "print-cmd")).stdout, /^ZK_SERVER_HEAP='' /);
+    try {
+      writeFileSync(`${site}/java.env`, "ZK_SERVER_HEAP=2g");
+      assert.equal((await call(home, "start")).code, 1);
+      writeFileSync(`${site}/java.env`, "ZK_SERVER_HEAP=64 ZOO_LOG_FILE=own.log");
+      assert.equal((await call(home, "start")).code, 0);
+      const pid = readFileSync(`${site}/data/zookeeper_server.pid`);
+      assert.match(procText(`${pid}/cmdline`), /--max-old-space-size=64\b/);
+      const scrape = await (await fetch(`http://127.0.0.1:${metrics}/metrics`)).text();
+      assert.equal(Number(/^jvm_memory_bytes_max\{area="heap"\} (.*)/m.exec(scrape)[1]), 64 << 20);
+    } finally {
+      await call(home, "stop");
+    }
+    assert.match(readFileSync(`${site}/logs/own.log`, "utf8"), /listening[^]*with code 143\n$/);
+  });
+
+  it("chops and recovers a log to the same bytes as Java's toolkit", async () => {
+    const [port] = await freePorts(1);
+    const call = service(`${dir}/toolkit`, 1, [`clientPort=${port}`, "preAllocSize=8"]);
+    try {
+      await call(home, "start");
+      await using zk = connect(`127.0.0.1:${port}`);
+      for (let i = 0; i < 20; i++) await zk.create(`/n${i}`, `value ${i}`);
+    } finally {
+      await call(home, "stop");
+    }
+    const bytes = readFileSync(`${dir}/toolkit/data/version-2/log.1`);
+    for (const value of ["value 17", "value 18"]) bytes.write("V", bytes.indexOf(value));
+    const dist = await prepare("3.9.5");
+    const toolkit = (stdin, ...words) =>
+      run(["bash", "-c", '"$@" <<<"$0"', stdin, `${home}/bin/zkTxnLogToolkit.sh`, ...words]);
+    const records = (path) => readFileSync(path, "latin1").replace(/\0+$/, "");
+    const cases = [
+      [["-c", "-z", "0xb"], "", ".chopped11"],
+      [["-ry"], "", ".fixed"],
+      [["-r"], "n\ny\n", ".fixed"],
+    ];
+    for (const [i, [words, stdin, suffix]] of cases.entries()) {
+      const [ours, java] = [`${dir}/toolkit/ours${i}`, `${dir}/toolkit/java${i}`];
+      for (const path of [ours, java]) writeFileSync(path, bytes);
+      const jvmArgs = ["-Dzookeeper.preAllocSize=8"];
+      const said = await runJava(dist, javaTools.txnLog, [...words, java], { stdin, jvmArgs });
+      const { code, stdout, stderr } = await toolkit(stdin, ...words, ours);
+      assert.equal(code, 0, stderr);
+      assert.ok(said.stdout.includes(stdout.split("\n").at(-2).replace(ours, java)), said.stdout);
+      assert.equal(records(ours + suffix), records(java + suffix));
+      assert.deepEqual(readFileSync(ours), bytes);
+    }
+    const files = readdirSync(`${dir}/toolkit`);
+    const refused = [[/aborted/, "-r"], [/exists/, "-c", "-z", "11"], [
+      /checksum/,
+      "-c",
+      "-z",
+      "21",
+    ]];
+    for (const [why, ...words] of refused) {
+      const { code, stderr } = await toolkit("a", ...words, `${dir}/toolkit/ours0`);
+      assert.equal(code, 1);
+      assert.match(stderr, why);
+    }
+    assert.deepEqual(readdirSync(`${dir}/toolkit`), files);
   });
 
   it("serves in a root with only a shell and the C library", { skip: mountProblem() }, async () => {

@@ -50,6 +50,7 @@ const OPTIONS = {
     fallback: "text",
     help: "text or json",
   },
+  "log-file": { value: "FILE", help: "also write the log to this file, and rotate it" },
   ...SCRIPT_OPTIONS,
   "no-inner-loop": { help: "has no effect; accepted for older start scripts" },
 } as const satisfies Options;

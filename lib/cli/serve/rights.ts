@@ -24,31 +24,38 @@ export function serverRights(args: readonly string[], io: CliIo): string[] {
   // Elsewhere, the lock of the data directory needs `flock` or `ps`.
   if (process.platform !== "linux" || /^2\.[0-8]\./.test(process.versions.deno ?? "")) return ALL;
   if (args.some((arg) => GUARDED.test(arg))) return ALL;
-  const config = validConfig(args, io);
-  if (config === null) return READING; // enough to print the help or the errors
-  const paths = writtenPaths(config).flatMap((path) => namesOf(resolve(io.cwd, path)));
+  const setup = validSetup(args, io);
+  if (setup === null) return READING; // enough to print the help or the errors
+  const paths = writtenPaths(setup).flatMap((path) => namesOf(resolve(io.cwd, path)));
   // Kerberos needs native code, which Deno cannot restrict.
-  if (usesKerberos(config) || paths.some((path) => GUARDED.test(`${path}/`))) return ALL;
+  if (usesKerberos(setup.config) || paths.some((path) => GUARDED.test(`${path}/`))) return ALL;
   // The check tries the folders above those that are missing.
   if (args.includes("--check-config")) return [...READING, "--allow-write"];
   const list = [...new Set(paths)].map((path) => path.replaceAll(",", ",,")).join(",");
   return [...READING, "--allow-net", `--allow-write=${list}`];
 }
 
-function validConfig(args: readonly string[], io: CliIo): Config | null {
+interface Setup {
+  readonly config: Config;
+  readonly logFile: string | null;
+}
+
+function validSetup(args: readonly string[], io: CliIo): Setup | null {
   try {
     const given = parse(SERVE, args, io.env);
-    const result = given === "help" ? null : configOf(given.options, io, given.words);
-    return result?.ok ? result.config : null;
+    if (given === "help") return null;
+    const result = configOf(given.options, io, given.words);
+    return result?.ok ? { config: result.config, logFile: given.options["log-file"] } : null;
   } catch (error) {
     if (error instanceof Refusal || isFault(error)) return null;
     throw error;
   }
 }
 
-function writtenPaths(config: Config): string[] {
+function writtenPaths({ config, logFile }: Setup): string[] {
   const { dataDir, dataLogDir, configPath, dynamicConfigPath } = config;
   const files = [
+    logFile,
     auditPath(config),
     ...config.reconfigEnabled ? [configPath, dynamicConfigPath] : [],
   ];

@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import type { Fault } from "../../base/errors.ts";
 import { releaseMemory, tuneEngine } from "../../host/engine.ts";
 import { lockedBy } from "../../host/folder_lock.ts";
-import { collectNearLimit } from "../../host/memory_limit.ts";
+import { collectNearLimit, HEAP_MIN_MIB, heapMib } from "../../host/memory_limit.ts";
 import { probePort } from "../../host/network.ts";
 import {
   type EndingSignal,
@@ -23,11 +23,12 @@ import { auditOf } from "../../peer/operators/audit.ts";
 import { Peer } from "../../peer/peer.ts";
 import type { Trace } from "../../ports.ts";
 import { versionDirs } from "../../store/data_dirs.ts";
-import { command } from "../frame/command.ts";
+import { command, Refusal } from "../frame/command.ts";
 import { checkConfig } from "./check_config.ts";
 import { hostPorts } from "../../wiring/host_ports.ts";
 import type { CliIo } from "../frame/io.ts";
 import { Log } from "../frame/log.ts";
+import { withLogFile } from "./log_file.ts";
 import { loadServe, SERVE, type ServeOptions } from "./options.ts";
 import { shellLine } from "./shell_line.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../../base/version.ts";
@@ -41,9 +42,14 @@ export const serve = command({
   ...SERVE,
   run(given, io, words) {
     if (!given["check-config"]) checkSystem();
+    const heap = io.env.ZK_SERVER_HEAP;
+    if (heap && heapMib(heap) === null) {
+      throw new Refusal(`ZK_SERVER_HEAP wants a number of MiB from ${HEAP_MIN_MIB}, not ${heap}`);
+    }
     const options = loadServe(given, io, words);
     if (typeof options === "number") return options;
-    return options.isCheck ? checkConfig(options, io) : runServer(options, io);
+    if (options.isCheck) return checkConfig(options, io);
+    return runServer(options, withLogFile(io, given["log-file"]));
   },
 });
 

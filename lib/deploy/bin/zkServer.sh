@@ -19,6 +19,10 @@ echo "Using config: $ZOOCFG" >&2
 serve=("$zkpeer" serve "$ZOOCFG" --no-scripts)
 out=$ZOO_LOG_DIR/zookeeper-$USER-server-$HOSTNAME.out
 SERVER_JVMFLAGS="'-Dzookeeper.log.dir=$ZOO_LOG_DIR' $SERVER_JVMFLAGS"
+[[ -z $ZOO_LOG_FILE ]] || serve+=(--log-file "$ZOO_LOG_DIR/$ZOO_LOG_FILE")
+# In Java, a later -Xmx overrides this variable, so its value may be far too small.
+[[ "$SERVER_JVMFLAGS $JVMFLAGS" != *-Xmx* ]] || ZK_SERVER_HEAP=
+export ZK_SERVER_HEAP
 
 fail() {
   echo "$1"
@@ -110,7 +114,7 @@ case $1 in
   restart) stop && start ;;
   start-foreground)
     check_folders
-    mkdir -p "$ZOO_LOG_DIR" 2>/dev/null # Only the audit log needs it, and the server checks that.
+    mkdir -p "$ZOO_LOG_DIR" 2>/dev/null # Only log files need it, and the server reports their errors.
     [[ $ZOO_NOEXEC ]] || exec "${serve[@]}"
     "${serve[@]}"
     ;;
@@ -121,7 +125,7 @@ case $1 in
     ;;
   print-cmd)
     check_folders
-    for name in JAVA_OPTS SERVER_JVMFLAGS JVMFLAGS; do printf '%s=%q ' "$name" "${!name}"; done
+    for name in ZK_SERVER_HEAP JAVA_OPTS SERVER_JVMFLAGS JVMFLAGS; do printf '%s=%q ' "$name" "${!name}"; done
     printf '%q ' "${serve[@]}"
     printf '> %q 2>&1 < /dev/null\n' "$out"
     ;;

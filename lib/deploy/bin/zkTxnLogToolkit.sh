@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints a transaction log.
+# Prints a transaction log. With -r or -c, it writes a changed copy.
 
 # shellcheck source-path=SCRIPTDIR source=zkEnv.sh
 . "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/zkEnv.sh"
@@ -8,10 +8,7 @@ words=()
 for word; do
   case $word in
     -d | --dump | -v | --verbose | -y | --yes) ;;
-    -r | --recover | -c | --chop)
-      echo "$word is not supported; use $zkpeer repair, or $zkpeer restore for an earlier zxid" >&2
-      exit 1
-      ;;
+    -[rc]* | -[vy][rc]* | -[vy][vy][rc]* | --recover | --chop) exec "$zkpeer" copy-log "$@" ;;
     *) words+=("$word") ;;
   esac
 done
