@@ -14,6 +14,7 @@ import { parseArgs } from "node:util";
 import { runFile } from "./runner/file_run.ts";
 import { limitsOfMachine, runPool } from "./runner/pool.ts";
 import { type FileResult, totalsOf } from "./runner/results.ts";
+import { shareOf } from "./support/slice.ts";
 
 const USAGE = `usage: tests/run.ts [options]
   --set fast|interop|soak  fast (the default) is everything outside tests/interop and tests/soak
@@ -21,6 +22,7 @@ const USAGE = `usage: tests/run.ts [options]
   --only TEXT              files whose path contains the text; may be repeated
   --except TEXT            leaves such files out; may be repeated
   --slice TEXT|all         chooses the rows of long matrices; by default the commit's hash
+  --and-one-in N           with --only, also runs this share of the other files, by the slice
   --jobs N                 runs N files at a time; by default the load decides
   --sum                    runs nothing, and sums up the results in .cache/test-logs`;
 
@@ -60,6 +62,7 @@ function readOptions() {
         only: texts,
         except: texts,
         slice: text,
+        "and-one-in": text,
         jobs: text,
         sum: flag,
         help: flag,
@@ -68,7 +71,10 @@ function readOptions() {
     const { set, runtime, jobs } = values;
     if (!Object.hasOwn(LIMIT_MINUTES, set)) refuse(`there is no set ${set}`);
     if (runtime !== "deno" && runtime !== "node") refuse(`there is no runtime ${runtime}`);
-    if (!/^[1-9]\d*$/.test(jobs ?? "1")) refuse(`--jobs must be 1 or more, not ${jobs}`);
+    for (const name of ["jobs", "and-one-in"] as const) {
+      const count = values[name] ?? "1";
+      if (!/^[1-9]\d*$/.test(count)) refuse(`--${name} must be 1 or more, not ${count}`);
+    }
     return { ...values, runtime, jobs: jobs === undefined ? null : Number(jobs) } as const;
   } catch (error) {
     return refuse((error as Error).message);
@@ -82,7 +88,7 @@ function refuse(why: string): never {
 
 async function runSet(options: Options): Promise<FileResult[]> {
   const { set, runtime, slice = set === "soak" ? "all" : commitHash() } = options;
-  const files = filesOf(options);
+  const files = filesOf(options, slice);
   // Handlers of "exit" end the running files.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     process.on(signal, () => process.exit(128 + constants.signals[signal]));
@@ -118,14 +124,17 @@ const filesBelow = (folder: string, ending: string): string[] =>
     .filter((file) => file.endsWith(ending)).sort();
 
 /** The soak set also has every file of which the other sets run only a slice. */
-function filesOf({ set, only, except }: Options): string[] {
+function filesOf({ set, only, except, "and-one-in": share }: Options, slice: string): string[] {
   const files = filesBelow("tests", "_test.ts")
     .filter((file) => setOf(file) === set || (set === "soak" && isSliced(file)));
   for (const text of [...only, ...except]) {
     if (!files.some((file) => file.includes(text))) refuse(`no ${set} test file matches ${text}`);
   }
+  const drawn = share === undefined ? [] : shareOf(files, Number(share), slice);
   const chosen = files
-    .filter((file) => only.length === 0 || only.some((text) => file.includes(text)))
+    .filter((file) =>
+      only.length === 0 || drawn.includes(file) || only.some((text) => file.includes(text))
+    )
     .filter((file) => !except.some((text) => file.includes(text)));
   return chosen.length > 0 ? chosen : refuse("--except leaves no test file");
 }

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { ownRuntime } from "../support/servers/zkpeer.ts";
-import { sliceOf } from "../support/slice.ts";
+import { shareOf, sliceOf } from "../support/slice.ts";
 import { until } from "../support/until.ts";
 import { runFile } from "./file_run.ts";
 import { runPool } from "./pool.ts";
@@ -80,4 +80,9 @@ it("each commit gets one row of a matrix, and all rows get their turn", () => {
   assert.deepEqual([...new Set(slices())].sort(), rows);
   assert.deepEqual(slices(), slices());
   assert.deepEqual(sliceOf(rows, "all"), rows);
+});
+
+it("the shares of several commits cover every file", () => {
+  const shares = [..."0123456789"].map((hash) => shareOf([..."abcde"], 2, hash).join(""));
+  assert.deepEqual(new Set(shares), new Set(["ace", "bd"]));
 });

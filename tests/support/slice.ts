@@ -12,6 +12,12 @@ export function sliceOf<T>(rows: readonly T[], slice = process.env.ZKPEER_SLICE 
   return rows.filter((_, at) => at === hash.readUInt32BE() % rows.length);
 }
 
+/** Every nth row, from a first one that the slice chooses. */
+export function shareOf<T>(rows: readonly T[], n: number, slice: string): T[] {
+  const firsts = sliceOf([...Array(n).keys()], slice);
+  return rows.filter((_, at) => firsts.includes(at % n));
+}
+
 /** The last row, which is that of the newest release, and a slice of the others. */
 export const newestAndSlice = <T>(rows: readonly T[]): T[] => [
   ...sliceOf(rows.slice(0, -1)),
