@@ -251,6 +251,9 @@ export class Connection {
   #whyClosed(): [code: number, why: string] {
     const { loginRefusal, state } = this.session;
     if (loginRefusal !== null) return [ErrorCode.AUTHFAILED, loginRefusal];
+    if (this.#closing !== null && state === "connected") {
+      return [ErrorCode.CONNECTIONLOSS, "the client is closing"];
+    }
     const advice = "connect again, or use the option renewSession";
     return [ErrorCode.SESSIONEXPIRED, state === "expired" ? advice : "the client is closed"];
   }

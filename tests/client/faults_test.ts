@@ -18,6 +18,19 @@ async function expire(sim, zk) {
 
 describe("a client", () => {
   it(
+    "fails a call with CONNECTIONLOSS while it closes, and with SESSIONEXPIRED afterwards",
+    simulated(async (sim) => {
+      const zk = sim.client();
+      await zk.connected();
+      await Promise.all([
+        zk.close(),
+        assert.rejects(zk.get("/"), { code: ErrorCode.CONNECTIONLOSS }),
+      ]);
+      await assert.rejects(zk.get("/"), { code: ErrorCode.SESSIONEXPIRED });
+    }),
+  );
+
+  it(
     "reports suspended and lost by its own clock, and closed after the expiry",
     simulated(async (sim) => {
       const zk = sim.client();
