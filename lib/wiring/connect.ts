@@ -13,7 +13,7 @@ import { RevocationProofs } from "../host/revocation_proofs.ts";
 import { TlsSecurity } from "../host/tls.ts";
 import type { Address } from "../ports.ts";
 import { clientOf, type Remote } from "../remote/remote.ts";
-import { typeBySuffix } from "../tls/stores.ts";
+import { type StoreType, typeBySuffix } from "../tls/stores.ts";
 
 const DEFAULT_PORT = 2181;
 
@@ -26,8 +26,8 @@ export interface ClientTls {
   readonly keyStore?: string;
   readonly keyStorePassword?: string;
   /** For stores whose names do not show their format. */
-  readonly trustStoreType?: StoreFile["type"];
-  readonly keyStoreType?: StoreFile["type"];
+  readonly trustStoreType?: StoreType;
+  readonly keyStoreType?: StoreType;
   /** Whether the server's certificate must be for the host that is dialled; true by default. */
   readonly checksHost?: boolean;
 }
