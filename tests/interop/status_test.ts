@@ -38,6 +38,13 @@ describe("status of three Java servers", { skip }, () => {
   }
 
   async function recovers() {
+    // A Java server that leads nobody waits for initLimit, which is very long here.
+    for (const sid of java.sids) {
+      await java.serving([sid], 15_000).catch(async () => {
+        await java.kill(sid);
+        await java.start(sid);
+      });
+    }
     await java.serving();
     const { members } = await becomes(all, "healthy");
     leader = Number(members.find(({ role }) => role === "leader").id);
