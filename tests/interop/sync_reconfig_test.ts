@@ -168,7 +168,7 @@ for (const version of sliceOf(VERSIONS)) {
       // If a session expired now, only the leader would log it, and it would win the next election.
       await story.isIdle(1);
       // Java's dump omits a session before its end is proposed.
-      await eventually(async () => (await story.mixed.gauges(2)).get("zk_global_sessions") === "0");
+      await eventually(async () => (await story.mixed.gauges(2)).get("global_sessions") === "0");
       await story.mixed.kill(2);
       await story.mixed.start(2);
       await story.mixed.serving([2]);
