@@ -192,7 +192,7 @@ export class TlsSecurity implements SocketSecurity {
       done(result);
     };
     const failed = (why: string): void =>
-      finish(new Fault("LINK", `the TLS handshake failed: ${why}`, { where }));
+      finish(new Fault("LINK", `the TLS handshake failed: ${why}`, { where, isHandshake: true }));
     secure.on("error", (error) => failed(error.message));
     secure.on("close", () => failed("closed by the other side"));
     secure.once("secureConnect", () => {

@@ -476,6 +476,8 @@ export class ElectionService {
           why: link.message,
         });
         if (link.code === "RESOLVE") this.#tellUnresolved(sid, to.host);
+        // TLS 1.2 refuses a certificate during the handshake, and TLS 1.3 after it.
+        if (link.detail.isHandshake === true) this.#leftSilently(sid, link);
         next(index + 1);
       };
       const within = index < advertised.length ? share : connectTimeoutMs;
