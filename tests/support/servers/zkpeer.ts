@@ -5,6 +5,7 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { DENO_ENGINE_OPTION } from "../../../lib/host/engine.ts";
 import { startChild } from "./child.ts";
 import { asServer, freePorts, type TestServer } from "./java.ts";
 
@@ -94,10 +95,11 @@ export function zkpeerCommand(
 
 const isV8Flags = (word: string): boolean => word.startsWith("--v8-flags");
 
-/** The engine's flags in `deno task zkpeer`, so that a server runs as it does for users. */
+/** The engine's flags that users get. Older checkouts have them in `deno task zkpeer`. */
 function taskFlags(checkout: string): string[] {
   const task = JSON.parse(readFileSync(join(checkout, "deno.json"), "utf8")).tasks.zkpeer;
-  return (task.command ?? task).split(" ").filter(isV8Flags);
+  const flags = (task.command ?? task).split(" ").filter(isV8Flags);
+  return flags.length > 0 ? flags : [DENO_ENGINE_OPTION];
 }
 
 let deno: string | undefined;
