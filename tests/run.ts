@@ -2,7 +2,8 @@
 // last line is `N passed, N failed, N skipped`. Exits with 1 when a test failed. With CI=true it also
 // does so when one was skipped, because everything that tests need can be installed there.
 //
-// A file may have a line `// Runs first: REASON` or `// Runs alone: REASON`.
+// A file may have a line `// Runs first: REASON` or `// Runs alone: REASON`. With a line
+// `// Runs in some slices: REASON`, it runs for every fourth commit, in soak, and when it is named.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
@@ -29,6 +30,7 @@ const USAGE = `usage: tests/run.ts [options]
 const LOGS = join(".cache", "test-logs");
 /** The sets, each with the time after which one of its files counts as hanging. */
 const LIMIT_MINUTES: Readonly<Record<string, number>> = { fast: 10, interop: 20, soak: 360 };
+const RARE_ONE_IN = 4;
 const LOG_LINES_SHOWN = 80;
 
 type Options = ReturnType<typeof readOptions>;
@@ -131,7 +133,12 @@ function filesOf({ set, only, except, "and-one-in": share }: Options, slice: str
     if (!files.some((file) => file.includes(text))) refuse(`no ${set} test file matches ${text}`);
   }
   const drawn = share === undefined ? [] : shareOf(files, Number(share), slice);
+  const rare = only.length === 0 ? files.filter(isRare) : [];
+  const due = shareOf(rare, RARE_ONE_IN, slice);
+  const resting = rare.filter((file) => !due.includes(file));
+  if (resting.length > 0) console.log(`left to other slices and to soak: ${resting.join(" ")}`);
   const chosen = files
+    .filter((file) => !resting.includes(file))
     .filter((file) =>
       only.length === 0 || drawn.includes(file) || only.some((text) => file.includes(text))
     )
@@ -141,7 +148,11 @@ function filesOf({ set, only, except, "and-one-in": share }: Options, slice: str
 
 const setOf = (file: string): string => /^tests\/(interop|soak)\//.exec(file)?.[1] ?? "fast";
 
-const isSliced = (file: string): boolean => fs.readFileSync(file, "utf8").includes('/slice.ts"');
+const isRare = (file: string): boolean =>
+  /^\/\/ Runs in some slices: /m.test(fs.readFileSync(file, "utf8"));
+
+const isSliced = (file: string): boolean =>
+  isRare(file) || fs.readFileSync(file, "utf8").includes('/slice.ts"');
 
 /** The files of tests/soak load the whole machine for a long time. */
 function turnOf(file: string): string | null {

@@ -1,5 +1,6 @@
 // The long differential test: 50,000 random requests a seed to Java 3.9.6 and to our server.
 // ZKPEER_SEED=SEED:REQUESTS runs one seed instead, as the message of a failure says.
+// Runs in some slices: it is long, and the fast set has a short form.
 
 import process from "node:process";
 import { describeLongTrials } from "../support/differential/long.ts";

@@ -3,6 +3,7 @@
 // epoch is established. Then no member may have that write, however often it restarts.
 //
 // Runs alone: it starts twelve Java servers at once.
+// Runs in some slices: it needs the machine for a minute.
 
 import { describe } from "node:test";
 import process from "node:process";

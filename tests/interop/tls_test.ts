@@ -2,6 +2,7 @@
 // operators have, clients with certificates, and the switch from plain to TLS under load.
 //
 // Runs first: it is long.
+// Runs in some slices: it swaps whole ensembles.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
