@@ -387,8 +387,8 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a standard watch fires repeatedly",
-    file: "tree/watches.ts",
-    changes: [["    if (watches !== undefined) this.#removeStandard(watches);\n", ""]],
+    file: "tree/watch_table.ts",
+    changes: [["this.#visit(watches, WatchMode.standard, ", "this.#visit(watches, 0, "]],
   },
   {
     name: "a torn record at the end of the log is accepted",
