@@ -26,7 +26,7 @@ export const ENTRANT_OPTIONS = {
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
 /** The first one is zkpeer on the first runtime. */
-export function entrantsOf(options: Values<typeof ENTRANT_OPTIONS>): Entrant[] {
+export function entrantsOf(options: Omit<Values<typeof ENTRANT_OPTIONS>, "no-java">): Entrant[] {
   const runtimeArgs = wordsOf(options["runtime-args"] ?? "");
   const entrants = (options.runtime ?? ownRuntime).split(",").map((name): Entrant => ({
     label: ["zkpeer on", name, ...runtimeArgs].join(" "),

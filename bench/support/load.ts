@@ -17,7 +17,17 @@ export interface Target {
   readonly port: number;
   /** The certificate of the authority that the server's is from, as PEM; plain without it. */
   readonly authority?: string;
+  /** The client's own address on a plain connection. Each address has its own ephemeral ports. */
+  readonly localAddress?: string;
 }
+
+/** What a client needs to resume its session. */
+export interface Session {
+  readonly sessionId: bigint;
+  readonly passwd: Uint8Array;
+}
+
+const NO_SESSION: Session = { sessionId: 0n, passwd: new Uint8Array(16) };
 
 /** All plain connections read into this, one after another. */
 const shared = new Uint8Array(1 << 16);
@@ -27,7 +37,7 @@ const shared = new Uint8Array(1 << 16);
  * only during the call of `data`.
  */
 function dial(
-  { host, port, authority }: Target,
+  { host, port, authority, localAddress }: Target,
   ready: () => void,
   data: (chunk: Uint8Array) => void,
 ): Socket {
@@ -36,7 +46,7 @@ function dial(
     return true;
   };
   const socket = authority === undefined
-    ? connect({ host, port, onread: { buffer: shared, callback } }, ready)
+    ? connect({ host, port, localAddress, onread: { buffer: shared, callback } }, ready)
     : connectTls({ host, port, ca: authority, checkServerIdentity: () => undefined }, ready);
   return socket.on("data", data); // for TLS, and for runtimes without `onread`
 }
@@ -80,7 +90,8 @@ export class LoadConnection {
   /** Number of replies with an error. */
   errors = 0;
   events = 0;
-  #sessionId = 0n;
+  readonly closed: Promise<void>;
+  #session = NO_SESSION;
   readonly #socket: Socket;
   readonly #parts: Uint8Array[] = [];
   #held = 0;
@@ -90,26 +101,29 @@ export class LoadConnection {
 
   private constructor(socket: Socket) {
     this.#socket = socket;
+    this.closed = new Promise((done) => socket.on("close", () => done()));
     socket.on("error", (error) => this.#broken(error));
     socket.on("close", () => this.#broken(new Error("the server closed the connection")));
   }
 
   /**
    * Resolves when the session exists; rejects when nobody listens or the server refuses. The
-   * timeout is long because nobody sends pings while this connection waits for its turn.
+   * timeout is long because nobody sends pings while this connection waits for its turn. If the
+   * session to resume has expired, the connection has the session id 0.
    */
-  static open(target: Target, timeoutMs = 600_000): Promise<LoadConnection> {
+  static open(target: Target, timeoutMs = 600_000, resumed = NO_SESSION): Promise<LoadConnection> {
     return new Promise((done, failed) => {
       const socket: Socket = dial(
         target,
-        () => socket.write(connectFrame(timeoutMs)),
+        () => socket.write(connectFrame(timeoutMs, resumed)),
         (chunk) => self.#data(chunk),
       );
       socket.setNoDelay(true);
       const self = new LoadConnection(socket);
       self.#broken = failed;
       self.#frame = (bytes, start) => {
-        self.#sessionId = readConnectResponse(new Input(bytes, start)).response.sessionId;
+        const { sessionId, passwd } = readConnectResponse(new Input(bytes, start)).response;
+        self.#session = { sessionId, passwd: Uint8Array.from(passwd ?? []) };
         self.#frame = () => {};
         self.#broken = () => {};
         done(self);
@@ -117,8 +131,8 @@ export class LoadConnection {
     });
   }
 
-  get sessionId(): bigint {
-    return this.#sessionId;
+  get session(): Session {
+    return this.#session;
   }
 
   /**
@@ -209,6 +223,7 @@ export class LoadConnection {
   /** Sends one burst; returns the milliseconds until all of it is answered. */
   once(burst: Burst): Promise<number> {
     return new Promise((done, failed) => {
+      if (this.#socket.destroyed) return failed(new Error("the connection is closed"));
       let left = burst.count;
       this.#broken = failed;
       this.#frame = (bytes, start) => {
@@ -279,15 +294,14 @@ export class LoadConnection {
   }
 }
 
-function connectFrame(timeOut: number): Uint8Array {
+function connectFrame(timeOut: number, session: Session): Uint8Array {
   const out = new Output();
   const at = out.reserve();
   writeConnectRequest(out, {
     protocolVersion: 0,
     lastZxidSeen: 0n,
     timeOut,
-    sessionId: 0n,
-    passwd: new Uint8Array(16),
+    ...session,
   }, false);
   out.patchLength(at);
   return out.take();

@@ -29,15 +29,15 @@ export interface Scene<T = number> {
 }
 
 const OPEN_ACL = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
-const EPHEMERAL = 1;
+export const EPHEMERAL = 1;
 const SEQUENTIAL = 2;
 const NODES = 1000;
 const SESSIONS_AT_A_TIME = 8;
-const data = new Uint8Array(100).fill(7);
+const SMALL = new Uint8Array(100).fill(7);
 
 const pathOf = (i: number): string => `/bench/n${i % NODES}`;
 
-export const createAsk = (path: string, flags = 0): Ask => ({
+export const createAsk = (path: string, flags = 0, data = SMALL): Ask => ({
   op: OpCode.create,
   write: (out) => writeCreateRequest(out, { path, data, acl: OPEN_ACL, flags }),
 });
@@ -50,12 +50,12 @@ export const getAsk = (path: string, watch = false): Ask => ({
   },
 });
 
-export const setAsk = (path: string): Ask => ({
+export const setAsk = (path: string, data = SMALL): Ask => ({
   op: OpCode.setData,
   write: (out) => writeSetDataRequest(out, { path, data, version: -1 }),
 });
 
-const times = <T>(count: number, make: (i: number) => T): T[] =>
+export const times = <T>(count: number, make: (i: number) => T): T[] =>
   Array.from({ length: count }, (_, i) => make(i));
 
 const bursts = (count: number, size: number, ask: (i: number) => Ask): Burst[] =>

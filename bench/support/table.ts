@@ -103,17 +103,20 @@ export function tableOf(rows: readonly Row[], other = "Java"): string {
     expectedText(row.expected, row.unit),
     row.isMet === null ? "" : row.isMet ? "met" : "MISSED",
   ]);
-  const all = [head, ...lines];
-  const widths = head.map((_, i) => Math.max(...all.map((line) => line[i].length)));
-  const isRight = [false, true, true, false, true, true, false, false];
+  return aligned([head, ...lines], [false, true, true, false, true, true, false, false]);
+}
+
+/** Pads the cells to columns. `isRight` is by column. */
+export function aligned(all: readonly (readonly string[])[], isRight: readonly boolean[]): string {
+  const widths = all[0].map((_, i) => Math.max(...all.map((line) => line[i].length)));
   return all.map((line) =>
     line.map((cell, i) => isRight[i] ? cell.padStart(widths[i]) : cell.padEnd(widths[i]))
       .join("  ").trimEnd() + "\n"
   ).join("");
 }
 
-const numeral = (value: number): string =>
-  value >= 100 ? Math.round(value).toLocaleString("en-US") : value.toFixed(value >= 10 ? 1 : 2);
+export const numeral = (value: number): string =>
+  value >= 100 ? counted(Math.round(value)) : value.toFixed(value >= 10 ? 1 : 2);
 
 function expectedText(expected: Expected, unit: string): string {
   if (expected === null) return "";
@@ -121,3 +124,5 @@ function expectedText(expected: Expected, unit: string): string {
   if ("atMost" in expected) return `≤ ${expected.atMost}`;
   return `≤ ${expected.value} ${unit}`;
 }
+
+export const counted = (count: number): string => count.toLocaleString("en-US");

@@ -63,6 +63,8 @@ export interface MixedOptions {
   readonly doors?: boolean;
   /** With proxies: receives the bytes of each election connection from `from` to `to`. */
   readonly electionTap?: (from: number, to: number) => Tap;
+  /** The same for each connection to a quorum port. */
+  readonly quorumTap?: (from: number, to: number) => Tap;
 }
 
 /**
@@ -185,17 +187,16 @@ export class MixedEnsemble {
       for (const b of this.seats.filter((other) => other !== a)) {
         const there = `${a.sid}>${b.sid}`;
         const back = `${b.sid}>${a.sid}`;
-        const gate = (port: number) => ({
+        const gate = (port: number, tap?: (from: number, to: number) => Tap) => ({
           target: (): Target => ({ host: b.host, port }),
           isRefused: () => this.#refused.has(there),
           passesIn: () => !this.#cuts.has(there),
           passesOut: () => !this.#cuts.has(back),
+          tap: tap && (() => tap(a.sid, b.sid)),
         });
-        this.#doors.set(`${there} quorum`, await Door.open(b.host, gate(b.quorumPort)));
-        const { electionTap } = this.#options;
-        const election = electionTap === undefined
-          ? gate(b.electionPort)
-          : { ...gate(b.electionPort), tap: () => electionTap(a.sid, b.sid) };
+        const quorum = gate(b.quorumPort, this.#options.quorumTap);
+        const election = gate(b.electionPort, this.#options.electionTap);
+        this.#doors.set(`${there} quorum`, await Door.open(b.host, quorum));
         this.#doors.set(`${there} election`, await Door.open(b.host, election));
       }
     }
