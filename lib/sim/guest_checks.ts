@@ -13,7 +13,7 @@ import { PacketType } from "../txn/opcodes.ts";
 import { readNotification } from "../wire/election.ts";
 import { PacketReader } from "../wire/learner.ts";
 import { dataOf } from "../wire/packets.ts";
-import { type Cluster, ELECTION_PORT, type Node } from "./cluster.ts";
+import { CLIENT_PORT, type Cluster, ELECTION_PORT, type Node } from "./cluster.ts";
 import type { GuestMachine } from "./guest_machine.ts";
 import type { SimLink } from "./network.ts";
 
@@ -48,10 +48,12 @@ export class GuestChecks {
     internet.tap = (link, bytes) => {
       const isFromGuest = hosts.has(link.local.host);
       if (!isFromGuest && !hosts.has(link.remote.host)) return others?.(link, bytes);
-      const node = nodes.find(({ host }) => host === (isFromGuest ? link.remote : link.local).host);
-      if (node === undefined) return;
+      const member = isFromGuest ? link.remote : link.local;
+      const node = nodes.find(({ host }) => host === member.host);
+      // On a client port, a guest only asks whether the member serves.
+      if (node === undefined || member.port === CLIENT_PORT) return;
       if (isFromGuest) this.#said(link, bytes.slice(), node);
-      else if (link.local.port !== ELECTION_PORT) this.#served(link, bytes, node);
+      else if (member.port !== ELECTION_PORT) this.#served(link, bytes, node);
     };
   }
 
@@ -66,6 +68,9 @@ export class GuestChecks {
     reader.push(bytes);
     for (let packet = reader.next(); packet !== null; packet = reader.next()) {
       this.#sent(packet, to);
+      // Old releases count the hello, even if they never answer it.
+      const isHello = packet.type === PacketType.OBSERVERINFO && !link.other.isClosed;
+      if (isHello && to.peer?.server === null) this.#cameEarly(to);
     }
   }
 

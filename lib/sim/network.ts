@@ -335,6 +335,10 @@ export class SimLink implements Link {
     this.#direction = local.host === remote.host ? "" : `${local.host}>${remote.host}`;
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   get queued(): number {
     return this.#inFlight - this.#copied;
   }

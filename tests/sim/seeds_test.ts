@@ -29,9 +29,9 @@ describe("an ensemble under a seed", () => {
     });
   }
 
-  for (const { seed, minutes, java, reconfig, what } of readSeeds()) {
+  for (const { seed, what, ...options } of readSeeds()) {
     it(`keeps every guarantee where it once did not (seed ${seed}: ${what})`, () => {
-      const result = tryRun({ seed, members: null, minutes, profile: null, java, reconfig });
+      const result = tryRun({ seed, members: null, profile: null, ...options });
       assert.deepEqual(result.violations, [], result.tail.join("\n"));
     });
   }

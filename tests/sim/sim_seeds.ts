@@ -1,5 +1,6 @@
 // The simulator's lines of fixtures/seeds.txt: `sim SEED MINUTES # what it found`, `java` for a run
 // with members that behave as Java does, or `reconfig` for one whose membership changes.
+// `guests` adds guests, and `+` joins these words.
 
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -10,6 +11,7 @@ export interface KeptSeed {
   readonly minutes: number;
   readonly java: boolean;
   readonly reconfig: boolean;
+  readonly guests: boolean;
   readonly what: string;
 }
 
@@ -18,14 +20,15 @@ export function readSeeds(): KeptSeed[] {
   const text = readFileSync(join(root, "fixtures", "seeds.txt"), "utf8");
   const found: KeptSeed[] = [];
   for (const line of text.split("\n")) {
-    const match = /^(sim|java|reconfig) (\d+) ([\d.]+) # (.*)$/.exec(line);
+    const match = /^((?:sim|java|reconfig|guests|\+)+) (\d+) ([\d.]+) # (.*)$/.exec(line);
     if (match === null) continue;
     const [, kind, seed, minutes, what] = match;
     found.push({
       seed: Number(seed),
       minutes: Number(minutes),
-      java: kind === "java",
-      reconfig: kind === "reconfig",
+      java: kind.includes("java"),
+      reconfig: kind.includes("reconfig"),
+      guests: kind.includes("guests"),
       what,
     });
   }
