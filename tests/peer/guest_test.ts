@@ -143,6 +143,37 @@ describe("a guest", () => {
     assert.match(warned(), /its disk is 10 s behind/);
   });
 
+  for (const [kind, how] of [["3.9", "Ctrl-Z"], ["zkpeer", "SIGSTOP"]] as const) {
+    it(`loses its link to a ${kind} leader after ${how} during a snapshot`, () => {
+      const { cluster, guest, write, reach, pass } = stage(kind);
+      write(600);
+      let served;
+      cluster.internet.tap = (link) => {
+        if (link.local.port === QUORUM_PORT && link.remote.host === guest.host) served = link;
+      };
+      guest.bytesPerMs = 2;
+      guest.start(ALL);
+      reach(() => served?.queued > 100_000);
+      if (how === "Ctrl-Z") guest.proc?.run(() => guest.peer?.guest?.fellBehind("suspended"));
+      pass(20);
+      guest.proc?.pause();
+      reach(() => !served.isWritable, how === "Ctrl-Z" ? 100 : 60_000);
+    });
+  }
+
+  it("begins no visit just after Ctrl-Z, even if its pause ends then", () => {
+    const { guest, sent, join, pass, reach } = stage();
+    join();
+    const suspend = () => guest.proc?.run(() => guest.peer?.guest?.fellBehind("suspended"));
+    suspend();
+    pass(1990); // of a pause of 2 s
+    suspend();
+    sent.length = 0;
+    pass(900);
+    assert.equal(sent.length, 0);
+    reach(() => guest.isJoined);
+  });
+
   it("gives up a snapshot that takes too long, and asks for the next ever more rarely", () => {
     const { guest, write, pass, warned } = stage();
     write(100);

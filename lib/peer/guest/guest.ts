@@ -155,7 +155,9 @@ export class Guest implements LearnerContext, Succession {
 
   /** Leaves, and comes back after a growing pause, but not before `isReady` says so. */
   fellBehind(why: string, isReady: () => boolean = () => true): void {
-    this.#isReady = isReady;
+    // After Ctrl-Z, a pause that is about to end must not lead to a visit before the process stops.
+    const earliest = this.#clock.now().mono + PROBE_MS;
+    this.#isReady = () => this.#clock.now().mono >= earliest && isReady();
     const isOnItsWay = this.#search.isSearching || this.#connecting !== null;
     if (this.#stay === null && !isOnItsWay) return;
     this.stop();
@@ -208,8 +210,8 @@ export class Guest implements LearnerContext, Succession {
     const isPutBack = leader.epoch !== null && leader.epoch < this.#epochs.accepted;
     // A leader without a txn sends no snapshot, not even to a learner that asks for one.
     const mayBeEmpty = replica.needsSnapshot && leader.answer.zxid <= 0n && this.#wasRefused;
-    if (isPutBack || mayBeEmpty) this.#forget(() => this.#connect(leader));
-    else this.#connect(leader);
+    if (!isPutBack && !mayBeEmpty) return this.#connect(leader);
+    this.#forget(() => this.#isReady() ? this.#connect(leader) : this.#look());
   }
 
   /** Sets the guest's own history aside, because the ensemble has another. */
