@@ -561,7 +561,7 @@ export class EnsembleMember implements MemberContext, Succession {
 }
 
 /** The text of /zookeeper/config. */
-function configIn(tree: Tree): string {
+export function configIn(tree: Tree): string {
   const node = tree.get("/zookeeper/config");
   const data = node === undefined ? null : tree.dataOf(node);
   return new TextDecoder().decode(data ?? undefined);

@@ -169,10 +169,10 @@ export class Node {
     return this.peer instanceof JavaPeer ? this.peer.database.mayShowUpTo : 0n;
   }
 
-  /** The membership that is in force on it, if it is ours. */
+  /** The membership that is in force on it. */
   get membership(): Membership | null {
     const { peer } = this;
-    return peer instanceof JavaPeer ? null : peer?.ensemble?.membership ?? null;
+    return peer instanceof JavaPeer ? peer.members.committed : peer?.ensemble?.membership ?? null;
   }
 
   /** The accepted epoch on its disk; null when the file is missing or incomplete. */

@@ -68,8 +68,9 @@ export class GuestChecks {
     reader.push(bytes);
     for (let packet = reader.next(); packet !== null; packet = reader.next()) {
       this.#sent(packet, to);
-      // Old releases count the hello, even if they never answer it.
-      const isHello = packet.type === PacketType.OBSERVERINFO && !link.other.isClosed;
+      // Old releases count the hello, even if they never answer it. A link that the member has
+      // closed belongs to a leadership that is over.
+      const isHello = packet.type === PacketType.OBSERVERINFO && link.other.isWritable;
       if (isHello && to.peer?.server === null) this.#cameEarly(to);
     }
   }

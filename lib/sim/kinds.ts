@@ -18,16 +18,21 @@ const FOUNDING_LOOKS = 2000;
 /** Most Java servers in use are of the last line. */
 const JAVA: readonly Kind[] = ["3.9", "3.9", "3.9", ...RELEASES];
 
-export function drawKinds(world: World, count: number): Kind[] {
+/** Release 3.4 has no reconfig. */
+const javaKinds = (hasReconfig: boolean): readonly Kind[] =>
+  JAVA.filter((kind) => !hasReconfig || kind !== "3.4");
+
+export function drawKinds(world: World, count: number, hasReconfig: boolean): Kind[] {
+  const java = javaKinds(hasReconfig);
   const dice = world.random("kinds");
   const share = dice.pick([1, 1, 2, 3]);
   const kinds = Array.from(
     { length: count },
-    (): Kind => dice.below(4) < share ? dice.pick(JAVA) : "zkpeer",
+    (): Kind => dice.below(4) < share ? dice.pick(java) : "zkpeer",
   );
   // At least one of each kind: ensembles of one kind have their own tests.
   const [a, b] = [dice.below(count), dice.below(count)];
-  if (!kinds.some((kind) => kind !== "zkpeer")) kinds[a] = dice.pick(JAVA);
+  if (!kinds.some((kind) => kind !== "zkpeer")) kinds[a] = dice.pick(java);
   if (!kinds.some((kind) => kind === "zkpeer")) kinds[b] = "zkpeer";
   return kinds;
 }
@@ -49,11 +54,12 @@ export class Swaps {
   }
 
   start(): void {
-    const { world, nodes } = this.#cluster;
+    const { world, nodes, files } = this.#cluster;
+    const java = javaKinds(files !== null);
     world.after(this.#random.below(2 * SWAP_TICKS * this.#tickMs), () => {
       if (this.isStopped) return;
       const node = this.#random.pick(nodes);
-      const kind = this.#random.oneIn(2) ? "zkpeer" : this.#random.pick(JAVA);
+      const kind = this.#random.oneIn(2) ? "zkpeer" : this.#random.pick(java);
       const isKilled = this.#random.oneIn(2);
       const what = this.#random.pick(["swap", "lone write", "founding"]);
       const number = FIRST_SWAP + this.count++;

@@ -335,8 +335,8 @@ export class SimLink implements Link {
     this.#direction = local.host === remote.host ? "" : `${local.host}>${remote.host}`;
   }
 
-  get isClosed(): boolean {
-    return this.#isClosed;
+  get isWritable(): boolean {
+    return !this.#isClosed && !this.#hasEnded;
   }
 
   get queued(): number {
@@ -349,7 +349,7 @@ export class SimLink implements Link {
   }
 
   write(written: Uint8Array): boolean {
-    if (this.#isClosed || this.#hasEnded || written.length === 0) return true;
+    if (!this.isWritable || written.length === 0) return true;
     const bytes = this.#take(written);
     this.#inFlight += bytes.length;
     this.#internet.tap?.(this, bytes);

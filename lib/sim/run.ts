@@ -32,7 +32,7 @@ export interface RunOptions {
    * Some members behave like Apache ZooKeeper (Java), and members change their kind during the run.
    */
   readonly java?: boolean;
-  /** The membership changes during the run. Not together with `java`. */
+  /** The membership changes during the run. */
   readonly reconfig?: boolean;
   /** Guests come and go, as with `zkpeer observe`. */
   readonly guests?: boolean;
@@ -74,11 +74,12 @@ export function runSeed(options: RunOptions): RunResult {
   const { voters, observers, profile, hasGroups, settings, bytesPerMs, favourite } = shape;
   const checks = new Checks(world);
   const weather = weatherOf(profile);
-  const kinds = options.java === true ? drawKinds(world, voters + observers) : [];
-  const changes = options.reconfig === true ? changeable(world, settings) : { settings };
+  const changes = options.reconfig === true ? changeable(world, settings) : null;
+  const servers = voters + observers + (changes?.spares ?? 0);
+  const kinds = options.java === true ? drawKinds(world, servers, changes !== null) : [];
   const cluster = new Cluster(
     world,
-    { voters, observers, weather, bytesPerMs, kinds, favourite, ...changes },
+    { voters, observers, weather, bytesPerMs, kinds, favourite, settings, ...changes },
     checks,
   );
   checks.watch(cluster);

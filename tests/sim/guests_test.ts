@@ -8,6 +8,11 @@ import { tryRun } from "../../lib/sim/shrink.ts";
 const ROWS = [
   ["members that behave as Java", { java: true }, "a guest has joined"],
   ["members that change", { reconfig: true }, "a forced change of members beside guests"],
+  [
+    "Java members that change",
+    { java: true, reconfig: true },
+    "a forced change of members beside guests",
+  ],
 ] as const;
 
 for (const [members, options, reached] of ROWS) {

@@ -18,16 +18,18 @@ for (const version of ["3.4.14", "3.5.10", "3.6.4", "3.8.6", "3.9.5"]) {
 it("simulated ensembles keep every guarantee beside guests", () => {
   const failed: string[] = [];
   for (let seed = 1; seed <= 100; seed++) {
-    for (const kind of ["java", "reconfig"]) {
+    for (const kinds of [["java"], ["reconfig"], ["java", "reconfig"]]) {
       const { violations } = tryRun({
         seed,
         members: null,
         minutes: 1,
         profile: null,
         guests: true,
-        [kind]: true,
+        ...Object.fromEntries(kinds.map((kind) => [kind, true])),
       });
-      if (violations.length > 0) failed.push(`--${kind} --seed ${seed}: ${violations[0]}`);
+      if (violations.length > 0) {
+        failed.push(`--${kinds.join(" --")} --seed ${seed}: ${violations[0]}`);
+      }
     }
   }
   assert.deepEqual(failed, []);

@@ -1,10 +1,11 @@
 // What a role of a simulated Java server may ask of its server, and what the server may ask of its
 // role.
 
-import type { Epoch, Sid } from "../../base/ids.ts";
+import type { Epoch, Sid, Zxid } from "../../base/ids.ts";
 import type { Config } from "../../config/config.ts";
+import type { Memberships } from "../../peer/memberships.ts";
 import type { Clock, Network, Trace } from "../../ports.ts";
-import type { Backend } from "../../server/request.ts";
+import type { Backend, ReconfigPlanner } from "../../server/request.ts";
 import type { Prepare } from "../../server/prepare.ts";
 import type { Server } from "../../server/server.ts";
 import type { SessionTracker } from "../../server/sessions.ts";
@@ -20,6 +21,7 @@ export interface JavaHost {
   readonly network: Network;
   readonly note: Trace["note"];
   readonly database: JavaDatabase;
+  readonly members: Memberships;
   readonly log: JavaLogWriter;
   readonly acceptedEpoch: Epoch;
   readonly currentEpoch: Epoch;
@@ -29,7 +31,11 @@ export interface JavaHost {
   newClock(): Clock;
   newServer(tree: Tree, backend: Backend, tracker: SessionTracker | null): Server;
   newTracker(): SessionTracker;
-  newPrepare(tree: Tree, tracker: SessionTracker): Prepare;
+  newPrepare(tree: Tree, tracker: SessionTracker, planner: ReconfigPlanner): Prepare;
+  /** setLastSeenQuorumVerifier */
+  configSeen(text: string): void;
+  /** processReconfig. `leader`: the designated one, if any. True: the current role cannot go on. */
+  configCommitted(text: string, leader: Sid | null, zxid: Zxid): boolean;
   /** Sets the server for clients; null: no clients are served. */
   serve(server: Server | null): void;
   /** /zookeeper/config is the server's own. */

@@ -1,5 +1,5 @@
 // A leader that behaves like Java's: Leader, LearnerHandler and LeaderZooKeeperServer
-// (quorum.md 5.4, 5.5, 6.1 to 6.5 and 7). Of a learner it looks only at the last zxid, and compares
+// (quorum.md 5.4, 5.5, 6.1 to 6.5, 7, 8). Of a learner it looks only at the last zxid, and compares
 // it with its own committed log. It sends proposals that are not committed yet before NEWLEADER.
 
 import {
@@ -13,7 +13,7 @@ import {
 } from "../../base/ids.ts";
 import { isFault } from "../../base/errors.ts";
 import { Input } from "../../codec/input.ts";
-import { configText } from "../../config/config.ts";
+import { configText, parseMembership } from "../../config/config.ts";
 import type { Clock, Closable, Link } from "../../ports.ts";
 import { listenAtAny } from "../../peer/links/listen_any.ts";
 import { PacketLink } from "../../peer/links/packet_link.ts";
@@ -33,10 +33,14 @@ import type { SessionTracker } from "../../server/sessions.ts";
 import { OpCode, PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { SNAPSHOT_SIGNATURE } from "../../wire/learner.ts";
-import { Broadcast } from "../../zab/leader/broadcast.ts";
+import { Changeover } from "../../zab/changeover.ts";
+import { Broadcast, type Proposal } from "../../zab/leader/broadcast.ts";
 import {
   bare,
+  commitPacket,
+  configOf,
   dataOf,
+  informPacket,
   leaderInfoPacket,
   newLeaderPacket,
   revalidatedPacket,
@@ -98,7 +102,7 @@ export class JavaLeader implements JavaRole, Backend {
   readonly role = "leader";
   readonly #host: JavaHost;
   readonly #clock: Clock;
-  readonly #quorums: Quorums;
+  readonly #changeover: Changeover;
   readonly #handlers = new Set<Handler>();
   readonly #own: { readonly epoch: Epoch; readonly zxid: Zxid };
   #listeners: Closable[] = [];
@@ -116,12 +120,25 @@ export class JavaLeader implements JavaRole, Backend {
   constructor(host: JavaHost) {
     this.#host = host;
     this.#clock = host.newClock();
-    this.#quorums = new Quorums(host.config.membership);
+    const { committed, lastSeen } = host.members;
+    this.#changeover = new Changeover(committed, lastSeen, configText(lastSeen ?? committed));
     this.#own = { epoch: host.currentEpoch, zxid: host.database.lastZxid };
   }
 
   get #sid(): Sid {
     return this.#host.config.sid;
+  }
+
+  get #quorums(): Quorums {
+    return this.#changeover.quorums;
+  }
+
+  /** This server and its synced followers. */
+  get #supporters(): Set<Sid> {
+    const synced = [...this.#handlers].filter(({ stage, isObserver }) =>
+      !isObserver && (stage === "serving" || stage === "acked")
+    );
+    return new Set([this.#sid, ...synced.map(({ sid }) => sid)]);
   }
 
   start(): void {
@@ -135,8 +152,8 @@ export class JavaLeader implements JavaRole, Backend {
   }
 
   #listen(): void {
-    const { config, network } = this.#host;
-    const bind = bindAddresses(config, quorumAddresses(config.membership, this.#sid));
+    const { config, network, members } = this.#host;
+    const bind = bindAddresses(config, quorumAddresses(members.naming(this.#sid), this.#sid));
     this.#listeners = listenAtAny(network, bind, { keepAlive: false }, {
       accepted: (link) => this.#accepted(link),
       missed: () => {},
@@ -231,7 +248,12 @@ export class JavaLeader implements JavaRole, Backend {
     if (type !== PacketType.FOLLOWERINFO && type !== PacketType.OBSERVERINFO) {
       return this.#drop(handler, "First packet is not FOLLOWERINFO or OBSERVERINFO");
     }
-    handler.sid = readLearnerInfo(new Input(dataOf(packet))).serverid;
+    const { serverid, configVersion } = readLearnerInfo(new Input(dataOf(packet)));
+    const { committed, lastSeen } = this.#host.members;
+    if (configVersion > (lastSeen ?? committed).version) {
+      return this.#drop(handler, "Follower has a later activated configuration");
+    }
+    handler.sid = serverid;
     handler.isObserver = type === PacketType.OBSERVERINFO;
     handler.stage = "waiting";
     // Java goes on, and the learner stays outside until the next election (spared).
@@ -247,7 +269,9 @@ export class JavaLeader implements JavaRole, Backend {
     if (this.#phase !== "gathering") return;
     if (accepted >= this.#epoch) this.#epoch = accepted + 1n;
     if (this.#quorums.isVoter(sid)) this.#connecting.add(sid);
-    if (!this.#connecting.has(this.#sid) || !this.#quorums.holds(this.#connecting)) return;
+    if (!this.#connecting.has(this.#sid) || !this.#quorums.committed.holds(this.#connecting)) {
+      return;
+    }
     this.#host.saveEpoch("acceptedEpoch", this.#epoch);
     this.#enter("agreeing");
     for (const handler of this.#handlers) if (handler.stage === "waiting") this.#offer(handler);
@@ -277,8 +301,9 @@ export class JavaLeader implements JavaRole, Backend {
   /** waitForEpochAck */
   #agreed(sid: Sid, epoch: Epoch, zxid: Zxid): void {
     if (epoch !== -1n && zxid !== -1n && this.#quorums.isVoter(sid)) this.#electing.add(sid);
-    if (!this.#electing.has(this.#sid) || !this.#quorums.holds(this.#electing)) return;
+    if (!this.#electing.has(this.#sid) || !this.#quorums.committed.holds(this.#electing)) return;
     this.#host.saveEpoch("currentEpoch", this.#epoch);
+    this.#nameMembership();
     this.#enter("syncing");
     this.#newLeaderAcks.add(this.#sid);
     for (const handler of this.#handlers) if (handler.stage === "agreeing") this.#sync(handler);
@@ -307,24 +332,24 @@ export class JavaLeader implements JavaRole, Backend {
       const isNew = txn.header.zxid > plan.upTo;
       if (isNew && !handler.isObserver) this.#propose(handler, txn);
     }
-    const newLeader = newLeaderPacket(this.#epoch, configText(config.membership));
     if (plan.packets !== null) {
       for (const packet of plan.packets) handler.wire.send(packet);
-      return this.#synced(handler, [...handler.queue, newLeader]);
+      return this.#synced(handler);
     }
-    if (release.name === "3.4") handler.queue.push(newLeader);
+    const newLeaderAt = release.name === "3.4" ? handler.queue.length : undefined;
     handler.wire.send(bare(PacketType.SNAP, database.lastZxid));
-    this.#dump(
-      handler,
-      () =>
-        this.#synced(handler, [
-          ...handler.queue ?? [],
-          ...(release.name === "3.4" ? [] : [newLeader]),
-        ]),
-    );
+    this.#dump(handler, () => this.#synced(handler, newLeaderAt));
   }
 
-  #synced(handler: Handler, packets: readonly QuorumPacket[]): void {
+  /**
+   * Sends the queue and NEWLEADER. Java's NEWLEADER has the membership of an open reconfig, which
+   * the learner then activates too early. Spared: it has the committed one, and comes first.
+   */
+  #synced(handler: Handler, newLeaderAt = Infinity): void {
+    const packets = handler.queue ?? [];
+    const { quorums, configText } = this.#changeover;
+    const open = packets.findIndex(({ zxid }) => zxid === quorums.lastSeen?.membership.version);
+    packets.splice(open < 0 ? newLeaderAt : open, 0, newLeaderPacket(this.#epoch, configText));
     handler.queue = null;
     for (const packet of packets) handler.wire.send(packet);
     this.#host.busy();
@@ -352,7 +377,7 @@ export class JavaLeader implements JavaRole, Backend {
       return this.#drop(handler, "Next packet was supposed to be an ACK");
     }
     handler.stage = "acked";
-    const isVote = zxid === zxidOf(this.#epoch, 0n) && !handler.isObserver;
+    const isVote = zxid === zxidOf(this.#epoch, 0n);
     if (this.#phase === "syncing" && isVote) this.#newLeaderAcks.add(handler.sid);
     if (this.#phase === "serving") this.#upToDate(handler);
     else this.#startServing();
@@ -368,16 +393,21 @@ export class JavaLeader implements JavaRole, Backend {
 
   #startServing(): void {
     if (this.#phase !== "syncing" || !this.#quorums.holds(this.#newLeaderAcks)) return;
-    this.#enter("serving");
     const host = this.#host;
     const base = zxidOf(this.#epoch, 0n);
+    this.#changeover.activate();
+    if (host.configCommitted(this.#changeover.configText, null, base)) return this.#handOver();
+    this.#enter("serving");
     const { tree } = host.database;
     host.established(this.#epoch);
     this.#broadcast = new Broadcast(base);
     tree.lastZxid = base;
     const tracker = host.newTracker();
     tracker.load(tree.sessions, this.#now());
-    const prepare = host.newPrepare(tree, tracker);
+    const prepare = host.newPrepare(tree, tracker, {
+      plan: (asked, zxid) =>
+        host.members.plan(asked, zxid, (next) => new Quorums(next).holds(this.#supporters)),
+    });
     prepare.nextZxid = base + 1n;
     const server = host.newServer(tree, this, tracker);
     server.syncedTo(this.#epoch);
@@ -394,6 +424,7 @@ export class JavaLeader implements JavaRole, Backend {
       return this.stop("zxid lower 32 bits have rolled over, forcing re-election");
     }
     const txn = serving.prepare.prepare(request, this.#clock.now());
+    if (txn.header.type === OpCode.reconfig) this.#proposeMembership(configOf(txn));
     this.#broadcast.propose(txn, this.#quorums);
     for (const handler of this.#handlers) {
       if (handler.isForwarding && !handler.isObserver) this.#propose(handler, txn);
@@ -419,23 +450,24 @@ export class JavaLeader implements JavaRole, Backend {
     for (;;) {
       const proposal = this.#broadcast.takeCommitted();
       if (proposal === null || this.#serving === null) return;
-      this.#commit(proposal.txn, this.#serving);
+      this.#commit(proposal, this.#serving);
     }
   }
 
-  #commit(txn: Txn, { server, prepare }: Serving): void {
-    const { zxid } = txn.header;
+  #commit(proposal: Proposal, { server, prepare }: Serving): void {
+    const { txn } = proposal;
+    const { zxid, type } = txn.header;
+    const next = type === OpCode.reconfig ? this.#designate(proposal) : null;
     this.#answer((question) => question.after < zxid);
     for (const handler of this.#handlers) {
       if (!handler.isForwarding) continue;
-      handler.post(
-        handler.isObserver ? txnPacket(PacketType.INFORM, txn) : bare(PacketType.COMMIT, zxid),
-      );
+      handler.post(handler.isObserver ? informPacket(txn, next) : commitPacket(zxid, next));
     }
     server.committed(txn);
     prepare.applied(zxid);
     this.#host.database.remember(txn);
     this.#host.busy();
+    if (next !== null && this.#host.configCommitted(configOf(txn), next, zxid)) this.#handOver();
   }
 
   #request(handler: Handler, packet: QuorumPacket): void {
@@ -474,6 +506,40 @@ export class JavaLeader implements JavaRole, Backend {
         });
       }
     }
+  }
+
+  // ---- reconfig ---------------------------------------------------------------------------------------
+
+  /** The first membership gets a version (reconfig.md 5). */
+  #nameMembership(): void {
+    const { config, members: { committed, lastSeen } } = this.#host;
+    if (!config.reconfigEnabled || (lastSeen ?? committed).version !== 0n) return;
+    const version = zxidOf(this.#epoch, 0n);
+    this.#changeover.name(version, configText({ ...committed, version }));
+    this.#host.configSeen(this.#changeover.configText);
+  }
+
+  #proposeMembership(text: string): void {
+    const membership = parseMembership(text);
+    const [was, is] = [this.#host.members.committed, membership]
+      .map((each) => JSON.stringify(quorumAddresses(each, this.#sid)));
+    this.#changeover.propose({ membership, configText: text, keepsAddress: was === is });
+    this.#host.configSeen(text);
+  }
+
+  /** getDesignatedLeader. In Java, open proposals go on needing the old quorum, too (spared). */
+  #designate(reconfig: Proposal): Sid {
+    const acks = [reconfig, ...this.#broadcast.outstanding].map((proposal) => proposal.acks);
+    const next = this.#changeover.commit(this.#sid, acks);
+    this.#broadcast.reconfigured(this.#quorums);
+    return next;
+  }
+
+  /** Java stays until its learners have left, and commits nothing. The model leaves at once. */
+  #handOver(): void {
+    this.#serving?.server.flushTurn();
+    for (const { wire } of this.#handlers) wire.end();
+    this.stop("a reconfig moved or removed the leader");
   }
 
   // ---- sync -------------------------------------------------------------------------------------------
@@ -538,11 +604,7 @@ export class JavaLeader implements JavaRole, Backend {
       if (isAwaited && now - handler.heardAt > limit) this.#drop(handler, "Read timed out");
       else if (isLate) this.#drop(handler, "transaction timeout");
     }
-    const synced = [...this.#handlers].filter(({ stage, isObserver }) =>
-      !isObserver && (stage === "serving" || stage === "acked")
-    );
-    const sids = new Set([this.#sid, ...synced.map(({ sid }) => sid)]);
-    if (this.#phase === "serving" && this.#isFullTick && !this.#quorums.holds(sids)) {
+    if (this.#phase === "serving" && this.#isFullTick && !this.#quorums.holds(this.#supporters)) {
       return this.stop("Not sufficient followers synced");
     }
     for (const handler of this.#handlers) {

@@ -14,7 +14,7 @@ import {
 import { isFault } from "../../base/errors.ts";
 import { Input } from "../../codec/input.ts";
 import type { Address, Clock, Closable, Link } from "../../ports.ts";
-import { type QuorumPacket, readRevalidateReply } from "../../records/quorum.ts";
+import { type QuorumPacket, readActivation, readRevalidateReply } from "../../records/quorum.ts";
 import { PacketLink } from "../../peer/links/packet_link.ts";
 import {
   observerMasterAddresses,
@@ -30,6 +30,7 @@ import { writePingReply } from "../../wire/payloads.ts";
 import {
   ackEpochPacket,
   bare,
+  configOf,
   dataOf,
   helloPacket,
   revalidatePacket,
@@ -40,6 +41,7 @@ import type { JavaHost, JavaRole } from "./host.ts";
 
 const DIAL_TRIES = 5;
 const DIAL_PAUSE_MS = 100;
+const CHANGED = "changes proposed in reconfig";
 
 export class JavaLearner implements JavaRole, Backend {
   readonly name: "following" | "observing";
@@ -67,6 +69,8 @@ export class JavaLearner implements JavaRole, Backend {
   #unflushed: Txn[] = [];
   /** What it owed when its role ended. It is being written to the log. */
   #left: readonly Txn[] = [];
+  /** The membership in NEWLEADER. */
+  #configText = "";
   #syncs = 0;
   #isBlocked = false;
   /** Why the link closed while Java's thread was busy. It notices that only afterwards. */
@@ -142,9 +146,10 @@ export class JavaLearner implements JavaRole, Backend {
   // ---- the link -----------------------------------------------------------------------------------
 
   /** An observer tries observer masters first. Only zkpeers are such masters here. */
-  #addressOf(attempt: number): Address {
-    const { config } = this.#host;
-    const { membership, observerMasterPort } = config;
+  #addressOf(attempt: number): Address | undefined {
+    const { config, members } = this.#host;
+    const { observerMasterPort } = config;
+    const membership = members.naming(this.#leader);
     if (this.role !== "observer" || observerMasterPort === 0 || attempt === DIAL_TRIES) {
       return quorumAddresses(membership, this.#leader)[0];
     }
@@ -155,6 +160,7 @@ export class JavaLearner implements JavaRole, Backend {
   #tryLeader(until: number, attempt: number): void {
     const { network } = this.#host;
     const address = this.#addressOf(attempt);
+    if (address === undefined) return this.stop("Couldn't find the leader");
     this.#dial = network.dial(address, Math.max(1, until - this.#now()), (link) => {
       if (this.#stage !== "dialling") return isFault(link) ? undefined : link.destroy();
       if (!isFault(link)) return this.#linked(link);
@@ -166,7 +172,8 @@ export class JavaLearner implements JavaRole, Backend {
   }
 
   #linked(link: Link): void {
-    const { config } = this.#host;
+    const { config, members, acceptedEpoch } = this.#host;
+    const { version } = members.committed;
     this.#wire = new PacketLink(link, recordLimit(config), {
       heard: () => void (this.#heardAt = this.#now()),
       packet: (packet) => this.#guarded(() => this.#packet(packet)),
@@ -179,7 +186,7 @@ export class JavaLearner implements JavaRole, Backend {
     });
     this.#stage = "greeted";
     this.#heardAt = this.#now();
-    this.#send(helloPacket(this.role === "observer", this.#host.acceptedEpoch, config.sid, 0n));
+    this.#send(helloPacket(this.role === "observer", acceptedEpoch, config.sid, version));
     this.#wire.attach();
     this.#watch();
   }
@@ -312,15 +319,42 @@ export class JavaLearner implements JavaRole, Backend {
       case PacketType.INFORM:
         this.#notLogged.push(this.#received(packet));
         return this.#decided(zxid);
+      case PacketType.COMMITANDACTIVATE:
+        if (this.#activate(packet, [...this.#pending, ...this.#notLogged])) this.#decided(zxid);
+        return;
+      case PacketType.INFORMANDACTIVATE:
+        this.#notLogged.push(this.#received(packet));
+        if (this.#activate(packet, this.#notLogged)) this.#decided(zxid);
+        return;
       case PacketType.NEWLEADER:
+        this.#configText = new TextDecoder().decode(dataOf(packet));
+        this.#host.configSeen(this.#configText);
         return this.#newLeader();
       case PacketType.UPTODATE:
+        if (this.#host.configCommitted(this.#configText, null, zxid)) return this.stop(CHANGED);
         return this.#upToDate();
     }
   }
 
+  /** The membership of a reconfig is the last-seen one from its arrival on. */
+  #txnIn(packet: QuorumPacket): Txn {
+    const txn = txnOf(packet, packet.type === PacketType.INFORMANDACTIVATE ? 8 : 0);
+    if (txn.header.type === OpCode.reconfig) this.#host.configSeen(configOf(txn));
+    return txn;
+  }
+
+  /** Puts a reconfig among `txns` into force. False: that has ended this role. */
+  #activate(packet: QuorumPacket, txns: readonly Txn[]): boolean {
+    const { designatedLeader } = readActivation(new Input(dataOf(packet)));
+    const txn = txns.find(({ header }) => header.zxid === packet.zxid);
+    const isMajor = txn !== undefined &&
+      this.#host.configCommitted(configOf(txn), designatedLeader, packet.zxid);
+    if (isMajor) this.stop(CHANGED);
+    return !isMajor;
+  }
+
   #received(packet: QuorumPacket): Txn {
-    const txn = txnOf(packet, 0);
+    const txn = this.#txnIn(packet);
     const last = this.#lastQueued;
     const isHole = last !== 0n && packet.zxid !== last + 1n &&
       epochOf(packet.zxid) <= epochOf(last);
@@ -351,7 +385,7 @@ export class JavaLearner implements JavaRole, Backend {
   }
 
   #newLeader(): void {
-    const { database, release } = this.#host;
+    const { config, database, members, release } = this.#host;
     const snapshot = (goOn: () => void): void => {
       if (this.#syncMode === "diff") return goOn();
       // 3.4 never flushes this snapshot, later releases only after a SNAP. The model does not have
@@ -372,7 +406,12 @@ export class JavaLearner implements JavaRole, Backend {
           if (release.logs === "behind the ACK" && this.role === "follower") this.#logAll();
           goOn();
         };
-        if (release.logs !== "before the ACK" || this.role === "observer") return acknowledge();
+        // The ACK of an observer counts if an open reconfig makes it a voter. Java logs only after
+        // UPTODATE even then (spared).
+        const logsFirst = this.role === "observer"
+          ? members.lastSeen?.members.get(config.sid)?.role === "participant"
+          : release.logs === "before the ACK";
+        if (!logsFirst) return acknowledge();
         this.#storeCommitted(acknowledge);
       })
     );
@@ -451,7 +490,7 @@ export class JavaLearner implements JavaRole, Backend {
         writePingReply(this.#wire.out, packet.zxid, this.#server?.touched() ?? []);
         return this.#host.busy();
       case PacketType.PROPOSAL:
-        if (!isObserver) this.#propose(txnOf(packet, 0));
+        if (!isObserver) this.#propose(this.#txnIn(packet));
         return;
       case PacketType.COMMIT:
         if (!isObserver) this.#commit(packet.zxid);
@@ -459,6 +498,16 @@ export class JavaLearner implements JavaRole, Backend {
       case PacketType.INFORM:
         if (isObserver) this.#inform(txnOf(packet, 0));
         return;
+      case PacketType.COMMITANDACTIVATE: {
+        const oldest = this.#pending.slice(0, 1);
+        this.#commit(packet.zxid);
+        return void this.#activate(packet, oldest);
+      }
+      case PacketType.INFORMANDACTIVATE: {
+        const txn = this.#txnIn(packet);
+        this.#inform(txn);
+        return void this.#activate(packet, [txn]);
+      }
       case PacketType.REVALIDATE: {
         const { sessionId, valid } = readRevalidateReply(new Input(dataOf(packet)));
         return this.#server?.revalidated(sessionId, valid);

@@ -2,29 +2,35 @@
 // ZooKeeper (Java) does: QuorumPeer. It speaks to our servers over the same links, and writes the
 // same bytes to its folder. So a member may be a Java server at first and a zkpeer later.
 //
-// Elections, clients, sessions and the tree are those of zkpeer. Only what outlives a process is
-// modelled after Java.
+// Elections, clients, sessions, the tree and the files of memberships are those of zkpeer. Only what
+// outlives a process is modelled after Java.
 
 import { DEFAULT_AUTH } from "../../auth/mod.ts";
 import { earlier } from "../../base/earlier.ts";
 import { Fault, isFault } from "../../base/errors.ts";
-import type { Epoch, Sid } from "../../base/ids.ts";
+import type { Epoch, Sid, Zxid } from "../../base/ids.ts";
 import { type Config, configText } from "../../config/config.ts";
+import { ASIDE_MS } from "../../peer/disk_room.ts";
 import { ClientListener } from "../../peer/links/clients.ts";
 import { ElectionService } from "../../peer/links/election.ts";
+import { configIn } from "../../peer/member.ts";
+import { Memberships } from "../../peer/memberships.ts";
 import type { PeerHandler, PeerPorts } from "../../peer/peer.ts";
 import {
   electionAddresses,
+  electionPlace,
   electionServiceOptions,
   electorateOf,
+  observes,
   prepareOptions,
+  quorumAddresses,
   serverOptions,
   treeOptions,
 } from "../../peer/settings.ts";
 import type { Clock, Network, Trace } from "../../ports.ts";
 import { SessionIds } from "../../server/passwords.ts";
 import { Prepare } from "../../server/prepare.ts";
-import type { Backend } from "../../server/request.ts";
+import type { Backend, ReconfigPlanner } from "../../server/request.ts";
 import { Server } from "../../server/server.ts";
 import { SessionTracker } from "../../server/sessions.ts";
 import { NO_METERS } from "../../server/stats.ts";
@@ -65,6 +71,7 @@ export class JavaPeer implements JavaHost {
   readonly network: Network;
   readonly note: Trace["note"];
   readonly database: JavaDatabase;
+  readonly members: Memberships;
   readonly isJava: (sid: Sid) => boolean;
   readonly #ports: PeerPorts;
   readonly #handler: PeerHandler;
@@ -78,6 +85,8 @@ export class JavaPeer implements JavaHost {
   #log: JavaLogWriter | null = null;
   #role: JavaRole | null = null;
   #vote: Vote | null = null;
+  /** The next leader, if a reconfig has named it. */
+  #designated: { readonly leader: Sid; readonly zxid: Zxid } | null = null;
   #server: Server | null = null;
   /** Transactions logged since the last snapshot, and how many make one due (storage.md 6.2). */
   #logged = 0;
@@ -114,6 +123,7 @@ export class JavaPeer implements JavaHost {
     this.#epochs = new EpochFiles(ports.disk, dir, this.release, options.ownsFolder);
     const now = this.#clock.now().mono;
     this.#purge = new Autopurge(ports.disk, { snapshots: dir, logs: dir }, config, ports.note, now);
+    this.members = new Memberships(config, ports.disk, ports.note);
     this.#clients = this.#makeClients();
     this.#election = this.#makeElection();
   }
@@ -165,6 +175,8 @@ export class JavaPeer implements JavaHost {
       this.database.lastZxid,
       (fault) => this.exit(1, fault.message),
     );
+    this.members.remember(configIn(this.tree), this.database.lastZxid);
+    this.#membersChanged();
     this.setConfigNode();
     this.#drawSnapshot();
     this.#clients.listen();
@@ -209,7 +221,17 @@ export class JavaPeer implements JavaHost {
       if (!isFault(error)) throw error;
       return this.exit(1, `Unable to run quorum server: ${error.message}`);
     }
-    this.#election.look(this.database.lastZxid, this.currentEpoch, 0);
+    const { config, members } = this;
+    const designated = this.#designated;
+    this.#designated = null;
+    if (designated === null) {
+      const standsAside = members.isOutdated || !members.committed.members.has(config.sid);
+      const asideMs = standsAside ? ASIDE_MS : 0;
+      return this.#election.look(this.database.lastZxid, this.currentEpoch, asideMs);
+    }
+    const learns = observes(config, members.committed) ? "observing" : "following";
+    const state = ServerState[designated.leader === config.sid ? "leading" : learns];
+    this.#election.designated(designated.leader, designated.zxid, state);
   }
 
   #decided(vote: Vote, state: ServerState): void {
@@ -271,8 +293,50 @@ export class JavaPeer implements JavaHost {
     this.#handler.syncing?.(by);
   }
 
+  configSeen(text: string): void {
+    if (this.members.seen(text)) this.#membersChanged();
+  }
+
+  /** quorum.md 8.5 */
+  configCommitted(text: string, leader: Sid | null, zxid: Zxid): boolean {
+    const before = this.members.commit(text);
+    if (leader === null && this.config.reconfigEnabled) this.setConfigNode();
+    if (before === null) return false;
+    this.#membersChanged();
+    const now = this.members.committed;
+    const current = this.leader ?? -1n;
+    const [was, is] = [before, now].map((each) =>
+      JSON.stringify([
+        observes(this.config, each),
+        each.members.get(current)?.role,
+        quorumAddresses(each, current),
+      ])
+    );
+    if (was === is && (leader ?? current) === current) return false;
+    this.#designated = leader === null ? null : { leader, zxid };
+    return true;
+  }
+
+  /** A vote has brought a newer membership (quorum.md 2.3). */
+  #configHeard(text: string): boolean {
+    if (this.members.commitHeard(text) === null) return false;
+    this.#membersChanged();
+    this.setConfigNode();
+    if (this.#role === null) this.#look();
+    return true;
+  }
+
+  #membersChanged(): void {
+    const { config, members } = this;
+    this.#election.reconfigure(
+      electorateOf(config, members.committed, members.lastSeen),
+      (sid) => electionAddresses(members.naming(sid), sid),
+      electionPlace(config, members.naming(config.sid)),
+    );
+  }
+
   setConfigNode(): void {
-    const { membership } = this.config;
+    const membership = this.members.committed;
     const text = new TextEncoder().encode(configText(membership));
     this.tree.setConfigNode(text, membership.version, this.#clock.now().wall);
   }
@@ -307,8 +371,11 @@ export class JavaPeer implements JavaHost {
     return new SessionTracker(this.config.tickTimeMs, this.#clock.now().mono, null);
   }
 
-  newPrepare(tree: Tree, tracker: SessionTracker): Prepare {
-    const options = { ...prepareOptions(this.config, null, () => {}, true), hasSpace: () => true };
+  newPrepare(tree: Tree, tracker: SessionTracker, planner: ReconfigPlanner): Prepare {
+    const options = {
+      ...prepareOptions(this.config, planner, () => {}, true),
+      hasSpace: () => true,
+    };
     return new Prepare(tree, tracker, options, this.note);
   }
 
@@ -355,6 +422,7 @@ export class JavaPeer implements JavaHost {
   #tick(): void {
     if (this.#isStopped) return;
     const now = this.#clock.now().mono;
+    this.members.save();
     const due = this.#server?.deadline ?? null;
     if (due !== null && due <= now) {
       this.#server?.tick();
@@ -400,7 +468,7 @@ export class JavaPeer implements JavaHost {
       {
         decided: (vote, state) => this.#decided(vote, state),
         voterLooks: (sid) => this.#role?.voterLooks(sid),
-        newerConfig: () => false,
+        newerConfig: (text) => this.#configHeard(text),
         fatal: (fault) => this.exit(14, fault.message),
       },
     );
