@@ -88,13 +88,15 @@ export class Inspection {
     const { connections, tree } = this.#state;
     const sessions = new Map<unknown, SessionId>();
     for (const conn of connections) sessions.set(conn, conn.sessionId);
-    tree.watches.data.forEach((path, watcher) => {
-      const id = sessions.get(watcher);
-      if (id === undefined) return;
-      const paths = bySession.get(id);
-      if (paths === undefined) bySession.set(id, [path]);
-      else paths.push(path);
-    });
+    for (const [path, watchers] of tree.watches.data.entries()) {
+      for (const watcher of watchers) {
+        const id = sessions.get(watcher);
+        if (id === undefined) continue;
+        const paths = bySession.get(id);
+        if (paths === undefined) bySession.set(id, [path]);
+        else paths.push(path);
+      }
+    }
     return bySession;
   }
 

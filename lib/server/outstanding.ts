@@ -250,14 +250,16 @@ export class Outstanding {
   }
 
   /** The ephemerals in the tree that nothing outstanding changes. */
-  #quietNodesOf(session: SessionId): Znode[] {
-    if (this.#ending.has(session)) return [];
-    const nodes = [...this.#tree.ephemeralNodesOf(session)];
+  #quietNodesOf(session: SessionId): Int32Array {
+    if (this.#ending.has(session)) return new Int32Array(0);
+    const tree = this.#tree;
+    const nodes = tree.ephemeralNodesOf(session);
     if (this.#changed.size === 0) return nodes;
-    const paths = this.#tree.pathsOf(nodes);
-    return nodes.filter((_, i) =>
-      this.#changed.get(paths[i], this.#tree.pathSum(paths[i])) === undefined
-    );
+    const pathOf = tree.pathMaker();
+    return nodes.filter((node) => {
+      const path = pathOf(node);
+      return this.#changed.get(path, tree.pathSum(path)) === undefined;
+    });
   }
 
   #isEnding(node: Znode): boolean {

@@ -18,12 +18,17 @@ export interface ReaperOptions {
   readonly neverUsedContainerMs: number;
 }
 
+/** Znodes that are examined in one turn: a few milliseconds. */
+const EXAMINED_MAX = 10_000;
+
 export class Reaper {
   readonly #tree: Tree;
   readonly #options: ReaperOptions;
   #nextRound: Millis;
   /** Candidates of this round, last first. */
   #found: string[] = [];
+  /** For each kind: how many znodes this round has not examined yet. */
+  #unexamined: number[] = [];
   #nextReap: Millis = 0;
 
   constructor(tree: Tree, options: ReaperOptions, nowMono: Millis) {
@@ -33,15 +38,19 @@ export class Reaper {
   }
 
   get deadline(): Millis {
-    return this.#found.length > 0 ? this.#nextReap : this.#nextRound;
+    return this.#isInRound ? this.#nextReap : this.#nextRound;
   }
 
   /** The requests that are due. */
   due(nowMono: Millis, nowWall: Millis): Request[] {
-    if (this.#found.length === 0 && nowMono >= this.#nextRound) {
+    if (!this.#isInRound && nowMono >= this.#nextRound) {
       this.#nextRound = nowMono + this.#options.reapIntervalMs;
-      this.#found = this.candidates(nowWall).reverse();
+      this.#unexamined = this.#tree.expirable.map(({ size }) => size);
       this.#nextReap = nowMono;
+    }
+    if (this.#found.length === 0) {
+      this.#found = this.#examine(nowWall).reverse();
+      this.#nextReap = Math.max(this.#nextReap, nowMono);
     }
     const apart = Math.max(60_000 / this.#options.reapsPerMinute, 1);
     const requests: Request[] = [];
@@ -57,12 +66,21 @@ export class Reaper {
     return requests;
   }
 
-  /** The paths that may be removed now. */
-  candidates(nowWall: Millis): string[] {
-    const tree = this.#tree;
+  get #isInRound(): boolean {
+    return this.#found.length > 0 || this.#unexamined.some((count) => count > 0);
+  }
+
+  /** The paths that may be removed now, among the next znodes of the round. */
+  #examine(nowWall: Millis): string[] {
     const paths: string[] = [];
-    for (const node of tree.expirableNodes()) {
-      if (this.#mayGo(node, nowWall)) paths.push(tree.pathOf(node));
+    for (const [kind, left] of this.#unexamined.entries()) {
+      const ring = this.#tree.expirable[kind];
+      const count = Math.min(left, ring.size, EXAMINED_MAX);
+      this.#unexamined[kind] = Math.min(left, ring.size) - count;
+      for (let i = 0; i < count; i++) {
+        const node = ring.rotate();
+        if (this.#mayGo(node, nowWall)) paths.push(this.#tree.pathOf(node));
+      }
     }
     return paths;
   }

@@ -12,7 +12,7 @@
 import { earlier } from "../base/earlier.ts";
 import { Rarely } from "../base/rarely.ts";
 import { type Epoch, numberOf, type SessionId, zxidOf } from "../base/ids.ts";
-import type { Instant, Random } from "../ports.ts";
+import type { Instant, Millis, Random } from "../ports.ts";
 import { ErrorCode, OpCode } from "../txn/opcodes.ts";
 import type { Txn } from "../txn/txn.ts";
 import type { Applied, Tree } from "../tree/tree.ts";
@@ -33,6 +33,9 @@ import { type ServerDeps, ServerState } from "./state.ts";
 import type { Meters, Tally } from "./stats.ts";
 import { ConnectionCount } from "./throttle.ts";
 
+/** The pause between two slices that free the watches of ended connections. */
+const SWEEP_EVERY: Millis = 25;
+
 export class Server {
   /** For operators. */
   readonly inspection: Inspection;
@@ -45,6 +48,7 @@ export class Server {
   readonly #counts: { readonly plain: ConnectionCount; readonly secure: ConnectionCount };
   readonly #rejections = new Rarely(60_000);
   #isStopped = false;
+  #nextSweep: Millis = 0;
   #mismatches: number;
   readonly #digestMismatches: Tally;
   readonly #rejected: Tally;
@@ -208,7 +212,10 @@ export class Server {
     state.readClock();
     state.flow.renew();
     this.#expiry.run();
-    state.tree.watches.sweep();
+    if (state.mono >= this.#nextSweep) {
+      this.#nextSweep = state.mono + SWEEP_EVERY;
+      state.tree.watches.sweep();
+    }
     for (const request of this.#reaper?.due(state.mono, state.wall) ?? []) {
       state.backend.submit(request);
     }
@@ -223,15 +230,16 @@ export class Server {
 
   /** Monotonic ms when {@link tick} or the next turn is due; null when never. */
   get deadline(): number | null {
-    const { flow, mono } = this.#state;
-    return flow.isTurnDue ? mono : earlier(this.#expiry.deadline, this.#reaper?.deadline);
+    const { flow, mono, tree } = this.#state;
+    if (flow.isTurnDue) return mono;
+    const sweep = tree.watches.needsSweep ? Math.max(mono, this.#nextSweep) : null;
+    return earlier(earlier(this.#expiry.deadline, this.#reaper?.deadline), sweep);
   }
 
   /** Learners: sessions used since the last call, with timeouts, for the answer to a PING. */
   touched(): [SessionId, number][] {
     this.#state.readClock();
     this.#state.flow.renew();
-    this.#state.tree.watches.sweep(); // a learner may have no ticks
     return this.#intake.touched();
   }
 

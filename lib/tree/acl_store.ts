@@ -7,7 +7,8 @@
 
 import { assert } from "../base/assert.ts";
 import type { ACL } from "../records/data.ts";
-import { TextMap } from "./text_map.ts";
+import { LargeMap } from "./large_map.ts";
+import { type HeapTable, keyBytes, TextMap } from "./text_map.ts";
 
 /** The number that means "no list": open to the world. */
 export const OPEN_ACL_ID = -1;
@@ -16,15 +17,23 @@ const ID_MAX = 0x7ffffffe;
 /** The list of a node whose real list is missing: only a super user has access. */
 const LOST: readonly ACL[] = [{ perms: 0, id: { scheme: "world", id: "anyone" } }];
 
-interface Entry {
+export interface NumberedList {
   readonly id: number;
   readonly list: readonly ACL[];
+}
+
+interface Entry extends NumberedList {
+  /** How many lists were added before it. */
+  readonly serial: number;
   readonly key: string;
   uses: number;
 }
 
-export class AclStore {
-  readonly #byId = new Map<number, Entry>();
+export class AclStore implements HeapTable {
+  heapBytes = 0;
+  /** How many lists were ever added. */
+  added = 0;
+  readonly #byId = new LargeMap<number, Entry>();
   readonly #byKey = new TextMap<Entry>();
   #last: Entry | null = null;
   /** The search for a free number continues after this one. */
@@ -79,8 +88,19 @@ export class AclStore {
     return id === OPEN_ACL_ID || this.#byId.has(id);
   }
 
-  entries(): [number, readonly ACL[]][] {
-    return [...this.#byId.values()].map((entry) => [entry.id, entry.list]);
+  hasList(list: readonly ACL[]): boolean {
+    return this.#byKey.has(keyOf(list));
+  }
+
+  /** Whether the list with this number was there when {@link added} had this value. */
+  hadAt(added: number, id: number): boolean {
+    if (added === this.added || id === OPEN_ACL_ID) return true;
+    return (this.#byId.get(id)?.serial ?? added) < added;
+  }
+
+  /** A copy. */
+  entries(): NumberedList[] {
+    return this.#byId.values();
   }
 
   /**
@@ -103,7 +123,7 @@ export class AclStore {
 
   /** Removes unused lists, after a snapshot was loaded. */
   purge(): void {
-    for (const entry of [...this.#byId.values()]) if (entry.uses === 0) this.#forget(entry);
+    for (const entry of this.#byId.values()) if (entry.uses === 0) this.#forget(entry);
   }
 
   #freeNumber(): number {
@@ -112,7 +132,8 @@ export class AclStore {
   }
 
   #add(id: number, list: readonly ACL[], key: string): Entry {
-    const entry: Entry = { id, list: list.map(copyOf), key, uses: 0 };
+    const entry: Entry = { id, list: list.map(copyOf), serial: this.added++, key, uses: 0 };
+    this.heapBytes += bytesOf(entry);
     this.#byId.set(id, entry);
     this.#byKey.set(key, entry);
     if (id > this.#highest) this.#highest = id;
@@ -120,11 +141,18 @@ export class AclStore {
   }
 
   #forget(entry: Entry): void {
+    this.heapBytes -= bytesOf(entry);
     this.#byId.delete(entry.id);
     this.#byKey.delete(entry.key);
     if (this.#last === entry) this.#last = null;
   }
 }
+
+/** The objects of one element of a list, without its text. */
+export const ACL_BYTES = 128;
+
+/** The key and the list both have the text. */
+const bytesOf = ({ key, list }: Entry): number => 2 * keyBytes(key) + ACL_BYTES * list.length;
 
 const copyOf = (acl: ACL): ACL => ({
   perms: acl.perms,

@@ -6,9 +6,10 @@
 import { assert } from "../base/assert.ts";
 import { Counts } from "./counts.ts";
 import type { Znode } from "./records.ts";
-import { TextMap } from "./text_map.ts";
+import { type HeapTable, keyBytes, TextMap } from "./text_map.ts";
 
-export class Collisions {
+export class Collisions implements HeapTable {
+  heapBytes = 0;
   readonly #byPath = new TextMap<Znode>();
   /** How many nodes have each checksum. A path with another checksum needs no lookup as text. */
   readonly #sums = new Counts();
@@ -28,12 +29,14 @@ export class Collisions {
 
   add(path: string, sum: number, node: Znode): void {
     this.#byPath.set(path, node);
+    this.heapBytes += keyBytes(path);
     this.#sums.add(sum | 0);
   }
 
   remove(path: string, sum: number): void {
     const wasHere = this.#byPath.delete(path);
     assert(wasHere, "a znode that the index lacks is among the collisions");
+    this.heapBytes -= keyBytes(path);
     this.#sums.remove(sum | 0);
   }
 }

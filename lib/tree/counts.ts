@@ -1,8 +1,10 @@
 // Counts how often each number was added, to answer "is there any?": for the lengths of watched
 // paths and of paths with quotas, and for colliding checksums.
 
+import { LargeMap } from "./large_map.ts";
+
 export class Counts {
-  readonly #of = new Map<number, number>();
+  readonly #of = new LargeMap<number, number>();
 
   /** Whether no number is present. */
   get isEmpty(): boolean {

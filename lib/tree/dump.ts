@@ -15,14 +15,16 @@
 
 import type { SessionId, Zxid } from "../base/ids.ts";
 import { Output } from "../codec/output.ts";
-import { type ACL, writeACL } from "../records/data.ts";
-import { OPEN_ACL_ID } from "./acl_store.ts";
+import { writeACL } from "../records/data.ts";
+import type { NumberedList } from "./acl_store.ts";
 import type { DumpListener, NodeStore } from "./node_store.ts";
 import { ROOT, type Znode } from "./nodes.ts";
 
 /** The cost of skipping a node, in bytes: a slice is limited by work as well as by size. */
 const STEP_COST = 16;
 const SLASH = 0x2f;
+/** Stands for a list that is newer than the dump. No list has this number, and none has 0. */
+const UNLISTED = -2;
 
 type Part = "sessions" | "acls" | "nodes" | "done";
 
@@ -31,11 +33,12 @@ export class TreeDump implements DumpListener {
   readonly zxid: Zxid;
   readonly #store: NodeStore;
   readonly #newest: Zxid;
-  readonly #sessions: readonly (readonly [SessionId, number])[];
-  readonly #lists: readonly (readonly [number, readonly ACL[]])[];
-  readonly #listed: ReadonlySet<number>;
-  /** The old list numbers of nodes whose list has changed since the beginning. */
-  readonly #oldAcl = new Map<Znode, number>();
+  readonly #sessions: readonly SessionId[];
+  readonly #timeouts: readonly number[];
+  readonly #lists: readonly NumberedList[];
+  readonly #listsAdded: number;
+  /** For each node: its old list number if its list has changed since the beginning, else 0. */
+  #oldAcl: Int32Array | null = null;
   #part: Part = "sessions";
   /** How many entries of the current table are written; −1 until its count is written. */
   #at = -1;
@@ -55,9 +58,10 @@ export class TreeDump implements DumpListener {
     this.zxid = zxid;
     this.#store = store;
     this.#newest = store.newest > zxid ? store.newest : zxid;
-    this.#sessions = [...sessions];
+    this.#sessions = [...sessions.keys()];
+    this.#timeouts = [...sessions.values()];
     this.#lists = store.acls.entries();
-    this.#listed = new Set(this.#lists.map(([id]) => id));
+    this.#listsAdded = store.acls.added;
     this.#seen = new Uint8Array((store.nodes.bound >>> 3) + 1);
     store.dumps.add(this);
   }
@@ -92,9 +96,8 @@ export class TreeDump implements DumpListener {
     }
     while (this.#at < this.#sessions.length) {
       if (out.size >= limit) return;
-      const [id, timeout] = this.#sessions[this.#at++];
-      out.long(id);
-      out.int(timeout);
+      out.long(this.#sessions[this.#at]);
+      out.int(this.#timeouts[this.#at++]);
     }
     this.#part = "acls";
     this.#at = -1;
@@ -107,7 +110,7 @@ export class TreeDump implements DumpListener {
     }
     while (this.#at < this.#lists.length) {
       if (out.size >= limit) return;
-      const [id, list] = this.#lists[this.#at++];
+      const { id, list } = this.#lists[this.#at++];
       writeAclNumber(out, id);
       out.vector(list, writeACL);
     }
@@ -140,7 +143,7 @@ export class TreeDump implements DumpListener {
   }
 
   removing(node: Znode): void {
-    this.#oldAcl.delete(node);
+    if (this.#oldAcl !== null) this.#oldAcl[node] = 0;
     if (node === this.#parent) this.#parent = 0; // another node may get its handle
     // Its children, if it had any, were removed before.
     if (node === this.#next) this.#next = this.#after(node, false);
@@ -157,12 +160,12 @@ export class TreeDump implements DumpListener {
   }
 
   changingAcl(node: Znode): void {
-    if (!this.#oldAcl.has(node)) this.#oldAcl.set(node, this.#store.nodes.acl(node));
+    // The system gives memory only to the parts that are written. Newer nodes fall outside.
+    (this.#oldAcl ??= new Int32Array(8 * this.#seen.length))[node] = this.#aclOf(node);
   }
 
   #belongs(node: Znode, acl: number): boolean {
-    if (this.#store.nodes.isCreatedAfter(node, this.#newest)) return false;
-    return acl === OPEN_ACL_ID || this.#listed.has(acl);
+    return acl !== UNLISTED && !this.#store.nodes.isCreatedAfter(node, this.#newest);
   }
 
   /** The next node in pre-order, with or without the children of this one. */
@@ -212,10 +215,12 @@ export class TreeDump implements DumpListener {
   }
 
   #aclOf(node: Znode): number {
-    const old = this.#oldAcl.size > 0 ? this.#oldAcl.get(node) : undefined;
-    return old ?? this.#store.nodes.acl(node);
+    const old = this.#oldAcl?.[node] ?? 0;
+    if (old !== 0) return old;
+    const acl = this.#store.nodes.acl(node);
+    return this.#store.acls.hadAt(this.#listsAdded, acl) ? acl : UNLISTED;
   }
 }
 
-/** Numbers of access lists are longs; ours are small, and {@link OPEN_ACL_ID} is −1. */
+/** Numbers of access lists are longs; ours are small, and that of the open list is −1. */
 const writeAclNumber = (out: Output, id: number): void => out.words(id < 0 ? -1 : 0, id);

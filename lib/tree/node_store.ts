@@ -11,6 +11,7 @@ import { encodeUnits } from "../codec/output.ts";
 import type { ACL, StatPersisted } from "../records/data.ts";
 import { AclStore } from "./acl_store.ts";
 import { DigestSum, InDigest, intChange, longChange } from "./digest.ts";
+import { NodeRing } from "./node_ring.ts";
 import { At, Nodes, ROOT, type Znode } from "./nodes.ts";
 import { kindOfOwner, type OwnerOptions } from "./owner.ts";
 
@@ -37,9 +38,9 @@ export class NodeStore {
   readonly nodes: Nodes = new Nodes();
   readonly acls: AclStore = new AclStore();
   readonly options: NodeStoreOptions;
-  readonly ephemerals: Map<SessionId, Set<Znode>> = new Map();
-  readonly containers: Set<Znode> = new Set();
-  readonly ttls: Set<Znode> = new Set();
+  readonly ephemerals: Map<SessionId, NodeRing> = new Map();
+  readonly containers: NodeRing = new NodeRing(this.nodes);
+  readonly ttls: NodeRing = new NodeRing(this.nodes);
   /** How many TTL nodes txns have created, and how many were removed. */
   ttlsCreated = 0;
   ttlsRemoved = 0;
@@ -193,9 +194,9 @@ export class NodeStore {
     } else if (kind === "ttl") {
       this.ttls.add(node);
     } else if (kind === "ephemeral") {
-      const owned = this.ephemerals.get(owner);
-      if (owned === undefined) this.ephemerals.set(owner, new Set([node]));
-      else owned.add(node);
+      let owned = this.ephemerals.get(owner);
+      if (owned === undefined) this.ephemerals.set(owner, owned = new NodeRing(this.nodes));
+      owned.add(node);
       this.ephemeralCount += 1;
     }
   }
@@ -265,18 +266,24 @@ export class NodeStore {
       case "ephemeral": {
         const owner = this.nodes.long(node, At.owner);
         const owned = this.ephemerals.get(owner);
-        if (owned?.delete(node) === true) this.ephemeralCount -= 1;
+        owned?.delete(node);
+        this.ephemeralCount -= 1;
         if (owned?.size === 0) this.ephemerals.delete(owner);
       }
     }
+  }
+
+  /** A copy, in the order of their creation. */
+  ephemeralsOf(session: SessionId): Int32Array {
+    return this.ephemerals.get(session)?.list() ?? new Int32Array(0);
   }
 
   /**
    * Takes the ephemerals of a session from it, so that they can be removed one by one at less cost.
    * Until then they are plain nodes.
    */
-  disown(session: SessionId): Znode[] {
-    const nodes = [...this.ephemerals.get(session) ?? []];
+  disown(session: SessionId): Int32Array {
+    const nodes = this.ephemeralsOf(session);
     this.ephemerals.delete(session);
     this.ephemeralCount -= nodes.length;
     for (const node of nodes) this.nodes.setKind(node, "persistent");

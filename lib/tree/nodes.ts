@@ -8,9 +8,10 @@ import { copyRange } from "../base/copy.ts";
 import { crc32OfView } from "../base/crc32.ts";
 import { decodeText } from "../codec/input.ts";
 import { Collisions } from "./collisions.ts";
-import { PathIndex } from "./path_index.ts";
+import { INDEX_ENTRY_BYTES, PathIndex } from "./path_index.ts";
 import { Records, Word, type Znode } from "./records.ts";
 import { Slab } from "./slab.ts";
+import type { HeapTable } from "./text_map.ts";
 
 export { At, STAT_SIZE, type Znode } from "./records.ts";
 
@@ -33,6 +34,25 @@ export class Nodes extends Records {
   /** Bytes allocated from the system. */
   get reserved(): number {
     return this.#slab.reserved + this.reservedRecords;
+  }
+
+  /** Bytes outside the heap that the present znodes need. */
+  get used(): number {
+    return this.#slab.used + this.usedRecords + INDEX_ENTRY_BYTES * this.count;
+  }
+
+  /** The same with the gaps that deleted znodes have left. */
+  get held(): number {
+    return this.reserved + INDEX_ENTRY_BYTES * this.bound;
+  }
+
+  /** See {@link Slab.paged}. */
+  get paged(): number {
+    return this.#slab.paged;
+  }
+
+  get collisions(): HeapTable {
+    return this.#collisions;
   }
 
   // Lookup. Checksums are signed.

@@ -7,6 +7,8 @@ const SHARD_BITS = 5;
 const FIRST_SLOTS = 64;
 const GROWTH = 1.5;
 const LOAD_MAX = 0.75;
+/** What an entry needs on average, with its share of the free slots. */
+export const INDEX_ENTRY_BYTES = 13;
 /** Limits against chosen names: nodes with one checksum, and slots searched for a free one. */
 export const SAME_MAX = 32;
 export const DISTANCE_MAX = 512;

@@ -11,7 +11,7 @@ import type { NodeStore } from "./node_store.ts";
 import { Counts } from "./counts.ts";
 import type { Znode } from "./nodes.ts";
 import { QuotaText } from "./quota_text.ts";
-import { TextMap } from "./text_map.ts";
+import { type HeapTable, keyBytes, TextMap } from "./text_map.ts";
 
 export const QUOTA_ROOT = "/zookeeper/quota";
 export const LIMITS_NAME = "zookeeper_limits";
@@ -29,7 +29,8 @@ export interface QuotaUsage {
   readonly used: QuotaText | null;
 }
 
-export class Quotas {
+export class Quotas implements HeapTable {
+  heapBytes = 0;
   readonly #store: NodeStore;
   readonly #note: Trace["note"];
   readonly #paths = new TextMap<string>();
@@ -41,6 +42,10 @@ export class Quotas {
   constructor(store: NodeStore, note: Trace["note"]) {
     this.#store = store;
     this.#note = note;
+  }
+
+  get size(): number {
+    return this.#paths.size;
   }
 
   /** Paths with a quota. */
@@ -93,6 +98,7 @@ export class Quotas {
   rebuild(): void {
     this.#paths.clear();
     this.#lengths.clear();
+    this.heapBytes = 0;
     const top = this.#store.find(QUOTA_ROOT);
     if (top === 0) return;
     const { nodes } = this.#store;
@@ -110,10 +116,13 @@ export class Quotas {
     if (this.#paths.has(path)) return;
     this.#paths.set(path, path);
     this.#lengths.add(path.length);
+    this.heapBytes += keyBytes(path);
   }
 
   #remove(path: string): void {
-    if (this.#paths.delete(path)) this.#lengths.remove(path.length);
+    if (!this.#paths.delete(path)) return;
+    this.#lengths.remove(path.length);
+    this.heapBytes -= keyBytes(path);
   }
 
   #createdInside(path: string): void {

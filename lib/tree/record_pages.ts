@@ -35,7 +35,12 @@ export class RecordPages {
 
   /** Bytes allocated from the system. */
   get reserved(): number {
-    return this.#ints.reduce((sum, ints) => sum + ints.byteLength, 0);
+    return this.#ints.length * this.#ints[0].byteLength;
+  }
+
+  /** Bytes of the records in use. */
+  get used(): number {
+    return 4 * this.#words * this.#count;
   }
 
   /** A record of zeros. */

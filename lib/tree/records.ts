@@ -3,7 +3,7 @@
 //
 //   main, 36 bytes    the words of {@link Word} and {@link Own}
 //   short, 24 bytes   digest, mzxid, mtime, version
-//   full, 60 bytes    the same; cversion, aversion, owner, pzxid; the words of {@link Full}
+//   full, 68 bytes    the same; cversion, aversion, owner, pzxid; the words of {@link Full}
 //
 // A field that a znode lacks still has its initial value: czxid, ctime, or 0. Words have the
 // byte order of this machine, fields of the stat that of the wire.
@@ -40,7 +40,7 @@ const Own = {
 } as const;
 
 /** Words of a full record. */
-const Full = { first: 12, childCount: 13, kind: 14 } as const;
+const Full = { first: 12, childCount: 13, kind: 14, before: 15, after: 16 } as const;
 /** The first word of both kinds of second record. */
 const DIGEST = 0;
 
@@ -84,7 +84,7 @@ const FLAGS = (1 << FLAG_BITS) - 1;
 export class Records {
   readonly #main = new RecordPages(4 * (Own.ctime + 1));
   readonly #short = new RecordPages(IN_REST + At.cversion);
-  readonly #full = new RecordPages(4 * (Full.kind + 1));
+  readonly #full = new RecordPages(4 * (Full.after + 1));
   readonly #long = new RecordPages(4 * (Long.data + 1));
   readonly #traits = new Traits();
 
@@ -100,8 +100,13 @@ export class Records {
 
   /** Bytes allocated from the system. */
   get reservedRecords(): number {
-    return [this.#main, this.#short, this.#full, this.#long, this.#traits]
-      .reduce((sum, { reserved }) => sum + reserved, 0);
+    return this.#main.reserved + this.#short.reserved + this.#full.reserved +
+      this.#long.reserved + this.#traits.reserved;
+  }
+
+  /** Bytes of the records in use. */
+  get usedRecords(): number {
+    return this.#main.used + this.#short.used + this.#full.used + this.#long.used;
   }
 
   /** A record of zeros, with null data and an open list. */
@@ -260,6 +265,20 @@ export class Records {
 
   setKind(node: Znode, kind: NodeKind): void {
     this.#full.setWord(this.#ownFull(node), Full.kind, KINDS.indexOf(kind));
+  }
+
+  /** The neighbours of a node in its NodeRing. */
+  beforeInRing(node: Znode): Znode {
+    return this.#fullWord(node, Full.before);
+  }
+
+  afterInRing(node: Znode): Znode {
+    return this.#fullWord(node, Full.after);
+  }
+
+  joinInRing(before: Znode, after: Znode): void {
+    this.#full.setWord(this.#ownFull(before), Full.after, after);
+    this.#full.setWord(this.#ownFull(after), Full.before, before);
   }
 
   /** First child; 0 for none. */

@@ -23,7 +23,10 @@ const UNIT_BITS = 2;
 const FINE_CLASSES = FINE_MAX >> UNIT_BITS;
 /** With this many empty pages, no more memory is adopted. */
 const SPARE_PAGES = 8;
+/** Further empty pages go back to the system. */
+const EMPTY_PAGES_MAX = 16;
 const NONE = -1;
+const NO_BYTES = new Uint8Array(0);
 /** How many pages fit into a positive int32 beside the number of a cell. */
 const PAGES_MAX = 1 << (31 - CELL_BITS);
 
@@ -49,10 +52,32 @@ export class Slab {
   /** For each cell size: pages with room. The last one is used first. */
   readonly #room: number[][] = [];
   readonly #empty: number[] = [];
+  /** Numbers of pages whose memory went back to the system. */
+  readonly #released: number[] = [];
+  readonly #pagesMax: number;
   readonly #large: (Uint8Array | null)[] = [];
   readonly #largeFree: number[] = [];
   #largeBytes = 0;
   #pageBytes = 0;
+  #cellBytes = 0;
+
+  /**
+   * When all pages are in use, each further cell gets an array of its own. That is slow, so our
+   * leaders refuse writes earlier. But a Java leader knows no such limit.
+   */
+  constructor(pagesMax: number = PAGES_MAX) {
+    this.#pagesMax = pagesMax;
+  }
+
+  /** Bytes of the cells that are taken. */
+  get used(): number {
+    return this.#cellBytes + this.#largeBytes;
+  }
+
+  /** How much of the 32 GiB of pages is in use. A short page counts as a whole one. */
+  get paged(): number {
+    return PAGE_SIZE * (this.#pages.length - this.#empty.length - this.#released.length);
+  }
 
   /** Bytes allocated from the system. */
   get reserved(): number {
@@ -65,6 +90,9 @@ export class Slab {
     const klass = classOf(size);
     const isFirst = this.#room[klass] === undefined;
     const room = this.#room[klass] ??= [];
+    if (room.length === 0 && this.#empty.length === 0 && !this.#mayAddPage) {
+      return this.#takeLarge(size);
+    }
     const index = room.length > 0 ? room[room.length - 1] : this.#open(klass, room, isFirst);
     const page = this.#pages[index];
     let place = page.free;
@@ -75,6 +103,7 @@ export class Slab {
       page.fresh += 1;
     }
     page.live += 1;
+    this.#cellBytes += page.cellSize;
     if (page.free === NONE && (page.fresh + 1) * page.cellSize > page.bytes.length) {
       room.pop();
       page.listed = false;
@@ -90,6 +119,7 @@ export class Slab {
     page.view.setInt32(place * page.cellSize, page.free);
     page.free = place;
     page.live -= 1;
+    this.#cellBytes -= page.cellSize;
     assert(page.live >= 0, "a cell is given back once");
     const room = this.#room[page.klass];
     if (!page.listed) {
@@ -106,7 +136,7 @@ export class Slab {
    */
   adopt(memory: ArrayBufferLike): void {
     if (this.#empty.length >= SPARE_PAGES) return;
-    for (let at = 0; memory.byteLength - at >= CELL_MAX; at += PAGE_SIZE) {
+    for (let at = 0; memory.byteLength - at >= CELL_MAX && this.#mayAddPage; at += PAGE_SIZE) {
       const length = Math.min(PAGE_SIZE, memory.byteLength - at);
       this.#empty.push(this.#addPage(new Uint8Array(memory, at, length)));
     }
@@ -148,20 +178,13 @@ export class Slab {
     return index;
   }
 
+  get #mayAddPage(): boolean {
+    return this.#released.length > 0 || this.#pages.length < this.#pagesMax;
+  }
+
   #addPage(bytes: Uint8Array): number {
-    const index = this.#pages.length;
-    assert(index < PAGES_MAX, "names and data up to 32 KiB each take less than 32 GiB");
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    this.#pages.push({
-      bytes,
-      view,
-      klass: 0,
-      cellSize: 0,
-      free: NONE,
-      fresh: 0,
-      live: 0,
-      listed: false,
-    });
+    const index = this.#released.pop() ?? this.#pages.length;
+    this.#pages[index] = newPage(bytes);
     this.#pageBytes += bytes.length;
     return index;
   }
@@ -169,7 +192,10 @@ export class Slab {
   #close(index: number, page: Page, room: number[]): void {
     room.splice(room.indexOf(index), 1);
     page.listed = false;
-    this.#empty.push(index);
+    if (this.#empty.length < EMPTY_PAGES_MAX) return void this.#empty.push(index);
+    this.#pageBytes -= page.bytes.length;
+    this.#pages[index] = newPage(NO_BYTES);
+    this.#released.push(index);
   }
 
   #takeLarge(size: number): Cell {
@@ -185,6 +211,11 @@ export class Slab {
     this.#large[index] = null;
     this.#largeFree.push(index);
   }
+}
+
+function newPage(bytes: Uint8Array): Page {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  return { bytes, view, klass: 0, cellSize: 0, free: NONE, fresh: 0, live: 0, listed: false };
 }
 
 /** Number of the smallest cell size that holds `size` bytes. */

@@ -4,8 +4,19 @@
 // that are short enough.
 
 import { Buffer } from "node:buffer";
+import { LargeMap } from "./large_map.ts";
 
 const PIECE = 1 << 13;
+
+/** A table in the garbage-collected heap whose size clients decide. */
+export interface HeapTable {
+  readonly size: number;
+  /** An estimate that errs upwards. */
+  readonly heapBytes: number;
+}
+
+/** What a key and its entry need at most. */
+export const keyBytes = (text: string): number => 160 + 2 * text.length;
 
 /** The long texts that begin with the same piece. */
 class Branch<V> {
@@ -15,7 +26,7 @@ class Branch<V> {
 
 /** Values must not be undefined. */
 export class TextMap<V> {
-  readonly #short = new Map<string, V>();
+  readonly #short = new LargeMap<string, V>();
   readonly #long = new Branch<V>();
   #longCount = 0;
 
@@ -32,7 +43,7 @@ export class TextMap<V> {
   }
 
   set(text: string, value: V): void {
-    if (text.length <= PIECE) return void this.#short.set(text, value);
+    if (text.length <= PIECE) return this.#short.set(text, value);
     let branch = this.#long;
     for (let at = 0; at < text.length; at += PIECE) {
       const piece = text.slice(at, at + PIECE);

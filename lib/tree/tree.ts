@@ -91,6 +91,17 @@ export class Tree extends TreeView {
     store.make(path, new Uint8Array(0), store.acls.use(acl), freshStat(0n, 0n, 0n, aversion));
   }
 
+  /** Bytes of the tables in the heap: access lists, quotas and colliding paths. */
+  get heapBytes(): number {
+    const { acls, nodes } = this.store;
+    return acls.heapBytes + this.quotas.heapBytes + nodes.collisions.heapBytes;
+  }
+
+  /** Entries of the larger table that a new path may join. */
+  get pathTableSize(): number {
+    return Math.max(this.quotas.size, this.store.nodes.collisions.size);
+  }
+
   /** Starts a dump of the current state, which is then written in slices. */
   dump(): TreeDump {
     return new TreeDump(this.store, this.lastZxid, this.sessions);
@@ -321,19 +332,21 @@ export class Tree extends TreeView {
       const node = owned[index] ?? 0;
       remove(path, nodes.isLive(node) && nodes.isAt(node, path) ? node : 0);
     }
-    const left = owned.filter((node) => nodes.isLive(node));
-    const unlisted = this.pathsOf(left);
-    if (paths !== null && left.length > 0) {
+    const pathOf = this.pathMaker();
+    const unlisted: string[] = [];
+    for (const node of owned) {
+      if (!nodes.isLive(node)) continue; // it was listed, or below another one
+      const path = pathOf(node);
+      if (paths !== null) unlisted.push(path);
+      this.store.removingUnlisted(node);
+      remove(path, node);
+    }
+    if (unlisted.length > 0) {
       this.options.note("warn", "tree", "a closing session owns nodes that its txn does not list", {
         session: hex(id),
         zxid: hex(zxid),
         paths: unlisted,
       });
-    }
-    for (const [index, node] of left.entries()) {
-      if (!nodes.isLive(node)) continue; // it was below another one
-      this.store.removingUnlisted(node);
-      remove(unlisted[index], node);
     }
     return {
       type,

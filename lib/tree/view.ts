@@ -7,8 +7,9 @@ import { SHORT_COPY } from "../base/copy.ts";
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { Output } from "../codec/output.ts";
 import type { ACL, StatPersisted } from "../records/data.ts";
+import type { NodeRing } from "./node_ring.ts";
 import type { NodeStore } from "./node_store.ts";
-import { At, ROOT, type Znode } from "./nodes.ts";
+import { At, type Nodes, ROOT, type Znode } from "./nodes.ts";
 import { type NodeKind, ttlOf } from "./owner.ts";
 
 const OPEN: readonly ACL[] = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
@@ -50,24 +51,40 @@ export class TreeView {
     return this.store.nodes.reserved;
   }
 
+  /** What the znodes need of the memory outside the heap. */
+  get memory(): Pick<Nodes, "used" | "held" | "paged"> {
+    return this.store.nodes;
+  }
+
+  /** Whether a znode has this access list already. */
+  hasAcl(list: readonly ACL[]): boolean {
+    return this.store.acls.hasList(list);
+  }
+
   pathOf(node: Znode): string {
     return this.store.nodes.path(node);
   }
 
-  /** The paths of several nodes. Siblings that follow one another cost less than alone. */
   pathsOf(several: Iterable<Znode>): string[] {
+    return Array.from(several, this.pathMaker());
+  }
+
+  /**
+   * Like {@link pathOf}, but siblings that follow one another cost less. Valid until a node is
+   * created.
+   */
+  pathMaker(): (node: Znode) => string {
     const { nodes } = this.store;
     let parent = ROOT;
     let above = "/";
-    const paths: string[] = [];
-    for (const node of several) {
-      if (node !== ROOT && nodes.parent(node) !== parent) {
+    return (node) => {
+      if (node === ROOT) return "/";
+      if (nodes.parent(node) !== parent) {
         parent = nodes.parent(node);
         above = parent === ROOT ? "/" : `${nodes.path(parent)}/`;
       }
-      paths.push(node === ROOT ? "/" : above + nodes.name(node));
-    }
-    return paths;
+      return above + nodes.name(node);
+    };
   }
 
   /** In bytes: at least as many as the path has characters. */
@@ -221,8 +238,12 @@ export class TreeView {
   }
 
   /** Valid until the next change. */
-  ephemeralNodesOf(session: SessionId): Iterable<Znode> {
-    return this.store.ephemerals.get(session) ?? [];
+  ephemeralNodesOf(session: SessionId): Int32Array {
+    return this.store.ephemeralsOf(session);
+  }
+
+  ephemeralCountOf(session: SessionId): number {
+    return this.store.ephemerals.get(session)?.size ?? 0;
   }
 
   sessionsWithEphemerals(): IterableIterator<SessionId> {
@@ -230,11 +251,11 @@ export class TreeView {
   }
 
   *containers(): IterableIterator<string> {
-    for (const node of this.store.containers) yield this.store.nodes.path(node);
+    for (const node of this.store.containers.list()) yield this.store.nodes.path(node);
   }
 
   *ttls(): IterableIterator<string> {
-    for (const node of this.store.ttls) yield this.store.nodes.path(node);
+    for (const node of this.store.ttls.list()) yield this.store.nodes.path(node);
   }
 
   /** How many TTL nodes were created and removed since this tree was made. */
@@ -242,10 +263,9 @@ export class TreeView {
     return { created: this.store.ttlsCreated, removed: this.store.ttlsRemoved };
   }
 
-  /** Nodes that the leader deletes by itself: containers, then TTL nodes. Creates no paths. */
-  *expirableNodes(): IterableIterator<Znode> {
-    yield* this.store.containers;
-    yield* this.store.ttls;
+  /** Nodes that the leader deletes by itself: containers, then TTL nodes. */
+  get expirable(): readonly Pick<NodeRing, "size" | "rotate">[] {
+    return [this.store.containers, this.store.ttls];
   }
 
   /** The tree digest, signed; 0 when digests are off. */

@@ -6,7 +6,6 @@ import type { Zxid } from "../base/ids.ts";
 import type { ACL } from "../records/data.ts";
 import { Counts } from "./counts.ts";
 import { PathWatches, SLOTS_MAX } from "./path_watches.ts";
-import { TextMap } from "./text_map.ts";
 
 /** The part of a client connection that watches need. */
 export interface Watcher {
@@ -37,23 +36,31 @@ interface Owner {
   watcher: Watcher | null;
   /** The number of paths that have its slot. */
   paths: number;
+  /** The characters of those paths. */
+  text: number;
 }
 
 /** Words to sweep for a new watch and for an ended connection, so that the sweep outruns both. */
 const SWEPT_FOR_WATCH = 4;
 const SWEPT_FOR_DROP = 512;
+/** What it costs the sweep to pass a number without a path. */
+const FREE_NUMBER_WORDS = 1 / 16;
+
+/** What a watched path needs beside its text. */
+const PATH_BYTES = 40;
 
 export class WatchTable {
   /** Called with the number of watches that an event fired. */
   onFired: (type: EventType, count: number) => void = () => {};
-  readonly #byPath = new TextMap<PathWatches>();
+  #paths = new PathWatches();
   readonly #byWatcher = new Map<Watcher, Owner>();
   readonly #bySlot: Owner[] = [];
   readonly #free: Owner[] = [];
   #watches = 0;
   /** Watches of ended connections that the table still has. */
   #ended = 0;
-  #unswept: Iterator<PathWatches> | null = null;
+  /** The number of the path that the sweep visited last. */
+  #swept = 0;
   /** Words that the sweep may visit; negative after a path with many. */
   #credit = 0;
   /**
@@ -69,7 +76,25 @@ export class WatchTable {
 
   /** Includes paths that wait for the sweep. */
   get pathCount(): number {
-    return this.#byPath.size;
+    return this.#paths.count;
+  }
+
+  get watcherCount(): number {
+    return this.#byWatcher.size;
+  }
+
+  get usedBytes(): number {
+    return this.#paths.used;
+  }
+
+  get needsSweep(): boolean {
+    return this.#ended > 0;
+  }
+
+  /** About the bytes that the watches of a connection would need if nobody shared their paths. */
+  bytesOf(watcher: Watcher): number {
+    const owner = this.#byWatcher.get(watcher);
+    return owner === undefined ? 0 : owner.text + PATH_BYTES * owner.paths;
   }
 
   watchers(): IterableIterator<Watcher> {
@@ -79,32 +104,31 @@ export class WatchTable {
   add(path: string, watcher: Watcher, mode: WatchMode): void {
     this.sweep(SWEPT_FOR_WATCH + (path.length >> 6)); // a long path leaves more behind
     const owner = this.#byWatcher.get(watcher) ?? this.#newOwner(watcher);
-    let watches = this.#byPath.get(path);
-    if (watches === undefined) this.#byPath.set(path, watches = new PathWatches(path));
-    const modes = watches.modesOf(owner.slot);
+    const entry = this.#paths.findOrAdd(path);
+    const modes = this.#paths.modesOf(entry, owner.slot);
     if ((modes & mode) !== 0) return;
     if (modes === 0) {
       this.#watches += 1;
       owner.paths += 1;
+      owner.text += path.length;
     }
     if (mode === WatchMode.recursive) this.#recursive.add(path.length);
-    watches.set(owner.slot, modes | mode);
+    this.#paths.set(entry, owner.slot, modes | mode);
   }
 
   modes(path: string, watcher: Watcher): number {
     const owner = this.#byWatcher.get(watcher);
-    return owner === undefined ? 0 : this.#byPath.get(path)?.modesOf(owner.slot) ?? 0;
+    return owner === undefined ? 0 : this.#paths.modesOf(this.#paths.find(path), owner.slot);
   }
 
   /** Removes modes; false when none of them was set. */
   remove(path: string, watcher: Watcher, modes: number): boolean {
-    const watches = this.#byPath.get(path);
+    const entry = this.#paths.find(path);
     const owner = this.#byWatcher.get(watcher);
-    if (watches === undefined || owner === undefined) return false;
-    const before = watches.modesOf(owner.slot);
+    if (entry === 0 || owner === undefined) return false;
+    const before = this.#paths.modesOf(entry, owner.slot);
     if ((before & modes) === 0) return false;
-    watches.set(owner.slot, this.#take(path, owner, before, modes));
-    if (watches.length === 0) this.#byPath.delete(path);
+    this.#paths.set(entry, owner.slot, this.#take(path.length, owner, before, modes));
     return true;
   }
 
@@ -124,12 +148,10 @@ export class WatchTable {
     if (this.#ended === 0) return;
     if (this.#watches === 0) return this.#clear();
     for (this.#credit += words; this.#credit > 0 && this.#ended > 0;) {
-      const next = (this.#unswept ??= this.#byPath.values()).next();
-      if (next.done) this.#unswept = null;
-      else {
-        this.#credit -= next.value.length;
-        this.#visit(next.value, 0, () => {});
-      }
+      this.#swept = (this.#swept + 1) % this.#paths.bound;
+      const count = this.#paths.wordCount(this.#swept);
+      this.#credit -= Math.max(count, FREE_NUMBER_WORDS);
+      if (count > 0) this.#visit(this.#swept, 0, () => {});
     }
     this.#credit = Math.min(this.#credit, 0);
   }
@@ -147,11 +169,11 @@ export class WatchTable {
     skip: ReadonlySet<Watcher> | null,
   ): void {
     if (this.#watches === 0) return;
-    const watches = this.#byPath.get(path);
+    const entry = this.#paths.find(path);
     const ancestors = this.#recursive.isEmpty ? null : this.#above(path);
-    if (watches === undefined && ancestors === null) return;
+    if (entry === 0 && ancestors === null) return;
     const matched: Watcher[] = [];
-    if (watches !== undefined) this.#visit(watches, WatchMode.standard, (one) => matched.push(one));
+    if (entry !== 0) this.#visit(entry, WatchMode.standard, (one) => matched.push(one));
     if (ancestors !== null) {
       for (const watcher of matched) ancestors.delete(watcher);
       for (const watcher of ancestors) matched.push(watcher);
@@ -163,10 +185,13 @@ export class WatchTable {
     }
   }
 
-  /** Calls `use` for each pair. It must not change the table. */
-  forEach(use: (path: string, watcher: Watcher, modes: number) => void): void {
-    for (const watches of this.#byPath.values()) {
-      this.#visit(watches, 0, (watcher, modes) => use(watches.path, watcher, modes));
+  /** Each path with its watchers. The table must not change meanwhile. */
+  *entries(): IterableIterator<[string, Watcher[]]> {
+    for (let entry = 1; entry < this.#paths.bound; entry++) {
+      if (this.#paths.wordCount(entry) === 0) continue;
+      const watchers: Watcher[] = [];
+      this.#visit(entry, 0, (watcher) => watchers.push(watcher));
+      if (watchers.length > 0) yield [this.#paths.path(entry), watchers];
     }
   }
 
@@ -176,11 +201,9 @@ export class WatchTable {
     let slash = path.length > 1 ? path.lastIndexOf("/") : -1;
     while (slash >= 0) {
       const length = slash === 0 ? 1 : slash; // the path of the root is its slash
-      const watches = this.#recursive.has(length)
-        ? this.#byPath.get(path.slice(0, length))
-        : undefined;
-      if (watches !== undefined) {
-        this.#visit(watches, 0, (watcher, modes) => {
+      const entry = this.#recursive.has(length) ? this.#paths.find(path.slice(0, length)) : 0;
+      if (entry !== 0) {
+        this.#visit(entry, 0, (watcher, modes) => {
           if ((modes & WatchMode.recursive) !== 0) (found ??= new Set()).add(watcher);
         });
       }
@@ -190,26 +213,22 @@ export class WatchTable {
   }
 
   /** Shows each live watcher to `use`. Removes the modes `taken`, and all of ended connections. */
-  #visit(
-    watches: PathWatches,
-    taken: number,
-    use: (watcher: Watcher, modes: number) => void,
-  ): void {
-    watches.update((slot, modes) => {
+  #visit(entry: number, taken: number, use: (watcher: Watcher, modes: number) => void): void {
+    const length = this.#paths.pathLength(entry);
+    this.#paths.update(entry, (slot, modes) => {
       const owner = this.#bySlot[slot];
       if (owner.watcher !== null) use(owner.watcher, modes);
-      return this.#take(watches.path, owner, modes, owner.watcher === null ? ALL_MODES : taken);
+      return this.#take(length, owner, modes, owner.watcher === null ? ALL_MODES : taken);
     });
-    if (watches.length === 0) this.#byPath.delete(watches.path);
   }
 
   /** Counts the removal of modes, and returns those that are left. */
-  #take(path: string, owner: Owner, modes: number, taken: number): number {
-    if ((modes & taken & WatchMode.recursive) !== 0) this.#recursive.remove(path.length);
+  #take(pathLength: number, owner: Owner, modes: number, taken: number): number {
+    if ((modes & taken & WatchMode.recursive) !== 0) this.#recursive.remove(pathLength);
     if ((modes & ~taken) !== 0) return modes & ~taken;
     if (owner.watcher !== null) this.#watches -= 1;
-    // An iterator that rests would keep every later table of its map in memory.
-    else if (--this.#ended === 0) this.#unswept = null;
+    else this.#ended -= 1;
+    owner.text -= pathLength;
     if (--owner.paths > 0) return 0;
     if (owner.watcher !== null) this.#byWatcher.delete(owner.watcher);
     owner.watcher = null;
@@ -219,7 +238,7 @@ export class WatchTable {
 
   #newOwner(watcher: Watcher): Owner {
     if (this.#free.length === 0 && this.#bySlot.length === SLOTS_MAX) this.sweep(Infinity);
-    const owner = this.#free.pop() ?? { slot: this.#bySlot.length, watcher, paths: 0 };
+    const owner = this.#free.pop() ?? { slot: this.#bySlot.length, watcher, paths: 0, text: 0 };
     owner.watcher = watcher;
     this.#bySlot[owner.slot] = owner;
     this.#byWatcher.set(watcher, owner);
@@ -227,13 +246,11 @@ export class WatchTable {
   }
 
   #clear(): void {
-    this.#byPath.clear();
+    this.#paths = new PathWatches();
     this.#recursive.clear();
-    this.#bySlot.length =
-      this.#free.length =
-      this.#ended =
-      this.#credit =
-        0;
-    this.#unswept = null;
+    this.#bySlot.length = 0;
+    this.#free.length = 0;
+    this.#ended = 0;
+    this.#credit = 0;
   }
 }

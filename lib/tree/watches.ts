@@ -28,7 +28,7 @@ export const WatcherType = {
 export const NULL_PATH = "\ud800";
 
 /** Words of a table that are swept between two requests: a few milliseconds. */
-const SWEPT_AT_ONCE = 20_000;
+const SWEPT_AT_ONCE = 10_000;
 
 export class Watches {
   readonly data: WatchTable = new WatchTable();
@@ -96,7 +96,19 @@ export class Watches {
     this.child.drop(watcher);
   }
 
-  /** Frees some watches of ended connections. Call it now and then. */
+  get usedBytes(): number {
+    return this.data.usedBytes + this.child.usedBytes;
+  }
+
+  bytesOf(watcher: Watcher): number {
+    return this.data.bytesOf(watcher) + this.child.bytesOf(watcher);
+  }
+
+  get needsSweep(): boolean {
+    return this.data.needsSweep || this.child.needsSweep;
+  }
+
+  /** Frees some watches of ended connections. */
   sweep(): void {
     this.data.sweep(SWEPT_AT_ONCE);
     this.child.sweep(SWEPT_AT_ONCE);

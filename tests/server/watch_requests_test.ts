@@ -212,7 +212,10 @@ describe("connections", () => {
     }
     assert.equal(world.tree.watches.data.size, 1);
     const pairs: string[] = [];
-    world.tree.watches.data.forEach((path, _w, modes) => pairs.push(`${path} ${modes}`));
+    const { data } = world.tree.watches;
+    for (const [path, watchers] of data.entries()) {
+      for (const watcher of watchers) pairs.push(`${path} ${data.modes(path, watcher)}`);
+    }
     assert.deepEqual(pairs, ["/a 7"]);
   });
 });

@@ -59,6 +59,25 @@ describe("a slab", () => {
     }
   });
 
+  test("keeps every cell when its pages have run out", () => {
+    const slab = new Slab(2);
+    const cells = Array.from({ length: 2000 }, () => slab.take(1024));
+    cells.forEach((cell, i) => slab.view(cell).setUint16(slab.start(cell) + 1022, i));
+    cells.forEach((cell, i) => assert.equal(slab.view(cell).getUint16(slab.start(cell) + 1022), i));
+    assert.deepEqual([slab.paged, slab.used], [2 << 18, 2000 * 1024]);
+  });
+
+  test("gives most empty pages back, and uses their numbers again", () => {
+    const slab = new Slab(100);
+    for (let round = 0; round < 3; round++) {
+      const cells = Array.from({ length: 20_000 }, () => slab.take(1024));
+      assert.ok(cells.every((cell) => cell >= 0));
+      for (const cell of cells) slab.give(cell);
+      assert.equal(slab.used, 0);
+      assert.ok(slab.reserved < 5 << 20);
+    }
+  });
+
   test("uses empty pages for other sizes instead of allocating more", () => {
     const slab = new Slab();
     const fill = (size: number): number[] =>

@@ -5,6 +5,7 @@ import { it } from "node:test";
 import { SimRandom } from "../../lib/sim/world.ts";
 import { PathWatches, SLOTS_MAX } from "../../lib/tree/path_watches.ts";
 import { EventType, WatchMode, WatchTable } from "../../lib/tree/watch_table.ts";
+import { collidingNames } from "./colliding.ts";
 
 const newWatcher = (heard = []) => {
   const watcher = { modes: new Map(), notify: () => heard.push(watcher), canRead: () => true };
@@ -80,10 +81,42 @@ it("connections that come and go leave a bounded number of paths", () => {
 });
 
 it("a path packs four neighbours into a word, and keeps the highest slot apart", () => {
-  const watches = new PathWatches("/a");
-  watches.set(SLOTS_MAX - 1, 5);
-  for (let slot = 199; slot >= 0; slot--) watches.set(slot, 1);
-  assert.equal(watches.length, 51);
-  watches.update((slot, modes) => slot === SLOTS_MAX - 1 ? modes : 0);
-  assert.deepEqual([watches.length, watches.modesOf(SLOTS_MAX - 1), watches.modesOf(3)], [1, 5, 0]);
+  const watches = new PathWatches();
+  const a = watches.findOrAdd("/a");
+  watches.set(a, SLOTS_MAX - 1, 5);
+  for (let slot = 199; slot >= 0; slot--) watches.set(a, slot, 1);
+  assert.equal(watches.wordCount(a), 51);
+  watches.update(a, (slot, modes) => slot === SLOTS_MAX - 1 ? modes : 0);
+  const left = [watches.wordCount(a), watches.modesOf(a, SLOTS_MAX - 1), watches.modesOf(a, 3)];
+  assert.deepEqual(left, [1, 5, 0]);
+});
+
+it("a shared watch needs less than two bytes, and a fired one none", () => {
+  const [table, heard] = [new WatchTable(), []];
+  const paths = Array.from({ length: 500 }, (_, i) => `/service/instance-${i}`);
+  for (let i = 0; i < 200; i++) {
+    const watcher = newWatcher(heard);
+    for (const path of paths) table.add(path, watcher, WatchMode.standard);
+  }
+  assert.ok(table.usedBytes < 2 * table.size, `${table.usedBytes}`);
+  for (const path of paths) table.trigger(EventType.NodeDeleted, path, 1n, null, null, null);
+  assert.deepEqual([heard.length, table.usedBytes], [100_000, 0]);
+});
+
+it("a path keeps more watchers than fit into a page", () => {
+  const [table, heard] = [new WatchTable(), []];
+  for (let i = 0; i < 40_000; i++) table.add("/a", newWatcher(heard), WatchMode.standard);
+  table.trigger(EventType.NodeDeleted, "/a", 1n, null, null, null);
+  assert.deepEqual([new Set(heard).size, table.usedBytes], [40_000, 0]);
+});
+
+it("paths with equal checksums, without text and beyond ASCII stay apart", () => {
+  const [table, heard] = [new WatchTable(), []];
+  const paths = [...collidingNames(100, "sum").map((name) => `/${name}`), "", "/é😀", "\ud800"];
+  const watchers = paths.map(() => newWatcher(heard));
+  paths.forEach((path, i) => table.add(path, watchers[i], WatchMode.standard));
+  assert.deepEqual([...table.entries()].map(([path]) => path), paths);
+  for (const path of paths) table.trigger(EventType.NodeDeleted, path, 1n, null, null, null);
+  assert.deepEqual(heard.map((one) => watchers.indexOf(one)), [...paths.keys()]);
+  assert.equal(table.usedBytes, 0);
 });
