@@ -23,6 +23,12 @@ export type SessionDump =
     readonly global: ReadonlyMap<SessionId, number>;
   };
 
+/** Each session with its paths. */
+export interface PathsBySession extends Iterable<readonly [SessionId, readonly string[]]> {
+  /** There are more paths than these. */
+  readonly isCut?: boolean;
+}
+
 /** What a serving server reports. */
 export interface ServingView {
   readonly mode: string;
@@ -39,9 +45,10 @@ export interface ServingView {
     | null;
   connections(): Iterable<ConnectionLine>;
   sessions(): SessionDump;
-  ephemerals(): Iterable<readonly [SessionId, readonly string[]]>;
-  /** Only data watches: each session with its paths. */
-  watches(): Iterable<readonly [SessionId, readonly string[]]>;
+  ephemerals(): PathsBySession;
+  /** Only data watches. */
+  watches(): PathsBySession;
+  watchCounts(): { readonly connections: number; readonly paths: number; readonly total: number };
   digests(): Iterable<{ readonly zxid: Zxid; readonly digest: bigint }>;
   /** The wall-clock ms of a monotonic time. */
   wallOf(mono: number): number;
@@ -151,9 +158,9 @@ function answerServing(word: string, view: AdminView, serving: ServingView): str
     case "wchs":
       return wchs(serving);
     case "wchc":
-      return lines(serving.watches(), ([id, paths]) => `${hex(id)}\n${tabbed(paths)}`) + "\n";
+      return wchc(serving.watches());
     case "wchp":
-      return wchp(serving);
+      return wchp(serving.watches());
     case "dirs": {
       const { data, log } = view.sizes();
       return `datadir_size: ${data}\nlogdir_size: ${log}\n`;
@@ -249,9 +256,10 @@ function sessionText(serving: ServingView): string {
 }
 
 function ephemeralText(serving: ServingView): string {
-  const owners = [...serving.ephemerals()];
+  const ephemerals = serving.ephemerals();
+  const owners = [...ephemerals];
   const rows = lines(owners, ([id, paths]) => `${hex(id)}:\n${tabbed(paths)}`);
-  return `Sessions with Ephemerals (${owners.length}):\n${rows}`;
+  return `Sessions with Ephemerals (${owners.length}):\n${rows}${cutMark(ephemerals)}`;
 }
 
 function connectionText(serving: ServingView): string {
@@ -286,28 +294,28 @@ function expiryText<T>(
 }
 
 function wchs(serving: ServingView): string {
-  const paths = new Set<string>();
-  let watchers = 0;
-  let total = 0;
-  for (const [, watched] of serving.watches()) {
-    watchers += 1;
-    total += watched.length;
-    for (const path of watched) paths.add(path);
-  }
-  return `${watchers} connections watching ${paths.size} paths\nTotal watches:${total}\n`;
+  const { connections, paths, total } = serving.watchCounts();
+  return `${connections} connections watching ${paths} paths\nTotal watches:${total}\n`;
 }
 
-function wchp(serving: ServingView): string {
+function wchc(watches: PathsBySession): string {
+  return lines(watches, ([id, paths]) => `${hex(id)}\n${tabbed(paths)}`) + `${cutMark(watches)}\n`;
+}
+
+function wchp(watches: PathsBySession): string {
   const byPath = new Map<string, SessionId[]>();
-  for (const [id, paths] of serving.watches()) {
+  for (const [id, paths] of watches) {
     for (const path of paths) {
       const ids = byPath.get(path);
       if (ids === undefined) byPath.set(path, [id]);
       else ids.push(id);
     }
   }
-  return lines(byPath, ([path, ids]) => `${path}\n${tabbed(ids.map(hex))}`) + "\n";
+  return lines(byPath, ([path, ids]) => `${path}\n${tabbed(ids.map(hex))}`) +
+    `${cutMark(watches)}\n`;
 }
+
+const cutMark = ({ isCut }: PathsBySession): string => isCut ? "...\n" : "";
 
 const tabbed = (items: readonly string[]): string => lines(items, (item) => `\t${item}\n`);
 

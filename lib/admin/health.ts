@@ -32,6 +32,7 @@ export interface Finding {
     | "no-spare-voter"
     | "disk-full"
     | "disk-slow"
+    | "memory-full"
     | "zxid-near-end"
     | "not-asked";
   readonly members: readonly SeenMember[];
@@ -65,6 +66,7 @@ const CHECKS = [
   absent,
   dropped,
   disks,
+  memories,
   lags,
   ahead,
   spare,
@@ -290,6 +292,18 @@ function* dropped(sight: Sight): Iterable<Finding> {
     reason: `the leader counts only ${counted} of the ${claimed} voters that claim to follow it`,
     advice: "the leader's log names the member that it has lost; check the link between them",
   };
+}
+
+function* memories({ members }: Sight): Iterable<Finding> {
+  for (const member of active(members)) {
+    if (member.facts.gauges.get("memory_low") !== "1") continue;
+    yield {
+      code: "memory-full",
+      members: [member],
+      reason: `${nameOf(member)} has no memory for more znodes`,
+      advice: "delete znodes or give it more memory; its log names the limit",
+    };
+  }
 }
 
 function* disks({ members }: Sight): Iterable<Finding> {

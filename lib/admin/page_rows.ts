@@ -5,6 +5,7 @@
 import type { ConnectionLine } from "../base/connection_line.ts";
 import { addressText } from "../base/address.ts";
 import { epochOf, hex, type SessionId } from "../base/ids.ts";
+import type { PathsBySession } from "./four_letter.ts";
 import type { Address } from "../ports.ts";
 import { fields, type Json } from "./json.ts";
 import type { MemberView, ObserverView, PagesView, ServingPages } from "./page_views.ts";
@@ -90,6 +91,7 @@ export function addStats(page: Map<string, Json>, view: PagesView, serving: Serv
  * longer.
  */
 const PATHS_MAX = 64 * 1024 * 1024;
+const TOO_MANY = "there are more than one page can show";
 
 /** Takes paths for a page until the page is full. Then the error of the page says so. */
 export class PathRoom {
@@ -100,10 +102,16 @@ export class PathRoom {
     this.#page = page;
   }
 
+  /** Returns the listing. If that is cut already, the page says so. */
+  open(listing: PathsBySession): PathsBySession {
+    if (listing.isCut) this.#page.set("error", TOO_MANY);
+    return listing;
+  }
+
   takes(path: string): boolean {
     this.#left -= path.length;
     if (this.#left >= 0) return true;
-    this.#page.set("error", "there are more than one page can show");
+    this.#page.set("error", TOO_MANY);
     return false;
   }
 }

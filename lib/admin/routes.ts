@@ -116,7 +116,7 @@ export const ROUTES: readonly Route[] = [
     for (const [mono, ids] of serving.expiries()) expiries.set(String(Math.floor(mono)), ids);
     const ephemerals = fields();
     const room = new PathRoom(page);
-    for (const [id, paths] of serving.ephemerals()) {
+    for (const [id, paths] of room.open(serving.ephemerals())) {
       ephemerals.set(idKey(id), paths.filter((path) => room.takes(path)));
     }
     page.set("expiry_time_to_session_ids", expiries);
@@ -181,7 +181,7 @@ export const ROUTES: readonly Route[] = [
   get(["watches", "wchc"], (page, _view, serving) => {
     const bySession = fields();
     const room = new PathRoom(page);
-    for (const [id, paths] of serving.watches()) {
+    for (const [id, paths] of room.open(serving.watches())) {
       bySession.set(idKey(id), paths.filter((path) => room.takes(path)));
     }
     page.set("session_id_to_watched_paths", bySession);
@@ -189,7 +189,7 @@ export const ROUTES: readonly Route[] = [
   get(["watches_by_path", "wchp"], (page, _view, serving) => {
     const byPath = new Map<string, Json[]>();
     const room = new PathRoom(page);
-    for (const [id, paths] of serving.watches()) {
+    for (const [id, paths] of room.open(serving.watches())) {
       for (const path of paths) {
         const ids = byPath.get(path);
         if (ids !== undefined) ids.push(id);
@@ -199,16 +199,9 @@ export const ROUTES: readonly Route[] = [
     page.set("path_to_session_ids", byPath);
   }),
   get(["watch_summary", "wchs"], (page, _view, serving) => {
-    const paths = new Set<string>();
-    let connections = 0;
-    let total = 0;
-    for (const [, watched] of serving.watches()) {
-      connections += 1;
-      total += watched.length;
-      for (const path of watched) paths.add(path);
-    }
+    const { connections, paths, total } = serving.watchCounts();
     page.set("num_connections", connections);
-    page.set("num_paths", paths.size);
+    page.set("num_paths", paths);
     page.set("num_total_watches", total);
   }),
   getAlways(["zabstate"], (page, view) => addZabState(page, view.serving && view.member)),

@@ -216,6 +216,11 @@ export class Output {
     return at;
   }
 
+  /** Grows at once for this many further bytes. */
+  expect(count: number): void {
+    this.rewind(this.run(count));
+  }
+
   #grow(size: number): void {
     const old = this.bytes;
     this.#allocate(Math.max(size, old.length * 2));

@@ -118,6 +118,11 @@ export interface SystemFields {
   txnLogSizeLimitKb: number;
   preAllocSizeKb: number;
   diskReserveKb: number;
+  maxDataMemoryKb: number;
+  maxWatchMemoryKb: number;
+  maxPagedMemoryKb: number;
+  maxTableSize: number;
+  maxSessions: number;
   allowDiscontinuousProposals: boolean;
   forceSync: boolean;
   fsyncWarningThresholdMs: number;

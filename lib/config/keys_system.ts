@@ -8,6 +8,11 @@ import { bool, honoured, int, long, maybeOneOf, name, oneOf, real, text, yesNo }
 const ms = (from = 0) => int(from, 2147483647, "ms");
 const bytes = (from = 0) => int(from, 2147483647, "bytes");
 const bare = (property: string) => ({ property });
+const OWN_LIMIT = { remark: "Java has no such key: it continues until its heap is full" };
+/** A slab has 32 GiB of pages. The rest is for writes that are under way. */
+const PAGED_KB_MAX = 30 << 20;
+/** A Map of V8 has 2^24 places, and needs half of them for deleted entries. */
+const ENTRIES_MAX = 8_000_000;
 
 /** Supported property keys, by the field of Config. */
 export const SYSTEM: Table<SystemFields> = {
@@ -42,6 +47,46 @@ export const SYSTEM: Table<SystemFields> = {
     "S",
     "refuse writes that add data when less is free (KiB); 0 = never",
     { remark: "Java has no such key: it notices a full disk when a write fails" },
+  ),
+  maxDataMemoryKb: honoured(
+    "maxDataMemory",
+    long(0, "KiB"),
+    0,
+    "S",
+    "refuse writes that add data when the znodes need this much (KiB); 0 = a share of the memory",
+    OWN_LIMIT,
+  ),
+  maxWatchMemoryKb: honoured(
+    "maxWatchMemory",
+    int(0, PAGED_KB_MAX, "KiB"),
+    0,
+    "S",
+    "refuse new watches when the watches need this much (KiB); 0 = a share of the memory",
+    OWN_LIMIT,
+  ),
+  maxPagedMemoryKb: honoured(
+    "maxPagedMemory",
+    int(1024, PAGED_KB_MAX, "KiB"),
+    PAGED_KB_MAX,
+    "S",
+    "refuse writes that add data when znodes of up to 32 KiB have this much in pages (KiB)",
+    OWN_LIMIT,
+  ),
+  maxTableSize: honoured(
+    "maxTableSize",
+    int(10, ENTRIES_MAX),
+    4_000_000,
+    "L",
+    "most different access lists, most quotas, and most ephemerals of one session",
+    OWN_LIMIT,
+  ),
+  maxSessions: honoured(
+    "maxSessions",
+    int(1, ENTRIES_MAX),
+    500_000,
+    "S",
+    "refuse new sessions when the ensemble has this many",
+    OWN_LIMIT,
   ),
   allowDiscontinuousProposals: honoured(
     "test.allowDiscontinuousProposals",

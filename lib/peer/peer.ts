@@ -24,6 +24,7 @@ import type {
   Trace,
 } from "../ports.ts";
 import type { Audit, AuditSink } from "../server/audit.ts";
+import { type Limits, limitsFor } from "../server/limits.ts";
 import type { Backend, ReconfigPlanner } from "../server/request.ts";
 import { SessionIds } from "../server/passwords.ts";
 import { Prepare } from "../server/prepare.ts";
@@ -44,6 +45,7 @@ import type { Config, Member } from "../config/config.ts";
 import { CurrentRole } from "./current_role.ts";
 import { Guest } from "./guest/guest.ts";
 import { EnsembleMember, type MemberHandler } from "./member.ts";
+import { MemoryWatch } from "./memory_watch.ts";
 import { MetricsEndpoint } from "./operators/metrics_endpoint.ts";
 import { type HostFacts, Operator } from "./operators/operator.ts";
 import { type HistoryHandler, Replica } from "./replica.ts";
@@ -76,6 +78,8 @@ export interface PeerPorts {
   readonly lockFolder?: (dir: string) => Closable;
   /** The bytes that this process may use. */
   readonly memoryLimit?: number;
+  /** The bytes that its engine allows for objects. */
+  readonly heapLimit?: number;
   readonly random: Random;
   readonly note: Trace["note"];
   /** Facts about the machine, for operators. */
@@ -113,6 +117,8 @@ export interface PeerHandler extends MemberHandler, HistoryHandler {
 
 export class Peer implements RoleContext {
   readonly config: Config;
+  readonly limits: Limits;
+  readonly memory: MemoryWatch;
   readonly store: Store;
   readonly operator: Operator;
   /** For every tree of this server. */
@@ -150,6 +156,8 @@ export class Peer implements RoleContext {
   constructor(config: Config, ports: PeerPorts, handler: PeerHandler) {
     this.config = config;
     this.#ports = ports;
+    this.limits = limitsFor(config, ports.memoryLimit, ports.heapLimit);
+    this.memory = new MemoryWatch(this, ports.note);
     const sasl = memberSaslOptions(config);
     this.#memberSasl = sasl === null ? null : new MemberSasl(sasl, ports.random, ports.kerberos);
     this.network = this.#memberSasl === null ? ports.network : new AuthenticatedNetwork(
@@ -172,7 +180,8 @@ export class Peer implements RoleContext {
     this.#clock = ports.newClock();
     const storeClock = ports.newClock();
     const { disk, random, note } = ports;
-    this.store = new Store({ disk, random, note, clock: storeClock }, config, {
+    const storeOptions = { ...config, commitLogBytes: committedBytesMax(ports.memoryLimit) };
+    this.store = new Store({ disk, random, note, clock: storeClock }, storeOptions, {
       durable: (upTo) => this.#durable(upTo),
       failed: (fault) => this.fatal(fault),
       flushed: (flush) => this.operator.flushed(flush),
@@ -467,8 +476,8 @@ export class Peer implements RoleContext {
     const quotaExceeded = (path: string): void => this.operator.quotaExceeded(path);
     const othersApply = this.config.mode !== "standalone";
     const options = prepareOptions(this.config, reconfig, quotaExceeded, othersApply);
-    const { meters } = this.operator;
-    return new Prepare(tree, tracker, { ...options, hasSpace, meters }, this.note);
+    const { limits, operator: { meters } } = this;
+    return new Prepare(tree, tracker, { ...options, hasSpace, limits, meters }, this.note);
   }
 
   newServer(tree: Tree, backend: Backend, tracker: SessionTracker | null): Server {
@@ -476,6 +485,7 @@ export class Peer implements RoleContext {
       tree,
       backend,
       options: serverOptions(this.config),
+      limits: this.limits,
       tracker,
       local: this.#local,
       ids: this.#guest?.sessionIds ?? this.#ids,
@@ -643,6 +653,7 @@ export class Peer implements RoleContext {
     if (due(this.store.deadline)) {
       this.store.tick(now);
       this.#ensemble?.lookAtSpace();
+      this.memory.look(now);
     }
     if (due(this.#purge?.deadline)) {
       // A learner can begin again, but a full disk would end this server.

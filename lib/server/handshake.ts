@@ -128,6 +128,10 @@ export class Handshake {
   #begin(conn: Connection): void {
     const state = this.#state;
     const { local, tree } = state;
+    if (state.room.refusesSession(conn)) {
+      this.#rejected.add(1);
+      return state.close(conn);
+    }
     let id = state.ids.next();
     while (tree.sessions.has(id) || state.bySession.has(id)) id = state.ids.next();
     this.#attach(conn, id);

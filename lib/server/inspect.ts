@@ -5,13 +5,40 @@ import type { ConnectionLine } from "../base/connection_line.ts";
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { ACL } from "../records/data.ts";
 import { ROOT } from "../tree/nodes.ts";
-import type { Connection } from "./connection.ts";
+import { Connection } from "./connection.ts";
 import type { TrackedSession } from "./sessions.ts";
 import type { ServerState } from "./state.ts";
 
 /** Longest name of a namespace that is shown. Clients that set quotas choose the names. */
 const NAME_MAX = 256;
 const QUOTA_ROWS_MAX = 4000;
+
+/** What a line of a listing needs beside its path. */
+const LINE_BYTES = 64;
+
+/** Paths by session. A complete copy of a large table would not fit into the heap. */
+class PathListing extends Map<SessionId, string[]> {
+  #room: number;
+
+  constructor(bytes: number) {
+    super();
+    this.#room = bytes;
+  }
+
+  get isCut(): boolean {
+    return this.#room < 0;
+  }
+
+  /** False: the listing is full. */
+  add(id: SessionId, path: string): boolean {
+    this.#room -= LINE_BYTES + path.length;
+    if (this.isCut) return false;
+    const paths = this.get(id);
+    if (paths === undefined) this.set(id, [path]);
+    else paths.push(path);
+    return true;
+  }
+}
 
 export class Inspection {
   readonly #state: ServerState;
@@ -77,27 +104,35 @@ export class Inspection {
       : { kind: "tracker", local: locals, global: this.#byWall(tracker.dump()) };
   }
 
-  *ephemerals(): IterableIterator<[SessionId, string[]]> {
-    const { tree } = this.#state;
-    for (const id of tree.sessionsWithEphemerals()) yield [id, tree.ephemeralsOf(id)];
+  ephemerals(): PathListing {
+    const { tree, limits } = this.#state;
+    const listing = new PathListing(limits.listBytes);
+    const pathOf = tree.pathMaker();
+    for (const id of tree.sessionsWithEphemerals()) {
+      listing.set(id, []);
+      if (!listing.isCut) tree.ephemeralNodesOf(id).every((node) => listing.add(id, pathOf(node)));
+    }
+    return listing;
   }
 
   /** Data watches: each connection's session and its paths. */
-  watches(): Map<SessionId, string[]> {
-    const bySession = new Map<SessionId, string[]>();
-    const { connections, tree } = this.#state;
-    const sessions = new Map<unknown, SessionId>();
-    for (const conn of connections) sessions.set(conn, conn.sessionId);
+  watches(): PathListing {
+    const { tree, limits } = this.#state;
+    const listing = new PathListing(limits.listBytes);
     for (const [path, watchers] of tree.watches.data.entries()) {
       for (const watcher of watchers) {
-        const id = sessions.get(watcher);
-        if (id === undefined) continue;
-        const paths = bySession.get(id);
-        if (paths === undefined) bySession.set(id, [path]);
-        else paths.push(path);
+        if (watcher instanceof Connection && !listing.add(watcher.sessionId, path)) return listing;
       }
     }
-    return bySession;
+    return listing;
+  }
+
+  /** Of data watches. In a large table, `paths` includes those that wait for the sweep. */
+  watchCounts(): { connections: number; paths: number; total: number } {
+    const { watches } = this.#state.tree;
+    watches.sweep();
+    const { watcherCount, pathCount, size } = watches.data;
+    return { connections: watcherCount, paths: pathCount, total: size };
   }
 
   rootAcl(): readonly ACL[] | null {

@@ -25,6 +25,7 @@ import type { OwnerOptions } from "../tree/owner.ts";
 import type { Tree } from "../tree/tree.ts";
 import { ErrorCode, OpCode, opName } from "../txn/opcodes.ts";
 import { DIGEST_VERSION, makeTxn, type Txn, type TxnBody, type TxnPart } from "../txn/txn.ts";
+import { type Limits, WIDE_LIMITS } from "./limits.ts";
 import { type MultiOp, readMultiOps } from "./multi_ops.ts";
 import { Outstanding } from "./outstanding.ts";
 import { type CreateAsk, OpPreparer, type Preparing, type Refused } from "./prepare_op.ts";
@@ -32,6 +33,7 @@ import { QuotaGuard } from "./quota_guard.ts";
 import { LOCAL, type ReconfigPlanner, type Request } from "./request.ts";
 import type { SessionTracker } from "./sessions.ts";
 import type { Meters } from "./stats.ts";
+import { WriteRoom } from "./write_room.ts";
 
 export interface PrepareOptions {
   readonly auth: AuthOptions;
@@ -52,6 +54,7 @@ export interface PrepareOptions {
   readonly reconfig: ReconfigPlanner | null;
   /** Longest string or buffer that is accepted inside a request. */
   readonly recordLimit: number;
+  readonly limits?: Limits;
   readonly meters?: Meters;
 }
 
@@ -73,6 +76,7 @@ export class Prepare {
   /** The zxid that the next call of {@link prepare} uses. A new leader sets it. */
   nextZxid: Zxid;
   readonly outstanding: Outstanding;
+  readonly room: WriteRoom;
   readonly #sessions: SessionTracker;
   readonly #options: PrepareOptions;
   readonly #ops: OpPreparer;
@@ -95,7 +99,8 @@ export class Prepare {
     this.nextZxid = tree.lastZxid + 1n;
     this.outstanding = new Outstanding(tree, options.digests, options.meters);
     this.#quota = new QuotaGuard(tree, options.enforceQuota, note, options.quotaExceeded);
-    this.#ops = new OpPreparer(this.outstanding, sessions, options, this.#quota);
+    this.room = new WriteRoom(tree, this.outstanding, options.limits ?? WIDE_LIMITS, note);
+    this.#ops = new OpPreparer(this.outstanding, sessions, options, this.#quota, this.room);
     this.#input = new Input(new Uint8Array(0), 0, 0, options.recordLimit);
   }
 
@@ -109,6 +114,7 @@ export class Prepare {
     const zxid = this.nextZxid;
     this.nextZxid = zxid + 1n;
     this.#quota.now = now.mono;
+    this.room.now = now.mono;
     if (now.wall !== this.#wall) {
       this.#wall = now.wall;
       this.#time = BigInt(Math.floor(now.wall));
@@ -137,12 +143,14 @@ export class Prepare {
       ready = errorTxn(header, ErrorCode.BADARGUMENTS);
     }
     this.outstanding.keep();
+    this.room.prepared(ready);
     return ready;
   }
 
   /** The txn with this zxid is in the tree: forgets outstanding changes up to it. */
   applied(zxid: Zxid): void {
     this.outstanding.applied(zxid);
+    this.room.applied(zxid);
   }
 
   #lacksSpace(op: number): boolean {

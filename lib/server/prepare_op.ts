@@ -22,8 +22,10 @@ import type { TxnBody } from "../txn/txn.ts";
 import { isBadQuotaText, isNamelessQuota } from "./hazards.ts";
 import type { Found, Outstanding } from "./outstanding.ts";
 import type { QuotaGuard } from "./quota_guard.ts";
+import { NO_ROOM } from "./refusals.ts";
 import type { Owner } from "./request.ts";
 import type { SessionTracker } from "./sessions.ts";
+import type { WriteRoom } from "./write_room.ts";
 
 /** The error code that a path check or a lookup may return instead of a result. */
 export type Refused = number;
@@ -73,6 +75,7 @@ export class OpPreparer {
   readonly #outstanding: Outstanding;
   readonly #rules: PrepareRules;
   readonly #quota: QuotaGuard;
+  readonly #room: WriteRoom;
   readonly #sessions: SessionTracker;
 
   constructor(
@@ -80,11 +83,13 @@ export class OpPreparer {
     sessions: SessionTracker,
     rules: PrepareRules,
     quota: QuotaGuard,
+    room: WriteRoom,
   ) {
     this.#outstanding = outstanding;
     this.#sessions = sessions;
     this.#rules = rules;
     this.#quota = quota;
+    this.#room = room;
   }
 
   /** 0, SESSIONEXPIRED or SESSIONMOVED. */
@@ -110,6 +115,7 @@ export class OpPreparer {
     if (this.#outstanding.find(path) !== null) return ErrorCode.NODEEXISTS;
     if (this.#kind(parent.stat) === "ephemeral") return ErrorCode.NOCHILDRENFOREPHEMERALS;
     if (this.#quota.refusesCreate(path, ask.data)) return ErrorCode.QUOTAEXCEEDED;
+    if (this.#room.refusesCreate(txn.sessionId, acl, isEphemeralMode(ask.flags))) return NO_ROOM;
     return this.#created(txn, ask, path, acl, parent);
   }
 
@@ -157,6 +163,8 @@ export class OpPreparer {
     if (this.#halts(path, data, false)) return ErrorCode.BADARGUMENTS;
     if (this.#quota.refusesSetData(path, node.dataLength, data)) return ErrorCode.QUOTAEXCEEDED;
     if (!isVersion(node.stat.version, version)) return ErrorCode.BADVERSION;
+    const grows = (data?.length ?? 0) > node.dataLength;
+    if (grows && this.#room.refusesMoreData(txn.sessionId)) return NO_ROOM;
     const next = (node.stat.version + 1) | 0;
     this.#outstanding.setData(txn.zxid, node, data, next, txn.time);
     return { kind: "setData", record: { path, data, version: next } };
@@ -177,6 +185,7 @@ export class OpPreparer {
     if (node === null) return ErrorCode.NONODE;
     if (!this.#may(node, Perm.ADMIN, txn)) return ErrorCode.NOAUTH;
     if (!isVersion(node.stat.aversion, version)) return ErrorCode.BADVERSION;
+    if (this.#room.refusesAcl(txn.sessionId, acl)) return NO_ROOM;
     const next = (node.stat.aversion + 1) | 0;
     this.#outstanding.setAcl(txn.zxid, node, acl, next);
     return { kind: "setACL", record: { path, acl, version: next } };

@@ -18,12 +18,14 @@ import { writeACL } from "../records/data.ts";
 import { ROOT, STAT_SIZE } from "../tree/nodes.ts";
 import { setWatches } from "../tree/rearm.ts";
 import type { Tree, Znode } from "../tree/tree.ts";
+import type { WatchTable } from "../tree/watch_table.ts";
 import { NULL_PATH, WatchMode } from "../tree/watches.ts";
 import { ErrorCode, OpCode, opName, Xid } from "../txn/opcodes.ts";
 import { MULTI_END } from "../wire/multi.ts";
 import type { Connection } from "./connection.ts";
 import { readMultiReads } from "./multi_ops.ts";
 import { NamespaceMeter } from "./namespaces.ts";
+import { NO_ROOM } from "./refusals.ts";
 import type { ServerState } from "./state.ts";
 
 /**
@@ -39,11 +41,13 @@ export class Reads {
   readonly #state: ServerState;
   readonly #tree: Tree;
   readonly #namespaces: NamespaceMeter;
+  readonly #multiReadMax: number;
 
   constructor(state: ServerState) {
     this.#state = state;
     this.#tree = state.tree;
     this.#namespaces = new NamespaceMeter(state.meters, "read_per_namespace");
+    this.#multiReadMax = Math.min(MULTI_READ_MAX, state.limits.listBytes);
   }
 
   /** Answers one read whose body is in `input`. */
@@ -113,7 +117,7 @@ export class Reads {
     const node = tree.get(path);
     if (node === undefined) return ErrorCode.NONODE;
     if (!this.#may(conn, node, Perm.READ)) return ErrorCode.NOAUTH;
-    if (watch) tree.watches.data.add(path, conn, WatchMode.standard);
+    if (watch && !this.#setWatch(tree.watches.data, path, conn)) return NO_ROOM;
     const at = out.size;
     tree.writeData(node, out);
     tree.writeStat(node, out);
@@ -129,7 +133,7 @@ export class Reads {
     if (path.includes("\0")) return ErrorCode.BADARGUMENTS;
     const node = tree.get(path);
     if (node !== undefined && !this.#may(conn, node, Perm.READ)) return ErrorCode.NOAUTH;
-    if (watch) tree.watches.data.add(path, conn, WatchMode.standard);
+    if (watch && !this.#setWatch(tree.watches.data, path, conn)) return NO_ROOM;
     if (node === undefined) return ErrorCode.NONODE;
     const at = out.size;
     tree.writeStat(node, out);
@@ -145,14 +149,30 @@ export class Reads {
     const node = tree.get(path);
     if (node === undefined) return ErrorCode.NONODE;
     if (!this.#may(conn, node, Perm.READ)) return ErrorCode.NOAUTH;
-    if (watch) tree.watches.child.add(path, conn, WatchMode.standard);
     const at = out.size;
-    tree.writeChildren(node, out);
+    if (!this.#writeChildren(conn, node, out)) return ErrorCode.MARSHALLINGERROR;
+    if (watch && !this.#setWatch(tree.watches.child, path, conn)) return NO_ROOM;
     const count = tree.childCount(node);
     // Java counts the names and a stat, also if it sends no stat.
     this.#namespaces.add(path, out.size - at - INT_SIZE * (1 + count) + STAT_SIZE);
     if (withStat) tree.writeStat(node, out);
     return 0;
+  }
+
+  /** False: the list is too long. */
+  #writeChildren(conn: Connection, node: Znode, out: Output): boolean {
+    const { flow, limits, room } = this.#state;
+    flow.visited(this.#tree.childCount(node));
+    if (this.#tree.writeChildren(node, out, limits.listBytes)) return true;
+    room.refuse("listBytes", conn.client.host);
+    return false;
+  }
+
+  /** False: there is no room for it. */
+  #setWatch(table: WatchTable, path: string, conn: Connection): boolean {
+    if (this.#state.room.refusesWatch(conn)) return false;
+    table.add(path, conn, WatchMode.standard);
+    return true;
   }
 
   #getACL(conn: Connection, input: Input, out: Output): number {
@@ -186,11 +206,16 @@ export class Reads {
     const all = prefix === null || isEverything(prefix);
     const count = out.reserve();
     let found = 0;
-    for (const path of this.#tree.ephemeralsOf(conn.sessionId)) {
+    const pathOf = this.#tree.pathMaker();
+    for (const node of this.#tree.ephemeralNodesOf(conn.sessionId)) {
+      const path = pathOf(node);
       this.#state.flow.visited(PATH_VISIT);
       if (!all && !path.startsWith(prefix)) continue;
       out.ustring(path);
       found += 1;
+      if (out.size - count <= this.#state.limits.listBytes) continue;
+      this.#state.room.refuse("listBytes", conn.client.host);
+      return ErrorCode.MARSHALLINGERROR;
     }
     out.patch(count, found);
     return 0;
@@ -213,7 +238,7 @@ export class Reads {
     const start = out.size;
     let err = reads === null ? ErrorCode.MARSHALLINGERROR as number : 0;
     for (const { type, path } of reads ?? []) {
-      if (out.size - start > MULTI_READ_MAX) return this.#tooLong(conn, out, start);
+      if (out.size - start > this.#multiReadMax) return this.#tooLong(conn, out, start);
       if (path === null) {
         err = ErrorCode.MARSHALLINGERROR;
         break;
@@ -227,7 +252,9 @@ export class Reads {
       }
       writeMultiHeader(out, { type, done: false, err: 0 });
       if (type === OpCode.getChildren) {
-        tree.writeChildren(node, out);
+        if (this.#writeChildren(conn, node, out)) continue;
+        out.rewind(start);
+        return ErrorCode.MARSHALLINGERROR;
       } else {
         tree.writeData(node, out);
         tree.writeStat(node, out);
@@ -241,7 +268,7 @@ export class Reads {
     out.rewind(start);
     this.#state.note("warn", "server", "refused a multiRead: its answer would be too long", {
       client: conn.client.host,
-      limit: MULTI_READ_MAX,
+      limit: this.#multiReadMax,
     });
     return ErrorCode.MARSHALLINGERROR;
   }
@@ -251,6 +278,7 @@ export class Reads {
     switch (op) {
       case OpCode.addWatch: {
         const path = input.ustring() ?? NULL_PATH;
+        if (this.#state.room.refusesWatch(conn)) return NO_ROOM;
         if (!watches.add(path, conn, input.int())) return ErrorCode.MARSHALLINGERROR;
         out.int(0);
         return 0;
@@ -266,6 +294,8 @@ export class Reads {
 
   /** The events go out first, then the reply. */
   #setWatches(conn: Connection, xid: number, op: number, input: Input): void {
+    // Clients ignore an error of this request, and would wait for events that never come.
+    if (this.#state.room.refusesWatch(conn)) return this.#state.close(conn);
     let err = ErrorCode.MARSHALLINGERROR as number;
     try {
       const asked = op === OpCode.setWatches2

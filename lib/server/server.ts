@@ -110,9 +110,10 @@ export class Server {
   accept(client: ClientConn): Connection | null {
     const state = this.#state;
     state.readClock();
-    if (this.#isStopped || !this.#countOf(client).enter(client.host)) {
+    const isShut = this.#isStopped || state.room.refusesConnection(client.host);
+    if (isShut || !this.#countOf(client).enter(client.host)) {
       this.#rejected.add(1);
-      if (!this.#isStopped) this.#tellRejected(client.host);
+      if (!isShut) this.#tellRejected(client.host);
       return null;
     }
     const { frameLimit, sessionlessTimeoutMs } = state.options;

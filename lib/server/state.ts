@@ -10,8 +10,10 @@ import type { Instant, Millis, Random, Trace } from "../ports.ts";
 import type { Tree } from "../tree/tree.ts";
 import { ExpiryBuckets } from "./buckets.ts";
 import type { Audit } from "./audit.ts";
+import { ClientRoom } from "./client_room.ts";
 import type { Connection } from "./connection.ts";
 import { FlowControl, type FlowHandler } from "./flow.ts";
+import { type Limits, WIDE_LIMITS } from "./limits.ts";
 import type { ServerOptions } from "./options.ts";
 import { Outbox } from "./outbox.ts";
 import type { SessionIds } from "./passwords.ts";
@@ -25,6 +27,7 @@ export interface ServerDeps {
   readonly tree: Tree;
   readonly backend: Backend;
   readonly options: ServerOptions;
+  readonly limits?: Limits;
   /** Global sessions, on the server that expires them: leader and standalone. Else null. */
   readonly tracker: SessionTracker | null;
   /** Sessions of this server alone; null when they are off. */
@@ -55,6 +58,8 @@ export class ServerState {
   readonly word: ServerDeps["word"];
   readonly acceptTicket: (() => AcceptingSide) | null;
   readonly audit: Audit | null;
+  readonly limits: Limits;
+  readonly room: ClientRoom;
   readonly stats: ServerStats;
   readonly connections: Set<Connection> = new Set();
   readonly bySession: Map<SessionId, Connection> = new Map();
@@ -90,13 +95,15 @@ export class ServerState {
     this.word = deps.word;
     this.acceptTicket = deps.acceptTicket ?? null;
     this.audit = deps.audit ?? null;
+    this.limits = deps.limits ?? WIDE_LIMITS;
+    this.room = new ClientRoom(this);
     this.#now = deps.now;
     this.readClock();
     this.stats = new ServerStats(this.mono);
     this.idle = new ExpiryBuckets(options.sessionlessTimeoutMs, this.mono);
     this.input = new Input(new Uint8Array(0), 0, 0, options.recordLimit);
     this.connects = new ConnectThrottle(options.throttle, deps.random, this.mono);
-    this.requests = new RequestThrottle(options.throttle);
+    this.requests = new RequestThrottle(options.throttle, this.limits.requestBytes);
     this.pending = new PendingRequests(this.requests);
     const disconnect = (conn: Connection, why: string): void => this.#disconnect(conn, why);
     this.flow = new FlowControl(this.requests, meters, { ...handler, disconnect });

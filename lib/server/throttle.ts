@@ -154,9 +154,12 @@ export class RequestThrottle {
   readonly #options: ThrottleOptions;
   /** Requests that were taken and not answered yet. */
   inProcess = 0;
+  #bytes = 0;
   #largeBytes = 0;
+  readonly #bytesMax: number;
 
-  constructor(options: ThrottleOptions) {
+  constructor(options: ThrottleOptions, bytesMax = Infinity) {
+    this.#bytesMax = bytesMax;
     this.#options = options;
   }
 
@@ -166,7 +169,8 @@ export class RequestThrottle {
    * memory.
    */
   holds(inLine: number): boolean {
-    return this.isFull || (this.inProcess > this.#options.outstandingLimit && inLine > 0);
+    const isBusy = this.inProcess > this.#options.outstandingLimit || this.#bytes > this.#bytesMax;
+    return this.isFull || (isBusy && inLine > 0);
   }
 
   /**
@@ -191,11 +195,13 @@ export class RequestThrottle {
 
   entered(length: number): void {
     this.inProcess += 1;
+    this.#bytes += length;
     if (this.isLarge(length)) this.#largeBytes += length;
   }
 
   left(length: number): void {
     this.inProcess -= 1;
+    this.#bytes -= length;
     if (this.isLarge(length)) this.#largeBytes -= length;
   }
 

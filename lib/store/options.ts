@@ -21,6 +21,7 @@ export interface StoreOptions {
   readonly flushDelayMs: number;
   readonly maxBatchSize: number;
   readonly commitLogCount: number;
+  readonly commitLogBytes?: number;
   readonly snapshotSizeFactor: number;
   /** Start in spite of gaps in the log, as Java before 3.9.4 did. */
   readonly allowDiscontinuousProposals?: boolean;

@@ -107,6 +107,7 @@ export class Store {
     const dirs = openDataDirs(disk, dataDir, dataLogDir, this.#options.dataDirAutocreate);
     const surveyed = atOnce(survey(disk, dirs, treeOptions, {
       commitLogCount: this.#options.commitLogCount,
+      commitLogBytes: this.#options.commitLogBytes,
       snapshotTrustEmpty: this.#options.snapshotTrustEmpty,
       allowDiscontinuousProposals: this.#options.allowDiscontinuousProposals ?? false,
       now: () => clock.now().mono,

@@ -14,7 +14,7 @@ import type { Millis, Trace } from "../ports.ts";
 import { TreeLoader } from "../tree/loader.ts";
 import { charsetOfDigest, type LocaleCharset } from "../tree/locale_digest.ts";
 import { Tree, type TreeOptions } from "../tree/tree.ts";
-import { copyTxn, type Txn } from "../txn/txn.ts";
+import { compactTxn, copyTxn, type Txn } from "../txn/txn.ts";
 import { noteStrays, refuseRicherCopies } from "./copies.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import { Bridge, refuseHole, Seams } from "./hidden_gaps.ts";
@@ -43,6 +43,8 @@ export interface SurveyOptions {
   readonly without?: ReadonlySet<string>;
   /** Number of newest transactions that are kept in {@link Survey.recent}. */
   readonly commitLogCount?: number;
+  /** Their bytes at most. */
+  readonly commitLogBytes?: number;
   /** Replay logs without a snapshot (`snapshot.trust.empty`). */
   readonly snapshotTrustEmpty?: boolean;
   readonly allowDiscontinuousProposals?: boolean;
@@ -149,6 +151,7 @@ class Surveyor {
   /** Those of them that look complete but cannot be read. */
   readonly #unreadable: DataFile[] = [];
   readonly #recent = new Deque<Txn>();
+  #recentBytes = 0;
   /** The last replayed zxid of each epoch before the tree's. */
   readonly #epochEnds = new Map<Epoch, Zxid>();
   #replayed = 0;
@@ -331,8 +334,19 @@ class Surveyor {
     this.#lastLog = file;
     this.#end = record.end;
     this.#replayed += 1;
-    this.#recent.push(txn);
-    if (this.#recent.size > (this.#options.commitLogCount ?? 0)) this.#recent.shift();
+    this.#remember(txn);
+  }
+
+  #remember(txn: Txn): void {
+    const { commitLogCount = 0, commitLogBytes = Infinity } = this.#options;
+    const recent = this.#recent;
+    recent.push(compactTxn(txn));
+    this.#recentBytes += txn.bytes.length;
+    while (
+      recent.size > commitLogCount || (this.#recentBytes > commitLogBytes && recent.size > 1)
+    ) {
+      this.#recentBytes -= recent.shift()?.bytes.length ?? 0;
+    }
   }
 
   #isWanted(zxid: Zxid): boolean {

@@ -149,7 +149,7 @@ export class AclStore implements HeapTable {
 }
 
 /** The objects of one element of a list, without its text. */
-export const ACL_BYTES = 128;
+const ACL_BYTES = 128;
 
 /** The key and the list both have the text. */
 const bytesOf = ({ key, list }: Entry): number => 2 * keyBytes(key) + ACL_BYTES * list.length;

@@ -44,12 +44,17 @@ export class PathNumbers {
     return this.slab.used + this.records.used + index;
   }
 
+  /** The part of that which is in the heap. */
+  get heapBytes(): number {
+    return this.#collisions.heapBytes;
+  }
+
   /** 0 for a path without a number. */
   find(path: string): number {
     const sought = this.#sought;
     sought.reset();
-    sought.run(3 * path.length);
-    sought.rewind(encodeUnits(path, sought.bytes, 0));
+    sought.expect(3 * path.length);
+    sought.run(encodeUnits(path, sought.bytes, 0));
     const sum = this.#sum = crc32OfView(CRC32_START, sought.dataView, 0, sought.size);
     for (let entry = this.#index.find(sum); entry !== 0; entry = this.#index.find(sum, entry)) {
       if (this.#isSought(entry)) return entry;

@@ -91,15 +91,10 @@ export class Tree extends TreeView {
     store.make(path, new Uint8Array(0), store.acls.use(acl), freshStat(0n, 0n, 0n, aversion));
   }
 
-  /** Bytes of the tables in the heap: access lists, quotas and colliding paths. */
-  get heapBytes(): number {
+  /** What the present znodes need, with their access lists and quotas. */
+  get usedBytes(): number {
     const { acls, nodes } = this.store;
-    return acls.heapBytes + this.quotas.heapBytes + nodes.collisions.heapBytes;
-  }
-
-  /** Entries of the larger table that a new path may join. */
-  get pathTableSize(): number {
-    return Math.max(this.quotas.size, this.store.nodes.collisions.size);
+    return nodes.used + acls.heapBytes + this.quotas.heapBytes + nodes.collisions.heapBytes;
   }
 
   /** Starts a dump of the current state, which is then written in slices. */

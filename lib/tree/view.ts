@@ -7,12 +7,15 @@ import { SHORT_COPY } from "../base/copy.ts";
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { Output } from "../codec/output.ts";
 import type { ACL, StatPersisted } from "../records/data.ts";
+import type { AclStore } from "./acl_store.ts";
 import type { NodeRing } from "./node_ring.ts";
 import type { NodeStore } from "./node_store.ts";
 import { At, type Nodes, ROOT, type Znode } from "./nodes.ts";
 import { type NodeKind, ttlOf } from "./owner.ts";
 
 const OPEN: readonly ACL[] = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
+
+const MANY_CHILDREN = 10_000;
 
 export class TreeView {
   protected readonly store: NodeStore;
@@ -51,14 +54,12 @@ export class TreeView {
     return this.store.nodes.reserved;
   }
 
-  /** What the znodes need of the memory outside the heap. */
-  get memory(): Pick<Nodes, "used" | "held" | "paged"> {
+  get memory(): Pick<Nodes, "held" | "paged" | "collisions"> {
     return this.store.nodes;
   }
 
-  /** Whether a znode has this access list already. */
-  hasAcl(list: readonly ACL[]): boolean {
-    return this.store.acls.hasList(list);
+  get acls(): Pick<AclStore, "size" | "heapBytes" | "hasList"> {
+    return this.store.acls;
   }
 
   pathOf(node: Znode): string {
@@ -134,16 +135,26 @@ export class TreeView {
     else out.rawView(nodes.cellView(node), start, start + length);
   }
 
-  /** Writes the names of the children as a Jute vector. */
-  writeChildren(node: Znode, out: Output): void {
+  /** Writes the names of the children as a Jute vector. Stops with false after `bytesMax`. */
+  writeChildren(node: Znode, out: Output, bytesMax = Infinity): boolean {
     const { nodes } = this.store;
-    out.int(nodes.childCount(node));
+    const count = nodes.childCount(node);
+    const end = out.size + bytesMax;
+    if (count > MANY_CHILDREN) {
+      // To grow step by step would take longer than to write the names. Later names may be longer.
+      out.expect(
+        Math.min(bytesMax, count * (12 + Math.min(128, nodes.nameLength(nodes.first(node))))),
+      );
+    }
+    out.int(count);
     for (let child = nodes.first(node); child !== 0; child = nodes.next(child)) {
       const start = nodes.nameStart(child);
       const length = nodes.nameLength(child);
+      if (out.size + 4 + length > end) return false;
       out.int(length);
       out.rawView(nodes.cellView(child), start, start + length);
     }
+    return true;
   }
 
   dataLength(node: Znode): number {

@@ -87,6 +87,10 @@ export class WatchTable {
     return this.#paths.used;
   }
 
+  get heapBytes(): number {
+    return this.#paths.heapBytes;
+  }
+
   get needsSweep(): boolean {
     return this.#ended > 0;
   }

@@ -100,6 +100,10 @@ export class Watches {
     return this.data.usedBytes + this.child.usedBytes;
   }
 
+  get heapBytes(): number {
+    return this.data.heapBytes + this.child.heapBytes;
+  }
+
   bytesOf(watcher: Watcher): number {
     return this.data.bytesOf(watcher) + this.child.bytesOf(watcher);
   }

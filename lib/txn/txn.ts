@@ -84,6 +84,7 @@ export interface Txn {
 
 export const DIGEST_VERSION = 2;
 const DIGEST_SIZE = 12;
+const COMPACT_FROM = 2048;
 const blocks = new Blocks();
 /** It keeps its DataView while txns come from the same block or chunk. */
 const txnInput = new Input(new Uint8Array(0));
@@ -115,6 +116,30 @@ export function decodeTxn(bytes: Uint8Array, limit = 0x7fffffff): Txn {
 /** The same for bytes that the caller keeps: the txn gets a copy. */
 export function copyTxn(bytes: Uint8Array): Txn {
   return decodeTxn(blocks.copy(bytes));
+}
+
+/**
+ * The same txn for a caller that keeps it long and seldom reads it. The objects of a long list take
+ * ten times the memory of their bytes, so such a body is decoded anew at each use.
+ */
+export function compactTxn(txn: Txn): Txn {
+  return txn.bytes.length < COMPACT_FROM ? txn : new CompactTxn(txn);
+}
+
+class CompactTxn implements Txn {
+  readonly header: TxnHeader;
+  readonly digest: TxnDigest | null;
+  readonly bytes: Uint8Array;
+
+  constructor({ header, digest, bytes }: Txn) {
+    this.header = header;
+    this.digest = digest;
+    this.bytes = bytes;
+  }
+
+  get body(): TxnBody {
+    return decodeTxn(this.bytes).body;
+  }
 }
 
 function readTxn(input: Input): Txn {

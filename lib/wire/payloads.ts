@@ -106,6 +106,8 @@ export function writeTxnPacket(
  * leaders ignore the authinfo of a PING, and Java's followers send the leader's own back.
  */
 const DISK_LOW: Id = { scheme: "zkpeer", id: "disk-low" };
+/** The same for the memory of its tree. */
+const MEMORY_LOW: Id = { scheme: "zkpeer", id: "memory-low" };
 
 /**
  * By this id in an ACKEPOCH, one of our followers says that a TRUNC leaves nothing in its tree. So
@@ -117,6 +119,7 @@ const says = (what: Id) => ({ authinfo }: QuorumPacket): boolean =>
   authinfo?.some(({ scheme, id }) => scheme === what.scheme && id === what.id) === true;
 
 export const saysDiskLow = says(DISK_LOW);
+export const saysMemoryLow = says(MEMORY_LOW);
 export const saysCutsExactly = says(CUTS_EXACTLY);
 
 /** A learner's answer to a PING, with the zxid of that PING. No sessions: empty data, not null. */
@@ -125,13 +128,15 @@ export function writePingReply(
   zxid: Zxid,
   touched: Iterable<readonly [SessionId, number]>,
   isDiskLow = false,
+  isMemoryLow = false,
 ): void {
   const data = openData(out, PacketType.PING, zxid);
   for (const [sessionId, timeoutMs] of touched) {
     out.long(sessionId);
     out.int(timeoutMs);
   }
-  closeData(out, data, isDiskLow ? [DISK_LOW] : null);
+  const low = [...isDiskLow ? [DISK_LOW] : [], ...isMemoryLow ? [MEMORY_LOW] : []];
+  closeData(out, data, low.length > 0 ? low : null);
 }
 
 /** A client's request, forwarded to the leader. `body` is the record without its header. */

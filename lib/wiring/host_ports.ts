@@ -5,7 +5,7 @@ import { HostClock } from "../host/clock.ts";
 import { HostDisk } from "../host/disk.ts";
 import { environment, fileTime, processFamilies, processGauges } from "../host/facts.ts";
 import { lockFolder } from "../host/folder_lock.ts";
-import { memoryLimit } from "../host/memory_limit.ts";
+import { engineHeapLimit, memoryLimit } from "../host/memory_limit.ts";
 import { HostHttp } from "../host/http.ts";
 import { HostNetwork } from "../host/network.ts";
 import { HostRandom } from "../host/random.ts";
@@ -38,6 +38,7 @@ export function hostPorts(config: Config, note: Trace["note"]): PeerPorts {
     disk: new HostDisk({ mayWait: config.mode === "standalone" }),
     lockFolder,
     memoryLimit: memoryLimit(),
+    heapLimit: engineHeapLimit(),
     http: new HostHttp(metrics),
     adminHttp: new HostHttp(admin),
     console: (exchange, server) =>

@@ -6,6 +6,8 @@ import { readFileSync } from "node:fs";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { DENO_ENGINE_OPTION } from "../../lib/host/engine.ts";
+import { GIB } from "../../lib/base/memory.ts";
+import { memoryLimit } from "../../lib/host/memory_limit.ts";
 import { ownPath } from "../../lib/launch/paths.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
 import { denoPath } from "../support/servers/zkpeer.ts";
@@ -22,7 +24,11 @@ it("the tasks that serve give Deno the flags of a server", async () => {
         await eventually(() => child.log().includes("listening for clients"), child.log);
         const { pid } = JSON.parse(readFileSync(`${dataDir}/version-2/zkpeer.lock`, "utf8"));
         const words = procText(`${pid}/cmdline`).split("\0");
-        assert.ok(words.includes(DENO_ENGINE_OPTION), task[0]);
+        const heap = /,--max-old-space-size=(\d+)$/;
+        const option = words.find((word) => word.startsWith("--v8-flags="));
+        assert.equal(option.replace(heap, ""), DENO_ENGINE_OPTION, task[0]);
+        // With less memory, V8's own choice stands.
+        if (memoryLimit() >= 16 * GIB) assert.ok(heap.exec(option)[1] >= 8192, option);
         assert.equal(words.includes("--allow-all"), task[0] !== "start");
       } finally {
         child.kill("SIGTERM");

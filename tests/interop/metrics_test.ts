@@ -39,6 +39,7 @@ const ONLY_JAVA = [
 /** Names that only we have. */
 const ONLY_OURS = [
   [/^disk_(free_bytes|space_low)$/, "Java does not watch its disk"],
+  [/^memory_(low|(data|watch)_(limit_)?bytes)$/, "Java has no limits for its memory"],
   [/^ttl_node_(created|deleted)_count$/, "Java has them after 3.9"],
 ];
 /** What Java counts and we do not. */

@@ -36,6 +36,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The disk is nearly full. Remove old snapshots and logs.
+      - alert: ZooKeeperZnodesNearLimit
+        expr: memory_data_bytes{job="zookeeper"} / memory_data_limit_bytes{job="zookeeper"} > 0.8 or memory_low{job="zookeeper"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: The znodes nearly fill their memory. Delete some or add memory.
       - alert: ZooKeeperSlowDisk
         expr: rate(fsynctime_sum{job="zookeeper"}[5m]) / rate(fsynctime_count{job="zookeeper"}[5m]) > 100
         for: 5m

@@ -17,6 +17,7 @@ import { withoutSecrets } from "../../config/secrets.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { Guest } from "../guest/guest.ts";
 import type { EnsembleMember } from "../member.ts";
+import type { MemoryWatch } from "../memory_watch.ts";
 import { memberGauges, memberView } from "./member_view.ts";
 
 /** Facts about the machine; absent in the simulator. */
@@ -42,6 +43,7 @@ export interface TlsCounts {
 /** The server whose state is shown. */
 export interface ShownServer {
   readonly config: Config;
+  readonly memory: MemoryWatch;
   readonly store: Store;
   /** The clients' side; null while no clients are served. */
   readonly server: Server | null;
@@ -211,6 +213,7 @@ export class Operator {
     const { freeBytes, isSpaceLow } = this.#shown.store;
     if (freeBytes !== null) yield ["disk_free_bytes", freeBytes];
     yield ["disk_space_low", isSpaceLow ? 1 : 0];
+    yield* this.#shown.memory.gauges();
     const { ensemble, guest } = this.#shown;
     if (guest) yield* guest.gauges();
     if (ensemble !== null) yield* memberGauges(ensemble);

@@ -456,6 +456,7 @@ export class LeaderRole implements Role, Backend {
         this.#member.planReconfig(asked, zxid, (next) => this.#leader.hasSynced(next)),
     });
     prepare.nextZxid = nextZxid;
+    prepare.room.hasQuorum = () => this.#leader.hasMemoryWithoutLow;
     const server = context.newServer(tree, this, tracker);
     server.syncedTo(epoch);
     this.#serving = { server, tracker };

@@ -348,6 +348,7 @@ export class LearnerRole implements Role, Backend {
           effect.zxid,
           this.#touched(),
           replica.store.isSpaceLow && !this.#options.isObserver,
+          this.#context.memory?.isLow === true && !this.#options.isObserver,
         );
       case "synced": {
         const observer = this.#syncs.shift() ?? null;

@@ -30,6 +30,8 @@ import type { Replica } from "../replica.ts";
 /** What a server gives to the role that it has. */
 export interface RoleContext {
   readonly replica: Replica;
+  /** Absent: the memory has no limit. */
+  readonly memory?: { readonly isLow: boolean };
   readonly network: Network;
   readonly note: Trace["note"];
   /** The process is ending: the next start reads the disk. */

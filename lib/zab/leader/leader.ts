@@ -125,9 +125,18 @@ export class Leader {
 
   /** Whether the voters are still a quorum without the followers with low disk space. */
   get hasRoomWithoutLow(): boolean {
+    return this.#isQuorumWithout((l) => l.isDiskLow);
+  }
+
+  /** The same for memory. */
+  get hasMemoryWithoutLow(): boolean {
+    return this.#isQuorumWithout((l) => l.isMemoryLow);
+  }
+
+  #isQuorumWithout(isLow: (follower: LearnerLink) => boolean): boolean {
     const { followers, quorums } = this.#state;
-    if (!followers.some((l) => l.isDiskLow)) return true;
-    const low = new Set(followers.filter((l) => l.isDiskLow).map((l) => l.sid));
+    if (!followers.some(isLow)) return true;
+    const low = new Set(followers.filter(isLow).map((l) => l.sid));
     return quorums.holds([...quorums.voters].filter((sid) => !low.has(sid)));
   }
 

@@ -8,7 +8,7 @@
 import { assert } from "../../base/assert.ts";
 import { Deque } from "../../base/deque.ts";
 import { counterOf, type Epoch, epochOf, type Zxid, zxidOf } from "../../base/ids.ts";
-import type { Txn } from "../../txn/txn.ts";
+import { compactTxn, type Txn } from "../../txn/txn.ts";
 
 /**
  * True when no transaction is missing between `previous` and `zxid` in a log: `zxid` is the next
@@ -72,7 +72,7 @@ export class CommittedLog {
     const zxid = txn.header.zxid;
     if (max !== null && zxid <= max) return;
     if (max !== null && !mustFollow(max, zxid)) this.clear();
-    this.#txns.push(txn);
+    this.#txns.push(compactTxn(txn));
     this.#sizes.push(txn.bytes.length);
     this.#bytes += txn.bytes.length;
     while (

@@ -13,7 +13,7 @@ import { Input } from "../../codec/input.ts";
 import type { Millis } from "../../ports.ts";
 import { type QuorumPacket, readAckEpoch } from "../../records/quorum.ts";
 import { packetName, PacketType } from "../../txn/opcodes.ts";
-import { saysDiskLow } from "../../wire/payloads.ts";
+import { saysDiskLow, saysMemoryLow } from "../../wire/payloads.ts";
 import type { LinkId } from "../election/mesh.ts";
 import type { LearnersEvent, LearnerView } from "../leader/events.ts";
 import type { LeaderState } from "../leader/state.ts";
@@ -162,6 +162,7 @@ export class Learners {
         const touch = touchOf(learner.link, packet);
         if (touch !== null) effects.push(touch);
         learner.isDiskLow = saysDiskLow(packet);
+        learner.isMemoryLow = saysMemoryLow(packet);
         return this.#owner.ponged(learner);
       }
       case PacketType.REVALIDATE:

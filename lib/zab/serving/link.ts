@@ -55,8 +55,9 @@ export class LearnerLink {
   /** PINGs sent while it was served, and its answers. It answers each of them, in order. */
   pinged = 0;
   ponged = 0;
-  /** What it last reported about its disk. Java's followers report nothing. */
+  /** What it last reported about its disk and memory. Java's followers report nothing. */
   isDiskLow = false;
+  isMemoryLow = false;
   /** Packet data of this length is known to be readable for it, in bytes. */
   takes = PACKET_BUFFER_LEAST;
   /** The proposal that is timed and the newest one, with the times at which they were sent. */
