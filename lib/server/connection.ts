@@ -56,6 +56,8 @@ export interface ConnectionOutput {
   readonly auth: AuthOptions;
   /** A buffer for replies. The connection may use it until the end of the turn. */
   lend(conn: Connection): Output;
+  /** The same for a watch event, which may leave in a later turn. */
+  lendForEvent(conn: Connection): Output;
   /** A watch event of `size` bytes was written. */
   eventWritten(conn: Connection, size: number): void;
 }
@@ -86,8 +88,10 @@ export class Connection implements Watcher, Expiring {
   waiting: Deque<Waiting> | null = null;
   /** How many requests in line have an xid above 0. */
   unanswered = 0;
-  /** Replies of this turn; null while there are none. */
+  /** Unsent replies and events; null while there are none. */
   out: Output | null = null;
+  /** They leave at the end of this turn. Set by outbox.ts. */
+  isDue = false;
   /** The socket is not read: the session is being decided, or flow.ts holds it. */
   isHeld = false;
   /** Since when the request throttle leaves requests unread; 0 when it does not. Set by flow.ts. */
@@ -123,7 +127,7 @@ export class Connection implements Watcher, Expiring {
 
   /** Where the replies of this turn go. */
   output(): Output {
-    return this.out ?? this.#output.lend(this);
+    return this.isDue && this.out !== null ? this.out : this.#output.lend(this);
   }
 
   wait(request: Waiting): void {
@@ -146,7 +150,7 @@ export class Connection implements Watcher, Expiring {
 
   notify(type: number, path: string, zxid: Zxid): void {
     if (!this.isOpen) return;
-    const out = this.output();
+    const out = this.out ?? this.#output.lendForEvent(this);
     const at = out.reserve();
     out.int(Xid.watchEvent);
     out.long(zxid);

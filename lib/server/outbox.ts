@@ -1,6 +1,9 @@
 // Replies that are being sent. They are written into one buffer per connection during a turn, and
 // sent with one write per connection at its end. This file also counts them, for the connection and
 // for the server.
+//
+// An event for thousands of connections leaves over several turns, so that other clients are served
+// meanwhile. It still precedes every later reply of its connection, because both share one buffer.
 
 import type { AuthOptions } from "../auth/mod.ts";
 import { Deque } from "../base/deque.ts";
@@ -19,6 +22,10 @@ const LENGTH_SIZE = 4;
 /** Bytes of buffers kept for the next turn. One that grew beyond the second limit is not kept. */
 const POOL_MAX = 16 * 1024 * 1024;
 const BUFFER_MAX = 256 * 1024;
+
+const COPIED_MAX = 8 * 1024;
+/** Connections that get only events in one turn. Their writes take a few milliseconds. */
+const NOTIFIED_AT_ONCE = 500;
 
 export interface OutboxDeps {
   readonly auth: AuthOptions;
@@ -40,6 +47,8 @@ export class Outbox implements ConnectionOutput {
   readonly #responseBytes: Tally;
   /** Connections with something to send or to close at the end of the turn. */
   readonly #dirty = new Deque<Connection>();
+  /** Connections whose events may wait for a later turn. */
+  readonly #notified = new Deque<Connection>();
   readonly #pool: Output[] = [];
   #pooledBytes = 0;
   readonly #blocks = new Blocks();
@@ -54,13 +63,20 @@ export class Outbox implements ConnectionOutput {
     this.#responseBytes = deps.meters.tally("response_bytes");
   }
 
+  /** Some events wait only for the next turn. */
+  get isTurnDue(): boolean {
+    return this.#notified.size > 0;
+  }
+
   lend(conn: Connection): Output {
-    const kept = this.#pool.pop();
-    this.#pooledBytes -= kept?.capacity ?? 0;
-    const out = kept ?? new Output(BUFFER_START);
-    conn.out = out;
-    this.#dirty.push(conn);
-    return out;
+    this.#makeDue(conn);
+    return conn.out ??= this.#takeBuffer();
+  }
+
+  lendForEvent(conn: Connection): Output {
+    if (this.#dirty.size < NOTIFIED_AT_ONCE) return this.lend(conn);
+    this.#notified.push(conn);
+    return conn.out = this.#takeBuffer();
   }
 
   /** A reply without a body. */
@@ -108,20 +124,45 @@ export class Outbox implements ConnectionOutput {
   /** Closes the connection at the end of the turn, after its replies are sent. */
   close(conn: Connection): void {
     conn.state = "closing";
-    if (conn.out === null) this.#dirty.push(conn);
+    this.#makeDue(conn);
   }
 
   flush(): void {
     const dirty = this.#dirty;
+    for (let i = 0; i < NOTIFIED_AT_ONCE; i++) {
+      const conn = this.#notified.shift();
+      if (conn === undefined) break;
+      if (conn.out !== null) this.#makeDue(conn);
+    }
     for (let conn = dirty.shift(); conn !== undefined; conn = dirty.shift()) {
       const { out } = conn;
+      conn.isDue = false;
       if (out !== null) {
         conn.out = null;
-        if (conn.state !== "closed" && out.size > 0) this.#flow.send(conn, this.#blocks.take(out));
+        if (conn.state !== "closed" && out.size > 0) this.#send(conn, out);
         this.#keep(out);
       }
       if (conn.state === "closing") conn.client.close();
     }
+  }
+
+  /** Long replies are not copied. The buffer gets new memory if the socket keeps them. */
+  #send(conn: Connection, out: Output): void {
+    const isLong = out.size > COPIED_MAX && 4 * out.size > out.capacity;
+    if (!isLong) return this.#flow.send(conn, this.#blocks.take(out));
+    this.#flow.send(conn, out.view());
+    if (conn.client.releasesBytes !== true || conn.client.queued > 0) out.renew();
+  }
+
+  #makeDue(conn: Connection): void {
+    if (!conn.isDue) this.#dirty.push(conn);
+    conn.isDue = true;
+  }
+
+  #takeBuffer(): Output {
+    const kept = this.#pool.pop();
+    this.#pooledBytes -= kept?.capacity ?? 0;
+    return kept ?? new Output(BUFFER_START);
   }
 
   #keep(out: Output): void {

@@ -74,6 +74,8 @@ export interface ClientConn {
    * follows when it no longer is.
    */
   send(bytes: Uint8Array): boolean;
+  /** True: whenever `queued` is 0, the server may use the memory of sent bytes again. */
+  readonly releasesBytes?: boolean;
   /** Bytes sent that the other side has not received yet. */
   readonly queued: number;
   /** Closes the socket after everything that was sent has left. `Server.closed` follows. */

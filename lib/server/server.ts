@@ -231,8 +231,8 @@ export class Server {
 
   /** Monotonic ms when {@link tick} or the next turn is due; null when never. */
   get deadline(): number | null {
-    const { flow, mono, tree } = this.#state;
-    if (flow.isTurnDue) return mono;
+    const { flow, mono, outbox, tree } = this.#state;
+    if (flow.isTurnDue || outbox.isTurnDue) return mono;
     const sweep = tree.watches.needsSweep ? Math.max(mono, this.#nextSweep) : null;
     return earlier(earlier(this.#expiry.deadline, this.#reaper?.deadline), sweep);
   }

@@ -165,6 +165,7 @@ export class ClientListener {
         ? []
         : x509Ids(link.certificateName, this.#options.auth),
       send: (bytes) => link.write(bytes),
+      releasesBytes: link.releasesBytes,
       get queued() {
         return link.queued;
       },
