@@ -231,7 +231,7 @@ export class Outstanding {
     const above = new Set<Znode>();
     let length = 0;
     for (const node of nodes) {
-      length += tree.pathLength(node);
+      if (length <= lengthMax) length += tree.pathLength(node);
       above.add(tree.parentOf(node));
       this.#sum.subtract(tree.digestOf(node));
     }
@@ -255,6 +255,11 @@ export class Outstanding {
     const tree = this.#tree;
     const nodes = tree.ephemeralNodesOf(session);
     if (this.#changed.size === 0) return nodes;
+    if (this.#queue.size < nodes.length) { // look up whichever are fewer
+      const changed = new Set<Znode | undefined>();
+      for (const one of this.#queue) if (typeof one !== "bigint") changed.add(tree.get(one.path));
+      return nodes.filter((node) => !changed.has(node));
+    }
     const pathOf = tree.pathMaker();
     return nodes.filter((node) => {
       const path = pathOf(node);

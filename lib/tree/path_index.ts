@@ -2,9 +2,9 @@
 // the node, so that a lookup in a large tree misses the processor's cache once. The table has shards
 // that grow separately, so that no insertion has to rebuild millions of entries.
 
-const SHARD_BITS = 5;
-/** Each shard begins with one more slot than the one before, so that they grow at different times. */
-const FIRST_SLOTS = 64;
+const SHARDS = 256;
+/** Shards begin with up to half as many slots again, so that they grow at different times. */
+const FIRST_SLOTS = 6;
 const GROWTH = 1.5;
 const LOAD_MAX = 0.75;
 /** What an entry needs on average, with its share of the free slots. */
@@ -24,7 +24,7 @@ type Recycle = (memory: ArrayBufferLike) => void;
 
 /** Checksums are signed. */
 export class PathIndex {
-  readonly #shards: (Shard | null)[] = new Array(1 << SHARD_BITS).fill(null);
+  readonly #shards: (Shard | null)[] = new Array(SHARDS).fill(null);
   readonly #recycle: Recycle;
 
   constructor(recycle: Recycle = () => {}) {
@@ -39,7 +39,8 @@ export class PathIndex {
   /** False: too many checksums collide with this one, and the node was not added. */
   add(node: number, sum: number): boolean {
     const shard = shardOf(sum);
-    return (this.#shards[shard] ??= new Shard(FIRST_SLOTS + shard, this.#recycle)).add(node, sum);
+    this.#shards[shard] ??= new Shard(FIRST_SLOTS * GROWTH ** (shard / SHARDS), this.#recycle);
+    return this.#shards[shard].add(node, sum);
   }
 
   /** False: the node is not in the index. */
@@ -48,20 +49,23 @@ export class PathIndex {
   }
 }
 
-const shardOf = (sum: number): number => spread(sum) & ((1 << SHARD_BITS) - 1);
+const shardOf = (sum: number): number => spread(sum) & (SHARDS - 1);
 
 class Shard {
   /** Two words for each slot: the node, or 0 if the slot is free, and its checksum. */
   #words: Int32Array;
   #slots = 0;
+  /** The same before rounding, which would make small shards equal. */
+  #exactSlots: number;
   #size = 0;
   /** No entry is more slots than this after its home. It ends searches in a long run of entries. */
   #reach = 0;
   readonly #recycle: Recycle;
 
   constructor(slots: number, recycle: Recycle) {
-    this.#words = new Int32Array(2 * slots);
-    this.#slots = slots;
+    this.#exactSlots = slots;
+    this.#slots = slots | 0;
+    this.#words = new Int32Array(2 * this.#slots);
     this.#recycle = recycle;
   }
 
@@ -121,7 +125,8 @@ class Shard {
   /** Homes keep their order, so this reads and writes memory from front to back. */
   #grow(): void {
     const old = this.#words;
-    this.#slots = Math.ceil(GROWTH * this.#slots) | 0;
+    this.#exactSlots *= GROWTH;
+    this.#slots = this.#exactSlots | 0;
     this.#reach = 0;
     const words = this.#words = new Int32Array(2 * this.#slots);
     for (let at = 0; at < old.length; at += 2) {

@@ -42,7 +42,7 @@ interface Owner {
 
 /** Words to sweep for a new watch and for an ended connection, so that the sweep outruns both. */
 const SWEPT_FOR_WATCH = 4;
-const SWEPT_FOR_DROP = 512;
+const SWEPT_FOR_DROP = 64;
 /** What it costs the sweep to pass a number without a path. */
 const FREE_NUMBER_WORDS = 1 / 16;
 
