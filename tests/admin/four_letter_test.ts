@@ -231,6 +231,19 @@ describe("watches and dumps", () => {
       assert.ok(text.length < 1 << 27);
     }
   });
+  it("that would not fit into the heap end with three dots, and wchs counts all", () => {
+    const server = new FakeServer({ limits: { listBytes: 1000 } });
+    const client = server.connect();
+    for (let i = 0; i < 100; i++) {
+      client.create(`/e${i}`, "", 1);
+      client.read(OpCode.exists, `/e${i}`, true);
+    }
+    for (const word of ["wchc", "wchp", "dump"]) {
+      assert.match(ask(word, server), /\/e13\n(\t0x\w+\n)?\.\.\.\n/);
+    }
+    assert.equal(ask("wchs", server), "1 connections watching 100 paths\nTotal watches:100\n");
+  });
+
   it("count data watches by connection and by path", () => {
     const server = world();
     const session = `0x${[...server.tree.sessions.keys()][0].toString(16)}`;

@@ -8,6 +8,7 @@ import { DEFAULT_AUTH, Perm } from "../../../lib/auth/mod.ts";
 import type { ACL, Id } from "../../../lib/records/data.ts";
 import * as records from "../../../lib/records/client.ts";
 import type { Connection } from "../../../lib/server/connection.ts";
+import { type Limits, WIDE_LIMITS } from "../../../lib/server/limits.ts";
 import type { ServerOptions } from "../../../lib/server/options.ts";
 import { defaultServerOptions } from "./options.ts";
 import { passwordOf, SessionIds } from "../../../lib/server/passwords.ts";
@@ -53,6 +54,7 @@ export interface FakeOptions {
   readonly extendedTypes?: boolean;
   /** True: committed txns are the same objects as the proposed ones, as on a leader. */
   readonly kept?: boolean;
+  readonly limits?: Partial<Limits>;
   readonly meters?: Meters;
 }
 
@@ -71,6 +73,7 @@ export class FakeServer {
   constructor(options: FakeOptions = {}) {
     const note = (_level: string, _area: string, text: string) => void this.notes.push(text);
     const owners = { extendedTypes: options.extendedTypes ?? false, emulate353Ttl: false };
+    const limits = { ...WIDE_LIMITS, ...options.limits };
     this.#instant = options.instant ?? true;
     this.tree = new Tree({ digest: true, ...owners, note });
     this.tracker = new SessionTracker(TICK, this.mono);
@@ -88,6 +91,7 @@ export class FakeServer {
         reconfigEnabled: false,
         reconfig: null,
         recordLimit: 1 << 21,
+        limits,
         ...options.prepare,
       },
       note,
@@ -108,6 +112,7 @@ export class FakeServer {
       backend: this.standalone,
       options: { ...defaultServerOptions(DEFAULT_AUTH, TICK), ...options.server },
       tracker: this.tracker,
+      limits,
       local: null,
       ids: new SessionIds(this.wall, 1),
       random: { below: () => 0, bytes: (n) => new Uint8Array(n) },
