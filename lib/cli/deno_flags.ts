@@ -3,7 +3,7 @@
 
 import process from "node:process";
 import { denoEngineOption } from "../host/engine.ts";
-import { launchHeapMib } from "../host/memory_limit.ts";
+import { heapMib, machineHeapMib } from "../host/memory_limit.ts";
 import { nodeIo } from "./frame/io.ts";
 
 const [name, ...args] = process.argv.slice(2);
@@ -11,5 +11,5 @@ const io = nodeIo(new AbortController().signal);
 const rights = name === "serve"
   ? (await import("./serve/rights.ts")).serverRights(args, io)
   : ["--allow-all"];
-const engine = denoEngineOption(name === "serve" ? launchHeapMib() : null);
+const engine = denoEngineOption((name === "serve" ? heapMib() : null) ?? machineHeapMib());
 io.stdout.write([...rights, engine, ""].join("\n"));

@@ -25,11 +25,11 @@ export function heapMib(text: string = process.env.ZK_SERVER_HEAP ?? ""): number
   return /^\d{1,8}$/.test(text) && Number(text) >= HEAP_MIN_MIB ? Number(text) : null;
 }
 
-/** The MiB that a launcher gives to V8's heap; null leaves the choice to V8. */
-export function launchHeapMib(): number | null {
+/** The MiB for V8's heap on a large machine; null leaves the choice to V8. */
+export function machineHeapMib(): number | null {
   const isCapped = getHeapStatistics().heap_size_limit >= ENGINE_HEAP_MAX;
   const half = Math.floor(totalmem() / 2 / MIB);
-  return heapMib() ?? (isCapped && half * MIB > ENGINE_HEAP_MAX ? half : null);
+  return isCapped && half * MIB > ENGINE_HEAP_MAX ? half : null;
 }
 
 /** The bytes that V8 allows for objects that live long. */

@@ -1,8 +1,11 @@
 // Decides whether this server has room for one more connection, session or watch.
 
+import type { Millis, Trace } from "../ports.ts";
+import type { Tree } from "../tree/tree.ts";
 import type { Connection } from "./connection.ts";
+import type { Limits } from "./limits.ts";
 import { type Limit, Refusals } from "./refusals.ts";
-import type { ServerState } from "./state.ts";
+import type { SessionTracker } from "./sessions.ts";
 
 /**
  * Beyond this share of their memory, only connections with few watches get more. So a client that
@@ -11,11 +14,21 @@ import type { ServerState } from "./state.ts";
 const SHARE_FOR_ALL = 7 / 8;
 const FEW_WATCHES_BYTES = 64 * 1024;
 
+interface RoomDeps {
+  readonly limits: Limits;
+  readonly tree: Tree;
+  readonly connections: ReadonlySet<Connection>;
+  readonly local: SessionTracker | null;
+  readonly note: Trace["note"];
+  /** Monotonic time of the turn. */
+  readonly mono: Millis;
+}
+
 export class ClientRoom {
-  readonly #state: ServerState;
+  readonly #state: RoomDeps;
   readonly #refusals: Refusals;
 
-  constructor(state: ServerState) {
+  constructor(state: RoomDeps) {
     this.#state = state;
     this.#refusals = new Refusals(state.limits, state.note);
   }

@@ -137,7 +137,7 @@ export const MUTANTS: readonly Mutant[] = [
         "for (const [index, path] of (paths ?? []).entries()) {",
         "for (const [index, path] of (paths ?? []).slice(1).entries()) {",
       ],
-      ["const left = owned.filter((node) => nodes.isLive(node));", "const left: Znode[] = [];"],
+      ["for (const node of owned) {", "for (const node of [] as Znode[]) {"],
     ],
   },
   {
@@ -364,7 +364,7 @@ export const MUTANTS: readonly Mutant[] = [
         "for (const [index, path] of (paths ?? []).entries()) {",
         "for (const [index, path] of ([] as string[]).entries()) {",
       ],
-      ["const left = owned.filter((node) => nodes.isLive(node));", "const left: Znode[] = [];"],
+      ["for (const node of owned) {", "for (const node of [] as Znode[]) {"],
     ],
   },
   {
@@ -388,7 +388,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "a standard watch fires repeatedly",
     file: "tree/watch_table.ts",
-    changes: [["this.#visit(watches, WatchMode.standard, ", "this.#visit(watches, 0, "]],
+    changes: [["this.#visit(entry, WatchMode.standard, ", "this.#visit(entry, 0, "]],
   },
   {
     name: "a torn record at the end of the log is accepted",
