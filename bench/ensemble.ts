@@ -1,5 +1,5 @@
 // Compares ensembles of three members: ours, Java's, and ours with one Java member, with the same
-// settings on the same disk. Prints the result of each and the ratios to Java's.
+// settings on the same disk. Prints the ratios to the better of Java's two, default and tuned.
 //
 // One process sends the load to all three members at the same time. The ensembles are measured in
 // turn, in short rounds, and a figure is the median of its rounds. `CPU` is the processor time that
@@ -10,20 +10,31 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inTurn, measured } from "./support/contest.ts";
 import { BenchEnsemble, type Kind } from "./support/ensembles.ts";
-import { ENTRANT_OPTIONS, entrantsOf } from "./support/entrants.ts";
+import { ENTRANT_OPTIONS, entrantsOf, withoutJava } from "./support/entrants.ts";
 import { HALF_LOAD, halfLoad } from "./support/half_load.ts";
 import { burstOf, LoadConnection } from "./support/load.ts";
 import { measureOf, nodes, noErrors, type Scene, setAsk } from "./support/measures.ts";
 import { fill } from "./support/million.ts";
-import { countOf, helpOf, namesOf, optionsOf } from "./support/options.ts";
-import { type Expected, percentile, type Row, rowsOf, shown, tableOf } from "./support/table.ts";
+import { countOf, helpOf, namesOf, optionsOf, wordsOf } from "./support/options.ts";
+import {
+  type Expected,
+  percentile,
+  type Row,
+  rowsOf,
+  shown,
+  tableOf,
+  withoutTargets,
+} from "./support/table.ts";
+import { JAVA, JAVA_ZNODE_BYTES, tunedJava } from "./support/tuned_java.ts";
 
-const JAVA = "3.9.5";
 const MIB = 2 ** 20;
 const LOADS = [
   "set-pipelined",
   "create-pipelined",
   "get-pipelined",
+  "get-50",
+  "get-100k",
+  "set-4k",
   "mixed",
   "set-10",
   "set-100",
@@ -49,19 +60,30 @@ const { options } = optionsOf({
     only: { value: "NAME,...", help: "measure only these" },
     rounds: { value: "N", help: "rounds of each measurement; 15 by default" },
     ...ENTRANT_OPTIONS,
+    tuned: { value: "ARGS", help: "further arguments of tuned Java" },
     znodes: { value: "N", help: "for the measurement `level`; 500000 by default" },
     json: { help: "print JSON" },
   },
   more: helpOf(ALL),
 });
 const only = namesOf(options.only, ALL.map(({ name }) => name));
-const rounds = { warm: 6, warmMs: 8000, counted: countOf("--rounds", options.rounds, 15) };
+const hasJava = !options["no-java"];
+const rounds = {
+  warm: 6,
+  warmMs: hasJava ? 8000 : 0,
+  counted: countOf("--rounds", options.rounds, 15),
+};
 const znodes = countOf("--znodes", options.znodes, 500_000);
 const entrants = entrantsOf(options);
-const kinds: Kind[] = [
-  ...entrants.map((entrant) => ({ ...entrant, javaMembers: 0 })),
+const tuned = [...tunedJava(znodes * JAVA_ZNODE_BYTES), ...wordsOf(options.tuned ?? "")];
+const javaKinds: Kind[] = [
   { ...entrants[0], label: "with one of Java", tag: "mixed", javaMembers: 1 },
-  { ...entrants[0], label: "Java", javaMembers: 3 },
+  { ...entrants[0], label: "default Java", javaMembers: 3, tuning: "default" },
+  { ...entrants[0], label: "tuned Java", javaMembers: 3, tuning: "tuned", jvmArgs: tuned },
+];
+const kinds: Kind[] = [
+  ...(hasJava ? entrants : withoutJava(entrants)).map((one) => ({ ...one, javaMembers: 0 })),
+  ...hasJava ? javaKinds : [],
 ];
 
 async function createSingle(ensembles: readonly BenchEnsemble[]): Promise<Row[]> {
@@ -116,7 +138,7 @@ async function latency(ensembles: readonly BenchEnsemble[], isLoaded: boolean): 
   };
   const rate = (ms: Float64Array): number => 1000 * ms.length / ms.reduce((a, b) => a + b);
   return [
-    ...rows("set-single", "setData, one at a time,", "/s", { atLeast: 1.2 }, rate),
+    ...rows("set-single", "setData, one at a time,", "/s", { atLeast: 1.3 }, rate),
     ...rows("p50", "p50", "ms", null, (ms) => percentile(ms, 50)),
     ...rows("p99", "p99", "ms", { atMost: 0.8 }, (ms) => percentile(ms, 99)),
   ];
@@ -158,7 +180,7 @@ async function level(ensembles: readonly BenchEnsemble[]): Promise<Row[]> {
 }
 
 const root = mkdtempSync(join(tmpdir(), "zkpeer-bench-ensemble-"));
-const rows: Row[] = [];
+let rows: Row[] = [];
 const ensembles: BenchEnsemble[] = [];
 const run = async (name: string, measure: () => Promise<Row[]>): Promise<void> => {
   if (only.includes(name)) rows.push(...shown(await measure()));
@@ -179,10 +201,14 @@ try {
   await Promise.all(ensembles.map((ensemble) => ensemble.stop()));
   rmSync(root, { recursive: true, force: true });
 }
+if (!hasJava) rows = withoutTargets(rows);
+const other = hasJava ? `Java ${JAVA}, default or tuned` : kinds[kinds.length - 1].label;
 if (options.json) {
-  console.log(JSON.stringify({ java: JAVA, rounds: rounds.counted, rows }, null, 2));
+  console.log(
+    JSON.stringify({ java: hasJava ? JAVA : other, rounds: rounds.counted, rows }, null, 2),
+  );
 } else {
-  const sides = `three of ${entrants[0].label}, next to three of Java ${JAVA}`;
+  const sides = `three of ${entrants[0].label}, next to three of ${other}`;
   console.log(`${sides}; medians of ${rounds.counted} rounds\n`);
-  console.log(tableOf(rows));
+  console.log(tableOf(rows, hasJava ? "Java" : "the other"));
 }

@@ -41,7 +41,6 @@ const { options } = optionsOf({
     only: { value: "NAME,...", help: "measure only these parts" },
     shrink: { value: "N", help: `divide the sizes by N, at most ${SHRINK_MAX}` },
     ...entrantOptions,
-    "no-java": { help: "start no Java server" },
     json: { help: "print a line of JSON for each part" },
   },
   more: `The parts:

@@ -1,5 +1,5 @@
-// Compares our server with Java's: the same settings, the same folder on the same disk, and every
-// write flushed before it is acknowledged. Prints the result of each and the ratio ours/Java.
+// Compares our server with Java's, default and tuned: the same zoo.cfg, the same disk, and every
+// write flushed before it is acknowledged. Prints our result, the better Java's, and their ratio.
 //
 // All servers run at the same time and are measured in turn, in short rounds. A figure is the
 // median of its rounds, a ratio the median of the ratios of the rounds. The load comes from one
@@ -14,15 +14,21 @@ import { issue } from "../tests/support/pki/certificates.ts";
 import { ASCII_PASSWORD, storesOf } from "../tests/support/pki/key_stores.ts";
 import { prepare } from "../tests/support/servers/java_dist.ts";
 import { measured, sideOf } from "./support/contest.ts";
-import { ENTRANT_OPTIONS, entrantsOf, ofCheckout } from "./support/entrants.ts";
+import { ENTRANT_OPTIONS, entrantsOf, ofCheckout, withoutJava } from "./support/entrants.ts";
 import { HALF_LOAD, halfLoad } from "./support/half_load.ts";
 import { MEASURES } from "./support/measures.ts";
 import { million } from "./support/million.ts";
 import { countOf, helpOf, namesOf, optionsOf, refuse, wordsOf } from "./support/options.ts";
-import { javaContender, ownContender, type Running, type Secured } from "./support/servers.ts";
-import { type Row, rowsOf, shown, tableOf } from "./support/table.ts";
+import {
+  type Contender,
+  javaContender,
+  ownContender,
+  type Running,
+  type Secured,
+} from "./support/servers.ts";
+import { type Row, rowsOf, shown, tableOf, withoutTargets } from "./support/table.ts";
+import { JAVA, JAVA_ZNODE_BYTES, tunedJava } from "./support/tuned_java.ts";
 
-const JAVA = "3.9.5";
 const START_UPS = 7;
 
 const ALL = [
@@ -40,7 +46,8 @@ const { options } = optionsOf({
     quick: { help: "short rounds, and few of them" },
     against: { value: "DIR", help: "compare with the zkpeer of another checkout" },
     ...ENTRANT_OPTIONS,
-    java: { value: "ARGS", help: "arguments of Java; by default -Xmx1g a million znodes" },
+    java: { value: "ARGS", help: "arguments of default Java; -Xmx1g a million znodes" },
+    tuned: { value: "ARGS", help: "further arguments of tuned Java" },
     znodes: { value: "N", help: "for the measurement `million`" },
     tls: { help: "the clients use TLS" },
     json: { help: "print JSON" },
@@ -57,10 +64,14 @@ if (options.limit && options.tls) refuse("the server of --limit has no TLS; leav
 const entrants = entrantsOf(options);
 const [own] = entrants;
 const javaArgs = wordsOf(options.java ?? `-Xmx${Math.ceil(znodes / 1_000_000)}g`);
-const other = options.against === null
-  ? javaContender(await prepare(JAVA), javaArgs)
-  : ownContender(ofCheckout(own, options.against));
-const contenders = [...entrants.map(ownContender), other];
+if (options.against !== null) entrants.push(ofCheckout(own, options.against));
+const hasJava = options.against === null && !options["no-java"];
+const contenders = hasJava
+  ? [...entrants.map(ownContender), ...await javas()]
+  : withoutJava(entrants).map(ownContender);
+const other = hasJava
+  ? `Java ${JAVA} ${javaArgs.join(" ")}, or tuned`
+  : contenders[contenders.length - 1].label;
 const servers = contenders.filter(({ isServer }) => isServer);
 
 const root = mkdtempSync(join(tmpdir(), "zkpeer-bench-"));
@@ -73,16 +84,21 @@ try {
 } finally {
   rmSync(root, { recursive: true, force: true });
 }
-// The targets are ratios to Java.
-if (options.against !== null) rows = rows.map((row) => ({ ...row, expected: null, isMet: null }));
+if (!hasJava) rows = withoutTargets(rows);
 if (options.json) {
-  console.log(JSON.stringify({ java: other.label, zkpeer: own.label, rows }, null, 2));
+  console.log(JSON.stringify({ java: other, zkpeer: own.label, rows }, null, 2));
 } else {
-  console.log(`${own.label.trim()}, next to ${other.label.trim()}\n`);
-  console.log(tableOf(rows, options.against === null ? "Java" : "the other"));
+  console.log(`${own.label.trim()}, next to ${other}\n`);
+  console.log(tableOf(rows, hasJava ? "Java" : "the other"));
 }
 
-/** Stores for both servers. Clients need no certificate. */
+async function javas(): Promise<Contender[]> {
+  const dist = await prepare(JAVA);
+  const tuned = [...tunedJava(znodes * JAVA_ZNODE_BYTES), ...wordsOf(options.tuned ?? "")];
+  return [javaContender(dist, "default", javaArgs), javaContender(dist, "tuned", tuned)];
+}
+
+/** Stores for all servers. Clients need no certificate. */
 function secured(dir: string): Secured {
   mkdirSync(dir);
   const root = issue({ name: "Root", isCa: true, keyType: "rsa" });

@@ -135,7 +135,7 @@ export class Trial {
   /** Starts a standalone server. `jvmArgs` count only for Java. */
   async server(jvmArgs: readonly string[]): Promise<TestServer> {
     const contender = this.#own === null
-      ? javaContender(await prepare(JAVA), jvmArgs)
+      ? javaContender(await prepare(JAVA), "tuned", jvmArgs)
       : ownContender(this.#own);
     const { server } = await contender.start(this.#folder(), SETTINGS);
     this.defer(() => this.#kill(server));

@@ -1,22 +1,23 @@
 // Measures several servers, or several ensembles, in turn and in short rounds, so that other load on
-// the machine affects all of them. The last side is the one that the others are compared with.
+// the machine affects all of them. The sides that the others are compared with come last.
 
 import { setTimeout as wait } from "node:timers/promises";
 import type { Target } from "./load.ts";
 import type { Measure, Scene } from "./measures.ts";
 import { type Contender, processorSeconds, type Running } from "./servers.ts";
-import { type Row, rowsOf } from "./table.ts";
+import { type Row, rowsOf, type Tuning } from "./table.ts";
 
 /** One server or one ensemble. */
 export interface Side {
   readonly label: string;
   readonly isServer: boolean;
+  readonly tuning?: Tuning;
   readonly targets: readonly Target[];
   pids(): readonly number[];
 }
 
-export function sideOf({ label, isServer }: Contender, { server, target }: Running): Side {
-  return { label, isServer, targets: [target], pids: () => [server.pid] };
+export function sideOf({ label, isServer, tuning }: Contender, { server, target }: Running): Side {
+  return { label, isServer, tuning, targets: [target], pids: () => [server.pid] };
 }
 
 export interface Rounds {

@@ -1,5 +1,5 @@
 // Ensembles of three members for benchmarks: all Java, all ours, and ours with one Java member. All
-// have the same settings. Java runs with its full compiler and its default garbage collector.
+// have the same settings. Java runs with its full compiler.
 
 import { mkdirSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
@@ -10,12 +10,15 @@ import type { Entrant } from "./entrants.ts";
 import { burstOf, LoadConnection, type Target } from "./load.ts";
 import { setAsk } from "./measures.ts";
 import { residentBytes } from "./servers.ts";
+import type { Tuning } from "./table.ts";
 
 export interface Kind extends Entrant {
   /** How many of the members are Java servers. */
   readonly javaMembers: number;
   /** Ends the names of its rows, in place of the label. */
   readonly tag?: string;
+  readonly tuning?: Tuning;
+  readonly jvmArgs?: readonly string[];
 }
 
 const JVM = ["-Xmx1g"];
@@ -32,12 +35,14 @@ const SIDS = [1, 2, 3];
 export class BenchEnsemble implements Side {
   readonly label: string;
   readonly tag: string | undefined;
+  readonly tuning: Tuning | undefined;
   readonly isServer: boolean;
   readonly mixed: MixedEnsemble;
 
   private constructor(kind: Kind, mixed: MixedEnsemble) {
     this.label = kind.label;
     this.tag = kind.tag;
+    this.tuning = kind.tuning;
     this.isServer = kind.isServer;
     this.mixed = mixed;
   }
@@ -50,7 +55,7 @@ export class BenchEnsemble implements Side {
     const mixed = await MixedEnsemble.lay(specs, {
       dir,
       settings: SETTINGS,
-      jvmArgs: JVM,
+      jvmArgs: kind.jvmArgs ?? JVM,
       isMeasured: true,
       launch: kind.launch,
       host: "127.0.0.1",

@@ -20,6 +20,7 @@ export const ENTRANT_OPTIONS = {
   runtime: { value: "NAME,...", help: "what runs our servers: deno, node, or node@24" },
   "runtime-args": { value: "ARGS", help: "arguments of that runtime" },
   beside: { value: "DIR,...", help: "also measure the zkpeer of other checkouts" },
+  "no-java": { help: "start no Java server" },
   limit: { help: "also measure servers that only read, flush and answer; needs cc" },
 } as const satisfies Options;
 
@@ -43,6 +44,13 @@ export function entrantsOf(options: Omit<Values<typeof ENTRANT_OPTIONS>, "no-jav
     );
   }
   return entrants;
+}
+
+/** Without Java, the others are compared with the last checkout of `--beside`, which goes last. */
+export function withoutJava(entrants: readonly Entrant[]): Entrant[] {
+  const rival = entrants.findLast(({ launch }) => launch.checkout !== undefined) ??
+    refuse("--no-java needs another zkpeer to compare with; add --beside DIR");
+  return [...entrants.filter((one) => one !== rival), rival];
 }
 
 /** The name of a folder may contain a comma. */

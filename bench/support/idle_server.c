@@ -12,11 +12,13 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 enum { GET_DATA = 4, CLOSE_SESSION = -11 };
 enum { REQUEST = 1, PROPOSAL = 2, ACK = 3, COMMIT = 4 };
-enum { RECORD_SIZE = 178, REPLY_SIZE = 88, BUFFER_SIZE = 1 << 16, QUEUE_SIZE = 1 << 14 };
+enum { TXN_EXTRA = 44, REPLY_SIZE = 88, LARGE_REPLY_SIZE = 100092, LARGE_MARK = 'L' };
+enum { BUFFER_SIZE = 1 << 17, QUEUE_SIZE = 1 << 14, RECORDS_SIZE = 1 << 22 };
 
 typedef struct {
   int socket, received, unsent;
@@ -25,7 +27,7 @@ typedef struct {
   char in[BUFFER_SIZE], out[BUFFER_SIZE];
 } Link;
 
-static char cfg[BUFFER_SIZE], records[QUEUE_SIZE * RECORD_SIZE];
+static char cfg[BUFFER_SIZE], records[RECORDS_SIZE];
 static int sid = 1, poller, log_file, flush_asked, flush_done;
 static bool is_alone;
 static Link *leader, *followers[2], *dirty[QUEUE_SIZE], *watchers[QUEUE_SIZE];
@@ -33,7 +35,7 @@ static int follower_count, dirty_count, watcher_count;
 // Our clients, once for each write; and the member whose client asked for each proposal.
 static Link *writers[QUEUE_SIZE];
 static int origins[QUEUE_SIZE];
-static long asked, answered, logged, written, durable, committed;
+static long asked, answered, logged, written, durable, committed, logged_bytes, written_bytes;
 
 static long checked(long result, const char *doing) {
   if (result >= 0) return result;
@@ -55,9 +57,10 @@ static void send_frame(Link *link, int size, int first, int second) {
   link->unsent += size;
 }
 
-static void propose(int origin) {
+static void propose(int origin, int size) {
+  logged_bytes += size;
   origins[logged++ % QUEUE_SIZE] = origin;
-  for (int i = 0; i < follower_count; i++) send_frame(followers[i], 185, PROPOSAL, origin);
+  for (int i = 0; i < follower_count; i++) send_frame(followers[i], size, PROPOSAL, origin);
 }
 
 static void commit(void) {
@@ -76,27 +79,29 @@ static void commit_ready(void) {
   }
 }
 
-static void from_client(Link *link, int xid, int op, char last_byte) {
-  if (op == GET_DATA && last_byte == 1) watchers[watcher_count++] = link;
+static void from_client(Link *link, int xid, int op, int size, const char *end) {
+  if (op == GET_DATA && end[-1] == 1) watchers[watcher_count++] = link;
   if (xid == 0) {
     send_frame(link, 24, 0, 0);
+  } else if (op == GET_DATA && end[-2] == LARGE_MARK) {
+    send_frame(link, LARGE_REPLY_SIZE, 1, 0);
   } else if (op == GET_DATA || op == CLOSE_SESSION) {
     send_frame(link, REPLY_SIZE, 1, 0);
   } else {
     writers[asked++ % QUEUE_SIZE] = link;
-    if (leader == NULL) propose(sid);
-    else send_frame(leader, 176, REQUEST, sid);
+    if (leader == NULL) propose(sid, size + TXN_EXTRA);
+    else send_frame(leader, size + TXN_EXTRA, REQUEST, sid);
   }
 }
 
-static void from_member(Link *link, int type, int origin) {
+static void from_member(Link *link, int type, int origin, int size) {
   if (type == COMMIT) {
     commit();
   } else if (type == ACK) {
     link->acked++;
     commit_ready();
   } else {
-    propose(origin);
+    propose(origin, size);
   }
 }
 
@@ -119,8 +124,8 @@ static void receive(Link *link) {
   char *at = link->in, *end = at + link->received + count;
   while (end - at >= 4 && end - at >= 4 + int_at(at)) {
     char *next = at + 4 + int_at(at);
-    if (link->is_member) from_member(link, int_at(at + 4), int_at(at + 8));
-    else from_client(link, int_at(at + 4), int_at(at + 8), next[-1]);
+    if (link->is_member) from_member(link, int_at(at + 4), int_at(at + 8), next - at);
+    else from_client(link, int_at(at + 4), int_at(at + 8), next - at, next);
     at = next;
   }
   link->received = end - at;
@@ -139,8 +144,10 @@ static void end_turn(void) {
   dirty_count = 0;
   if (written > durable || logged == durable) return;
   written = logged;
-  long size = (written - durable) * RECORD_SIZE;
-  checked(pwrite(log_file, records, size, durable * RECORD_SIZE), "writing the log");
+  while (written_bytes < logged_bytes) {
+    long size = MIN(logged_bytes - written_bytes, RECORDS_SIZE);
+    written_bytes += checked(pwrite(log_file, records, size, written_bytes), "writing the log");
+  }
   if (is_alone) {
     checked(fdatasync(log_file), "flushing the log");
     flushed();
@@ -213,7 +220,7 @@ int main(int argc, char **argv) {
   checked(read(open(argv[argc - 1], O_RDONLY), cfg, sizeof cfg - 1), "reading zoo.cfg");
   checked(chdir(setting("dataDir=")), "entering dataDir");
   log_file = checked(creat("log", 0644), "creating the log");
-  checked(ftruncate(log_file, 1 << 30), "padding the log");
+  checked(ftruncate(log_file, 1L << 34), "padding the log");
   memset(records, 1, sizeof records);
   poller = epoll_create1(0);
 

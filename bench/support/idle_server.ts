@@ -29,17 +29,28 @@ function frame(size: number, first: number, second = 0): Buffer {
   return bytes;
 }
 
-// These have about the sizes that a setData of 100 bytes gives.
-const RECORD_SIZE = 178;
+const packets = new Map<number, Buffer>();
+
+/** A request or a proposal. Each is made once. */
+function packet(size: number, type: number, origin: number): Buffer {
+  const key = size << 4 | type << 2 | origin;
+  let bytes = packets.get(key);
+  if (bytes === undefined) packets.set(key, bytes = frame(size, type, origin));
+  return bytes;
+}
+
+/** A packet or a record of the log is about this much longer than the client's request. */
+const TXN_EXTRA = 44;
+/** The path of the znode with 100 kB ends with this letter. */
+const LARGE_MARK = "L".charCodeAt(0);
+const LARGE_REPLY = frame(100_092, 1);
 const CONNECTED = frame(24, 0);
 const REPLY = frame(88, 1);
 const EVENT = frame(41, -1);
-const REQUEST = frame(176, PacketType.REQUEST, sid);
-const PROPOSALS = [0, 1, 2, 3].map((from) => frame(185, PacketType.PROPOSAL, from));
 const ACK = frame(20, PacketType.ACK);
 const COMMIT = frame(20, PacketType.COMMIT);
 
-/** Sends the frames of a turn with one write. */
+/** Sends the short frames of a turn with one write. */
 class Link {
   readonly #socket: Socket;
   #unsent: Buffer[] = [];
@@ -47,7 +58,7 @@ class Link {
 
   constructor(
     socket: Socket,
-    got: (link: Link, first: number, second: number, last: number) => void,
+    got: (link: Link, bytes: Buffer, start: number, end: number) => void,
   ) {
     this.#socket = socket.setNoDelay(true).on("error", () => socket.destroy());
     let rest: Buffer | null = null;
@@ -59,7 +70,7 @@ class Link {
       while (at + 4 <= bytes.length) {
         const end = at + 4 + bytes.readInt32BE(at);
         if (end > bytes.length) break;
-        got(this, bytes.readInt32BE(at + 4), bytes.readInt32BE(at + 8), bytes[end - 1]);
+        got(this, bytes, at, end);
         at = end;
       }
       rest = at === bytes.length ? null : bytes.subarray(at);
@@ -73,7 +84,9 @@ class Link {
   }
 
   write(): void {
-    this.#socket.write(this.#unsent.length === 1 ? this.#unsent[0] : Buffer.concat(this.#unsent));
+    const isJoined = this.#unsent.length > 1 && this.#unsent[0] !== LARGE_REPLY;
+    if (isJoined) this.#socket.write(Buffer.concat(this.#unsent));
+    else for (const bytes of this.#unsent) this.#socket.write(bytes);
     this.#unsent = [];
   }
 }
@@ -87,30 +100,37 @@ const origins = new Deque<number>();
 let leader: Link | null = null;
 let [logged, durable, committed] = [0, 0, 0];
 let [isTurnDue, isFlushing] = [false, false];
+let [loggedBytes, writtenBytes] = [0, 0];
 let records = Buffer.alloc(0);
 const log = fs.openSync(`${setting("dataDir")}/log`, "w");
-fs.ftruncateSync(log, 2 ** 30);
+fs.ftruncateSync(log, 2 ** 34);
 
-function fromClient(link: Link, xid: number, op: number, lastByte: number): void {
+function fromClient(link: Link, bytes: Buffer, start: number, end: number): void {
+  const xid = bytes.readInt32BE(start + 4);
+  const op = bytes.readInt32BE(start + 8);
   if (xid === 0) return link.send(CONNECTED);
-  if (op === OpCode.getData && lastByte === 1) watchers.push(link);
+  if (op === OpCode.getData && bytes[end - 1] === 1) watchers.push(link);
+  if (op === OpCode.getData && bytes[end - 2] === LARGE_MARK) return link.send(LARGE_REPLY);
   if (op === OpCode.getData || op === OpCode.closeSession) return link.send(REPLY);
   writers.push(link);
-  if (leader === null) propose(sid);
-  else leader.send(REQUEST);
+  const size = end - start + TXN_EXTRA;
+  if (leader === null) propose(sid, size);
+  else leader.send(packet(size, PacketType.REQUEST, sid));
 }
 
-function fromMember(link: Link, type: number, origin: number): void {
+function fromMember(link: Link, bytes: Buffer, start: number, end: number): void {
+  const type = bytes.readInt32BE(start + 4);
   if (type === PacketType.COMMIT) return commit();
-  if (type !== PacketType.ACK) return propose(origin);
+  if (type !== PacketType.ACK) return propose(bytes.readInt32BE(start + 8), end - start);
   link.acked += 1;
   commitReady();
 }
 
-function propose(origin: number): void {
+function propose(origin: number, size: number): void {
+  loggedBytes += size;
   logged += 1;
   origins.push(origin);
-  for (const follower of followers) follower.send(PROPOSALS[origin]);
+  for (const follower of followers) follower.send(packet(size, PacketType.PROPOSAL, origin));
 }
 
 function commitReady(): void {
@@ -139,9 +159,10 @@ function sendAndFlush(): void {
   dirty.length = 0;
   if (isFlushing || logged === durable) return;
   const upTo = logged;
-  const size = (upTo - durable) * RECORD_SIZE;
+  const size = loggedBytes - writtenBytes;
   if (records.length < size) records = Buffer.alloc(2 * size, 1);
-  fs.writeSync(log, records, 0, size, durable * RECORD_SIZE);
+  fs.writeSync(log, records, 0, size, writtenBytes);
+  writtenBytes = loggedBytes;
   isFlushing = true;
   if (!isAlone) return fs.fdatasync(log, (error) => flushed(upTo, error));
   fs.fdatasyncSync(log);

@@ -3,7 +3,6 @@
 // Replies are counted by their lengths; only their error code is read. Each object is one
 // connection.
 
-import { Buffer } from "node:buffer";
 import { connect, type Socket } from "node:net";
 import { setTimeout as wait } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
@@ -30,7 +29,7 @@ export interface Session {
 const NO_SESSION: Session = { sessionId: 0n, passwd: new Uint8Array(16) };
 
 /** All plain connections read into this, one after another. */
-const shared = new Uint8Array(1 << 16);
+const shared = new Uint8Array(1 << 18);
 
 /**
  * Calls `ready` when the connection can be used, over TLS after the handshake. A chunk is valid
@@ -73,6 +72,8 @@ export interface TimedSender {
 const XID = 7;
 const EVENT = -1;
 const HEADER = 16;
+/** Enough for a whole connect response. */
+const HEAD_BYTES = 48;
 
 export function burstOf(asks: readonly Ask[]): Burst {
   const out = new Output();
@@ -93,9 +94,9 @@ export class LoadConnection {
   readonly closed: Promise<void>;
   #session = NO_SESSION;
   readonly #socket: Socket;
-  readonly #parts: Uint8Array[] = [];
-  #held = 0;
-  #awaited = 4;
+  /** The first bytes of an incomplete frame, and how many of its bytes have arrived. */
+  readonly #head = new Uint8Array(HEAD_BYTES);
+  #received = 0;
   #frame: (bytes: Uint8Array, start: number) => void = () => {};
   #broken: (error: Error) => void = () => {};
 
@@ -270,27 +271,33 @@ export class LoadConnection {
     return true;
   }
 
-  /** Keeps the chunks of an incomplete frame, and joins them once. */
   #data(chunk: Uint8Array): void {
-    if (this.#held + chunk.length < this.#awaited) {
-      this.#parts.push(new Uint8Array(chunk));
-      this.#held += chunk.length;
-      return;
-    }
-    const bytes = this.#held === 0 ? chunk : Buffer.concat([...this.#parts.splice(0), chunk]);
-    let at = 0;
-    this.#awaited = 4;
-    while (bytes.length - at >= 4) {
-      const end = at + 4 + wordAt(bytes, at);
-      if (end > bytes.length) {
-        this.#awaited = end - at;
-        break;
+    for (let at = 0; at < chunk.length;) {
+      const hasLength = this.#received === 0 && at + 4 <= chunk.length;
+      const end = hasLength ? at + 4 + wordAt(chunk, at) : Infinity;
+      if (end <= chunk.length) {
+        this.#frame(chunk, at + 4);
+        at = end;
+      } else {
+        at += this.#piece(chunk.subarray(at));
       }
-      this.#frame(bytes, at + 4);
-      at = end;
     }
-    this.#held = bytes.length - at;
-    if (this.#held > 0) this.#parts.push(new Uint8Array(bytes.subarray(at)));
+  }
+
+  /**
+   * Takes bytes of a frame that spans chunks, and returns their number. It keeps only the head: a
+   * copy of a large reply would cost as much as the server's work.
+   */
+  #piece(bytes: Uint8Array): number {
+    const head = this.#head;
+    const from = this.#received;
+    if (from < head.length) head.set(bytes.subarray(0, head.length - from), from);
+    this.#received += bytes.length;
+    const size = this.#received < 4 ? Infinity : 4 + wordAt(head, 0);
+    if (this.#received < size) return bytes.length;
+    this.#received = 0;
+    this.#frame(head.subarray(0, size), 4);
+    return size - from;
   }
 }
 

@@ -35,6 +35,12 @@ const NODES = 1000;
 const SESSIONS_AT_A_TIME = 8;
 const SMALL = new Uint8Array(100).fill(7);
 
+const MEDIUM = new Uint8Array(4000).fill(7);
+const LARGE = new Uint8Array(100_000).fill(7);
+const MEDIUM_PATH = "/bench/medium";
+/** The servers that do no work know this znode by the last letter of its path. */
+const LARGE_PATH = "/bench/L";
+
 const pathOf = (i: number): string => `/bench/n${i % NODES}`;
 
 export const createAsk = (path: string, flags = 0, data = SMALL): Ask => ({
@@ -65,7 +71,12 @@ const bursts = (count: number, size: number, ask: (i: number) => Ask): Burst[] =
 export async function nodes(target: Target): Promise<void> {
   const connection = await LoadConnection.open(target);
   await connection.once(
-    burstOf([createAsk("/bench"), ...times(NODES, (i) => createAsk(pathOf(i)))]),
+    burstOf([
+      createAsk("/bench"),
+      createAsk(MEDIUM_PATH, 0, MEDIUM),
+      createAsk(LARGE_PATH, 0, LARGE),
+      ...times(NODES, (i) => createAsk(pathOf(i))),
+    ]),
   );
   await connection.close();
 }
@@ -238,6 +249,43 @@ export const MEASURES: readonly Measure[] = [
     prepare: single(burstOf([getAsk("/bench/n1")]), 2000),
   },
   {
+    name: "get-50",
+    title: "getData, 50 sessions, one in flight each",
+    unit: "/s",
+    expected: { atLeast: 1.5 },
+    rounds: 21,
+    prepare: flood({
+      connections: 50,
+      requests: 15_000,
+      bursts: bursts(7, 1, (i) => getAsk(pathOf(i))),
+      depth: 1,
+    }),
+  },
+  {
+    name: "get-100k",
+    title: "getData of 100 kB, pipelined (8 connections)",
+    unit: "/s",
+    expected: { atLeast: 1.5 },
+    rounds: 15,
+    prepare: flood({
+      connections: 8,
+      requests: 3200,
+      bursts: bursts(1, 4, () => getAsk(LARGE_PATH)),
+    }),
+  },
+  {
+    name: "set-4k",
+    title: "setData of 4 kB, pipelined (8 connections)",
+    unit: "/s",
+    expected: { atLeast: 1.5 },
+    rounds: 15,
+    prepare: flood({
+      connections: 8,
+      requests: 6400,
+      bursts: bursts(1, 20, () => setAsk(MEDIUM_PATH, MEDIUM)),
+    }),
+  },
+  {
     name: "set-pipelined",
     title: "setData, pipelined (8 connections)",
     unit: "/s",
@@ -298,7 +346,7 @@ export const MEASURES: readonly Measure[] = [
     name: "create-pipelined",
     title: "create, pipelined (8 connections)",
     unit: "/s",
-    expected: { atLeast: 2.5 },
+    expected: { atLeast: 3 },
     rounds: 11,
     prepare: flood({
       connections: 8,

@@ -1,5 +1,5 @@
 // The servers that are compared, each in the way its users run it: Java's with its full
-// compiler and default garbage collector, ours on one of its runtimes. All have the same settings.
+// compiler, ours on one of its runtimes. All have the same settings.
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,6 +9,7 @@ import type { JavaDist } from "../../tests/support/servers/java_dist.ts";
 import { startZkpeer } from "../../tests/support/servers/zkpeer.ts";
 import type { Entrant } from "./entrants.ts";
 import { LoadConnection, type Target } from "./load.ts";
+import type { Tuning } from "./table.ts";
 
 const HOST = "127.0.0.1";
 
@@ -23,6 +24,7 @@ export interface Secured {
 export interface Contender {
   readonly label: string;
   readonly isServer: boolean;
+  readonly tuning?: Tuning;
   start(dir: string, settings?: Readonly<Record<string, string>>, tls?: Secured): Promise<Running>;
 }
 
@@ -34,10 +36,15 @@ export interface Running {
   readonly startMs: number;
 }
 
-export function javaContender(dist: JavaDist, jvmArgs: readonly string[]): Contender {
+export function javaContender(
+  dist: JavaDist,
+  tuning: Tuning,
+  jvmArgs: readonly string[],
+): Contender {
   return {
     isServer: true,
-    label: `Java ${dist.version} ${jvmArgs.join(" ")}`,
+    label: `${tuning} Java ${dist.version}`,
+    tuning,
     start: (dir, settings, tls) =>
       started(dir, settings, tls, ({ cfg, port }) => {
         const cfgFile = join(dir, "zoo.cfg");

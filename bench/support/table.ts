@@ -7,6 +7,8 @@ export type Expected =
   | { readonly value: number }
   | null;
 
+export type Tuning = "default" | "tuned";
+
 export interface Row {
   readonly name: string;
   readonly title: string;
@@ -14,6 +16,8 @@ export interface Row {
   readonly expected: Expected;
   readonly zkpeer: number;
   readonly java: number;
+  /** Which Java had the better figure, if there were several. */
+  readonly tuning?: Tuning;
   readonly ratio: number;
   /** Our processor time for the same work, as a multiple of Java's. */
   readonly processorRatio: number | null;
@@ -33,31 +37,46 @@ export const percentile = (sorted: Float64Array, share: number): number =>
 export type Facts = Pick<Row, "name" | "title" | "unit" | "expected">;
 
 /**
- * A row for each side but the last, with which they are compared. Only the first has a target.
+ * Compares the sides with the best of those that have a `tuning`, which come last. If none has one,
+ * compares them with the last side. Only the first row has a target.
  * `figures` and `seconds` of processor time are by side.
  */
 export function rowsOf(
   facts: Facts,
-  sides: readonly { readonly label: string; readonly tag?: string }[],
+  sides: readonly { readonly label: string; readonly tag?: string; readonly tuning?: Tuning }[],
   figures: readonly (readonly number[])[],
   seconds?: readonly number[],
 ): Row[] {
-  const last = sides.length - 1;
-  return sides.slice(0, last).map(({ label, tag = label }, i) => {
+  const ours = sides.slice(0, -1).filter(({ tuning }) => tuning === undefined);
+  // A rate is better when it is higher; a time or a size when it is lower.
+  const costs = figures.map((all) => facts.unit.endsWith("/s") ? -median(all) : median(all));
+  const best = costs.lastIndexOf(Math.min(...costs.slice(ours.length)));
+  const { tuning } = sides[best];
+  return ours.map(({ label, tag = label }, i) => {
     const further = {
       ...facts,
       name: `${facts.name}, ${tag}`,
       title: `  ${label}`,
       expected: null,
     };
-    const row = rowOf(i === 0 ? facts : further, figures[i], figures[last]);
-    return { ...row, processorRatio: seconds === undefined ? null : seconds[i] / seconds[last] };
+    const row = rowOf(i === 0 ? facts : further, figures[i], figures[best]);
+    return {
+      ...row,
+      tuning,
+      processorRatio: seconds === undefined ? null : seconds[i] / seconds[best],
+    };
   });
 }
 
+/** The targets are ratios to Java, so they do not apply beside another zkpeer. */
+export const withoutTargets = (rows: readonly Row[]): Row[] =>
+  rows.map((row) => ({ ...row, expected: null, isMet: null }));
+
 /** Shows rows on standard error while a benchmark goes on, and returns them. */
 export function shown(rows: Row[]): Row[] {
-  for (const line of tableOf(rows).trimEnd().split("\n").slice(1)) console.error(`  ${line}`);
+  for (const line of tableOf(withoutTargets(rows)).trimEnd().split("\n").slice(1)) {
+    console.error(`  ${line}`);
+  }
   return rows;
 }
 
@@ -92,18 +111,19 @@ function isMetBy(expected: Expected, ratio: number, value: number): boolean | nu
 }
 
 export function tableOf(rows: readonly Row[], other = "Java"): string {
-  const head = ["", "zkpeer", other, "", "ratio", "CPU", "expected", ""];
+  const head = ["", "zkpeer", other, "", "", "ratio", "CPU", "expected", ""];
   const lines = rows.map((row) => [
     row.title,
     numeral(row.zkpeer),
     numeral(row.java),
     row.unit,
+    row.tuning ?? "",
     row.ratio.toFixed(2),
     row.processorRatio?.toFixed(2) ?? "",
     expectedText(row.expected, row.unit),
     row.isMet === null ? "" : row.isMet ? "met" : "MISSED",
   ]);
-  return aligned([head, ...lines], [false, true, true, false, true, true, false, false]);
+  return aligned([head, ...lines], [false, true, true, false, false, true, true, false, false]);
 }
 
 /** Pads the cells to columns. `isRight` is by column. */
