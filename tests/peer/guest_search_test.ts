@@ -20,9 +20,11 @@ function stage(membership: string | null, members = LIST) {
   const proc = new Process(world, "guest");
   const vote = { leader: 3n, zxid: 0n, electionEpoch: 1n, peerEpoch: 1n, config: membership };
   const silent = new Set(["zk1"]);
+  const looking = new Set<string>();
   const warnings: string[] = [];
   const answerOf = (host) => {
-    const state = host === "zk3" ? ServerState.leading : ServerState.following;
+    const state =
+      ServerState[host === "zk3" ? "leading" : looking.has(host) ? "looking" : "following"];
     return notificationFrame({ ...vote, state, version: membership ? 2 : 1 }, membership ? 44 : 40);
   };
   const srvr = new Map<string, string>();
@@ -55,7 +57,7 @@ function stage(membership: string | null, members = LIST) {
     assert.ok(world.runFor(leastMs * 1.25 + 100, () => isFound), "the leader is found");
     assert.ok(world.now - began >= leastMs, `found after ${world.now - began} ms`);
   };
-  return { world, srvr, vote, silent, warnings, assertFoundAfter };
+  return { world, srvr, vote, silent, looking, warnings, assertFoundAfter };
 }
 
 it("a starting guest outwaits a leader of 3.4 without a client port, and says so", () => {
@@ -86,6 +88,20 @@ it("a guest joins a current leader at once, or after a second if srvr is not ans
   assertFoundAfter(1000);
   srvr.set("zk3", "Mode: leader\n");
   assertFoundAfter(0);
+});
+
+it("a guest waits while the voters do not follow a leader whose vote looks established", () => {
+  const { world, silent, looking, assertFoundAfter } = stage(LIST.join("\n"));
+  silent.clear();
+  looking.add("zk1").add("zk2");
+  world.after(10_000, () => looking.delete("zk1"));
+  assertFoundAfter(10_000);
+});
+
+it("a guest that reaches only the leader waits a second for its followers", () => {
+  const { silent, assertFoundAfter } = stage(LIST.join("\n"));
+  silent.add("zk2");
+  assertFoundAfter(1000);
 });
 
 it("a running guest believes the next leader of 3.4 that a majority has followed for a while", () => {

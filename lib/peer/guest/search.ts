@@ -42,6 +42,8 @@ const ROUND_MAX: Millis = 2000;
 const SETTLE_34: Millis = 2000;
 /** Its followers must have answered for this long. They may be heard one round later than it. */
 const FOLLOWED_34: Millis = SETTLE_34 / 2;
+/** Voters that do not answer by then may be out of the guest's reach. */
+const SILENT_MS: Millis = 1000;
 const REPEAT_WARNING_MS: Millis = 60_000;
 /** The first three ids of a guest are for its links to the leader. */
 const LEARNER_IDS = 3;
@@ -191,7 +193,8 @@ export class LeaderSearch {
     const membership = toldMembership(answer.config, informant.address.host);
     if (membership !== null) this.#told.set(key, membership);
     else if (now - heard.since > 2 * SETTLE_34) this.#warnOfUnlisted(answer);
-    if (!claimsToLead(answer)) return;
+    // This answer may complete the quorum of a leader that has answered before.
+    if (!claimsToLead(answer)) return this.#informants.forEach((other) => this.#judge(other));
     if (before === undefined || !isSameRole(before.answer, answer)) {
       this.#witnesses.get(key)?.close();
       this.#witnesses.set(key, new Witnesses(this.#ports, () => this.#judge(informant)));
@@ -231,11 +234,12 @@ export class LeaderSearch {
     const { initLimitTicks, syncLimitTicks, tickTimeMs, membership: listed } = this.#config;
     // A leader gives up if it has no quorum by then, in each of two steps (quorum.md 5.4).
     const initMs = initLimitTicks * tickTimeMs;
-    // The votes of 3.5.0 to 3.5.3 look like those of current releases, which must not wait.
-    const needsNoProof = told !== null ||
-      (this.#succeedsLast(answer) && this.#hasLiveMajority(answer));
+    const needsNoProof = this.#succeedsLast(answer) && this.#hasLiveMajority(answer);
     const isTrusted = testimony === "serving" || (testimony === "unknown" && needsNoProof);
-    const least = (told === null ? SETTLE_34 : 0) + (isTrusted ? 0 : initMs);
+    // The votes of 3.5.0 to 3.5.3 look like those of current releases, which must not wait long.
+    const least = told !== null && testimony === "unknown"
+      ? this.#unfollowedMs(answer, told, initMs)
+      : (told === null ? SETTLE_34 : 0) + (isTrusted ? 0 : initMs);
     if (!tellsEpoch(answer)) return least;
     if (hasOldEpoch || this.#repeatsEmptyEpoch(answer, seen)) return least + 2 * initMs;
     if (answer.peerEpoch >= seen.epoch) return least;
@@ -289,16 +293,41 @@ export class LeaderSearch {
     return 2 * staying.length > votersOf(this.#config.membership).length;
   }
 
+  /**
+   * A leader that restarts at once can be elected by the old votes of its followers. It then tells
+   * the vote of its last epoch. Without a client port, only the other voters can show that.
+   */
+  #unfollowedMs(answer: Notification, told: Membership, initMs: Millis): Millis {
+    const { following, silent } = this.#supportOf(answer, told);
+    const holds = (sids: Sid[]): boolean =>
+      new Quorums(told).holds(new Set([answer.leader, ...sids]));
+    if (holds(following)) return 0;
+    return holds([...following, ...silent]) ? SILENT_MS : initMs;
+  }
+
   /** Whether a quorum says that it is in the epoch of this leader. */
-  #isFollowed({ leader, peerEpoch }: Notification, membership: Membership): boolean {
-    const agrees = (address: Address): boolean => {
-      const answer = this.#heard.get(addressText(address))?.answer;
-      return answer?.leader === leader && answer.peerEpoch === peerEpoch &&
-        answer.state !== ServerState.looking;
+  #isFollowed(answer: Notification, membership: Membership): boolean {
+    const { following } = this.#supportOf(answer, membership);
+    return following.length > 1 && new Quorums(membership).holds(following);
+  }
+
+  /** The members that say that they are in the epoch of this leader, and those that say nothing. */
+  #supportOf(
+    { leader, peerEpoch }: Notification,
+    membership: Membership,
+  ): { following: Sid[]; silent: Sid[] } {
+    const answersOf = (sid: Sid): Notification[] =>
+      electionAddresses(membership, sid).flatMap((at) =>
+        this.#heard.get(addressText(at))?.answer ?? []
+      );
+    const agrees = (answer: Notification): boolean =>
+      answer.leader === leader && answer.peerEpoch === peerEpoch &&
+      answer.state !== ServerState.looking;
+    const sids = [...membership.members.keys()];
+    return {
+      following: sids.filter((sid) => answersOf(sid).some(agrees)),
+      silent: sids.filter((sid) => answersOf(sid).length === 0),
     };
-    const sids = [...membership.members.keys()]
-      .filter((sid) => electionAddresses(membership, sid).some(agrees));
-    return sids.length > 1 && new Quorums(membership, null).holds(new Set(sids));
   }
 
   /** The listed port comes first, since it may be a tunnel. But it may be no other member's port. */
