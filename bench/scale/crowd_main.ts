@@ -2,6 +2,7 @@
 // third of their timeout, and wait up to a second before they try the next member.
 
 import { setTimeout as wait } from "node:timers/promises";
+import { Deque } from "../../lib/base/deque.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { within } from "../../tests/support/until.ts";
 import { burstOf, LoadConnection, type Target } from "../support/load.ts";
@@ -9,6 +10,8 @@ import { times } from "../support/measures.ts";
 import { answerWith, ownPlan } from "./client_process.ts";
 
 export interface CrowdPlan {
+  /** The first half of its own addresses, such as `127.1`. */
+  readonly network: string;
   readonly targets: readonly Target[];
   readonly sessions: number;
   readonly timeoutMs: number;
@@ -21,11 +24,17 @@ export interface Census {
 }
 
 const CONNECTING = 50;
+/** With more at once, this process reads the answers so late that it gives up good connections. */
+const RECONNECTING = 500;
 const RETRY_MS = 1000;
+/** Above the ports that Linux hands out. Its search for a free one takes milliseconds at this size. */
+const [PORT_MIN, PORTS] = [61_000, 4500];
 const PING = burstOf([{ op: OpCode.ping, write: () => {} }]);
 
-const { targets, sessions, timeoutMs } = ownPlan<CrowdPlan>();
+const { network, targets, sessions, timeoutMs } = ownPlan<CrowdPlan>();
 const census: Census = { back: 0, expired: 0 };
+/** It starts anywhere, because the ports of an earlier run may still be blocked. */
+let dials = Math.floor(Math.random() * 60_000) * PORTS;
 
 async function pingUntilClosed(connection: LoadConnection): Promise<void> {
   const timer = setInterval(connection.timed(PING).send, timeoutMs / 3);
@@ -36,7 +45,32 @@ async function pingUntilClosed(connection: LoadConnection): Promise<void> {
 /** Half of the sessions try the members backwards, so the two survivors get equal shares. */
 function targetOf(session: number, attempt: number): Target {
   const step = session % 2 === 0 ? 1 : targets.length - 1;
-  return targets[(session + attempt * step) % targets.length];
+  const address = Math.floor(++dials / PORTS);
+  return {
+    ...targets[(session + attempt * step) % targets.length],
+    localAddress: `${network}.${address >> 8}.${address & 255}`,
+    localPort: PORT_MIN + dials % PORTS,
+  };
+}
+
+let reconnecting = 0;
+const waiting = new Deque<() => void>();
+
+async function reconnect(
+  target: Target,
+  session: LoadConnection["session"],
+): Promise<LoadConnection | null> {
+  if (++reconnecting > RECONNECTING) await new Promise<void>((go) => waiting.push(go));
+  const opening = LoadConnection.open(target, timeoutMs, session);
+  try {
+    return await within(opening, timeoutMs / targets.length, () => "a session");
+  } catch {
+    opening.then((late) => late.destroy(), () => null);
+    return null;
+  } finally {
+    reconnecting -= 1;
+    waiting.shift()?.();
+  }
 }
 
 async function keep(index: number, first: LoadConnection): Promise<void> {
@@ -44,13 +78,9 @@ async function keep(index: number, first: LoadConnection): Promise<void> {
   await pingUntilClosed(first);
   for (let attempt = 1;; attempt++) {
     await wait(Math.random() * RETRY_MS);
-    const opening = LoadConnection.open(targetOf(index, attempt), timeoutMs, session);
-    const connection = await within(opening, timeoutMs / targets.length, () => "a session").catch(
-      () => null,
-    );
-    if (connection === null) {
-      opening.then((late) => late.destroy(), () => null);
-    } else if (connection.session.sessionId !== session.sessionId) {
+    const connection = await reconnect(targetOf(index, attempt), session);
+    if (connection === null) continue;
+    if (connection.session.sessionId !== session.sessionId) {
       census.expired += 1;
       return connection.destroy();
     } else {

@@ -11,7 +11,7 @@ import { expectGauge } from "./gauges.ts";
 import type { Memory } from "./memory.ts";
 import { type Part, targetOf } from "./trial.ts";
 
-/** Each has its own process and its own address, so neither handles nor ports run out. */
+/** Each has its own process and its own addresses, so neither handles nor ports run out. */
 const CROWDS = 3;
 const TIMEOUT_MS = 30_000;
 const TIMEOUT_MS_MIN = 6000;
@@ -41,9 +41,8 @@ export const SESSIONS: Part = {
     const before = await memory();
     const begun = performance.now();
     const crowds = times(CROWDS, (i) => {
-      const localAddress = `127.0.0.${2 + i}`;
-      const targets = servers.map((server) => ({ ...targetOf(server), localAddress }));
-      const plan: CrowdPlan = { targets, sessions, timeoutMs };
+      const targets = servers.map(targetOf);
+      const plan: CrowdPlan = { network: `127.${1 + i}`, targets, sessions, timeoutMs };
       return startClients<Census>("crowd_main.ts", plan);
     });
     for (const { stop } of crowds) trial.defer(stop);

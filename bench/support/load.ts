@@ -16,8 +16,9 @@ export interface Target {
   readonly port: number;
   /** The certificate of the authority that the server's is from, as PEM; plain without it. */
   readonly authority?: string;
-  /** The client's own address on a plain connection. Each address has its own ephemeral ports. */
+  /** The client's own address on a plain connection. */
   readonly localAddress?: string;
+  readonly localPort?: number;
 }
 
 /** What a client needs to resume its session. */
@@ -36,7 +37,7 @@ const shared = new Uint8Array(1 << 18);
  * only during the call of `data`.
  */
 function dial(
-  { host, port, authority, localAddress }: Target,
+  { host, port, authority, localAddress, localPort }: Target,
   ready: () => void,
   data: (chunk: Uint8Array) => void,
 ): Socket {
@@ -45,7 +46,7 @@ function dial(
     return true;
   };
   const socket = authority === undefined
-    ? connect({ host, port, localAddress, onread: { buffer: shared, callback } }, ready)
+    ? connect({ host, port, localAddress, localPort, onread: { buffer: shared, callback } }, ready)
     : connectTls({ host, port, ca: authority, checkServerIdentity: () => undefined }, ready);
   return socket.on("data", data); // for TLS, and for runtimes without `onread`
 }
