@@ -18,9 +18,9 @@ import { diskFault, systemCode } from "./system_errors.ts";
 
 /**
  * A longer write goes through the thread pool, and its flush can only start in a later turn. A
- * batch of a thousand ordinary txns fits.
+ * batch of five hundred txns of 4 kB fits.
  */
-const SHORT_WRITE = 512 << 10;
+const SHORT_WRITE = 2 << 20;
 
 /** A flush of more bytes goes through the thread pool. */
 const SHORT_FLUSH = 4 << 10;

@@ -21,7 +21,7 @@ const BUFFER_START = 512;
 const LENGTH_SIZE = 4;
 /** Bytes of buffers kept for the next turn. One that grew beyond the second limit is not kept. */
 const POOL_MAX = 16 * 1024 * 1024;
-const BUFFER_MAX = 256 * 1024;
+const BUFFER_MAX = 2 * 1024 * 1024;
 
 const COPIED_MAX = 8 * 1024;
 /** Connections that get only events in one turn. Their writes take a few milliseconds. */
@@ -148,10 +148,11 @@ export class Outbox implements ConnectionOutput {
 
   /** Long replies are not copied. The buffer gets new memory if the socket keeps them. */
   #send(conn: Connection, out: Output): void {
-    const isLong = out.size > COPIED_MAX && 4 * out.size > out.capacity;
-    if (!isLong) return this.#flow.send(conn, this.#blocks.take(out));
+    const mayLeaveNow = conn.client.releasesBytes === true && conn.client.queued === 0;
+    const isLent = out.size > (mayLeaveNow ? COPIED_MAX : BUFFER_MAX);
+    if (!isLent) return this.#flow.send(conn, this.#blocks.take(out));
     this.#flow.send(conn, out.view());
-    if (conn.client.releasesBytes !== true || conn.client.queued > 0) out.renew();
+    if (!mayLeaveNow || conn.client.queued > 0) out.renew();
   }
 
   #makeDue(conn: Connection): void {
@@ -166,7 +167,7 @@ export class Outbox implements ConnectionOutput {
   }
 
   #keep(out: Output): void {
-    out.reset();
+    out.rewind(0);
     if (out.capacity > BUFFER_MAX || this.#pooledBytes + out.capacity > POOL_MAX) return;
     this.#pool.push(out);
     this.#pooledBytes += out.capacity;

@@ -6,10 +6,10 @@
 // with two exceptions: the root has one key, and records say what apply will do, not what was
 // asked.
 
-import { crc32 } from "../base/crc32.ts";
 import { Deque } from "../base/deque.ts";
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { ACL, StatPersisted } from "../records/data.ts";
+import { dataSum } from "../tree/data_sum.ts";
 import {
   DigestSum,
   finishDigest,
@@ -274,7 +274,7 @@ export class Outstanding {
 
   #nodeDigest(path: string, pathSum: number, data: Uint8Array | null, stat: StatPersisted): number {
     if (!this.#digests || !isCounted(path)) return 0;
-    return finishDigest(data === null ? pathSum : crc32(pathSum, data), stat) | 0;
+    return finishDigest(data === null ? pathSum : dataSum(pathSum, data), stat) | 0;
   }
 
   /** Records a change that leaves the data as it is. */

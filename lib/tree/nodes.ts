@@ -8,6 +8,7 @@ import { copyRange } from "../base/copy.ts";
 import { crc32OfView } from "../base/crc32.ts";
 import { decodeText } from "../codec/input.ts";
 import { Collisions } from "./collisions.ts";
+import { dataSum, LONG_DATA } from "./data_sum.ts";
 import { INDEX_ENTRY_BYTES, PathIndex } from "./path_index.ts";
 import { Records, Word, type Znode } from "./records.ts";
 import { Slab } from "./slab.ts";
@@ -264,7 +265,10 @@ export class Nodes extends Records {
   computeDigest(node: Znode, pathSum: number): number {
     const data = this.dataStart(node);
     const end = data + this.dataLength(node);
-    return this.sumStat(node, crc32OfView(pathSum, this.cellView(node), data, end));
+    const sum = end - data < LONG_DATA
+      ? crc32OfView(pathSum, this.cellView(node), data, end)
+      : dataSum(pathSum, this.cellBytes(node).subarray(data, end));
+    return this.sumStat(node, sum);
   }
 
   // Data.

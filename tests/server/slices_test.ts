@@ -68,8 +68,10 @@ it("the reaper reaches a container behind more than one slice of others", () => 
 });
 
 it("a long reply stays as it is while its socket keeps it", () => {
-  const client = Object.assign(new FakeServer().connect(), { releasesBytes: true, queued: 1 });
+  const client = Object.assign(new FakeServer().connect(), { releasesBytes: true });
   for (const letter of "ab") client.create(`/${letter}`, letter.repeat(50_000));
+  const send = client.send.bind(client);
+  client.send = (bytes) => (client.queued += bytes.length, send(bytes));
   for (const letter of "ab") {
     client.ask(OpCode.getData, (out) => (out.ustring(`/${letter}`), out.boolean(false)));
   }

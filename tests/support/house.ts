@@ -103,7 +103,11 @@ const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] =
     /^lib\/(auth|tls|host|wiring|launch|cli)\/|^tests\/|^bench\//,
     "lib/auth and lib/tls (functions of bytes), lib/host",
   ],
-  [/^node:zlib$/, /^lib\/(store|capture|host|cli)\/|^tests\/|^bench\//, "lib/store, lib/capture"],
+  [
+    /^node:zlib$/,
+    /^lib\/(store|capture|host|cli)\/|^lib\/tree\/data_sum|^tests\/|^bench\//,
+    "lib/store, lib/capture, the checksum of data",
+  ],
   [
     /^node:/,
     /^lib\/(host|wiring|launch|cli)\/|^lib\/testbed\/(embed|folder)\.ts|^tests\/|^jute\/|^bench\//,
