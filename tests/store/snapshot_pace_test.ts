@@ -29,12 +29,12 @@ describe("a snapshot", () => {
   it("does not pause while nobody writes", () => assert.equal(snapshot()(0n, 0), 1));
 
   for (const turnMs of [0.1, 2, 10]) {
-    it(`takes a sixth of the time while clients write in turns of ${turnMs} ms`, () => {
-      assert.equal(snapshot()(1n, turnMs).toFixed(2), "0.17");
+    it(`takes a third of the time while clients write in turns of ${turnMs} ms`, () => {
+      assert.equal(snapshot()(1n, turnMs).toFixed(2), "0.33");
     });
 
     it(`takes the same share after the flushes of turns of ${turnMs} ms`, () => {
-      assert.equal(snapshot({ hasLulls: true })(1n, turnMs).toFixed(2), "0.17");
+      assert.equal(snapshot({ hasLulls: true })(1n, turnMs).toFixed(2), "0.33");
     });
   }
 
@@ -56,11 +56,11 @@ describe("a snapshot", () => {
   it("returns to its share after one slice has stalled", () => {
     const run = snapshot();
     run(1n, 1, 5000);
-    assert.equal(run(1n, 1).toFixed(2), "0.17");
+    assert.equal(run(1n, 1).toFixed(2), "0.33");
   });
 
   it("does not make up for a long stall with one long slice", () => {
-    assert.ok(snapshot()(1n, 1000) < 0.003);
+    assert.ok(snapshot()(1n, 1000) < 0.006);
   });
 
   it("speeds up again when the writes end", () => {

@@ -10,9 +10,9 @@ import type { Clock, Millis } from "../../ports.ts";
 /** Unpacked bytes of a slice. They take less than a millisecond, and a little more when packed. */
 export const SLICE = 1 << 16;
 const SLICE_MIN = SLICE / 32;
-const SLICE_MAX = SLICE * 8;
+const SLICE_MAX = SLICE * 16;
 /** How much longer clients have the thread than the snapshot has it. */
-const CLIENT_FACTOR = 5;
+const CLIENT_FACTOR = 2;
 /** How long a slice waits for a flush of the log. */
 const PAUSE: Millis = 1;
 /** Clients count as writing for this long after a txn. */

@@ -128,7 +128,7 @@ export class SnapshotWriter {
       if (this.#isOver) return;
       if (fault !== null) return this.#failed(fault);
       if (isLast) return this.#finish();
-      out.reset(); // the disk owned the bytes until now
+      out.rewind(0); // the disk owned the bytes until now
       if (this.#unflushed < FLUSH_EVERY) return this.#next();
       this.#unflushed = 0;
       this.#disk.flush(this.#temporary, (fault) => {
