@@ -25,16 +25,18 @@ function snapshot({ hasLulls = false } = {}) {
   };
 }
 
+const assertThird = (share) => assert.ok(Math.abs(share - 1 / 3) < 0.005, `${share}`);
+
 describe("a snapshot", () => {
   it("does not pause while nobody writes", () => assert.equal(snapshot()(0n, 0), 1));
 
   for (const turnMs of [0.1, 2, 10]) {
     it(`takes a third of the time while clients write in turns of ${turnMs} ms`, () => {
-      assert.equal(snapshot()(1n, turnMs).toFixed(2), "0.33");
+      assertThird(snapshot()(1n, turnMs));
     });
 
     it(`takes the same share after the flushes of turns of ${turnMs} ms`, () => {
-      assert.equal(snapshot({ hasLulls: true })(1n, turnMs).toFixed(2), "0.33");
+      assertThird(snapshot({ hasLulls: true })(1n, turnMs));
     });
   }
 
@@ -56,7 +58,7 @@ describe("a snapshot", () => {
   it("returns to its share after one slice has stalled", () => {
     const run = snapshot();
     run(1n, 1, 5000);
-    assert.equal(run(1n, 1).toFixed(2), "0.33");
+    assertThird(run(1n, 1));
   });
 
   it("does not make up for a long stall with one long slice", () => {
