@@ -57,13 +57,21 @@ function stage(membership: string | null, members = LIST) {
     assert.ok(world.runFor(leastMs * 1.25 + 100, () => isFound), "the leader is found");
     assert.ok(world.now - began >= leastMs, `found after ${world.now - began} ms`);
   };
-  return { world, srvr, vote, silent, looking, warnings, assertFoundAfter };
+  return { world, search, srvr, vote, silent, looking, warnings, assertFoundAfter };
 }
 
 it("a starting guest outwaits a leader of 3.4 without a client port, and says so", () => {
   const { warnings, assertFoundAfter } = stage(null);
   assertFoundAfter(22_000);
   assert.match(warnings.join("\n"), /waiting up to 22 s; with 3.4, name client ports/);
+});
+
+it("a guest does not lack a leader while it waits for one that it has found", () => {
+  const { world, search } = stage(null);
+  search.find({ epoch: 0n, zxid: 0n }, () => {});
+  assert.ok(search.lacksLeader);
+  world.runFor(15_000, () => false);
+  assert.deepEqual([search.isSearching, search.lacksLeader], [true, false]);
 });
 
 for (const [release, told] of [["3.4", null], ["3.5", LIST.join("\n")]]) {

@@ -176,7 +176,7 @@ export class Observation {
   }
 
   #noLeader(): void {
-    if (this.#peer.guest?.isSearching !== true) return this.#expectLeader();
+    if (this.#peer.guest?.lacksLeader !== true) return this.#expectLeader();
     const { membership } = this.#peer.guest ?? this.#config;
     const members = [...membership.members.values()].map(({ sid, addresses }) =>
       `${sid}=${addresses.map((a) => `${a.host}:${a.quorumPort}:${a.electionPort}`).join("|")}`

@@ -120,8 +120,8 @@ export class Guest implements LearnerContext, Succession {
   }
 
   /** False also while it pauses. */
-  get isSearching(): boolean {
-    return this.#search.isSearching;
+  get lacksLeader(): boolean {
+    return this.#search.lacksLeader;
   }
 
   get leaderAddress(): Address | null {

@@ -104,6 +104,12 @@ export class LeaderSearch {
     return this.#wanted !== null;
   }
 
+  /** It searches, and no member says that it leads. */
+  get lacksLeader(): boolean {
+    return this.isSearching &&
+      ![...this.#heard.values()].some(({ answer }) => claimsToLead(answer));
+  }
+
   /** Asks until it has `found` a leader. */
   find(seen: Seen, found: (leader: FoundLeader) => void): void {
     this.#wanted = { seen, found };
