@@ -109,11 +109,6 @@ export const dial = (ports: ConnectionPorts, to: Address, within: Millis): Promi
     });
   });
 
-export function pause(ports: ConnectionPorts, ms: Millis): Promise<void> {
-  const clock = ports.newClock();
-  return new Promise((resolve) => clock.wakeAt(clock.now().mono + ms, resolve));
-}
-
 /**
  * The answer to a four-letter word; what has arrived when the server does not close in time.
  * `isShut`: the sending side is shut behind the word.

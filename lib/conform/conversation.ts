@@ -7,6 +7,7 @@ import { isFault } from "../base/errors.ts";
 import { fromHex } from "../base/hex_bytes.ts";
 import { isJsonObject, type Json } from "../codec/json.ts";
 import type { Address, Millis } from "../ports.ts";
+import { pause } from "../remote/remote.ts";
 import { errorName, Xid } from "../txn/opcodes.ts";
 import {
   above,
@@ -21,7 +22,7 @@ import {
   text,
 } from "./case.ts";
 import type { Place, Step, Value, WatchEvent, Word } from "./case.ts";
-import { askWord, type ConnectionPorts, type Nothing, pause, RawConnection } from "./connection.ts";
+import { askWord, type ConnectionPorts, type Nothing, RawConnection } from "./connection.ts";
 import {
   connectBytes,
   framed,

@@ -81,7 +81,7 @@ export async function withSession<T>(
   }
 }
 
-export function pause({ newClock }: Remote, ms: Millis): Promise<void> {
-  const clock = newClock();
+export function pause(ports: Pick<Remote, "newClock">, ms: Millis): Promise<void> {
+  const clock = ports.newClock();
   return new Promise((done) => clock.wakeAt(clock.now().mono + ms, () => done()));
 }

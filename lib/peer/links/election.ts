@@ -1,7 +1,7 @@
-// The election port of one server: sockets and bytes around zab/election/election.ts and zab/election/mesh.ts. It
-// binds the listener, and binds it again when that fails. It reads greetings and notifications, and
-// dials members at the addresses that they advertise or that the configuration names. Invalid bytes
-// close only the link on which they came.
+// The election port of one server: sockets and bytes around zab/election/election.ts and
+// zab/election/mesh.ts. It binds the listener, and binds it again when that fails. It reads
+// greetings and notifications, and dials members at the addresses that they advertise or that the
+// configuration names. Invalid bytes close only the link on which they came.
 //
 // Must agree with QuorumCnxManager.Listener and its workers (quorum.md 1).
 
