@@ -7,7 +7,7 @@
 
 import type { SessionId, Zxid } from "../base/ids.ts";
 import { hex } from "../base/ids.ts";
-import { Output } from "../codec/output.ts";
+import { Blocks } from "../codec/blocks.ts";
 import type { Trace } from "../ports.ts";
 import type { ACL, StatPersisted } from "../records/data.ts";
 import type { TxnHeader } from "../records/txn.ts";
@@ -16,7 +16,7 @@ import { isRefusedMulti, type Txn, type TxnBody, type TxnPart } from "../txn/txn
 import { NodeStore } from "./node_store.ts";
 import { TreeDump } from "./dump.ts";
 import { DigestCheck, type TreeDifference } from "./digest_check.ts";
-import { At, ROOT, STAT_SIZE, type Znode } from "./nodes.ts";
+import { At, ROOT, type Znode } from "./nodes.ts";
 import { CONTAINER_OWNER, ttlOwner } from "./owner.ts";
 import { Quotas } from "./quota.ts";
 import { TreeView } from "./view.ts";
@@ -28,6 +28,8 @@ export type { Watcher } from "./watches.ts";
 
 export const CONFIG_PATH = "/zookeeper/config";
 const READ_ONLY: readonly ACL[] = [{ perms: 1, id: { scheme: "world", id: "anyone" } }];
+/** For the stats of the parts of multis. */
+const stats = new Blocks();
 
 export interface TreeOptions {
   /** Whether the digest is computed (`zookeeper.digest.enabled`). */
@@ -147,9 +149,8 @@ export class Tree extends TreeView {
   }
 
   #statBytes(node: Znode): Uint8Array {
-    const out = new Output(STAT_SIZE);
-    this.writeStat(node, out);
-    return out.give();
+    this.writeStat(node, stats.begin());
+    return stats.end();
   }
 
   #applyOne(header: TxnHeader, type: number, body: TxnBody): Applied {
