@@ -40,12 +40,17 @@ export interface LearnerSyncsHandler {
   close(link: number, why: string): void;
 }
 
+/** They take some ten milliseconds. */
+const SLICES_IN_ROW = 8;
+
 export class LearnerSyncs {
   readonly #context: RoleContext;
   readonly #clock: Clock;
   readonly #options: LearnerSyncsOptions;
   readonly #learners: Map<number, ConnectedLearner>;
   readonly #handler: LearnerSyncsHandler;
+  #slices = 0;
+  #pause: Clock | null = null;
 
   /** `learners`: by link. The role adds them. */
   constructor(
@@ -122,7 +127,7 @@ export class LearnerSyncs {
     if (learner.packets.isFull) return;
     switch (stream.run(this.#clock.now().mono)) {
       case "more":
-        return this.#context.busy();
+        return this.#askForTurn();
       case "waiting":
         return; // `drained` or `durable` makes the next turn
       case "gap":
@@ -137,6 +142,14 @@ export class LearnerSyncs {
         learner.packets.believe(this.#limitOf(learner));
         return this.#handler.streamed(link);
     }
+  }
+
+  /** Deno rarely reads its sockets while one turn follows another, so a sync pauses now and then. */
+  #askForTurn(): void {
+    this.#slices += 1;
+    if (this.#slices % SLICES_IN_ROW !== 0) return this.#context.busy();
+    this.#pause ??= this.#context.newClock();
+    this.#pause.wakeAt(this.#pause.now().mono + 1, () => this.#context.busy());
   }
 
   /** The snapshot on the learner's disk covers everything that the learner had. */
