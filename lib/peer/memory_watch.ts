@@ -1,6 +1,7 @@
 // Tells the operator and the leader how full the memory of this server is. Only a leader can refuse
 // a write: a follower must apply whatever is committed.
 
+import { MIB } from "../base/memory.ts";
 import { Rarely } from "../base/rarely.ts";
 import type { Millis, Trace } from "../ports.ts";
 import type { Limits } from "../server/limits.ts";
@@ -9,6 +10,7 @@ import type { Tree } from "../tree/tree.ts";
 
 /** The server warns when its tree could not grow by this share. */
 const MARGIN = 1 / 4;
+const LAG_BYTES_MIN = 16 * MIB;
 
 interface Watched {
   readonly tree: Tree | null;
@@ -29,6 +31,12 @@ export class MemoryWatch {
   get isLow(): boolean {
     const { tree, limits } = this.#watched;
     return tree !== null && reachedBy(tree, limits) !== null;
+  }
+
+  /** The bytes of committed txns that may wait for one learner. */
+  get lagBytesMax(): number {
+    const { tree, limits: { heldBytes } } = this.#watched;
+    return Math.max(LAG_BYTES_MIN, heldBytes / 16, (heldBytes - (tree?.memory.held ?? 0)) / 3);
   }
 
   /** Call this about once a second. */

@@ -80,6 +80,8 @@ export interface PeerPorts {
   readonly memoryLimit?: number;
   /** The bytes that its engine allows for objects. */
   readonly heapLimit?: number;
+  /** Collects all garbage now. */
+  readonly releaseMemory?: () => void;
   readonly random: Random;
   readonly note: Trace["note"];
   /** Facts about the machine, for operators. */
@@ -180,7 +182,11 @@ export class Peer implements RoleContext {
     this.#clock = ports.newClock();
     const storeClock = ports.newClock();
     const { disk, random, note } = ports;
-    const storeOptions = { ...config, commitLogBytes: committedBytesMax(ports.memoryLimit) };
+    const storeOptions = {
+      ...config,
+      commitLogBytes: committedBytesMax(ports.memoryLimit),
+      diffBytes: this.limits.diffBytes,
+    };
     this.store = new Store({ disk, random, note, clock: storeClock }, storeOptions, {
       durable: (upTo) => this.#durable(upTo),
       failed: (fault) => this.fatal(fault),
@@ -250,6 +256,7 @@ export class Peer implements RoleContext {
       new CommittedLog(config.commitLogCount, committedBytesMax(this.#ports.memoryLimit)),
       disk,
       this.#handler,
+      this.#ports.releaseMemory,
     );
     const now = this.#clock.now().mono;
     this.#purge = new Autopurge(disk, store.dirs, config, this.note, now);

@@ -6,6 +6,7 @@
 // applied is in the log or in a snapshot (ZOOKEEPER-2845, 3642).
 
 import { epochOf, type Sid, type Zxid } from "../base/ids.ts";
+import { MIB } from "../base/memory.ts";
 import type { Disk, Done, Instant } from "../ports.ts";
 import { attempt } from "../store/log/disk_log.ts";
 import { LogTail } from "../store/log/tail.ts";
@@ -16,6 +17,9 @@ import { Tree, type TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import type { CommittedLog, DiskLog } from "../zab/serving/catch_up.ts";
 import type { LogSource } from "./links/log_stream.ts";
+
+/** A collection costs compiled code, which a smaller tree is not worth. */
+const COLLECTED_FROM = 8 * MIB;
 
 /** Applies txns to the tree and answers the clients that asked for them: a Server. */
 export interface ClientSide {
@@ -39,6 +43,7 @@ export class Replica {
   readonly #disk: Disk;
   readonly #treeOptions: TreeOptions;
   readonly #handler: HistoryHandler;
+  readonly #collect: () => void;
   #tree: Tree;
   #isStale = false;
   /** Our tree is wrong, or our log does not connect to the leader's: we need a snapshot. */
@@ -57,7 +62,9 @@ export class Replica {
     log: CommittedLog,
     disk: Disk,
     handler: HistoryHandler = {},
+    collect: () => void = () => {},
   ) {
+    this.#collect = collect;
     this.store = store;
     this.#handler = handler;
     this.#disk = disk;
@@ -103,11 +110,19 @@ export class Replica {
     this.#handler.committed?.(txn);
   }
 
-  /** A leader's snapshot is coming: frees the memory of our tree for it. */
+  /** Another tree is coming. Frees the memory of ours, because two may not fit. */
   discard(): void {
+    const isWorthCollecting = this.#mayBeLarge;
     this.#isStale = true;
     this.log.clear();
     this.#tree = new Tree(this.#treeOptions);
+    this.store.detach();
+    if (isWorthCollecting) this.#collect();
+  }
+
+  /** A snapshot that was cut off has left a tree of unknown size. */
+  get #mayBeLarge(): boolean {
+    return this.#isStale || this.#tree.memory.held >= COLLECTED_FROM;
   }
 
   /** The tree of a leader, complete up to `zxid`; not on disk yet. */
@@ -167,10 +182,10 @@ export class Replica {
 
   /** Reads the disk again. No write may be under way. Faults: as Store.recover. */
   reload(): void {
+    this.discard();
     const recovered = this.store.recover(this.#treeOptions);
     this.#tree = recovered.tree;
     this.#isStale = false;
-    this.log.clear();
     for (const txn of recovered.recent) this.log.push(txn);
     this.#handler.treeReplaced?.(this.#tree.lastZxid);
     this.#judge(recovered);

@@ -38,6 +38,8 @@ export interface Limits {
   readonly listBytes: number;
   /** Requests that are read and not answered. More wait in their sockets. */
   readonly requestBytes: number;
+  /** Logs that are sent in place of a snapshot. The learner keeps all their txns in its heap. */
+  readonly diffBytes: number;
 }
 
 /** `memory`: the bytes that the process may use. `engineHeap`: those that V8 allows for objects. */
@@ -52,7 +54,7 @@ export function limitsFor(
   const dataBytes = 1024 * settings.maxDataMemoryKb || floor(usable * 2 / 3);
   return {
     dataBytes,
-    heldBytes: floor(max(dataBytes * 9 / 8, usable * 3 / 4)) + 16 * MIB,
+    heldBytes: floor(max(dataBytes * 9 / 8, usable * 3 / 4) + min(16 * MIB, usable / 32)),
     pagedBytes: 1024 * settings.maxPagedMemoryKb,
     tableSize: settings.maxTableSize,
     tableBytes: floor(heap / 8),
@@ -63,6 +65,7 @@ export function limitsFor(
     connections: min(1_000_000, floor(heap / 16_384)),
     listBytes: min(256 * MIB, floor(heap / 16)),
     requestBytes: min(8 * MIB, floor(heap / 256)),
+    diffBytes: floor(heap / 16),
   };
 }
 

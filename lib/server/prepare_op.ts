@@ -163,8 +163,7 @@ export class OpPreparer {
     if (this.#halts(path, data, false)) return ErrorCode.BADARGUMENTS;
     if (this.#quota.refusesSetData(path, node.dataLength, data)) return ErrorCode.QUOTAEXCEEDED;
     if (!isVersion(node.stat.version, version)) return ErrorCode.BADVERSION;
-    const grows = (data?.length ?? 0) > node.dataLength;
-    if (grows && this.#room.refusesMoreData(txn.sessionId)) return NO_ROOM;
+    if (this.#room.refusesData(txn.sessionId, node, data?.length ?? 0)) return NO_ROOM;
     const next = (node.stat.version + 1) | 0;
     this.#outstanding.setData(txn.zxid, node, data, next, txn.time);
     return { kind: "setData", record: { path, data, version: next } };
@@ -185,7 +184,7 @@ export class OpPreparer {
     if (node === null) return ErrorCode.NONODE;
     if (!this.#may(node, Perm.ADMIN, txn)) return ErrorCode.NOAUTH;
     if (!isVersion(node.stat.aversion, version)) return ErrorCode.BADVERSION;
-    if (this.#room.refusesAcl(txn.sessionId, acl)) return NO_ROOM;
+    if (this.#room.refusesAcl(txn.sessionId, node, acl)) return NO_ROOM;
     const next = (node.stat.aversion + 1) | 0;
     this.#outstanding.setAcl(txn.zxid, node, acl, next);
     return { kind: "setACL", record: { path, acl, version: next } };

@@ -6,7 +6,7 @@ import type { Millis, Trace } from "../ports.ts";
 import { ErrorCode } from "../txn/opcodes.ts";
 import type { Limits } from "./limits.ts";
 
-export type Limit = Exclude<keyof Limits, "requestBytes">;
+export type Limit = Exclude<keyof Limits, "requestBytes" | "diffBytes">;
 
 /** The protocol has no code for this. Every client knows this one. */
 export const NO_ROOM = ErrorCode.SYSTEMERROR;

@@ -6,14 +6,18 @@
 
 import { Deque } from "../base/deque.ts";
 import { hex, type SessionId, type Zxid } from "../base/ids.ts";
+import { MIB } from "../base/memory.ts";
 import type { Millis, Trace } from "../ports.ts";
 import type { ACL } from "../records/data.ts";
 import type { HeapTable } from "../tree/text_map.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import type { Limits } from "./limits.ts";
-import type { Outstanding } from "./outstanding.ts";
+import type { Found, Outstanding } from "./outstanding.ts";
 import { type Limit, Refusals } from "./refusals.ts";
+
+/** What changes of present znodes may take beyond `heldBytes`. */
+const RESERVE_BYTES = 2 * MIB;
 
 /** The limit that lets this tree take no more data after `coming` bytes; null if it has room. */
 export function reachedBy(tree: Tree, limits: Limits, coming = 0): Limit | null {
@@ -53,13 +57,16 @@ export class WriteRoom {
     return this.#refuses(session, table ?? this.#reachedWith(acl) ?? this.#reached());
   }
 
-  refusesMoreData(session: SessionId): boolean {
-    return this.#refuses(session, this.#reached());
+  /** The first change of a znode needs a record, and shorter data may need another cell. */
+  refusesData(session: SessionId, node: Found, length: number): boolean {
+    if (length > node.dataLength) return this.#refuses(session, this.#reached());
+    return (node.stat.version === 0 || length < node.dataLength) && this.#refusesReserve(session);
   }
 
-  /** A list that is in use is never refused: an operator may need it to delete znodes. */
-  refusesAcl(session: SessionId, acl: readonly ACL[]): boolean {
-    if (this.#tree.acls.hasList(acl)) return false;
+  /** A parent can always get a list that is in use: an operator may need it to delete znodes. */
+  refusesAcl(session: SessionId, node: Found, acl: readonly ACL[]): boolean {
+    const needsRecord = node.stat.aversion === 0 && node.childCount === 0;
+    if (this.#tree.acls.hasList(acl)) return needsRecord && this.#refusesReserve(session);
     return this.#refuses(session, this.#reachedIn(this.#tree.acls) ?? this.#reached());
   }
 
@@ -77,6 +84,11 @@ export class WriteRoom {
       this.#growing.shift();
       this.#coming -= txn.bytes.length;
     }
+  }
+
+  #refusesReserve(session: SessionId): boolean {
+    const isUsedUp = this.#tree.memory.held >= this.#limits.heldBytes + RESERVE_BYTES;
+    return isUsedUp && this.#refuses(session, "heldBytes");
   }
 
   #reached(): Limit | "quorum" | null {

@@ -23,6 +23,8 @@ export interface StoreOptions {
   readonly commitLogCount: number;
   readonly commitLogBytes?: number;
   readonly snapshotSizeFactor: number;
+  /** Caps the bytes of log that a positive `snapshotSizeFactor` allows. */
+  readonly diffBytes?: number;
   /** Start in spite of gaps in the log, as Java before 3.9.4 did. */
   readonly allowDiscontinuousProposals?: boolean;
   /**

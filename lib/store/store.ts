@@ -8,7 +8,7 @@
 // files.
 
 import { assert } from "../base/assert.ts";
-import { type DiskObstacle, type Fault, isFault } from "../base/errors.ts";
+import { type DiskObstacle, Fault, isFault } from "../base/errors.ts";
 import { type Epoch, hex, type Zxid } from "../base/ids.ts";
 import { atOnce } from "../base/steps.ts";
 import type { Done, Millis } from "../ports.ts";
@@ -144,6 +144,12 @@ export class Store {
     this.#snapshots.tree = tree;
   }
 
+  /** Lets go of the tree, so that its memory can be freed. */
+  detach(): void {
+    this.#snapshots.cancel("another tree is coming");
+    this.#snapshots.tree = null;
+  }
+
   get dirs(): DataDirs {
     return this.#open().dirs;
   }
@@ -239,8 +245,10 @@ export class Store {
    */
   readLog(from: Zxid): DiskLog | null {
     const { disk, note } = this.#ports;
-    const limit = logSizeLimit(disk, this.dirs, this.#options.snapshotSizeFactor);
-    return limit === null ? null : DiskLog.open(disk, this.dirs, from, limit, note);
+    const { snapshotSizeFactor, diffBytes = Infinity } = this.#options;
+    const limit = logSizeLimit(disk, this.dirs, snapshotSizeFactor);
+    if (limit === null) return null;
+    return DiskLog.open(disk, this.dirs, from, Math.min(limit, diffBytes), note);
   }
 
   /**
@@ -265,8 +273,10 @@ export class Store {
     const { dirs, commit } = this.#open();
     const { tree } = this.#snapshots;
     if (isUrgent) this.#snapshots.cancel("another tree has come");
-    else if (tree !== null) {
-      const refused = this.#space.refuse(dirs, tree.dataSize + NODE_BYTES * tree.nodeCount);
+    else {
+      const refused = tree === null
+        ? new Fault("PROTOCOL", "this server is receiving another tree", { hint: "try again" })
+        : this.#space.refuse(dirs, tree.dataSize + NODE_BYTES * tree.nodeCount);
       if (refused !== null) return this.#ports.clock.soon(() => done(refused));
     }
     this.#snapshots.take(dirs.snapshots, (zxid, go) => commit.afterDurable(zxid, go), done);

@@ -3,6 +3,7 @@
 import type { Config } from "../config/config.ts";
 import { HostClock } from "../host/clock.ts";
 import { HostDisk } from "../host/disk.ts";
+import { releaseMemory } from "../host/engine.ts";
 import { environment, fileTime, processFamilies, processGauges } from "../host/facts.ts";
 import { lockFolder } from "../host/folder_lock.ts";
 import { engineHeapLimit, memoryLimit } from "../host/memory_limit.ts";
@@ -39,6 +40,7 @@ export function hostPorts(config: Config, note: Trace["note"]): PeerPorts {
     lockFolder,
     memoryLimit: memoryLimit(),
     heapLimit: engineHeapLimit(),
+    releaseMemory,
     http: new HostHttp(metrics),
     adminHttp: new HostHttp(admin),
     console: (exchange, server) =>

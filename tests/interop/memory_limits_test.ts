@@ -89,6 +89,21 @@ it("the shares of a small memory stop watches, access lists and data", async () 
   });
 });
 
+it("a full leader drops a frozen follower, which then has room for a snapshot", async () => {
+  await capped([OURS, OURS, OURS], () => ({}), async (mixed, client) => {
+    const [leader, data] = [mixed.server(3), new Uint8Array(500_000)];
+    await untilRefused(leader, /fill their share/, (i) => client.create(`/large${i}`, data));
+    mixed.pause(2);
+    for (let i = 0; i < 160; i++) await client.set("/large0", data);
+    mixed.resume(2);
+    await eventually(() => leader.log().includes("too slowly for the memory"), leader.log);
+    await mixed.client([2]).connected();
+    await mixed.serving();
+    await client.delete("/large0");
+    await eventually(() => client.create("/more").catch(() => false));
+  });
+});
+
 it("the limits of pages, tables and sessions hold beside a Java member", { skip }, async () => {
   const settings = () => ({ maxPagedMemory: "8192", maxTableSize: "100", maxSessions: "5" });
   await capped([JAVA, OURS, OURS], settings, async (mixed, client) => {

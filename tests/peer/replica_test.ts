@@ -31,6 +31,27 @@ describe("a member's folder", () => {
     return new Replica(store, found, treeOptions(), new CommittedLog(), disk);
   }
 
+  it("gets no snapshot of a discarded tree", () => {
+    const { store, found, disk, settle } = open(diskWith(new Workload(5).many(20)));
+    new Replica(store, found, treeOptions(), new CommittedLog(), disk).discard();
+    let result;
+    store.takeSnapshot(false, (taken) => result = taken);
+    settle();
+    assert.match(String(result), /receiving another tree/);
+  });
+
+  it("is read again only after a large old tree was collected", () => {
+    const { store, found, disk } = open(diskWith(new Workload(5).many(20)));
+    const seen = [];
+    const collect = () => seen.push(replica.tree.lastZxid);
+    const replica = new Replica(store, found, treeOptions(), new CommittedLog(), disk, {}, collect);
+    replica.reload();
+    assert.deepEqual(seen, []);
+    Object.defineProperty(replica.tree.memory, "held", { value: 8 << 20 });
+    replica.reload();
+    assert.deepEqual([seen, replica.tree.lastZxid, replica.isStale], [[0n], 20n, false]);
+  });
+
   it("makes it ask for a snapshot if the tree has a write that its leaders did not have", () => {
     assert.equal(replicaOf(true).needsSnapshot, true);
     assert.equal(replicaOf(false).needsSnapshot, false);

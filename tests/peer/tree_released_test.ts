@@ -26,24 +26,28 @@ const treeOf = ({ peer }: Node): WeakRef<Tree> => {
 const isFollower = ({ peer }: Node): boolean => peer?.server?.role === "follower";
 
 describe("a member that gets a snapshot", () => {
-  it("releases its old tree", async () => {
+  it("releases its old tree before the new one is complete", async () => {
     const world = new World(7);
     const until = (what: string, claim: () => boolean): void =>
       assert.ok(world.runFor(60_000, claim), what);
     const settings = { forceSnapshotSync: "true", "4lw.commands.whitelist": "*" };
     const { nodes } = new Cluster(world, { voters: 3, observers: 0, settings });
-    const [first, , third] = nodes;
+    const [first, second, third] = nodes;
     for (const node of nodes) node.start();
     const ofStart = treeOf(first);
     until("it follows", () => isFollower(first));
     const ofRole = treeOf(first);
     assert.match(first.peer?.operator.word("mntr", null) ?? "", /zk_server_state\tfollower/);
+    // The snapshot of the next leader must be longer than one slice.
+    for (let id = 1n; id < 30_000n; id++) second.peer?.tree?.sessions.set(id, 60_000);
     third.crash();
     until("its role ends", () => !isFollower(first));
-    until("it follows again", () => isFollower(first));
+    until("the snapshot begins", () => first.peer?.replica.isStale === true);
+    assert.equal(first.peer?.tree?.sessions.size, 0);
     await new Promise((done) => setTimeout(done));
     collect();
     assert.equal(ofStart.deref(), undefined, "the tree of the start");
     assert.equal(ofRole.deref(), undefined, "the tree of the role before");
+    until("it follows again", () => isFollower(first));
   });
 });

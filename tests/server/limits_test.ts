@@ -58,6 +58,23 @@ describe("a full tree", () => {
     });
   }
 
+  it("refuses changes that need memory when they have used up the reserve", () => {
+    const [world, client] = limited({ heldBytes: 8 * MIB });
+    const [long, short] = [KB.repeat(16), KB.repeat(14)];
+    untilRefused((i) => client.create(`/n${i}`, long));
+    assert.ok(untilRefused((i) => client.set(`/n${2 * i}`, short)) > 100);
+    assert.ok(world.tree.memory.held < 10.5 * MIB);
+    assert.deepEqual([client.set("/n1", long), client.setAcl("/n1", OPEN)], [
+      SYSTEMERROR,
+      SYSTEMERROR,
+    ]);
+    assert.deepEqual([client.set("/n0", short), client.setAcl("/", OPEN), client.delete("/n1")], [
+      0,
+      0,
+      0,
+    ]);
+  });
+
   it("counts the writes that are not applied yet", () => {
     const [world, client] = limited({ dataBytes: 100_000 }, false);
     askCreates(client, 500);
@@ -188,5 +205,6 @@ it("the limits follow the memory as the manual says", () => {
     return [Math.floor(dataBytes / MIB), watchBytes / MIB, sessions, connections];
   };
   assert.deepEqual(shown(512 * MIB), [256, 48, 65_536, 16_384]);
+  assert.equal(limitsFor(settings, 256 * MIB).heldBytes, 100 * MIB);
   assert.deepEqual(shown(32 * GIB, 4 * GIB), [21_760, 4080, 500_000, 262_144]);
 });

@@ -264,6 +264,18 @@ describe("the log for learners", () => {
     assert.equal(make(0).store.readLog(0n), null);
   });
 
+  test("is not offered if it would not fit into a learner's memory", () => {
+    const isOffered = (diffBytes: number): boolean => {
+      const opened = open(make(0).disk.kill(), { snapshotSizeFactor: 1, diffBytes });
+      const { tree } = opened.found;
+      for (let id = 1n; id < 50_000n; id++) tree.sessions.set(id, 1000); // for a long snapshot
+      opened.store.takeSnapshot(false, () => {});
+      opened.settle();
+      return opened.store.readLog(70n) !== null;
+    };
+    assert.deepEqual([isOffered(1 << 20), isOffered(1000)], [true, false]);
+  });
+
   test("ends without an error at a damaged record", () => {
     const opened = make(0);
     const bytes = opened.disk.get("/data/version-2/log.1f").slice();

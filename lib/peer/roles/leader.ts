@@ -224,6 +224,7 @@ export class LeaderRole implements Role, Backend {
     for (const learner of this.#learners.values()) {
       if (learner.stream === null) learner.flush(this.#clock);
       else this.#syncs.send(learner.link, learner, learner.stream);
+      if (learner.packets.isFull) this.#syncs.checkLag(learner, this.#leader.traffic);
     }
   }
 

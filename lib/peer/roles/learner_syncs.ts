@@ -5,6 +5,7 @@
 
 import { hex, type Sid, type Zxid } from "../../base/ids.ts";
 import type { Clock, Millis } from "../../ports.ts";
+import type { Txn } from "../../txn/txn.ts";
 import { type CatchUpPlan, planCatchUp } from "../../zab/serving/catch_up.ts";
 import type { LeaderEffect, LearnerView } from "../../zab/leader/events.ts";
 import type { Membership } from "../../zab/quorums.ts";
@@ -167,6 +168,21 @@ export class LearnerSyncs {
       if (learner.stream === null || now - learner.stream.movedAt <= limit) continue;
       this.#handler.close(link, `it read nothing for ${limit} ms`);
     }
+  }
+
+  /**
+   * Closes the link of a learner whose unread txns would fill our memory. Open proposals do not
+   * count, so a burst of writes cannot cost the quorum.
+   */
+  checkLag(
+    { link, packets }: ConnectedLearner,
+    traffic?: { readonly outstanding: Iterable<{ readonly txn: Txn }> },
+  ): void {
+    const limit = (this.#context.memory?.lagBytesMax ?? Infinity) + this.#options.packetLimit;
+    let lag = packets.backlog;
+    if (lag <= limit) return;
+    for (const { txn } of traffic?.outstanding ?? []) lag -= txn.bytes.length;
+    if (lag > limit) this.#handler.close(link, "it reads too slowly for the memory of this server");
   }
 
   /** Removes a learner whose link ends, and gives up its sync. */

@@ -150,6 +150,7 @@ export class ObserverPort {
     for (const [link, observer] of this.#observers) {
       if (observer.stream === null) observer.packets.flush();
       else this.#syncs.send(link, observer, observer.stream);
+      if (observer.packets.isFull) this.#syncs.checkLag(observer);
     }
   }
 

@@ -31,7 +31,7 @@ import type { Replica } from "../replica.ts";
 export interface RoleContext {
   readonly replica: Replica;
   /** Absent: the memory has no limit. */
-  readonly memory?: { readonly isLow: boolean };
+  readonly memory?: { readonly isLow: boolean; readonly lagBytesMax: number };
   readonly network: Network;
   readonly note: Trace["note"];
   /** The process is ending: the next start reads the disk. */
