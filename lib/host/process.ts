@@ -5,6 +5,7 @@
 import { constants } from "node:fs";
 import process from "node:process";
 import { setTimeout } from "node:timers";
+import { getHeapStatistics } from "node:v8";
 import { ExitCode, type Fault, isFault } from "../base/errors.ts";
 import { procLink, procText } from "./proc.ts";
 
@@ -118,6 +119,13 @@ export interface MemoryUse {
 }
 
 export function memoryUse(): MemoryUse {
-  const { rss, heapUsed, heapTotal, external } = process.memoryUsage();
-  return { resident: rss, heapUsed, heapTotal, external };
+  try {
+    const { rss, heapUsed, heapTotal, external } = process.memoryUsage();
+    return { resident: rss, heapUsed, heapTotal, external };
+  } catch {
+    // Node opens a file for the resident size, and the process may have no handle left.
+    const heap = getHeapStatistics();
+    const [heapTotal, external] = [heap.total_heap_size, heap.external_memory];
+    return { resident: heapTotal + external, heapUsed: heap.used_heap_size, heapTotal, external };
+  }
 }
