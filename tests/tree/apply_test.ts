@@ -292,7 +292,9 @@ describe("multi", () => {
         [OpCode.delete, 0, "/m/c", null],
       ],
     );
-    const stats = applied.parts?.map(({ stat }) => stat && new DataView(stat.buffer).getInt32(56));
+    const stats = applied.parts?.map(({ stat }) =>
+      stat && new DataView(stat.buffer, stat.byteOffset).getInt32(56)
+    );
     assert.deepEqual(stats?.slice(0, 3), [0, 0, 1]); // numChildren of /m, of /m/c, then of /m again
     assert.equal(script.tree.lastZxid, 1n);
     assert.equal(script.stat("/m").numChildren, 0);
