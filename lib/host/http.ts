@@ -15,6 +15,7 @@ import { assert } from "../base/assert.ts";
 import type { Fault } from "../base/errors.ts";
 import type { Address, Closable, Http, HttpExchange, HttpOptions } from "../ports.ts";
 import { LONGEST_BACKLOG } from "./network.ts";
+import { resumeReading } from "./reading.ts";
 import type { SocketSecurity } from "./security.ts";
 import { plainHost } from "./socket_link.ts";
 import { listenFault } from "./system_errors.ts";
@@ -117,7 +118,7 @@ function frontOf(server: Server, security: SocketSecurity) {
         certificateNames.set(secured.socket, secured.certificateName);
       }
       server.emit("connection", secured.socket);
-      secured.socket.resume();
+      resumeReading(secured.socket);
     });
   });
   listener.maxConnections = CONNECTIONS_MAX;

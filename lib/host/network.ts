@@ -10,6 +10,7 @@ import { Fault } from "../base/errors.ts";
 import type { Address, Closable, Link, ListenOptions, Millis, Network } from "../ports.ts";
 import { LONGEST_TIMER } from "./clock.ts";
 import { Names } from "./names.ts";
+import { pauseReading } from "./reading.ts";
 import type { SecuredSocket, SocketSecurity } from "./security.ts";
 import { LINGER, SocketLink } from "./socket_link.ts";
 import { linkFault, listenFault } from "./system_errors.ts";
@@ -180,7 +181,7 @@ class Dialing implements Closable {
     });
     socket.once("connect", () => {
       socket.removeAllListeners("error");
-      socket.pause();
+      pauseReading(socket);
       if (this.#security === null) return this.#connected({ socket, certificateName: null });
       this.#security.dialled(socket, this.#to.host, (secured) => {
         if (secured instanceof Fault) failed(secured);

@@ -7,6 +7,7 @@ import { addressText } from "../base/address.ts";
 import { Deque } from "../base/deque.ts";
 import type { Fault } from "../base/errors.ts";
 import type { Address, Link, LinkHandler, Millis } from "../ports.ts";
+import { onChunk, pauseReading, resumeReading } from "./reading.ts";
 import { linkFault } from "./system_errors.ts";
 
 /** `write` returns false when more bytes than this wait to be sent. */
@@ -55,7 +56,7 @@ export class SocketLink implements Link {
     socket.setNoDelay(true);
     this.remote = { host: plainHost(socket.remoteAddress), port: socket.remotePort ?? 0 };
     this.local = { host: plainHost(socket.localAddress), port: socket.localPort ?? 0 };
-    socket.on("data", (chunk: Uint8Array) => {
+    onChunk(socket, (chunk) => {
       // A Uint8Array, because slice() of the runtime's Buffer does not copy.
       this.#handler?.bytes(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength));
       if (chunk.length >= LONG_CHUNK_BYTES) this.#takeTurns(chunk.length);
@@ -86,7 +87,7 @@ export class SocketLink implements Link {
     this.#handler = handler;
     if (!isFirst) return;
     if (this.#socket.destroyed) setImmediate(() => this.#closed());
-    else if (!this.#isHeld) this.#socket.resume();
+    else if (!this.#isHeld) resumeReading(this.#socket);
   }
 
   write(bytes: Uint8Array): boolean {
@@ -142,15 +143,15 @@ export class SocketLink implements Link {
     this.#readInTurn += length;
     if (this.#readInTurn < READ_TURN_BYTES) return;
     this.#readInTurn = 0;
-    this.#socket.pause();
+    pauseReading(this.#socket);
     setImmediate(() => this.hold(this.#isHeld));
   }
 
   hold(on: boolean): void {
     this.#isHeld = on;
     if (this.#handler === null || this.#socket.destroyed) return;
-    if (on) this.#socket.pause();
-    else this.#socket.resume();
+    if (on) pauseReading(this.#socket);
+    else resumeReading(this.#socket);
   }
 
   end(): void {
@@ -165,7 +166,7 @@ export class SocketLink implements Link {
     if (this.#isHeld || this.#handler === null) {
       this.#handler ??= { bytes() {}, drained() {}, closed() {} };
       this.#isHeld = false;
-      this.#socket.resume();
+      resumeReading(this.#socket);
     }
   }
 

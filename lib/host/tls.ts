@@ -14,6 +14,7 @@ import type { Millis, Trace } from "../ports.ts";
 import { type Certificate, parseCertificate, type Side } from "../tls/certificate.ts";
 import { decideChain, type RevocationCheck } from "../tls/chain.ts";
 import { type CredentialFiles, type Credentials, isDeno } from "./credentials.ts";
+import { pauseReading } from "./reading.ts";
 import type { RevocationProofs } from "./revocation_proofs.ts";
 import type { SecuredSocket, SocketSecurity } from "./security.ts";
 import { plainHost } from "./socket_link.ts";
@@ -93,7 +94,7 @@ export class TlsSecurity implements SocketSecurity {
       // The runtime looks after a removed listener in its next turn, and would begin to read.
       setImmediate(() => {
         if (socket.destroyed) return void settle();
-        socket.pause();
+        pauseReading(socket);
         if (!settle()) return;
         this.counts.plain += 1;
         done({ socket, certificateName: null });
@@ -153,7 +154,7 @@ export class TlsSecurity implements SocketSecurity {
     secure.on("error", (error) => refuse(`the TLS handshake failed: ${error.message}`));
     secure.on("close", () => refuse("closed during the TLS handshake"));
     secure.once("secure", () => {
-      secure.pause();
+      pauseReading(secure);
       if (clientAuth === "none") return done({ socket: secure, certificateName: null });
       const hosts = checksClientName ? [plainHost(socket.remoteAddress)] : null;
       this.#decide(secure, credentials, "client", hosts, (outcome) => {
@@ -196,7 +197,7 @@ export class TlsSecurity implements SocketSecurity {
     secure.on("error", (error) => failed(error.message));
     secure.on("close", () => failed("closed by the other side"));
     secure.once("secureConnect", () => {
-      secure.pause();
+      pauseReading(secure);
       const hosts = this.#policy.checksServerName ? [...new Set([address, host])] : null;
       this.#decide(secure, credentials, "server", hosts, (outcome) => {
         if (outcome instanceof Fault) {

@@ -14,3 +14,7 @@ it("the checksum of data is the same for every length, offset and sign", () => {
     }
   }
 });
+
+it("the checksum is right for data that keeps its highest bit set", () => {
+  assert.equal(dataSum(-1, new Uint8Array(LONG_DATA)), -1);
+});

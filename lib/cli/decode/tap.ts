@@ -11,6 +11,7 @@ import { addressText, parseAddress } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import { readStore, refuseOldDeno, SAFE_CONTEXT } from "../../host/credentials.ts";
 import { diskFault } from "../../host/system_errors.ts";
+import { onChunk, pauseReading, resumeReading } from "../../host/reading.ts";
 import { serverProblem } from "../../host/tls.ts";
 import type { Address } from "../../ports.ts";
 import { readable } from "../../text/safe.ts";
@@ -272,10 +273,10 @@ export class Tap {
 
   /** Forwards bytes, then shows them. A slow reader slows the writer down, as without the proxy. */
   #pass(from: Socket, to: Socket, show: (bytes: Uint8Array) => void, end: () => void): void {
-    from.on("data", (bytes: Uint8Array) => {
+    onChunk(from, (bytes) => {
       if (!to.write(bytes)) {
-        from.pause();
-        to.once("drain", () => from.resume());
+        pauseReading(from);
+        to.once("drain", () => resumeReading(from));
       }
       show(bytes);
     });

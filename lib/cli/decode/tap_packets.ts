@@ -2,6 +2,7 @@
 // decoder reads a live proxy exactly as it reads a file. Sequence numbers count bytes; nothing is
 // ever lost.
 
+import { setImmediate } from "node:timers";
 import type { Packet } from "../../capture/packets/pcap.ts";
 import type { Side } from "../../capture/packets/piece.ts";
 import { RAW_IP, TcpWriter } from "../../capture/packets/write.ts";
