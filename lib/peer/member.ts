@@ -326,6 +326,9 @@ export class EnsembleMember implements MemberContext, Succession {
       : { sid: vote.leader, addresses: quorumAddresses(membership, vote.leader) };
     const options = {
       ...learnerRoleOptions(this.#config, committed, vote.leader, isObserver),
+      votesUnder: isObserver && this.#config.reconfigEnabled
+        ? (text: string) => this.#members.givesVote(text)
+        : undefined,
       leader: this.#master.sid,
       addresses: this.#master.addresses,
       connectAfterMs: isObserver && reconnectDelayMs > 0 ? this.#spread(reconnectDelayMs) : 0,

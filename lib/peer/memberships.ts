@@ -193,6 +193,11 @@ export class Memberships {
     return before;
   }
 
+  /** Whether this server is a voter of that membership. */
+  givesVote(text: string): boolean {
+    return this.#parse(text)?.members.get(this.#config.sid)?.role === "participant";
+  }
+
   #parse(text: string): Membership | null {
     if (!this.#config.reconfigEnabled) return null;
     try {

@@ -16,6 +16,7 @@ import { charsetOfDigest } from "../tree/locale_digest.ts";
 import { Tree, type TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import type { CommittedLog, DiskLog } from "../zab/serving/catch_up.ts";
+import { EarlierSyncs } from "../zab/serving/earlier_syncs.ts";
 import type { LogSource } from "./links/log_stream.ts";
 
 /** A collection costs compiled code, which a smaller tree is not worth. */
@@ -54,6 +55,7 @@ export class Replica {
    * which may end when it closes their links.
    */
   readonly snapshotDue: Map<Sid, Zxid> = new Map();
+  readonly earlierSyncs: EarlierSyncs = new EarlierSyncs();
 
   constructor(
     store: Store,

@@ -39,14 +39,18 @@ export interface ClusterOptions {
   readonly spares?: number;
   /** Two voters have an oracle, which lets this one lead alone. */
   readonly favourite?: Sid | null;
+  /** The bytes that each zkpeer may use. */
+  readonly memory?: number;
 }
+
+export const INIT_LIMIT = 10;
 
 /**
  * Small limits, so that every run starts new logs, takes snapshots and exceeds a leader's memory.
  */
 const SETTINGS: Readonly<Record<string, string>> = {
   tickTime: "500",
-  initLimit: "10",
+  initLimit: String(INIT_LIMIT),
   syncLimit: "5",
   snapCount: "300",
   preAllocSize: "8",
@@ -202,6 +206,7 @@ export class Node {
       network: new SimNetwork(internet, proc, this.host),
       disk: new SimDisk(this.storage, proc),
       random,
+      memoryLimit: this.#cluster.memory,
       note: (level, area, text, detail = {}) => {
         if (!proc.isAlive) return;
         trace.note(level, area, text, detail);
@@ -328,12 +333,14 @@ export class Cluster {
   readonly isQuorum: QuorumRule;
   /** Null: the membership stays as it is. */
   readonly files: ConfigFiles | null;
+  readonly memory: number | undefined;
   readonly #settings: Readonly<Record<string, string>>;
   readonly #configs = new Map<Node, Config>();
 
   constructor(world: World, options: ClusterOptions, observer: ClusterObserver = {}) {
     this.world = world;
     this.observer = observer;
+    this.memory = options.memory;
     this.internet = new SimInternet(world, options.weather);
     const { favourite = null } = options;
     this.#settings = {

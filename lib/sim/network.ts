@@ -39,6 +39,8 @@ export const CALM_WEATHER: WeatherOptions = {
 const QUEUE_BYTES = 1 << 20;
 /** The system takes a write whole only if it then holds no more than this. */
 const SYSTEM_BYTES = 64 << 10;
+/** A slow link delivers this much at a time. */
+const SLOW_PIECE_BYTES = 8 << 10;
 const FIRST_PORT = 20_000;
 
 interface Listener {
@@ -53,6 +55,8 @@ export class SimInternet {
   weather: WeatherOptions;
   /** Receives all bytes when they are written, before they are sent. */
   tap: ((link: SimLink, bytes: Uint8Array) => void) | null = null;
+  /** How fast the writes of one end travel. */
+  bytesPerMs: (link: SimLink) => number = () => Infinity;
   readonly #random: SimRandom;
   readonly #listeners = new Map<string, Listener>();
   readonly #names = new Map<string, string>();
@@ -109,19 +113,14 @@ export class SimInternet {
   breakOne(): boolean {
     const ends = [...this.#ends];
     if (ends.length === 0) return false;
-    const end = this.#random.pick(ends);
-    end.reset("the link broke");
-    end.other.reset("the link broke");
+    this.#random.pick(ends).break();
     return true;
   }
 
   /** Breaks all links between two hosts. */
   breakBetween(host: string, other: string): void {
     for (const end of [...this.#ends]) {
-      if (end.local.host === host && end.remote.host === other) {
-        end.reset("the link broke");
-        end.other.reset("the link broke");
-      }
+      if (end.local.host === host && end.remote.host === other) end.break();
     }
   }
 
@@ -291,6 +290,8 @@ export class SimLink implements Link {
   readonly releasesBytes: boolean;
   readonly #random: SimRandom;
   other: SimLink = this;
+  /** How often this end has written. */
+  writes = 0;
   /** The direction in which this end writes, as `from>to`. */
   readonly #direction: string;
   readonly #internet: SimInternet;
@@ -299,6 +300,8 @@ export class SimLink implements Link {
   readonly #arrived: Parcel[] = [];
   /** Written by this end, and waiting until a cut is repaired. */
   readonly #stuck: Parcel[] = [];
+  /** Written by this end, and waiting for their turn on a slow link. */
+  readonly #paced: Parcel[] = [];
   #lastArrival: Millis = 0;
   #inFlight = 0;
   /** The oldest bytes in flight, which the system has copied. They do not count as queued. */
@@ -352,9 +355,11 @@ export class SimLink implements Link {
     if (!this.isWritable || written.length === 0) return true;
     const bytes = this.#take(written);
     this.#inFlight += bytes.length;
+    this.writes += 1;
     this.#internet.tap?.(this, bytes);
     const first = this.#internet.piece(bytes.length);
-    if (first === bytes.length) this.#send({ index: this.#sent++, bytes });
+    if (this.#internet.bytesPerMs(this) < Infinity) this.#sendSlowly(bytes);
+    else if (first === bytes.length) this.#send({ index: this.#sent++, bytes });
     else this.#sendInPieces(bytes, first);
     if (this.#inFlight <= QUEUE_BYTES) return true;
     this.#wantsDrained = true;
@@ -370,6 +375,29 @@ export class SimLink implements Link {
     if (!this.releasesBytes || !hasRoom || this.#random.oneIn(3)) return bytes;
     this.#copied += bytes.length;
     return bytes.slice();
+  }
+
+  #sendSlowly(bytes: Uint8Array): void {
+    for (let from = 0; from < bytes.length; from += SLOW_PIECE_BYTES) {
+      this.#paced.push({
+        index: this.#sent++,
+        bytes: bytes.subarray(from, from + SLOW_PIECE_BYTES),
+      });
+      if (this.#paced.length === 1) this.#pace();
+    }
+  }
+
+  #pace(): void {
+    const [parcel] = this.#paced;
+    if (parcel === undefined || this.other.#isClosed) return;
+    this.#internet.world.after(
+      (parcel.bytes?.length ?? 0) / this.#internet.bytesPerMs(this),
+      () => {
+        this.#paced.shift();
+        this.#send(parcel);
+        this.#pace();
+      },
+    );
   }
 
   #sendInPieces(bytes: Uint8Array, first: number): void {
@@ -393,7 +421,9 @@ export class SimLink implements Link {
   end(): void {
     if (this.#isClosed || this.#hasEnded) return;
     this.#hasEnded = true;
-    this.#send({ index: this.#sent++, bytes: null });
+    const last = { index: this.#sent++, bytes: null };
+    if (this.#paced.length > 0) this.#paced.push(last);
+    else this.#send(last);
     this.#closeWhenBothEnded();
   }
 
@@ -408,6 +438,12 @@ export class SimLink implements Link {
     this.#isClosed = true;
     this.#arrived.length = 0;
     this.#internet.forget(this);
+  }
+
+  /** Each end learns of it at its own time. */
+  break(): void {
+    this.reset("the link broke");
+    this.other.reset("the link broke");
   }
 
   /** This end will be told that the link broke, unless a cut prevents it. */

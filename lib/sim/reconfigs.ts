@@ -82,11 +82,44 @@ export class Reconfigs {
     });
   }
 
+  /**
+   * Replaces a voter by an observer that is down. All servers die when only the leader has logged
+   * that, and one voter returns late. So the next epoch may need the observer.
+   */
+  promoteLaggard(): void {
+    const { files, internet, nodes, voters, world } = this.#cluster;
+    const leader = this.#cluster.leader();
+    const observer = nodes.find((node) => node.isObserver && files?.newest.members.has(node.sid));
+    const [leaving, late] = voters.filter((node) => node !== leader);
+    if (leader === null || observer === undefined || late === undefined) return;
+    const after = (ticks: number, act: () => void): void =>
+      void world.after(ticks * this.#tickMs, () => this.isStopped || act());
+    observer.crash();
+    after(0.5, () => {
+      if (!this.#client.isConnected) return;
+      world.count("a reconfig promotes an observer that is behind");
+      for (const { host } of voters) internet.cut(leader.host, host);
+      const joiningServers = memberLine(observer.sid, false);
+      this.#send("role", { ...NOTHING, joiningServers, leavingServers: String(leaving.sid) });
+    });
+    after(1, () => {
+      for (const node of nodes) {
+        node.crash();
+        internet.heal(leader.host, node.host);
+        after(node === late ? 6 : 0, () => void (node.isUp || node.start()));
+      }
+    });
+  }
+
   #ask(change: Change, dice: number, isConditional: boolean): void {
-    const { files, world } = this.#cluster;
+    const { files } = this.#cluster;
     if (files === null || !this.#client.isConnected) return;
     const curConfigId = isConditional ? files.newest.version : -1n;
-    const asked = { ...NOTHING, curConfigId, ...this.#requestOf(change, dice) };
+    this.#send(change, { ...NOTHING, curConfigId, ...this.#requestOf(change, dice) });
+  }
+
+  #send(change: Change, asked: ReconfigAsked): void {
+    const { world } = this.#cluster;
     world.note("operator", change, { ...asked });
     this.#client.reconfigure(asked, (result) => {
       const text = typeof result === "bigint"

@@ -2,7 +2,7 @@
 // the final checks. A seed gives the same run on every runtime.
 
 import type { Node } from "./cluster.ts";
-import { Cluster } from "./cluster.ts";
+import { Cluster, INIT_LIMIT } from "./cluster.ts";
 import { Checks } from "./checks.ts";
 import { Guests } from "./guests.ts";
 import { type FinalState, judge } from "./history.ts";
@@ -13,9 +13,18 @@ import { changeable, Reconfigs } from "./reconfigs.ts";
 import { BALLAST_BYTES, drawShape, type Shape } from "./shape.ts";
 import type { Operation } from "./operation.ts";
 import { endNodes, valueAt } from "./script_end.ts";
+import {
+  copyMs,
+  drawStrains,
+  leaveBareQuorum,
+  slowCopies,
+  strained,
+  type Strains,
+} from "./strains.ts";
 import { SimClient } from "./workload.ts";
 import { World } from "./world.ts";
 import { hex } from "../base/ids.ts";
+import { expiryRequest } from "../server/request.ts";
 
 export interface RunOptions {
   readonly seed: number;
@@ -36,6 +45,8 @@ export interface RunOptions {
   readonly reconfig?: boolean;
   /** Guests come and go, as with `zkpeer observe`. */
   readonly guests?: boolean;
+  /** Drawn by default. */
+  readonly strains?: Strains;
   /** Faults to omit, by number, to find a smaller run that fails. */
   readonly skip?: ReadonlySet<number>;
   readonly onTraceLine?: (line: string) => void;
@@ -66,11 +77,15 @@ export interface RunResult {
 
 /** After the repairs, every member must serve and a write must succeed within this time. */
 const PROGRESS_MS = 120_000;
+/** A bare quorum has this many times initLimit, and the time for two copies of the tree. */
+const BARE_QUORUM_LIMITS = 6;
 
 export function runSeed(options: RunOptions): RunResult {
   const world = new World(options.seed);
   world.onTraceLine = options.onTraceLine ?? null;
-  const shape = drawShape(world.random("shape"), options);
+  const strains = options.strains ?? drawStrains(world.random("strains"));
+  const { memory } = strains;
+  const shape = strained(drawShape(world.random("shape"), options), strains);
   const { voters, observers, profile, hasGroups, settings, bytesPerMs, favourite } = shape;
   const checks = new Checks(world);
   const weather = weatherOf(profile);
@@ -79,11 +94,11 @@ export function runSeed(options: RunOptions): RunResult {
   const kinds = options.java === true ? drawKinds(world, servers, changes !== null) : [];
   const cluster = new Cluster(
     world,
-    { voters, observers, weather, bytesPerMs, kinds, favourite, settings, ...changes },
+    { voters, observers, weather, bytesPerMs, kinds, favourite, settings, memory, ...changes },
     checks,
   );
   checks.watch(cluster);
-  const run = new Run(world, cluster, checks, options, shape);
+  const run = new Run(world, cluster, checks, options, shape, strains);
   run.all();
   const ops = run.clients.flatMap((client) => client.ops);
   return {
@@ -118,6 +133,7 @@ class Run {
   readonly #checks: Checks;
   readonly #options: RunOptions;
   readonly #shape: Shape;
+  readonly #strains: Strains;
   #operator: Reconfigs | null = null;
 
   constructor(
@@ -126,12 +142,14 @@ class Run {
     checks: Checks,
     options: RunOptions,
     shape: Shape,
+    strains: Strains,
   ) {
     this.#world = world;
     this.#cluster = cluster;
     this.#checks = checks;
     this.#options = options;
     this.#shape = shape;
+    this.#strains = strains;
   }
 
   all(): void {
@@ -142,10 +160,12 @@ class Run {
     for (const node of this.#cluster.nodes) node.start();
     if (!this.#within(PROGRESS_MS, () => this.#isLevel(), "the first election")) return;
     if (!this.#makeNodes()) return;
+    slowCopies(this.#cluster, this.#strains);
     this.#rage();
     if (this.#checks.violations.length > 0) return;
     this.#cluster.heal();
     guests?.stop();
+    if (!this.#bareQuorumCommits()) return;
     this.#quiet();
     if (this.#checks.violations.length === 0) guests?.finish((...wait) => this.#within(...wait));
   }
@@ -241,6 +261,7 @@ class Run {
       : null;
     swaps?.start();
     this.#operator?.start();
+    if (this.#strains.promotesLaggard) this.#operator?.promoteLaggard();
     const began = this.#world.now;
     const end = began + this.#options.minutes * 60_000;
     while (this.#world.now < end && this.#checks.violations.length === 0) {
@@ -253,6 +274,27 @@ class Run {
     this.reconfigs = this.#operator?.count ?? 0;
     this.faults = nemesis.count;
     this.faultMs = this.#world.now - began;
+  }
+
+  /** While a reconfig may be open, nobody knows which voters are a quorum. */
+  #bareQuorumCommits(): boolean {
+    const cluster = this.#cluster;
+    if (!this.#strains.isQuorumBare || cluster.files !== null) return true;
+    const voters = leaveBareQuorum(cluster, this.#world.random("bare quorum"));
+    const asked = new Map<object, bigint>();
+    const commits = (node: Node): boolean => {
+      if (!node.isUp) node.start();
+      const server = node.peer?.server;
+      if (server?.role !== "leader") return false;
+      const before = asked.get(server);
+      if (before !== undefined) return server.tree.lastZxid > before;
+      asked.set(server, server.tree.lastZxid);
+      // No client may be on these members. The end of an unknown session changes nothing.
+      node.proc?.run(() => server.backend.submit(expiryRequest(1n, { name: "probe" })));
+      return false;
+    };
+    const ms = BARE_QUORUM_LIMITS * INIT_LIMIT * this.#shape.tickMs + 2 * copyMs(this.#strains);
+    return this.#within(ms, () => voters.some(commits), "a commit of a bare quorum");
   }
 
   /**

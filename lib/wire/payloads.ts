@@ -115,12 +115,19 @@ const MEMORY_LOW: Id = { scheme: "zkpeer", id: "memory-low" };
  */
 export const CUTS_EXACTLY: Id = { scheme: "zkpeer", id: "cuts-exactly" };
 
+/**
+ * By this id in an ACKEPOCH, one of our observers says that its history is on disk before an ACK of
+ * NEWLEADER that counts. So it needs no snapshot when an open reconfig promotes it (reconfig.md 3).
+ */
+export const STORES_FIRST: Id = { scheme: "zkpeer", id: "stores-first" };
+
 const says = (what: Id) => ({ authinfo }: QuorumPacket): boolean =>
   authinfo?.some(({ scheme, id }) => scheme === what.scheme && id === what.id) === true;
 
 export const saysDiskLow = says(DISK_LOW);
 export const saysMemoryLow = says(MEMORY_LOW);
 export const saysCutsExactly = says(CUTS_EXACTLY);
+export const saysStoresFirst = says(STORES_FIRST);
 
 /** A learner's answer to a PING, with the zxid of that PING. No sessions: empty data, not null. */
 export function writePingReply(

@@ -15,11 +15,12 @@ export class SimClients {
   errors = [];
   #places = new Map();
 
-  constructor({ seed = 1, Client = ZkClient, ...options } = {}) {
+  constructor({ seed = 1, Client = ZkClient, isStarted = true, ...options } = {}) {
     this.Client = Client;
     this.world = new World(seed);
     this.cluster = new Cluster(this.world, { voters: 3, observers: 0, ...options });
     this.own = new Process(this.world, "client's test");
+    if (!isStarted) return;
     for (const node of this.cluster.nodes) node.start();
     assert.ok(
       this.world.runFor(60_000, () => this.cluster.nodes.every((node) => node.peer?.server)),

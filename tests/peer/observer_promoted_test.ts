@@ -6,6 +6,8 @@ import { describe, it } from "node:test";
 import { Cluster, type Node } from "../../lib/sim/cluster.ts";
 import { World } from "../../lib/sim/world.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
+import { inSimulator } from "../support/reconfig/stages.ts";
+import { promoteLaggingObserver } from "../support/reconfig/stories.ts";
 
 /** The zxid of one of the writes: a later one would be dropped. */
 const SEEN = 0x100000002n;
@@ -83,4 +85,17 @@ describe("an observer without a log that is made a voter", () => {
     harness.served(nodes);
     assert.equal(observer.peer?.tree?.digest(), harness.cluster.leader()?.peer?.tree?.digest());
   });
+});
+
+describe("an open reconfig that promotes a lagging observer", () => {
+  const PAIRS = [["zkpeer", "3.6"], ["zkpeer", "3.9"], ["zkpeer", "zkpeer"], ["3.9", "zkpeer"]];
+  for (const [leader, observer] of PAIRS) {
+    for (const syncEnabled of ["true", "false"]) {
+      it(`loses no write: ${leader} leads, ${observer} has syncEnabled=${syncEnabled}`, async () => {
+        const kinds = ["zkpeer", "zkpeer", leader, observer];
+        const children = await inSimulator(kinds, promoteLaggingObserver, { syncEnabled });
+        assert.deepEqual(children, Array(2).fill("first,last,zookeeper"));
+      });
+    }
+  }
 });

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { tryRun } from "../../lib/sim/shrink.ts";
+import { NO_STRAINS } from "../../lib/sim/strains.ts";
 
 /**
  * 1: a removed server heard an older membership in which it was the only voter. 22: the only voter
@@ -18,7 +19,14 @@ const SEEDS = [1, 3, 22, 105, 136, 1112, 1540];
 describe("an ensemble whose membership changes", () => {
   for (const seed of SEEDS) {
     it(`keeps every guarantee (seed ${seed})`, () => {
-      const result = tryRun({ seed, members: null, minutes: 1, profile: null, reconfig: true });
+      const result = tryRun({
+        seed,
+        members: null,
+        minutes: 1,
+        profile: null,
+        reconfig: true,
+        strains: NO_STRAINS,
+      });
       assert.deepEqual(result.violations, [], result.tail.join("\n"));
       const done = [...result.coverage].filter(([what]) => /^reconfig: .*: done/.test(what));
       assert.ok(done.length > 0, "the membership has changed");

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { tryRun } from "../../lib/sim/shrink.ts";
+import { NO_STRAINS } from "../../lib/sim/strains.ts";
 import { readSeeds } from "./sim_seeds.ts";
 import { MUTANTS, sourcesOf } from "../tools/mutants.ts";
 
@@ -31,7 +32,13 @@ describe("an ensemble under a seed", () => {
 
   for (const { seed, what, ...options } of readSeeds()) {
     it(`keeps every guarantee where it once did not (seed ${seed}: ${what})`, () => {
-      const result = tryRun({ seed, members: null, profile: null, ...options });
+      const result = tryRun({
+        seed,
+        members: null,
+        profile: null,
+        strains: NO_STRAINS,
+        ...options,
+      });
       assert.deepEqual(result.violations, [], result.tail.join("\n"));
     });
   }

@@ -21,6 +21,8 @@ export interface Mutant {
   readonly changes: readonly (readonly [from: string, to: string, file?: string])[];
   /** Only seeds whose membership changes can find it. */
   readonly isReconfig?: boolean;
+  /** Only seeds with Java members can find it. */
+  readonly hasJava?: boolean;
   /** Only seeds with guests can find it. */
   readonly hasGuests?: boolean;
 }
@@ -580,6 +582,22 @@ export const MUTANTS: readonly Mutant[] = [
     changes: [["return !this.#cleared.has(sid);", "return false;"]],
   },
   {
+    name: "a Java observer that an open reconfig promotes gets a DIFF",
+    file: "zab/serving/catch_up.ts",
+    changes: [[" || input.mayDropDiff", ""]],
+    isReconfig: true,
+    hasJava: true,
+  },
+  {
+    name: "a broken handshake costs a Java voter a snapshot, which may not outlast initLimit",
+    file: "zab/leader/leader.ts",
+    changes: [
+      ['if (this.#phase === "syncing" && this.#areSyncsEnough()) return;', ""],
+      [" || wasOurs", "", "zab/leader/unfinished_cuts.ts"],
+    ],
+    hasJava: true,
+  },
+  {
     name: "a purge removes logs that a learner still needs",
     file: "store/retention.ts",
     changes: [["this.#plan(neededFrom);", "this.#plan(null);"]],
@@ -745,13 +763,13 @@ function huntByScript(built: Build): Found | null {
 function huntBySeed(
   { runSeed }: Build,
   seedsMax: number,
-  { isReconfig: reconfig, hasGuests: guests }: Mutant,
+  { isReconfig: reconfig, hasGuests: guests, hasJava: java }: Mutant,
 ): Found | null {
   for (let seed = 1; seed <= seedsMax; seed++) {
     let what: string | undefined;
     try {
-      what =
-        runSeed({ seed, members: null, minutes: 1, profile: null, reconfig, guests }).violations[0];
+      what = runSeed({ seed, members: null, minutes: 1, profile: null, reconfig, guests, java })
+        .violations[0];
     } catch (error) {
       what = messageOf(error);
     }

@@ -58,6 +58,18 @@ describe("an observer master", () => {
     assert.match(line, /^drop server 2 is a follower/);
   });
 
+  it("syncs an observer that is ahead when it has those txns too, or after syncLimit", () => {
+    for (const commits of [8, 7]) {
+      const harness = new Harness();
+      harness.hear(helloPacket(true, 5n, 9n, 0n));
+      assert.deepEqual([harness.hear(ackEpochPacket(zx(5, 8), 5n)), harness.beat()], [[], []]);
+      harness.commit(commits);
+      let beats = 0;
+      while (!harness.beat().includes("catchUp")) assert.ok(++beats <= 2 * LEADER.syncLimit);
+      assert.equal(beats === 0, commits === 8);
+    }
+  });
+
   it("sends the mark after a cut", () => {
     const harness = new Harness({ syncMode: "cut", zxid: zx(4, 3), upTo: zx(4, 3) });
     assert.deepEqual(harness.step("streamed"), [

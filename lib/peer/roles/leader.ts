@@ -105,10 +105,11 @@ export class LeaderRole implements Role, Backend {
       new AckSample(context, options.sid, options.ackSampling),
     );
     this.#revalidations = context.tally("revalidate_count");
-    const { tree, store } = context.replica;
+    const { tree, store, earlierSyncs } = context.replica;
     const { accepted, current } = member.epochs;
     this.#leader = new Leader({
       ...options,
+      earlierSyncs,
       acceptedEpoch: accepted,
       currentEpoch: current,
       lastZxid: tree.lastZxid,

@@ -32,6 +32,7 @@ export interface LearnerRoleOptions {
   readonly isObserver: boolean;
   /** See LearnerOptions. */
   readonly isGuest?: boolean;
+  readonly votesUnder?: (configText: string) => boolean;
   /** The server to follow, with all its addresses. For an observer it may be a follower. */
   readonly leader: Sid;
   readonly addresses: readonly Address[];

@@ -68,7 +68,8 @@ export class LearnerSyncs {
     this.#handler = handler;
   }
 
-  plan({ link, peerLastZxid, epoch, mayHaveMore }: LeaderEffect & { type: "catchUp" }): void {
+  plan(asked: LeaderEffect & { type: "catchUp" }): void {
+    const { link, peerLastZxid, epoch, mayHaveMore, mayDropDiff } = asked;
     const learner = this.#learners.get(link);
     if (learner === undefined) return;
     const { replica, note } = this.#context;
@@ -79,6 +80,7 @@ export class LearnerSyncs {
       lastProcessed: replica.tree.lastZxid,
       epoch,
       mayHaveMore,
+      mayDropDiff,
       log: replica.log,
       disk: replica.diskLog(),
       forceSnapshot: this.#options.forceSnapshot,

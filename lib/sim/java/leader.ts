@@ -317,7 +317,11 @@ export class JavaLeader implements JavaRole, Backend {
     // The log of a Java server has a hole after each SNAP that the server received. Spared when the
     // learner is a Java server too: no server of ours could help there.
     const readsLog = release.readsLogForLearners && !this.#host.isJava(handler.sid);
-    const plan = config.forceSnapshotSync
+    // Java counts the ACK of a Java observer that an open reconfig promotes, although its DIFF is
+    // not on disk. Spared for the same reason.
+    const isPromoted = this.#phase !== "serving" && handler.isObserver &&
+      this.#quorums.isVoter(handler.sid) && this.#host.isJava(handler.sid);
+    const plan = config.forceSnapshotSync || isPromoted
       ? { packets: null, upTo: database.lastZxid }
       : planSync(handler.lastZxid, database, release, readsLog);
     handler.stage = "syncing";

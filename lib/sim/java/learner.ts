@@ -385,7 +385,7 @@ export class JavaLearner implements JavaRole, Backend {
   }
 
   #newLeader(): void {
-    const { config, database, members, release } = this.#host;
+    const { database, release } = this.#host;
     const snapshot = (goOn: () => void): void => {
       if (this.#syncMode === "diff") return goOn();
       // 3.4 never flushes this snapshot, later releases only after a SNAP. The model does not have
@@ -406,11 +406,8 @@ export class JavaLearner implements JavaRole, Backend {
           if (release.logs === "behind the ACK" && this.role === "follower") this.#logAll();
           goOn();
         };
-        // The ACK of an observer counts if an open reconfig makes it a voter. Java logs only after
-        // UPTODATE even then (spared).
-        const logsFirst = this.role === "observer"
-          ? members.lastSeen?.members.get(config.sid)?.role === "participant"
-          : release.logs === "before the ACK";
+        // An observer logs only after UPTODATE, also if an open reconfig makes it a voter.
+        const logsFirst = this.role === "follower" && release.logs === "before the ACK";
         if (!logsFirst) return acknowledge();
         this.#storeCommitted(acknowledge);
       })

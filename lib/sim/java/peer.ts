@@ -227,6 +227,12 @@ export class JavaPeer implements JavaHost {
     if (designated === null) {
       const standsAside = members.isOutdated || !members.committed.members.has(config.sid);
       const asideMs = standsAside ? ASIDE_MS : 0;
+      // Java's joining server supports an equal candidate. One that stood for ever would not.
+      if (standsAside) {
+        this.#clock.wakeAt(this.#clock.now().mono + 3 * ASIDE_MS, () => {
+          if (this.#role === null) this.#look();
+        });
+      }
       return this.#election.look(this.database.lastZxid, this.currentEpoch, asideMs);
     }
     const learns = observes(config, members.committed) ? "observing" : "following";

@@ -14,6 +14,7 @@ import type { QuorumPacket, SessionTouch } from "../../records/quorum.ts";
 import type { Txn } from "../../txn/txn.ts";
 import type { MissedForm } from "../serving/backlog.ts";
 import type { CatchUpPlan } from "../serving/catch_up.ts";
+import type { EarlierSyncs } from "../serving/earlier_syncs.ts";
 import type { MembershipChange } from "../changeover.ts";
 import type { LinkId } from "../election/mesh.ts";
 import type { ZxidRun } from "../../wire/packets.ts";
@@ -57,6 +58,8 @@ export interface LeaderOptions {
   readonly backlogBytes: number;
   /** Asks the oracle of an ensemble of two voters; null without one. */
   readonly mayStandAlone: MayStandAlone | null;
+  /** Shared by the leaderships of one process. */
+  readonly earlierSyncs?: EarlierSyncs;
 }
 
 /** A client's request that a learner forwarded. */
@@ -150,6 +153,7 @@ export type LeaderEffect =
     readonly peerLastZxid: Zxid;
     readonly epoch: Epoch | null;
     readonly mayHaveMore: boolean;
+    readonly mayDropDiff: boolean;
   }
   /** Send DIFF with its txns, TRUNC, or SNAP with the tree, with back-pressure; then `streamed`. */
   | { readonly type: "stream"; readonly link: LinkId; readonly plan: CatchUpPlan }

@@ -11,6 +11,7 @@ import { Fault } from "../../base/errors.ts";
 import { type Epoch, epochOf, hex, type Sid, type Zxid, zxidOf } from "../../base/ids.ts";
 import type { Instant, Millis } from "../../ports.ts";
 import type { QuorumPacket } from "../../records/quorum.ts";
+import { saysStoresFirst } from "../../wire/payloads.ts";
 import { Discovery } from "./discovery.ts";
 import type { LeaderEffect, LeaderEvent, LeaderOptions } from "./events.ts";
 import { UNNAMED } from "../serving/hello.ts";
@@ -46,7 +47,9 @@ export class Leader {
   #durable: Zxid;
   readonly #newLeaderAcks = new Set<Sid>();
   readonly #outsiders: Outsiders;
-  readonly #cuts = new UnfinishedCuts();
+  readonly #cuts: UnfinishedCuts;
+  /** Voters that look for a leader during our syncs, and since when. */
+  readonly #looking = new Map<Sid, Millis>();
   readonly learners: Learners;
   /** The maximum size of a txn that the learners accept. */
   readonly sizes: LeaderSizes;
@@ -55,6 +58,7 @@ export class Leader {
   constructor(options: LeaderOptions, durable: Zxid = options.lastZxid) {
     this.#state = new LeaderState(options);
     this.#durable = durable;
+    this.#cuts = new UnfinishedCuts(this.#state.earlierSyncs);
     const { sid, currentEpoch, lastZxid } = options;
     const own = { currentEpoch, lastZxid };
     this.#discovery = new Discovery(sid, this.#state.quorums.committed, own);
@@ -232,6 +236,7 @@ export class Leader {
   #founded(): void {
     assert(this.#phase === "founding", "an epoch is founded once");
     this.#enter("syncing");
+    this.#cuts.founded(this.#state.epoch);
     this.#nameMembership();
     this.#traffic = new LeaderTraffic(this.#state, zxidOf(this.#state.epoch, 0n));
     for (const learner of this.#state.at("agreeing")) this.#catchUp(learner);
@@ -291,6 +296,9 @@ export class Leader {
       this.#state.promised = epoch;
       return this.#state.resign(`server ${sid} has promised epoch ${epoch}, later than ours`);
     }
+    if (this.#phase === "syncing" && this.#state.quorums.isVoter(sid) && !this.#looking.has(sid)) {
+      this.#looking.set(sid, this.#state.now);
+    }
     const { maxTimeToWaitForEpochMs, tickMs } = this.#state.options;
     const limit = isCandidate ? tickMs : maxTimeToWaitForEpochMs;
     if (limit < 0 || this.#phase !== "gathering" || !this.#state.quorums.isVoter(sid)) return;
@@ -323,6 +331,9 @@ export class Leader {
     if (!learner.isObserver) this.#outsiders.joined(learner.sid);
     learner.mayHaveMore = this.#isNeeded(learner) &&
       this.#cuts.suspects(learner, packet, currentEpoch);
+    // A Java observer logs its DIFF only after UPTODATE, and not at all if that makes it a voter.
+    learner.mayDropDiff = learner.isObserver && this.#phase !== "serving" &&
+      !saysStoresFirst(packet);
     const voter = learner.isObserver ? UNNAMED : learner.sid;
     if (!this.#accepted(voter, currentEpoch, packet.zxid)) {
       throw new Fault("PROTOCOL", `server ${learner.sid} is ahead of this leader`, {
@@ -398,9 +409,9 @@ export class Leader {
   #beat(): void {
     if (!this.learners.beats()) return;
     this.#isFullTick = !this.#isFullTick;
+    this.learners.dropSlow();
     this.#checkPhase();
     if (this.#state.isOver) return;
-    this.learners.dropSlow();
     if (this.#phase === "serving" && this.#isFullTick && !this.#hasQuorum()) {
       return this.#state.resign("not enough followers are in time to make a quorum");
     }
@@ -411,12 +422,28 @@ export class Leader {
   }
 
   /**
-   * Before it serves, a leader waits at most initLimit for each of its quorums (quorum.md 14.2).
+   * Before it serves, a leader waits initLimit for each of its quorums (quorum.md 14.2). It waits
+   * longer for syncs that are under way, because the next epoch would only begin them again.
    */
   #checkPhase(): void {
     const limit = this.#state.initMs;
     if (this.#phase === "serving" || this.#state.now - this.#phaseSince <= limit) return;
+    if (this.#phase === "syncing" && this.#areSyncsEnough()) return;
     this.#state.resign(`no quorum within ${limit} ms while ${this.#phase}`);
+  }
+
+  /**
+   * Whether the syncs under way would complete a quorum. A learner that is silent after NEWLEADER
+   * may be writing or dead. It is taken for dead if another voter cannot join us (quorum.md 6.13).
+   */
+  #areSyncsEnough(): boolean {
+    const state = this.#state;
+    const isLongAgo = (time: Millis): boolean => state.now - time > state.initMs;
+    const isAnyLeftOut = [...this.#looking].some(([sid, at]) => isLongAgo(at) && !state.has(sid));
+    const storing = state.at("newLeader").filter((l) => !isAnyLeftOut || !isLongAgo(l.heardAt));
+    const coming = [...state.at("catchingUp"), ...storing].filter((l) => this.#isNeeded(l));
+    return this.#newLeaderAcks.has(state.options.sid) &&
+      state.quorums.holds(new Set([...this.#newLeaderAcks, ...coming.map(({ sid }) => sid)]));
   }
 
   /** Whether enough followers answer in time, not counting `without`. */

@@ -10,6 +10,7 @@ import { informPacket } from "../../wire/packets.ts";
 import { Changeover } from "../changeover.ts";
 import { LeaderEffects } from "./effects.ts";
 import type { LeaderOptions } from "./events.ts";
+import { EarlierSyncs } from "../serving/earlier_syncs.ts";
 import type { LearnerLink, LinkStage } from "../serving/link.ts";
 import type { LinkId } from "../election/mesh.ts";
 import type { Quorums } from "../quorums.ts";
@@ -17,6 +18,7 @@ import type { Quorums } from "../quorums.ts";
 export class LeaderState {
   readonly options: LeaderOptions;
   changeover: Changeover;
+  readonly earlierSyncs: EarlierSyncs;
   readonly links = new Map<LinkId, LearnerLink>();
   /** Learners that get PROPOSAL and COMMIT, and learners that get INFORM. */
   followers: readonly LearnerLink[] = [];
@@ -31,6 +33,7 @@ export class LeaderState {
 
   constructor(options: LeaderOptions) {
     this.options = options;
+    this.earlierSyncs = options.earlierSyncs ?? new EarlierSyncs();
     const { acceptedEpoch, epochFloor } = options;
     this.promised = acceptedEpoch > epochFloor ? acceptedEpoch : epochFloor;
     const { committed, lastSeen, configText, mayStandAlone } = options;

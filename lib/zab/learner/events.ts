@@ -35,6 +35,8 @@ export interface LearnerOptions {
   readonly syncLimit: number;
   /** False: nothing is logged. Only allowed for an observer with `syncEnabled=false`. */
   readonly logs: boolean;
+  /** For an observer that a reconfig could promote: whether it votes under this membership. */
+  readonly votesUnder?: (configText: string) => boolean;
 }
 
 export type LearnerEvent =

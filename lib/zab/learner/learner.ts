@@ -16,7 +16,7 @@ import type { Instant, Millis } from "../../ports.ts";
 import { type QuorumPacket, readActivation, readLeaderInfo } from "../../records/quorum.ts";
 import { packetName, PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
-import { CUTS_EXACTLY } from "../../wire/payloads.ts";
+import { CUTS_EXACTLY, STORES_FIRST } from "../../wire/payloads.ts";
 import type { SyncMode } from "../serving/catch_up.ts";
 import { judgeEpoch } from "../leader/discovery.ts";
 import type { LearnerEffect, LearnerEvent, LearnerOptions } from "./events.ts";
@@ -282,7 +282,9 @@ export class Learner {
   #acceptEpoch(reported: Epoch): void {
     this.#phase = "accepted";
     const { reportedZxid, lastZxid, acceptedEpoch, currentEpoch, isObserver } = this.#options;
-    const authinfo = acceptedEpoch > currentEpoch && !isObserver ? [CUTS_EXACTLY] : null;
+    const mayBeCut = acceptedEpoch > currentEpoch && !isObserver;
+    const mayBePromoted = this.#options.votesUnder !== undefined;
+    const authinfo = mayBeCut ? [CUTS_EXACTLY] : mayBePromoted ? [STORES_FIRST] : null;
     const epoch = this.#options.isGuest === true ? -1n : reported;
     this.#send({ ...ackEpochPacket(reportedZxid ?? lastZxid, epoch), authinfo });
   }
@@ -419,6 +421,11 @@ export class Learner {
     if (data !== null && data.length > 1) {
       this.#configText = decodeText(data, 0, data.length);
       this.#effects.push({ type: "configSeen", text: this.#configText });
+      if (!this.#options.logs && this.#options.votesUnder?.(this.#configText) === true) {
+        // Our ACK counts, so our history must be on disk, and we have no log.
+        this.#isSnapshotDue = true;
+        for (const txn of this.#history.takeDecided()) this.#apply(txn);
+      }
     }
     this.#phase = "storing";
     if (this.#isSnapshotDue) {

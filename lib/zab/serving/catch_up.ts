@@ -136,6 +136,8 @@ export interface CatchUpInput {
   readonly peerLastZxid: Zxid;
   /** The learner's tree and snapshots may have txns above that zxid, up to an unknown one. */
   readonly mayHaveMore: boolean;
+  /** Only a SNAP would be on its disk when it acknowledges NEWLEADER (reconfig.md 3). */
+  readonly mayDropDiff: boolean;
   /** The last zxid of our tree. */
   readonly lastProcessed: Zxid;
   /** Our epoch if a snapshot may be named after it (quorum.md 6.11); else null. */
@@ -251,7 +253,7 @@ export function planCatchUp(input: CatchUpInput): CatchUpPlan {
   const snap: CatchUpPlan = { syncMode: "snap", upTo: last, covers };
   if (input.forceSnapshot || snapshotDue !== null || peer < 0n) return snap;
   const plan = fromLogs(input, snap);
-  return plan.syncMode === "diff" && input.mayHaveMore ? snap : plan;
+  return plan.syncMode === "diff" && (input.mayHaveMore || input.mayDropDiff) ? snap : plan;
 }
 
 /** The plan that the learner's zxid and our logs allow; `snap` if there is no other. */

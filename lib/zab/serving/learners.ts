@@ -236,9 +236,17 @@ export class Learners {
   catchUp(learner: LearnerLink, mayName: boolean): void {
     learner.stage = "catchingUp";
     learner.backlog = new Backlog(this.#state.options.backlogBytes);
-    const { link, lastZxid, mayHaveMore } = learner;
+    learner.syncBeganAt = this.#state.now;
+    const { link, lastZxid: peerLastZxid, mayHaveMore, mayDropDiff } = learner;
     const epoch = mayName ? this.#state.epoch : null;
-    this.#state.effects.push({ type: "catchUp", link, peerLastZxid: lastZxid, epoch, mayHaveMore });
+    this.#state.effects.push({
+      type: "catchUp",
+      link,
+      peerLastZxid,
+      epoch,
+      mayHaveMore,
+      mayDropDiff,
+    });
   }
 
   #planned(learner: LearnerLink, plan: CatchUpPlan): void {
@@ -312,6 +320,7 @@ export class Learners {
       return this.#owner.acked(learner, packet.zxid, packet.zxid);
     }
     learner.stage = "acked";
+    this.#state.earlierSyncs.answered(learner.sid);
     const { plan, link } = learner;
     if (plan?.syncMode === "snap") {
       learner.isUncovered = !plan.covers;
@@ -389,11 +398,12 @@ export class Learners {
   }
 
   dropSlow(): void {
-    const { now, links, initMs, syncMs } = this.#state;
+    const { now, links, syncMs, earlierSyncs } = this.#state;
     for (const learner of links.values()) {
-      const limit = learner.isServing ? syncMs : initMs;
+      const limit = this.#silenceMs(learner);
       const overdue = learner.overdue(now, syncMs);
       if (learner.isAwaited && now - learner.heardAt > limit) {
+        if (this.#isStoringMember(learner)) earlierSyncs.timedOut(learner.sid);
         this.#state.drop(learner, `silent for ${limit} ms`);
       } else if (learner.backlog?.isHopeless === true) {
         this.#state.drop(learner, "it is too slow to catch up: its link is slower than the writes");
@@ -401,6 +411,23 @@ export class Learners {
         this.#state.drop(learner, `no ACK of ${hex(overdue)} in ${syncMs} ms`);
       }
     }
+  }
+
+  #silenceMs(learner: LearnerLink): Millis {
+    const { initMs, syncMs, earlierSyncs } = this.#state;
+    if (!this.#isStoringMember(learner)) return learner.isServing ? syncMs : initMs;
+    return earlierSyncs.storingMs(
+      learner.sid,
+      initMs,
+      Math.round(learner.heardAt - learner.syncBeganAt),
+    );
+  }
+
+  /** Any program can connect as a guest, so only members get more time than initLimit. */
+  #isStoringMember({ stage, sid }: LearnerLink): boolean {
+    const { quorums } = this.#state;
+    return stage === "newLeader" &&
+      (quorums.isVoter(sid) || quorums.committed.membership.members.has(sid));
   }
 
   ping(zxid: Zxid): void {

@@ -42,6 +42,9 @@ export class LearnerLink {
   lastZxid: Zxid = -1n;
   /** Its tree may have txns above that zxid (leader/unfinished_cuts.ts). */
   mayHaveMore = false;
+  /** Its ACK of NEWLEADER counts, but would not mean that a DIFF is on its disk. */
+  mayDropDiff = false;
+  syncBeganAt: Millis = 0;
   heardAt: Millis;
   /** Counts as synced until then (quorum.md 7.6). */
   syncedUntil: Millis;
@@ -130,6 +133,7 @@ export class LearnerLink {
   /** This process was stalled for `lost` ms, which must not count against the learner. */
   forgive(lost: Millis): void {
     this.heardAt += lost;
+    this.syncBeganAt += lost;
     this.syncedUntil += lost;
     this.#owedSince += lost;
     this.#newestSince += lost;

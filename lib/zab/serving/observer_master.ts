@@ -5,7 +5,7 @@
 // Must agree with Java's ObserverMaster. learners.ts talks to each observer.
 
 import { Fault } from "../../base/errors.ts";
-import { counterOf, type Epoch, type Sid, type Zxid } from "../../base/ids.ts";
+import { counterOf, type Epoch, epochOf, type Sid, type Zxid } from "../../base/ids.ts";
 import type { Instant, Millis } from "../../ports.ts";
 import { PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
@@ -43,7 +43,7 @@ export class ObserverMaster {
     // The epoch is established, so no step waits for a quorum.
     this.learners = new Learners(this.#state, {
       greeted: (observer) => this.#greeted(observer),
-      accepted: (observer) => this.learners.catchUp(observer, true),
+      accepted: (observer) => this.#catchUpWhenLevel(observer),
       synced: (observer) => this.learners.serve(observer),
       joined: (observer) => this.#state.observers.push(observer),
       acked: ({ isServing }, _first, last) => {
@@ -81,10 +81,24 @@ export class ObserverMaster {
       case "time":
         if (!this.learners.beats()) return;
         this.learners.dropSlow();
+        for (const observer of this.#state.at("agreeing")) this.#catchUpWhenLevel(observer);
         return this.learners.ping(this.#last);
       default:
         return this.learners.step(event);
     }
+  }
+
+  /**
+   * An observer that comes from another master may be ahead of us. A TRUNC would leave those txns
+   * in the tree of a Java observer (quorum.md 6.11). So it waits for as long as a follower can lag.
+   */
+  #catchUpWhenLevel(observer: LearnerLink): void {
+    const { now, epoch, initMs, syncMs } = this.#state;
+    const { lastZxid, heardAt } = observer;
+    const isAhead = lastZxid > this.#last && epochOf(lastZxid) === epoch &&
+      counterOf(lastZxid) > 0n;
+    if (isAhead && now - heardAt < Math.min(syncMs, initMs / 2)) return;
+    this.learners.catchUp(observer, true);
   }
 
   #greeted(learner: LearnerLink): void {

@@ -272,6 +272,7 @@ export class LeaderHarness {
         const { link, peerLastZxid, epoch } = effect;
         const plan = planCatchUp({
           mayHaveMore: effect.mayHaveMore,
+          mayDropDiff: effect.mayDropDiff,
           peerLastZxid,
           lastProcessed,
           epoch,

@@ -1,0 +1,95 @@
+// Conditions that test progress: a tree whose copy outlasts initLimit, little memory, links that
+// break in their handshake, a bare quorum, and a reconfig that stays open. They have their own
+// stream of random numbers, so a run without them does not change.
+
+import { MIB } from "../base/memory.ts";
+import type { Millis } from "../ports.ts";
+import { type Cluster, INIT_LIMIT, isLearnerPort, type Node } from "./cluster.ts";
+import type { SimLink } from "./network.ts";
+import { BALLAST_BYTES, type Shape } from "./shape.ts";
+import type { SimRandom } from "./world.ts";
+
+export interface Strains {
+  /** How many times initLimit a copy of the tree takes; null: links have no limit. */
+  readonly copyLimits: number | null;
+  /** The bytes that each zkpeer may use. The data fits, so no request may be refused. */
+  readonly memory: number | undefined;
+  /** After the faults, only a quorum stays up. */
+  readonly isQuorumBare: boolean;
+  /** With reconfigs: the first one promotes an observer that is behind, and stays open. */
+  readonly promotesLaggard: boolean;
+}
+
+export const NO_STRAINS: Strains = {
+  copyLimits: null,
+  memory: undefined,
+  isQuorumBare: false,
+  promotesLaggard: false,
+};
+
+/** With these, a link that is slow for the tree is still faster than the clients' writes. */
+const SLOW_COPY = { ballast: 12, tickMs: 500 } as const;
+
+export function drawStrains(dice: SimRandom): Strains {
+  const copyLimits = dice.oneIn(6) ? dice.pick([1.3, 2, 3]) : null;
+  const memory = dice.oneIn(4) ? dice.pick([64, 128]) * MIB : undefined;
+  const isQuorumBare = copyLimits !== null || dice.oneIn(2);
+  return { copyLimits, memory, isQuorumBare, promotesLaggard: dice.oneIn(2) };
+}
+
+export function strained(shape: Shape, { copyLimits }: Strains): Shape {
+  if (copyLimits === null) return shape;
+  const settings = { ...shape.settings, tickTime: String(SLOW_COPY.tickMs) };
+  return { ...shape, ...SLOW_COPY, settings };
+}
+
+export const copyMs = ({ copyLimits }: Strains): Millis =>
+  (copyLimits ?? 0) * INIT_LIMIT * SLOW_COPY.tickMs;
+
+/**
+ * Slows down what zkpeers send to their learners. A Java leader gives up after initLimit whatever
+ * its learners do, so its links stay fast.
+ */
+export function slowCopies({ internet, nodes, world }: Cluster, strains: Strains): void {
+  if (strains.copyLimits === null) return;
+  world.count("a copy outlasts initLimit");
+  const bytesPerMs = SLOW_COPY.ballast * BALLAST_BYTES / copyMs(strains);
+  internet.bytesPerMs = ({ local, remote, proc }) => {
+    const isOurs = nodes.some((node) => node.proc === proc && node.lastKind === "zkpeer");
+    const isMember = nodes.some(({ host }) => host === remote.host);
+    return isOurs && isMember && isLearnerPort(local.port) ? bytesPerMs : Infinity;
+  };
+}
+
+/**
+ * Kills as many voters as a quorum can spare, the leader first, and breaks one link of the next
+ * handshake. Returns the voters that stay up.
+ */
+export function leaveBareQuorum(cluster: Cluster, dice: SimRandom): Node[] {
+  const leader = cluster.leader();
+  let kept = cluster.voters;
+  const first = leader === null ? dice.below(kept.length) : kept.indexOf(leader);
+  for (const node of [...kept.slice(first), ...kept.slice(0, first)]) {
+    const others = kept.filter((other) => other !== node);
+    // A voter that has lost its disk may have no vote yet.
+    const able = others.filter(({ storage }) => storage.wipes === 0);
+    if (!cluster.isQuorum(able.map(({ sid }) => sid))) continue;
+    node.crash();
+    kept = others;
+  }
+  cluster.world.count("a bare quorum");
+  breakHandshake(cluster, dice.between(1, 6));
+  return kept;
+}
+
+/** Breaks the first new learner link on which both ends together have written `writes` times. */
+function breakHandshake({ internet }: Cluster, writes: number): void {
+  const { tap } = internet;
+  internet.tap = (link: SimLink, bytes) => {
+    tap?.(link, bytes);
+    const isLearnerLink = isLearnerPort(link.local.port) || isLearnerPort(link.remote.port);
+    if (!isLearnerLink || link.writes + link.other.writes !== writes) return;
+    internet.tap = tap;
+    link.break();
+  };
+}
