@@ -176,6 +176,8 @@ export class Checks implements ClusterObserver {
       epochOf(membership.version) < (node.currentEpoch ?? -1n);
     if (reign !== undefined && reign.membership !== membership && isInherited) {
       this.#reigns.set(node, { ...reign, membership });
+      const isNew = membership.version > reign.membership.version && node.roleName === "leading";
+      if (isNew) this.#quorumHas(this.#cluster?.nodes ?? [], node, reign.zxid, membership);
     }
     if (this.#knownMemberships.has(membership)) return;
     this.#knownMemberships.add(membership);

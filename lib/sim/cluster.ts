@@ -40,7 +40,7 @@ export interface ClusterOptions {
   /** Two voters have an oracle, which lets this one lead alone. */
   readonly favourite?: Sid | null;
   /** The bytes that each zkpeer may use. */
-  readonly memory?: number;
+  readonly memory?: Pick<PeerPorts, "memoryLimit" | "heapLimit">;
 }
 
 export const INIT_LIMIT = 10;
@@ -206,7 +206,7 @@ export class Node {
       network: new SimNetwork(internet, proc, this.host),
       disk: new SimDisk(this.storage, proc),
       random,
-      memoryLimit: this.#cluster.memory,
+      ...this.#cluster.memory,
       note: (level, area, text, detail = {}) => {
         if (!proc.isAlive) return;
         trace.note(level, area, text, detail);
@@ -333,7 +333,7 @@ export class Cluster {
   readonly isQuorum: QuorumRule;
   /** Null: the membership stays as it is. */
   readonly files: ConfigFiles | null;
-  readonly memory: number | undefined;
+  readonly memory: ClusterOptions["memory"];
   readonly #settings: Readonly<Record<string, string>>;
   readonly #configs = new Map<Node, Config>();
 

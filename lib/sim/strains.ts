@@ -4,7 +4,13 @@
 
 import { MIB } from "../base/memory.ts";
 import type { Millis } from "../ports.ts";
-import { type Cluster, INIT_LIMIT, isLearnerPort, type Node } from "./cluster.ts";
+import {
+  type Cluster,
+  type ClusterOptions,
+  INIT_LIMIT,
+  isLearnerPort,
+  type Node,
+} from "./cluster.ts";
 import type { SimLink } from "./network.ts";
 import { BALLAST_BYTES, type Shape } from "./shape.ts";
 import type { SimRandom } from "./world.ts";
@@ -12,8 +18,8 @@ import type { SimRandom } from "./world.ts";
 export interface Strains {
   /** How many times initLimit a copy of the tree takes; null: links have no limit. */
   readonly copyLimits: number | null;
-  /** The bytes that each zkpeer may use. The data fits, so no request may be refused. */
-  readonly memory: number | undefined;
+  /** So little that bursts must wait. The data fits, so no request may be refused. */
+  readonly memory: ClusterOptions["memory"];
   /** After the faults, only a quorum stays up. */
   readonly isQuorumBare: boolean;
   /** With reconfigs: the first one promotes an observer that is behind, and stays open. */
@@ -32,7 +38,9 @@ const SLOW_COPY = { ballast: 12, tickMs: 500 } as const;
 
 export function drawStrains(dice: SimRandom): Strains {
   const copyLimits = dice.oneIn(6) ? dice.pick([1.3, 2, 3]) : null;
-  const memory = dice.oneIn(4) ? dice.pick([64, 128]) * MIB : undefined;
+  const memory = dice.oneIn(4)
+    ? { memoryLimit: 16 * MIB, heapLimit: dice.pick([1 / 4, 1]) * MIB }
+    : undefined;
   const isQuorumBare = copyLimits !== null || dice.oneIn(2);
   return { copyLimits, memory, isQuorumBare, promotesLaggard: dice.oneIn(2) };
 }

@@ -10,8 +10,8 @@ const INIT_MS = 5000;
 const TREE_BYTES = 3e6;
 
 /** All three voters have the same tree and are down. Of 1 and 2, server 2 will lead. */
-async function stopped(kind, settings = {}) {
-  const sim = new SimClients({ kinds: [kind], settings });
+async function stopped(kind, options = {}) {
+  const sim = new SimClients({ kinds: [kind], ...options });
   await sim.run(async () => {
     await using zk = sim.client();
     for (let i = 0; i < 6; i++) await zk.create(`/${i}`, new Uint8Array(TREE_BYTES / 6));
@@ -23,6 +23,7 @@ async function stopped(kind, settings = {}) {
   cluster.observer.syncing = (_, by) => syncs.push(by);
   const [learner, leader, third] = cluster.nodes;
   return {
+    cluster,
     internet: cluster.internet,
     learner,
     third,
@@ -72,12 +73,25 @@ describe("a founding leader", () => {
 
   it("waits twice as long after each snapshot that was not stored in time", async () => {
     const { learner, start, servesWithin, syncs } = await stopped("zkpeer", {
-      forceSnapshotSync: "true",
+      settings: { forceSnapshotSync: "true" },
     });
     learner.storage.bytesPerMs = TREE_BYTES / (3 * INIT_MS);
     start();
     assert.ok(servesWithin(12));
     assert.deepEqual(syncs, ["snap", "snap", "snap"]);
+  });
+
+  it("keeps its quorum while voters come back for their second snapshots", async () => {
+    const options = { voters: 4, kinds: ["3.9", "3.9"] };
+    const { cluster, internet, servesWithin, syncs } = await stopped("3.9", options);
+    for (const { storage } of cluster.nodes.slice(0, 2)) storage.put(ACCEPTED_EPOCH, "9");
+    internet.bytesPerMs = ({ local }) =>
+      local.port === QUORUM_PORT ? TREE_BYTES / (3 * INIT_MS) : Infinity;
+    for (const node of cluster.nodes.slice(0, 3)) node.start();
+    assert.ok(servesWithin(4));
+    cluster.nodes[3].start();
+    assert.ok(!cluster.world.runFor(8 * INIT_MS, () => cluster.leader() === null));
+    assert.deepEqual(syncs, ["snap", "snap", "diff", "snap", "snap"]);
   });
 
   for (const [when, limits] of [["during", 2], ["after", 5.5]]) {

@@ -13,6 +13,10 @@ import { MUTANTS, sourcesOf } from "../tools/mutants.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const ALWAYS = [1, 3, 5, 7, 10, 12];
+const STRAINED = [
+  [14, false, "a snapshot outlasts initLimit"],
+  [16, true, "an open reconfig promotes a Java observer"],
+];
 
 describe("an ensemble under a seed", () => {
   for (const seed of ALWAYS) {
@@ -38,6 +42,20 @@ describe("an ensemble under a seed", () => {
         profile: null,
         strains: NO_STRAINS,
         ...options,
+      });
+      assert.deepEqual(result.violations, [], result.tail.join("\n"));
+    });
+  }
+
+  for (const [seed, reconfig, what] of STRAINED) {
+    it(`keeps every guarantee under strains (seed ${seed}: ${what})`, () => {
+      const result = tryRun({
+        seed,
+        members: null,
+        minutes: 1,
+        profile: null,
+        java: true,
+        reconfig,
       });
       assert.deepEqual(result.violations, [], result.tail.join("\n"));
     });

@@ -922,7 +922,7 @@ describe("a leader that serves learners", () => {
     harness.hear(2, pong(true));
     assert.deepEqual([leader.hasRoomElsewhere, leader.hasRoomWithoutLow], [false, false]);
     harness.step({ type: "unlinked", link: 3 });
-    assert.equal(leader.hasRoomWithoutLow, true, "who is gone may come back with room");
+    assert.equal(leader.hasRoomWithoutLow, false, "a dead voter has no room");
   });
 
   it("asks its learners before a large txn whether they can read it", () => {

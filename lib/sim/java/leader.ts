@@ -106,6 +106,8 @@ export class JavaLeader implements JavaRole, Backend {
   readonly #handlers = new Set<Handler>();
   readonly #own: { readonly epoch: Epoch; readonly zxid: Zxid };
   #listeners: Closable[] = [];
+  /** Links that the system has accepted for it. */
+  readonly #backlog: Link[] = [];
   #phase: "loading" | "gathering" | "agreeing" | "syncing" | "serving" | "over" = "loading";
   #since = 0;
   #epoch: Epoch = -1n;
@@ -141,17 +143,25 @@ export class JavaLeader implements JavaRole, Backend {
     return new Set([this.#sid, ...synced.map(({ sid }) => sid)]);
   }
 
-  start(): void {
+  /** Java binds its port first, and accepts when it has loaded its data. */
+  #load(): void {
     const { database, release } = this.#host;
     database.tree.killOrphanEphemerals();
-    if (!release.savesWhenElected) return this.#listen();
+    if (!release.savesWhenElected) return this.#gather();
     database.save(false, (fault) => {
       if (fault !== null) return this.#host.exit(10, fault.message);
-      if (this.#phase === "loading") this.#listen();
+      if (this.#phase === "loading") this.#gather();
     });
   }
 
-  #listen(): void {
+  #gather(): void {
+    this.#enter("gathering");
+    this.#tick();
+    this.#connected(this.#sid, this.#host.acceptedEpoch);
+    for (const link of this.#backlog.splice(0)) this.#accepted(link);
+  }
+
+  start(): void {
     const { config, network, members } = this.#host;
     const bind = bindAddresses(config, quorumAddresses(members.naming(this.#sid), this.#sid));
     this.#listeners = listenAtAny(network, bind, { keepAlive: false }, {
@@ -159,9 +169,7 @@ export class JavaLeader implements JavaRole, Backend {
       missed: () => {},
       settled: (fault) => {
         if (fault !== null) return this.stop(fault.message);
-        this.#enter("gathering");
-        this.#tick();
-        this.#connected(this.#sid, this.#host.acceptedEpoch);
+        this.#load();
       },
     });
   }
@@ -172,6 +180,7 @@ export class JavaLeader implements JavaRole, Backend {
     this.#phase = "over";
     this.#clock.wakeAt(null, () => {});
     for (const listener of this.#listeners) listener.close();
+    for (const link of this.#backlog) link.destroy();
     for (const { wire } of this.#handlers) wire.destroy();
     this.#handlers.clear();
     this.#host.serve(null);
@@ -198,6 +207,7 @@ export class JavaLeader implements JavaRole, Backend {
 
   #accepted(link: Link): void {
     if (this.#phase === "over") return link.destroy();
+    if (this.#phase === "loading") return void this.#backlog.push(link);
     const handler: Handler = new Handler(
       new PacketLink(link, recordLimit(this.#host.config), {
         heard: () => void (handler.heardAt = this.#now()),

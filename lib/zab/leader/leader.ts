@@ -127,7 +127,7 @@ export class Leader {
     return this.#phase === "serving" && quorums.holds(able.map((l) => l.sid));
   }
 
-  /** Whether the voters are still a quorum without the followers with low disk space. */
+  /** Whether the connected voters are still a quorum without those with low disk space. */
   get hasRoomWithoutLow(): boolean {
     return this.#isQuorumWithout((l) => l.isDiskLow);
   }
@@ -138,10 +138,9 @@ export class Leader {
   }
 
   #isQuorumWithout(isLow: (follower: LearnerLink) => boolean): boolean {
-    const { followers, quorums } = this.#state;
+    const { followers, quorums, options } = this.#state;
     if (!followers.some(isLow)) return true;
-    const low = new Set(followers.filter(isLow).map((l) => l.sid));
-    return quorums.holds([...quorums.voters].filter((sid) => !low.has(sid)));
+    return quorums.holds([options.sid, ...followers.filter((l) => !isLow(l)).map((l) => l.sid)]);
   }
 
   step(event: LeaderEvent, now: Instant): readonly LeaderEffect[] {
@@ -446,11 +445,11 @@ export class Leader {
       state.quorums.holds(new Set([...this.#newLeaderAcks, ...coming.map(({ sid }) => sid)]));
   }
 
-  /** Whether enough followers answer in time, not counting `without`. */
-  #hasQuorum(without: LearnerLink | null = null): boolean {
+  /** Whether enough of these learners are followers that answer in time. */
+  #hasQuorum(learners: Iterable<LearnerLink> = this.#state.links.values()): boolean {
     const inTime = new Set<Sid>([this.#state.options.sid]);
-    for (const learner of this.#state.links.values()) {
-      if (learner.isObserver || learner === without) continue;
+    for (const learner of learners) {
+      if (learner.isObserver) continue;
       if (learner.syncedUntil > this.#state.now) inTime.add(learner.sid);
     }
     return this.#state.quorums.holds(inTime);
@@ -462,7 +461,9 @@ export class Leader {
    */
   #cover(): void {
     const learner = this.#state.at("serving").find(({ isUncovered }) => isUncovered);
-    if (learner === undefined || !this.#hasQuorum(learner)) return;
+    if (learner === undefined) return;
+    // One that is still being synced cannot acknowledge in its place.
+    if (!this.#hasQuorum(this.#state.followers.filter((other) => other !== learner))) return;
     this.learners.dismiss(learner, "has older files");
   }
 
