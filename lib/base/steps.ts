@@ -3,9 +3,9 @@
 export type Steps<T> = Generator<unknown, T, void>;
 
 /** Runs all steps without a pause. */
-export function atOnce<T>(steps: Steps<T>): T {
-  for (;;) {
-    const step = steps.next();
+export function atOnce<T>(steps: Steps<T>, between?: () => void): T {
+  for (let step = steps.next();; step = steps.next()) {
     if (step.done === true) return step.value;
+    between?.();
   }
 }

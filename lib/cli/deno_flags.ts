@@ -2,14 +2,23 @@
 // this program first, because a running Deno takes no more flags.
 
 import process from "node:process";
+import { memoryFor, MIB } from "../base/memory.ts";
 import { denoEngineOption } from "../host/engine.ts";
 import { heapMib, machineHeapMib } from "../host/memory_limit.ts";
 import { nodeIo } from "./frame/io.ts";
 
 const [name, ...args] = process.argv.slice(2);
 const io = nodeIo(new AbortController().signal);
-const rights = name === "serve"
-  ? (await import("./serve/rights.ts")).serverRights(args, io)
-  : ["--allow-all"];
-const engine = denoEngineOption((name === "serve" ? heapMib() : null) ?? machineHeapMib());
-io.stdout.write([...rights, engine, ""].join("\n"));
+const flags = name === "serve"
+  ? await serverFlags()
+  : ["--allow-all", denoEngineOption(machineHeapMib())];
+io.stdout.write([...flags, ""].join("\n"));
+
+async function serverFlags(): Promise<string[]> {
+  const { serverRights, validSetup } = await import("./serve/rights.ts");
+  const setup = validSetup(args, io);
+  const budget = setup?.hasXmx === false ? heapMib() : null;
+  // V8 ends the process at this limit, so it must lie above the budget.
+  const heap = budget === null ? machineHeapMib() : Math.floor(memoryFor(budget * MIB) / MIB);
+  return [...serverRights(args, io, setup), denoEngineOption(heap)];
+}

@@ -124,7 +124,13 @@ export interface ConfigInput {
 }
 
 export type ConfigResult =
-  | { readonly ok: true; readonly config: Config; readonly warnings: readonly Complaint[] }
+  | {
+    readonly ok: true;
+    readonly config: Config;
+    readonly warnings: readonly Complaint[];
+    /** A flag of the Java server overrides ZK_SERVER_HEAP. */
+    readonly hasXmx?: boolean;
+  }
   | { readonly ok: false; readonly exitCode: number; readonly complaints: readonly Complaint[] };
 
 /**
@@ -158,7 +164,7 @@ export function loadConfig(given: ConfigInput): ConfigResult {
   const jaas = { readFile: readUtf8, property: (name: string) => systemProperty(flags, env, name) };
   const config = build(input, configFileText, effective, jaas, report);
   if (config === null || report.hasErrors) return report.failed();
-  return { ok: true, config, warnings: report.complaints };
+  return { ok: true, config, warnings: report.complaints, hasXmx: flags.hasXmx };
 }
 
 /** Reads files in their own encoding, and warns once for each file that Java would misread. */

@@ -28,6 +28,8 @@ export interface JvmFlags {
   readonly given: readonly Flag[];
   /** Flags that scripts and other variables name, whether or not a JVM would get them. */
   readonly named: readonly Flag[];
+  /** An `-Xmx` would override ZK_SERVER_HEAP, so that variable may be far too small. */
+  readonly hasXmx: boolean;
 }
 
 /** In the order in which the JVM gets them. */
@@ -45,6 +47,7 @@ const VARIABLES: ReadonlyMap<string, Launcher> = new Map([
   ["JVMFLAGS", "Apache"],
   ["_JAVA_OPTIONS", null],
 ]);
+const AFTER_HEAP_VARIABLE = [...VARIABLES.keys()].slice(2);
 /** In the order in which launchers run them. The first is Debian's. */
 const SCRIPTS = ["environment", "zookeeper-env.sh", "java.env"];
 /** Variables such as CLIENT_JVMFLAGS. */
@@ -90,7 +93,10 @@ export function readFlags(
   const seen = new Set<string>();
   const named = [...inScripts, ...inOtherVariables(env)]
     .filter((flag) => !seen.has(idOf(flag)) && seen.add(idOf(flag)));
-  return { given, named };
+  const hasXmx = AFTER_HEAP_VARIABLE.some((name) =>
+    argumentsIn(shell.variables.get(name) ?? "", read).some((word) => word.startsWith("-Xmx"))
+  );
+  return { given, named, hasXmx };
 }
 
 const idOf = ({ property, value }: Flag): string => `${property}=${value}`;

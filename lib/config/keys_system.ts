@@ -53,7 +53,7 @@ export const SYSTEM: Table<SystemFields> = {
     long(0, "KiB"),
     0,
     "S",
-    "refuse writes that add data when the znodes need this much (KiB); 0 = a share of the memory",
+    "refuse writes that add data when the znodes need this much (KiB); 0 = as the budget allows",
     OWN_LIMIT,
   ),
   maxWatchMemoryKb: honoured(
@@ -61,7 +61,7 @@ export const SYSTEM: Table<SystemFields> = {
     int(0, PAGED_KB_MAX, "KiB"),
     0,
     "S",
-    "refuse new watches when the watches need this much (KiB); 0 = a share of the memory",
+    "refuse new watches when the watches need this much (KiB); 0 = as the budget allows",
     OWN_LIMIT,
   ),
   maxPagedMemoryKb: honoured(

@@ -1,18 +1,17 @@
-// Keeps garbage from filling the memory. V8 lets unused buffers pile up outside its heap, and the
-// system kills a process that exceeds its limit.
+// How much memory this process may use, and what has set that limit.
 
 import { totalmem } from "node:os";
 import process from "node:process";
-import { setInterval } from "node:timers";
 import { getHeapStatistics } from "node:v8";
-import { GIB, MIB, RUNTIME_BYTES } from "../base/memory.ts";
-import { releaseMemory } from "./engine.ts";
+import { GIB, memoryFor, MIB } from "../base/memory.ts";
 import { procText } from "./proc.ts";
-import { memoryUse } from "./process.ts";
 
 /** The runtime misses these if a container sees the name of its group, but not the groups above. */
 const LIMIT_FILES = ["memory.max", "memory/memory.limit_in_bytes"];
-let known: number | undefined;
+
+export type MemorySource = "the machine" | "the container" | "ZK_SERVER_HEAP";
+let known: readonly [MemorySource, number] | undefined;
+let isHeapIgnored = false;
 
 export const HEAP_MIN_MIB = 32;
 /** V8 sizes its heap by the machine or the container, but only up to this. */
@@ -20,9 +19,19 @@ const ENGINE_HEAP_MAX = 4 * GIB;
 /** V8's figure for its heap includes up to this much for young objects. */
 const YOUNG_BYTES = 192 * MIB;
 
-/** The MiB of ZK_SERVER_HEAP; null if it is absent or invalid. */
+const MIB_OF_UNIT: Readonly<Record<string, number>> = { "": 1, k: 1 / 1024, m: 1, g: 1024 };
+
+/** The MiB of ZK_SERVER_HEAP, which may have a unit of `-Xmx`; null if it is absent or invalid. */
 export function heapMib(text: string = process.env.ZK_SERVER_HEAP ?? ""): number | null {
-  return /^\d{1,8}$/.test(text) && Number(text) >= HEAP_MIN_MIB ? Number(text) : null;
+  const [, digits, unit = ""] = /^(\d{1,8})([kmg]?)$/.exec(text.trim().toLowerCase()) ?? [];
+  const mib = Math.floor(Number(digits) * MIB_OF_UNIT[unit]);
+  return mib >= HEAP_MIN_MIB ? mib : null;
+}
+
+/** From now on, ZK_SERVER_HEAP sets no limit. */
+export function ignoreHeapVariable(): void {
+  isHeapIgnored = true;
+  known = undefined;
 }
 
 /** The MiB for V8's heap on a large machine; null leaves the choice to V8. */
@@ -35,34 +44,25 @@ export function machineHeapMib(): number | null {
 /** The bytes that V8 allows for objects that live long. */
 export function engineHeapLimit(): number {
   const all = getHeapStatistics().heap_size_limit;
-  return Math.min(heapLimit(), Math.max(all - YOUNG_BYTES, all / 2));
+  return Math.max(all - YOUNG_BYTES, all / 2);
 }
 
-/** The bytes that the operator allows for the heap and the buffers. */
-export const heapLimit = (): number => (heapMib() ?? Infinity) * MIB;
+/** The budget that the operator has set. */
+export const heapLimit = (): number => isHeapIgnored ? Infinity : (heapMib() ?? Infinity) * MIB;
 
 /** The bytes that the operator, the container or the machine allowed at the first call. */
-export const memoryLimit = (): number =>
-  known ??= Math.min(
-    totalmem(),
-    heapLimit() + RUNTIME_BYTES,
+export const memoryLimit = (): number => (known ??= lowestLimit())[1];
+export const memorySource = (): MemorySource => (known ??= lowestLimit())[0];
+
+function lowestLimit(): readonly [MemorySource, number] {
+  const container = Math.min(
     process.constrainedMemory?.() || Infinity,
     ...LIMIT_FILES.map((name) => Number(procText(`../sys/fs/cgroup/${name}`)) || Infinity),
   );
-
-/**
- * Above half of a container, or most of a machine, collects each time a sixteenth of it has been
- * allocated.
- */
-export function collectNearLimit(): void {
-  const limit = memoryLimit();
-  const [near, everyMs] = limit === totalmem() ? [limit * 3 / 4, 250] : [limit / 2, 50];
-  let least = Infinity;
-  setInterval(() => {
-    const { resident, heapUsed, external } = memoryUse();
-    least = Math.min(least, heapUsed + external);
-    if (resident < near || heapUsed + external - least < limit / 16) return;
-    releaseMemory();
-    least = Infinity;
-  }, everyMs).unref();
+  const limits: [MemorySource, number][] = [
+    ["the machine", totalmem()],
+    ["the container", container],
+    ["ZK_SERVER_HEAP", memoryFor(heapLimit())],
+  ];
+  return limits.reduce((lowest, limit) => limit[1] < lowest[1] ? limit : lowest);
 }

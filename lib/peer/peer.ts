@@ -82,6 +82,8 @@ export interface PeerPorts {
   readonly heapLimit?: number;
   /** Collects all garbage now. */
   readonly releaseMemory?: () => void;
+  /** See StorePorts. */
+  readonly lookAtGarbage?: () => void;
   readonly random: Random;
   readonly note: Trace["note"];
   /** Facts about the machine, for operators. */
@@ -181,13 +183,14 @@ export class Peer implements RoleContext {
     };
     this.#clock = ports.newClock();
     const storeClock = ports.newClock();
-    const { disk, random, note } = ports;
+    const { disk, random, note, lookAtGarbage } = ports;
     const storeOptions = {
       ...config,
       commitLogBytes: committedBytesMax(ports.memoryLimit),
       diffBytes: this.limits.diffBytes,
     };
-    this.store = new Store({ disk, random, note, clock: storeClock }, storeOptions, {
+    const storePorts = { disk, random, note, lookAtGarbage, clock: storeClock };
+    this.store = new Store(storePorts, storeOptions, {
       durable: (upTo) => this.#durable(upTo),
       failed: (fault) => this.fatal(fault),
       flushed: (flush) => this.operator.flushed(flush),
@@ -483,8 +486,13 @@ export class Peer implements RoleContext {
     const quotaExceeded = (path: string): void => this.operator.quotaExceeded(path);
     const othersApply = this.config.mode !== "standalone";
     const options = prepareOptions(this.config, reconfig, quotaExceeded, othersApply);
-    const { limits, operator: { meters } } = this;
-    return new Prepare(tree, tracker, { ...options, hasSpace, limits, meters }, this.note);
+    const { limits, operator: { meters }, memory: { ownBytes } } = this;
+    return new Prepare(
+      tree,
+      tracker,
+      { ...options, hasSpace, limits, ownBytes, meters },
+      this.note,
+    );
   }
 
   newServer(tree: Tree, backend: Backend, tracker: SessionTracker | null): Server {

@@ -59,6 +59,10 @@ export class Handshake {
       });
       return state.close(conn);
     }
+    if (state.room.refusesConnect(conn, request.sessionId)) {
+      this.#rejected.add(1);
+      return state.close(conn);
+    }
     const { minSessionTimeoutMs, maxSessionTimeoutMs } = state.options;
     conn.readOnlyAsked = readOnly;
     conn.timeoutMs = Math.min(Math.max(request.timeOut, minSessionTimeoutMs), maxSessionTimeoutMs);
@@ -128,10 +132,6 @@ export class Handshake {
   #begin(conn: Connection): void {
     const state = this.#state;
     const { local, tree } = state;
-    if (state.room.refusesSession(conn)) {
-      this.#rejected.add(1);
-      return state.close(conn);
-    }
     let id = state.ids.next();
     while (tree.sessions.has(id) || state.bySession.has(id)) id = state.ids.next();
     this.#attach(conn, id);

@@ -1,16 +1,20 @@
-// How much a server may hold, for the memory that it has. Each kind of thing has a share of its
-// own, so that too many watches do not stop writes, and a full tree keeps no operator out.
-// write_room.ts and client_room.ts refuse what would pass a limit. docs/sizing.md states them all.
+// How much a server may hold, for the memory that it has. Znodes, watches and sessions share one
+// budget. The other limits are walls of the runtime or of a format, keys of the operator, and
+// windows behind which requests wait. write_room.ts and client_room.ts apply them, and
+// docs/sizing.md states them all.
 //
 // Java has no such limits: it continues until its heap is full, mostly on all members at once.
 
-import { GIB, MIB, RUNTIME_BYTES } from "../base/memory.ts";
+import { budgetIn, GIB, MIB } from "../base/memory.ts";
 
 /** For a server that does not know its memory, as in the simulator. */
 const AMPLE_MEMORY = 1024 * GIB;
 
+/** Clients always have this share of the budget, so that a full tree keeps no operator out. */
+export const CLIENT_SHARE: number = 1 / 16;
+
 export interface LimitSettings {
-  /** 0: a share of the memory. */
+  /** 0: only the budget. */
   readonly maxDataMemoryKb: number;
   readonly maxWatchMemoryKb: number;
   readonly maxPagedMemoryKb: number;
@@ -19,23 +23,23 @@ export interface LimitSettings {
 }
 
 export interface Limits {
-  /** Znodes and the tables of the tree. */
+  /** Znodes, watches, sessions and connections together. */
+  readonly budgetBytes: number;
+  /** The part of them that is in V8's heap. */
+  readonly heapBytes: number;
   readonly dataBytes: number;
-  /** The same with the gaps that deleted znodes have left. */
-  readonly heldBytes: number;
+  readonly watchBytes: number;
   readonly pagedBytes: number;
-  /** Entries of one table in the heap, and its bytes. */
+  /** Entries of one table in the heap. */
   readonly tableSize: number;
-  readonly tableBytes: number;
   /** Of one session. Its end must fit into the heap. */
   readonly ephemerals: number;
-  /** Changes of znodes that are proposed and not applied. */
-  readonly changes: number;
-  readonly watchBytes: number;
   readonly sessions: number;
   readonly connections: number;
   /** One list of children or ephemerals, for a client or an operator. */
   readonly listBytes: number;
+  /** Txns that are proposed and not applied, with their changes. More wait at the leader. */
+  readonly proposedBytes: number;
   /** Requests that are read and not answered. More wait in their sockets. */
   readonly requestBytes: number;
   /** Logs that are sent in place of a snapshot. The learner keeps all their txns in its heap. */
@@ -49,23 +53,24 @@ export function limitsFor(
   engineHeap: number = memory,
 ): Limits {
   const { floor, max, min } = Math;
-  const usable = max(memory - RUNTIME_BYTES, memory / 8);
-  const heap = min(engineHeap, memory / 2);
-  const dataBytes = 1024 * settings.maxDataMemoryKb || floor(usable * 2 / 3);
+  const [data, watches] = [1024 * settings.maxDataMemoryKb, 1024 * settings.maxWatchMemoryKb];
+  // An operator who sets these keys gets that much.
+  const budgetBytes = floor(max(budgetIn(memory), (data + watches) / (1 - CLIENT_SHARE)));
+  const heap = min(engineHeap, memory);
   return {
-    dataBytes,
-    heldBytes: floor(max(dataBytes * 9 / 8, usable * 3 / 4) + min(16 * MIB, usable / 32)),
+    budgetBytes,
+    heapBytes: floor(heap * 3 / 4),
+    dataBytes: data || Infinity,
+    watchBytes: watches || 16 * GIB,
     pagedBytes: 1024 * settings.maxPagedMemoryKb,
     tableSize: settings.maxTableSize,
-    tableBytes: floor(heap / 8),
-    ephemerals: min(settings.maxTableSize, floor(heap / 1024)),
-    changes: min(4_000_000, floor(heap / 2048)),
-    watchBytes: 1024 * settings.maxWatchMemoryKb || min(16 * GIB, floor(usable / 8)),
-    sessions: min(settings.maxSessions, floor(heap / 4096)),
-    connections: min(1_000_000, floor(heap / 16_384)),
-    listBytes: min(256 * MIB, floor(heap / 16)),
-    requestBytes: min(8 * MIB, floor(heap / 256)),
-    diffBytes: floor(heap / 16),
+    ephemerals: min(settings.maxTableSize, floor(heap / 512)),
+    sessions: settings.maxSessions,
+    connections: 1_000_000,
+    listBytes: min(256 * MIB, floor(memory / 16)),
+    proposedBytes: min(64 * MIB, floor(heap / 64)),
+    requestBytes: min(8 * MIB, floor(memory / 512)),
+    diffBytes: floor(min(heap / 16, memory / 32)),
   };
 }
 

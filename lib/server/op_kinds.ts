@@ -65,3 +65,19 @@ export const kindOf = (op: number): OpKind | null => isInTable(op) ? kinds[op - 
 
 /** The op's name in `cons`. */
 export const shortName = (op: number): string => isInTable(op) ? names[op - LOWEST] : NO_OP;
+
+/** Deletions are allowed, also in a multi: an operator can free space with them. */
+export function addsData(op: number): boolean {
+  switch (op) {
+    case OpCode.create:
+    case OpCode.create2:
+    case OpCode.createContainer:
+    case OpCode.createTTL:
+    case OpCode.setData:
+    case OpCode.setACL:
+    case OpCode.reconfig:
+      return true;
+    default:
+      return false;
+  }
+}

@@ -27,12 +27,14 @@ import { ErrorCode, OpCode, opName } from "../txn/opcodes.ts";
 import { DIGEST_VERSION, makeTxn, type Txn, type TxnBody, type TxnPart } from "../txn/txn.ts";
 import { type Limits, WIDE_LIMITS } from "./limits.ts";
 import { type MultiOp, readMultiOps } from "./multi_ops.ts";
+import { addsData } from "./op_kinds.ts";
 import { Outstanding } from "./outstanding.ts";
 import { type CreateAsk, OpPreparer, type Preparing, type Refused } from "./prepare_op.ts";
 import { QuotaGuard } from "./quota_guard.ts";
 import { LOCAL, type ReconfigPlanner, type Request } from "./request.ts";
 import type { SessionTracker } from "./sessions.ts";
 import type { Meters } from "./stats.ts";
+import { Usage } from "./usage.ts";
 import { WriteRoom } from "./write_room.ts";
 
 export interface PrepareOptions {
@@ -55,6 +57,8 @@ export interface PrepareOptions {
   /** Longest string or buffer that is accepted inside a request. */
   readonly recordLimit: number;
   readonly limits?: Limits;
+  /** What the connections and local sessions of this server need. */
+  readonly ownBytes?: () => number;
   readonly meters?: Meters;
 }
 
@@ -99,7 +103,9 @@ export class Prepare {
     this.nextZxid = tree.lastZxid + 1n;
     this.outstanding = new Outstanding(tree, options.digests, options.meters);
     this.#quota = new QuotaGuard(tree, options.enforceQuota, note, options.quotaExceeded);
-    this.room = new WriteRoom(tree, this.outstanding, options.limits ?? WIDE_LIMITS, note);
+    const { limits = WIDE_LIMITS, ownBytes } = options;
+    const usage = new Usage(tree, limits, ownBytes);
+    this.room = new WriteRoom(tree, this.outstanding, limits, usage, note);
     this.#ops = new OpPreparer(this.outstanding, sessions, options, this.#quota, this.room);
     this.#input = new Input(new Uint8Array(0), 0, 0, options.recordLimit);
   }
@@ -295,19 +301,3 @@ function createAsk(op: MultiOp & { readonly kind: "create" }): CreateAsk {
 
 const errorTxn = (header: TxnHeader, err: number): Txn =>
   makeTxn({ ...header, type: OpCode.error }, { kind: "error", record: { err } }, null);
-
-/** Deletions are allowed, also in a multi: an operator can free space with them. */
-function addsData(op: number): boolean {
-  switch (op) {
-    case OpCode.create:
-    case OpCode.create2:
-    case OpCode.createContainer:
-    case OpCode.createTTL:
-    case OpCode.setData:
-    case OpCode.setACL:
-    case OpCode.reconfig:
-      return true;
-    default:
-      return false;
-  }
-}

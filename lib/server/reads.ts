@@ -164,7 +164,7 @@ export class Reads {
     const { flow, limits, room } = this.#state;
     flow.visited(this.#tree.childCount(node));
     if (this.#tree.writeChildren(node, out, limits.listBytes)) return true;
-    room.refuse("listBytes", conn.client.host);
+    room.refuse("a list", "listBytes", conn.client.host);
     return false;
   }
 
@@ -214,7 +214,7 @@ export class Reads {
       out.ustring(path);
       found += 1;
       if (out.size - count <= this.#state.limits.listBytes) continue;
-      this.#state.room.refuse("listBytes", conn.client.host);
+      this.#state.room.refuse("a list", "listBytes", conn.client.host);
       return ErrorCode.MARSHALLINGERROR;
     }
     out.patch(count, found);
@@ -295,7 +295,7 @@ export class Reads {
   /** The events go out first, then the reply. */
   #setWatches(conn: Connection, xid: number, op: number, input: Input): void {
     // Clients ignore an error of this request, and would wait for events that never come.
-    if (this.#state.room.refusesWatch(conn)) return this.#state.close(conn);
+    if (this.#state.room.refusesReturningWatches(conn)) return this.#state.close(conn);
     let err = ErrorCode.MARSHALLINGERROR as number;
     try {
       const asked = op === OpCode.setWatches2

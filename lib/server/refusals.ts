@@ -6,7 +6,7 @@ import type { Millis, Trace } from "../ports.ts";
 import { ErrorCode } from "../txn/opcodes.ts";
 import type { Limits } from "./limits.ts";
 
-export type Limit = Exclude<keyof Limits, "requestBytes" | "diffBytes">;
+export type Limit = Exclude<keyof Limits, "proposedBytes" | "requestBytes" | "diffBytes">;
 
 /** The protocol has no code for this. Every client knows this one. */
 export const NO_ROOM = ErrorCode.SYSTEMERROR;
@@ -14,48 +14,39 @@ export const NO_ROOM = ErrorCode.SYSTEMERROR;
 const MORE_MEMORY = "give the server more memory";
 const FEWER_LISTS = "delete znodes that have access lists or quotas of their own";
 
-/** For each limit: what has happened, and what to do. */
+/** For each limit: why it refuses, and what to do. */
 const TEXTS: Record<Limit | "quorum", readonly [string, string]> = {
-  dataBytes: [
-    "a write: the znodes fill their share of the memory",
-    `delete znodes, ${MORE_MEMORY}, or raise maxDataMemory`,
+  budgetBytes: [
+    "znodes, watches and sessions fill the memory",
+    `delete znodes, spread the clients over more members, or ${MORE_MEMORY}`,
   ],
-  heldBytes: [
-    "a write: the znodes and the gaps between them fill the memory",
-    `restart the members one by one to close the gaps, or ${MORE_MEMORY}`,
+  heapBytes: [
+    "tables and connections fill the heap",
+    `${FEWER_LISTS}, spread the clients over more members, or ${MORE_MEMORY}`,
   ],
-  pagedBytes: [
-    "a write: names and short data have reached maxPagedMemory",
-    "delete znodes; a restart frees pages that are partly empty",
-  ],
-  tableSize: ["a write: a table has maxTableSize entries", `${FEWER_LISTS}, or raise maxTableSize`],
-  tableBytes: ["a write: a table fills its share of the heap", `${FEWER_LISTS}, or ${MORE_MEMORY}`],
+  dataBytes: ["the znodes fill their share of the memory", "delete znodes, or raise maxDataMemory"],
+  pagedBytes: ["names and short data have reached maxPagedMemory", "delete znodes"],
+  tableSize: ["a table has maxTableSize entries", `${FEWER_LISTS}, or raise maxTableSize`],
   ephemerals: [
-    "a write: its session has too many ephemerals",
+    "its session has too many ephemerals",
     "spread them over several sessions; the heap and maxTableSize set the limit",
   ],
-  changes: [
-    "a write: too many changes are under way",
-    `send fewer large multis at once, or ${MORE_MEMORY}`,
-  ],
   quorum: [
-    "a write: no quorum has room in its memory",
-    "delete znodes, or give more memory to the members that have zk_memory_low 1",
+    "no quorum has room in its memory",
+    "delete znodes, start the voters that are down, " +
+    "or give more memory to the members that have zk_memory_low 1",
   ],
   watchBytes: [
-    "a watch: the watches fill their share of the memory",
-    `spread the clients over more members, ${MORE_MEMORY}, or raise maxWatchMemory`,
+    "the watches fill their share of the memory",
+    "spread the clients over more members, or raise maxWatchMemory",
   ],
   sessions: [
-    "a session: there are too many",
-    "find the client that does not close its sessions; the heap and maxSessions set the limit",
+    "there are too many",
+    "find the client that does not close its sessions, or raise maxSessions",
   ],
-  connections: [
-    "a connection: the connections fill their share of the heap",
-    `spread the clients over more members, or ${MORE_MEMORY}`,
-  ],
+  connections: ["there are too many", "spread the clients over more members"],
   listBytes: [
-    "a list: it is too long for one reply",
+    "it is too long for one reply",
     "spread the znodes over several parents; zkpeer shell --from lists them from a snapshot",
   ],
 };
@@ -71,11 +62,11 @@ export class Refusals {
   }
 
   /** `who` names the client or its session. */
-  tell(reached: Limit | "quorum", now: Millis, who: Record<string, string>): void {
-    const times = this.#rarely.happened(reached, now);
+  tell(what: string, reached: Limit | "quorum", now: Millis, who: Record<string, string>): void {
+    const times = this.#rarely.happened(what + reached, now);
     if (times === 0) return;
-    const [what, hint] = TEXTS[reached];
+    const [why, hint] = TEXTS[reached];
     const limit = reached === "quorum" ? null : { limit: this.#limits[reached] };
-    this.#note("error", "server", `refused ${what}`, { ...limit, ...who, times, hint });
+    this.#note("error", "server", `refused ${what}: ${why}`, { ...limit, ...who, times, hint });
   }
 }

@@ -93,6 +93,11 @@ export class Server {
     return this.#state.backend;
   }
 
+  /** What the connections and local sessions need. */
+  get ownBytes(): number {
+    return this.#state.room.ownBytes;
+  }
+
   get tree(): Tree {
     return this.#state.tree;
   }
@@ -110,15 +115,15 @@ export class Server {
   accept(client: ClientConn): Connection | null {
     const state = this.#state;
     state.readClock();
-    const isShut = this.#isStopped || state.room.refusesConnection(client.host);
-    if (isShut || !this.#countOf(client).enter(client.host)) {
+    if (this.#isStopped || !this.#countOf(client).enter(client.host)) {
       this.#rejected.add(1);
-      if (!isShut) this.#tellRejected(client.host);
+      if (!this.#isStopped) this.#tellRejected(client.host);
       return null;
     }
     const { frameLimit, sessionlessTimeoutMs } = state.options;
     const conn = new Connection(state.outbox, client, frameLimit, state.wall);
     state.connections.add(conn);
+    state.room.accepted(conn);
     if (!client.ids.some(({ scheme }) => scheme === "x509")) {
       if (isLoopback(conn.address)) state.stats.nonMtlsLocal += 1;
       else state.stats.nonMtlsRemote += 1;
@@ -159,6 +164,7 @@ export class Server {
       this.#state.forget(conn);
     }
     conn.state = "closed";
+    this.#state.room.closed(conn);
     if (this.#state.connections.delete(conn)) this.#countOf(conn.client).leave(conn.client.host);
   }
 

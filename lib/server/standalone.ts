@@ -1,5 +1,5 @@
-// The simplest role: one server that orders its own writes. A request is prepared and appended at
-// once. When the disk has made a txn durable, it is committed, in order.
+// The simplest role: one server that orders its own writes. A request is prepared and appended as
+// soon as there is room. When the disk has made a txn durable, it is committed, in order.
 //
 //   submit --> Prepare --> append ... durable(zxid) --> Server.committed
 //
@@ -25,6 +25,8 @@ export class Standalone implements Backend {
   readonly role = "standalone";
   readonly #deps: StandaloneDeps;
   readonly #proposed = new Deque<Txn>();
+  /** Requests that wait for room (write_room.ts). */
+  readonly #waiting = new Deque<Request>();
   #durable: Zxid = -1n;
   #isCommitting = false;
 
@@ -38,6 +40,20 @@ export class Standalone implements Backend {
   }
 
   submit(request: Request, now: Instant = this.#deps.now()): void {
+    const mustWait = this.#waiting.size > 0 || this.#deps.prepare.room.delays(request.op);
+    if (mustWait) this.#waiting.push(request);
+    else this.#propose(request, now);
+  }
+
+  #proposeWaiting(now: Instant): void {
+    for (let next = this.#waiting.first(); next !== undefined; next = this.#waiting.first()) {
+      if (this.#deps.prepare.room.delays(next.op)) return;
+      this.#waiting.shift();
+      this.#propose(next, now);
+    }
+  }
+
+  #propose(request: Request, now: Instant): void {
     const txn = this.#deps.prepare.prepare(request, now);
     this.#proposed.push(txn);
     this.#deps.append(txn);
@@ -55,6 +71,7 @@ export class Standalone implements Backend {
       this.#proposed.shift();
       this.#deps.committed(txn, now);
       this.#deps.prepare.applied(txn.header.zxid);
+      this.#proposeWaiting(now);
     }
     this.#isCommitting = false;
   }

@@ -1,8 +1,7 @@
-// Decides before the proposal whether the tree may grow by a write. A txn that did not fit when it is
-// applied would stop all members at once, and again at each start.
+// Decides before the proposal whether a write must wait, and whether the tree may grow by it. A txn
+// that did not fit when it is applied would stop all members at once, and again at each start.
 //
-// It counts what the tree holds, and does not ask the system. So garbage refuses nothing, and a
-// deletion makes room at once. Writes that are under way may pass a limit by a little.
+// Writes that are under way may pass a limit by a little.
 
 import { Deque } from "../base/deque.ts";
 import { hex, type SessionId, type Zxid } from "../base/ids.ts";
@@ -11,20 +10,22 @@ import type { Millis, Trace } from "../ports.ts";
 import type { ACL } from "../records/data.ts";
 import type { HeapTable } from "../tree/text_map.ts";
 import type { Tree } from "../tree/tree.ts";
+import { OpCode } from "../txn/opcodes.ts";
 import type { Txn } from "../txn/txn.ts";
 import type { Limits } from "./limits.ts";
+import { addsData } from "./op_kinds.ts";
 import type { Found, Outstanding } from "./outstanding.ts";
 import { type Limit, Refusals } from "./refusals.ts";
+import type { Usage } from "./usage.ts";
 
-/** What changes of present znodes may take beyond `heldBytes`. */
-const RESERVE_BYTES = 2 * MIB;
+/** What first changes of present znodes may take beyond the budget. */
+const RESERVE_SHARE = 1 / 64;
+const RESERVE_BYTES_MIN = 2 * MIB;
+/** About what an outstanding change needs in the heap. */
+const CHANGE_BYTES = 512;
 
-/** The limit that lets this tree take no more data after `coming` bytes; null if it has room. */
-export function reachedBy(tree: Tree, limits: Limits, coming = 0): Limit | null {
-  if (tree.usedBytes + coming >= limits.dataBytes) return "dataBytes";
-  if (tree.memory.held + coming >= limits.heldBytes) return "heldBytes";
-  return tree.memory.paged + coming >= limits.pagedBytes ? "pagedBytes" : null;
-}
+const mayDelete = (type: number): boolean =>
+  type === OpCode.delete || type === OpCode.multi || type === OpCode.closeSession;
 
 export class WriteRoom {
   /** Monotonic time of the current request. */
@@ -34,18 +35,41 @@ export class WriteRoom {
   readonly #tree: Tree;
   readonly #outstanding: Outstanding;
   readonly #limits: Limits;
+  readonly #usage: Usage;
   readonly #refusals: Refusals;
-  /** Outstanding txns that add data, and their bytes. */
-  readonly #growing = new Deque<Txn>();
-  #coming = 0;
+  /** The outstanding txns. */
+  readonly #proposed = new TxnBytes();
+  /** Those that add data, and those that may make room. */
+  readonly #growing = new TxnBytes();
+  readonly #deleting = new TxnBytes();
+  /** The room below the nearest limit; null after the tree has changed. */
+  #room: number | null = null;
   /** The current txn may add data. All parts of a multi get this one answer. */
   #isAdmitted = false;
 
-  constructor(tree: Tree, outstanding: Outstanding, limits: Limits, note: Trace["note"]) {
+  constructor(
+    tree: Tree,
+    outstanding: Outstanding,
+    limits: Limits,
+    usage: Usage,
+    note: Trace["note"],
+  ) {
     this.#tree = tree;
     this.#outstanding = outstanding;
     this.#limits = limits;
+    this.#usage = usage;
     this.#refusals = new Refusals(limits, note);
+  }
+
+  /**
+   * Whether the next request must wait until more txns are applied: too many are under way, or they
+   * decide whether it has room.
+   */
+  delays(op: number): boolean {
+    const changes = this.#outstanding.size;
+    if (this.#proposed.sum + CHANGE_BYTES * changes >= this.#limits.proposedBytes) return true;
+    const isResizing = changes > 0 && this.#growing.sum + this.#deleting.sum > 0;
+    return isResizing && (addsData(op) || op === OpCode.multi) && this.#isFull;
   }
 
   refusesCreate(session: SessionId, acl: readonly ACL[], isEphemeral: boolean): boolean {
@@ -57,10 +81,10 @@ export class WriteRoom {
     return this.#refuses(session, table ?? this.#reachedWith(acl) ?? this.#reached());
   }
 
-  /** The first change of a znode needs a record, and shorter data may need another cell. */
+  /** The first change of a znode needs a record. */
   refusesData(session: SessionId, node: Found, length: number): boolean {
     if (length > node.dataLength) return this.#refuses(session, this.#reached());
-    return (node.stat.version === 0 || length < node.dataLength) && this.#refusesReserve(session);
+    return node.stat.version === 0 && this.#refusesReserve(session);
   }
 
   /** A parent can always get a list that is in use: an operator may need it to delete znodes. */
@@ -72,30 +96,38 @@ export class WriteRoom {
 
   /** Call this for each txn. */
   prepared(txn: Txn): void {
-    if (!this.#isAdmitted) return;
+    this.#proposed.add(txn);
+    if (this.#isAdmitted) this.#growing.add(txn);
+    else if (mayDelete(txn.header.type)) this.#deleting.add(txn);
     this.#isAdmitted = false;
-    this.#growing.push(txn);
-    this.#coming += txn.bytes.length;
   }
 
   applied(zxid: Zxid): void {
-    for (let txn = this.#growing.first(); txn !== undefined; txn = this.#growing.first()) {
-      if (txn.header.zxid > zxid) return;
-      this.#growing.shift();
-      this.#coming -= txn.bytes.length;
+    this.#room = null;
+    this.#proposed.applied(zxid);
+    this.#growing.applied(zxid);
+    this.#deleting.applied(zxid);
+  }
+
+  get #isFull(): boolean {
+    const usage = this.#usage;
+    this.#room ??= usage.roomBelow(usage.nearest);
+    while (this.#room <= 0 && usage.nearest === "budgetBytes" && usage.reclaim()) {
+      this.#room = usage.roomBelow(usage.nearest);
     }
+    return this.#growing.sum >= this.#room;
   }
 
   #refusesReserve(session: SessionId): boolean {
-    const isUsedUp = this.#tree.memory.held >= this.#limits.heldBytes + RESERVE_BYTES;
-    return isUsedUp && this.#refuses(session, "heldBytes");
+    if (!this.#isFull) return false;
+    const { budgetBytes } = this.#limits;
+    const limit = budgetBytes + Math.max(RESERVE_BYTES_MIN, RESERVE_SHARE * budgetBytes);
+    return this.#usage.bytes >= limit && this.#refuses(session, "budgetBytes");
   }
 
   #reached(): Limit | "quorum" | null {
     if (this.#isAdmitted) return null;
-    if (this.#outstanding.size >= this.#limits.changes) return "changes";
-    const limit = reachedBy(this.#tree, this.#limits, this.#coming);
-    if (limit !== null) return limit;
+    if (this.#isFull) return this.#usage.nearest;
     this.#isAdmitted = this.hasQuorum();
     return this.#isAdmitted ? null : "quorum";
   }
@@ -105,13 +137,38 @@ export class WriteRoom {
     return limit === null || this.#tree.acls.hasList(acl) ? null : limit;
   }
 
+  /** A small table may grow although others fill the heap. */
   #reachedIn({ size, heapBytes }: HeapTable): Limit | null {
-    if (size >= this.#limits.tableSize) return "tableSize";
-    return heapBytes >= this.#limits.tableBytes ? "tableBytes" : null;
+    const { tableSize, heapBytes: limit } = this.#limits;
+    if (size >= tableSize) return "tableSize";
+    return heapBytes >= RESERVE_SHARE * limit && this.#usage.heapBytes >= limit
+      ? "heapBytes"
+      : null;
   }
 
   #refuses(session: SessionId, reached: Limit | "quorum" | null): boolean {
-    if (reached !== null) this.#refusals.tell(reached, this.now, { session: hex(session) });
+    if (reached !== null) {
+      this.#refusals.tell("a write", reached, this.now, { session: hex(session) });
+    }
     return reached !== null;
+  }
+}
+
+/** The bytes of some outstanding txns. */
+class TxnBytes {
+  sum = 0;
+  readonly #txns = new Deque<Txn>();
+
+  add(txn: Txn): void {
+    this.#txns.push(txn);
+    this.sum += txn.bytes.length;
+  }
+
+  applied(zxid: Zxid): void {
+    for (let txn = this.#txns.first(); txn !== undefined; txn = this.#txns.first()) {
+      if (txn.header.zxid > zxid) return;
+      this.#txns.shift();
+      this.sum -= txn.bytes.length;
+    }
   }
 }

@@ -39,4 +39,6 @@ export interface StorePorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly note: Trace["note"];
+  /** Called now and then while the disk is read, because no timer runs meanwhile. */
+  readonly lookAtGarbage?: () => void;
 }

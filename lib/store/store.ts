@@ -105,13 +105,14 @@ export class Store {
     const { dataDir, dataLogDir } = this.#options;
     const begun = clock.now().mono;
     const dirs = openDataDirs(disk, dataDir, dataLogDir, this.#options.dataDirAutocreate);
-    const surveyed = atOnce(survey(disk, dirs, treeOptions, {
+    const steps = survey(disk, dirs, treeOptions, {
       commitLogCount: this.#options.commitLogCount,
       commitLogBytes: this.#options.commitLogBytes,
       snapshotTrustEmpty: this.#options.snapshotTrustEmpty,
       allowDiscontinuousProposals: this.#options.allowDiscontinuousProposals ?? false,
       now: () => clock.now().mono,
-    }));
+    });
+    const surveyed = atOnce(steps, this.#ports.lookAtGarbage);
     if (surveyed.damage !== null) throw surveyed.damage;
     mend(disk, surveyed.repairs, treeOptions.note);
     const { snapshot } = surveyed;

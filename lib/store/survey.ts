@@ -106,6 +106,8 @@ export const NO_LOGS = "there is no transaction log; the server may have had new
 
 /** Transactions that are applied in one step. */
 const STEP = 1000;
+/** A step also ends after this much of a log. */
+const STEP_BYTES = 1 << 20;
 
 /** What the folders hold. Fault DISK. */
 export function survey(
@@ -304,7 +306,8 @@ class Surveyor {
       const { compared } = check;
       this.#apply(tree, record, history.file);
       if (check.compared > compared) seams.compared(check.missed === null);
-      if (this.#replayed % STEP === 0) yield;
+      const endsPiece = record.end % STEP_BYTES < record.end - record.at;
+      if (this.#replayed % STEP === 0 || endsPiece) yield;
     }
     check.isReplaying = false;
     const digest = this.#digest = reportDigests(tree, this.#note);

@@ -37,10 +37,34 @@ export function endOfData(disk: ReadingDisk, path: string, from: number): number
   const source = fileSource(disk, path, from, true);
   let end = from;
   for (let at = from, piece = source(); piece !== null; at += piece.length, piece = source()) {
-    if (leadingZeros(piece) === piece.length) continue;
-    let length = piece.length;
-    while (piece[length - 1] === 0) length -= 1;
-    end = at + length;
+    const length = trimmedLength(piece);
+    if (length > 0) end = at + length;
   }
   return end;
+}
+
+/** No log has this many zeros among its records, unless jute.maxbuffer is raised. */
+const PADDING_PROOF = 1 << 20;
+
+/** The length of a log without its padding. It reads a few pieces, and not all of the padding. */
+export function unpaddedSize(disk: ReadingDisk, path: string): number {
+  let [data, padding] = [0, disk.size(path) ?? 0];
+  const lengthAt = (from: number, length: number): number =>
+    trimmedLength(disk.read(path, from, length));
+  if (padding === 0 || lengthAt(padding - 1, 1) === 1) return padding;
+  while (padding - data > PADDING_PROOF) {
+    const middle = Math.floor((data + padding) / 2);
+    const length = lengthAt(middle, PADDING_PROOF);
+    if (length === 0) padding = middle;
+    else data = middle + length;
+  }
+  return data >= padding ? data : data + lengthAt(data, padding - data);
+}
+
+/** The length without the zeros at the end. */
+function trimmedLength(bytes: Uint8Array): number {
+  if (leadingZeros(bytes) === bytes.length) return 0;
+  let length = bytes.length;
+  while (bytes[length - 1] === 0) length -= 1;
+  return length;
 }

@@ -9,6 +9,7 @@ import { crc32OfView } from "../base/crc32.ts";
 import { decodeText } from "../codec/input.ts";
 import { Collisions } from "./collisions.ts";
 import { dataSum, LONG_DATA } from "./data_sum.ts";
+import { GapCloser } from "./gap_closer.ts";
 import { INDEX_ENTRY_BYTES, PathIndex } from "./path_index.ts";
 import { Records, Word, type Znode } from "./records.ts";
 import { Slab } from "./slab.ts";
@@ -26,6 +27,7 @@ export class Nodes extends Records {
   readonly #slab = new Slab();
   readonly #index = new PathIndex((memory) => this.#slab.adopt(memory));
   readonly #collisions = new Collisions();
+  readonly #gaps = new GapCloser(this.#slab, this);
 
   constructor() {
     super();
@@ -44,7 +46,12 @@ export class Nodes extends Records {
 
   /** The same with the gaps that deleted znodes have left. */
   get held(): number {
-    return this.reserved + INDEX_ENTRY_BYTES * this.bound;
+    return this.reserved + INDEX_ENTRY_BYTES * this.count;
+  }
+
+  /** Free records among those in use. They cannot move, and only new znodes can use them. */
+  get idle(): number {
+    return this.reservedRecords - this.usedRecords;
   }
 
   /** See {@link Slab.paged}. */
@@ -145,6 +152,13 @@ export class Nodes extends Records {
     const cell = this.word(node, Word.cell);
     if (cell !== NO_CELL) this.#slab.give(cell);
     this.giveRecord(node);
+    this.#gaps.work();
+  }
+
+  /** For the {@link GapCloser}. */
+  settle(node: Znode): void {
+    if (!this.isLive(node)) return;
+    this.setWord(node, Word.cell, this.#slab.settle(this.word(node, Word.cell)));
   }
 
   #link(parent: Znode, node: Znode): void {
@@ -290,8 +304,10 @@ export class Nodes extends Records {
   /** Copies `data` into the node. */
   setData(node: Znode, data: Uint8Array | null): void {
     const length = data === null ? -1 : data.length;
-    if (length !== this.storedLength(node)) this.#fitData(node, length);
+    const before = this.storedLength(node);
+    if (length !== before) this.#fitData(node, length);
     if (data !== null) this.cellBytes(node).set(data, this.dataStart(node));
+    if (length !== before) this.#gaps.work();
   }
 
   /** The same from `length` bytes of a view; −1 for null data. */

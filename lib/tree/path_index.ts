@@ -7,6 +7,9 @@ const SHARDS = 256;
 const FIRST_SLOTS = 6;
 const GROWTH = 1.5;
 const LOAD_MAX = 0.75;
+/** A shard with more than {@link SHRINKS_FROM} slots shrinks below this load. */
+const LOAD_MIN = 0.2;
+const SHRINKS_FROM = 256;
 /** What an entry needs on average, with its share of the free slots. */
 export const INDEX_ENTRY_BYTES = 13;
 /** Limits against chosen names: nodes with one checksum, and slots searched for a free one. */
@@ -83,7 +86,7 @@ class Shard {
   }
 
   add(node: number, sum: number): boolean {
-    if (this.#size >= LOAD_MAX * this.#slots) this.#grow();
+    if (this.#size >= LOAD_MAX * this.#slots) this.#recycle(this.#resize(GROWTH));
     const words = this.#words;
     let slot = this.#home(sum);
     let distance = 0;
@@ -101,6 +104,8 @@ class Shard {
       if (this.#words[2 * slot] !== node) continue;
       this.#closeGap(slot);
       this.#size -= 1;
+      const isSparse = this.#slots > SHRINKS_FROM && this.#size < LOAD_MIN * this.#slots;
+      if (isSparse) this.#resize(GROWTH ** -2);
       return true;
     }
     return false;
@@ -122,10 +127,10 @@ class Shard {
     words[2 * gap] = 0;
   }
 
-  /** Homes keep their order, so this reads and writes memory from front to back. */
-  #grow(): void {
+  /** Returns the old memory. Homes keep their order, so this works from front to back. */
+  #resize(factor: number): ArrayBufferLike {
     const old = this.#words;
-    this.#exactSlots *= GROWTH;
+    this.#exactSlots *= factor;
     this.#slots = this.#exactSlots | 0;
     this.#reach = 0;
     const words = this.#words = new Int32Array(2 * this.#slots);
@@ -136,7 +141,7 @@ class Shard {
       for (; words[2 * slot] !== 0; slot = this.#after(slot)) distance += 1;
       this.#put(slot, distance, old[at], old[at + 1]);
     }
-    this.#recycle(old.buffer);
+    return old.buffer;
   }
 
   #put(slot: number, distance: number, node: number, sum: number): void {

@@ -44,6 +44,11 @@ export class PathNumbers {
     return this.slab.used + this.records.used + index;
   }
 
+  /** Free records among those in use. */
+  get idle(): number {
+    return this.records.reserved - this.records.used;
+  }
+
   /** The part of that which is in the heap. */
   get heapBytes(): number {
     return this.#collisions.heapBytes;
@@ -86,6 +91,11 @@ export class PathNumbers {
 
   pathLength(entry: number): number {
     return this.records.word(entry, Word.length);
+  }
+
+  /** Lets the cell in a word of a record move. */
+  protected settleCell(entry: number, word: number = Word.cell): void {
+    this.records.setWord(entry, word, this.slab.settle(this.records.word(entry, word)));
   }
 
   protected remove(entry: number): void {

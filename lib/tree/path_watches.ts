@@ -6,6 +6,7 @@
 // the path, and four if few do.
 
 import { copyRange } from "../base/copy.ts";
+import { GapCloser } from "./gap_closer.ts";
 import { FREE_WORD, PathNumbers } from "./path_numbers.ts";
 
 const MODE_BITS = 3;
@@ -33,6 +34,7 @@ export class PathWatches extends PathNumbers {
   /** The memory of the words that {@link #open} was last called for. */
   #view: DataView = this.records.view(0);
   #start = 0;
+  readonly #gaps = new GapCloser(this.slab, this);
 
   constructor() {
     super(2);
@@ -84,6 +86,13 @@ export class PathWatches extends PathNumbers {
     if (kept < count) this.#resize(entry, kept);
   }
 
+  /** For the {@link GapCloser}. */
+  settle(entry: number): void {
+    const count = this.wordCount(entry);
+    if (count > 0) this.settleCell(entry);
+    if (count > 1) this.settleCell(entry, WORDS);
+  }
+
   /** Finds the words of a path, and returns their number. */
   #open(entry: number): number {
     const { records, slab } = this;
@@ -131,5 +140,7 @@ export class PathWatches extends PathNumbers {
       if (before > 1) slab.give(old);
     }
     if (count === 0) this.remove(entry);
+    this.#gaps.work();
+    this.#open(entry); // its words may have moved
   }
 }

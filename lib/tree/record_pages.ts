@@ -1,6 +1,6 @@
 // Numbered records of one size, in pages outside the garbage-collected heap. Record 0 is never
 // handed out, and has only zeros. Taking a record may move the first page, so nobody may keep a
-// page's memory across that.
+// page's memory across that. A page without records goes back to the system, and reads as zeros.
 
 const PAGE_BITS = 12;
 const PAGE_RECORDS = 1 << PAGE_BITS;
@@ -13,8 +13,15 @@ export class RecordPages {
   readonly #ints: Int32Array[] = [];
   readonly #views: DataView[] = [];
   #fresh = 1;
-  /** The first free record. Word 0 of a free record names the next one. */
-  #free = 0;
+  /** For each page: its first free record. Word 0 of a free record names the next one. */
+  readonly #free: number[] = [];
+  /** For each page: its records in use. */
+  readonly #live: number[] = [];
+  /** Pages with free records. The last one is used first. */
+  readonly #room: number[] = [];
+  readonly #released: number[] = [];
+  /** Stands in for all released pages. */
+  #zeros: Int32Array | null = null;
   #count = 0;
 
   /** `size`: bytes of a record, a multiple of 4. */
@@ -35,7 +42,7 @@ export class RecordPages {
 
   /** Bytes allocated from the system. */
   get reserved(): number {
-    return this.#ints.length * this.#ints[0].byteLength;
+    return (this.#ints.length - this.#released.length) * this.#ints[0].byteLength;
   }
 
   /** Bytes of the records in use. */
@@ -46,13 +53,19 @@ export class RecordPages {
   /** A record of zeros. */
   take(): number {
     this.#count += 1;
-    return this.#free !== 0 ? this.#reuse() : this.#open();
+    if (this.#room.length === 0 && this.#released.length > 0) this.#reopen();
+    const record = this.#room.length > 0 ? this.#reuse() : this.#open();
+    this.#live[record >>> PAGE_BITS] += 1;
+    return record;
   }
 
   give(record: number): void {
-    this.setWord(record, 0, this.#free);
-    this.#free = record;
+    const page = record >>> PAGE_BITS;
+    this.#addFree(page, record);
     this.#count -= 1;
+    if (--this.#live[page] > 0) return;
+    // The only page with room would be needed again at once, and the last one has fresh records.
+    if (page > 0 && page < this.#ints.length - 1 && this.#room.length > 1) this.#release(page);
   }
 
   /** An int in the byte order of this machine. */
@@ -79,9 +92,31 @@ export class RecordPages {
     return ((record & PAGE_MASK) * this.#words) << 2;
   }
 
+  #addFree(page: number, record: number): void {
+    if (this.#free[page] === 0) this.#room.push(page);
+    this.setWord(record, 0, this.#free[page]);
+    this.#free[page] = record;
+  }
+
+  #release(page: number): void {
+    this.#room.splice(this.#room.lastIndexOf(page), 1);
+    this.#released.push(page);
+    this.#free[page] = 0;
+    this.#ints[page] = this.#zeros ??= this.#ints[page].fill(0);
+    this.#views[page] = new DataView(this.#zeros.buffer);
+  }
+
+  #reopen(): void {
+    const page = this.#released.pop() as number;
+    this.#allocate(page, PAGE_RECORDS);
+    for (let place = PAGE_MASK; place >= 0; place--) this.#addFree(page, page << PAGE_BITS | place);
+  }
+
   #reuse(): number {
-    const record = this.#free;
-    this.#free = this.word(record, 0);
+    const page = this.#room[this.#room.length - 1];
+    const record = this.#free[page];
+    this.#free[page] = this.word(record, 0);
+    if (this.#free[page] === 0) this.#room.pop();
     const first = this.start(record) >> 2;
     this.#ints[record >>> PAGE_BITS].fill(0, first, first + this.#words);
     return record;
@@ -100,6 +135,7 @@ export class RecordPages {
   #allocate(page: number, records: number): void {
     const ints = new Int32Array(records * this.#words);
     if (page < this.#ints.length) ints.set(this.#ints[page]);
+    else this.#free[page] = this.#live[page] = 0;
     this.#ints[page] = ints;
     this.#views[page] = new DataView(ints.buffer);
   }

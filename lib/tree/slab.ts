@@ -2,8 +2,10 @@
 // heap. A million small Uint8Arrays would need several times the memory of their content, and every
 // full collection would visit them. A page holds cells of one size; an empty page can be used for
 // another size. Pages never move, so a cell is identified by its page and its number there.
+// gap_closer.ts moves cells out of pages that are mostly free.
 
 import { assert } from "../base/assert.ts";
+import { copyRange } from "../base/copy.ts";
 
 const PAGE_BITS = 18;
 const PAGE_SIZE = 1 << PAGE_BITS;
@@ -11,20 +13,23 @@ const PAGE_SIZE = 1 << PAGE_BITS;
 const CELL_BITS = 14;
 const CELL_MASK = (1 << CELL_BITS) - 1;
 const CELL_MIN = PAGE_SIZE >> CELL_BITS;
-/** The first page of each size is short: a small tree needs many sizes, but little of each. */
+/** The first pages of each size are short: a tree needs many sizes, but little of most. */
 const SHORT_SIZE = PAGE_SIZE >> 4;
 /** Longer content gets an array of its own. */
 const CELL_MAX = PAGE_SIZE >> 3;
 /**
- * Up to this size, cell sizes are multiples of 4. Above, there are eight sizes per doubling.
+ * Up to this size, cell sizes are multiples of 4. Above, there are 16 sizes per doubling.
  */
 const FINE_MAX = 256;
+const STEP_BITS = 4;
 const UNIT_BITS = 2;
 const FINE_CLASSES = FINE_MAX >> UNIT_BITS;
 /** With this many empty pages, no more memory is adopted. */
 const SPARE_PAGES = 8;
 /** Further empty pages go back to the system. */
-const EMPTY_PAGES_MAX = 16;
+const EMPTY_BYTES_MAX = 16 * PAGE_SIZE;
+/** An empty page is not used for a size that would waste more of its end. */
+const TAIL_SHARE_MAX = 1 / 64;
 const NONE = -1;
 const NO_BYTES = new Uint8Array(0);
 /** How many pages fit into a positive int32 beside the number of a cell. */
@@ -40,8 +45,8 @@ interface Page {
   /** Cells from here on have never been used. */
   fresh: number;
   live: number;
-  /** Whether the page is in the list of pages with room for its size. */
-  listed: boolean;
+  /** With room, a page is in the list of its size. A vacated one gets no more cells. */
+  state: "room" | "full" | "vacated";
 }
 
 /** Identifies a piece of memory: page and number, or the complement of an index of large arrays. */
@@ -51,6 +56,8 @@ export class Slab {
   readonly #pages: Page[] = [];
   /** For each cell size: pages with room. The last one is used first. */
   readonly #room: number[][] = [];
+  /** For each cell size: the cells that are taken. */
+  readonly #live = new Int32Array(classOf(CELL_MAX) + 1);
   readonly #empty: number[] = [];
   /** Numbers of pages whose memory went back to the system. */
   readonly #released: number[] = [];
@@ -60,6 +67,8 @@ export class Slab {
   #largeBytes = 0;
   #pageBytes = 0;
   #cellBytes = 0;
+  #openBytes = 0;
+  #freedBytes = 0;
 
   /**
    * When all pages are in use, each further cell gets an array of its own. That is slow, so our
@@ -74,9 +83,14 @@ export class Slab {
     return this.#cellBytes + this.#largeBytes;
   }
 
-  /** How much of the 32 GiB of pages is in use. A short page counts as a whole one. */
+  /** How much of the 32 GiB of pages is in use. */
   get paged(): number {
-    return PAGE_SIZE * (this.#pages.length - this.#empty.length - this.#released.length);
+    return this.#openBytes;
+  }
+
+  /** Bytes of all cells that were ever given back to a page. */
+  get freed(): number {
+    return this.#freedBytes;
   }
 
   /** Bytes allocated from the system. */
@@ -85,15 +99,14 @@ export class Slab {
   }
 
   /** A cell of at least `size` bytes. Its content is arbitrary. */
-  take(size: number): Cell {
+  take(size: number, isMove = false): Cell {
     if (size > CELL_MAX) return this.#takeLarge(size);
     const klass = classOf(size);
-    const isFirst = this.#room[klass] === undefined;
     const room = this.#room[klass] ??= [];
     if (room.length === 0 && this.#empty.length === 0 && !this.#mayAddPage) {
       return this.#takeLarge(size);
     }
-    const index = room.length > 0 ? room[room.length - 1] : this.#open(klass, room, isFirst);
+    const index = room.length > 0 ? room[room.length - 1] : this.#open(klass, room, isMove);
     const page = this.#pages[index];
     let place = page.free;
     if (place !== NONE) {
@@ -103,31 +116,83 @@ export class Slab {
       page.fresh += 1;
     }
     page.live += 1;
+    this.#live[klass] += 1;
     this.#cellBytes += page.cellSize;
     if (page.free === NONE && (page.fresh + 1) * page.cellSize > page.bytes.length) {
       room.pop();
-      page.listed = false;
+      page.state = "full";
     }
     return (index << CELL_BITS) | place;
   }
 
   give(cell: Cell): void {
     if (cell < 0) return this.#giveLarge(~cell);
+    this.#freedBytes += this.#pages[cell >>> CELL_BITS].cellSize;
+    this.#free(cell);
+  }
+
+  #free(cell: Cell): void {
     const index = cell >>> CELL_BITS;
     const page = this.#pages[index];
     const place = cell & CELL_MASK;
     page.view.setInt32(place * page.cellSize, page.free);
     page.free = place;
     page.live -= 1;
+    this.#live[page.klass] -= 1;
     this.#cellBytes -= page.cellSize;
     assert(page.live >= 0, "a cell is given back once");
     const room = this.#room[page.klass];
-    if (!page.listed) {
-      page.listed = true;
+    if (page.state === "full") {
+      page.state = "room";
       room.push(index);
     }
-    const isWhole = page.bytes.length > SHORT_SIZE; // a short page keeps its cell size
-    if (page.live === 0 && room.length > 1 && isWhole) this.#close(index, page, room);
+    if (page.live > 0 || (page.state === "room" && room.length === 1)) return;
+    if (page.state === "room") room.splice(room.lastIndexOf(index), 1);
+    this.#close(index);
+  }
+
+  /**
+   * Chooses the pages whose cells {@link settle} will move. False: it has chosen none, because they
+   * would free less than `worthBytes`.
+   */
+  vacate(worthBytes: number): boolean {
+    const pages = this.#pages;
+    const counts = this.#room.map((room, klass) => this.#sortForVacating(room, klass));
+    const chosen = this.#room.flatMap((room, klass) => room.slice(0, counts[klass]));
+    if (chosen.reduce((sum, index) => sum + pages[index].bytes.length, 0) < worthBytes) {
+      return false;
+    }
+    this.#room.forEach((room, klass) => room.splice(0, counts[klass]));
+    for (const index of chosen) {
+      pages[index].state = "vacated";
+      if (pages[index].live === 0) this.#close(index);
+    }
+    return true;
+  }
+
+  /** Puts the emptiest pages first, and returns how many of them the others make unnecessary. */
+  #sortForVacating(room: number[], klass: number): number {
+    const pages = this.#pages;
+    room.sort((a, b) => fullness(pages[a]) - fullness(pages[b]));
+    let spare = room.reduce((sum, index) => sum + capacity(pages[index]) - pages[index].live, 0);
+    // A long page of a rare size gives way to short ones.
+    const spareMax = 2 * this.#lengthFor(klass) / sizeOf(klass);
+    let count = 0;
+    while (count < room.length && spare >= Math.min(spareMax, capacity(pages[room[count]]))) {
+      spare -= capacity(pages[room[count++]]);
+    }
+    return count;
+  }
+
+  /** The same cell, or a new one with its content if its page is being vacated. */
+  settle(cell: Cell): Cell {
+    if (cell < 0 || this.#pages[cell >>> CELL_BITS].state !== "vacated") return cell;
+    const { view, cellSize } = this.#pages[cell >>> CELL_BITS];
+    const moved = this.take(cellSize, true);
+    const from = this.start(cell);
+    copyRange(view, from, from + cellSize, this.view(moved), this.start(moved));
+    this.#free(cell);
+    return moved;
   }
 
   /**
@@ -162,18 +227,31 @@ export class Slab {
     return size <= CELL_MAX && this.#pages[cell >>> CELL_BITS].klass === classOf(size);
   }
 
-  #open(klass: number, room: number[], isFirst: boolean): number {
+  /** The length of a new page: whole cells, and a quarter of what this size has. */
+  #lengthFor(klass: number): number {
+    const size = sizeOf(klass);
+    const length = Math.min(PAGE_SIZE, Math.max(SHORT_SIZE, size, size * (this.#live[klass] >> 2)));
+    return length - length % size;
+  }
+
+  #open(klass: number, room: number[], isMove: boolean): number {
+    const length = this.#lengthFor(klass);
     let index = this.#empty.pop();
-    if (index === undefined) {
-      const isShort = isFirst && 4 * sizeOf(klass) <= SHORT_SIZE;
-      index = this.#addPage(new Uint8Array(isShort ? SHORT_SIZE : PAGE_SIZE));
+    if (index !== undefined) {
+      const had = this.#pages[index].bytes.length;
+      if (had % sizeOf(klass) > had * TAIL_SHARE_MAX || (isMove && had > 2 * length)) {
+        this.#release(index);
+        index = undefined;
+      }
     }
+    index ??= this.#addPage(new Uint8Array(length));
     const page = this.#pages[index];
     page.klass = klass;
     page.cellSize = sizeOf(klass);
     page.free = NONE;
     page.fresh = 0;
-    page.listed = true;
+    page.state = "room";
+    this.#openBytes += page.bytes.length;
     room.push(index);
     return index;
   }
@@ -189,11 +267,14 @@ export class Slab {
     return index;
   }
 
-  #close(index: number, page: Page, room: number[]): void {
-    room.splice(room.indexOf(index), 1);
-    page.listed = false;
-    if (this.#empty.length < EMPTY_PAGES_MAX) return void this.#empty.push(index);
-    this.#pageBytes -= page.bytes.length;
+  #close(index: number): void {
+    this.#openBytes -= this.#pages[index].bytes.length;
+    if (this.#pageBytes - this.#openBytes <= EMPTY_BYTES_MAX) this.#empty.push(index);
+    else this.#release(index);
+  }
+
+  #release(index: number): void {
+    this.#pageBytes -= this.#pages[index].bytes.length;
     this.#pages[index] = newPage(NO_BYTES);
     this.#released.push(index);
   }
@@ -215,20 +296,23 @@ export class Slab {
 
 function newPage(bytes: Uint8Array): Page {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  return { bytes, view, klass: 0, cellSize: 0, free: NONE, fresh: 0, live: 0, listed: false };
+  return { bytes, view, klass: 0, cellSize: 0, free: NONE, fresh: 0, live: 0, state: "full" };
 }
+
+const capacity = ({ bytes, cellSize }: Page): number => Math.floor(bytes.length / cellSize);
+const fullness = (page: Page): number => page.live / capacity(page);
 
 /** Number of the smallest cell size that holds `size` bytes. */
 function classOf(size: number): number {
   if (size <= FINE_MAX) return (Math.max(size, CELL_MIN) - 1) >> UNIT_BITS;
   const power = 31 - Math.clz32(size - 1); // 2^power < size <= 2^(power + 1)
-  const step = 1 << (power - 3);
-  const eighth = ((size - 1) - (1 << power)) / step | 0;
-  return FINE_CLASSES + ((power - 8) << 3) + eighth;
+  const step = (size - 1 - (1 << power)) >> (power - STEP_BITS);
+  return FINE_CLASSES + ((power - 8) << STEP_BITS) + step;
 }
 
 function sizeOf(klass: number): number {
   if (klass < FINE_CLASSES) return (klass + 1) << UNIT_BITS;
-  const power = 8 + ((klass - FINE_CLASSES) >> 3);
-  return (1 << power) + (((klass - FINE_CLASSES) & 7) + 1) * (1 << (power - 3));
+  const power = 8 + ((klass - FINE_CLASSES) >> STEP_BITS);
+  const steps = (klass - FINE_CLASSES) % (1 << STEP_BITS) + 1;
+  return (1 << power) + (steps << (power - STEP_BITS));
 }

@@ -95,8 +95,13 @@ export class Tree extends TreeView {
 
   /** What the present znodes need, with their access lists and quotas. */
   get usedBytes(): number {
+    return this.store.nodes.used + this.heapBytes;
+  }
+
+  /** The part of that which is in the heap. */
+  get heapBytes(): number {
     const { acls, nodes } = this.store;
-    return nodes.used + acls.heapBytes + this.quotas.heapBytes + nodes.collisions.heapBytes;
+    return acls.heapBytes + this.quotas.heapBytes + nodes.collisions.heapBytes;
   }
 
   /** Starts a dump of the current state, which is then written in slices. */

@@ -54,7 +54,7 @@ export class TreeView {
     return this.store.nodes.reserved;
   }
 
-  get memory(): Pick<Nodes, "held" | "paged" | "collisions"> {
+  get memory(): Pick<Nodes, "held" | "idle" | "paged" | "collisions"> {
     return this.store.nodes;
   }
 

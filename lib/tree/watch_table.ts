@@ -87,6 +87,10 @@ export class WatchTable {
     return this.#paths.used;
   }
 
+  get idleBytes(): number {
+    return this.#paths.idle;
+  }
+
   get heapBytes(): number {
     return this.#paths.heapBytes;
   }

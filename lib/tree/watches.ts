@@ -100,6 +100,10 @@ export class Watches {
     return this.data.usedBytes + this.child.usedBytes;
   }
 
+  get idleBytes(): number {
+    return this.data.idleBytes + this.child.idleBytes;
+  }
+
   get heapBytes(): number {
     return this.data.heapBytes + this.child.heapBytes;
   }

@@ -5,9 +5,8 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { it } from "node:test";
 import { OPEN_ACL, part } from "../../mod.ts";
-import { denoEngineOption } from "../../lib/host/engine.ts";
-import { procText } from "../../lib/host/proc.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { launchWith, peakMib, promisedMib } from "../support/memory/ensemble.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { runZkpeer } from "../support/servers/zkpeer_process.ts";
@@ -16,7 +15,6 @@ import { eventually } from "../support/until.ts";
 const JAVA = "3.9.6";
 const skip = javaUnavailable(JAVA) ?? false;
 const HEAP_MIB = 128;
-const CAP_MIB = HEAP_MIB + 128;
 
 const ownList = (i) => [...OPEN_ACL, { perms: 1, id: { scheme: "digest", id: `user${i}:x` } }];
 const creates = (client, count, data, options = () => ({})) => (round) =>
@@ -27,10 +25,7 @@ const creates = (client, count, data, options = () => ({})) => (round) =>
 
 /** Server 3 leads. `settings` gives the lines of each server. */
 async function capped(kinds, settings, story) {
-  const mixed = await MixedEnsemble.lay(kinds, {
-    launch: { runtime: "deno", runtimeArgs: [denoEngineOption(HEAP_MIB)] },
-    env: { ZK_SERVER_HEAP: String(HEAP_MIB) },
-  });
+  const mixed = await MixedEnsemble.lay(kinds, launchWith(HEAP_MIB));
   try {
     mixed.configure(settings(3));
     await mixed.startFirst(3);
@@ -50,10 +45,8 @@ async function capped(kinds, settings, story) {
 
 function checkPeaks(mixed) {
   for (const { sid, server } of mixed.seats.filter(({ kind }) => kind === OURS)) {
-    const kib = (name) =>
-      Number(RegExp(`${name}:\\s*(\\d+)`).exec(procText(`${server.pid}/status`))[1]);
-    const peak = (kib("VmHWM") - kib("RssFile")) / 1024; // the system can drop the pages of code
-    assert.ok(peak < CAP_MIB, `server ${sid} needed ${peak} MiB`);
+    const peak = peakMib(server);
+    assert.ok(peak < promisedMib(HEAP_MIB), `server ${sid} needed ${peak} MiB`);
   }
 }
 
@@ -65,18 +58,20 @@ async function untilRefused(server, logged, ask) {
   await eventually(() => logged.test(server.log()), server.log);
 }
 
-it("the shares of a small memory stop watches, access lists and data", async () => {
+it("a small memory stops watches, access lists and data", async () => {
   await capped([OURS, OURS, OURS], () => ({}), async (mixed, client) => {
     const leader = mixed.server(3);
     const leaking = mixed.client([2]);
-    const watch = (i) => leaking.exists(`/${"w".repeat(20_000)}${i}`, true);
-    await untilRefused(mixed.server(2), /refused a watch.*maxWatchMemory/, watch);
+    const watch = (i) => leaking.exists(`/${"w".repeat(100_000)}${i}`, true);
+    await untilRefused(mixed.server(2), /refused a watch.*fill the memory/, watch);
     assert.ok(await mixed.client([2]).exists("/f", true));
     await leaking.close();
-    const lists = creates(client, 1000, null, (i) => ({ acl: ownList(i) }));
-    await untilRefused(leader, /a table fills its share of the heap/, lists);
     const large = (i) => client.create(`/large${i}`, new Uint8Array(500_000));
-    await untilRefused(leader, /the znodes fill their share.*maxDataMemory/, large);
+    await untilRefused(leader, /refused a write: .*fill the memory/, large);
+    for (let i = 2; i < 40; i++) await client.delete(`/large${i}`);
+    await eventually(() => client.create("/room").catch(() => false)); // after the next heartbeat
+    const lists = creates(client, 1000, null, (i) => ({ acl: ownList(i) }));
+    await untilRefused(leader, /refused a write: .*fill the memory/, lists);
     const { host, clientPort } = mixed.seat(3);
     assert.match(runZkpeer("status", `${host}:${clientPort}`).stdout, /no memory for more znodes/);
     checkPeaks(mixed);
@@ -84,7 +79,7 @@ it("the shares of a small memory stop watches, access lists and data", async () 
     await mixed.startAll();
     const later = mixed.client([1]);
     await assert.rejects(later.create("/more"), { code: ErrorCode.SYSTEMERROR });
-    await later.delete("/large0");
+    for (const i of [0, 1]) await later.delete(`/large${i}`);
     await eventually(() => later.create("/more").catch(() => false)); // after the next heartbeat
   });
 });
@@ -92,7 +87,7 @@ it("the shares of a small memory stop watches, access lists and data", async () 
 it("a full leader drops a frozen follower, which then has room for a snapshot", async () => {
   await capped([OURS, OURS, OURS], () => ({}), async (mixed, client) => {
     const [leader, data] = [mixed.server(3), new Uint8Array(500_000)];
-    await untilRefused(leader, /fill their share/, (i) => client.create(`/large${i}`, data));
+    await untilRefused(leader, /fill the memory/, (i) => client.create(`/large${i}`, data));
     mixed.pause(2);
     for (let i = 0; i < 160; i++) await client.set("/large0", data);
     mixed.resume(2);

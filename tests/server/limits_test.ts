@@ -1,6 +1,7 @@
 // Each limit, set low: what it refuses, what it still allows, and what makes room again.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { GIB, MIB } from "../../lib/base/memory.ts";
 import { writeCreateRequest, writeSetWatches } from "../../lib/records/client.ts";
@@ -21,7 +22,7 @@ function limited(limits, instant = true) {
 
 /** How many requests get the usual answer before one is refused. */
 function untilRefused(ask, usual = 0) {
-  for (let count = 0; count < 20_000; count++) {
+  for (let count = 0; count < 100_000; count++) {
     const err = ask(count);
     if (err === SYSTEMERROR) return count;
     assert.equal(err, usual);
@@ -36,8 +37,17 @@ function askCreates(client, count) {
   }
 }
 
+function errorsAfterFlushes(world, client) {
+  while (world.server.inspection.outstanding > 0) world.flush();
+  return client.replies().map(({ header }) => header.err);
+}
+
 describe("a full tree", () => {
-  const LOGGED = { dataBytes: /their share/, heldBytes: /the gaps/, pagedBytes: /maxPagedMemory/ };
+  const LOGGED = {
+    dataBytes: /their share/,
+    budgetBytes: /fill the memory/,
+    pagedBytes: /maxPagedMemory/,
+  };
   for (const [name, logged] of Object.entries(LOGGED)) {
     it(`refuses only growth at ${name}, until znodes are deleted`, () => {
       const [world, client] = limited({ [name]: 6 * MIB });
@@ -58,21 +68,31 @@ describe("a full tree", () => {
     });
   }
 
-  it("refuses changes that need memory when they have used up the reserve", () => {
-    const [world, client] = limited({ heldBytes: 8 * MIB });
-    const [long, short] = [KB.repeat(16), KB.repeat(14)];
-    untilRefused((i) => client.create(`/n${i}`, long));
-    assert.ok(untilRefused((i) => client.set(`/n${2 * i}`, short)) > 100);
-    assert.ok(world.tree.memory.held < 10.5 * MIB);
-    assert.deepEqual([client.set("/n1", long), client.setAcl("/n1", OPEN)], [
-      SYSTEMERROR,
-      SYSTEMERROR,
-    ]);
-    assert.deepEqual([client.set("/n0", short), client.setAcl("/", OPEN), client.delete("/n1")], [
-      0,
-      0,
-      0,
-    ]);
+  it("refuses first changes of znodes when they have used up the reserve", () => {
+    const [world, client] = limited({ budgetBytes: 3 * MIB });
+    untilRefused((i) => client.create(`/n${i}`));
+    assert.equal(client.set("/n0", ""), 0);
+    const count = untilRefused((i) => client.setAcl(`/n${i}`, OPEN));
+    assert.ok(count > 20_000 && world.tree.usedBytes < 5.1 * MIB);
+    assert.equal(client.set(`/n${count}`, ""), SYSTEMERROR);
+    const allowed = [client.set("/n0", ""), client.setAcl("/", OPEN), client.delete("/n1")];
+    assert.deepEqual(allowed, [0, 0, 0]);
+  });
+
+  it("takes shorter data, and closes the gaps that it leaves", () => {
+    const [world, client] = limited({ budgetBytes: 16 * MIB });
+    const count = untilRefused((i) => client.create(`/n${i}`, KB.repeat(16)));
+    for (let i = 0; i < count; i += 2) assert.equal(client.set(`/n${i}`, KB.repeat(14)), 0);
+    assert.ok(world.tree.memory.held < 18.5 * MIB);
+  });
+
+  it("lets a create wait for the deletion before it", () => {
+    const [world, client] = limited({ dataBytes: 100_000 }, false);
+    askCreates(client, 200);
+    assert.equal(errorsAfterFlushes(world, client).at(-1), SYSTEMERROR);
+    client.ask(OpCode.delete, (out) => (out.ustring("/n0000000001"), out.int(-1)));
+    askCreates(client, 1);
+    assert.deepEqual(errorsAfterFlushes(world, client), [0, 0]);
   });
 
   it("counts the writes that are not applied yet", () => {
@@ -84,12 +104,13 @@ describe("a full tree", () => {
 });
 
 describe("writes under way", () => {
-  it("are refused beyond the limit of changes, until they are applied", () => {
-    const [world, client] = limited({ changes: 20 }, false);
+  it("wait beyond the limit of proposals, until others are applied", () => {
+    const [world, client] = limited({ proposedBytes: 20_000 }, false);
     for (let round = 0; round < 2; round++) {
+      const logged = world.log.length;
       askCreates(client, 15);
-      world.flush();
-      assert.equal(client.replies().filter(({ header }) => header.err === 0).length, 10);
+      assert.equal(world.log.length - logged, 10);
+      assert.deepEqual(errorsAfterFlushes(world, client), Array(15).fill(0));
     }
   });
 
@@ -104,7 +125,7 @@ describe("writes under way", () => {
 });
 
 describe("a full table", () => {
-  for (const limits of [{ tableSize: 20 }, { tableBytes: 15_000 }]) {
+  for (const limits of [{ tableSize: 20 }, { heapBytes: 20_000 }]) {
     it(`refuses only new access lists at ${Object.keys(limits)}`, () => {
       const [, client] = limited(limits);
       const count = untilRefused((i) => client.create(`/n${i}`, "", 0, ownList(i)));
@@ -158,14 +179,46 @@ describe("too many watches", () => {
     assert.ok(leak(other) >= count - 1);
   });
 
-  it("are refused to everybody at the limit, where setWatches closes its connection", () => {
-    const [world] = limited({ watchBytes: MIB });
-    while (leak(world.connect()) > 0) assert.ok(world.tree.watches.usedBytes < MIB + 2000);
-    const late = world.connect();
-    const lists = { relativeZxid: 0n, dataWatches: [], existWatches: ["/a"], childWatches: [] };
-    late.ask(OpCode.setWatches, (out) => writeSetWatches(out, lists), -8);
-    assert.ok(late.isClosed);
+  for (const name of ["watchBytes", "budgetBytes"]) {
+    it(`are refused to everybody at ${name}, and last to those who bring them back`, () => {
+      const [world, late] = limited({ [name]: 2 * MIB });
+      const others = Array.from({ length: 10 }, () => world.connect());
+      assert.equal(others.map(leak).at(-1), 0);
+      assert.ok(world.tree.watches.usedBytes < 2 * MIB + 2000);
+      let count = 0;
+      for (; !late.isClosed && count < 1000; count++) {
+        const existWatches = [`/${KB}${count}`];
+        const lists = { relativeZxid: 0n, dataWatches: [], existWatches, childWatches: [] };
+        late.ask(OpCode.setWatches, (out) => writeSetWatches(out, lists), -8);
+      }
+      assert.ok(count > 20 && count < 300, `${count}`);
+      const isLetIn = () => {
+        const again = world.dial();
+        again.connect(10_000, { id: late.sessionId });
+        return !again.isClosed;
+      };
+      assert.ok(!isLetIn());
+      for (const other of others) other.close();
+      assert.ok(isLetIn());
+    });
+  }
+
+  it("may take the budget that znodes leave, and give it back", () => {
+    const [world, client] = limited({ budgetBytes: 8 * MIB });
+    const other = world.connect();
+    assert.ok(leak(client) > 7000);
+    assert.deepEqual([watch(other, "/"), other.create("/a")], [0, 0]);
+    client.close();
+    assert.ok(untilRefused((i) => other.create(`/n${i}`, KB)) > 7000);
   });
+});
+
+it("sessions stop before the budget is full, and writes go on", () => {
+  const [world, client] = limited({ budgetBytes: 400_000 });
+  while (!world.connect().isClosed) assert.ok(world.tree.sessions.size < 53);
+  assert.ok(world.tree.sessions.size > 45);
+  assert.match(refusals(world)[0], /a session: .* fill the memory/);
+  assert.equal(client.create("/a"), 0);
 });
 
 it("a session beyond the limit is refused without a txn, and an old one may reconnect", () => {
@@ -177,12 +230,17 @@ it("a session beyond the limit is refused without a txn, and an old one may reco
   assert.equal(again.create("/a"), 0);
 });
 
-it("a connection beyond the limit is closed", () => {
+it("a connection beyond the limit is closed, unless it is a probe", () => {
   const [world, client] = limited({ connections: 1 });
-  assert.ok(world.dial().isClosed);
+  assert.ok(world.connect().isClosed);
   assert.match(refusals(world)[0], /a connection/);
+  const silent = Array.from({ length: 100 }, (_, i) => world.dial(`10.0.0.${i}`));
+  const probe = world.dial();
+  probe.raw(new TextEncoder().encode("ruok"));
+  assert.equal(new TextDecoder().decode(probe.take()), "ruok\n");
+  assert.equal(silent.filter(({ isClosed }) => !isClosed).length, 63);
   client.close();
-  assert.ok(!world.dial().isClosed);
+  assert.ok(!world.connect().isClosed);
 });
 
 it("a list beyond the limit is refused, and sets no watch", () => {
@@ -199,12 +257,14 @@ it("a list beyond the limit is refused, and sets no watch", () => {
 });
 
 it("the limits follow the memory as the manual says", () => {
-  const settings = { maxDataMemoryKb: 0, maxWatchMemoryKb: 0, maxSessions: 500_000 };
-  const shown = (...memory) => {
-    const { dataBytes, watchBytes, sessions, connections } = limitsFor(settings, ...memory);
-    return [Math.floor(dataBytes / MIB), watchBytes / MIB, sessions, connections];
-  };
-  assert.deepEqual(shown(512 * MIB), [256, 48, 65_536, 16_384]);
-  assert.equal(limitsFor(settings, 256 * MIB).heldBytes, 100 * MIB);
-  assert.deepEqual(shown(32 * GIB, 4 * GIB), [21_760, 4080, 500_000, 262_144]);
+  const manual = readFileSync(new URL("../../docs/sizing.md", import.meta.url), "utf8");
+  const settings = { maxDataMemoryKb: 0, maxWatchMemoryKb: 0, maxTableSize: 4e6 };
+  const machines = [1, 8, 32].map((gib) => limitsFor(settings, gib * GIB, gib * GIB / 2));
+  for (const name of ["budgetBytes", "heapBytes", "listBytes", "diffBytes"]) {
+    const cells = machines.map((limits) => Math.floor(limits[name] / MIB).toLocaleString("en"));
+    assert.ok(manual.includes(`| ${cells.join(" MiB | ")} MiB |`), `${name}: ${cells.join(" ")}`);
+  }
+  assert.equal(limitsFor(settings, 272 * MIB).budgetBytes, 128 * MIB);
+  const raised = limitsFor({ ...settings, maxDataMemoryKb: 300 * 1024 }, 272 * MIB);
+  assert.deepEqual([raised.dataBytes, raised.budgetBytes], [300 * MIB, 320 * MIB]);
 });

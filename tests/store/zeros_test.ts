@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { HostDisk } from "../../lib/host/disk.ts";
-import { endOfData, firstNonZero, leadingZeros } from "../../lib/store/zeros.ts";
+import { endOfData, firstNonZero, leadingZeros, unpaddedSize } from "../../lib/store/zeros.ts";
 
 describe("leading zeros", () => {
   it("end at any non-zero byte, whatever the length and the alignment", () => {
@@ -53,4 +53,18 @@ describe("a long file of zeros", () => {
   it("shows data that continues after a long gap", () => {
     assert.deepEqual(dataRange([9, MIB + 99], 0), [9, MIB + 100]);
   });
+});
+
+it("the size of a log leaves out its padding, but not the zeros in its records", () => {
+  for (const data of [0, 16, 900_001, 1 << 20, 3_333_333]) {
+    for (const padding of [0, 1, 1 << 20, 9_000_000]) {
+      const file = new Uint8Array(data + padding);
+      for (let end = data; end > 0; end -= 900_000) file[end - 1] = 0x42;
+      const disk = {
+        size: () => file.length,
+        read: (_, at, length) => file.subarray(at, at + length),
+      };
+      assert.equal(unpaddedSize(disk, "log"), data);
+    }
+  }
 });

@@ -64,7 +64,7 @@ describe("a slab", () => {
     const cells = Array.from({ length: 2000 }, () => slab.take(1024));
     cells.forEach((cell, i) => slab.view(cell).setUint16(slab.start(cell) + 1022, i));
     cells.forEach((cell, i) => assert.equal(slab.view(cell).getUint16(slab.start(cell) + 1022), i));
-    assert.deepEqual([slab.paged, slab.used], [2 << 18, 2000 * 1024]);
+    assert.deepEqual([slab.paged, slab.used], [2 << 14, 2000 * 1024]);
   });
 
   test("gives most empty pages back, and uses their numbers again", () => {

@@ -83,6 +83,7 @@ Exit codes: 1 unexpected error, 2 arguments or configuration,
 export interface ServeOptions {
   readonly config: Config;
   readonly warnings: readonly Complaint[];
+  readonly hasXmx: boolean;
   readonly levels: LogLevels;
   readonly format: LogFormat;
   readonly isCheck: boolean;
@@ -140,6 +141,7 @@ export function loadServe(
   return {
     config: { ...result.config, configPath },
     warnings: [...result.warnings, ...ofStart.filter(({ key }) => isCheck || key !== null)],
+    hasXmx: result.hasXmx === true,
     levels: options["log-level"],
     format: options["log-format"],
     isCheck,

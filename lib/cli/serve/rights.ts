@@ -20,11 +20,14 @@ const READING = ["--allow-read", "--allow-env", "--allow-sys", TOOLS];
 const GUARDED = /^\/(dev|proc|sys)\//;
 
 /** `args` are the arguments of `zkpeer serve`. */
-export function serverRights(args: readonly string[], io: CliIo): string[] {
+export function serverRights(
+  args: readonly string[],
+  io: CliIo,
+  setup: Setup | null = validSetup(args, io),
+): string[] {
   // Elsewhere, the lock of the data directory needs `flock` or `ps`.
   if (process.platform !== "linux" || /^2\.[0-8]\./.test(process.versions.deno ?? "")) return ALL;
   if (args.some((arg) => GUARDED.test(arg))) return ALL;
-  const setup = validSetup(args, io);
   if (setup === null) return READING; // enough to print the help or the errors
   const paths = writtenPaths(setup).flatMap((path) => namesOf(resolve(io.cwd, path)));
   // Kerberos needs native code, which Deno cannot restrict.
@@ -37,15 +40,17 @@ export function serverRights(args: readonly string[], io: CliIo): string[] {
 
 interface Setup {
   readonly config: Config;
+  readonly hasXmx?: boolean;
   readonly logFile: string | null;
 }
 
-function validSetup(args: readonly string[], io: CliIo): Setup | null {
+export function validSetup(args: readonly string[], io: CliIo): Setup | null {
+  if (args.some((arg) => GUARDED.test(arg))) return null;
   try {
     const given = parse(SERVE, args, io.env);
     if (given === "help") return null;
     const result = configOf(given.options, io, given.words);
-    return result?.ok ? { config: result.config, logFile: given.options["log-file"] } : null;
+    return result?.ok ? { ...result, logFile: given.options["log-file"] } : null;
   } catch (error) {
     if (error instanceof Refusal || isFault(error)) return null;
     throw error;

@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import type { Fault } from "../../base/errors.ts";
 import { releaseMemory, tuneEngine } from "../../host/engine.ts";
 import { lockedBy } from "../../host/folder_lock.ts";
-import { collectNearLimit, HEAP_MIN_MIB, heapMib } from "../../host/memory_limit.ts";
+import { GarbageWatch } from "../../host/garbage.ts";
 import { probePort } from "../../host/network.ts";
 import {
   type EndingSignal,
@@ -23,12 +23,13 @@ import { auditOf } from "../../peer/operators/audit.ts";
 import { Peer } from "../../peer/peer.ts";
 import type { Trace } from "../../ports.ts";
 import { versionDirs } from "../../store/data_dirs.ts";
-import { command, Refusal } from "../frame/command.ts";
+import { command } from "../frame/command.ts";
 import { checkConfig } from "./check_config.ts";
 import { hostPorts } from "../../wiring/host_ports.ts";
 import type { CliIo } from "../frame/io.ts";
 import { Log } from "../frame/log.ts";
 import { withLogFile } from "./log_file.ts";
+import { settleMemory } from "./memory.ts";
 import { loadServe, SERVE, type ServeOptions } from "./options.ts";
 import { shellLine } from "./shell_line.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../../base/version.ts";
@@ -42,10 +43,6 @@ export const serve = command({
   ...SERVE,
   run(given, io, words) {
     if (!given["check-config"]) checkSystem();
-    const heap = io.env.ZK_SERVER_HEAP;
-    if (heap && heapMib(heap) === null) {
-      throw new Refusal(`ZK_SERVER_HEAP wants a number of MiB from ${HEAP_MIN_MIB}, not ${heap}`);
-    }
     const options = loadServe(given, io, words);
     if (typeof options === "number") return options;
     if (options.isCheck) return checkConfig(options, io);
@@ -55,7 +52,6 @@ export const serve = command({
 
 async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
   await tuneEngine();
-  collectNearLimit();
   const { config } = options;
   const log = new Log(io, {
     levels: options.levels,
@@ -68,6 +64,10 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
     mode: config.mode,
     dataDir: config.dataDir,
   });
+  const note: Trace["note"] = (level, area, text, detail) => log.note(level, area, text, detail);
+  settleMemory(options, io.env.ZK_SERVER_HEAP, note);
+  const garbage = new GarbageWatch();
+  garbage.start();
   const isFirstStart = !existsSync(versionDirs(config.dataDir, config.dataLogDir).snapshots);
   const leak = runtimeLeak();
   if (leak !== null) log.note("warn", "serve", leak);
@@ -102,7 +102,6 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
       log.note("error", "serve", text);
       over(exitCode ?? exitCodeOf(fault));
     };
-    const note: Trace["note"] = (level, area, text, detail) => log.note(level, area, text, detail);
     const begin = (): void => {
       if (isOver) return;
       try {
@@ -110,7 +109,8 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
           if (!isFirstStart) return;
           note("info", "serve", `to read and write znodes, type: ${shellLine(config, port, io)}`);
         };
-        peer = new Peer(config, hostPorts(config, note), { failed, bound });
+        const ports = { ...hostPorts(config, note), lookAtGarbage: garbage.look };
+        peer = new Peer(config, ports, { failed, bound });
         peer.start();
         if ((peer.tree?.nodeCount ?? 0) >= LARGE_TREE) releaseMemory();
       } catch (error) {

@@ -218,7 +218,7 @@ export class LeaderRole implements Role, Backend {
   }
 
   orderSubmitted(): void {
-    if (this.#ordering.hasSubmitted) this.#ordering.orderSubmitted(this.#now());
+    if (this.#ordering.hasWaiting) this.#ordering.orderSubmitted(this.#now());
   }
 
   flushTurn(): void {

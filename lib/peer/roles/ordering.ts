@@ -1,6 +1,7 @@
 // Puts the requests that reach a leader into one order: makes txns of the writes and proposes them
-// in batches. Requests wait here while the tree is replaced, and behind a large write.
+// in batches. Requests wait here while the tree is replaced, behind a large write, and for room.
 
+import { Deque } from "../../base/deque.ts";
 import type { Zxid } from "../../base/ids.ts";
 import type { Instant, Trace } from "../../ports.ts";
 import type { Prepare } from "../../server/prepare.ts";
@@ -26,6 +27,9 @@ export class Ordering {
   #change: TreeChange | null = null;
   /** Requests of this server, which are ordered together at the end of the turn. */
   readonly #submitted: Request[] = [];
+  /** Requests in their final order, and the size limit of each txn if it is not the usual one. */
+  readonly #admitted = new Deque<Request>();
+  readonly #sizeLimits = new Deque<number | undefined>();
 
   constructor(
     leader: Leader,
@@ -42,8 +46,8 @@ export class Ordering {
     return this.#change !== null;
   }
 
-  get hasSubmitted(): boolean {
-    return this.#submitted.length > 0;
+  get hasWaiting(): boolean {
+    return this.#submitted.length > 0 || this.#admitted.size > 0;
   }
 
   /** From now on, `prepare` makes the txns. */
@@ -87,16 +91,29 @@ export class Ordering {
     this.#change?.look();
   }
 
-  /** Proposes the writes together. The sync of a learner keeps its place among them. */
   order(requests: readonly Request[], now: Instant): void {
+    for (const request of requests) {
+      if (this.#prepare === null) return;
+      const sizeLimit = this.#admit(request);
+      if (sizeLimit === null) continue;
+      this.#admitted.push(request);
+      this.#sizeLimits.push(sizeLimit);
+    }
+    if (!this.isPaused) this.#propose(now);
+  }
+
+  /** Proposes the writes together. The sync of a learner keeps its place among them. */
+  #propose(now: Instant): void {
     const loop = this.#loop;
+    const admitted = this.#admitted;
     let txns: Txn[] = [];
     let change: MembershipChange | null = null;
-    for (const request of requests) {
+    for (let request = admitted.first(); request !== undefined; request = admitted.first()) {
       const prepare = this.#prepare;
       if (prepare === null) return;
-      const room = this.#admit(request);
-      if (room === null) continue;
+      if (prepare.room.delays(request.op)) break;
+      admitted.shift();
+      const sizeLimit = this.#sizeLimits.shift();
       const learner = request.owner instanceof ConnectedLearner ? request.owner : null;
       if (request.op === OpCode.sync && learner !== null) {
         if (txns.length > 0) loop.step({ type: "proposed", txns, change }, now);
@@ -104,7 +121,7 @@ export class Ordering {
         loop.step({ type: "syncAsked", link: learner.link }, now);
         continue;
       }
-      const txn = prepare.prepare(request, now, room);
+      const txn = prepare.prepare(request, now, sizeLimit);
       txns.push(txn);
       if (learner !== null) learner.lastRequested = txn.header.zxid;
       if (txn.header.type === OpCode.reconfig) {

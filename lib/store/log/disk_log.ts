@@ -12,6 +12,10 @@ import { LogHistory } from "./history.ts";
 import type { LogRecord } from "./reader.ts";
 import { filesFrom, filesOf, LOG } from "../names.ts";
 import { wholeSnapshots } from "../snapshot/reader.ts";
+import { unpaddedSize } from "../zeros.ts";
+
+/** A first file up to this size is searched although it exceeds the limit. */
+const SEARCHED_MAX = 64 << 20;
 
 /**
  * How many bytes of log may be sent instead of a snapshot: a share of the newest snapshot's size. 0
@@ -25,7 +29,7 @@ export function logSizeLimit(disk: Disk, dirs: DataDirs, factor: number): number
 }
 
 export class DiskLog {
-  /** Total length of the files that are read, including padding. */
+  /** Bytes of the records that the learner lacks. */
   readonly size: number;
   readonly #history: LogHistory;
   readonly #note: Trace["note"];
@@ -47,8 +51,8 @@ export class DiskLog {
 
   /**
    * Starts with the newest transaction up to `from`, and skips those before it, which may be a
-   * hundred thousand. Null when `from` is before the oldest transaction, or when the files are
-   * longer than `limit` bytes.
+   * hundred thousand. Null when `from` is before the oldest transaction, or when the records
+   * after it exceed `limit` bytes.
    */
   static open(
     disk: Disk,
@@ -59,14 +63,22 @@ export class DiskLog {
   ): DiskLog | null {
     const files = filesFrom(filesOf(disk, dirs.logs, LOG), from);
     if (files.length === 0 || files[0].zxid > from) return null;
-    const size = files.reduce((sum, { path }) => sum + (disk.size(path) ?? 0), 0);
-    if (limit > 0 && size > limit) return null;
+    const most = limit > 0 ? limit : Infinity;
+    const first = unpaddedSize(disk, files[0].path);
+    if (first > Math.max(most, SEARCHED_MAX)) return null;
+    let later = 0;
+    for (const { path } of files.slice(1)) {
+      later += unpaddedSize(disk, path);
+      if (later > most) return null;
+    }
     const history = new LogHistory(disk, files, files[0].zxid - 1n, {
       allowGaps: false,
       note: () => {}, // the end of the file that is being written looks torn
     });
     const ahead = around(() => attempt(() => history.next(), note), from);
-    return ahead.length === 0 ? null : new DiskLog(history, ahead, size, note);
+    if (ahead.length === 0) return null;
+    const size = first - ahead[0].end + later;
+    return size > most ? null : new DiskLog(history, ahead, size, note);
   }
 
   /** The next transaction, or null when no more can be read. */

@@ -92,6 +92,7 @@ export class FakeServer {
         reconfig: null,
         recordLimit: 1 << 21,
         limits,
+        ownBytes: () => this.server.ownBytes,
         ...options.prepare,
       },
       note,

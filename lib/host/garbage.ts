@@ -1,0 +1,67 @@
+// Keeps garbage from filling the memory of a server. V8 lets it pile up, in its heap and in buffers
+// outside, and the system kills a process that exceeds its limit.
+
+import process from "node:process";
+import { setInterval, setTimeout } from "node:timers";
+import { MIB } from "../base/memory.ts";
+import type { Millis } from "../ports.ts";
+import { releaseMemory } from "./engine.ts";
+import { memoryLimit, memorySource } from "./memory_limit.ts";
+import { type MemoryUse, memoryUse } from "./process.ts";
+
+const QUIET_EVERY: Millis = 10_000;
+/** A process is quiet below this share of one processor. */
+const QUIET_LOAD = 0.2;
+const QUIET_GARBAGE_BYTES = 12 * MIB;
+/** V8 collects a larger heap by itself, and without a long pause. */
+const QUIET_HEAP_MAX = 160 * MIB;
+/** V8 frees the buffers of a collection on another thread. */
+const FREED_WITHIN: Millis = 20;
+
+/** With this variable, Deno gives freed buffers back to the system at each SIGUSR2. */
+const trims = (): boolean =>
+  process.platform === "linux" && "deno" in process.versions &&
+  process.env.DENO_USR2_MEMORY_TRIM !== undefined;
+
+const allocatedOf = ({ heapTotal, external }: MemoryUse): number => heapTotal + external;
+
+export class GarbageWatch {
+  /** The least that was allocated since the last collection. */
+  #least = Infinity;
+  /** The least that was resident since the last quiet collection. A start leaves garbage too. */
+  #leastResident = 0;
+  #busyMs: Millis = 0;
+
+  start(): void {
+    if (trims()) process.on("SIGUSR2", () => {}); // the signal must never end the process
+    setInterval(this.look, memorySource() === "the machine" ? 250 : 50).unref();
+    setInterval(() => this.#lookWhenQuiet(), QUIET_EVERY).unref();
+  }
+
+  /** Collects the more often, the less memory is left. Long work without a pause calls this too. */
+  readonly look = (): void => {
+    const [limit, use] = [memoryLimit(), memoryUse()];
+    this.#least = Math.min(this.#least, allocatedOf(use));
+    this.#leastResident = Math.min(this.#leastResident, use.resident);
+    const growth = allocatedOf(use) - this.#least;
+    const left = limit - use.resident;
+    if (left < limit / 3 && growth >= Math.max(limit / 24, left / 2)) this.#collect();
+  };
+
+  /** Our flags let V8 keep much garbage, which helps only under load. */
+  #lookWhenQuiet(): void {
+    const [{ user, system }, use] = [process.cpuUsage(), memoryUse()];
+    const before = this.#busyMs;
+    this.#busyMs = (user + system) / 1000;
+    if (this.#busyMs - before > QUIET_LOAD * QUIET_EVERY || use.heapUsed > QUIET_HEAP_MAX) return;
+    if (use.resident - this.#leastResident < QUIET_GARBAGE_BYTES) return;
+    this.#collect();
+    this.#leastResident = Infinity;
+  }
+
+  #collect(): void {
+    releaseMemory();
+    this.#least = allocatedOf(memoryUse());
+    if (trims()) setTimeout(() => process.kill(process.pid, "SIGUSR2"), FREED_WITHIN).unref();
+  }
+}
