@@ -55,8 +55,13 @@ export async function tuneEngine(): Promise<void> {
  * without the flags above.
  */
 export function releaseMemory(): void {
-  // Only a context that was made after the flag was set has the function.
-  const collect = Reflect.get(globalThis, "gc") ?? runInNewContext("globalThis.gc");
-  if (isOldV8) collect?.(); // with options, it would collect only young objects
-  else collect?.({ type: "major", execution: "sync", flavor: "last-resort" });
+  if (isOldV8) collectQuickly(); // with options, it would collect only young objects
+  else collector()?.({ type: "major", execution: "sync", flavor: "last-resort" });
 }
+
+/** One full collection. It is several times as fast, but keeps the size of the heap. */
+export const collectQuickly = (): void => collector()?.();
+
+/** Only a context that was made after the flag was set has the function. */
+const collector = (): ((options?: object) => void) | undefined =>
+  Reflect.get(globalThis, "gc") ?? runInNewContext("globalThis.gc");

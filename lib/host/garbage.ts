@@ -5,7 +5,7 @@ import process from "node:process";
 import { setInterval, setTimeout } from "node:timers";
 import { MIB } from "../base/memory.ts";
 import type { Millis } from "../ports.ts";
-import { releaseMemory } from "./engine.ts";
+import { collectQuickly, releaseMemory } from "./engine.ts";
 import { memoryLimit, memorySource } from "./memory_limit.ts";
 import { type MemoryUse, memoryUse } from "./process.ts";
 
@@ -45,7 +45,9 @@ export class GarbageWatch {
     this.#leastResident = Math.min(this.#leastResident, use.resident);
     const growth = allocatedOf(use) - this.#least;
     const left = limit - use.resident;
-    if (left < limit / 3 && growth >= Math.max(limit / 24, left / 2)) this.#collect();
+    if (left > limit / 3 || growth < Math.max(limit / 24, left / 2)) return;
+    const isHeapLoose = use.heapTotal - use.heapUsed > limit / 16;
+    this.#collect(isHeapLoose ? releaseMemory : collectQuickly);
   };
 
   /** Our flags let V8 keep much garbage, which helps only under load. */
@@ -55,12 +57,12 @@ export class GarbageWatch {
     this.#busyMs = (user + system) / 1000;
     if (this.#busyMs - before > QUIET_LOAD * QUIET_EVERY || use.heapUsed > QUIET_HEAP_MAX) return;
     if (use.resident - this.#leastResident < QUIET_GARBAGE_BYTES) return;
-    this.#collect();
+    this.#collect(releaseMemory);
     this.#leastResident = Infinity;
   }
 
-  #collect(): void {
-    releaseMemory();
+  #collect(collect: () => void): void {
+    collect();
     this.#least = allocatedOf(memoryUse());
     if (trims()) setTimeout(() => process.kill(process.pid, "SIGUSR2"), FREED_WITHIN).unref();
   }
