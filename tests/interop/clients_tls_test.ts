@@ -14,6 +14,7 @@ import { connect } from "../../lib/wiring/connect.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { installTlsC } from "../support/clients/c_library.ts";
 import { install, scripts } from "../support/clients/install.ts";
+import { installed as kazoo } from "../support/clients/kazoo.ts";
 import { javaUnavailable, prepare } from "../support/servers/java.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
@@ -22,14 +23,6 @@ import { until } from "../support/until.ts";
 const JAVA = "3.9.6";
 const skip = javaUnavailable(JAVA);
 
-const kazoo = await install({
-  name: "kazoo-2.11.0",
-  needs: [["python3", "--version"]],
-  steps: [
-    ["python3", "-m", "venv", "env"],
-    ["env/bin/pip", "install", "--quiet", "kazoo==2.11.0"],
-  ],
-});
 const rust = await install({
   name: "zookeeper-client-0.11.2",
   needs: [["cargo", "--version"], ["cc", "--version"]],

@@ -11,6 +11,7 @@ import { fileURLToPath } from "node:url";
 import { CLIENT } from "../../lib/conform/client/cases.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { install, type Installed, scripts } from "../support/clients/install.ts";
+import { installed as kazoo } from "../support/clients/kazoo.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 
@@ -32,14 +33,7 @@ const LIBRARIES: readonly Library[] = [
   {
     program: "kazoo",
     title: "kazoo 2.11.0",
-    installed: await install({
-      name: "kazoo-2.11.0",
-      needs: [["python3", "--version"]],
-      steps: [
-        ["python3", "-m", "venv", "env"],
-        ["env/bin/pip", "install", "--quiet", "kazoo==2.11.0"],
-      ],
-    }),
+    installed: kazoo,
     env: (dir) => ({ PATH: `${join(dir, "env", "bin")}:${process.env.PATH}` }),
     fails: {
       "client/8": "an empty frame ends its connection thread",

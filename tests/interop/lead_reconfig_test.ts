@@ -16,7 +16,8 @@ import { ZkClient, ZkError } from "../../lib/client/client.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
 import { installC, libraryOf } from "../support/clients/c_library.ts";
-import { install, scripts } from "../support/clients/install.ts";
+import { scripts } from "../support/clients/install.ts";
+import { installed as kazoo } from "../support/clients/kazoo.ts";
 import { javaTools, javaUnavailable, prepare, runJava } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { eventually, until } from "../support/until.ts";
@@ -180,14 +181,6 @@ class Story {
   }
 }
 
-const kazoo = await install({
-  name: "kazoo-2.11.0",
-  needs: [["python3", "--version"]],
-  steps: [
-    ["python3", "-m", "venv", "env"],
-    ["env/bin/pip", "install", "--quiet", "kazoo==2.11.0"],
-  ],
-});
 const c = await installC();
 const skip = javaUnavailable(JAVA) ?? ("why" in kazoo ? kazoo.why : "why" in c ? c.why : false);
 

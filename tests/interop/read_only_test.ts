@@ -7,13 +7,13 @@ import { spawn } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { install, scripts } from "../support/clients/install.ts";
+import { scripts } from "../support/clients/install.ts";
+import { installed as kazoo } from "../support/clients/kazoo.ts";
 import { adopt } from "../support/servers/child.ts";
 import { javaTools, javaUnavailable, prepare } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 
 const JAVA = "3.9.6";
-const KAZOO = "2.11.0";
 const FLAG = "-Dreadonlymode.enabled=true";
 const bytes = (text) => new TextEncoder().encode(text);
 
@@ -44,14 +44,6 @@ class Program {
 }
 
 const why = javaUnavailable(JAVA);
-const kazoo = await install({
-  name: `kazoo-${KAZOO}`,
-  needs: [["python3", "--version"]],
-  steps: [
-    ["python3", "-m", "venv", "env"],
-    ["env/bin/pip", "install", "--quiet", `kazoo==${KAZOO}`],
-  ],
-});
 
 for (const kind of [JAVA, OURS]) {
   describe(

@@ -19,6 +19,7 @@ import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { adopt } from "../support/servers/child.ts";
 import { install, scripts } from "../support/clients/install.ts";
+import { installed as kazoo } from "../support/clients/kazoo.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const page = readFileSync(join(root, "docs", "testing.md"), "utf8");
@@ -56,14 +57,6 @@ function run(command, cwd = dir) {
   });
 }
 
-const kazoo = await install({
-  name: "kazoo-2.11.0",
-  needs: [["python3", "--version"]],
-  steps: [
-    ["python3", "-m", "venv", "env"],
-    ["env/bin/pip", "install", "--quiet", "kazoo==2.11.0"],
-  ],
-});
 const curator = await install({
   name: "curator-jars",
   needs: [["java", "-version"], ["javac", "-version"], ["mvn", "-v"]],
