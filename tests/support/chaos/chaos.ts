@@ -64,7 +64,7 @@ async function victim(made: MixedEnsemble, random: Seeded): Promise<number> {
   return [...await made.roles()].find(([, role]) => role === "leader")?.[0] ?? any;
 }
 
-async function killOne(made: MixedEnsemble, random: Seeded) {
+export async function killOne(made: MixedEnsemble, random: Seeded) {
   const sid = await victim(made, random);
   await made.kill(sid);
   return { what: `kill -9 ${sid}`, end: () => made.start(sid) };
@@ -83,7 +83,7 @@ async function pauseOne(made: MixedEnsemble, random: Seeded) {
 }
 
 /** Kills more than half of the members at once, sometimes all. */
-async function loseQuorum(made: MixedEnsemble, random: Seeded) {
+export async function loseQuorum(made: MixedEnsemble, random: Seeded) {
   const least = Math.floor(made.seats.length / 2) + 1;
   const count = least + random.below(made.seats.length - least + 1);
   const first = random.below(made.seats.length);
