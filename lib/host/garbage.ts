@@ -15,6 +15,8 @@ const QUIET_LOAD = 0.2;
 const QUIET_GARBAGE_BYTES = 12 * MIB;
 /** V8 collects a larger heap by itself, and without a long pause. */
 const QUIET_HEAP_MAX = 160 * MIB;
+/** Our collection stops the server for about 7 ms for each MiB that lives. */
+const QUIET_LIVE_MAX = 32 * MIB;
 /** V8 frees the buffers of a collection on another thread. */
 const FREED_WITHIN: Millis = 20;
 
@@ -25,45 +27,76 @@ const trims = (): boolean =>
 
 const allocatedOf = ({ heapTotal, external }: MemoryUse): number => heapTotal + external;
 
+/** What the watch asks of its process. */
+export interface Collected {
+  use(): MemoryUse;
+  /** The processor time so far. */
+  busyMs(): Millis;
+  /** `shrinks`: the heap also gives its free pages back, which takes longer. */
+  collect(shrinks: boolean): void;
+}
+
+const THIS_PROCESS: Collected = {
+  use: memoryUse,
+  busyMs() {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1000;
+  },
+  collect(shrinks) {
+    if (shrinks) releaseMemory();
+    else collectQuickly();
+    if (trims()) setTimeout(() => process.kill(process.pid, "SIGUSR2"), FREED_WITHIN).unref();
+  },
+};
+
 export class GarbageWatch {
+  readonly #process: Collected;
   /** The least that was allocated since the last collection. */
   #least = Infinity;
   /** The least that was resident since the last quiet collection. A start leaves garbage too. */
   #leastResident = 0;
+  /** The smallest heap since the last collection, as an estimate of what lives. */
+  #leastHeap = 0;
   #busyMs: Millis = 0;
+
+  constructor(collected: Collected = THIS_PROCESS) {
+    this.#process = collected;
+  }
 
   start(): void {
     if (trims()) process.on("SIGUSR2", () => {}); // the signal must never end the process
     setInterval(this.look, memorySource() === "the machine" ? 250 : 50).unref();
-    setInterval(() => this.#lookWhenQuiet(), QUIET_EVERY).unref();
+    setInterval(() => this.lookWhenQuiet(), QUIET_EVERY).unref();
   }
 
   /** Collects the more often, the less memory is left. Long work without a pause calls this too. */
   readonly look = (): void => {
-    const [limit, use] = [memoryLimit(), memoryUse()];
+    const [limit, use] = [memoryLimit(), this.#process.use()];
     this.#least = Math.min(this.#least, allocatedOf(use));
     this.#leastResident = Math.min(this.#leastResident, use.resident);
+    this.#leastHeap = Math.min(this.#leastHeap, use.heapUsed);
     const growth = allocatedOf(use) - this.#least;
     const left = limit - use.resident;
     if (left > limit / 3 || growth < Math.max(limit / 24, left / 2)) return;
     const isHeapLoose = use.heapTotal - use.heapUsed > limit / 16;
-    this.#collect(isHeapLoose ? releaseMemory : collectQuickly);
+    this.#collect(isHeapLoose);
   };
 
   /** Our flags let V8 keep much garbage, which helps only under load. */
-  #lookWhenQuiet(): void {
-    const [{ user, system }, use] = [process.cpuUsage(), memoryUse()];
-    const before = this.#busyMs;
-    this.#busyMs = (user + system) / 1000;
-    if (this.#busyMs - before > QUIET_LOAD * QUIET_EVERY || use.heapUsed > QUIET_HEAP_MAX) return;
+  lookWhenQuiet(): void {
+    const [before, use] = [this.#busyMs, this.#process.use()];
+    this.#busyMs = this.#process.busyMs();
+    if (this.#busyMs - before > QUIET_LOAD * QUIET_EVERY) return;
+    if (use.heapUsed > QUIET_HEAP_MAX || this.#leastHeap > QUIET_LIVE_MAX) return;
     if (use.resident - this.#leastResident < QUIET_GARBAGE_BYTES) return;
-    this.#collect(releaseMemory);
+    this.#collect(true);
     this.#leastResident = Infinity;
   }
 
-  #collect(collect: () => void): void {
-    collect();
-    this.#least = allocatedOf(memoryUse());
-    if (trims()) setTimeout(() => process.kill(process.pid, "SIGUSR2"), FREED_WITHIN).unref();
+  #collect(shrinks: boolean): void {
+    this.#process.collect(shrinks);
+    const use = this.#process.use();
+    this.#least = allocatedOf(use);
+    this.#leastHeap = use.heapUsed;
   }
 }

@@ -1,0 +1,53 @@
+// When a quiet server stops to collect its garbage. tests/soak/quiet_member_test.ts has real ones.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { MIB } from "../../lib/base/memory.ts";
+import { GarbageWatch } from "../../lib/host/garbage.ts";
+
+/** A process with `live` MiB in its heap. Only the watch collects its garbage. */
+function watched(live) {
+  const state = { live, garbage: 0, busyMs: 0, collections: 0 };
+  const watch = new GarbageWatch({
+    use() {
+      const heap = (state.live + state.garbage) * MIB;
+      return { resident: heap + 50 * MIB, heapUsed: heap, heapTotal: heap, external: 0 };
+    },
+    busyMs: () => state.busyMs,
+    collect: () => Object.assign(state, { garbage: 0, collections: state.collections + 1 }),
+  });
+  /** Each period leaves 1 MiB of garbage. Returns the number of collections in them. */
+  const pass = (periods, busyMs = 100) => {
+    state.collections = 0;
+    for (let n = 0; n < periods; n++) {
+      watch.look();
+      state.garbage += 1;
+      state.busyMs += busyMs;
+      watch.lookWhenQuiet();
+    }
+    return state.collections;
+  };
+  return { state, pass };
+}
+
+describe("the watch of garbage", () => {
+  it("collects a small heap whenever a quiet server has left 12 MiB", () => {
+    assert.equal(watched(10).pass(60), 5);
+  });
+
+  it("does not stop a busy server, and collects when it becomes quiet", () => {
+    const { pass } = watched(10);
+    assert.deepEqual([pass(60, 5000), pass(1)], [0, 1]);
+  });
+
+  it("stops a server with many live objects only once", () => {
+    assert.equal(watched(90).pass(60), 1);
+  });
+
+  it("collects again after V8 has shown that those objects are gone", () => {
+    const { state, pass } = watched(90);
+    pass(20);
+    Object.assign(state, { live: 10, garbage: 0 });
+    assert.equal(pass(60), 5);
+  });
+});
