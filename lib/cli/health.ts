@@ -2,12 +2,12 @@
 // port, because the AdminServer may be off or belong to another server.
 
 import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
 import { LIVE, type Probe, readinessOf } from "../admin/readiness.ts";
 import { addressText, isAnyHost } from "../base/address.ts";
 import { type DiskObstacle, Fault } from "../base/errors.ts";
 import type { Config } from "../config/config.ts";
 import { HostDisk } from "../host/disk.ts";
+import { wholePath } from "../host/whole_path.ts";
 import { askMember } from "../remote/words.ts";
 import { versionDirs } from "../store/data_dirs.ts";
 import { SpaceWatch } from "../store/space_watch.ts";
@@ -73,7 +73,7 @@ Exit codes: 0 yes, 1 no, 2 wrong arguments or configuration.`,
 });
 
 function usualFile({ env }: CliIo): string {
-  const files = [env.ZOOCFGDIR, env.ZOO_DATA_DIR].flatMap((dir) => dir ? join(dir, "zoo.cfg") : []);
+  const files = [env.ZOOCFGDIR, env.ZOO_DATA_DIR].flatMap((dir) => dir ? `${dir}/zoo.cfg` : []);
   const found = files.find((file) => existsSync(file));
   if (found === undefined) throw new Refusal("name the server's zoo.cfg");
   return found;
@@ -83,7 +83,7 @@ function diskObstacle(
   { dataDir, dataLogDir, diskReserveKb }: Config,
   { cwd }: CliIo,
 ): DiskObstacle | null {
-  const dirs = versionDirs(resolve(cwd, dataDir), resolve(cwd, dataLogDir));
+  const dirs = versionDirs(wholePath(cwd, dataDir), wholePath(cwd, dataLogDir));
   const watch = new SpaceWatch(new HostDisk(), Number(diskReserveKb) * 1024);
   const free = watch.free(dirs);
   if (free !== Infinity) return free <= watch.relief ? "full" : watch.obstacle(dirs);

@@ -24,7 +24,7 @@ import { flagEntries, judgeFlags } from "./flag_settings.ts";
 import { readFlags, systemProperty } from "./jvm_flags.ts";
 import { METRICS_PROVIDERS } from "./keys.ts";
 import { PLAIN, QUORUM_TLS, TLS, type Values } from "./keys_access.ts";
-import { judgePaths } from "./paths.ts";
+import { judgePaths, type PathInput } from "./paths.ts";
 import { type PrometheusSettings, prometheusSettings } from "./prometheus.ts";
 import { decideMode, membershipRules, readMembership } from "./membership.ts";
 import { type JaasInput, readSasl, type SaslSettings } from "./sasl_users.ts";
@@ -119,6 +119,7 @@ export interface ConfigInput {
   readonly hostname?: string;
   /** The whole path of a file or folder that exists, else null. */
   readonly existing?: (path: string) => string | null;
+  readonly bothReadings?: PathInput["bothReadings"];
   /** `process.platform`, to refuse paths of other systems. */
   readonly platform?: string;
 }

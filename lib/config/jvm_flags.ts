@@ -30,6 +30,10 @@ export interface JvmFlags {
   readonly named: readonly Flag[];
   /** An `-Xmx` would override ZK_SERVER_HEAP, so that variable may be far too small. */
   readonly hasXmx: boolean;
+  /** All arguments in the variables, also those that are not `-D` flags. */
+  readonly words: readonly string[];
+  /** The environment after the scripts. */
+  readonly variables: ReadonlyMap<string, string>;
 }
 
 /** In the order in which the JVM gets them. */
@@ -96,7 +100,11 @@ export function readFlags(
   const hasXmx = AFTER_HEAP_VARIABLE.some((name) =>
     argumentsIn(shell.variables.get(name) ?? "", read).some((word) => word.startsWith("-Xmx"))
   );
-  return { given, named, hasXmx };
+  const { variables } = shell;
+  const words = [...VARIABLES.keys()].flatMap((name) =>
+    argumentsIn(variables.get(name) ?? "", read)
+  );
+  return { given, named, hasXmx, words, variables };
 }
 
 const idOf = ({ property, value }: Flag): string => `${property}=${value}`;

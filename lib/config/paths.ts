@@ -1,5 +1,6 @@
 // Finds paths that are written wrongly. Java uses every value as it is: with a comment after it, in
 // quotes, or with a variable in it, the server starts without data in a folder of that odd name.
+// It also replaces a path that leaves a link by `..`, so that all later code finds the same folder.
 
 import type { Entry, Report } from "./entries.ts";
 
@@ -33,6 +34,8 @@ export interface PathInput {
   readonly readFile: (path: string) => string | null;
   /** The whole path of a file or folder that exists, else null. */
   readonly existing?: (path: string) => string | null;
+  /** Where the system finds a path, and where its text alone leads; null if these are the same. */
+  readonly bothReadings?: (path: string) => { real: string; byText: string } | null;
   /** `process.platform`; without it, paths of every system are accepted. */
   readonly platform?: string;
 }
@@ -71,7 +74,27 @@ export function judgePaths(
       : ODD.find(([pattern]) => pattern.test(path)) ?? [];
     if (what !== undefined) report.error(key, where, `${key} ${what} (${key}=${value})`, hint);
   }
+  for (const key of [...KEYS, "oraclePath"]) {
+    const entry = judged.get(key);
+    if (entry !== undefined) judged.set(key, { ...entry, value: realOf(input, entry, report) });
+  }
   return judged;
+}
+
+/** Earlier releases went by the text of `link/../data`. The data that they stored is not lost. */
+function realOf(input: PathInput, { key, value, where }: Entry, report: Report): string {
+  const readings = input.bothReadings?.(value) ?? null;
+  if (readings === null) return value;
+  const { real, byText } = readings;
+  const exists = (path: string): boolean => (input.existing?.(path) ?? null) !== null;
+  if (!exists(`${byText}/version-2/zkpeer.lock`)) return real;
+  const [used, other] = exists(`${real}/version-2`) ? [real, byText] : [byText, real];
+  const why = used === real
+    ? `as for Java; an earlier zkpeer may have stored its writes in ${other}`
+    : `because an earlier zkpeer stored its data there; Java would use ${other}`;
+  const hint = "write the whole path of the folder with your data";
+  report.warn(key, where, `${key}=${value} counts as ${used}, ${why}`, hint);
+  return used;
 }
 
 function warnOfOddFolder(

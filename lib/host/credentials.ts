@@ -22,6 +22,7 @@ import {
 } from "../tls/stores.ts";
 import { formProblem, STRICT_FORM_HINT } from "../tls/strict_form.ts";
 import { diskFault } from "./system_errors.ts";
+import { wholePath } from "./whole_path.ts";
 
 export interface StoreFile {
   readonly path: string;
@@ -126,7 +127,7 @@ export class CredentialFiles {
   #fingerprint(): string {
     return this.#paths().map((path) => {
       try {
-        const { ino, size, mtimeMs } = statSync(path);
+        const { ino, size, mtimeMs } = statSync(wholePath(".", path));
         return `${ino} ${size} ${mtimeMs}`;
       } catch {
         return "none"; // loading the file reports why
@@ -309,7 +310,7 @@ export function readStore<T>(
 
 function readFile(path: string): Uint8Array {
   try {
-    return new Uint8Array(readFileSync(path));
+    return new Uint8Array(readFileSync(wholePath(".", path)));
   } catch (error) {
     const { message } = diskFault(error, "reading", path);
     throw new Fault("CONFIG", message, { cause: error });

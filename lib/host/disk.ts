@@ -65,8 +65,8 @@ export class HostDisk implements Disk {
 
   isWritable(dir: string): boolean {
     try {
-      fs.accessSync(dir, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK);
-      // Deno checks only the mode bits, which do not show that a file system is mounted read-only.
+      // Only an attempt shows it. Deno's own check knows neither groups nor root nor mounts.
+      withSpare(() => fs.readdirSync(dir));
       createProbe(dir);
       return true;
     } catch (error) {
@@ -114,7 +114,7 @@ export class HostDisk implements Disk {
 
   truncate(path: string, length: number): void {
     attempt("setting the length", path, () =>
-      withHandle(path, "r+", (handle) => {
+      withHandle(ownFile(path), "r+", (handle) => {
         fs.ftruncateSync(handle, length);
         fs.fsyncSync(handle);
       }));
@@ -138,7 +138,7 @@ export class HostDisk implements Disk {
 
   rewrite(path: string, from: number, to: number): void {
     attempt("rewriting a part of the file", path, () => {
-      withHandle(path, "r+", (handle) => {
+      withHandle(ownFile(path), "r+", (handle) => {
         const piece = new Uint8Array(Math.min(REWRITE_PIECE, to - from));
         for (let at = from; at < to;) {
           const count = fs.readSync(handle, piece, 0, Math.min(piece.length, to - at), at);
@@ -275,6 +275,30 @@ function copyPermissions(from: string, to: string): void {
   // Another group gets only what everybody was allowed.
   const wanted = hasGroup ? mode & 0o777 : (mode & 0o707) | ((mode & 0o007) << 3);
   if (wanted !== (own.mode & 0o777)) fs.chmodSync(to, wanted);
+}
+
+/**
+ * Returns the path of a file that this user may change. One that it may only read is replaced by a
+ * copy. Java starts on such files, because it never writes to an old one.
+ */
+function ownFile(path: string): string {
+  try {
+    return withHandle(path, "r+", () => path);
+  } catch (error) {
+    if (systemCode(error) !== "EACCES") throw error;
+  }
+  const copy = `${dirname(path)}/.zkpeer-copy`;
+  try {
+    fs.rmSync(copy, { force: true });
+    fs.copyFileSync(path, copy);
+    fs.chmodSync(copy, (fs.statSync(path).mode & 0o777) | 0o600);
+    withHandle(copy, "r+", (handle) => fs.fsyncSync(handle));
+    fs.renameSync(copy, path);
+  } finally {
+    fs.rmSync(copy, { force: true });
+  }
+  flushFolder(dirname(path));
+  return path;
 }
 
 function createProbe(dir: string): void {

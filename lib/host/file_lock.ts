@@ -7,6 +7,7 @@
 import { spawnSync, type SpawnSyncReturns } from "node:child_process";
 import * as fs from "node:fs";
 import type { Closable } from "../ports.ts";
+import { systemCode } from "./system_errors.ts";
 
 interface LockableFile extends Closable {
   tryLockSync?(exclusive: boolean): boolean;
@@ -23,8 +24,10 @@ export function lockFile(path: string, seemsUsed: () => boolean): Closable | nul
   const { Deno } = globalThis as {
     Deno?: { openSync(path: string, options: Record<string, boolean>): LockableFile };
   };
-  if (Deno === undefined) return lockOnNode(fs.openSync(path, "a+"), seemsUsed);
-  const file = Deno.openSync(path, { read: true, write: true, create: true });
+  if (Deno === undefined) {
+    return lockOnNode(opened(path, (write) => fs.openSync(path, write ? "a+" : "r")), seemsUsed);
+  }
+  const file = opened(path, (write) => Deno.openSync(path, { read: true, write, create: write }));
   if (!(file.tryLockSync?.(true) ?? lockIfFree(file, path, seemsUsed))) {
     file.close();
     return null;
@@ -35,6 +38,16 @@ export function lockFile(path: string, seemsUsed: () => boolean): Closable | nul
       file.close();
     },
   };
+}
+
+/** The file may be that of an earlier server with another user. Reading is enough for a lock. */
+function opened<File>(path: string, open: (write: boolean) => File): File {
+  try {
+    return open(true);
+  } catch (error) {
+    if (systemCode(error) === "EACCES" && fs.existsSync(path)) return open(false);
+    throw error;
+  }
 }
 
 /** If another process takes the lock between the two steps, this one waits until that has ended. */

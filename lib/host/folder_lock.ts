@@ -5,7 +5,7 @@
 // The running process with that number is the one that wrote the text if its start time, the boot
 // of the machine and the space of its process numbers are the same.
 //
-// Java servers ignore this lock.
+// Java servers ignore this lock; wiring/java_servers.ts finds them.
 
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
@@ -44,7 +44,7 @@ export function lockFolder(dir: string, lock: typeof lockFile = lockFile): Closa
     file = lock(path, () => isRunning(ownerIn(path), path));
     former = ownerIn(path);
   } catch (error) {
-    throw new Fault("DATA_DIR", diskFault(error, "locking", path).message, { cause: error });
+    throw unusable(error, path);
   }
   if (file === null) {
     throw new Fault("DATA_DIR", `${nameOf(former)} uses this data directory`, {
@@ -72,6 +72,30 @@ export function lockedBy(dir: string): Fault | null {
     return error;
   }
 }
+
+/** The process that the lock's text names, if it runs. Neither writes nor takes the lock. */
+export function lockHolder(dir: string): number | null {
+  const path = join(dir, NAME);
+  try {
+    const owner = ownerIn(path);
+    return isRunning(owner, path) ? owner?.pid ?? null : null;
+  } catch {
+    return null; // checkLockFile says why
+  }
+}
+
+/** Fault DATA_DIR: no server could use the lock's file. Only reads. */
+export function checkLockFile(dir: string): void {
+  const path = join(dir, NAME);
+  try {
+    if (fs.lstatSync(path, { throwIfNoEntry: false }) !== undefined) ownerIn(path);
+  } catch (error) {
+    throw unusable(error, path);
+  }
+}
+
+const unusable = (error: unknown, path: string): Fault =>
+  new Fault("DATA_DIR", diskFault(error, "locking", path).message, { cause: error });
 
 /** Only people and machines without locks need the text, so a full disk is no error here. */
 function write(path: string, text: string): void {

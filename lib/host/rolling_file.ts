@@ -1,19 +1,11 @@
 // A text file that grows line by line. A full file is renamed to number 1, the numbers of older
 // ones go up by one, and the oldest is removed. Another program may rename the file at any time.
 
-import {
-  accessSync,
-  closeSync,
-  constants,
-  fstatSync,
-  openSync,
-  renameSync,
-  statSync,
-  writeSync,
-} from "node:fs";
+import { closeSync, fstatSync, openSync, renameSync, statSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
 import { setImmediate } from "node:timers";
 import { Rarely } from "../base/rarely.ts";
+import { checkWritable } from "./ownership.ts";
 import { diskFault, systemCode } from "./system_errors.ts";
 
 export interface RollingOptions {
@@ -79,9 +71,7 @@ export class RollingFile {
 /** Why lines cannot be added to this file, or null. Changes nothing. */
 export function whyNotWritable(path: string): string | null {
   try {
-    if (statSync(path, { throwIfNoEntry: false }) === undefined) {
-      accessSync(dirname(path), constants.W_OK);
-    } else accessSync(path, constants.W_OK);
+    checkWritable(statSync(path, { throwIfNoEntry: false }) === undefined ? dirname(path) : path);
     return null;
   } catch (error) {
     return diskFault(error, "writing", path).message;

@@ -8,6 +8,7 @@ import { complaintText, type Config, type HostPort, loadConfig } from "../config
 import { homeFolder } from "../host/facts.ts";
 import { freePorts } from "../host/free_ports.ts";
 import { checkSystem } from "../host/runtime.ts";
+import { bothReadings } from "../host/whole_path.ts";
 import type { Peer } from "../peer/peer.ts";
 import type { Trace } from "../ports.ts";
 import { folderFor, removeFolder } from "./folder.ts";
@@ -185,7 +186,8 @@ function configOf(host: string, lines: readonly string[], myid: string | null): 
   const readFile = (path: string): string | null =>
     !isOfMember(path) && existsSync(path) ? readFileSync(path, "latin1") : null;
   const env = { HOME: homeFolder() }; // for ${user.home} in a JAAS file
-  const result = loadConfig({ path: null, readFile, overrides: lines, myid, env });
+  const input = { path: null, readFile, overrides: lines, myid, env };
+  const result = loadConfig({ ...input, bothReadings: (path) => bothReadings(".", path) });
   if (result.ok) return confinedTo(host, result.config);
   throw new TypeError(result.complaints.map(complaintText).join("; "));
 }

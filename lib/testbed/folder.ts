@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
+import { wholePath } from "../host/whole_path.ts";
 
 export interface Folder {
   readonly path: string;
@@ -11,7 +12,8 @@ export interface Folder {
 }
 
 export function folderFor(dataDir: string | undefined): Folder {
-  return { path: dataDir ?? mkdtempSync(join(tmpdir(), "zkpeer-")), isKept: dataDir !== undefined };
+  if (dataDir !== undefined) return { path: wholePath(".", dataDir), isKept: true };
+  return { path: mkdtempSync(join(tmpdir(), "zkpeer-")), isKept: false };
 }
 
 /** A server that has ended may still be writing a file. So removing the folder is tried again. */

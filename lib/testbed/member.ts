@@ -128,7 +128,8 @@ export class TestMember implements EmbeddedServer {
 
   #begin(config: Config): ServerRun {
     const run = new ServerRun(config, this.#ports(config));
-    run.start();
+    const { path, isKept } = this.#around.folder;
+    run.start(isKept || [config.dataDir, config.dataLogDir].some((dir) => !dir.startsWith(path)));
     return run;
   }
 

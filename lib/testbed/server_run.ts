@@ -4,6 +4,8 @@
 import type { Fault } from "../base/errors.ts";
 import type { Config } from "../config/config.ts";
 import { Peer, type PeerPorts } from "../peer/peer.ts";
+import { dirsOfConfig } from "../wiring/folder_check.ts";
+import { refuseJavaServer } from "../wiring/java_servers.ts";
 
 export interface BoundPorts {
   readonly port: number;
@@ -57,8 +59,10 @@ export class ServerRun {
     return this.#port !== 0 && !this.isOver;
   }
 
-  start(): void {
+  /** `isShared`: the folder is the caller's, so a Java server may run there. */
+  start(isShared: boolean): void {
     try {
+      if (isShared) refuseJavaServer(dirsOfConfig(this.peer.config, "."));
       this.peer.start();
     } catch (error) {
       this.#fails(error);

@@ -1,9 +1,9 @@
 // Decides where the audit lines of a server go: to its log, or to a separate file. That file has
 // the line format and size limit of Java's sample logging configuration.
 
-import { resolve } from "node:path";
 import type { Config } from "../config/config.ts";
 import { RollingFile } from "../host/rolling_file.ts";
+import { wholePath } from "../host/whole_path.ts";
 import type { Trace } from "../ports.ts";
 import type { AuditSink } from "../server/audit.ts";
 import { javaTime } from "./log_time.ts";
@@ -13,7 +13,7 @@ const KEPT = 10;
 
 /** The file of the audit lines; null: they go to the log, or there are none. */
 export function auditPath({ auditEnabled, auditFile, logDir }: Config): string | null {
-  return auditEnabled && auditFile !== null ? resolve(logDir, auditFile) : null;
+  return auditEnabled && auditFile !== null ? wholePath(logDir || ".", auditFile) : null;
 }
 
 /** Undefined: the lines go to the log. */

@@ -2,13 +2,15 @@
 // long after its start. Leaves nothing behind.
 
 import { existsSync, realpathSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { isAnyHost } from "../base/address.ts";
 import { ExitCode, Fault, isFault } from "../base/errors.ts";
 import type { Complaint, Config } from "../config/config.ts";
 import { HostDisk } from "../host/disk.ts";
+import { warningForRoot } from "../host/ownership.ts";
 import { procText } from "../host/proc.ts";
-import { type FolderDisk, openDataDirs } from "../store/data_dirs.ts";
+import { wholePath } from "../host/whole_path.ts";
+import { type DataDirs, type FolderDisk, openDataDirs, versionDirs } from "../store/data_dirs.ts";
 import { auditPath } from "./audit_log.ts";
 
 /** `isCheck` includes the data directories. A start opens those itself, with the same code. */
@@ -21,6 +23,7 @@ export function folderComplaints(
   return [
     ...membershipComplaints(config, cwd, disk),
     ...auditComplaints(config, disk),
+    ...ownerComplaints(config, cwd),
     ...(isCheck ? dataComplaints(config, cwd, disk) : []),
   ];
 }
@@ -30,7 +33,7 @@ function* membershipComplaints(config: Config, cwd: string, disk: FolderDisk): I
   const about = { exitCode: ExitCode.invocation, key: "reconfigEnabled", where: config.configPath };
   const why = config.configPath === null
     ? null
-    : whyNotReplaceable(resolve(cwd, config.configPath), disk);
+    : whyNotReplaceable(wholePath(cwd, config.configPath), disk);
   if (why !== null) {
     yield {
       ...about,
@@ -84,8 +87,23 @@ function* auditComplaints(config: Config, disk: FolderDisk): Iterable<Complaint>
   };
 }
 
+function* ownerComplaints(config: Config, cwd: string): Iterable<Complaint> {
+  const message = warningForRoot(Object.values(dirsOfConfig(config, cwd)));
+  if (message === null) return;
+  const exitCode = ExitCode.dataDir;
+  yield { severity: "warning", exitCode, key: "dataDir", where: null, message, hint: null };
+}
+
+/** The whole paths of a server's `version-2` folders. */
+export const dirsOfConfig = (
+  { dataDir, dataLogDir }: Pick<Config, "dataDir" | "dataLogDir">,
+  cwd: string,
+): DataDirs => versionDirs(wholePath(cwd, dataDir), wholePath(cwd, dataLogDir));
+
 function* dataComplaints(config: Config, cwd: string, disk: FolderDisk): Iterable<Complaint> {
-  const [dataDir, dataLogDir] = [config.dataDir, config.dataLogDir].map((dir) => resolve(cwd, dir));
+  const [dataDir, dataLogDir] = [config.dataDir, config.dataLogDir].map((dir) =>
+    wholePath(cwd, dir)
+  );
   try {
     openDataDirs(withoutCreating(disk), dataDir, dataLogDir, config.dataDirAutocreate);
   } catch (error) {

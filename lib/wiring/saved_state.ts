@@ -3,7 +3,7 @@
 
 import { Buffer } from "node:buffer";
 import { statSync } from "node:fs";
-import { basename, resolve } from "node:path";
+import { basename } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { noBackup, type Target } from "../backup/contents.ts";
 import { historiesIn, isBackup, logsOf } from "../backup/histories.ts";
@@ -14,6 +14,7 @@ import type { Epoch } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import { dataFoldersIn } from "../config/data_folders.ts";
 import { HostDisk } from "../host/disk.ts";
+import { wholePath } from "../host/whole_path.ts";
 import type { Disk, Trace } from "../ports.ts";
 import { versionDirs } from "../store/data_dirs.ts";
 import { compressionOf, SNAPSHOT, zxidOfName } from "../store/names.ts";
@@ -57,9 +58,9 @@ export function readState(path: string, options: StateOptions): Promise<Lookup |
 /** What a path stands for. Faults: CONFIG, DISK. */
 export function sourceAt(disk: ReadingDisk, name: string, options: SourceOptions): Source {
   const { cwd, dataLogDir = null } = options;
-  const path = resolve(cwd, name);
+  const path = wholePath(cwd, name);
   if (disk.size(path) === null || statSync(path).isDirectory()) {
-    return folderAt(disk, path, dataLogDir === null ? null : resolve(cwd, dataLogDir));
+    return folderAt(disk, path, dataLogDir === null ? null : wholePath(cwd, dataLogDir));
   }
   const head = Buffer.from(disk.read(path, 0, CONFIG_BYTES_MAX));
   const zxid = zxidOfName(basename(path), SNAPSHOT);
@@ -76,7 +77,11 @@ export function sourceAt(disk: ReadingDisk, name: string, options: SourceOptions
     });
   }
   const logs = dataLogDir ?? folders.dataLogDir;
-  return folderAt(disk, resolve(cwd, folders.dataDir), logs === null ? null : resolve(cwd, logs));
+  return folderAt(
+    disk,
+    wholePath(cwd, folders.dataDir),
+    logs === null ? null : wholePath(cwd, logs),
+  );
 }
 
 function folderAt(disk: ReadingDisk, path: string, dataLogDir: string | null): Source {

@@ -1,12 +1,13 @@
 // `zkpeer conform matrix`: makes the public table from the results of several programs.
 
 import { readFileSync } from "node:fs";
-import { basename, resolve } from "node:path";
+import { basename } from "node:path";
 import { Fault } from "../../base/errors.ts";
 import { CLIENT } from "../../conform/client/cases.ts";
 import { GROUPS } from "../../conform/groups.ts";
 import { matrixText, readColumn } from "../../conform/matrix.ts";
 import { PEER_GROUPS } from "../../conform/peer/groups.ts";
+import { wholePath } from "../../host/whole_path.ts";
 import { command } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 
@@ -35,7 +36,7 @@ A column has the name of its file.
 
 function textOf(file: string, io: CliIo): string {
   try {
-    return readFileSync(resolve(io.cwd, file), "utf8");
+    return readFileSync(wholePath(io.cwd, file), "utf8");
   } catch (error) {
     throw new Fault("CONFIG", `cannot read the results: ${String(error)}`);
   }

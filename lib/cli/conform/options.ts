@@ -1,7 +1,6 @@
 // What the tests of `zkpeer conform` share on the command line: options and results.
 
 import { readFileSync, writeFileSync } from "node:fs";
-import { resolve } from "node:path";
 import { Fault, isFault } from "../../base/errors.ts";
 import { badgeOf } from "../../conform/badge.ts";
 import { captureOf, type WireEvent } from "../../conform/capture_file.ts";
@@ -11,6 +10,7 @@ import { isRelease } from "../../conform/release.ts";
 import { hasPassed, junitReport, textReport } from "../../conform/report.ts";
 import type { Outcome } from "../../conform/run.ts";
 import { PLAIN_RULES, readKnown, type Rules, writtenKnown } from "../../conform/verdict.ts";
+import { wholePath } from "../../host/whole_path.ts";
 import { USUAL_PORTS } from "../../remote/target.ts";
 import type { Palette } from "../../text/palette.ts";
 import { coloursFor } from "../frame/colour.ts";
@@ -74,7 +74,7 @@ function knownOf(
 ): Map<string, string> {
   const ids = new Set(groups.flatMap((group) => group.cases.map(({ id }) => id)));
   try {
-    return readKnown(readFileSync(resolve(io.cwd, file), "utf8"), ids, file);
+    return readKnown(readFileSync(wholePath(io.cwd, file), "utf8"), ids, file);
   } catch (error) {
     if (isFault(error)) throw error;
     throw new Fault("CONFIG", `cannot read the known failures: ${String(error)}`);
@@ -115,7 +115,7 @@ export function writeResults(
     io.stdout.write(after?.(palette) ?? "");
   }
   const write = (file: string | null | undefined, text: () => string | Uint8Array): void => {
-    if (file !== null && file !== undefined) writeFileSync(resolve(io.cwd, file), text());
+    if (file !== null && file !== undefined) writeFileSync(wholePath(io.cwd, file), text());
   };
   write(junit, () => junitReport(outcomes, groups, rules));
   write(more?.html, () => pageOf(outcomes, groups, release, more?.tested ?? "", rules));

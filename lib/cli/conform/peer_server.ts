@@ -2,13 +2,15 @@
 // folder. A folder with data that the test has not made is refused, since the test removes data.
 
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import process from "node:process";
 import { Fault } from "../../base/errors.ts";
 import type { Config } from "../../config/config.ts";
 import type { Subject } from "../../conform/peer/stage.ts";
 import { systemCode } from "../../host/system_errors.ts";
+import { wholePath } from "../../host/whole_path.ts";
 import { type Child, startChild } from "../../launch/child.ts";
+import { refuseJavaServerIn } from "../../wiring/java_servers.ts";
 
 /** Marks a folder whose data the test has made. It is there only while the test runs. */
 const MARK = ".zkpeer-conform";
@@ -32,9 +34,10 @@ export class TestedServer implements Subject {
   ) {
     this.#command = command;
     this.#cwd = cwd;
-    this.#folders = [...new Set([resolve(cwd, dataDir), resolve(cwd, dataLogDir)])];
+    this.#folders = [...new Set([wholePath(cwd, dataDir), wholePath(cwd, dataLogDir)])];
     this.logFile = join(this.#folders[0], LOG);
     for (const folder of this.#folders) {
+      refuseJavaServerIn(folder);
       const data = dataIn(folder);
       if (data.length === 0 || existsSync(join(folder, MARK))) continue;
       throw new Fault("CONFIG", `${folder} contains ${data[0]}, which this test has not made`, {

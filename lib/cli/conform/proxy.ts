@@ -2,13 +2,13 @@
 // server behind it.
 
 import { writeFileSync } from "node:fs";
-import { resolve } from "node:path";
 import { isFault } from "../../base/errors.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
 import { choose, GROUPS } from "../../conform/groups.ts";
 import { compareProxy, type ProxyResult } from "../../conform/proxy.ts";
 import { failureText, jsonLine, junitReport } from "../../conform/report.ts";
 import { releaseOf } from "../../conform/run.ts";
+import { wholePath } from "../../host/whole_path.ts";
 import { coloursFor } from "../frame/colour.ts";
 import { command, Refusal } from "../frame/command.ts";
 import { read } from "../frame/options.ts";
@@ -72,7 +72,7 @@ arguments.
       io.stdout.write(`the same answers in ${same} of ${ran.length} cases\n`);
     }
     if (options.junit !== null) {
-      writeFileSync(resolve(io.cwd, options.junit), junitReport(outcomes, GROUPS));
+      writeFileSync(wholePath(io.cwd, options.junit), junitReport(outcomes, GROUPS));
     }
     for (const node of left) say(`${node} could not be removed; please delete it`);
     if (io.signal.aborted) say("stopped; not all cases were run");

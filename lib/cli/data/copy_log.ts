@@ -3,16 +3,18 @@
 
 import { Buffer } from "node:buffer";
 import * as fs from "node:fs";
-import { resolve } from "node:path";
+import { dirname } from "node:path";
 import { createInterface } from "node:readline";
 import { adler32, ADLER32_START } from "../../base/adler32.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
 import { HostDisk } from "../../host/disk.ts";
 import { diskFault } from "../../host/system_errors.ts";
+import { wholePath } from "../../host/whole_path.ts";
 import { type LogEnd, LogReader, RECORD_END, RECORD_HEAD_SIZE } from "../../store/log/reader.ts";
 import { readable } from "../../text/safe.ts";
 import { decodeTxn } from "../../txn/txn.ts";
+import { refuseJavaServerIn } from "../../wiring/java_servers.ts";
 import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { ID } from "../frame/kinds.ts";
@@ -49,13 +51,15 @@ Exit codes: 0 the copy is written, 1 it is not, 2 wrong arguments.`,
     if (!recover && zxid === null) throw new Refusal("give --recover, or --chop and --zxid");
     const say = (line: string): void => io.stdout.write(`${readable(line)}\n`);
     const disk = new HostDisk();
-    const path = resolve(io.cwd, name);
+    const path = wholePath(io.cwd, name);
     const suffix = recover ? ".fixed" : `.chopped${zxid}`;
     try {
       if (disk.size(path) === null) throw new Refusal(`${name}: there is no such file`);
       if (disk.size(path + suffix) !== null) {
         throw new Fault("DATA_DIR", `${name}${suffix} exists already`, { hint: "move it away" });
       }
+      // At its next start, Java would read the copy as a log.
+      refuseJavaServerIn(dirname(path));
       if (zxid !== null) {
         const { length, count } = partUpTo(new LogReader(disk, path), zxid);
         writeCopy(disk, path, path + suffix, length, []);

@@ -2,7 +2,7 @@
 // zkServer-initialize.sh (operations.md 5.1).
 
 import { rmSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { Fault } from "../../base/errors.ts";
 import type { Sid } from "../../base/ids.ts";
 import type { Config } from "../../config/config.ts";
@@ -10,9 +10,12 @@ import { HostDisk } from "../../host/disk.ts";
 import { lockedBy } from "../../host/folder_lock.ts";
 import { listenError } from "../../host/network.ts";
 import { diskFault, systemCode } from "../../host/system_errors.ts";
+import { wholePath } from "../../host/whole_path.ts";
 import { INITIALIZE, versionDirs } from "../../store/data_dirs.ts";
+import { refuseJavaServer } from "../../wiring/java_servers.ts";
 import { command } from "../frame/command.ts";
 import { localConfig, printComplaints } from "../frame/config_files.ts";
+import { warnRoot } from "./server_folders.ts";
 
 /** Lets the file of an ensemble load before this server has an id. */
 const NO_MEMBER = (2n ** 62n) as Sid;
@@ -45,10 +48,11 @@ Exit codes: 0 done, 1 there is data, 2 arguments or configuration, 3 a server ru
     const { config } = result;
     const say = (line: string): void => io.stdout.write(`${line}\n`);
     const disk = new HostDisk();
-    const [data, txnlog] = [config.dataDir, config.dataLogDir].map((dir) => resolve(io.cwd, dir));
+    const [data, txnlog] = [config.dataDir, config.dataLogDir].map((dir) => wholePath(io.cwd, dir));
     const { snapshots, logs } = versionDirs(data, txnlog);
     const idFile = join(data, "myid");
     if (force) {
+      refuseJavaServer({ snapshots, logs });
       await checkStopped(config, [snapshots, logs]);
       say("Force enabled, data/txnlog directories will be re-initialized");
       [snapshots, logs, idFile].forEach(remove);
@@ -59,6 +63,8 @@ Exit codes: 0 done, 1 there is data, 2 arguments or configuration, 3 a server ru
       say(`ZooKeeper ${kind} directory already exists at ${parent} (${hint})`);
       return 1;
     }
+    if (!force) refuseJavaServer({ snapshots, logs });
+    warnRoot({ snapshots, logs }, io);
     for (const dir of [snapshots, logs]) disk.makeDir(dir);
     if (myid === null) {
       say(`No myid provided, be sure to specify it in ${idFile} if using non-standalone`);
@@ -71,7 +77,7 @@ Exit codes: 0 done, 1 there is data, 2 arguments or configuration, 3 a server ru
   },
 });
 
-/** A Java server takes no lock, so only its port shows it. */
+/** The port also shows a Java server whose process cannot be seen. */
 async function checkStopped(config: Config, dirs: readonly string[]): Promise<void> {
   for (const fault of dirs.map(lockedBy)) if (fault !== null) throw fault;
   const at = config.client ?? config.secureClient;

@@ -4,17 +4,18 @@
 
 import { statSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
-import { join, relative, resolve } from "node:path";
+import { relative } from "node:path";
 import { historiesIn } from "../../backup/histories.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
 import { globToRegExp } from "../../capture/output/filter.ts";
+import { wholePath } from "../../host/whole_path.ts";
 import { readable, readableJson } from "../../text/safe.ts";
 import type { Json } from "../../codec/json.ts";
 import { HostDisk } from "../../host/disk.ts";
 import { noteStrays } from "../../store/copies.ts";
 import { LogReader } from "../../store/log/reader.ts";
-import { filesOf, TEMPORARY } from "../../store/names.ts";
+import { filesOf, join, TEMPORARY } from "../../store/names.ts";
 import { readSnapshotSteps, type SnapshotTail } from "../../store/snapshot/reader.ts";
 import { decodeTxn, type Txn } from "../../txn/txn.ts";
 import { followingRenames } from "../../wiring/while_written.ts";
@@ -60,7 +61,7 @@ stopped while it wrote it), 1 a file is damaged, 2 wrong arguments.
     const { zxid, session, path, json: isJson, quiet: isQuiet, "data-log-dir": dataLogDir } =
       options;
     if ((kind !== "log" && kind !== "snapshot" && kind !== "data") || names.length === 0) {
-      const found = kind === undefined ? null : kindOfFile(resolve(io.cwd, kind));
+      const found = kind === undefined ? null : kindOfFile(wholePath(io.cwd, kind));
       if (found !== null) throw new Refusal(`${kind}: ${adviceFor(found, kind)}`);
       throw new Refusal("name a kind and files: log FILE..., snapshot FILE... or data DIR");
     }
@@ -82,7 +83,7 @@ stopped while it wrote it), 1 a file is damaged, 2 wrong arguments.
     for (const name of kind === "data" ? names : names.flatMap((each) => filesIn(each, kind, io))) {
       const isRight = kind === "data"
         ? await inspectData(name, { dataLogDir, isJson, isQuiet }, io)
-        : await new Inspector(resolve(io.cwd, name), name, wanted, io).run(kind);
+        : await new Inspector(wholePath(io.cwd, name), name, wanted, io).run(kind);
       isWhole &&= isRight;
       if (io.signal.aborted) return 130;
     }
@@ -106,7 +107,7 @@ interface Wanted {
 /** The files of a kind in a data directory, its version-2 or a backup; a file stands for itself. */
 function filesIn(name: string, kind: "log" | "snapshot", io: CliIo): readonly string[] {
   const disk = new HostDisk();
-  const path = resolve(io.cwd, name);
+  const path = wholePath(io.cwd, name);
   if (!isFolder(path)) return [name];
   const note = warningsTo(io);
   const folders = filesOf(disk, path, kind).length > 0

@@ -21,7 +21,7 @@ import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
 import { damageOf } from "./inspect_data.ts";
 import { withProgress } from "./progress.ts";
 import { epochsOf, fingerprint, foldersOf, replaceFiles } from "./repair_files.ts";
-import { serverFolders } from "./server_folders.ts";
+import { refuseRunning, serverFolders, warnRoot } from "./server_folders.ts";
 
 const FOR_MEMBERS = "This is a member of an ensemble. If the others have a leader, move " +
   "version-2 away instead: the member then copies their data, and nothing is lost.";
@@ -51,7 +51,12 @@ Exit codes: 0 undamaged or repaired; 1 damaged; 2 wrong arguments; 3 a server us
     const locks: Closable[] = [];
     terminal.stdout.closed = () => {};
     try {
-      if (yes) { for (const dir of foldersOf(dirsOf(history))) locks.push(lockFolder(dir)); }
+      if (yes) {
+        const dirs = dirsOf(history);
+        await refuseRunning(name, dirs, terminal);
+        warnRoot(dirs, terminal);
+        for (const dir of foldersOf(dirs)) locks.push(lockFolder(dir));
+      }
       return await withProgress(
         terminal,
         "working on the files",

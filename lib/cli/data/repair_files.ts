@@ -6,7 +6,7 @@ import * as fs from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { Fault, isFault } from "../../base/errors.ts";
 import { type Epoch, epochOf, maxOf, type Zxid } from "../../base/ids.ts";
-import { processWithOpen } from "../../host/open_files.ts";
+import { processThatWrites } from "../../host/open_files.ts";
 import { diskFault } from "../../host/system_errors.ts";
 import type { Disk } from "../../ports.ts";
 import type { DataDirs } from "../../store/data_dirs.ts";
@@ -79,7 +79,7 @@ export async function replaceFiles(
   try {
     removeDraft();
     const snapshot = await written(disk, draft, tree, 0n);
-    const pid = processWithOpen(filesOf(disk, dirs.logs, LOG).map(({ path }) => path));
+    const pid = processThatWrites(filesOf(disk, dirs.logs, LOG).map(({ path }) => path));
     if (pid !== null || fingerprint(dirs) !== seen) {
       const who = pid === null ? "another process" : `process ${pid}`;
       throw new Fault("DATA_DIR", `${who} uses this data directory`, {

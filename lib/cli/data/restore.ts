@@ -1,7 +1,7 @@
 // `zkpeer restore`: rebuilds a past state from a backup or from the data directory of a server. It
 // writes a data directory on which any ZooKeeper server can start, or calls restore_into.ts.
 
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { rangesOf, type Target } from "../../backup/contents.ts";
 import { epochAfter } from "../../backup/epoch.ts";
 import { forgetMembership } from "../../backup/rebuild.ts";
@@ -9,6 +9,9 @@ import type { Lookup, State } from "../../backup/state.ts";
 import { Fault } from "../../base/errors.ts";
 import { makePrivate } from "../../host/claimed_folder.ts";
 import { HostDisk } from "../../host/disk.ts";
+import { wholePath } from "../../host/whole_path.ts";
+import { versionDirs } from "../../store/data_dirs.ts";
+import { refuseJavaServer } from "../../wiring/java_servers.ts";
 import { sourceAt, type StateOptions, written } from "../../wiring/saved_state.ts";
 import { whileWritten } from "../../wiring/while_written.ts";
 import { command, Refusal } from "../frame/command.ts";
@@ -17,6 +20,7 @@ import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
 import { MOMENT } from "../frame/moment.ts";
 import { withProgress } from "./progress.ts";
 import { destinationOf, INTO_OPTIONS, restoreInto } from "./restore_into.ts";
+import { warnRoot } from "./server_folders.ts";
 import { rangesText, stateOf, stateText } from "./states.ts";
 
 export const restore = command({
@@ -63,8 +67,8 @@ Java servers and zkpeer can start on a --data-dir. The output says how to use it
 interrupted, run the same command again.
 
 Exit codes: 0 done; 1 the backup is damaged, or --into did not finish; 2 wrong arguments, missing
-rights, or a state that the backup does not have; 3 the data directory has data already; 4 --into
-could not compare some znodes; 10 disk.`,
+rights, or a state that the backup does not have; 3 the data directory has data or a server;
+4 --into could not compare some znodes; 10 disk.`,
   run(options, io, [source]) {
     if (source === undefined) throw new Refusal("name the folder of the backup");
     const { "data-dir": out, "data-log-dir": dataLogDir } = options;
@@ -119,21 +123,25 @@ async function list(name: string, options: StateOptions, io: CliIo): Promise<num
 async function writeFolder(
   found: Lookup & State,
   out: string | null,
-  { stdout, cwd }: CliIo,
+  io: CliIo,
 ): Promise<number> {
+  const { stdout, cwd } = io;
   if (out === null) {
     stdout.write(`can be restored: ${stateText(found)}`);
     return 0;
   }
   const disk = new HostDisk();
-  const dataDir = resolve(cwd, out);
+  const dataDir = wholePath(cwd, out);
+  const dirs = versionDirs(dataDir, dataDir);
+  refuseJavaServer(dirs);
+  warnRoot(dirs, io);
   const newest = epochAfter(disk, found.ranges, found.tree.lastZxid);
   forgetMembership(found.tree);
   if (disk.list(dataDir) === null) {
     disk.makeDir(dataDir);
     makePrivate(dataDir);
   }
-  const { path } = await written(disk, join(dataDir, "version-2"), found.tree, newest);
+  const { path } = await written(disk, dirs.snapshots, found.tree, newest);
   stdout.write(`restored: ${stateText(found)}written: ${path}\n${nextSteps(dataDir)}`);
   return 0;
 }

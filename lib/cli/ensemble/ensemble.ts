@@ -4,11 +4,13 @@
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import process from "node:process";
 import { setTimeout } from "node:timers/promises";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
 import { checkSystem } from "../../host/runtime.ts";
+import { wholePath } from "../../host/whole_path.ts";
+import { refuseJavaServerIn } from "../../wiring/java_servers.ts";
 import { coloursFor } from "../frame/colour.ts";
 import {
   type EnsemblePlan,
@@ -95,7 +97,7 @@ Exit codes: 0 asked to stop, 1 all members ended by themselves, 2 wrong argument
 
 function folderOf(dir: string | null, io: CliIo): string {
   if (dir === null) return mkdtempSync(join(tmpdir(), "zkpeer-ensemble-"));
-  const folder = resolve(io.cwd, dir);
+  const folder = wholePath(io.cwd, dir);
   try {
     mkdirSync(folder, { recursive: true });
   } catch (error) {
@@ -121,6 +123,10 @@ class Terminal {
 
   async run(): Promise<number> {
     const { signal, stdout } = this.#io;
+    const { count, dir } = this.#plan;
+    for (let sid = 1; this.#isKept && sid <= count; sid++) {
+      refuseJavaServerIn(join(dir, `member-${sid}`, "data"));
+    }
     this.#members = await startMembers(this.#plan);
     this.#statuses = this.#members.map(() => null);
     try {

@@ -2,11 +2,11 @@
 // settings of a Java client: its configuration file, its -D flags and its JAAS file.
 
 import { Buffer } from "node:buffer";
-import { resolve } from "node:path";
 import { Fault } from "../../base/errors.ts";
 import { jaasPath, loginOf, parseJaas } from "../../config/jaas.ts";
 import { flagWords } from "../../config/jvm_flags.ts";
 import { parseProperties } from "../../config/properties.ts";
+import { wholePath } from "../../host/whole_path.ts";
 import type { Login, Remote } from "../../remote/remote.ts";
 import { findTarget, type Target } from "../../remote/target.ts";
 import { parseDuration } from "../../text/amounts.ts";
@@ -91,7 +91,7 @@ function tlsOf(ssl: Property, io: CliIo): ClientTls {
     const [path, type, password, passwordPath] = ["location", "type", "password", "passwordPath"]
       .map((name) => ssl(`${store}.${name}`) ?? undefined);
     return {
-      path: path && resolve(io.cwd, path),
+      path: path && wholePath(io.cwd, path),
       type: type ? read(`zookeeper.ssl.${store}.type`, STORE_TYPE, type.toUpperCase()) : undefined,
       password: passwordPath ? textOf(passwordPath, io, "utf8").replace(/\r?\n$/, "") : password,
     };

@@ -2,16 +2,17 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { hostname } from "node:os";
-import { resolve } from "node:path";
 import process from "node:process";
-import { Fault } from "../../base/errors.ts";
+import { Fault, isFault } from "../../base/errors.ts";
 import {
   type Complaint,
   complaintText,
   type ConfigInput,
+  type HostPort,
   loadConfig,
 } from "../../config/config.ts";
 import { diskFault, systemCode } from "../../host/system_errors.ts";
+import { bothReadings, wholePath } from "../../host/whole_path.ts";
 import { coloursFor } from "./colour.ts";
 import type { CliIo } from "./io.ts";
 
@@ -28,10 +29,22 @@ export function localConfig(
     readFile: (file) => readLatin1(io, file),
     env: io.env,
     hostname: hostname(),
-    existing: (path) => existsSync(resolve(io.cwd, path)) ? resolve(io.cwd, path) : null,
+    existing: (path) => existsSync(wholePath(io.cwd, path)) ? wholePath(io.cwd, path) : null,
+    bothReadings: (path) => bothReadings(io.cwd, path),
     platform: process.platform,
     ...input,
   });
+}
+
+/** The client port that a zoo.cfg alone gives a server; null if it has none or is invalid. */
+export function clientOfFile(io: CliIo, path: string): HostPort | null {
+  try {
+    const result = localConfig(io, { path, env: {}, readsScripts: false });
+    return result.ok ? result.config.client : null;
+  } catch (error) {
+    if (!isFault(error, "CONFIG")) throw error;
+    return null; // it names a file that this user may not read, and the caller does not need
+  }
 }
 
 export function printComplaints(io: CliIo, complaints: readonly Complaint[]): void {
@@ -48,7 +61,7 @@ export function printComplaints(io: CliIo, complaints: readonly Complaint[]): vo
  */
 export function readLatin1(io: CliIo, path: string): string | null {
   try {
-    return readFileSync(resolve(io.cwd, path), "latin1");
+    return readFileSync(wholePath(io.cwd, path), "latin1");
   } catch (error) {
     // The caller reports the missing file and what it is needed for.
     if (["ENOENT", "ENOTDIR", "EISDIR", "ENAMETOOLONG"].includes(systemCode(error) ?? "")) {

@@ -1,7 +1,7 @@
 // The options of every command that is a client of a running ensemble. Passwords can also come from
 // variables, because other users of a machine can see the arguments of a process.
 
-import { resolve } from "node:path";
+import { wholePath } from "../../host/whole_path.ts";
 import type { Remote } from "../../remote/remote.ts";
 import { findTarget, type Target, USUAL_PORTS } from "../../remote/target.ts";
 import { ANSWER_MS } from "../../remote/words.ts";
@@ -54,9 +54,9 @@ export const TARGET_OPTIONS = {
 export function remoteOf(options: Values<typeof ACCESS_OPTIONS>, { cwd }: CliIo): Remote {
   const { "trust-store": trustStore, "key-store": keyStore } = options;
   const tls = trustStore === null ? undefined : {
-    trustStore: resolve(cwd, trustStore),
+    trustStore: wholePath(cwd, trustStore),
     trustStorePassword: options["trust-store-password"] ?? undefined,
-    keyStore: keyStore === null ? undefined : resolve(cwd, keyStore),
+    keyStore: keyStore === null ? undefined : wholePath(cwd, keyStore),
     keyStorePassword: options["key-store-password"] ?? undefined,
     checksHost: !options["no-host-check"],
   };

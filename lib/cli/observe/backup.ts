@@ -12,6 +12,7 @@ import { HostDisk } from "../../host/disk.ts";
 import { exitCodeOf } from "../../host/process.ts";
 import type { Peer } from "../../peer/peer.ts";
 import type { Txn } from "../../txn/txn.ts";
+import { refuseJavaServerIn } from "../../wiring/java_servers.ts";
 import { finished, written } from "../../wiring/saved_state.ts";
 import type { View, ViewContext } from "./observation.ts";
 import { type ClaimedFolder, claimedFolder } from "../../host/claimed_folder.ts";
@@ -41,6 +42,7 @@ export class BackupView implements View {
   async prepare(signal: AbortSignal): Promise<void> {
     const { path } = this.#options;
     const { config, ports } = this.#context;
+    refuseJavaServerIn(path);
     this.#folder = claimedFolder(path, {
       owner: "backup.pid",
       whose: "a backup",

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ClaimedFolder, claimedFolder } from "../../host/claimed_folder.ts";
+import { refuseJavaServerIn } from "../../wiring/java_servers.ts";
 
 /** Marks the folder of an observer, and contains the id of the process that uses it now. */
 const OWNER = "observer.pid";
@@ -12,7 +13,10 @@ const REMOVE = { recursive: true, force: true, maxRetries: 10, retryDelay: 50 };
 
 /** `release` removes a temporary folder. Faults: DATA_DIR. */
 export function observerFolder(named: string | null): ClaimedFolder {
-  if (named !== null) return claimedFolder(named, { owner: OWNER, whose: "an observer" });
+  if (named !== null) {
+    refuseJavaServerIn(named);
+    return claimedFolder(named, { owner: OWNER, whose: "an observer" });
+  }
   const path = mkdtempSync(join(tmpdir(), "zkpeer-observe-"));
   return { path, release: () => rmSync(path, REMOVE) };
 }

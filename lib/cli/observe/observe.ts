@@ -2,9 +2,9 @@
 // and prints what the ensemble commits: every transaction, or how many there are. It never votes,
 // and it leaves nothing behind.
 
-import { resolve } from "node:path";
 import process from "node:process";
 import { globToRegExp } from "../../capture/output/filter.ts";
+import { wholePath } from "../../host/whole_path.ts";
 import type { Members } from "../../observe/members.ts";
 import { MetricsKeeper } from "../../observe/metrics_keeper.ts";
 import { command, Refusal } from "../frame/command.ts";
@@ -55,7 +55,7 @@ async function run(options: ObserveOptions, io: CliIo, words: readonly string[])
   if (backup !== null && dataDir !== null) {
     throw new Refusal("--backup keeps its own data: leave out --data-dir");
   }
-  const folder = observerFolder(dataDir === null ? null : resolve(io.cwd, dataDir));
+  const folder = observerFolder(dataDir === null ? null : wholePath(io.cwd, dataDir));
   process.on("exit", folder.release); // the process may end early, when its output is closed
   // A comparison that is stopped has not shown that the members are equal.
   const stoppedCode = options.compare ? 1 : 0;
@@ -75,7 +75,7 @@ async function run(options: ObserveOptions, io: CliIo, words: readonly string[])
         keepBytes: options["keep-size"] ?? 0,
         giveUpMs: options["give-up"],
       };
-      return new BackupView(context, { path: resolve(io.cwd, backup), ...kept }, shown);
+      return new BackupView(context, { path: wholePath(io.cwd, backup), ...kept }, shown);
     };
     const metrics = options["metrics-port"] === null ? null : new MetricsKeeper(members);
     const observation = new Observation(

@@ -1,9 +1,9 @@
 // Copies the log of a server to a file, with the limits of Java's sample logging configuration.
 
-import { resolve } from "node:path";
 import process from "node:process";
 import { stripVTControlCharacters } from "node:util";
 import { RollingFile } from "../../host/rolling_file.ts";
+import { wholePath } from "../../host/whole_path.ts";
 import type { CliIo } from "../frame/io.ts";
 
 const BYTES_MAX = 256 << 20;
@@ -11,7 +11,7 @@ const KEPT = 20;
 
 export function withLogFile(io: CliIo, path: string | null): CliIo {
   if (path === null) return io;
-  const file = new RollingFile(resolve(io.cwd, path), {
+  const file = new RollingFile(wholePath(io.cwd, path), {
     bytesMax: BYTES_MAX,
     kept: KEPT,
     lost: (why) => io.stderr.write(`zkpeer serve: the log file misses lines: ${why}\n`),

@@ -2,15 +2,22 @@
 // Java's launcher (operations.md 1.1): one argument is a configuration file; two to four are port,
 // data directory, tick time and connections; none means a standalone server on port 2181.
 
-import { resolve } from "node:path";
 import {
   type Complaint,
   type Config,
+  type HostPort,
   type Override,
   standaloneArguments,
   WITHOUT_FILE,
 } from "../../config/config.ts";
-import { localConfig, printComplaints, SCRIPT_OPTIONS } from "../frame/config_files.ts";
+import { untouchedDisk } from "../../host/untouched_disk.ts";
+import { wholePath } from "../../host/whole_path.ts";
+import {
+  clientOfFile,
+  localConfig,
+  printComplaints,
+  SCRIPT_OPTIONS,
+} from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
 import { LOG_LEVELS, oneOf } from "../frame/kinds.ts";
 import type { Options, Syntax, Values } from "../frame/options.ts";
@@ -35,6 +42,10 @@ const OPTIONS = {
   },
   "check-config": {
     help: "print the resulting configuration and the source of each value, then exit",
+  },
+  "dry-run": {
+    excludes: ["check-config", "json"],
+    help: "rehearse the start beside the running server: write nothing, and open no port",
   },
   all: { help: "with --check-config: print all keys, with meaning and default" },
   json: { help: "with --check-config: print JSON" },
@@ -66,6 +77,7 @@ export const SERVE: Syntax<typeof OPTIONS> = {
   zkpeer serve 2181 /var/lib/zk    standalone, without a configuration file
   zkpeer serve /etc/zookeeper/zoo.cfg
   zkpeer serve zoo.cfg --check-config
+  zkpeer serve zoo.cfg --dry-run
 
 Without a file, the AdminServer is off; --set admin.enableServer=true turns it on.
 
@@ -77,13 +89,17 @@ the file overrides -D.) ZKPEER_MYID sets --myid.
 Exit codes: 1 unexpected error, 2 arguments or configuration,
   3 data directory, 4 AdminServer port, 10 disk, 13 truncating the log,
   14 election port, 128+N ended by signal N. With --check-config: 0, or
-  1, 2 or 3 if the configuration has errors.`,
+  1, 2 or 3 if the configuration has errors. With --dry-run: 0, the code
+  that a start would have, or 1 if the free memory is too small to find out.`,
 };
 
 export interface ServeOptions {
   readonly config: Config;
   readonly warnings: readonly Complaint[];
   readonly hasXmx: boolean;
+  readonly readsScripts: boolean;
+  /** The client port of the file, if an option or a variable has replaced it. */
+  readonly replacedClient: HostPort | null;
   readonly levels: LogLevels;
   readonly format: LogFormat;
   readonly isCheck: boolean;
@@ -119,12 +135,12 @@ export function loadServe(
 ): ServeOptions | number {
   const path = words.length === 1 ? words[0] : null;
   const result = configOf(options, io, words);
-  const isCheck = options["check-config"];
+  const { "check-config": isCheck, "dry-run": isDry } = options;
   const ofStart = result.ok
     ? [
       ...imageComplaints(result.config, io.env),
       ...startComplaints(result.config),
-      ...folderComplaints(result.config, io.cwd, isCheck),
+      ...folderComplaints(result.config, io.cwd, isCheck, isDry ? untouchedDisk() : undefined),
     ]
     : [];
   const hindrance = ofStart.find(({ severity }) => severity === "error");
@@ -137,11 +153,18 @@ export function loadServe(
   }
   // A reconfig writes the names of files next to this one into it. They must be absolute, because
   // the next start may have another working directory (operations.md 1.5).
-  const configPath = path === null ? null : resolve(io.cwd, path);
+  const configPath = path === null ? null : wholePath(io.cwd, path);
+  const usual = path === null ? null : clientOfFile(io, path);
+  const { client } = result.config;
   return {
     config: { ...result.config, configPath },
-    warnings: [...result.warnings, ...ofStart.filter(({ key }) => isCheck || key !== null)],
+    warnings: [
+      ...result.warnings,
+      ...ofStart.filter(({ key }) => isCheck || isDry || key !== null),
+    ],
     hasXmx: result.hasXmx === true,
+    readsScripts: !options["no-scripts"],
+    replacedClient: usual?.port === client?.port && usual?.host === client?.host ? null : usual,
     levels: options["log-level"],
     format: options["log-format"],
     isCheck,

@@ -2,10 +2,11 @@
 // open, because a reconfig adds members and key stores are links that move.
 
 import { existsSync, realpathSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { dirname } from "node:path";
 import process from "node:process";
 import { isFault } from "../../base/errors.ts";
 import type { Config } from "../../config/config.ts";
+import { wholePath } from "../../host/whole_path.ts";
 import { auditPath } from "../../wiring/audit_log.ts";
 import { usesKerberos } from "../../wiring/kerberos.ts";
 import type { CliIo } from "../frame/io.ts";
@@ -14,7 +15,7 @@ import { configOf, SERVE } from "./options.ts";
 
 const ALL = ["--allow-all"];
 /** For host/proc.ts, host/launcher.ts and host/disk.ts. None of these programs writes a file. */
-const TOOLS = "--allow-run=cat,df,ls,readlink,tail";
+const TOOLS = "--allow-run=cat,df,ls,readlink,tail,test";
 const READING = ["--allow-read", "--allow-env", "--allow-sys", TOOLS];
 /** Deno opens these only with all permissions. */
 const GUARDED = /^\/(dev|proc|sys)\//;
@@ -29,11 +30,12 @@ export function serverRights(
   if (process.platform !== "linux" || /^2\.[0-8]\./.test(process.versions.deno ?? "")) return ALL;
   if (args.some((arg) => GUARDED.test(arg))) return ALL;
   if (setup === null) return READING; // enough to print the help or the errors
-  const paths = writtenPaths(setup).flatMap((path) => namesOf(resolve(io.cwd, path)));
+  const paths = writtenPaths(setup).flatMap((path) => namesOf(wholePath(io.cwd, path)));
   // Kerberos needs native code, which Deno cannot restrict.
   if (usesKerberos(setup.config) || paths.some((path) => GUARDED.test(`${path}/`))) return ALL;
   // The check tries the folders above those that are missing.
   if (args.includes("--check-config")) return [...READING, "--allow-write"];
+  if (args.includes("--dry-run")) return [...READING, "--allow-net"];
   const list = [...new Set(paths)].map((path) => path.replaceAll(",", ",,")).join(",");
   return [...READING, "--allow-net", `--allow-write=${list}`];
 }

@@ -23,8 +23,10 @@ import { auditOf } from "../../peer/operators/audit.ts";
 import { Peer } from "../../peer/peer.ts";
 import type { Trace } from "../../ports.ts";
 import { versionDirs } from "../../store/data_dirs.ts";
+import { inUseBy, javaServerOn } from "../../wiring/java_servers.ts";
 import { command } from "../frame/command.ts";
 import { checkConfig } from "./check_config.ts";
+import { dirsOfConfig } from "../../wiring/folder_check.ts";
 import { hostPorts } from "../../wiring/host_ports.ts";
 import type { CliIo } from "../frame/io.ts";
 import { Log } from "../frame/log.ts";
@@ -46,6 +48,7 @@ export const serve = command({
     const options = loadServe(given, io, words);
     if (typeof options === "number") return options;
     if (options.isCheck) return checkConfig(options, io);
+    if (given["dry-run"]) return import("./dry_run.ts").then(({ dryRun }) => dryRun(options, io));
     return runServer(options, withLogFile(io, given["log-file"]));
   },
 });
@@ -71,6 +74,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
   const isFirstStart = !existsSync(versionDirs(config.dataDir, config.dataLogDir).snapshots);
   const leak = runtimeLeak();
   if (leak !== null) log.note("warn", "serve", leak);
+  const inUse = await javaServerFault(options, io.cwd);
   return await new Promise<number>((done) => {
     let peer: Peer | null = null;
     let isOver = false;
@@ -119,6 +123,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
     };
     // A signal may have come while the configuration was read.
     if (io.signal.aborted) end(io.signal.reason);
+    else if (inUse !== null) failed(inUse);
     else {
       ifPortsAreFree(config, begin, (fault) => {
         auditOf(config, hostPorts(config, note))?.started(true);
@@ -128,9 +133,20 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
   });
 }
 
+/** Two servers in one folder lose writes. A Java server takes no lock, so it must be looked for. */
+async function javaServerFault(options: ServeOptions, cwd: string): Promise<Fault | null> {
+  const dirs = dirsOfConfig(options.config, cwd);
+  const server = javaServerOn(dirs);
+  if (server !== null) return inUseBy(server);
+  if (options.replacedClient === null) return null;
+  const { inUseAt } = await import("../../wiring/folder_user.ts");
+  const fault = await inUseAt(options.replacedClient, dirs);
+  return fault && (folderInUse(options.config) ?? fault);
+}
+
 /**
  * Calls `start` if no other server uses our client ports. At its start a server deletes unfinished
- * files; if a Java server runs in this folder, which does not lock it, those would be its live
+ * files; if an unseen Java server runs in this folder, those would be its live
  * files. Java binds the port before it touches files, for the same effect.
  */
 function ifPortsAreFree(config: Config, start: () => void, failed: (fault: Fault) => void): void {

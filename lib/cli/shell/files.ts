@@ -5,9 +5,9 @@ import { randomUUID } from "node:crypto";
 import { closeSync, createReadStream, fsyncSync, lstatSync, openSync } from "node:fs";
 import { realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { resolve } from "node:path";
 import type { Readable } from "node:stream";
 import { abortable } from "../../client/async/abort.ts";
+import { wholePath } from "../../host/whole_path.ts";
 import type { Call } from "./call.ts";
 import { Failure } from "./failure.ts";
 
@@ -19,7 +19,7 @@ const LINE_MAX = 6 * DATA_MAX;
 const OPEN_FILE = /^\/(dev\/std|dev\/fd\/|proc\/)/;
 
 const pathOf = ({ shell }: Call, name: string): string =>
-  resolve(shell.io.cwd, name.replace(/^~(?=\/)/, () => homedir()));
+  wholePath(shell.io.cwd, name.replace(/^~(?=\/)/, () => homedir()));
 
 export function openInput(call: Call, name: string): Readable {
   const { io, settings } = call.shell;

@@ -118,6 +118,11 @@ case $1 in
     [[ $ZOO_NOEXEC ]] || exec "${serve[@]}"
     "${serve[@]}"
     ;;
+  --dry-run)
+    check_folders
+    export JMXPORT ZOO_LOG4J_PROP
+    exec "${serve[@]}" --dry-run
+    ;;
   status) "$zkpeer" health "$ZOOCFG" --no-scripts --mode || exit 1 ;;
   version)
     set -o pipefail

@@ -75,7 +75,7 @@ export function service(dir: string, sid: number, settings: readonly string[]) {
 }
 
 const TOOLS =
-  "bash sh env cat chown df dirname grep ls mkdir nohup readlink rm sed setpriv sleep tail";
+  "bash sh env cat chown df dirname grep ls mkdir nohup readlink rm sed setpriv sleep tail test";
 
 /** Makes a root folder with a shell, its usual tools and the C library. */
 export async function bareRoot(root: string, moreTools = ""): Promise<void> {

@@ -1,0 +1,188 @@
+// Starts a real server on ports that change nothing: its disk only reads, its network only notes
+// where it would listen, and its alarms never ring. So a rehearsal judges with the code of a start.
+
+import { Fault, isFault } from "../base/errors.ts";
+import { memoryFor, MIB } from "../base/memory.ts";
+import type { Config } from "../config/config.ts";
+import { HostClock } from "../host/clock.ts";
+import { releaseMemory } from "../host/engine.ts";
+import { checkLockFile } from "../host/folder_lock.ts";
+import { freeMemory } from "../host/free_memory.ts";
+import { wouldListen } from "../host/listeners.ts";
+import { engineHeapLimit, memoryLimit } from "../host/memory_limit.ts";
+import { exitCodeOf, memoryUse } from "../host/process.ts";
+import { HostRandom } from "../host/random.ts";
+import { untouchedDisk } from "../host/untouched_disk.ts";
+import { Peer } from "../peer/peer.ts";
+import type { Address, Clock, Closable, Disk, Millis, Trace } from "../ports.ts";
+import { Usage } from "../server/usage.ts";
+import { type DataDirs, openDataDirs, versionDirs } from "../store/data_dirs.ts";
+import { loadSize } from "../store/load_size.ts";
+import { sizeText } from "../text/amounts.ts";
+import type { Tree } from "../tree/tree.ts";
+import { kerberosOf } from "./kerberos.ts";
+
+/** The rehearsal leaves at least this much memory to the server that runs. */
+const SPARED_BYTES = 64 * MIB;
+/** For buffers and compiled code while the files are read. */
+const READING_BYTES = 32 * MIB;
+/** How often the files are read while a running server removes them. */
+const TRIES_MAX = 10;
+
+type Note = Parameters<Trace["note"]>;
+
+export interface Rehearsal {
+  /** Null: the start would end before it has a tree. */
+  readonly loaded: Loaded | null;
+  /** What the start would log as a warning or an error. */
+  readonly notes: readonly Note[];
+  /** What would end the start. */
+  readonly failure: { readonly fault: Fault; readonly exitCode: number } | null;
+}
+
+export interface Loaded {
+  readonly tree: Tree;
+  readonly millis: Millis;
+  /** The memory that a server needs for this tree, without clients. */
+  readonly neededBytes: number;
+}
+
+/** `taken`: the addresses at which other programs will still listen. */
+export async function rehearse(config: Config, taken: readonly Address[]): Promise<Rehearsal> {
+  const dirs = versionDirs(config.dataDir, config.dataLogDir);
+  const guard = memoryGuard();
+  for (let tries = 1;; tries++) {
+    const disk = untouchedDisk();
+    const before = namesIn(disk, dirs);
+    const run = new Run(config, disk);
+    run.start(guard);
+    const isMoving = run.failure !== null && namesIn(disk, dirs) !== before;
+    if (!isMoving || tries === TRIES_MAX) {
+      if (run.failure === null) await run.listen(taken);
+      return run;
+    }
+    run.loaded = null;
+    releaseMemory();
+  }
+}
+
+/** Changes when a running server rolls its log, writes a snapshot or purges. */
+function namesIn(disk: Disk, { snapshots, logs }: DataDirs): string {
+  try {
+    return String([disk.list(snapshots), disk.list(logs)]);
+  } catch {
+    return ""; // the start reports this
+  }
+}
+
+/** Returns a function that throws unless this process may grow by so many more bytes. */
+function memoryGuard(): (more: number) => void {
+  const [free, atFirst] = [freeMemory(), memoryUse().resident];
+  return (more) => {
+    const needed = memoryUse().resident - atFirst + more + SPARED_BYTES;
+    if (needed <= free) return;
+    const amounts = `it needs at least ${sizeText(needed)}, and ${
+      sizeText(Math.max(0, free))
+    } are free`;
+    throw new Fault(
+      "UNSUPPORTED",
+      `the rehearsal does not have the memory to load the data: ${amounts}`,
+      {
+        hint: "rehearse on a copy of the data on another machine, or after the server has stopped",
+      },
+    );
+  };
+}
+
+class Run implements Rehearsal {
+  loaded: Loaded | null = null;
+  readonly notes: Note[] = [];
+  failure: Rehearsal["failure"] = null;
+  readonly #config: Config;
+  readonly #disk: Disk;
+  readonly #listens: { at: Address; ready: (bound: Address | Fault) => void }[] = [];
+
+  constructor(config: Config, disk: Disk) {
+    // A start tries the election port several times, with pauses.
+    this.#config = { ...config, electionPortBindRetry: 1 };
+    this.#disk = disk;
+  }
+
+  start(guard: (more: number) => void): void {
+    const [config, disk] = [this.#config, this.#disk];
+    try {
+      const dirs = openDataDirs(disk, config.dataDir, config.dataLogDir, config.dataDirAutocreate);
+      guard(memoryFor(loadSize(disk, dirs)) - memoryFor(0) + READING_BYTES);
+      const began = performance.now();
+      const peer = this.#newPeer(() => guard(0));
+      peer.start();
+      const millis = performance.now() - began;
+      const { mono } = peer.newClock().now();
+      peer.store.tick(mono);
+      peer.memory.look(mono);
+      const { tree, limits } = peer;
+      if (tree === null) return;
+      this.loaded = { tree, millis, neededBytes: memoryFor(new Usage(tree, limits).bytes) };
+    } catch (error) {
+      if (!isFault(error)) throw error;
+      this.#failed(error);
+    }
+  }
+
+  /** Tells the server how each of its listeners would fare. It decides whether it can go on. */
+  async listen(taken: readonly Address[]): Promise<void> {
+    const used = [...taken];
+    for (const { at, ready } of [...this.#listens]) {
+      const bound = await wouldListen(at, used);
+      const [told, hadFailed] = [this.notes.length, this.failure !== null];
+      ready(bound);
+      if (!(bound instanceof Fault)) used.push(bound);
+      else if (this.notes.length === told && (hadFailed || this.failure === null)) {
+        this.notes.push(["warn", "serve", bound.message]);
+      }
+    }
+  }
+
+  #newPeer(lookAtGarbage: () => void): Peer {
+    const closable: Closable = { close() {} };
+    const network = {
+      listen: (at: Address, _accepted: unknown, ready: (bound: Address | Fault) => void) => {
+        this.#listens.push({ at, ready });
+        return closable;
+      },
+      dial: () => closable,
+    };
+    return new Peer(this.#config, {
+      newClock: silentClock,
+      network,
+      secureNetwork: network,
+      http: network,
+      disk: this.#disk,
+      lockFolder: (dir) => {
+        checkLockFile(dir);
+        // On a full disk, a server could store neither its lock nor its next epoch.
+        this.#disk.replaceNow(`${dir}/zkpeer.lock`, new Uint8Array());
+        return closable;
+      },
+      memoryLimit: memoryLimit(),
+      heapLimit: engineHeapLimit(),
+      lookAtGarbage,
+      random: new HostRandom(),
+      kerberos: kerberosOf(this.#config),
+      note: (...note) => {
+        const [level, , text] = note;
+        const isShown = (level === "warn" || level === "error") && !text.startsWith("Severe");
+        if (isShown) this.notes.push(note);
+      },
+    }, { failed: (fault, exitCode) => this.#failed(fault, exitCode) });
+  }
+
+  #failed(fault: Fault, exitCode: number = exitCodeOf(fault)): void {
+    this.failure ??= { fault, exitCode };
+  }
+}
+
+function silentClock(): Clock {
+  const clock = new HostClock();
+  return { now: () => clock.now(), wakeAt() {}, lateMs: 0, soon() {}, afterEvent() {} };
+}
