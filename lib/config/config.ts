@@ -1,9 +1,8 @@
 // Converts zoo.cfg, dynamic files, myid and overrides into one frozen Config, or into a list of
 // complaints with an exit code. It reads files through an argument and does no I/O itself. The host
 // checks what needs the disk or DNS: whether directories exist and names resolve. Must agree with
-// QuorumPeerConfig (operations.md 1), with three differences: the command line overrides the file,
-// unknown keys cause a warning, and invalid values are refused where Java would silently use a
-// default.
+// QuorumPeerConfig (operations.md 1), with two differences: the command line overrides the file,
+// and unknown keys and odd values cause a warning.
 
 import type { Sid } from "../base/ids.ts";
 import { readable } from "../text/safe.ts";
@@ -21,6 +20,7 @@ import {
 } from "./entries.ts";
 import { plainText, utf8Text } from "./encoding.ts";
 import { flagEntries, judgeFlags } from "./flag_settings.ts";
+import { asInJava } from "./java_values.ts";
 import { readFlags, systemProperty } from "./jvm_flags.ts";
 import { METRICS_PROVIDERS } from "./keys.ts";
 import { PLAIN, QUORUM_TLS, TLS, type Values } from "./keys_access.ts";
@@ -150,7 +150,7 @@ export function loadConfig(given: ConfigInput): ConfigResult {
       return report.failed();
     }
     configFileText = content;
-    file = fileEntries(content, input.path, report);
+    file = fileEntries(content, input.path, report).map((entry) => asInJava(entry));
   }
   // Scripts and JAAS files are UTF-8, unlike the others.
   const readUtf8 = (path: string): string | null => {
@@ -206,7 +206,14 @@ function effectiveEntries(
     isMemberBy(input, collect([...below, ...flags, ...known], overrides, env, new Report()));
   for (const entry of unknown) judgeUnknownToJava(entry, isMember, report);
   const honoured = isMember ? [] : unknown;
-  return collect([...below, ...honoured, ...flags, ...known], overrides, env, report);
+  const ofJava = [...honoured, ...flags, ...known];
+  const entries = collect([...below, ...ofJava], overrides, env, report);
+  for (const entry of new Map(ofJava.map((entry) => [entry.key, entry])).values()) {
+    const { key, where, reading } = entry;
+    const counts = (entries.get(key) ?? entry) === entry;
+    if (reading !== undefined && counts) report.warn(key, where, reading.message, reading.hint);
+  }
+  return entries;
 }
 
 /** Whether these entries describe a member of an ensemble. Reports nothing. */

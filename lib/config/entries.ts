@@ -37,6 +37,8 @@ export interface Entry {
   readonly unknownToJava?: string;
   /** It comes from a flag for the JVM. */
   readonly isFlag?: boolean;
+  /** Only if `value` is Java's reading of another text: that text, and the warning about it. */
+  readonly reading?: { readonly written: string; readonly message: string; readonly hint: string };
 }
 
 export class Report {
@@ -227,7 +229,10 @@ const OFF_IF_EMPTY = /^(DigestAuthenticationProvider|admin\.(snapshot|restore))\
  * Whether a property has no value, as templates leave it. That means "not set". The keys of
  * zoo.cfg's own parser need a value.
  */
-export function isLeftEmpty({ key, value }: Pick<Entry, "key" | "value">): boolean {
+export function isLeftEmpty(
+  { key, value, reading }: Pick<Entry, "key" | "value" | "reading">,
+): boolean {
+  if (value === "" && reading !== undefined) return true;
   if (value !== "" || OFF_IF_EMPTY.test(key)) return false;
   const row = keyNamed(key);
   if (row === null) return FAMILIES.some((family) => key.startsWith(family));

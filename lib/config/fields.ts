@@ -67,7 +67,7 @@ export interface AccessFields {
   letAnySaslUserDoX: string | null;
   digestAuthEnabled: boolean;
   superDigest: string | null;
-  digestAlgorithm: "SHA1" | "SHA-1" | "SHA-256" | "SHA-512" | "SHA3-256" | "MD5";
+  digestAlgorithm: string;
   x509SuperUser: string | null;
   saslSuperPassword: string | null;
   ensembleNames: readonly string[];

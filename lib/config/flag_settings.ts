@@ -3,10 +3,13 @@
 // (operations.md 1.1).
 
 import { type Entry, isLeftEmpty, type Report } from "./entries.ts";
+import { asInJava, isOfUnusedTls } from "./java_values.ts";
 import type { Flag, JvmFlags } from "./jvm_flags.ts";
 import { keyNamed, KEYS } from "./keys_access.ts";
+import { allowedText } from "./protections.ts";
 import { isSecret } from "./secrets.ts";
 import { isKnown } from "./shell_script.ts";
+import { shown } from "./values.ts";
 
 type Entries = ReadonlyMap<string, Entry>;
 
@@ -30,8 +33,12 @@ const SECURITY = new RegExp(
 const isSecurity = (key: string): boolean =>
   SECURITY.test(key) && keyNamed(key)?.verdict !== "ignored";
 
-const isValid = (key: string, value: string): boolean =>
-  keyNamed(key)?.kind.schema.safeParse(value).success ?? true;
+/** Null if neither Java's reading nor ours gives a value. */
+function entryOf(key: string, { value, untrimmed, where }: Flag): Entry | null {
+  const entry = asInJava({ key, value, where, line: 0, isFlag: true }, untrimmed);
+  const isValid = keyNamed(key)?.kind.schema.safeParse(entry.value).success ?? true;
+  return isValid || entry.reading !== undefined ? entry : null;
+}
 
 const valueText = (key: string, { value }: Flag): string =>
   isSecret(key) ? "***" : isKnown(value) ? value : "...";
@@ -40,10 +47,9 @@ const flagText = (key: string, flag: Flag): string => `-D${flag.property}=${valu
 
 /** The settings from the flags. The last one for a key counts. */
 export const flagEntries = ({ given }: JvmFlags): readonly Entry[] =>
-  given.flatMap(({ property, value, where }) => {
-    const key = keyOf(property);
-    if (key === null || !isValid(key, value)) return [];
-    return [{ key, value, where, line: 0, isFlag: true }];
+  given.flatMap((flag) => {
+    const key = keyOf(flag.property);
+    return key === null ? [] : entryOf(key, flag) ?? [];
   });
 
 /** Reports each flag that `entries`, the settings from all sources, do not put in force. */
@@ -71,18 +77,22 @@ function lossOf(key: string, flag: Flag, flags: JvmFlags, entries: Entries): Los
   const row = keyNamed(key);
   const { property, value } = flag;
   if (entry !== undefined && entry.isFlag !== true) return null;
-  if (entry?.value === value) return doubtOf(key, flag, flags);
-  const isUnsafe = isSecurity(key) && value !== "";
-  const set = `start zkpeer with --set ${key}=${valueText(key, flag)}`;
+  const written = entry?.reading?.written ?? entry?.value;
+  if (written === value) return entry?.reading === undefined ? doubtOf(key, flag, flags) : null;
+  const own = entryOf(key, flag);
+  const taken = own !== null && isKnown(value) ? own.value : value;
+  // Such as skipACL=true, which changes nothing in Java.
+  const isVoid = taken !== value && entry === undefined && row !== null &&
+    taken === shown(row, row.fallback);
+  const isUnsafe = isSecurity(key) && value !== "" && !isVoid;
+  const set = `start zkpeer with --set ${key}=${valueText(key, { ...flag, value: taken })}`;
   const lost = (why: string, hint = `${set}, or remove the flag`): Loss => (
     { what: `is not in force, because ${why}`, hint, isUnsafe }
   );
   if (keyOf(property) === null) {
     return isUnsafe ? lost("not even Java reads this key from such a flag") : null;
   }
-  const winner = flags.given.findLast((one) =>
-    one.property === property && one.value === entry?.value
-  );
+  const winner = flags.given.findLast((one) => one.property === property && one.value === written);
   if (!flags.given.includes(flag)) {
     const isGiven = flags.given.some((one) => one.property === property && one.value === value);
     if (isGiven || row?.verdict === "ignored") return null;
@@ -96,15 +106,17 @@ function lossOf(key: string, flag: Flag, flags: JvmFlags, entries: Entries): Los
     const hint = `${set}, or run the script first and export its variables`;
     return lost("no plain assignment passes it to the server, and zkpeer runs no script", hint);
   }
-  if (!isValid(key, value)) {
-    // Java, too, checks access lists unless skipACL is exactly "yes".
+  if (own === null && row !== null) {
     const isHarmless = winner === undefined
-      ? isLeftEmpty({ key, value }) || key === "skipACL"
+      ? isLeftEmpty({ key, value })
       : flags.given.indexOf(winner) > flags.given.indexOf(flag);
-    const hint = `allowed: ${row?.kind.allowed}`;
-    return { what: "has no effect", hint, isUnsafe: isSecurity(key) && !isHarmless };
+    const isUnsafe = isSecurity(key) && !isHarmless && !isOfUnusedTls(key, entries);
+    return { what: "has no effect", hint: allowedText(row, value), isUnsafe };
   }
-  if (winner === undefined) return value === "" ? null : lost("an empty value overrides it");
+  if (winner === undefined) {
+    const loss = lost("an empty value overrides it, as in Java", "remove one of the two");
+    return taken === "" ? null : { ...loss, isUnsafe: false };
+  }
   const isLaterFlag = flag.launcher === null || winner.launcher === null ||
     flag.launcher === winner.launcher;
   return isLaterFlag ? null : lost(`${winner.where} gives another launcher another value`);

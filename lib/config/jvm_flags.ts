@@ -15,6 +15,8 @@ type Launcher = "Apache" | "Kafka" | "Debian" | null;
 export interface Flag {
   readonly property: string;
   readonly value: string;
+  /** The value with the blanks around it, which Java keeps. */
+  readonly untrimmed: string;
   /** A variable, or a line of a script. */
   readonly where: string;
   readonly isInScript: boolean;
@@ -168,7 +170,7 @@ const flagsIn = (words: readonly string[], where: string, isInScript: boolean): 
   words.flatMap((word) => {
     const [, property, value = ""] = /^-D([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
     if (property === undefined) return [];
-    return [{ property, value: value.trim(), where, isInScript, launcher: null }];
+    return [{ property, value: value.trim(), untrimmed: value, where, isInScript, launcher: null }];
   });
 
 /** Also finds flags in the middle of a word. */

@@ -25,6 +25,11 @@ import {
 } from "./values.ts";
 
 const SUPER = { secret: true };
+/** The names in the JDK. */
+const HASHES = [
+  ...["SHA1", "SHA-1", "MD5", "SHA-512/224", "SHA-512/256"],
+  ...["SHA", "SHA-", "SHA3-"].flatMap((family) => [224, 256, 384, 512].map((n) => family + n)),
+];
 
 /** Supported keys for administration and access, by the field of Config. */
 export const ACCESS: Table<AccessFields> = {
@@ -115,7 +120,7 @@ export const ACCESS: Table<AccessFields> = {
   ),
   digestAlgorithm: honoured(
     "DigestAuthenticationProvider.digestAlg",
-    oneOf("SHA1", "SHA-1", "SHA-256", "SHA-512", "SHA3-256", "MD5"),
+    oneOf(...HASHES),
     "SHA1",
     "A",
     "hash of digest ids; changes the ids stored in ACLs",

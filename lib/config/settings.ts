@@ -2,8 +2,10 @@
 // pairs of them (operations.md 1.7). membership.ts reads the members.
 
 import type { Entry, Report } from "./entries.ts";
+import { isOfUnusedTls } from "./java_values.ts";
 import { METRICS_PROVIDERS } from "./keys.ts";
 import { AUTH_PROVIDERS, keyNamed, KEYS, type PLAIN, type Values } from "./keys_access.ts";
+import { allowedText } from "./protections.ts";
 import { type Key, shown } from "./values.ts";
 
 /** One resulting setting, for `--check-config` and the pages of the AdminServer. */
@@ -45,12 +47,7 @@ export class SettingReader {
       if (!value.success) this.#refuse(key);
       else this.#made.set(key.name, value.data);
       if (key.verdict !== "refused" || !value.success || value.data === key.fallback) continue;
-      this.#report.error(
-        key.name,
-        entry.where,
-        `${key.name}=${entry.value} is not offered`,
-        key.remark,
-      );
+      this.#complain(entry, `${key.name}=${entry.value} is not offered`, key.remark);
     }
   }
 
@@ -95,19 +92,15 @@ export class SettingReader {
   #refuse(key: Key): void {
     const entry = this.#entries.get(key.name);
     if (entry === undefined) return;
-    this.#report.error(
-      key.name,
-      entry.where,
-      `${refusal(key, entry.value)} (${key.name}=${entry.value})`,
-      surplus(entry.value) ?? `allowed: ${key.kind.allowed}`,
-    );
+    const message = `${refusal(key, entry.value)} (${key.name}=${entry.value})`;
+    this.#complain(entry, message, allowedText(key, entry.value));
   }
-}
 
-/** Hints for characters that people add to a value and that Java takes as a part of it. */
-function surplus(value: string): string | null {
-  if (/^(["']).*\1$/.test(value)) return "remove the quotes";
-  return /\s[#!]/.test(value) ? "put the comment on a line of its own" : null;
+  #complain({ key, where, line, isFlag }: Entry, message: string, hint: string | null): void {
+    if ((line > 0 || isFlag) && isOfUnusedTls(key, this.#entries)) {
+      this.#report.warn(key, where, `${message}, which matters only with TLS`, hint);
+    } else this.#report.error(key, where, message, hint);
+  }
 }
 
 /** The text of Java's own error for this kind of value (operations.md 1.7). */

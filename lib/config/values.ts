@@ -1,7 +1,6 @@
 // The types of configuration values, and the form of a row in the key table: how a text becomes a
-// typed value (zod), what is allowed, and whether we support the key. Java parses the keys of
-// QuorumPeerConfig strictly, but silently uses a default for an invalid system property
-// (operations.md 1.1). We refuse every invalid value and say what is allowed.
+// typed value (zod), what is allowed, and whether we support the key. These forms are strict.
+// java_values.ts brings what Java accepts in zoo.cfg and in flags into them.
 
 import * as z from "zod/mini";
 
@@ -24,7 +23,16 @@ export interface ValueSchema<T> {
   safeParse(text: string): { success: true; data: T } | { success: false };
 }
 
+export interface NumberRange {
+  /** The type in Java. */
+  readonly type: "int" | "long" | "double";
+  readonly from: number;
+  readonly to: number;
+}
+
 export interface Kind<T> {
+  /** Only numbers have it. */
+  readonly range?: NumberRange;
   /** Prints a value as people write it; `String` by default. */
   show?(value: T): string;
   /** What is allowed, in words: "an integer from 1 to 65535". */
@@ -60,20 +68,24 @@ const INT_MIN = -2147483648;
 /**
  * Uses zod without its error messages. An invalid value fails, and `allowed` says what is allowed.
  */
-function kind<T>(allowed: string, read: (text: string) => T | undefined): Kind<T> {
+function kind<T>(
+  allowed: string,
+  read: (text: string) => T | undefined,
+  range?: NumberRange,
+): Kind<T> {
   const schema = z.pipe(
     z.transform<string, unknown>(read),
     z.custom((value) => value !== undefined),
   );
-  return { allowed, schema: schema as ValueSchema<T> };
+  return { allowed, schema: schema as ValueSchema<T>, range };
 }
 
-/** A Java int in decimal. Readers of properties also accept 0x, # and octal forms. */
+/** A Java int, in decimal or after 0x or #. */
 export function int(from = INT_MIN, to = INT_MAX, unit = ""): Kind<number> {
   return kind(`an integer${rangeText(from, to)}${unit === "" ? "" : ` (${unit})`}`, (text) => {
     const value = javaInteger(text);
     return value !== null && value >= from && value <= to ? value : undefined;
-  });
+  }, { type: "int", from, to });
 }
 
 /** A Java long that a JavaScript number represents exactly, as all configured longs are. */
@@ -82,7 +94,7 @@ export function long(from = Number.MIN_SAFE_INTEGER, unit = ""): Kind<number> {
   return kind(`${words}${unit === "" ? "" : ` (${unit})`}`, (text) => {
     const value = javaInteger(text);
     return value !== null && Number.isSafeInteger(value) && value >= from ? value : undefined;
-  });
+  }, { type: "long", from, to: Number.MAX_SAFE_INTEGER });
 }
 
 function rangeText(from: number, to: number): string {
@@ -104,7 +116,6 @@ export const bool: Kind<boolean> = kind("true or false", (text) => {
   return lower === "true" ? true : lower === "false" ? false : undefined;
 });
 
-/** `yes` or `no`. Java compares with only one of them and treats anything else as the other. */
 export const yesNo: Kind<boolean> = {
   ...kind("yes or no", (text) => text === "yes" ? true : text === "no" ? false : undefined),
   show: (value) => value ? "yes" : "no",
@@ -116,7 +127,7 @@ export function real(from: number, to: number): Kind<number> {
       ? Number(text)
       : NaN;
     return value >= from && value <= to ? value : undefined;
-  });
+  }, { type: "double", from, to });
 }
 
 export const text: Kind<string> = kind("text", (value) => value);

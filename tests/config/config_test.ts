@@ -390,8 +390,13 @@ describe("complaints", () => {
         2,
         /is not available/,
       ],
-      ["a BCFKS store", changed({ "ssl.keyStore.type": "BCFKS" }), {}, 2, /PEM, JKS, PKCS12/],
-      ["a property with a bad value", changed({ snapCount: "abc" }), {}, 2, /For input string/],
+      [
+        "a BCFKS store",
+        changed({ "ssl.keyStore.type": "BCFKS", secureClientPort: "2281" }),
+        {},
+        2,
+        /PEM, JKS, PKCS12/,
+      ],
       ["a broken escape", changed({ x: "\\uzz" }), {}, 2, /Malformed/],
     ];
   for (const [situation, lines, files, code, fragment] of ROWS) {
@@ -455,6 +460,7 @@ describe("warnings", () => {
       /counts as 5000/,
     ],
     ["too few snapshots", changed({ "autopurge.snapRetainCount": "1" }), /counts as 3/],
+    ["a property with a bad value", changed({ snapCount: "abc" }), /not a number .* as 100000/],
     ["a small snapCount", changed({ snapCount: "1" }), /SnapCount should be 2 or more/],
     ["an even ensemble", changed({ "server.4": "d:1:2" }), /odd number of servers/],
     ["two voters", changed({ "server.3": null }), /No server failure will be tolerated/],

@@ -202,16 +202,19 @@ describe("a value of zoo.cfg", () => {
     assert.equal(config.superUsers.size, 0);
   });
 
-  it("must not be empty where the default would allow more than Java", () => {
-    for (const key of ["clientPortAddress", "sslQuorum", "admin.restore.enabled"]) {
-      assert.equal(withLines(`${key}=`).complaints[0].key, key);
-    }
+  it("that is empty allows no more than in Java", () => {
+    assert.equal(withLines("sslQuorum=").complaints[0].key, "sslQuorum");
+    const { config, warnings } = withLines("clientPortAddress=\nadmin.restore.enabled=");
+    assert.deepEqual(
+      [config.client.host, config.adminRestoreEnabled, warnings.length],
+      ["127.0.0.1", false, 2],
+    );
   });
 
   it("never removes a security setting in silence by being empty", () => {
     assert.equal(withLines("ssl.crl=true", { ZKPEER_SSL_CRL: "" }).config.tls.crl, true);
-    const { complaints } = withLines("ssl.crl=", { JVMFLAGS: "-Dzookeeper.ssl.crl=true" });
-    assert.match(complaints[0].message, /an empty value overrides it/);
+    const { warnings } = withLines("ssl.crl=", { JVMFLAGS: "-Dzookeeper.ssl.crl=true" });
+    assert.match(warnings[0].message, /an empty value overrides it/);
   });
 
   it("causes a warning if it has bytes beyond ASCII, which shows no secret", () => {

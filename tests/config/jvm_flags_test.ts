@@ -64,7 +64,7 @@ describe("flags of the JVM", () => {
     assert.deepEqual([config.juteMaxBuffer, config.skipAcl], [1048575, false]);
     assert.match(
       warnings.join("\n"),
-      /SERVER_JVMFLAGS: -Djute.maxbuffer=8m has no effect; allowed/,
+      /SERVER_JVMFLAGS: -Djute.maxbuffer=8m is not a number .*; allowed/,
     );
   });
 
@@ -221,9 +221,6 @@ describe("a security flag", () => {
   const LOST = [
     [{ ZOO_OPTS: FLAG }, /ZOO_OPTS: .* reads no flags from this variable/],
     [{ KAFKA_OPTS: FLAG, JVMFLAGS: OTHER }, /KAFKA_OPTS: .* JVMFLAGS gives another launcher/],
-    [{ JVMFLAGS: "-Dzookeeper.enforce.auth.enabled=yes" }, /allowed: true or false/],
-    [{ JVMFLAGS: "-Dzookeeper.skipACL=yes -Dzookeeper.skipACL=false" }, /allowed: yes or no/],
-    [{ JVMFLAGS: "-Dzookeeper.admin.restore.enabled=" }, /allowed: true or false/],
     [{ JVMFLAGS: "-Dzookeeper.sslQuorum=true" }, /--set sslQuorum=true/],
     [{ A: "-Dzookeeper.ssl.keyStore.password=hunter" }, /^(?!.*hunter).*password=\*\*\*/],
     [
@@ -235,6 +232,18 @@ describe("a security flag", () => {
   ];
   for (const [env, why] of LOST) {
     it(`stops the start in ${JSON.stringify(env)}`, () => assert.match(refusal(env), why));
+  }
+
+  const ODD = [
+    ["-Dzookeeper.enforce.auth.enabled=yes", "enforceAuthEnabled"],
+    ["-Dzookeeper.skipACL=yes -Dzookeeper.skipACL=false", "skipAcl"],
+    ["-Dzookeeper.admin.restore.enabled=", "adminRestoreEnabled"],
+  ];
+  for (const [JVMFLAGS, field] of ODD) {
+    it(`is false, as in Java, with a warning: ${JVMFLAGS}`, () => {
+      const { config, warnings } = load({ JVMFLAGS });
+      assert.deepEqual([config[field], warnings.length], [false, 1]);
+    });
   }
 
   it("of clients and of other programs does not stop the start", () => {
