@@ -40,7 +40,13 @@ const require = createRequire(import.meta.url);
 async function buildCode() {
   await require("esbuild").build({
     absWorkingDir: ROOT,
-    entryPoints: ["mod.ts", "lib/wiring/client.ts", "lib/cli/main.ts", "lib/cli/deno_flags.ts"],
+    entryPoints: [
+      "mod.ts",
+      "lib/wiring/client.ts",
+      "lib/cli/main.ts",
+      "lib/cli/deno_flags.ts",
+      "lib/cli/image/main.ts",
+    ],
     outdir: OUT,
     outbase: ".",
     // lib/launch/paths.ts expects its chunk two folders below the root.

@@ -89,3 +89,32 @@ it("serve refuses to run alone when ZOO_SERVERS names an ensemble", () =>
     assert.equal(member.code, 0, member.err);
     assert.match(member.err, /ZOO_MY_ID: .* already has the id 1/);
   }));
+
+it("serve refuses to run alone or open against the variables of other images", () =>
+  inPlace({}, async ({ cfgFile }) => {
+    const check = (env) => runHere(["serve", cfgFile, "--check-config"], fakeIo(env));
+    const REFUSED = [
+      { ZOOKEEPER_SERVERS: "a:2888:3888;b:2888:3888" },
+      { ZOO_SERVERS: "a:2888:3888::1;b:2888:3888::2" },
+      { ZOOKEEPER_SECURE_CLIENT_PORT: "2182" },
+      { ZOOKEEPER_SSL_QUORUM: "true" },
+      { ZOO_TLS_CLIENT_ENABLE: "yes" },
+      { ZOO_ENABLE_QUORUM_AUTH: "yes" },
+      { ZOO_ENABLE_AUTH: "yes" },
+      { ALLOW_ANONYMOUS_LOGIN: "no" },
+    ];
+    for (const env of REFUSED) {
+      const { code, err } = await check(env);
+      assert.deepEqual([code, err.split(": ")[1]], [2, Object.keys(env)[0]], err);
+    }
+    const { code, err } = await check({
+      ZOOKEEPER_SERVERS: "a:2181,b:2181",
+      ZOOKEEPER_SECURE_CLIENT_PORT: "tcp://10.0.0.1:2182",
+      ZOOKEEPER_SSL_QUORUM: "false",
+      ZOOKEEPER_PASSWORD: "of a client",
+      ZOOKEEPER_SNAP_COUNT: "5",
+      ALLOW_ANONYMOUS_LOGIN: "yes",
+    });
+    assert.equal(code, 0, err);
+    assert.match(err, /ZOOKEEPER_SNAP_COUNT: this variable has no effect/);
+  }));

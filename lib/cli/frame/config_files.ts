@@ -71,3 +71,12 @@ export function readLatin1(io: CliIo, path: string): string | null {
     throw new Fault("CONFIG", `Error processing the configuration: ${message}`, { cause: error });
   }
 }
+
+/** A whole file as UTF-8; null when it cannot be read. */
+export function textOrNull(path: string): string | null {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return null; // The caller names the file and what it is needed for.
+  }
+}

@@ -1,0 +1,139 @@
+// Prepares a container for its server: writes zoo.cfg, myid and the JAAS file from the variables.
+// It returns lines for the shell of the entry point, which changes the user and runs the command.
+
+import {
+  accessSync,
+  constants,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { dataFoldersIn } from "../../config/data_folders.ts";
+import { Report } from "../../config/entries.ts";
+import type { Asked, Env } from "../../config/images/asked.ts";
+import { DEFAULTS, readVariables } from "../../config/images/variables.ts";
+import { isSecret } from "../../config/secrets.ts";
+import { textOrNull } from "../frame/config_files.ts";
+import {
+  hasTree,
+  type Layout,
+  layoutOf,
+  officialFolders,
+  ownerOf,
+  usesOtherImage,
+} from "./folders.ts";
+
+const BITNAMI_CONF = "/opt/bitnami/zookeeper/conf";
+/** Other images write the file again at each start. The official image keeps it. */
+const REWRITTEN = "# The entry point writes this file from the variables at each start.\n";
+/** This file is in the data folder until root_acl.ts has set the access lists. */
+export const ROOT_IS_OPEN = "root-is-open";
+
+export interface Plan {
+  readonly asked: Asked;
+  readonly layout: Layout;
+  readonly confDir: string;
+  /** Whether the user has supplied zoo.cfg. Then the variables give only the id. */
+  readonly hasFile: boolean;
+  readonly report: Report;
+}
+
+export function planOf(env: Env): Plan {
+  const asked = readVariables(env, textOrNull, new Report());
+  const ownConf = ownConfDir(asked);
+  const isOwn = lstatSync(`${ownConf}/zoo.cfg`, { throwIfNoEntry: false })?.isFile() === true;
+  const confDir = !isOwn && existsSync(BITNAMI_CONF) ? BITNAMI_CONF : ownConf;
+  const file = existsSync(`${confDir}/zoo.cfg`) ? textOrNull(`${confDir}/zoo.cfg`) ?? "" : null;
+  if (file === null || file.startsWith(REWRITTEN)) {
+    return { asked, layout: layoutOf(asked), confDir, hasFile: false, report: asked.report };
+  }
+  // `serve` compares this file with the variables.
+  const named = dataFoldersIn(file);
+  const isBitnami = confDir === BITNAMI_CONF && named !== null;
+  const image = isBitnami ? "Bitnami" : "official";
+  const folders = named !== null && (isBitnami || usesOtherImage(asked))
+    ? { dataDir: named.dataDir, dataLogDir: named.dataLogDir ?? named.dataDir }
+    : officialFolders(asked);
+  const layout = { ...folders, image, home: image } as const;
+  return { asked, layout, confDir, hasFile: true, report: new Report() };
+}
+
+const ownConfDir = (asked: Asked): string => asked.take("ZOO_CONF_DIR", null) ?? "/conf";
+const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
+
+/** The step of root: makes the folders, and names their owner. */
+export function makeFolders({ layout, confDir }: Plan): string[] {
+  const folders = [layout.dataDir, layout.dataLogDir];
+  for (const folder of folders) mkdirSync(folder, { recursive: true });
+  return [
+    `owner=${ownerOf(layout)}`,
+    `folders=(${folders.map(quoted).join(" ")})`,
+    `conf=${quoted(confDir)}`,
+  ];
+}
+
+/** The step of the server's user. */
+export function writeFiles(plan: Plan): string[] {
+  const { asked, layout: { dataDir, home }, confDir, hasFile } = plan;
+  const exports = new Map(asked.exports);
+  mkdirSync(dataDir, { recursive: true });
+  // With a read-only root, the files go to the data volume. zkEnv.sh looks there.
+  const dir = hasFile || isWritable(confDir) ? confDir : dataDir;
+  if (dir !== confDir) exports.set("ZOO_DATA_DIR", dataDir);
+  if (confDir === BITNAMI_CONF) exports.set("ZOOCFGDIR", confDir).set("ZOO_CONF_DIR", confDir);
+  if (!hasFile) writeConfig(plan, `${dir}/zoo.cfg`);
+  if (!hasFile && asked.jaas.length > 0) {
+    replace(`${dir}/zoo_jaas.conf`, asked.jaas.map(({ value }) => value).join(""), true);
+    // Members read this setting only from a flag. Probes find the flag in java.env.
+    const flag = `-Djava.security.auth.login.config=${dir}/zoo_jaas.conf`;
+    exports.set("JVMFLAGS", `${asked.take("JVMFLAGS", null) ?? ""} ${flag}`);
+    const script = `JVMFLAGS="$JVMFLAGS "${quoted(flag)}\n`;
+    if (!existsSync(`${dir}/java.env`)) writeFileSync(`${dir}/java.env`, script);
+  }
+  const forProbes = `${ownConfDir(asked)}/zoo.cfg`;
+  if (!existsSync(forProbes) && isWritable(ownConfDir(asked))) {
+    symlinkSync(`${dir}/zoo.cfg`, forProbes);
+  }
+
+  const id = asked.ids.at(0)?.value;
+  // Confluent's image alone writes the id at each start.
+  if (!existsSync(`${dataDir}/myid`) || (home === "Confluent" && id !== undefined)) {
+    writeFileSync(`${dataDir}/myid`, `${id ?? 1}\n`);
+  }
+  const marker = `${dataDir}/${ROOT_IS_OPEN}`;
+  const hasOwners = !hasFile && asked.owners.length > 0;
+  if (hasOwners && (id ?? "1") === "1" && !hasTree(dataDir)) writeFileSync(marker, "");
+  return [
+    ...[...exports].map(([name, value]) => `export ${name}=${quoted(value)}`),
+    `open_root=${hasOwners && existsSync(marker) ? quoted(marker) : ""}`,
+  ];
+}
+
+function writeConfig({ asked, layout }: Plan, path: string): void {
+  // After a reconfig, the file names the members that count.
+  if (existsSync(path) && /^dynamicConfigFile=/m.test(readFileSync(path, "latin1"))) return;
+  const { dataDir, dataLogDir, image } = layout;
+  const lines = new Map(Object.entries({ dataDir, dataLogDir, ...DEFAULTS[image](asked) }));
+  for (const [key, { value }] of asked.lines) lines.set(key, value);
+  const isOther = image !== "official" || usesOtherImage(asked);
+  const text = [...lines].map(([key, value]) => `${key}=${value}\n`).join("");
+  replace(path, isOther ? REWRITTEN + text : text, isOther && [...lines.keys()].some(isSecret));
+}
+
+function replace(path: string, text: string, hasSecrets: boolean): void {
+  rmSync(path, { force: true }); // Only a new file gets the mode.
+  writeFileSync(path, text, { mode: hasSecrets ? 0o600 : 0o666 });
+}
+
+function isWritable(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK);
+    return true;
+  } catch {
+    return false; // or missing
+  }
+}
