@@ -198,6 +198,7 @@ function* casesOf(turn) {
 function lineOf({ isFresh, settings }) {
   return [
     ...isFresh ? ["fresh"] : [],
+    "file standaloneEnabled=true", // Java keeps this value from the case before.
     ...BASE.map((line) => `file ${line}`),
     ...settings.flatMap(({ key, text, isFlag }) => [
       isFlag ? `flag ${key.property}=${text}` : `file ${key.name}=${text}`,
