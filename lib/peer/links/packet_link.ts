@@ -103,6 +103,10 @@ export class PacketLink {
     return this.#link.queued;
   }
 
+  get written(): number {
+    return this.#written;
+  }
+
   get taken(): number {
     return this.#written - this.#link.queued;
   }

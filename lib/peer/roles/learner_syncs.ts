@@ -11,7 +11,7 @@ import type { LeaderEffect, LearnerView } from "../../zab/leader/events.ts";
 import type { Membership } from "../../zab/quorums.ts";
 import { LogStream } from "../links/log_stream.ts";
 import { PEER_PACKET_MAX } from "../links/packet_link.ts";
-import { SyncStream } from "../links/sync_stream.ts";
+import { SLICE_BYTES, SyncStream } from "../links/sync_stream.ts";
 import type { ConnectedLearner } from "./connected_learner.ts";
 import type { RoleContext } from "./role.ts";
 
@@ -41,8 +41,8 @@ export interface LearnerSyncsHandler {
   close(link: number, why: string): void;
 }
 
-/** They take some ten milliseconds. */
-const SLICES_IN_ROW = 8;
+/** A sync pauses after it has sent this much, which takes some ten milliseconds. */
+const BYTES_IN_ROW = 8 * SLICE_BYTES;
 
 export class LearnerSyncs {
   readonly #context: RoleContext;
@@ -50,7 +50,7 @@ export class LearnerSyncs {
   readonly #options: LearnerSyncsOptions;
   readonly #learners: Map<number, ConnectedLearner>;
   readonly #handler: LearnerSyncsHandler;
-  #slices = 0;
+  #bytesInRow = 0;
   #pause: Clock | null = null;
 
   /** `learners`: by link. The role adds them. */
@@ -122,13 +122,16 @@ export class LearnerSyncs {
       });
     }
     learner.stream = new LogStream(part, learner.packets, learner.log, this.#clock.now().mono);
-    this.#context.busy();
+    this.#askForTurn();
   }
 
   /** Sends one slice. Call this once per turn, so that clients and other learners get theirs. */
   send(link: number, learner: ConnectedLearner, stream: SyncStream | LogStream): void {
     if (learner.packets.isFull) return;
-    switch (stream.run(this.#clock.now().mono)) {
+    const before = learner.packets.written;
+    const state = stream.run(this.#clock.now().mono);
+    this.#bytesInRow += learner.packets.written - before;
+    switch (state) {
       case "more":
         return this.#askForTurn();
       case "waiting":
@@ -149,8 +152,8 @@ export class LearnerSyncs {
 
   /** Deno rarely reads its sockets while one turn follows another, so a sync pauses now and then. */
   #askForTurn(): void {
-    this.#slices += 1;
-    if (this.#slices % SLICES_IN_ROW !== 0) return this.#context.busy();
+    if (this.#bytesInRow < BYTES_IN_ROW) return this.#context.busy();
+    this.#bytesInRow = 0;
     this.#pause ??= this.#context.newClock();
     this.#pause.wakeAt(this.#pause.now().mono + 1, () => this.#context.busy());
   }

@@ -1,0 +1,42 @@
+// A long sync must leave time for the sockets of clients and of other learners.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { MIB } from "../../lib/base/memory.ts";
+import { PacketLink } from "../../lib/peer/links/packet_link.ts";
+import { LearnerSyncs } from "../../lib/peer/roles/learner_syncs.ts";
+import { OpCode } from "../../lib/txn/opcodes.ts";
+import { makeTxn } from "../../lib/txn/txn.ts";
+
+function txnAt(zxid) {
+  const header = { clientId: 1n, cxid: 1, zxid, time: 0n, type: OpCode.setData };
+  const record = { path: "/a", data: new Uint8Array(MIB), version: 1 };
+  return makeTxn(header, { kind: "setData", record }, null);
+}
+
+it("a backlog of many parts pauses, although the link takes everything at once", () => {
+  const PARTS = 20n;
+  const turns = [];
+  let [sent, most, zxid] = [0, 0, 0n];
+  const link = {
+    remote: { host: "a", port: 1 },
+    queued: 0,
+    write: ({ length }) => !!(sent += length),
+  };
+  const learner = { sid: 1n, log: null, packets: new PacketLink(link, MIB, {}) };
+  const clock = { now: () => ({ mono: 0 }), wakeAt: (_, wake) => (sent = 0, wake()) };
+  const context = {
+    replica: { logSource: () => ({ durable: () => PARTS, read: (first) => [txnAt(first)] }) },
+    note: () => {},
+    newClock: () => clock,
+    busy: () => turns.push(() => syncs.send(1, learner, learner.stream)),
+  };
+  const streamed = () => {
+    if (++zxid <= PARTS) syncs.beginLog({ link: 1, first: zxid, last: zxid, form: "follower" });
+  };
+  const options = { committed: { members: new Map() }, packetLimit: MIB };
+  const syncs = new LearnerSyncs(context, clock, options, new Map([[1, learner]]), { streamed });
+  for (streamed(); turns.length > 0; most = Math.max(most, sent)) turns.shift()();
+  assert.equal(zxid, PARTS + 1n);
+  assert.ok(most < 4 * MIB, `${most} bytes in a row`);
+});
