@@ -4,6 +4,7 @@
 //
 // An event for thousands of connections leaves over several turns, so that other clients are served
 // meanwhile. It still precedes every later reply of its connection, because both share one buffer.
+// A turn that writes many megabytes sends them as it goes, so that a few buffers serve all clients.
 
 import type { AuthOptions } from "../auth/mod.ts";
 import { Deque } from "../base/deque.ts";
@@ -26,6 +27,8 @@ const BUFFER_MAX = 2 * 1024 * 1024;
 const COPIED_MAX = 8 * 1024;
 /** Connections that get only events in one turn. Their writes take a few milliseconds. */
 const NOTIFIED_AT_ONCE = 500;
+/** After this many bytes in one turn, long buffers are sent before its end. */
+const TURN_BYTES = 4 * 1024 * 1024;
 
 export interface OutboxDeps {
   readonly auth: AuthOptions;
@@ -51,6 +54,8 @@ export class Outbox implements ConnectionOutput {
   readonly #notified = new Deque<Connection>();
   readonly #pool: Output[] = [];
   #pooledBytes = 0;
+  /** Written since buffers were last sent. */
+  #turnBytes = 0;
   readonly #blocks = new Blocks();
 
   constructor(deps: OutboxDeps) {
@@ -99,6 +104,7 @@ export class Outbox implements ConnectionOutput {
     this.#stats.responses.add(size - LENGTH_SIZE);
     this.#watchBytes.add(size - LENGTH_SIZE);
     this.#flow.eventWritten(conn, size);
+    if ((this.#turnBytes += size) > TURN_BYTES) this.#sendEarly(conn);
   }
 
   countSent(conn: Connection): void {
@@ -112,6 +118,7 @@ export class Outbox implements ConnectionOutput {
     this.#stats.responses.add(size - LENGTH_SIZE);
     this.#responseBytes.add(size - LENGTH_SIZE);
     this.done(conn, name, xid, waited);
+    if ((this.#turnBytes += size) > TURN_BYTES) this.#sendEarly(conn);
   }
 
   /** Counts a request that was answered with something other than a reply. */
@@ -129,6 +136,7 @@ export class Outbox implements ConnectionOutput {
 
   flush(): void {
     const dirty = this.#dirty;
+    this.#turnBytes = 0;
     for (let i = 0; i < NOTIFIED_AT_ONCE; i++) {
       const conn = this.#notified.shift();
       if (conn === undefined) break;
@@ -143,6 +151,19 @@ export class Outbox implements ConnectionOutput {
         this.#keep(out);
       }
       if (conn.state === "closing") conn.client.close();
+    }
+  }
+
+  /** Leaves out the connection that is being answered, and those that flow.ts makes wait. */
+  #sendEarly(current: Connection): void {
+    this.#turnBytes = 0;
+    for (const conn of [...this.#dirty, ...this.#notified]) {
+      const { out } = conn;
+      if (out === null || out.size <= COPIED_MAX || conn === current) continue;
+      if (conn.state !== "open" || conn.isHeld || conn.client.queued > 0) continue;
+      conn.out = null;
+      this.#send(conn, out);
+      this.#keep(out);
     }
   }
 
