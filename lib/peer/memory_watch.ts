@@ -38,8 +38,9 @@ export class MemoryWatch {
 
   /** The bytes of committed txns that may wait for one learner. */
   get lagBytesMax(): number {
-    const room = this.#usage?.roomBelow("budgetBytes") ?? 0;
-    return Math.max(LAG_BYTES_MIN, this.#watched.limits.budgetBytes / 20, room / 4);
+    const { budgetBytes } = this.#watched.limits;
+    const room = budgetBytes - (this.#usage?.bytes ?? budgetBytes);
+    return Math.max(LAG_BYTES_MIN, budgetBytes / 20, room / 4);
   }
 
   /** Call this about once a second. */

@@ -1,12 +1,14 @@
 // Decides whether this server has room for one more connection, session or watch. As the memory
 // fills, it refuses first the client that may leak watches, then all that is new, and last what
-// comes back from another member.
+// comes back from another member. It closes the connections with the most watches when the tree or
+// a client that comes back needs their memory.
 
 import type { SessionId } from "../base/ids.ts";
+import { MIB } from "../base/memory.ts";
 import type { Millis, Trace } from "../ports.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Connection } from "./connection.ts";
-import type { Limits } from "./limits.ts";
+import { CLIENT_SHARE, type Limits } from "./limits.ts";
 import { type Limit, Refusals } from "./refusals.ts";
 import type { SessionTracker } from "./sessions.ts";
 import { CONNECTION_BYTES, SESSION_BYTES, Usage } from "./usage.ts";
@@ -20,6 +22,9 @@ const CLAIMS = {
 type Claim = (typeof CLAIMS)[keyof typeof CLAIMS];
 
 const FEW_WATCHES_BYTES = 64 * 1024;
+/** The tree may exceed the budget by this much before watches must go. */
+const EXCESS_SHARE = 1 / 32;
+const EXCESS_BYTES_MIN = 3 * MIB;
 /** Connections beyond the limits, which may only send a four-letter word. */
 const PROBES_MAX = 64;
 /** Most sessions that are remembered because their watches did not fit. */
@@ -36,6 +41,7 @@ interface RoomDeps {
   readonly note: Trace["note"];
   /** Monotonic time of the turn. */
   readonly mono: Millis;
+  readonly wall: Millis;
   close(conn: Connection): void;
 }
 
@@ -53,6 +59,8 @@ export class ClientRoom {
   /** Both have the oldest first. */
   readonly #probes = new Set<Connection>();
   readonly #turnedAway = new Map<SessionId, TurnedAway>();
+  /** Connections that have brought watches back. */
+  readonly #returned = new WeakSet<Connection>();
 
   constructor(state: RoomDeps) {
     this.#state = state;
@@ -103,13 +111,53 @@ export class ClientRoom {
     );
   }
 
-  /**
-   * For setWatches. After a refusal, each reconnect would renew the session, and a client that can
-   * do nothing would keep its locks. So the session must find another member, or expire.
-   */
+  /** For setWatches. New clients lose what they took while this one was away. */
   refusesReturningWatches(conn: Connection): boolean {
+    this.#returned.add(conn);
+    if (this.#reachedByWatches(CLAIMS.returning) === null) return false;
+    const { connections, tree, wall } = this.#state;
+    const newcomers = [...connections].filter((other) =>
+      wall - other.establishedWall < conn.timeoutMs && !this.#returned.has(other) &&
+      tree.watches.bytesOf(other) >= FEW_WATCHES_BYTES
+    );
+    this.#closeWhile(newcomers, () => this.#reachedByWatches(CLAIMS.manyWatches));
     const reached = this.#reachedByWatches(CLAIMS.returning);
-    if (reached === null) return false;
+    if (reached !== null) this.#turnAway(conn);
+    return this.refuse("the watches of a client that reconnects", reached, conn.client.host);
+  }
+
+  /** Call this after each turn. A member must apply what the leader commits, however full it is. */
+  makeRoomForTree(): void {
+    const { connections, limits: { budgetBytes }, tree } = this.#state;
+    const hasMany = (): boolean => tree.watches.usedBytes > CLIENT_SHARE * budgetBytes;
+    if (!hasMany()) return;
+    const exceeds = (bytes: number): boolean => {
+      while (this.#usage.bytes > bytes) if (!this.#usage.reclaim()) return hasMany();
+      return false;
+    };
+    if (!exceeds(budgetBytes + Math.max(EXCESS_BYTES_MIN, EXCESS_SHARE * budgetBytes))) return;
+    this.#closeWhile(connections, () => exceeds(budgetBytes) ? "budgetBytes" : null);
+  }
+
+  /** Closes those with the most watches first, for as long as a limit is reached. */
+  #closeWhile(connections: Iterable<Connection>, reachedNow: () => Limit | null): void {
+    const { watches } = this.#state.tree;
+    const sized = Array.from(connections, (conn) => ({ conn, bytes: watches.bytesOf(conn) }));
+    for (const { conn, bytes } of sized.sort((a, b) => b.bytes - a.bytes)) {
+      const reached = bytes === 0 ? null : reachedNow();
+      if (!this.refuse("to keep the connection with the most watches", reached, conn.client.host)) {
+        return;
+      }
+      this.#turnAway(conn);
+      this.#state.close(conn);
+    }
+  }
+
+  /**
+   * Each reconnect would renew the session, and a client that can do nothing would keep its locks.
+   * So the session must find another member, or expire.
+   */
+  #turnAway(conn: Connection): void {
     const { mono, tree } = this.#state;
     for (const [session, { until }] of this.#turnedAway) {
       if (until > mono && this.#turnedAway.size < TURNED_AWAY_MAX) break;
@@ -118,7 +166,6 @@ export class ClientRoom {
     const bytes = RETRY_SHARE * this.#usage.bytes - RETRY_FACTOR * tree.watches.bytesOf(conn);
     this.#turnedAway.delete(conn.sessionId);
     this.#turnedAway.set(conn.sessionId, { until: mono + 3 * conn.timeoutMs, bytes });
-    return this.refuse("the watches of a client that reconnects", reached, conn.client.host);
   }
 
   /** Logs the refusal, if a limit is reached. */

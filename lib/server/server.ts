@@ -210,6 +210,7 @@ export class Server {
   flushTurn(): void {
     if (this.#state.flow.mayReadOn) this.#state.readClock();
     this.#state.flow.endTurn();
+    this.#state.room.makeRoomForTree();
     this.#state.outbox.flush();
   }
 

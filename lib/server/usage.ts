@@ -11,6 +11,8 @@ export const CONNECTION_BYTES = 7200;
 const CONNECTION_HEAP_SHARE = 0.6;
 /** Idle records up to this share of the budget are not counted. */
 const IDLE_SHARE = 1 / 32;
+/** Watches beyond this share do not stop the tree, so a client that leaks them stops no writer. */
+const WATCHES_FIRM_SHARE = 1 / 2;
 
 export type DataLimit = "dataBytes" | "pagedBytes" | "budgetBytes";
 
@@ -46,8 +48,11 @@ export class Usage {
   /** By how many bytes the tree may grow before it reaches this limit. */
   roomBelow(limit: DataLimit): number {
     const { dataBytes, pagedBytes, budgetBytes } = this.#limits;
-    if (limit === "budgetBytes") return budgetBytes - this.bytes;
     const tree = this.#tree;
+    if (limit === "budgetBytes") {
+      const yielding = Math.max(0, tree.watches.usedBytes - WATCHES_FIRM_SHARE * budgetBytes);
+      return budgetBytes - this.bytes + yielding;
+    }
     return limit === "dataBytes" ? dataBytes - tree.usedBytes : pagedBytes - tree.memory.paged;
   }
 

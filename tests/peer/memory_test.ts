@@ -63,6 +63,25 @@ describe("an ensemble with little memory", () => {
     }, { settings: { commitLogCount: "8", preAllocSize: "4096" }, memory: { heapLimit: MIB } }),
   );
 
+  for (const role of ["leader", "follower"]) {
+    it(
+      `goes on within its budget when a client leaks watches at a ${role}`,
+      simulated(async (sim) => {
+        const { cluster } = sim;
+        const [follower, other] = followersOf(cluster);
+        const home = role === "leader" ? cluster.leader() : follower;
+        for (const { peer } of cluster.nodes) peer.limits.budgetBytes = 8 * MIB;
+        const [leaker, writer] = [sim.client({}, [home]), sim.client({}, [other])];
+        await assert.rejects(async () => {
+          for (let i = 0;; i++) await leaker.exists(`/${i}`.padEnd(20_000, "w"), true);
+        }, { code: ErrorCode.SYSTEMERROR });
+        for (let i = 0; i < 60; i++) await writer.create(`/${i}`, new Uint8Array(100_000));
+        const { usedBytes, watches } = home.peer.tree;
+        assert.ok(usedBytes + watches.usedBytes < 11 * MIB);
+      }),
+    );
+  }
+
   for (const hasRoom of [true, false]) {
     const fate = hasRoom ? "moves on to a member with room" : "loses its lock if none has room";
     it(

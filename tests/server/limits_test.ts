@@ -179,29 +179,76 @@ describe("too many watches", () => {
     assert.ok(leak(other) >= count - 1);
   });
 
+  /** Returns how many watches the client has brought back when it is closed, or 1000. */
+  function bringBack(client) {
+    let count = 0;
+    for (; !client.isClosed && count < 1000; count++) {
+      const existWatches = [`/${client.sessionId}-${KB}${count}`];
+      const lists = { relativeZxid: 0n, dataWatches: [], existWatches, childWatches: [] };
+      client.ask(OpCode.setWatches, (out) => writeSetWatches(out, lists), -8);
+    }
+    return count;
+  }
+
+  function isLetIn(world, { sessionId }) {
+    const again = world.dial();
+    again.connect(10_000, { id: sessionId });
+    return !again.isClosed;
+  }
+
   for (const name of ["watchBytes", "budgetBytes"]) {
     it(`are refused to everybody at ${name}, and last to those who bring them back`, () => {
       const [world, late] = limited({ [name]: 2 * MIB });
       const others = Array.from({ length: 10 }, () => world.connect());
       assert.equal(others.map(leak).at(-1), 0);
       assert.ok(world.tree.watches.usedBytes < 2 * MIB + 2000);
-      let count = 0;
-      for (; !late.isClosed && count < 1000; count++) {
-        const existWatches = [`/${KB}${count}`];
-        const lists = { relativeZxid: 0n, dataWatches: [], existWatches, childWatches: [] };
-        late.ask(OpCode.setWatches, (out) => writeSetWatches(out, lists), -8);
-      }
+      world.wall += 10_000; // the others were here before that client lost its member
+      const count = bringBack(late);
       assert.ok(count > 20 && count < 300, `${count}`);
-      const isLetIn = () => {
-        const again = world.dial();
-        again.connect(10_000, { id: late.sessionId });
-        return !again.isClosed;
-      };
-      assert.ok(!isLetIn());
+      assert.ok(!isLetIn(world, late) && others.every(({ isClosed }) => !isClosed));
       for (const other of others) other.close();
-      assert.ok(isLetIn());
+      assert.ok(isLetIn(world, late));
+    });
+
+    it(`of a new client give way to those that come back, at ${name}`, () => {
+      const [world, late] = limited({ [name]: 2 * MIB });
+      const [modest, greedy] = [world.connect(), world.connect()];
+      watch(modest, "/");
+      leak(greedy);
+      assert.equal(bringBack(late), 1000);
+      assert.deepEqual([greedy.isClosed, modest.isClosed], [true, false]);
+      assert.ok(!isLetIn(world, greedy));
     });
   }
+
+  it("that have come back do not give way to others that come back", () => {
+    const [world, first] = limited({ budgetBytes: 1.5 * MIB });
+    assert.equal(bringBack(first), 1000);
+    assert.ok(bringBack(world.connect()) < 1000 && !first.isClosed);
+  });
+
+  it("cost only their client when the tree needs the memory", () => {
+    const [world, greedy] = limited({ budgetBytes: 32 * MIB });
+    const writer = world.connect();
+    watch(writer, "/");
+    leak(greedy);
+    let most = 0;
+    const count = untilRefused((i) => {
+      most = Math.max(most, world.tree.usedBytes + world.tree.watches.usedBytes);
+      return writer.create(`/n${i}`, KB.repeat(16));
+    });
+    assert.ok(count > 1900 && most < 35.1 * MIB, `${count} znodes, ${most} bytes`);
+    assert.deepEqual([greedy.isClosed, writer.isClosed], [true, false]);
+    assert.match(refusals(world).join(), /to keep the connection with the most watches/);
+  });
+
+  it("stay if they have less than half of the budget, and the tree stops", () => {
+    const [world, cache] = limited({ budgetBytes: 16 * MIB });
+    for (let i = 0; i < 7000; i++) watch(cache, `/${KB}${i}`);
+    const writer = world.connect();
+    assert.ok(untilRefused((i) => writer.create(`/n${i}`, KB.repeat(16))) < 600);
+    assert.ok(!cache.isClosed);
+  });
 
   it("may take the budget that znodes leave, and give it back", () => {
     const [world, client] = limited({ budgetBytes: 8 * MIB });
