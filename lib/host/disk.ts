@@ -4,7 +4,6 @@
 // Unlike Java, we also flush the folder after a file was created, renamed or removed (FileTxnLog
 // and AtomicFileOutputStream flush only the file).
 
-import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
 import { type DiskObstacle, Fault } from "../base/errors.ts";
@@ -12,8 +11,8 @@ import type { Disk, Done } from "../ports.ts";
 import { FileQueue } from "./file_queue.ts";
 import { FlushWaiter } from "./flush_waiter.ts";
 import { keepHandles, withSpare } from "./handles.ts";
-import { plainEnv } from "./proc.ts";
 import { diskFault, systemCode } from "./system_errors.ts";
+import { runTool } from "./tools.ts";
 
 /** EACCES is absent, because another user than the server's may ask. */
 const OBSTACLES = new Map<unknown, DiskObstacle>([
@@ -249,11 +248,7 @@ function makeFolders(path: string): void {
 
 /** The same from `df`, which counts in units of 1024 bytes everywhere; null without an answer. */
 export function blockSizeByDf(path: string, blocks: number): number | null {
-  const { stdout } = spawnSync("df", ["-Pk", path], {
-    encoding: "utf8",
-    timeout: 5000,
-    env: plainEnv(),
-  });
+  const { stdout } = runTool("df", ["-Pk", resolve(path)], { timeout: 5000 });
   const kibibytes = Number(/\s(\d+)\s+\d+\s+\d+\s+\d+%/.exec(stdout ?? "")?.[1]);
   const size = Math.round((kibibytes * 1024) / blocks);
   return Number.isFinite(size) && size > 0 ? size : null;

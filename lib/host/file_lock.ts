@@ -4,9 +4,11 @@
 // Deno can try a lock from 2.7 on. Older ones can only wait for it, and Node has no call at all.
 // Both use the program `flock`. Where that is missing too, the caller judges by the file's text.
 
-import { spawnSync, type SpawnSyncReturns } from "node:child_process";
+import type { SpawnSyncReturns } from "node:child_process";
 import * as fs from "node:fs";
+import { resolve } from "node:path";
 import type { Closable } from "../ports.ts";
+import { runTool, toolPath } from "./tools.ts";
 
 interface LockableFile extends Closable {
   tryLockSync?(exclusive: boolean): boolean;
@@ -39,15 +41,16 @@ export function lockFile(path: string, seemsUsed: () => boolean): Closable | nul
 
 /** If another process takes the lock between the two steps, this one waits until that has ended. */
 function lockIfFree(file: LockableFile, path: string, seemsUsed: () => boolean): boolean {
-  if (isRefused(spawnSync("flock", ["-xn", path, "true"])) ?? seemsUsed()) return false;
+  const tried = runTool("flock", ["-xn", resolve(path), toolPath("true")]);
+  if (isRefused(tried) ?? seemsUsed()) return false;
   file.lockSync(true);
   return true;
 }
 
 function lockOnNode(handle: number, seemsUsed: () => boolean): Closable | null {
   // The lock belongs to the open file, which we share with this short-lived process.
-  const flock = (flags: string): SpawnSyncReturns<Uint8Array> =>
-    spawnSync("flock", [flags, "0"], { stdio: [handle, "ignore", "pipe"] });
+  const flock = (flags: string): SpawnSyncReturns<string> =>
+    runTool("flock", [flags, "0"], { stdio: [handle, "ignore", "pipe"] });
   const isUsed = isRefused(flock("-xn"));
   if (isUsed ?? seemsUsed()) {
     fs.closeSync(handle);
@@ -62,7 +65,7 @@ function lockOnNode(handle: number, seemsUsed: () => boolean): Closable | null {
 }
 
 /** Null: there is no `flock`, or the file system has no locks. */
-function isRefused({ status, stderr }: SpawnSyncReturns<Uint8Array>): boolean | null {
+function isRefused({ status, stderr }: SpawnSyncReturns<string>): boolean | null {
   if (status === 0) return false;
   return status === 1 && stderr.length === 0 ? true : null;
 }

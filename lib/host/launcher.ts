@@ -4,8 +4,9 @@
 import { spawn } from "node:child_process";
 import process from "node:process";
 import { clearInterval, setInterval } from "node:timers";
-import { isProcSlow, plainEnv, procStat, procText } from "./proc.ts";
+import { isProcSlow, procStat, procText } from "./proc.ts";
 import { isAlive } from "./process.ts";
+import { toolOptions, toolPath, warnOnce } from "./tools.ts";
 
 const EVERY_MS = 250;
 
@@ -31,9 +32,11 @@ export function onLauncherEnd(ended: () => void): void {
   if (pid === null) return;
   if (isProcSlow()) {
     const words = [`--pid=${pid}`, `--sleep-interval=${EVERY_MS / 1000}`, "-f", "/dev/null"];
-    spawn("tail", words, { stdio: "ignore", env: plainEnv() })
-      .on("exit", (code) => code === 0 && ended())
-      .on("error", ({ message }) => console.error(`cannot watch npm for its end: ${message}`))
+    const lost = (why: string): void => warnOnce("cannot watch npm for its end", why);
+    spawn(toolPath("tail"), words, { ...toolOptions(), stdio: "ignore" })
+      // Ctrl-C reaches tail too, which then has no code.
+      .on("exit", (code) => code === 0 ? ended() : code && lost(`tail has ended with code ${code}`))
+      .on("error", ({ message }) => lost(message))
       .unref();
     return;
   }

@@ -1,18 +1,12 @@
 // Reads Linux's /proc. Deno opens these files only for a program that has all permissions. A server
 // has fewer (cli/serve/rights.ts), so it asks the system's own tools.
 
-import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import process from "node:process";
+import { runTool, warnOnce } from "./tools.ts";
 
-/** Deno starts no program with variables such as LD_LIBRARY_PATH, unless it may start all. */
-export function plainEnv(): Record<string, string> {
-  const forLoader = Object.keys(process.env).filter((name) => /^(DY)?LD_/i.test(name));
-  return {
-    PATH: process.env.PATH ?? "",
-    ...Object.fromEntries(forLoader.map((name) => [name, ""])),
-  };
-}
+/** Linux always has these. Another process may have ended, and a cgroup file may be absent. */
+const ALWAYS_THERE = /^(self|sys)\//;
 
 /** Whether each question starts a program. */
 export function isProcSlow(): boolean {
@@ -25,14 +19,19 @@ export function isProcSlow(): boolean {
 }
 
 function ask(name: string, read: (path: string) => string, tool: string): string | null {
+  if (process.platform !== "linux") return null;
+  let why: string;
   try {
     if (!isProcSlow()) return read(`/proc/${name}`).trim();
     const path = `/proc/${name.replace(/^self/, String(process.pid))}`;
-    const { status, stdout } = spawnSync(tool, [path], { encoding: "utf8", env: plainEnv() });
-    return status === 0 ? stdout.trim() : null;
-  } catch {
-    return null; // not on Linux, or no such process
+    const { status, stdout, stderr, error } = runTool(tool, [path]);
+    if (status === 0) return stdout.trim();
+    why = error?.message ?? (stderr.trim() || `${tool} has ended with code ${status}`);
+  } catch (error) {
+    why = error instanceof Error ? error.message : String(error);
   }
+  if (ALWAYS_THERE.test(name)) warnOnce(`/proc/${name} cannot be read`, why);
+  return null;
 }
 
 /** The text of a file such as `self/limits`. Null means unknown, here and below. */

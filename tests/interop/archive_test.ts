@@ -9,7 +9,6 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
-  rmSync,
   writeFileSync,
 } from "node:fs";
 import { createServer } from "node:net";
@@ -40,6 +39,14 @@ import {
   runJava,
 } from "../support/servers/java.ts";
 import { mountProblem } from "../support/servers/small_disk.ts";
+import { sliceOf } from "../support/slice.ts";
+import {
+  prepareHomes,
+  TRAITS,
+  traitsOf,
+  trial,
+  whyNoTrials,
+} from "../support/surroundings/trial.ts";
 import { eventually } from "../support/until.ts";
 
 const debian = await debianFiles("zookeeper");
@@ -50,7 +57,7 @@ describe("the archive", { skip: debian.why ?? javaUnavailable() ?? false }, () =
     dir = mkdtempSync(join(tmpdir(), "zkpeer-archive-"));
     home = await unpackedArchive(dir);
   });
-  after(() => rmSync(dir, { recursive: true, force: true }));
+  after(() => output("rm", "-rf", dir));
 
   const serving = (call, home) => eventually(async () => (await call(home, "status")).code === 0);
 
@@ -93,6 +100,16 @@ describe("the archive", { skip: debian.why ?? javaUnavailable() ?? false }, () =
     const java = await story(await apacheHome(debian.dir, dir));
     assert.deepEqual(java[0].map(([, code]) => code), [1, 0, 0, 1, 0, 0, 0]);
     assert.deepEqual(await story(home), java);
+  });
+
+  // soak/surroundings_test.ts runs all seeds.
+  it("serves as Java does in three seeded surroundings", { skip: whyNoTrials }, async (test) => {
+    const homes = await prepareHomes(dir, home);
+    const [first] = sliceOf([...TRAITS.keys()]);
+    for (const seed of [0, 1, 2].map((n) => first + n * 20)) {
+      test.diagnostic(`seed ${seed}: ${traitsOf(seed).map(({ name }) => name).join("; ")}`);
+      assert.ok(await trial(homes, seed), `Java does not serve with seed ${seed}`);
+    }
   });
 
   it("does not say STARTED with an invalid configuration", async () => {

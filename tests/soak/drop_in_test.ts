@@ -1,5 +1,5 @@
 // Changing one path or one image name: a Java ensemble is swapped under load, and containers form
-// an ensemble. The second test needs root, podman, runc, nc and wget.
+// an ensemble. The second test needs root, podman, runc, nc, wget and curl.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -106,7 +106,7 @@ describe("zkpeer as a drop-in", () => {
     ];
     const podman = (...words) => output(...own, ...words);
     const limits = ["--network=host", "--ulimit=nofile=1024:1024", "--ulimit=nproc=1024:1024"];
-    await bareRoot(`${dir}/base`, "nc wget");
+    await bareRoot(`${dir}/base`, "nc wget curl");
     await output("tar", "-cf", `${dir}/base.tar`, "-C", `${dir}/base`, ".");
     await podman("import", `${dir}/base.tar`, "localhost/base");
     await podman(
@@ -168,6 +168,11 @@ describe("zkpeer as a drop-in", () => {
         assert.match(
           await podman("exec", `zoo${i}`, "sh", "-c", `echo srvr | nc 127.0.0.1 ${ports[i]}`),
           /Mode: (leader|follower)/,
+        );
+        const page = `http://127.0.0.1:${ports[9 + i]}/health/ready`;
+        assert.match(
+          await podman("exec", `zoo${i}`, "curl", "-fsS", "--noproxy", "*", page),
+          /^ready/,
         );
         assert.match(
           await podman("exec", `zoo${i}`, "cat", "/proc/1/status"),

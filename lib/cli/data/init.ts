@@ -1,7 +1,7 @@
 // `zkpeer init`: prepares the folders of a server, with the arguments and words of Apache's
 // zkServer-initialize.sh (operations.md 5.1).
 
-import { rmSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Fault } from "../../base/errors.ts";
 import type { Sid } from "../../base/ids.ts";
@@ -11,6 +11,7 @@ import { lockedBy } from "../../host/folder_lock.ts";
 import { listenError } from "../../host/network.ts";
 import { diskFault, systemCode } from "../../host/system_errors.ts";
 import { INITIALIZE, versionDirs } from "../../store/data_dirs.ts";
+import { readable } from "../../text/safe.ts";
 import { command } from "../frame/command.ts";
 import { localConfig, printComplaints } from "../frame/config_files.ts";
 
@@ -51,7 +52,10 @@ Exit codes: 0 done, 1 there is data, 2 arguments or configuration, 3 a server ru
     if (force) {
       await checkStopped(config, [snapshots, logs]);
       say("Force enabled, data/txnlog directories will be re-initialized");
-      [snapshots, logs, idFile].forEach(remove);
+      for (const path of [snapshots, logs, idFile]) {
+        if (existsSync(path)) say(`Removing ${readable(path)}`);
+        remove(path);
+      }
     }
     for (const [kind, parent, dir] of [["data", data, snapshots], ["txnlog", txnlog, logs]]) {
       if (disk.list(dir) === null) continue;

@@ -6,6 +6,7 @@ import { dirname, resolve } from "node:path";
 import process from "node:process";
 import { isFault } from "../../base/errors.ts";
 import type { Config } from "../../config/config.ts";
+import { toolPath } from "../../host/tools.ts";
 import { auditPath } from "../../wiring/audit_log.ts";
 import { usesKerberos } from "../../wiring/kerberos.ts";
 import type { CliIo } from "../frame/io.ts";
@@ -14,7 +15,7 @@ import { configOf, SERVE } from "./options.ts";
 
 const ALL = ["--allow-all"];
 /** For host/proc.ts, host/launcher.ts and host/disk.ts. None of these programs writes a file. */
-const TOOLS = "--allow-run=cat,df,ls,readlink,tail";
+const TOOLS = `--allow-run=${["cat", "df", "ls", "readlink", "tail"].map(toolPath)}`;
 const READING = ["--allow-read", "--allow-env", "--allow-sys", TOOLS];
 /** Deno opens these only with all permissions. */
 const GUARDED = /^\/(dev|proc|sys)\//;

@@ -17,6 +17,7 @@ import {
   onUncaught,
 } from "../../host/process.ts";
 import { checkSystem, runtimeLeak } from "../../host/runtime.ts";
+import { onToolFailure } from "../../host/tools.ts";
 import { notOurs } from "../../peer/links/clients.ts";
 import { complaintText, type Config, type HostPort } from "../../config/config.ts";
 import { auditOf } from "../../peer/operators/audit.ts";
@@ -65,6 +66,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
     dataDir: config.dataDir,
   });
   const note: Trace["note"] = (level, area, text, detail) => log.note(level, area, text, detail);
+  onToolFailure((text, why) => note("warn", "serve", text, { why }));
   settleMemory(options, io.env.ZK_SERVER_HEAP, note);
   const garbage = new GarbageWatch();
   garbage.start();

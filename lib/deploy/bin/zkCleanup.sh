@@ -1,8 +1,11 @@
-#!/usr/bin/env bash
+#!/bin/bash
 # Removes old snapshots and logs: zkCleanup.sh -n COUNT
 
 # shellcheck source-path=SCRIPTDIR source=zkEnv.sh
-. "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/zkEnv.sh"
+. "$(command -p dirname "$(command -p readlink -f "${BASH_SOURCE[0]}")")/zkEnv.sh"
 
-[[ ! -f $ZOOCFG || -d $1 ]] || set -- "$ZOOCFG" "$@"
+if [[ -f $ZOOCFG && ! -d $1 ]]; then
+  check_copy
+  set -- "$ZOOCFG" "$@"
+fi
 "$zkpeer" purge "$@" || exit 1

@@ -1,18 +1,25 @@
-#!/usr/bin/env bash
+#!/bin/bash
 # Starts, asks and stops a server, with the words and exit codes of Apache's script.
 
 # shellcheck source-path=SCRIPTDIR source=zkEnv.sh
-. "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/zkEnv.sh"
+. "$(command -p dirname "$(command -p readlink -f "${BASH_SOURCE[0]}")")/zkEnv.sh"
 
 START_SECONDS=20
 STOP_SECONDS=60
 # An argument that marks a server, ours or Java's.
 SERVER_WORD='^(serve$|-Dzookeeper\.log\.dir=|org\.apache\.zookeeper\.)'
 
+usage() {
+  echo "Usage: $0 [--config <conf-dir>] {start|start-foreground|stop|version|restart|status|print-cmd}" >&2
+  exit 2
+}
+
+# After the verb, the option would be ignored, and the usual server would be started or stopped.
+[[ " $*" != *" --config"* ]] || usage
 case $2 in
   "") ;;
-  */*) ZOOCFG=$2 ;;
-  *) ZOOCFG=$ZOOCFGDIR/$2 ;;
+  */*) ZOOCFG=$2 named_file=$2 ;;
+  *) ZOOCFG=$ZOOCFGDIR/$2 named_file=$ZOOCFG ;;
 esac
 echo "Using config: $ZOOCFG" >&2
 
@@ -30,6 +37,7 @@ fail() {
 }
 
 check_folders() {
+  check_copy
   [[ $ZOO_DATADIR_AUTOCREATE_DISABLE ]] || return 0
   local pair folder
   for pair in data:dataDir txnlog:dataLogDir; do
@@ -54,6 +62,21 @@ find_pid() {
     echo "Ignoring $ZOOPIDFILE: process $pid is not a ZooKeeper server" >&2
     pid=
   fi
+  if [[ $named_folder || $named_file ]] && is_running; then check_owner; fi
+}
+
+# A copied configuration may name the pid file of its original. A server's file follows its command.
+check_owner() {
+  [[ -r /proc/$pid/cmdline ]] || return 0
+  local word before='' file=''
+  while IFS= read -r -d '' word; do
+    [[ $before != serve && $before != org.apache.zookeeper.*Main ]] || file=$word
+    before=$word
+  done <"/proc/$pid/cmdline"
+  [[ $file == /* ]] || file=/proc/$pid/cwd/$file
+  [[ -f $file && ! $file -ef $ZOOCFG ]] || return 0
+  fail "$ZOOPIDFILE belongs to process $pid, which serves $(readlink -f "$file"), not $ZOOCFG. \
+Name that file, or give this one its own dataDir and ZOOPIDFILE."
 }
 
 # /proc also shows the processes of other users, and those that have ended but are not reaped yet.
@@ -129,8 +152,5 @@ case $1 in
     printf '%q ' "${serve[@]}"
     printf '> %q 2>&1 < /dev/null\n' "$out"
     ;;
-  *)
-    echo "Usage: $0 [--config <conf-dir>] {start|start-foreground|stop|version|restart|status|print-cmd}" >&2
-    exit 2
-    ;;
+  *) usage ;;
 esac

@@ -1,8 +1,8 @@
-#!/usr/bin/env bash
+#!/bin/bash
 # Prints a snapshot. With -d or -json, it prints JSON lines that have the whole data.
 
 # shellcheck source-path=SCRIPTDIR source=zkEnv.sh
-. "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/zkEnv.sh"
+. "$(command -p dirname "$(command -p readlink -f "${BASH_SOURCE[0]}")")/zkEnv.sh"
 
 words=()
 for word; do

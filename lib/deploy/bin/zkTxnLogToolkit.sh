@@ -1,8 +1,8 @@
-#!/usr/bin/env bash
+#!/bin/bash
 # Prints a transaction log. With -r or -c, it writes a changed copy.
 
 # shellcheck source-path=SCRIPTDIR source=zkEnv.sh
-. "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/zkEnv.sh"
+. "$(command -p dirname "$(command -p readlink -f "${BASH_SOURCE[0]}")")/zkEnv.sh"
 
 words=()
 for word; do

@@ -41,5 +41,5 @@ export const installTlsC = (classpath: string): Promise<Installed> =>
     name: "libzookeeper-tls",
     needs: [["dpkg-source", "--version"], ["cc", "--version"]],
     steps: [["sh", join(scripts, "c", "build_tls.sh"), classpath]],
-    sources: ["c/build_tls.sh", "c/tls.c"],
+    sources: ["debian_source.sh", "c/build_tls.sh", "c/tls.c"],
   });

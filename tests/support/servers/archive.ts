@@ -6,7 +6,7 @@ import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { ownPath } from "../../../lib/launch/paths.ts";
-import { install } from "../clients/install.ts";
+import { install, scripts } from "../clients/install.ts";
 import { prepare, quickJvmArgs } from "./java.ts";
 import type { Ended } from "./zkpeer_process.ts";
 
@@ -57,6 +57,18 @@ export async function apacheHome(debian: string, dir: string): Promise<string> {
   writeFileSync(join(home, "bin/zkEnv.sh"), lines.join("\n"));
   return home;
 }
+
+/** The folder `bin` of Apache's source release, without Debian's patches. */
+export const apacheScripts = () =>
+  install({
+    name: "apache-scripts",
+    needs: [["apt-get", "--version"]],
+    steps: [
+      ["sh", join(scripts, "debian_source.sh"), "--download-only", "zookeeper"],
+      ["sh", "-c", "mkdir source && tar -xf ./*.orig.tar.* --strip-components=1 -C source"],
+      ["sh", "-c", "mv source/bin . && rm -r source zookeeper_*"],
+    ],
+  });
 
 /** Only a shell can work out these flags. They allow `ruok`, and do not skip access lists. */
 const JAVA_ENV = `SERVER_JVMFLAGS="-Dzookeeper.4lw.commands.whitelist=$(echo ruok),mntr"

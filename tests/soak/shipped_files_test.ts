@@ -1,0 +1,152 @@
+// The unit, the Compose file and the StatefulSet, judged by the tools that will read them. Each tool
+// also gets a spoiled file, which it must refuse. Needs systemd-analyze and micromamba.
+
+import assert from "node:assert/strict";
+import { generateKeyPairSync, randomUUID } from "node:crypto";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, it } from "node:test";
+import { ownPath } from "../../lib/launch/paths.ts";
+import { install } from "../support/clients/install.ts";
+import { output, run } from "../support/servers/archive.ts";
+import { startChild } from "../support/servers/child.ts";
+import { freePorts } from "../support/servers/java.ts";
+import { eventually } from "../support/until.ts";
+
+const fromConda = (name, ...packages) =>
+  install({
+    name,
+    needs: [["micromamba", "--version"]],
+    steps: [["micromamba", "create", "-qy", "-p", "{dir}/env", "-c", "conda-forge", ...packages]],
+  });
+
+const compose = await fromConda("docker-compose", "docker-compose");
+const kubernetes = await fromConda("kubernetes", "kubernetes-server", "kubernetes-client", "etcd");
+const noSystemd = (await run(["systemd-analyze", "--version"])).code !== 0 &&
+  "systemd-analyze is not installed";
+
+const dir = mkdtempSync(join(tmpdir(), "zkpeer-shipped-"));
+after(() => rmSync(dir, { recursive: true, force: true }));
+
+const shipped = (name) => readFileSync(ownPath(`lib/deploy/${name}`), "utf8");
+
+function written(name, text) {
+  writeFileSync(join(dir, name), text);
+  return join(dir, name);
+}
+
+it("systemd-analyze finds nothing in the unit", { skip: noSystemd }, async () => {
+  const unit = shipped("conf/zkpeer.service").replaceAll("/opt/zkpeer", ownPath("lib/deploy"));
+  const verify = async (text) => {
+    const words = ["verify", "--man=no", "--recursive-errors=no", written("zkpeer.service", text)];
+    const { code, stdout, stderr } = await run(["systemd-analyze", ...words]);
+    return [code, stdout + stderr];
+  };
+  assert.deepEqual(await verify(unit), [0, ""]);
+  assert.match((await verify(unit.replace("RestartSec", "RestartSecs")))[1], /RestartSecs/);
+  assert.match((await verify(unit.replace("zkServer.sh", "none.sh")))[1], /not executable/);
+});
+
+it("docker-compose reads three members from compose.yaml", { skip: compose.why }, async () => {
+  const config = (text) =>
+    run(
+      [`${compose.dir}/env/bin/docker-compose`, "-f", written("compose.yaml", text), "config"]
+        .concat("--format=json"),
+      { DOCKER_HOST: `unix://${dir}/no-daemon`, DOCKER_CONFIG: dir },
+    );
+  const text = shipped("image/compose.yaml");
+  const { code, stdout, stderr } = await config(text);
+  assert.deepEqual([code, stderr], [0, ""]);
+  const members = Object.values(JSON.parse(stdout).services);
+  assert.equal(members.length, 3);
+  for (const { hostname, environment: { ZOO_MY_ID, ZOO_SERVERS } } of members) {
+    assert.ok(ZOO_SERVERS.includes(`server.${ZOO_MY_ID}=${hostname}:`), hostname);
+  }
+  assert.equal(new Set(members.flatMap(({ volumes }) => volumes.map((v) => v.source))).size, 6);
+  assert.match((await config(text.replace("mem_limit", "mem_limits"))).stderr, /mem_limits/);
+});
+
+/** Runs an API server without nodes. `work` gets the words that begin a command of kubectl. */
+async function withApiServer(work) {
+  const bin = `${kubernetes.dir}/env/bin`;
+  const [client, peer, port] = await freePorts(3);
+  const [store, peers] = [client, peer].map((port) => `http://127.0.0.1:${port}`);
+  const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
+  const key = written("accounts.pem", privateKey.export({ type: "pkcs1", format: "pem" }));
+  const token = randomUUID();
+  const etcd = startChild([
+    `${bin}/etcd`,
+    `--data-dir=${dir}/etcd`,
+    `--listen-client-urls=${store}`,
+    `--advertise-client-urls=${store}`,
+    `--listen-peer-urls=${peers}`,
+    `--initial-advertise-peer-urls=${peers}`,
+    `--initial-cluster=default=${peers}`,
+  ], { logFile: `${dir}/etcd.log` });
+  const server = startChild([
+    `${bin}/kube-apiserver`,
+    `--etcd-servers=${store}`,
+    "--bind-address=127.0.0.1",
+    "--advertise-address=127.0.0.1",
+    "--endpoint-reconciler-type=none",
+    `--secure-port=${port}`,
+    `--cert-dir=${dir}/certificates`,
+    `--token-auth-file=${written("tokens", `${token},admin,1,system:masters\n`)}`,
+    "--service-account-issuer=test",
+    `--service-account-key-file=${key}`,
+    `--service-account-signing-key-file=${key}`,
+    "--service-cluster-ip-range=10.0.0.0/24",
+  ], { logFile: `${dir}/api.log` });
+  const kubectl = [
+    `${bin}/kubectl`,
+    `--kubeconfig=${written("kubeconfig", "")}`,
+    `--cache-dir=${dir}/cache`,
+    `--server=https://127.0.0.1:${port}`,
+    `--certificate-authority=${dir}/certificates/apiserver.crt`,
+    `--token=${token}`,
+    "--warnings-as-errors",
+  ];
+  try {
+    await eventually(
+      async () => (await run([...kubectl, "get", "--raw=/readyz"])).code === 0,
+      () => etcd.log().slice(-1000) + server.log().slice(-2000),
+      { limitMs: 180_000, everyMs: 1000 },
+    );
+    await work(kubectl);
+  } finally {
+    await server.stop();
+    await etcd.stop();
+  }
+}
+
+it(
+  "Kubernetes takes the StatefulSet and its Pod under the restricted policy",
+  { skip: kubernetes.why },
+  () =>
+    withApiServer(async (words) => {
+      const kubectl = [...words, "--namespace=zk"];
+      await output(...kubectl, "create", "namespace", "zk");
+      await output(...kubectl, "create", "serviceaccount", "default");
+      const labels = ["enforce", "warn"].map((mode) =>
+        `pod-security.kubernetes.io/${mode}=restricted`
+      );
+      await output(...kubectl, "label", "namespace", "zk", ...labels);
+      const file = ownPath("lib/deploy/image/statefulset.yaml");
+      await output(...kubectl, "apply", "--validate=strict", "-f", file);
+
+      // The policy refuses only Pods. No controller runs, so this does its work.
+      const set = JSON.parse(await output(...kubectl, "get", "statefulset", "zk", "-o", "json"));
+      const { template: { metadata, spec }, volumeClaimTemplates } = set.spec;
+      for (const { metadata: { name } } of volumeClaimTemplates) {
+        spec.volumes.push({ name, persistentVolumeClaim: { claimName: `${name}-zk-0` } });
+      }
+      const create = (name) => {
+        const pod = { apiVersion: "v1", kind: "Pod", metadata: { ...metadata, name }, spec };
+        return run([...kubectl, "create", "-f", written("pod.json", JSON.stringify(pod))]);
+      };
+      assert.deepEqual(await create("zk-0"), { code: 0, stdout: "pod/zk-0 created\n", stderr: "" });
+      delete spec.securityContext.seccompProfile;
+      assert.match((await create("zk-1")).stderr, /Forbidden.*violates PodSecurity "restricted/);
+    }),
+);
