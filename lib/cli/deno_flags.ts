@@ -5,8 +5,10 @@ import process from "node:process";
 import { memoryFor, MIB } from "../base/memory.ts";
 import { denoEngineOption } from "../host/engine.ts";
 import { heapMib, machineHeapMib } from "../host/memory_limit.ts";
+import { restoreHome } from "../host/runtime.ts";
 import { nodeIo } from "./frame/io.ts";
 
+restoreHome();
 const [name, ...args] = process.argv.slice(2);
 const io = nodeIo(new AbortController().signal);
 const flags = name === "serve"

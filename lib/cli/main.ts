@@ -8,8 +8,8 @@ import process from "node:process";
 import { pathToFileURL } from "node:url";
 import { isFault } from "../base/errors.ts";
 import { onLauncherEnd } from "../host/launcher.ts";
-import { exitCodeOf } from "../host/process.ts";
-import { runtimeComplaint } from "../host/runtime.ts";
+import { exitCodeOf, ignoresHangups } from "../host/process.ts";
+import { restoreHome, runtimeComplaint } from "../host/runtime.ts";
 import { completion } from "../text/nearest.ts";
 import { columns } from "../text/table.ts";
 import type { Command } from "./frame/command.ts";
@@ -155,9 +155,11 @@ function isEntry(): boolean {
 
 /** Runs the command line of this process and sets its exit code. */
 export async function start(): Promise<void> {
+  restoreHome();
   const asked = new AbortController();
+  const isDeaf = process.argv[2] === "serve" && ignoresHangups();
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-    process.on(signal, () => asked.abort(signal));
+    process.on(signal, () => signal === "SIGHUP" && isDeaf ? undefined : asked.abort(signal));
   }
   onLauncherEnd(() => asked.signal.aborted || process.emit("SIGTERM"));
   const complaint = runtimeComplaint();

@@ -6,7 +6,7 @@ import process from "node:process";
 import { getHeapStatistics } from "node:v8";
 import { heapLimit, memoryLimit } from "./memory_limit.ts";
 import { isProcSlow, procCount, procText } from "./proc.ts";
-import { memoryUse } from "./process.ts";
+import { memoryUse, workingFolder } from "./process.ts";
 
 const MIB = 1024 * 1024;
 
@@ -31,7 +31,7 @@ export function environment(zookeeperVersion: string): [string, string][] {
     ["os.version", release()],
     ["user.name", userName()],
     ["user.home", process.env.HOME ?? ""],
-    ["user.dir", process.cwd()],
+    ["user.dir", workingFolder()],
     ["os.memory.free", `${Math.floor(freemem() / MIB)}MB`],
     ["os.memory.max", `${Math.floor(memoryLimit() / MIB)}MB`],
     ["os.memory.total", `${Math.floor(memoryUse().resident / MIB)}MB`],

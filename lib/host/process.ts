@@ -42,7 +42,7 @@ const SIGHUP_BIT = 1n;
  * was. Node makes every signal end the process again, so only traces show it: the shell names the
  * command that it ran, and nohup leaves an input that cannot be read.
  */
-function ignoresHangups(): boolean {
+function findsHangupsIgnored(): boolean {
   if (process.env._?.split("/").at(-1) === "nohup") return true;
   const ignored = /^SigIgn:\s*([0-9a-f]+)$/m.exec(procText("self/status") ?? "")?.[1];
   if ((BigInt(`0x${ignored ?? 0}`) & SIGHUP_BIT) !== 0n) return true;
@@ -50,6 +50,11 @@ function ignoresHangups(): boolean {
   const isWriteOnly = (parseInt(flags ?? "0", 8) & 3) === constants.O_WRONLY;
   return isWriteOnly && procLink("self/fd/0") === "/dev/null";
 }
+
+let isHangupIgnored: boolean | undefined;
+
+/** Call it before the first listener for SIGHUP, which replaces what the process has inherited. */
+export const ignoresHangups = (): boolean => isHangupIgnored ??= findsHangupsIgnored();
 
 /**
  * Calls `asked` at the first signal that asks the process to end. A second one ends it at once.
@@ -93,6 +98,15 @@ export function isAlive(pid: number): boolean {
     return true;
   } catch (error) {
     return (error as { code?: string }).code === "EPERM";
+  }
+}
+
+/** The working folder. If it is deleted, or its name is not UTF-8, Linux has another name for it. */
+export function workingFolder(): string {
+  try {
+    return process.cwd();
+  } catch {
+    return "/proc/self/cwd";
   }
 }
 

@@ -29,6 +29,15 @@ export function leakOf(versions: Readonly<Record<string, string | undefined>>): 
 export const runtimeLeak = (): string | null => leakOf(process.versions);
 export const runtimeComplaint = (): string | null => complaintAbout(process.versions);
 
+/** bin/zkpeer hides HOME while Deno starts. */
+export function restoreHome(): void {
+  const { env } = process;
+  if (env.HOME_OF_CALLER === undefined) return;
+  if (env.HOME_OF_CALLER === "") delete env.HOME;
+  else env.HOME = env.HOME_OF_CALLER;
+  delete env.HOME_OF_CALLER;
+}
+
 /** Throws Fault "CONFIG" on a system where a server cannot start. */
 export function checkSystem(): void {
   if (process.platform !== "win32") return;

@@ -12,6 +12,7 @@ import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { ZkError } from "../../lib/client/client.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore } from "../support/pki/key_stores.ts";
+import { fourLetter } from "../support/servers/java.ts";
 import { until } from "../support/until.ts";
 import { inPlace, runProgram, runZkpeer } from "../support/servers/zkpeer_process.ts";
 
@@ -94,6 +95,14 @@ describe("a server that was started with nohup", () => {
     });
   });
 });
+
+it("a server whose working folder is deleted still answers envi", () =>
+  inPlace({ "4lw.commands.whitelist": "*" }, async (place) => {
+    const server = place.start({ before: `mkdir ${place.dir}/gone; cd ${place.dir}/gone` });
+    await server.waitServing();
+    rmSync(`${place.dir}/gone`, { recursive: true });
+    assert.match(await fourLetter(place.port, "envi"), /^user\.dir=\//m);
+  }));
 
 describe("a server that receives a signal", () => {
   for (const [signal, code] of [["SIGTERM", 143], ["SIGINT", 130], ["SIGHUP", 129]] as const) {

@@ -4,6 +4,7 @@
 import { writeSync } from "node:fs";
 import process from "node:process";
 import type { Readable } from "node:stream";
+import { workingFolder } from "../../host/process.ts";
 
 const encoder = new TextEncoder();
 
@@ -51,7 +52,7 @@ export function nodeIo(signal: AbortSignal): CliIo {
       return process.stdout.columns ?? 80; // read each time, because windows are resized
     },
     env: process.env,
-    cwd: process.cwd(),
+    cwd: workingFolder(),
     signal,
   };
 }

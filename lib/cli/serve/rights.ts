@@ -19,6 +19,8 @@ const TOOLS = `--allow-run=${["cat", "df", "ls", "readlink", "tail"].map(toolPat
 const READING = ["--allow-read", "--allow-env", "--allow-sys", TOOLS];
 /** Deno opens these only with all permissions. */
 const GUARDED = /^\/(dev|proc|sys)\//;
+/** A comma would split Deno's list of paths, and a line end the launcher's list of flags. */
+const SEPARATOR = /[,\n]/;
 
 /** `args` are the arguments of `zkpeer serve`. */
 export function serverRights(
@@ -33,10 +35,10 @@ export function serverRights(
   const paths = writtenPaths(setup).flatMap((path) => namesOf(resolve(io.cwd, path)));
   // Kerberos needs native code, which Deno cannot restrict.
   if (usesKerberos(setup.config) || paths.some((path) => GUARDED.test(`${path}/`))) return ALL;
+  if (paths.some((path) => SEPARATOR.test(path))) return ALL;
   // The check tries the folders above those that are missing.
   if (args.includes("--check-config")) return [...READING, "--allow-write"];
-  const list = [...new Set(paths)].map((path) => path.replaceAll(",", ",,")).join(",");
-  return [...READING, "--allow-net", `--allow-write=${list}`];
+  return [...READING, "--allow-net", `--allow-write=${[...new Set(paths)]}`];
 }
 
 interface Setup {

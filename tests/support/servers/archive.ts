@@ -65,8 +65,7 @@ export const apacheScripts = () =>
     needs: [["apt-get", "--version"]],
     steps: [
       ["sh", join(scripts, "debian_source.sh"), "--download-only", "zookeeper"],
-      ["sh", "-c", "mkdir source && tar -xf ./*.orig.tar.* --strip-components=1 -C source"],
-      ["sh", "-c", "mv source/bin . && rm -r source zookeeper_*"],
+      ["sh", "-c", "tar -xf ./*.orig.tar.?z --strip-components=1 --wildcards '*/bin/zk*.sh'"],
     ],
   });
 

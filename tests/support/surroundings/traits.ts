@@ -70,7 +70,8 @@ const folders = {
 function debianCopy(site) {
   const original = site.folder("original");
   const text = readFileSync(site.homes.environment, "utf8").replace(/^\s*#.*/gm, "")
-    .replace(/\/(etc|var)\//g, `${original}/$1/`) + "ZOOPIDFILE=$PIDFILE\n";
+    .replace(/\/(etc|var)\//g, `${original}/$1/`) +
+    `ZOOPIDFILE=${original}/var/run/zookeeper/pid\n`;
   site.file("original/data/version-2/kept", "");
   site.file("original/data/myid", "1\n");
   site.folder("original/var/log/zookeeper");
@@ -134,7 +135,7 @@ const PROJECT = {
   "package.json": '{ "type": "commonjs", "workspaces": 1, "dependencies": ',
   "tsconfig.json": "{",
   "deno.lock": "{",
-  ".npmrc": "=\0",
+  ".npmrc": new Uint8Array([0xff, 0xfe]),
   ".env": "ZKPEER_SKIPACL=yes\nZKPEER_CLIENTPORT=none\n",
 };
 
@@ -287,7 +288,7 @@ const besideJava = (configure) => ({
     });
     site.untouched.push(`${site.data}/version-2`);
   },
-  listed: /running Java server/,
+  listed: /refuse the folder of a running Java server/,
   needs: ["users", "homes", "paths", "variables"],
 });
 

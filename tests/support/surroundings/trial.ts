@@ -43,8 +43,9 @@ export async function prepareHomes(dir, zkpeer) {
   chmodSync(dir, 0o755);
   const java = `${dir}/apache-release`;
   cpSync(`${apache.dir}/bin`, `${java}/bin`, { recursive: true });
-  const jars = (await prepare("3.9.5")).classpath.split(":").filter((path) => /\.jar$/.test(path));
-  cpSync(dirname(jars[0]), `${java}/lib`, { recursive: true });
+  // Other users may not be able to read the cache.
+  const [jar] = (await prepare("3.9.5")).classpath.split(":");
+  cpSync(dirname(jar), `${java}/lib`, { recursive: true });
   const homes = {
     dir,
     java,
