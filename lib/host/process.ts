@@ -38,12 +38,12 @@ export const exitCodeOfSignal = (signal: EndingSignal): number =>
 const SIGHUP_BIT = 1n;
 
 /**
- * Whether this process was started to ignore hang-ups, as by nohup. Deno leaves the signal as it
- * was. Node makes every signal end the process again, so only traces show it: the shell names the
- * command that it ran, and nohup leaves an input that cannot be read.
+ * Whether this process was started to ignore hang-ups, as by nohup. bin/zkpeer says so, and a plain
+ * Deno leaves the signal as it was. Node makes every signal end the process again, so only traces
+ * show it: the shell names the command that it ran, and nohup leaves an input that cannot be read.
  */
 function findsHangupsIgnored(): boolean {
-  if (process.env._?.split("/").at(-1) === "nohup") return true;
+  if (process.env.HANGUPS_ARE_IGNORED || process.env._?.split("/").at(-1) === "nohup") return true;
   const ignored = /^SigIgn:\s*([0-9a-f]+)$/m.exec(procText("self/status") ?? "")?.[1];
   if ((BigInt(`0x${ignored ?? 0}`) & SIGHUP_BIT) !== 0n) return true;
   const flags = /^flags:\s*([0-7]+)$/m.exec(procText("self/fdinfo/0") ?? "")?.[1];
