@@ -80,8 +80,8 @@ check_copy() {
   local key other folder
   for key in dataDir dataLogDir; do
     folder=$(setting $key)
-    for other in dataDir dataLogDir; do
-      [[ $folder -ef $(setting $other "$original_file") ]] || continue
+    for other in "$(setting dataDir "$original_file")" "$(setting dataLogDir "$original_file")"; do
+      [[ $folder && ($folder == "$other" || $folder -ef $other) ]] || continue
       refuse "$ZOOCFG has $key=$folder, which belongs to $original_file. Give the copy a folder of \
 its own. If it replaces the original, remove ZOOCFGDIR and ZOOCFG from its scripts."
     done
