@@ -35,9 +35,9 @@ export function serverRights(
   const paths = writtenPaths(setup).flatMap((path) => namesOf(resolve(io.cwd, path)));
   // Kerberos needs native code, which Deno cannot restrict.
   if (usesKerberos(setup.config) || paths.some((path) => GUARDED.test(`${path}/`))) return ALL;
-  if (paths.some((path) => SEPARATOR.test(path))) return ALL;
   // The check tries the folders above those that are missing.
   if (args.includes("--check-config")) return [...READING, "--allow-write"];
+  if (paths.some((path) => SEPARATOR.test(path))) return ALL;
   return [...READING, "--allow-net", `--allow-write=${[...new Set(paths)]}`];
 }
 

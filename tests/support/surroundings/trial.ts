@@ -107,8 +107,11 @@ async function siteOf(homes, side, name, seed, traits) {
   return site;
 }
 
-const listing = async ({ untouched }) =>
-  untouched.length === 0 ? "" : await output("find", ...untouched, "-printf", "%p %s %T@\n");
+/** A folder's own time does not count, because the check of the configuration tries each folder. */
+async function listing({ untouched }) {
+  const words = ["-type", "d", "-print", "-o", "-printf", "%p %s %T@\n"];
+  return untouched.length === 0 ? "" : await output("find", ...untouched, ...words);
+}
 
 /** Whether the server serves. Its script has ended then, unless it runs in the foreground. */
 async function started(site) {
