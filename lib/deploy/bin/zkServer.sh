@@ -108,8 +108,11 @@ start() {
   pid=$!
   echo -n "$pid" >"$ZOOPIDFILE" || fail "FAILED TO WRITE PID"
   SECONDS=0
-  while ((SECONDS < START_SECONDS)) && is_running && ! is_listening; do sleep 0.1; done
-  sleep 1
+  # A server tries its port for a moment before it checks its folders, so one look is not enough.
+  while ((SECONDS < START_SECONDS)) && is_running; do
+    if is_listening && sleep 1 && is_listening; then break; fi
+    sleep 0.1
+  done
   is_running || fail "FAILED TO START"
   echo STARTED
 }

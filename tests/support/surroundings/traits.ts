@@ -301,6 +301,27 @@ const neighbours = {
   "a Java server runs from another file": besideJava((site, text) => site.file("java.cfg", text)),
 };
 
+/** These variables ask for more than zoo.cfg gives. A server must not go on without it. */
+const ofImage = (env) => ({
+  lay: variables(env),
+  listed: /variables ask for members, TLS or logins that the server would not have/,
+  needs: ["users", "homes", "paths"],
+});
+
+const images = {
+  "Confluent's members": ofImage({
+    ZOOKEEPER_SERVER_ID: "1",
+    ZOOKEEPER_SERVERS: "127.0.0.1:2888:3888;127.0.0.1:2889:3889;127.0.0.1:2890:3890",
+  }),
+  "Confluent's TLS": ofImage({ ZOOKEEPER_SECURE_CLIENT_PORT: "2182" }),
+  "Bitnami's logins": ofImage({
+    ZOO_ENABLE_AUTH: "yes",
+    ZOO_SERVER_USERS: "ann",
+    ZOO_SERVER_PASSWORDS: "right",
+  }),
+  "Bitnami's TLS": ofImage({ ALLOW_ANONYMOUS_LOGIN: "yes", ZOO_TLS_CLIENT_ENABLE: "true" }),
+};
+
 /** In the order in which they are applied. */
 export const GROUPS = {
   users,
@@ -313,4 +334,5 @@ export const GROUPS = {
   paths,
   variables: others,
   neighbours,
+  images,
 };

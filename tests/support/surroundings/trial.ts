@@ -14,6 +14,9 @@ import { eventually } from "../until.ts";
 import { signal, Site } from "./site.ts";
 import { GROUPS } from "./traits.ts";
 
+/** The argument that marks our server. */
+const OUR_SERVER = "\0serve\0";
+
 export const TRAITS = Object.entries(GROUPS).flatMap(([group, traits]) =>
   Object.entries(traits).map(([name, one]) => ({ name, group, ...one.lay ? one : { lay: one } }))
 );
@@ -121,7 +124,8 @@ async function started(site) {
   let code;
   site.script("zkServer.sh", ...site.start).ended.then((ended) => site.code = code = ended);
   const isInFront = site.start[0] === "start-foreground";
-  const isGone = () => code !== undefined && (code !== 0 || site.processes().length === 0);
+  const mark = site.side === "zkpeer" ? OUR_SERVER : "";
+  const isGone = () => code !== undefined && (code !== 0 || site.processes(mark).length === 0);
   await eventually(
     async () => isGone() || ((isInFront || code === 0) && await site.serves()),
     "the server serves or ends",
@@ -151,14 +155,14 @@ async function viewOf({ port }) {
 
 async function checkServer(site, expected) {
   const isUnderNohup = site.start[0] === "start" || site.wrappers.includes("/usr/bin/nohup");
-  const servers = site.processes("\0serve\0");
+  const servers = site.processes(OUR_SERVER);
   assert.equal(servers.length, 1, "one server runs");
   if (isUnderNohup) signal(servers[0], "SIGHUP");
   assert.equal(await site.script("zkServer.sh", "status").ended, 0, "status says that it serves");
   assert.deepEqual(await viewOf(site), expected);
   if (site.start[0] === "start") {
     assert.equal(await site.script("zkServer.sh", "stop").ended, 0, "stop succeeds");
-    assert.deepEqual(site.processes("\0serve\0"), [], "stop ends the server");
+    assert.deepEqual(site.processes(OUR_SERVER), [], "stop ends the server");
   }
   assert.doesNotMatch(site.log(), /cannot be (read|run)/, "the system's tools work");
   assert.equal(await listing(site), site.listing, "the folders of others are unchanged");
