@@ -59,7 +59,9 @@ if [[ $original_file ]]; then
 fi
 # In an image with a read-only root, the entry point writes the file to the data volume.
 if [[ ! -f $ZOOCFG && $ZOO_DATA_DIR && -f $ZOO_DATA_DIR/zoo.cfg ]]; then
-  [[ $named_folder && ! $named_folder -ef ${ZOO_CONF_DIR:-/conf} ]] || ZOOCFG=$ZOO_DATA_DIR/zoo.cfg
+  case ${named_folder%/} in
+    "" | /conf | "${ZOO_CONF_DIR%/}") ZOOCFG=$ZOO_DATA_DIR/zoo.cfg ;;
+  esac
 fi
 : "${ZOO_LOG_DIR:=$ZOOKEEPER_PREFIX/logs}"
 export JVMFLAGS SERVER_JVMFLAGS CLIENT_JVMFLAGS JAVA_OPTS ZOO_LOG_DIR
