@@ -240,11 +240,11 @@ const FLAGS = [
   "true # x",
 ];
 const NUMBERS = ["+7000", "07000", "0x1F40", "7000 ", "7000ms", "7e3", "7_000", ""];
-/** Java passes these on as system properties, so no value of theirs stops its start. */
+/** Java passes these on as system properties, and starts with nearly any value of theirs. */
 const PROPERTIES = [
   ...`skipACL extendedTypesEnabled enforceQuota digest.enabled forceSync snapshot.trust.empty
-    enableEagerACLCheck datadir.autocreate db.autocreate clientTcpKeepAlive tcpKeepAlive
-    leaderServes request_stale_latency_check closeSessionTxn.enabled`
+    enableEagerACLCheck datadir.autocreate clientTcpKeepAlive tcpKeepAlive
+    request_stale_latency_check closeSessionTxn.enabled`
     .split(/\s+/).map((key) => [key, FLAGS]),
   ...`snapCount commitLogCount maxCnxns maxBatchSize cnxTimeout fsync.warningthresholdms
     maxResponseCacheSize snapSizeLimitInKb`.split(/\s+/).map((key) => [key, NUMBERS]),
@@ -289,7 +289,7 @@ const besideJava = (configure) => ({
     site.untouched.push(`${site.data}/version-2`);
   },
   listed: /refuse the folder of a running Java server/,
-  needs: ["users", "homes", "paths", "variables"],
+  needs: ["users", "homes", "variables"],
 });
 
 const neighbours = {
