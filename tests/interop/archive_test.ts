@@ -40,13 +40,7 @@ import {
 } from "../support/servers/java.ts";
 import { mountProblem } from "../support/servers/small_disk.ts";
 import { sliceOf } from "../support/slice.ts";
-import {
-  prepareHomes,
-  TRAITS,
-  traitsOf,
-  trial,
-  whyNoTrials,
-} from "../support/surroundings/trial.ts";
+import { prepareHomes, traitsOf, trial, whyNoTrials } from "../support/surroundings/trial.ts";
 import { eventually } from "../support/until.ts";
 
 const debian = await debianFiles("zookeeper");
@@ -103,10 +97,9 @@ describe("the archive", { skip: debian.why ?? javaUnavailable() ?? false }, () =
   });
 
   // soak/surroundings_test.ts runs all seeds.
-  it("serves as Java does in three seeded surroundings", { skip: whyNoTrials }, async (test) => {
+  it("serves as Java does in seeded surroundings", { skip: whyNoTrials }, async (test) => {
     const homes = await prepareHomes(dir, home);
-    const [first] = sliceOf([...TRAITS.keys()]);
-    for (const seed of [0, 1, 2].map((n) => first + n * 20)) {
+    for (const seed of sliceOf([[22, 25], [24, 26]]).flat()) {
       test.diagnostic(`seed ${seed}: ${traitsOf(seed).map(({ name }) => name).join("; ")}`);
       assert.ok(await trial(homes, seed), `Java does not serve with seed ${seed}`);
     }

@@ -170,6 +170,7 @@ async function checkServer(site, expected) {
 }
 
 async function checkRefusal(site, words) {
+  site.start = ["start-foreground"]; // `start` waits only 20 seconds for the server's exit code.
   assert.ok(!await started(site), "zkpeer serves where it must refuse");
   assert.notEqual(site.code, 0, "the script fails");
   assert.equal(await listing(site), site.listing, "the folders of others are unchanged");
