@@ -18,6 +18,7 @@ import { ownPath } from "../../lib/launch/paths.ts";
 import { output, run, service } from "../support/servers/archive.ts";
 import { fourLetter, freePorts } from "../support/servers/java.ts";
 import { denoPath } from "../support/servers/zkpeer.ts";
+import { eventually } from "../support/until.ts";
 
 describe("beside a running original", () => {
   let dir, real, port, files;
@@ -33,7 +34,8 @@ describe("beside a running original", () => {
     const paths = `ZOO_LOG_DIR=${real}/logs ZOOPIDFILE=${real}/zk.pid`;
     writeFileSync(`${real}/environment`, `ZOOCFGDIR=${real} ZOOCFG=$ZOOCFGDIR/zoo.cfg ${paths}`);
     const { code, stderr } = await script("zkServer", ["--config", real, "start"]);
-    assert.deepEqual([code, stderr], [0, `Using config: ${real}/zoo.cfg\n`]);
+    assert.deepEqual([code, stderr.split("\n")[0]], [0, `Using config: ${real}/zoo.cfg`]);
+    await eventually(() => fourLetter(port, "ruok").catch(() => false));
     for (const zxid of [5, 6, 7]) {
       cpSync(`${real}/data/version-2/snapshot.0`, `${real}/data/version-2/snapshot.${zxid}`);
     }

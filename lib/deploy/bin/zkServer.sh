@@ -115,6 +115,8 @@ start() {
   done
   is_running || fail "FAILED TO START"
   echo STARTED
+  ((SECONDS < START_SECONDS)) || is_listening ||
+    echo "The server has opened no port yet, and may still fail. See $out" >&2
 }
 
 stop() {
