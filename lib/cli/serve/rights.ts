@@ -6,6 +6,7 @@ import { dirname } from "node:path";
 import process from "node:process";
 import { isFault } from "../../base/errors.ts";
 import type { Config } from "../../config/config.ts";
+import { toolPath } from "../../host/tools.ts";
 import { wholePath } from "../../host/whole_path.ts";
 import { auditPath } from "../../wiring/audit_log.ts";
 import { usesKerberos } from "../../wiring/kerberos.ts";
@@ -15,10 +16,12 @@ import { configOf, SERVE } from "./options.ts";
 
 const ALL = ["--allow-all"];
 /** For host/proc.ts, host/launcher.ts and host/disk.ts. None of these programs writes a file. */
-const TOOLS = "--allow-run=cat,df,ls,readlink,tail,test";
+const TOOLS = `--allow-run=${["cat", "df", "ls", "readlink", "tail", "test"].map(toolPath)}`;
 const READING = ["--allow-read", "--allow-env", "--allow-sys", TOOLS];
 /** Deno opens these only with all permissions. */
 const GUARDED = /^\/(dev|proc|sys)\//;
+/** A comma would split Deno's list of paths, and a line end the launcher's list of flags. */
+const SEPARATOR = /[,\n]/;
 
 /** `args` are the arguments of `zkpeer serve`. */
 export function serverRights(
@@ -36,8 +39,8 @@ export function serverRights(
   // The check tries the folders above those that are missing.
   if (args.includes("--check-config")) return [...READING, "--allow-write"];
   if (args.includes("--dry-run")) return [...READING, "--allow-net"];
-  const list = [...new Set(paths)].map((path) => path.replaceAll(",", ",,")).join(",");
-  return [...READING, "--allow-net", `--allow-write=${list}`];
+  if (paths.some((path) => SEPARATOR.test(path))) return ALL;
+  return [...READING, "--allow-net", `--allow-write=${[...new Set(paths)]}`];
 }
 
 interface Setup {
