@@ -122,18 +122,19 @@ export class LearnerSyncs {
       });
     }
     learner.stream = new LogStream(part, learner.packets, learner.log, this.#clock.now().mono);
-    this.#askForTurn();
+    this.#context.busy();
   }
 
   /** Sends one slice. Call this once per turn, so that clients and other learners get theirs. */
   send(link: number, learner: ConnectedLearner, stream: SyncStream | LogStream): void {
-    if (learner.packets.isFull) return;
+    if (learner.packets.isFull || this.#bytesInRow >= BYTES_IN_ROW) return;
     const before = learner.packets.written;
     const state = stream.run(this.#clock.now().mono);
     this.#bytesInRow += learner.packets.written - before;
+    if (this.#bytesInRow >= BYTES_IN_ROW) this.#pauseSyncs();
     switch (state) {
       case "more":
-        return this.#askForTurn();
+        return this.#context.busy();
       case "waiting":
         return; // `drained` or `durable` makes the next turn
       case "gap":
@@ -151,11 +152,12 @@ export class LearnerSyncs {
   }
 
   /** Deno rarely reads its sockets while one turn follows another, so a sync pauses now and then. */
-  #askForTurn(): void {
-    if (this.#bytesInRow < BYTES_IN_ROW) return this.#context.busy();
-    this.#bytesInRow = 0;
+  #pauseSyncs(): void {
     this.#pause ??= this.#context.newClock();
-    this.#pause.wakeAt(this.#pause.now().mono + 1, () => this.#context.busy());
+    this.#pause.wakeAt(this.#pause.now().mono + 1, () => {
+      this.#bytesInRow = 0;
+      this.#context.busy();
+    });
   }
 
   /** The snapshot on the learner's disk covers everything that the learner had. */
