@@ -53,6 +53,8 @@ export interface Link {
   readonly local: Address;
   /** Owner of the certificate that the other side has shown, as in ids of the scheme x509. */
   readonly certificateName?: string;
+  /** On a link that we have dialled: when that certificate expires, in ms since 1970. */
+  readonly certificateEnd?: Millis;
   /** Nothing is read before the first call. A later call replaces the handler. */
   attach(handler: LinkHandler): void;
   /** False: stop writing until `drained`. The link owns the bytes from here on. */
@@ -239,6 +241,20 @@ export interface Kerberos {
   acceptMember(): GssAcceptor;
   /** To authenticate to the member with this host name. */
   dialMember(host: string): GssInitiator;
+}
+
+export interface CertificateEnd {
+  /** Who sees the certificate. */
+  readonly use: "members" | "clients" | "the AdminServer" | "metrics" | "port unification";
+  /** When it or one of its issuers expires, in ms since 1970. */
+  readonly endsAt: Millis;
+}
+
+/** The certificates that this server shows. */
+export interface Certificates {
+  ends(): readonly CertificateEnd[];
+  /** Loads changed stores where that is allowed. Returns why a store is not loaded, or null. */
+  lookAtFiles(): string | null;
 }
 
 export type Level = "error" | "warn" | "info" | "debug";

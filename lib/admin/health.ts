@@ -3,6 +3,8 @@
 
 import { counterOf, hex, maxOf, type Sid } from "../base/ids.ts";
 import { gaugeOf } from "./facts.ts";
+import { flawFindings, notChecked, whyNoSuccession } from "./next_election.ts";
+import type { FlawCode } from "./outlook.ts";
 import {
   active,
   LAG_MS,
@@ -11,6 +13,7 @@ import {
   nameOf,
   namesOf,
   type SeenMember,
+  sidsOf,
   type Sight,
   SLOW_FLUSH_MS,
   withRole,
@@ -34,7 +37,8 @@ export interface Finding {
     | "disk-slow"
     | "memory-full"
     | "zxid-near-end"
-    | "not-asked";
+    | "not-asked"
+    | FlawCode;
   readonly members: readonly SeenMember[];
   readonly reason: string;
   readonly advice: string;
@@ -69,7 +73,9 @@ const CHECKS = [
   memories,
   lags,
   ahead,
+  flawFindings,
   spare,
+  succession,
   counter,
   unasked,
 ];
@@ -79,13 +85,13 @@ export function healthOf(sight: Sight): Health {
   const isDown = findings.some(({ code }) => code === "no-quorum" || code === "two-leaders");
   return {
     verdict: isDown ? "down" : findings.length > 0 ? "degraded" : "healthy",
-    reason: findings[0]?.reason ?? allWell(sight),
+    reason: (findings[0]?.reason ?? allWell(sight)) + (isDown ? "" : notChecked(sight)),
     findings,
     unknown: [...unknowns(sight)],
   };
 }
 
-/** Whether a quorum of sound voters remains without this member. In doubt, the answer is no. */
+/** Whether the others could elect and commit without this member. In doubt, the answer is no. */
 export function mayStop(sight: Sight, sid: Sid): { isSafe: boolean; reason: string } {
   const no = (reason: string) => ({ isSafe: false, reason });
   const { members, rule } = sight;
@@ -107,12 +113,12 @@ export function mayStop(sight: Sight, sid: Sid): { isSafe: boolean; reason: stri
       `${rest.length} of ${rule.voters.size} voters would remain in good order, which is not a quorum`,
     );
   }
+  const obstacle = whyNoSuccession(sight, voters.filter((voter) => voter.sid !== sid), rest, true);
+  if (obstacle !== null) return no(`the others may be unable to elect and commit: ${obstacle}`);
   const election = leader.sid === sid ? "; it leads, so clients will wait for an election" : "";
-  return { isSafe: true, reason: `a quorum remains with ${namesOf(rest)}${election}` };
+  const reason = `a quorum remains with ${namesOf(rest)}${election}${notChecked(sight)}`;
+  return { isSafe: true, reason };
 }
-
-const sidsOf = (members: readonly SeenMember[]): Set<Sid> =>
-  new Set(members.flatMap(({ sid }) => sid ?? []));
 
 const servingVoters = ({ members, rule }: Sight) =>
   withRole(members, "leader", "follower")
@@ -371,6 +377,25 @@ function* spare(sight: Sight): Iterable<Finding> {
     reason:
       `no spare voter is left: ${serving} of ${all} serve, and one more failure can end the quorum`,
     advice: `do not stop ${namesOf(needed)} until another voter is back`,
+  };
+}
+
+/** Voters that are needed only because of what the tests have found. */
+function* succession(sight: Sight): Iterable<Finding> {
+  if (sight.rule === null || flawFindings(sight).length === 0) return;
+  const voters = servingVoters(sight);
+  const needed = voters.filter((one) => {
+    const rest = voters.filter((other) => other !== one);
+    return isQuorum(sight, rest) && whyNoSuccession(sight, rest, rest, false) !== null;
+  });
+  if (needed.length === 0) return;
+  yield {
+    code: "no-spare-voter",
+    members: [],
+    reason: `the others may be unable to elect and commit after a stop of ${
+      needed.map(nameOf).join(" or ")
+    }`,
+    advice: `do not stop ${namesOf(needed)} until the faults above are mended`,
   };
 }
 

@@ -6,6 +6,7 @@ import type { SessionId, Sid, Zxid } from "../base/ids.ts";
 import type { Address } from "../ports.ts";
 import type { ACL } from "../records/data.ts";
 import type { AdminView, ServingView } from "./four_letter.ts";
+import type { Flaw } from "./outlook.ts";
 
 /** What a serving server reports on pages. */
 export interface ServingPages extends ServingView {
@@ -81,4 +82,6 @@ export interface PagesView extends AdminView {
   /** Log flushes that took longer than `fsync.warningthresholdms`. */
   readonly slowFlushes: number;
   diskObstacle(): DiskObstacle | null;
+  /** What the self-test has found. */
+  flaws(): readonly Flaw[];
 }

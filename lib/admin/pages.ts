@@ -42,9 +42,11 @@ export class AdminPages {
 
   answer(request: PageRequest, view: PagesView, nowMono: number): Page {
     const { method } = request;
-    if (method === "OPTIONS") return text(200, "");
-    if (method === "TRACE") return text(403, "the method TRACE is not allowed\n");
     const asked = parseTarget(request.target);
+    // HAProxy probes with OPTIONS unless it is told otherwise.
+    const isProbe = asked?.path.startsWith("/health/") === true;
+    if (method === "OPTIONS" && !isProbe) return text(200, "");
+    if (method === "TRACE") return text(403, "the method TRACE is not allowed\n");
     if (asked === null) return text(400, "the path or query of the request is malformed\n");
     const { commandUrl } = this.#options;
     const base = commandUrl === "/" ? "" : commandUrl;
@@ -53,7 +55,7 @@ export class AdminPages {
     if (!isWhole && path !== base && !path.startsWith(`${base}/`)) {
       return text(404, `not found; the commands are under ${commandUrl}\n`);
     }
-    if (method !== "GET" && method !== "HEAD" && method !== "POST") {
+    if (!["GET", "HEAD", "POST", "OPTIONS"].includes(method)) {
       return text(405, "only the methods GET, HEAD and POST are supported\n");
     }
     const name = isWhole ? path : path.slice(base.length + 1);

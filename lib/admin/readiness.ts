@@ -2,6 +2,7 @@
 // health.ts judges a whole ensemble.
 
 import type { DiskObstacle } from "../base/errors.ts";
+import { type Flaw, flawText } from "./outlook.ts";
 
 export interface ServerCondition {
   /** As in `srvr`; null while it serves no clients. A member serves only after its sync. */
@@ -9,6 +10,8 @@ export interface ServerCondition {
   /** As on the page `zabstate`; null if unknown. */
   readonly zabState: string | null;
   readonly disk: DiskObstacle | null;
+  /** What its self-test has found. */
+  readonly flaws?: readonly Flaw[];
 }
 
 export interface Probe {
@@ -32,10 +35,21 @@ const WHY_NOT_WRITING: Readonly<Record<DiskObstacle, string>> = {
   "failing": "has a disk that reports errors",
 };
 
-export function readinessOf({ mode, zabState, disk }: ServerCondition): Probe {
+/**
+ * Space runs out on all members at about the same time, and so do certificates. Members that still
+ * serve must not all be taken out of service for that, so these only give a warning.
+ */
+export function readinessOf({ mode, zabState, disk, flaws = [] }: ServerCondition): Probe {
   const no = (why: string): Probe => ({ isGood: false, line: `not ready: the server ${why}\n` });
   if (mode === null) return no(WHY_NOT_SERVING.get(zabState) ?? "has no quorum or is syncing");
   if (mode === "read-only") return no("has no quorum and serves only reads");
-  if (disk !== null) return no(WHY_NOT_WRITING[disk]);
-  return { isGood: true, line: `ready: the server serves as ${mode}\n` };
+  const isLow = disk === "full" || disk === "no-inodes";
+  if (disk !== null && (!isLow || mode === "standalone")) return no(WHY_NOT_WRITING[disk]);
+  const broken = flaws.find(({ code }) =>
+    code === "disk-hangs" || (code === "disk-fails" && !isLow)
+  );
+  if (broken !== undefined) return no(`cannot use its disk: ${broken.why}`);
+  const warnings = [...isLow ? [`it ${WHY_NOT_WRITING[disk]}`] : [], ...flaws.map(flawText)];
+  const rest = warnings.map((warning) => `warning: ${warning}\n`).join("");
+  return { isGood: true, line: `ready: the server serves as ${mode}\n${rest}` };
 }

@@ -92,8 +92,8 @@ const get = (names: string[], fill: Fill): Route => ({
 export const ROUTES: readonly Route[] = [
   route(["/", "/console"], null, "nothing", () => ({ kind: "console" })),
   route([""], null, "nothing", index),
-  route(["/health/live"], "GET", "nothing", () => probed(LIVE)),
-  route(["/health/ready"], "GET", "nothing", ready),
+  route(["/health/live"], null, "nothing", () => probed(LIVE)),
+  route(["/health/ready"], null, "nothing", ready),
   route(["get_trace_mask", "gtmk"], "GET", "nothing", getTraceMask),
   route(["set_trace_mask", "stmk"], "GET", "nothing", setTraceMask),
   get(["connection_stat_reset", "crst"], (_page, _view, serving) => serving.resetConnections()),
@@ -215,9 +215,9 @@ function index({ options }: Asked): Page {
 
 const probed = ({ isGood, line }: Probe): Page => text(isGood ? 200 : 503, line);
 
-function ready({ view: { serving, member, diskObstacle } }: Asked): Page {
+function ready({ view: { serving, member, diskObstacle, flaws } }: Asked): Page {
   const [mode, zabState] = [serving?.mode ?? null, member?.zabState ?? null];
-  return probed(readinessOf({ mode, zabState, disk: diskObstacle() }));
+  return probed(readinessOf({ mode, zabState, disk: diskObstacle(), flaws: flaws() }));
 }
 
 function getTraceMask({ words }: Asked): Page {

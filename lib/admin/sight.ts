@@ -2,6 +2,7 @@
 
 import { counterOf, epochOf, type Sid, type Zxid } from "../base/ids.ts";
 import type { MemberFacts, Serving } from "./facts.ts";
+import type { Flaw, Outlook } from "./outlook.ts";
 
 export interface Sight {
   readonly members: readonly SeenMember[];
@@ -22,6 +23,12 @@ export interface SeenMember {
   readonly isLagging: boolean;
   /** After {@link LAG_MS}, the leader still lacked a txn that this member had applied. */
   readonly isAhead: boolean;
+  /** Null: it does not test itself. */
+  readonly outlook: Outlook | null;
+  /** What was found from outside. */
+  readonly outside: readonly Flaw[];
+  /** Its ports for members were tried from outside. */
+  readonly isKnockedAt: boolean;
 }
 
 export type ServingMember = SeenMember & { readonly facts: Serving };
@@ -57,6 +64,20 @@ export function lagOf(zxid: Zxid, leader: Zxid): number {
   if (zxid >= leader) return 0;
   return Number(epochOf(zxid) === epochOf(leader) ? leader - zxid : counterOf(leader));
 }
+
+export const sidsOf = (members: readonly SeenMember[]): Set<Sid> =>
+  new Set(members.flatMap(({ sid }) => sid ?? []));
+
+/** That nobody reaches a member that is down is no news. */
+export const isCurrent = ({ other }: Flaw, members: readonly SeenMember[]): boolean =>
+  other === null || sidsOf(active(members)).has(other);
+
+export const doubtsOf = ({ outlook }: SeenMember, members: readonly SeenMember[]): Flaw[] =>
+  outlook?.doubts.filter((doubt) => isCurrent(doubt, members)) ?? [];
+
+/** The other voters that test the ports of this member. */
+export const testersOf = (member: SeenMember, members: readonly SeenMember[]): SeenMember[] =>
+  withRole(members, "leader", "follower").filter((one) => one !== member && one.outlook !== null);
 
 export const nameOf = ({ sid, address }: SeenMember): string => `member ${sid ?? address}`;
 

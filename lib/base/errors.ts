@@ -52,6 +52,13 @@ export function isFault(error: unknown, code?: FaultCode): error is Fault {
   return error instanceof Fault && (code === undefined || error.code === code);
 }
 
+/** The message without the place and the hint. */
+export function plainReason({ message, detail: { where, hint } }: Fault): string {
+  const tail = (where === undefined ? 0 : where.length + 3) +
+    (hint === undefined ? 0 : hint.length + 2);
+  return message.slice(0, message.length - tail);
+}
+
 /** The exit codes of Java's servers (operations.md 7). */
 export const ExitCode = {
   done: 0,

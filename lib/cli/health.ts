@@ -3,11 +3,13 @@
 
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { outlookIn } from "../admin/outlook.ts";
 import { LIVE, type Probe, readinessOf } from "../admin/readiness.ts";
 import { addressText, isAnyHost } from "../base/address.ts";
 import { type DiskObstacle, Fault } from "../base/errors.ts";
 import type { Config } from "../config/config.ts";
 import { HostDisk } from "../host/disk.ts";
+import { outlookRequest } from "../remote/outlooks.ts";
 import { askMember } from "../remote/words.ts";
 import { versionDirs } from "../store/data_dirs.ts";
 import { SpaceWatch } from "../store/space_watch.ts";
@@ -68,7 +70,12 @@ Exit codes: 0 yes, 1 no, 2 wrong arguments or configuration.`,
       return report({ isGood: false, line: `not live: ${addressText(client)}: ${why}\n` });
     }
     if (options.live) return report(LIVE);
-    return report(readinessOf({ mode, zabState: null, disk: diskObstacle(config, io) }));
+    const isOurs = typeof answer === "string" && answer.includes("-zkpeer");
+    const told = isOurs
+      ? await askMember(remote, place, outlookRequest(null), options.timeout * 1000)
+      : null;
+    const flaws = typeof told === "string" ? outlookIn(told)?.flaws ?? [] : [];
+    return report(readinessOf({ mode, zabState: null, disk: diskObstacle(config, io), flaws }));
   },
 });
 

@@ -14,6 +14,7 @@ import { opensslCipher } from "../tls/ciphers.ts";
 import { pemText } from "../tls/pem.ts";
 import {
   chooseKey,
+  endOfChain,
   type KeyMaterial,
   readKeyStore,
   readTrustStore,
@@ -56,11 +57,15 @@ type Contexts = Readonly<Record<Side, SecureContext>>;
 
 interface Loaded {
   readonly anchors: readonly Certificate[];
+  readonly keys: readonly KeyMaterial[];
+  /** Equal for stores with the same certificates. */
+  readonly content: string;
   /** The choice among several keys depends on the time, so each connection makes it. */
   readonly contextFor: (side: Side, now: number) => SecureContext;
 }
 
 const LOOK_EVERY: Millis = 1000;
+const UNUSABLE = "cannot be used as they are now, so the next start would fail";
 /** Node's own default has RSA key exchange too. Deno has only suites with forward secrecy. */
 const FORWARD_SECRET = "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES:!AESCCM";
 
@@ -73,6 +78,8 @@ export class CredentialFiles {
   #seen: string;
   #lookedAt = Date.now();
   #lastProblem = "";
+  /** Without reloads: how the files that were seen last differ from what is in use. */
+  #difference: string | null = null;
 
   /** Throws Fault "CONFIG" when the stores cannot be used. */
   constructor(options: CredentialOptions, note: Trace["note"]) {
@@ -91,6 +98,46 @@ export class CredentialFiles {
       this.#look();
     }
     return { context: this.#current.contextFor(side, now), anchors: this.#current.anchors };
+  }
+
+  /** When the certificate that new connections get expires; null without one. */
+  get endsAt(): Millis | null {
+    const { keys, anchors } = this.#current;
+    const sides: Side[] = this.#options.isMember === true ? ["server", "client"] : ["server"];
+    const chosen = sides.flatMap((side) => chooseKey(keys, side, Date.now()) ?? []);
+    return chosen.length === 0
+      ? null
+      : Math.min(...chosen.map(({ chain }) => endOfChain(chain, anchors)));
+  }
+
+  /** Reloads changed stores if that is allowed. Null: the files have what is in use. */
+  whyNotLoaded(): string | null {
+    if (this.#options.reloads) {
+      this.#look();
+      return this.#lastProblem === "" ? null : UNUSABLE;
+    }
+    const seen = this.#fingerprint();
+    if (seen !== this.#seen || this.#difference === UNUSABLE) this.#difference = this.#compare();
+    this.#seen = seen;
+    return this.#difference;
+  }
+
+  #compare(): string | null {
+    try {
+      const isSame = contentOf(...this.#read()) === this.#current.content;
+      return isSame ? null : "have changed, but the old ones are still in use";
+    } catch (error) {
+      if (!(error instanceof Fault)) throw error;
+      return UNUSABLE;
+    }
+  }
+
+  #read(): [KeyMaterial[], Certificate[]] {
+    const { keyStore, trustStore } = this.#options;
+    return [
+      keyStore === null ? [] : readStore(keyStore, readKeyStore),
+      trustStore === null ? [] : readStore(trustStore, readTrustStore),
+    ];
   }
 
   #look(): void {
@@ -135,9 +182,7 @@ export class CredentialFiles {
   }
 
   #load(): Loaded {
-    const { keyStore, trustStore } = this.#options;
-    const found = keyStore === null ? [] : readStore(keyStore, readKeyStore);
-    const anchors = trustStore === null ? [] : readStore(trustStore, readTrustStore);
+    const [found, anchors] = this.#read();
     const first = chooseKey(found, "server", Date.now());
     const usual = contextsOf(first, anchors, this.#options);
     const keys = found.flatMap((key) => {
@@ -157,6 +202,8 @@ export class CredentialFiles {
     this.#warnOfRefusals(keys);
     return {
       anchors,
+      keys,
+      content: contentOf(found, anchors),
       contextFor: (side, now) => (chooseKey(keys, side, now)?.contexts ?? usual)[side],
     };
   }
@@ -285,6 +332,9 @@ export const SAFE_CONTEXT = {
 } as const;
 
 const pemOf = ({ der }: Certificate): string => pemText("CERTIFICATE", der);
+
+const contentOf = (keys: readonly KeyMaterial[], anchors: readonly Certificate[]): string =>
+  [...keys.flatMap(({ chain }) => chain), ...anchors].map(pemOf).join("");
 
 /** Throws Fault "CONFIG" with the file and the cause. */
 export function readStore<T>(

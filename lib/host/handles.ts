@@ -27,6 +27,19 @@ export function keepHandles(): void {
   }
 }
 
+/** Whether so many more files could be opened now, without the reserve. */
+export function hasHandles(count: number): boolean {
+  const opened: number[] = [];
+  try {
+    while (opened.length < count) opened.push(fs.openSync(devNull, "r"));
+    return true;
+  } catch (error) {
+    return !isShortage(error);
+  } finally {
+    for (const handle of opened) fs.closeSync(handle);
+  }
+}
+
 function isShortage(error: unknown): boolean {
   const code = systemCode(error);
   return code === "EMFILE" || code === "ENFILE";

@@ -196,9 +196,11 @@ class Dialing implements Closable {
     socket.connect({ host: address, port: this.#to.port });
   }
 
-  #connected({ socket, certificateName }: SecuredSocket): void {
+  #connected({ socket, certificateName, certificateEnd }: SecuredSocket): void {
     this.#socket = null;
-    this.#finish(new SocketLink(socket, this.#lingerMs, certificateName));
+    const link = new SocketLink(socket, this.#lingerMs, certificateName);
+    if (certificateEnd !== undefined) link.certificateEnd = certificateEnd;
+    this.#finish(link);
   }
 
   #timeout(): Fault {

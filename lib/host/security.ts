@@ -8,6 +8,8 @@ export interface SecuredSocket {
   readonly socket: Socket;
   /** Owner of the certificate that the other side has shown. */
   readonly certificateName: string | null;
+  /** When the certificate of a server that was dialled expires. */
+  readonly certificateEnd?: number;
 }
 
 export interface SocketSecurity {

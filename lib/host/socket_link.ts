@@ -28,6 +28,7 @@ export class SocketLink implements Link {
   readonly remote: Address;
   readonly local: Address;
   readonly certificateName?: string;
+  certificateEnd?: Millis;
   readonly releasesBytes: boolean;
   readonly #socket: Socket;
   readonly #lingerMs: Millis;

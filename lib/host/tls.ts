@@ -13,6 +13,7 @@ import { Fault } from "../base/errors.ts";
 import type { Millis, Trace } from "../ports.ts";
 import { type Certificate, parseCertificate, type Side } from "../tls/certificate.ts";
 import { decideChain, type RevocationCheck } from "../tls/chain.ts";
+import { endOfChain } from "../tls/stores.ts";
 import { type CredentialFiles, type Credentials, isDeno } from "./credentials.ts";
 import { pauseReading } from "./reading.ts";
 import type { RevocationProofs } from "./revocation_proofs.ts";
@@ -202,8 +203,15 @@ export class TlsSecurity implements SocketSecurity {
       this.#decide(secure, credentials, "server", hosts, (outcome) => {
         if (outcome instanceof Fault) {
           this.#log.refused(where, outcome.message);
-          finish(outcome);
-        } else finish({ socket: secure, certificateName: outcome });
+          return finish(
+            new Fault("LINK", outcome.message, { isHandshake: true, isOurRefusal: true }),
+          );
+        }
+        const certificateEnd = endOfChain(
+          shownBy(secure).map(parseCertificate),
+          credentials.anchors,
+        );
+        finish({ socket: secure, certificateName: outcome, certificateEnd });
       });
     });
   }

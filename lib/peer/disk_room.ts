@@ -50,9 +50,11 @@ export class DiskRoom {
   }
 
   /** Call this about once a second, and when the disk runs low. */
-  look(leadership: Leadership | null, now: Millis): void {
+  look(leadership: Leadership | null, now: Millis, couldOthersElect: () => boolean): void {
     if (!this.#store.isSpaceLow) this.#pause = PAUSE_MIN;
-    else if (leadership?.hasRoomElsewhere === true && now >= this.#notBefore) {
+    else if (
+      leadership?.hasRoomElsewhere === true && now >= this.#notBefore && couldOthersElect()
+    ) {
       this.#notBefore = now + this.#pause;
       this.#pause = Math.min(2 * this.#pause, PAUSE_MAX);
       return leadership.handOver(

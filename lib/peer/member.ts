@@ -5,10 +5,11 @@
 // Elections are links/election.ts, the roles are roles/leader.ts and roles/learner.ts. Must agree with
 // QuorumPeer.run (quorum.md 0.5).
 
+import { outlookLine } from "../admin/outlook.ts";
 import { assert } from "../base/assert.ts";
-import { ExitCode, type Fault } from "../base/errors.ts";
+import { ExitCode, type Fault, plainReason } from "../base/errors.ts";
 import { type Epoch, hex, type Sid, type Zxid, zxidOf } from "../base/ids.ts";
-import type { Clock, Disk, Millis, Network, Random } from "../ports.ts";
+import type { Address, Clock, Disk, Millis, Network, Random } from "../ports.ts";
 import type { ReconfigAsked, ReconfigPlan } from "../server/request.ts";
 import type { Epochs } from "../store/store.ts";
 import type { Tree } from "../tree/tree.ts";
@@ -16,7 +17,7 @@ import type { SyncMode } from "../zab/serving/catch_up.ts";
 import type { MembershipChange } from "../zab/changeover.ts";
 import { ServerState, type Vote } from "../zab/election/election.ts";
 import type { EpochFile } from "../zab/leader/events.ts";
-import type { MayStandAlone } from "../zab/quorums.ts";
+import { type MayStandAlone, Quorums } from "../zab/quorums.ts";
 import { type Config, configText, type Membership } from "../config/config.ts";
 import { CurrentRole, type Succession } from "./current_role.ts";
 import { ASIDE_MS, DiskRoom } from "./disk_room.ts";
@@ -31,6 +32,11 @@ import { LeaderRole } from "./roles/leader.ts";
 import { LearnerRole } from "./roles/learner.ts";
 import type { ObserverPort } from "./roles/observer_port.ts";
 import type { MemberContext, Role, RoleContext } from "./roles/role.ts";
+import type { Test } from "./self_test/routine.ts";
+import type { SelfTest, TestedMember } from "./self_test/self_test.ts";
+import { whyStay } from "./self_test/stepping_down.ts";
+import { VoterTests } from "./self_test/voter.ts";
+import type { KnockPorts } from "./self_test/knock.ts";
 import {
   bindAddresses,
   electionAddresses,
@@ -55,6 +61,9 @@ const PAUSE_MAX: Millis = 1000;
 /** The longest chance for others is {@link ASIDE_MS} times two to this power. */
 const CHANCES_MAX = 3;
 
+/** The tests that decide whether a leader steps down need a few seconds. Then the log tells. */
+const STAYS_UNTOLD = 10;
+
 export type RoleName = "looking" | "leading" | "following" | "observing";
 
 export interface MemberHandler {
@@ -74,7 +83,7 @@ interface Designation {
   readonly zxid: Zxid;
 }
 
-export class EnsembleMember implements MemberContext, Succession {
+export class EnsembleMember implements MemberContext, Succession, TestedMember {
   readonly current: CurrentRole;
   readonly #context: RoleContext;
   readonly #config: Config;
@@ -87,6 +96,12 @@ export class EnsembleMember implements MemberContext, Succession {
   readonly #election: ElectionService;
   readonly #room: DiskRoom;
   readonly #port: QuorumPort;
+  readonly #tests: SelfTest;
+  readonly #knockPorts: KnockPorts;
+  /** The current election began while the disk hung. */
+  #isAsideForDisk = false;
+  /** For how many looks of the self-test this leader has stayed although its flush hangs. */
+  #stays = 0;
   /** Null: off. */
   readonly #readOnly: ReadOnlyMode | null;
   #epochs: Epochs = { accepted: 0n, current: 0n };
@@ -116,6 +131,7 @@ export class EnsembleMember implements MemberContext, Succession {
       /** A network without SASL: the election port runs the SASL exchange itself. */
       readonly network: Network;
       readonly sasl: MemberSasl | null;
+      readonly tests: SelfTest;
     },
     handler: MemberHandler,
   ) {
@@ -127,6 +143,8 @@ export class EnsembleMember implements MemberContext, Succession {
     this.#handler = handler;
     this.current = new CurrentRole(context, this);
     this.#clock = context.newClock();
+    this.#tests = ports.tests;
+    this.#knockPorts = { network, sasl, newClock: () => context.newClock() };
     this.#room = new DiskRoom(context.replica.store, note);
     this.#port = new QuorumPort(network, context.newClock(), note);
     this.#readOnly = config.readOnlyModeEnabled
@@ -153,6 +171,11 @@ export class EnsembleMember implements MemberContext, Succession {
         decided: (vote, state) => this.#decided(vote, state),
         voterLooks: (sid, isCandidate) => this.leaderRole?.voterLooks(sid, isCandidate),
         newerConfig: (text) => this.#gossiped(text),
+        heardLooking: (sid) => this.#tests.voters.get(sid)?.looks(this.#clock.now().mono),
+        knocked: (isConsulted) => {
+          if (isConsulted) this.#tests.renew(0);
+          return new TextEncoder().encode(outlookLine(this.#tests.outlook));
+        },
         fatal: (fault) => context.fatal(fault, ExitCode.electionPort),
       },
     );
@@ -166,6 +189,7 @@ export class EnsembleMember implements MemberContext, Succession {
     this.treeReplaced(replica.tree);
     this.#beganEmptyWith = replica.tree.lastZxid > 0n ? null : replica.tree.nodeCount;
     this.#election.start();
+    this.#tests.include(this);
     this.#look();
   }
 
@@ -179,7 +203,77 @@ export class EnsembleMember implements MemberContext, Succession {
   /** Call this about once a second, and when the disk runs low or has room again. */
   lookAtSpace(): void {
     this.#members.save();
-    this.#room.look(this.leaderRole, this.#clock.now().mono);
+    this.#room.look(this.leaderRole, this.#clock.now().mono, () => this.#whyStay() === null);
+  }
+
+  // ---- the self-test ----------------------------------------------------------------------------
+
+  readonly portTest: Test = {
+    about: { code: "port-closed", other: null },
+    run: (done) => {
+      const end = (why: string | null): void =>
+        done({ flaw: why === null ? null : { ...this.portTest.about, why } });
+      const at = this.#ownQuorumPort;
+      if (at.length === 0) return end(null);
+      if (!this.#election.isListening) return end("it does not listen on its election port");
+      if (this.roleName !== "following") return end(null);
+      this.#port.test(at, (fault) => end(fault && `its quorum port: ${plainReason(fault)}`));
+    },
+  };
+
+  otherVoters(): Sid[] {
+    const { voters } = this.#quorums;
+    const { sid } = this.#config;
+    return voters.has(sid) ? [...voters].filter((other) => other !== sid) : [];
+  }
+
+  newTests(sid: Sid): VoterTests {
+    return new VoterTests(sid, this.#knockPorts, {
+      election: () => this.#electionAddresses(sid),
+      // While this member looks, it does not know who leads.
+      quorum: () =>
+        (this.leader ?? sid) === sid ? [] : quorumAddresses(this.#members.naming(sid), sid),
+      connectTimeoutMs: this.#config.electionConnectTimeoutMs,
+    });
+  }
+
+  tested(): void {
+    const { doesDiskHang, doesLogHang } = this.#tests;
+    if (this.#election.election.state === ServerState.looking) {
+      if (doesDiskHang !== this.#isAsideForDisk) this.#look();
+    } else if (doesLogHang && this.leaderRole !== null) return this.#stepDown(this.leaderRole);
+    this.#stays = 0;
+  }
+
+  #stepDown(leader: LeaderRole): void {
+    const { note } = this.#context;
+    const hint = "check the disk of dataLogDir";
+    const why = this.#whyStay();
+    if (why === null) {
+      const why = "a flush of the log hangs, and the others are a quorum";
+      note("error", "leader", "stepping down as leader", { why, hint });
+      return leader.handOver(why);
+    }
+    if (++this.#stays !== STAYS_UNTOLD) return;
+    note("error", "leader", "a flush of the log hangs, but this server still leads", { why, hint });
+  }
+
+  #whyStay(): string | null {
+    const quorums = this.#quorums;
+    const sids = this.leaderRole?.followersInTime ?? [];
+    const isQuorum = (some: ReadonlySet<Sid>): boolean => quorums.holds(some);
+    return whyStay(this.#config.sid, { sids, isQuorum }, this.#tests);
+  }
+
+  /** Without the oracle: ours does not say what the other voter may do. */
+  get #quorums(): Quorums {
+    return new Quorums(this.#members.committed, this.#members.lastSeen);
+  }
+
+  get #ownQuorumPort(): Address[] {
+    const { sid, isObserver } = this.#config;
+    const places = isObserver ? [] : quorumAddresses(this.#members.naming(sid), sid);
+    return bindAddresses(this.#config, places);
   }
 
   // ---- what operators see -----------------------------------------------------------------------
@@ -243,9 +337,8 @@ export class EnsembleMember implements MemberContext, Succession {
   // ---- elections --------------------------------------------------------------------------------
 
   #look(): void {
-    const { sid, isObserver } = this.#config;
-    const places = isObserver ? [] : quorumAddresses(this.#members.naming(sid), sid);
-    this.#port.whenKnown(bindAddresses(this.#config, places), () => {
+    this.#isAsideForDisk = this.#tests.doesDiskHang;
+    this.#port.whenKnown(this.#ownQuorumPort, () => {
       if (this.current.role === null) this.#startElection();
     });
   }
@@ -288,7 +381,7 @@ export class EnsembleMember implements MemberContext, Succession {
 
   /** For how long another server should have the chance to lead. */
   get #asideMs(): Millis {
-    if (this.#port.isTaken) return Infinity;
+    if (this.#port.isTaken || this.#isAsideForDisk) return Infinity;
     // Our tree is wrong, and all members would copy it if this member led.
     if (this.#context.replica.needsSnapshot) return ASIDE_MS;
     // Java members cannot follow a leader that their committed membership does not name.
@@ -367,6 +460,7 @@ export class EnsembleMember implements MemberContext, Succession {
     const now = this.#clock.now().mono;
     const lasted = now - this.#roleBegan;
     this.#unavailableSince ??= now;
+    this.#port.endTest();
     this.#handler.roleEnded?.(why);
     if (role instanceof LeaderRole) {
       this.#epochFloor = role.promised;

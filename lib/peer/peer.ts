@@ -51,6 +51,7 @@ import { type HostFacts, Operator } from "./operators/operator.ts";
 import { type HistoryHandler, Replica } from "./replica.ts";
 import { committedBytesMax, CommittedLog } from "../zab/serving/catch_up.ts";
 import type { RoleContext } from "./roles/role.ts";
+import { SelfTest, type SelfTestPorts } from "./self_test/self_test.ts";
 import { StandaloneRole } from "./roles/standalone.ts";
 import {
   authOptions,
@@ -63,8 +64,10 @@ import {
 
 /** An alarm that rings later than this shows that the process was stalled. */
 const STALL: Millis = 100;
+/** A standalone server has no `syncLimit`. */
+const USUAL_SYNC_LIMIT = 5;
 
-export interface PeerPorts {
+export interface PeerPorts extends Pick<SelfTestPorts, "certificates" | "hasHandles"> {
   /** A new clock, with an alarm of its own. */
   newClock(): Clock;
   /** For links between members, and for clients unless `clientNetwork` is given. */
@@ -138,6 +141,8 @@ export class Peer implements RoleContext {
   readonly #clock: Clock;
   /** One for plain connections and one for TLS, as configured. */
   clientAddress: Address | null = null;
+  /** Null before the start, and on a guest. */
+  selfTest: SelfTest | null = null;
   readonly #clientPorts: readonly ClientListener[];
   readonly #ids: SessionIds;
   /** Sessions of this server alone; null when they are off (client.md 7.4). */
@@ -266,7 +271,10 @@ export class Peer implements RoleContext {
     this.#listenForOperators();
     this.#listenForPrometheus();
     for (const port of this.#clientPorts) port.listen();
-    if (config.mode === "standalone") return this.#standAlone(this.#replica);
+    if (config.mode === "standalone") {
+      this.#testSelf();
+      return this.#standAlone(this.#replica);
+    }
     // The operator has told this server to trust the logs of a 3.4 server. With a snapshot, the
     // next start does not need to be told again (ZOOKEEPER-3781).
     if (recovered.snapshot === null && recovered.lastZxid > 0n) this.#takeFirstSnapshot();
@@ -275,12 +283,18 @@ export class Peer implements RoleContext {
     this.#ensemble = new EnsembleMember(
       this,
       config,
-      { ...this.#ports, sasl: this.#memberSasl },
+      { ...this.#ports, sasl: this.#memberSasl, tests: this.#testSelf() },
       this.#handler,
     );
     this.#current = this.#ensemble.current;
     this.#ensemble.start();
     this.#schedule();
+  }
+
+  #testSelf(): SelfTest {
+    const { syncLimitTicks, tickTimeMs, mode } = this.config;
+    const ticks = mode === "standalone" ? USUAL_SYNC_LIMIT : syncLimitTicks;
+    return this.selfTest = new SelfTest(this.#ports, this.store, ticks * tickTimeMs);
   }
 
   #beGuest(): void {
@@ -435,6 +449,7 @@ export class Peer implements RoleContext {
   #halt(): void {
     this.#isStopped = true;
     this.#audit?.stopped();
+    this.selfTest?.stop();
     this.#ensemble?.stop();
     this.#guest?.stop();
     this.#current?.stop();

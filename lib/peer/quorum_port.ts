@@ -18,6 +18,8 @@ export class QuorumPort {
   /** Null: not known. */
   #isFree: boolean | null = null;
   #isStopped = false;
+  /** Ends the test that is in progress. */
+  #endTest: (() => void) | null = null;
 
   constructor(network: Network, clock: Clock, note: Trace["note"]) {
     this.#network = network;
@@ -36,6 +38,7 @@ export class QuorumPort {
 
   stop(): void {
     this.#isStopped = true;
+    this.endTest();
     this.#clock.wakeAt(null, () => {});
   }
 
@@ -54,6 +57,29 @@ export class QuorumPort {
       }
       known();
     });
+  }
+
+  /** Tries the port while this member follows. The next election uses the result. */
+  test(at: readonly Address[], done: (fault: Fault | null) => void): void {
+    const end = (fault: Fault | null): void => {
+      if (this.#endTest !== cancel) return;
+      this.#endTest = null;
+      for (const listener of listeners) listener.close();
+      if (fault !== null && !this.isTaken) this.forget();
+      done(fault);
+    };
+    const cancel = (): void => end(null);
+    this.#endTest = cancel;
+    const listeners = listenAtAny(this.#network, at, {}, {
+      accepted: (link) => link.destroy(),
+      missed: () => {},
+      settled: (fault) => this.#clock.soon(() => end(fault)),
+    });
+  }
+
+  /** This member may need the port now. */
+  endTest(): void {
+    this.#endTest?.();
   }
 
   #tryLater(at: readonly Address[], changed: () => void): void {

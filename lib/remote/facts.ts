@@ -43,9 +43,11 @@ export function readFacts(srvr: string, mntr = ""): MemberFacts {
   return servingFacts(
     row("Zookeeper version", "version") ?? "",
     basics,
-    rowsOf(mntr, /^zk_(\S+)\t(.*)$/gm),
+    gaugesOf(mntr),
   );
 }
+
+export const gaugesOf = (mntr: string): Map<string, string> => rowsOf(mntr, /^zk_(\S+)\t(.*)$/gm);
 
 /** Names and values of a text with such a `line`, or of a page at any depth. */
 function rowsOf(answer: string, line: RegExp): Map<string, string> {

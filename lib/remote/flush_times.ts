@@ -40,5 +40,15 @@ export class FlushTimes {
   }
 }
 
+/**
+ * The number of the flush that is in progress, or null. From 3.6 on, Java counts a batch before its
+ * flush, and the time after it.
+ */
+export function flushInProgress(facts: Pick<Serving, "gauges">): number | null {
+  const begun = gaugeOf(facts, "cnt_sync_processor_batch_size");
+  const ended = gaugeOf(facts, "cnt_sync_processor_queue_flush_time_ms");
+  return begun !== null && ended !== null && begun > ended ? begun : null;
+}
+
 const meanOf = (count: number, sumMs: number): number | null =>
   count >= ENOUGH.count || (count > 0 && sumMs >= ENOUGH.sumMs) ? sumMs / count : null;

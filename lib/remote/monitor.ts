@@ -1,11 +1,21 @@
 // Looks at a whole ensemble: asks the given addresses, finds the other members from their answers, and
 // decides which address is which member. All are asked at once, so silent members share one wait.
 
-import { lagOf, leaderOf, type SeenMember, type Sight, withRole } from "../admin/sight.ts";
+import {
+  active,
+  LAG_MS,
+  lagOf,
+  leaderOf,
+  type SeenMember,
+  type Sight,
+  withRole,
+} from "../admin/sight.ts";
 import { addressText, isAnyHost } from "../base/address.ts";
 import type { Membership } from "../config/dynamic_config.ts";
 import type { Millis } from "../ports.ts";
 import { QuorumRule } from "../zab/quorums.ts";
+import { withOutlooks } from "./outlooks.ts";
+import { withOutside } from "./outside.ts";
 import { type Asking, Probe, unknownMember } from "./probe.ts";
 import { usesTls } from "./remote.ts";
 import { type Place, placesOf, type Target } from "./target.ts";
@@ -13,6 +23,12 @@ import { ANSWER_MS, askMember, countdown } from "./words.ts";
 
 /** How long refusals and the results of sessions are kept while no role changes. */
 const REMEMBER_MS: Millis = 60_000;
+/** Members repeat older self-tests for a look. Each test of a Java member costs lines in its log. */
+const RESULT_AGE_MS: Millis = 30_000;
+/** Long enough for a member to be sure that a port drops its packets. */
+export const TESTS_MS: Millis = 13_000;
+/** After a longer wait for tests, the members are asked again. */
+const CURRENT_MS: Millis = 1500;
 /** A membership comes from outside. Further members count as not asked. */
 const MEMBERS_MAX = 255;
 
@@ -31,7 +47,13 @@ export class Monitor {
 
   constructor(target: Target, asking: Partial<Asking> = {}) {
     this.#target = target;
-    this.#asking = { within: ANSWER_MS, ask: askMember, ...asking };
+    this.#asking = {
+      within: ANSWER_MS,
+      ask: askMember,
+      testsWithin: LAG_MS,
+      isThorough: false,
+      ...asking,
+    };
     this.#membership = target.membership;
   }
 
@@ -43,7 +65,7 @@ export class Monitor {
   /** Call it again only when it has resolved. */
   async look(): Promise<Sight> {
     if (this.#memoryLeft() <= 0) this.#forget();
-    const rows = await withLag(await this.#askAll());
+    const rows = await withFlushes(await withLag(await this.#askAndTest()));
     if (this.#rows.length > 0 && rolesText(rows) !== rolesText(this.#rows)) this.#forget();
     this.#rows = rows;
     const members = withUnplaced(rows, this.#membership);
@@ -57,6 +79,18 @@ export class Monitor {
   #forget(): void {
     for (const probe of this.#probes.values()) probe.forget();
     this.#memoryLeft = countdown(this.#target, REMEMBER_MS);
+  }
+
+  async #askAndTest(): Promise<Row[]> {
+    const target = this.#target;
+    const { isThorough, testsWithin } = this.#asking;
+    const first = await this.#askAll();
+    const current = countdown(target, CURRENT_MS);
+    const ageMs = isThorough ? 0 : RESULT_AGE_MS;
+    let rows = await withOutlooks(target, first, ageMs, countdown(target, testsWithin));
+    if (current() < 0) rows = await withOutlooks(target, await this.#askAll(), null, () => 0);
+    const membership = isThorough ? this.#membership : null;
+    return membership === null ? rows : await withOutside(target, rows, membership);
   }
 
   async #askAll(): Promise<Row[]> {
@@ -164,6 +198,14 @@ async function withLag(rows: readonly Row[]): Promise<readonly Row[]> {
     if (lagOf(own, zxid) > 0) return { ...row, ...await row.probe.awaitZxid(zxid) };
     if (lagOf(zxid, own) === 0) return row;
     return { ...row, isAhead: (await leader.probe.awaitZxid(own)).isLagging === true };
+  }));
+}
+
+async function withFlushes(rows: readonly Row[]): Promise<Row[]> {
+  return await Promise.all(rows.map(async (row) => {
+    const [serving] = active([row]);
+    const flaws = serving === undefined ? [] : await row.probe.awaitFlush(serving.facts);
+    return { ...row, outside: [...row.outside, ...flaws] };
   }));
 }
 

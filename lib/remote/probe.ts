@@ -1,14 +1,15 @@
 // Asks one address for all that it allows, again and again. It remembers what a single answer cannot
 // tell: who served there, which words are refused, and how the disk did before.
 
-import type { MemberFacts, Silence } from "../admin/facts.ts";
+import type { MemberFacts, Serving, Silence } from "../admin/facts.ts";
+import type { Flaw } from "../admin/outlook.ts";
 import { LAG_MS, lagOf, type SeenMember } from "../admin/sight.ts";
 import { addressText } from "../base/address.ts";
 import type { Sid, Zxid } from "../base/ids.ts";
 import type { Membership } from "../config/dynamic_config.ts";
 import type { Millis } from "../ports.ts";
-import { digestsOf, readFacts } from "./facts.ts";
-import { FlushTimes } from "./flush_times.ts";
+import { digestsOf, gaugesOf, readFacts } from "./facts.ts";
+import { flushInProgress, FlushTimes } from "./flush_times.ts";
 import { type Identity, identityBySession, identityInConf, votersText } from "./identity.ts";
 import { pause, type Remote } from "./remote.ts";
 import type { Place } from "./target.ts";
@@ -22,6 +23,10 @@ export interface Asking {
   /** How long a member may take for all its answers. */
   readonly within: Millis;
   readonly ask: typeof askMember;
+  /** How long a look waits for self-tests that are under way. */
+  readonly testsWithin: Millis;
+  /** For a decision: all tests are repeated, and ports that nobody tests are tried from here. */
+  readonly isThorough: boolean;
 }
 
 export class Probe {
@@ -89,6 +94,21 @@ export class Probe {
     }
   }
 
+  /** Finds a flush of a Java member that takes longer than {@link LAG_MS}. */
+  async awaitFlush(facts: Serving): Promise<Flaw[]> {
+    const flush = flushInProgress(facts);
+    const left = countdown(this.#remote, LAG_MS);
+    while (flush !== null) {
+      await pause(this.#remote, CATCH_UP_STEP_MS);
+      const isLast = left() <= 0;
+      const mntr = await this.#optional("mntr", this.#asking.within);
+      if (mntr === null || flushInProgress({ gauges: gaugesOf(mntr) }) !== flush) break;
+      const why = `a flush has not ended for ${LAG_MS / 1000} s`;
+      if (isLast) return [{ code: "disk-hangs", other: null, why }];
+    }
+    return [];
+  }
+
   ask(word: string, within = this.#asking.within, place = this.place): Promise<string | Silence> {
     return this.#asking.ask(this.#remote, place, word, within);
   }
@@ -131,6 +151,6 @@ export function unknownMember(
   address: string | null,
   facts: MemberFacts,
 ): SeenMember {
-  const unknown = { membership: null, digests: null, flushes: null };
-  return { sid, address, facts, ...unknown, isLagging: false, isAhead: false };
+  const unknown = { membership: null, digests: null, flushes: null, outlook: null, outside: [] };
+  return { sid, address, facts, ...unknown, isLagging: false, isAhead: false, isKnockedAt: false };
 }

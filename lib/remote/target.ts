@@ -32,6 +32,8 @@ export interface Target extends Remote {
   readonly membership: Membership | null;
   /** The path behind a connect string; empty without one. */
   readonly root: string;
+  /** Known only from a zoo.cfg. */
+  readonly membersUseTls?: boolean;
 }
 
 /** The ports of members whose `server.N` lines do not name them. */
@@ -68,7 +70,9 @@ export function findTarget(
     throw new Fault("CONFIG", `'${text}' gives two members the same client address`, { hint });
   }
   const hasSids = membership !== null || servers.split(",").every((part) => part.includes("="));
-  return { ...remote, members, hasSids, membership, root };
+  const sslQuorum = lastOfEach(parseProperties(file ?? "")).get("sslQuorum")?.value.trim();
+  const membersUseTls = sslQuorum?.toLowerCase() === "true";
+  return { ...remote, members, hasSids, membership, root, membersUseTls };
 }
 
 /** `[N=]HOST[:PORT]`, separated by commas: client ports. Null when the text has another form. */

@@ -3,12 +3,12 @@
 //
 // Must agree with NIOServerCnxn.checkFourLetterWord.
 
-import { isFourLetterWord, STMK_MASK_BYTES, TELNET_CLOSE } from "../wire/client.ts";
+import { isFourLetterWord, OUTLOOK_MARK, STMK_MASK_BYTES, TELNET_CLOSE } from "../wire/client.ts";
 import type { FrameSplitter } from "../wire/frames.ts";
 
 export interface AskedWord {
   readonly word: string;
-  /** Only with `stmk`. */
+  /** With `stmk`; with `srvr`, the int of a request for the outlook. */
   readonly mask: bigint | null;
 }
 
@@ -22,6 +22,10 @@ export function wordOf(frames: FrameSplitter): AskedWord | null | undefined {
   if (queue.intAt(0) === TELNET_CLOSE) return { word: "telnet close", mask: null };
   const word = frames.peekWord();
   if (!isFourLetterWord(word)) return null;
+  // The int at offset 1 ends with the byte after the word.
+  if (word === "srvr" && queue.size > 4 && (queue.intAt(1) & 0xff) === OUTLOOK_MARK >>> 24) {
+    return queue.size < 12 ? undefined : { word, mask: BigInt(queue.intAt(8)) };
+  }
   if (word !== "stmk") return { word, mask: null };
   if (queue.size < 4 + STMK_MASK_BYTES) return undefined;
   const low = BigInt.asUintN(32, BigInt(queue.intAt(8)));

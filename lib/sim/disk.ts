@@ -23,6 +23,8 @@ export interface DiskHealth {
   readonly readFailOneIn: number;
   /** Maximum total size of all files. */
   readonly capacity: number;
+  /** Open files still work, as when the permissions of a folder have changed. */
+  readonly refusesNewFiles?: boolean;
 }
 
 export const GOOD_DISK: DiskHealth = {
@@ -486,7 +488,11 @@ export class SimDisk implements Disk {
   }
 
   #noWay(path: string, open: OpenFile): Fault | null {
-    return open.file === null ? this.#noFolder(path) : null;
+    if (open.file !== null) return null;
+    const { health, files } = this.#storage;
+    return health.refusesNewFiles === true && !files.has(path)
+      ? new Fault("DISK", "opening failed: permission denied", { where: path })
+      : this.#noFolder(path);
   }
 
   #noFolder(path: string): Fault | null {

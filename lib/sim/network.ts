@@ -62,6 +62,8 @@ export class SimInternet {
   readonly #names = new Map<string, string>();
   /** The directions that are cut off, as `from>to`. */
   readonly #cuts = new Set<string>();
+  /** What a firewall does with new connections, by `from>host:port`. */
+  readonly #blocks = new Map<string, "drop" | "reject">();
   readonly #ends = new Set<SimLink>();
   #nextPort = FIRST_PORT;
 
@@ -102,7 +104,13 @@ export class SimInternet {
     for (const end of [...this.#ends]) end.healed(from, to);
   }
 
+  /** New connections fail from now on. Open links stay. */
+  block(from: string, { host, port }: Address, how: "drop" | "reject"): void {
+    this.#blocks.set(`${from}>${host}:${port}`, how);
+  }
+
   healAll(): void {
+    this.#blocks.clear();
     for (const cut of [...this.#cuts]) {
       const [from = "", to = ""] = cut.split(">");
       this.heal(from, to);
@@ -121,6 +129,14 @@ export class SimInternet {
   breakBetween(host: string, other: string): void {
     for (const end of [...this.#ends]) {
       if (end.local.host === host && end.remote.host === other) end.break();
+    }
+  }
+
+  /** Breaks the links that a host has made to a port. */
+  breakTo(from: string, { host, port }: Address): void {
+    for (const end of [...this.#ends]) {
+      const { local, remote } = end;
+      if (local.host === from && remote.host === host && remote.port === port) end.break();
     }
   }
 
@@ -203,13 +219,14 @@ export class SimInternet {
     );
     const attempt = (): void => {
       if (isOver || !proc.isAlive) return;
-      if (this.isCut(fromHost, host) || this.isCut(host, fromHost)) {
+      const block = this.#blocks.get(`${fromHost}>${host}:${to.port}`);
+      if (block === "drop" || this.isCut(fromHost, host) || this.isCut(host, fromHost)) {
         this.world.after(50, attempt);
         return;
       }
       const listener = this.#listeners.get(`${host}:${to.port}`) ??
         this.#listeners.get(`0.0.0.0:${to.port}`);
-      if (listener === undefined || !listener.proc.isAlive) {
+      if (block === "reject" || listener === undefined || !listener.proc.isAlive) {
         return proc.run(() => over(refusal(where)));
       }
       // The system accepts connections even while the process is paused.

@@ -164,6 +164,11 @@ export class Store {
     return this.#open().commit.durable;
   }
 
+  /** When the flush of the log that is in progress began; null without one. */
+  get flushBegan(): Millis | null {
+    return this.#opened?.commit.flushBegan ?? null;
+  }
+
   get fault(): Fault | null {
     return this.#fault;
   }

@@ -92,6 +92,14 @@ export function withIssuers(
   return chain;
 }
 
+/** When a chain expires. What follows the certificate that an anchor has issued does not count. */
+export function endOfChain(chain: readonly Certificate[], anchors: readonly Certificate[]): number {
+  const last = chain.findIndex(({ issuer }) => anchors.some(({ subject }) => subject === issuer));
+  return Math.min(
+    ...chain.slice(0, last < 0 ? undefined : last + 1).map(({ notAfter }) => notAfter),
+  );
+}
+
 interface KeyEntry {
   readonly key: () => KeyObject;
   readonly certificates: readonly Uint8Array[];

@@ -247,6 +247,11 @@ export const FOUR_LETTER_WORDS: readonly string[] = [
   ..."conf cons crst dirs dump envi gtmk hash isro mntr ruok".split(" "),
   ..."srst srvr stat stmk wchc wchp wchs".split(" "),
 ];
+/**
+ * A zkpeer adds its outlook to `srvr` if eight more bytes come with the word: this mark and an int. It
+ * repeats the tests whose results are older than so many ms; none if the int is negative.
+ */
+export const OUTLOOK_MARK = 0x01000000;
 const WORDS: ReadonlySet<string> = new Set(FOUR_LETTER_WORDS);
 
 /** True when a word of FrameSplitter.peekWord() is a command and not the length of a frame. */

@@ -15,6 +15,10 @@ import type { Address } from "../ports.ts";
 /** First long of the greeting when it is not a sid: one address (3.5.0+) or several (3.6.0+). */
 export const GREETING_V1 = -65536n;
 export const GREETING_V2 = -65535n;
+/** Java's sid for an observer without an id. No member has it (quorum.md 1.2). */
+export const NAMELESS_SID: Sid = (1n << 63n) - 1n;
+/** As this sid, a zkpeer asks another one to repeat its self-tests. */
+export const CONSULTING_SID: Sid = NAMELESS_SID - 1n;
 /** Longest address text that Java accepts, inclusive. */
 export const ADDRESS_TEXT_MAX = 2048;
 

@@ -47,7 +47,7 @@ function siteOf(server: AdministeredServer, bound: Address, note: Trace["note"])
   // This port shows the same under /commands, whatever the whitelist says. `srvr` tests the client port.
   const words = new FourLetterWords("*", false);
   const ask: typeof askMember = (remote, place, word, within) =>
-    place.client === own.client && word !== "srvr" && server.server !== null
+    place.client === own.client && !word.startsWith("srvr") && server.server !== null
       ? Promise.resolve(words.answer(word, null, operator.pagesView()))
       : askMember(remote, place, word, within);
   const ownNames = membership?.members.get(config.sid)?.addresses.map(({ host }) => host) ?? [];

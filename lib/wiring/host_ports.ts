@@ -6,6 +6,7 @@ import { HostDisk } from "../host/disk.ts";
 import { releaseMemory } from "../host/engine.ts";
 import { environment, fileTime, processFamilies, processGauges } from "../host/facts.ts";
 import { lockFolder } from "../host/folder_lock.ts";
+import { hasHandles } from "../host/handles.ts";
 import { engineHeapLimit, memoryLimit } from "../host/memory_limit.ts";
 import { HostHttp } from "../host/http.ts";
 import { HostNetwork } from "../host/network.ts";
@@ -21,7 +22,10 @@ import { serverSecurity } from "./tls_settings.ts";
 /** Every server needs its own ports. Throws Fault "CONFIG" when TLS cannot be set up. */
 export function hostPorts(config: Config, note: Trace["note"]): PeerPorts {
   checkSystem();
-  const { members, clients, secureClients, admin, metrics } = serverSecurity(config, note);
+  const { members, clients, secureClients, admin, metrics, certificates } = serverSecurity(
+    config,
+    note,
+  );
   const clientTls = [clients, secureClients].map((security) => security?.counts);
   const sum = (what: "handshakes" | "failed" | "exceeded"): number =>
     clientTls.reduce((total, counts) => total + (counts?.[what] ?? 0), 0);
@@ -38,6 +42,8 @@ export function hostPorts(config: Config, note: Trace["note"]): PeerPorts {
     secureNetwork: new HostNetwork(secureClients),
     disk: new HostDisk({ mayWait: config.mode === "standalone" }),
     lockFolder,
+    certificates,
+    hasHandles,
     memoryLimit: memoryLimit(),
     heapLimit: engineHeapLimit(),
     releaseMemory,

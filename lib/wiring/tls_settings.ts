@@ -10,7 +10,7 @@ import type { MetricsTls } from "../config/prometheus.ts";
 import { CredentialFiles, type StoreFile, type TlsVersion } from "../host/credentials.ts";
 import { RevocationProofs } from "../host/revocation_proofs.ts";
 import { type TlsPolicy, TlsSecurity } from "../host/tls.ts";
-import type { Trace } from "../ports.ts";
+import type { CertificateEnd, Certificates, Trace } from "../ports.ts";
 import type { RevocationCheck } from "../tls/chain.ts";
 import { typeBySuffix } from "../tls/stores.ts";
 
@@ -21,6 +21,7 @@ export interface ServerSecurity {
   readonly secureClients: TlsSecurity | null;
   readonly admin: TlsSecurity | null;
   readonly metrics: TlsSecurity | null;
+  readonly certificates: Certificates;
 }
 
 type Prefix = "ssl" | "ssl.quorum" | "metricsProvider.ssl";
@@ -86,6 +87,12 @@ export function serverSecurity(config: Config, note: Trace["note"]): ServerSecur
     ? forClients ?? providerFiles(config, note)
     : null;
   return {
+    certificates: certificatesOf([
+      [sslQuorum ? "members" : "port unification", forMembers],
+      ["clients", forClients],
+      ["the AdminServer", forAdmin],
+      ["metrics", forMetrics],
+    ]),
     members: secure(forMembers, {
       ...policyOf(quorumTls),
       accepts: portUnification ? "any" : "tls",
@@ -115,6 +122,23 @@ export function serverSecurity(config: Config, note: Trace["note"]): ServerSecur
       detectionMs: quorumTls.handshakeDetectionTimeoutMs,
       handshakesMax: -1,
     }),
+  };
+}
+
+function certificatesOf(
+  uses: readonly (readonly [CertificateEnd["use"], CredentialFiles | null])[],
+): Certificates {
+  return {
+    ends: () =>
+      uses.flatMap(([use, files]) => {
+        const endsAt = files?.endsAt ?? null;
+        return endsAt === null ? [] : { use, endsAt };
+      }),
+    lookAtFiles: () =>
+      uses.flatMap(([use, files]) => {
+        const why = files?.whyNotLoaded() ?? null;
+        return why === null ? [] : `its stores for ${use} ${why}`;
+      }).at(0) ?? null,
   };
 }
 

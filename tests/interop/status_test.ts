@@ -1,17 +1,16 @@
 // `zkpeer status` names each fault of a real ensemble, and calls it healthy again afterwards.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { ownPath } from "../../lib/launch/paths.ts";
 import { startServer as embed } from "../../mod.ts";
 import { javaUnavailable, prepare, startServer } from "../support/servers/java.ts";
 import { MixedEnsemble } from "../support/servers/mixed_ensemble.ts";
+import { slowDiskLibrary } from "../support/servers/secured.ts";
 import { mountProblem, onSmallDisk } from "../support/servers/small_disk.ts";
 import { sliceOf } from "../support/slice.ts";
 import { addressesOf, becomes, runStatus } from "../support/status.ts";
@@ -72,15 +71,7 @@ describe("status of three Java servers", { skip }, () => {
     const settings = { initLimit: "400", syncLimit: "400", preAllocSize: "64" };
     java = await MixedEnsemble.lay([RELEASE, RELEASE, RELEASE], { doors: true, jvmArgs, settings });
     all = addressesOf(java);
-    const library = join(java.dir, "slow_disk.so");
-    execFileSync("gcc", [
-      "-shared",
-      "-fPIC",
-      "-o",
-      library,
-      ownPath("tests/support/servers/slow_disk.c"),
-    ]);
-    process.env.LD_PRELOAD = library;
+    process.env.LD_PRELOAD = slowDiskLibrary(java.dir);
     await java.start(3);
     jvmArgs.pop();
     await java.start(1);

@@ -6,10 +6,11 @@ import { AdminPages } from "../../lib/admin/pages.ts";
 import { readinessOf } from "../../lib/admin/readiness.ts";
 import { adminPagesOptions } from "../../lib/peer/settings.ts";
 import { Cluster } from "../../lib/sim/cluster.ts";
+import { GOOD_DISK } from "../../lib/sim/disk.ts";
 import { World } from "../../lib/sim/world.ts";
 
-function page({ peer: { config, operator } }, name) {
-  const request = { method: "GET", target: `/health/${name}`, headers: new Map(), remote: "::1" };
+function page({ peer: { config, operator } }, name, method = "GET") {
+  const request = { method, target: `/health/${name}`, headers: new Map(), remote: "::1" };
   const pages = new AdminPages(adminPagesOptions(config), operator.words, 0);
   const { status, text } = pages.answer(request, operator.pagesView(), 0);
   return `${status} ${text.trim()}`;
@@ -39,4 +40,43 @@ it("a member is ready from the end of its sync until it loses its quorum", () =>
 
 it("a member in read-only mode is not ready", () => {
   assert.equal(readinessOf({ mode: "read-only", zabState: null, disk: null }).isGood, false);
+});
+
+function ensemble(settings = {}) {
+  const world = new World(6);
+  const { nodes } = new Cluster(world, { voters: 3, observers: 0, settings });
+  for (const node of nodes) node.start();
+  assert.ok(world.runFor(60_000, () => nodes.every(({ peer }) => peer.server !== null)));
+  return { world, nodes };
+}
+
+it("each method that balancers use gets the true code", () => {
+  const { world, nodes: [member, ...others] } = ensemble();
+  const codes = () =>
+    ["GET", "HEAD", "OPTIONS", "POST"].map((method) => page(member, "ready", method).slice(0, 3));
+  assert.deepEqual(codes(), ["200", "200", "200", "200"]);
+  for (const other of others) other.crash();
+  world.runUntil(world.now + 10_000);
+  assert.deepEqual(codes(), ["503", "503", "503", "503"]);
+});
+
+it("members with low disks stay ready, and warn", () => {
+  const { world, nodes } = ensemble({ diskReserveSize: "1000000" });
+  for (const node of nodes) node.health = { ...GOOD_DISK, capacity: 1 << 20 };
+  world.runUntil(world.now + 30_000);
+  for (const node of nodes) {
+    assert.match(
+      page(node, "ready"),
+      /^200 ready: .*\nwarning: it has too little free disk space$/,
+    );
+  }
+});
+
+it("a member whose disk hangs or takes no new file is not ready", () => {
+  const { world, nodes: [hung, closed] } = ensemble();
+  hung.storage.hold();
+  closed.health = { ...GOOD_DISK, refusesNewFiles: true };
+  world.runUntil(world.now + 15_000);
+  assert.match(page(hung, "ready"), /^503 .*cannot use its disk: a flush has not ended for 2.5 s/);
+  assert.match(page(closed, "ready"), /^503 .*cannot write a new file in dataDir: .*permission/);
 });

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { tryRun } from "../../lib/sim/shrink.ts";
+import { runVerdict } from "../sim/verdict_run.ts";
 import { hunt, MUTANTS } from "../tools/mutants.ts";
 
 const SEEDS_OF_A_MUTANT = 400;
@@ -18,6 +19,12 @@ describe("simulated ensembles", () => {
       if (violations.length > 0) failed.push(`seed ${seed}: ${violations[0]}`);
     }
     assert.deepEqual(failed, []);
+  });
+
+  it("get a true verdict under a thousand seeds", async () => {
+    const failed = [];
+    for (let seed = 1; seed <= 1000; seed++) failed.push((await runVerdict(seed)).violation);
+    assert.deepEqual(failed.filter((violation) => violation !== null), []);
   });
 
   for (const mutant of MUTANTS) {

@@ -93,3 +93,46 @@ export async function startConsole(servers: string, ...more: string[]) {
   };
   return { url, port: Number(port), stop, [Symbol.asyncDispose]: stop };
 }
+
+/** Waits for a status of which `claim` is true. */
+export function statusWith(mixed: MixedEnsemble, claim: (status: Status) => boolean) {
+  let last = "";
+  return eventually(
+    async () => {
+      last = (await runStatus(addressesOf(mixed), "--json")).out;
+      return claim(JSON.parse(last)) && JSON.parse(last) as Status;
+    },
+    () => `another status than ${last}`,
+    { limitMs: 120_000, everyMs: 300 },
+  );
+}
+
+/** What a member logs for the questions of `status` itself, and for the load of the machine. */
+const USUAL = /Processing \w+ command|four letter word|Accepted socket|Closed socket|fsync-ing/;
+/** What Java logs for one test. With SASL, it also tells of the login. */
+const KNOCK =
+  /Received connection request|arbitrary identifier|Invalid server id|Accepted TLS|authentic|Setting authorizedID/i;
+
+/**
+ * Starts the members, and lets the two zkpeers test member `sid` twice. That member may log a few
+ * lines for each test, and none about a link or a leader. Returns the lines.
+ */
+export async function assertUndisturbed(mixed: MixedEnsemble, sid: number): Promise<string[]> {
+  await mixed.start(...mixed.sids.filter((one) => !mixed.isRunning(one)));
+  await mixed.serving();
+  await mixed.persist(mixed.sids, "/first");
+  const ask = async () => {
+    const { code, out } = await runStatus(addressesOf(mixed), "--may-stop", "1");
+    assert.equal(code, 0, out);
+    assert.match(out, new RegExp(`^yes: .*not checked: whether member ${sid} can write new`, "m"));
+  };
+  await ask();
+  const before = mixed.server(sid).log().length;
+  await ask();
+  await ask();
+  const lines = mixed.server(sid).log().slice(before).split("\n")
+    .filter((line) => line !== "" && !USUAL.test(line));
+  assert.deepEqual(lines.filter((line) => !KNOCK.test(line)), []);
+  assert.ok(lines.length <= 6 * 7, lines.join("\n")); // one more round may be due by itself
+  return lines;
+}

@@ -12,6 +12,7 @@ import process from "node:process";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import type { runSeed } from "../../lib/sim/run.ts";
 import type { runScript } from "../../lib/sim/script.ts";
+import type { runVerdict } from "../sim/verdict_run.ts";
 
 export interface Mutant {
   readonly name: string;
@@ -25,6 +26,8 @@ export interface Mutant {
   readonly hasJava?: boolean;
   /** Only seeds with guests can find it. */
   readonly hasGuests?: boolean;
+  /** Only the seeds of tests/sim/verdict_run.ts can find it. */
+  readonly isVerdict?: boolean;
 }
 
 /** Changes of guest/search.ts by which each question carries this membership. */
@@ -676,6 +679,70 @@ export const MUTANTS: readonly Mutant[] = [
     isReconfig: true,
     changes: guestTells("this.#known"),
   },
+  {
+    name: "the verdict does not read the self-tests",
+    file: "admin/health.ts",
+    changes: [["if (obstacle !== null) return no(", "if (false) return no("]],
+    isVerdict: true,
+  },
+  {
+    name: "the verdict trusts old results",
+    file: "remote/monitor.ts",
+    changes: [["isThorough ? 0 : RESULT_AGE_MS", "RESULT_AGE_MS"]],
+    isVerdict: true,
+  },
+  {
+    name: "nobody notices a flush that hangs",
+    file: "peer/self_test/hang.ts",
+    changes: [["this.#looks + 1 : 0", "0 : 0"], [
+      "this.#testFrom(0, (why) => {",
+      "this.#testFrom(this.#dirs.length, (why) => {",
+      "peer/self_test/disk.ts",
+    ]],
+    isVerdict: true,
+  },
+  {
+    name: "nobody tries a new file",
+    file: "peer/self_test/disk.ts",
+    changes: [["if (index === this.#dirs.length) return", "if (true) return"]],
+    isVerdict: true,
+  },
+  {
+    name: "nobody tries the election ports",
+    file: "peer/member.ts",
+    changes: [["election: () => this.#electionAddresses(sid),", "election: () => [],"]],
+    isVerdict: true,
+  },
+  {
+    name: "nobody tries the quorum ports",
+    file: "peer/self_test/knock.ts",
+    changes: [["fault: isLost ? link : null", "fault: null"]],
+    isVerdict: true,
+  },
+  {
+    name: "a follower does not try its own quorum port",
+    file: "peer/member.ts",
+    changes: [['if (this.roleName !== "following") return end(null);', "return end(null);"]],
+    isVerdict: true,
+  },
+  {
+    name: "the verdict forgets that any candidate may win",
+    file: "admin/prospects.ts",
+    changes: [["keepsLeader && reasons.includes(null)", "reasons.includes(null)"]],
+    isVerdict: true,
+  },
+  {
+    name: "nobody tries the ports of Java members from outside",
+    file: "remote/monitor.ts",
+    changes: [["isThorough ? this.#membership : null", "null"]],
+    isVerdict: true,
+  },
+  {
+    name: "one lost probe is an alarm",
+    file: "peer/self_test/routine.ts",
+    changes: [["const FAILURES = 3;", "const FAILURES = 1;"]],
+    isVerdict: true,
+  },
 ];
 
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
@@ -702,8 +769,11 @@ export function sourcesOf(mutant: Mutant, root = ROOT): Map<string, string> {
 export interface Build {
   readonly runSeed: typeof runSeed;
   readonly runScript: typeof runScript;
+  readonly runVerdict: typeof runVerdict;
   remove(): void;
 }
+
+const VERDICT_FILES = ["tests/sim/verdict_run.ts", "tests/client/sim_clients.ts"];
 
 export async function build(mutant: Mutant): Promise<Build> {
   const sources = sourcesOf(mutant);
@@ -716,7 +786,10 @@ export async function build(mutant: Mutant): Promise<Build> {
     import(pathToFileURL(join(dir, "lib", "sim", name)).href);
   const seeds = await load("run.ts") as { runSeed: typeof runSeed };
   const scripts = await load("script.ts") as { runScript: typeof runScript };
+  for (const file of VERDICT_FILES) cpSync(join(ROOT, file), join(dir, file));
+  const verdicts = await import(pathToFileURL(join(dir, VERDICT_FILES[0])).href);
   return {
+    runVerdict: verdicts.runVerdict,
     runSeed: seeds.runSeed,
     runScript: scripts.runScript,
     remove: () => rmSync(dir, { recursive: true, force: true }),
@@ -760,16 +833,18 @@ function huntByScript(built: Build): Found | null {
 }
 
 /** The first seed that fails, from 1 on; null: none of them did. */
-function huntBySeed(
-  { runSeed }: Build,
+async function huntBySeed(
+  { runSeed, runVerdict }: Build,
   seedsMax: number,
-  { isReconfig: reconfig, hasGuests: guests, hasJava: java }: Mutant,
-): Found | null {
+  { isReconfig: reconfig, hasGuests: guests, hasJava: java, isVerdict }: Mutant,
+): Promise<Found | null> {
   for (let seed = 1; seed <= seedsMax; seed++) {
     let what: string | undefined;
     try {
-      what = runSeed({ seed, members: null, minutes: 1, profile: null, reconfig, guests, java })
-        .violations[0];
+      what = isVerdict
+        ? (await runVerdict(seed)).violation ?? undefined
+        : runSeed({ seed, members: null, minutes: 1, profile: null, reconfig, guests, java })
+          .violations[0];
     } catch (error) {
       what = messageOf(error);
     }
@@ -782,7 +857,8 @@ function huntBySeed(
 export async function hunt(mutant: Mutant, seedsMax: number): Promise<Found | null> {
   const built = await build(mutant);
   try {
-    return huntByScript(built) ?? huntBySeed(built, seedsMax, mutant);
+    return (mutant.isVerdict ? null : huntByScript(built)) ??
+      await huntBySeed(built, seedsMax, mutant);
   } finally {
     built.remove();
   }
@@ -793,7 +869,7 @@ const HEAD = `# Deliberate bugs, and what finds them
 Written by \`npx tsx tests/tools/mutants.ts --write\`. Each mutant is a copy of lib/ with one bug
 in it; the simulator runs the scenarios of fixtures/scripts on it, and seeds from 1 on, of one minute
 of faults each. Bugs of the membership are looked for with \`--reconfig\`, those of guests with
-\`--guests\`.
+\`--guests\`, those of the verdict with the seeds of tests/sim/verdict_run.ts.
 
 | bug | scenario | what it says | seed | what it says |
 |---|---|---|---|---|
@@ -828,10 +904,12 @@ async function main(args: readonly string[]): Promise<void> {
     if (names.length > 0 && !names.some((name) => mutant.name.includes(name))) continue;
     const built = await build(mutant);
     try {
-      const byScript = mutant.isReconfig || mutant.hasGuests ? null : huntByScript(built);
+      const byScript = mutant.isReconfig || mutant.hasGuests || mutant.isVerdict
+        ? null
+        : huntByScript(built);
       // What a scenario finds need not be looked for as long.
       const seedsMax = byScript === null ? most : Math.ceil(most / 4);
-      const bySeed = huntBySeed(built, seedsMax, mutant);
+      const bySeed = await huntBySeed(built, seedsMax, mutant);
       const row = `| ${mutant.name} | ${cells(byScript, "none")} | ` +
         `${cells(bySeed, `none of ${seedsMax}`)} |`;
       console.log(row);

@@ -6,7 +6,7 @@ import { mayStop } from "../../admin/health.ts";
 import type { Sight } from "../../admin/sight.ts";
 import { type Status, statusOf } from "../../admin/status.ts";
 import type { Sid } from "../../base/ids.ts";
-import { Monitor } from "../../remote/monitor.ts";
+import { Monitor, TESTS_MS } from "../../remote/monitor.ts";
 import { readableJson } from "../../text/safe.ts";
 import { coloursFor } from "../frame/colour.ts";
 import { command, Refusal } from "../frame/command.ts";
@@ -38,18 +38,21 @@ export const status = command({
         (text) => /^\d{1,19}$/.test(text) ? BigInt(text) : null,
       ),
       excludes: "watch",
-      help: "exit with 0 if a quorum remains without member N, else with 1",
+      help: "exit with 0 if the others could elect and commit without member N, else with 1",
     },
     ...ENSEMBLE_OPTIONS,
   },
   more: "One address is enough if the other members can be found from it. " +
     "The exit code is 0 for healthy, 1 for degraded and 2 for down.",
   async run(options, io, words) {
-    const monitor = new Monitor(ensembleOf(options, io, words), { within: options.timeout * 1000 });
+    const sid = options["may-stop"];
+    const monitor = new Monitor(ensembleOf(options, io, words), {
+      within: options.timeout * 1000,
+      ...(options.watch ? {} : { testsWithin: TESTS_MS, isThorough: sid !== null }),
+    });
     if (options.watch) return await watch(monitor, options.every * 1000, options.json, io);
     const sight = await monitor.look();
     const found = statusOf(sight, Date.now());
-    const sid = options["may-stop"];
     const answer = sid === null ? undefined : stopAnswer(sight, sid);
     const lines = linesOf(found, io);
     if (answer !== undefined) {

@@ -36,6 +36,24 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The disk is nearly full. Remove old snapshots and logs.
+      - alert: ZooKeeperSelfTestFails
+        expr: self_test_failures{job="zookeeper"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The server could not take part in an election or a write. Run zkpeer status.
+      - alert: ZooKeeperVoterUnreachable
+        expr: self_test_unreachable_ports{job="zookeeper"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: New connections to a voter fail, and an election needs them. Run zkpeer status.
+      - alert: ZooKeeperCertificateNeedsCare
+        expr: self_test_warnings{job="zookeeper"} > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: A certificate ends within 30 days, or a new one is not loaded. Run zkpeer status.
       - alert: ZooKeeperZnodesNearLimit
         expr: memory_data_bytes{job="zookeeper"} / memory_data_limit_bytes{job="zookeeper"} > 0.8 or memory_low{job="zookeeper"} == 1
         labels: { severity: critical }

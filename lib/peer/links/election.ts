@@ -12,9 +12,11 @@ import { Rarely } from "../../base/rarely.ts";
 import { Output } from "../../codec/output.ts";
 import type { Address, Clock, Closable, Link, Millis, Network, Trace } from "../../ports.ts";
 import {
+  CONSULTING_SID,
   formFor,
   GREETING_V1,
   GREETING_V2,
+  NAMELESS_SID,
   type NotificationForm,
   notificationFrame,
   readInitialMessage,
@@ -28,7 +30,7 @@ import {
   type ElectionEvent,
   type ElectionOptions,
   type Electorate,
-  type ServerState,
+  ServerState,
   type Vote,
 } from "../../zab/election/election.ts";
 import {
@@ -65,6 +67,10 @@ export interface ElectionServiceHandler {
   voterLooks(sid: Sid, isCandidate: boolean): void;
   /** A notification brought a newer membership while this server looked. True: adopted. */
   newerConfig(text: string): boolean;
+  /** A server has said that it looks for a leader. */
+  heardLooking?(sid: Sid): void;
+  /** The answer to a member that tests this port (self_test/knock.ts). */
+  knocked?(isConsulted: boolean): Uint8Array;
   /** The listener could not be bound (exit code 14). */
   fatal(fault: Fault): void;
 }
@@ -133,6 +139,7 @@ export class ElectionService {
   /** How many connections in a row each server has closed without a word. */
   readonly #silent = new Map<Sid, number>();
   readonly #refusals = new Rarely(60_000);
+  #isListening = false;
   #stopped = false;
 
   constructor(
@@ -178,6 +185,10 @@ export class ElectionService {
 
   get election(): Pick<Election, "state" | "round"> {
     return this.#machines.election;
+  }
+
+  get isListening(): boolean {
+    return this.#isListening;
   }
 
   /** Binds the listener(s); voting may start before that is done. */
@@ -228,6 +239,7 @@ export class ElectionService {
     this.#listeners = [];
     this.#rebind = [];
     this.#missed = 0;
+    this.#isListening = false;
     for (const listener of old) listener.close();
     for (const at of place.bind) this.#bind(at, 1);
   }
@@ -250,6 +262,7 @@ export class ElectionService {
     const ready = (bound: Address | Fault): void => {
       if (this.#stopped || bind !== this.#place.bind) return;
       if (!(bound instanceof Fault)) {
+        this.#isListening = true;
         const at = listenerText(bound);
         return this.#note("info", "election", "my election bind port", { at });
       }
@@ -315,6 +328,12 @@ export class ElectionService {
     link.attach({
       bytes: (chunk) => this.#bytes(id, chunk),
       drained: () => {},
+      ended: () => {
+        // A test without SASL sends nothing after its greeting.
+        const sid = this.#wires.get(id)?.greeting?.message.sid ?? 0n;
+        if (isKnock(sid) && this.#sasl?.isRequired === false) this.#answerKnock(id, link, sid);
+        else link.end();
+      },
       closed: (why) => {
         const wire = this.#wires.get(id);
         if (wire === undefined) return;
@@ -376,7 +395,20 @@ export class ElectionService {
     return this.#authenticated(id, wire, wire.greeting);
   }
 
-  #introduced(id: LinkId, wire: Wire, greeting: Greeting): true {
+  #answerKnock(id: LinkId, link: Link, sid: Sid): void {
+    this.#wires.delete(id);
+    const answer = this.#handler.knocked?.(sid === CONSULTING_SID);
+    if (answer !== undefined) link.write(answer);
+    link.end();
+    this.#mesh.step({ type: "closed", link: id });
+  }
+
+  /** False: it was only a test. */
+  #introduced(id: LinkId, wire: Wire, greeting: Greeting): boolean {
+    if (isKnock(greeting.sid)) {
+      this.#answerKnock(id, wire.link, greeting.sid);
+      return false;
+    }
     wire.greeting = null;
     wire.frames = this.#framesOf(wire);
     this.#mesh.step({ type: "introduced", link: id, ...greeting });
@@ -477,7 +509,8 @@ export class ElectionService {
         });
         if (link.code === "RESOLVE") this.#tellUnresolved(sid, to.host);
         // TLS 1.2 refuses a certificate during the handshake, and TLS 1.3 after it.
-        if (link.detail.isHandshake === true) this.#leftSilently(sid, link);
+        const { isHandshake, isOurRefusal } = link.detail;
+        if (isHandshake === true && isOurRefusal !== true) this.#leftSilently(sid, link);
         next(index + 1);
       };
       const within = index < advertised.length ? share : connectTimeoutMs;
@@ -557,6 +590,7 @@ export class ElectionService {
         return this.#close(effect.link, effect.why);
       case "received": {
         const { from, notification } = effect;
+        if (notification.state === ServerState.looking) this.#handler.heardLooking?.(from);
         // Not at once: a message to oneself would otherwise be handled in the middle of a step.
         return this.#clock.soon(() =>
           this.#election.step({ type: "notified", from, notification })
@@ -626,6 +660,8 @@ export class ElectionService {
 function rethrow(fault: Fault): never {
   throw fault;
 }
+
+const isKnock = (sid: Sid): boolean => sid === NAMELESS_SID || sid === CONSULTING_SID;
 
 const areEqual = (a: readonly Address[], b: readonly Address[]): boolean =>
   a.length === b.length && a.every(({ host, port }, i) => b[i].host === host && b[i].port === port);

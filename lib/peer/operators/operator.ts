@@ -5,6 +5,7 @@
 import { type AdminView, FourLetterWords } from "../../admin/four_letter.ts";
 import { buildDate } from "../../admin/java_text.ts";
 import { Metrics } from "../../admin/metrics.ts";
+import { outlookGauges, outlookLine } from "../../admin/outlook.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
 import type { ProcessFamily, PrometheusView } from "../../admin/prometheus.ts";
 import type { PagesView } from "../../admin/page_views.ts";
@@ -18,6 +19,7 @@ import type { Tree } from "../../tree/tree.ts";
 import type { Guest } from "../guest/guest.ts";
 import type { EnsembleMember } from "../member.ts";
 import type { MemoryWatch } from "../memory_watch.ts";
+import type { SelfTest } from "../self_test/self_test.ts";
 import { memberGauges, memberView } from "./member_view.ts";
 
 /** Facts about the machine; absent in the simulator. */
@@ -51,6 +53,7 @@ export interface ShownServer {
   /** Null on a standalone server. */
   readonly ensemble: EnsembleMember | null;
   readonly guest?: Guest | null;
+  readonly selfTest?: SelfTest | null;
 }
 
 /** When this version was made; Java prints the time of its build. */
@@ -86,9 +89,13 @@ export class Operator {
     this.words = new FourLetterWords(fourLetterWords.join(","), readOnlyModeEnabled);
   }
 
-  /** The answer to a four-letter word; `mask` only with `stmk`. */
+  /** The answer to a four-letter word; `mask` as in server/words.ts. */
   word(word: string, mask: bigint | null): string {
-    return this.words.answer(word, mask, this.#view());
+    const answer = this.words.answer(word, mask, this.#view());
+    const { selfTest } = this.#shown;
+    if (word !== "srvr" || mask === null || !selfTest) return answer;
+    if (mask >= 0n) selfTest.renew(Number(mask));
+    return answer + outlookLine(selfTest.outlook);
   }
 
   prometheusView(): PrometheusView {
@@ -111,6 +118,7 @@ export class Operator {
       serving: this.#serving(),
       member: ensemble === null ? null : memberView(ensemble, config),
       diskObstacle: () => store.diskObstacle(),
+      flaws: () => this.#shown.selfTest?.outlook.flaws ?? [],
       slowFlushes: this.#slowFlushes,
       configuration: () => this.#configuration(),
       initialConfiguration: () =>
@@ -214,7 +222,8 @@ export class Operator {
     if (freeBytes !== null) yield ["disk_free_bytes", freeBytes];
     yield ["disk_space_low", isSpaceLow ? 1 : 0];
     yield* this.#shown.memory.gauges();
-    const { ensemble, guest } = this.#shown;
+    const { ensemble, guest, selfTest } = this.#shown;
+    if (selfTest) yield* outlookGauges(selfTest.outlook);
     if (guest) yield* guest.gauges();
     if (ensemble !== null) yield* memberGauges(ensemble);
   }

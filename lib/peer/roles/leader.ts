@@ -193,6 +193,10 @@ export class LeaderRole implements Role, Backend {
     return this.#leader.hasRoomElsewhere;
   }
 
+  get followersInTime(): Sid[] {
+    return this.#leader.followersInTime;
+  }
+
   /** Whether there is still a quorum without the followers whose disks are low. */
   get hasRoomWithoutLow(): boolean {
     return this.#leader.hasRoomWithoutLow;

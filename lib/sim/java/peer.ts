@@ -8,7 +8,7 @@
 import { DEFAULT_AUTH } from "../../auth/mod.ts";
 import { earlier } from "../../base/earlier.ts";
 import { Fault, isFault } from "../../base/errors.ts";
-import type { Epoch, Sid, Zxid } from "../../base/ids.ts";
+import { type Epoch, hex, type Sid, type Zxid } from "../../base/ids.ts";
 import { type Config, configText } from "../../config/config.ts";
 import { ASIDE_MS } from "../../peer/disk_room.ts";
 import { ClientListener } from "../../peer/links/clients.ts";
@@ -397,8 +397,14 @@ export class JavaPeer implements JavaHost {
       meters: NO_METERS,
       now: () => this.#clock.now(),
       note: this.note,
-      word: () => "",
+      word: (word) => word === "srvr" ? this.#srvr(tree, backend.role) : "",
     });
+  }
+
+  /** What `zkpeer status` needs. */
+  #srvr({ lastZxid, nodeCount }: Tree, mode: string): string {
+    return `Zookeeper version: ${this.release.name}.0\nLatency min/avg/max: 0/0/0\nConnections: 1\n` +
+      `Outstanding: 0\nZxid: ${hex(lastZxid)}\nMode: ${mode}\nNode count: ${nodeCount}\n`;
   }
 
   serve(server: Server | null): void {

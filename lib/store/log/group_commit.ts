@@ -37,6 +37,7 @@ export class GroupCommit {
   #appended: Zxid;
   #durable: Zxid;
   #isFlushing = false;
+  #flushBegan: Millis = 0;
   #postponedUntil: Millis | null = null;
   #lastFlush: Millis = 0;
   #whenIdle: (() => void)[] = [];
@@ -72,6 +73,11 @@ export class GroupCommit {
 
   get fault(): Fault | null {
     return this.#fault;
+  }
+
+  /** When the flush in progress began; null without one. */
+  get flushBegan(): Millis | null {
+    return this.#isFlushing ? this.#flushBegan : null;
   }
 
   get isBusy(): boolean {
@@ -176,6 +182,7 @@ export class GroupCommit {
     const upTo = this.#appended;
     const txns = this.#log.buffered;
     this.#isFlushing = true;
+    this.#flushBegan = begun;
     this.#postponedUntil = null;
     this.#gathering.flushing(begun);
     this.#log.commit((fault) => {

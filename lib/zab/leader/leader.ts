@@ -127,6 +127,13 @@ export class Leader {
     return this.#phase === "serving" && quorums.holds(able.map((l) => l.sid));
   }
 
+  /** The voters that follow and answer in time; none before this leader serves. */
+  get followersInTime(): Sid[] {
+    const { followers, now, quorums } = this.#state;
+    if (this.#phase !== "serving") return [];
+    return followers.filter((l) => l.syncedUntil > now && quorums.isVoter(l.sid)).map((l) => l.sid);
+  }
+
   /** Whether the connected voters are still a quorum without those with low disk space. */
   get hasRoomWithoutLow(): boolean {
     return this.#isQuorumWithout((l) => l.isDiskLow);

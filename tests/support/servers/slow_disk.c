@@ -1,5 +1,6 @@
 // Preloaded into a server, this makes its disk slow. While the data directory has a file `slow`, each
 // flush takes 300 ms longer. While it has `stuck`, the flush that ends a sync does not return.
+// While it has `hung`, no flush returns.
 
 #define _GNU_SOURCE
 #include <stdio.h>
@@ -20,6 +21,7 @@ static int flush(long call, int file) {
   if (rest != NULL) {
     *rest++ = 0;
     if (has(path, "slow")) usleep(300000);
+    while (has(path, "hung")) usleep(50000);
     while (strstr(rest, "currentEpoch") && has(path, "stuck")) usleep(50000);
   }
   return syscall(call, file);

@@ -1,0 +1,101 @@
+// What a server has found out about its next election and its next write. peer/self_test fills it.
+// The verdict, readiness and the metrics all read it, and it travels as one line of JSON.
+
+import * as z from "zod/mini";
+import type { Sid } from "../base/ids.ts";
+import type { CertificateEnd, Millis } from "../ports.ts";
+import { readJson } from "../text/json.ts";
+
+/** With one of these, a member can neither lead nor help to commit. */
+const DISABLING = [
+  "disk-hangs",
+  "disk-fails",
+  "few-handles",
+  "port-closed",
+  "certificate-expired",
+] as const;
+/** These are about the way to another member. */
+const BETWEEN = ["election-port-unreachable", "quorum-port-unreachable"] as const;
+/** These do not hinder the next election. */
+const WARNING = ["certificate-ends", "certificate-not-loaded"] as const;
+
+export type FlawCode = (typeof DISABLING | typeof BETWEEN | typeof WARNING)[number];
+
+export interface Flaw {
+  readonly code: FlawCode;
+  /** The member that it is about; null: the server that reports it. */
+  readonly other: Sid | null;
+  /** Anybody may read it, so it names no file. */
+  readonly why: string;
+}
+
+export interface Outlook {
+  /** Each was found several times in a row. */
+  readonly flaws: readonly Flaw[];
+  /** What tests may find that were asked for, take long, or have just failed once. */
+  readonly doubts: readonly Flaw[];
+  /** The voters that accept a test of their election port without an answer, as Java does. */
+  readonly mute: readonly Sid[];
+}
+
+export const isDisabling = ({ code, other }: Flaw): boolean =>
+  other === null && DISABLING.some((one) => one === code);
+
+export const isBetween = ({ code }: Flaw): boolean => BETWEEN.some((one) => one === code);
+
+const DAY: Millis = 86_400_000;
+export const CERTIFICATE_WARNING: Millis = 30 * DAY;
+
+/** `other` has shown the certificate; null: it is the server's own. */
+export function certificateFlaw(
+  { use, endsAt }: CertificateEnd,
+  wall: Millis,
+  other: Sid | null = null,
+): Flaw | null {
+  if (endsAt - wall > CERTIFICATE_WARNING) return null;
+  const isOver = endsAt < wall;
+  const time = `${new Date(endsAt).toISOString().slice(0, 16).replace("T", " ")} UTC`;
+  return {
+    code: isOver && use === "members" ? "certificate-expired" : "certificate-ends",
+    other,
+    why: `its certificate for ${use} ${isOver ? "expired" : "expires"} at ${time}`,
+  };
+}
+
+/** A flaw from the view of the server that has found it. */
+export function flawText({ code, other, why }: Flaw): string {
+  if (other === null) return why;
+  if (!isBetween({ code, other, why })) return `member ${other}: ${why}`;
+  const port = code === "election-port-unreachable" ? "election" : "quorum";
+  return `it cannot reach the ${port} port of member ${other}: ${why}`;
+}
+
+/** The gauges that the shipped alerts read. */
+export function outlookGauges({ flaws }: Outlook): [string, number][] {
+  const count = (is: (flaw: Flaw) => boolean): number => flaws.filter(is).length;
+  return [
+    ["self_test_failures", count(isDisabling)],
+    ["self_test_unreachable_ports", count(isBetween)],
+    ["self_test_warnings", count((flaw) => !isDisabling(flaw) && !isBetween(flaw))],
+  ];
+}
+
+// ---- as text ----------------------------------------------------------------------------------------
+
+const LABEL = "Outlook: ";
+const SID = z.pipe(z.string().check(z.regex(/^-?\d{1,19}$/)), z.transform((text) => BigInt(text)));
+/** A code of a later release counts as a failure. */
+const CODE = z.catch(z.enum([...DISABLING, ...BETWEEN, ...WARNING]), "disk-fails");
+const FLAWS = z.array(z.object({ code: CODE, other: z.nullable(SID), why: z.string() }));
+const OUTLOOK = z.object({ flaws: FLAWS, doubts: FLAWS, mute: z.array(SID) });
+
+export const outlookLine = (outlook: Outlook): string =>
+  `${LABEL}${
+    JSON.stringify(outlook, (_, value) => typeof value === "bigint" ? `${value}` : value)
+  }\n`;
+
+/** Null if the text has no such line. */
+export function outlookIn(text: string): Outlook | null {
+  const line = text.split("\n").find((line) => line.startsWith(LABEL));
+  return line === undefined ? null : readJson(OUTLOOK, line.slice(LABEL.length)) ?? null;
+}

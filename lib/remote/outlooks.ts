@@ -1,0 +1,65 @@
+// Asks zkpeer members what their self-tests have found, and waits for the tests that are under way.
+
+import { type Outlook, outlookIn } from "../admin/outlook.ts";
+import { active, doubtsOf, type SeenMember } from "../admin/sight.ts";
+import { Output } from "../codec/output.ts";
+import type { Millis } from "../ports.ts";
+import { OUTLOOK_MARK } from "../wire/client.ts";
+import type { Probe } from "./probe.ts";
+import { pause, type Remote } from "./remote.ts";
+
+const POLL_MS: Millis = 100;
+
+const UNTOLD: Outlook = {
+  flaws: [],
+  doubts: [{ code: "disk-fails", other: null, why: "it has not told the results of its tests" }],
+  mute: [],
+};
+
+/** The request for `srvr` with the outlook. Tests are repeated if older than `ageMs`; null: none. */
+export function outlookRequest(ageMs: Millis | null): string {
+  const out = new Output();
+  out.int(OUTLOOK_MARK);
+  out.int(ageMs ?? -1);
+  return `srvr${String.fromCharCode(...out.take())}`;
+}
+
+/** Adds the outlooks. While `left` has time, it asks again until no doubt remains. */
+export async function withOutlooks<Row extends SeenMember & { readonly probe: Probe }>(
+  remote: Remote,
+  rows: readonly Row[],
+  ageMs: Millis | null,
+  left: () => Millis,
+): Promise<Row[]> {
+  const ask = async (row: Row, age: Millis | null) => ({
+    ...row,
+    outlook: await outlookOf(row.probe, age),
+  });
+  const ours = active(rows).filter(({ facts }) => facts.isZkpeer);
+  let found = await Promise.all(
+    rows.map((row) => ours.some((one) => one === row) ? ask(row, ageMs) : row),
+  );
+  const isOpen = (row: Row): boolean => doubtsOf(row, found).length > 0;
+  while (found.some(isOpen) && left() > 0) {
+    await pause(remote, POLL_MS);
+    found = await Promise.all(
+      found.map((row) => isOpen(row) ? ask(row, row.outlook === UNTOLD ? ageMs : null) : row),
+    );
+  }
+  return found;
+}
+
+/** Null: an earlier release, which does not test itself. */
+async function outlookOf(probe: Probe, ageMs: Millis | null): Promise<Outlook | null> {
+  // A server also answers without it if the word has arrived before the rest of the request.
+  for (let tries = 0; tries < 3; tries++) {
+    const answer = await probe.ask(outlookRequest(ageMs), undefined, {
+      ...probe.place,
+      admin: null,
+    });
+    if (typeof answer !== "string") return UNTOLD;
+    const outlook = outlookIn(answer);
+    if (outlook !== null) return outlook;
+  }
+  return null;
+}

@@ -1,0 +1,71 @@
+// The self-test on real processes: certificates behind open links, a flush that hangs, and what a Java
+// member notices. tests/soak/self_test_test.ts has the other releases.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { setTimeout as wait } from "node:timers/promises";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { hangDisk, lasting, secure, slowDiskLibrary, using } from "../support/servers/secured.ts";
+import { addressesOf, assertUndisturbed, runStatus, statusWith } from "../support/status.ts";
+import { eventually } from "../support/until.ts";
+
+const mayStop = (mixed, sid) => runStatus(addressesOf(mixed), "--may-stop", `${sid}`);
+
+it("status warns of certificates, and says no when they have expired behind open links", async () =>
+  using(await MixedEnsemble.lay([OURS, OURS, OURS]), async (mixed) => {
+    const life = 20;
+    const end = Date.now() + life * 1000;
+    const { renew } = secure(mixed, lasting(life));
+    await mixed.startAll();
+    const leader = await mixed.leader();
+    const early = await mayStop(mixed, leader);
+    assert.match(early.out, /degraded: member 1: its certificate for members expires at/);
+    assert.equal(early.code, 0, early.out);
+    renew();
+    await wait(end + 1000 - Date.now());
+    await mixed.persist([leader], "/still");
+    const late = await mayStop(mixed, leader);
+    assert.match(
+      late.out,
+      /no: .*unable to elect and commit: member \d: its certificate .* expired/,
+    );
+    assert.match(late.out, /member 2: its stores for members have changed, but the old ones are/);
+    assert.equal(late.code, 1);
+    const gauges = await mixed.gauges(leader);
+    assert.deepEqual(
+      ["failures", "unreachable_ports", "warnings"].map((name) => gauges.get(`self_test_${name}`)),
+      ["1", "2", "1"],
+    );
+  }));
+
+it("a leader whose flush hangs steps down, and nobody else may stop until it is back", async () => {
+  const env = {};
+  const settings = { syncLimit: "8" };
+  await using(await MixedEnsemble.lay([OURS, OURS, OURS], { env, settings }), async (mixed) => {
+    env.LD_PRELOAD = slowDiskLibrary(mixed.dir);
+    await mixed.startAll();
+    const old = await mixed.leader();
+    const others = mixed.sids.filter((sid) => sid !== old);
+    const release = hangDisk(mixed, old);
+    await mixed.persist(others, "/first");
+    const said = /stepping down as leader.*a flush of the log hangs, and the others are a quorum/;
+    await eventually(() => said.test(mixed.server(old).log()), mixed.server(old).log);
+    await mixed.persist(others, "/second");
+    assert.notEqual(await mixed.leader(), old);
+    assert.equal((await mayStop(mixed, others[0])).code, 1);
+    release();
+    await statusWith(mixed, ({ members }) => members.every(({ zxid }) => zxid !== null));
+    assert.equal((await mayStop(mixed, others[0])).code, 0);
+  });
+});
+
+it(
+  "tests do not disturb a Java member",
+  { skip: javaUnavailable() ?? false },
+  async () =>
+    using(await MixedEnsemble.lay([OURS, "3.9.6", OURS]), async (mixed) => {
+      secure(mixed);
+      await assertUndisturbed(mixed, 2);
+    }),
+);
