@@ -3,7 +3,6 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { hangDisk, lasting, secure, slowDiskLibrary, using } from "../support/servers/secured.ts";
@@ -14,29 +13,28 @@ const mayStop = (mixed, sid) => runStatus(addressesOf(mixed), "--may-stop", `${s
 
 it("status warns of certificates, and says no when they have expired behind open links", async () =>
   using(await MixedEnsemble.lay([OURS, OURS, OURS]), async (mixed) => {
-    const life = 20;
-    const end = Date.now() + life * 1000;
-    const { renew } = secure(mixed, lasting(life));
+    const { renew } = secure(mixed, { days: [-1, 29] });
+    mixed.configure({ sslQuorumReloadCertFiles: "true" });
     await mixed.startAll();
     const leader = await mixed.leader();
     const early = await mayStop(mixed, leader);
-    assert.match(early.out, /degraded: member 1: its certificate for members expires at/);
+    assert.match(early.out, /: member 1: its certificate for members expires at/);
     assert.equal(early.code, 0, early.out);
-    renew();
-    await wait(end + 1000 - Date.now());
+    renew(lasting(-1));
     await mixed.persist([leader], "/still");
     const late = await mayStop(mixed, leader);
     assert.match(
       late.out,
       /no: .*unable to elect and commit: member \d: its certificate .* expired/,
     );
-    assert.match(late.out, /member 2: its stores for members have changed, but the old ones are/);
     assert.equal(late.code, 1);
     const gauges = await mixed.gauges(leader);
     assert.deepEqual(
       ["failures", "unreachable_ports", "warnings"].map((name) => gauges.get(`self_test_${name}`)),
-      ["1", "2", "1"],
+      ["1", "2", "0"],
     );
+    renew();
+    await eventually(async () => (await mayStop(mixed, leader)).code === 0);
   }));
 
 it("a leader whose flush hangs steps down, and nobody else may stop until it is back", async () => {

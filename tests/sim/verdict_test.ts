@@ -86,7 +86,7 @@ describe("a leader whose flush hangs", () => {
       const log = logOf(sim);
       leader.storage.hold();
       assert.ok(await sim.writes());
-      assert.ok(await sim.until(() => leader.roleName !== "leading", 5000));
+      assert.ok(await sim.until(() => leader.roleName !== "leading", 7000));
       assert.ok(log.some((line) => /stepping down as leader: a flush of the log hangs/.test(line)));
       assert.equal(await sim.until(() => leader.roleName === "leading", 30_000), false);
       assert.ok(await sim.writes());

@@ -92,9 +92,9 @@ describe("status of Java servers", { skip }, () => {
       using(
         await MixedEnsemble.lay([release, release, release], { ownHosts: true }),
         async (java) => {
-          const end = Date.now() + 60_000;
+          const end = Date.now() + 120_000;
           secure(java, {
-            ...lasting(60),
+            ...lasting(120),
             hosts: ["127.0.0.1", ...java.seats.map(({ host }) => host)],
           });
           const [{ clientPort, dir }] = java.seats;
