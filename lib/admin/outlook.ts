@@ -3,8 +3,9 @@
 
 import * as z from "zod/mini";
 import type { Sid } from "../base/ids.ts";
-import type { CertificateEnd, Millis } from "../ports.ts";
+import type { Millis } from "../ports.ts";
 import { readJson } from "../text/json.ts";
+import { javaDate } from "./java_text.ts";
 
 /** With one of these, a member can neither lead nor help to commit. */
 const DISABLING = [
@@ -48,17 +49,16 @@ export const CERTIFICATE_WARNING: Millis = 30 * DAY;
 
 /** `other` has shown the certificate; null: it is the server's own. */
 export function certificateFlaw(
-  { use, endsAt }: CertificateEnd,
+  { use, endsAt }: { readonly use: string; readonly endsAt: Millis },
   wall: Millis,
   other: Sid | null = null,
 ): Flaw | null {
   if (endsAt - wall > CERTIFICATE_WARNING) return null;
   const isOver = endsAt < wall;
-  const time = `${new Date(endsAt).toISOString().slice(0, 16).replace("T", " ")} UTC`;
   return {
     code: isOver && use === "members" ? "certificate-expired" : "certificate-ends",
     other,
-    why: `its certificate for ${use} ${isOver ? "expired" : "expires"} at ${time}`,
+    why: `its certificate for ${use} ${isOver ? "expired" : "expires"} on ${javaDate(endsAt)}`,
   };
 }
 

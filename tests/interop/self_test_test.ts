@@ -18,7 +18,7 @@ it("status warns of certificates, and says no when they have expired behind open
     await mixed.startAll();
     const leader = await mixed.leader();
     const early = await mayStop(mixed, leader);
-    assert.match(early.out, /: member 1: its certificate for members expires at/);
+    assert.match(early.out, /: member 1: its certificate for members expires on/);
     assert.equal(early.code, 0, early.out);
     renew(lasting(-1));
     await mixed.persist([leader], "/still");

@@ -103,7 +103,7 @@ describe("status of Java servers", { skip }, () => {
           await java.startAll();
           const ask = () => runStatus(join(dir, "zoo.cfg"), "--may-stop", "1");
           const early = await ask();
-          assert.match(early.out, /member 2: its certificate for members expires at/);
+          assert.match(early.out, /member 2: its certificate for members expires on/);
           assert.equal(early.code, 0, early.out);
           await wait(end + 1000 - Date.now());
           const late = await ask();

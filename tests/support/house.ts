@@ -49,7 +49,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   admin: WIRE,
   peer: [...WIRE, "config", "store", "zab", "server", "admin"],
   client: WIRE,
-  remote: [...WIRE, "ports", "config", "zab", "admin", "client"],
+  remote: [...WIRE, "ports", "config", "tls", "zab", "admin", "peer", "client"],
   console: [...WIRE, "ports", "admin", "peer", "client", "remote", "web"],
   wireshark: [...WIRE, "zab", "client"],
   undo: [...WIRE, "client"],
@@ -92,7 +92,7 @@ const DRIVERS =
 const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] = [
   [
     /^zod\/mini$/,
-    /^lib\/(text|config|backup|peer\/operators|console|conform|cli)\//,
+    /^lib\/(text|config|backup|peer\/operators|console|conform|cli)\/|^lib\/admin\/outlook/,
     "the readers of settings and of JSON",
   ],
   [/^@std\/(bytes|cli)(\/[\w-]+)?$/, /^lib\/|^jute\/|^tests\/|^bench\/|^mod\.ts$/, "lib"],
