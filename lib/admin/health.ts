@@ -4,7 +4,7 @@
 import { counterOf, hex, maxOf, type Sid } from "../base/ids.ts";
 import { gaugeOf } from "./facts.ts";
 import { flawFindings, notChecked, whyNoSuccession } from "./next_election.ts";
-import type { FlawCode } from "./outlook.ts";
+import { type FlawCode, isGrave } from "./outlook.ts";
 import {
   active,
   LAG_MS,
@@ -67,13 +67,14 @@ const CHECKS = [
   digests,
   memberships,
   outdated,
+  graveFlaws,
   absent,
   dropped,
   disks,
   memories,
   lags,
   ahead,
-  flawFindings,
+  otherFlaws,
   spare,
   succession,
   counter,
@@ -298,6 +299,15 @@ function* dropped(sight: Sight): Iterable<Finding> {
     reason: `the leader counts only ${counted} of the ${claimed} voters that claim to follow it`,
     advice: "the leader's log names the member that it has lost; check the link between them",
   };
+}
+
+/** These may be why a member does not serve, so they come before that. */
+function graveFlaws(sight: Sight): Finding[] {
+  return flawFindings(sight).filter(({ code }) => isGrave(code));
+}
+
+function otherFlaws(sight: Sight): Finding[] {
+  return flawFindings(sight).filter(({ code }) => !isGrave(code));
 }
 
 function* memories({ members }: Sight): Iterable<Finding> {

@@ -2,7 +2,7 @@
 // found, what that means for a stop, and what nobody has checked. health.ts has the rest.
 
 import type { Sid } from "../base/ids.ts";
-import { type Flaw, type FlawCode, flawText, isBetween, isDisabling } from "./outlook.ts";
+import { type Flaw, type FlawCode, flawText, isBetween, isDisabling, isGrave } from "./outlook.ts";
 import { obstacleOf } from "./prospects.ts";
 import {
   active,
@@ -41,8 +41,7 @@ interface FlawFinding {
 
 /** The gravest come first. */
 export function flawFindings({ members }: Sight): FlawFinding[] {
-  const rank = (flaw: Flaw): number =>
-    isDisabling(flaw) || flaw.code === "certificate-expired" ? 0 : isBetween(flaw) ? 1 : 2;
+  const rank = (flaw: Flaw): number => isGrave(flaw.code) ? 0 : isBetween(flaw) ? 1 : 2;
   const found = members.flatMap((member) =>
     [...member.outlook?.flaws ?? [], ...member.outside]
       .filter((flaw) => isCurrent(flaw, members)).map((flaw) => ({ member, flaw }))

@@ -39,8 +39,9 @@ export interface Outlook {
   readonly mute: readonly Sid[];
 }
 
-export const isDisabling = ({ code, other }: Flaw): boolean =>
-  other === null && DISABLING.some((one) => one === code);
+export const isGrave = (code: FlawCode): boolean => DISABLING.some((one) => one === code);
+
+export const isDisabling = ({ code, other }: Flaw): boolean => other === null && isGrave(code);
 
 export const isBetween = ({ code }: Flaw): boolean => BETWEEN.some((one) => one === code);
 

@@ -35,10 +35,10 @@ export async function withOutlooks<Row extends SeenMember & { readonly probe: Pr
     ...row,
     outlook: await outlookOf(row.probe, age),
   });
-  const ours = active(rows).filter(({ facts }) => facts.isZkpeer);
-  let found = await Promise.all(
-    rows.map((row) => ours.some((one) => one === row) ? ask(row, ageMs) : row),
-  );
+  let found = await Promise.all(rows.map(async (row) => {
+    if (row.facts.state === "looking") return { ...row, outlook: await flawsOfOutsider(row.probe) };
+    return active([row]).at(0)?.facts.isZkpeer === true ? await ask(row, ageMs) : row;
+  }));
   const isOpen = (row: Row): boolean => doubtsOf(row, found).length > 0;
   while (found.some(isOpen) && left() > 0) {
     await pause(remote, POLL_MS);
@@ -53,13 +53,20 @@ export async function withOutlooks<Row extends SeenMember & { readonly probe: Pr
 async function outlookOf(probe: Probe, ageMs: Millis | null): Promise<Outlook | null> {
   // A server also answers without it if the word has arrived before the rest of the request.
   for (let tries = 0; tries < 3; tries++) {
-    const answer = await probe.ask(outlookRequest(ageMs), undefined, {
-      ...probe.place,
-      admin: null,
-    });
-    if (typeof answer !== "string") return UNTOLD;
+    const answer = await askFor(probe, ageMs);
+    if (typeof answer !== "string" || !/^Mode: /m.test(answer)) return UNTOLD;
     const outlook = outlookIn(answer);
     if (outlook !== null) return outlook;
   }
   return null;
 }
+
+/** They may explain why a member does not serve. It does not say whether it is a zkpeer. */
+async function flawsOfOutsider(probe: Probe): Promise<Outlook | null> {
+  const answer = await askFor(probe, null);
+  const outlook = typeof answer === "string" ? outlookIn(answer) : null;
+  return outlook && { ...outlook, doubts: [] };
+}
+
+const askFor = (probe: Probe, ageMs: Millis | null): ReturnType<Probe["ask"]> =>
+  probe.ask(outlookRequest(ageMs), undefined, { ...probe.place, admin: null });

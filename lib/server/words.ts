@@ -22,12 +22,11 @@ export function wordOf(frames: FrameSplitter): AskedWord | null | undefined {
   if (queue.intAt(0) === TELNET_CLOSE) return { word: "telnet close", mask: null };
   const word = frames.peekWord();
   if (!isFourLetterWord(word)) return null;
-  // The int at offset 1 ends with the byte after the word.
-  if (word === "srvr" && queue.size > 4 && (queue.intAt(1) & 0xff) === OUTLOOK_MARK >>> 24) {
-    return queue.size < 12 ? undefined : { word, mask: BigInt(queue.intAt(8)) };
-  }
-  if (word !== "stmk") return { word, mask: null };
+  const hasArgument = word === "stmk" ||
+    (word === "srvr" && queue.size > 4 && queue.byteAt(4) === OUTLOOK_MARK >>> 24);
+  if (!hasArgument) return { word, mask: null };
   if (queue.size < 4 + STMK_MASK_BYTES) return undefined;
+  if (word === "srvr") return { word, mask: BigInt(queue.intAt(8)) };
   const low = BigInt.asUintN(32, BigInt(queue.intAt(8)));
   return { word, mask: (BigInt(queue.intAt(4)) << 32n) | low };
 }

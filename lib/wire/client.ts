@@ -248,7 +248,7 @@ export const FOUR_LETTER_WORDS: readonly string[] = [
   ..."srst srvr stat stmk wchc wchp wchs".split(" "),
 ];
 /**
- * A zkpeer adds its outlook to `srvr` if eight more bytes come with the word: this mark and an int. It
+ * A zkpeer puts its outlook before `srvr` if eight more bytes come with the word: this mark and an int. It
  * repeats the tests whose results are older than so many ms; none if the int is negative.
  */
 export const OUTLOOK_MARK = 0x01000000;

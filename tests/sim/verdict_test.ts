@@ -90,6 +90,10 @@ describe("a leader whose flush hangs", () => {
       assert.ok(log.some((line) => /stepping down as leader: a flush of the log hangs/.test(line)));
       assert.equal(await sim.until(() => leader.roleName === "leading", 30_000), false);
       assert.ok(await sim.writes());
+      assert.equal(
+        (await sim.health()).reason,
+        `member ${leader.sid}: a flush has not ended for 2.5 s`,
+      );
       followers.find((node) => node === sim.cluster.leader()).crash();
       assert.equal(await sim.until(() => leader.roleName === "leading", 30_000), false);
       leader.storage.release();

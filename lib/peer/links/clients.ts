@@ -8,13 +8,12 @@ import { isAnyHost, javaHost, listenerText } from "../../base/address.ts";
 import { type AuthOptions, x509Ids } from "../../auth/mod.ts";
 import { assert } from "../../base/assert.ts";
 import { Fault } from "../../base/errors.ts";
-import { Input } from "../../codec/input.ts";
 import type { Address, Clock, Closable, Link, Millis, Network, Trace } from "../../ports.ts";
 import type { Connection } from "../../server/connection.ts";
 import type { ClientConn } from "../../server/request.ts";
 import type { Server } from "../../server/server.ts";
-import { isFourLetterWord, STMK_MASK_BYTES } from "../../wire/client.ts";
-import { ByteQueue } from "../../wire/frames.ts";
+import { wordOf } from "../../server/words.ts";
+import { ByteQueue, FrameSplitter } from "../../wire/frames.ts";
 import { LoneClient } from "./lone_client.ts";
 
 export interface ClientListenerOptions {
@@ -206,6 +205,7 @@ export class ClientListener {
     this.#unserved.set(link, this.#clock.now().mono + this.#options.idleMs);
     if (this.#unserved.size === 1) this.#wakeForUnserved();
     const queue = new ByteQueue();
+    const frames = new FrameSplitter(0, "client link", queue);
     const finish = (): void => {
       this.#unserved.delete(link);
       link.end();
@@ -214,13 +214,10 @@ export class ClientListener {
       bytes: (chunk) => {
         if (!this.#unserved.has(link)) return;
         queue.push(chunk);
-        if (queue.size < 4) return;
-        const word = String.fromCharCode(...[0, 1, 2, 3].map((i) => queue.byteAt(i)));
-        if (!isFourLetterWord(word)) return finish();
-        if (word === "stmk" && queue.size < 4 + STMK_MASK_BYTES) return;
-        queue.skip(4);
-        const mask = word === "stmk" ? new Input(queue.take(STMK_MASK_BYTES)).long() : null;
-        link.write(new TextEncoder().encode(this.#handler.word(word, mask)));
+        const asked = wordOf(frames);
+        if (asked === undefined) return;
+        if (asked === null) return finish();
+        link.write(new TextEncoder().encode(this.#handler.word(asked.word, asked.mask)));
         finish();
       },
       drained: () => {},

@@ -95,7 +95,7 @@ export class Operator {
     const { selfTest } = this.#shown;
     if (word !== "srvr" || mask === null || !selfTest) return answer;
     if (mask >= 0n) selfTest.renew(Number(mask));
-    return answer + outlookLine(selfTest.outlook);
+    return outlookLine(selfTest.outlook) + answer;
   }
 
   prometheusView(): PrometheusView {
