@@ -60,6 +60,7 @@ it(`a sound mixed ensemble raises no alarm in ${MINUTES} minutes`, { skip }, asy
     mixed.configure({
       "client.portUnification": "true",
       serverCnxnFactory: "org.apache.zookeeper.server.NettyServerCnxnFactory",
+      "authProvider.1": "org.apache.zookeeper.server.auth.X509AuthenticationProvider",
       "ssl.keyStore.location": keyStore,
       "ssl.trustStore.location": trustStore,
     });
