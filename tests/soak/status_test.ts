@@ -85,7 +85,9 @@ it(`a sound mixed ensemble raises no alarm in ${MINUTES} minutes`, { skip }, asy
       };
       const counts = { writes: 0, probes: 0, questions: 0 };
       const repeat = async (everyMs, work) => {
-        do await work(); while (await wait(everyMs, true, { signal: over }).catch(() => false));
+        do await work().catch((error) => alarm(`${error}`)); while (
+          await wait(everyMs, true, { signal: over }).catch(() => false)
+        );
       };
       const load = mixed.seats.map(async ({ host, clientPort }) => {
         const tls = { keyStore, trustStore };

@@ -111,7 +111,7 @@ export function statusWith(mixed: MixedEnsemble, claim: (status: Status) => bool
 const USUAL = /Processing \w+ command|four letter word|Accepted socket|Closed socket|fsync-ing/;
 /** What Java logs for one test. With SASL, it also tells of the login. */
 const KNOCK =
-  /Received connection request|arbitrary identifier|Invalid server id|Accepted TLS|authentic|Setting authorizedID/i;
+  /Received connection request|arbitrary identifier|Invalid server id|Accepted TLS|authentic|Setting authorizedID|Using DIGEST-MD5/i;
 
 /**
  * Starts the members, and lets the two zkpeers test member `sid` twice. That member may log a few

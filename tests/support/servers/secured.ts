@@ -44,12 +44,15 @@ export function hangDisk(mixed: MixedEnsemble, sid: number): () => void {
   return () => rmSync(mark);
 }
 
-/** Closes the ensemble and removes its folder after `use`. */
+/** Closes the ensemble after `use`, and removes its folder unless that has failed. */
 export async function using(mixed: MixedEnsemble, use: (mixed: MixedEnsemble) => Promise<void>) {
   try {
     await use(mixed);
+  } catch (error) {
+    console.log(`the logs are in ${mixed.dir}`);
+    throw error;
   } finally {
     await mixed.close();
-    rmSync(mixed.dir, { recursive: true });
   }
+  rmSync(mixed.dir, { recursive: true });
 }
