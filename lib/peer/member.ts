@@ -174,7 +174,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember {
         heardLooking: (sid) => this.#tests.voters.get(sid)?.looks(this.#clock.now().mono),
         knocked: (isConsulted) => {
           if (isConsulted) this.#tests.renew(0);
-          return new TextEncoder().encode(outlookLine(this.#tests.outlook));
+          return outlookLine(this.#tests.outlook);
         },
         fatal: (fault) => context.fatal(fault, ExitCode.electionPort),
       },

@@ -2,10 +2,12 @@
 // each member sends to which. It uses the members' own decoder, and also keeps what that cannot
 // read.
 
+import { outlookIn } from "../../lib/admin/outlook.ts";
 import { isFault } from "../../lib/base/errors.ts";
 import type { Notification } from "../../lib/records/election.ts";
 import {
   type InitialMessage,
+  isKnock,
   type NotificationForm,
   readInitialMessage,
   readNotification,
@@ -58,7 +60,7 @@ export class ElectionTaps {
     const message = readInitialMessage(bytes);
     queue.push(typeof message === "number" ? bytes : bytes.subarray(message.size));
     if (typeof message === "number") return false;
-    this.greetings.push({ from, to, message });
+    if (!isKnock(message.sid)) this.greetings.push({ from, to, message });
     return true;
   }
 
@@ -66,6 +68,7 @@ export class ElectionTaps {
     try {
       for (let payload = frames.next(); payload !== null; payload = frames.next()) {
         const { form, notification } = readNotification(payload);
+        if (outlookIn(notification.config ?? "") !== null) continue; // the answer to a test
         this.notifications.push({ from, to, form, notification, size: payload.length });
       }
     } catch (fault) {

@@ -8,6 +8,7 @@ import {
   ADDRESS_TEXT_MAX,
   GREETING_V1,
   GREETING_V2,
+  isKnock,
   readInitialMessage,
   readNotification,
 } from "../../wire/election.ts";
@@ -121,6 +122,8 @@ export class ElectionConversation extends FramedConversation {
   readonly #handler: ConversationHandler;
   /** The greeting of the side that dialled is still to come. */
   #wantsGreeting: boolean;
+  /** A zkpeer only tests the port: neither the sid nor the answer says anything about an election. */
+  #isKnock = false;
 
   constructor(opening: Opening) {
     super(opening);
@@ -167,7 +170,8 @@ export class ElectionConversation extends FramedConversation {
     const { side, bytes, start, end } = piece;
     const { members } = this.state;
     const sid = i64(bytes, start) >= 0n ? i64(bytes, start) : i64(bytes, start + SID_SIZE);
-    if (end - start >= SID_SIZE) {
+    this.#isKnock = isKnock(sid);
+    if (end - start >= SID_SIZE && !this.#isKnock) {
       this.conn.sids[side] = sid;
       members.runsAt(this.conn.names[side], sid);
     }
@@ -179,6 +183,7 @@ export class ElectionConversation extends FramedConversation {
           const names = greeting.addresses.map(addressText);
           for (const name of names) members.listens(name, sid);
           note = names.length === 0 ? `from ${sid}` : `from ${sid} at ${names.join(", ")}`;
+          if (this.#isKnock) note = "a test of this port";
         }
       } catch (error) {
         if (!isFault(error)) throw error;
@@ -200,11 +205,12 @@ export class ElectionConversation extends FramedConversation {
 
   #notification(piece: Piece): void {
     const { side, bytes, start, end, time } = piece;
-    this.state.counter?.notification(this.conn, time);
+    if (!this.#isKnock) this.state.counter?.notification(this.conn, time);
     let name = "(malformed)";
     let note = "";
     let zxid: bigint | null = null;
-    if (piece.lost > 0) {
+    if (this.#isKnock) [name, note] = ["answer", "the results of its self-tests"];
+    else if (piece.lost > 0) {
       name = end - start >= 8 ? STATE_NAMES.get(i32(bytes, start + 4)) ?? "(cut)" : "(cut)";
     } else {
       try {

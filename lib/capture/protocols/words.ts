@@ -22,7 +22,8 @@ export const words: ProtocolDefinition = {
   start(bytes, start, end) {
     const word = String.fromCharCode(...bytes.subarray(start, start + 4));
     const isAlone = end - start === 4 || bytes[start + 4] === LF || bytes[start + 4] === CR ||
-      (word === "stmk" && end - start <= STMK_SIZE);
+      (word === "stmk" && end - start <= STMK_SIZE) ||
+      (word === "srvr" && end - start === STMK_SIZE); // with a request for the outlook
     return WORDS.has(word) && isAlone ? { role: "client", why: `the word ${word}` } : null;
   },
   lone: {

@@ -50,7 +50,7 @@ export class PacketLink {
     this.#parts = parts;
     this.name = parts.name;
     parts.link.attach({
-      bytes: (chunk) => this.#bytes(chunk),
+      bytes: (chunk) => this.bytes(chunk),
       drained: () => {},
       closed: () => {
         if (this.isClosed) return;
@@ -150,7 +150,7 @@ export class PacketLink {
     return found === "closed" ? null : found;
   }
 
-  #bytes(chunk: Uint8Array): void {
+  bytes(chunk: Uint8Array): void {
     if (this.isClosed) return;
     this.#reader.push(chunk);
     try {

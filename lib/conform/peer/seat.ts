@@ -79,10 +79,18 @@ export class Seat {
   async open(): Promise<void> {
     const { election, quorum } = this.#parts;
     await this.#listen(election, (link) => this.#greeted(link));
-    await this.#listen(quorum, (link) => {
-      this.learners.push(this.packetLink(link, "learner"));
-      this.#parts.bell.ring();
-    });
+    // A connection that sends nothing only tests the port.
+    await this.#listen(quorum, (link) =>
+      link.attach({
+        bytes: (chunk) => {
+          const learner = this.packetLink(link, "learner");
+          this.learners.push(learner);
+          learner.bytes(chunk);
+          this.#parts.bell.ring();
+        },
+        drained: () => {},
+        closed: () => {},
+      }));
   }
 
   close(): void {

@@ -16,7 +16,7 @@ import {
   formFor,
   GREETING_V1,
   GREETING_V2,
-  NAMELESS_SID,
+  isKnock,
   type NotificationForm,
   notificationFrame,
   readInitialMessage,
@@ -30,6 +30,8 @@ import {
   type ElectionEvent,
   type ElectionOptions,
   type Electorate,
+  NOBODY,
+  NOTIFICATION_VERSION,
   ServerState,
   type Vote,
 } from "../../zab/election/election.ts";
@@ -70,7 +72,7 @@ export interface ElectionServiceHandler {
   /** A server has said that it looks for a leader. */
   heardLooking?(sid: Sid): void;
   /** The answer to a member that tests this port (self_test/knock.ts). */
-  knocked?(isConsulted: boolean): Uint8Array;
+  knocked?(isConsulted: boolean): string;
   /** The listener could not be bound (exit code 14). */
   fatal(fault: Fault): void;
 }
@@ -102,6 +104,16 @@ export interface ElectionPorts {
   /** SASL with other members, if it is configured. */
   readonly sasl?: MemberSasl | null;
 }
+
+/** Carries the answer to a test in place of a configuration, so that any decoder can read it. */
+const NO_VOTE = {
+  state: ServerState.observing,
+  leader: NOBODY,
+  zxid: NOBODY,
+  electionEpoch: 0n,
+  peerEpoch: NOBODY,
+  version: NOTIFICATION_VERSION,
+} as const;
 
 /** Bytes of answers that the other side of a link may leave unread. */
 const UNSENT_MAX = 1 << 20;
@@ -398,7 +410,7 @@ export class ElectionService {
   #answerKnock(id: LinkId, link: Link, sid: Sid): void {
     this.#wires.delete(id);
     const answer = this.#handler.knocked?.(sid === CONSULTING_SID);
-    if (answer !== undefined) link.write(answer);
+    if (answer !== undefined) link.write(notificationFrame({ ...NO_VOTE, config: answer }, 44));
     link.end();
     this.#mesh.step({ type: "closed", link: id });
   }
@@ -660,8 +672,6 @@ export class ElectionService {
 function rethrow(fault: Fault): never {
   throw fault;
 }
-
-const isKnock = (sid: Sid): boolean => sid === NAMELESS_SID || sid === CONSULTING_SID;
 
 const areEqual = (a: readonly Address[], b: readonly Address[]): boolean =>
   a.length === b.length && a.every(({ host, port }, i) => b[i].host === host && b[i].port === port);

@@ -17,6 +17,8 @@ import { authenticate, type MemberSasl } from "../links/member_sasl.ts";
 
 /** After this time without an answer, we close our side. */
 const ANSWER: Millis = 500;
+/** The answer is a notification. Its text follows its length and 44 bytes. */
+const TEXT_AT = 48;
 const ANSWER_MAX = 256 << 10;
 
 export interface KnockPorts {
@@ -86,7 +88,7 @@ function awaitClose(
   };
   const end = (fault: Fault | null): void => {
     close();
-    const outlook = outlookIn(new TextDecoder().decode(concat(chunks)));
+    const outlook = outlookIn(new TextDecoder().decode(concat(chunks).subarray(TEXT_AT)));
     done(outlook === null ? fault : null, outlook);
   };
   link.attach({
