@@ -11,6 +11,7 @@ import { javaDate } from "./java_text.ts";
 const DISABLING = [
   "disk-hangs",
   "disk-fails",
+  "disk-unwritable",
   "few-handles",
   "port-closed",
   "certificate-expired",

@@ -43,8 +43,7 @@ export function obstacleOf(remainder: Remainder, reports: Reports): string | nul
 }
 
 /** Such a member stands aside, or ends when it writes its epoch. */
-const keepsFromLeading = ({ code }: Flaw): boolean =>
-  code === "disk-hangs" || code === "disk-fails";
+const keepsFromLeading = ({ code }: Flaw): boolean => code.startsWith("disk-");
 
 const said = (sid: Sid, flaw: Flaw | undefined): string | null =>
   flaw === undefined ? null : `member ${sid}: ${flawText(flaw)}`;

@@ -45,11 +45,13 @@ export function readinessOf({ mode, zabState, disk, flaws = [] }: ServerConditio
   if (mode === "read-only") return no("has no quorum and serves only reads");
   const isLow = disk === "full" || disk === "no-inodes";
   if (disk !== null && (!isLow || mode === "standalone")) return no(WHY_NOT_WRITING[disk]);
-  const broken = flaws.find(({ code }) =>
-    code === "disk-hangs" || (code === "disk-fails" && !isLow)
-  );
+  // For a full or read-only disk, `disk` is newer than the self-test.
+  const broken = flaws.find(({ code }) => code === "disk-hangs" || code === "disk-fails");
   if (broken !== undefined) return no(`cannot use its disk: ${broken.why}`);
-  const warnings = [...isLow ? [`it ${WHY_NOT_WRITING[disk]}`] : [], ...flaws.map(flawText)];
+  const warnings = [
+    ...isLow ? [`it ${WHY_NOT_WRITING[disk]}`] : [],
+    ...flaws.filter(({ code }) => code !== "disk-unwritable").map(flawText),
+  ];
   const rest = warnings.map((warning) => `warning: ${warning}\n`).join("");
   return { isGood: true, line: `ready: the server serves as ${mode}\n${rest}` };
 }

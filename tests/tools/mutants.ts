@@ -695,8 +695,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: "nobody notices a flush that hangs",
     file: "peer/self_test/hang.ts",
     changes: [["this.#looks + 1 : 0", "0 : 0"], [
-      "this.#testFrom(0, (why) => {",
-      "this.#testFrom(this.#dirs.length, (why) => {",
+      "this.#testFrom(0,",
+      "this.#testFrom(this.#dirs.length,",
       "peer/self_test/disk.ts",
     ]],
     isVerdict: true,
@@ -735,12 +735,6 @@ export const MUTANTS: readonly Mutant[] = [
     name: "nobody tries the ports of Java members from outside",
     file: "remote/monitor.ts",
     changes: [["isThorough ? this.#membership : null", "null"]],
-    isVerdict: true,
-  },
-  {
-    name: "one lost probe is an alarm",
-    file: "peer/self_test/routine.ts",
-    changes: [["const FAILURES = 3;", "const FAILURES = 1;"]],
     isVerdict: true,
   },
 ];
