@@ -97,7 +97,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember {
   readonly #room: DiskRoom;
   readonly #port: QuorumPort;
   readonly #tests: SelfTest;
-  readonly #knockPorts: KnockPorts;
+  readonly #knockPorts: Omit<KnockPorts, "newClock">;
   /** The current election began while the disk hung. */
   #isAsideForDisk = false;
   /** For how many looks of the self-test this leader has stayed although its flush hangs. */
@@ -144,7 +144,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember {
     this.current = new CurrentRole(context, this);
     this.#clock = context.newClock();
     this.#tests = ports.tests;
-    this.#knockPorts = { network, sasl, newClock: () => context.newClock() };
+    this.#knockPorts = { network, sasl };
     this.#room = new DiskRoom(context.replica.store, note);
     this.#port = new QuorumPort(network, context.newClock(), note);
     this.#readOnly = config.readOnlyModeEnabled
@@ -171,7 +171,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember {
         decided: (vote, state) => this.#decided(vote, state),
         voterLooks: (sid, isCandidate) => this.leaderRole?.voterLooks(sid, isCandidate),
         newerConfig: (text) => this.#gossiped(text),
-        heardLooking: (sid) => this.#tests.voters.get(sid)?.looks(this.#clock.now().mono),
+        heardLooking: (sid) => this.#tests.voters.get(sid)?.looks(),
         knocked: (isConsulted) => {
           if (isConsulted) this.#tests.renew(0);
           return outlookLine(this.#tests.outlook);
@@ -227,8 +227,8 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember {
     return voters.has(sid) ? [...voters].filter((other) => other !== sid) : [];
   }
 
-  newTests(sid: Sid): VoterTests {
-    return new VoterTests(sid, this.#knockPorts, {
+  newTests(sid: Sid, newClock: () => Clock): VoterTests {
+    return new VoterTests(sid, { ...this.#knockPorts, newClock }, {
       election: () => this.#electionAddresses(sid),
       // While this member looks, it does not know who leads.
       quorum: () =>

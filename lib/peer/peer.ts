@@ -70,6 +70,8 @@ const USUAL_SYNC_LIMIT = 5;
 export interface PeerPorts extends Pick<SelfTestPorts, "certificates" | "hasHandles"> {
   /** A new clock, with an alarm of its own. */
   newClock(): Clock;
+  /** For the self-test, if a test moves the other clocks forward: disks and links take real time. */
+  readonly newRealClock?: () => Clock;
   /** For links between members, and for clients unless `clientNetwork` is given. */
   readonly network: Network;
   /** Listens at `clientPort`. */
@@ -294,7 +296,8 @@ export class Peer implements RoleContext {
   #testSelf(): SelfTest {
     const { syncLimitTicks, tickTimeMs, mode } = this.config;
     const ticks = mode === "standalone" ? USUAL_SYNC_LIMIT : syncLimitTicks;
-    return this.selfTest = new SelfTest(this.#ports, this.store, ticks * tickTimeMs);
+    const ports = { ...this.#ports, newClock: this.#ports.newRealClock ?? this.#ports.newClock };
+    return this.selfTest = new SelfTest(ports, this.store, ticks * tickTimeMs);
   }
 
   #beGuest(): void {

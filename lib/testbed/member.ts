@@ -141,6 +141,7 @@ export class TestMember implements EmbeddedServer {
     return {
       ...ports,
       newClock: () => time.clock(ports.newClock()),
+      newRealClock: ports.newClock,
       network: links.of(this.number, network),
       clientNetwork: this.clients.over(clientNetwork),
       ...(secureNetwork === undefined ? {} : { secureNetwork: this.clients.over(secureNetwork) }),

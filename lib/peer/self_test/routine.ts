@@ -65,7 +65,8 @@ export class Routine {
   }
 
   /** What is tested has changed. The next run comes soon, and the next question waits for it. */
-  outdate(now: Millis): void {
+  outdate(): void {
+    const now = this.#clock.now().mono;
     this.#knownAt = -Infinity;
     this.#outdatedAt = now;
     this.#hurry(now + EVERY);

@@ -33,7 +33,7 @@ export interface TestedMember {
   readonly portTest: Test;
   /** The other voters; empty if this member does not vote. */
   otherVoters(): Iterable<Sid>;
-  newTests(sid: Sid): VoterTests;
+  newTests(sid: Sid, newClock: () => Clock): VoterTests;
   /** The results may have changed. */
   tested(): void;
 }
@@ -165,7 +165,7 @@ export class SelfTest {
       for (const routine of routines) routine.stop();
       this.#voters.delete(sid);
     }
-    for (const sid of sids) this.#voters.set(sid, member.newTests(sid));
+    for (const sid of sids) this.#voters.set(sid, member.newTests(sid, this.#ports.newClock));
   }
 
   /** Logs each flaw when it comes and when it goes. */

@@ -55,10 +55,10 @@ export class VoterTests {
   }
 
   /** It looks for a leader. It may have just started, as another program or with new keys. */
-  looks(now: Millis): void {
+  looks(): void {
     this.#answers = false;
     this.#certificateEnd = null;
-    for (const routine of this.routines) routine.outdate(now);
+    for (const routine of this.routines) routine.outdate();
   }
 
   /** Gets an outlook without doubts, for which it has repeated its tests after `since`. */
