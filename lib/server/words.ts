@@ -3,12 +3,12 @@
 //
 // Must agree with NIOServerCnxn.checkFourLetterWord.
 
-import { isFourLetterWord, STMK_MASK_BYTES, TELNET_CLOSE } from "../wire/client.ts";
+import { isFourLetterWord, OUTLOOK_MARK, STMK_MASK_BYTES, TELNET_CLOSE } from "../wire/client.ts";
 import type { FrameSplitter } from "../wire/frames.ts";
 
 export interface AskedWord {
   readonly word: string;
-  /** Only with `stmk`. */
+  /** With `stmk`; with `srvr`, the int of a request for the outlook. */
   readonly mask: bigint | null;
 }
 
@@ -22,8 +22,11 @@ export function wordOf(frames: FrameSplitter): AskedWord | null | undefined {
   if (queue.intAt(0) === TELNET_CLOSE) return { word: "telnet close", mask: null };
   const word = frames.peekWord();
   if (!isFourLetterWord(word)) return null;
-  if (word !== "stmk") return { word, mask: null };
+  const hasArgument = word === "stmk" ||
+    (word === "srvr" && queue.size > 4 && queue.byteAt(4) === OUTLOOK_MARK >>> 24);
+  if (!hasArgument) return { word, mask: null };
   if (queue.size < 4 + STMK_MASK_BYTES) return undefined;
+  if (word === "srvr") return { word, mask: BigInt(queue.intAt(8)) };
   const low = BigInt.asUintN(32, BigInt(queue.intAt(8)));
   return { word, mask: (BigInt(queue.intAt(4)) << 32n) | low };
 }
