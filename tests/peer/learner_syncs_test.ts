@@ -17,26 +17,30 @@ function txnAt(zxid) {
 it("a backlog of many parts pauses, although the link takes everything at once", () => {
   const PARTS = 20n;
   const turns = [];
-  let [sent, most, zxid] = [0, 0, 0n];
+  let [sent, most, zxid, alarm] = [0, 0, 0n, null];
   const link = {
     remote: { host: "a", port: 1 },
     queued: 0,
     write: ({ length }) => !!(sent += length),
   };
   const learner = { sid: 1n, log: null, packets: new PacketLink(link, MIB, {}) };
-  const clock = { now: () => ({ mono: 0 }), wakeAt: (_, wake) => (sent = 0, wake()) };
+  const clock = { now: () => ({ mono: 0 }), wakeAt: (_, wake) => alarm = wake };
   const context = {
     replica: { logSource: () => ({ durable: () => PARTS, read: (first) => [txnAt(first)] }) },
     note: () => {},
     newClock: () => clock,
-    busy: () => turns.push(() => syncs.send(1, learner, learner.stream)),
+    busy: () => turns.push(() => learner.stream && syncs.send(1, learner, learner.stream)),
   };
   const streamed = () => {
     if (++zxid <= PARTS) syncs.beginLog({ link: 1, first: zxid, last: zxid, form: "follower" });
   };
   const options = { committed: { members: new Map() }, packetLimit: MIB };
   const syncs = new LearnerSyncs(context, clock, options, new Map([[1, learner]]), { streamed });
-  for (streamed(); turns.length > 0; most = Math.max(most, sent)) turns.shift()();
+  for (alarm = streamed; alarm !== null; most = Math.max(most, sent)) {
+    turns.push(alarm);
+    [sent, alarm] = [0, null];
+    while (turns.length > 0) turns.shift()();
+  }
   assert.equal(zxid, PARTS + 1n);
   assert.ok(most < 4 * MIB, `${most} bytes in a row`);
 });
