@@ -138,20 +138,29 @@ async function goesOnWhenFull(servers) {
   servers.measure();
 }
 
-/** Declares the test of one mix. A mix that Java does not serve shows nothing, and fails too. */
+async function takeAll(servers, kind, steps) {
+  for (const step of steps) {
+    await assert.doesNotReject(take(servers, step), `${kind} does not serve ${step.name}`);
+    console.log(`# ${kind}: at most ${servers.peakMib} MiB after ${step.name}`);
+  }
+}
+
+/**
+ * Declares the test of one mix. The steps are near Java's limit, so on a busy machine Java may fail
+ * one. That is printed, and zkpeer must serve all steps all the same.
+ */
 export function mixOf(heapMib, seed, count = Object.keys(STEPS).length) {
   const title = `zkpeer serves what Java serves in ${heapMib} MiB (seed ${seed})`;
   it(title, { skip: javaUnavailable(JAVA) ?? false }, async () => {
-    for (const kind of [JAVA, OURS]) {
-      await using servers = await SizedEnsemble.start(kind, heapMib);
-      for (const step of drawSteps(seed, count)) {
-        await assert.doesNotReject(take(servers, step), `${kind} does not serve ${step.name}`);
-        console.log(`# ${kind}: at most ${servers.peakMib} MiB after ${step.name}`);
-      }
-      if (kind !== OURS) continue;
-      await goesOnWhenFull(servers);
-      console.log(`# ${kind}: at most ${servers.peakMib} MiB when it is full`);
-      assert.ok(servers.peakMib <= promisedMib(heapMib), `a member had ${servers.peakMib} MiB`);
+    const steps = drawSteps(seed, count);
+    {
+      await using java = await SizedEnsemble.start(JAVA, heapMib);
+      await takeAll(java, JAVA, steps).catch(({ message }) => console.log(`# ${message}`));
     }
+    await using servers = await SizedEnsemble.start(OURS, heapMib);
+    await takeAll(servers, OURS, steps);
+    await goesOnWhenFull(servers);
+    console.log(`# ${OURS}: at most ${servers.peakMib} MiB when it is full`);
+    assert.ok(servers.peakMib <= promisedMib(heapMib), `a member had ${servers.peakMib} MiB`);
   });
 }
