@@ -186,8 +186,9 @@ describe("writes that are larger than a server takes by default", { skip }, () =
       const client = mixed.client([3]);
       const refused = (path) => client.create(path, LARGE).then(() => 0, (error) => error.code);
       assert.equal(await refused("/large"), ErrorCode.BADARGUMENTS);
+      // Member 2 leads if member 3 starts too late for the election.
       assert.match(
-        mixed.server(3).log(),
+        mixed.server(await mixed.leader()).log(),
         /not every member can read it .*members=1 .*jute.maxbuffer/,
       );
       await mixed.serving();
