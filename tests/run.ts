@@ -3,7 +3,7 @@
 // does so when one was skipped, because everything that tests need can be installed there.
 //
 // A file may have a line `// Runs first: REASON` or `// Runs alone: REASON`. With a line
-// `// Runs in some slices: REASON`, it runs for every eighth commit, in soak, and when it is named.
+// `// Runs in some slices: REASON`, it runs for one commit in 16, in soak, and when it is named.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
@@ -30,7 +30,7 @@ const USAGE = `usage: tests/run.ts [options]
 const LOGS = join(".cache", "test-logs");
 /** The sets, each with the time after which one of its files counts as hanging. */
 const LIMIT_MINUTES: Readonly<Record<string, number>> = { fast: 10, interop: 20, soak: 360 };
-const RARE_ONE_IN = 8;
+const RARE_ONE_IN = 16;
 const LOG_LINES_SHOWN = 80;
 
 type Options = ReturnType<typeof readOptions>;

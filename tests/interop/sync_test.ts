@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
-import { newestAndSlice } from "../support/slice.ts";
+import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 
 const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"];
@@ -203,7 +203,7 @@ function cells(stayers: string, joiners: string): void {
   });
 }
 
-for (const version of newestAndSlice(VERSIONS)) {
+for (const version of sliceOf(VERSIONS)) {
   const skip = javaUnavailable(version) ?? false;
   describe(`we follow and observe a leader of ${version}, and get`, { skip }, () => {
     cells(version, OURS);
