@@ -740,3 +740,47 @@ describe("whole elections", () => {
     }
   });
 });
+
+describe("a voter of two with an oracle", () => {
+  const voters = new Set([1n, 2n]);
+  const BEHIND = 0x100000004n;
+  const LAST_WORDS = {
+    "votes for itself with less history": heard({ leader: 2n, zxid: BEHIND }),
+    "still follows it": heard({ state: ServerState.following, leader: 1n, zxid: BEHIND }),
+    "leads": heard({ state: ServerState.leading, leader: 2n }),
+  };
+
+  /** When server 1 decides to lead, or null. Server 2 answers its votes until `diesAt`. */
+  function leadsAt(answer, diesAt, isAllowed = true) {
+    const election = new Election(electorate(1n, { voters, mayStandAlone: () => isAllowed }));
+    let event = { type: "look", zxid: 0x100000005n, currentEpoch: 1n };
+    for (let now = 0; now < 60_000; now = election.deadline, event = { type: "time" }) {
+      const effects = [...election.step(event, at(now))];
+      for (const { type, to, notification, state } of effects) {
+        if (type === "decided") return state === ServerState.leading ? now : null;
+        if (to === 2n && now >= diesAt) continue;
+        const told = { from: to, notification: to === 1n ? notification : answer };
+        effects.push(...election.step({ type: "notified", ...told }, at(now)));
+      }
+    }
+    return null;
+  }
+
+  it("leads after a second if it never hears the other one", () => {
+    assert.equal(leadsAt(null, 0), 1000);
+  });
+
+  for (const [what, answer] of Object.entries(LAST_WORDS)) {
+    it(`leads alone soon after the death of a voter that ${what}`, () => {
+      for (const diesAt of [1, 500, 2500, 20_000]) {
+        const waitedMs = (leadsAt(answer, diesAt) ?? Infinity) - diesAt;
+        assert.ok(waitedMs > 2000 && waitedMs <= 7000, `${waitedMs} ms after a death at ${diesAt}`);
+        assert.equal(leadsAt(answer, diesAt, false), null);
+      }
+    });
+
+    it(`does not lead alone beside a living voter that ${what}`, () => {
+      assert.equal(leadsAt(answer, Infinity), null);
+    });
+  }
+});

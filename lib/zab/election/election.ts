@@ -218,6 +218,8 @@ export class Election {
   #resendAt: Millis | null = null;
   #resendWait: Millis = 0;
   #finalizeAt: Millis | null = null;
+  /** When another voter was last heard in an election. */
+  #otherHeardAt: Millis = 0;
 
   constructor(electorate: Electorate, options: ElectionOptions = ELECTION_DEFAULTS) {
     this.#electorate = electorate;
@@ -395,6 +397,7 @@ export class Election {
       effects.push(this.#answer(from, this.#current, this.#current.round));
       return effects;
     }
+    if (from !== this.#electorate.sid) this.#otherHeardAt = now.mono;
     const vote = voteOf(n);
     if (vote.state === ServerState.looking && vote.round < this.#round) {
       // A server without a vote does not correct others (see #isRepeated).
@@ -487,7 +490,7 @@ export class Election {
     const proposal = { ...this.#proposal, version: 0, state: ServerState.looking };
     const supporters = supportersOf(this.#received, proposal);
     if (this.#asksNobody || !this.#electorate.isQuorum(supporters)) {
-      this.#finalizeAt = this.#isAlone() ? this.#finalizeAt ?? now.mono + ALONE_MS : null;
+      this.#finalizeAt = this.#isAlone(now) ? this.#finalizeAt ?? now.mono + ALONE_MS : null;
       return [];
     }
     const isOpen = (voter: Sid): boolean => !supporters.has(voter) && !this.#absent.has(voter);
@@ -502,11 +505,16 @@ export class Election {
     return voters.size <= ORACLE_VOTERS_MAX ? mayStandAlone?.() ?? null : null;
   }
 
-  /** Whether nobody else votes and this server may lead alone. */
-  #isAlone(): boolean {
+  /**
+   * Whether nobody else votes and this server may lead alone. A voter that has voted may have died
+   * since. A living one answers the votes that this server repeats.
+   */
+  #isAlone(now: Instant): boolean {
     const { sid } = this.#electorate;
     if (this.#asksNobody || this.#proposal.leader !== sid) return false;
-    return this.#received.size === 1 && this.#received.has(sid) && this.#askOracle() === true;
+    const isOtherSilent = this.#received.size === 1 ||
+      now.mono - this.#otherHeardAt >= 2 * this.#options.maxNotificationMs;
+    return isOtherSilent && this.#received.has(sid) && this.#askOracle() === true;
   }
 
   #heardSettled(from: Sid, vote: Vote): readonly ElectionEffect[] {
