@@ -81,7 +81,15 @@ export class Intake {
   roleChanged(): void {
     const { role } = this.#state.backend;
     this.#isLearner = role === "follower" || role === "observer";
-    this.touched(); // a new leader needs no news from before its time
+    // The next leader may have been counting the timeouts for long, so it needs the news too.
+    this.#touches = this.#isLearner ? this.#touches.filter(({ isOpen }) => isOpen) : [];
+    this.#touchRound += 1;
+    for (const conn of this.#touches) conn.touchRound = this.#touchRound;
+  }
+
+  /** A request of an earlier role goes to the present leader, which must hear of its session. */
+  forwardedAgain({ conn }: Waiting): void {
+    this.#touch(conn);
   }
 
   /** Whether a write that was accepted in an earlier role cannot harm the present leader. */

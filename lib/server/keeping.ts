@@ -162,6 +162,7 @@ export class Keeping {
       if (!conn.isLocal) conn.session = tracker?.get(conn.sessionId) ?? null;
     }
     for (const request of pending.restart(open)) {
+      this.#intake.forwardedAgain(request);
       if (request.waitsFor === "sync") backend.sync(forwarded(request));
       else backend.submit(forwarded(request));
     }

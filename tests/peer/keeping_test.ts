@@ -143,6 +143,44 @@ describe("a member whose leader dies", () => {
     }),
   );
 
+  // The new leader has begun to count the timeout before the member joins it.
+  const LAST_SIGNS = {
+    "a read that the old leader has not heard of": async (sim, zk) => {
+      await zk.exists("/");
+      sim.leader.crash();
+    },
+    "a write that was lost with its report": async (sim, zk) => {
+      sim.cluster.internet.cut(zk.server.host, sim.leader.host);
+      zk.create("/a").catch(() => {});
+      await sim.sleep(300);
+      sim.leader.crash();
+    },
+  };
+  for (const [sign, dieAfter] of Object.entries(LAST_SIGNS)) {
+    it(
+      `tells a leader that it joins late of ${sign}`,
+      held(async (sim) => {
+        const node = sim.cluster.nodes.at(-1);
+        const zk = await sim.at(node);
+        const { sessionId } = zk;
+        await sim.sleep(1000);
+        await dieAfter(sim, zk);
+        sim.cutOff(zk);
+        await sim.sleep(10);
+        node.pause();
+        await sim.sleep(1200);
+        node.resume();
+        await sim.until(() => sim.holds.has(node));
+        assert.deepEqual(sim.holds.get(node), { kept: 1, closed: 0 });
+        await sim.sleep(TIMEOUT_MS - 100);
+        const { sessions } = sim.cluster.leader().peer.tree;
+        assert.ok(sessions.has(sessionId), "the timeout counts from the report");
+        await sim.sleep(1500);
+        assert.ok(!sessions.has(sessionId), "a silent session still expires");
+      }, { observers: 1 }),
+    );
+  }
+
   it(
     "does not count as serving meanwhile",
     held(async (sim) => {

@@ -14,8 +14,10 @@ import { MUTANTS, sourcesOf } from "../tools/mutants.ts";
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const ALWAYS = [1, 3, 5, 7, 10, 12];
 const STRAINED = [
-  [14, false, "a snapshot outlasts initLimit"],
-  [16, true, "an open reconfig promotes a Java observer"],
+  [14, { java: true }, "a snapshot outlasts initLimit"],
+  [16, { java: true, reconfig: true }, "an open reconfig promotes a Java observer"],
+  [323, {}, "an observer brings a kept client from a deposed leader"],
+  [3143, {}, "the voter that an oracle does not favour dies after its vote"],
 ];
 
 describe("an ensemble under a seed", () => {
@@ -47,16 +49,9 @@ describe("an ensemble under a seed", () => {
     });
   }
 
-  for (const [seed, reconfig, what] of STRAINED) {
+  for (const [seed, options, what] of STRAINED) {
     it(`keeps every guarantee under strains (seed ${seed}: ${what})`, () => {
-      const result = tryRun({
-        seed,
-        members: null,
-        minutes: 1,
-        profile: null,
-        java: true,
-        reconfig,
-      });
+      const result = tryRun({ seed, members: null, minutes: 1, profile: null, ...options });
       assert.deepEqual(result.violations, [], result.tail.join("\n"));
     });
   }
