@@ -16,7 +16,9 @@ describe("simulated ensembles", () => {
     const failed: string[] = [];
     for (let seed = Number(from); seed <= Number(to); seed++) {
       const { violations } = tryRun({ seed, members: null, minutes: 1, profile: null });
-      if (violations.length > 0) failed.push(`seed ${seed}: ${violations[0]}`);
+      if (violations.length === 0) continue;
+      failed.push(`seed ${seed}: ${violations[0]}`);
+      console.log(failed.at(-1)); // the report comes only when the file ends, an hour later
     }
     assert.deepEqual(failed, []);
   });
