@@ -82,9 +82,8 @@ export class Intake {
     const { role } = this.#state.backend;
     this.#isLearner = role === "follower" || role === "observer";
     // The next leader may have been counting the timeouts for long, so it needs the news too.
-    this.#touches = this.#isLearner ? this.#touches.filter(({ isOpen }) => isOpen) : [];
-    this.#touchRound += 1;
-    for (const conn of this.#touches) conn.touchRound = this.#touchRound;
+    if (this.#isLearner) this.#touches = this.#touches.filter(({ isOpen }) => isOpen);
+    else this.touched(); // a leader reports to nobody
   }
 
   /** A request of an earlier role goes to the present leader, which must hear of its session. */

@@ -158,7 +158,7 @@ describe("a member whose leader dies", () => {
   };
   for (const [sign, dieAfter] of Object.entries(LAST_SIGNS)) {
     it(
-      `tells a leader that it joins late of ${sign}`,
+      `joins the next leader late, and reports a session with ${sign}`,
       held(async (sim) => {
         const node = sim.cluster.nodes.at(-1);
         const zk = await sim.at(node);
