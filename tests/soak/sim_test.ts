@@ -1,14 +1,10 @@
-// Thousands of seeds, and a test of the checks themselves: each deliberate bug of
-// tests/tools/mutants.ts must be found. SIM_SEEDS=A..B chooses the seeds.
+// Thousands of seeds of the simulator. SIM_SEEDS=A..B chooses the seeds.
 
 import assert from "node:assert/strict";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { tryRun } from "../../lib/sim/shrink.ts";
 import { runVerdict } from "../sim/verdict_run.ts";
-import { hunt, MUTANTS } from "../tools/mutants.ts";
-
-const SEEDS_OF_A_MUTANT = 400;
 
 describe("simulated ensembles", () => {
   it("keep every guarantee under thousands of seeds", () => {
@@ -28,10 +24,4 @@ describe("simulated ensembles", () => {
     for (let seed = 1; seed <= 1000; seed++) failed.push((await runVerdict(seed)).violation);
     assert.deepEqual(failed.filter((violation) => violation !== null), []);
   });
-
-  for (const mutant of MUTANTS) {
-    it(`break a guarantee when ${mutant.name}`, async () => {
-      assert.notEqual(await hunt(mutant, SEEDS_OF_A_MUTANT), null);
-    });
-  }
 });

@@ -821,7 +821,9 @@ export function tryScript({ runScript }: Build, name: string): string | null {
 }
 
 /** The first scenario with a violated check, else the first with a different trace. */
-function huntByScript(built: Build): Found | null {
+function huntByScript(built: Build, mutant: Mutant): Found | null {
+  const needsSeed = mutant.isReconfig || mutant.hasGuests || mutant.isVerdict;
+  if (needsSeed || KEEPING_MUTANTS.includes(mutant)) return null;
   let weak: Found | null = null;
   for (const name of readdirSync(SCRIPTS).filter((file) => file.endsWith(".txt")).sort()) {
     const what = tryScript(built, name);
@@ -858,8 +860,7 @@ async function huntBySeed(
 export async function hunt(mutant: Mutant, seedsMax: number): Promise<Found | null> {
   const built = await build(mutant);
   try {
-    return (mutant.isVerdict ? null : huntByScript(built)) ??
-      await huntBySeed(built, seedsMax, mutant);
+    return huntByScript(built, mutant) ?? await huntBySeed(built, seedsMax, mutant);
   } finally {
     built.remove();
   }
@@ -908,10 +909,7 @@ async function main(args: readonly string[]): Promise<void> {
     if (names.length > 0 && !names.some((name) => mutant.name.includes(name))) continue;
     const built = await build(mutant);
     try {
-      const byScript = mutant.isReconfig || mutant.hasGuests || mutant.isVerdict ||
-          KEEPING_MUTANTS.includes(mutant)
-        ? null
-        : huntByScript(built);
+      const byScript = huntByScript(built, mutant);
       // What a scenario finds need not be looked for as long.
       const seedsMax = byScript === null ? most : Math.ceil(most / 4);
       const bySeed = await huntBySeed(built, seedsMax, mutant);

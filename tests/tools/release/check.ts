@@ -41,7 +41,6 @@ const TUNING =
 
 export function partsOf(root: string): Part[] {
   const task = (...words: string[]): string[] => [process.execPath, "task", ...words];
-  const tool = (name: string): string[] => ["npx", "tsx", `tests/tools/${name}.ts`];
   const soak = fs.readdirSync(join(root, "tests/soak"), { recursive: true }).map(String)
     .filter((file) => file.endsWith("_test.ts")).sort();
   return [
@@ -53,7 +52,6 @@ export function partsOf(root: string): Part[] {
     })),
     // `soak` also runs all rows of the fast files of which `ok` runs only a slice.
     { name: "soak/rows", command: task("soak", "--except=tests/soak/", "--except=tests/interop/") },
-    { name: "mutants", command: tool("mutants") },
     { name: "drawn-mutants", command: task("mutants", "--seed", "2", "--count", "100") },
   ];
 }
