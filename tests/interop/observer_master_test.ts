@@ -1,10 +1,11 @@
-// Observers whose masters are followers: Java's observers and ours at our followers, and ours at
+// Observers whose masters are followers: Java's observers and ours, at our followers and at
 // Java's. They see every write, even if they lose their master.
 // Runs in some slices: it starts several ensembles.
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
+import { ask, LOST, PlainClient } from "../support/clients/plain_client.ts";
 import { freePorts, javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { digestTrouble, equalTrees, logTrouble } from "../support/servers/trees.ts";
@@ -15,7 +16,7 @@ const bytes = (text) => new TextEncoder().encode(text);
 
 const stories = {
   "our followers": { voters: OURS, observers: [JAVA, OURS] },
-  "Java's followers": { voters: JAVA, observers: [OURS] },
+  "Java's followers": { voters: JAVA, observers: [OURS, JAVA] },
 };
 
 for (const [title, { voters, observers }] of Object.entries(stories)) {
@@ -74,6 +75,29 @@ for (const [title, { voters, observers }] of Object.entries(stories)) {
         const left = await writer.children("/");
         assert.ok(!left.includes(`mine-${sid}`), "its ephemeral is gone with its session");
         await writer.close();
+      }
+    });
+
+    /** The error of a write on a session's first connection, after it has moved to member `to`. */
+    async function lateWrite(from, to) {
+      const at = (sid) => ({ host: made.seat(sid).host, port: made.seat(sid).clientPort });
+      const old = await PlainClient.open(at(from));
+      const moved = await PlainClient.open(at(to), { resumes: old });
+      assert.equal((await moved.call(ask.sync())).err, 0);
+      const { err } = await old.call(ask.create(`/late-${from}-${to}`, bytes("x")));
+      for (const client of [old, moved]) client.socket.destroy();
+      return err;
+    }
+
+    // The leader sees one owner for a master and its observers (quorum.md 6.9).
+    it("refuse the old connection of a session, unless it moved to or from their master", async () => {
+      for (const sid of sids) {
+        const master = await masterOf(sid);
+        for (const voter of [1, 2, 3]) {
+          const err = voter === master ? 0 : LOST;
+          const got = [await lateWrite(sid, voter), await lateWrite(voter, sid)];
+          assert.deepEqual(got, [err, err], `observer ${sid} of ${master}, and member ${voter}`);
+        }
       }
     });
 
