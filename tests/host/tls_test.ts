@@ -73,7 +73,7 @@ function side(options = {}) {
     new RevocationProofs(),
     note,
   );
-  return { network: new HostNetwork(security), security, notes };
+  return { network: new HostNetwork(security), security, files, notes };
 }
 
 /** Listens, and answers each chunk with the name of its sender's certificate. */
@@ -521,6 +521,24 @@ describe("a port that takes TLS", () => {
         socket.destroy();
       });
     }
+  });
+
+  // A handshake of the runtime costs so much that thousands of them delay other clients.
+  it("begins no handshake for a hello that is not complete", async () => {
+    const own = side();
+    const current = own.files.current.bind(own.files);
+    let begun = 0;
+    own.files.current = (use) => {
+      begun += 1;
+      return current(use);
+    };
+    await listening(own, async (port) => {
+      const half = connectTcp(port, HOST).end(Uint8Array.of(0x16, 3, 1, 2, 0, 1));
+      await new Promise((done) => half.on("close", done).resume());
+      assert.equal(begun, 0);
+      assert.equal(await ask(caller(), port), "3 of CN=client");
+      assert.equal(begun, 1);
+    });
   });
 
   it("limits handshakes at the same time; later connections are served again", async () => {

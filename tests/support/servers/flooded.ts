@@ -1,0 +1,64 @@
+// A server whose TLS port can be flooded: 10,000 connections do not finish their handshake, and
+// 1,000 send plain bytes.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { connect } from "../../../lib/wiring/connect.ts";
+import { issue } from "../pki/certificates.ts";
+import { pemStore, pemTrust } from "../pki/key_stores.ts";
+import { freePorts } from "./java.ts";
+import { standaloneZkpeer } from "./zkpeer.ts";
+
+const FLOOD = join(import.meta.dirname, "../clients/tls_flood.mjs");
+
+export async function floodableServer() {
+  const dir = mkdtempSync(join(tmpdir(), "zkpeer-flood-"));
+  const root = issue({ name: "Root", isCa: true, keyType: "rsa" });
+  const own = issue({ name: "own", issuer: root, hosts: ["127.0.0.1"], keyType: "rsa" });
+  const [port] = await freePorts(1);
+  const tls = {
+    keyStore: pemStore(join(dir, "own.pem"), own),
+    trustStore: pemTrust(join(dir, "root.pem"), root),
+  };
+  const server = await standaloneZkpeer({
+    dir,
+    settings: {
+      secureClientPort: String(port),
+      maxClientCnxns: "0",
+      "ssl.keyStore.location": tls.keyStore,
+      "ssl.trustStore.location": tls.trustStore,
+    },
+  });
+  return {
+    client: () => connect(`127.0.0.1:${port}`, { tls }),
+
+    /** Starts `work` when the flood has begun. The flood then lasts for `seconds`. */
+    async duringFlood<T>(seconds: number, work: () => Promise<T>): Promise<T> {
+      // Other machines would send this, so it must not take the processor from the server.
+      const command = ["-n", "19", "node", FLOOD, `${port}`, "10000", "1000", `${seconds}`];
+      const child = spawn("nice", command);
+      const closed = once(child, "close");
+      try {
+        let output = "";
+        child.stdout.on("data", (data) => output += data);
+        await Promise.race([once(child.stdout, "data"), closed]);
+        const result = await work();
+        assert.equal(output, "ready\n", "the flood lasts longer than the work");
+        await closed;
+        assert.match(output, /^ready\nopened \d{5,}\n$/);
+        return result;
+      } finally {
+        child.kill();
+      }
+    },
+
+    async [Symbol.asyncDispose]() {
+      await server.stop();
+      rmSync(dir, { recursive: true, force: true });
+    },
+  };
+}
