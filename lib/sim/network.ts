@@ -61,6 +61,11 @@ export interface Sniffer {
 
 /** All hosts and the connections between them. */
 export class SimInternet {
+  /**
+   * Faults are reused: there are many refusals while an ensemble is down, and creating a stack is
+   * slow. A stack keeps its whole run in memory, so runs cannot share them.
+   */
+  readonly #refusals = new Map<string, Fault>();
   readonly world: World;
   weather: WeatherOptions;
   /** Receives all bytes when they are written, before they are sent. */
@@ -256,7 +261,7 @@ export class SimInternet {
         this.#listeners.get(`0.0.0.0:${to.port}`);
       if (block === "reject" || listener === undefined || !listener.proc.isAlive) {
         this.sniffer?.tried(attempt, fromHost, { host, port: to.port }, "refused");
-        return proc.run(() => over(refusal(where)));
+        return proc.run(() => over(this.#refusal(where)));
       }
       // The system accepts connections even while the process is paused.
       const near = { host: fromHost, port: this.#nextPort++ };
@@ -276,21 +281,15 @@ export class SimInternet {
   forget(end: SimLink): void {
     this.#ends.delete(end);
   }
-}
 
-/**
- * Faults are reused: there are many refusals while an ensemble is down, and creating a stack is
- * slow.
- */
-const refusals = new Map<string, Fault>();
-
-function refusal(where: string): Fault {
-  let fault = refusals.get(where);
-  if (fault === undefined) {
-    fault = new Fault("LINK", "connection refused", { where });
-    refusals.set(where, fault);
+  #refusal(where: string): Fault {
+    let fault = this.#refusals.get(where);
+    if (fault === undefined) {
+      fault = new Fault("LINK", "connection refused", { where });
+      this.#refusals.set(where, fault);
+    }
+    return fault;
   }
-  return fault;
 }
 
 /** The network as one host sees it. */

@@ -3,19 +3,10 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { Cluster, type Node } from "../../lib/sim/cluster.ts";
 import { World } from "../../lib/sim/world.ts";
 import type { Tree } from "../../lib/tree/tree.ts";
-
-/** Collects objects that nothing refers to. */
-const collect = (): void => {
-  setFlagsFromString("--expose-gc");
-  const gc: unknown = runInNewContext("gc");
-  assert.ok(typeof gc === "function");
-  gc();
-};
+import { collect } from "../support/collect.ts";
 
 const treeOf = ({ peer }: Node): WeakRef<Tree> => {
   const tree = peer?.tree ?? null;
