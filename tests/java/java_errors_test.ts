@@ -76,6 +76,17 @@ describe("the kind of a record of Java's log", () => {
     for (const kind of listed) assert.doesNotMatch(kind, /UNMATCHED|apply|digest|Committing/i);
   });
 
+  it("is not listed if a wrong packet of ours would cause it too", () => {
+    const records = [
+      `${AT} [QuorumPeer] WARN  Learner - Got zxid 0x1b00000a36 expected 0x1b00000a37`,
+      `${AT} [LearnerHandler-/127.0.0.1:59116] ERROR Leader - NEWLEADER ACK from sid: 3 is from ` +
+      "a different epoch - current 0x1100000000 received 0x1000000552",
+    ];
+    for (const kind of records.map(errorKind)) {
+      assert.ok(isJudgedByKind(kind) && !listedKinds().has(kind), kind);
+    }
+  });
+
   it("is not accepted where it matters who led", () => {
     const fell = `${AT} [QuorumPeer] WARN  Learner - Exception when following the leader\n` +
       "java.lang.NullPointerException\n\tat org.apache.Foo.bar(Foo.java:1)";

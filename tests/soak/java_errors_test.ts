@@ -1,6 +1,7 @@
 // Ensembles of Java servers alone under the faults of the chaos tests. support/servers/java_errors.json
 // lists every kind of error that they log; the logs of mixed ensembles are compared with that list.
-// With JAVA_ERRORS=add, new kinds are added to the list, with the ensemble that logged them.
+// With JAVA_ERRORS=add, new kinds are added as `suspect`, which mixed ensembles must not log. Move a
+// kind to `kinds` only if zkpeer cannot cause it.
 
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
@@ -11,7 +12,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { chaos } from "../support/chaos/chaos.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
-import { isJudgedByKind, javaErrorKinds, listedKinds } from "../support/servers/java_errors.ts";
+import { isJudgedByKind, javaErrorKinds } from "../support/servers/java_errors.ts";
 import { MixedEnsemble, type Seat } from "../support/servers/mixed_ensemble.ts";
 
 const SEED = Number(process.env.CHAOS_SEED ?? randomInt(1, 1_000_000));
@@ -24,17 +25,24 @@ const ENSEMBLES = [
 ];
 const LIST = fileURLToPath(new URL("../support/servers/java_errors.json", import.meta.url));
 
+const readList = (): { kinds: string[]; suspect: string[] } =>
+  JSON.parse(readFileSync(LIST, "utf8"));
+
+function unlisted(found: ReadonlyMap<string, string>): [string, string][] {
+  const { kinds, suspect } = readList();
+  return [...found].filter(([kind]) => !kinds.includes(kind) && !suspect.includes(kind));
+}
+
 function add(found: ReadonlyMap<string, string>): void {
-  const list: { about: string; kinds: string[] } = JSON.parse(readFileSync(LIST, "utf8"));
-  list.kinds = [...new Set([...list.kinds, ...found.keys()])].sort();
+  const list = readList();
+  list.suspect = [...list.suspect, ...unlisted(found).map(([kind]) => kind)].sort();
   writeFileSync(LIST, `${JSON.stringify(list, null, 2)}\n`);
 }
 
 /** Fails when a kind is not in the list. With JAVA_ERRORS=add, adds it first. */
 function judge(found: ReadonlyMap<string, string>): void {
   if (process.env.JAVA_ERRORS === "add") add(found);
-  const listed = listedKinds();
-  assert.deepEqual([...found].filter(([kind]) => !listed.has(kind)), [], "not in the list");
+  assert.deepEqual(unlisted(found), [], "not in the list");
 }
 
 const judged = (made: MixedEnsemble): Map<string, string> =>
