@@ -190,7 +190,11 @@ function withUnplaced(rows: readonly Row[], membership: Membership | null): Seen
   if (nameless.filter(({ facts }) => facts.state !== "serving").length >= sids.length) {
     return [...rows];
   }
-  const facts = { state: "silent", why: "its server.N line names no client port" } as const;
+  const candidates = nameless.map(({ address }) => address).join(" or ");
+  const why = nameless.length >= sids.length
+    ? `it may be at ${candidates}, where the server did not tell its id`
+    : "its server.N line names no client port";
+  const facts = { state: "silent", why } as const;
   return [...rows, ...sids.map((sid) => unknownMember(sid, null, facts))];
 }
 

@@ -1,0 +1,49 @@
+// What a look says about members whose address it cannot tell.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { Fault } from "../../lib/base/errors.ts";
+import { HostClock } from "../../lib/host/clock.ts";
+import { HostRandom } from "../../lib/host/random.ts";
+import { Monitor } from "../../lib/remote/monitor.ts";
+import { findTarget } from "../../lib/remote/target.ts";
+
+const network = {
+  dial(_to, _within, done) {
+    queueMicrotask(() => done(new Fault("LINK", "connection refused")));
+    return { close() {} };
+  },
+};
+const remote = {
+  network,
+  plainNetwork: network,
+  newClock: () => new HostClock(),
+  random: new HostRandom(),
+};
+const SRVR = "Zookeeper version: 3.9.5-x\nLatency min/avg/max: 0/0/0\nConnections: 1\n" +
+  "Outstanding: 0\nZxid: 0x100000001\nNode count: 5\n";
+const MEMBERS = [1, 2, 3].map((sid) => `server.${sid}=h:288${sid}:388${sid}:participant\n`);
+
+/** Three Java members on one host. Only the one at port 1 answers `conf` in time. */
+function answer({ port }, word) {
+  const mode = port === 1 ? "leader" : "follower";
+  if (word === "srvr") return `${SRVR}Mode: ${mode}\n`;
+  if (word !== "conf" || port !== 1) return { state: "silent", why: "no answer in time" };
+  return `serverId=1\nmembership: \n${MEMBERS.join("")}version=0\n`;
+}
+
+async function reasons(servers) {
+  const ask = (_remote, { client }, word) => Promise.resolve(answer(client, word));
+  const monitor = new Monitor(findTarget(servers, remote, () => null), { ask, within: 100 });
+  const { members } = await monitor.look();
+  return members.filter(({ address }) => address === null).map(({ facts }) => facts.why);
+}
+
+it("a look blames the configuration for a member that no given address can be", async () => {
+  assert.deepEqual(await reasons("h:1"), Array(2).fill("its server.N line names no client port"));
+});
+
+it("a look names the given addresses that serve without telling their id", async () => {
+  const why = "it may be at h:2 or h:3, where the server did not tell its id";
+  assert.deepEqual(await reasons("h:1,h:2,h:3"), [why, why]);
+});
