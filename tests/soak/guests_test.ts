@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { tryRun } from "../../lib/sim/shrink.ts";
 import { joinDuringElections } from "../support/safety/guest_joins.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
@@ -15,7 +16,7 @@ for (const version of ["3.4.14", "3.5.10", "3.6.4", "3.8.6", "3.9.5"]) {
   );
 }
 
-it("simulated ensembles keep every guarantee beside guests", () => {
+it("simulated ensembles keep every guarantee beside guests", async () => {
   const failed: string[] = [];
   for (let seed = 1; seed <= 100; seed++) {
     for (const kinds of [["java"], ["reconfig"], ["java", "reconfig"]]) {
@@ -30,6 +31,7 @@ it("simulated ensembles keep every guarantee beside guests", () => {
       if (violations.length > 0) {
         failed.push(`--${kinds.join(" --")} --seed ${seed}: ${violations[0]}`);
       }
+      await setImmediate(); // a WeakRef keeps its run in memory until the turn ends
     }
   }
   assert.deepEqual(failed, []);
