@@ -7,13 +7,14 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { connect } from "../../../lib/wiring/connect.ts";
 import { issue } from "../pki/certificates.ts";
 import { pemStore, pemTrust } from "../pki/key_stores.ts";
 import { freePorts } from "./java.ts";
 import { standaloneZkpeer } from "./zkpeer.ts";
 
-const FLOOD = join(import.meta.dirname, "../clients/tls_flood.mjs");
+const FLOOD = fileURLToPath(new URL("../clients/tls_flood.mjs", import.meta.url));
 
 export async function floodableServer() {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-flood-"));
