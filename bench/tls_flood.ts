@@ -3,12 +3,10 @@
 import process from "node:process";
 import type { ZkClient } from "../mod.ts";
 import { floodableServer } from "../tests/support/servers/flooded.ts";
+import { median, percentile } from "./support/table.ts";
 
 const ROUND_MS = 4_000;
 const ROUNDS = 5;
-
-const rank = (figures: readonly number[], share: number): number =>
-  figures.toSorted((a, b) => a - b)[Math.floor(figures.length * share)];
 
 /** The 99th percentile of the times of reads, one after another. */
 async function slowRead(client: ZkClient): Promise<number> {
@@ -18,13 +16,13 @@ async function slowRead(client: ZkClient): Promise<number> {
     await client.get("/read");
     times.push(performance.now() - before);
   }
-  return rank(times, 0.99);
+  return percentile(Float64Array.from(times).sort(), 99);
 }
 
 async function medianSlowRead(client: ZkClient): Promise<number> {
   const figures: number[] = [];
   for (let i = 0; i < ROUNDS; i++) figures.push(await slowRead(client));
-  return rank(figures, 0.5);
+  return median(figures);
 }
 
 async function main(): Promise<void> {
