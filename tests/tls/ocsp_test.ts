@@ -35,6 +35,7 @@ async function decide(shown, { now = Date.now(), lists = new Map(), ...state } =
     const all = { get: (url) => lists.get(url) ?? proofs.get(url) };
     const decision = decideChain(chain, rules, now, all);
     if (decision.kind !== "proof wanted") return decision.why ?? decision.kind;
+    for (const url of decision.urls) assert.ok(url.startsWith(responder.url), url);
     await new Promise((done) => proofs.fetch(decision.urls, () => done(null)));
   }
 }
@@ -101,14 +102,15 @@ describe("a responder", () => {
 
   it("that does not tell leaves the decision to the revocation list", async () => {
     const crlUrl = "http://127.0.0.1/root.crl";
-    const own = issue({ issuer: root, crlUrl, ocspUrl: "http://127.0.0.1:1/" });
+    const own = issue({ issuer: root, crlUrl, ocspUrl: responder.url });
     const by = (revoked) => ({
+      hangsUp: true,
       lists: new Map([[crlUrl, parseRevocationList(revoke(root, revoked))]]),
     });
     assert.equal(await decide([own], by([])), "accepted");
     assert.match(await decide([own], by([own])), /CN=test: it is revoked$/);
-    const alone = issue({ issuer: root, ocspUrl: "http://127.0.0.1:1/" });
-    assert.match(await decide([alone]), /cannot be asked: .*; it names no revocation list/);
+    const alone = issue({ issuer: root, ocspUrl: responder.url });
+    assert.match(await decide([alone], by([])), /cannot be asked: .*; it names no revocation list/);
     const nowhere = issue({ issuer: root });
     assert.match(await decide([nowhere]), /names no responder .*; it names no revocation list/);
   });

@@ -19,6 +19,7 @@ export interface OcspState {
   readonly revoked: readonly Issued[];
   /** Answers nothing and keeps the connection open. */
   readonly isSilent: boolean;
+  readonly hangsUp?: boolean;
 }
 
 export class OcspResponder {
@@ -30,6 +31,7 @@ export class OcspResponder {
   readonly #server = createServer((request, response) => {
     this.asked += 1;
     if (this.state.isSilent) return;
+    if (this.state.hangsUp) return void request.socket.destroy();
     this.#answer(request).then((bytes) => response.end(bytes), (error) => {
       response.statusCode = 500;
       response.end(String(error));
