@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
 import { parseCertificate, Purpose, signatureProblem } from "../../lib/tls/certificate.ts";
-import { decideChain } from "../../lib/tls/chain.ts";
 import { Der } from "../../lib/tls/der.ts";
 import { namesHost } from "../../lib/tls/host_names.ts";
 import { parseRevocationList } from "../../lib/tls/revocation.ts";
@@ -17,38 +16,11 @@ import {
   text,
   tlv,
 } from "../support/pki/certificates.ts";
+import { accepts, decide, refuses, root } from "../support/pki/decisions.ts";
 
 const DAY = 86_400_000;
-const root = issue({ name: "Root", isCa: true });
 const other = issue({ name: "Other", isCa: true });
 const middle = issue({ name: "Middle", isCa: true, issuer: root });
-
-function decide(shown, options = {}) {
-  const { anchors = [root], now = Date.now(), lists, ...rules } = options;
-  return decideChain(
-    shown.map(({ der }) => der),
-    {
-      anchors: anchors.map(({ der }) => parseCertificate(der)),
-      side: "client",
-      isOptional: false,
-      revocation: "none",
-      hosts: null,
-      ...rules,
-    },
-    now,
-    lists,
-  );
-}
-
-const accepts = (shown, options) => {
-  const decision = decide(shown, options);
-  assert.equal(decision.kind, "accepted", decision.why);
-};
-const refuses = (shown, why, options) => {
-  const decision = decide(shown, options);
-  assert.equal(decision.kind, "refused");
-  assert.match(decision.why, why);
-};
 
 describe("a chain of certificates", () => {
   it("leads to an anchor, for every kind of key", () => {
