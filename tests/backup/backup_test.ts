@@ -12,45 +12,17 @@ import { finishRemains } from "../../lib/backup/remains.ts";
 import { Fault, isFault } from "../../lib/base/errors.ts";
 import { atOnce } from "../../lib/base/steps.ts";
 import { whileWritten } from "../../lib/wiring/while_written.ts";
-import type { Clock } from "../../lib/ports.ts";
 import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
 import type { Tree } from "../../lib/tree/tree.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { silent, Workload } from "../support/data/store_kit.ts";
 import { createPart, deletePart, txnOf } from "../support/data/tree_txns.ts";
+import { Time } from "./time.ts";
 
 const BACKUP = "/backup";
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
-
-/** All clocks of a backup, with one time. */
-class Time {
-  now = 1_800_000_000_000;
-  readonly #alarms = new Map<object, { at: number; wake: () => void }>();
-  #soon: (() => void)[] = [];
-
-  readonly newClock = (): Clock => {
-    const key = {};
-    return {
-      now: () => ({ mono: this.now, wall: this.now }),
-      wakeAt: (at, wake) => {
-        if (at === null) this.#alarms.delete(key);
-        else this.#alarms.set(key, { at, wake });
-      },
-      soon: (task) => void this.#soon.push(task),
-    };
-  };
-
-  /** Runs what is due; returns how much that was. */
-  run(): number {
-    const due = [...this.#alarms].filter(([, { at }]) => at <= this.now);
-    for (const [key] of due) this.#alarms.delete(key);
-    const tasks = [...this.#soon.splice(0), ...due.map(([, { wake }]) => wake)];
-    for (const task of tasks) task();
-    return tasks.length;
-  }
-}
 
 let disk: MemoryDisk;
 let time: Time;
