@@ -1,6 +1,6 @@
 // Builds zkpeer-VERSION-OS-ARCH.tar.gz with the layout of Apache's archive and a runtime. The
 // unpacked folder stays beside it. Prints the path of the archive. SOURCE_DATE_EPOCH sets the time
-// of its files.
+// of its files. ALL_LICENCES=1 adds the licences of what the runtime contains, which needs Cargo.
 //
 //   node .ci/build_archive.mjs [FOLDER [x64|arm64]]     by default for this machine
 
@@ -9,12 +9,12 @@ import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } fr
 import { dirname, join, resolve } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
+import { writeRuntimeLicences } from "./runtime_licences.mjs";
 
 /** The runtime, and the library that calls Kerberos. */
 const DENO = "2.9.6";
 const PINNED = [`deno@${DENO}`, "koffi@3.3.6"];
 
-/** Deno's packages have only Deno's own licence, so the build has no other texts to copy. */
 const NOTICE = `zkpeer has the licence in LICENSE. The folder licenses has those of Deno and of the
 JavaScript libraries. Koffi has two more in lib/zkpeer/node_modules/koffi/vendor.
 
@@ -30,7 +30,16 @@ It also contains the work of others, under their own licences:
 - TypeScript (Apache-2.0) and parts of Node.js (MIT). They are in Deno's source, at
   https://github.com/denoland/deno/tree/v${DENO}.
 
-Deno's packages do not include these texts, and neither does this archive.
+`;
+const WITH_TEXTS = `Three files in the folder licenses have these texts:
+
+- deno-crates names each crate with its licence and authors, and has the texts that they publish.
+- node-v8-icu is the licence of Node.js, which quotes those of V8, ICU and simdutf. For V8's other
+  libraries and Rust's standard library, see their sources.
+- typescript has TypeScript's licence and notices.
+`;
+const WITHOUT_TEXTS = `This archive lacks these texts. To pass zkpeer on to others, build it with
+"deno task release".
 `;
 
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -61,13 +70,14 @@ copy("lib/deploy", ".");
 for (const file of ["docs", "README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE"]) {
   copy(file, file);
 }
-writeFileSync(join(home, "NOTICE"), NOTICE);
+writeFileSync(join(home, "NOTICE"), NOTICE + (env.ALL_LICENCES ? WITH_TEXTS : WITHOUT_TEXTS));
 copy(join(modules, "deno/LICENSE"), "licenses/deno");
 copy(join(modules, "koffi/LICENSE.txt"), "licenses/koffi");
 copy(join(code, "lossless-json.LICENSE"), "licenses/lossless-json");
 copy(join(code, "pako.LICENSE"), "licenses/pako");
 copy(join(code, "uplot/LICENSE"), "licenses/uplot");
 copy(join(code, "zod.LICENSE"), "licenses/zod");
+if (env.ALL_LICENCES) writeRuntimeLicences(join(home, "licenses"), DENO, arch);
 for (const rest of ["deno", "@deno", ".bin", ".package-lock.json"]) remove(join(modules, rest));
 
 // The bytes must not depend on who builds, and when.

@@ -1,4 +1,4 @@
-// Needs the packages qemu-user, libc6-arm64-cross and libgcc-s1-arm64-cross.
+// Needs Cargo, and the packages qemu-user, libc6-arm64-cross and libgcc-s1-arm64-cross.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";

@@ -42,7 +42,9 @@ export function build(root: string, commit: string, folder: string): Artifact[] 
     const SOURCE_DATE_EPOCH = run(root, ["git", "log", "-1", "--format=%ct", commit]);
     for (const architecture of ARCHITECTURES) {
       const command = ["node", ".ci/build_archive.mjs", work, architecture];
-      artifacts.push(keep(architecture, inSource(command, { SOURCE_DATE_EPOCH })));
+      artifacts.push(
+        keep(architecture, inSource(command, { SOURCE_DATE_EPOCH, ALL_LICENCES: "1" })),
+      );
     }
     writeFileSync(join(folder, "SHA256SUMS"), artifacts.map(checksumLine).join(""));
     return artifacts;

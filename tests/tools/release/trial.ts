@@ -58,6 +58,13 @@ async function tryOne({ kind, path, version }: Artifact): Promise<string> {
   }
 }
 
+/** The files with the licences of what Deno contains, each with words that it must have. */
+const IN_THE_RUNTIME = {
+  "deno-crates": "Tokio Contributors\n\nPermission is hereby granted",
+  "node-v8-icu": "the V8 project authors",
+  typescript: "Apache License",
+};
+
 function mustHave(folder: string, files: readonly string[]): void {
   for (const file of files) assert.ok(fs.statSync(join(folder, file)).size > 0, `${file} is empty`);
 }
@@ -80,6 +87,10 @@ function installArchive(path: string, home: string, architecture: Architecture):
   const licences = ["deno", "koffi", "uplot", ...BUNDLED].map((name) => `licenses/${name}`);
   const koffi = `lib/zkpeer/node_modules/@koromix/koffi-linux-${architecture}/package.json`;
   mustHave(home, ["LICENSE", "NOTICE", ...licences, "CHANGELOG.md", koffi]);
+  for (const [name, text] of Object.entries(IN_THE_RUNTIME)) {
+    const found = fs.readFileSync(join(home, "licenses", name), "utf8");
+    assert.ok(found.includes(text), `licenses/${name} lacks "${text}"`);
+  }
   const machine = fs.readFileSync(join(home, "lib/deno")).readUInt16LE(18);
   assert.equal(machine, PROCESSORS[architecture].machine, "lib/deno is for another processor");
   return join(home, "bin/zkpeer");
