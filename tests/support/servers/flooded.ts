@@ -34,8 +34,12 @@ export async function floodableServer() {
       "ssl.trustStore.location": tls.trustStore,
     },
   });
+  const clients = [];
   return {
-    client: () => connect(`127.0.0.1:${port}`, { tls }),
+    client() {
+      clients.push(connect(`127.0.0.1:${port}`, { tls }));
+      return clients.at(-1);
+    },
 
     /** Starts `work` when the flood has begun. The flood then lasts for `seconds`. */
     async duringFlood<T>(seconds: number, work: () => Promise<T>): Promise<T> {
@@ -47,8 +51,8 @@ export async function floodableServer() {
         let output = "";
         child.stdout.on("data", (data) => output += data);
         await Promise.race([once(child.stdout, "data"), closed]);
-        const result = await work();
-        assert.equal(output, "ready\n", "the flood lasts longer than the work");
+        const result = await Promise.race([work(), closed]);
+        assert.equal(output, "ready\n", "the work was not done when the flood ended");
         await closed;
         assert.match(output, /^ready\nopened \d{5,}\n$/);
         return result;
@@ -58,6 +62,8 @@ export async function floodableServer() {
     },
 
     async [Symbol.asyncDispose]() {
+      // A client that was never let in would keep the process alive.
+      await Promise.all(clients.map((client) => client.close()));
       await server.stop();
       rmSync(dir, { recursive: true, force: true });
     },
