@@ -1,6 +1,7 @@
 // Schemes, access lists and permissions (client.md 5).
 
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { describe, test } from "node:test";
 import { isFault } from "../../lib/base/errors.ts";
 import { isDistinguishedName } from "../../lib/auth/distinguished_name.ts";
@@ -10,7 +11,10 @@ import {
   checkAuthOptions,
   DEFAULT_AUTH,
   digestIdOf,
+  ensembleCheck,
   fixup,
+  idsBytes,
+  idsRoom,
   ipIdOf,
   isEnough,
   isValidId,
@@ -19,6 +23,7 @@ import {
   permits,
   saslIds,
   userNameOf,
+  withIds,
   x509Ids,
 } from "../../lib/auth/mod.ts";
 import type { ACL, Id } from "../../lib/records/data.ts";
@@ -62,9 +67,12 @@ describe("digest ids", () => {
       digestIdOf("abc", "SHA-256"),
       "abc:ungWv48Bz+pBQUDeXa4iI7ADYaOWF3qctBD/YfIAFa0=",
     );
+    for (const [java, node] of [["SHA-512/256", "sha512-256"], ["SHA3-256", "sha3-256"]]) {
+      assert.equal(digestIdOf("a", java), `a:${createHash(node).update("a").digest("base64")}`);
+    }
     assert.throws(
       () => checkAuthOptions({ ...DEFAULT_AUTH, digestAlg: "ROT13" }),
-      (e) => isFault(e, "CONFIG") && /ROT13/.test(e.message),
+      (e) => isFault(e, "CONFIG") && /ROT13/.test(e.message) && /digestAlg/.test(e.message),
     );
   });
 
@@ -88,6 +96,11 @@ describe("digest ids", () => {
     const once = authenticate("digest", bytes("u:p"), [], DEFAULT_AUTH).ids;
     assert.deepEqual(authenticate("digest", bytes("u:p"), once, DEFAULT_AUTH).ids, once);
   });
+
+  test("an id is new if its scheme or its text is new", () => {
+    const ids = [id("digest", "u:h"), id("digest", "v:h"), id("sasl", "u:h")];
+    assert.deepEqual(withIds([ids[0]], ids).ids, ids);
+  });
 });
 
 describe("the auth op", () => {
@@ -95,6 +108,7 @@ describe("the auth op", () => {
     ["digest", null, ALL, false],
     ["digest", "u:p", { ...ALL, digestEnabled: false }, false],
     ["ip", "anything", ALL, true],
+    ["ip", null, { ...ALL, digestEnabled: false }, true],
     ["sasl", "u", ALL, false],
     ["x509", "", ALL, false],
     ["world", "anyone", ALL, false],
@@ -121,6 +135,13 @@ describe("the auth op", () => {
   test("x509 succeeds again for a connection with a certificate", () => {
     const current = x509Ids("CN=me", ALL);
     assert.deepEqual(authenticate("x509", null, current, ALL), { ok: true, ids: current });
+    assert.ok(authenticate("x509", null, [id("ip", "9.9.9.9"), ...current], ALL).ok);
+    assert.ok(!authenticate("x509", null, current, { ...ALL, x509Enabled: false }).ok);
+  });
+
+  test("the check of the ensemble is skipped for a client that names none", () => {
+    const check = (auth) => ensembleCheck(auth, { ...ALL, ensembleAuthNames: ["one"] });
+    assert.deepEqual([bytes("one"), bytes("six"), null].map(check), ["success", "fail", "skip"]);
   });
 });
 
@@ -134,6 +155,12 @@ describe("valid ids", () => {
     ["ip", "10.0.0.0/8/8", false],
     ["ip", "10.0.0", false],
     ["ip", "10.0.0.256", false],
+    ["ip", "10.0.0.255", true],
+    ["ip", "10.0.0.-1", false],
+    ["ip", "10.0.0.0/-1", false],
+    ["ip", "10.0.0.+1", true],
+    ["ip", "::+1", true],
+    ["ip", "::1:2:3:4:5:6:7", true],
     ["ip", "10.0.0.a", false],
     ["ip", "10..0.1", false],
     ["ip", "00000000010.0.0.1", true],
@@ -189,6 +216,9 @@ describe("valid ids", () => {
 });
 
 describe("distinguished names", () => {
+  // X500Principal of Java 17 gives the same answers.
+  const keywords = "CN C L S ST O OU T IP STREET DC DNQUALIFIER DNQ SURNAME GIVENNAME INITIALS " +
+    "GENERATION EMAIL EMAILADDRESS UID SERIALNUMBER";
   const good = [
     "CN=Steve Kille,O=Isode Limited,C=GB",
     "OU=Sales+CN=J. Smith,O=Widget Inc.,C=US",
@@ -198,15 +228,24 @@ describe("distinguished names", () => {
     "1.3.6.1.4.1.1466.0=#04024869,O=Test,C=GB",
     "OID.2.5.4.3=me",
     "cn=lower; o=semicolons",
+    keywords.split(" ").map((keyword) => `${keyword}=a`).join(),
+    'CN= "a,b" ,O=c',
+    'CN="a\\"b"',
+    'CN="a\\0Db"',
     "CN=",
     "",
   ];
   const bad = ["me", "=me", "XX=me", "CN=a,", "CN=a,b", 'CN="open', "CN=a\\q", "1.2=#0", "CN=a<b"];
+  const badTypes = ["CNx", "3.1=a", "x1.2=a", "1.2x=a", "1=a"];
+  const badQuotes = ['CN="a"b', 'CN="a"xO=b', 'CN="a",b', 'CN="a\\qb"', 'CN="a\\"'];
+  const badValues = ["CN=a\\", "CN=a\\qb", "CN=a\\0q", "1.2= #0", "1.2=#050", "1.2=#x#0500"];
   for (const name of good) {
     test(`"${name}" is valid`, () => assert.equal(isDistinguishedName(name), true));
   }
-  for (const name of bad) {
-    test(`"${name}" is not valid`, () => assert.equal(isDistinguishedName(name), false));
+  for (const name of [...bad, ...badTypes, ...badQuotes, ...badValues]) {
+    test(`"${name}" is not valid`, () => {
+      assert.deepEqual([name, `  ${name}`].map(isDistinguishedName), [false, false]);
+    });
   }
 });
 
@@ -237,6 +276,15 @@ describe("permissions", () => {
     ["a later entry counts", [acl(1, "ip", "1.1.1.1"), acl(1, "digest", "u:h")], 1, caller, true],
     ["super has every permission", [acl(0, "world", "anyone")], 31, [id("super", "")], true],
     ["a scheme of null", [acl(31, null, null)], 1, caller, false],
+    ["a range of null", [acl(31, "ip", null)], 1, caller, false],
+    ["anyone of another scheme is only a name", [acl(31, "sasl", "anyone")], 1, caller, false],
+    [
+      "two entries of one id add up",
+      [acl(1, "sasl", "bob"), acl(2, "sasl", "bob")],
+      1,
+      caller,
+      true,
+    ],
   ];
   for (const [title, list, needed, ids, may] of rows) {
     test(title, () => assert.equal(permits(list, needed, ids, ALL), may));
@@ -301,6 +349,21 @@ describe("permissions", () => {
     }
   });
 
+  test("by address depend on the last bit of the prefix, and not on the next", () => {
+    const families = [[[171, 205, 3, 97], 8], [[0xfe80, 1, 2, 3, 0x8000, 5, 6, 0xabcd], 16]];
+    for (const [parts, width] of families) {
+      const text = (parts) =>
+        width === 8 ? parts.join(".") : parts.map((part) => part.toString(16)).join(":");
+      for (let bit = 0; bit < width * parts.length; bit++) {
+        const at = Math.floor(bit / width);
+        const other = text(parts.with(at, parts[at] ^ 1 << (width - 1 - bit % width)));
+        const may = (bits) =>
+          permits([acl(1, "ip", `${text(parts)}/${bits}`)], 1, [id("ip", other)], ALL);
+        assert.deepEqual([may(bit), may(bit + 1)], [true, false], other);
+      }
+    }
+  });
+
   test("skipACL permits everything", () => {
     assert.equal(permits([acl(0, "world", "anyone")], 1, [], { ...ALL, skipACL: true }), true);
   });
@@ -317,6 +380,7 @@ describe("permissions", () => {
       assert.equal(permits(list("everyone"), 1, caller, any), true);
       assert.equal(permits(list("alice"), 1, caller, any), false);
     }
+    assert.equal(permits([acl(1, "digest", "everyone")], 1, caller, any), false);
   });
 
   test("the x509 super user matches every x509 entry and is super after its handshake", () => {
@@ -349,6 +413,7 @@ describe("the access list of a request", () => {
     ["no scheme is rejected", [acl(1, null, "x")], null],
     ["an unknown scheme is rejected", [acl(1, "x", "x")], null],
     ["super is rejected", [acl(1, "super", "")], null],
+    ["anyone of another scheme is rejected", [acl(1, "ip", "anyone")], null],
     ["exact duplicates are removed, the order is kept", [
       acl(1, "ip", "1.1.1.1"),
       acl(2, "ip", "1.1.1.1"),
@@ -378,6 +443,24 @@ describe("the access list of a request", () => {
     assert.equal(fixup([acl(1, "auth", "")], [id("ip", "1.2.3.4")], ALL, ROOM), null);
   });
 
+  test("auth stands for the name of a certificate, also beside world", () => {
+    const fixed = fixup(
+      [acl(1, "world", "anyone"), acl(2, "auth", "")],
+      [id("x509", "CN=b")],
+      ALL,
+      ROOM,
+    );
+    assert.deepEqual(fixed, [acl(1, "world", "anyone"), acl(2, "x509", "CN=b")]);
+  });
+
+  test("the ids that replace auth may fill their room, which is half a record", () => {
+    const [list, ids] = [[acl(1, "auth", ""), acl(2, "auth", "")], [id("sasl", "bob")]];
+    // An entry has three ints, and at most four bytes for a character.
+    assert.deepEqual([idsBytes(ids), idsBytes([{ scheme: null, id: null }])], [12 + 4 * 7, 12]);
+    assert.equal(fixup(list, ids, ALL, idsRoom(160))?.length, 2);
+    assert.equal(fixup(list, ids, ALL, idsRoom(159)), null);
+  });
+
   test("skipACL does not skip the checks of a list", () => {
     assert.equal(fixup([acl(1, "ip", "x")], [], { ...ALL, skipACL: true }, ROOM), null);
   });
@@ -400,17 +483,27 @@ test("a list lacks an id only if the scheme of a null id is known", () => {
   assert.deepEqual(["world", "ip", "digest", "unknown"].map(lacks), [true, true, true, false]);
 });
 
+test("the first invalid entry decides whether a list lacks an id", () => {
+  const valid = [acl(1, "auth", null), acl(1, "world", "anyone"), acl(1, "ip", "::1")];
+  const lacking = acl(1, "ip", null);
+  const lists = [null, valid, [...valid, lacking], [acl(1, "ip", "anyone"), lacking]];
+  assert.deepEqual(lists.map((list) => lacksId(list, ALL)), [false, false, true, false]);
+});
+
 test("digest ids are masked from their first colon, other ids are not", () => {
   assert.deepEqual(
     maskDigest([acl(1, "digest", "u:abc:d"), acl(2, "ip", "::1"), acl(3, "digest", "plain")]),
     [acl(1, "digest", "u:x"), acl(2, "ip", "::1"), acl(3, "digest", "plain")],
   );
+  assert.deepEqual(maskDigest([acl(1, "digest", null)]), [acl(1, "digest", null)]);
 });
 
 test("a user name is the part of an id that whoAmI may show", () => {
   assert.equal(userNameOf(id("digest", "u:hash"), ALL), "u");
   assert.equal(userNameOf(id("ip", "1.2.3.4"), ALL), "1.2.3.4");
   assert.equal(userNameOf(id("super", ""), ALL), "");
+  assert.equal(userNameOf(id("super", "CN=root"), ALL), "");
+  assert.equal(userNameOf(id("ip", "::1"), ALL), "::1");
   assert.equal(userNameOf({ scheme: "digest", id: null }, ALL), "");
 });
 
@@ -426,10 +519,11 @@ describe("required authentication", () => {
     for (const enforcedSchemes of [[], ["kerberos"], ["sasl", "nope"]]) {
       assert.throws(
         () => checkAuthOptions({ ...ALL, enforcedSchemes }),
-        (e) => isFault(e, "CONFIG") && /enforce/.test(e.message),
+        (e) => isFault(e, "CONFIG") && /enforce\.auth\.schemes/.test(e.message),
       );
     }
     checkAuthOptions({ ...ALL, enforcedSchemes: ["sasl"] });
+    checkAuthOptions(DEFAULT_AUTH);
   });
 });
 

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { clientName, memberName, parseNameRules } from "../../lib/auth/kerberos_names.ts";
-import { KerberosAcceptor } from "../../lib/auth/mechanism.ts";
+import { KerberosAcceptor, KerberosInitiator } from "../../lib/auth/mechanism.ts";
 import { Fault } from "../../lib/base/errors.ts";
 import { GssLibrary } from "../../lib/host/gssapi.ts";
 
@@ -30,6 +30,12 @@ describe("the name of a principal", () => {
     ["bob/admin@HOME", { rules: ADMINS, removesHost: true, removesRealm: true }, "bob"],
     ["ann@HOME", { rules: "RULE:[1:$1]s/n/m/g", removesRealm: true }, "amm"],
     ["ann@HOME", { rules: "RULE:[1:$1@$0]" }, "a name rule makes ann@HOME of ann@HOME"],
+    ["ann@HOME", { rules: " RULE:[01:$1]s/n/m/ " }, "amn@HOME"],
+    ["ann@HOME", { rules: "RULE:[2:x] RULE:[1:$1](an) RULE:[1:y]" }, "y@HOME"],
+    ["app/host@HOME", { rules: "RULE:[1:x] RULE:[2:$0-$2]", removesHost: true }, "HOME-host@HOME"],
+    ["null@HOME", { rules: "RULE:[1:$1]" }, "null@HOME"],
+    ["ann", { rules: "RULE:[1:$1$0]" }, "ann"],
+    ["app/host", { rules: "RULE:[2:$1$0]" }, "app/host"],
   ] as const;
   for (const [principal, options, expected] of rows) {
     it(`is ${expected} for ${principal} with ${JSON.stringify(options)}`, () => {
@@ -40,6 +46,7 @@ describe("the name of a principal", () => {
   it("refuses invalid name rules", () => {
     assert.throws(() => parseNameRules("DEFAULT RULE"), /the name rule 'DEFAULT RULE' cannot/);
     assert.throws(() => parseNameRules("RULE:[1:$1]([)"), /its pattern is wrong/);
+    assert.throws(() => parseNameRules("xDEFAULT"), { code: "CONFIG", message: /auth_to_local/ });
   });
 
   it("is accepted from a member only with a configured host", () => {
@@ -48,26 +55,29 @@ describe("the name of a principal", () => {
     for (
       const [principal, asked] of [["zk/b@H", "zk/b@H"], ["zk@H", "zk@H"], ["zk/a.example", "x"]]
     ) {
-      assert.ok(typeof memberName(principal, asked, hosts) === "object");
+      assert.ok(memberName(principal, asked, hosts).why.startsWith(principal));
     }
+    assert.match(memberName("zk/a.example/c", "zk/a.example/c", hosts).why, /not the principal/);
   });
 });
 
 describe("an exchange with Kerberos", () => {
   /** A context that accepts any ticket and protects nothing. */
-  const side = () => {
+  const side = (changes = {}, nameOf = (principal, asked) => `${principal} ${asked}`) => {
     let closed = 0;
     const context = {
       accept: (token) => {
         if (token[0] === 0) throw new Fault("PROTOCOL", "the ticket is bad");
         return { token: Uint8Array.of(7), peer: "ann@HOME" };
       },
+      initiate: (token, done) => done({ token: Uint8Array.of(9), isEstablished: token !== null }),
       wrap: (bytes) => bytes,
       unwrap: (bytes) => bytes,
       close: () => void (closed += 1),
+      ...changes,
     };
-    const acceptor = new KerberosAcceptor(context, (principal, asked) => `${principal} ${asked}`);
-    return { acceptor, closed: () => closed };
+    const acceptor = new KerberosAcceptor(context, nameOf);
+    return { acceptor, initiator: new KerberosInitiator(context), closed: () => closed };
   };
   const run = (...tokens: number[][]) => {
     const { acceptor, closed } = side();
@@ -90,6 +100,61 @@ describe("an exchange with Kerberos", () => {
       assert.ok(last !== undefined && "why" in last);
       assert.equal(closed, 1);
     }
+  });
+
+  const NO_LAYER = Uint8Array.of(1, 0, 0, 0);
+  const TICKET = Uint8Array.of(9);
+  const throwing = (error) => () => {
+    throw error;
+  };
+
+  it("offers nothing before it knows the peer, and leaves out an empty answer", () => {
+    const answers = [{ token: TICKET, peer: null }, { token: Uint8Array.of(), peer: "ann@HOME" }];
+    const { acceptor } = side({ accept: () => answers.shift() });
+    assert.deepEqual(acceptor.step(TICKET), { token: TICKET, user: null });
+    assert.deepEqual(acceptor.step(TICKET), { token: NO_LAYER, user: null });
+    assert.equal(acceptor.step(NO_LAYER).user, "ann@HOME ann@HOME");
+  });
+
+  it("fails for a principal that the name rules refuse", () => {
+    const { acceptor, closed } = side({}, () => ({ why: "no rule" }));
+    const answers = [TICKET, Uint8Array.of(), NO_LAYER].map((token) => acceptor.step(token));
+    assert.deepEqual([answers[2], closed()], [{ why: "no rule" }, 1]);
+  });
+
+  /** The last answer of the initiator, whether it is done, and how often it closed its context. */
+  const initiate = (tokens, changes = {}) => {
+    const { initiator, closed } = side(changes);
+    const answers = [];
+    for (const token of [null, ...tokens]) initiator.step(token, (answer) => answers.push(answer));
+    assert.equal(answers.length, tokens.length + 1);
+    return [answers.at(-1), initiator.isDone, closed()];
+  };
+
+  it("is done for the initiator only when it has chosen no security layer", () => {
+    assert.deepEqual(initiate([]), [TICKET, false, 0]);
+    assert.deepEqual(initiate([TICKET]), [TICKET, false, 0]);
+    assert.deepEqual(initiate([TICKET, Uint8Array.of(7, 1, 0, 0)]), [NO_LAYER, true, 1]);
+    for (const offer of [Uint8Array.of(6, 1, 0, 0), null]) {
+      assert.deepEqual(initiate([TICKET, offer]), [
+        { why: "it insists on a security layer" },
+        false,
+        1,
+      ]);
+    }
+  });
+
+  it("fails for the initiator with the fault of its context", () => {
+    const fault = new Fault("PROTOCOL", "the token is bad");
+    const failed = [{ why: fault.message }, false, 1];
+    assert.deepEqual(initiate([], { initiate: (_, done) => done(fault) }), failed);
+    assert.deepEqual(initiate([TICKET, NO_LAYER], { unwrap: throwing(fault) }), failed);
+  });
+
+  it("does not take our own mistake for a refusal", () => {
+    const mistake = throwing(new RangeError());
+    assert.throws(() => side({ accept: mistake }).acceptor.step(TICKET), RangeError);
+    assert.throws(() => initiate([TICKET, NO_LAYER], { unwrap: mistake }), RangeError);
   });
 
   it("says what to install when koffi is missing", () => {

@@ -4,6 +4,7 @@
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { DigestAcceptor } from "../../lib/auth/mechanism.ts";
 import {
   answerChallenge,
   checkResponse,
@@ -100,6 +101,26 @@ describe("the server's side of DIGEST-MD5", () => {
     });
   });
 
+  it("accepts a response without qop, and one of 4096 bytes", () => {
+    for (const response of [KAZOO.replace("qop=auth,", ""), KAZOO.padEnd(4096)]) {
+      assert.equal(checkResponse(CLIENT_SERVICE, KAZOO_NONCE, bytes(response), BOB).user, "bob");
+    }
+  });
+
+  it("applies the name rules only to a user with an @", () => {
+    const login = (user, nameOf) => {
+      const side = new DigestAcceptor(CLIENT_SERVICE, "n", new Map([[user, "pw"]]), nameOf);
+      const { token } = side.step(bytes(""));
+      return side.step(
+        answerChallenge(CLIENT_SERVICE, token, { user, password: "pw" }, "c").response,
+      );
+    };
+    assert.equal(login("ann@HOME", () => "short").user, "short");
+    assert.equal(login("ann", () => "short").user, "ann");
+    assert.equal(login("ann@HOME", null).user, "ann@HOME");
+    assert.deepEqual(login("ann@HOME", () => ({ why: "no rule" })), { why: "no rule" });
+  });
+
   const refused: [string, string, RegExp][] = [
     ["an empty response", "", /another nonce/],
     ["bytes that are no list", "\0\x01", /malformed/],
@@ -111,6 +132,8 @@ describe("the server's side of DIGEST-MD5", () => {
     ["another realm", KAZOO.replace('realm="zk-', 'realm="'), /another realm/],
     ["another service", KAZOO.replace("zookeeper/", "imap/"), /another digest-uri/],
     ["integrity protection", KAZOO.replace("qop=auth", "qop=auth-int"), /another qop/],
+    ["no user", KAZOO.replace("username", "x"), /incomplete/],
+    ["no cnonce", KAZOO.replace("cnonce", "x"), /incomplete/],
     ["no hash", KAZOO.replace(/,response=.*/, ""), /incomplete/],
     ["an empty hash", KAZOO.replace(/response=.*/, "response="), /wrong password for "bob"/],
     ["another hash", KAZOO.replace("d945", "d946"), /wrong password for "bob"/],
@@ -140,9 +163,19 @@ describe("the client's side of DIGEST-MD5", () => {
     });
   }
 
+  it("answers a challenge of 2048 bytes without a realm, and takes no longer proof", () => {
+    const challenge = bytes('nonce="x",algorithm=md5-sess,qop="auth-int, auth"'.padEnd(2048));
+    const { response, proof } = answerChallenge(CLIENT_SERVICE, challenge, JAVA[0], "c");
+    assert.match(text(response), /,realm="",/);
+    const proves = (length) => isProof(bytes(`rspauth=${proof}`.padEnd(length)), proof);
+    assert.deepEqual([2048, 2049].map(proves), [true, false]);
+  });
+
   it("refuses challenges that it cannot answer", () => {
     const rows: [string, RegExp][] = [
       ["", /does not offer DIGEST-MD5/],
+      ["algorithm=md5-sess", /does not offer DIGEST-MD5/],
+      ['nonce="x",algorithm=md5-sess'.padEnd(2049), /does not offer DIGEST-MD5/],
       ['nonce="x"', /does not offer DIGEST-MD5/],
       ['nonce="x",algorithm=md5-sess,qop="auth-conf"', /protect the whole connection/],
     ];
