@@ -1,4 +1,5 @@
-// The verdict for ensembles of unusual shapes, and the recent speed of a disk.
+// The verdict for ensembles of unusual shapes, each check of docs/operate/status.md, and the recent
+// speed of a disk.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -13,14 +14,20 @@ import { QuorumRule } from "../../lib/zab/quorums.ts";
 const facts = (mode: string, gauges = {}) =>
   servingFacts("3.9.5", { mode, lastZxid: 1n }, new Map(Object.entries(gauges)));
 
-/** A letter for each member: Leader, Follower, Observer, Read-only, x is down, ? was not asked. */
+/**
+ * A letter for each member: Leader, Follower, Observer, Read-only, Standalone; l is looking,
+ * r refuses the question, x is down, ? was not asked.
+ */
 function sight(letters: string, more: string | null = "", gauges = {}) {
-  const modes = { L: "leader", F: "follower", O: "observer", R: "read-only" };
+  const modes = { L: "leader", F: "follower", O: "observer", R: "read-only", S: "standalone" };
+  const states = { l: "looking", r: "refusing" };
   const members = [...letters].map((letter, i) =>
     unknownMember(
       BigInt(i + 1),
       letter === "?" ? null : `h${i}:1`,
-      letter in modes ? facts(modes[letter], gauges) : { state: "silent", why: "" },
+      letter in modes
+        ? facts(modes[letter], gauges)
+        : { state: states[letter] ?? "silent", why: "" },
     )
   );
   const lines = [...letters].map((letter, i) =>
@@ -31,6 +38,28 @@ function sight(letters: string, more: string | null = "", gauges = {}) {
     rule: more === null ? null : new QuorumRule(parseMembership(lines.join("") + more)),
   };
 }
+
+/** Changes fields of some members, and of their facts. The keys are sids. */
+function having(changes, seen = sight("LFF")) {
+  const members = seen.members.map((member) => {
+    const change = changes[member.sid];
+    return { ...member, ...change, facts: { ...member.facts, ...change?.facts } };
+  });
+  return { ...seen, members };
+}
+
+const gauge = (name, value) => ({ facts: { gauges: new Map([[name, `${value}`]]) } });
+/** A letter for the digest at every 128th zxid; a blank where the member has none. */
+const digests = (letters) => ({
+  digests: new Map([...letters].flatMap((one, i) => one === " " ? [] : [[128n * BigInt(i), one]])),
+});
+const tested = (kind, code) => ({
+  outlook: { flaws: [], doubts: [], mute: [], [kind]: [{ code, other: null, why: code }] },
+});
+const PASSED = { outlook: { flaws: [], doubts: [], mute: [] } };
+const FAILED = tested("flaws", "disk-fails");
+const DOUBTED = tested("doubts", "disk-fails");
+const WARNED = tested("flaws", "certificate-ends");
 
 describe("the health of an ensemble", () => {
   const rows = [
@@ -117,6 +146,186 @@ describe("the health of an ensemble", () => {
       3,
     ]);
   });
+});
+
+describe("the checks", () => {
+  const flushing = (flushes) => having({ 2: { flushes } });
+  const leadingAt = (zxid, seen) => having({ 1: { facts: { zxid } } }, seen);
+  const hashed = (...all) => having([{}, ...all.map(digests)]);
+  /** Each row has the findings with their sids, and perhaps a part of "reason: advice". */
+  const checks = {
+    "find more than one leader": [
+      [sight("LLF"), "two-leaders:1,2"],
+      [sight("SSS"), "two-leaders:1,2,3"],
+    ],
+    "say why there is no quorum": [
+      [sight("xx"), "no-quorum member-down:1 member-down:2", /no member answers: check the addr/],
+      [sight("lxl"), "no-quorum member-down:2", /no member that was asked has a leader: start/],
+      [sight("lFl"), "no-quorum member-outside:1 member-outside:3", /no leader answers/],
+      [sight("Lxx"), "no-quorum member-down:2 member-down:3", /1 of 3 voters/],
+    ],
+    "allow for a hidden leader, an oracle, and members that were not asked": [
+      [sight("lFF"), "member-outside:1 no-spare-voter"],
+      [sight("Lx"), "member-down:2 no-spare-voter"],
+      [sight("rrx"), "member-down:3 not-asked:1 not-asked:2", /add srvr to 4lw/],
+      [sight("L??"), "not-asked:2 not-asked:3", /list the client ports/],
+      [having({ 1: { address: null } }), ""],
+      [sight("S"), ""],
+    ],
+    "compare the newest digests that two members share": [
+      [hashed("ab", "abc", "a"), ""],
+      [hashed("ab", "ab", "acd"), "digests-differ:3"],
+      [hashed("ab", "ab", "cb"), ""],
+      [hashed("a", " b", ""), ""],
+      [hashed("a", "b"), "digests-differ:1,2"],
+      [hashed("a", "b", " c"), "digests-differ:1,2"],
+      [having({ 2: gauge("digest_mismatches_count", 1) }), "digests-differ:2"],
+      [having({ 2: gauge("digest_mismatches_count", 0) }), ""],
+    ],
+    "believe the members about the membership, and else the leader's count": [
+      [having({ 1: { membership: "a" }, 2: { membership: "b" } }), "memberships-differ"],
+      [having({ 2: { membership: "a" } }, sight("LFF", "", { quorum_size: 4 })), ""],
+      [sight("LFF", "", { quorum_size: 4 }), "memberships-differ", /counts 4 voters.* name 3/],
+      [sight("LFF", "", { quorum_size: 3, synced_followers: 2 }), ""],
+    ],
+    "tell a member that syncs from one without a link": [
+      [sight("LFFOl", "", { learners: 4 }), "member-syncing:5 no-spare-voter"],
+      [sight("LFFOl", "", { followers: 4 }), "member-syncing:5 no-spare-voter"],
+      [sight("LFFOl", "", { learners: 3 }), "member-outside:5 no-spare-voter"],
+      [sight("LFFlx", "", { learners: 3 }), "member-syncing:4 member-down:5 no-spare-voter"],
+      [sight("LFFFR"), "member-outside:5"],
+      [sight("LFF", "", { synced_followers: 1 }), "member-outside", /only 1 of the 2/],
+    ],
+    "find full memories, and full or slow disks": [
+      [having({ 2: gauge("memory_low", 1), 3: gauge("memory_low", 0) }), "memory-full:2"],
+      [having({ 2: { facts: { isDiskFull: true } } }), "disk-full:2"],
+      [flushing({ meanMs: 99.9 }), ""],
+      [flushing({ meanMs: 100, span: "lately" }), "disk-slow:2", /100 ms on average lately/],
+      [flushing({ newWarnings: 0 }), ""],
+      [flushing({ newWarnings: 1 }), "disk-slow:2", /longer than fsync/],
+    ],
+    "compare the zxids with that of the leader": [
+      [leadingAt(8n, having({ 2: { isLagging: true } })), "member-lags:2", / 2 s .*\(lag 7\)/],
+      [having({ 2: { isLagging: true } }, sight("LFL")), "two-leaders:1,3"],
+      [having({ 2: { isAhead: true } }), "member-ahead:2", /after 2 s/],
+    ],
+    "warn a leader in the last sixteenth of the counter": [
+      [leadingAt(0x5efffffffn), ""],
+      [leadingAt(0x5f0000000n), "zxid-near-end:1", /0x5f0000000/],
+      [leadingAt(0x5f0000000n, sight("S", null)), ""],
+    ],
+    "name the voters that the quorum needs": [
+      [sight("LFx"), "member-down:3 no-spare-voter", /2 of 3 serve.*not stop members 1, 2 until/],
+      [having({ 3: FAILED }), "disk-fails:3 no-spare-voter", /of member 1 or member 2: /],
+      [having({ 3: FAILED }, sight("LFF", null)), "disk-fails:3"],
+      [having({ 2: WARNED, 3: DOUBTED }), "certificate-ends:2"],
+      [having({ 2: WARNED }, sight("LF")), "certificate-ends:2"],
+      [{ ...sight("LFxF"), rule: sight("LFF").rule }, "member-down:3 no-spare-voter"],
+      [having({ 3: { sid: null } }), ""],
+    ],
+    "put a failed test before a member that is down, and a warning after it": [
+      [
+        having({ 2: WARNED, 3: FAILED }, sight("LFFFFFx")),
+        "disk-fails:3 member-down:7 certificate-ends:2",
+      ],
+    ],
+    "notice that a list without a membership lacks voters": [
+      [sight("FFF", null), "not-asked", /of the leader is unknown/],
+      [sight("O", null), "not-asked", /of the leader is unknown/],
+      [sight("L", null), "not-asked", /of the other voters is unknown/],
+      [sight("LFO", null), "not-asked"],
+      [sight("LFO", null, { quorum_size: 2 }), ""],
+      [sight("LFF", null, { synced_followers: 3 }), "not-asked"],
+    ],
+  };
+  for (const [claim, rows] of Object.entries(checks)) {
+    it(claim, () => {
+      for (const [seen, wanted, text = /^/] of rows) {
+        const { verdict, findings } = healthOf(seen);
+        const found = findings.map(({ code, members }) =>
+          members.length === 0 ? code : `${code}:${members.map(({ sid }) => sid)}`
+        );
+        assert.equal(found.join(" "), wanted);
+        const isDown = /no-quorum|two-leaders/.test(wanted);
+        assert.equal(verdict, isDown ? "down" : wanted === "" ? "healthy" : "degraded");
+        assert.match(findings.map(({ reason, advice }) => `${reason}: ${advice}`).join("\n"), text);
+      }
+    });
+  }
+
+  it("end in one line, which says what was not checked unless the ensemble is down", () => {
+    const rows = [
+      [sight("S", null), /^the only server serves clients; not checked: /],
+      [sight("LFF"), /^all 3 members serve, and any one may fail; not checked: /],
+      [sight("LFO"), /^all 3 members serve, and the quorum needs members 1, 2;/],
+      [sight("LFF", null), /^all 3 listed members serve;/],
+      [sight("xFF"), /^no quorum: no leader answers$/],
+    ];
+    for (const [seen, line] of rows) assert.match(healthOf(seen).reason, line);
+  });
+
+  it("are listed as unknown for the members that tell too little", () => {
+    const facts = { isZkpeer: true, ...gauge("uptime", 1).facts };
+    const told = { facts, flushes: { meanMs: 1 }, membership: "a", ...digests("a") };
+    const rows = [
+      [{}, /^$/],
+      [
+        { facts: { gauges: new Map() }, flushes: null },
+        /^disk and data size of member 1: add mntr .*$/,
+      ],
+      [{ flushes: null }, /^disk speed of member 1: .*$/],
+      [{ facts: { isZkpeer: false } }, /^free disk space of member 1: .*$/],
+      [{ facts: { release: "13.5.0" }, digests: null }, /^digests of member 1: add hash .*$/],
+      [{ membership: null }, /^the server.N lines of member 1: .*$/],
+      [{}, /^whether there are more members: .*$/, sight("L", null)],
+      [{}, /^whether there are more members: .*$/, sight("SS", null)],
+      [{ membership: null, digests: null }, /^$/, sight("S", null)],
+    ];
+    for (const [change, wanted, seen] of rows) {
+      const { unknown } = healthOf(
+        having({ 1: change }, having({ 1: told, 2: told, 3: told }, seen)),
+      );
+      assert.match(unknown.map(({ what, advice }) => `${what}: ${advice}`).join("\n"), wanted);
+    }
+  });
+});
+
+describe("the stop of a member", () => {
+  const sound = having({ 1: PASSED, 2: PASSED, 3: PASSED });
+  const rows = [
+    ["a follower", sound, 2n, true, /^a quorum remains with members 1, 3$/],
+    ["the leader", sound, 1n, true, /members 2, 3; it leads/],
+    ["an observer", sight("LFO"), 3n, true, /does not vote/],
+    ["a server that stands alone", sight("S", null), 1n, false, /only server/],
+    ["unknown voters", sight("LFF", null), 2n, false, /voters are unknown/],
+    ["a leader that was not asked", sight("?FFFF"), 2n, false, /leader did not answer/],
+    ["two leaders", sight("LLFO"), 4n, false, /each lead/],
+    ["a member that is ahead", having({ 2: { isAhead: true } }), 2n, false, /still lacks/],
+    [
+      "other data on a voter",
+      having({ 3: gauge("digest_mismatches_count", 1) }),
+      2n,
+      false,
+      /^1 of 3/,
+    ],
+    ["another's failed test", having({ 3: FAILED }), 2n, false, /unable to elect.*member 3/],
+    ["another's unfinished test", having({ 3: DOUBTED }), 2n, false, /unable to elect.*member 3/],
+    ["its own failed test", having({ 3: FAILED }), 3n, true, /members 1, 2/],
+    [
+      "a leader whose successor may be unable to lead",
+      having({ 3: tested("flaws", "port-closed") }, sight("LFFFF")),
+      1n,
+      false,
+      /member 3: port-closed/,
+    ],
+  ];
+  for (const [what, seen, sid, isSafe, reason] of rows) {
+    it(`is ${isSafe ? "safe" : "refused"} for ${what}`, () => {
+      const answer = mayStop(seen, sid);
+      assert.equal(answer.isSafe, isSafe);
+      assert.match(answer.reason, reason);
+    });
+  }
 });
 
 describe("the speed of a disk", () => {
