@@ -9,7 +9,7 @@ import {
   writeSetDataRequest,
   writeSetWatches,
 } from "../../lib/records/client.ts";
-import { limitsFor } from "../../lib/server/limits.ts";
+import { limitsFor, WIDE_LIMITS } from "../../lib/server/limits.ts";
 import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
 import { FakeServer, OPEN } from "../support/fakes/server.ts";
 import { collidingNames } from "../tree/colliding.ts";
@@ -341,4 +341,25 @@ it("the limits follow the memory as the manual says", () => {
   assert.equal(limitsFor(settings, 272 * MIB).budgetBytes, 128 * MIB);
   const raised = limitsFor({ ...settings, maxDataMemoryKb: 300 * 1024 }, 272 * MIB);
   assert.deepEqual([raised.dataBytes, raised.budgetBytes], [300 * MIB, 320 * MIB]);
+});
+
+it("the keys set their limits, and data and watches together raise the budget", () => {
+  const keys = {
+    maxDataMemoryKb: 200 * 1024,
+    maxWatchMemoryKb: 100 * 1024,
+    maxPagedMemoryKb: 1024,
+  };
+  const { budgetBytes, watchBytes, pagedBytes } = limitsFor(keys, 272 * MIB);
+  assert.deepEqual([budgetBytes, watchBytes, pagedBytes], [320 * MIB, 100 * MIB, MIB]);
+  assert.equal(limitsFor({ ...keys, maxWatchMemoryKb: 0 }).watchBytes, 16 * GIB);
+  assert.ok(WIDE_LIMITS.budgetBytes > 500 * GIB);
+});
+
+it("ephemerals and writes under way may grow with the memory, up to a fixed limit", () => {
+  for (const [gib, ...wanted] of [[1, 2 ** 20, 8 * MIB, 2 * MIB], [32, 4e6, 64 * MIB, 8 * MIB]]) {
+    const limits = limitsFor({ maxTableSize: 4e6 }, gib * GIB, gib * GIB / 2);
+    assert.deepEqual([limits.ephemerals, limits.proposedBytes, limits.requestBytes], wanted);
+  }
+  const diffBytes = (heap) => limitsFor({}, GIB, heap).diffBytes;
+  assert.deepEqual([GIB / 4, 4 * GIB].map(diffBytes), [16 * MIB, 32 * MIB]);
 });
