@@ -152,6 +152,50 @@ describe("changes", () => {
     assert.match(lines[0], /does not have the transactions after 0x103, up to 0x105/);
   });
 
+  it("are not missing if the tree has gone back to before them", () => {
+    const { lines, changes } = told();
+    for (const zxid of [9n, 2n]) changes.treeReplaced(zxid);
+    changes.committed(txn(3));
+    changes.treeReplaced(3n);
+    changes.established();
+    assert.deepEqual(lines, ["2", "3"]);
+  });
+
+  it("are complete without the zxid at which an epoch begins", () => {
+    const { lines, changes } = told();
+    changes.treeReplaced(1n << 32n);
+    changes.established();
+    changes.found([txn(3)].values());
+    assert.deepEqual([lines.at(-1), changes.isLevel], ["3", true]);
+  });
+
+  it("do not resume after their end", () => {
+    const { lines, changes } = began(0);
+    changes.end();
+    changes.left();
+    changes.established();
+    changes.committed(txn(1));
+    assert.deepEqual(lines, []);
+  });
+
+  it("wait until a check has returned, even if it passes at once", () => {
+    const { lines, changes } = told();
+    changes.established();
+    changes.committed(txn(3), () => (changes.passed(), lines.push("checked")));
+    assert.deepEqual(lines, ["2", "checked", "3"]);
+  });
+
+  it("may fill the limit exactly, behind those of a sync", () => {
+    const { lines, changes, reader } = began(0, 2 << 20);
+    const commit = (zxid, length) => changes.committed({ ...txn(zxid), bytes: { length } });
+    reader.room = 0;
+    commit(1, 1);
+    changes.established();
+    commit(2, 2 << 20);
+    commit(3, 1);
+    assert.match(lines.join(), /: 2 MiB of newer transactions wait, up to 0x3$/);
+  });
+
   it("never go backwards, whatever is found", () => {
     const { lines, changes } = began(1);
     changes.treeReplaced(4n);

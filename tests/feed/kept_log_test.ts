@@ -13,13 +13,19 @@ const ROWS = [
   ["continues a snapshot in the next epoch", [C], "snapshot.100000001", [C]],
   ["ends before a leader's snapshot between two epochs", [A, B, C], "snapshot.200000000", [B]],
   ["has nothing if the end of the epoch was purged", [C], "snapshot.200000001", null],
+  ["continues its last txn in the next epoch", [A, C], "snapshot.0", [C]],
+  ["needs no txn before the first wanted one", [B, C], "snapshot.0", [B, C]],
+  ["passes a snapshot of a logged txn", [A, B, C], "snapshot.200000001", [B, C]],
+  ["ends at the last wanted txn", [A, B, C, C + 1n], "snapshot.0", [B, C]],
+  ["ends before a hole", [A, B, B + 2n], "snapshot.0", [B]],
+  ["gives a repeated txn once", [A, B, B, C], "snapshot.0", [B, C]],
 ];
 
 for (const [claim, logged, snapshot, expected] of ROWS) {
   it(`the kept log ${claim}`, () => {
     const disk = new MemoryDisk();
     disk.makeDir("/data");
-    disk.put(`/data/${snapshot}`, new Uint8Array(1));
+    for (const name of ["snapshot.0", snapshot]) disk.put(`/data/${name}`, new Uint8Array(1));
     const log = new LogWriter(disk, "/data", { preallocate: 0, sizeLimit: 0, flushes: true });
     for (const zxid of logged) log.append(txnOf(createPart("/a"), { zxid }));
     log.commit(assert.ifError);
@@ -28,3 +34,7 @@ for (const [claim, logged, snapshot, expected] of ROWS) {
     assert.deepEqual(kept && [...kept].map(({ header }) => header.zxid), expected);
   });
 }
+
+it("the kept log does not hide a mistake of the program", () => {
+  assert.throws(() => keptLog({ list: () => assert.fail("mistake") }, "/data", A, C), /mistake/);
+});
