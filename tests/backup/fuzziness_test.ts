@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { fuzzinessOf } from "../../lib/backup/fuzziness.ts";
 import { historiesIn } from "../../lib/backup/histories.ts";
 import { rebuildSteps } from "../../lib/backup/rebuild.ts";
 import { stateSteps } from "../../lib/backup/state.ts";
@@ -13,12 +14,15 @@ import { describe as describeTree, silent } from "../support/data/store_kit.ts";
 import { diskWith, isCorrupt, treeAfter } from "../support/data/store_open.ts";
 import {
   acl,
+  closePart,
   createPart,
   deletePart,
+  errorPart,
   multiPart,
   setAclPart,
   txnOf,
 } from "../support/data/tree_txns.ts";
+import { logOf, notebook } from "./folders.ts";
 
 const DIR = "/data/version-2";
 const session = {
@@ -61,9 +65,9 @@ it("a restore takes an older snapshot, or warns, if a session ended later", () =
   const disk = folder(close, 7n, true);
   assert.equal(restored(disk), exact);
   disk.remove(`${DIR}/snapshot.0`);
-  const warnings: string[] = [];
-  restored(disk, (_level, _area, text) => warnings.push(text));
-  assert.match(warnings.join(), /may lack their ephemerals/);
+  const { note, notes } = notebook();
+  restored(disk, note);
+  assert.match(notes(), /^warn: .*may lack their ephemerals .*snapshot.3$/);
 });
 
 it("a snapshot without its logs is exact only if it has the digest of its end", () => {
@@ -77,4 +81,41 @@ it("a snapshot without its logs is exact only if it has the digest of its end", 
     const state = atOnce(stateSteps(disk, { kind: "snapshot", file }, { kind: "latest" }, note));
     assert.deepEqual([state.isExact, /may mix/.test(warnings.join())], [isExact, !isExact]);
   }
+});
+
+/** Judges snapshot.3 by the transactions from 4 on. `next` is the zxid of the next snapshot. */
+function judge(parts, { clientId = 7n, next, ...changes } = {}) {
+  const disk = diskWith([]);
+  const later = parts.map((part, i) => txnOf(part, { zxid: BigInt(i + 4), session: clientId }));
+  disk.put(`${DIR}/log.1`, logOf([...before, ...later]));
+  if (next) disk.put(`${DIR}/snapshot.${next}`, new Uint8Array());
+  const snapshot = { zxid: 3n, reach: 3n, hasEnd: false, ...changes };
+  return fuzzinessOf(disk, { snapshots: DIR, logs: DIR }, snapshot, treeAfter(before));
+}
+
+const gone = deletePart("/b");
+const made = (type) => [createPart("/b", { type }), gone];
+const VERDICTS = [
+  ["exact", "it says when it ended", [gone], { hasEnd: true }],
+  ["exact", "it is the empty first one", [gone], { zxid: 0n }],
+  ["exact", "the next one began before a deletion", [errorPart(-101), gone], { next: 4 }],
+  ["ahead", "the next one began with a deletion", [errorPart(-101), gone], { next: 5 }],
+  ["exact", "a container comes and goes", made(OpCode.createContainer)],
+  ["exact", "a TTL znode comes and goes", made(OpCode.createTTL)],
+  ["exact", "a deletion was refused", [multiPart(gone, errorPart(-101))]],
+  ["exact", "a new znode gets an access list", [createPart("/b"), setAclPart("/b", acl(1), 1)]],
+  ["exact", "a session comes and goes", [session, closePart(null)], { clientId: 8n }],
+  ["exact", "it has the ephemerals of a closed session", [closePart(["/e"])]],
+  ["ahead", "it lacks one of those", [closePart(["/e", "/b"])]],
+  ["unsure", "the log does not list them", [closePart(null)]],
+  ["unsure", "it lacks a closed session", [closePart([])], { clientId: 8n }],
+];
+for (const [verdict, when, parts, options] of VERDICTS) {
+  it(`a snapshot is ${verdict} if ${when}`, () => {
+    assert.equal(atOnce(judge(parts, options)), verdict);
+  });
+}
+
+it("the check of a snapshot pauses now and then in a long log", () => {
+  assert.equal([...judge(Array(1500).fill(errorPart(-101)))].length, 1);
 });

@@ -1,0 +1,103 @@
+// Which deletions form a run, by the rules of "Find the accident" in undo.md.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { lastRuns, runAround } from "../../lib/backup/deletions.ts";
+import { atOnce } from "../../lib/base/steps.ts";
+import { logName } from "../../lib/store/names.ts";
+import { OpCode } from "../../lib/txn/opcodes.ts";
+import {
+  createPart,
+  deletePart,
+  multiPart,
+  setDataPart,
+  txnOf,
+} from "../support/data/tree_txns.ts";
+import { breakDisk, BUG, logOf, saved } from "./folders.ts";
+
+const PARTS = {
+  "-": (path) => [deletePart(path)],
+  "+": (path) => [createPart(path, { type: OpCode.createContainer })],
+  "=": (path) => [setDataPart(path, null, 1)],
+  "#": (count) => Array(Number(count)).fill(deletePart("/q/0000000001")),
+};
+
+/**
+ * A word is a session and its transaction: `a-/x` deletes, `a+/x` creates, `a=/x` sets,
+ * and `a#3` deletes three sequential znodes. A number is a pause in ms. `|` begins a new log.
+ */
+function logged(story: string) {
+  const folder = saved("");
+  let [zxid, time] = [0n, 1_000_000n];
+  for (const log of story.split(" | ")) {
+    const txns = [];
+    for (const word of log.split(" ")) {
+      const parts = [...word.matchAll(/([-+=#])([\w/]+)/g)].flatMap(([, op, on]) => PARTS[op](on));
+      const part = parts.length === 1 ? parts[0] : multiPart(...parts);
+      if (parts.length === 0) time += BigInt(word);
+      else txns.push(txnOf(part, { zxid: ++zxid, time, session: BigInt(`0x${word[0]}`) }));
+    }
+    folder.disk.put(`/saved/version-2/${logName(txns[0].header.zxid)}`, logOf(txns));
+  }
+  return folder;
+}
+
+const runText = ({ session, isShared, first, last, count, top, isRoutine }) =>
+  `${isShared ? "shared " : ""}${session.toString(16)} ${first}-${last}: ${count} ` +
+  (isRoutine ? "routine" : top);
+
+const RUNS = [
+  ["a+/x a=/x a-/x+/y", ""],
+  ["a-/x/y/z a-/x/long a=/x a-/x/y a-/x/w/z", "a 1-5: 4 /x/long"],
+  ["a-/x/y a-/xy a+/z a-/x a-/w", "a 1-4: 2 /x", "/x"],
+  ["a=/x-/y", "a 1-1: 1 /y"],
+  ["a-/x 5000 a-/y | 5000 a-/z", "a 1-3: 3 /x"],
+  ["a-/x 5001 a-/y", "a 2-2: 1 /y"],
+  ["a-/x a+/z a-/y", "a 3-3: 1 /y"],
+  ["a-/x b+/z a-/y", "a 1-3: 2 /x"],
+  ["a-/x b-/y c-/z a#1", "shared c 1-3: 3 /x, a 4-4: 1 routine"],
+  ["a-/x c+/z b-/y", "b 3-3: 1 /y"],
+  ["a-/x c+/z b-/y a-/w", "a 1-4: 2 /x"],
+  ["c#1 3000 a-/x 3000 b-/y", "shared b 2-3: 2 /x"],
+  ["a#1 b-/x", "b 2-2: 1 /x"],
+  ["a#1 b-/x 3000 a#1 3000 b-/y", "b 4-4: 1 /y"],
+  ["a-/x-/y 6000 b-/z 6000 c#9", "b 2-2: 1 /z, a 1-1: 2 /x, c 3-3: 9 routine"],
+  ["a#1 a#99", "a 1-2: 100 routine"],
+  ["a#100", "a 1-1: 100 /q/0000000001"],
+  ["a#2 a#1 a#1-/q a#1", "a 1-4: 6 /q"],
+  ["a#2 a#2-/q", "a 2-2: 3 /q"],
+  ["a-/x a-/y-/z", "a 1-2: 3 /x"],
+];
+for (const [story, runs, path = "/"] of RUNS) {
+  it(`the finder sees ${runs || "no run"} in ${story}`, () => {
+    const { disk, histories } = logged(story);
+    assert.equal(atOnce(lastRuns(disk, histories, path)).map(runText).join(", "), runs);
+  });
+}
+
+// The last column names the logs that are too far away to be read.
+const AROUND = [
+  ["a#1 b=/x b-/x", 2, null],
+  ["a#1 b-/x", 1, null],
+  ["a-/x b=/x | b=/x a-/y", 1, "a 1-4: 2 /x"],
+  ["a-/x 6000 b=/x b-/y b=/x", 4, "b 3-3: 1 /y"],
+  ["a-/x c+/z b-/y a-/w b-/v", 3, "a 1-4: 2 /x"],
+  ["a-/x c+/z b-/y a-/w b-/v", 4, "b 3-5: 2 /y"],
+  ["a-/u | a-/v | a-/w | a-/x | a-/y | a-/z", 6, "a 1-6: 6 /u"],
+  ["a-/x | b=/x | 5000 a-/y", 3, "a 1-3: 2 /x"],
+  ["a-/x | b=/x | 5001 a-/y | 6000 b-/z | b-/w", 3, "a 3-3: 1 /y", /log.[15]/],
+  ["a-/x | b=/x | b=/x", 3, null, /log.1/],
+];
+for (const [story, zxid, expected, far = /^$/] of AROUND) {
+  it(`the run around ${zxid} in ${story} is ${expected}`, () => {
+    const { disk, histories } = logged(story);
+    breakDisk(disk, "read", far, BUG);
+    const run = atOnce(runAround(disk, histories[0], "/", BigInt(zxid)));
+    assert.equal(run && runText(run), expected);
+  });
+}
+
+it("the finder pauses now and then in a long log", () => {
+  const { disk, histories } = logged("a=/x" + " a=/x".repeat(5000));
+  assert.equal([...lastRuns(disk, histories, "/")].length, 1);
+});
