@@ -7,16 +7,20 @@ import { Backup, type BackupOptions } from "../../lib/backup/backup.ts";
 import { find, type Range, rangesIn, type Target } from "../../lib/backup/contents.ts";
 import { runAround } from "../../lib/backup/deletions.ts";
 import { epochAfter } from "../../lib/backup/epoch.ts";
-import { rebuildSteps, writeDataDir } from "../../lib/backup/rebuild.ts";
+import { historyFolder, readCovers } from "../../lib/backup/histories.ts";
+import { planKeep, removeAll } from "../../lib/backup/keep.ts";
+import { forgetMembership, rebuildSteps, writeDataDir } from "../../lib/backup/rebuild.ts";
 import { finishRemains } from "../../lib/backup/remains.ts";
 import { Fault, isFault } from "../../lib/base/errors.ts";
 import { atOnce } from "../../lib/base/steps.ts";
 import { whileWritten } from "../../lib/wiring/while_written.ts";
 import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
-import type { Tree } from "../../lib/tree/tree.ts";
+import { NO_SINK, readSnapshot } from "../../lib/store/snapshot/reader.ts";
+import { CONFIG_PATH, type Tree } from "../../lib/tree/tree.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { silent, Workload } from "../support/data/store_kit.ts";
-import { createPart, deletePart, txnOf } from "../support/data/tree_txns.ts";
+import { bytes, createPart, deletePart, text, txnOf } from "../support/data/tree_txns.ts";
+import { breakDisk, BUG, DISK_FAULT, notebook, saved, treeAt } from "./folders.ts";
 import { Time } from "./time.ts";
 
 const BACKUP = "/backup";
@@ -28,6 +32,12 @@ let disk: MemoryDisk;
 let time: Time;
 let load: Workload;
 let faults: Fault[];
+
+/** Moves the time on while the disk does nothing. */
+function stall(ms: number): void {
+  time.now += ms;
+  while (time.run() > 0);
+}
 
 const settle = (): void => {
   while (time.run() + disk.run() > 0);
@@ -80,6 +90,15 @@ function rebuild(range: Range, zxid: bigint): Tree {
 
 const names = (history = "history-001"): string[] =>
   disk.list(`${BACKUP}/${history}/version-2`) ?? [];
+
+const snapshots = (): string[] => names().filter((name) => name.startsWith("snapshot."));
+const covers = () => readCovers(disk, historyFolder(BACKUP, 1));
+
+/** A snapshot must say where it ended, and with which digest. */
+function assertEnd(path: string, tree: Tree): void {
+  const { digest, lastZxid } = readSnapshot(disk, path, NO_SINK);
+  assert.deepEqual([digest.digest, lastZxid], [tree.digest(), tree.lastZxid]);
+}
 
 const zxidTarget = (zxid: bigint): Target => ({ kind: "zxid", zxid });
 
@@ -363,6 +382,237 @@ describe("a backup", () => {
     assert.equal(why({ kind: "time", time: begun + HOUR / 2 }), "20 or 25");
     assert.equal(why({ kind: "time", time: begun + DAY }), "35");
   });
+
+  for (const [keepMs, everyMs] of [[MINUTE, 5 * MINUTE], [8 * HOUR, 2 * HOUR], [7 * DAY, DAY]]) {
+    it(`takes a snapshot every ${everyMs / MINUTE} minutes, unless nothing was written`, () => {
+      const backup = begin(open({ keepMs, keepBytes: Infinity }));
+      for (const count of [1, 2]) {
+        write(backup, 1);
+        wait(everyMs - 5000);
+        assert.equal(snapshots().length, count);
+        wait(5000);
+        assertEnd(`${BACKUP}/history-001/version-2/snapshot.${count}`, load.tree);
+      }
+      const before = covers().snapshots;
+      wait(everyMs);
+      assert.deepEqual(covers().snapshots, before);
+    });
+  }
+
+  it("finishes a log at 64 MiB, and takes a snapshot after 256 MiB", () => {
+    const backup = begin();
+    const store = disk.write.bind(disk);
+    disk.write = (path, ...rest) => path.includes("log.") || store(path, ...rest);
+    const bytes = new Uint8Array((1 << 20) - 13); // a record adds 13 bytes
+    for (let count = 0; count < 258; count++) {
+      backup.append({ ...load.next(), bytes });
+      wait(count % 64 > 61 || count > 255 ? 5000 : 0);
+    }
+    assert.deepEqual(names().slice(0, 5), ["log.1", "log.101.tmp", "log.41", "log.81", "log.c1"]);
+    assert.match(snapshots().join(" "), /^snapshot.0 snapshot.10[01]$/);
+  });
+
+  it("calls a state saved only after its flush, which the transactions of a turn share", () => {
+    const [backup, txns, saves] = [begin(), load.many(4), []];
+    const { flushes } = disk;
+    for (const txn of txns) {
+      backup.append(txn);
+      backup.whenSaved(() => saves.push([disk.flushes - flushes, backup.backlog]));
+      if (txn !== txns[0]) time.run();
+    }
+    settle();
+    const left = txns[2].bytes.length + txns[3].bytes.length;
+    assert.deepEqual(saves, [[1, left], [1, left], [2, 0], [2, 0]]);
+  });
+
+  it("puts a transaction that arrives while a log is finished into the next log", () => {
+    const backup = begin();
+    write(backup, 1);
+    wait(5 * MINUTE - 5000);
+    write(backup, 1);
+    time.now += 5000;
+    time.run();
+    backup.append(load.next());
+    stall(5 * MINUTE); // the next log is due too
+    settle();
+    close(backup);
+    assert.deepEqual(names(), ["log.1", "log.3", "snapshot.0"]);
+  });
+
+  it("covers the time until 30 s ago, once a minute and only while it has a leader", () => {
+    const [backup, from] = [begin(open({ keepMs: MINUTE })), time.now];
+    const assertCovered = (seconds: number, zxid: bigint) =>
+      assert.deepEqual([covers().from, covers().to, covers().toZxid], [
+        from,
+        from + 1000 * seconds,
+        zxid,
+      ]);
+    write(backup, 2);
+    wait(30_000);
+    backup.follow(load.tree);
+    wait(55_000);
+    assertCovered(0, 0n);
+    wait(5000);
+    assertCovered(60, 2n);
+    wait(200_000);
+    write(backup, 1);
+    wait(10_000);
+    assert.ok(names().includes("snapshot.3"));
+    assertCovered(260, 2n);
+    backup.follow(null);
+    wait(HOUR);
+    close(backup);
+    assertCovered(270, 3n);
+  });
+
+  it("keeps the newest epoch that it has seen", () => {
+    const backup = begin();
+    for (const epoch of [3n, 5n, 4n]) backup.sawEpoch(epoch);
+    assert.equal(covers().epoch, 5n);
+  });
+
+  it("drops an unfinished snapshot when it loses its leader, and covers no time", () => {
+    const backup = open();
+    backup.begin(load.tree);
+    for (const tree of [load.tree, load.tree, null]) backup.follow(tree);
+    wait(HOUR);
+    assert.deepEqual([names(), covers().to], [[], null]);
+  });
+
+  it("begins no second snapshot while it reads a large one back", () => {
+    const { note, notes } = notebook();
+    for (let i = 0; i < 5000; i++) load.tree.apply(txnOf(createPart(`/${i}`), { zxid: 1n }), false);
+    const backup = open({}, note);
+    backup.begin(load.tree);
+    backup.follow(load.tree);
+    disk.run();
+    assert.deepEqual([names(), covers().from], [["snapshot.1"], null]);
+    wait(5000);
+    assert.equal(notes().match(/a snapshot is complete/g).length, 1);
+  });
+
+  it("logs its files, and removes old ones after a snapshot", () => {
+    const { note, notes } = notebook();
+    let isTreeRight = false;
+    const backup = begin(open({ keepMs: 0, isTreeRight: () => isTreeRight }, note));
+    assert.match(notes(), /^info: writing \S+history-001 0x0\nerror: no snapshot was taken.* 0x0$/);
+    isTreeRight = true;
+    wait(5000);
+    assert.match(notes(), /^info: a snapshot is complete \S+snapshot.0 \d+ \d+$/);
+    write(backup, 1);
+    wait(5 * MINUTE);
+    assert.match(notes(), /\ninfo: old files were removed 1$/);
+    breakDisk(disk, "list", /backup/, DISK_FAULT);
+    wait(HOUR - 5000);
+    assert.equal(notes(), "");
+    wait(5000);
+    assert.match(notes(), /could not be removed input\/output error$/);
+    breakDisk(disk, "list", /backup/, BUG);
+    assert.throws(() => wait(HOUR), BUG);
+  });
+
+  it("saves nothing without a history", () => {
+    const backup = open();
+    backup.resume(0n);
+    backup.follow(load.tree);
+    backup.sawEpoch(1n);
+    write(backup, 1);
+    backup.whenSaved(assert.fail);
+    assert.deepEqual([backup.backlog, disk.files.size], [0, 0]);
+  });
+
+  const refuse = (method: string) => () => {
+    const real = disk[method].bind(disk);
+    disk[method] = (...args) => /log/.test(args[0]) ? args.at(-1)(DISK_FAULT) : real(...args);
+  };
+  const FAILURES = [
+    ["finish a log", refuse("flush")],
+    ["rename a log", refuse("rename")],
+    ["write a snapshot", () => disk.failing = /snapshot/],
+    [
+      "read a snapshot back",
+      () => breakDisk(disk, "read", /snapshot/, DISK_FAULT),
+      /read back.*device/,
+    ],
+    ["write its times", () => disk.failing = /covers/],
+  ];
+  for (const [what, spoil, message = /^input\/output/] of FAILURES) {
+    it(`fails once if it cannot ${what}, and claims and removes nothing more`, () => {
+      const backup = begin(open({ keepMs: 0 }));
+      write(backup, 1);
+      spoil();
+      stall(5 * MINUTE);
+      settle();
+      assert.match(faults[0].message, message);
+      const before = [names(), covers()];
+      disk.failing = null;
+      backup.sawEpoch(9n);
+      wait(HOUR);
+      assert.deepEqual([names(), covers()], before);
+      disk.failing = /log/;
+      write(backup, 1);
+      assert.deepEqual([faults.map(({ code }) => code), snapshots()[0]], [["DISK"], "snapshot.0"]);
+    });
+  }
+
+  it("does not overwrite the log of another process, and writes none behind that gap", () => {
+    const backup = begin();
+    disk.put(`${BACKUP}/history-001/version-2/log.1.tmp`, bytes("theirs"));
+    write(backup, 2);
+    backup.close(assert.fail);
+    settle();
+    assert.deepEqual([faults[0].code, names()], ["CORRUPT", ["log.1.tmp", "snapshot.0"]]);
+  });
+
+  for (const [method, paths] of [["size", /log/], ["read", /snapshot/], ["replaceNow", /covers/]]) {
+    it(`does not report a bug in ${method} as a fault of the disk`, () => {
+      breakDisk(disk, method, paths, BUG);
+      assert.throws(() => write(begin(), 1), BUG);
+    });
+  }
+});
+
+describe("a backup that keeps the states since the time 50", () => {
+  const plan = ({ disk, words }, keepBytes = 0) =>
+    planKeep(disk, "/saved", 80, { keepMs: 30, keepBytes })
+      .map((path) => words.get(path) ?? path.split("/").at(-1)).join(" ");
+  // folders.ts has the notation.
+  const ROWS = [
+    [["s0@5 1-2 s2@50 3-4 s4@51 5"], "s0@5 1-2"],
+    [["s0@5 1 2-3 s2@25 4 s4@45 5"], "s0@5 1 s2@25 2-3 4"],
+    [["s0@51 1-2 s2@52 3"], ""],
+    [["s0@5 1-2 s2 3"], ""],
+    [["s0@5 1-2 s2:cut@25 s3.tmp@35 3"], ""],
+    [["s0 1 s1 2 to=49", "s5 from=50"], "s0 1 s1 2 covers.json"],
+    [["s0 1 to=50", "s5 from=50"], ""],
+    [["s0 1 to=49", "s5 from=51"], ""],
+    [["s0 1 to=49", "s5"], ""],
+    [["s0 1 to=49", "s5:cut from=50"], ""],
+    [["", "1", "s2", "epoch=1", "s5 from=50"], "1 covers.json s2 covers.json covers.json"],
+  ];
+  for (const [files, removed] of ROWS) {
+    it(`removes ${removed || "nothing"} of ${files}`, () =>
+      assert.equal(plan(saved(files)), removed));
+  }
+
+  it("removes older states only until the files fit --keep-size", () => {
+    const folder = saved(["s0@5 1 s1@15 2 s2@25 3"]);
+    const sizes = [...folder.words.keys()].map((path) => folder.disk.size(path));
+    const [all, rest] = [sizes, sizes.slice(2)].map((each) => each.reduce((a, b) => a + b));
+    const plans = [all, all - 1, rest, rest - 1].map((size) => plan(folder, size));
+    assert.deepEqual(plans, ["", "s0@5 1", "s0@5 1", "s0@5 1 s1@15 2"]);
+  });
+
+  it("keeps the logs of a snapshot that it cannot remove", () => {
+    const [{ disk, words }, reasons] = [saved("s0 1 s1 2"), []];
+    const remove = () => removeAll(disk, [...words.keys()], (why) => reasons.push(why));
+    breakDisk(disk, "remove", /snapshot.1/, DISK_FAULT);
+    remove();
+    assert.deepEqual(disk.list("/saved/version-2"), ["log.2", "snapshot.1"]);
+    assert.deepEqual(reasons, [DISK_FAULT.message]);
+    breakDisk(disk, "remove", /snapshot/, BUG);
+    assert.throws(remove, BUG);
+  });
 });
 
 describe("a restored data directory", () => {
@@ -379,5 +629,43 @@ describe("a restored data directory", () => {
     put();
     assert.deepEqual(results, ["/new/version-2/snapshot.0", "DATA_DIR"]);
     assert.equal(new TextDecoder().decode(disk.get("/new/version-2/acceptedEpoch")), "7");
+  });
+
+  function restore(prepare: () => void) {
+    const results = [];
+    disk = new MemoryDisk();
+    prepare();
+    writeDataDir(disk, "/new", treeAt(12), 0n, (result) => results.push(result));
+    disk.run();
+    assert.equal(results.length, 1);
+    return results[0];
+  }
+
+  it("replaces an unfinished snapshot, and has at least the epoch of its state", () => {
+    const { path } = restore(() => disk.put("/new/snapshot.100000002.tmp", new Uint8Array(9999)));
+    assertEnd(path, treeAt(12));
+    for (const name of ["current", "accepted"]) {
+      assert.equal(text(disk.get(`/new/${name}Epoch`)), "1");
+    }
+  });
+
+  it("reports the file that is in its way or cannot be written", () => {
+    assert.match(restore(() => disk.put("/new/log.1", bytes(""))).message, /log.1 \(\/new\)/);
+    assert.equal(restore(() => disk.failing = /accepted/).code, "DISK");
+    assert.equal(restore(() => disk.failing = /snapshot/).code, "DISK");
+    assert.equal(disk.size("/new/acceptedEpoch"), null);
+    for (const method of ["makeDir", "replaceNow"]) {
+      assert.throws(() => restore(() => breakDisk(disk, method, /new/, BUG)), BUG);
+    }
+  });
+
+  it("has no membership, and a tree without one stays as it is", () => {
+    const [member, standalone, old] = [treeAt(1), treeAt(1), treeAt(1)];
+    const statOf = (tree: Tree) => tree.persisted(tree.get(CONFIG_PATH));
+    member.setConfigNode(bytes("server.1=a:2888:3888"), 1n, 5);
+    old.apply(txnOf(deletePart(CONFIG_PATH), { zxid: 2n }), false);
+    for (const tree of [member, standalone, old]) forgetMembership(tree);
+    assert.equal(text(member.dataOf(member.get(CONFIG_PATH))), "");
+    assert.deepEqual([statOf(standalone), old.get(CONFIG_PATH)], [statOf(treeAt(1)), undefined]);
   });
 });
