@@ -3,14 +3,16 @@ import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
 import { parseCertificate, Purpose, signatureProblem } from "../../lib/tls/certificate.ts";
 import { Der } from "../../lib/tls/der.ts";
-import { namesHost } from "../../lib/tls/host_names.ts";
+import { hostsOf, namesHost } from "../../lib/tls/host_names.ts";
 import { parseRevocationList } from "../../lib/tls/revocation.ts";
 import { subjectName } from "../../lib/tls/subject_name.ts";
 import {
   extension,
   issue,
+  keyUsage,
   oid,
   pointName,
+  replaced,
   revoke,
   seq,
   text,
@@ -41,6 +43,7 @@ describe("a chain of certificates", () => {
     const own = issue({ issuer: middle });
     accepts([own], { anchors: [middle] });
     accepts([own], { anchors: [own] });
+    accepts([own], { anchors: [other, own] });
     const alone = issue({ name: "self-signed" });
     accepts([alone], { anchors: [alone] });
     refuses([alone], /no certificate of the trust store/);
@@ -73,6 +76,64 @@ describe("a chain of certificates", () => {
     refuses([{ der: new Uint8Array([1, 2, 3]) }], /cannot be read/);
     const old = issue({ name: "Old", isCa: true, issuer: root, days: [-9, -2] });
     refuses([issue({ issuer: old }), old], /its issuer CN=Old: it expired/);
+  });
+
+  it("counts from the first to the last moment of its dates", () => {
+    const own = issue({ issuer: root });
+    const { notBefore, notAfter } = parseCertificate(own.der);
+    for (const now of [notBefore, notAfter]) accepts([own], { now });
+    refuses([own], /not valid before/, { now: notBefore - 1 });
+    refuses([own], /expired/, { now: notAfter + 1 });
+  });
+
+  it("needs keys that are strong and meant for their use, and may demand no policy", () => {
+    const own = (spec) => [issue({ issuer: root, ...spec })];
+    accepts(own({ purposes: ["1.3.6.1.5.5.7.3.1"] }), { side: "server" });
+    accepts(own({ purposes: ["1.3.6.1.5.5.7.3.2"] }));
+    accepts(own({ purposes: ["2.5.29.37.0"], extensions: [keyUsage(0x80)] }));
+    refuses(own({ extensions: [keyUsage(0x20)] }), /its key usage does not allow TLS/);
+    refuses(own({ extensions: [extension("2.5.29.36", seq(tlv(0x80, [0])))] }), /demands a cert/);
+    refuses([{ der: replaced(root.der, [0, 6, 0, 1], oid("1.3.132.0.10")) }], /its key is not on/);
+    const ca = issue({ name: "CA", isCa: true, issuer: root, extensions: [keyUsage(0x82)] });
+    refuses([issue({ issuer: ca }), ca], /not a certificate authority/);
+  });
+
+  it("may begin and end with a certificate of version 1", () => {
+    const old = issue({ name: "Old", version: 1 });
+    accepts([issue({ issuer: old, version: 1 })], { anchors: [old] });
+  });
+
+  it("must name the key identifier of its anchor, if both have one", () => {
+    const [first, second] = [1, 2].map((id) => {
+      const extensions = [extension("2.5.29.14", tlv(4, [id]))];
+      return issue({ name: "Root", isCa: true, keyOf: root, extensions });
+    });
+    const own = issue({ issuer: root, extensions: [extension("2.5.29.35", seq(tlv(0x80, [2])))] });
+    refuses([own], /another key identifier/, { anchors: [first] });
+    accepts([own], { anchors: [first, second] });
+    accepts([own]);
+    accepts([middle], { anchors: [first] });
+  });
+
+  it("links names whatever their case and inner blanks, but not empty ones", () => {
+    const extensions = [extension("2.5.29.17", seq(text(0x82, "ca")), true)];
+    const ca = (name) => issue({ name, isCa: true, keyOf: root, extensions });
+    accepts([issue({ issuer: ca("OUR  CA") })], { anchors: [ca("Our ca")] });
+    refuses([ca([])], /of nobody: no certificate of the trust store/, { anchors: [ca([])] });
+  });
+
+  it("is found behind an issuer that leads nowhere", () => {
+    const crossed = issue({ name: "Middle", isCa: true, issuer: other, keyOf: middle });
+    accepts([issue({ issuer: middle }), crossed, other, middle]);
+  });
+
+  it("is searched in ten certificates, with thirty signatures", () => {
+    const own = issue({ issuer: middle });
+    accepts([own, ...Array(8).fill(other), middle]);
+    refuses([own, ...Array(9).fill(other), middle], /no certificate of the trust store/);
+    const behind = (count) => ({ anchors: [...Array(count).fill(issue({ name: "Root" })), root] });
+    accepts([middle], behind(29));
+    refuses([middle], /too many certificates/, behind(30));
   });
 
   it("cannot contain an issuer that is not an authority", () => {
@@ -168,6 +229,11 @@ describe("host names in certificates", () => {
     [{ name: "zk1.example" }, ["zk1.example"], ["zk2.example"]],
     [{ name: "zk1.example", hosts: ["other"] }, ["other"], ["zk1.example"]],
     [{ name: "10.0.0.1", hosts: ["other"] }, [], ["10.0.0.1"]],
+    [{ hosts: ["a", "ZK1.example"] }, ["zk1.example."], ["zk1.example.."]],
+    [{ hosts: ["zk*k1"] }, ["zkk1", "zk-k1"], ["zk1", "ak-k1", "zk-k2"]],
+    [{ hosts: ["fe80::1"] }, ["fe80::1%eth0"], ["fe80::2%eth0"]],
+    [{ name: [["CN", "a"], ["CN", "b"], ["CN", "c"], ["O", "d"]] }, ["c"], ["a", "b", "d"]],
+    [{ name: [["O", "a"]] }, [], ["a"]],
   ];
   for (const [spec, good, bad] of rows) {
     it(`${JSON.stringify(spec)} is for ${good} and not for ${bad}`, () => {
@@ -176,6 +242,13 @@ describe("host names in certificates", () => {
       for (const host of bad) assert.ok(!namesHost(certificate, host), host);
     });
   }
+
+  it("are listed for the log, at most twenty", () => {
+    assert.equal(hostsOf(named({ hosts: ["fe80::1:203"] })), "fe80:0:0:0:0:0:1:203");
+    assert.equal(hostsOf(named({ hosts: Array(21).fill("a") })).split(", ").length, 20);
+    assert.equal(hostsOf(named({ name: "zk1" })), "zk1");
+    assert.equal(hostsOf(named({ name: [["O", "a"]] })), "nothing");
+  });
 
   it("one of several expected names is enough; the error for a wrong one shows both sides", () => {
     const own = issue({ issuer: root, hosts: ["zk1", "10.0.0.1"] });
@@ -283,6 +356,19 @@ describe("the name of a certificate's owner", () => {
       assert.equal(parseCertificate(issue({ name }).der).name, expected);
     });
   }
+
+  it("has the keywords of RFC 2253, and keeps a byte order mark", () => {
+    const name = [["2.5.4.7", "a"], ["2.5.4.8", "b"], ["2.5.4.9", "c"], ["OU", "\ufeffd"]];
+    assert.equal(parseCertificate(issue({ name }).der).name, "OU=\ufeffd,STREET=c,ST=b,L=a");
+  });
+
+  it("has a value that is not a string in hexadecimal", () => {
+    assert.equal(subjectName(Der.only(replaced(root.name, [0, 0, 1], tlv(2, [7])))), "CN=#020107");
+  });
+
+  it("has every outer blank escaped", () => {
+    assert.equal(parseCertificate(issue({ name: "  a b  " }).der).name, "CN=\\ \\ a b\\ \\ ");
+  });
 
   it("has each blank once if it has nothing else", () => {
     assert.equal(parseCertificate(issue({ name: "  " }).der).name, "CN=\\ \\ ");

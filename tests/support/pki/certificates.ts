@@ -80,6 +80,18 @@ export const text = (tag: number, value: string): Uint8Array =>
   tlv(tag, Buffer.from(value, "utf8"));
 const bits = (bytes: Uint8Array): Uint8Array => tlv(3, [0], bytes);
 
+/** A copy with `part`, or nothing, in place of one element. `path` has its index at each level. */
+export function replaced(
+  der: Uint8Array,
+  path: readonly number[],
+  part: Uint8Array = new Uint8Array(0),
+): Uint8Array {
+  if (path.length === 0) return part;
+  const [at, ...below] = path;
+  const children = Der.only(der).children().map(({ whole }) => whole);
+  return tlv(der[0], ...children.with(at, replaced(children[at], below, part)));
+}
+
 export function oid(dotted: string): Uint8Array {
   const [first, second, ...rest] = dotted.split(".").map(Number);
   const bytes = [first * 40 + second];
@@ -107,6 +119,9 @@ const nameOf = (name: NonNullable<CertificateSpec["name"]>): Uint8Array =>
 
 export const extension = (id: string, value: Uint8Array, isCritical = false): Uint8Array =>
   seq(oid(id), ...(isCritical ? [tlv(1, [255])] : []), tlv(4, value));
+
+export const keyUsage = (flags: number): Uint8Array =>
+  extension("2.5.29.15", tlv(3, [0, flags]), true);
 
 function algorithmOf(keyType: KeyType, hash: Hash = "sha256"): Uint8Array {
   if (keyType === "ed25519") return seq(oid("1.3.101.112"));
@@ -191,7 +206,7 @@ const altName = (host: string): Uint8Array =>
   isIP(host) === 0 ? text(0x82, host) : tlv(0x87, parseAddress(host) ?? []);
 
 /** The first field of a distribution point. */
-export const pointName = (name: Uint8Array): Uint8Array => tlv(0xa0, tlv(0xa0, name));
+export const pointName = (...names: Uint8Array[]): Uint8Array => tlv(0xa0, tlv(0xa0, ...names));
 
 const crlPoint = (url: string): Uint8Array => seq(seq(pointName(text(0x86, url))));
 
@@ -223,14 +238,20 @@ export interface AnswerSpec extends Pick<CertificateSpec, "hash" | "extensions">
   /** Whom the answer names as its signer. */
   readonly named?: Issued;
   readonly isNamedByKey?: boolean;
+  readonly hasVersion?: boolean;
+  /** From {@link ocspEntry}, in place of `state` and `days`. */
+  readonly entries?: readonly Uint8Array[];
+  /** The certificates that it carries; by default that of a signer who is not the issuer. */
+  readonly attached?: readonly Issued[];
 }
 
-/** An OCSP answer in DER, also of kinds that `openssl ocsp` (ocsp_responder.ts) does not write. */
-export function ocspAnswer(issuer: Issued, about: Issued, spec: AnswerSpec = {}): Uint8Array {
-  const { state = "good", days = [-1, 1], signer = issuer, named = signer, extensions = [] } = spec;
-  const hashOf = (bytes: Uint8Array) => tlv(4, createHash("sha1").update(bytes).digest());
-  const keyHash = ({ key }: Issued) => hashOf(Der.only(publicKeyOf(key)).children()[1].bits);
-  const entry = seq(
+const hashOf = (bytes: Uint8Array) => tlv(4, createHash("sha1").update(bytes).digest());
+const keyHash = ({ key }: Issued) => hashOf(Der.only(publicKeyOf(key)).children()[1].bits);
+
+/** What an OCSP answer says about one certificate. */
+export function ocspEntry(issuer: Issued, about: Issued, spec: AnswerSpec = {}): Uint8Array {
+  const { state = "good", days = [-1, 1], extensions = [] } = spec;
+  return seq(
     seq(
       seq(oid("1.3.14.3.2.26"), tlv(5)),
       hashOf(issuer.name),
@@ -240,18 +261,26 @@ export function ocspAnswer(issuer: Issued, about: Issued, spec: AnswerSpec = {})
     { good: tlv(0x80), revoked: tlv(0xa1, time(-1, true)), unknown: tlv(0x82) }[state],
     time(days[0], true),
     ...(days[1] === undefined ? [] : [tlv(0xa0, time(days[1], true))]),
+    ...(extensions.length === 0 ? [] : [tlv(0xa1, seq(...extensions))]),
   );
+}
+
+/** An OCSP answer in DER, also of kinds that `openssl ocsp` (ocsp_responder.ts) does not write. */
+export function ocspAnswer(issuer: Issued, about: Issued, spec: AnswerSpec = {}): Uint8Array {
+  const { state, days, signer = issuer, named = signer, extensions = [] } = spec;
+  const { attached = signer === issuer ? [] : [signer] } = spec;
   const body = seq(
+    ...(spec.hasVersion ? [tlv(0xa0, tlv(2, [0]))] : []),
     spec.isNamedByKey ? tlv(0xa2, keyHash(named)) : tlv(0xa1, named.name),
     time(0, true),
-    seq(entry),
+    seq(...spec.entries ?? [ocspEntry(issuer, about, { state, days })]),
     ...(extensions.length === 0 ? [] : [tlv(0xa1, seq(...extensions))]),
   );
   const basic = signed(
     body,
     signer,
     spec.hash,
-    ...(signer === issuer ? [] : [tlv(0xa0, seq(signer.der))]),
+    ...(attached.length === 0 ? [] : [tlv(0xa0, seq(...attached.map(({ der }) => der)))]),
   );
   return seq(tlv(0x0a, [0]), tlv(0xa0, seq(oid("1.3.6.1.5.5.7.48.1.1"), tlv(4, basic))));
 }
