@@ -6,8 +6,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { chooseKey, readKeyStore, readTrustStore, typeBySuffix } from "../../lib/tls/stores.ts";
-import { Purpose } from "../../lib/tls/certificate.ts";
+import {
+  chooseKey,
+  endOfChain,
+  readKeyStore,
+  readTrustStore,
+  typeBySuffix,
+  withIssuers,
+} from "../../lib/tls/stores.ts";
+import { parseCertificate, Purpose } from "../../lib/tls/certificate.ts";
 import { issue, oid, seq } from "../support/pki/certificates.ts";
 import {
   ASCII_PASSWORD,
@@ -22,6 +29,7 @@ import {
 let dir = "";
 const at = (name) => join(dir, name);
 const bytes = (name) => new Uint8Array(readFileSync(at(name)));
+const parsed = (...issued) => issued.map(({ der }) => parseCertificate(der));
 const root = issue({ name: "Root", isCa: true });
 const middle = issue({ name: "Middle", isCa: true, issuer: root });
 const own = issue({ name: "zk1", issuer: middle, hosts: ["zk1.example"] });
@@ -31,7 +39,10 @@ const KEY_STORES = [
   ["own.pem", "PEM", ""],
   ["encrypted.pem", "PEM", UTF8_PASSWORD],
   ["traditional.pem", "PEM", ""],
+  ["traditional_encrypted.pem", "PEM", ASCII_PASSWORD],
   ["openssl.p12", "PKCS12", UTF8_PASSWORD],
+  ["sha384.p12", "PKCS12", UTF8_PASSWORD],
+  ["sha512.p12", "PKCS12", UTF8_PASSWORD],
   ["openssl_old.p12", "PKCS12", UTF8_PASSWORD],
   ["openssl_rc2_128.p12", "PKCS12", UTF8_PASSWORD],
   ["empty_password.p12", "PKCS12", ""],
@@ -71,7 +82,13 @@ before(() => {
     at("traditional.pem"),
     readFileSync(at("key.trad"), "utf8") + own.pem + middle.pem + root.pem,
   );
+  const encrypted = openssl("ec", "-in", pem, "-aes128", "-passout", `pass:${ASCII_PASSWORD}`);
+  writeFileSync(at("traditional_encrypted.pem"), encrypted + own.pem + middle.pem + root.pem);
   opensslStore(at("openssl.p12"), pem, UTF8_PASSWORD);
+  for (const hash of ["sha384", "sha512"]) {
+    const options = ["-macalg", hash, "-iter", "3", "-keypbe", "des-ede3-cbc"];
+    opensslStore(at(`${hash}.p12`), pem, UTF8_PASSWORD, ...options);
+  }
   opensslStore(at("openssl_old.p12"), pem, UTF8_PASSWORD, "-legacy");
   opensslStore(
     at("openssl_rc2_128.p12"),
@@ -150,6 +167,21 @@ describe("key stores", () => {
     assert.equal(chosen("server", 40), "CN=next");
     assert.equal(chosen("server", 70), "CN=expired");
     assert.equal(chooseKey(keys, "server", keys[2].chain[0].notAfter), keys[2]);
+    assert.equal(chooseKey(keys, "server", keys[2].chain[0].notBefore), keys[2]);
+    assert.equal(chooseKey([keys[1]], "server", Date.now()), keys[1]);
+  });
+
+  it("a chain stops at a root, and where authorities have issued each other", () => {
+    const crossed = issue({ name: "Root", issuer: middle });
+    const [leaf, ca, top, cross] = parsed(own, middle, root, crossed);
+    assert.deepEqual(withIssuers([leaf, ca], [top, cross]), [leaf, ca, top]);
+    assert.deepEqual(withIssuers([leaf], [cross, ca]), [leaf, ca, cross]);
+  });
+
+  it("a chain expires with the first of its certificates below an anchor", () => {
+    const chain = parsed(own, middle, root).map((one, at) => ({ ...one, notAfter: 30 - 10 * at }));
+    const ends = [[middle], [own, root], []].map((some) => endOfChain(chain, parsed(...some)));
+    assert.deepEqual(ends, [30, 20, 10]);
   });
 
   it("a wrong password is reported as such", () => {
