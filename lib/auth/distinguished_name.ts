@@ -31,7 +31,7 @@ const OBJECT_ID = /^(OID\.)?[0-2](\.[0-9]+)+$/;
 const HEX_VALUE = /^#([0-9a-fA-F]{2})+$/;
 const SEPARATORS = ",;+";
 const ESCAPABLE = ',=\n+<>#;\\" ';
-const REFUSED_BARE = ',=\n+<>;"';
+const REFUSED_BARE = '<>"';
 
 export function isDistinguishedName(text: string): boolean {
   if (text.trim() === "") return true;

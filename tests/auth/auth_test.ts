@@ -233,6 +233,8 @@ describe("distinguished names", () => {
     'CN="a\\"b"',
     'CN="a\\0Db"',
     "CN=",
+    "CN=YWJj==,O=x",
+    "CN=a\nb",
     "",
   ];
   const bad = ["me", "=me", "XX=me", "CN=a,", "CN=a,b", 'CN="open', "CN=a\\q", "1.2=#0", "CN=a<b"];
