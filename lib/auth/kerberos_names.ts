@@ -5,6 +5,7 @@
 // fits, Java lets the client choose its name. Here the name must be the principal itself.
 
 import { Fault } from "../base/errors.ts";
+import { fromJavaPattern, fromJavaReplacement } from "./java_pattern.ts";
 import type { SaslRefusal } from "./sasl.ts";
 
 interface Principal {
@@ -13,8 +14,11 @@ interface Principal {
   readonly realm: string | null;
 }
 
+/** The rule names a part or a group that does not exist. Java then tries no further rule. */
+const FAULTY = Symbol("faulty");
+
 /** Makes a short name; null when the rule does not fit. */
-type Rule = (principal: Principal, defaultRealm: string) => string | null;
+type Rule = (principal: Principal, defaultRealm: string) => string | null | typeof FAULTY;
 
 export interface PrincipalNames {
   readonly rules: readonly Rule[];
@@ -24,20 +28,25 @@ export interface PrincipalNames {
 
 const RULE = /\s*(?:DEFAULT|RULE:\[(\d*):([^\]]*)](?:\(([^)]*)\))?(?:s\/([^/]*)\/([^/]*)\/(g)?)?)/y;
 
-const rule = (
+function rule(
   count: number,
   format: string,
   match: RegExp | null,
   from: RegExp | null,
   to: string,
-): Rule =>
-({ service, host, realm }) => {
-  const parts = host === null ? [realm ?? "", service] : [realm ?? "", service, host];
-  if (parts.length - 1 !== count) return null;
-  const base = format.replace(/\$(\d+)/g, (_, number: string) => parts[Number(number)] ?? "");
-  if (match !== null && !match.test(base)) return null;
-  return from === null ? base : base.replace(from, to);
-};
+): Rule {
+  const lacksPart = format.match(/\$\d*/g)?.some((part) => !(parseInt(part.slice(1)) <= count));
+  const replacement = from && fromJavaReplacement(to, from);
+  return ({ service, host, realm }) => {
+    const parts = host === null ? [realm ?? "", service] : [realm ?? "", service, host];
+    if (parts.length - 1 !== count) return null;
+    if (lacksPart) return FAULTY;
+    const base = format.replace(/\$(\d+)/g, (_, number: string) => parts[Number(number)]);
+    if (match !== null && !match.test(base)) return null;
+    if (from === null || base.search(from) < 0) return base;
+    return replacement === null ? FAULTY : base.replace(from, replacement);
+  };
+}
 
 const byDefault: Rule = ({ service, realm }, defaultRealm) =>
   realm === defaultRealm ? service : null;
@@ -65,8 +74,8 @@ export function parseNameRules(text: string): readonly Rule[] {
       rules.push(rule(
         Number(count),
         format,
-        match === undefined ? null : new RegExp(`^(?:${match})$`),
-        from === undefined ? null : new RegExp(from, isGlobal ?? ""),
+        match === undefined ? null : new RegExp(`^(?:${fromJavaPattern(match)})$`),
+        from === undefined ? null : new RegExp(fromJavaPattern(from), isGlobal ?? ""),
         to ?? "",
       ));
     } catch (error) {
@@ -94,6 +103,7 @@ export function clientName(
   for (const rule of rules) {
     const short = rule(principal, defaultRealm);
     if (short === null) continue;
+    if (short === FAULTY) break;
     if (/[/@]/.test(short)) return { why: `a name rule makes ${short} of ${name}` };
     const host = removesHost || principal.host === null ? "" : `/${principal.host}`;
     const realm = removesRealm || principal.realm === null ? "" : `@${principal.realm}`;

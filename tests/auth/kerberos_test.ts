@@ -43,6 +43,30 @@ describe("the name of a principal", () => {
     });
   }
 
+  // tests/interop/name_rules_test.ts compares such rules with Java.
+  it("follows Java's syntax of patterns and replacements", () => {
+    const rows = String.raw`
+      s/.+/x$0/ xann   s/n/\./ a.n   s/n/\$&/ a$&n   s/(a)/$10/ a0nn   s/(a)(n)/$02$1/ nan
+      s/(a)()()()()()()()()(n)/$1\0$10/ a0nn   s/x/$1/ ann   s/\Aa|\An/b/g bnn   s/n\z/b/ anb
+      s/n\Z/b/ anb   s/\Qan\E|\Q./b/g bn   s/[]a][^]a]/b/ bn   s/\x61\w\.?/b/ bn   s/a&&?/b/ ann
+      s/[1\p{Alpha}]\p{Alnum}/b/ bn   (\p{Lower}+)s/a/b/ bnn   s/[^\p{Upper}\p{Digit}]/b/ bnn`;
+    for (const [, rule, short] of `${rows} s/(?<one>a)/x\${one}/ xann`.matchAll(/(\S+) (\S+)/g)) {
+      assert.equal(name("ann@HOME", { rules: `RULE:[1:$1]${rule}` }), `${short}@HOME`, rule);
+    }
+    for (const pattern of ["\\p{L}", "\\h", "\\0141", "\\x{61}", "[a[b]]", "[a-z&&b]"]) {
+      assert.throws(() => parseNameRules(`RULE:[1:$1](${pattern})`), /does not support/);
+    }
+  });
+
+  it("stays whole after a faulty rule, which would give all users one name", () => {
+    const replacements = ["$1", "${one}", "$", "\\"].map((to) => `[1:$1]s/.+/${to}/`);
+    for (const rule of ["[1:$2]", "[1:$10]", "[1:$]", ...replacements]) {
+      const options = { rules: `RULE:${rule} DEFAULT`, removesRealm: true };
+      assert.equal(name("ann@HOME", options), "ann@HOME");
+      assert.equal(name("app/host@HOME", options), "app/host");
+    }
+  });
+
   it("refuses invalid name rules", () => {
     assert.throws(() => parseNameRules("DEFAULT RULE"), /the name rule 'DEFAULT RULE' cannot/);
     assert.throws(() => parseNameRules("RULE:[1:$1]([)"), /its pattern is wrong/);
