@@ -183,12 +183,14 @@ function* quorum(sight: Sight): Iterable<Finding> {
     const advice = "check the addresses, and start the servers; a port for TLS needs --trust-store";
     return yield { ...lost("no member answers"), advice };
   }
-  if (rule === null || members.some(isUnasked) || [...leaders(sight)].length > 0) return;
+  if (rule === null || [...leaders(sight)].length > 0) return;
+  const possibleVoters = members.filter(({ sid }) => sid === null || rule.voters.has(sid));
+  if (possibleVoters.some(isUnasked)) return;
   const voters = servingVoters(sight);
   if (withRole(members, "leader", "standalone").length === 0) {
     // With leaderServes=no, the leader answers as if it were looking.
     const isHidden = voters.length === rule.voters.size - 1 &&
-      members.some(({ facts }) => facts.state === "looking");
+      possibleVoters.some(({ facts }) => facts.state === "looking");
     if (!isHidden) yield lost("no leader answers");
   } else if (!isQuorum(sight, voters) && rule.voters.size > 2) { // one of two may have an oracle
     yield lost(`${voters.length} of ${rule.voters.size} voters can be seen serving`);

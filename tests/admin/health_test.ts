@@ -164,6 +164,13 @@ describe("the checks", () => {
       [sight("lFl"), "no-quorum member-outside:1 member-outside:3", /no leader answers/],
       [sight("Lxx"), "no-quorum member-down:2 member-down:3", /1 of 3 voters/],
     ],
+    "do not take an observer for the hidden leader or for a missing voter": [
+      [{ ...sight("xFFl"), rule: sight("LFF").rule }, "no-quorum member-down:1 member-outside:4"],
+      [
+        { ...sight("Lxxr"), rule: sight("LFF").rule },
+        "no-quorum member-down:2 member-down:3 not-asked:4",
+      ],
+    ],
     "allow for a hidden leader, an oracle, and members that were not asked": [
       [sight("lFF"), "member-outside:1 no-spare-voter"],
       [sight("Lx"), "member-down:2 no-spare-voter"],
