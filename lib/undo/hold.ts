@@ -15,10 +15,12 @@ export const OWN_USER = "zkpeer-restore";
 /** The server fills in the logins of the session, the own user among them. */
 const LOGINS: Acl = { perms: Perm.READ | Perm.ADMIN, id: { scheme: "auth", id: "" } };
 
-export const getsChildren = ({ children, counter }: Saved): boolean => children + counter > 0;
+const getsChildren = ({ children, counter }: Saved): boolean => children + counter > 0;
 
 export const needsHold = (saved: Saved): boolean =>
   isProtected(saved) || saved.hasSequentialChild || saved.counter > saved.children;
+
+export const isHeldParent = (saved: Saved): boolean => getsChildren(saved) && needsHold(saved);
 
 /** Without `own`, nobody may write. */
 export const holdAcl = (own: Acl["id"] | null, isSecret: boolean): readonly Acl[] => [

@@ -43,13 +43,15 @@ export interface Past {
   readonly settled: Settled;
   /** They may be containers, whatever was written to them. */
   readonly doubtful: ReadonlySet<Saved>;
+  /** Their lists could not be compared, whatever data was written to them. */
+  readonly unknown: ReadonlySet<Saved>;
 }
 
 export function differencesOf(
   znodes: readonly Saved[],
   tree: LiveTree,
   extras: Extras,
-  { settled, doubtful }: Past,
+  { settled, doubtful, unknown }: Past,
 ): Difference[] {
   const differences: Difference[] = [];
   /** A consumer takes an item with its children. */
@@ -69,6 +71,7 @@ export function differencesOf(
     if (doubtful.has(saved) || likeness === "container") add("container");
     if (likeness !== "same" && likeness !== "container") add(likeness);
     if (live === "unreadable" || live.isEphemeral) continue;
+    if (since !== undefined && live.acl === "masked" && unknown.has(saved)) add("unknown");
     // A doubt does not hide a difference.
     if (likeness === "container" && !live.hasSameData) add("data");
     else if (likeness === "container" && live.acl === "other") add("acl");

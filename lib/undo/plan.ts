@@ -4,6 +4,7 @@
 import { Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
 import { readable } from "../text/safe.ts";
+import { isSequential } from "../tree/paths.ts";
 import { needsHold } from "./hold.ts";
 import { type Likeness, likenessOf } from "./likeness.ts";
 import type { Live, LiveTree } from "./live.ts";
@@ -122,7 +123,7 @@ function missingOf(
   for (const saved of znodes) {
     const { parent, children } = saved;
     // For example, a consumer has taken this item of a queue. It must not get it twice.
-    const isUsedUp = children === 0 && settled.has(saved);
+    const isUsedUp = (children === 0 || isSequential(saved.path)) && settled.has(saved);
     if (parent === null || tree.has(saved) || isUsedUp || denied.has(parent)) continue;
     if (tree.has(parent) || missing.has(parent)) missing.add(saved);
   }
@@ -165,6 +166,8 @@ function planExisting(
   if (!overwrites || likeness === "ephemeral") return void plan.existing.kept.push(saved);
   plan.existing.overwritten.push(saved);
   if (!hasSameData) plan.sets.push({ saved, version });
+  // The list stays, because a login that may not see the hashes may not replace them either.
+  if (acl === "masked") plan.existing.unknown.push(saved);
   if (acl !== "other") return;
   if (!hasSameData) plan.holds.push({ saved, version: aversion, isSecret: true });
   plan.lists.push({ saved, version: aversion });

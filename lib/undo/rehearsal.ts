@@ -2,21 +2,24 @@
 // and limits. Each request names a version that no znode has. The server checks the version last
 // (client.md 3.7), so it reports any other obstacle and changes no znode.
 
+import { Buffer } from "node:buffer";
 import { Fault } from "../base/errors.ts";
 import { pipelined } from "../client/async/pipeline.ts";
 import { part, type ZkClient } from "../client/client.ts";
 import { isZkError, nullOn, PASSING_ERRORS, TransactionError } from "../client/errors.ts";
+import { type Acl, digestAcl } from "../client/values.ts";
 import { readable } from "../text/safe.ts";
 import { ErrorCode } from "../txn/opcodes.ts";
 import type { MultiPart } from "../wire/multi.ts";
+import { firstAcl, isHeldParent, OWN_USER } from "./hold.ts";
 import type { LiveTree } from "./live.ts";
 import { type Plan, raisesOf } from "./plan.ts";
 import type { Saved } from "./saved.ts";
 import { counterStep, fillerOf } from "./writer.ts";
 
 const NO_VERSION = -2;
-/** By so many bytes, a create with the open list is longer than a setData. */
-const CREATE_EXTRA = 27;
+/** As long as the own user's id with the default hash. Only a write would show the real one. */
+const OWN_ID = digestAcl(OWN_USER, "").id;
 /** A request that costs the connection so many times in a row is too large. */
 const SIZE_TRIES = 3;
 
@@ -108,18 +111,27 @@ async function checkKinds(zk: ZkClient, creates: readonly Saved[]): Promise<void
   }
 }
 
-async function checkSize(zk: ZkClient, { creates, sets }: Plan): Promise<void> {
+/** By so many bytes, a create is longer than a setData: its list, and its TTL. */
+function createExtra({ kind }: Saved, acl: readonly Acl[]): number {
+  const texts = acl.map(({ id }) => `${id.scheme ?? ""}${id.id ?? ""}`).join("");
+  return 4 + 12 * acl.length + Buffer.byteLength(texts) + (kind.ttlMs ? 8 : 0);
+}
+
+async function checkSize(zk: ZkClient, { creates, sets, holds }: Plan): Promise<void> {
+  // The writer learns the own user from the first znode that it holds.
+  const first = holds[0]?.saved ?? creates.find(isHeldParent);
+  const aclOf = (saved: Saved): readonly Acl[] => firstAcl(saved, saved === first ? null : OWN_ID);
   const sized = (saved: Saved, extra: number) => ({
     saved,
     bytes: (saved.data?.length ?? 0) + extra,
   });
   const writes = [
-    ...creates.map((saved) => sized(saved, CREATE_EXTRA)),
+    ...creates.map((saved) => sized(saved, createExtra(saved, aclOf(saved)))),
     ...sets.map(({ saved }) => sized(saved, 0)),
   ];
   if (writes.length === 0) return;
   const { saved, bytes } = writes.reduce((a, b) =>
-    a.bytes + a.saved.path.length < b.bytes + b.saved.path.length ? b : a
+    a.bytes + Buffer.byteLength(a.saved.path) < b.bytes + Buffer.byteLength(b.saved.path) ? b : a
   );
   for (let tries = 0; tries < SIZE_TRIES; tries++) {
     const answer = answerTo(zk.set(saved.path, new Uint8Array(bytes), NO_VERSION));

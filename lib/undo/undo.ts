@@ -55,6 +55,7 @@ export async function undo(
   const writer = new Writer(zk, options.progress);
   const { settled } = writer;
   const doubtful = new Set<Saved>();
+  const unknown = new Set<Saved>();
   let isLoggedIn = false;
   const logInIf = async (isNeeded: boolean): Promise<void> => {
     if (!isNeeded || isLoggedIn) return;
@@ -80,6 +81,7 @@ export async function undo(
         writer.settle(saved);
       }
       for (const saved of plan.existing.doubtful) doubtful.add(saved);
+      for (const saved of plan.existing.unknown) unknown.add(saved);
       isWriting = !options.isDry && !writesNothing(plan);
       if (isWriting) await writer.write(plan);
       if (denial !== null) throw denial;
@@ -88,7 +90,7 @@ export async function undo(
       isWriting = false;
       if (hasWritten) sight = await look(zk, znodes, options);
       const { tree, extras } = sight;
-      const differences = differencesOf(znodes, tree, extras, { settled, doubtful });
+      const differences = differencesOf(znodes, tree, extras, { settled, doubtful, unknown });
       return { plan, differences, unlisted: extras.unlisted };
     } catch (error) {
       if (zk.state === "closed" || !isZkError(error, ...PASSING_ERRORS, ...RACES)) throw error;

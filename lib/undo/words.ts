@@ -44,6 +44,8 @@ export function planLines(plan: Plan, ephemerals: number, isVerbose: boolean): s
   const most = isVerbose ? Infinity : PLANNED_MAX;
   const some = (verb: string, znodes: readonly Saved[], rest = ""): string[] =>
     group(`${verb} ${znodesText(znodes.length)}${rest}`, znodes.map(({ path }) => path), most);
+  const replaced = new Set(overwritten);
+  const isOverwritten = (saved: Saved): boolean => replaced.has(saved);
   const raises = raisesOf(plan).sort((a, b) => b.by - a.by);
   const writes = [
     ...some("create", plan.creates),
@@ -59,7 +61,8 @@ export function planLines(plan: Plan, ephemerals: number, isVerbose: boolean): s
   return [
     ...writes.length > 0 ? writes : ["write nothing"],
     ...some("keep", kept, " with other content (see --overwrite)"),
-    ...some("keep", unknown, ` ${REASONS.unreadable}`),
+    ...some("keep", unknown.filter((saved) => !isOverwritten(saved)), ` ${REASONS.unreadable}`),
+    ...some("keep the access list of", unknown.filter(isOverwritten), ` ${REASONS.unknown}`),
     ...some("keep", doubtful, ` ${CONTAINER}`),
     ...some("keep", parents, ` ${PARENT}`),
     ...same.length > 0 ? [`keep ${znodesText(same.length)} with the saved content`] : [],

@@ -10,7 +10,7 @@ import { idsBytes } from "../auth/acl.ts";
 import { type Acl, childPath } from "../client/values.ts";
 import { ErrorCode } from "../txn/opcodes.ts";
 import type { MultiPart } from "../wire/multi.ts";
-import { firstAcl, getsChildren, holdAcl, needsHold, ownIdIn } from "./hold.ts";
+import { firstAcl, holdAcl, isHeldParent, ownIdIn } from "./hold.ts";
 import type { Progress } from "./live.ts";
 import { type Hold, type Plan, type Raise, type Settled, stepsOf, type Update } from "./plan.ts";
 import { isProtected, type Saved } from "./saved.ts";
@@ -127,7 +127,6 @@ export class Writer {
 
   /** The first held parent shows the name of the own user, which its children need. */
   async #createAll(creates: readonly Saved[]): Promise<void> {
-    const isHeldParent = (saved: Saved): boolean => getsChildren(saved) && needsHold(saved);
     const early = this.#own === null ? creates.findIndex(isHeldParent) + 1 : 0;
     if (early > 0) {
       const saved = creates[early - 1];

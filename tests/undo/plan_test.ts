@@ -164,6 +164,11 @@ describe("a plan", () => {
     check({ "/a": ["denied"], ...below }, "");
   });
 
+  it("does not create a consumed item again, even if it had children", () => {
+    const gone = ["missing settled"];
+    check({ "/a": ["settled"], [ITEM]: gone, [`${ITEM}/part`]: gone }, "");
+  });
+
   it("is shown with each kind of znode, and the largest raise first", () => {
     const paths = {
       "/new": ["missing"],

@@ -5,6 +5,7 @@ import { describe, it } from "node:test";
 import { Perm } from "../../lib/auth/acl.ts";
 import { digestAcl } from "../../lib/client/values.ts";
 import { checkSupport } from "../../lib/undo/rehearsal.ts";
+import { planLines } from "../../lib/undo/words.ts";
 import { simulated } from "../client/sim_clients.ts";
 import { acl, bytes, OPEN } from "../support/data/tree_txns.ts";
 import { PRIVATE } from "./accident.ts";
@@ -77,6 +78,50 @@ describe("an undo", () => {
       await restore({ "/a": DATA }, { ...OVERWRITE, isDry: true });
       await assert.doesNotReject(zk.set("/a", "live", version));
     }
+  });
+
+  story(
+    "restores a znode that fits a packet, and refuses a longer one in time",
+    async (zk, restore) => {
+      const open = { acl: [...OPEN, ...acl(1, "digest", "€€€:hash")] };
+      const queue = { counter: 1 };
+      await zk.auth("digest", "zkpeer-restore:pw");
+      for (const [parent, own] of [[{}, open], [{}, TTL], [{}, queue], [{ counter: 2 }, queue]]) {
+        const attempt = (length) =>
+          restore({ "/a": parent, "/a/b": { ...own, data: new Uint8Array(length) } });
+        let [fits, tooLong] = [7744, 8000];
+        while (tooLong - fits > 1) {
+          const length = (fits + tooLong) / 2;
+          const { message } = await attempt(length).catch((error) => error);
+          if (message === undefined) {
+            fits = length;
+            await zk.deleteTree("/a");
+          } else {
+            tooLong = length;
+            assert.match(message, /exceeds the ensemble's packet limit/);
+            assert.equal(await zk.exists("/a"), null);
+          }
+        }
+        // Without the rehearsal of its size, the server itself refuses one byte more.
+        zk.set = () => refuse("BADVERSION");
+        await assert.rejects(attempt(tooLong), /CONNECTIONLOSS/);
+        delete zk.set;
+        await zk.deleteTree("/a");
+      }
+    },
+    { "jute.maxbuffer": "8000" },
+  );
+
+  story("does not confirm a hidden password hash by overwriting the data", async (zk, restore) => {
+    const ownedWith = (password) => ({ acl: [...acl(3), digestAcl("owner", password)] });
+    await zk.create("/a", "live", ownedWith("other"));
+    const saved = { ...DATA, ...ownedWith("saved") };
+    const { plan, differences } = await restore({ "/a": saved, "/new": saved }, OVERWRITE);
+    assert.deepEqual(differences, [{ why: "unknown", path: "/a" }]);
+    assert.match(
+      planLines(plan, 0, false).join(),
+      /list,keep the access list of 1 znode [^,]*, +.a$/,
+    );
   });
 
   story("need not read the root", async (zk, restore) => {

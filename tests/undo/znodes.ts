@@ -48,7 +48,7 @@ export function sceneOf(paths, overwrites = false) {
   }
   const znodes = Object.values(at);
   const plan = planOf(znodes, tree, { overwrites, settled, denied });
-  return { at, znodes, tree, plan, past: { settled, doubtful } };
+  return { at, znodes, tree, plan, past: { settled, doubtful, unknown: new Set() } };
 }
 
 export const refuse = (name) => Promise.reject(new ZkError(ErrorCode[name], null));
