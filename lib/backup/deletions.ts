@@ -51,10 +51,11 @@ export function* lastRuns(
   };
   for (const history of histories) {
     const runs = new Runs(history, path, (run) => {
-      best.last = run;
+      if (isLater(run, best.last)) best.last = run;
       if (run.isRoutine) return;
-      best.sweeping = run;
-      if (run.count >= (best.largest?.count ?? 0)) best.largest = run;
+      if (isLater(run, best.sweeping)) best.sweeping = run;
+      const lead = run.count - (best.largest?.count ?? 0);
+      if (lead > 0 || (lead === 0 && isLater(run, best.largest))) best.largest = run;
     });
     yield* runs.read(disk, logsOf(disk, dirsOf(history).logs), () => false);
   }
@@ -78,7 +79,7 @@ export function* runAround(
     const found: Run[] = [];
     const runs = new Runs(history, path, (run) => {
       if (run.isRoutine || run.first > zxid) return;
-      if (found.length === 0 || found[0].last <= zxid) found[0] = run;
+      if (found.length === 0 || (found[0].last <= zxid && isLater(run, found[0]))) found[0] = run;
     });
     const isOver = ({ header }: Txn): boolean => header.zxid > zxid && !runs.hasOpen(zxid);
     yield* runs.read(disk, logs.slice(start), isOver);
@@ -86,6 +87,10 @@ export function* runAround(
     if (run === null || start === 0 || run.from - runs.began > PAUSE_MS) return run;
   }
 }
+
+/** Runs are reported when they are known to be over, which is not the order of their deletions. */
+const isLater = (run: Run, reported: Run | null): boolean =>
+  reported?.history !== run.history || run.last > reported.last;
 
 class Runs {
   /** The time of the first transaction that was read. */

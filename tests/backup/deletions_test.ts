@@ -62,6 +62,7 @@ const RUNS = [
   ["a#1 b-/x", "b 2-2: 1 /x"],
   ["a#1 b-/x 3000 a#1 3000 b-/y", "b 4-4: 1 /y"],
   ["a-/x-/y 6000 b-/z 6000 c#9", "b 2-2: 1 /z, a 1-1: 2 /x, c 3-3: 9 routine"],
+  ["a-/x c+/z b-/y b+/y", "b 3-3: 1 /y"],
   ["a#1 a#99", "a 1-2: 100 routine"],
   ["a#100", "a 1-1: 100 /q/0000000001"],
   ["a#2 a#1 a#1-/q a#1", "a 1-4: 6 /q"],
@@ -78,6 +79,7 @@ for (const [story, runs, path = "/"] of RUNS) {
 // The last column names the logs that are too far away to be read.
 const AROUND = [
   ["a#1 b=/x b-/x", 2, null],
+  ["a-/x c+/z b-/y b+/y", 4, "b 3-3: 1 /y"],
   ["a#1 b-/x", 1, null],
   ["a-/x b=/x | b=/x a-/y", 1, "a 1-4: 2 /x"],
   ["a-/x 6000 b=/x b-/y b=/x", 4, "b 3-3: 1 /y"],
