@@ -8,7 +8,13 @@ import { readSnapshotSteps } from "../store/snapshot/reader.ts";
 import { type SnapshotInfo, SnapshotWriter } from "../store/snapshot/writer.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
-import { type Covers, type HistoryFolder, readCovers, writeCovers } from "./histories.ts";
+import {
+  type Covers,
+  type HistoryFolder,
+  readCovers,
+  snapshotsOf,
+  writeCovers,
+} from "./histories.ts";
 import { LogFiles } from "./log_files.ts";
 
 /** A log is finished after this time or size: other programs copy only finished files. */
@@ -72,6 +78,9 @@ export class HistoryWriter {
     this.#handler = handler;
     this.#clock = ports.newClock();
     this.#covers = readCovers(ports.disk, folder);
+    const newest = snapshotsOf(ports.disk, folder.files)
+      .findLast(({ name }) => this.#covers.snapshots.has(name));
+    if (newest) this.#lastSnapshot = { zxid: newest.zxid, size: ports.disk.size(newest.path) ?? 0 };
     this.#logs = new LogFiles(ports.disk, ports.newClock(), folder.files, last, (fault) => {
       this.#fail(fault);
     });

@@ -81,11 +81,13 @@ export class LogFiles {
     else this.#whenDurable.push({ zxid, go });
   }
 
-  /** Completes the current file; the next transaction begins another. */
+  /** Completes the files of all transactions so far. The next one begins another file. */
   finish(done: () => void): void {
-    this.#whenFinished.push(done);
+    const needsNextFile = this.#held !== null && this.#held.length > 0;
+    this.#whenFinished.push(needsNextFile ? () => this.finish(done) : done);
     if (this.#held !== null) return;
     this.#held = [];
+    this.#size = 0;
     this.#writeSoon();
   }
 
@@ -150,7 +152,6 @@ export class LogFiles {
   #finished(): void {
     const held = this.#held ?? [];
     this.#held = null;
-    this.#size = 0;
     for (const txn of held) this.#buffer(txn);
     for (const done of this.#whenFinished.splice(0)) done();
   }

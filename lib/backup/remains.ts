@@ -22,6 +22,13 @@ function finishLog(disk: Disk, path: string, note: Trace["note"]): void {
   const reader = new LogReader(disk, path);
   while (reader.next() !== null);
   const end = reader.end?.at ?? 0;
+  if (reader.end?.kind === "damaged") {
+    note("warn", "backup", "the last log is damaged, and loses the records from there on", {
+      file: path,
+      at: end,
+      hint: "unless the machine has lost its power, check the device",
+    });
+  }
   if (end <= LOG_HEADER_SIZE) return disk.remove(path);
   if (end < (disk.size(path) ?? 0)) {
     note("info", "backup", "the torn end of the last log is cut off", { file: path, at: end });

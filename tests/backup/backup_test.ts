@@ -439,6 +439,32 @@ describe("a backup", () => {
     assert.deepEqual(names(), ["log.1", "log.3", "snapshot.0"]);
   });
 
+  it("is closed only when such a transaction is on disk too", () => {
+    const backup = begin();
+    write(backup, 1);
+    stall(5 * MINUTE);
+    backup.append(load.next());
+    let whenClosed;
+    backup.close(() => whenClosed = names());
+    settle();
+    assert.deepEqual(whenClosed, ["log.1", "log.2", "snapshot.0"]);
+  });
+
+  it("keeps the time of its snapshot over a restart beside an idle ensemble", () => {
+    const first = begin();
+    const before = covers().snapshots;
+    wait(DAY);
+    close(first);
+    const second = open();
+    second.resume(0n);
+    second.follow(load.tree);
+    wait(MINUTE);
+    assert.deepEqual(covers().snapshots, before);
+    write(second, 1);
+    wait(MINUTE);
+    assert.deepEqual(snapshots(), ["snapshot.0", "snapshot.1"]);
+  });
+
   it("covers the time until 30 s ago, once a minute and only while it has a leader", () => {
     const [backup, from] = [begin(open({ keepMs: MINUTE })), time.now];
     const assertCovered = (seconds: number, zxid: bigint) =>

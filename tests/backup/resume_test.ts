@@ -30,6 +30,8 @@ const REMAINS = [
   ["s0 1-3.tmp s2.tmp", /^info: going on 0x3$/],
   ["s0 1-3 4.tmp:empty", /^info: going on/],
   ["s0 1-3 4.tmp:cut", /^info: going on/],
+  ["s0 1-3 4-6.tmp:bad4", /^warn: the last log is damaged.*log.4.tmp/],
+  ["s0 1-6.tmp:bad4", /^warn: the last log is damaged.*log.1.tmp/],
   ["s0 1-4.tmp:cut", /^info: the torn end .*history-001\/version-2\/log.1.tmp/],
 ];
 for (const [files, line] of REMAINS) {
