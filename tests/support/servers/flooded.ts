@@ -11,6 +11,7 @@ import { fileURLToPath } from "node:url";
 import { connect } from "../../../lib/wiring/connect.ts";
 import { issue } from "../pki/certificates.ts";
 import { pemStore, pemTrust } from "../pki/key_stores.ts";
+import { within } from "../until.ts";
 import { freePorts } from "./java.ts";
 import { standaloneZkpeer } from "./zkpeer.ts";
 
@@ -50,7 +51,9 @@ export async function floodableServer() {
       try {
         let output = "";
         child.stdout.on("data", (data) => output += data);
-        await Promise.race([once(child.stdout, "data"), closed]);
+        // If the server closes its connections at once, the flood is busy opening them again.
+        const ready = Promise.race([once(child.stdout, "data"), closed]);
+        await within(ready, 120_000, () => "the flood has not opened its connections");
         const result = await Promise.race([work(), closed]);
         assert.equal(output, "ready\n", "the work was not done when the flood ended");
         await closed;
