@@ -357,8 +357,10 @@ export function readStore<T>(
   try {
     return read(bytes, type, password);
   } catch (error) {
-    if (!(error instanceof Fault)) throw error;
-    throw new Fault("CONFIG", `this ${type} store cannot be used: ${error.message}`, {
+    // The readers take fields by their position, so a missing field is a TypeError.
+    if (!(error instanceof Fault || error instanceof TypeError)) throw error;
+    const why = error instanceof Fault ? error.message : "it is damaged, and lacks a field";
+    throw new Fault("CONFIG", `this ${type} store cannot be used: ${why}`, {
       where: path,
       cause: error,
     });

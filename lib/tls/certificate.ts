@@ -323,6 +323,12 @@ const CURVES: readonly string[] = ["1.2.840.10045.3.1.7", "1.3.132.0.34", "1.3.1
  */
 const EXPONENT_BYTES_MAX = 5;
 
+const UNFIT_KEY = "its issuer's key cannot have made its signature";
+
+/** The OIDs of RSA's keys and signatures begin alike, and so do ECDSA's. An Edwards curve has one. */
+const familyOf = (oid: string): string =>
+  ["1.2.840.113549.1.1.", "1.2.840.10045."].find((start) => oid.startsWith(start)) ?? oid;
+
 /** Why `signed` is not a good signature of the owner of `publicKey`; null when it is. */
 export function signatureProblem(
   { body, algorithm, signature }: Signed,
@@ -340,6 +346,9 @@ export function signatureProblem(
   if ((rsaNumbers(publicKey)?.[1].content.length ?? 0) > EXPONENT_BYTES_MAX) {
     return "its issuer's RSA key has an exponent that is too long";
   }
+  // The runtime goes by the key alone, whatever algorithm the signature names.
+  const [keyAlgorithm] = publicKey.children(Tag.sequence)[0].children(Tag.sequence);
+  if (familyOf(oid) !== familyOf(keyAlgorithm.oid)) return UNFIT_KEY;
   const padding = pss === null
     ? {}
     : { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: pss.saltLength };
@@ -352,7 +361,7 @@ export function signatureProblem(
     });
     isGood = verify(hash, body.whole, { key, ...padding }, signature);
   } catch {
-    return "its issuer's key cannot have made its signature"; // of another kind, or no key at all
+    return UNFIT_KEY;
   }
   return isGood ? null : "its signature is not that of its issuer";
 }

@@ -186,9 +186,11 @@ class PathSearch {
 
   #mayIssue(issuer: Certificate, below: readonly Certificate[]): boolean {
     const { isCa, keyUsage, pathLength } = issuer;
+    // An authority that certifies its own next key adds no level (RFC 5280, section 6.1.4).
+    const levels = below.slice(1).filter((one) => one.subject !== one.issuer).length;
     if (!isCa || keyUsage?.keyCertSign === false) {
       this.problem = `its issuer ${issuer.name} is not a certificate authority`;
-    } else if (pathLength !== null && below.length - 1 > pathLength) {
+    } else if (pathLength !== null && levels > pathLength) {
       this.problem = `its issuer ${issuer.name} allows only ${pathLength} authorities below itself`;
     } else return true;
     return false;
@@ -245,7 +247,13 @@ function checkByAnswer(
   proofs: Proofs,
   now: number,
 ): string | readonly string[] {
-  const signer = judgeAnswer(certificate, issuer, answer, now);
+  let signer: Certificate | string;
+  try {
+    signer = judgeAnswer(certificate, issuer, answer, now);
+  } catch (error) {
+    // Its certificates and names are parsed only now.
+    return `its responder's answer cannot be read: ${(error as Error).message}`;
+  }
   if (typeof signer === "string") return signer;
   if (signer === issuer || signer.needsNoCheck) return [];
   // A responder that names no list needs none, but the list of `certificate` may contain it.

@@ -137,10 +137,13 @@ export class Der {
       ? /^(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)?Z$/
       : /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)?(?:\.\d+)?Z$/;
     const found = pattern.exec(text);
-    if (found === null) throw malformed(`not a time: ${JSON.stringify(text)}`);
-    const [year, ...rest] = found.slice(1).map((part) => Number(part ?? 0));
+    const [year, ...rest] = found?.slice(1).map((part) => Number(part ?? 0)) ?? [];
     // Two digits stand for 1950 to 2049 (RFC 5280).
-    return [isShort ? year + (year < 50 ? 2000 : 1900) : year, ...rest];
+    const parts = [isShort ? year + (year < 50 ? 2000 : 1900) : year, ...rest];
+    if (found === null || !isInCalendar(parts)) {
+      throw malformed(`not a time: ${JSON.stringify(text)}`);
+    }
+    return parts;
   }
 }
 
@@ -188,6 +191,12 @@ function indefinite(
   const end = at + 2;
   const content = bytes.subarray(start + 2, at);
   return { element: new Der(bytes[start], content, bytes.subarray(start, end)), end };
+}
+
+function isInCalendar([year, month, day, hour, minute, second]: readonly number[]): boolean {
+  const days = daysSince1970(year, month + 1, 1) - daysSince1970(year, month, 1);
+  return month >= 1 && month <= 12 && day >= 1 && day <= days && hour < 24 && minute < 60 &&
+    second < 60;
 }
 
 /** Days from 1970-01-01 in the Gregorian calendar; years are counted from March. */

@@ -3,7 +3,8 @@
 
 import { Buffer } from "node:buffer";
 
-const BLOCK = /-----BEGIN ([A-Z0-9 ]{1,64})-----((?:[^-]|-(?!----))*)-----END \1-----/g;
+/** A group that repeats for each character would overflow the stack at a few megabytes. */
+const BLOCK = /-----BEGIN ([A-Z0-9 ]{1,64})-----([^-]*(?:-(?!----)[^-]*)*)-----END \1-----/g;
 
 /** The contents of all blocks with this label. */
 export function pemBlocks(bytes: Uint8Array, label: string): Uint8Array[] {

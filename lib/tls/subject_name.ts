@@ -25,7 +25,9 @@ const COMMON_NAME = "2.5.4.3";
 const STRING_TAGS: ReadonlySet<number> = new Set([0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1c, 0x1e]);
 
 /** `name` is the Name of a certificate: a sequence of sets of attributes. */
-export function subjectName(name: Der): string {
+export const subjectName = (name: Der): string => nameText(name, escaped);
+
+function nameText(name: Der, written: (value: string) => string): string {
   return name.children(Tag.sequence).map((set) =>
     set.children(Tag.set).map((attribute) => {
       const [type, value] = attribute.children(Tag.sequence);
@@ -33,14 +35,14 @@ export function subjectName(name: Der): string {
       const text = keyword === undefined ? null : textOf(value);
       return text === null
         ? `${keyword ?? type.oid}=#${toHex(value.whole)}`
-        : `${keyword}=${escaped(text)}`;
+        : `${keyword}=${written(text)}`;
     }).join("+")
   ).reverse().join(",");
 }
 
 /** A name as names are compared: letter case, blanks and the kind of string do not matter. */
 export const comparableName = (name: Der): string =>
-  subjectName(name).toLowerCase().replace(/\s+/g, " ");
+  nameText(name, (value) => escaped(value.trim())).toLowerCase().replace(/\s+/g, " ");
 
 /** The last common name of a subject, which host name checks may use. */
 export function commonName(name: Der): string | null {

@@ -165,6 +165,14 @@ describe("a signature", () => {
     });
   }
 
+  it("does not count if it names the algorithm of another kind of key", () => {
+    for (
+      const [keys, named] of [[curves[0], `${RSA}.11`], [rsa, `${ECDSA}.3.2`], [rsa, "1.3.101.112"]]
+    ) {
+      assert.deepEqual(counts(keys, "sha256", [oid(named)]), [false, false]);
+    }
+  });
+
   it("with PSS has the hash and the salt of its parameters", () => {
     const padding = constants.RSA_PKCS1_PSS_PADDING;
     const admits = (hash, saltLength, ...parameters) =>

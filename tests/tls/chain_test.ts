@@ -115,11 +115,19 @@ describe("a chain of certificates", () => {
     accepts([middle], { anchors: [first] });
   });
 
-  it("links names whatever their case and inner blanks, but not empty ones", () => {
+  it("links names whatever their case and blanks, but not empty ones", () => {
     const extensions = [extension("2.5.29.17", seq(text(0x82, "ca")), true)];
     const ca = (name) => issue({ name, isCa: true, keyOf: root, extensions });
-    accepts([issue({ issuer: ca("OUR  CA") })], { anchors: [ca("Our ca")] });
+    accepts([issue({ issuer: ca(" OUR  CA ") })], { anchors: [ca("Our ca")] });
     refuses([ca([])], /of nobody: no certificate of the trust store/, { anchors: [ca([])] });
+  });
+
+  it("does not count an authority's next key against its path length", () => {
+    const old = issue({ name: "CA", isCa: true, pathLength: 0, issuer: root });
+    const next = issue({ name: "CA", isCa: true, issuer: old });
+    const lower = issue({ name: "Lower", isCa: true, issuer: next });
+    accepts([issue({ issuer: next }), next, old]);
+    refuses([issue({ issuer: lower }), lower, next, old], /its issuer/);
   });
 
   it("is found behind an issuer that leads nowhere", () => {

@@ -68,6 +68,24 @@ for (const [field, rows] of Object.entries(ROWS)) {
   });
 }
 
+it("a time must exist in the calendar", () => {
+  const pad = (n) => `${n}`.padStart(2, "0");
+  const read = (time) => Der.only(text(0x18, `${time}Z`)).time;
+  for (const year of [2000, 2023, 2024, 2100]) {
+    for (let month = 0; month <= 13; month++) {
+      for (const day of [0, 1, 28, 29, 30, 31, 32]) {
+        const [time, ms] = [`${year}${pad(month)}${pad(day)}0000`, Date.UTC(year, month - 1, day)];
+        const exists = new Date(ms).toISOString().replace(/\D/g, "").startsWith(time);
+        if (exists) assert.equal(read(time), ms);
+        else assert.throws(() => read(time), /not a time/);
+      }
+    }
+  }
+  for (const clock of ["240000", "006000", "000060"]) {
+    assert.throws(() => read(`20300101${clock}`), /not a time/);
+  }
+});
+
 it("an element has children only if it is constructed and has the expected tag", () => {
   assert.throws(() => Der.only(fromHex("04020500")).children(), /nothing inside/);
   assert.throws(() => Der.only(fromHex("31020500")).children(0x30), /expected tag 30/);

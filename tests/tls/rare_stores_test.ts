@@ -5,10 +5,11 @@ import { Buffer } from "node:buffer";
 import { createCipheriv, createHash, createHmac, pbkdf2Sync } from "node:crypto";
 import { describe, it } from "node:test";
 import { fromHex, toHex } from "../../lib/base/hex_bytes.ts";
+import { readStore } from "../../lib/host/credentials.ts";
 import { Der } from "../../lib/tls/der.ts";
 import { readJks } from "../../lib/tls/jks.ts";
 import { decryptKey, derive, roundsOf } from "../../lib/tls/password_encryption.ts";
-import { pemText } from "../../lib/tls/pem.ts";
+import { pemBlocks, pemText } from "../../lib/tls/pem.ts";
 import { readPkcs12 } from "../../lib/tls/pkcs12.ts";
 import { decryptRc2 } from "../../lib/tls/rc2.ts";
 import { readKeyStore, readTrustStore } from "../../lib/tls/stores.ts";
@@ -91,6 +92,11 @@ it("a JKS entry of an unknown kind is not read as a trusted certificate", () => 
   assert.throws(() => readJks(Buffer.concat([body, seal]), ""), { code: "UNSUPPORTED" });
 });
 
+it("a PEM block may have many megabytes, as revocation lists do", () => {
+  const file = Buffer.from(pemText("X509 CRL", new Uint8Array(16 << 20)));
+  assert.equal(pemBlocks(file, "X509 CRL")[0].length, 16 << 20);
+});
+
 describe("a JKS store", () => {
   it("of either version gives the keys that its password opens, and trusts only the rest", () => {
     for (const version of [1, 2]) {
@@ -144,6 +150,15 @@ describe("a PKCS12 store", () => {
     assert.deepEqual(anchors(certificate(own, tlv(0x31, ALIAS)), trusted(root)), ["Root"]);
     assert.throws(() => anchors(key, certificate(own)), { code: "CONFIG", message: /keytool/ });
     assert.throws(() => readTrustStore(Buffer.from(own.keyPem), "PEM", ""), /to trust$/);
+  });
+
+  it("that lacks a field is refused with the name of its file", () => {
+    const parts = [storeOf(data(), seq(seq()))];
+    const store = { path: "own.p12", type: "PKCS12", parts, password: "", passwordPath: null };
+    assert.throws(() => readStore(store, readKeyStore), {
+      code: "CONFIG",
+      message: /damaged.*own.p12/,
+    });
   });
 
   it("may have its encrypted part in pieces", () => {

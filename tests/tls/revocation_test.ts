@@ -175,7 +175,10 @@ describe("an OCSP answer", () => {
     assert.match(by(listOf([own, signer])), REVOKED);
   });
 
-  it("leaves the decision to the list if it is missing or of the wrong kind", () => {
+  it("leaves the decision to the list if it is missing, unreadable or of the wrong kind", () => {
+    const unreadable = answerOf({ signer, attached: [{ der: seq() }] });
+    assert.match(outcome(unreadable), /answer cannot be read/);
+    assert.match(outcome(unreadable, { [crlUrl]: listOf([]) }), ACCEPTED);
     assert.match(outcome("down", { [crlUrl]: listOf([]) }), ACCEPTED);
     assert.match(outcome("down", { [crlUrl]: listOf([own]) }), REVOKED);
     refuses([issue({ issuer: root })], /names no responder/, { revocation: "responder" });
