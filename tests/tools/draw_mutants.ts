@@ -18,16 +18,23 @@ import { ProjectCopy, ROOT } from "./project_copy.ts";
 
 /** Beginnings of paths below lib/, and of those of their tests. Quick tests come first. */
 export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] = [
-  [["tls/"], ["tls/chain", "tls/ocsp", "tls/", "host/tls_test"]],
+  [["tls/"], [
+    "tls/chain",
+    "tls/certificate",
+    "tls/revocation",
+    "tls/rare",
+    "tls/",
+    "host/tls_test",
+  ]],
   [["auth/"], ["auth/", "server/sasl"]],
   [["undo/"], ["undo/", "cli/restore"]],
-  [["backup/"], ["backup/", "cli/restore", "undo/deletions", "cli/backup"]],
+  [["backup/"], ["backup/", "cli/restore", "undo/deletions", "cli/backup", "cli/histories"]],
   [["feed/"], ["feed/", "backup/simulated"]],
   [["client/"], ["client/session", "client/watches", "client/calls", "client/hold", "client/"]],
   [["admin/health.ts"], ["admin/health", "sim/verdict", "cli/status"]],
   [
     ["limits", "client_room", "write_room", "usage", "refusals"].map((name) => `server/${name}.ts`),
-    ["server/limits", "peer/memory"],
+    ["server/room", "server/limits", "peer/memory"],
   ],
 ];
 
