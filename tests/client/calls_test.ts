@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { connect, ErrorCode, part, textOf } from "../../lib/wiring/client.ts";
+import { ErrorCode, part, textOf } from "../../lib/wiring/client.ts";
 import { CALLS } from "./calls.ts";
 import { simulated } from "./sim_clients.ts";
 
@@ -57,7 +57,7 @@ describe("calls of the client", () => {
           [() => zk.auth("digest", { user: "ann" }), /data must be/],
           [() => zk.transaction([{ create: "/a" }]), /made by part/],
           [() => part.check("/a"), /version must be/],
-          [() => connect("127.0.0.1:1", { timeoutMs: "5s" }), /timeoutMs must be/],
+          [() => sim.client({ timeoutMs: "5s" }), /timeoutMs must be/],
         ]
       ) await assert.rejects(async () => await call(), { name: "TypeError", message });
       await assert.rejects(zk.deleteTree("/"), /cannot be deleted/);

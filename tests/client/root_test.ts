@@ -1,28 +1,37 @@
 // Connect strings with a root path, and the paths that a client with a root sends and shows.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { createServer } from "node:net";
+import { after, describe, it } from "node:test";
 import { connect } from "../../lib/wiring/connect.ts";
 import { PathRoot, splitRoot } from "../../lib/client/root.ts";
+
+// If a check fails to refuse, the client dials. It must then reach only this listener.
+const listener = createServer((socket) => socket.destroy());
+await new Promise((done) => listener.listen(0, "127.0.0.1", done));
+after(() => listener.close());
+const OWN = `127.0.0.1:${listener.address().port}`;
 
 describe("the root path of a connect string", () => {
   it("follows the last server", () => {
     assert.deepEqual(splitRoot("a:1,b:2"), ["a:1,b:2", ""]);
     assert.deepEqual(splitRoot("a:1,[::1]:2/app/one"), ["a:1,[::1]:2", "/app/one"]);
     assert.deepEqual(splitRoot("a:1/x,y"), ["a:1", "/x,y"]);
+    assert.deepEqual(splitRoot("/x,y:1z"), ["", "/x,y:1z"]);
   });
 
   it("is refused after the first of several servers, and when no znode can have it", () => {
     for (
       const [text, message] of [
-        ["a:1/app,b:2/app", "'a:1/app,b:2/app' has servers after the root path"],
-        ["a:1/app,b:2", "'a:1/app,b:2' has servers after the root path"],
-        ["a:1/app/", "'/app/' cannot be the root of a client: the path ends with /"],
-        ["a:1//app", "'//app' cannot be the root of a client: there is an empty name at 1"],
+        [`${OWN}/app,${OWN}/app`, `'${OWN}/app,${OWN}/app' has servers after the root path`],
+        [`${OWN}/app,${OWN}`, `'${OWN}/app,${OWN}' has servers after the root path`],
+        [`${OWN}/app/`, "'/app/' cannot be the root of a client: the path ends with /"],
+        [`${OWN}//app`, "'//app' cannot be the root of a client: there is an empty name at 1"],
       ]
     ) {
       const hint = "write it once, after the last server: host:port,host:port/app";
-      assert.throws(() => connect(text), { code: "CONFIG", message: `${message}; ${hint}` });
+      const refusal = { code: "CONFIG", message: `${message}; ${hint}` };
+      assert.throws(() => connect(text).close(), refusal);
     }
   });
 });
@@ -33,6 +42,9 @@ describe("the paths of a client with a root", () => {
     for (const [user, server] of [["/", "/app"], ["/a", "/app/a"], ["/app", "/app/app"]]) {
       assert.equal(root.outer(user), server);
       assert.equal(root.inner(server), user);
+      for (const kind of ["create", "create2"]) {
+        assert.equal(root.innerResult({ kind, record: { path: server } }).record.path, user);
+      }
     }
   });
 
@@ -51,7 +63,8 @@ describe("the paths of a client with a root", () => {
 
 it("connect names an argument of the wrong type", () => {
   assert.throws(() => connect(undefined), /TypeError: connect: servers must be a string/);
+  assert.throws(() => connect(OWN, { timeoutMs: "5s" }).close(), /TypeError: .*timeoutMs must be/);
   for (const options of [{ tls: true }, { sasl: "ann:pw" }, { sasl: { user: "ann" } }]) {
-    assert.throws(() => connect("127.0.0.1:1", options).close(), /TypeError: connect: (tls|sasl)/);
+    assert.throws(() => connect(OWN, options).close(), /TypeError: connect: (tls|sasl)/);
   }
 });
