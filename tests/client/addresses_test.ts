@@ -27,6 +27,12 @@ describe("the attempts of a client", () => {
     assert.deepEqual([rotation.size, rotation.round], [4, 4]);
   });
 
+  it("make a round as long as the name with the most addresses needs", () => {
+    const rotation = new Rotation([{ host: "a" }, { host: "b" }]);
+    assert.deepEqual(rotation.at(0).order(["::2", "2", "::1", "1"]), ["::1", "::2", "1", "2"]);
+    assert.deepEqual([rotation.size, rotation.round], [5, 8]);
+  });
+
   it("reach each address although the name server rotates them", () => {
     const rotating = (attempt) => attempt % 2 === 0 ? ["1", "2"] : ["2", "1"];
     assert.deepEqual(firsts(new Rotation([{ host: "a" }]), 2, rotating), ["a 1", "a 2"]);

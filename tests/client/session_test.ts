@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { checkResponse, CLIENT_SERVICE, digestChallenge } from "../../lib/auth/sasl.ts";
 import { ClientSession, SESSION_DEFAULTS, type SessionState } from "../../lib/client/session.ts";
 import { Input } from "../../lib/codec/input.ts";
 import type { Output } from "../../lib/codec/output.ts";
@@ -16,27 +17,22 @@ import {
 import { ErrorCode, OpCode, Xid } from "../../lib/txn/opcodes.ts";
 import { readConnectRequest, writeConnectResponse } from "../../lib/wire/client.ts";
 import { CLIENT_FRAME_MAX, FrameSplitter } from "../../lib/wire/frames.ts";
-import { bytesOf } from "../support/clients/hostile.ts";
+import { frame } from "./dialogue.ts";
 
 const NOW = { mono: 1000, wall: 0 };
-const frame = (write: (out: Output) => void): Uint8Array =>
-  bytesOf((out) => {
-    const at = out.reserve();
-    write(out);
-    out.patchLength(at);
-  });
 const reply = (xid: number, err: number): Uint8Array =>
   frame((out) => writeReplyHeader(out, { xid, zxid: 0n, err }));
 
 class World {
   readonly states: SessionState[] = [];
+  authFailures = 0;
   readonly session: ClientSession;
 
   constructor(servers = 1, options = {}) {
     this.session = new ClientSession({
       event: () => {},
       state: (state) => void this.states.push(state),
-      authFailed: () => {},
+      authFailed: () => void this.authFailures++,
     }, { ...SESSION_DEFAULTS, timeoutMs: 9000, servers, ...options });
   }
 
@@ -178,6 +174,7 @@ describe("on its next link a session", () => {
       world.session.bytes(reply(Xid.auth, err), NOW);
     }
     assert.deepEqual(errors, [0, ErrorCode.AUTHFAILED]);
+    assert.equal(world.authFailures, 1);
     world.said();
     world.session.unlinked();
     world.link();
@@ -205,7 +202,7 @@ describe("on its next link a session", () => {
       const lists = type === OpCode.setWatches2
         ? readSetWatches2(input)
         : { ...readSetWatches(input), persistentWatches: [], persistentRecursiveWatches: [] };
-      assert.equal(lists.relativeZxid, 5n);
+      assert.deepEqual([lists.relativeZxid, input.left], [5n, 0]);
       told.push(...lists.dataWatches ?? [], ...lists.existWatches ?? []);
       told.push(...lists.persistentRecursiveWatches ?? []);
       world.session.bytes(reply(xid, 0), NOW);
@@ -234,4 +231,131 @@ it("a session whose link breaks while it is closed ends as closed", () => {
   world.session.unlinked();
   assert.equal(isDone, true);
   assert.deepEqual(world.states, ["connecting", "connected", "closed"]);
+});
+
+it("a SASL login needs a challenge and the server's proof", () => {
+  const challenge = () => digestChallenge(CLIENT_SERVICE, "n");
+  const proof = (said) => checkResponse(CLIENT_SERVICE, "n", said, new Map([["ann", "pw"]])).proof;
+  for (
+    const [answers, end] of [
+      [[challenge, proof], /^connected null/],
+      [[() => null], /^closed the server has no SASL/],
+      [[() => Uint8Array.of(61)], /^closed .*DIGEST-MD5/],
+    ]
+  ) {
+    const world = new World(1, { sasl: { user: "ann", password: "pw", nonce: () => "c" } });
+    world.link();
+    for (const answer of answers) {
+      const [input] = world.said();
+      const bytes = frame((out) => {
+        writeReplyHeader(out, { xid: readRequestHeader(input).xid, zxid: 0n, err: 0 });
+        out.buffer(answer(input.buffer()));
+      });
+      world.session.bytes(bytes, NOW);
+    }
+    assert.match(`${world.session.state} ${world.session.loginRefusal}`, end);
+  }
+});
+
+it("a session pings once after a third of its timeout or 10 s, and waits for two thirds", () => {
+  for (const [timeoutMs, ping, silent] of [[9000, 4000, 7000], [60_000, 11_000, 41_000]]) {
+    const world = new World();
+    const { session } = world;
+    const at = (mono) => [session.tick({ mono }), world.said().length, session.deadline];
+    assert.deepEqual(at(99_000), [true, 0, null]);
+    world.link();
+    session.timeoutMs = timeoutMs;
+    assert.deepEqual([at(ping - 1), at(ping)], [[true, 0, ping], [true, 1, silent]]);
+    assert.deepEqual([at(silent - 1), at(silent)], [[true, 0, silent], [false, 0, silent]]);
+    session.bytes(reply(Xid.ping, 0), { mono: ping });
+    assert.equal(session.deadline, 2 * ping - NOW.mono);
+  }
+});
+
+it("replies to auths may overtake others, and an auth without a reply is kept", () => {
+  const [world, ends] = [new World(), []];
+  const { session } = world;
+  world.link();
+  assert.throws(() => session.bytes(reply(1, 0), NOW), /xid 1, but nothing is next/);
+  const unasked = ({ code, detail }) => code === "PROTOCOL" && detail.where === "replies";
+  assert.throws(() => session.bytes(reply(Xid.auth, 0), NOW), unasked);
+  session.request(OpCode.whoAmI, null, () => ends.push("request"), NOW);
+  for (const name of "ab") session.auth(name, new Uint8Array(1), () => ends.push(name), NOW);
+  for (const xid of [Xid.auth, 1]) session.bytes(reply(xid, 0), NOW);
+  assert.deepEqual([ends, session.pending], [["a", "request"], 1]);
+  session.unlinked();
+  world.link();
+  assert.equal(world.said().length, 2);
+});
+
+it("a lost reply names the size of a request only above the default of jute.maxbuffer", () => {
+  for (const [size, expected] of [[0xfffff, undefined], [0x100000, 0x100000]]) {
+    const [world, told] = [new World(), []];
+    world.link();
+    for (const write of [null, (out) => out.raw(new Uint8Array(size - 8))]) {
+      world.session.request(OpCode.sync, write, (lost) => told.push(lost.zxid, lost.oversize), NOW);
+    }
+    world.session.unlinked();
+    assert.deepEqual([told, world.session.take()], [[-1n, expected, -1n, expected], null]);
+  }
+});
+
+it("a session reads nothing after the end of its link or its own, and reports each once", () => {
+  for (const state of ["disconnected", "closed"]) {
+    const world = new World();
+    const { session } = world;
+    world.link();
+    if (state === "closed") session.close(() => session.close(() => {}, NOW), NOW);
+    else session.request(OpCode.whoAmI, null, () => session.unlinked(), NOW);
+    session.request(OpCode.whoAmI, null, ({ lost }) => assert.equal(lost, true), NOW);
+    session.bytes(Uint8Array.of(...reply(1, 0), ...reply(2, 0)), NOW);
+    session.bytes(reply(3, 0), NOW);
+    session.unlinked();
+    assert.deepEqual([world.states, session.pending], [["connecting", "connected", state], 0]);
+  }
+});
+
+it("a session refuses the calls that its state does not allow", () => {
+  const world = new World();
+  const { session } = world;
+  assert.throws(() => session.request(OpCode.ping, null, () => {}, NOW), /while connected/);
+  assert.throws(() => session.auth("ip", new Uint8Array(0), () => {}, NOW), /while connected/);
+  world.link();
+  assert.throws(() => session.linked(NOW), /one link at a time/);
+  assert.throws(() => session.giveUp(), /without a server/);
+  assert.throws(() => session.renew(), /only an expired session/);
+  session.unlinked();
+  session.giveUp();
+  assert.throws(() => session.giveUp(), /without a server/);
+  session.renew();
+  assert.equal(world.link(), 0n);
+});
+
+it("a session counts its xids, and resumes with its password and its highest zxid", () => {
+  const world = new World();
+  const { session } = world;
+  session.linked(NOW);
+  world.said();
+  const response = { protocolVersion: 0, timeOut: 9000, sessionId: 7n, passwd: Uint8Array.of(1) };
+  const chunk = frame((out) => writeConnectResponse(out, response, null));
+  session.bytes(chunk, NOW);
+  chunk.fill(0);
+  for (const [xid, zxid] of [[1, 9n], [2, -1n]]) {
+    session.request(OpCode.whoAmI, null, () => {}, NOW);
+    session.bytes(frame((out) => writeReplyHeader(out, { xid, zxid, err: 0 })), NOW);
+  }
+  session.unlinked();
+  session.linked(NOW);
+  const { request, readOnly } = readConnectRequest(world.said()[0]);
+  assert.deepEqual([request, readOnly], [{ ...response, lastZxidSeen: 9n }, false]);
+});
+
+it("a session accepts a reply of 64 MiB, and no longer one", () => {
+  const announce = (length) => {
+    const world = new World();
+    world.link();
+    world.session.bytes(frame((out) => out.int(length)).subarray(4), NOW);
+  };
+  announce(2 ** 26);
+  assert.throws(() => announce(2 ** 26 + 1), { code: "FRAME_TOO_LONG", message: /replies/ });
 });
