@@ -9,9 +9,11 @@ import { after, describe, it } from "node:test";
 import { inspect } from "node:util";
 import { connect } from "../../lib/wiring/client.ts";
 import { issue } from "../support/pki/certificates.ts";
+import { deadEnd } from "../support/servers/dead_end.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
 
+const OWN = `127.0.0.1:${await deadEnd()}`;
 const dir = mkdtempSync(join(tmpdir(), "zkpeer-options-"));
 after(() => rmSync(dir, { recursive: true }));
 
@@ -31,7 +33,7 @@ const encrypted = own.key.export({
 });
 
 /** The warnings of a client that ends before it dials. */
-function warningsOf(options, servers = "127.0.0.1:1") {
+function warningsOf(options, servers = OWN) {
   const [warnings, { warn }] = [[], console];
   console.warn = (text) => warnings.push(text.replace(/^.*the option /, ""));
   try {
@@ -49,7 +51,7 @@ describe("connect", () => {
       [{ sessionTimeout: 5000 }, /^"sessionTimeout": use timeoutMs$/],
       [{ renewSesion: true }, /^"renewSesion": use renewSession$/],
       [{ colour: "secret" }, /^"colour": the options are timeoutMs, [\w, ]+ sasl$/],
-      [{ root: "/b" }, /^"root": the connect string has another root$/, "127.0.0.1:1/a"],
+      [{ root: "/b" }, /^"root": the connect string has another root$/, `${OWN}/a`],
       [{ sasl: { user: "a", password: "b", realm: "c" } }, /^"sasl.realm"/],
       [{ tls: { ca: ca.pem, checkHost: false } }, /^"tls.checkHost": use tls.checksHost$/],
       [{ tls: { ca: ca.pem, rejectUnauthorized: false } }, /always checked$/],
@@ -80,7 +82,7 @@ describe("connect", () => {
     const secrets = [...body, "sesame", "918273"];
     const tls = (more) => ({ tls: { ca: ca.pem, ...more } });
     for (
-      const [options, message, servers = "127.0.0.1:1"] of [
+      const [options, message, servers = OWN] of [
         [tls({ keyStore: own.keyPem }), /none of its certificates .*tls\.keyStore/],
         [tls({ keyStore: body.join("") }), /tls\.keyStore is neither PEM text nor/],
         [tls({ keyStore: body.join("\n"), keyStoreType: "PEM" }), /neither PEM text nor/],
@@ -92,7 +94,7 @@ describe("connect", () => {
         [tls({ cert: own.pem, key: join(dir, "missing.key") }), /missing\.key/],
         [{ tls: { trustStore: own.keyPem } }, /no certificate to trust/],
         [{ sasl: { user: "ann", password: 918273 } }, /sasl\.password must be a string/],
-        [{}, /cannot have a login/, "ann:sesame@127.0.0.1:1"],
+        [{}, /cannot have a login/, `ann:sesame@${OWN}`],
       ]
     ) {
       assert.throws(() => connect(servers, options).abandon(), (error) => {

@@ -1,16 +1,12 @@
 // Connect strings with a root path, and the paths that a client with a root sends and shows.
 
 import assert from "node:assert/strict";
-import { createServer } from "node:net";
-import { after, describe, it } from "node:test";
+import { describe, it } from "node:test";
 import { connect } from "../../lib/wiring/connect.ts";
 import { PathRoot, splitRoot } from "../../lib/client/root.ts";
+import { deadEnd } from "../support/servers/dead_end.ts";
 
-// If a check fails to refuse, the client dials. It must then reach only this listener.
-const listener = createServer((socket) => socket.destroy());
-await new Promise((done) => listener.listen(0, "127.0.0.1", done));
-after(() => listener.close());
-const OWN = `127.0.0.1:${listener.address().port}`;
+const OWN = `127.0.0.1:${await deadEnd()}`;
 
 describe("the root path of a connect string", () => {
   it("follows the last server", () => {
