@@ -435,7 +435,7 @@ export class ZkClient {
   /** As `lock`, but resolves to null if another holds the lock or waits for it. */
   async tryLock(path: string, options: LockOptions = {}): Promise<Lock | null> {
     checkZnodeCall("tryLock", path, options, LOCK);
-    return await tryAcquire(this.#context, path, Mark.lock, options);
+    return await tryAcquire(this.#context, path, Mark.lock, options).catch(throwAtCaller);
   }
 
   /** Waits for earlier writers only. Curator's InterProcessReadWriteLock can share the lock. */

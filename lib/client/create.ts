@@ -4,7 +4,7 @@
 
 import type { Stat } from "../records/data.ts";
 import { nameOf } from "../tree/paths.ts";
-import { ErrorCode, type OpCode } from "../txn/opcodes.ts";
+import { ErrorCode, OpCode } from "../txn/opcodes.ts";
 import { ACL_LIST, BOOLEAN, type Kind, SIGNAL } from "./arguments.ts";
 import type { Connection } from "./connection.ts";
 import { isZkError, nullOn, PASSING_ERRORS, ZkError } from "./errors.ts";
@@ -116,7 +116,8 @@ export class Creator {
       return await retried(connection, async (isRepeat) => {
         const found = isRepeat ? await this.#find(start, signal) : null;
         if (found !== null) {
-          if (!this.#isOfOldSession(found, options)) return found;
+          const lacksStat = op === OpCode.create2 && found.stat === undefined;
+          if (!lacksStat && !this.#isOfOldSession(found, options)) return found;
           await remove(connection, found.path, signal);
         }
         return await this.create(start, data, { ...options, protect: false }, op);
@@ -154,7 +155,12 @@ export class Creator {
     const names = await nullOn(getChildren(connection, parent, { signal }), ErrorCode.NONODE);
     const path = names?.map((name) => childPath(parent, name)).find((one) => one.startsWith(start));
     if (path === undefined) return null;
-    const stat = await exists(connection, path, { signal });
-    return stat === null ? null : { path, stat };
+    try {
+      const stat = await exists(connection, path, { signal });
+      return stat === null ? null : { path, stat };
+    } catch (error) {
+      if (!isZkError(error, ErrorCode.NOAUTH)) throw error;
+      return { path }; // its access list does not let its creator read it
+    }
   }
 }

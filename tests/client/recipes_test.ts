@@ -62,6 +62,18 @@ describe("a contender", () => {
   );
 
   it(
+    "that is refused has its caller in the stack",
+    scripted(async (talk, zk) => {
+      for (const call of ["lock", "tryLock"]) {
+        const theCaller = async () => await zk[call]("/l");
+        const outcome = outcomeOf(theCaller());
+        await talk.play("create /l/*lock- flags=3 → NOAUTH");
+        assert.match(outcome.error.stack, /theCaller/);
+      }
+    }),
+  );
+
+  it(
     "joins the line again when its znode is gone",
     scripted(async (talk, zk) => {
       const again = `delete /l/${OWN} → NONODE; ${JOINS}`;
@@ -138,6 +150,20 @@ describe("a registration", () => {
       ],
     ]
   ) it(title, atEachStep(call, script, result));
+
+  it(
+    "deletes a znode that it may not read only if it has created it",
+    scripted(async (talk, zk) => {
+      for (
+        const script of [
+          `${CREATE}; ${LOOK} → NOAUTH; delete /r`,
+          `${CREATE} → NODEEXISTS; ${ASKS_OWNER} → NOAUTH`,
+        ]
+      ) {
+        assert.equal(await talk.ends(call(zk), script), "NOAUTH");
+      }
+    }),
+  );
 
   it(
     "deletes its znode after an abort, and after giving up",

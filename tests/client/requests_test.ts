@@ -121,6 +121,21 @@ describe("a create", () => {
   }
 
   it(
+    "with protect takes a znode that it may not read, unless it needs the stat",
+    scripted(async (talk, zk) => {
+      const hidden = "lost; multi check /; getChildren / → names=*n; exists /*n → NOAUTH";
+      const path = await talk.ends(
+        zk.create("/n", "", { protect: true }),
+        `create /*n → ${hidden}`,
+      );
+      assert.equal(path, `/${talk.prefix}n`);
+      const script = `create2 /*n → ${hidden}; delete /*n; create2 /*n`;
+      const made = await talk.ends(zk.createWithStat("/n", "", { protect: true }), script);
+      assert.deepEqual(made.stat, stat);
+    }),
+  );
+
+  it(
     "with protect deletes its znode after an abort, and after giving up",
     scripted(async (talk, zk) => {
       const stop = new AbortController();

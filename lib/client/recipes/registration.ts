@@ -86,9 +86,15 @@ export class Registration implements AsyncDisposable {
     const { connection, watches } = this.#context;
     const { path, signal } = this;
     const forget = onAbort(this.#options.signal, (reason) => this.#end.abort(reason));
+    /** The link on which this call has created the znode. */
+    let madeOn: AbortSignal | undefined;
     try {
-      const create = async (isRepeat: boolean): Promise<boolean> =>
-        await this.#create() === null && !isRepeat;
+      const create = async (isRepeat: boolean): Promise<boolean> => {
+        const link = connection.linkEnded;
+        if (await this.#create() === null) return !isRepeat;
+        madeOn = link;
+        return false;
+      };
       const existed = await retried(connection, create, { signal, isBounded: true });
       // An earlier znode of this session has other data.
       if (existed) await abortable(this.set(this.#data), signal);
@@ -96,6 +102,10 @@ export class Registration implements AsyncDisposable {
     } catch (error) {
       const mayExist = signal.aborted || isZkError(error, ...PASSING_ERRORS);
       if (mayExist) this.close().catch(connection.report);
+      else if (madeOn !== undefined && isZkError(error, ErrorCode.NOAUTH)) {
+        // Its access list hides its owner, so `close` would not delete it.
+        await remove(connection, path, madeOn).catch(connection.report);
+      }
       throw error;
     } finally {
       forget();
