@@ -30,7 +30,10 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   [["undo/"], ["undo/", "cli/restore"]],
   [["backup/"], ["backup/", "cli/restore", "undo/deletions", "cli/backup", "cli/histories"]],
   [["feed/"], ["feed/", "backup/simulated"]],
-  [["client/"], ["client/session", "client/watches", "client/calls", "client/hold", "client/"]],
+  [
+    ["client/"],
+    ["requests", "connection", "recipes", "watches", "session", ""].map((name) => `client/${name}`),
+  ],
   [["admin/health.ts"], ["admin/health", "sim/verdict", "cli/status"]],
   [
     ["limits", "client_room", "write_room", "usage", "refusals"].map((name) => `server/${name}.ts`),

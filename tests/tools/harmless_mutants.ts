@@ -6,6 +6,4 @@ export const HARMLESS: Readonly<Record<string, string>> = {
     "the next comparison takes null for 0, and no zxid of a tree is below 0",
   "client/recipes/registration.ts: () => false → () => undefined":
     "Watches.until only negates the result",
-  'client/recipes/line.ts: place === "gone" → false':
-    "hold() then finds that the znode is gone, and the contender joins the line again all the same",
 };
