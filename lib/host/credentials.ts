@@ -4,6 +4,7 @@
 
 import { concat, equals } from "@std/bytes";
 import { Buffer } from "node:buffer";
+import { createPrivateKey } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import process from "node:process";
 import { createSecureContext, getCiphers, type SecureContext } from "node:tls";
@@ -13,6 +14,7 @@ import type { Certificate, Side } from "../tls/certificate.ts";
 import { opensslCipher } from "../tls/ciphers.ts";
 import { pemText } from "../tls/pem.ts";
 import {
+  chainSignatureProblem,
   chooseKey,
   endOfChain,
   type KeyMaterial,
@@ -204,7 +206,7 @@ export class CredentialFiles {
         return [];
       }
     });
-    this.#warnOfRefusals(keys);
+    this.#warnOfRefusals(keys, anchors);
     return {
       anchors,
       keys,
@@ -213,21 +215,28 @@ export class CredentialFiles {
     };
   }
 
-  #warnOfRefusals(keys: readonly KeyMaterial[]): void {
+  #warnOfRefusals(keys: readonly KeyMaterial[], anchors: readonly Certificate[]): void {
     const { keyStore, isMember = false } = this.#options;
     const file = keyStore?.path ?? "";
     const now = Date.now();
     const sides: Side[] = isMember ? ["server", "client"] : ["server"];
-    for (
-      const own of new Set(sides.flatMap((side) => chooseKey(keys, side, now)?.chain[0] ?? []))
-    ) {
+    for (const { chain } of new Set(sides.flatMap((side) => chooseKey(keys, side, now) ?? []))) {
+      const [own] = chain;
       if (own.notAfter < now) {
         this.#note("warn", "tls", "our own certificate has expired; others will refuse it", {
           expired: own.lastDay,
           file,
         });
       }
-      const form = isMember ? formProblem(own) : null;
+      if (!isMember) continue;
+      const why = chainSignatureProblem(chain, anchors);
+      if (why !== null) {
+        this.#note("warn", "tls", "this member refuses certificates that are signed like its own", {
+          why,
+          file,
+        });
+      }
+      const form = formProblem(own);
       if (form === null) continue;
       this.#note("warn", "tls", "members that run zkpeer on Deno will refuse our own certificate", {
         why: `${form}; ${STRICT_FORM_HINT}`,
@@ -285,6 +294,7 @@ function contextOf(
   authorities: readonly Certificate[],
   { keyStore, trustStore, versions, ciphers }: CredentialOptions,
 ): SecureContext {
+  if (isDeno && own !== undefined) refuseKeyForDeno(own, keyStore?.path ?? "");
   const suites = ciphers === null ? null : cipherList(ciphers);
   // Node offers all suites of TLS 1.3 when a list has none of them. Only their names begin with TLS_.
   const hasTls13 = versions.includes("TLSv1.3") && (suites?.includes("TLS_") ?? true);
@@ -311,6 +321,16 @@ function contextOf(
       cause: error,
     });
   }
+}
+
+/** Deno makes a context of any key, and then fails each handshake. */
+function refuseKeyForDeno({ key }: KeyMaterial, where: string): void {
+  const kind = createPrivateKey(key).asymmetricKeyType;
+  if (kind === "rsa" || kind === "ec" || kind === "ed25519") return;
+  throw new Fault("CONFIG", `the runtime cannot use this ${kind} key`, {
+    where,
+    hint: "use a plain RSA, EC or Ed25519 key",
+  });
 }
 
 /**

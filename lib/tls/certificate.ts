@@ -315,8 +315,9 @@ const RSA = "1.2.840.113549.1.1.1";
 /** Java refuses shorter keys. */
 const RSA_BITS_MIN = 1024;
 const EC = "1.2.840.10045.2.1";
+const P521 = "1.3.132.0.35";
 /** P-256, P-384 and P-521. Java has no other curves from release 16 on. */
-const CURVES: readonly string[] = ["1.2.840.10045.3.1.7", "1.3.132.0.34", "1.3.132.0.35"];
+const CURVES: readonly string[] = ["1.2.840.10045.3.1.7", "1.3.132.0.34", P521];
 /**
  * Longest exponent of a key. With a longer one, each certificate would take many milliseconds to
  * check, and anybody can send one.
@@ -347,7 +348,7 @@ export function signatureProblem(
     return "its issuer's RSA key has an exponent that is too long";
   }
   // The runtime goes by the key alone, whatever algorithm the signature names.
-  const [keyAlgorithm] = publicKey.children(Tag.sequence)[0].children(Tag.sequence);
+  const [keyAlgorithm, curve] = publicKey.children(Tag.sequence)[0].children(Tag.sequence);
   if (familyOf(oid) !== familyOf(keyAlgorithm.oid)) return UNFIT_KEY;
   const padding = pss === null
     ? {}
@@ -363,7 +364,10 @@ export function signatureProblem(
   } catch {
     return UNFIT_KEY;
   }
-  return isGood ? null : "its signature is not that of its issuer";
+  if (isGood) return null;
+  const mayBeDeno = hash === "sha256" && curve?.tag === Tag.oid && curve.oid === P521;
+  const hint = ", or the runtime is Deno, which checks P-521 only with SHA-384 or SHA-512";
+  return `its signature is not that of its issuer${mayBeDeno ? hint : ""}`;
 }
 
 function pssOf(parameters: Der | undefined): { hash: string | undefined; saltLength: number } {

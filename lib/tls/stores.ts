@@ -8,7 +8,13 @@ import { equals } from "@std/bytes";
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { Buffer } from "node:buffer";
 import { Fault, isFault } from "../base/errors.ts";
-import { type Certificate, parseCertificate, type Side, useProblem } from "./certificate.ts";
+import {
+  type Certificate,
+  parseCertificate,
+  type Side,
+  signatureProblem,
+  useProblem,
+} from "./certificate.ts";
 import { Der } from "./der.ts";
 import { isJks, readJks } from "./jks.ts";
 import { decryptKey } from "./password_encryption.ts";
@@ -100,6 +106,22 @@ export function endOfChain(chain: readonly Certificate[], anchors: readonly Cert
   );
 }
 
+/** Why a signature of our own chain does not count, as far as its issuers are known; or null. */
+export function chainSignatureProblem(
+  chain: readonly Certificate[],
+  anchors: readonly Certificate[],
+): string | null {
+  for (const one of chain) {
+    if (anchors.some(({ subject }) => subject === one.subject)) break;
+    const problems = [...anchors, ...chain].filter((other) =>
+      other !== one && other.subject === one.issuer
+    )
+      .map(({ publicKey }) => signatureProblem(one.signed, publicKey));
+    if (problems.length > 0 && !problems.includes(null)) return `${one.name}: ${problems[0]}`;
+  }
+  return null;
+}
+
 interface KeyEntry {
   readonly key: () => KeyObject;
   readonly certificates: readonly Uint8Array[];
@@ -172,6 +194,19 @@ function materials(key: KeyObject, ders: readonly Uint8Array[]): KeyMaterial[] {
   if (own.length === 0) {
     throw new Fault("CONFIG", "none of its certificates belongs to its private key");
   }
-  const text = Buffer.from(key.export({ type: "pkcs8", format: "pem" })).toString("latin1");
+  const text = pemOfKey(key);
   return own.map((one) => ({ key: text, chain: withIssuers([one], certificates) }));
+}
+
+/** Deno reads an RSA-PSS key, but cannot write it. */
+function pemOfKey(key: KeyObject): string {
+  try {
+    return Buffer.from(key.export({ type: "pkcs8", format: "pem" })).toString("latin1");
+  } catch (cause) {
+    const hint = "use a plain RSA, EC or Ed25519 key";
+    throw new Fault("CONFIG", `the runtime cannot use its ${key.asymmetricKeyType} key`, {
+      hint,
+      cause,
+    });
+  }
 }
