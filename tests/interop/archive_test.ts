@@ -107,9 +107,13 @@ describe("the archive", { skip: debian.why ?? javaUnavailable() ?? false }, () =
   });
 
   it("does not say STARTED with an invalid configuration", async () => {
-    const { code, stdout } = await service(`${dir}/bad`, 1, ["clientPort=x"])(home, "start");
+    const { code, stdout, stderr } = await service(`${dir}/bad`, 1, ["clientPort=x"])(
+      home,
+      "start",
+    );
     assert.deepEqual([code, stdout], [1, "Starting zookeeper ... FAILED TO START\n"]);
     const [out] = readdirSync(`${dir}/bad/logs`);
+    assert.ok(stderr.endsWith(`The reason is in ${dir}/bad/logs/${out}\n`), stderr);
     assert.match(readFileSync(`${dir}/bad/logs/${out}`, "utf8"), /clientPort=x/);
   });
 

@@ -129,13 +129,19 @@ rehearse_file() {
 Only start-foreground works without this file."
 }
 
+fail_to_start() {
+  echo "FAILED TO START"
+  echo "The reason is in $out" >&2
+  exit 1
+}
+
 start() {
   check_folders
   find_pid
   echo -n "Starting zookeeper ... "
   ! is_running || fail "already running as process $pid."
   mkdir -p "$ZOO_LOG_DIR"
-  "${serve[@]}" --check-config >"$out" 2>&1 || fail "FAILED TO START"
+  "${serve[@]}" --check-config >"$out" 2>&1 || fail_to_start
   mkdir -p "$(dirname "$ZOOPIDFILE")" # Only now, because the check refuses a misspelt dataDir.
   true >"$ZOOPIDFILE" || fail "FAILED TO WRITE PID"
   # The server recognizes nohup by an input that cannot be read.
@@ -148,7 +154,7 @@ start() {
     if is_listening && sleep 1 && is_listening; then break; fi
     sleep 0.1
   done
-  is_running || fail "FAILED TO START"
+  is_running || fail_to_start
   echo STARTED
   ((SECONDS < START_SECONDS)) || is_listening ||
     echo "The server has opened no port yet, and may still fail. See $out" >&2
