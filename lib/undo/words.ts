@@ -1,6 +1,7 @@
 // The plan and the outcome of a restore as lines for people.
 
 import { countText, numberText, znodesText } from "../text/amounts.ts";
+import { isSequential } from "../tree/paths.ts";
 import { type Difference, WEIGHTS, type Why } from "./outcome.ts";
 import { type Plan, raisesOf, stepsOf } from "./plan.ts";
 import type { Saved } from "./saved.ts";
@@ -46,6 +47,7 @@ export function planLines(plan: Plan, ephemerals: number, isVerbose: boolean): s
     group(`${verb} ${znodesText(znodes.length)}${rest}`, znodes.map(({ path }) => path), most);
   const replaced = new Set(overwritten);
   const isOverwritten = (saved: Saved): boolean => replaced.has(saved);
+  const items = [...overwritten, ...kept].filter(({ path }) => isSequential(path));
   const raises = raisesOf(plan).sort((a, b) => b.by - a.by);
   const writes = [
     ...some("create", plan.creates),
@@ -61,6 +63,11 @@ export function planLines(plan: Plan, ephemerals: number, isVerbose: boolean): s
   return [
     ...writes.length > 0 ? writes : ["write nothing"],
     ...some("keep", kept, " with other content (see --overwrite)"),
+    ...some(
+      "warning: --overwrite destroys",
+      items,
+      " that may be new in a queue; restore below another root to get both",
+    ),
     ...some("keep", unknown.filter((saved) => !isOverwritten(saved)), ` ${REASONS.unreadable}`),
     ...some("keep the access list of", unknown.filter(isOverwritten), ` ${REASONS.unknown}`),
     ...some("keep", doubtful, ` ${CONTAINER}`),

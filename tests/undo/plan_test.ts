@@ -169,6 +169,13 @@ describe("a plan", () => {
     check({ "/a": ["settled"], [ITEM]: gone, [`${ITEM}/part`]: gone }, "");
   });
 
+  it("warns before an overwrite of an item, which may be a new one with the same number", () => {
+    for (const overwrites of [false, true]) {
+      const { plan } = sceneOf({ "/a": ["data"], [ITEM]: ["data"] }, overwrites);
+      assert.match(planLines(plan, 0, false).join(""), RegExp(`destroys 1 znode [^/]*${ITEM}$`));
+    }
+  });
+
   it("is shown with each kind of znode, and the largest raise first", () => {
     const paths = {
       "/new": ["missing"],
