@@ -8,6 +8,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import type { ZkClient } from "../../../lib/client/client.ts";
 import { connect } from "../../../lib/wiring/connect.ts";
 import { issue } from "../pki/certificates.ts";
 import { pemStore, pemTrust } from "../pki/key_stores.ts";
@@ -35,11 +36,12 @@ export async function floodableServer() {
       "ssl.trustStore.location": tls.trustStore,
     },
   });
-  const clients = [];
+  const clients: ZkClient[] = [];
   return {
     client() {
-      clients.push(connect(`127.0.0.1:${port}`, { tls }));
-      return clients.at(-1);
+      const client = connect(`127.0.0.1:${port}`, { tls });
+      clients.push(client);
+      return client;
     },
 
     /** Starts `work` when the flood has begun. The flood then lasts for `seconds`. */
@@ -54,7 +56,8 @@ export async function floodableServer() {
         // If the server closes its connections at once, the flood is busy opening them again.
         const ready = Promise.race([once(child.stdout, "data"), closed]);
         await within(ready, 120_000, () => "the flood has not opened its connections");
-        const result = await Promise.race([work(), closed]);
+        const result = work();
+        await Promise.race([result, closed]);
         assert.equal(output, "ready\n", "the work was not done when the flood ended");
         await closed;
         assert.match(output, /^ready\nopened \d{5,}\n$/);
