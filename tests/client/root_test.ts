@@ -47,6 +47,8 @@ describe("the paths of a client with a root", () => {
   it("stay as they are when they are invalid or outside of the root", () => {
     const root = new PathRoot("/app");
     assert.equal(root.outer("a"), "a");
+    const withoutPath = { kind: "delete", record: { path: null, version: -1 } };
+    assert.deepEqual(root.outerPart(withoutPath), withoutPath);
     const outside = ["/application", "/zookeeper/config", ""];
     assert.deepEqual(outside.map((path) => root.inner(path)), outside);
   });
