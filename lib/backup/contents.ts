@@ -169,7 +169,10 @@ function firstStateOf(
 const untilOf = ({ to, toZxid }: Covers, last: Point): Millis | null =>
   to === null || last.zxid < (toZxid ?? 0n) ? last.time : Math.max(to, last.time ?? to);
 
-const pointOf = ({ header }: Txn): Point => ({ zxid: header.zxid, time: Number(header.time) });
+export const pointOf = ({ header }: Txn): Point => ({
+  zxid: header.zxid,
+  time: Number(header.time),
+});
 
 function timeAt(disk: ReadingDisk, logs: readonly DataFile[], zxid: Zxid): Millis | null {
   const file = logs.findLast((log) => log.zxid <= zxid);

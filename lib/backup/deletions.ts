@@ -6,12 +6,14 @@
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import type { Millis } from "../ports.ts";
+import { follows } from "../store/log/history.ts";
 import { LogReader } from "../store/log/reader.ts";
 import type { DataFile } from "../store/names.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import { isSequential } from "../tree/paths.ts";
 import { OpCode } from "../txn/opcodes.ts";
 import { decodeTxn, type Txn, type TxnPart } from "../txn/txn.ts";
+import { type Point, pointOf } from "./contents.ts";
 import { dirsOf, type HistoryFolder, logsOf } from "./histories.ts";
 
 export interface Run {
@@ -33,16 +35,27 @@ export interface Run {
   batch: number;
 }
 
+/** A place where the logs stop: a hole, or the end of a history. */
+export interface LogEnd {
+  readonly history: HistoryFolder;
+  /** The transaction before it. Null if the history has none. */
+  readonly last: Point | null;
+}
+
 const PAUSE_MS: Millis = 5000;
 /** A consumer takes fewer items in one transaction. */
 const BULK = 100;
 const STEP_TXNS = 5000;
 
-/** The runs that someone would look for, each once. The likeliest accident is the first. */
+/**
+ * The runs that someone would look for, each once. The likeliest accident is the first. `stopped`
+ * hears of each place after which deletions may be missing, oldest first.
+ */
 export function* lastRuns(
   disk: ReadingDisk,
   histories: readonly HistoryFolder[],
   path: string,
+  stopped: (end: LogEnd) => void = () => {},
 ): Steps<Run[]> {
   const best: Record<"sweeping" | "largest" | "last", Run | null> = {
     sweeping: null,
@@ -57,7 +70,9 @@ export function* lastRuns(
       const lead = run.count - (best.largest?.count ?? 0);
       if (lead > 0 || (lead === 0 && isLater(run, best.largest))) best.largest = run;
     });
-    yield* runs.read(disk, logsOf(disk, dirsOf(history).logs), () => false);
+    const logs = logsOf(disk, dirsOf(history).logs);
+    const txns = withEnds(txnsOf(disk, logs), (last) => stopped({ history, last }));
+    yield* runs.read(txns, () => false);
   }
   return [...new Set(Object.values(best))].filter((run) => run !== null);
 }
@@ -82,7 +97,7 @@ export function* runAround(
       if (found.length === 0 || (found[0].last <= zxid && isLater(run, found[0]))) found[0] = run;
     });
     const isOver = ({ header }: Txn): boolean => header.zxid > zxid && !runs.hasOpen(zxid);
-    yield* runs.read(disk, logs.slice(start), isOver);
+    yield* runs.read(txnsOf(disk, logs.slice(start)), isOver);
     const [run = null] = found;
     if (run === null || start === 0 || run.from - runs.began > PAUSE_MS) return run;
   }
@@ -111,9 +126,9 @@ class Runs {
     this.#ended = ended;
   }
 
-  *read(disk: ReadingDisk, logs: readonly DataFile[], isOver: (txn: Txn) => boolean): Steps<void> {
+  *read(txns: Iterable<Txn>, isOver: (txn: Txn) => boolean): Steps<void> {
     let count = 0;
-    for (const txn of txnsOf(disk, logs)) {
+    for (const txn of txns) {
       this.#add(txn);
       if (isOver(txn)) break;
       if (++count % STEP_TXNS === 0) yield;
@@ -200,4 +215,16 @@ function* txnsOf(disk: ReadingDisk, logs: readonly DataFile[]): Generator<Txn> {
       yield decodeTxn(record.entry);
     }
   }
+}
+
+/** Passes the transactions on, and reports the last one before each hole and before the end. */
+function* withEnds(txns: Iterable<Txn>, stopped: (last: Point | null) => void): Generator<Txn> {
+  let last: Point | null = null;
+  for (const txn of txns) {
+    const { zxid } = txn.header;
+    if (last !== null && zxid > last.zxid && !follows(last.zxid, zxid)) stopped(last);
+    last = pointOf(txn);
+    yield txn;
+  }
+  stopped(last);
 }

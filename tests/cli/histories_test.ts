@@ -93,7 +93,8 @@ story("a zxid that a newer history only spans comes from the older one", async (
   assert.match(await run(`restore backup --to 0x5 ${into} --path /`), /history-001 --before 0x4/);
 });
 
-story("a history whose logs have a hole at a zxid still counts", async ({ run, dir }) => {
+/** Takes 0x3 to 0x5 out of the logs of the second history. */
+function makeHole(dir: string): void {
   const files = join(dir, "backup/history-002/version-2");
   const log = fs.readFileSync(join(files, "log.1"));
   const starts = [16];
@@ -101,6 +102,10 @@ story("a history whose logs have a hole at a zxid still counts", async ({ run, d
   fs.writeFileSync(join(files, "log.1"), log.subarray(0, starts[2]));
   fs.writeFileSync(join(files, "log.6"), log.subarray(0, 16));
   fs.appendFileSync(join(files, "log.6"), log.subarray(starts[5]));
+}
+
+story("a history whose logs have a hole at a zxid still counts", async ({ run, dir }) => {
+  makeHole(dir);
   assert.match(await run("restore backup --to 0x3 --data-dir out"), /^2 .*several.*a hole there/);
   assert.match(await run("restore backup --to 0x3 --check"), /^2 .*does not have 0x3/s);
 });
@@ -111,6 +116,33 @@ story("the finder orders runs by their history first", async ({ run, write }) =>
     await zk.delete("/app/item-0000000001"); // 0x4 as well
   });
   assert.match(await run("restore backup --path /app"), /\na later run .*\n.*history-003 --before/);
+});
+
+story("the finder names each gap in which a later accident may lie", async (given) => {
+  const { run, dir, write } = given;
+  const gaps = async (line: string) =>
+    [...(await run(line)).matchAll(/warning: .*gap.*\n.*before the gap: (.*)/g)].map((m) => m[1]);
+  const first = "backup/history-001 --to 0x5";
+  assert.deepEqual(await gaps("restore backup --path /app"), [first]);
+  assert.match(await run(`restore ${first} --check`), /^0 /);
+  assert.deepEqual(await gaps("restore backup/history-001 --path /app"), []);
+  assert.match(await run("restore backup --path /app"), /^0 .*\nthe logs end with 0x9 /s);
+
+  makeHole(dir);
+  const both = [first, "backup/history-002 --to 0x2"];
+  assert.deepEqual(await gaps("restore backup --path /app"), both);
+  assert.deepEqual(await gaps("restore backup --path /never"), both);
+  assert.deepEqual(await gaps("restore backup/history-002 --path /app"), ["--to 0x2"]);
+
+  await write("history-003", (zk) => zk.delete("/app"));
+  assert.deepEqual(await gaps("restore backup --path /app"), []);
+  fs.rmSync(join(dir, "backup/history-003/version-2/log.1"));
+  await write("history-004", () => {});
+  assert.deepEqual(await gaps("restore backup --path /app"), [
+    ...both,
+    "backup/history-002 --to 0x9",
+    "backup/history-003 --to latest",
+  ]);
 });
 
 story("a restore from one history skips the epochs of the others", async ({ run, dir }) => {

@@ -1,7 +1,7 @@
 // Finds an accident for `zkpeer restore`: the last deletions in a subtree, and whether a chosen
 // state already lacks some of what they deleted.
 
-import { lastRuns, type Run, runAround } from "../../backup/deletions.ts";
+import { lastRuns, type LogEnd, type Run, runAround } from "../../backup/deletions.ts";
 import type { Lookup, State } from "../../backup/state.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
@@ -12,7 +12,7 @@ import { readable } from "../../text/safe.ts";
 import { finished, sourceAt } from "../../wiring/saved_state.ts";
 import { followingRenames, whileWritten } from "../../wiring/while_written.ts";
 import type { CliIo } from "../frame/io.ts";
-import { timeText } from "../frame/moment.ts";
+import { pointText, timeText } from "../frame/moment.ts";
 import { Refusal } from "../frame/options.ts";
 import { hasHistories } from "./states.ts";
 
@@ -45,20 +45,17 @@ export async function showAccident(
   io: CliIo,
 ): Promise<boolean> {
   let hasSeveral = false;
+  let ends: LogEnd[] = [];
   const runs = await fromLogs(io, (disk) => {
     const source = sourceAt(disk, name, { cwd: io.cwd, dataLogDir });
     if (source.kind === "snapshot") {
       throw new Refusal("a snapshot has one state and no deletions: use --to latest");
     }
     hasSeveral = source.histories.length > 1;
-    return lastRuns(disk, source.histories, path);
+    ends = [];
+    return lastRuns(disk, source.histories, path, (end) => ends.push(end));
   });
   if (runs === null) return false;
-  if (runs.length === 0) {
-    throw new Refusal(
-      `these logs have no deletion in ${readable(path)}; check the path, or name a state with --to`,
-    );
-  }
   const [main] = runs;
   for (const run of runs) {
     const kind = run === main ? "the last" : isLater(run, main) ? "a later" : "a larger";
@@ -68,7 +65,28 @@ export async function showAccident(
         `  the state before it: ${readable(beforeText(run, hasSeveral))}\n`,
     );
   }
+  const last = ends.pop()?.last;
+  for (const gap of ends) {
+    if (main === undefined || comesAfter(gap, main)) io.stderr.write(gapText(gap, hasSeveral));
+  }
+  if (main === undefined) {
+    throw new Refusal(
+      `these logs have no deletion in ${readable(path)}${last ? ` up to ${pointText(last)}` : ""}` +
+        "; check the path, or name a state with --to",
+    );
+  }
+  if (last) io.stdout.write(`the logs end with ${pointText(last)}\n`);
   return true;
+}
+
+const comesAfter = ({ history, last }: LogEnd, run: Run): boolean =>
+  history === run.history ? (last?.zxid ?? 0n) >= run.last : history.number > run.history.number;
+
+function gapText({ history, last }: LogEnd, hasSeveral: boolean): string {
+  const folder = readable(history.path);
+  const [place, state] = last === null ? [folder, "latest"] : [pointText(last), hex(last.zxid)];
+  return `warning: the logs have a gap after ${place}, and the accident may lie in it\n` +
+    `  the state before the gap: ${hasSeveral ? `${folder} ` : ""}--to ${state}\n`;
 }
 
 export interface Doubt {
