@@ -10,9 +10,9 @@ import process from "node:process";
 import { createSecureContext, getCiphers, type SecureContext } from "node:tls";
 import { Fault } from "../base/errors.ts";
 import type { Millis, Trace } from "../ports.ts";
-import type { Certificate, Side } from "../tls/certificate.ts";
+import { type Certificate, keyWeakness, type Side, useProblem } from "../tls/certificate.ts";
 import { opensslCipher } from "../tls/ciphers.ts";
-import { pemText } from "../tls/pem.ts";
+import { hasOpenBlock, pemText } from "../tls/pem.ts";
 import {
   chainSignatureProblem,
   chooseKey,
@@ -206,6 +206,7 @@ export class CredentialFiles {
         return [];
       }
     });
+    this.#warnOfOpenBlocks();
     this.#warnOfRefusals(keys, anchors);
     return {
       anchors,
@@ -215,11 +216,29 @@ export class CredentialFiles {
     };
   }
 
+  /** Earlier releases used the rest of such a store, so it is not refused. */
+  #warnOfOpenBlocks(): void {
+    for (const store of [this.#options.keyStore, this.#options.trustStore]) {
+      if (store?.type !== "PEM" || !readStore(store, hasOpenBlock)) continue;
+      this.#note("warn", "tls", "a part of this store is left out; the file may be cut short", {
+        why: "a block has no END line",
+        file: store.path,
+      });
+    }
+  }
+
   #warnOfRefusals(keys: readonly KeyMaterial[], anchors: readonly Certificate[]): void {
     const { keyStore, isMember = false } = this.#options;
     const file = keyStore?.path ?? "";
     const now = Date.now();
     const sides: Side[] = isMember ? ["server", "client"] : ["server"];
+    const unfit = sides.map((side) => {
+      const own = chooseKey(keys, side, now)?.chain[0];
+      return own && (keyWeakness(own.publicKey) ?? useProblem(own, side));
+    });
+    for (const why of new Set(unfit)) {
+      if (why) this.#note("warn", "tls", "others may refuse our own certificate", { why, file });
+    }
     for (const { chain } of new Set(sides.flatMap((side) => chooseKey(keys, side, now) ?? []))) {
       const [own] = chain;
       if (own.notAfter < now) {
@@ -324,12 +343,14 @@ function contextOf(
 }
 
 /** Deno makes a context of any key, and then fails each handshake. */
-function refuseKeyForDeno({ key }: KeyMaterial, where: string): void {
-  const kind = createPrivateKey(key).asymmetricKeyType;
-  if (kind === "rsa" || kind === "ec" || kind === "ed25519") return;
+function refuseKeyForDeno({ key, chain }: KeyMaterial, where: string): void {
+  const { asymmetricKeyType: type, asymmetricKeyDetails: details } = createPrivateKey(key);
+  if (type === "rsa" || type === "ed25519") return;
+  if (type === "ec" && keyWeakness(chain[0].publicKey) === null) return;
+  const kind = details?.namedCurve ?? type;
   throw new Fault("CONFIG", `the runtime cannot use this ${kind} key`, {
     where,
-    hint: "use a plain RSA, EC or Ed25519 key",
+    hint: "use a plain RSA key, Ed25519, or EC with P-256, P-384 or P-521",
   });
 }
 

@@ -20,6 +20,11 @@ export function pemKey(bytes: Uint8Array): string | null {
   return found?.[0] ?? null;
 }
 
+/** Whether a block lacks its END line, as in a copy that broke off. Readers skip such a block. */
+export function hasOpenBlock(bytes: Uint8Array): boolean {
+  return textOf(bytes).replace(BLOCK, "").includes("-----BEGIN ");
+}
+
 export function pemText(label: string, der: Uint8Array): string {
   const lines = Buffer.from(der).toString("base64").match(/.{1,64}/g) ?? [];
   return [`-----BEGIN ${label}-----`, ...lines, `-----END ${label}-----`, ""].join("\n");

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after, it } from "node:test";
 import { CredentialFiles, isDeno } from "../../lib/host/credentials.ts";
@@ -20,18 +20,20 @@ function storeOf(name, kind, issuer) {
   return { path, parts: [key, path], type: "PEM", password: "", passwordPath: null };
 }
 
-function load(keyStore, trustStore = null) {
+function load(keyStore, trustStore = null, isMember = true) {
   const notes = [];
   const options = { keyStore, trustStore, versions: ["TLSv1.3"], ciphers: null, reloads: true };
   const note = (level, _area, _text, { why }) => notes.push(`${level}: ${why}`);
-  return { files: new CredentialFiles({ ...options, isMember: true }, note), notes };
+  return { files: new CredentialFiles({ ...options, isMember }, note), notes };
 }
 
-for (const kind of ["ed448", "rsa-pss"]) {
+const SECP256K1 = "ec -pkeyopt ec_paramgen_curve:secp256k1";
+
+for (const [kind, words = kind] of [["ed448"], ["rsa-pss"], ["secp256k1", SECP256K1]]) {
   it(`Deno refuses an ${kind} key at the start, and keeps the old key at a renewal`, () => {
     const { files } = load(storeOf("own", "ed25519"));
     const { context } = files.current("server");
-    const renewed = storeOf("own", kind);
+    const renewed = storeOf("own", words);
     assert.equal(files.whyNotLoaded() !== null, isDeno);
     assert.equal(files.current("server").context === context, isDeno);
     if (isDeno) assert.throws(() => load(renewed), RegExp(`cannot use \\w+ ${kind} key`));
@@ -49,4 +51,33 @@ it("a member warns if it would refuse the signature of its own certificate", () 
   assert.equal(warnings("sha256", storeOf("other", "ed25519")), "");
   // A certificate that is itself trusted needs no signature.
   assert.equal(warnings("sha256", { ...ca, parts: [ca.path, `${dir}/own.crt`] }), "");
+});
+
+it("a server warns of its own certificate if others must refuse its purpose or its key", () => {
+  const warnings = (usage, isMember) => {
+    const own = storeOf("own", `ed25519 -addext extendedKeyUsage=${usage}`);
+    return load(own, null, isMember).notes.map((note) => /^warn: .* as a (\w+)$/.exec(note)[1]);
+  };
+  assert.deepEqual(warnings("serverAuth", false), []);
+  assert.deepEqual(warnings("serverAuth", true), ["client"]);
+  assert.deepEqual(warnings("clientAuth", false), ["server"]);
+  assert.deepEqual(warnings("clientAuth", true), ["server"]);
+  assert.deepEqual(warnings("serverAuth,clientAuth", true), []);
+  for (const curve of ["P-256", "P-384", "P-521"]) {
+    assert.deepEqual(load(storeOf("own", `ec -pkeyopt ec_paramgen_curve:${curve}`)).notes, []);
+  }
+  if (!isDeno) assert.match(load(storeOf("own", SECP256K1)).notes.join(), /^warn: .*curve P-256/);
+});
+
+it("a PEM store that ends inside a certificate is used, with a warning", () => {
+  const ca = storeOf("ca", "ed25519");
+  const own = storeOf("own", "ed25519", ca);
+  const [text, cut] = [readFileSync(ca.path, "latin1"), `${dir}/cut.crt`];
+  const withCut = (store) => ({ ...store, parts: [...store.parts, cut] });
+  for (let length = "-----BEGIN ".length; length <= text.length; length += 1) {
+    writeFileSync(cut, text.slice(0, length));
+    const wanted = length < text.trimEnd().length ? /^warn: [^,]*END line[^,]*$/ : /^$/;
+    const stores = length % 2 === 0 ? [withCut(own), ca] : [own, withCut(ca)];
+    assert.match(load(...stores).notes.join(), wanted, `${length} characters`);
+  }
 });
