@@ -10,6 +10,7 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  rmSync,
   writeFileSync,
 } from "node:fs";
 import { createServer } from "node:net";
@@ -129,6 +130,27 @@ describe("the archive", { skip: debian.why ?? javaUnavailable() ?? false }, () =
       await call(home, "stop");
       other.close();
     }
+  });
+
+  it("says STOPPED only for the server that runs, also after a second start", async () => {
+    const [port] = await freePorts(1);
+    const call = service(`${dir}/twice`, 1, [`clientPort=${port}`]);
+    const pidFile = `${dir}/twice/data/zookeeper_server.pid`;
+    const starts = await Promise.all([call(home, "start"), call(home, "start")]);
+    const pid = readFileSync(pidFile, "utf8");
+    try {
+      assert.deepEqual(starts.map(({ stdout }) => stdout).sort(), [
+        "Starting zookeeper ... STARTED\n",
+        `Starting zookeeper ... already running as process ${pid}.\n`,
+      ]);
+      rmSync(pidFile);
+      assert.match((await call(home, "start")).stdout, /FAILED TO START/);
+      assert.match((await call(home, "stop")).stdout, /no zookeeper to stop/);
+    } finally {
+      writeFileSync(pidFile, pid);
+      await call(home, "stop");
+    }
+    await assert.rejects(fourLetter(port, "ruok"));
   });
 
   it("stops a server, but not another program that has the id of an old pid file", async () => {

@@ -135,8 +135,14 @@ fail_to_start() {
   exit 1
 }
 
+# Two starts at once would both write the pid file, and it could name the server that fails.
+wait_for_other_start() {
+  { exec 9<"$ZOOCFG" && flock -w $((2 * START_SECONDS)) 9; } 2>/dev/null
+}
+
 start() {
   check_folders
+  wait_for_other_start
   find_pid
   echo -n "Starting zookeeper ... "
   ! is_running || fail "already running as process $pid."
@@ -145,7 +151,7 @@ start() {
   mkdir -p "$(dirname "$ZOOPIDFILE")" # Only now, because the check refuses a misspelt dataDir.
   true >"$ZOOPIDFILE" || fail "FAILED TO WRITE PID"
   # The server recognizes nohup by an input that cannot be read.
-  nohup "${serve[@]}" >"$out" 2>&1 0>/dev/null &
+  nohup "${serve[@]}" >"$out" 2>&1 0>/dev/null 9<&- &
   pid=$!
   echo -n "$pid" >"$ZOOPIDFILE" || fail "FAILED TO WRITE PID"
   SECONDS=0
@@ -154,7 +160,11 @@ start() {
     if is_listening && sleep 1 && is_listening; then break; fi
     sleep 0.1
   done
-  is_running || fail_to_start
+  if ! is_running; then
+    # With this file, `stop` would say STOPPED while another server has the folder.
+    [[ ! -f $ZOOPIDFILE ]] || rm -f "$ZOOPIDFILE"
+    fail_to_start
+  fi
   echo STARTED
   ((SECONDS < START_SECONDS)) || is_listening ||
     echo "The server has opened no port yet, and may still fail. See $out" >&2
