@@ -100,6 +100,7 @@ describe("zkpeer status", () => {
     const { code, out, err } = await runStatus(addresses[0], "--may-stop", "1", "--may-stop", "2");
     assert.deepEqual([code, out], [2, ""]);
     assert.match(err, /one member at a time/);
+    assert.doesNotMatch((await runHere(["help", "status"])).out, /else with 1\s+\(repeatable/);
   });
 
   it("keeps watching the others when the given member stops", async () => {

@@ -18,6 +18,8 @@ export interface Option {
   readonly short?: string;
   /** Every value counts if the option is given several times. Otherwise the last one does. */
   readonly many?: true;
+  /** Refuses several different values with this text, where the last one must not count alone. */
+  readonly single?: string;
   /** The environment variable that is read if the option is absent. */
   readonly env?: string;
   /** The default, as a user would type it. The help shows it. */
@@ -183,13 +185,15 @@ function valueOf(
   env: CliIo["env"],
 ): unknown {
   if (valueName(option) === null) return given !== undefined;
-  const { kind, many, fallback, required } = option;
+  const { kind, many, single, fallback, required } = option;
   const other = env[option.env ?? ""] ?? fallback;
   const texts = given ?? (other === undefined ? [] : [String(other)]);
   if (required && texts.length === 0) {
     throw new Refusal(`--${name} ${valueName(option)} is missing`);
   }
   const source = (given === undefined ? option.env : null) ?? `--${name}`;
-  const values = texts.slice(many ? 0 : -1).map((text) => kind ? read(source, kind, text) : text);
+  const values = texts.slice(many || single ? 0 : -1)
+    .map((text) => kind ? read(source, kind, text) : text);
+  if (single && new Set(values).size > 1) throw new Refusal(`--${name} ${single}`);
   return many ? values : values[0] ?? null;
 }

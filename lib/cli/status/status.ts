@@ -33,7 +33,7 @@ export const status = command({
     },
     "may-stop": {
       kind: SID,
-      many: true,
+      single: "answers for one member at a time",
       excludes: "watch",
       help: "exit with 0 if the others could elect and commit without member N, else with 1",
     },
@@ -42,8 +42,7 @@ export const status = command({
   more: "One address is enough if the other members can be found from it. " +
     "The exit code is 0 for healthy, 1 for degraded and 2 for down.",
   async run(options, io, words) {
-    const [sid = null, other] = new Set(options["may-stop"]);
-    if (other !== undefined) throw new Refusal("--may-stop answers for one member at a time");
+    const sid = options["may-stop"];
     const monitor = new Monitor(ensembleOf(options, io, words), {
       within: options.timeout,
       ...(options.watch ? {} : { testsWithin: TESTS_MS, isThorough: sid !== null }),
