@@ -8,6 +8,7 @@
 import { readFileSync } from "node:fs";
 import { type MixedEnsemble, OURS, type Seat } from "./mixed_ensemble.ts";
 
+const LOGGED_AGAIN = /FileTxnLog - Current zxid (\d+) is <= /;
 const STAMP = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}/;
 
 /** Those of a Java server's `records` that were caused by the Java leader that it followed. */
@@ -31,12 +32,22 @@ export function excusedByJavaLeader(made: MixedEnsemble, records: readonly strin
       excused.add(record);
       isSpoilt ||= /NullPointerException/.test(record);
     }
+    if (isSpoilt && LOGGED_AGAIN.test(record)) excused.add(record);
     if (/Learner received (UPTODATE|NEWLEADER)/.test(record)) isFuzzy = false;
     if ((isFuzzy || isSpoilt) && /Digests are not matching|First digest mismatch/.test(record)) {
       excused.add(record);
     }
   }
   return excused;
+}
+
+/**
+ * The zxids, as `hash` prints them, that these excused records show to be in the log twice. The next
+ * start applies them twice, and `hash` then lists a second digest for each.
+ */
+export function zxidsLoggedTwice(excused: ReadonlySet<string>): Set<string> {
+  const zxids = [...excused].flatMap((record) => LOGGED_AGAIN.exec(record)?.[1] ?? []);
+  return new Set(zxids.map((zxid) => BigInt(zxid).toString(16)));
 }
 
 /** The kind of the leader that a member followed when it logged `record`. */

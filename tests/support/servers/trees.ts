@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { type ZkClient, ZkError } from "../../../lib/client/client.ts";
 import type { Stat } from "../../../lib/records/data.ts";
-import { excusedByJavaLeader } from "./java_leaders.ts";
+import { excusedByJavaLeader, zxidsLoggedTwice } from "./java_leaders.ts";
 import { errorKind, isNeverFine, isOfLink, listedKinds, recordsOf } from "./java_errors.ts";
 import { type MixedEnsemble, OURS } from "./mixed_ensemble.ts";
 
@@ -100,11 +100,14 @@ export async function digestTrouble(made: MixedEnsemble): Promise<string[]> {
   const known = new Map<string, { sid: number; digest: string }>();
   for (const sid of made.sids.filter((one) => made.knowsDigests(one))) {
     const mismatches = (await made.gauges(sid)).get("digest_mismatches_count") ?? "none told";
-    if (Number(mismatches) !== 0 && !hasExcuse(made, sid)) {
+    const excuses = excusesOf(made, sid);
+    const twice = zxidsLoggedTwice(excuses);
+    if (Number(mismatches) !== 0 && excuses.size === 0) {
       wrong.push(`server ${sid}: ${mismatches} digest mismatches`);
     }
     for (const line of (await made.word(sid, "hash")).trim().split("\n")) {
       const [zxid = "", digest = ""] = line.split(": ");
+      if (twice.has(zxid)) continue;
       const other = known.get(zxid);
       if (other === undefined) known.set(zxid, { sid, digest });
       else if (other.digest !== digest) {
@@ -141,10 +144,10 @@ export function logTrouble(made: MixedEnsemble, caused: RegExp | null = null): s
   return wrong.slice(0, 20);
 }
 
-/** Whether a Java server's digest mismatches are explained by the snapshot of its Java leader. */
-function hasExcuse(made: MixedEnsemble, sid: number): boolean {
+/** The records of a Java server's log that its Java leader has caused. */
+function excusesOf(made: MixedEnsemble, sid: number): Set<string> {
   const { kind, logs } = made.seat(sid);
   const log = logs.find((one) => one.kind === kind && kind !== OURS);
-  return log !== undefined &&
-    excusedByJavaLeader(made, recordsOf(readFileSync(log.file, "utf8"))).size > 0;
+  if (log === undefined) return new Set();
+  return excusedByJavaLeader(made, recordsOf(readFileSync(log.file, "utf8")));
 }
