@@ -257,11 +257,20 @@ const placeText = ({ found, isLost }: Place): string =>
 function hasGap(disk: ReadingDisk, history: HistoryFolder, last: Zxid, next: Zxid): boolean {
   if (next === last + 1n) return false;
   const log = logsOf(disk, dirsOf(history).logs).findLast(({ zxid }) => zxid < next);
-  const isBetween = ({ zxid }: DataFile): boolean =>
-    last < zxid && zxid < next && counterOf(zxid) > 0n;
-  return !follows(last, next) || filesOf(disk, history.files, SNAPSHOT).some(isBetween) ||
+  return !follows(last, next) ||
+    hasSnapshotBetween(filesOf(disk, history.files, SNAPSHOT), last, next) ||
     (log !== undefined && around(disk, log, (txn) => txn.header.zxid < next).damage !== null);
 }
+
+/** Such a snapshot proves a transaction between the two. The start of an epoch is none. */
+export const hasSnapshotBetween = (
+  snapshots: readonly DataFile[],
+  last: Zxid,
+  next: Zxid | null,
+): boolean =>
+  snapshots.some(({ zxid }) =>
+    last < zxid && (next === null || zxid < next) && counterOf(zxid) > 0n
+  );
 
 /**
  * The last state before the first transaction that is not `wanted`. The clocks of two leaders may

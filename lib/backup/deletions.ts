@@ -8,12 +8,12 @@ import type { Steps } from "../base/steps.ts";
 import type { Millis } from "../ports.ts";
 import { follows } from "../store/log/history.ts";
 import { LogReader } from "../store/log/reader.ts";
-import type { DataFile } from "../store/names.ts";
+import { type DataFile, filesOf, SNAPSHOT } from "../store/names.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import { isSequential } from "../tree/paths.ts";
 import { OpCode } from "../txn/opcodes.ts";
 import { decodeTxn, type Txn, type TxnPart } from "../txn/txn.ts";
-import { type Point, pointOf } from "./contents.ts";
+import { hasSnapshotBetween, type Point, pointOf } from "./contents.ts";
 import { dirsOf, type HistoryFolder, logsOf } from "./histories.ts";
 
 export interface Run {
@@ -36,10 +36,12 @@ export interface Run {
 }
 
 /** A place where the logs stop: a hole, or the end of a history. */
-export interface LogEnd {
+export interface Stop {
   readonly history: HistoryFolder;
   /** The transaction before it. Null if the history has none. */
   readonly last: Point | null;
+  /** The files show that the history went on. */
+  readonly isGap: boolean;
 }
 
 const PAUSE_MS: Millis = 5000;
@@ -55,7 +57,7 @@ export function* lastRuns(
   disk: ReadingDisk,
   histories: readonly HistoryFolder[],
   path: string,
-  stopped: (end: LogEnd) => void = () => {},
+  stopped: (stop: Stop) => void = () => {},
 ): Steps<Run[]> {
   const best: Record<"sweeping" | "largest" | "last", Run | null> = {
     sweeping: null,
@@ -70,9 +72,7 @@ export function* lastRuns(
       const lead = run.count - (best.largest?.count ?? 0);
       if (lead > 0 || (lead === 0 && isLater(run, best.largest))) best.largest = run;
     });
-    const logs = logsOf(disk, dirsOf(history).logs);
-    const txns = withEnds(txnsOf(disk, logs), (last) => stopped({ history, last }));
-    yield* runs.read(txns, () => false);
+    yield* runs.read(txnsWithStops(disk, history, stopped), () => false);
   }
   return [...new Set(Object.values(best))].filter((run) => run !== null);
 }
@@ -208,23 +208,42 @@ const isCreate = ({ body }: TxnPart): boolean => body.kind.startsWith("create");
 const depthOf = (path: string): number => path.split("/").length;
 
 /** Each log is read up to its end, or up to its first damage. */
-function* txnsOf(disk: ReadingDisk, logs: readonly DataFile[]): Generator<Txn> {
+function* txnsOf(
+  disk: ReadingDisk,
+  logs: readonly DataFile[],
+  damaged: () => void = () => {},
+): Generator<Txn> {
   for (const { path } of logs) {
     const reader = new LogReader(disk, path);
     for (let record = reader.next(); record !== null; record = reader.next()) {
       yield decodeTxn(record.entry);
     }
+    if (reader.end?.kind === "damaged") damaged();
   }
 }
 
-/** Passes the transactions on, and reports the last one before each hole and before the end. */
-function* withEnds(txns: Iterable<Txn>, stopped: (last: Point | null) => void): Generator<Txn> {
+/**
+ * All transactions of a history. Reports the last one before each hole and before the end. Zxids
+ * cannot show that the end of an epoch is missing, but damage or a snapshot can.
+ */
+function* txnsWithStops(
+  disk: ReadingDisk,
+  history: HistoryFolder,
+  stopped: (stop: Stop) => void,
+): Generator<Txn> {
+  // The snapshots are listed first, because a running server may add one that is past these logs.
+  const snapshots = filesOf(disk, history.files, SNAPSHOT);
   let last: Point | null = null;
-  for (const txn of txns) {
+  let isDamaged = false;
+  for (const txn of txnsOf(disk, logsOf(disk, dirsOf(history).logs), () => isDamaged = true)) {
     const { zxid } = txn.header;
-    if (last !== null && zxid > last.zxid && !follows(last.zxid, zxid)) stopped(last);
+    const isGap = last !== null && zxid > last.zxid + 1n &&
+      (isDamaged || !follows(last.zxid, zxid) || hasSnapshotBetween(snapshots, last.zxid, zxid));
+    if (isGap) stopped({ history, last, isGap });
     last = pointOf(txn);
+    isDamaged = false;
     yield txn;
   }
-  stopped(last);
+  const isGap = isDamaged || (last !== null && hasSnapshotBetween(snapshots, last.zxid, null));
+  stopped({ history, last, isGap });
 }

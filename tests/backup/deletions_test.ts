@@ -13,7 +13,7 @@ import {
   setDataPart,
   txnOf,
 } from "../support/data/tree_txns.ts";
-import { breakDisk, BUG, logOf, saved } from "./folders.ts";
+import { breakDisk, BUG, logOf, numberOf, saved } from "./folders.ts";
 
 const PARTS = {
   "-": (path) => [deletePart(path)],
@@ -96,6 +96,36 @@ for (const [story, zxid, expected, far = /^$/] of AROUND) {
     breakDisk(disk, "read", far, BUG);
     const run = atOnce(runAround(disk, histories[0], "/", BigInt(zxid)));
     assert.equal(run && runText(run), expected);
+  });
+}
+
+// The files, and the transaction before each stop. A `!` marks a gap.
+const STOPS = [
+  ["s0 1-4 s4 5-9 s9 s10 11-14 s11 s14", "14"],
+  ["s3 5-9", "9"],
+  ["s5", "none"],
+  ["s0 1-4:bad1", "none!"],
+  ["s0 1-4 6-9", "4! 9"],
+  ["s0 1-9 12-14", "9! 14"],
+  ["s0 1-4 s10", "4"],
+  ["s0 1-5:cut", "4"],
+  ["s0 1-5:bad4 4-9 11-14", "14"],
+  ["s0 1-6 s4 3-9 s5", "9"],
+  ["s0 1-4 s4 s11 11-14", "14"],
+];
+for (let last = 1; last < 9; last++) {
+  for (const files of [`1-9:bad${last + 1}`, `1-${last} s${last + 1}`, `1-${last} s9`]) {
+    STOPS.push([files, `${last}!`], [`${files} 11-14`, `${last}! 14`]);
+  }
+}
+for (const [files, expected] of STOPS) {
+  it(`the finder stops at ${expected} in ${files}`, () => {
+    const { disk, histories } = saved(files);
+    const stops = [];
+    atOnce(lastRuns(disk, histories, "/", ({ last, isGap }) => {
+      stops.push(`${last ? numberOf(last.zxid) : "none"}${isGap ? "!" : ""}`);
+    }));
+    assert.equal(stops.join(" "), expected);
   });
 }
 

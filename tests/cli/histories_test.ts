@@ -145,6 +145,42 @@ story("the finder names each gap in which a later accident may lie", async (give
   ]);
 });
 
+const SIGNS_OF_A_GAP = {
+  "a snapshot": (files: string) =>
+    fs.copyFileSync(join(files, "snapshot.0"), join(files, "snapshot.b")),
+  "a damaged record": (files: string) => {
+    const log = fs.readFileSync(join(files, "log.1"));
+    const record = log.subarray(16, 29 + log.readInt32BE(24));
+    const end = log.lastIndexOf(record.at(-1)) + 1;
+    const damaged = Buffer.concat([log.subarray(0, end), record]);
+    damaged[end + 20] ^= 1;
+    fs.writeFileSync(join(files, "log.1"), damaged);
+  },
+};
+for (const [sign, leave] of Object.entries(SIGNS_OF_A_GAP)) {
+  for (const goesOn of [false, true]) {
+    const part = goesOn ? "an epoch" : "the logs";
+    story(`the finder sees by ${sign} that the end of ${part} is missing`, async (given) => {
+      const { run, dir } = given;
+      const files = join(dir, "backup/history-001/version-2");
+      if (goesOn) {
+        const log = fs.readFileSync(join(files, "log.1"));
+        const entry = log.subarray(28, 28 + log.readInt32BE(24));
+        entry.writeBigInt64BE(0x100000001n, 12);
+        log.writeUInt32BE(adler32(1, entry) >>> 0, 20);
+        fs.writeFileSync(join(files, "log.100000001"), log.subarray(0, 29 + entry.length));
+        fs.copyFileSync(join(files, "snapshot.0"), join(files, "snapshot.100000000"));
+      }
+      const line = "restore backup/history-001 --path /app";
+      assert.doesNotMatch(await run(line), /gap/);
+      leave(files);
+      const said = await run(line);
+      assert.match(said, /^0 .*--before 0x4\n.*warning: .*before the gap: --to 0x5\n$/s);
+      assert.equal(said.match(/warning/g).length, 1);
+    });
+  }
+}
+
 story("a restore from one history skips the epochs of the others", async ({ run, dir }) => {
   fs.writeFileSync(join(dir, "backup/history-002/covers.json"), '{"epoch":10001}');
   assert.match(await run("restore backup/history-001 --to 0x3 --data-dir out"), /^0 /);

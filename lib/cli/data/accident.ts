@@ -1,7 +1,7 @@
 // Finds an accident for `zkpeer restore`: the last deletions in a subtree, and whether a chosen
 // state already lacks some of what they deleted.
 
-import { lastRuns, type LogEnd, type Run, runAround } from "../../backup/deletions.ts";
+import { lastRuns, type Run, runAround, type Stop } from "../../backup/deletions.ts";
 import type { Lookup, State } from "../../backup/state.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
@@ -45,15 +45,15 @@ export async function showAccident(
   io: CliIo,
 ): Promise<boolean> {
   let hasSeveral = false;
-  let ends: LogEnd[] = [];
+  let stops: Stop[] = [];
   const runs = await fromLogs(io, (disk) => {
     const source = sourceAt(disk, name, { cwd: io.cwd, dataLogDir });
     if (source.kind === "snapshot") {
       throw new Refusal("a snapshot has one state and no deletions: use --to latest");
     }
     hasSeveral = source.histories.length > 1;
-    ends = [];
-    return lastRuns(disk, source.histories, path, (end) => ends.push(end));
+    stops = [];
+    return lastRuns(disk, source.histories, path, (stop) => stops.push(stop));
   });
   if (runs === null) return false;
   const [main] = runs;
@@ -65,8 +65,9 @@ export async function showAccident(
         `  the state before it: ${readable(beforeText(run, hasSeveral))}\n`,
     );
   }
-  const last = ends.pop()?.last;
-  for (const gap of ends) {
+  const end = stops.at(-1);
+  const last = end?.last;
+  for (const gap of stops.filter((stop) => stop !== end || stop.isGap)) {
     if (main === undefined || comesAfter(gap, main)) io.stderr.write(gapText(gap, hasSeveral));
   }
   if (main === undefined) {
@@ -79,10 +80,10 @@ export async function showAccident(
   return true;
 }
 
-const comesAfter = ({ history, last }: LogEnd, run: Run): boolean =>
+const comesAfter = ({ history, last }: Stop, run: Run): boolean =>
   history === run.history ? (last?.zxid ?? 0n) >= run.last : history.number > run.history.number;
 
-function gapText({ history, last }: LogEnd, hasSeveral: boolean): string {
+function gapText({ history, last }: Stop, hasSeveral: boolean): string {
   const folder = readable(history.path);
   const [place, state] = last === null ? [folder, "latest"] : [pointText(last), hex(last.zxid)];
   return `warning: the logs have a gap after ${place}, and the accident may lie in it\n` +
