@@ -517,6 +517,23 @@ describe("a backup", () => {
     assert.equal(notes().match(/a snapshot is complete/g).length, 1);
   });
 
+  it("goes on after a restart if its snapshots were removed", () => {
+    const { note, notes } = notebook();
+    const first = begin();
+    write(first, 1);
+    first.close(() => {});
+    disk.run();
+    disk.remove(`${BACKUP}/history-001/version-2/snapshot.0`);
+    const backup = open({}, note);
+    backup.resume(load.tree.lastZxid);
+    backup.follow(load.tree);
+    write(backup, 1);
+    wait(5000);
+    assert.doesNotMatch(notes(), /error|a snapshot is complete/);
+    wait(24 * HOUR);
+    assert.match(notes(), /a snapshot is complete/);
+  });
+
   it("logs its files, and removes old ones after a snapshot", () => {
     const { note, notes } = notebook();
     let isTreeRight = false;
