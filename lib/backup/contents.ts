@@ -77,8 +77,15 @@ export function rangesOf(
   note: Trace["note"],
 ): Range[] {
   const ranges = histories.flatMap((history) => rangesOfOne(disk, history, note));
-  if (ranges.length === 0) throw noBackup(histories[0].path);
-  return ranges;
+  if (ranges.length > 0) return ranges;
+  const [{ path }] = histories;
+  if (histories.every(({ files }) => filesOf(disk, files, SNAPSHOT).length === 0)) {
+    throw noBackup(path);
+  }
+  throw new Fault("CONFIG", "no snapshot in this folder is complete and usable", {
+    where: path,
+    hint: "wait for a running backup's first snapshot, or name another copy of the data",
+  });
 }
 
 /** What the logs lead to, and then each snapshot that is newer than the logs. */

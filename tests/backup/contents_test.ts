@@ -52,6 +52,10 @@ describe("the ranges of saved data", () => {
     for (const files of [[], "1-3"]) {
       assert.throws(() => rangesIn(saved(files).disk, "/saved"), refusal);
     }
+    for (const files of ["s2.tmp 3", "s2:bad 1-3", ["s0.tmp"]]) {
+      const unusable = { code: "CONFIG", message: /^no snapshot in this folder is complete/ };
+      assert.throws(() => rangesIn(saved(files).disk, "/saved"), unusable);
+    }
     const { disk } = saved("s0 1-3 s2");
     breakDisk(disk, "read", /snapshot.0/, DISK_FAULT);
     assert.throws(() => rangesIn(disk, "/saved"), { code: "DISK" });
