@@ -6,14 +6,11 @@
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import type { Millis } from "../ports.ts";
-import { follows } from "../store/log/history.ts";
-import { LogReader } from "../store/log/reader.ts";
-import { type DataFile, filesOf, SNAPSHOT } from "../store/names.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import { isSequential } from "../tree/paths.ts";
 import { OpCode } from "../txn/opcodes.ts";
-import { decodeTxn, type Txn, type TxnPart } from "../txn/txn.ts";
-import { hasSnapshotBetween, type Point, pointOf } from "./contents.ts";
+import type { Txn, TxnPart } from "../txn/txn.ts";
+import { brokenSeams, type Stop, txnsOf, txnsWithStops } from "./gaps.ts";
 import { dirsOf, type HistoryFolder, logsOf } from "./histories.ts";
 
 export interface Run {
@@ -35,15 +32,6 @@ export interface Run {
   batch: number;
 }
 
-/** A place where the logs stop: a hole, or the end of a history. */
-export interface Stop {
-  readonly history: HistoryFolder;
-  /** The transaction before it. Null if the history has none. */
-  readonly last: Point | null;
-  /** The files show that the history went on. */
-  readonly isGap: boolean;
-}
-
 const PAUSE_MS: Millis = 5000;
 /** A consumer takes fewer items in one transaction. */
 const BULK = 100;
@@ -51,7 +39,7 @@ const STEP_TXNS = 5000;
 
 /**
  * The runs that someone would look for, each once. The likeliest accident is the first. `stopped`
- * hears of each place after which deletions may be missing, oldest first.
+ * hears of each stop in the logs, oldest first.
  */
 export function* lastRuns(
   disk: ReadingDisk,
@@ -75,6 +63,31 @@ export function* lastRuns(
     yield* runs.read(txnsWithStops(disk, history, stopped), () => false);
   }
   return [...new Set(Object.values(best))].filter((run) => run !== null);
+}
+
+/**
+ * The gaps that may hide a later run than `run`, or a part of it; all gaps if it is null. `stops`
+ * are those of `lastRuns`. Builds the tree if one of them is a change of epoch.
+ */
+export function* gapsSince(
+  disk: ReadingDisk,
+  stops: readonly Stop[],
+  run: Run | null,
+): Steps<Stop[]> {
+  const near = stops.filter((stop) => run === null || mayHide(stop, run));
+  const broken = new Set<Stop>();
+  for (const history of new Set(near.map((stop) => stop.history))) {
+    const seams = near.filter((stop) => stop.history === history && stop.kind === "seam");
+    for (const seam of yield* brokenSeams(disk, history, seams)) broken.add(seam);
+  }
+  return near.filter((stop) =>
+    stop.kind === "gap" || broken.has(stop) || (stop.kind === "end" && stop !== stops.at(-1))
+  );
+}
+
+function mayHide({ history, last, next }: Stop, run: Run): boolean {
+  if (history !== run.history) return history.number > run.history.number;
+  return (last?.zxid ?? 0n) >= run.first || run.from - (next?.time ?? 0) <= PAUSE_MS;
 }
 
 /**
@@ -206,44 +219,3 @@ class Runs {
 const isDelete = ({ type }: TxnPart): boolean => type === OpCode.delete;
 const isCreate = ({ body }: TxnPart): boolean => body.kind.startsWith("create");
 const depthOf = (path: string): number => path.split("/").length;
-
-/** Each log is read up to its end, or up to its first damage. */
-function* txnsOf(
-  disk: ReadingDisk,
-  logs: readonly DataFile[],
-  damaged: () => void = () => {},
-): Generator<Txn> {
-  for (const { path } of logs) {
-    const reader = new LogReader(disk, path);
-    for (let record = reader.next(); record !== null; record = reader.next()) {
-      yield decodeTxn(record.entry);
-    }
-    if (reader.end?.kind === "damaged") damaged();
-  }
-}
-
-/**
- * All transactions of a history. Reports the last one before each hole and before the end. Zxids
- * cannot show that the end of an epoch is missing, but damage or a snapshot can.
- */
-function* txnsWithStops(
-  disk: ReadingDisk,
-  history: HistoryFolder,
-  stopped: (stop: Stop) => void,
-): Generator<Txn> {
-  // The snapshots are listed first, because a running server may add one that is past these logs.
-  const snapshots = filesOf(disk, history.files, SNAPSHOT);
-  let last: Point | null = null;
-  let isDamaged = false;
-  for (const txn of txnsOf(disk, logsOf(disk, dirsOf(history).logs), () => isDamaged = true)) {
-    const { zxid } = txn.header;
-    const isGap = last !== null && zxid > last.zxid + 1n &&
-      (isDamaged || !follows(last.zxid, zxid) || hasSnapshotBetween(snapshots, last.zxid, zxid));
-    if (isGap) stopped({ history, last, isGap });
-    last = pointOf(txn);
-    isDamaged = false;
-    yield txn;
-  }
-  const isGap = isDamaged || (last !== null && hasSnapshotBetween(snapshots, last.zxid, null));
-  stopped({ history, last, isGap });
-}

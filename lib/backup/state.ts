@@ -12,8 +12,17 @@ import { loadSnapshot } from "../store/survey.ts";
 import { charsetOfDigest } from "../tree/locale_digest.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
-import { find, type Missing, type Point, type Range, rangesOf, type Target } from "./contents.ts";
+import {
+  find,
+  type Missing,
+  type Point,
+  pointOf,
+  type Range,
+  rangesOf,
+  type Target,
+} from "./contents.ts";
 import { looksRestored } from "./epoch.ts";
+import { isBrokenSeam } from "./gaps.ts";
 import { dirsOf, type HistoryFolder, isBackup, logsOf, readCovers } from "./histories.ts";
 import { offlineTreeOptions, rebuildSteps } from "./rebuild.ts";
 
@@ -53,6 +62,11 @@ export function* stateSteps(
   const found = find(disk, ranges, target, note);
   if (!("point" in found)) return { ...found, ranges };
   const { range: { history, until }, point, next } = found;
+  // A time or --before names the state by what follows it, so nothing may be missing in between.
+  if (target.kind !== "zxid" && next !== null) {
+    const nearest = [point, pointOf(next)] as const;
+    if (yield* isBrokenSeam(disk, history, ...nearest)) return { nearest, ranges };
+  }
   const tree = yield* rebuildSteps(disk, history, point.zxid, note);
   return { tree, point, history, next, until, isExact: true, ranges };
 }

@@ -2,10 +2,13 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { lastRuns, runAround } from "../../lib/backup/deletions.ts";
+import { gapsSince, lastRuns, runAround } from "../../lib/backup/deletions.ts";
 import { atOnce } from "../../lib/base/steps.ts";
-import { logName } from "../../lib/store/names.ts";
+import { filesOf, logName } from "../../lib/store/names.ts";
+import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
+import { DIGEST_VERSION, makeTxn } from "../../lib/txn/txn.ts";
+import { treeAfter } from "../support/data/store_open.ts";
 import {
   createPart,
   deletePart,
@@ -13,7 +16,8 @@ import {
   setDataPart,
   txnOf,
 } from "../support/data/tree_txns.ts";
-import { breakDisk, BUG, logOf, numberOf, saved } from "./folders.ts";
+import { Seeded } from "../support/generate.ts";
+import { breakDisk, BUG, logOf, numberOf, saved, zxidOf } from "./folders.ts";
 
 const PARTS = {
   "-": (path) => [deletePart(path)],
@@ -99,33 +103,85 @@ for (const [story, zxid, expected, far = /^$/] of AROUND) {
   });
 }
 
-// The files, and the transaction before each stop. A `!` marks a gap.
-const STOPS = [
-  ["s0 1-4 s4 5-9 s9 s10 11-14 s11 s14", "14"],
-  ["s3 5-9", "9"],
-  ["s5", "none"],
-  ["s0 1-4:bad1", "none!"],
-  ["s0 1-4 6-9", "4! 9"],
-  ["s0 1-9 12-14", "9! 14"],
-  ["s0 1-4 s10", "4"],
-  ["s0 1-5:cut", "4"],
-  ["s0 1-5:bad4 4-9 11-14", "14"],
-  ["s0 1-6 s4 3-9 s5", "9"],
-  ["s0 1-4 s4 s11 11-14", "14"],
+// The files, and the transaction before each gap.
+const GAPS = [
+  ["s0 1-4 s4 5-9 s9 s10 11-14 s11 s14", ""],
+  ["s3 5-9", ""],
+  ["s5", ""],
+  ["s0 1-4:bad1", "none"],
+  ["s0 1-4 6-9", "4"],
+  ["s0 1-9 12-14", "9"],
+  ["s0 1-4 s10", ""],
+  ["s0 1-5:cut", ""],
+  ["s0 1-5:bad4 4-9 11-14", ""],
+  ["s0 1-6 s4 3-9 s5", ""],
+  ["s0:old 1-4:old s4:old s11:old 11-14:old", ""],
+  ["s0:old 1-4:old 11-14", ""],
+  ["s0 1-9:other5 11-14:other11", ""],
+  ["1-4 s10 11-14", ""],
+  [["s0 1-4", "s6 7-9 11"], "4"],
+  [["s0 1-4 11", "s0 1-7 11"], "4 11 7"],
 ];
 for (let last = 1; last < 9; last++) {
   for (const files of [`1-9:bad${last + 1}`, `1-${last} s${last + 1}`, `1-${last} s9`]) {
-    STOPS.push([files, `${last}!`], [`${files} 11-14`, `${last}! 14`]);
+    GAPS.push([files, `${last}`], [`${files} 11-14`, `${last}`]);
   }
+  GAPS.push([`s0 1-${last} s10 11-14`, `${last}`], [`s0 1-${last} 11-14`, `${last}`]);
 }
-for (const [files, expected] of STOPS) {
-  it(`the finder stops at ${expected} in ${files}`, () => {
-    const { disk, histories } = saved(files);
-    const stops = [];
-    atOnce(lastRuns(disk, histories, "/", ({ last, isGap }) => {
-      stops.push(`${last ? numberOf(last.zxid) : "none"}${isGap ? "!" : ""}`);
-    }));
-    assert.equal(stops.join(" "), expected);
+
+function gapsIn({ disk, histories }, isFromRun = false): string {
+  const stops = [];
+  const [run] = atOnce(lastRuns(disk, histories, "/", (stop) => stops.push(stop)));
+  const gaps = atOnce(gapsSince(disk, stops, isFromRun ? run : null));
+  return gaps.map(({ last }) => last ? numberOf(last.zxid) : "none").join(" ");
+}
+
+for (const [files, expected] of GAPS) {
+  it(`the finder sees ${expected ? `a gap after ${expected}` : "no gap"} in ${files}`, () => {
+    assert.equal(gapsIn(saved(files)), expected);
+  });
+}
+
+// The last column has the gaps that can hide a part of the run, or a later run.
+const HIDING = [
+  ["a=/x | a=/x | a=/x 5001 a-/x", ""],
+  ["a=/x | a=/x | a=/x 5000 a-/x", "1"],
+  ["a-/x | a-/y | a-/z", "1"],
+  ["a-/x 9000 a=/x | a=/x | 9000 a=/x", "2"],
+];
+for (const [story, expected] of HIDING) {
+  it(`the finder names ${expected ? "the" : "no"} lost second log of ${story}`, () => {
+    const folder = logged(story);
+    const [, second] = filesOf(folder.disk, "/saved/version-2", "log");
+    folder.disk.remove(second.path);
+    assert.equal(gapsIn(folder, true), expected);
+  });
+}
+
+// The model knows which epochs it has cut short. Each transaction creates a znode.
+for (let seed = 0; seed < 40; seed++) {
+  it(`the finder names exactly the epochs that lack their end, with seed ${seed}`, () => {
+    const random = new Seeded(seed);
+    const folder = saved("s0");
+    const [tree, cut] = [treeAfter([]), []];
+    for (let epoch = 0, count = 0; epoch < 6; epoch++) {
+      const txns = Array.from({ length: 2 + random.below(5) }, (_, at) => {
+        const part = createPart(`/${++count}`, { cversion: count });
+        const txn = txnOf(part, { zxid: zxidOf(10 * epoch + at + 1) });
+        tree.apply(txn, false);
+        const digest = { version: DIGEST_VERSION, treeDigest: tree.digest() };
+        return makeTxn(txn.header, txn.body, digest);
+      });
+      const isCut = epoch < 5 && random.below(3) === 0;
+      const kept = isCut ? txns.slice(0, 1 + random.below(txns.length - 1)) : txns;
+      folder.disk.put(`/saved/version-2/${logName(txns[0].header.zxid)}`, logOf(kept));
+      if (!isCut) continue;
+      // As a Java member does, it catches up by a snapshot at the start of the next epoch.
+      cut.push(numberOf(kept.at(-1).header.zxid));
+      tree.lastZxid = zxidOf(10 * epoch + 10);
+      SnapshotWriter.writeNow(folder.disk, "/saved/version-2", tree, { digest: true });
+    }
+    assert.equal(gapsIn(folder), cut.join(" "));
   });
 }
 

@@ -169,3 +169,24 @@ describe("one snapshot", () => {
     });
   }
 });
+
+describe("a moment at a change of epoch", () => {
+  const MOMENTS = [{ kind: "time", time: 105 }, at(11, "before")];
+  for (const moment of MOMENTS) {
+    it(`is refused by ${moment.kind} if a digest shows that transactions are missing`, () => {
+      for (const files of ["s0 1-7 s10 11-14", "s0 1-7 11-14"]) {
+        const { nearest } = ofFolder(saved(files), moment);
+        assert.deepEqual(nearest?.map(({ zxid }) => zxid), [zxidOf(7), zxidOf(11)]);
+        assert.equal(stateOf(ofFolder(saved(files), at(7)).tree), 7);
+      }
+    });
+
+    it(`is found by ${moment.kind} in whole logs, with and without digests`, () => {
+      for (const files of ["s0 1-9 s10 11-14", "s0 1-14", "s0:old 1-9:old 11", "s0:old 1-14:old"]) {
+        const folder = saved(files);
+        assert.equal(stateOf(ofFolder(folder, moment).tree), 9);
+        assert.equal(folder.notes(), "");
+      }
+    });
+  }
+});

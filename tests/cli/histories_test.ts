@@ -6,7 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { adler32 } from "../../lib/base/adler32.ts";
+import { HostDisk } from "../../lib/host/disk.ts";
+import { LogReader } from "../../lib/store/log/reader.ts";
+import { decodeTxn, makeTxn } from "../../lib/txn/txn.ts";
 import { connect, startServer } from "../../mod.ts";
+import { logOf } from "../backup/folders.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { filesIn } from "./server_folders.ts";
 
@@ -127,6 +131,7 @@ story("the finder names each gap in which a later accident may lie", async (give
   assert.match(await run(`restore ${first} --check`), /^0 /);
   assert.deepEqual(await gaps("restore backup/history-001 --path /app"), []);
   assert.match(await run("restore backup --path /app"), /^0 .*\nthe logs end with 0x9 /s);
+  assert.match(await run("restore backup --path /never"), /no deletion .* from 0x1 .* up to 0x9 /);
 
   makeHole(dir);
   const both = [first, "backup/history-002 --to 0x2"];
@@ -164,11 +169,11 @@ for (const [sign, leave] of Object.entries(SIGNS_OF_A_GAP)) {
       const { run, dir } = given;
       const files = join(dir, "backup/history-001/version-2");
       if (goesOn) {
-        const log = fs.readFileSync(join(files, "log.1"));
-        const entry = log.subarray(28, 28 + log.readInt32BE(24));
-        entry.writeBigInt64BE(0x100000001n, 12);
-        log.writeUInt32BE(adler32(1, entry) >>> 0, 20);
-        fs.writeFileSync(join(files, "log.100000001"), log.subarray(0, 29 + entry.length));
+        const reader = new LogReader(new HostDisk(), join(files, "log.1"));
+        const [, , , , last] = Array.from({ length: 5 }, () => reader.next());
+        const { header, body, digest } = decodeTxn(last.entry);
+        const again = makeTxn({ ...header, zxid: 0x100000001n }, body, digest);
+        fs.writeFileSync(join(files, "log.100000001"), logOf([again]));
         fs.copyFileSync(join(files, "snapshot.0"), join(files, "snapshot.100000000"));
       }
       const line = "restore backup/history-001 --path /app";

@@ -1,7 +1,8 @@
 // Finds an accident for `zkpeer restore`: the last deletions in a subtree, and whether a chosen
 // state already lacks some of what they deleted.
 
-import { lastRuns, type Run, runAround, type Stop } from "../../backup/deletions.ts";
+import { gapsSince, lastRuns, type Run, runAround } from "../../backup/deletions.ts";
+import type { Stop } from "../../backup/gaps.ts";
 import type { Lookup, State } from "../../backup/state.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
@@ -44,18 +45,18 @@ export async function showAccident(
   dataLogDir: string | null,
   io: CliIo,
 ): Promise<boolean> {
-  let hasSeveral = false;
-  let stops: Stop[] = [];
-  const runs = await fromLogs(io, (disk) => {
+  const found = await fromLogs(io, function* (disk) {
     const source = sourceAt(disk, name, { cwd: io.cwd, dataLogDir });
     if (source.kind === "snapshot") {
       throw new Refusal("a snapshot has one state and no deletions: use --to latest");
     }
-    hasSeveral = source.histories.length > 1;
-    stops = [];
-    return lastRuns(disk, source.histories, path, (stop) => stops.push(stop));
+    const stops: Stop[] = [];
+    const runs = yield* lastRuns(disk, source.histories, path, (stop) => stops.push(stop));
+    const gaps = yield* gapsSince(disk, stops, runs[0] ?? null);
+    return { runs, stops, gaps, hasSeveral: source.histories.length > 1 };
   });
-  if (runs === null) return false;
+  if (found === null) return false;
+  const { runs, stops, gaps, hasSeveral } = found;
   const [main] = runs;
   for (const run of runs) {
     const kind = run === main ? "the last" : isLater(run, main) ? "a later" : "a larger";
@@ -65,23 +66,19 @@ export async function showAccident(
         `  the state before it: ${readable(beforeText(run, hasSeveral))}\n`,
     );
   }
-  const end = stops.at(-1);
-  const last = end?.last;
-  for (const gap of stops.filter((stop) => stop !== end || stop.isGap)) {
-    if (main === undefined || comesAfter(gap, main)) io.stderr.write(gapText(gap, hasSeveral));
-  }
+  for (const gap of gaps) io.stderr.write(gapText(gap, hasSeveral));
+  const [first, last] = [stops.find(({ next }) => next !== null)?.next, stops.at(-1)?.last];
   if (main === undefined) {
+    const from = first ? ` from ${pointText(first)}` : "";
+    const upTo = last ? ` up to ${pointText(last)}` : "";
     throw new Refusal(
-      `these logs have no deletion in ${readable(path)}${last ? ` up to ${pointText(last)}` : ""}` +
+      `these logs have no deletion in ${readable(path)}${from}${upTo}` +
         "; check the path, or name a state with --to",
     );
   }
   if (last) io.stdout.write(`the logs end with ${pointText(last)}\n`);
   return true;
 }
-
-const comesAfter = ({ history, last }: Stop, run: Run): boolean =>
-  history === run.history ? (last?.zxid ?? 0n) >= run.last : history.number > run.history.number;
 
 function gapText({ history, last }: Stop, hasSeveral: boolean): string {
   const folder = readable(history.path);

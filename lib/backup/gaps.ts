@@ -1,0 +1,130 @@
+// Finds the places where the logs of a history lack transactions. Within an epoch, the zxids show
+// them. A new epoch may follow any zxid, so there the signs are damage, a snapshot or a digest.
+
+import { isFault } from "../base/errors.ts";
+import { epochOf, type Zxid } from "../base/ids.ts";
+import type { Steps } from "../base/steps.ts";
+import { follows } from "../store/log/history.ts";
+import { LogReader } from "../store/log/reader.ts";
+import { type DataFile, filesFrom, filesOf, SNAPSHOT } from "../store/names.ts";
+import type { ReadingDisk } from "../store/reading_disk.ts";
+import { charsetOfDigest } from "../tree/locale_digest.ts";
+import type { Tree } from "../tree/tree.ts";
+import { decodeTxn, type Txn } from "../txn/txn.ts";
+import { hasSnapshotBetween, type Point, pointOf } from "./contents.ts";
+import { dirsOf, type HistoryFolder, logsOf } from "./histories.ts";
+import { rebuildSteps } from "./rebuild.ts";
+
+/** A place in the logs where the next transaction does not have the next zxid. */
+export interface Stop {
+  /** A seam is a change of epoch that looks whole. A gap may also be the end of the logs. */
+  readonly kind: "start" | "seam" | "gap" | "end";
+  readonly history: HistoryFolder;
+  /** The transactions before and after it. */
+  readonly last: Point | null;
+  readonly next: Point | null;
+}
+
+type Seam = Pick<Stop, "last" | "next">;
+
+const STEP_TXNS = 1000;
+
+/** Each log is read up to its end, or up to its first damage. */
+export function* txnsOf(
+  disk: ReadingDisk,
+  logs: readonly DataFile[],
+  damaged: () => void = () => {},
+): Generator<Txn> {
+  for (const { path } of logs) {
+    const reader = new LogReader(disk, path);
+    for (let record = reader.next(); record !== null; record = reader.next()) {
+      yield decodeTxn(record.entry);
+    }
+    if (reader.end?.kind === "damaged") damaged();
+  }
+}
+
+/** All transactions of a history. `stopped` hears of each stop, oldest first. */
+export function* txnsWithStops(
+  disk: ReadingDisk,
+  history: HistoryFolder,
+  stopped: (stop: Stop) => void,
+): Generator<Txn> {
+  // The snapshots are listed first, because a running server may add one that is past these logs.
+  const snapshots = filesOf(disk, history.files, SNAPSHOT);
+  let last: Point | null = null;
+  let isDamaged = false;
+  for (const txn of txnsOf(disk, logsOf(disk, dirsOf(history).logs), () => isDamaged = true)) {
+    const next = pointOf(txn);
+    if (last === null) stopped({ kind: "start", history, last, next });
+    else if (next.zxid > last.zxid + 1n) {
+      const isGap = isDamaged || !follows(last.zxid, next.zxid) ||
+        hasSnapshotBetween(snapshots, last.zxid, next.zxid);
+      stopped({ kind: isGap ? "gap" : "seam", history, last, next });
+    }
+    last = next;
+    isDamaged = false;
+    yield txn;
+  }
+  const isGap = isDamaged || (last !== null && hasSnapshotBetween(snapshots, last.zxid, null));
+  stopped({ kind: isGap ? "gap" : "end", history, last, next: null });
+}
+
+/**
+ * Those seams after which the tree misses its digest. A Java member that has caught up by a snapshot
+ * may have no other sign of what it missed. The seams are in order, and one tree serves for all.
+ */
+export function* brokenSeams<S extends Seam>(
+  disk: ReadingDisk,
+  history: HistoryFolder,
+  seams: readonly S[],
+): Steps<S[]> {
+  const due = new Map(seams.map((seam) => [seam.next?.zxid, seam]));
+  const broken: S[] = [];
+  const logs = filesFrom(logsOf(disk, dirsOf(history).logs), seams[0]?.next?.zxid ?? 0n);
+  let tree: Tree | null = null;
+  let count = 0;
+  for (const txn of txnsOf(disk, logs)) {
+    if (due.size === 0) break;
+    const { zxid } = txn.header;
+    const seam = due.get(zxid);
+    due.delete(zxid);
+    if (seam?.last && txn.digest !== null) {
+      if (tree !== null && !isProven(tree)) tree = null; // frees it before the next one is built
+      tree ??= yield* provenTree(disk, history, seam.last.zxid);
+      tree?.apply(txn, false);
+      if (tree !== null && missesDigest(tree)) broken.push(seam);
+    } else if (tree !== null && zxid > tree.lastZxid) tree.apply(txn, false);
+    if (++count % STEP_TXNS === 0) yield;
+  }
+  return broken;
+}
+
+/** Whether a digest shows that transactions are missing between a state and the next that is logged. */
+export function* isBrokenSeam(
+  disk: ReadingDisk,
+  history: HistoryFolder,
+  last: Point,
+  next: Point,
+): Steps<boolean> {
+  if (epochOf(last.zxid) === epochOf(next.zxid)) return false;
+  return (yield* brokenSeams(disk, history, [{ last, next }])).length > 0;
+}
+
+const isProven = ({ check }: Tree): boolean => check.isSure && check.missed === null;
+
+function missesDigest(tree: Tree): boolean {
+  const { missed } = tree.check;
+  return missed !== null && charsetOfDigest(tree, missed) === null;
+}
+
+/** Null if the files do not give the state, or no digest confirms it. */
+function* provenTree(disk: ReadingDisk, history: HistoryFolder, zxid: Zxid): Steps<Tree | null> {
+  try {
+    const tree = yield* rebuildSteps(disk, history, zxid, () => {});
+    return isProven(tree) ? tree : null;
+  } catch (error) {
+    if (!isFault(error, "CORRUPT")) throw error;
+    return null;
+  }
+}
