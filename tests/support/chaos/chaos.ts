@@ -160,8 +160,9 @@ export async function chaos(
   try {
     return await run.toTheEnd();
   } catch (error) {
-    await run.keep();
     const why = error instanceof Error ? error.message : String(error);
+    say(`failed: ${why}`); // a runner prints the error only at the end of a long file
+    await run.keep();
     throw new Error(
       `${why}\nseed ${plan.seed} with members ${plan.kinds.join(" ")}` +
         `\nfaults: ${run.faults.join("; ")}\nlogs, data and history.json: ${made.dir}` +
