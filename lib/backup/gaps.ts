@@ -71,7 +71,7 @@ export function* txnsWithStops(
 }
 
 /**
- * Those seams after which the tree misses its digest. A Java member that has caught up by a snapshot
+ * Those seams after which the tree misses its digest. After a catch-up by a snapshot, a Java member
  * may have no other sign of what it missed. The seams are in order, and one tree serves for all.
  */
 export function* brokenSeams<S extends Seam>(
@@ -100,7 +100,7 @@ export function* brokenSeams<S extends Seam>(
   return broken;
 }
 
-/** Whether a digest shows that transactions are missing between a state and the next that is logged. */
+/** Whether a digest shows that transactions are missing between these two. */
 export function* isBrokenSeam(
   disk: ReadingDisk,
   history: HistoryFolder,

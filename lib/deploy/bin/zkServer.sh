@@ -96,7 +96,8 @@ check_owner() {
   [[ $file == /* ]] || file=/proc/$pid/cwd/$file
   [[ -f $file && ! $file -ef $ZOOCFG ]] || return 0
   fail "$ZOOPIDFILE belongs to process $pid, which serves $(readlink -f "$file"), not $ZOOCFG. \
-Name that file, or give this one its own dataDir and ZOOPIDFILE."
+Name that file, or give this one its own dataDir and ZOOPIDFILE. If the pid file is from before a \
+reboot, delete it."
 }
 
 # /proc also shows the processes of other users, and those that have ended but are not reaped yet.
