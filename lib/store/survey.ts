@@ -129,9 +129,11 @@ export function* loadSnapshot(
   const tail = yield* readSnapshotSteps(disk, file.path, loader);
   const tree = loader.finish();
   tree.lastZxid = file.zxid;
-  const { digest, lastZxid } = tail;
+  const { digest, lastZxid, newestChange } = tail;
   if (treeOptions.digest && digest !== null) {
-    tree.check.loadedWith(file.zxid, digest.zxid, digest.digestVersion, digest.digest);
+    // A learner saves its leader's tree while that still mixes states. Its digest proves nothing.
+    const proof = newestChange > digest.zxid ? null : digest.digest;
+    tree.check.loadedWith(file.zxid, digest.zxid, digest.digestVersion, proof);
   }
   const atEnd = digest !== null && digest.zxid > 0n ? digest.digest : null;
   const hasEnd = lastZxid !== null || atEnd !== null;

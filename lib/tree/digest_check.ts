@@ -38,7 +38,7 @@ export class DigestCheck {
   readonly #note: Trace["note"];
   readonly #differs: (difference: TreeDifference) => void;
   /** The digest of a snapshot whose zxid has not been reached: until then nothing is compared. */
-  #awaited: { readonly zxid: Zxid; readonly digest: bigint } | null = null;
+  #awaited: { readonly zxid: Zxid; readonly digest: bigint | null } | null = null;
   /** Set when a tree is loaded, until it has matched a digest; then null. */
   #doubts: Differences | null = null;
   readonly #found: Differences = { count: 0, first: null };
@@ -93,13 +93,14 @@ export class DigestCheck {
 
   /**
    * The tree was loaded from the snapshot of `at`, which contains the digest of `zxid`. Zxid 0
-   * means no digest. A zxid before that in the snapshot's name is of no use.
+   * means no digest. A zxid before that in the snapshot's name is of no use. A digest of null is
+   * not compared.
    */
-  loadedWith(at: Zxid, zxid: Zxid, version: number, digest: bigint): void {
+  loadedWith(at: Zxid, zxid: Zxid, version: number, digest: bigint | null): void {
     this.loaded();
     if (zxid <= 0n || zxid < at || version !== DIGEST_VERSION) return;
     if (zxid > at) this.#awaited = { zxid, digest };
-    else this.#compare(zxid, digest);
+    else if (digest !== null) this.#compare(zxid, digest);
   }
 
   /** The txn has just been applied. */
@@ -109,7 +110,7 @@ export class DigestCheck {
     if (awaited !== null) {
       if (zxid < awaited.zxid) return;
       this.#awaited = null;
-      if (zxid === awaited.zxid) this.#compare(zxid, awaited.digest);
+      if (zxid === awaited.zxid && awaited.digest !== null) this.#compare(zxid, awaited.digest);
     }
     const { digest } = txn;
     if (digest !== null && digest.version === DIGEST_VERSION) {

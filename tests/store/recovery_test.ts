@@ -6,12 +6,14 @@ import { describe, test } from "node:test";
 import { crc32, CRC32_START } from "../../lib/base/crc32.ts";
 import { isFault } from "../../lib/base/errors.ts";
 import { type Zxid, zxidOf } from "../../lib/base/ids.ts";
+import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
 import { finishDigest } from "../../lib/tree/digest.ts";
 import type { Tree } from "../../lib/tree/tree.ts";
 import { DIGEST_VERSION, makeTxn, type Txn } from "../../lib/txn/txn.ts";
 import type { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { describe as describeTree, Workload } from "../support/data/store_kit.ts";
-import { diskWith, feed, isCorrupt, newDisk, open } from "../support/data/store_open.ts";
+import { diskWith, feed, isCorrupt, newDisk, open, treeAfter } from "../support/data/store_open.ts";
+import { createPart, txnOf } from "../support/data/tree_txns.ts";
 
 describe("recovery", () => {
   test("an empty folder becomes an empty database with snapshot.0", () => {
@@ -215,6 +217,33 @@ describe("recovery", () => {
     open(disk);
     assert.deepEqual(disk.list("/data/version-2"), ["log.1", "snapshot.0"]);
   });
+});
+
+// A learner saves the tree of a Java leader before the txns that make it exact have come.
+describe("a snapshot with the digest of a tree that mixes states", () => {
+  const [NAME, AHEAD, END] = [126, 131, 260];
+  const tree = treeAfter([]);
+  const txns = Array.from({ length: END }, (_, at) => {
+    const part = createPart(`/${at}`, { cversion: at + 1 });
+    const txn = txnOf(part, { zxid: BigInt(at + 1) });
+    tree.apply(txn, false);
+    return makeTxn(txn.header, txn.body, { version: DIGEST_VERSION, treeDigest: tree.digest() });
+  });
+
+  for (const withDigestsFrom of [0, 200]) {
+    test(`proves nothing, if the log has digests after txn ${withDigestsFrom}`, () => {
+      const disk = diskWith(
+        txns.map((txn, at) => at < withDigestsFrom ? makeTxn(txn.header, txn.body, null) : txn),
+      );
+      const mixed = Object.assign(treeAfter(txns.slice(0, AHEAD)), { lastZxid: BigInt(NAME) });
+      SnapshotWriter.writeNow(disk, "/data/version-2", mixed, { digest: true, lastZxid: true });
+      const { found } = open(disk);
+      assert.deepEqual([found.digest.mismatches, found.tree.check.isSure], [0, true]);
+      assert.deepEqual(found.tree.check.history.list(), [
+        { zxid: 256n, digest: txns[255].digest.treeDigest },
+      ]);
+    });
+  }
 });
 
 describe("a complete snapshot that still has its temporary name", () => {
