@@ -6,6 +6,7 @@
 // ours, these errors are not acceptable.
 
 import { readFileSync } from "node:fs";
+import { maxOf } from "../../../lib/base/ids.ts";
 import { type MixedEnsemble, OURS, type Seat } from "./mixed_ensemble.ts";
 
 const LOGGED_AGAIN = /FileTxnLog - Current zxid (\d+) is <= /;
@@ -48,6 +49,27 @@ export function excusedByJavaLeader(made: MixedEnsemble, records: readonly strin
 export function zxidsLoggedTwice(excused: ReadonlySet<string>): Set<string> {
   const zxids = [...excused].flatMap((record) => LOGGED_AGAIN.exec(record)?.[1] ?? []);
   return new Set(zxids.map((zxid) => BigInt(zxid).toString(16)));
+}
+
+/**
+ * The zxids, as `hash` prints them, that a Java member applied to a copied tree before it saved it.
+ * A leader of any kind sends a tree that mixes states, and Java lists its digests all the same.
+ */
+export function zxidsOnCopies(records: readonly string[]): Set<string> {
+  const zxids = new Set<string>();
+  let copied: string | undefined;
+  for (const record of records) {
+    if (/ QuorumPeer - LOOKING/.test(record)) copied = undefined;
+    copied = /Getting a snapshot from leader (0x\w+)/.exec(record)?.[1] ?? copied;
+    const saved = /Snapshotting: (0x\w+)/.exec(record)?.[1];
+    if (copied === undefined || saved === undefined) continue;
+    const [from, to] = [BigInt(copied), BigInt(saved)];
+    // An epoch's last zxid is unknown, so only the epoch of the saved tree counts.
+    const first = maxOf(from, to >> 32n << 32n) + 1n;
+    for (let zxid = first; zxid < to; zxid++) zxids.add(zxid.toString(16));
+    copied = undefined;
+  }
+  return zxids;
 }
 
 /** The kind of the leader that a member followed when it logged `record`. */

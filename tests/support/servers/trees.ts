@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { type ZkClient, ZkError } from "../../../lib/client/client.ts";
 import type { Stat } from "../../../lib/records/data.ts";
-import { excusedByJavaLeader, zxidsLoggedTwice } from "./java_leaders.ts";
+import { excusedByJavaLeader, zxidsLoggedTwice, zxidsOnCopies } from "./java_leaders.ts";
 import { errorKind, isNeverFine, isOfLink, listedKinds, recordsOf } from "./java_errors.ts";
 import { type MixedEnsemble, OURS } from "./mixed_ensemble.ts";
 
@@ -100,14 +100,15 @@ export async function digestTrouble(made: MixedEnsemble): Promise<string[]> {
   const known = new Map<string, { sid: number; digest: string }>();
   for (const sid of made.sids.filter((one) => made.knowsDigests(one))) {
     const mismatches = (await made.gauges(sid)).get("digest_mismatches_count") ?? "none told";
-    const excuses = excusesOf(made, sid);
-    const twice = zxidsLoggedTwice(excuses);
+    const records = javaRecordsOf(made, sid);
+    const excuses = excusedByJavaLeader(made, records);
+    const unsure = new Set([...zxidsLoggedTwice(excuses), ...zxidsOnCopies(records)]);
     if (Number(mismatches) !== 0 && excuses.size === 0) {
       wrong.push(`server ${sid}: ${mismatches} digest mismatches`);
     }
     for (const line of (await made.word(sid, "hash")).trim().split("\n")) {
       const [zxid = "", digest = ""] = line.split(": ");
-      if (twice.has(zxid)) continue;
+      if (unsure.has(zxid)) continue;
       const other = known.get(zxid);
       if (other === undefined) known.set(zxid, { sid, digest });
       else if (other.digest !== digest) {
@@ -144,10 +145,9 @@ export function logTrouble(made: MixedEnsemble, caused: RegExp | null = null): s
   return wrong.slice(0, 20);
 }
 
-/** The records of a Java server's log that its Java leader has caused. */
-function excusesOf(made: MixedEnsemble, sid: number): Set<string> {
+/** The records of a member's log; none if it is a zkpeer now. */
+function javaRecordsOf(made: MixedEnsemble, sid: number): string[] {
   const { kind, logs } = made.seat(sid);
   const log = logs.find((one) => one.kind === kind && kind !== OURS);
-  if (log === undefined) return new Set();
-  return excusedByJavaLeader(made, recordsOf(readFileSync(log.file, "utf8")));
+  return log === undefined ? [] : recordsOf(readFileSync(log.file, "utf8"));
 }
