@@ -103,7 +103,9 @@ describe("a leader whose disk runs low", { skip: skip || mountProblem() }, () =>
   }
 
   async function story(mixed) {
-    await mixed.startFirst(3, 1, 2);
+    await mixed.start(1, 3);
+    await mixed.serving([1, 3]); // only now 2 starts, because 1 and 2 could elect without 3
+    await mixed.start(2);
     await mixed.serving();
     assert.equal(await mixed.leader(), 3);
     const client = mixed.client([1, 2, 3]);

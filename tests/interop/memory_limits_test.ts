@@ -29,9 +29,11 @@ async function capped(kinds, settings, story) {
   const mixed = await MixedEnsemble.lay(kinds, launchWith(HEAP_MIB));
   try {
     mixed.configure(settings(3));
-    await mixed.startFirst(3);
+    await mixed.start(3);
     mixed.configure(settings(1));
-    await mixed.start(1, 2);
+    await mixed.start(1);
+    await mixed.serving([1, 3]); // only now 2 starts, because 1 and 2 could elect without 3
+    await mixed.start(2);
     assert.deepEqual(await mixed.serving(), ["follower", "follower", "leader"]);
     const client = mixed.client([1]);
     await client.create("/f");

@@ -248,8 +248,8 @@ export class MixedEnsemble {
   }
 
   /**
-   * Starts members without data, the first one alone until it looks for a leader. So it has a part
-   * in the first election, and wins it if it has the highest sid.
+   * Starts members without data, the first one alone until it looks for a leader. With the highest
+   * sid it wins, unless the others are a quorum without it.
    */
   async startFirst(first: number, ...others: number[]): Promise<void> {
     await this.start(first);
