@@ -88,7 +88,8 @@ it("a small memory stops watches, access lists and data", async () => {
 });
 
 it("a full leader drops a frozen follower, which then has room for a snapshot", async () => {
-  await capped([OURS, OURS, OURS], () => ({}), async (mixed, client) => {
+  // The writes must fill the backlog before the leader drops the follower for its silence.
+  await capped([OURS, OURS, OURS], () => ({ syncLimit: "600" }), async (mixed, client) => {
     const [leader, data] = [mixed.server(3), new Uint8Array(500_000)];
     await untilRefused(leader, /fill the memory/, (i) => client.create(`/large${i}`, data));
     mixed.pause(2);
