@@ -129,11 +129,10 @@ export function* loadSnapshot(
   const tail = yield* readSnapshotSteps(disk, file.path, loader);
   const tree = loader.finish();
   tree.lastZxid = file.zxid;
-  const { digest, lastZxid, newestChange } = tail;
+  const { digest, lastZxid } = tail;
   if (treeOptions.digest && digest !== null) {
-    // A learner saves its leader's tree while that still mixes states. Its digest proves nothing.
-    const proof = newestChange > digest.zxid ? null : digest.digest;
-    tree.check.loadedWith(file.zxid, digest.zxid, digest.digestVersion, proof);
+    tree.check.loadedWith(file.zxid, digest.zxid, digest.digestVersion, digest.digest);
+    tree.check.mixesUntil(tail.newestChange);
   }
   const atEnd = digest !== null && digest.zxid > 0n ? digest.digest : null;
   const hasEnd = lastZxid !== null || atEnd !== null;

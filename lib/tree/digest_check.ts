@@ -38,11 +38,12 @@ export class DigestCheck {
   readonly #note: Trace["note"];
   readonly #differs: (difference: TreeDifference) => void;
   /** The digest of a snapshot whose zxid has not been reached: until then nothing is compared. */
-  #awaited: { readonly zxid: Zxid; readonly digest: bigint | null } | null = null;
+  #awaited: { readonly zxid: Zxid; readonly digest: bigint } | null = null;
   /** Set when a tree is loaded, until it has matched a digest; then null. */
   #doubts: Differences | null = null;
   readonly #found: Differences = { count: 0, first: null };
   #compared = 0;
+  #mixedUntil: Zxid = 0n;
   #missed: bigint | null = null;
 
   constructor(
@@ -93,14 +94,21 @@ export class DigestCheck {
 
   /**
    * The tree was loaded from the snapshot of `at`, which contains the digest of `zxid`. Zxid 0
-   * means no digest. A zxid before that in the snapshot's name is of no use. A digest of null is
-   * not compared.
+   * means no digest. A zxid before that in the snapshot's name is of no use.
    */
-  loadedWith(at: Zxid, zxid: Zxid, version: number, digest: bigint | null): void {
+  loadedWith(at: Zxid, zxid: Zxid, version: number, digest: bigint): void {
     this.loaded();
     if (zxid <= 0n || zxid < at || version !== DIGEST_VERSION) return;
     if (zxid > at) this.#awaited = { zxid, digest };
-    else if (digest !== null) this.#compare(zxid, digest);
+    else this.#compare(zxid, digest);
+  }
+
+  /**
+   * The stats of the loaded tree show this zxid, so no earlier txn can match. The snapshot's digest
+   * may match all the same: a learner saves its leader's tree before that is exact.
+   */
+  mixesUntil(zxid: Zxid): void {
+    this.#mixedUntil = zxid;
   }
 
   /** The txn has just been applied. */
@@ -110,8 +118,9 @@ export class DigestCheck {
     if (awaited !== null) {
       if (zxid < awaited.zxid) return;
       this.#awaited = null;
-      if (zxid === awaited.zxid && awaited.digest !== null) this.#compare(zxid, awaited.digest);
+      if (zxid === awaited.zxid) this.#compare(zxid, awaited.digest);
     }
+    if (zxid < this.#mixedUntil) return;
     const { digest } = txn;
     if (digest !== null && digest.version === DIGEST_VERSION) {
       this.#compare(zxid, digest.treeDigest);
