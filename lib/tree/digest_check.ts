@@ -104,8 +104,8 @@ export class DigestCheck {
   }
 
   /**
-   * The stats of the loaded tree show this zxid, so no earlier txn can match. The snapshot's digest
-   * may match all the same: a learner saves its leader's tree before that is exact.
+   * The stats of the loaded tree show this zxid, so earlier txns may differ until one matches. The
+   * snapshot's digest proves nothing here: a learner saves its leader's tree before that is exact.
    */
   mixesUntil(zxid: Zxid): void {
     this.#mixedUntil = zxid;
@@ -120,11 +120,10 @@ export class DigestCheck {
       this.#awaited = null;
       if (zxid === awaited.zxid) this.#compare(zxid, awaited.digest);
     }
-    if (zxid < this.#mixedUntil) return;
-    const { digest } = txn;
-    if (digest !== null && digest.version === DIGEST_VERSION) {
-      this.#compare(zxid, digest.treeDigest);
-    }
+    const expected = txn.digest?.version === DIGEST_VERSION ? txn.digest.treeDigest : null;
+    if (zxid < this.#mixedUntil && (expected === null || !this.#sum.is(expected))) return;
+    this.#mixedUntil = 0n;
+    if (expected !== null) this.#compare(zxid, expected);
     if (this.isSure) this.history.record(zxid, this.#sum);
   }
 

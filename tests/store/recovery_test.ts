@@ -246,6 +246,26 @@ describe("a snapshot with the digest of a tree that mixes states", () => {
   }
 });
 
+// An operator has set the zxids back, so the log never reaches the newest stat.
+test("digests are checked although a stat in the snapshot is from a later epoch", () => {
+  const [NAME, WRONG, END] = [100, 200, 260];
+  const old = txnOf(createPart("/old", { cversion: 1 }), { zxid: zxidOf(9n, 1n) });
+  const treeWithOld = () => Object.assign(treeAfter([old]), { lastZxid: 0n });
+  const [tree, saved] = [treeWithOld(), treeWithOld()];
+  const txns = Array.from({ length: END }, (_, at) => {
+    const txn = txnOf(createPart(`/${at}`, { cversion: at + 2 }), { zxid: BigInt(at + 1) });
+    tree.apply(txn, false);
+    if (at < NAME) saved.apply(txn, false);
+    const treeDigest = at + 1 === WRONG ? 1n : tree.digest();
+    return makeTxn(txn.header, txn.body, { version: DIGEST_VERSION, treeDigest });
+  });
+  const disk = diskWith(txns);
+  SnapshotWriter.writeNow(disk, "/data/version-2", saved, { digest: true, lastZxid: true });
+  const { found } = open(disk);
+  assert.deepEqual([found.digest.mismatches, found.digest.firstMismatch], [1, BigInt(WRONG)]);
+  assert.deepEqual(found.tree.check.history.list().map(({ zxid }) => zxid), [128n, 256n]);
+});
+
 describe("a complete snapshot that still has its temporary name", () => {
   const work = new Workload(12);
   const before = work.many(20);
