@@ -8,7 +8,7 @@ import { follows } from "../store/log/history.ts";
 import { LogReader } from "../store/log/reader.ts";
 import { type DataFile, filesFrom, filesOf, SNAPSHOT } from "../store/names.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
-import { charsetOfDigest } from "../tree/locale_digest.ts";
+import { missesDigest } from "../tree/locale_digest.ts";
 import type { Tree } from "../tree/tree.ts";
 import { decodeTxn, type Txn } from "../txn/txn.ts";
 import { hasSnapshotBetween, type Point, pointOf } from "./contents.ts";
@@ -112,11 +112,6 @@ export function* isBrokenSeam(
 }
 
 const isProven = ({ check }: Tree): boolean => check.isSure && check.missed === null;
-
-function missesDigest(tree: Tree): boolean {
-  const { missed } = tree.check;
-  return missed !== null && charsetOfDigest(tree, missed) === null;
-}
 
 /** Null if the files do not give the state, or no digest confirms it. */
 function* provenTree(disk: ReadingDisk, history: HistoryFolder, zxid: Zxid): Steps<Tree | null> {

@@ -12,7 +12,7 @@ import { attempt } from "../store/log/disk_log.ts";
 import { LogTail } from "../store/log/tail.ts";
 import { filesOf, SNAPSHOT } from "../store/names.ts";
 import type { Store, StoreRecovered } from "../store/store.ts";
-import { charsetOfDigest } from "../tree/locale_digest.ts";
+import { missesDigest } from "../tree/locale_digest.ts";
 import { Tree, type TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import type { CommittedLog, DiskLog } from "../zab/serving/catch_up.ts";
@@ -98,8 +98,7 @@ export class Replica {
 
   /** Whether the tree differs from a leader's latest digest. Reads every znode if it does. */
   get missesDigest(): boolean {
-    const { missed } = this.#tree.check;
-    return missed !== null && charsetOfDigest(this.#tree, missed) === null;
+    return missesDigest(this.#tree);
   }
 
   /** Whether the tree was correct after it was loaded, and is wrong now. */

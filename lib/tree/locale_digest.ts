@@ -39,6 +39,12 @@ export function charsetOfDigest(tree: Tree, expected: bigint): LocaleCharset | n
   return [...sums].find(([, sum]) => isMeant(sum))?.[0] ?? null;
 }
 
+/** Whether the tree missed its latest digest, and no locale explains that. */
+export function missesDigest(tree: Tree): boolean {
+  const { missed } = tree.check;
+  return missed !== null && charsetOfDigest(tree, missed) === null;
+}
+
 /** Like Java's `String.getBytes`: a question mark for each character that the charset lacks. */
 const encode = (text: string, last: number): Uint8Array =>
   Uint8Array.from([...text], (character) => {
