@@ -21,6 +21,7 @@ import {
   isBackup,
   logsOf,
   readCovers,
+  snapshotsOf,
 } from "./histories.ts";
 
 /** A state of the tree. `time` is the leader's; null if the files do not contain it. */
@@ -55,7 +56,7 @@ export interface Found {
   readonly next: Txn | null;
 }
 
-const unheard: Trace["note"] = () => {};
+export const unheard: Trace["note"] = () => {};
 
 export const noBackup = (where: string): Fault =>
   new Fault("CONFIG", "there is no backup in this folder", {
@@ -251,10 +252,22 @@ interface Place {
 
 function placeIn(disk: ReadingDisk, range: Range, zxid: Zxid, isBefore: boolean): Place {
   const upTo = isBefore ? zxid - 1n : zxid;
-  const found = findIn(disk, range, (txn) => txn.header.zxid <= upTo);
-  const [last, next] = [found.point.zxid, found.next?.header.zxid];
-  const isLost = last < zxid && (next === undefined || hasGap(disk, range.history, last, next));
-  return { found, isFound: isBefore ? next === zxid && !isLost : last === zxid, isLost };
+  const logged = findIn(disk, range, (txn) => txn.header.zxid <= upTo);
+  const placeOf = (found: Found): Place => {
+    const [last, next] = [found.point.zxid, found.next?.header.zxid];
+    const isLost = last < zxid && (next === undefined || hasGap(disk, range.history, last, next));
+    return { found, isFound: isBefore ? next === zxid && !isLost : last === zxid, isLost };
+  };
+  const place = placeOf(logged);
+  const point = place.isFound ? null : savedAt(disk, range, upTo);
+  return point === null ? place : placeOf({ ...logged, point });
+}
+
+/** A state that only a snapshot has, such as a leader's after a gap in the logs. */
+export function savedAt(disk: ReadingDisk, { history, last }: Range, zxid: Zxid): Point | null {
+  const file = snapshotsOf(disk, history.files).find((each) => each.zxid === zxid);
+  if (file === undefined || firstStateOf(disk, file, last, unheard) !== zxid) return null;
+  return { zxid, time: readCovers(disk, history).snapshots.get(file.name) ?? null };
 }
 
 const placeText = ({ found, isLost }: Place): string =>

@@ -19,6 +19,7 @@ import {
   pointOf,
   type Range,
   rangesOf,
+  savedAt,
   type Target,
 } from "./contents.ts";
 import { looksRestored } from "./epoch.ts";
@@ -61,11 +62,17 @@ export function* stateSteps(
   const ranges = rangesOf(disk, histories, note);
   const found = find(disk, ranges, target, note);
   if (!("point" in found)) return { ...found, ranges };
-  const { range: { history, until }, point, next } = found;
+  const { range, next } = found;
+  const { history, until } = range;
+  let { point } = found;
   // A time or --before names the state by what follows it, so nothing may be missing in between.
   if (target.kind !== "zxid" && next !== null) {
     const nearest = [point, pointOf(next)] as const;
-    if (yield* isBrokenSeam(disk, history, ...nearest)) return { nearest, ranges };
+    if (yield* isBrokenSeam(disk, history, ...nearest)) {
+      const start = target.kind === "before" ? savedAt(disk, range, target.zxid - 1n) : null;
+      if (start === null) return { nearest, ranges };
+      point = start;
+    }
   }
   const tree = yield* rebuildSteps(disk, history, point.zxid, note);
   return { tree, point, history, next, until, isExact: true, ranges };

@@ -170,11 +170,41 @@ describe("one snapshot", () => {
   }
 });
 
+describe("a state that only a snapshot in a gap has", () => {
+  const ROWS = [
+    ["s0 1-3 s6 7-9", 6],
+    ["s0 1-3 s6:old 7-9:old", 6],
+    ["s0 1-3 s6 7 s10 11-14", 6],
+    ["s0 1-3 s12 13-14", 12],
+    ["s0 1-7 s10 11-14", 10],
+    ["s0 1-7 s9 s10 11-14", 10],
+  ];
+  for (const [files, n] of ROWS) {
+    it(`is found by its zxid and before the next one in ${files}`, () => {
+      for (const moment of [at(n), at(n + 1, "before")]) {
+        const { tree, next } = ofFolder(saved(files), moment);
+        assert.deepEqual([stateOf(tree), next.header.zxid], [n, zxidOf(n + 1)]);
+      }
+    });
+  }
+
+  for (const snapshot of ["s6-7", "s6:cut", "s6:bad", "s6.tmp", "s5"]) {
+    it(`is not taken from ${snapshot} for the state 6`, () => {
+      for (const moment of [at(6), at(7, "before")]) {
+        const { nearest } = ofFolder(saved(`s0 1-3 ${snapshot} 7-9`), moment);
+        assert.deepEqual(nearest?.map(({ zxid }) => zxid), [zxidOf(3), zxidOf(7)]);
+      }
+    });
+  }
+});
+
 describe("a moment at a change of epoch", () => {
   const MOMENTS = [{ kind: "time", time: 105 }, at(11, "before")];
   for (const moment of MOMENTS) {
     it(`is refused by ${moment.kind} if a digest shows that transactions are missing`, () => {
-      for (const files of ["s0 1-7 s10 11-14", "s0 1-7 11-14"]) {
+      // A snapshot has no time, so it answers only --before.
+      const snapshots = ["", "s10:bad", ...moment.kind === "time" ? ["s10"] : []];
+      for (const files of snapshots.map((snapshot) => `s0 1-7 ${snapshot} 11-14`)) {
         const { nearest } = ofFolder(saved(files), moment);
         assert.deepEqual(nearest?.map(({ zxid }) => zxid), [zxidOf(7), zxidOf(11)]);
         assert.equal(stateOf(ofFolder(saved(files), at(7)).tree), 7);
