@@ -77,14 +77,18 @@ export function sourceAt(disk: ReadingDisk, name: string, options: SourceOptions
     });
   }
   const logs = dataLogDir ?? folders.dataLogDir;
-  return folderAt(
-    disk,
-    wholePath(cwd, folders.dataDir),
-    logs === null ? null : wholePath(cwd, logs),
-  );
+  const dataDir = wholePath(cwd, folders.dataDir);
+  if (logs !== null) return folderAt(disk, dataDir, wholePath(cwd, logs));
+  // The file tells that the logs are in no other folder, even if there are none.
+  const { histories } = folderAt(disk, dataDir, null);
+  return { kind: "folder", histories: histories.map((each) => ({ ...each, logs: each.files })) };
 }
 
-function folderAt(disk: ReadingDisk, path: string, dataLogDir: string | null): Source {
+function folderAt(
+  disk: ReadingDisk,
+  path: string,
+  dataLogDir: string | null,
+): Source & { readonly kind: "folder" } {
   const histories = historiesIn(disk, path);
   if (histories.length === 0) throw noBackup(path);
   if (dataLogDir === null) return { kind: "folder", histories };

@@ -91,6 +91,14 @@ it("a restored folder can be read until it shows that a server has run on it", (
     }
   }));
 
+// A member has no log between a leader's snapshot and its next write.
+it("a zoo.cfg without a dataLogDir gives the snapshot of a folder without logs, and warns", () =>
+  inServer(async (run, dir) => {
+    fs.writeFileSync(join(dir, "zoo.cfg"), "dataDir=data\n");
+    const output = await run("restore zoo.cfg --to latest --data-dir out");
+    assert.match(output, /^0 restored: 0x20.*warning: there is no transaction log/s);
+  }));
+
 /** Copies the server's files into a backup, and returns the path of the newest log. */
 function writeBackup(dir: string): string {
   const history = join(dir, "backup/history-001");
