@@ -3,14 +3,14 @@
 // other sessions write meanwhile. So is a loop with a session for each deletion, unless somebody
 // creates a znode in between.
 
-import type { SessionId, Zxid } from "../base/ids.ts";
+import { counterOf, epochOf, type SessionId, type Zxid } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import type { Millis } from "../ports.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import { isSequential } from "../tree/paths.ts";
 import { OpCode } from "../txn/opcodes.ts";
 import type { Txn, TxnPart } from "../txn/txn.ts";
-import { brokenSeams, type Stop, txnsOf, txnsWithStops } from "./gaps.ts";
+import { brokenSeams, endsEarly, type Stop, txnsOf, txnsWithStops } from "./gaps.ts";
 import { dirsOf, type HistoryFolder, logsOf } from "./histories.ts";
 
 export interface Run {
@@ -30,6 +30,14 @@ export interface Run {
   isRoutine: boolean;
   /** The most deletions in one of its transactions. */
   batch: number;
+  /** It may have begun there: it follows at once, and its session is older or it has several. */
+  hole: Hole | null;
+}
+
+/** The logs have no zxid between these two. `last` is 0 where they begin. */
+export interface Hole {
+  readonly last: Zxid;
+  readonly next: Zxid;
 }
 
 const PAUSE_MS: Millis = 5000;
@@ -75,15 +83,27 @@ export function* gapsSince(
   run: Run | null,
 ): Steps<Stop[]> {
   const near = stops.filter((stop) => run === null || mayHide(stop, run));
+  const before = run === null ? [] : gapBeforeLogs(stops, run);
   const broken = new Set<Stop>();
   for (const history of new Set(near.map((stop) => stop.history))) {
     const seams = near.filter((stop) => stop.history === history && stop.kind === "seam");
     for (const seam of yield* brokenSeams(disk, history, seams)) broken.add(seam);
   }
-  return near.filter((stop) =>
-    stop.kind === "gap" || broken.has(stop) || (stop.kind === "end" && stop !== stops.at(-1))
-  );
+  const end = stops.at(-1);
+  if (end?.kind === "end" && (yield* endsEarly(disk, end))) broken.add(end);
+  const isGap = (stop: Stop): boolean =>
+    stop.kind === "gap" || broken.has(stop) || (stop.kind === "end" && stop !== end);
+  return [...before, ...near.filter(isGap)];
 }
+
+/** For a run at the start of its logs: the end of the history before, or else that start. */
+function gapBeforeLogs(stops: readonly Stop[], { hole, history }: Run): Stop[] {
+  if (hole?.last !== 0n || isFirstOfEnsemble(hole.next)) return [];
+  const start = stops.findIndex((stop) => stop.history === history);
+  return [stops[Math.max(0, start - 1)]];
+}
+
+const isFirstOfEnsemble = (zxid: Zxid): boolean => epochOf(zxid) <= 1n && counterOf(zxid) === 1n;
 
 function mayHide({ history, last, next }: Stop, run: Run): boolean {
   if (history !== run.history) return history.number > run.history.number;
@@ -94,11 +114,48 @@ function mayHide({ history, last, next }: Stop, run: Run): boolean {
  * The run that a state lies in, or else the last one shortly before it. Routine ones do not count.
  * Reads only the logs around that state.
  */
-export function* runAround(
+export function runAround(
   disk: ReadingDisk,
   history: HistoryFolder,
   path: string,
   zxid: Zxid,
+): Steps<Run | null> {
+  return runNear(disk, history, path, zxid, {
+    isBetter: (run, best) =>
+      run.first <= zxid && (best === null || (best.last <= zxid && isLater(run, best))),
+    mayBegin: ({ header }) => header.zxid <= zxid,
+  });
+}
+
+/** A run just after a state that may have begun in a hole before it. Routine ones do not count. */
+export function runFromHole(
+  disk: ReadingDisk,
+  history: HistoryFolder,
+  path: string,
+  zxid: Zxid,
+): Steps<Run | null> {
+  let end: Millis | null = null;
+  return runNear(disk, history, path, zxid, {
+    isBetter: ({ first, hole }, best) =>
+      best === null && first > zxid && hole !== null && hole.last < zxid,
+    mayBegin: ({ header }) =>
+      header.zxid <= zxid || Number(header.time) <= (end ??= Number(header.time) + PAUSE_MS),
+  });
+}
+
+interface Search {
+  isBetter(run: Run, best: Run | null): boolean;
+  /** Whether a wanted run can still begin with this transaction. */
+  mayBegin(txn: Txn): boolean;
+}
+
+/** Reads further back until the beginning of the run is known. */
+function* runNear(
+  disk: ReadingDisk,
+  history: HistoryFolder,
+  path: string,
+  zxid: Zxid,
+  { isBetter, mayBegin }: Search,
 ): Steps<Run | null> {
   const logs = logsOf(disk, dirsOf(history).logs);
   const at = logs.findLastIndex((log) => log.zxid <= zxid);
@@ -106,10 +163,14 @@ export function* runAround(
     const start = Math.max(0, at - back);
     const found: Run[] = [];
     const runs = new Runs(history, path, (run) => {
-      if (run.isRoutine || run.first > zxid) return;
-      if (found.length === 0 || (found[0].last <= zxid && isLater(run, found[0]))) found[0] = run;
+      if (!run.isRoutine && isBetter(run, found[0] ?? null)) found[0] = run;
     });
-    const isOver = ({ header }: Txn): boolean => header.zxid > zxid && !runs.hasOpen(zxid);
+    let lastBegin = 0n;
+    const isOver = (txn: Txn): boolean => {
+      if (!mayBegin(txn)) return !runs.hasOpen(lastBegin);
+      lastBegin = txn.header.zxid;
+      return false;
+    };
     yield* runs.read(txnsOf(disk, logs.slice(start)), isOver);
     const [run = null] = found;
     if (run === null || start === 0 || run.from - runs.began > PAUSE_MS) return run;
@@ -131,6 +192,9 @@ class Runs {
   readonly #open = new Map<SessionId, Run>();
   /** The open run that another session may continue. */
   #sweeping: Run | undefined;
+  #lastZxid: Zxid = 0n;
+  /** The latest hole, the time of its end, and the sessions that began soon after it. */
+  #resumed: { hole: Hole; time: Millis; sessions: Set<SessionId> } | null = null;
 
   constructor(history: HistoryFolder, path: string, ended: (run: Run) => void) {
     this.#history = history;
@@ -158,6 +222,14 @@ class Runs {
   #add({ header: { clientId: session, zxid, time, type }, body }: Txn): void {
     const now = Number(time);
     if (Number.isNaN(this.began)) this.began = now;
+    if (zxid > this.#lastZxid + 1n) {
+      const hole = { last: this.#lastZxid, next: zxid };
+      this.#resumed = { hole, time: now, sessions: new Set() };
+    }
+    this.#lastZxid = zxid;
+    if (type === OpCode.createSession && this.#holeBefore(zxid, now) !== null) {
+      this.#resumed?.sessions.add(session);
+    }
     for (const run of this.#open.values()) {
       if (now - run.until <= PAUSE_MS) break;
       this.#end(run);
@@ -181,6 +253,7 @@ class Runs {
       run = this.#sweeping;
       this.#open.delete(run.session);
       [run.session, run.isShared] = [session, true];
+      run.hole ??= this.#holeBefore(run.first, run.from);
     }
     const begin = { session, isShared: false, first: zxid, from: now, top: deleted[0] };
     run ??= {
@@ -191,6 +264,7 @@ class Runs {
       count: 0,
       isRoutine,
       batch: 0,
+      hole: this.#resumed?.sessions.has(session) ? null : this.#holeBefore(zxid, now),
     };
     [run.last, run.until] = [zxid, now];
     run.count += deleted.length;
@@ -200,6 +274,13 @@ class Runs {
     this.#open.delete(session);
     this.#open.set(session, run);
     if (!run.isRoutine) this.#sweeping = run;
+  }
+
+  /** The hole that this transaction follows without a long pause. */
+  #holeBefore(zxid: Zxid, time: Millis): Hole | null {
+    if (this.#resumed === null) return null;
+    const { hole, time: resumedAt } = this.#resumed;
+    return hole.next <= zxid && time - resumedAt <= PAUSE_MS ? hole : null;
   }
 
   #end(run: Run): void {

@@ -2,18 +2,19 @@
 // them. A new epoch may follow any zxid, so there the signs are damage, a snapshot or a digest.
 
 import { isFault } from "../base/errors.ts";
-import { epochOf, type Zxid } from "../base/ids.ts";
+import { counterOf, epochOf, type Zxid } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import { follows } from "../store/log/history.ts";
 import { LogReader } from "../store/log/reader.ts";
 import { type DataFile, filesFrom, filesOf, SNAPSHOT } from "../store/names.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
+import { loadSnapshot } from "../store/survey.ts";
 import { missesDigest } from "../tree/locale_digest.ts";
 import type { Tree } from "../tree/tree.ts";
 import { decodeTxn, type Txn } from "../txn/txn.ts";
-import { hasSnapshotBetween, type Point, pointOf } from "./contents.ts";
-import { dirsOf, type HistoryFolder, logsOf } from "./histories.ts";
-import { rebuildSteps } from "./rebuild.ts";
+import { hasSnapshotBetween, type Point, pointOf, unheard } from "./contents.ts";
+import { dirsOf, type HistoryFolder, logsOf, readCovers, snapshotsOf } from "./histories.ts";
+import { offlineTreeOptions, rebuildSteps } from "./rebuild.ts";
 
 /** A place in the logs where the next transaction does not have the next zxid. */
 export interface Stop {
@@ -50,8 +51,9 @@ export function* txnsWithStops(
   history: HistoryFolder,
   stopped: (stop: Stop) => void,
 ): Generator<Txn> {
-  // The snapshots are listed first, because a running server may add one that is past these logs.
+  // These are read first, because a running server or backup may take them past the logs.
   const snapshots = filesOf(disk, history.files, SNAPSHOT);
+  const saved = readCovers(disk, history).toZxid ?? 0n;
   let last: Point | null = null;
   let isDamaged = false;
   for (const txn of txnsOf(disk, logsOf(disk, dirsOf(history).logs), () => isDamaged = true)) {
@@ -66,7 +68,8 @@ export function* txnsWithStops(
     isDamaged = false;
     yield txn;
   }
-  const isGap = isDamaged || (last !== null && hasSnapshotBetween(snapshots, last.zxid, null));
+  const isGap = isDamaged ||
+    (last !== null && (last.zxid < saved || hasSnapshotBetween(snapshots, last.zxid, null)));
   stopped({ kind: isGap ? "gap" : "end", history, last, next: null });
 }
 
@@ -111,12 +114,26 @@ export function* isBrokenSeam(
   return (yield* brokenSeams(disk, history, [{ last, next }])).length > 0;
 }
 
+/** Whether the snapshot of a later epoch's start has another tree than the logs end with. */
+export function* endsEarly(disk: ReadingDisk, { history, last }: Stop): Steps<boolean> {
+  const file = snapshotsOf(disk, history.files).findLast(({ zxid }) => counterOf(zxid) === 0n);
+  if (last === null || file === undefined || file.zxid <= last.zxid) return false;
+  try {
+    const logged = (yield* rebuildSteps(disk, history, last.zxid, unheard)).digest();
+    const { tree } = yield* loadSnapshot(disk, file, offlineTreeOptions(unheard));
+    return tree.digest() !== logged;
+  } catch (error) {
+    if (!isFault(error) || error.code === "DISK") throw error;
+    return false;
+  }
+}
+
 const isProven = ({ check }: Tree): boolean => check.isSure && check.missed === null;
 
 /** Null if the files do not give the state, or no digest confirms it. */
 function* provenTree(disk: ReadingDisk, history: HistoryFolder, zxid: Zxid): Steps<Tree | null> {
   try {
-    const tree = yield* rebuildSteps(disk, history, zxid, () => {});
+    const tree = yield* rebuildSteps(disk, history, zxid, unheard);
     return isProven(tree) ? tree : null;
   } catch (error) {
     if (!isFault(error, "CORRUPT")) throw error;

@@ -74,7 +74,7 @@ export function filesBeside(disk: ReadingDisk, dirs: DataDirs, keep: DataFile): 
 }
 
 /** Files that a leader's data replaced, with the zxid where the new history continues. */
-export function replacedFiles(disk: Disk, dirs: DataDirs): DataFile[] {
+export function replacedFiles(disk: ReadingDisk, dirs: DataDirs): DataFile[] {
   const prefix = prefixOf("sync");
   return [...new Set([dirs.logs, dirs.snapshots])].flatMap((dir) =>
     (disk.list(dir) ?? []).filter((name) => name.startsWith(prefix)).map((name) => ({

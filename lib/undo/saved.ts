@@ -64,6 +64,8 @@ export interface Subtree {
   readonly ephemerals: number;
   /** The newest change of the subtree, if that was a deletion. */
   readonly lastDeletion: Zxid | null;
+  /** The newest change of each list of children, where that was a deletion. */
+  readonly deletions: readonly Zxid[];
 }
 
 export const isReserved = (path: string): boolean => /^\/zookeeper(\/|$)/.test(path);
@@ -85,6 +87,7 @@ export function subtreeOf(tree: TreeView, top: string, withCounters: boolean): S
   const names = top.split("/").filter((name) => name !== "");
   const znodes: Saved[] = [];
   const stack: [path: string, parent: Saved | null][] = [["/", null]];
+  const deletions = new Map<Saved | null, Zxid>();
   let [ephemerals, written, listed] = [0, 0n, 0n];
   for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
     const [path, parent] = next;
@@ -96,6 +99,8 @@ export function subtreeOf(tree: TreeView, top: string, withCounters: boolean): S
       written = maxOf(written, tree.mzxidOf(node));
       listed = maxOf(listed, tree.pzxidOf(node));
     }
+    const czxid = tree.czxidOf(node);
+    if (deletions.get(parent) === czxid) deletions.delete(parent);
     const kind = tree.kindOf(node);
     if (kind === "ephemeral") {
       if (depth <= names.length) {
@@ -115,15 +120,17 @@ export function subtreeOf(tree: TreeView, top: string, withCounters: boolean): S
       acl: tree.aclShown(node),
       kind: kind === "ttl" ? { ttlMs: tree.ttlOf(node) } : { container: kind === "container" },
       counter: withCounters ? tree.createdChildren(node) : 0,
-      czxid: tree.czxidOf(node),
+      czxid,
     });
     znodes.push(saved);
+    if (!isAbove && tree.pzxidOf(node) > czxid) deletions.set(saved, tree.pzxidOf(node));
     for (const name of isAbove ? [names[depth]] : sortedChildren(tree, node).reverse()) {
       const child = childPath(path, name);
       if (!isReserved(child)) stack.push([child, saved]);
     }
   }
-  return { znodes, ephemerals, lastDeletion: listed > written ? listed : null };
+  const lastDeletion = listed > written ? listed : null;
+  return { znodes, ephemerals, lastDeletion, deletions: [...deletions.values()] };
 }
 
 function noSuchZnode(tree: TreeView, path: string): Fault {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { gapsSince, lastRuns, runAround } from "../../lib/backup/deletions.ts";
+import { gapsSince, lastRuns, runAround, runFromHole } from "../../lib/backup/deletions.ts";
 import { atOnce } from "../../lib/base/steps.ts";
 import { filesOf, logName } from "../../lib/store/names.ts";
 import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
@@ -13,6 +13,7 @@ import {
   createPart,
   deletePart,
   multiPart,
+  openPart,
   setDataPart,
   txnOf,
 } from "../support/data/tree_txns.ts";
@@ -23,12 +24,14 @@ const PARTS = {
   "-": (path) => [deletePart(path)],
   "+": (path) => [createPart(path, { type: OpCode.createContainer })],
   "=": (path) => [setDataPart(path, null, 1)],
+  "*": (timeOut) => [openPart(Number(timeOut))],
   "#": (count) => Array(Number(count)).fill(deletePart("/q/0000000001")),
 };
 
 /**
  * A word is a session and its transaction: `a-/x` deletes, `a+/x` creates, `a=/x` sets,
- * and `a#3` deletes three sequential znodes. A number is a pause in ms. `|` begins a new log.
+ * `a#3` deletes three sequential znodes, and `a*30` begins the session. A number is a pause in ms.
+ * `|` begins a new log.
  */
 function logged(story: string) {
   const folder = saved("");
@@ -36,7 +39,7 @@ function logged(story: string) {
   for (const log of story.split(" | ")) {
     const txns = [];
     for (const word of log.split(" ")) {
-      const parts = [...word.matchAll(/([-+=#])([\w/]+)/g)].flatMap(([, op, on]) => PARTS[op](on));
+      const parts = [...word.matchAll(/([-+=#*])([\w/]+)/g)].flatMap(([, op, on]) => PARTS[op](on));
       const part = parts.length === 1 ? parts[0] : multiPart(...parts);
       if (parts.length === 0) time += BigInt(word);
       else txns.push(txnOf(part, { zxid: ++zxid, time, session: BigInt(`0x${word[0]}`) }));
@@ -111,7 +114,13 @@ const GAPS = [
   ["s0 1-4:bad1", "none"],
   ["s0 1-4 6-9", "4"],
   ["s0 1-9 12-14", "9"],
-  ["s0 1-4 s10", ""],
+  ["s0 1-4 s10", "4"],
+  ["s0:old 1-4:old s10:old", "4"],
+  ["s0 1-9 s10", ""],
+  ["s0 1-4 s10:bad", ""],
+  ["s0 1-3 s6 7 s10", "3 7"],
+  [["s0 1-4 toZxid=5"], "4"],
+  [["s0 1-4 toZxid=4"], ""],
   ["s0 1-5:cut", ""],
   ["s0 1-5:bad4 4-9 11-14", ""],
   ["s0 1-6 s4 3-9 s5", ""],
@@ -155,6 +164,28 @@ for (const [story, expected] of HIDING) {
     const [, second] = filesOf(folder.disk, "/saved/version-2", "log");
     folder.disk.remove(second.path);
     assert.equal(gapsIn(folder, true), expected);
+  });
+}
+
+// The first log is lost, and the state is its last transaction. The last column is the first zxid
+// of a run that may have begun in it.
+const FROM_HOLE = [
+  ["a=/x | a-/x a-/y", 2],
+  ["a=/x | b=/x 5000 a-/x", 3],
+  ["a=/x | b=/x 5001 a-/x", null],
+  ["a=/x | a*30 a-/x a-/y", null],
+  ["a=/x | b*30 a-/x", 3],
+  ["a=/x | a*30 a-/x b*30 b-/y", 3],
+  ["a=/x | a#1 a#1", null],
+  ["a=/x | a#1 4000 a#1 | 4000 a#1 | 4000 a-/q", 2],
+];
+for (const [story, expected] of FROM_HOLE) {
+  it(`${expected ? "a" : "no"} run may have begun in the lost first log of ${story}`, () => {
+    const { disk, histories } = logged(story);
+    disk.remove("/saved/version-2/log.1");
+    const run = atOnce(runFromHole(disk, histories[0], "/", 1n));
+    assert.equal(run && Number(run.first), expected);
+    assert.equal(gapsIn({ disk, histories }, true), story.endsWith("#1") || expected ? "none" : "");
   });
 }
 

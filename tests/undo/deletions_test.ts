@@ -2,7 +2,7 @@
 // as restored. Generated histories hide a deleteall among other work.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
@@ -72,6 +72,55 @@ for (const [seed, batch] of [1, 1, 7, 50, 120].entries()) {
       );
       assert.match(await restore(`--before ${zxids[0]} --overwrite`), /^0 .*\nrestored: \/app/s);
       assert.equal((await app.children("/app/queue")).length, items.length);
+    } finally {
+      rmSync(dir, { recursive: true });
+    }
+  });
+}
+
+// A backup or a member that catches up by a snapshot lacks the first deletions.
+for (let seed = 0; seed < 4; seed++) {
+  it(`a deleteall that began in a gap does not count as restored, seed ${seed}`, async () => {
+    const random = new SeededRandom(seed);
+    const dir = mkdtempSync(join(tmpdir(), "zkpeer-deletions-"));
+    try {
+      const settings = SETTINGS.filter((setting) => !setting.startsWith("snapCount"));
+      const files = join(dir, "live/version-2");
+      const run = async (line: string): Promise<string> => {
+        const { code, out, err } = await runHere(line.split(" "), fakeIo({ HOME: dir }, dir));
+        return `${code} ${out}${err}`;
+      };
+      await using server = await startServer({ dataDir: join(dir, "live"), settings });
+      await using operator = connect(server.connectString);
+      const paths = Array.from({ length: 30 }, (_, at) => `/app/${at % 3}/${at}`).sort();
+      for (const path of paths) await operator.create(path, "", { parents: true });
+      cpSync(files, join(dir, "backup/history-001/version-2"), { recursive: true });
+      for (const path of paths.splice(0, 1 + random.below(25))) await operator.delete(path);
+      if (seed % 2 === 1) await operator.set("/app", "busy");
+
+      // A start writes a snapshot and begins a new log. The session goes on.
+      const clientPort = server.port;
+      await server.stop();
+      const old = readdirSync(files);
+      await using _again = await startServer({ dataDir: join(dir, "live"), clientPort, settings });
+      await operator.exists("/");
+      for (const path of paths) await operator.delete(path);
+      const second = join(dir, "backup/history-002/version-2");
+      cpSync(files, second, { recursive: true });
+      for (const name of old.filter((name) => /^(log|snapshot)\./.test(name))) {
+        renameSync(join(second, name), join(second, `before-sync-1.${name}`));
+      }
+
+      const found = await run("restore backup --path /app");
+      assert.match(found, /^0 .*the state before the gap: \S+history-001 --to 0x/s);
+      const alone = await run("restore backup/history-002 --path /app");
+      assert.match(alone, /^0 .*warning: .* may have begun earlier\nnote: .*before-sync-/s);
+      const into = `--path /app --into ${server.connectString}`;
+      const [partial, whole] = [/\S+ --before \w+/, /\S+ --to \w+/].map((hint) => hint.exec(found));
+      assert.match(await run(`restore ${partial} ${into} --dry-run`), /^4 .*warning: .*may be in/s);
+      assert.match(await run(`restore ${partial} ${into}`), /^4 .*\nnot confirmed: .*middle of a/s);
+      assert.match(await run(`restore ${whole} ${into} --overwrite`), /^0 .*\nrestored: \/app/s);
+      assert.equal((await operator.children("/app/0")).length, 10);
     } finally {
       rmSync(dir, { recursive: true });
     }

@@ -9,7 +9,7 @@ import { firstAcl, holderOf } from "../../lib/undo/hold.ts";
 import { writesNothing } from "../../lib/undo/plan.ts";
 import { subtreeOf } from "../../lib/undo/saved.ts";
 import { planLines } from "../../lib/undo/words.ts";
-import { acl, deletePart, OPEN, Script } from "../support/data/tree_txns.ts";
+import { acl, createPart, deletePart, OPEN, Script } from "../support/data/tree_txns.ts";
 import { PRIVATE } from "./accident.ts";
 import { ABOVE, fault, ITEM, sceneOf } from "./znodes.ts";
 
@@ -47,6 +47,16 @@ describe("the saved subtree", () => {
     assert.equal(last("/a"), null);
     script.apply(deletePart("/a/ttl"));
     assert.deepEqual([last("/a"), last("/a/box")], [script.zxid, null]);
+  });
+
+  it("knows the lists of children that last lost a znode, whatever changed later", () => {
+    const script = filled();
+    const deletions = (top) => subtreeOf(script.tree, top, true).deletions;
+    const before = deletions("/a");
+    script.apply(deletePart("/a/ttl"));
+    const { zxid } = script;
+    script.apply(createPart("/a/box/later"));
+    assert.deepEqual([before, deletions("/a"), deletions("/a/box")], [[], [zxid], []]);
   });
 
   it("is refused at an ephemeral or a wrong path", () => {

@@ -1,15 +1,25 @@
 // Finds an accident for `zkpeer restore`: the last deletions in a subtree, and whether a chosen
 // state already lacks some of what they deleted.
 
-import { gapsSince, lastRuns, type Run, runAround } from "../../backup/deletions.ts";
+import {
+  gapsSince,
+  type Hole,
+  lastRuns,
+  type Run,
+  runAround,
+  runFromHole,
+} from "../../backup/deletions.ts";
 import type { Stop } from "../../backup/gaps.ts";
+import { dirsOf } from "../../backup/histories.ts";
 import type { Lookup, State } from "../../backup/state.ts";
-import { hex, type Zxid } from "../../base/ids.ts";
+import { counterOf, epochOf, hex, type Zxid } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
 import { HostDisk } from "../../host/disk.ts";
 import type { ReadingDisk } from "../../store/reading_disk.ts";
+import { replacedFiles } from "../../store/set_aside.ts";
 import { znodesText } from "../../text/amounts.ts";
 import { readable } from "../../text/safe.ts";
+import type { Subtree } from "../../undo/saved.ts";
 import { finished, sourceAt } from "../../wiring/saved_state.ts";
 import { followingRenames, whileWritten } from "../../wiring/while_written.ts";
 import type { CliIo } from "../frame/io.ts";
@@ -20,6 +30,9 @@ import { hasHistories } from "./states.ts";
 /** A deletion within so many transactions, or this time, before a state may be its accident. */
 const RECENT_TXNS = 1000n;
 const RECENT_MS = 60_000;
+
+const REPLACED_NOTE = "note: a leader has replaced older files of this server; to search them, " +
+  "copy the files before-sync-ZXID.* of one ZXID to a new folder, without that prefix\n";
 
 function fromLogs<T>(io: CliIo, read: (disk: ReadingDisk) => Steps<T>): Promise<T | null> {
   const disk = followingRenames(new HostDisk());
@@ -53,10 +66,13 @@ export async function showAccident(
     const stops: Stop[] = [];
     const runs = yield* lastRuns(disk, source.histories, path, (stop) => stops.push(stop));
     const gaps = yield* gapsSince(disk, stops, runs[0] ?? null);
-    return { runs, stops, gaps, hasSeveral: source.histories.length > 1 };
+    const hasReplaced = source.histories.some((each) =>
+      replacedFiles(disk, dirsOf(each)).length > 0
+    );
+    return { runs, stops, gaps, hasReplaced, hasSeveral: source.histories.length > 1 };
   });
   if (found === null) return false;
-  const { runs, stops, gaps, hasSeveral } = found;
+  const { runs, stops, gaps, hasReplaced, hasSeveral } = found;
   const [main] = runs;
   for (const run of runs) {
     const kind = run === main ? "the last" : isLater(run, main) ? "a later" : "a larger";
@@ -67,6 +83,7 @@ export async function showAccident(
     );
   }
   for (const gap of gaps) io.stderr.write(gapText(gap, hasSeveral));
+  if (hasReplaced && (main === undefined || gaps.length > 0)) io.stderr.write(REPLACED_NOTE);
   const [first, last] = [stops.find(({ next }) => next !== null)?.next, stops.at(-1)?.last];
   if (main === undefined) {
     const from = first ? ` from ${pointText(first)}` : "";
@@ -80,7 +97,10 @@ export async function showAccident(
   return true;
 }
 
-function gapText({ history, last }: Stop, hasSeveral: boolean): string {
+function gapText({ kind, history, last }: Stop, hasSeveral: boolean): string {
+  if (kind === "start") {
+    return "warning: the logs begin just before the last run, and it may have begun earlier\n";
+  }
   const folder = readable(history.path);
   const [place, state] = last === null ? [folder, "latest"] : [pointText(last), hex(last.zxid)];
   return `warning: the logs have a gap after ${place}, and the accident may lie in it\n` +
@@ -89,15 +109,15 @@ function gapText({ history, last }: Stop, hasSeveral: boolean): string {
 
 export interface Doubt {
   readonly text: string;
-  /** The state has a part of a run, so the subtree is not whole in it. */
-  readonly isInside: boolean;
+  /** Whether the state has a part of a run, so that the subtree is not whole in it. */
+  readonly inside: "yes" | "maybe" | "no";
 }
 
-/** `lastDeletion` is what the tree itself shows. It counts where there are no logs. */
+/** The deletions of the subtree are what the tree itself shows. They count where logs lack. */
 export async function doubtOf(
   { point, history, ranges }: Lookup & State,
   path: string,
-  lastDeletion: Zxid | null,
+  { lastDeletion, deletions }: Subtree,
   io: CliIo,
 ): Promise<Doubt | null> {
   const { zxid, time } = point;
@@ -106,15 +126,31 @@ export async function doubtOf(
   if (run && run.last > zxid) {
     const text = `this state is in the middle of a run of deletions: ${runText(run)}; ` +
       `the state before it is ${beforeText(run, hasSeveral)}`;
-    return { text, isInside: true };
+    return { text, inside: "yes" };
+  }
+  const next = history && deletions.length > 0
+    ? await fromLogs(io, (disk) => runFromHole(disk, history, path, zxid))
+    : null;
+  const hole = next?.hole;
+  if (hole && deletions.some((deletion) => isNearEndOf(hole, deletion))) {
+    const text = "this state may be in the middle of a run of deletions: znodes were deleted " +
+      `in a gap of the logs before ${hex(hole.next)}, and more at ${hex(next.first)}; ` +
+      "use a state before that gap";
+    return { text, inside: "maybe" };
   }
   if (run && (zxid - run.last < RECENT_TXNS || (time ?? Infinity) - run.until < RECENT_MS)) {
     const text = `shortly before this state, ${runText(run)}; ` +
       `if that was part of the accident, use ${beforeText(run, hasSeveral)}`;
-    return { text, isInside: false };
+    return { text, inside: "no" };
   }
   if (lastDeletion === null || zxid - lastDeletion >= RECENT_TXNS) return null;
   const text = `${hex(lastDeletion)} had already deleted znodes below ${path}; ` +
     "if it was part of the accident, choose an earlier moment";
-  return { text, isInside: false };
+  return { text, inside: "no" };
+}
+
+/** The zxids do not tell how long an older epoch went on. */
+function isNearEndOf({ last, next }: Hole, zxid: Zxid): boolean {
+  const distance = epochOf(zxid) === epochOf(next) ? next - zxid : counterOf(next);
+  return last < zxid && zxid < next && distance < RECENT_TXNS;
 }

@@ -18,7 +18,7 @@ import type { CliIo } from "../frame/io.ts";
 import { type Options, Refusal, type Values } from "../frame/options.ts";
 import { ACCESS_OPTIONS, remoteWithFlags, targetNamed } from "../frame/target.ts";
 import { ownPassword } from "../frame/own_password.ts";
-import { doubtOf } from "./accident.ts";
+import { type Doubt, doubtOf } from "./accident.ts";
 import type { Working } from "../frame/progress.ts";
 import { stateText, ZNODE_PATH } from "./states.ts";
 
@@ -78,12 +78,10 @@ export async function restoreInto(
   { io, progress }: Working,
 ): Promise<number> {
   const { "dry-run": isDry, overwrite: overwrites, verbose } = options;
-  const { znodes, ephemerals, lastDeletion } = subtreeOf(
-    state.tree,
-    path,
-    !options["skip-counters"],
-  );
-  const doubt = await doubtOf(state, path, lastDeletion, io);
+  const subtree = subtreeOf(state.tree, path, !options["skip-counters"]);
+  const { znodes, ephemerals } = subtree;
+  const doubt = await doubtOf(state, path, subtree, io);
+  const inside = doubt?.inside ?? "no";
   const password = (): string => options["own-password"] || ownPassword(io, isDry);
   const say = (line: string): void => io.stderr.write(`${readable(line)}\n`);
   const print = (title: string, lines: readonly string[] = []): void =>
@@ -93,7 +91,7 @@ export async function restoreInto(
     if (!isPlanned) io.stdout.write(`from: ${stateText(state)}`);
     const title = isPlanned ? "plan for the rest:" : `plan for ${path} in ${name}:`;
     print(title, planLines(plan, ephemerals, verbose));
-    if (!isPlanned && doubt !== null) say(`${doubt.isInside ? "warning" : "note"}: ${doubt.text}`);
+    if (!isPlanned && doubt !== null) say(`${inside === "no" ? "note" : "warning"}: ${doubt.text}`);
     isPlanned = true;
   };
   const interrupted = (why: string): Promise<void> => {
@@ -102,11 +100,11 @@ export async function restoreInto(
   };
   const report = ({ plan, differences, unlisted }: Outcome): number => {
     const { kept, unknown, doubtful } = plan.existing;
-    const isPartial = doubt?.isInside === true;
     if (isDry) {
       if (unknown.length > 0) say(UNKNOWN_WARNING);
       print("dry run: no znode was changed");
-      return isPartial || kept.length + unknown.length + doubtful.length > 0 ? EXIT_NOT_BACK : 0;
+      const isWhole = inside === "no" && kept.length + unknown.length + doubtful.length === 0;
+      return isWhole ? 0 : EXIT_NOT_BACK;
     }
     const root = new PathRoot(target.root);
     const named = differences.map(({ why, path }) => ({ why, path: root.outer(path) }));
@@ -116,8 +114,10 @@ export async function restoreInto(
     }
     if (differences.some(({ why }) => why === "unreadable")) say(UNKNOWN_WARNING);
     print(`compared with the saved state:${lines.length > 0 ? "" : " no difference"}`, lines);
-    const verdict = isPartial ? "not restored" : verdictOf(differences);
-    print([`${verdict}: ${root.outer(path)}`, ...sumsOf(differences, isPartial)].join("; "));
+    const found = verdictOf(differences);
+    const isUnsure = inside === "maybe" && found === "restored";
+    const verdict = inside === "yes" ? "not restored" : isUnsure ? "not confirmed" : found;
+    print([`${verdict}: ${root.outer(path)}`, ...sumsOf(differences, inside)].join("; "));
     return verdict === "restored" ? 0 : EXIT_NOT_BACK;
   };
   progress(`connecting to ${readable(name)}`);
@@ -148,13 +148,14 @@ export async function restoreInto(
   }
 }
 
-function sumsOf(differences: readonly Difference[], isPartial: boolean): string[] {
+function sumsOf(differences: readonly Difference[], inside: Doubt["inside"]): string[] {
   const sum = (words: (znodes: string) => string, ...reasons: Why[]): string[] => {
     const { length } = differences.filter(({ why }) => reasons.includes(why));
     return length === 0 ? [] : [words(znodesText(length))];
   };
   return [
-    ...isPartial ? ["the state is in the middle of a run of deletions"] : [],
+    ...inside === "yes" ? ["the state is in the middle of a run of deletions"] : [],
+    ...inside === "maybe" ? ["the state may be in the middle of a run of deletions"] : [],
     ...sum((znodes) => `lacks ${znodes}`, "missing", "deleted"),
     ...sum((znodes) => `did not finish ${znodes}`, "held", "counter"),
     ...sum((znodes) => `kept ${znodes} with other content`, "data", "acl", "ephemeral"),
