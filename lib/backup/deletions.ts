@@ -30,7 +30,10 @@ export interface Run {
   isRoutine: boolean;
   /** The most deletions in one of its transactions. */
   batch: number;
-  /** It may have begun there: it follows at once, and its session is older or it has several. */
+  /**
+   * A hole just before the run, in which it may have begun. Null if its only session began after
+   * that hole.
+   */
   hole: Hole | null;
 }
 
