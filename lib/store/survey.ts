@@ -274,6 +274,9 @@ class Surveyor {
       repairs.push({ kind: "cut", file: tail.file, at: tail.end.at });
     }
     const empty = logs.filter((file) => file.zxid > tree.lastZxid && this.#isEmpty(file));
+    for (const { path } of unfinished.filter(({ zxid }) => zxid > tree.lastZxid)) {
+      this.#note("warn", "store", "an unfinished snapshot is newer than the logs", { file: path });
+    }
     for (const file of [...empty, ...unfinished]) repairs.push({ kind: "remove", file });
     if (this.#lastLog !== null) {
       repairs.push({ kind: "rewrite", file: this.#lastLog, end: this.#end });

@@ -83,6 +83,22 @@ describe("the newest state", () => {
   });
 });
 
+describe("an unfinished snapshot", () => {
+  const ROWS = [
+    ["s0 1-3 s3.tmp:cut", /^$/],
+    ["s0 1-3 s5.tmp:cut", /^warn: an unfinished snapshot is newer than the logs .*snapshot.5.tmp$/],
+  ];
+  for (const [files, warning] of ROWS) {
+    it(`is named only if it is newer than the logs, in ${files}`, () => {
+      const { disk, histories } = saved(files);
+      const said = [];
+      const note = (level, _area, text, { file }) => said.push(`${level}: ${text} ${file}`);
+      assert.equal(stateOf(ofFolder({ disk, histories, note }).tree), 3);
+      assert.match(said.join("\n"), warning);
+    });
+  }
+});
+
 describe("a state of a folder", () => {
   const factsOf = (
     { tree, point, history, next, until, isExact, ranges },
