@@ -44,12 +44,13 @@ export async function spoilFolders(version: string, seeds: number): Promise<obje
     }
     const cases = Array.from({ length: seeds }, (_, seed) => spoiled(files, seed));
     const loaded = await loadedBy(dist, dir, cases.map(({ files }) => files));
-    const counts = { whole: 0, older: 0, refused: 0, likeJava: 0 };
+    const hasEnds = isSince(dist, "3.6.0");
+    const counts = { whole: 0, older: 0, refused: 0, likeJava: 0, mixed: 0 };
     for (const [seed, { files: left, story }] of cases.entries()) {
       for (const read of [start, restore]) {
         const result = outcome(left, read);
         const what = `${read.name}, seed ${seed}: ${story} in ${[...files.keys()]}\n${result.said}`;
-        const verdict = judge(result, left, states, loaded[seed], what);
+        const verdict = judge(result, left, { states, hasEnds }, loaded[seed], what);
         const hasOnlyCopies = story.split(", ").every((step) => /^(copy|$)/.test(step));
         if (hasOnlyCopies) assert.equal(verdict, "whole", what);
         if (read === restore) assert.notEqual(verdict, "likeJava", what);
@@ -64,7 +65,7 @@ export async function spoilFolders(version: string, seeds: number): Promise<obje
   }
 }
 
-function judge({ tree, said }, files: Files, states, java, what: string) {
+function judge({ tree, said }, files: Files, { states, hasEnds }, java, what: string) {
   if (tree === null) {
     // A file that is missing has no name, so these refusals name the folder.
     assert.ok(NAMES_A_FILE.test(said) || /no (snapshot|transaction log)/i.test(said), what);
@@ -78,6 +79,7 @@ function judge({ tree, said }, files: Files, states, java, what: string) {
   if (stateOf(tree) === states.get(tree.lastZxid)) {
     return tree.lastZxid === [...states.keys()].at(-1) ? "whole" : "older";
   }
+  if (!hasEnds && isMixedWithoutSign(tree, states)) return "mixed";
   // A member starts on a tree that mixes states, as Java's does. Its leader can complete it.
   assert.match(
     said,
@@ -85,6 +87,24 @@ function judge({ tree, said }, files: Files, states, java, what: string) {
     `wrong tree; ${what}`,
   );
   return "likeJava";
+}
+
+/**
+ * A snapshot before 3.6 does not say when it ended. A deletion, an access list or a session of that
+ * time leaves no zxid in it, so only the lost log could tell.
+ */
+function isMixedWithoutSign(tree: Tree, states: Map<bigint, string>): boolean {
+  const linesOf = (state: string) => new Set(state.split("\n"));
+  const [found, wanted] = [stateOf(tree), states.get(tree.lastZxid) ?? ""].map(linesOf);
+  const later = [...states].filter(([zxid]) => zxid > tree.lastZxid).map(([, s]) => linesOf(s));
+  const hasSign = (line: string) => {
+    const node = tree.get(line.split(" ")[0]);
+    return node !== undefined &&
+      [tree.mzxidOf(node), tree.pzxidOf(node)].some((zxid) => zxid > tree.lastZxid);
+  };
+  const isEarly = (line: string) => !hasSign(line) && later.some((state) => state.has(line));
+  return [...found].every((line) => wanted.has(line) || isEarly(line)) &&
+    [...wanted].every((line) => found.has(line) || later.some((state) => !state.has(line)));
 }
 
 function start(disk, note): Tree {
