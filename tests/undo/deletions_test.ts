@@ -14,6 +14,11 @@ import { fakeIo, runHere } from "../support/fakes/io.ts";
 /** Small logs, so that a run lies in several. */
 const SETTINGS = ["preAllocSize=64", "forceSync=no", "snapCount=20"];
 
+const runnerIn = (dir: string) => async (line: string): Promise<string> => {
+  const { code, out, err } = await runHere(line.split(" "), fakeIo({ HOME: dir }, dir));
+  return `${code} ${out}${err}`;
+};
+
 for (const [seed, batch] of [1, 1, 7, 50, 120].entries()) {
   it(`a deleteall in batches of ${batch} is found among other writes, seed ${seed}`, async () => {
     const random = new SeededRandom(seed);
@@ -22,10 +27,7 @@ for (const [seed, batch] of [1, 1, 7, 50, 120].entries()) {
       await using server = await startServer({ dataDir: join(dir, "live"), settings: SETTINGS });
       await using app = connect(server.connectString);
       await using operator = connect(server.connectString);
-      const run = async (line: string): Promise<string> => {
-        const { code, out, err } = await runHere(line.split(" "), fakeIo({ HOME: dir }, dir));
-        return `${code} ${out}${err}`;
-      };
+      const run = runnerIn(dir);
       const restore = (more: string) =>
         run(`restore live --path /app --into ${server.connectString} ${more}`.trim());
       const produce = (queue: string) =>
@@ -86,10 +88,7 @@ for (let seed = 0; seed < 4; seed++) {
     try {
       const settings = SETTINGS.filter((setting) => !setting.startsWith("snapCount"));
       const files = join(dir, "live/version-2");
-      const run = async (line: string): Promise<string> => {
-        const { code, out, err } = await runHere(line.split(" "), fakeIo({ HOME: dir }, dir));
-        return `${code} ${out}${err}`;
-      };
+      const run = runnerIn(dir);
       await using server = await startServer({ dataDir: join(dir, "live"), settings });
       await using operator = connect(server.connectString);
       const paths = Array.from({ length: 30 }, (_, at) => `/app/${at % 3}/${at}`).sort();
