@@ -114,7 +114,7 @@ export function* isBrokenSeam(
   return (yield* brokenSeams(disk, history, [{ last, next }])).length > 0;
 }
 
-/** Whether the snapshot of a later epoch's start has another tree than the logs end with. */
+/** Whether the logs end with one tree, and the snapshot of a later epoch's start has another. */
 export function* endsEarly(disk: ReadingDisk, { history, last }: Stop): Steps<boolean> {
   const file = snapshotsOf(disk, history.files).findLast(({ zxid }) => counterOf(zxid) === 0n);
   if (last === null || file === undefined || file.zxid <= last.zxid) return false;

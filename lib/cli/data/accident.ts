@@ -113,7 +113,7 @@ export interface Doubt {
   readonly inside: "yes" | "maybe" | "no";
 }
 
-/** The deletions of the subtree are what the tree itself shows. They count where logs lack. */
+/** The subtree's stats show deletions too. They count where the logs have a gap. */
 export async function doubtOf(
   { point, history, ranges }: Lookup & State,
   path: string,
