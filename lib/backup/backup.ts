@@ -22,7 +22,7 @@ const SNAPSHOTS_KEPT = 4;
 const SNAPSHOT_MS_MIN = 5 * 60_000;
 const SNAPSHOT_MS_MAX = 24 * HOUR_MS;
 
-export interface BackupOptions extends KeepOptions, Pick<HistoryOptions, "isTreeRight"> {}
+export interface BackupOptions extends KeepOptions, Omit<HistoryOptions, "snapshotEveryMs"> {}
 
 export class Backup {
   readonly #ports: BackupPorts;
@@ -94,12 +94,13 @@ export class Backup {
   }
 
   #writer(number: number, last: Zxid): HistoryWriter {
-    const { keepMs, isTreeRight } = this.#options;
+    const { keepMs, isTreeRight, patienceMs } = this.#options;
     const share = keepMs / SNAPSHOTS_KEPT;
     const snapshotEveryMs = Math.min(SNAPSHOT_MS_MAX, Math.max(SNAPSHOT_MS_MIN, share));
     const folder = historyFolder(this.#path, number);
     this.#ports.note("info", "backup", "writing", { in: folder.path, after: hex(last) });
-    return new HistoryWriter(this.#ports, folder, last, { snapshotEveryMs, isTreeRight }, {
+    const options = { snapshotEveryMs, isTreeRight, patienceMs };
+    return new HistoryWriter(this.#ports, folder, last, options, {
       failed: (fault) => this.#handler.failed(fault),
       snapshotTaken: () => this.#purge(),
     });

@@ -8,6 +8,7 @@ import { readSnapshotSteps } from "../store/snapshot/reader.ts";
 import { type SnapshotInfo, SnapshotWriter } from "../store/snapshot/writer.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
+import { Coverage } from "./coverage.ts";
 import {
   type Covers,
   type HistoryFolder,
@@ -25,8 +26,6 @@ const LOG_BYTES = 64 << 20;
  */
 const LOGS_BYTES = 256 << 20;
 const COVERS_MS = 60_000;
-/** A dead link is noticed only after this time, so the time just before now is not covered. */
-const SILENCE_MS = 30_000;
 
 export interface BackupPorts {
   newClock(): Clock;
@@ -36,6 +35,8 @@ export interface BackupPorts {
 
 export interface HistoryOptions {
   readonly snapshotEveryMs: Millis;
+  /** How long the observer waits for a silent leader, if that may be over 20 s. */
+  readonly patienceMs?: Millis;
   /** False if the observer's tree differs from its leader's. Then no snapshot is written. */
   isTreeRight(): boolean;
 }
@@ -54,6 +55,7 @@ export class HistoryWriter {
   readonly #handler: HistoryHandler;
   readonly #clock: Clock;
   readonly #logs: LogFiles;
+  readonly #coverage: Coverage;
   #covers: Covers;
   #tree: Tree | null = null;
   #snapshot: SnapshotWriter | null = null;
@@ -77,6 +79,7 @@ export class HistoryWriter {
     this.#options = options;
     this.#handler = handler;
     this.#clock = ports.newClock();
+    this.#coverage = new Coverage(this.#clock.now().wall, options.patienceMs);
     this.#covers = readCovers(ports.disk, folder);
     const newest = snapshotsOf(ports.disk, folder.files)
       .findLast(({ name }) => this.#covers.snapshots.has(name));
@@ -87,13 +90,15 @@ export class HistoryWriter {
   }
 
   append(txn: Txn): void {
-    this.#logBegun ??= this.#clock.now().mono;
+    const { mono, wall } = this.#clock.now();
+    this.#logBegun ??= mono;
+    this.#coverage.received(Number(txn.header.time), wall);
     this.#logs.append(txn);
   }
 
   /** The tree with exactly the appended transactions; null while there is none. */
   follow(tree: Tree | null): void {
-    if (this.#tree !== null) this.#coverUntilNow();
+    if (this.#tree !== null) this.#coverUntil(this.#coverage.until(this.#clock.now().wall));
     this.#tree = tree;
     if (tree !== null) return this.tick();
     this.#snapshot?.cancel(); // its tree may get transactions that the ensemble removes
@@ -122,7 +127,8 @@ export class HistoryWriter {
     if (isOld || this.#logs.size >= LOG_BYTES) this.finishLog(() => {});
     if (this.#tree === null) return;
     if (this.#isSnapshotDue(wall)) this.#takeSnapshot(this.#tree);
-    if (wall - (this.#covers.to ?? 0) >= COVERS_MS + SILENCE_MS) this.#coverUntilNow();
+    const until = this.#coverage.until(wall);
+    if (until - (this.#covers.to ?? 0) >= COVERS_MS) this.#coverUntil(until);
   }
 
   /** Gives the current log its final name. */
@@ -210,11 +216,8 @@ export class HistoryWriter {
     this.#handler.snapshotTaken();
   }
 
-  /**
-   * A transaction that arrives from now on has a later time, so the files are complete until now.
-   */
-  #coverUntilNow(): void {
-    const until = this.#clock.now().wall - SILENCE_MS;
+  /** Records that the files have every transaction until this time, once they are on disk. */
+  #coverUntil(until: Millis): void {
     const toZxid = this.#logs.appended;
     this.#logs.afterDurable(toZxid, () => {
       const { from, to } = this.#covers;

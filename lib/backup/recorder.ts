@@ -8,9 +8,8 @@ import type { Source } from "../feed/source.ts";
 import type { Clock, Done, Millis } from "../ports.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
-import { Backup } from "./backup.ts";
+import { Backup, type BackupOptions } from "./backup.ts";
 import type { BackupPorts } from "./history_writer.ts";
-import type { KeepOptions } from "./keep.ts";
 import type { Resumption } from "./resume.ts";
 
 /** How many bytes of transactions may wait for the disk, and how many for missed ones. */
@@ -20,7 +19,7 @@ const LOOK_MS = 30_000;
 const WRONG_TREES_MAX = 3;
 const COMPARE = "check the data of the members with zkpeer observe --compare";
 
-export interface RecorderOptions extends KeepOptions {
+export interface RecorderOptions extends Omit<BackupOptions, "isTreeRight"> {
   readonly path: string;
   /** How long the backup may be unable to save. */
   readonly giveUpMs: Millis;

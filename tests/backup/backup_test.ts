@@ -17,6 +17,7 @@ import { whileWritten } from "../../lib/wiring/while_written.ts";
 import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
 import { NO_SINK, readSnapshot } from "../../lib/store/snapshot/reader.ts";
 import { CONFIG_PATH, type Tree } from "../../lib/tree/tree.ts";
+import { makeTxn } from "../../lib/txn/txn.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { silent, Workload } from "../support/data/store_kit.ts";
 import { bytes, createPart, deletePart, text, txnOf } from "../support/data/tree_txns.ts";
@@ -63,6 +64,18 @@ function write(backup: Backup, count: number): Map<bigint, bigint> {
 
 function wait(ms: number): void {
   time.now += ms;
+  settle();
+}
+
+/** Lets time pass for a process that is not suspended. */
+function live(ms: number): void {
+  for (let left = ms; left > 0; left -= 5000) wait(Math.min(left, 5000));
+}
+
+/** Commits one transaction with this time of the leader. */
+function writeAt(backup: Backup, at: number): void {
+  const { header, body, digest } = load.next();
+  backup.append(makeTxn({ ...header, time: BigInt(at) }, body, digest));
   settle();
 }
 
@@ -193,7 +206,7 @@ describe("a backup", () => {
 
   it("has no state for a time whose log is missing in a copy", () => {
     write(begin(), 3);
-    wait(3 * MINUTE);
+    live(3 * MINUTE);
     const target: Target = { kind: "time", time: time.now - MINUTE };
     assert.ok("point" in find(disk, rangesIn(disk, BACKUP), target));
     disk.remove(`${BACKUP}/history-001/version-2/log.1.tmp`);
@@ -474,21 +487,69 @@ describe("a backup", () => {
         zxid,
       ]);
     write(backup, 2);
-    wait(30_000);
+    live(30_000);
     backup.follow(load.tree);
-    wait(55_000);
+    live(55_000);
     assertCovered(0, 0n);
     wait(5000);
     assertCovered(60, 2n);
-    wait(200_000);
-    write(backup, 1);
+    live(200_000);
+    writeAt(backup, time.now);
     wait(10_000);
     assert.ok(names().includes("snapshot.3"));
-    assertCovered(260, 2n);
+    assertCovered(240, 2n);
     backup.follow(null);
     wait(HOUR);
     close(backup);
     assertCovered(270, 3n);
+  });
+
+  // Each returns the time of the first transaction that the backup does not get.
+  const LOSSES = {
+    "it was suspended": (_backup, ms) => {
+      wait(ms);
+      live(10_000);
+      return time.now - ms - 10_000 + 1;
+    },
+    "it read old transactions after a suspension": (backup, ms) => {
+      time.now += ms;
+      writeAt(backup, time.now - ms);
+      return time.now - ms + 1;
+    },
+    "its link was too slow": (backup, ms) => {
+      let at = time.now;
+      for (let left = ms; left > 0; left -= 5000) {
+        live(5000);
+        writeAt(backup, at += 100);
+      }
+      live(20_000);
+      return at + 1;
+    },
+    "it waited for a silent leader": (_backup, ms) => {
+      live(ms);
+      return time.now - ms + 1;
+    },
+  };
+  for (const [how, lose] of Object.entries(LOSSES)) {
+    it(`does not cover the time in which ${how}`, () => {
+      for (const ms of [5000, 15_000, 25_000, 40_000, 2 * MINUTE, 10 * MINUTE]) {
+        disk = new MemoryDisk();
+        const backup = begin(open({ patienceMs: how.endsWith("leader") ? ms : 20_000 }));
+        live(HOUR);
+        const lost = lose(backup, ms);
+        close(backup);
+        const has = (time) => "point" in find(disk, rangesIn(disk, BACKUP), { kind: "time", time });
+        assert.deepEqual([has(lost - 10 * MINUTE), has(lost)], [true, false], `${ms} ms`);
+      }
+    });
+  }
+
+  it("covers the time of a suspension that its link has survived", () => {
+    const backup = begin();
+    wait(HOUR);
+    live(35_000);
+    close(backup);
+    assert.equal(covers().to, time.now - 30_000);
   });
 
   it("keeps the newest epoch that it has seen", () => {

@@ -51,7 +51,7 @@ class Observer {
 
   write(changes = {}) {
     const zxid = this.tree.lastZxid + 1n;
-    const txn = txnOf(createPart(`/${zxid}`), { zxid });
+    const txn = txnOf(createPart(`/${zxid}`), { zxid, time: BigInt(this.time.now) });
     this.tree.apply(txn, false);
     this.recorder.feed.committed({ ...txn, ...changes });
     return this;
@@ -63,7 +63,7 @@ class Observer {
   }
 
   wait(looks) {
-    for (let look = 0; look < looks; look++) this.settle().time.now += LOOK_MS;
+    for (let ms = 0; ms < looks * LOOK_MS; ms += 5000) this.settle().time.now += 5000;
     return this.settle();
   }
 

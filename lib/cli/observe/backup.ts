@@ -59,11 +59,11 @@ export class BackupView implements View {
   started(peer: Peer): void {
     this.#shown.started?.(peer);
     if (this.#resumption === null) return;
-    const { ports } = this.#context;
+    const { config, ports } = this.#context;
     this.#recorder = new Recorder(
       sourceOf(peer, ports.disk),
       this.#resumption,
-      this.#options,
+      { ...this.#options, patienceMs: config.syncLimitTicks * config.tickTimeMs },
       { ...ports, disk: this.#disk },
       (fault) => this.#failed(fault),
     );
