@@ -4,6 +4,7 @@
 import { isFault } from "../base/errors.ts";
 import { counterOf, epochOf, type Zxid } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
+import type { Millis } from "../ports.ts";
 import { follows } from "../store/log/history.ts";
 import { LogReader } from "../store/log/reader.ts";
 import { type DataFile, filesFrom, filesOf, SNAPSHOT } from "../store/names.ts";
@@ -24,6 +25,12 @@ export interface Stop {
   /** The transactions before and after it. */
   readonly last: Point | null;
   readonly next: Point | null;
+  /**
+   * The times at which the files stop and resume, or infinite if unknown. A history without
+   * logs has only one stop, which resumes at its snapshot and stops at its end.
+   */
+  readonly from: Millis;
+  readonly until: Millis;
 }
 
 type Seam = Pick<Stop, "last" | "next">;
@@ -31,7 +38,7 @@ type Seam = Pick<Stop, "last" | "next">;
 const STEP_TXNS = 1000;
 
 /** Each log is read up to its end, or up to its first damage. */
-export function* txnsOf(
+function* txnsOf(
   disk: ReadingDisk,
   logs: readonly DataFile[],
   damaged: () => void = () => {},
@@ -45,33 +52,54 @@ export function* txnsOf(
   }
 }
 
-/** All transactions of a history. `stopped` hears of each stop, oldest first. */
+/**
+ * The transactions of a history, from the log that has `since`. `stopped` hears of each stop, oldest
+ * first.
+ */
 export function* txnsWithStops(
   disk: ReadingDisk,
   history: HistoryFolder,
   stopped: (stop: Stop) => void,
+  since: Zxid = 0n,
 ): Generator<Txn> {
   // These are read first, because a running server or backup may take them past the logs.
   const snapshots = filesOf(disk, history.files, SNAPSHOT);
-  const saved = readCovers(disk, history).toZxid ?? 0n;
+  const covers = readCovers(disk, history);
+  const logs = filesFrom(logsOf(disk, dirsOf(history).logs), since);
   let last: Point | null = null;
   let isDamaged = false;
-  for (const txn of txnsOf(disk, logsOf(disk, dirsOf(history).logs), () => isDamaged = true)) {
+  const stopAt = (kind: Stop["kind"], next: Point | null): void => {
+    // A backup also knows for how long nothing happened at its start and at its end.
+    const base = snapshots.findLast(({ zxid }) =>
+      next === null || (zxid < next.zxid && follows(zxid, next.zxid))
+    );
+    const idleFrom = last === null && base ? covers.snapshots.get(base.name) : null;
+    const idleUntil = kind === "end" && covers.to !== covers.from ? covers.to : null;
+    const from = Math.max(last?.time ?? -Infinity, idleUntil ?? -Infinity);
+    const until = Math.min(next?.time ?? Infinity, idleFrom ?? Infinity);
+    stopped({ kind, history, last, next, from, until });
+  };
+  for (const txn of txnsOf(disk, logs, () => isDamaged = true)) {
     const next = pointOf(txn);
-    if (last === null) stopped({ kind: "start", history, last, next });
+    if (last === null) stopAt("start", next);
     else if (next.zxid > last.zxid + 1n) {
       const isGap = isDamaged || !follows(last.zxid, next.zxid) ||
         hasSnapshotBetween(snapshots, last.zxid, next.zxid);
-      stopped({ kind: isGap ? "gap" : "seam", history, last, next });
+      stopAt(isGap ? "gap" : "seam", next);
     }
     last = next;
     isDamaged = false;
     yield txn;
   }
+  const saved = covers.toZxid ?? 0n;
   const isGap = isDamaged ||
     (last !== null && (last.zxid < saved || hasSnapshotBetween(snapshots, last.zxid, null)));
-  stopped({ kind: isGap ? "gap" : "end", history, last, next: null });
+  stopAt(isGap ? "gap" : "end", null);
 }
+
+/** Nothing can be missing before the first transaction of an ensemble. */
+export const isStartOfEnsemble = ({ last, next }: Stop): boolean =>
+  last === null && next !== null && epochOf(next.zxid) <= 1n && counterOf(next.zxid) === 1n;
 
 /**
  * Those seams after which the tree misses its digest. After a catch-up by a snapshot, a Java member

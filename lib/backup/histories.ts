@@ -17,6 +17,7 @@ import { looksWhole } from "../store/snapshot/reader.ts";
 import { readJson } from "../text/json.ts";
 
 const FOLDER = /^history-(\d{3,9})$/;
+const FILES_IN_BACKUP = /^(.*[\\/])history-(\d{3,9})[\\/]version-2$/;
 export const BACKUP_PID = "backup.pid";
 export const COVERS = "covers.json";
 const VERSION_DIR = "version-2";
@@ -75,10 +76,20 @@ export function historiesIn(disk: ReadingDisk, path: string): HistoryFolder[] {
 }
 
 /** All histories of a backup, if a person has named only this one. */
-export function historiesBeside(disk: ReadingDisk, history: HistoryFolder): HistoryFolder[] {
-  const backup = /^(.*[\\/])history-\d{3,9}[\\/]version-2$/.exec(history.files)?.[1];
-  return history.number > 0 || backup === undefined ? [] : historiesOf(disk, backup);
+export const historiesBeside = (disk: ReadingDisk, history: HistoryFolder): HistoryFolder[] =>
+  history.number > 0 ? [] : historiesAround(disk, history);
+
+function historiesAround(disk: ReadingDisk, { files }: HistoryFolder): HistoryFolder[] {
+  const backup = FILES_IN_BACKUP.exec(files)?.[1];
+  return backup === undefined ? [] : historiesOf(disk, backup);
 }
+
+/** The number of a history, also if a person has named only this one. */
+export const numberInName = ({ files }: HistoryFolder): number =>
+  Number(FILES_IN_BACKUP.exec(files)?.[2] ?? 0);
+
+export const hasSuccessor = (disk: ReadingDisk, history: HistoryFolder): boolean =>
+  historiesAround(disk, history).some(({ number }) => number > numberInName(history));
 
 export const dirsOf = ({ files, logs }: HistoryFolder): DataDirs => ({
   snapshots: files,

@@ -5,10 +5,10 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "node:test";
 import { Backup, type BackupOptions } from "../../lib/backup/backup.ts";
 import { find, type Range, rangesIn, type Target } from "../../lib/backup/contents.ts";
-import { runAround } from "../../lib/backup/deletions.ts";
 import { epochAfter } from "../../lib/backup/epoch.ts";
 import { historyFolder, readCovers } from "../../lib/backup/histories.ts";
 import { planKeep, removeAll } from "../../lib/backup/keep.ts";
+import { nearbyRuns } from "../../lib/backup/nearby_runs.ts";
 import { forgetMembership, rebuildSteps, writeDataDir } from "../../lib/backup/rebuild.ts";
 import { finishRemains } from "../../lib/backup/remains.ts";
 import { Fault, isFault } from "../../lib/base/errors.ts";
@@ -355,7 +355,7 @@ describe("a backup", () => {
     const [{ history }] = rangesIn(disk, BACKUP);
     const read = disk.read.bind(disk);
     disk.read = (path, ...part) => path.endsWith("log.1") ? assert.fail(path) : read(path, ...part);
-    assert.equal(atOnce(runAround(disk, history, "/", 4n)).top, "/a");
+    assert.equal(atOnce(nearbyRuns(disk, history, "/", 4n)).run.top, "/a");
   });
 
   it("has the state of a snapshot that is newer than its logs", () => {

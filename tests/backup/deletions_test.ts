@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { gapsSince, lastRuns, runAround, runFromHole } from "../../lib/backup/deletions.ts";
+import { gapsSince, lastRuns } from "../../lib/backup/deletions.ts";
+import { nearbyRuns } from "../../lib/backup/nearby_runs.ts";
+import { placeOf } from "../../lib/backup/place_of_state.ts";
 import { atOnce } from "../../lib/base/steps.ts";
 import { filesOf, logName } from "../../lib/store/names.ts";
 import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
@@ -95,13 +97,15 @@ const AROUND = [
   ["a-/u | a-/v | a-/w | a-/x | a-/y | a-/z", 6, "a 1-6: 6 /u"],
   ["a-/x | b=/x | 5000 a-/y", 3, "a 1-3: 2 /x"],
   ["a-/x | b=/x | 5001 a-/y | 6000 b-/z | b-/w", 3, "a 3-3: 1 /y", /log.[15]/],
-  ["a-/x | b=/x | b=/x", 3, null, /log.1/],
+  ["a-/x | b=/x | 5001 b=/x", 3, null, /log.1/],
+  ["a-/x | b=/x | b=/x", 3, "a 1-1: 1 /x"],
+  ["a-/x | b=/x | b=/x a-/y", 3, "a 1-4: 2 /x"],
 ];
 for (const [story, zxid, expected, far = /^$/] of AROUND) {
   it(`the run around ${zxid} in ${story} is ${expected}`, () => {
     const { disk, histories } = logged(story);
     breakDisk(disk, "read", far, BUG);
-    const run = atOnce(runAround(disk, histories[0], "/", BigInt(zxid)));
+    const { run } = atOnce(nearbyRuns(disk, histories[0], "/", BigInt(zxid)));
     assert.equal(run && runText(run), expected);
   });
 }
@@ -183,8 +187,10 @@ for (const [story, expected] of FROM_HOLE) {
   it(`${expected ? "a" : "no"} run may have begun in the lost first log of ${story}`, () => {
     const { disk, histories } = logged(story);
     disk.remove("/saved/version-2/log.1");
-    const run = atOnce(runFromHole(disk, histories[0], "/", 1n));
-    assert.equal(run && Number(run.first), expected);
+    const [history, tree] = [histories[0], Object.assign(treeAfter([]), { lastZxid: 1n })];
+    const { kind } = atOnce(placeOf(disk, { history, tree, path: "/", deletions: [1n] }));
+    const { next } = atOnce(nearbyRuns(disk, history, "/", 1n));
+    assert.equal(kind === "afterGap" ? Number(next.first) : null, expected);
     assert.equal(gapsIn({ disk, histories }, true), story.endsWith("#1") || expected ? "none" : "");
   });
 }

@@ -180,7 +180,10 @@ for (const [sign, leave] of Object.entries(SIGNS_OF_A_GAP)) {
       assert.doesNotMatch(await run(line), /gap/);
       leave(files);
       const said = await run(line);
-      assert.match(said, /^0 .*--before 0x4\n.*warning: .*before the gap: --to 0x5\n$/s);
+      assert.match(
+        said,
+        /^0 .*--before 0x4\n.*warning: .*before the gap: --to 0x5\n.*: --before 0x4\n$/s,
+      );
       assert.equal(said.match(/warning/g).length, 1);
     });
   }

@@ -2,13 +2,22 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { startServer } from "../../mod.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
+import { undoWithGaps } from "../undo/gap_seeds.ts";
 import { undoInJava } from "../undo/java_story.ts";
 import { runUndo } from "../undo/undo_seeds.ts";
 
 it("an undo keeps its promises under 1,000 seeds", async () => {
   for (let seed = 1; seed <= 1000; seed++) {
     assert.deepEqual((await runUndo(seed)).wrong, [], `seed ${seed}`);
+  }
+});
+
+it("exit code 0 means the whole subtree, wherever the gaps are, under 3,000 seeds", async () => {
+  await using server = await startServer({ settings: ["forceSync=no"] });
+  for (let seed = 1; seed <= 3000; seed++) {
+    assert.deepEqual(await undoWithGaps(seed, server.connectString), [], `seed ${seed}`);
   }
 });
 

@@ -265,6 +265,20 @@ export const GUARD_MUTANTS = rows<string>(
   ],
   // undo.md
   [
+    "a run of deletions ends where its history ends",
+    "backup/place_of_state.ts",
+    "return hasSuccessor(disk, history) ||",
+    "return false ||",
+    "undo/deletions",
+  ],
+  [
+    "a new child hides the deletions of a gap",
+    "backup/place_of_state.ts",
+    "return isOverwritten &&",
+    "return false &&",
+    "backup/place_of_state",
+  ],
+  [
     "an undo overwrites a write that came after its plan",
     "undo/writer.ts",
     "saved.data, { version })",
@@ -345,6 +359,13 @@ export const GUARD_MUTANTS = rows<string>(
     "admin/health",
   ],
   // backup.md
+  [
+    "a suspended backup covers the time that it has missed",
+    "backup/coverage.ts",
+    "now - this.#askedAt > SUSPENDED_MS",
+    "false",
+    "backup/backup",
+  ],
   [
     "a multi shows in a snapshot only with all its parts",
     "backup/fuzziness.ts",

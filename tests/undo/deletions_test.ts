@@ -10,6 +10,8 @@ import { hex } from "../../lib/base/ids.ts";
 import { connect, part, startServer } from "../../mod.ts";
 import { SeededRandom } from "../support/data/store_kit.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
+import { eventually } from "../support/until.ts";
+import { undoWithGaps } from "./gap_seeds.ts";
 
 /** Small logs, so that a run lies in several. */
 const SETTINGS = ["preAllocSize=64", "forceSync=no", "snapCount=20"];
@@ -80,9 +82,10 @@ for (const [seed, batch] of [1, 1, 7, 50, 120].entries()) {
   });
 }
 
-// A backup or a member that catches up by a snapshot lacks the first deletions.
-for (let seed = 0; seed < 4; seed++) {
-  it(`a deleteall that began in a gap does not count as restored, seed ${seed}`, async () => {
+// A backup or a member that catches up by a snapshot lacks some deletions.
+for (let seed = 0; seed < 6; seed++) {
+  const began = seed < 4 ? "in" : "before";
+  it(`a deleteall that began ${began} a gap does not count as restored, seed ${seed}`, async () => {
     const random = new SeededRandom(seed);
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-deletions-"));
     try {
@@ -93,6 +96,7 @@ for (let seed = 0; seed < 4; seed++) {
       await using operator = connect(server.connectString);
       const paths = Array.from({ length: 30 }, (_, at) => `/app/${at % 3}/${at}`).sort();
       for (const path of paths) await operator.create(path, "", { parents: true });
+      for (const path of paths.splice(0, began === "in" ? 0 : 3)) await operator.delete(path);
       cpSync(files, join(dir, "backup/history-001/version-2"), { recursive: true });
       for (const path of paths.splice(0, 1 + random.below(25))) await operator.delete(path);
       if (seed % 2 === 1) await operator.set("/app", "busy");
@@ -102,6 +106,8 @@ for (let seed = 0; seed < 4; seed++) {
       await server.stop();
       const old = readdirSync(files);
       await using _again = await startServer({ dataDir: join(dir, "live"), clientPort, settings });
+      const isNewSnapshot = (name) => /^snapshot\.\w+$/.test(name) && !old.includes(name);
+      await eventually(() => readdirSync(files).some(isNewSnapshot), "the snapshot is complete");
       await operator.exists("/");
       for (const path of paths) await operator.delete(path);
       const second = join(dir, "backup/history-002/version-2");
@@ -115,9 +121,16 @@ for (let seed = 0; seed < 4; seed++) {
       const alone = await run("restore backup/history-002 --path /app");
       assert.match(alone, /^0 .*warning: .* may have begun earlier\nnote: .*before-sync-/s);
       const into = `--path /app --into ${server.connectString}`;
-      const [partial, whole] = [/\S+ --before \w+/, /\S+ --to \w+/].map((hint) => hint.exec(found));
-      assert.match(await run(`restore ${partial} ${into} --dry-run`), /^4 .*warning: .*may be in/s);
-      assert.match(await run(`restore ${partial} ${into}`), /^4 .*\nnot confirmed: .*middle of a/s);
+      const hints = found.match(/\S+ --(before|to) \w+/g);
+      const whole = hints.pop();
+      assert.equal(hints.length, began === "in" ? 1 : 2);
+      for (const hint of hints) {
+        assert.match(await run(`restore ${hint} ${into} --dry-run`), /^4 .*warning: .*may be in/s);
+        assert.match(
+          await run(`restore ${hint} ${into} --overwrite`),
+          /^4 .*\nnot confirmed: .*middle of a/s,
+        );
+      }
       assert.match(await run(`restore ${whole} ${into} --overwrite`), /^0 .*\nrestored: \/app/s);
       assert.equal((await operator.children("/app/0")).length, 10);
     } finally {
@@ -125,3 +138,10 @@ for (let seed = 0; seed < 4; seed++) {
     }
   });
 }
+
+it("exit code 0 means the whole subtree, wherever the gaps are, under 60 seeds", async () => {
+  await using server = await startServer({ settings: SETTINGS });
+  for (let seed = 1; seed <= 60; seed++) {
+    assert.deepEqual(await undoWithGaps(seed, server.connectString), [], `seed ${seed}`);
+  }
+});

@@ -1,18 +1,12 @@
 // Finds an accident for `zkpeer restore`: the last deletions in a subtree, and whether a chosen
 // state already lacks some of what they deleted.
 
-import {
-  gapsSince,
-  type Hole,
-  lastRuns,
-  type Run,
-  runAround,
-  runFromHole,
-} from "../../backup/deletions.ts";
-import type { Stop } from "../../backup/gaps.ts";
+import { gapsSince, lastRuns } from "../../backup/deletions.ts";
 import { dirsOf } from "../../backup/histories.ts";
+import { placeOf, RECENT_TXNS } from "../../backup/place_of_state.ts";
+import type { Cut, Run } from "../../backup/runs.ts";
 import type { Lookup, State } from "../../backup/state.ts";
-import { counterOf, epochOf, hex, type Zxid } from "../../base/ids.ts";
+import { hex } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
 import { HostDisk } from "../../host/disk.ts";
 import type { ReadingDisk } from "../../store/reading_disk.ts";
@@ -27,10 +21,10 @@ import { pointText, timeText } from "../frame/moment.ts";
 import { Refusal } from "../frame/options.ts";
 import { hasHistories } from "./states.ts";
 
-/** A deletion within so many transactions, or this time, before a state may be its accident. */
-const RECENT_TXNS = 1000n;
+/** A deletion within this time before a state may be its accident. */
 const RECENT_MS = 60_000;
 
+const MAY_BE_INSIDE = "this state may be in the middle of a run of deletions";
 const REPLACED_NOTE = "note: a leader has replaced older files of this server; to search them, " +
   "copy the files before-sync-ZXID.* of one ZXID to a new folder, without that prefix\n";
 
@@ -43,6 +37,9 @@ const runText = ({ session, isShared, count, top, from, until }: Run): string =>
   `session ${hex(session)}${isShared ? " and others" : ""} deleted ${znodesText(count)}, ` +
   `such as ${top}, ` +
   (from === until ? `at ${timeText(from)}` : `from ${timeText(from)} to ${timeText(until)}`);
+
+const routineText = ({ isRoutine }: Run): string =>
+  isRoutine ? "; it looks like the work of a consumer or a lock" : "";
 
 /** Histories may use the same zxids, so the option alone is not enough if there are several. */
 const beforeText = ({ history, first }: Run, hasSeveral: boolean): string =>
@@ -63,7 +60,7 @@ export async function showAccident(
     if (source.kind === "snapshot") {
       throw new Refusal("a snapshot has one state and no deletions: use --to latest");
     }
-    const stops: Stop[] = [];
+    const stops: Cut[] = [];
     const runs = yield* lastRuns(disk, source.histories, path, (stop) => stops.push(stop));
     const gaps = yield* gapsSince(disk, stops, runs[0] ?? null);
     const hasReplaced = source.histories.some((each) =>
@@ -76,9 +73,8 @@ export async function showAccident(
   const [main] = runs;
   for (const run of runs) {
     const kind = run === main ? "the last" : isLater(run, main) ? "a later" : "a larger";
-    const routine = run.isRoutine ? "; it looks like the work of a consumer or a lock" : "";
     io.stdout.write(
-      `${readable(`${kind} run of deletions in ${path}: ${runText(run)}${routine}`)}\n` +
+      `${readable(`${kind} run of deletions in ${path}: ${runText(run)}${routineText(run)}`)}\n` +
         `  the state before it: ${readable(beforeText(run, hasSeveral))}\n`,
     );
   }
@@ -97,14 +93,21 @@ export async function showAccident(
   return true;
 }
 
-function gapText({ kind, history, last }: Stop, hasSeveral: boolean): string {
+function gapText({ kind, history, last, open }: Cut, hasSeveral: boolean): string {
   if (kind === "start") {
     return "warning: the logs begin just before the last run, and it may have begun earlier\n";
   }
   const folder = readable(history.path);
   const [place, state] = last === null ? [folder, "latest"] : [pointText(last), hex(last.zxid)];
+  const runs = [false, true].flatMap((is) => open.find((run) => run.isRoutine === is) ?? []);
+  const beginnings = runs.map((run) =>
+    `  it may have begun just before the gap: ${readable(runText(run))}${routineText(run)}\n` +
+    `  the state before that: ${readable(beforeText(run, hasSeveral))}\n`
+  );
   return `warning: the logs have a gap after ${place}, and the accident may lie in it\n` +
-    `  the state before the gap: ${hasSeveral ? `${folder} ` : ""}--to ${state}\n`;
+    `  the state before the gap: ${hasSeveral ? `${folder} ` : ""}--to ${state}\n${
+      beginnings.join("")
+    }`;
 }
 
 export interface Doubt {
@@ -115,29 +118,32 @@ export interface Doubt {
 
 /** The subtree's stats show deletions too. They count where the logs have a gap. */
 export async function doubtOf(
-  { point, history, ranges }: Lookup & State,
+  { point, history, ranges, tree }: Lookup & State,
   path: string,
   { lastDeletion, deletions }: Subtree,
   io: CliIo,
 ): Promise<Doubt | null> {
   const { zxid, time } = point;
-  const run = history && await fromLogs(io, (disk) => runAround(disk, history, path, zxid));
+  const place = history &&
+    await fromLogs(io, (disk) => placeOf(disk, { history, tree, path, deletions }));
   const hasSeveral = hasHistories(ranges);
-  if (run && run.last > zxid) {
-    const text = `this state is in the middle of a run of deletions: ${runText(run)}; ` +
-      `the state before it is ${beforeText(run, hasSeveral)}`;
+  if (place?.kind === "inside") {
+    const text = `this state is in the middle of a run of deletions: ${runText(place.run)}; ` +
+      `the state before it is ${beforeText(place.run, hasSeveral)}`;
     return { text, inside: "yes" };
   }
-  const next = history && deletions.length > 0
-    ? await fromLogs(io, (disk) => runFromHole(disk, history, path, zxid))
-    : null;
-  const hole = next?.hole;
-  if (hole && deletions.some((deletion) => isNearEndOf(hole, deletion))) {
-    const text = "this state may be in the middle of a run of deletions: znodes were deleted " +
-      `in a gap of the logs before ${hex(hole.next)}, and more at ${hex(next.first)}; ` +
-      "use a state before that gap";
+  if (place?.kind === "beforeGap") {
+    const text = `${MAY_BE_INSIDE}: ${runText(place.run)}, and then the logs have a gap; ` +
+      `if that was part of the accident, use ${beforeText(place.run, hasSeveral)}`;
     return { text, inside: "maybe" };
   }
+  if (place?.kind === "afterGap") {
+    const text =
+      `${MAY_BE_INSIDE}: it may have begun in a gap of the logs just before this state; ` +
+      "to find a state before that gap, name the whole backup and give only --path";
+    return { text, inside: "maybe" };
+  }
+  const run = place?.run;
   if (run && (zxid - run.last < RECENT_TXNS || (time ?? Infinity) - run.until < RECENT_MS)) {
     const text = `shortly before this state, ${runText(run)}; ` +
       `if that was part of the accident, use ${beforeText(run, hasSeveral)}`;
@@ -147,10 +153,4 @@ export async function doubtOf(
   const text = `${hex(lastDeletion)} had already deleted znodes below ${path}; ` +
     "if it was part of the accident, choose an earlier moment";
   return { text, inside: "no" };
-}
-
-/** The zxids do not tell how long an older epoch went on. */
-function isNearEndOf({ last, next }: Hole, zxid: Zxid): boolean {
-  const distance = epochOf(zxid) === epochOf(next) ? next - zxid : counterOf(next);
-  return last < zxid && zxid < next && distance < RECENT_TXNS;
 }
