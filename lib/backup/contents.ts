@@ -223,6 +223,9 @@ export function find(
       if (place === undefined) return { nearest: nearZxid(ranges, zxid) };
       const { found, isFound } = place;
       if (isFound) return found;
+      // A range that begins with this zxid has no state before it.
+      const [older] = found.point.zxid === zxid ? nearZxid(ranges, zxid) : [];
+      if (older !== undefined && older.zxid < zxid) return { nearest: [older, found.point] };
       return { nearest: [found.point, ...(found.next === null ? [] : [pointOf(found.next)])] };
     }
     case "time": {

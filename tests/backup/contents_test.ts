@@ -79,6 +79,8 @@ describe("a search for a state", () => {
     ["s0 1-3", "time", { 9: "near 1", 10: "1>2", 30: "3>", 31: "near 3" }],
     ["s3", "time", { 30: "near" }],
     ["s3 to=50", "time", { 50: "near 3" }],
+    [["s0 1-2", "s5 6"], "before", { 5: "near 2 5" }],
+    [["s2 3", "s5 6"], "before", { 2: "near 2 3" }],
     ["s3", "before", { 3: "near 3" }],
     ["s3@5 1-4", "time", { 5: "3>4" }], // the observer's clock is behind the leader's
     ["s0 1-3 7-9", "zxid", { 3: "3>7", 4: "near 3 7" }],

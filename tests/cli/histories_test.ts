@@ -9,7 +9,7 @@ import { adler32 } from "../../lib/base/adler32.ts";
 import { HostDisk } from "../../lib/host/disk.ts";
 import { LogReader } from "../../lib/store/log/reader.ts";
 import { decodeTxn, makeTxn } from "../../lib/txn/txn.ts";
-import { connect, startServer } from "../../mod.ts";
+import { connect, part, startServer } from "../../mod.ts";
 import { logOf } from "../backup/folders.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { filesIn } from "./server_folders.ts";
@@ -112,6 +112,35 @@ story("a history whose logs have a hole at a zxid still counts", async ({ run, d
   makeHole(dir);
   assert.match(await run("restore backup --to 0x3 --data-dir out"), /^2 .*several.*a hole there/);
   assert.match(await run("restore backup --to 0x3 --check"), /^2 .*does not have 0x3/s);
+});
+
+story("a state before a gap says that it lacks the gap", async ({ run, dir }) => {
+  makeHole(dir);
+  const check = (zxid) => run(`restore backup/history-002 --to ${zxid} --check`);
+  assert.match(await check("0x2"), /\nnot in it: a gap in the logs, and then \S+ zxid 0x6 /);
+  assert.match(await check("0x1"), /\nnot in it: \S+ zxid 0x2 /);
+});
+
+story("a check prints no protected data and no hash of a password", async ({ run, write }) => {
+  const writeOnly = [{ perms: 2, id: { scheme: "world", id: "anyone" } }];
+  await write("history-003", async (zk) => {
+    await zk.create("/key", "secret", { acl: writeOnly }); // 0x3
+    await zk.set("/key", "secret");
+    await zk.transaction([part.set("/app", "open"), part.set("/key", "secret")]);
+    await zk.setAcl("/app", [{ perms: 31, id: { scheme: "digest", id: "me:secret" } }]);
+  });
+  const lines = [
+    /create2? \/app "history-003"/,
+    /create2? \/key /,
+    /setData \/key /,
+    /multi \/app \/key /,
+    /setACL \/app /,
+  ];
+  for (const [at, line] of lines.entries()) {
+    const said = await run(`restore backup/history-003 --before 0x${2 + at} --check`);
+    assert.match(said, line);
+    assert.doesNotMatch(said, /secret/);
+  }
 });
 
 story("the finder orders runs by their history first", async ({ run, write }) => {

@@ -3,6 +3,7 @@
 import type { Range, Target } from "../../backup/contents.ts";
 import type { Lookup, State } from "../../backup/state.ts";
 import { hex } from "../../base/ids.ts";
+import { follows } from "../../store/log/history.ts";
 import { readable } from "../../text/safe.ts";
 import { validatePath } from "../../tree/paths.ts";
 import { readState } from "../../wiring/saved_state.ts";
@@ -58,7 +59,8 @@ function targetText(target: Target): string {
 export function stateText({ point, history, next, until, tree, ranges }: Lookup & State): string {
   const after = next === null
     ? `the end of this part of the backup, ${timeText(until)}`
-    : readable(txnSummary(next));
+    : (follows(point.zxid, next.header.zxid) ? "" : "a gap in the logs, and then ") +
+      readable(txnSummary(next, tree));
   const folder = history !== null && hasHistories(ranges)
     ? `history: ${readable(history.path)}\n`
     : "";

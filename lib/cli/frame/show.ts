@@ -2,10 +2,12 @@
 // it is text, otherwise as base64.
 
 import { Buffer } from "node:buffer";
+import { Perm } from "../../auth/acl.ts";
 import { hex } from "../../base/ids.ts";
 import { parentPath } from "../../client/values.ts";
 import type { Json } from "../../codec/json.ts";
 import type { ACL, StatPersisted } from "../../records/data.ts";
+import type { TreeView } from "../../tree/view.ts";
 import { errorName, opName } from "../../txn/opcodes.ts";
 import type { Txn, TxnBody } from "../../txn/txn.ts";
 
@@ -27,10 +29,15 @@ export function txnText({ header, body, digest }: Txn, what: string = bodyText(b
     `cxid ${header.cxid} ${opName(header.type)} ${what}${sum}`;
 }
 
-/** As {@link txnText}, but a large multi is `of 1000 parts: 1000 delete in /app`. */
-export function txnSummary(txn: Txn): string {
+/**
+ * As {@link txnText}, but a large multi is `of 1000 parts: 1000 delete in /app`. A write to a
+ * protected znode of `tree` shows only its path, for output that may end up in logs and mails.
+ */
+export function txnSummary(txn: Txn, tree?: TreeView): string {
   const { body } = txn;
-  if (body.kind !== "multi" || body.parts.length <= PARTS_MAX) return txnText(txn);
+  if (body.kind !== "multi" || body.parts.length <= PARTS_MAX) {
+    return txnText(txn, tree && isSecret(body, tree) ? txnPaths(body).join(" ") : bodyText(body));
+  }
   const counts = new Map<number, number>();
   for (const { type } of body.parts) counts.set(type, (counts.get(type) ?? 0) + 1);
   const ops = [...counts].map(([type, count]) => `${count} ${opName(type)}`).join(", ");
@@ -38,6 +45,17 @@ export function txnSummary(txn: Txn): string {
   const where = paths.length === 0 ? "" : ` in ${paths.reduce(commonSubtree)}`;
   return txnText(txn, `of ${body.parts.length} parts: ${ops}${where}`);
 }
+
+function isSecret(body: TxnBody, tree: TreeView): boolean {
+  if (body.kind === "multi") return body.parts.some((part) => isSecret(part.body, tree));
+  if ("record" in body && "acl" in body.record) return !isPublic(body.record.acl ?? []);
+  const node = body.kind === "setData" ? tree.get(body.record.path ?? "") : undefined;
+  return node !== undefined && !isPublic(tree.aclShown(node));
+}
+
+/** Everybody may read the data, and the list has no hash of a password. */
+const isPublic = (acl: readonly ACL[]): boolean =>
+  acl.every(({ perms, id }) => id.scheme === "world" && (perms & Perm.READ) !== 0);
 
 function commonSubtree(one: string, other: string): string {
   let top = one;
