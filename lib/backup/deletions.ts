@@ -2,9 +2,26 @@
 
 import type { Steps } from "../base/steps.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
-import { brokenSeams, endsEarly, isStartOfEnsemble, type Stop, txnsWithStops } from "./gaps.ts";
-import { type HistoryFolder, numberInName } from "./histories.ts";
-import { type Cut, isLater, PAUSE_MS, type Run, Runs } from "./runs.ts";
+import {
+  brokenSeams,
+  endsEarly,
+  isStartOfAll,
+  isStartOfEnsemble,
+  type Stop,
+  txnsWithStops,
+} from "./gaps.ts";
+import type { HistoryFolder } from "./histories.ts";
+import {
+  type Cut,
+  headOf,
+  isAllLogged,
+  isLater,
+  mayResume,
+  PAUSE_MS,
+  type Run,
+  Runs,
+  STALL_MS,
+} from "./runs.ts";
 
 /**
  * The runs that someone would look for, each once. The likeliest accident is the first. `stopped`
@@ -57,19 +74,23 @@ export function* gapsSince(
   const gaps = stopsNear(near.filter((stop) => stop.kind !== "seam" || broken.has(stop)), run);
   // The end of a history stands for the gap before the next one.
   return gaps.filter((stop) =>
-    stop.kind !== "start" || (stop === stops[0] && run !== null && mayBeOlder(run, stop))
+    stop.kind !== "start" || (stop === stops[0] && run !== null && mayBeOlder(headOf(run), stop))
   );
 }
 
 /** The stops after the beginning of a run, and those before it through which it may have come. */
 function stopsNear(stops: readonly Cut[], run: Run | null): readonly Cut[] {
   if (run === null) return stops;
-  let earliest = run.from;
+  const head = headOf(run);
+  const runs = [head];
+  let nextGap = Infinity;
   const far = stops.findLastIndex((stop) => {
-    const isNear = stop.next === null || isAfterStart(stop, run) ||
-      (earliest - stop.until <= PAUSE_MS && !isStartOfEnsemble(stop));
-    if (stop.last !== null) earliest = Math.min(earliest, stop.open[0]?.from ?? stop.from);
-    return !isNear;
+    const isReached = nextGap - stop.until <= STALL_MS ||
+      runs.some((each) => each.from - stop.until <= PAUSE_MS || mayResume(each, stop));
+    runs.push(...stop.open.map(headOf));
+    if (stop.last !== null && !isAfterStart(stop, head)) nextGap = stop.from;
+    return !(stop.next === null || isAfterStart(stop, head) ||
+      (isReached && !isStartOfEnsemble(stop)));
   });
   return stops.slice(far + 1);
 }
@@ -77,7 +98,7 @@ function stopsNear(stops: readonly Cut[], run: Run | null): readonly Cut[] {
 const isAfterStart = ({ history, last }: Stop, run: Run): boolean =>
   history === run.history ? (last?.zxid ?? 0n) >= run.first : history.number > run.history.number;
 
-/** Whether a run may have begun before the start of all logs. */
-const mayBeOlder = (run: Run, { history, until }: Stop): boolean =>
-  run.history === history && run.from - until <= PAUSE_MS &&
-  (!run.isNew || numberInName(history) > 1);
+/** Whether a run may have begun before the start of the logs that were read. */
+const mayBeOlder = (run: Run, start: Stop): boolean =>
+  !isStartOfAll(start) ||
+  (run.history === start.history && run.from - start.until <= PAUSE_MS && !isAllLogged(run));

@@ -14,7 +14,14 @@ import { missesDigest } from "../tree/locale_digest.ts";
 import type { Tree } from "../tree/tree.ts";
 import { decodeTxn, type Txn } from "../txn/txn.ts";
 import { hasSnapshotBetween, type Point, pointOf, unheard } from "./contents.ts";
-import { dirsOf, type HistoryFolder, logsOf, readCovers, snapshotsOf } from "./histories.ts";
+import {
+  dirsOf,
+  type HistoryFolder,
+  logsOf,
+  numberInName,
+  readCovers,
+  snapshotsOf,
+} from "./histories.ts";
 import { offlineTreeOptions, rebuildSteps } from "./rebuild.ts";
 
 /** A place in the logs where the next transaction does not have the next zxid. */
@@ -31,6 +38,8 @@ export interface Stop {
    */
   readonly from: Millis;
   readonly until: Millis;
+  /** A snapshot lies in it, as after a catch-up. */
+  readonly hasSnapshot: boolean;
 }
 
 type Seam = Pick<Stop, "last" | "next">;
@@ -77,7 +86,8 @@ export function* txnsWithStops(
     const idleUntil = kind === "end" && covers.to !== covers.from ? covers.to : null;
     const from = Math.max(last?.time ?? -Infinity, idleUntil ?? -Infinity);
     const until = Math.min(next?.time ?? Infinity, idleFrom ?? Infinity);
-    stopped({ kind, history, last, next, from, until });
+    const hasSnapshot = base !== undefined && base.zxid > (last?.zxid ?? -1n);
+    stopped({ kind, history, last, next, from, until, hasSnapshot });
   };
   for (const txn of txnsOf(disk, logs, () => isDamaged = true)) {
     const next = pointOf(txn);
@@ -96,6 +106,10 @@ export function* txnsWithStops(
     (last !== null && (last.zxid < saved || hasSnapshotBetween(snapshots, last.zxid, null)));
   stopAt(isGap ? "gap" : "end", null);
 }
+
+/** No state is older than this stop. */
+export const isStartOfAll = ({ last, history }: Stop): boolean =>
+  last === null && numberInName(history) <= 1;
 
 /** Nothing can be missing before the first transaction of an ensemble. */
 export const isStartOfEnsemble = ({ last, next }: Stop): boolean =>

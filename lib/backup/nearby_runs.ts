@@ -7,7 +7,7 @@ import type { ReadingDisk } from "../store/reading_disk.ts";
 import type { Txn } from "../txn/txn.ts";
 import { type Stop, txnsWithStops } from "./gaps.ts";
 import { dirsOf, type HistoryFolder, logsOf } from "./histories.ts";
-import { type Cut, isLater, PAUSE_MS, type Run, Runs } from "./runs.ts";
+import { type Cut, headOf, isLater, type Run, Runs, STALL_MS } from "./runs.ts";
 
 /** Routine runs occur only in the stops. */
 export interface Nearby {
@@ -41,12 +41,13 @@ export function* nearbyRuns(
     };
     const isOver = ({ header }: Txn): boolean => {
       if (header.zxid <= zxid) nearby.time = Number(header.time);
-      else if (Number(header.time) - resumedAt <= PAUSE_MS) lastBegin = header.zxid;
+      else if (Number(header.time) - resumedAt <= STALL_MS) lastBegin = header.zxid;
       else return !runs.hasOpen(lastBegin);
       return false;
     };
     yield* runs.read(txnsWithStops(disk, history, stopped, since), isOver);
-    if (since === 0n || (nearby.run?.from ?? nearby.time) - runs.began > PAUSE_MS) return nearby;
+    const earliest = nearby.run === null ? nearby.time : headOf(nearby.run).from;
+    if (since === 0n || earliest - runs.began > STALL_MS) return nearby;
   }
 }
 

@@ -2,7 +2,7 @@
 // subtree. That needs a deletion before the state and one after it. A gap can hide either:
 //
 //                             the later one is logged    the later one may be in a gap
-//   the earlier is logged     inside                     beforeGap
+//   the earlier is logged     inside, inStall            beforeGap
 //   it may be in a gap        afterGap                   afterGap
 
 import { counterOf, epochOf, maxOf, type Zxid } from "../base/ids.ts";
@@ -13,10 +13,10 @@ import { filesOf, SNAPSHOT } from "../store/names.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import { ROOT, type Znode } from "../tree/nodes.ts";
 import { CONFIG_PATH, type Tree } from "../tree/tree.ts";
-import { endsEarly, isBrokenSeam, isStartOfEnsemble, type Stop } from "./gaps.ts";
-import { hasSuccessor, type HistoryFolder, numberInName } from "./histories.ts";
+import { endsEarly, isBrokenSeam, isStartOfAll, isStartOfEnsemble, type Stop } from "./gaps.ts";
+import { hasSuccessor, type HistoryFolder } from "./histories.ts";
 import { isAfter, isBefore, type Nearby, nearbyRuns } from "./nearby_runs.ts";
-import { PAUSE_MS, type Run } from "./runs.ts";
+import { type Cut, headOf, isAllLogged, mayResume, PAUSE_MS, type Run, STALL_MS } from "./runs.ts";
 
 /** Where the logs give no times, a deletion within so many transactions counts as recent. */
 export const RECENT_TXNS = 1000n;
@@ -30,7 +30,7 @@ export interface SavedSubtree {
 }
 
 export type Place =
-  | { readonly kind: "inside" | "beforeGap"; readonly run: Run }
+  | { readonly kind: "inside" | "inStall" | "beforeGap"; readonly run: Run }
   | { readonly kind: "afterGap" }
   /** `run` is the last one shortly before the state. */
   | { readonly kind: "outside"; readonly run: Run | null };
@@ -41,64 +41,81 @@ export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
   const nearby = yield* nearbyRuns(disk, history, path, zxid);
   const { run, next, stops } = nearby;
   if (run !== null && run.last > zxid) return { kind: "inside", run };
+  if (next?.resumes && next.resumes.first <= zxid) return { kind: "inStall", run: next.resumes };
   for (const stop of stops.filter((stop) => isAfter(stop, zxid))) {
-    const open = stop.open.filter(({ first }) => first <= zxid);
-    // A consumer is at work at every gap. It counts only if the gap may have the accident.
-    const countsRoutine = stop.from - nearby.time <= PAUSE_MS &&
-      (next === null || isBefore(stop, next.first));
-    const cut = open.find((run) => !run.isRoutine) ?? (countsRoutine ? open[0] : undefined);
-    if (cut && (yield* isGapAfter(disk, stop, zxid))) return { kind: "beforeGap", run: cut };
+    const cut = runInto(stop, nearby, zxid);
+    if (cut && (yield* isGapAfter(disk, stop, zxid))) {
+      return { kind: "beforeGap", run: headOf(cut) };
+    }
   }
   for (const stop of stops.filter((stop) => isBefore(stop, zxid) && !isStartOfEnsemble(stop))) {
-    const time = yield* nextDeletionTime(disk, stop, nearby, zxid);
-    if (time !== null && (yield* mayHaveDeleted(disk, stop, saved, time))) {
-      return { kind: "afterGap" };
-    }
+    if (yield* mayGoOn(disk, stop, saved, nearby)) return { kind: "afterGap" };
   }
   return { kind: "outside", run };
 }
 
-/** The earliest time of a deletion after the state that could continue a run from `stop`. */
-function* nextDeletionTime(
-  disk: ReadingDisk,
-  stop: Stop,
-  { next, stops }: Nearby,
-  zxid: Zxid,
-): Steps<Millis | null> {
-  const latest = stop.until + PAUSE_MS;
-  const isLogged = next !== null && next.from <= latest && !(next.isNew && isStartOfAll(stop));
-  // Without an older state, a doubt that has no logged deletion helps nobody.
-  for (const later of isStartOfAll(stop) ? [] : stops.filter((each) => isAfter(each, zxid))) {
-    if (later.from > (isLogged ? next.from : latest)) break;
-    if (yield* isGapAfter(disk, later, zxid)) return later.from;
-  }
-  return isLogged ? next.from : null;
+/** A run that began before the state, and may go on in a later stop. */
+function runInto(stop: Cut, { time, next }: Nearby, zxid: Zxid): Run | undefined {
+  const open = stop.open.filter(({ first }) => first <= zxid);
+  const sweeping = open.find((run) => !run.isRoutine && stop.from - run.until <= PAUSE_MS);
+  // Consumers and pauses are common. They count only if the logs show no accident before the stop.
+  if (sweeping !== undefined || (next !== null && !isBefore(stop, next.first))) return sweeping;
+  return open.find((run) => !run.isRoutine || stop.from - time <= PAUSE_MS);
 }
 
-/** Whether the stats allow a deletion in `stop`, at most a pause before `time`. */
+/** Whether an earlier stop may have deletions that go on after the state. */
+function* mayGoOn(
+  disk: ReadingDisk,
+  stop: Stop,
+  saved: SavedSubtree,
+  { next, stops }: Nearby,
+): Steps<boolean> {
+  const { tree: { lastZxid: zxid } } = saved;
+  if (isStartOfAll(stop)) {
+    // No older state could help, so only the clearest signs count.
+    if (next === null || isAllLogged(next) || next.from - stop.until > PAUSE_MS) return false;
+    const old = lastOldWrite(saved.tree, next.from, PAUSE_MS);
+    return shownDeletions(stop, saved, old).some((each) => isNearEnd(stop, each));
+  }
+  for (const later of stops.filter((each) => isAfter(each, zxid))) {
+    if (later.from - stop.until > STALL_MS || (next !== null && !isBefore(later, next.first))) {
+      break;
+    }
+    if (!(yield* mayHaveDeleted(disk, stop, saved, later.from, STALL_MS))) break;
+    if (yield* isGapAfter(disk, later, zxid)) return true;
+  }
+  if (next === null) return false;
+  const pauseMs = mayResume(next, stop) ? STALL_MS : PAUSE_MS;
+  return yield* mayHaveDeleted(disk, stop, saved, next.from, pauseMs);
+}
+
+/** Whether the stats allow a deletion in `stop`, at most `pauseMs` before `time`. */
 function* mayHaveDeleted(
   disk: ReadingDisk,
   stop: Stop,
-  { tree, path, deletions }: SavedSubtree,
+  saved: SavedSubtree,
   time: Millis,
+  pauseMs: Millis,
 ): Steps<boolean> {
-  const end = stop.next?.zxid ?? tree.lastZxid + 1n;
-  const old = maxOf(stop.last?.zxid ?? 0n, lastOldWrite(tree, time));
-  const hidden = deletions.filter((zxid) => old < zxid && zxid < end);
-  if (isStartOfAll(stop)) return hidden.some((zxid) => distance(zxid, end) < RECENT_TXNS);
-  if (hidden.length > 0) return true;
+  if (time - stop.until > pauseMs) return false;
+  const { tree, path } = saved;
+  const old = maxOf(stop.last?.zxid ?? 0n, lastOldWrite(tree, time, pauseMs));
+  if (shownDeletions(stop, saved, old).length > 0) return true;
   // A later change of a list overwrites the zxid of its deletion.
-  let isOverwritten = false;
   const top = tree.get(path);
+  let isOverwritten = false;
   tree.forEachFromLeaves((node) => {
     isOverwritten ||= hasLostChild(tree, node) && tree.pzxidOf(node) > old &&
-      tree.czxidOf(node) < end && isWithin(tree, node, top);
+      isAfter(stop, tree.czxidOf(node)) && isWithin(tree, node, top);
   });
   return isOverwritten && (yield* isGap(disk, stop));
 }
 
-/** The last write that is over a pause before `time`, or before the newest write of the tree. */
-function lastOldWrite(tree: Tree, time: Millis): Zxid {
+const shownDeletions = (stop: Stop, { deletions }: SavedSubtree, old: Zxid): Zxid[] =>
+  deletions.filter((zxid) => old < zxid && isAfter(stop, zxid));
+
+/** The last write that is over `ageMs` before `time`, or before the newest write of the tree. */
+function lastOldWrite(tree: Tree, time: Millis, ageMs: Millis): Zxid {
   const config = tree.get(CONFIG_PATH); // each member writes it with its own time
   const lastBefore = (limit: Millis): { zxid: Zxid; time: Millis } => {
     let last = { zxid: 0n, time: 0 };
@@ -108,7 +125,7 @@ function lastOldWrite(tree: Tree, time: Millis): Zxid {
     });
     return last;
   };
-  return lastBefore(Math.max(time, lastBefore(Infinity).time) - PAUSE_MS).zxid;
+  return lastBefore(Math.max(time, lastBefore(Infinity).time) - ageMs).zxid;
 }
 
 /** The counter of the root does not include /zookeeper. */
@@ -121,12 +138,9 @@ function isWithin(tree: Tree, node: Znode, top: Znode | undefined): boolean {
 }
 
 /** The zxids do not tell how long an older epoch went on. */
-const distance = (zxid: Zxid, later: Zxid): bigint =>
-  epochOf(zxid) === epochOf(later) ? later - zxid : counterOf(later);
-
-/** No state is older than this stop. */
-const isStartOfAll = ({ last, history }: Stop): boolean =>
-  last === null && numberInName(history) <= 1;
+const isNearEnd = ({ next }: Stop, zxid: Zxid): boolean =>
+  next !== null &&
+  (epochOf(zxid) === epochOf(next.zxid) ? next.zxid - zxid : counterOf(next.zxid)) < RECENT_TXNS;
 
 /** The end of the newest logs is no gap, unless a file shows later transactions. */
 function* isGap(disk: ReadingDisk, stop: Stop): Steps<boolean> {

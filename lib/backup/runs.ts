@@ -9,7 +9,7 @@ import type { Millis } from "../ports.ts";
 import { isSequential } from "../tree/paths.ts";
 import { OpCode } from "../txn/opcodes.ts";
 import type { Txn, TxnPart } from "../txn/txn.ts";
-import type { Stop } from "./gaps.ts";
+import { isStartOfAll, type Stop } from "./gaps.ts";
 import type { HistoryFolder } from "./histories.ts";
 
 export interface Run {
@@ -29,8 +29,18 @@ export interface Run {
   isRoutine: boolean;
   /** The most deletions in one of its transactions. */
   batch: number;
-  /** Its only session began just after the start of the logs, so they have all of the run. */
-  isNew: boolean;
+  /** Where its first session began; 0 if the logs do not have that. */
+  readonly opened: Zxid;
+  /** That session may have deleted in the stop before the run. */
+  readonly followsStop: boolean;
+  /** The first deletion of the session that deleted `top`. */
+  topFirst: Zxid;
+  /** How many znodes of the subtree were created or set meanwhile. */
+  writes: number;
+  /** The count of all such writes when it began. */
+  readonly writesBefore: number;
+  /** The first of the runs that its session may have resumed with this one, after stalls. */
+  readonly resumes: Run | null;
 }
 
 export interface Cut extends Stop {
@@ -38,7 +48,15 @@ export interface Cut extends Stop {
   readonly open: readonly Run[];
 }
 
+interface Session {
+  readonly opened: Zxid;
+  /** Its last run, and its first deletion in that run. */
+  part?: { readonly run: Run; readonly first: Zxid };
+}
+
 export const PAUSE_MS: Millis = 5000;
+/** An election or a frozen server may hold up a session for this long. */
+export const STALL_MS: Millis = 60_000;
 /** A consumer takes fewer items in one transaction. */
 const BULK = 100;
 const STEP_TXNS = 5000;
@@ -46,6 +64,17 @@ const STEP_TXNS = 5000;
 /** Runs are reported when they are known to be over, which is not the order of their deletions. */
 export const isLater = (run: Run, reported: Run | null): boolean =>
   reported?.history !== run.history || run.last > reported.last;
+
+export const headOf = (run: Run): Run => run.resumes ?? run;
+
+/** Whether the session of a run may have deleted in an earlier stop, and then stalled. */
+export const mayResume = (
+  { opened, from }: Pick<Run, "opened" | "from">,
+  { next, until }: Stop,
+): boolean => next !== null && opened < next.zxid && from - until <= STALL_MS;
+
+/** Whether the logs have the beginning of its only session, and so all of the run. */
+export const isAllLogged = ({ opened, isShared }: Run): boolean => opened > 0n && !isShared;
 
 export class Runs {
   /** The time of the first transaction that was read. */
@@ -58,8 +87,12 @@ export class Runs {
   readonly #open = new Map<SessionId, Run>();
   /** The open run that another session may continue. */
   #sweeping: Run | undefined;
-  /** The sessions that began just after the start of the logs. */
-  readonly #newSessions = new Set<SessionId>();
+  /** The runs that a pause has ended while their sessions live, oldest first. */
+  readonly #stalled = new Map<SessionId, Run>();
+  readonly #sessions = new Map<SessionId, Session>();
+  /** Counts writes while a run is open. */
+  #writes = 0;
+  #stop: Stop | null = null;
 
   constructor(history: HistoryFolder, path: string, ended: (run: Run) => void) {
     this.#history = history;
@@ -80,67 +113,110 @@ export class Runs {
 
   /** Call this at a stop, before its next transaction. One sequential znode looks like a lock. */
   cutBy(stop: Stop): Cut {
-    const open = [...this.#open.values()].filter(({ until, isRoutine, count }) =>
-      stop.from - until <= PAUSE_MS && (!isRoutine || count > 1)
+    const open = [...this.#stalled.values(), ...this.#open.values()].filter((run) =>
+      stop.from - run.until <= (!run.isRoutine && this.#mayStall(run) ? STALL_MS : PAUSE_MS) &&
+      (!run.isRoutine || run.count > 1)
     );
+    if (stop.kind === "seam" ? stop.hasSnapshot : !isStartOfAll(stop)) this.#stop = stop;
     return { ...stop, open: open.sort((a, b) => Number(a.first - b.first)) };
   }
 
   /** Whether a run that had begun at this zxid may still go on. */
   hasOpen(zxid: Zxid): boolean {
-    for (const { first } of this.#open.values()) if (first <= zxid) return true;
+    for (const run of this.#open.values()) if (headOf(run).first <= zxid) return true;
+    for (const { first } of this.#stalled.values()) if (first <= zxid) return true;
     return false;
   }
 
-  #add({ header: { clientId: session, zxid, time, type }, body }: Txn): void {
-    const now = Number(time);
+  #add({ header, body }: Txn): void {
+    const { clientId: session, zxid, type } = header;
+    const now = Number(header.time);
     if (Number.isNaN(this.began)) this.began = now;
-    if (type === OpCode.createSession && now - this.began <= PAUSE_MS) {
-      this.#newSessions.add(session);
+    this.#expire(now);
+    if (type === OpCode.createSession) this.#sessions.set(session, { opened: zxid });
+    if (type === OpCode.closeSession) {
+      this.#sessions.delete(session);
+      this.#stalled.delete(session);
     }
+    const parts = body.kind === "multi" ? body.parts : [{ type, body }];
+    if (this.#open.size + this.#stalled.size === 0 && !parts.some(isDelete)) return;
+    const deleted = this.#pathsIn(parts, isDelete);
+    const isRoutine = deleted.length < BULK && deleted.every(isSequential);
+    const created = this.#pathsIn(parts, isCreate).length;
+    this.#writes += created + this.#pathsIn(parts, isSet).length;
+    if (created > 0) this.#sweeping = undefined;
+    const own = this.#open.get(session) ?? this.#stalled.get(session);
+    // No batch of a deleteall is larger than its first. So a consumer has begun other work.
+    const isOther = own?.isRoutine && !isRoutine && deleted.length > own.batch;
+    if (own !== undefined && (isOther || created > 0)) {
+      if (this.#open.has(session)) this.#end(own);
+      this.#stalled.delete(session);
+    }
+    // A transaction that also creates is a move, or a restore that raises a counter.
+    if (deleted.length === 0 || created > 0) return;
+    const run = this.#open.get(session) ?? (isRoutine ? undefined : this.#sweeping) ??
+      this.#begin(header, deleted[0]);
+    run.isRoutine &&= isRoutine;
+    this.#extend(run, header, deleted);
+  }
+
+  #expire(now: Millis): void {
     for (const run of this.#open.values()) {
       if (now - run.until <= PAUSE_MS) break;
       this.#end(run);
+      if (this.#mayStall(run)) this.#stalled.set(run.session, run);
     }
-    const parts = body.kind === "multi" ? body.parts : [{ type, body }];
-    if (this.#open.size === 0 && !parts.some(isDelete)) return;
-    const deleted = this.#pathsIn(parts, isDelete);
-    const isRoutine = deleted.length < BULK && deleted.every(isSequential);
-    let run = this.#open.get(session);
-    // No batch of a deleteall is larger than its first. So a consumer has begun other work.
-    const isOther = run?.isRoutine && !isRoutine && deleted.length > run.batch;
-    const creates = this.#pathsIn(parts, isCreate).length > 0;
-    if (creates) this.#sweeping = undefined;
-    if (run !== undefined && (isOther || creates)) {
-      this.#end(run);
-      run = undefined;
+    for (const run of this.#stalled.values()) {
+      if (now - run.until <= STALL_MS) break;
+      this.#stalled.delete(run.session);
     }
-    // A transaction that also creates is a move, or a restore that raises a counter.
-    if (deleted.length === 0 || creates) return;
-    if (run === undefined && !isRoutine && this.#sweeping !== undefined) {
-      run = this.#sweeping;
-      this.#open.delete(run.session);
-      [run.session, run.isShared, run.isNew] = [session, true, false];
-    }
-    const begin = { session, isShared: false, first: zxid, from: now, top: deleted[0] };
-    run ??= {
-      ...begin,
+  }
+
+  /** A single deletion looks like work by hand, unless a stop may hide others before it. */
+  #mayStall({ session, count, resumes, followsStop }: Run): boolean {
+    return this.#sessions.has(session) && (count > 1 || resumes !== null || followsStop);
+  }
+
+  #begin({ clientId: session, zxid, time }: Txn["header"], top: string): Run {
+    const opened = this.#sessions.get(session)?.opened ?? 0n;
+    const stalled = this.#stalled.get(session);
+    return {
       history: this.#history,
+      session,
+      isShared: false,
+      first: zxid,
+      from: Number(time),
       last: zxid,
-      until: now,
+      until: Number(time),
       count: 0,
-      isRoutine,
+      top,
+      isRoutine: true,
       batch: 0,
-      isNew: this.#newSessions.has(session),
+      opened,
+      followsStop: this.#stop !== null && mayResume({ opened, from: Number(time) }, this.#stop),
+      topFirst: zxid,
+      writes: 0,
+      writesBefore: this.#writes,
+      resumes: stalled?.resumes ?? stalled ?? null,
     };
-    [run.last, run.until] = [zxid, now];
+  }
+
+  #extend(run: Run, { clientId, zxid, time }: Txn["header"], deleted: readonly string[]): void {
+    const session: Session = this.#sessions.get(clientId) ?? { opened: 0n };
+    if (session.part?.run !== run) session.part = { run, first: zxid };
+    this.#sessions.set(clientId, session);
+    this.#stalled.delete(clientId);
+    this.#open.delete(run.session);
+    this.#open.set(clientId, run);
+    if (!run.isRoutine) this.#sweeping = run;
+    run.isShared ||= run.session !== clientId;
+    [run.session, run.last, run.until] = [clientId, zxid, Number(time)];
     run.count += deleted.length;
     run.batch = Math.max(run.batch, deleted.length);
-    run.isRoutine &&= isRoutine;
-    for (const path of deleted) if (depthOf(path) < depthOf(run.top)) run.top = path;
-    this.#open.delete(session);
-    this.#open.set(session, run);
-    if (!run.isRoutine) this.#sweeping = run;
+    run.writes = this.#writes - run.writesBefore;
+    for (const path of deleted) {
+      if (depthOf(path) < depthOf(run.top)) [run.top, run.topFirst] = [path, session.part.first];
+    }
   }
 
   #end(run: Run): void {
@@ -158,5 +234,6 @@ export class Runs {
 }
 
 const isDelete = ({ type }: TxnPart): boolean => type === OpCode.delete;
+const isSet = ({ type }: TxnPart): boolean => type === OpCode.setData;
 const isCreate = ({ body }: TxnPart): boolean => body.kind.startsWith("create");
 const depthOf = (path: string): number => path.split("/").length;

@@ -96,8 +96,8 @@ const AROUND = [
   ["a-/x c+/z b-/y a-/w b-/v", 4, "b 3-5: 2 /y"],
   ["a-/u | a-/v | a-/w | a-/x | a-/y | a-/z", 6, "a 1-6: 6 /u"],
   ["a-/x | b=/x | 5000 a-/y", 3, "a 1-3: 2 /x"],
-  ["a-/x | b=/x | 5001 a-/y | 6000 b-/z | b-/w", 3, "a 3-3: 1 /y", /log.[15]/],
-  ["a-/x | b=/x | 5001 b=/x", 3, null, /log.1/],
+  ["a-/x | b=/x | 60001 a-/y | 6000 b-/z | b-/w", 3, "a 3-3: 1 /y", /log.[15]/],
+  ["a-/x | b=/x | 60001 b=/x", 3, null, /log.1/],
   ["a-/x | b=/x | b=/x", 3, "a 1-1: 1 /x"],
   ["a-/x | b=/x | b=/x a-/y", 3, "a 1-4: 2 /x"],
 ];
@@ -157,7 +157,10 @@ for (const [files, expected] of GAPS) {
 
 // The last column has the gaps that can hide a part of the run, or a later run.
 const HIDING = [
-  ["a=/x | a=/x | a=/x 5001 a-/x", ""],
+  ["a=/x | a=/x | a*30 5001 a-/x", ""],
+  ["a=/x | a=/x | a=/x 60000 a-/x", "1"],
+  ["a=/x | a=/x | a=/x 60001 a-/x", ""],
+  ["a=/x | a=/x | a*30 a-/x a-/y 9000 a-/z", "1"],
   ["a=/x | a=/x | a=/x 5000 a-/x", "1"],
   ["a-/x | a-/y | a-/z", "1"],
   ["a-/x 9000 a=/x | a=/x | 9000 a=/x", "2"],

@@ -1,4 +1,4 @@
-// Which states next to a gap are doubted, and which are not: "Gaps in the logs" in undo.md.
+// Which states next to a gap are doubted, and which are not: "Gaps and pauses" in undo.md.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -9,6 +9,7 @@ import { subtreeOf } from "../../lib/undo/saved.ts";
 import { treeAfter } from "../support/data/store_open.ts";
 import {
   bytes,
+  closePart,
   createPart,
   deletePart,
   openPart,
@@ -21,15 +22,16 @@ const PARTS = {
   "-": deletePart,
   "+": (path) => createPart(path),
   "=": (path) => setDataPart(path, null, 1),
+  ".": () => closePart([]),
   "*": () => openPart(30_000),
 };
 const pathOf = (name: string) =>
   name.startsWith("/") ? name : `/app/${name.replace(/^\d$/, "000000000$&")}`;
 
 /**
- * `a-x` deletes /app/x in session a, `a+x` creates it, `a=x` sets it, and `a*` begins the session.
- * A digit as a name is a sequential znode. A number is a pause in ms. `S` marks the state. The logs
- * lack what is between `(` and `)`. After `]` in place of `)`, a backup begins a new history.
+ * `a-x` deletes /app/x in session a, `a+x` creates it, `a=x` sets it. `a*` begins the session, and
+ * `a.` ends it. A digit as a name is a sequential znode. A number is a pause in ms. `S` marks the
+ * state. The logs lack what is between `(` and `)`. With `]` for `)`, a new history follows.
  */
 function placeIn(story: string, path: string): string {
   const { disk, histories } = saved(story.split(/\] /).map(() => ""));
@@ -73,6 +75,26 @@ const PLACES = [
   ["a-x a+v S ( a-y ] b=w", "outside"],
   ["S a-x ( a-y ] a-z", "outside"],
   ["a-x S", "outside"],
+  ["a-x S b+v c-y ( a-z ] b=w", "beforeGap"],
+  ["b=w ( b=w ) a-x S", "outside"],
+  // A session that stalls
+  ["a-x a-y S 60000 a-z", "inStall"],
+  ["a-x a-y S 60001 a-z", "outside"],
+  ["a-x a-y 9000 a-z S 9000 b=w a-w", "inStall"],
+  ["a-1 a-2 S 9000 a-3 b=w a-x", "inStall"],
+  ["a-1 a-2 S 9000 a-3", "outside"],
+  ["a-x S 9000 a-z", "outside"],
+  ["a-x a-y S 9000 b-z", "outside"],
+  ["a-x a-y 9000 a+v S a-z", "outside"],
+  ["a-x a-y S 60000 b=w ( a-z ] b=w", "beforeGap"],
+  ["a-x a-y S 60001 ( a-z ] b=w", "outside"],
+  ["a-x a-y a. S 9000 ( b-z ] b=w", "outside"],
+  ["a-x a-y 9000 a. S ( b-z ] b=w", "outside"],
+  ["a-x a-y S 9000 b-z ( b-w ] b=/other", "outside"],
+  ["b=w ( a-x ] S 60000 a-y", "afterGap"],
+  ["b=w ( a-x ] S 60001 a-y", "outside"],
+  ["b=w ( a-x b=/other 60001 ] S a-y", "outside"],
+  ["b=w ( b=w ] b-x 9000 c* S c-y", "outside"],
   // Consumers and locks
   ["a-1 a-2 S ( a-3 ] b=w", "beforeGap"],
   ["a-1 S 5000 a-2 ( a-3 ] b=w", "beforeGap"],
@@ -81,15 +103,15 @@ const PLACES = [
   ["a-1 a-2 S ( b-x ) b-y", "beforeGap"],
   ["a-1 S ( b-x ] b=w", "outside"],
   // A deletion in the gap
-  ["b=w ( a-x ] S 5000 a-y", "afterGap"],
-  ["b=w ( a-x ] S 5001 a-y", "outside"],
+  ["b=w ( a-x ] c* S 5000 c-y", "afterGap"],
+  ["b=w ( a-x ] c* S 5001 c-y", "outside"],
   ["b=w ( a-x ) S 9000 a-y", "afterGap"],
-  ["b=w ( a-x ) b=w 5001 S a-y", "outside"],
+  ["b=w ( a-x ) c* 5001 S c-y", "outside"],
   ["b=w ( a-x ] c* S c-y", "afterGap"],
-  ["b=w ( a-x b=/other 5000 ] S a-y", "afterGap"],
-  ["b=w ( a-x b=/other 5001 ] S a-y", "outside"],
+  ["b=w ( a-x b=/other 5000 ] c* S c-y", "afterGap"],
+  ["b=w ( a-x b=/other 5001 ] c* S c-y", "outside"],
   ["b=w ( a-x b+v ] S a-y", "afterGap"],
-  ["b=w ( a-x b+v 5001 ] S a-y", "outside"],
+  ["b=w ( a-x b+v 5001 ] c* S c-y", "outside"],
   ["b=w ( a-x ) b-1 S a-y", "afterGap"],
   ["b=w ( b+v a-/other/x ] S a-y", "outside"],
   ["b=w ( b=w ) b+v b+v/u b-v/u b+v/u S a-y", "outside"],
@@ -97,11 +119,11 @@ const PLACES = [
   ["b+/x ( a-/x b+/v ] S a-y", "afterGap", "/"],
   ["b=w ( b+/v ] S a-y", "outside", "/"],
   // Between two gaps
-  ["b=w ( a-x ] S b=w 5000 ( a-y ] b=w", "afterGap"],
-  ["b=w ( a-x ] S b=w 5001 ( a-y ] b=w", "outside"],
+  ["b=w ( a-x ] S b=w 60000 ( a-y ] b=w", "afterGap"],
+  ["b=w ( a-x ] S b=w 60001 ( a-y ] b=w", "outside"],
   ["b=w ( a-x ] S ( a-y ] b=w", "afterGap"],
-  ["b=w ( a-x ] S 5001 ( a-y ] b=w", "outside"],
-  ["b=w ( a-x b=y 5001 b=w ] S ( a-y ] b=w", "outside"],
+  ["b=w ( a-x ] S 60001 ( a-y ] b=w", "outside"],
+  ["b=w ( a-x b=y 60001 b=w ] S ( a-y ] b=w", "outside"],
   ["b=w ( a-x S a-y ) b=w", "afterGap"],
   ["b=w ( a-x ] S", "outside"],
   ["b=w ( a-x ] S b=w", "outside"],

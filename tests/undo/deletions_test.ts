@@ -82,6 +82,32 @@ for (const [seed, batch] of [1, 1, 7, 50, 120].entries()) {
   });
 }
 
+it("the finder tells an accident from the deletions of a worker just before it", async () => {
+  const dir = mkdtempSync(join(tmpdir(), "zkpeer-deletions-"));
+  try {
+    await using server = await startServer({ dataDir: join(dir, "live"), settings: SETTINGS });
+    await using worker = connect(server.connectString);
+    await using operator = connect(server.connectString);
+    const run = runnerIn(dir);
+    for (const name of "abcd") await worker.create(`/app/${name}`, "", { parents: true });
+    await worker.delete("/app/a");
+    await worker.set("/app", "new");
+    await operator.delete("/app/b");
+    await worker.delete("/app/c");
+    for (const path of ["/app/d", "/app"]) await operator.delete(path);
+
+    const found = await run("restore live --path /app");
+    assert.match(found, /writes during the run that this state lacks: 1\n/);
+    const [, hint] = /the state before that session: (.*)/.exec(found);
+    const undone = await run(`restore live ${hint} --path /app --into ${server.connectString}`);
+    assert.match(undone, /^4 .*\nnot confirmed: .*the session that deleted \/app had not begun/s);
+    assert.deepEqual((await worker.children("/app")).sort(), ["b", "c", "d"]);
+    assert.equal(new TextDecoder().decode((await worker.get("/app")).data), "new");
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
+});
+
 // A backup or a member that catches up by a snapshot lacks some deletions.
 for (let seed = 0; seed < 6; seed++) {
   const began = seed < 4 ? "in" : "before";

@@ -45,13 +45,14 @@ function ensemble(random: Seeded) {
   const style = random.pick(["one session", "a session each", "beside a producer"]);
   if (style !== "beside a producer") doomed.splice(5, 0, "/app/0");
   const paceMs = random.pick([1, 1500, 4900]);
+  const stallAt = style === "one session" ? 1 + random.below(12) : -1;
   for (const [at, path] of doomed.entries()) {
     const session = BigInt(style === "a session each" ? 2 + at : 2);
     if (at === 0 || session > 2n) commit(openPart(30_000), session);
     deletions.push(txns.length);
     commit(deletePart(path), session);
     if (style === "beside a producer") create(`${path}-new`);
-    time += random.below(paceMs);
+    time += at === stallAt ? 5001 + random.below(50_000) : random.below(paceMs);
     for (let count = random.below(3); count > 0; count--) work();
   }
   rest();
@@ -116,9 +117,9 @@ export async function undoWithGaps(seed: number, server: string): Promise<string
       const logged = txns.slice(Math.max(from, filled), to).map(zxidOf);
       const zxids = logged.length > 0 ? [logged[0], random.pick(logged), logged.at(-1)] : [];
       if (from > 0) zxids.push(zxidOf(txns[from]) - 1n);
-      // The manual allows a doubt if deletions, or another gap, follow a gap within 5 s.
-      const mayDoubt = from > 0 &&
-        timeOf(txns[Math.min(first, to - 1)]) - timeOf(txns[from]) <= 5000;
+      // Deletions within 5 s of a gap allow a doubt, and so does another gap within a minute.
+      const msTo = (at) => timeOf(txns[at]) - timeOf(txns[from]);
+      const mayDoubt = from > 0 && (first < to ? msTo(first) <= 5000 : msTo(to - 1) <= 60_000);
       for (const zxid of zxids) states.set(`${folder} --to ${hex(zxid)}`, mayDoubt);
     }
     for (const [state, mayDoubt] of states) await undo(state, mayDoubt);

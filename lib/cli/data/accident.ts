@@ -4,7 +4,7 @@
 import { gapsSince, lastRuns } from "../../backup/deletions.ts";
 import { dirsOf } from "../../backup/histories.ts";
 import { placeOf, RECENT_TXNS } from "../../backup/place_of_state.ts";
-import type { Cut, Run } from "../../backup/runs.ts";
+import { type Cut, headOf, type Run } from "../../backup/runs.ts";
 import type { Lookup, State } from "../../backup/state.ts";
 import { hex } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
@@ -23,6 +23,7 @@ import { hasHistories } from "./states.ts";
 
 /** A deletion within this time before a state may be its accident. */
 const RECENT_MS = 60_000;
+const RUNS_OF_A_GAP_MAX = 3;
 
 const MAY_BE_INSIDE = "this state may be in the middle of a run of deletions";
 const REPLACED_NOTE = "note: a leader has replaced older files of this server; to search them, " +
@@ -75,7 +76,8 @@ export async function showAccident(
     const kind = run === main ? "the last" : isLater(run, main) ? "a later" : "a larger";
     io.stdout.write(
       `${readable(`${kind} run of deletions in ${path}: ${runText(run)}${routineText(run)}`)}\n` +
-        `  the state before it: ${readable(beforeText(run, hasSeveral))}\n`,
+        `  the state before it: ${readable(beforeText(run, hasSeveral))}\n` +
+        detailLines(run, hasSeveral).map((line) => `  ${readable(line)}\n`).join(""),
     );
   }
   for (const gap of gaps) io.stderr.write(gapText(gap, hasSeveral));
@@ -93,14 +95,37 @@ export async function showAccident(
   return true;
 }
 
+/** Where else the accident may have begun, and what the state before a run lacks. */
+function detailLines(run: Run, hasSeveral: boolean): string[] {
+  if (run.isRoutine) return [];
+  const { writes, resumes, top, topFirst } = run;
+  const lines = writes > 0 ? [`writes during the run that this state lacks: ${writes}`] : [];
+  if (topFirst > run.first) {
+    lines.push(
+      `the session that deleted ${top} began later; the others may have done ordinary work`,
+      `the state before that session: ${beforeText({ ...run, first: topFirst }, hasSeveral)}`,
+    );
+  }
+  if (resumes !== null) {
+    lines.push(
+      `it may have begun before a pause: ${runText(resumes)}`,
+      `the state before that: ${beforeText(resumes, hasSeveral)}`,
+    );
+  }
+  return lines;
+}
+
 function gapText({ kind, history, last, open }: Cut, hasSeveral: boolean): string {
   if (kind === "start") {
     return "warning: the logs begin just before the last run, and it may have begun earlier\n";
   }
   const folder = readable(history.path);
   const [place, state] = last === null ? [folder, "latest"] : [pointText(last), hex(last.zxid)];
-  const runs = [false, true].flatMap((is) => open.find((run) => run.isRoutine === is) ?? []);
-  const beginnings = runs.map((run) =>
+  const runs = open.toSorted((a, b) =>
+    Number(a.isRoutine) - Number(b.isRoutine) || b.count - a.count
+  )
+    .slice(0, RUNS_OF_A_GAP_MAX);
+  const beginnings = runs.map(headOf).map((run) =>
     `  it may have begun just before the gap: ${readable(runText(run))}${routineText(run)}\n` +
     `  the state before that: ${readable(beforeText(run, hasSeveral))}\n`
   );
@@ -127,16 +152,21 @@ export async function doubtOf(
   const place = history &&
     await fromLogs(io, (disk) => placeOf(disk, { history, tree, path, deletions }));
   const hasSeveral = hasHistories(ranges);
+  const maybe = (run: Run, why: string): Doubt => ({
+    text: `${MAY_BE_INSIDE}: ${runText(run)}, ${why}; ` +
+      `if all that was the accident, use ${beforeText(run, hasSeveral)}`,
+    inside: "maybe",
+  });
+  if (place?.kind === "inside" && zxid < place.run.topFirst) {
+    return maybe(place.run, `but the session that deleted ${place.run.top} had not begun`);
+  }
   if (place?.kind === "inside") {
     const text = `this state is in the middle of a run of deletions: ${runText(place.run)}; ` +
       `the state before it is ${beforeText(place.run, hasSeveral)}`;
     return { text, inside: "yes" };
   }
-  if (place?.kind === "beforeGap") {
-    const text = `${MAY_BE_INSIDE}: ${runText(place.run)}, and then the logs have a gap; ` +
-      `if that was part of the accident, use ${beforeText(place.run, hasSeveral)}`;
-    return { text, inside: "maybe" };
-  }
+  if (place?.kind === "inStall") return maybe(place.run, "and deleted more after a pause");
+  if (place?.kind === "beforeGap") return maybe(place.run, "and then the logs have a gap");
   if (place?.kind === "afterGap") {
     const text =
       `${MAY_BE_INSIDE}: it may have begun in a gap of the logs just before this state; ` +
