@@ -101,9 +101,9 @@ export function* txnsWithStops(
     isDamaged = false;
     yield txn;
   }
-  const saved = covers.toZxid ?? 0n;
-  const isGap = isDamaged ||
-    (last !== null && (last.zxid < saved || hasSnapshotBetween(snapshots, last.zxid, null)));
+  const newest = last?.zxid ?? snapshots.at(-1)?.zxid ?? 0n;
+  const isGap = isDamaged || newest < (covers.toZxid ?? 0n) ||
+    hasSnapshotBetween(snapshots, newest, null);
   stopAt(isGap ? "gap" : "end", null);
 }
 

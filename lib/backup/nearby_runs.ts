@@ -46,8 +46,11 @@ export function* nearbyRuns(
       return false;
     };
     yield* runs.read(txnsWithStops(disk, history, stopped, since), isOver);
-    const earliest = nearby.run === null ? nearby.time : headOf(nearby.run).from;
-    if (since === 0n || earliest - runs.began > STALL_MS) return nearby;
+    const { run, time } = nearby;
+    // The first session may only have released an ephemeral that it created long before.
+    const needsSession = run !== null && run.last > zxid && run.isShared && run.opened === 0n;
+    const earliest = run === null ? time : headOf(run).from;
+    if (since === 0n || (earliest - runs.began > STALL_MS && !needsSession)) return nearby;
   }
 }
 

@@ -78,9 +78,7 @@ function* mayGoOn(
     return shownDeletions(stop, saved, old).some((each) => isNearEnd(stop, each));
   }
   for (const later of stops.filter((each) => isAfter(each, zxid))) {
-    if (later.from - stop.until > STALL_MS || (next !== null && !isBefore(later, next.first))) {
-      break;
-    }
+    if (next !== null && !isBefore(later, next.first)) break;
     if (!(yield* mayHaveDeleted(disk, stop, saved, later.from, STALL_MS))) break;
     if (yield* isGapAfter(disk, later, zxid)) return true;
   }

@@ -8,7 +8,7 @@ import type { Steps } from "../base/steps.ts";
 import type { Millis } from "../ports.ts";
 import { isSequential } from "../tree/paths.ts";
 import { OpCode } from "../txn/opcodes.ts";
-import type { Txn, TxnPart } from "../txn/txn.ts";
+import { isRefusedMulti, type Txn, type TxnPart } from "../txn/txn.ts";
 import { isStartOfAll, type Stop } from "./gaps.ts";
 import type { HistoryFolder } from "./histories.ts";
 
@@ -25,7 +25,7 @@ export interface Run {
   count: number;
   /** The deleted path that is nearest to the root. */
   top: string;
-  /** It deleted only sequential znodes, and few at a time, as consumers and locks do. */
+  /** It deleted only sequential znodes or its own ephemerals, and few at a time. */
   isRoutine: boolean;
   /** The most deletions in one of its transactions. */
   batch: number;
@@ -50,6 +50,8 @@ export interface Cut extends Stop {
 
 interface Session {
   readonly opened: Zxid;
+  /** Those that it has created in the subtree, without sequential ones. */
+  ephemerals?: Set<string>;
   /** Its last run, and its first deletion in that run. */
   part?: { readonly run: Run; readonly first: Zxid };
 }
@@ -139,9 +141,15 @@ export class Runs {
       this.#stalled.delete(session);
     }
     const parts = body.kind === "multi" ? body.parts : [{ type, body }];
+    // A log has the parts before the one that failed, although none of them was applied.
+    if (isRefusedMulti(parts)) return;
+    if (parts.some(isEphemeral)) this.#noteEphemerals(session, parts);
     if (this.#open.size + this.#stalled.size === 0 && !parts.some(isDelete)) return;
     const deleted = this.#pathsIn(parts, isDelete);
-    const isRoutine = deleted.length < BULK && deleted.every(isSequential);
+    const owned = this.#sessions.get(session)?.ephemerals;
+    const isRoutine = deleted.length < BULK &&
+      deleted.every((path) => isSequential(path) || owned?.has(path));
+    for (const path of deleted) owned?.delete(path);
     const created = this.#pathsIn(parts, isCreate).length;
     this.#writes += created + this.#pathsIn(parts, isSet).length;
     if (created > 0) this.#sweeping = undefined;
@@ -158,6 +166,18 @@ export class Runs {
       this.#begin(header, deleted[0]);
     run.isRoutine &&= isRoutine;
     this.#extend(run, header, deleted);
+  }
+
+  #sessionOf(id: SessionId): Session {
+    const session = this.#sessions.get(id) ?? { opened: 0n };
+    this.#sessions.set(id, session);
+    return session;
+  }
+
+  #noteEphemerals(id: SessionId, parts: readonly TxnPart[]): void {
+    for (const path of this.#pathsIn(parts, isEphemeral)) {
+      if (!isSequential(path)) (this.#sessionOf(id).ephemerals ??= new Set()).add(path);
+    }
   }
 
   #expire(now: Millis): void {
@@ -202,9 +222,8 @@ export class Runs {
   }
 
   #extend(run: Run, { clientId, zxid, time }: Txn["header"], deleted: readonly string[]): void {
-    const session: Session = this.#sessions.get(clientId) ?? { opened: 0n };
+    const session = this.#sessionOf(clientId);
     if (session.part?.run !== run) session.part = { run, first: zxid };
-    this.#sessions.set(clientId, session);
     this.#stalled.delete(clientId);
     this.#open.delete(run.session);
     this.#open.set(clientId, run);
@@ -234,6 +253,7 @@ export class Runs {
 }
 
 const isDelete = ({ type }: TxnPart): boolean => type === OpCode.delete;
+const isEphemeral = ({ body }: TxnPart): boolean => body.kind === "create" && body.record.ephemeral;
 const isSet = ({ type }: TxnPart): boolean => type === OpCode.setData;
 const isCreate = ({ body }: TxnPart): boolean => body.kind.startsWith("create");
 const depthOf = (path: string): number => path.split("/").length;

@@ -14,18 +14,21 @@ import { treeAfter } from "../support/data/store_open.ts";
 import {
   createPart,
   deletePart,
+  errorPart,
   multiPart,
   openPart,
   setDataPart,
   txnOf,
 } from "../support/data/tree_txns.ts";
 import { Seeded } from "../support/generate.ts";
-import { breakDisk, BUG, logOf, numberOf, saved, zxidOf } from "./folders.ts";
+import { breakDisk, BUG, DISK_FAULT, logOf, numberOf, saved, zxidOf } from "./folders.ts";
 
 const PARTS = {
   "-": (path) => [deletePart(path)],
   "+": (path) => [createPart(path, { type: OpCode.createContainer })],
   "=": (path) => [setDataPart(path, null, 1)],
+  "~": (path) => [createPart(path, { ephemeral: true })],
+  "!": (code) => [errorPart(-Number(code))],
   "*": (timeOut) => [openPart(Number(timeOut))],
   "#": (count) => Array(Number(count)).fill(deletePart("/q/0000000001")),
 };
@@ -33,7 +36,7 @@ const PARTS = {
 /**
  * A word is a session and its transaction: `a-/x` deletes, `a+/x` creates, `a=/x` sets,
  * `a#3` deletes three sequential znodes, and `a*30` begins the session. A number is a pause in ms.
- * `|` begins a new log.
+ * `a~/x` creates an ephemeral, and `!101` is a part that failed. `|` begins a new log.
  */
 function logged(story: string) {
   const folder = saved("");
@@ -41,7 +44,9 @@ function logged(story: string) {
   for (const log of story.split(" | ")) {
     const txns = [];
     for (const word of log.split(" ")) {
-      const parts = [...word.matchAll(/([-+=#*])([\w/]+)/g)].flatMap(([, op, on]) => PARTS[op](on));
+      const parts = [...word.matchAll(/([-+=#*~!])([\w/]+)/g)].flatMap(([, op, on]) =>
+        PARTS[op](on)
+      );
       const part = parts.length === 1 ? parts[0] : multiPart(...parts);
       if (parts.length === 0) time += BigInt(word);
       else txns.push(txnOf(part, { zxid: ++zxid, time, session: BigInt(`0x${word[0]}`) }));
@@ -56,6 +61,12 @@ const runText = ({ session, isShared, first, last, count, top, isRoutine }) =>
   (isRoutine ? "routine" : top);
 
 const RUNS = [
+  ["a-/x 9000 b-/y-/z!102", "a 1-1: 1 /x"],
+  ["a-/x a+/y!110 a-/z", "a 1-3: 2 /x"],
+  ["b~/y a-/x 9000 b-/y", "a 2-2: 1 /x, b 3-3: 1 routine"],
+  ["b~/y b-/y b=/x a-/x", "a 4-4: 1 /x"],
+  ["b~/y a-/y a-/x", "a 2-3: 2 /y"],
+  ["b~/y b-/y a+/y b-/y", "b 2-4: 2 /y"],
   ["a+/x a=/x a-/x+/y", ""],
   ["a-/x/y/z a-/x/long a=/x a-/x/y a-/x/w/z", "a 1-5: 4 /x/long"],
   ["a-/x/y a-/xy a+/z a-/x a-/w", "a 1-4: 2 /x", "/x"],
@@ -87,6 +98,7 @@ for (const [story, runs, path = "/"] of RUNS) {
 
 // The last column names the logs that are too far away to be read.
 const AROUND = [
+  ["b~/y | b=/x | 90000 b-/y a-/x", 3, null],
   ["a#1 b=/x b-/x", 2, null],
   ["a-/x c+/z b-/y b+/y", 4, "b 3-3: 1 /y"],
   ["a#1 b-/x", 1, null],
@@ -125,6 +137,8 @@ const GAPS = [
   ["s0 1-3 s6 7 s10", "3 7"],
   [["s0 1-4 toZxid=5"], "4"],
   [["s0 1-4 toZxid=4"], ""],
+  [["s4 toZxid=5"], "none"],
+  [["s4 toZxid=4"], ""],
   ["s0 1-5:cut", ""],
   ["s0 1-5:bad4 4-9 11-14", ""],
   ["s0 1-6 s4 3-9 s5", ""],
@@ -157,6 +171,7 @@ for (const [files, expected] of GAPS) {
 
 // The last column has the gaps that can hide a part of the run, or a later run.
 const HIDING = [
+  ["a=/x | a=/x | a*30 5000 a-/x", "1"],
   ["a=/x | a=/x | a*30 5001 a-/x", ""],
   ["a=/x | a=/x | a=/x 60000 a-/x", "1"],
   ["a=/x | a=/x | a=/x 60001 a-/x", ""],
@@ -173,6 +188,32 @@ for (const [story, expected] of HIDING) {
     assert.equal(gapsIn(folder, true), expected);
   });
 }
+
+it("the finder follows gaps back while they are a minute apart at most", () => {
+  const gaps = [60_000, 60_001].map((ms) => {
+    const folder = logged(`a=/x | a-/y | b=/x ${ms} b=/x | a-/z | 9000 a-/x`);
+    for (const name of ["log.2", "log.5"]) folder.disk.remove(`/saved/version-2/${name}`);
+    return gapsIn(folder, true);
+  });
+  assert.deepEqual(gaps, ["1 4", "4"]);
+});
+
+it("the next run is the first that begins after a state, whichever ends first", () => {
+  for (const end of ["b+/v", "c+/v"]) {
+    const { disk, histories } = logged(`a=/x b-/x a+/v c-/y ${end}`);
+    assert.equal(atOnce(nearbyRuns(disk, histories[0], "/", 1n)).next.first, 2n);
+  }
+});
+
+it("the finder does not hide a fault of the disk while it checks the end of the logs", () => {
+  for (const error of [DISK_FAULT, BUG]) {
+    const { disk, histories } = saved("s0 1-4 s10");
+    const stops = [];
+    atOnce(lastRuns(disk, histories, "/", (stop) => stops.push(stop)));
+    breakDisk(disk, "read", /log/, error);
+    assert.throws(() => atOnce(gapsSince(disk, stops, null)), error);
+  }
+});
 
 // The first log is lost, and the state is its last transaction. The last column is the first zxid
 // of a run that may have begun in it.

@@ -5,6 +5,7 @@ import { it } from "node:test";
 import { placeOf } from "../../lib/backup/place_of_state.ts";
 import { atOnce } from "../../lib/base/steps.ts";
 import { hexOf, logName } from "../../lib/store/names.ts";
+import { DIGEST_VERSION, makeTxn } from "../../lib/txn/txn.ts";
 import { subtreeOf } from "../../lib/undo/saved.ts";
 import { treeAfter } from "../support/data/store_open.ts";
 import {
@@ -16,7 +17,7 @@ import {
   setDataPart,
   txnOf,
 } from "../support/data/tree_txns.ts";
-import { logOf, saved } from "./folders.ts";
+import { logOf, saved, zxidOf } from "./folders.ts";
 
 const PARTS = {
   "-": deletePart,
@@ -32,6 +33,7 @@ const pathOf = (name: string) =>
  * `a-x` deletes /app/x in session a, `a+x` creates it, `a=x` sets it. `a*` begins the session, and
  * `a.` ends it. A digit as a name is a sequential znode. A number is a pause in ms. `S` marks the
  * state. The logs lack what is between `(` and `)`. With `]` for `)`, a new history follows.
+ * `@` is a snapshot.
  */
 function placeIn(story: string, path: string): string {
   const { disk, histories } = saved(story.split(/\] /).map(() => ""));
@@ -40,14 +42,15 @@ function placeIn(story: string, path: string): string {
   let [time, log, covers, state] = [1_000_000, story.startsWith("(") ? [] : [...txns], {}, null];
   for (const word of `${story} (`.split(" ")) {
     const [history] = histories;
+    const name = `snapshot.${hexOf(BigInt(txns.length))}`;
     if (/^\d+$/.test(word)) time += Number(word);
     else if (word === "S") state = { history, tree: treeAfter(txns) };
+    else if (word === "@") disk.put(`${history.files}/${name}`, bytes(""));
     else if (word === ")") log = [];
     else if (word === "(") {
       if (log.length > 0) disk.put(`${history.files}/${logName(log[0].header.zxid)}`, logOf(log));
       disk.put(`${history.path}/covers.json`, bytes(JSON.stringify({ ...covers, to: time })));
     } else if (word === "]") {
-      const name = `snapshot.${hexOf(BigInt(txns.length))}`;
       histories.shift();
       disk.put(`${histories[0].files}/${name}`, bytes(""));
       [log, covers] = [[], { from: time, snapshots: { [name]: time } }];
@@ -95,6 +98,10 @@ const PLACES = [
   ["b=w ( a-x ] S 60001 a-y", "outside"],
   ["b=w ( a-x b=/other 60001 ] S a-y", "outside"],
   ["b=w ( b=w ] b-x 9000 c* S c-y", "outside"],
+  ["b=w ( a-x ] a-y S 9000 a-z", "inStall"],
+  ["b=w ( b=w ) S a-1 a-2 9000 a-x", "outside"],
+  ["a-x S b+v c-y b=w ( a-z ] b=w", "beforeGap"],
+  ["b=w ( a-x ] c* S 9000 c-y b=w ( c-z ] b=w", "outside"],
   // Consumers and locks
   ["a-1 a-2 S ( a-3 ] b=w", "beforeGap"],
   ["a-1 S 5000 a-2 ( a-3 ] b=w", "beforeGap"],
@@ -127,6 +134,8 @@ const PLACES = [
   ["b=w ( a-x S a-y ) b=w", "afterGap"],
   ["b=w ( a-x ] S", "outside"],
   ["b=w ( a-x ] S b=w", "outside"],
+  ["b=w ( a-x S a-y @ )", "afterGap"],
+  ["b=w ( a-x @ S )", "outside"],
   // The start of all logs
   ["( a-x ) S a-y", "afterGap"],
   ["( a-x ) c* S c-y", "outside"],
@@ -141,4 +150,21 @@ for (const [story, kind, path = "/app"] of PLACES) {
 it("a deletion before all logs counts for 1,000 transactions", () => {
   const places = [998, 999].map((count) => placeIn(`( a-x ${"b=w ".repeat(count)}) S a-y`, "/app"));
   assert.deepEqual(places, ["afterGap", "outside"]);
+});
+
+it("a run that reaches an election is doubted only if the digest shows a gap there", () => {
+  const parts = [createPart("/x"), createPart("/y"), deletePart("/x"), deletePart("/y")];
+  const kinds = [3, 4].map((count) => {
+    const live = treeAfter([]);
+    const txns = [...parts.slice(0, count), setDataPart("/", null, 1)].map((part, at) => {
+      const txn = txnOf(part, { zxid: zxidOf(at < count ? at + 1 : 11) });
+      live.apply(txn, false);
+      return makeTxn(txn.header, txn.body, { version: DIGEST_VERSION, treeDigest: live.digest() });
+    });
+    const { disk, histories: [history] } = saved("s0");
+    disk.put(`${history.files}/log.1`, logOf([...txns.slice(0, 3), txns.at(-1)]));
+    const tree = treeAfter(txns.slice(0, 3));
+    return atOnce(placeOf(disk, { history, tree, path: "/", deletions: [] })).kind;
+  });
+  assert.deepEqual(kinds, ["outside", "beforeGap"]);
 });

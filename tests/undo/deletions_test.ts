@@ -38,8 +38,9 @@ for (const [seed, batch] of [1, 1, 7, 50, 120].entries()) {
         [
           async () => await app.delete(await produce("/app/other")),
           () => app.set("/app", "busy"),
+          async () => await app.delete(await app.create("/app/leader", "", { ephemeral: true })),
           async () => await app.delete(await app.create("/application")),
-        ][random.below(3)]();
+        ][random.below(4)]();
 
       const items = await Promise.all(
         Array.from({ length: 2 * batch + 40 }, () => produce("/app/queue")),
@@ -59,6 +60,7 @@ for (const [seed, batch] of [1, 1, 7, 50, 120].entries()) {
         for (let count = random.below(3); count > 0; count--) await work();
       }
       await app.delete(await produce("/app/other"));
+      await assert.rejects(app.transaction([part.delete("/app/other"), part.delete("/none")]));
 
       const found = await run("restore live --path /app");
       const told = `session ${hex(operator.sessionId)} deleted ${doomed.length} znodes`;

@@ -170,7 +170,7 @@ export async function doubtOf(
   if (place?.kind === "afterGap") {
     const text =
       `${MAY_BE_INSIDE}: it may have begun in a gap of the logs just before this state; ` +
-      "to find a state before that gap, name the whole backup and give only --path";
+      "with only the whole backup and --path, a warning names the state before that gap";
     return { text, inside: "maybe" };
   }
   const run = place?.run;
