@@ -52,7 +52,7 @@ export function partsOf(root: string): Part[] {
     })),
     // `soak` also runs all rows of the fast files of which `ok` runs only a slice.
     { name: "soak/rows", command: task("soak", "--except=tests/soak/", "--except=tests/interop/") },
-    { name: "drawn-mutants", command: task("mutants", "--seed", "5", "--count", "100") },
+    { name: "drawn-mutants", command: task("mutants", "--seed", "6", "--count", "100") },
   ];
 }
 
