@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { gapsSince, lastRuns } from "../../lib/backup/deletions.ts";
+import { endsEarly } from "../../lib/backup/gaps.ts";
 import { nearbyRuns } from "../../lib/backup/nearby_runs.ts";
 import { placeOf } from "../../lib/backup/place_of_state.ts";
 import { atOnce } from "../../lib/base/steps.ts";
@@ -211,7 +212,7 @@ it("the finder does not hide a fault of the disk while it checks the end of the 
     const stops = [];
     atOnce(lastRuns(disk, histories, "/", (stop) => stops.push(stop)));
     breakDisk(disk, "read", /log/, error);
-    assert.throws(() => atOnce(gapsSince(disk, stops, null)), error);
+    assert.throws(() => atOnce(endsEarly(disk, stops.at(-1))), error);
   }
 });
 

@@ -8,4 +8,6 @@ export const HARMLESS: Readonly<Record<string, string>> = {
   "backup/fuzziness.ts: default: return false; → default:": "the callers only test the result",
   "client/recipes/registration.ts: () => false → () => undefined":
     "Watches.until only negates the result",
+  "undo/writer.ts: saved.parent?.isAbove → saved.parent.isAbove":
+    "only the root has no parent, and no plan creates it",
 };
