@@ -117,7 +117,7 @@ story("a history whose logs have a hole at a zxid still counts", async ({ run, d
 story("a state before a gap says that it lacks the gap", async ({ run, dir }) => {
   makeHole(dir);
   const check = (zxid) => run(`restore backup/history-002 --to ${zxid} --check`);
-  assert.match(await check("0x2"), /\nnot in it: a gap in the logs, and then \S+ zxid 0x6 /);
+  assert.match(await check("0x2"), /\nnot in it: a gap in the logs, and then 0x6 \(\S+\)\n/);
   assert.match(await check("0x1"), /\nnot in it: \S+ zxid 0x2 /);
 });
 

@@ -1,6 +1,6 @@
 // Reads a saved state for `restore` and `diff`, and puts states into words.
 
-import type { Range, Target } from "../../backup/contents.ts";
+import { pointOf, type Range, type Target } from "../../backup/contents.ts";
 import type { Lookup, State } from "../../backup/state.ts";
 import { hex } from "../../base/ids.ts";
 import { follows } from "../../store/log/history.ts";
@@ -59,8 +59,10 @@ function targetText(target: Target): string {
 export function stateText({ point, history, next, until, tree, ranges }: Lookup & State): string {
   const after = next === null
     ? `the end of this part of the backup, ${timeText(until)}`
-    : (follows(point.zxid, next.header.zxid) ? "" : "a gap in the logs, and then ") +
-      readable(txnSummary(next, tree));
+    : follows(point.zxid, next.header.zxid)
+    ? readable(txnSummary(next, tree))
+    // The tree does not tell which znodes were protected after the gap.
+    : `a gap in the logs, and then ${pointText(pointOf(next))}`;
   const folder = history !== null && hasHistories(ranges)
     ? `history: ${readable(history.path)}\n`
     : "";

@@ -49,8 +49,9 @@ export function txnSummary(txn: Txn, tree?: TreeView): string {
 function isSecret(body: TxnBody, tree: TreeView): boolean {
   if (body.kind === "multi") return body.parts.some((part) => isSecret(part.body, tree));
   if ("record" in body && "acl" in body.record) return !isPublic(body.record.acl ?? []);
-  const node = body.kind === "setData" ? tree.get(body.record.path ?? "") : undefined;
-  return node !== undefined && !isPublic(tree.aclShown(node));
+  if (body.kind !== "setData") return false;
+  const node = tree.get(body.record.path ?? "");
+  return node === undefined || !isPublic(tree.aclShown(node));
 }
 
 /** Everybody may read the data, and the list has no hash of a password. */
