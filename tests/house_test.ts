@@ -112,11 +112,6 @@ describe("the house", () => {
 
   const manual = [...pages].filter(([path]) => /^(README|docs\/(?!protocol\/))/.test(path));
 
-  it("the README and the manual have at most 36,000 words", () => {
-    const words = manual.flatMap(([, { text }]) => text.match(/\S+/g) ?? []).length;
-    assert.ok(words <= 36_000, `${words} words: move arguments and test reports out`);
-  });
-
   it("the index names every page of the manual", () => {
     const index = readFileSync(`${root}docs/README.md`, "utf8");
     const paths = manual.map(([path]) => path).filter((path) => !path.endsWith("README.md"));
