@@ -32,6 +32,7 @@ export class ObserverMasters {
   readonly #tried = new Set<Sid>();
   #rounds = 0;
   #wanted: Sid | null = null;
+  #leader: Sid | null = null;
 
   constructor(config: Config, random: Random) {
     this.#config = config;
@@ -52,6 +53,9 @@ export class ObserverMasters {
   }
 
   choose(leader: Sid, membership: Membership): Master {
+    // The old leader is tried last, because its machine may be dead.
+    if (this.#leader !== null && this.#leader !== leader) this.#tried.add(this.#leader);
+    this.#leader = leader;
     const wanted = this.#wanted;
     this.#wanted = null;
     const sid = this.#config.observerMasterPort === 0 ? leader : wanted ??
