@@ -148,6 +148,7 @@ export interface SystemFields {
   containerMaxPerMinute: number;
   containerMaxNeverUsedMs: number;
   leaderServes: boolean;
+  maxLeaderSilenceMs: number;
   electionConnectTimeoutMs: number;
   quorumCnxnTimeoutMs: number;
   electionPortBindRetry: number;

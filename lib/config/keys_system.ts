@@ -222,6 +222,20 @@ export const SYSTEM: Table<SystemFields> = {
     bare("znode.container.maxNeverUsedIntervalMs"),
   ),
   leaderServes: honoured("leaderServes", yesNo, true, "A", "the leader serves clients"),
+  maxLeaderSilenceMs: honoured(
+    "maxLeaderSilence",
+    ms(),
+    1500,
+    "S",
+    "how long a zkpeer leader may be silent before the others replace it; 0 = until syncLimit",
+    {
+      remark: "Java has no such key: it waits for syncLimit",
+      adjust: (value) =>
+        value > 0 && value < 500
+          ? { value: 500, why: "the unit is ms, and less would cause needless elections" }
+          : null,
+    },
+  ),
   electionConnectTimeoutMs: honoured("cnxTimeout", ms(1), 5000, "S", "election connect timeout"),
   quorumCnxnTimeoutMs: honoured(
     "quorumCnxnTimeoutMs",

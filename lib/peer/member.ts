@@ -29,12 +29,14 @@ import type { MemberSasl } from "./links/member_sasl.ts";
 import { configIn, Memberships } from "./memberships.ts";
 import { ReadOnlyMode } from "./read_only.ts";
 import { LeaderRole } from "./roles/leader.ts";
-import { LearnerRole } from "./roles/learner.ts";
+import { LearnerRole, type LearnerRoleOptions } from "./roles/learner.ts";
 import type { ObserverPort } from "./roles/observer_port.ts";
 import type { MemberContext, Role, RoleContext } from "./roles/role.ts";
 import type { Test } from "./self_test/routine.ts";
 import type { SelfTest, TestedMember } from "./self_test/self_test.ts";
 import { whyStay } from "./self_test/stepping_down.ts";
+import { SessionGrace } from "./session_grace.ts";
+import { SilenceWatch } from "./silence_watch.ts";
 import { StepDown, type SteppingMember } from "./step_down.ts";
 import { VoterTests } from "./self_test/voter.ts";
 import type { KnockPorts } from "./self_test/knock.ts";
@@ -87,6 +89,7 @@ interface Designation {
 export class EnsembleMember implements MemberContext, Succession, TestedMember, SteppingMember {
   readonly current: CurrentRole;
   readonly stepDown: StepDown;
+  readonly grace: SessionGrace;
   readonly #context: RoleContext;
   readonly #config: Config;
   readonly #random: Random;
@@ -118,6 +121,10 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   /** The server that this learner follows; for an observer it may be a follower. */
   #master: Master | null = null;
   #designated: Designation | null = null;
+  /** Exists while this member has a learner's role, unless `maxLeaderSilence` is 0. */
+  #silence: SilenceWatch | null = null;
+  /** The leader that this member has left for its silence, until the next election has begun. */
+  #silentLeader: Sid | null = null;
   #roleBegan: Millis = 0;
   #pause: Millis = 0;
   #lookedAt: Millis = 0;
@@ -150,6 +157,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     this.current = new CurrentRole(context, this);
     this.#clock = context.newClock();
     this.stepDown = new StepDown(this, context.newClock());
+    this.grace = new SessionGrace(config.tickTimeMs, config.syncLimitTicks);
     this.#tests = ports.tests;
     this.#knockPorts = { network, sasl };
     this.#room = new DiskRoom(context.replica.store, note);
@@ -178,6 +186,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
         decided: (vote, state) => this.#decided(vote, state),
         voterLooks: (sid, isCandidate) => this.leaderRole?.voterLooks(sid, isCandidate),
         newerConfig: (text) => this.#gossiped(text),
+        notified: (from, notification) => this.#silence?.notified(from, notification),
         heardLooking: (sid) => this.#tests.voters.get(sid)?.looks(),
         heardSettled: (leader, epoch) => {
           const isOldReign = leader === this.#served?.leader && epoch === this.#served.peerEpoch;
@@ -207,6 +216,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   stop(): void {
     this.#clock.wakeAt(null, () => {});
     this.stepDown.stop();
+    this.#silence?.stop();
     this.#readOnly?.end();
     this.#port.stop();
     this.#election.stop();
@@ -372,6 +382,8 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     note("info", "peer", "LOOKING");
     this.#readOnly?.looking();
     this.#election.look(replica.tree.lastZxid, this.#epochs.current, this.#asideMs);
+    if (this.#silentLeader !== null) this.#election.absent(this.#silentLeader);
+    this.#silentLeader = null;
     if (this.#isJoining) this.#standAsideAgain();
   }
 
@@ -443,20 +455,39 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     this.#master = isObserver
       ? this.#masters.choose(vote.leader, membership)
       : { sid: vote.leader, addresses: quorumAddresses(membership, vote.leader) };
+    const isRelayed = this.#master.sid !== vote.leader;
     const options = {
       ...learnerRoleOptions(this.#config, committed, vote.leader, isObserver),
       votesUnder: isObserver && this.#config.reconfigEnabled
         ? (text: string) => this.#members.givesVote(text)
         : undefined,
       leader: this.#master.sid,
-      isRelayed: this.#master.sid !== vote.leader,
+      isRelayed,
+      watchesSilence: this.#config.maxLeaderSilenceMs > 0 && !isRelayed,
       addresses: this.#master.addresses,
       connectAfterMs: isObserver && reconnectDelayMs > 0 ? this.#spread(reconnectDelayMs) : 0,
       observers: isObserver || this.#config.observerMasterPort === 0
         ? null
         : () => observerPortOptions(this.#config, this.#members.committed),
     };
-    this.#begin(() => new LearnerRole(this.#context, this, options), options.logs);
+    this.#begin(() => this.#learn(vote.leader, options), options.logs);
+  }
+
+  #learn(leader: Sid, options: LearnerRoleOptions): LearnerRole {
+    const role = new LearnerRole(this.#context, this, options);
+    const { maxLeaderSilenceMs: silenceMs, tickTimeMs: tickMs } = this.#config;
+    if (silenceMs === 0) return role;
+    this.#silence = new SilenceWatch(this.#context, role, {
+      election: this.#election,
+      electorate: () => this.#electorate(),
+      leave: (why) => {
+        this.#silence?.stop();
+        this.#silentLeader = leader;
+        if (!options.isObserver) this.grace.begin(this.#clock.now().mono);
+        role.stop(why);
+      },
+    }, { leader, silenceMs, tickMs });
+    return role;
   }
 
   #lead(): LeaderRole {
@@ -487,6 +518,8 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     const now = this.#clock.now().mono;
     const lasted = now - this.#roleBegan;
     this.#unavailableSince ??= now;
+    this.#silence?.stop();
+    this.#silence = null;
     this.#port.endTest();
     this.#handler.roleEnded?.(why);
     this.#closeHeldIfRemoved();
@@ -567,6 +600,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     this.#served = this.#vote && { ...this.#vote, peerEpoch: epoch };
     this.#election.established(epoch);
     this.#masters.served();
+    this.grace.joined();
     this.#chances = 0;
     this.#context.note("info", "peer", `Peer state changed: ${this.roleName} - broadcast`, {
       epoch,

@@ -293,6 +293,7 @@ export function leaderRoleOptions(
     packetLimit: recordLimit(config),
     keepAlive: config.tcpKeepAlive,
     servesClients: config.leaderServes,
+    isReplaceable: config.maxLeaderSilenceMs > 0,
     ackSampling: config.ackLoggingFrequency,
   };
 }

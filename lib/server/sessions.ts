@@ -36,6 +36,8 @@ export interface LocalRule {
 }
 
 export class SessionTracker {
+  /** No session expires before its timeout has passed since this time (peer/session_grace.ts). */
+  countsFrom = -Infinity;
   readonly #sessions = new Map<SessionId, TrackedSession>();
   readonly #buckets: ExpiryBuckets<TrackedSession>;
   readonly #local: LocalRule | null;
@@ -73,7 +75,7 @@ export class SessionTracker {
       };
       this.#sessions.set(id, session);
     }
-    if (!session.isClosing) this.#buckets.touch(session, nowMono, timeoutMs);
+    this.touchSession(session, timeoutMs, nowMono);
     return session;
   }
 
@@ -93,7 +95,9 @@ export class SessionTracker {
   /** As {@link touch}, for a caller that has the session object. */
   touchSession(session: TrackedSession, timeoutMs: number, nowMono: number): boolean {
     if (session.isClosing || session.isGone) return false;
-    this.#buckets.touch(session, nowMono, timeoutMs);
+    const graceMs = this.countsFrom - nowMono;
+    const ms = graceMs > 0 ? Math.max(timeoutMs, graceMs + session.timeoutMs) : timeoutMs;
+    this.#buckets.touch(session, nowMono, ms);
     return true;
   }
 

@@ -44,6 +44,7 @@ export interface ClusterOptions {
 }
 
 export const INIT_LIMIT = 10;
+export const SYNC_LIMIT = 5;
 
 /**
  * Small limits, so that every run starts new logs, takes snapshots and exceeds a leader's memory.
@@ -51,14 +52,15 @@ export const INIT_LIMIT = 10;
 const SETTINGS: Readonly<Record<string, string>> = {
   tickTime: "500",
   initLimit: String(INIT_LIMIT),
-  syncLimit: "5",
+  syncLimit: String(SYNC_LIMIT),
   snapCount: "300",
   preAllocSize: "8",
   // The tests want full disks, not to avoid them.
   diskReserveSize: "0",
   maxClientCnxns: "0",
-  // Scenarios ask for it if they want it.
+  // Scenarios ask for these if they want them.
   maxClientHoldTime: "0",
+  maxLeaderSilence: "0",
   extendedTypesEnabled: "true",
   "znode.container.checkIntervalMs": "5000",
   "autopurge.purgeInterval": "1",

@@ -123,6 +123,7 @@ async function startMembers(
       "admin.enableServer=false",
       // Tests of an application want to see how it reconnects.
       "maxClientHoldTime=0",
+      "maxLeaderSilence=0",
       // A single voter is a standalone server unless the configuration says otherwise.
       ...(count === 1 ? ["standaloneEnabled=false"] : []),
       ...lines,

@@ -10,6 +10,42 @@ const rows = <Finder>(...all: Row<Finder>[]): (Mutant & { by: Finder })[] =>
 
 /** tests/interop/guards_test.ts runs `tests/BY_test.ts` with each. */
 export const GUARD_MUTANTS = rows<string>(
+  // leader_changes.md
+  [
+    "a voter that is alone in its suspicion leaves its leader",
+    "zab/election/silence.ts",
+    "if (!isQuorum(new Set([sid, ...others]))) return null;",
+    "",
+    "peer/silent_leader",
+  ],
+  [
+    "a Java leader is replaced early",
+    "peer/roles/learner.ts",
+    "this.isReplaceable ||= valid;",
+    "this.isReplaceable = true;",
+    "peer/silent_leader",
+  ],
+  [
+    "a member that was paused blames its leader",
+    "zab/election/silence.ts",
+    "if (now - this.#due > this.#lookMs) this.#awakeSince = now;",
+    "",
+    "peer/silent_leader",
+  ],
+  [
+    "a new leader counts timeouts from an early election",
+    "peer/roles/leader.ts",
+    "tracker.countsFrom = this.#member.grace.until;",
+    "",
+    "peer/silent_leader",
+  ],
+  [
+    "a follower lets its new leader expire the sessions of the old one",
+    "peer/roles/learner.ts",
+    "spared.length === 0 ? used : [...used, ...spared]",
+    "used",
+    "peer/silent_leader",
+  ],
   // security.md
   [
     "a clear list outweighs one that revokes",

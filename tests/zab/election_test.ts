@@ -10,6 +10,8 @@ import {
   Election,
   type ElectionEffect,
   type Electorate,
+  isQuestion,
+  NOBODY,
   ServerState,
   type Vote,
 } from "../../lib/zab/election/election.ts";
@@ -783,4 +785,57 @@ describe("a voter of two with an oracle", () => {
       assert.equal(leadsAt(answer, Infinity), null);
     });
   }
+});
+
+describe("a server whose leader is silent", () => {
+  const notified = (election, from, over, now = 10) =>
+    election.step({ type: "notified", from, notification: heard(over) }, at(now));
+  const states = (effects) => effects.map(({ to, notification }) => [to, notification.state]);
+  const QUESTION = { zxid: NOBODY, electionEpoch: NOBODY };
+  const OBSERVER = { isVoter: false, isObserver: true };
+
+  /** Server 3 leads. */
+  function settled(sid, over = {}) {
+    const election = looking(sid, over);
+    for (const from of VOTERS) {
+      notified(election, from, {
+        state: from === 3n ? ServerState.leading : ServerState.following,
+      });
+    }
+    assert.notEqual(election.state, ServerState.looking);
+    return election;
+  }
+
+  it("asks with a vote of the lowest round, and withdraws it with its usual vote", () => {
+    const election = settled(1n);
+    const asked = election.step({ type: "ask", to: [2n], epoch: 1n }, at(20));
+    assert.deepEqual(asked, [{ type: "vote", to: 2n, notification: heard(QUESTION) }]);
+    assert.ok(isQuestion(asked[0].notification));
+    assert.deepEqual(notified(election, 2n, QUESTION), []);
+    const usual = [[2n, ServerState.following]];
+    assert.deepEqual(states(election.step({ type: "withdraw" }, at(30))), usual);
+    assert.deepEqual(states(notified(election, 2n, QUESTION)), usual);
+  });
+
+  it("gets an answer of the leader, which does not take it for a voter that looks", () => {
+    assert.deepEqual(states(notified(settled(3n), 1n, QUESTION)), [[1n, ServerState.leading]]);
+  });
+
+  it("gets an answer of a voter that looks, and changes no vote", () => {
+    const effects = notified(looking(2n), 1n, { ...QUESTION, peerEpoch: 9n });
+    assert.deepEqual(effects, [{ type: "vote", to: 1n, notification: heard({ leader: 2n }) }]);
+  });
+
+  it("as an observer, does not answer each answer of a Java voter that looks", () => {
+    const election = settled(4n, OBSERVER);
+    const answers = [10, 11, 12].map((now) => notified(election, 1n, {}, now).length);
+    assert.deepEqual(answers, [1, 0, 0]);
+  });
+
+  it("as an observer, does not believe the old leader that Java voters name while they look", () => {
+    const election = looking(4n, OBSERVER);
+    for (const from of [1n, 2n]) notified(election, from, {});
+    election.step({ type: "time" }, at(1000));
+    assert.equal(election.state, ServerState.looking);
+  });
 });

@@ -3,7 +3,7 @@
 
 import type { SessionId, Sid, Zxid } from "../../base/ids.ts";
 import type { Notification } from "../../records/election.ts";
-import { ServerState } from "../../zab/election/election.ts";
+import { isQuestion, ServerState } from "../../zab/election/election.ts";
 import type { Connection } from "../connection.ts";
 import type { Finding, Protocol } from "../message.ts";
 import type { Side } from "../packets/piece.ts";
@@ -226,6 +226,7 @@ export class Correlator implements ConversationHandler {
   }
 
   notification(conn: Connection, side: Side, notification: Notification, time: number): void {
+    if (isQuestion(notification)) return; // its sender has not left its leader
     if (notification.state === ServerState.leading) this.running(notification.peerEpoch);
     this.#elections.notification(conn, side, notification, time);
     this.#findings.voters.voted(conn, side, notification, time);

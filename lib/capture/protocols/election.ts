@@ -12,7 +12,7 @@ import {
   readInitialMessage,
   readNotification,
 } from "../../wire/election.ts";
-import { ServerState } from "../../zab/election/election.ts";
+import { isQuestion, ServerState } from "../../zab/election/election.ts";
 import type { Protocol } from "../message.ts";
 import { i32, i64 } from "../packets/bytes.ts";
 import type { Piece, Side } from "../packets/piece.ts";
@@ -230,7 +230,9 @@ export class ElectionConversation extends FramedConversation {
         this.#handler.notification(this.conn, side, notification, time);
         name = stateName(notification.state);
         zxid = notification.zxid;
-        note = leader < 0n
+        note = isQuestion(notification)
+          ? `hears nothing from leader ${leader}, and asks who leads`
+          : leader < 0n
           ? `asks in round ${electionEpoch}, does not vote`
           : `votes for ${leader} in round ${electionEpoch}, epoch ${peerEpoch}`;
       } catch (error) {

@@ -4,6 +4,7 @@
 
 import { decodeText } from "../../codec/input.ts";
 import { OpCode, opName, packetName, PacketType } from "../../txn/opcodes.ts";
+import { PROBE_SESSION } from "../../wire/packets.ts";
 import type { Protocol, SnapshotPartName } from "../message.ts";
 import { i32, i64 } from "../packets/bytes.ts";
 import type { Piece, Side } from "../packets/piece.ts";
@@ -242,7 +243,8 @@ export class QuorumConversation extends FramedConversation {
       case PacketType.REVALIDATE: {
         const at = start + PACKET_HEADER;
         const isValid = !isLearner && piece.end >= at + REVALIDATE_ANSWER && bytes[at + 8] !== 0;
-        if (isValid) this.#handler.revalidated(i64(bytes, at), time);
+        const session = isValid ? i64(bytes, at) : PROBE_SESSION;
+        if (session !== PROBE_SESSION) this.#handler.revalidated(session, time);
         return NOTHING;
       }
       case PacketType.LEADERINFO:

@@ -11,6 +11,7 @@ import { type Epoch, hex, type Sid, type Zxid } from "../../base/ids.ts";
 import { Rarely } from "../../base/rarely.ts";
 import { Output } from "../../codec/output.ts";
 import type { Address, Clock, Closable, Link, Millis, Network, Trace } from "../../ports.ts";
+import type { Notification } from "../../records/election.ts";
 import {
   CONSULTING_SID,
   formFor,
@@ -30,6 +31,7 @@ import {
   type ElectionEvent,
   type ElectionOptions,
   type Electorate,
+  isQuestion,
   NOBODY,
   NOTIFICATION_VERSION,
   ServerState,
@@ -69,6 +71,8 @@ export interface ElectionServiceHandler {
   voterLooks(sid: Sid, isCandidate: boolean): void;
   /** A notification brought a newer membership while this server looked. True: adopted. */
   newerConfig(text: string): boolean;
+  /** Any notification of a server, before the election has handled it. */
+  notified?(from: Sid, notification: Notification): void;
   /** A server has said that it looks for a leader. */
   heardLooking?(sid: Sid): void;
   /** A server has said that it is with this leader, in this epoch. */
@@ -223,6 +227,20 @@ export class ElectionService {
 
   established(epoch: Epoch): void {
     this.#election.step({ type: "established", epoch });
+  }
+
+  /** Tells these voters that our leader is silent, and asks them who leads. */
+  ask(to: readonly Sid[], epoch: Epoch): void {
+    this.#election.step({ type: "ask", to, epoch });
+  }
+
+  withdraw(): void {
+    this.#election.step({ type: "withdraw" });
+  }
+
+  /** The election that has just begun need not wait for the vote of this server. */
+  absent(sid: Sid): void {
+    this.#election.step({ type: "absent", sid });
   }
 
   designated(leader: Sid, zxid: Zxid, state: ServerState): void {
@@ -604,12 +622,14 @@ export class ElectionService {
         return this.#close(effect.link, effect.why);
       case "received": {
         const { from, notification } = effect;
-        if (notification.state === ServerState.looking) this.#handler.heardLooking?.(from);
-        else this.#handler.heardSettled?.(notification.leader, notification.peerEpoch);
+        if (notification.state !== ServerState.looking) {
+          this.#handler.heardSettled?.(notification.leader, notification.peerEpoch);
+        } else if (!isQuestion(notification)) this.#handler.heardLooking?.(from);
         // Not at once: a message to oneself would otherwise be handled in the middle of a step.
-        return this.#clock.soon(() =>
-          this.#election.step({ type: "notified", from, notification })
-        );
+        return this.#clock.soon(() => {
+          this.#handler.notified?.(from, notification);
+          this.#election.step({ type: "notified", from, notification });
+        });
       }
       case "absent":
         return this.#election.step({ type: "absent", sid: effect.sid });
@@ -657,7 +677,7 @@ export class ElectionService {
     link.write(out.take());
   }
 
-  #write(id: LinkId, notification: Parameters<typeof notificationFrame>[0]): void {
+  #write(id: LinkId, notification: Notification): void {
     const wire = this.#wires.get(id);
     if (wire === undefined) return;
     wire.link.write(notificationFrame(notification, formFor(wire.form)));

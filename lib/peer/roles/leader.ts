@@ -24,7 +24,13 @@ import type {
   LeaderOptions,
   LearnerView,
 } from "../../zab/leader/events.ts";
-import { configOf, lastOf, PROBE_SESSION, type ZxidRun } from "../../wire/packets.ts";
+import {
+  configOf,
+  lastOf,
+  MAY_I_REPLACE_YOU,
+  PROBE_SESSION,
+  type ZxidRun,
+} from "../../wire/packets.ts";
 import { listenAtAny } from "../links/listen_any.ts";
 import { ConnectedLearner, type LearnerMeters, leastWanted } from "./connected_learner.ts";
 import { LearnerSyncs } from "./learner_syncs.ts";
@@ -49,6 +55,8 @@ export interface LeaderRoleOptions
   readonly ackSampling: number;
   /** `leaderServes`: with false, clients must connect to other members. */
   readonly servesClients: boolean;
+  /** `maxLeaderSilence` is on: followers may replace this leader before syncLimit. */
+  readonly isReplaceable: boolean;
 }
 
 /** Most links at a time. Each costs memory before the learner has said who it is. */
@@ -508,6 +516,7 @@ export class LeaderRole implements Role, Backend {
     const context = this.#context;
     const { tree } = context.replica;
     const tracker = context.newTracker();
+    tracker.countsFrom = this.#member.grace.until;
     tracker.load(tree.sessions, this.#now().mono);
     const hasSpace = (): boolean => this.#member.takesData;
     const prepare = context.newPrepare(tree, tracker, hasSpace, {
@@ -622,7 +631,9 @@ export class LeaderRole implements Role, Backend {
     const learner = this.#learners.get(link);
     const tracker = this.#serving?.tracker;
     if (learner === undefined || tracker === undefined) return;
-    const valid = tracker.touch(sessionId, timeoutMs, this.#now().mono);
+    const valid = sessionId === PROBE_SESSION
+      ? timeoutMs === MAY_I_REPLACE_YOU && this.#options.isReplaceable
+      : tracker.touch(sessionId, timeoutMs, this.#now().mono);
     if (valid) tracker.setOwner(sessionId, learner);
     this.#step({ type: "revalidated", link, sessionId, valid });
   }

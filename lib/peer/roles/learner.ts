@@ -16,8 +16,9 @@ import type { Tally } from "../../server/stats.ts";
 import { OpCode, PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { PACKET_BUFFER_LEAST } from "../../wire/learner.ts";
-import { PROBE_SESSION } from "../../wire/packets.ts";
+import { MAY_I_REPLACE_YOU, PROBE_SESSION } from "../../wire/packets.ts";
 import { writePingReply } from "../../wire/payloads.ts";
+import type { LeaderLink } from "../../zab/election/silence.ts";
 import type { ForwardedRequest } from "../../zab/leader/events.ts";
 import { Learner } from "../../zab/learner/learner.ts";
 import type { LearnerEffect, LearnerEvent } from "../../zab/learner/events.ts";
@@ -40,6 +41,8 @@ export interface LearnerRoleOptions {
   readonly addresses: readonly Address[];
   /** That server is not the leader. */
   readonly isRelayed?: boolean;
+  /** `maxLeaderSilence` is on: ask the leader whether it may be replaced early. */
+  readonly watchesSilence?: boolean;
   /** Version of the committed membership. */
   readonly configVersion: Zxid;
   readonly tickMs: Millis;
@@ -78,8 +81,9 @@ interface Candidate {
 /** When a leader cannot read a packet, it closes the link within this time. */
 const LARGE_MS: Millis = 2000;
 
-export class LearnerRole implements Role, Backend {
+export class LearnerRole implements Role, Backend, LeaderLink {
   readonly role: "follower" | "observer";
+  isReplaceable = false;
   readonly #context: RoleContext;
   readonly #member: LearnerContext;
   readonly #options: LearnerRoleOptions;
@@ -164,6 +168,14 @@ export class LearnerRole implements Role, Backend {
     return this.#options.isRelayed === true;
   }
 
+  get silentSince(): Millis | null {
+    return this.#wire === null ? this.#heardAt.mono : this.#learner.silentSince;
+  }
+
+  get epoch(): Epoch | null {
+    return this.#server === null ? null : this.#learner.epoch;
+  }
+
   /** Proposals that wait for their COMMIT. */
   get pendingCount(): number {
     return this.#learner.pendingCount;
@@ -208,7 +220,13 @@ export class LearnerRole implements Role, Backend {
 
   /** Asks something that changes nothing. The answer comes behind all that the leader has queued. */
   probe(): void {
-    this.revalidate(PROBE_SESSION, 0);
+    this.#probe(Infinity, 0);
+  }
+
+  /** `reportedAt`: see {@link Receipts}. */
+  #probe(reportedAt: Millis, timeoutMs: Millis): void {
+    this.#receipts.asked(reportedAt);
+    this.revalidate(PROBE_SESSION, timeoutMs);
   }
 
   flushTurn(): void {
@@ -356,8 +374,10 @@ export class LearnerRole implements Role, Backend {
       }
       case "revalidated": {
         const { sessionId, valid } = effect;
-        if (sessionId === PROBE_SESSION && this.#guest !== null) return this.#guest.probeAnswered();
-        if (sessionId === PROBE_SESSION && this.#receipts.answered()) return;
+        if (sessionId === PROBE_SESSION && this.#receipts.answered()) {
+          this.isReplaceable ||= valid;
+          return this.#guest?.probeAnswered();
+        }
         if (this.observers?.revalidated(sessionId, valid) === true) return;
         return this.#server?.revalidated(sessionId, valid);
       }
@@ -442,13 +462,15 @@ export class LearnerRole implements Role, Backend {
     if (this.#wire === null) return;
     const { replica, memory } = this.#context;
     const own = this.#server?.touched() ?? [];
-    const touched = this.observers === null ? own : [...own, ...this.observers.touched()];
+    const used = this.observers === null ? own : [...own, ...this.observers.touched()];
+    // They come last, because the last timeout of a session counts.
+    const spared = this.#member.grace?.report(replica.tree.sessions, this.#heardAt.mono) ?? [];
+    const touched = spared.length === 0 ? used : [...used, ...spared];
     const votes = !this.#options.isObserver;
     const [isDiskLow, isMemoryLow] = [replica.store.isSpaceLow, memory?.isLow === true];
     writePingReply(this.#wire.out, zxid, touched, votes && isDiskLow, votes && isMemoryLow);
     if (own.length === 0 || replica.hold?.isOn !== true) return;
-    this.#receipts.asked(this.#heardAt.mono);
-    this.probe();
+    this.#probe(this.#heardAt.mono, 0);
   }
 
   #serve(epoch: bigint): void {
@@ -463,6 +485,7 @@ export class LearnerRole implements Role, Backend {
       epoch,
       lastZxid: hex(tree.lastZxid),
     });
+    if (this.#options.watchesSilence === true) this.#probe(Infinity, MAY_I_REPLACE_YOU);
     this.#context.serve(this.#server);
     const { observers } = this.#options;
     if (observers === null) return;

@@ -6,7 +6,10 @@ import { Deque } from "../../base/deque.ts";
 import type { Millis } from "../../ports.ts";
 
 export class Receipts {
-  /** When each open question was sent; null for one that we pass on for an observer. */
+  /**
+   * When the report before each open question was sent. Infinity: the question follows no report.
+   * Null: we pass it on for an observer.
+   */
   readonly #open = new Deque<Millis | null>();
 
   asked(at: Millis | null): void {
@@ -20,7 +23,7 @@ export class Receipts {
 
   /** When the first report was sent that may not have arrived; Infinity if all have. */
   get missingSince(): Millis {
-    for (const at of this.#open) if (at !== null) return at;
+    for (const at of this.#open) if (at !== null && at < Infinity) return at;
     return Infinity;
   }
 }

@@ -94,6 +94,10 @@ export type ElectionEvent =
     /** The configuration in this message was refused; the rest of the message counts normally. */
     readonly isConfigRefused?: boolean;
   }
+  /** Our leader is silent: ask these voters who leads (silence.ts). */
+  | { readonly type: "ask"; readonly to: readonly Sid[]; readonly epoch: Epoch }
+  /** Our leader is heard again. */
+  | { readonly type: "withdraw" }
   /** This voter cannot be reached. A vote of it tells that it is back. */
   | { readonly type: "absent"; readonly sid: Sid }
   /**
@@ -154,6 +158,13 @@ const NO_EPOCH: Epoch = -1n;
 export const NOTIFICATION_VERSION = 2;
 
 const isState = (value: number): value is ServerState => value >= 0 && value <= 3;
+
+/**
+ * Whether a server whose leader is silent only asks who leads (quorum.md 7.14). Only LOOKING gets
+ * an answer from every release. With the lowest round and zxid, it counts in no election.
+ */
+export const isQuestion = ({ state, leader, zxid, electionEpoch }: Notification): boolean =>
+  state === ServerState.looking && electionEpoch === NOBODY && zxid === NOBODY && leader !== NOBODY;
 
 /**
  * True when `a` beats `b`: by epoch, then zxid, then sid. A server without weight never leads
@@ -220,6 +231,8 @@ export class Election {
   #finalizeAt: Millis | null = null;
   /** When another voter was last heard in an election. */
   #otherHeardAt: Millis = 0;
+  /** The voters to which this server has said that its leader is silent. */
+  #asked: readonly Sid[] = [];
 
   constructor(electorate: Electorate, options: ElectionOptions = ELECTION_DEFAULTS) {
     this.#electorate = electorate;
@@ -258,6 +271,10 @@ export class Election {
           return [{ type: "newerConfig", from: event.from, notification: event.notification }];
         }
         return this.#notified(event.from, event.notification, now);
+      case "ask":
+        return this.#ask(event.to, event.epoch);
+      case "withdraw":
+        return this.#withdraw();
       case "absent":
         if (!this.#looking || this.#isEnsembleStarting) return [];
         this.#absent.add(event.sid);
@@ -275,6 +292,28 @@ export class Election {
     }
   }
 
+  // ---- a silent leader ----------------------------------------------------------------------
+
+  #ask(voters: readonly Sid[], peerEpoch: Epoch): readonly ElectionEffect[] {
+    this.#asked = voters;
+    const question = { ...this.#current, zxid: NOBODY, peerEpoch };
+    return voters.map((to) => this.#answer(to, question, NOBODY, ServerState.looking));
+  }
+
+  /** The usual vote replaces the question, which a new link would repeat (quorum.md 1.7). */
+  #withdraw(): readonly ElectionEffect[] {
+    const asked = this.#asked;
+    this.#asked = [];
+    return asked.map((to) => this.#answer(to, this.#current, this.#current.round));
+  }
+
+  /** A voter that asks too does not answer, because its usual vote would withdraw its question. */
+  #answerQuestion(from: Sid): readonly ElectionEffect[] {
+    if (!this.#electorate.isVoter || this.#asked.includes(from)) return [];
+    if (this.#looking) return [this.#answer(from, this.#proposal, this.#round)];
+    return [this.#answer(from, this.#current, this.#current.round)];
+  }
+
   // ---- a round ------------------------------------------------------------------------------
 
   #look(
@@ -290,6 +329,7 @@ export class Election {
       this.#current = { ...this.#own, leader: this.#electorate.sid, round: -1n };
     }
     this.#looking = true;
+    this.#asked = [];
     this.#state = ServerState.looking;
     // A 64-bit number, as on the wire (quorum.md 3.3). After a message with the highest possible
     // round, the count wraps around and later elections still work.
@@ -385,12 +425,15 @@ export class Election {
       }
       return effects;
     }
+    if (isQuestion(n)) return this.#answerQuestion(from);
     if (!this.#looking) {
       if (n.state !== ServerState.looking) {
         this.#early.delete(from);
         return effects;
       }
       this.#early.set(from, { notification: n, at: now.mono });
+      // A Java voter answers each message of an observer, so this exchange would have no end.
+      if (this.#isOutsider && this.#isRepeated(from, this.#current, now, false)) return effects;
       if (this.#state === ServerState.leading) {
         effects.push({ type: "voterLooks", sid: from, isCandidate: n.leader === from });
       }
@@ -485,8 +528,16 @@ export class Election {
     return effects;
   }
 
+  /** No membership that this server knows gives it a vote. */
+  get #isOutsider(): boolean {
+    return !this.#electorate.voters.has(this.#electorate.sid);
+  }
+
   /** The proposal has a quorum: decide at once if no other vote can change it, else wait. */
   #tryToDecide(now: Instant): readonly ElectionEffect[] {
+    // A Java voter that looks tells an observer its old leader (quorum.md 2.4 rule 1). If that leader
+    // is frozen, its system accepts our link, and we would wait there for initLimit.
+    if (this.#isOutsider) return [];
     const proposal = { ...this.#proposal, version: 0, state: ServerState.looking };
     const supporters = supportersOf(this.#received, proposal);
     if (this.#asksNobody || !this.#electorate.isQuorum(supporters)) {
@@ -564,6 +615,7 @@ export class Election {
   #settle(state: ServerState): void {
     assert(state !== ServerState.looking, "an election ends in a role");
     this.#looking = false;
+    this.#asked = [];
     this.#state = state;
     this.#resendAt = null;
     this.#finalizeAt = null;
@@ -595,12 +647,12 @@ export class Election {
     return effects;
   }
 
-  #answer(to: Sid, vote: Vote, round: bigint): ElectionEffect {
+  #answer(to: Sid, vote: Vote, round: bigint, state: ServerState = this.#state): ElectionEffect {
     return {
       type: "vote",
       to,
       notification: {
-        state: this.#state,
+        state,
         leader: vote.leader,
         zxid: vote.zxid,
         electionEpoch: round,

@@ -129,8 +129,13 @@ export class Learner {
 
   /** When `time` must be stepped next. The leader must have sent something by then. */
   get deadline(): Millis | null {
-    const isTimed = this.#phase === "serving" || !UNTIMED.has(this.#phase);
-    return isTimed ? this.#heardAt + this.#patience() : null;
+    const { silentSince } = this;
+    return silentSince === null ? null : silentSince + this.#patience();
+  }
+
+  /** Since when this learner has waited for the leader; null when it does not wait. */
+  get silentSince(): Millis | null {
+    return this.#phase === "serving" || !UNTIMED.has(this.#phase) ? this.#heardAt : null;
   }
 
   /** Bytes have arrived from the leader. */

@@ -1,0 +1,198 @@
+// Decides when a learner leaves a silent leader before syncLimit (quorum.md 7.14). Java has no such
+// rule. A learner never decides alone: it asks the voters, and leaves for one of two answers.
+//
+//   hearing --the leader is silent--> asking --a quorum hears nothing either--> left
+//      ^                                |  `---a quorum has a newer leader----> left
+//      `-------it is heard again--------'
+//
+// election.ts writes the questions, and peer/silence_watch.ts runs this machine.
+
+import type { Epoch, Sid } from "../../base/ids.ts";
+import type { Instant, Millis } from "../../ports.ts";
+import type { Notification } from "../../records/election.ts";
+import { type Electorate, isQuestion, NOBODY, ServerState } from "./election.ts";
+
+export interface SilenceOptions {
+  readonly leader: Sid;
+  /** `maxLeaderSilence`, above 0. */
+  readonly silenceMs: Millis;
+  readonly tickMs: Millis;
+}
+
+/** What the learner knows about its link at the time of an event. */
+export interface LeaderLink {
+  /** Since when it has waited for bytes of the leader; null while it works on its own disk. */
+  readonly silentSince: Millis | null;
+  /** The epoch in which it serves; null until it is synced. */
+  readonly epoch: Epoch | null;
+  /** The leader is a zkpeer, and has agreed to be replaced early. */
+  readonly isReplaceable: boolean;
+}
+
+export type SilenceEvent =
+  | { readonly type: "time" }
+  | { readonly type: "notified"; readonly from: Sid; readonly notification: Notification };
+
+export type SilenceEffect =
+  /** Send the leader something that it must answer. */
+  | { readonly type: "probe" }
+  /** `epoch` is that of the silent leader if this server would replace it, else {@link NOBODY}. */
+  | { readonly type: "ask"; readonly to: readonly Sid[]; readonly epoch: Epoch }
+  /** The leader is not suspected any more. */
+  | { readonly type: "withdraw" }
+  | { readonly type: "leave"; readonly why: string };
+
+/** The link is looked at so many times in `silenceMs`. A quiet link is probed after the first. */
+const LOOKS = 5;
+/**
+ * A Java voter ends its election only after 200 ms without a message of any voter, so voters must
+ * ask much less often than that (quorum.md 3.2 step 6.6).
+ */
+const ASK_EVERY: Millis = 1000;
+/** Questions of observers take no part in an election. Their clients wait, so they ask more often. */
+const OBSERVER_ASKS_EVERY: Millis = 100;
+/** What a voter has said counts for this long. */
+const VALID_FOR: Millis = 2.5 * ASK_EVERY;
+/** A voter that has just started looks for a moment, even if it can reach the leader. */
+const LOOKS_IN_VAIN: Millis = 500;
+
+/** The last message of a voter. */
+interface Said {
+  readonly notification: Notification;
+  readonly at: Millis;
+  /** From when on its messages show that it lacks our leader; Infinity if they do not. */
+  readonly lacksFrom: Millis;
+}
+
+export class Silence {
+  readonly #options: SilenceOptions;
+  readonly #link: LeaderLink;
+  readonly #electorate: () => Electorate;
+  readonly #said = new Map<Sid, Said>();
+  #due: Millis;
+  /** This process has run without a pause since then. Earlier silence may be its own fault. */
+  #awakeSince: Millis;
+  #probedAt: Millis = -Infinity;
+  /** When the voters were last asked; null while the leader is not suspected. */
+  #askedAt: Millis | null = null;
+
+  constructor(
+    options: SilenceOptions,
+    link: LeaderLink,
+    electorate: () => Electorate,
+    now: Instant,
+  ) {
+    this.#options = options;
+    this.#link = link;
+    this.#electorate = electorate;
+    this.#awakeSince = now.mono;
+    this.#due = now.mono + this.#lookMs;
+  }
+
+  get deadline(): Millis {
+    return this.#due;
+  }
+
+  step(event: SilenceEvent, { mono: now }: Instant): readonly SilenceEffect[] {
+    if (event.type === "notified") this.#remember(event.from, event.notification, now);
+    if (now - this.#due > this.#lookMs) this.#awakeSince = now;
+    const silentSince = Math.max(this.#link.silentSince ?? now, this.#awakeSince);
+    if (now < silentSince + this.#patienceMs) return this.#wait(silentSince, now);
+    // Even a voter that leaves at once must ask: its question tells the others of its suspicion.
+    const effects = this.#ask(now);
+    const why = this.#whyLeave(silentSince, now);
+    return why === null ? effects : [...effects, { type: "leave", why }];
+  }
+
+  get #lookMs(): Millis {
+    return this.#options.silenceMs / LOOKS;
+  }
+
+  /** A leader that is not probed sends a PING only every half tick. */
+  get #patienceMs(): Millis {
+    const { silenceMs, tickMs } = this.#options;
+    return this.#link.isReplaceable ? silenceMs : Math.max(silenceMs, tickMs);
+  }
+
+  #wait(silentSince: Millis, now: Millis): SilenceEffect[] {
+    const effects: SilenceEffect[] = this.#askedAt === null ? [] : [{ type: "withdraw" }];
+    this.#askedAt = null;
+    const probeAt = silentSince + this.#lookMs;
+    if (this.#link.isReplaceable && now >= probeAt && this.#probedAt < probeAt) {
+      this.#probedAt = now;
+      effects.push({ type: "probe" });
+    }
+    const next = now < probeAt ? probeAt : now + this.#lookMs;
+    this.#due = Math.min(next, silentSince + this.#patienceMs);
+    return effects;
+  }
+
+  #ask(now: Millis): SilenceEffect[] {
+    const { sid, voters } = this.#electorate();
+    const { epoch, isReplaceable } = this.#link;
+    const every = isReplaceable && !voters.has(sid) ? OBSERVER_ASKS_EVERY : ASK_EVERY;
+    const isDue = this.#askedAt === null || now >= this.#askedAt + every;
+    if (isDue) this.#askedAt = now;
+    this.#due = Math.min(now + this.#lookMs, (this.#askedAt ?? now) + every);
+    if (!isDue) return [];
+    // A leader that still gathers its quorum may give up when a voter seems to look (quorum.md 7.8).
+    const isAsked = (voter: Sid): boolean => epoch !== null || voter !== this.#options.leader;
+    const to = [...voters].filter((voter) => voter !== sid && isAsked(voter));
+    return [{ type: "ask", to, epoch: isReplaceable ? epoch ?? NOBODY : NOBODY }];
+  }
+
+  #remember(from: Sid, notification: Notification, now: Millis): void {
+    const { sid, voters } = this.#electorate();
+    if (from === sid || !voters.has(from)) return;
+    this.#said.set(from, {
+      notification,
+      at: now,
+      lacksFrom: this.#lacksFrom(from, notification, now),
+    });
+  }
+
+  #lacksFrom(from: Sid, notification: Notification, now: Millis): Millis {
+    if (notification.state !== ServerState.looking) return Infinity;
+    if (isQuestion(notification)) {
+      const { leader, peerEpoch } = notification;
+      return leader === this.#options.leader && peerEpoch === this.#link.epoch ? now : Infinity;
+    }
+    // A voter does not say when it has found its leader, so only votes of this silence count.
+    const before = this.#said.get(from);
+    const goesOn = before !== undefined && before.at >= (this.#link.silentSince ?? now);
+    return Math.min(goesOn ? before.lacksFrom : Infinity, now + LOOKS_IN_VAIN);
+  }
+
+  #whyLeave(silentSince: Millis, now: Millis): string | null {
+    const said = [...this.#said].filter(([, { at }]) => at >= silentSince && now - at < VALID_FOR);
+    const silent = `the leader was silent for ${Math.round(now - silentSince)} ms`;
+    const newer = this.#newerLeader(said);
+    if (newer !== null) return `${silent}, and a quorum follows server ${newer}`;
+    const { sid, isVoter, isQuorum } = this.#electorate();
+    if (!isVoter || !this.#link.isReplaceable) return null;
+    const others = said.filter(([from, { at, lacksFrom }]) =>
+      at >= lacksFrom && from !== this.#options.leader
+    ).map(([from]) => from);
+    if (!isQuorum(new Set([sid, ...others]))) return null;
+    return `${silent}, and these voters do not hear it either: ${others.join(", ")}`;
+  }
+
+  /** A leader that is not ours, if a quorum says that it is with that leader. */
+  #newerLeader(said: readonly (readonly [Sid, Said])[]): Sid | null {
+    const settled = said.filter(([, { notification }]) => this.#namesNewer(notification));
+    for (const [leader, { notification: { state } }] of settled) {
+      if (state !== ServerState.leading) continue;
+      const withIt = settled.filter(([, { notification }]) => notification.leader === leader);
+      if (this.#electorate().isLed(new Set(withIt.map(([from]) => from)))) return leader;
+    }
+    return null;
+  }
+
+  /** A vote has the old epoch until its server is synced in the new one (quorum.md 3.6). */
+  #namesNewer({ state, leader, peerEpoch }: Notification): boolean {
+    if (state !== ServerState.following && state !== ServerState.leading) return false;
+    const { epoch } = this.#link;
+    const isOther = leader !== this.#options.leader;
+    return epoch === null ? isOther : peerEpoch > epoch || (isOther && peerEpoch === epoch);
+  }
+}

@@ -1,0 +1,96 @@
+// A silent leader beside real Java servers (quorum.md 7.14). The times are bounds that tell an early
+// election from one after syncLimit, not measurements.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { setTimeout as wait } from "node:timers/promises";
+import { javaUnavailable } from "../support/servers/java.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { using } from "../support/servers/secured.ts";
+import { sliceOf } from "../support/slice.ts";
+import { eventually } from "../support/until.ts";
+
+const skip = javaUnavailable() ?? false;
+const ASKS = "the leader is silent: asking the voters who leads";
+
+async function withMembers(kinds, options, story) {
+  const mixed = await MixedEnsemble.lay(kinds, options);
+  await using(mixed, async () => {
+    const last = kinds.length - (options.observers?.length ?? 0);
+    await mixed.startFirst(last, ...mixed.sids.filter((sid) => sid !== last));
+    await mixed.serving();
+    await mixed.lead(last);
+    await story(mixed);
+  });
+}
+
+const epochAt = async (mixed, sid) => {
+  const zk = mixed.client([sid]);
+  return (await zk.set("/", "").finally(() => zk.close())).mzxid >> 32n;
+};
+
+for (const java of sliceOf(["3.4.14", "3.5.10", "3.6.4", "3.9.5"])) {
+  it(
+    `a Java leader of ${java} keeps the sessions that the silent leader before it still serves`,
+    { skip },
+    () =>
+      withMembers(
+        [OURS, java, OURS],
+        { doors: true, settings: { syncLimit: "40" } },
+        async (mixed) => {
+          // The first start of a release is slow, so Java has run here before.
+          await mixed.become(2, OURS);
+          await mixed.serving();
+          const holder = mixed.client([3], { timeoutMs: 3000 });
+          await holder.create("/lock", "", { ephemeral: true });
+          await mixed.align("/level");
+          const cutAt = performance.now();
+          for (const sid of [1, 2]) mixed.cut(3, sid), mixed.cut(sid, 3);
+          await eventually(async () => (await mixed.roles()).get(2) === "leader", "server 2 leads");
+          await mixed.become(2, java);
+          assert.deepEqual(await mixed.serving([1, 2]), ["follower", "leader"]);
+          assert.ok(performance.now() - cutAt < 20_000, "both elections came before syncLimit");
+          const rival = mixed.client([1]);
+          await eventually(async () => await rival.exists("/lock") === null, "the lock is free");
+          assert.ok(
+            performance.now() - cutAt >= 20_000 + 3000,
+            "syncLimit and the timeout have passed",
+          );
+          assert.notEqual(holder.state, "connected");
+        },
+      ),
+  );
+
+  it(
+    `the questions of a follower and an observer do not unseat a paused Java leader of ${java}`,
+    { skip },
+    () =>
+      withMembers([OURS, java, java, OURS], { observers: [4] }, async (mixed) => {
+        const epoch = await epochAt(mixed, 1);
+        mixed.pause(3);
+        await eventually(() => [1, 4].every((sid) => mixed.server(sid).log().includes(ASKS)), ASKS);
+        await wait(2500); // for two more questions
+        mixed.resume(3);
+        for (const sid of mixed.sids) assert.equal(await epochAt(mixed, sid), epoch);
+      }),
+  );
+
+  it(
+    `an observer leaves a silent Java leader of ${java} when the voters have a newer one`,
+    { skip },
+    () =>
+      withMembers([java, java, java, OURS], {
+        observers: [4],
+        doors: true,
+        settings: { syncLimit: "400", initLimit: "400" },
+      }, async (mixed) => {
+        const epoch = await epochAt(mixed, 4);
+        mixed.pause(3);
+        await eventually(() => mixed.server(4).log().includes(ASKS), ASKS);
+        for (const sid of [1, 2]) mixed.sever(3, sid);
+        const hasLeft = () => /a quorum follows server [12]/.test(mixed.server(4).log());
+        await eventually(hasLeft, "the observer leaves", { limitMs: 60_000 });
+        assert.equal(await epochAt(mixed, 4), epoch + 1n);
+      }),
+  );
+}

@@ -1,0 +1,301 @@
+// Voters replace a silent zkpeer leader before syncLimit, and nothing else causes such an election
+// (quorum.md 7.14). The seeds of the simulator have the lock that is cut off with its leader
+// (lib/sim/silent_leader.ts).
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { ELECTION_PORT, QUORUM_PORT } from "../../lib/sim/cluster.ts";
+import { GOOD_DISK } from "../../lib/sim/disk.ts";
+import { ServerState } from "../../lib/zab/election/election.ts";
+import { HeldClients } from "./held_clients.ts";
+
+const SETTINGS = { tickTime: "2000", maxLeaderSilence: "1500" };
+const SYNC_MS = 10_000;
+const [OURS, JAVA] = ["zkpeer", "3.9"];
+
+/** Runs a story with several seeds, in an ensemble that has served for a while. */
+const stories = (story, { settings, seeds = 4, ...options } = {}) => async () => {
+  for (let seed = 1; seed <= seeds; seed++) {
+    const sim = new HeldClients({ seed, settings: { ...SETTINGS, ...settings }, ...options });
+    await sim.run(async () => {
+      await sim.sleep(3000 + 237 * seed);
+      await story(sim);
+    }).catch((error) => assert.fail(`seed ${seed}: ${error.stack}`));
+  }
+};
+
+const epochs = (sim) => sim.cluster.nodes.map((node) => node.currentEpoch);
+const nextLeader = (sim) => sim.others.find(({ peer }) => peer?.server?.role === "leader");
+
+/** Drops all packets between these members and the others. */
+function cutOff({ cluster: { internet, nodes } }, ...behind) {
+  for (const { host } of behind) {
+    for (const other of nodes.filter((node) => !behind.includes(node))) {
+      internet.cut(host, other.host);
+      internet.cut(other.host, host);
+    }
+  }
+}
+
+async function timeOf(sim, wait) {
+  const began = sim.world.now;
+  await wait;
+  return sim.world.now - began;
+}
+
+describe("a silent zkpeer leader is replaced within 2 s, and the others keep their clients", () => {
+  const ENSEMBLES = {
+    "three voters": {},
+    "five voters": { voters: 5 },
+    "a Java follower among five": { voters: 5, kinds: [JAVA] },
+    "an observer": { observers: 1 },
+    "an observer of a follower": { observers: 1, settings: { observerMasterPort: "2191" } },
+  };
+  const SILENCES = {
+    "frozen": (sim) => sim.leader.pause(),
+    "cut off": (sim) => cutOff(sim, sim.leader),
+    "it hears, but is not heard": ({ cluster, leader, others }) =>
+      others.forEach(({ host }) => cluster.internet.cut(leader.host, host)),
+  };
+  for (const [name, options] of Object.entries(ENSEMBLES)) {
+    for (const [how, silence] of Object.entries(SILENCES)) {
+      it(
+        `${name}: ${how}`,
+        stories(async (sim) => {
+          const zk = await sim.at(sim.others.at(-1));
+          await zk.create("/a");
+          await sim.sleep(sim.world.now % 700);
+          silence(sim);
+          // An observer of a follower keeps only the clients that have no write open.
+          const request = options.settings ? zk.sync() : zk.set("/a", "");
+          const ms = await timeOf(sim, request);
+          assert.ok(ms > 1000 && ms < 2000, `${ms} ms`);
+          assert.deepEqual(zk.seen, []);
+        }, options),
+      );
+    }
+  }
+
+  it(
+    "a voter whose link was reset counts as one that hears nothing",
+    stories(async (sim) => {
+      sim.cluster.internet.separate(sim.leader.host, sim.others[0].host);
+      cutOff(sim, sim.leader);
+      assert.ok(await timeOf(sim, sim.until(() => nextLeader(sim))) < 2000);
+    }),
+  );
+
+  it(
+    "the followers have no election link yet",
+    stories(async (sim) => {
+      sim.cluster.internet.breakBetween(sim.others[0].host, sim.others[1].host);
+      sim.leader.pause();
+      assert.ok(await timeOf(sim, sim.until(() => nextLeader(sim))) < 2000);
+    }),
+  );
+
+  it(
+    "the old leader follows the new one when it wakes",
+    stories(async (sim) => {
+      sim.leader.pause();
+      await sim.sleep(3000);
+      sim.leader.resume();
+      await sim.until(() => sim.leader.peer.server?.role === "follower", 4000);
+      assert.deepEqual(epochs(sim), [2n, 2n, 2n]);
+    }),
+  );
+});
+
+describe("no member leaves its leader", () => {
+  const undisturbed = (trouble, options) =>
+    stories(async (sim) => {
+      const ended = [];
+      sim.cluster.observer.roleEnded = ({ name }, why) => ended.push(`${name}: ${why}`);
+      await trouble(sim);
+      await sim.sleep(2 * SYNC_MS);
+      assert.deepEqual(ended, []);
+    }, options);
+  const pause = async (sim, ms, ...nodes) => {
+    for (const node of nodes) node.pause();
+    await sim.sleep(ms);
+    for (const node of nodes) node.resume();
+  };
+  const deafen = async (sim, ms, ...nodes) => {
+    for (const { host } of nodes) sim.cluster.internet.cut(sim.leader.host, host);
+    await sim.sleep(ms);
+    sim.cluster.internet.healAll();
+  };
+  const leaderPauses = (sim) => pause(sim, 7000, sim.leader);
+
+  it("when the leader pauses for a second", undisturbed((sim) => pause(sim, 1100, sim.leader)));
+
+  it("when it is alone in its suspicion", undisturbed((sim) => deafen(sim, 7000, sim.others[0])));
+
+  it(
+    "when two of five suspect the leader",
+    undisturbed((sim) => deafen(sim, 7000, ...sim.others.slice(2)), { voters: 5 }),
+  );
+
+  it(
+    "when one voter and an observer suspect the leader",
+    undisturbed((sim) => deafen(sim, 7000, ...sim.others.slice(1)), { observers: 1 }),
+  );
+
+  it(
+    "when the followers suspect the leader one after the other",
+    undisturbed(async (sim) => {
+      for (const node of [...sim.others, ...sim.others]) await deafen(sim, 2600, node);
+    }),
+  );
+
+  it(
+    "when all followers were paused themselves",
+    undisturbed((sim) => pause(sim, 7000, ...sim.others)),
+  );
+
+  it(
+    "when the whole machine was paused, and the leader wakes last",
+    undisturbed(async (sim) => {
+      await Promise.all([pause(sim, 5000, ...sim.others), pause(sim, 6000, sim.leader)]);
+    }),
+  );
+
+  it(
+    "when every disk is slow",
+    undisturbed(async (sim) => {
+      const zk = await sim.at(sim.leader, { timeoutMs: 30_000 });
+      for (const node of sim.cluster.nodes) {
+        node.health = { ...GOOD_DISK, slowOneIn: 1, flushSlow: 3000 };
+      }
+      for (let i = 0; i < 5; i++) await zk.create(`/${i}`);
+    }),
+  );
+
+  it("when a Java leader pauses", undisturbed(leaderPauses, { kinds: [OURS, OURS, JAVA] }));
+
+  it(
+    "when only a Java follower would complete the quorum",
+    undisturbed(leaderPauses, { kinds: [JAVA] }),
+  );
+
+  it("with maxLeaderSilence=0", undisturbed(leaderPauses, { settings: { maxLeaderSilence: "0" } }));
+
+  it(
+    "with a longer maxLeaderSilence",
+    undisturbed(leaderPauses, { settings: { maxLeaderSilence: "8000" } }),
+  );
+
+  it(
+    "when a voter restarts while another is alone in its suspicion",
+    stories(async (sim) => {
+      const deaf = deafen(sim, 7000, sim.others[0]);
+      await sim.sleep(3000);
+      sim.others[1].crash();
+      sim.others[1].start();
+      const { server } = sim.others[0].peer;
+      await deaf;
+      assert.deepEqual(epochs(sim), [1n, 1n, 1n]);
+      assert.equal(sim.others[0].peer.server, server);
+    }),
+  );
+});
+
+it(
+  "a healthy Java leader gets no probes of a quiet link, and its voters get no questions",
+  stories(async ({ cluster: { internet }, leader, sleep }) => {
+    const sent = [];
+    internet.tap = ({ local, remote }, bytes) => {
+      const isElection = [local.port, remote.port].includes(ELECTION_PORT);
+      // The self-tests greet as a server without an id.
+      if (isElection && bytes[0] === 0 && bytes[7] === ServerState.looking) sent.push("LOOKING");
+      if (remote.host === leader.host && remote.port === QUORUM_PORT) sent.push(bytes[3]);
+    };
+    await sleep(SYNC_MS);
+    assert.deepEqual(new Set(sent), new Set([5])); // answers to PINGs
+  }, { kinds: [OURS, OURS, JAVA] }),
+);
+
+describe("after an early election, a session expires no sooner than without it", () => {
+  /** The time from the cut to the end of the session of a client that stays with the old leader. */
+  async function expiry(sim, { meanwhile = () => {}, behind = [] }) {
+    const zk = await sim.at(sim.leader, { timeoutMs: 4000 });
+    await zk.create("/lock", "", { ephemeral: true });
+    await sim.sleep(100);
+    cutOff(sim, sim.leader, ...behind);
+    const survivors = sim.others.filter((node) => !behind.includes(node));
+    const isGone = () => survivors.some(({ peer }) => peer?.server && !peer.tree.get("/lock"));
+    const ms = timeOf(sim, sim.until(isGone));
+    await meanwhile();
+    assert.ok(await ms >= SYNC_MS + 4000, `it expired after ${await ms} ms`);
+    assert.ok(await ms <= SYNC_MS + 4000 + 5000, `it expired only after ${await ms} ms`);
+  }
+  const restart = async (sim, node, kind) => {
+    node.crash();
+    await sim.sleep(100);
+    node.kind = kind;
+    node.start();
+  };
+
+  it("under a leader that left early itself", stories((sim) => expiry(sim, {})));
+
+  it(
+    "beside a Java follower that stays with the old leader",
+    stories((sim) => expiry(sim, { behind: [sim.others[0]] }), { voters: 5, kinds: [JAVA] }),
+  );
+
+  for (const kind of [OURS, JAVA]) {
+    for (const [role, index] of [["follower", 0], ["leader", 1]]) {
+      it(
+        `when the new ${role} restarts as ${kind}, and knows nothing of it`,
+        stories((sim) =>
+          expiry(sim, {
+            async meanwhile() {
+              await sim.until(() => nextLeader(sim), 2000);
+              await restart(sim, sim.others[index], kind);
+              await sim.until(() => sim.others.every(({ peer }) => peer.server), 4000);
+              assert.equal(nextLeader(sim), sim.others[1]);
+            },
+          })
+        ),
+      );
+    }
+  }
+
+  it(
+    "but the sessions of the silent leader's clients can move to the new one",
+    stories(async (sim) => {
+      const zk = await sim.at(sim.leader, { timeoutMs: 6000, moves: true });
+      await zk.create("/lock", "", { ephemeral: true });
+      sim.leader.pause();
+      await sim.sleep(3 * SYNC_MS);
+      assert.equal((await zk.exists("/lock")).ephemeralOwner, zk.sessionId);
+    }),
+  );
+});
+
+describe("a learner leaves its silent leader when a quorum has a newer one", () => {
+  it(
+    "a follower that is alone beside Java voters which have elected",
+    stories(async (sim) => {
+      const [own, ...java] = sim.others;
+      assert.equal(sim.leader.kind, JAVA);
+      for (const { host } of java) sim.cluster.internet.separate(sim.leader.host, host);
+      cutOff(sim, sim.leader);
+      await sim.until(() => own.currentEpoch === 2n && own.peer.server, 4000);
+    }, { voters: 5, kinds: [OURS, JAVA, JAVA, JAVA, JAVA] }),
+  );
+
+  it(
+    "an observer whose leader freezes before it has answered the greeting",
+    stories(async (sim) => {
+      const observer = sim.others.at(-1);
+      sim.cluster.internet.tap = ({ local, remote }) => {
+        if (local.host === observer.host && remote.port === QUORUM_PORT) sim.leader.pause();
+      };
+      observer.crash();
+      observer.start();
+      await sim.until(() => observer.peer.server, 4000);
+      assert.equal(observer.currentEpoch, 2n);
+    }, { observers: 1 }),
+  );
+});
