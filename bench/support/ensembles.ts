@@ -27,7 +27,7 @@ const JVM = ["-Xmx1g"];
 const SETTINGS = {
   tickTime: "2000",
   initLimit: "30",
-  syncLimit: "10",
+  syncLimit: "5",
   maxSessionTimeout: "600000",
   maxClientCnxns: "0",
   snapCount: "10000000",
@@ -125,15 +125,17 @@ export class BenchEnsemble implements Side {
    * The median of the longest pauses of Apache's clients, which write at the followers while the
    * leader ends. A planned end stops a leader that cannot step down.
    */
-  async writerPause(end: "kill" | "plan"): Promise<number> {
+  async writerPause(end: "kill" | "plan" | "freeze"): Promise<number> {
     const { mixed } = this;
     const { leader, followers } = await this.roles();
     await using writers = await startWriters(mixed, followers);
     if (end === "kill") await mixed.kill(leader);
+    else if (end === "freeze") mixed.pause(leader);
     else if (mixed.seat(leader).kind !== OURS || !this.#canStepDown) await mixed.stop(leader);
     else await askToStepDown(this.#adminPorts[leader - 1]);
     await writers.allWrite();
     const { pauseMs } = writers.report();
+    if (end === "freeze") await mixed.kill(leader);
     if (!mixed.isRunning(leader)) await mixed.start(leader);
     await this.roles();
     return pauseMs;
