@@ -44,9 +44,9 @@ export class Swaps {
   readonly #cluster: Cluster;
   readonly #random: SimRandom;
   readonly #tickMs: Millis;
-  readonly #skip: ReadonlySet<number>;
+  readonly #skip: Pick<ReadonlySet<number>, "has">;
 
-  constructor(cluster: Cluster, tickMs: Millis, skip: ReadonlySet<number>) {
+  constructor(cluster: Cluster, tickMs: Millis, skip: Pick<ReadonlySet<number>, "has">) {
     this.#cluster = cluster;
     this.#random = cluster.world.random("swaps");
     this.#tickMs = tickMs;

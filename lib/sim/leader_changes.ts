@@ -7,6 +7,8 @@ import type { Millis } from "../ports.ts";
 import { expiryRequest } from "../server/request.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { valueAt } from "./script_end.ts";
+import type { SilentLeader } from "./silent_leader.ts";
+import { LOOK_EVERY, type Story, until } from "./story.ts";
 import type { SimClient } from "./workload.ts";
 import type { SimRandom } from "./world.ts";
 
@@ -16,20 +18,17 @@ export const FIRST_CHANGE = 300_000;
 const CHANGE_TICKS = 4;
 /** The longest time for a message or a reset to arrive. */
 const SLACK: Millis = 500;
-const LOOK_EVERY: Millis = 10;
-const LOOKS_MAX = 300;
 
 export interface LeaderChangeOptions {
   readonly tickMs: Millis;
   readonly timeoutMs: Millis;
   /** No other fault pauses a member, cuts its links, or repairs those that are cut here. */
   readonly isGentle: boolean;
+  /** Null: that story is not told. */
+  readonly silent: SilentLeader | null;
   readonly skip: ReadonlySet<number>;
   violation(what: string): void;
 }
-
-/** Yields the times to wait. */
-type Story<T = void> = Generator<Millis, T>;
 
 export class LeaderChanges {
   isStopped = false;
@@ -60,6 +59,11 @@ export class LeaderChanges {
       const number = FIRST_CHANGE + this.count++;
       const dice = this.#cluster.world.random(`leader change ${number}`);
       if (this.#options.skip.has(number)) continue;
+      const { silent } = this.#options;
+      if (silent !== null && dice.oneIn(3)) {
+        yield* silent.story(dice);
+        continue;
+      }
       const kind = dice.pick(["end", "end", "step down", "step down", "cut off", "move", "move"]);
       this.#cluster.world.count(`leader change: ${kind}`);
       if (kind === "end") yield* this.#endLeader(dice);
@@ -73,12 +77,12 @@ export class LeaderChanges {
   /** A request that is counted for ever would take its share of the limits for ever. */
   *#countsReturnToZero(): Story {
     const { nodes } = this.#cluster;
-    yield* this.#until(() => nodes.every(({ peer }) => peer === null || peer.server !== null));
+    yield* until(() => nodes.every(({ peer }) => peer === null || peer.server !== null));
     for (const node of nodes) {
       const server = node.peer?.server ?? null;
       const isBusy = (): boolean =>
         node.peer?.server === server && (server?.inspection.outstanding ?? 0) > 0;
-      yield* this.#until(() => !isBusy());
+      yield* until(() => !isBusy());
       if (isBusy()) this.#options.violation(`${node.name} always counts requests under way`);
     }
   }
@@ -153,18 +157,18 @@ export class LeaderChanges {
     internet.cut(client.host, node.host);
     if (order !== "after") yield* this.#restartLeader();
     client.move();
-    yield* this.#until(() => client.server !== null && client.server !== server);
+    yield* until(() => client.server !== null && client.server !== server);
     let wasAbsent = false;
     const isLater = (client.node?.currentEpoch ?? 0n) > (epoch ?? 0n);
     if (!isLater || dice.oneIn(3)) client.burst();
     else client.syncAndRead(marker, (found) => wasAbsent = found === "absent");
-    yield* this.#until(() => client.session.pending === 0);
+    yield* until(() => client.session.pending === 0);
     const wasMissed = wasAbsent && client.session === session && node.currentEpoch === epoch;
     if (order !== "before") yield* this.#restartLeader();
     const isHeld = node.peer instanceof Peer && node.peer.hold.server !== null;
     if (wasMissed && isHeld) this.#cluster.world.count("leader change: a held write was missed");
     rejoin();
-    yield* this.#until(() => (node.peer?.server ?? null) !== null);
+    yield* until(() => (node.peer?.server ?? null) !== null);
     yield SLACK;
     internet.heal(client.host, node.host);
     client.isQuiet = false;
@@ -177,7 +181,7 @@ export class LeaderChanges {
     const leader = this.#cluster.leader();
     leader?.crash();
     leader?.start();
-    yield* this.#until(() => this.#cluster.leader() !== null);
+    yield* until(() => this.#cluster.leader() !== null);
   }
 
   /** Resets the links of a member to all others, and refuses new ones. Returns the repair. */
@@ -186,9 +190,5 @@ export class LeaderChanges {
     const others = nodes.map((other) => other.host).filter((other) => other !== host);
     for (const other of others) internet.separate(host, other);
     return () => others.forEach((other) => internet.join(host, other));
-  }
-
-  *#until(claim: () => boolean): Story {
-    for (let looks = 0; looks < LOOKS_MAX && !claim(); looks++) yield LOOK_EVERY;
   }
 }

@@ -12,12 +12,15 @@ const RETRY: Millis = 400;
 
 export class Lock {
   isStopped = false;
+  /** For the moment, a holder does not give the lock up. */
+  isKept = false;
   readonly #world: World;
   readonly #random: SimRandom;
   readonly #holdMs: Millis;
   readonly #violation: (what: string) => void;
   /** The session in which each holder got the lock. */
   readonly #holders = new Map<SimClient, object>();
+  readonly #rivals = new Set<SimClient>();
 
   constructor(world: World, holdMs: Millis, violation: (what: string) => void) {
     this.#world = world;
@@ -26,7 +29,20 @@ export class Lock {
     this.#violation = violation;
   }
 
+  /** The client that trusts the lock now. */
+  get holder(): SimClient | null {
+    for (const [client, session] of this.#holders) {
+      if (client.session === session && client.isConnected) return client;
+    }
+    return null;
+  }
+
+  competes(client: SimClient): boolean {
+    return this.#rivals.has(client);
+  }
+
   compete(client: SimClient): void {
+    this.#rivals.add(client);
     this.#after(RETRY, () => {
       if (!client.isConnected) return this.compete(client);
       client.create(PATH, EPHEMERAL, (err) => {
@@ -43,14 +59,18 @@ export class Lock {
   }
 
   #hold(client: SimClient): void {
-    for (const [other, session] of this.#holders) {
-      if (other.session !== session || !other.isConnected) continue;
+    const other = this.holder;
+    if (other !== null) {
       this.#violation(`clients ${other.number} and ${client.number} both hold the lock`);
     }
-    const { session } = client;
     this.#world.count("lock taken");
-    this.#holders.set(client, session);
+    this.#holders.set(client, client.session);
+    this.#releaseLater(client, client.session);
+  }
+
+  #releaseLater(client: SimClient, session: object): void {
     this.#after(this.#holdMs, () => {
+      if (this.isKept && client.session === session) return this.#releaseLater(client, session);
       this.#holders.delete(client);
       if (client.session === session && client.isConnected) client.delete(PATH);
       this.compete(client);

@@ -108,7 +108,7 @@ export interface NemesisOptions {
   readonly profile: Profile;
   readonly tickMs: number;
   /** Faults to omit, by number. */
-  readonly skip: ReadonlySet<number>;
+  readonly skip: Pick<ReadonlySet<number>, "has">;
 }
 
 export class Nemesis {

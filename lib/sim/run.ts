@@ -15,6 +15,7 @@ import { changeable, Reconfigs } from "./reconfigs.ts";
 import { BALLAST_BYTES, drawShape, type Shape } from "./shape.ts";
 import type { Operation } from "./operation.ts";
 import { endNodes, valueAt } from "./script_end.ts";
+import { SilentLeader } from "./silent_leader.ts";
 import {
   copyMs,
   drawStrains,
@@ -83,6 +84,8 @@ export interface RunResult {
 const PROGRESS_MS = 120_000;
 /** A bare quorum has this many times initLimit, and the time for two copies of the tree. */
 const BARE_QUORUM_LIMITS = 6;
+/** After an early election, such a session could expire while the old leader still serves it. */
+const SHORT_SESSION_TICKS = 3;
 
 export function runSeed(options: RunOptions): RunResult {
   const world = new World(options.seed);
@@ -141,6 +144,7 @@ class Run {
   readonly #shape: Shape;
   readonly #strains: Strains;
   #operator: Reconfigs | null = null;
+  #silent: SilentLeader | null = null;
 
   constructor(
     world: World,
@@ -205,8 +209,9 @@ class Run {
     return this.#isLevel();
   }
 
-  #client(number: number): SimClient {
-    const client = new SimClient(number, this.#cluster, this.#shape.workload, this.#checks);
+  #client(number: number, timeoutMs: number = this.#shape.workload.timeoutMs): SimClient {
+    const workload = { ...this.#shape.workload, timeoutMs };
+    const client = new SimClient(number, this.#cluster, workload, this.#checks);
     this.clients.push(client);
     return client;
   }
@@ -245,8 +250,8 @@ class Run {
   }
 
   /** A client that only pings, unless it is told to do more. */
-  #idleClient(): SimClient {
-    const client = this.#client(this.clients.length);
+  #idleClient(timeoutMs?: number): SimClient {
+    const client = this.#client(this.clients.length, timeoutMs);
     client.stop();
     client.start();
     return client;
@@ -271,13 +276,17 @@ class Run {
     const violation = (what: string): void => this.#checks.violation(what);
     const [isGentle, skip] = [this.#isGentle, this.#options.skip ?? new Set<number>()];
     const busy = this.clients.filter(({ isStopped }) => !isStopped);
-    const options = { tickMs, timeoutMs, isGentle, skip, violation };
+    const lock = new Lock(this.#world, timeoutMs, violation);
+    const silent = this.#silent = isGentle && this.#strains.replacesSilent
+      ? new SilentLeader(this.#cluster, this.clients, lock, tickMs, violation)
+      : null;
+    const options = { tickMs, timeoutMs, isGentle, silent, skip, violation };
     const changes = new LeaderChanges(this.#cluster, busy, options);
     changes.start();
-    const lock = new Lock(this.#world, timeoutMs, violation);
     if (isGentle) {
       for (const client of busy) client.expectsAnswers = true;
-      for (let i = 0; i < 2; i++) lock.compete(this.#idleClient());
+      const lockMs = silent === null ? timeoutMs : SHORT_SESSION_TICKS * tickMs;
+      for (let i = 0; i < 2; i++) lock.compete(this.#idleClient(lockMs));
     }
     return () => {
       changes.isStopped = lock.isStopped = true;
@@ -288,15 +297,14 @@ class Run {
   #rage(): void {
     for (let i = 1; i <= this.#shape.workload.clients; i++) this.#client(i).start();
     if (this.#options.reconfig === true) this.#operator = this.#newOperator();
-    const nemesis = new Nemesis(this.#cluster, {
-      profile: this.#shape.profile,
-      tickMs: this.#shape.tickMs,
-      skip: this.#options.skip ?? new Set(),
-    });
+    const skip = {
+      has: (fault: number): boolean =>
+        this.#silent?.isUnderWay === true || this.#options.skip?.has(fault) === true,
+    };
+    const { profile, tickMs } = this.#shape;
+    const nemesis = new Nemesis(this.#cluster, { profile, tickMs, skip });
     nemesis.start();
-    const swaps = this.#options.java === true
-      ? new Swaps(this.#cluster, this.#shape.tickMs, this.#options.skip ?? new Set())
-      : null;
+    const swaps = this.#options.java === true ? new Swaps(this.#cluster, tickMs, skip) : null;
     swaps?.start();
     this.#operator?.start();
     if (this.#strains.promotesLaggard) this.#operator?.promoteLaggard();

@@ -1,6 +1,7 @@
 // Conditions that test progress: a tree whose copy outlasts initLimit, little memory, links that
-// break in their handshake, a bare quorum, a reconfig that stays open, and clients that wait for
-// a new leader. They have their own stream of random numbers, so a run without them does not change.
+// break in their handshake, a bare quorum, a reconfig that stays open, clients that wait for a new
+// leader, and early elections. They have their own stream of random numbers, so a run without them
+// does not change.
 
 import { MIB } from "../base/memory.ts";
 import type { Millis } from "../ports.ts";
@@ -13,6 +14,7 @@ import {
 } from "./cluster.ts";
 import type { SimLink } from "./network.ts";
 import { BALLAST_BYTES, type Shape } from "./shape.ts";
+import { SILENCE_MS } from "./silent_leader.ts";
 import type { SimRandom } from "./world.ts";
 
 export interface Strains {
@@ -26,6 +28,8 @@ export interface Strains {
   readonly promotesLaggard: boolean;
   /** Zkpeers keep their clients through elections, and the leader changes often. */
   readonly keepsClients: boolean;
+  /** Zkpeers replace a silent zkpeer leader before syncLimit. */
+  readonly replacesSilent: boolean;
 }
 
 export const NO_STRAINS: Strains = {
@@ -34,6 +38,7 @@ export const NO_STRAINS: Strains = {
   isQuorumBare: false,
   promotesLaggard: false,
   keepsClients: false,
+  replacesSilent: false,
 };
 
 /** With these, a link that is slow for the tree is still faster than the clients' writes. */
@@ -46,11 +51,19 @@ export function drawStrains(dice: SimRandom): Strains {
     : undefined;
   const isQuorumBare = copyLimits !== null || dice.oneIn(2);
   const promotesLaggard = dice.oneIn(2);
-  return { copyLimits, memory, isQuorumBare, promotesLaggard, keepsClients: !dice.oneIn(4) };
+  const [keepsClients, replacesSilent] = [!dice.oneIn(4), !dice.oneIn(3)];
+  return { copyLimits, memory, isQuorumBare, promotesLaggard, keepsClients, replacesSilent };
 }
 
-export function strained(shape: Shape, { copyLimits, keepsClients }: Strains): Shape {
-  const settings = { ...shape.settings, maxClientHoldTime: keepsClients ? "5000" : "0" };
+export function strained(
+  shape: Shape,
+  { copyLimits, keepsClients, replacesSilent }: Strains,
+): Shape {
+  const settings = {
+    ...shape.settings,
+    maxClientHoldTime: keepsClients ? "5000" : "0",
+    maxLeaderSilence: String(replacesSilent ? SILENCE_MS : 0),
+  };
   if (copyLimits === null) return { ...shape, settings };
   return { ...shape, ...SLOW_COPY, settings: { ...settings, tickTime: String(SLOW_COPY.tickMs) } };
 }

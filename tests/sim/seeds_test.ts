@@ -17,6 +17,7 @@ const STRAINED = [
   [14, { java: true }, "a snapshot outlasts initLimit"],
   [16, { java: true, reconfig: true }, "an open reconfig promotes a Java observer"],
   [323, {}, "an observer brings a kept client from a deposed leader"],
+  [5, { profile: "calm" }, "the holder of a lock is cut off together with its leader"],
   [3143, {}, "the voter that an oracle does not favour dies after its vote"],
 ];
 

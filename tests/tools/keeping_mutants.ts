@@ -1,5 +1,5 @@
-// Deliberate bugs in keeping clients through an election (quorum.md 7.12), for mutants.ts. Only seeds
-// can find them, because the scenarios close their clients as Java does.
+// Deliberate bugs in keeping clients through an election, and in the early election (quorum.md 7.12
+// and 7.14), for mutants.ts. Only seeds can find them, because the scenarios behave as Java does.
 
 import type { Mutant } from "./mutants.ts";
 
@@ -163,5 +163,17 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
       "      this.#throttle.left(write.body.length);\n      if (write.unblocks",
       "      if (write.unblocks",
     ]],
+  },
+  {
+    name: "sessions expire as usual after an early election",
+    file: "peer/session_grace.ts",
+    changes: [["this.#until = now + this.#syncMs;", ""]],
+    isCalm: true,
+  },
+  {
+    name: "only a leader that left early delays the expiry of sessions",
+    file: "peer/roles/learner.ts",
+    changes: [["spared.length === 0 ? used : [...used, ...spared]", "used"]],
+    isCalm: true,
   },
 ];

@@ -1,0 +1,129 @@
+// The trap of an early election (quorum.md 7.14). The leader is cut off without a reset, together
+// with some followers and their clients. One of those clients holds the lock, and its pings are
+// answered until syncLimit. Meanwhile the others elect a leader, and another client wants the lock.
+
+import { Peer } from "../peer/peer.ts";
+import type { Millis } from "../ports.ts";
+import { type Cluster, type Node, SYNC_LIMIT } from "./cluster.ts";
+import type { Lock } from "./lock.ts";
+import { type Story, until } from "./story.ts";
+import type { SimClient } from "./workload.ts";
+import type { SimRandom } from "./world.ts";
+
+export const SILENCE_MS: Millis = 1500;
+/** For the election and the syncs, on links that are sometimes slow. */
+const REPLACED_WITHIN: Millis = SILENCE_MS + 3000;
+
+export class SilentLeader {
+  /**
+   * Other faults must wait. If they ended the links of a quorum, it would elect at once, and two
+   * clients could hold the lock, as with Java servers.
+   */
+  isUnderWay = false;
+  readonly #cluster: Cluster;
+  readonly #clients: readonly SimClient[];
+  readonly #lock: Lock;
+  readonly #tickMs: Millis;
+  readonly #violation: (what: string) => void;
+
+  constructor(
+    cluster: Cluster,
+    clients: readonly SimClient[],
+    lock: Lock,
+    tickMs: Millis,
+    violation: (what: string) => void,
+  ) {
+    this.#cluster = cluster;
+    this.#clients = clients;
+    this.#lock = lock;
+    this.#tickMs = tickMs;
+    this.#violation = violation;
+  }
+
+  *story(dice: SimRandom): Story {
+    this.isUnderWay = this.#lock.isKept = true;
+    yield* until(() => this.#isCalm() && this.#lock.holder !== null, 10 * this.#tickMs);
+    // Followers ask whether their leader may be replaced, and the holder's pings reach the leader.
+    yield this.#tickMs;
+    const leader = this.#cluster.leader();
+    const behind = leader !== null && this.#isCalm() ? this.#choose(leader, dice) : null;
+    if (leader !== null && behind !== null) yield* this.#cutOff(leader, behind, dice);
+    this.isUnderWay = this.#lock.isKept = false;
+  }
+
+  #isCalm(): boolean {
+    const { nodes } = this.#cluster;
+    const leader = this.#cluster.leader();
+    return nodes.every((node) =>
+      !node.isStopping && node.peer?.server && node.leader === leader?.sid
+    );
+  }
+
+  /** The members that stay with the leader; null if the others would be no quorum. */
+  #choose(leader: Node, dice: SimRandom): Set<Node> | null {
+    const behind = new Set([leader]);
+    if (!this.#isQuorum((node) => node !== leader)) return null;
+    for (const node of [this.#lock.holder?.node, dice.pick(this.#cluster.nodes)]) {
+      if (node && this.#isQuorum((other) => other !== node && !behind.has(other))) behind.add(node);
+    }
+    return behind;
+  }
+
+  *#cutOff(leader: Node, behind: ReadonlySet<Node>, dice: SimRandom): Story {
+    const { world, nodes } = this.#cluster;
+    const others = nodes.filter((node) => !behind.has(node));
+    const next = (): Node | undefined => others.find(({ peer }) => peer?.server?.role === "leader");
+    const isEarly = leader.peer instanceof Peer &&
+      this.#isQuorum((node) => !behind.has(node) && node.peer instanceof Peer);
+    const end = world.now + (SYNC_LIMIT + 2) * this.#tickMs;
+    const heal = this.#part(behind, others);
+    // A member that restarts knows nothing of the early election, and may be the next leader.
+    const restarted = dice.pick(["nobody", "a voter", "the new leader"]);
+    if (restarted === "a voter") this.#restart(dice.pick(others));
+    yield* until(() => next() !== undefined, REPLACED_WITHIN);
+    if (next() !== undefined) world.count("silent leader: replaced");
+    else if (isEarly && restarted !== "a voter" && this.#cluster.files === null) {
+      this.#violation(`${leader.name} was silent, and not replaced within ${REPLACED_WITHIN} ms`);
+    }
+    yield dice.below(this.#tickMs);
+    if (restarted === "the new leader") this.#restart(next());
+    yield Math.max(0, end - world.now);
+    heal();
+    yield* until(() => this.#isCalm(), 10 * this.#tickMs);
+  }
+
+  #restart(node: Node | undefined): void {
+    if (node === undefined || this.#isQuorum((other) => other === node)) return;
+    node.crash();
+    node.start();
+  }
+
+  /** Each client stays on the side of its member. Returns the repair. */
+  #part(behind: ReadonlySet<Node>, others: readonly Node[]): () => void {
+    const { internet } = this.#cluster;
+    const expecting = this.#clients.filter((client) => client.expectsAnswers);
+    for (const client of expecting) client.expectsAnswers = false;
+    for (const { host } of behind) {
+      for (const other of others) {
+        internet.cut(host, other.host);
+        internet.cut(other.host, host);
+      }
+    }
+    const refused = this.#clients.flatMap((client) => {
+      const isRival = this.#lock.competes(client) && client !== this.#lock.holder;
+      const stays = !isRival && client.node !== null && behind.has(client.node);
+      return [...stays ? others : behind].map(({ host }) => [client.host, host] as const);
+    });
+    for (const [client, host] of refused) internet.separate(client, host);
+    return () => {
+      internet.healAll();
+      for (const client of expecting) client.expectsAnswers = true;
+    };
+  }
+
+  #isQuorum(counts: (node: Node) => boolean): boolean {
+    const { voters, isQuorum, files } = this.#cluster;
+    const sids = voters.filter(counts).map(({ sid }) => sid);
+    return files === null ? isQuorum(sids) : 2 * sids.length > voters.length;
+  }
+}
