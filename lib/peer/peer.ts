@@ -51,6 +51,7 @@ import { MemoryWatch } from "./memory_watch.ts";
 import { warnOfMisfits } from "./misfits.ts";
 import { MetricsEndpoint } from "./operators/metrics_endpoint.ts";
 import { type HostFacts, Operator } from "./operators/operator.ts";
+import { PlannedStop } from "./planned_stop.ts";
 import { type HistoryHandler, Replica } from "./replica.ts";
 import { committedBytesMax, CommittedLog } from "../zab/serving/catch_up.ts";
 import type { RoleContext } from "./roles/role.ts";
@@ -166,6 +167,7 @@ export class Peer implements RoleContext {
   #isTurnDue = false;
   /** When the clock wakes us; null when it does not. */
   #alarm: Millis | null = null;
+  #plannedStop: PlannedStop | null = null;
   #isStopped = false;
 
   constructor(config: Config, ports: PeerPorts, handler: PeerHandler) {
@@ -402,13 +404,28 @@ export class Peer implements RoleContext {
   }
 
   /**
-   * Shuts down cleanly: writes accepted transactions to disk, and closes connections. A leader
-   * first finishes its open proposals.
+   * Shuts down cleanly: reads no more requests, answers those that it has passed on, closes the
+   * connections, and writes accepted transactions to disk. Clients may need a moment after `done`
+   * to read their last replies.
    */
   stop(done: () => void): void {
-    const leader = this.#ensemble?.leaderRole ?? null;
-    if (leader === null || leader.server === null || leader.isPaused) return this.#stopNow(done);
-    leader.finish(null, () => this.#stopNow(done));
+    (this.#plannedStop ??= this.#planStop()).run(done);
+  }
+
+  #planStop(): PlannedStop {
+    for (const port of this.#clientPorts) port.close();
+    this.#ensemble?.standAside();
+    return new PlannedStop(
+      {
+        leader: () => this.#server === null ? null : this.#ensemble?.leaderRole ?? null,
+        observers: () => this.#ensemble?.observerPort ?? null,
+        busy: this.busy,
+        halt: (done) => this.#stopNow(done),
+      },
+      (this.#server ?? this.hold.server)?.part() ?? null,
+      this.newClock(),
+      this.note,
+    );
   }
 
   #stopNow(done: () => void): void {

@@ -94,6 +94,8 @@ export class Connection implements Watcher, Expiring {
   waiting: Deque<Waiting> | null = null;
   /** How many requests in line have an xid above 0. */
   unanswered = 0;
+  /** Replies to writes that a hold has kept from being sent. Set by keeping.ts. */
+  withheldWrites = 0;
   /** Unsent replies and events; null while there are none. */
   out: Output | null = null;
   /** They leave at the end of this turn. Set by outbox.ts. */

@@ -100,12 +100,21 @@ export class Intake {
   bytes(conn: Connection, chunk: Uint8Array): void {
     this.#bytesReceived.add(chunk.length);
     this.#notIdle(conn);
+    if (this.#state.isParting) return this.#drop(conn);
     if (conn.state === "open" && !conn.isHeld && conn.frames.queue.size === 0) {
       return this.#readChunk(conn, chunk);
     }
     conn.frames.push(chunk);
     if (conn.state !== "kept") this.readOn(conn);
     else if (conn.frames.queue.size > KEPT_BYTES_MAX) conn.hold(true);
+  }
+
+  /**
+   * A server that stops drops the bytes. If they stayed in the socket, the system would reset the
+   * connection when it is closed, and replies on their way would be lost.
+   */
+  #drop(conn: Connection): void {
+    if (conn.state === "open") this.#touch(conn);
   }
 
   /** The client is alive, though nothing is read from it. */
@@ -122,6 +131,7 @@ export class Intake {
 
   /** Handles requests that were received and not read yet. */
   readOn(conn: Connection): void {
+    if (this.#state.isParting) return;
     const { queue } = conn.frames;
     while (queue.size > 0) {
       if (conn.state === "fresh") {

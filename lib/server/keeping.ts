@@ -122,6 +122,7 @@ export class Keeping {
   committing(write: Waiting): void {
     const { conn } = write;
     if (!conn.isOpen) return;
+    conn.withheldWrites += 1;
     for (const request of conn.waiting ?? []) {
       if (request === write) break;
       if (request.waitsFor === "sync") this.#state.pending.release(request);
@@ -156,6 +157,7 @@ export class Keeping {
     const result = this.#result();
     const open = this.#kept.map(({ conn }) => conn).filter(({ isOpen }) => isOpen);
     outbox.release();
+    for (const { conn } of this.#kept) if (conn.out !== null) conn.withheldWrites = 0;
     for (const [write, applied] of this.#unaudited) audit?.wrote(write, applied);
     for (const conn of open) {
       conn.state = "open";

@@ -27,6 +27,7 @@ import { type CloseReason, type HoldResult, Keeping, rivalledBy } from "./keepin
 import { LocalSessions } from "./local_sessions.ts";
 import { countWrite, NamespaceMeter } from "./namespaces.ts";
 import { NO_OP, shortName } from "./op_kinds.ts";
+import { Parting } from "./parting.ts";
 import { Reads } from "./reads.ts";
 import { Reaper } from "./reaper.ts";
 import { errorOf, hasMoved, writeApplied } from "./replies.ts";
@@ -279,6 +280,14 @@ export class Server {
       count += 1;
     }
     return count;
+  }
+
+  /** Begins a planned stop: no request is read from now on, in this role or a later one. */
+  part(): Parting {
+    return new Parting(this.#state, (conn) => {
+      if (this.#keeping === null) this.#state.close(conn);
+      else this.#keeping.close(conn, "not_serving");
+    });
   }
 
   /** Closes every client connection and accepts no more. */

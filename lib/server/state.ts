@@ -52,6 +52,8 @@ export class ServerState {
   tracker: SessionTracker | null;
   /** When the role took over the clients of an earlier one. */
   resumedAt: Millis = -Infinity;
+  /** The server stops, and reads no more requests (parting.ts). */
+  isParting = false;
   readonly options: ServerOptions;
   readonly local: SessionTracker | null;
   readonly ids: SessionIds;

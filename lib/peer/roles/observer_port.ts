@@ -9,6 +9,8 @@ import { listenerText } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import type { Epoch, SessionId, Sid, Zxid } from "../../base/ids.ts";
 import type { Clock, Closable, Instant, Link, Millis } from "../../ports.ts";
+import { kindOf } from "../../server/op_kinds.ts";
+import { OpCode } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
 import type { ForwardedRequest, LeaderEffect, LearnerView } from "../../zab/leader/events.ts";
 import { ObserverMaster, type ObserverMasterEvent } from "../../zab/serving/observer_master.ts";
@@ -24,6 +26,8 @@ import type { RoleContext } from "./role.ts";
 const LINKS_MAX = 1000;
 /** Longest buffer in a packet of an observer that is not synced yet. */
 const INTRODUCTION_MAX = 1024;
+/** Most sessions whose open writes a planned stop waits for. */
+const WRITERS_MAX = 100_000;
 const NO_SESSIONS: readonly [SessionId, Millis][] = [];
 
 /** The follower's link to the leader. */
@@ -45,6 +49,9 @@ export class ObserverPort {
   /** The observers that wait for the leader's answer, in the order of their requests. */
   readonly #revalidations = new Map<SessionId, number[]>();
   #touched = new Map<SessionId, Millis>();
+  /** For each session with forwarded writes that are not committed yet: the cxid of the last. */
+  readonly #lastWrites = new Map<SessionId, number>();
+  #takesRequests = true;
   #nextLink = 1;
 
   constructor(
@@ -111,10 +118,24 @@ export class ObserverPort {
     return this.#observers.get(link) ?? null;
   }
 
+  /** Sessions of observers that wait for a write which this server has forwarded. */
+  get openWriters(): number {
+    return this.#lastWrites.size;
+  }
+
+  /** This server stops. Later requests are dropped, so they are never executed. */
+  takeNoRequests(): void {
+    this.#takesRequests = false;
+  }
+
   // ---- what the leader sends --------------------------------------------------------------------
 
   /** `designated`: the next leader after a reconfig; else null. */
   committed(txn: Txn, designated: Sid | null): void {
+    const { clientId, cxid, type } = txn.header;
+    const last = this.#lastWrites.size > 0 ? this.#lastWrites.get(clientId) : undefined;
+    // A leader drops the requests of a session that it is ending.
+    if (last === cxid || type === OpCode.closeSession) this.#lastWrites.delete(clientId);
     if (this.#observers.size > 0) this.#step({ type: "committed", txn, designated });
   }
 
@@ -223,7 +244,7 @@ export class ObserverPort {
       case "packet":
         return this.#observers.get(effect.link)?.packets.send(effect.packet);
       case "requests":
-        for (const request of effect.requests) this.#upstream.request(effect.link, request);
+        for (const request of effect.requests) this.#forward(effect.link, request);
         return;
       case "touch":
         for (const { sessionId, timeout } of effect.sessions) {
@@ -259,6 +280,15 @@ export class ObserverPort {
       default:
         throw new Fault("PROTOCOL", `an observer master does not order ${effect.type}`);
     }
+  }
+
+  #forward(link: number, request: ForwardedRequest): void {
+    if (!this.#takesRequests) return;
+    const { sessionId, cxid, op } = request;
+    const isWrite = op === OpCode.createSession || kindOf(op) === "write";
+    const hasRoom = this.#lastWrites.size < WRITERS_MAX || this.#lastWrites.has(sessionId);
+    if (isWrite && hasRoom) this.#lastWrites.set(sessionId, cxid);
+    this.#upstream.request(link, request);
   }
 
   #now(): Instant {
