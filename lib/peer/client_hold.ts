@@ -1,9 +1,15 @@
 // Holds the server of the last role, with its clients, until the next role takes it over. Logs and
-// counts what became of the clients. server/keeping.ts decides about each connection.
+// counts what became of the clients. server/keeping.ts decides about each connection. It also says
+// for how long clients may wait that arrive meanwhile; links/lobby.ts has those.
 
 import type { Epoch } from "../base/ids.ts";
 import type { Clock, Millis, Trace } from "../ports.ts";
-import { CLOSE_REASONS, type CloseReason, type HoldResult } from "../server/keeping.ts";
+import {
+  CLOSE_REASONS,
+  type CloseReason,
+  type HoldResult,
+  TIMEOUT_SHARE,
+} from "../server/keeping.ts";
 import type { Backend } from "../server/request.ts";
 import type { Server } from "../server/server.ts";
 import type { SessionTracker } from "../server/sessions.ts";
@@ -11,18 +17,39 @@ import type { SessionTracker } from "../server/sessions.ts";
 /** Within this time, all members notice that their leader has ended. Java members are the slowest. */
 const NOTICED_WITHIN: Millis = 1000;
 
+/**
+ * A client that arrives may wait for an election, even if the leader has long been silent. If it
+ * were refused, its library would sleep as long.
+ */
+const ELECTION_MS: Millis = 1000;
+const ELECTION_SHARE = 1 / 10;
+/** A client may know more servers than this member does. */
+const HOSTS_MIN = 3;
+
+export interface HoldHandler {
+  /** Called before the server of the last role decides about its connections. */
+  begins(): void;
+  /** Clients that arrive do not wait any more. */
+  ends(): void;
+}
+
 export class ClientHold {
   readonly #maxMs: Millis;
+  readonly #handler: HoldHandler;
   readonly #clock: Clock;
   readonly #note: Trace["note"];
   #server: Server | null = null;
   #began: Millis = 0;
+  /** See {@link begin}. */
+  #heardAt: Millis = 0;
+  #isOver = true;
   #kept = 0;
   readonly #closed = new Map<CloseReason, number>(CLOSE_REASONS.map((reason) => [reason, 0]));
 
   /** `maxMs` 0: clients are closed when a role ends, as in Java. */
-  constructor(maxMs: Millis, clock: Clock, note: Trace["note"]) {
+  constructor(maxMs: Millis, clock: Clock, note: Trace["note"], handler: HoldHandler) {
     this.#maxMs = maxMs;
+    this.#handler = handler;
     this.#clock = clock;
     this.#note = note;
   }
@@ -36,12 +63,32 @@ export class ClientHold {
     return this.#server;
   }
 
+  /** Whether clients that arrive may wait. That does not depend on clients of the last role. */
+  get takesArrivals(): boolean {
+    return !this.#isOver && this.#clock.now().mono < this.#began + this.#maxMs;
+  }
+
+  /**
+   * Until when a client may wait that has arrived. It needs time to move, like a kept one. It also
+   * gives up by itself after its timeout divided by the number of `hosts`. Its request must be gone
+   * before that, because it would take the session back from the next member.
+   */
+  waitsUntil(arrivedAt: Millis, timeoutMs: Millis, hosts: number): Millis {
+    const likeKept = this.#heardAt + TIMEOUT_SHARE * timeoutMs;
+    const elected = this.#began + Math.min(ELECTION_MS, ELECTION_SHARE * timeoutMs);
+    const patience = timeoutMs / (Math.max(hosts, HOSTS_MIN) + 1);
+    return Math.min(this.#began + this.#maxMs, Math.max(likeKept, elected), arrivedAt + patience);
+  }
+
   /** The role of this server has ended. `heardAt`: see {@link Server.hold}. */
   begin(server: Server, heardAt: Millis): void {
     if (!this.isOn) return server.stop();
+    this.#began = this.#clock.now().mono;
+    this.#heardAt = heardAt;
+    this.#isOver = false;
+    this.#handler.begins();
     server.hold(heardAt, this.#maxMs);
     this.#server = server;
-    this.#began = this.#clock.now().mono;
     this.#wait(server);
   }
 
@@ -51,14 +98,16 @@ export class ClientHold {
    */
   takeOver(epoch: Epoch, backend: Backend, tracker: SessionTracker | null): Server | null {
     const reason = this.#server?.changeRole(epoch, backend, tracker) ?? null;
-    if (reason !== null) this.closeAll(reason);
+    if (reason !== null) this.#closeKept(reason);
     return this.#server;
   }
 
   /** The role that took the server over is ready for requests. */
   release(): void {
     const server = this.#take();
-    if (server !== null) this.#tell(server.release());
+    if (server === null) return;
+    this.#tell(server.release());
+    this.#end();
   }
 
   /** Another member says that it is still with our old leader, who may then expire our sessions. */
@@ -66,9 +115,10 @@ export class ClientHold {
     if (this.#clock.now().mono - this.#began >= NOTICED_WITHIN) this.closeAll("same_epoch");
   }
 
+  /** Closes the clients that were kept, and those that have arrived since. */
   closeAll(reason: CloseReason): void {
-    const server = this.#take();
-    if (server !== null) this.#tell(server.abandon(reason));
+    this.#closeKept(reason);
+    this.#end();
   }
 
   *gauges(): Iterable<readonly [string, number]> {
@@ -76,9 +126,20 @@ export class ClientHold {
     for (const [reason, count] of this.#closed) yield [`hold_closed_${reason}`, count];
   }
 
+  #closeKept(reason: CloseReason): void {
+    const server = this.#take();
+    if (server !== null) this.#tell(server.abandon(reason));
+  }
+
+  #end(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#handler.ends();
+  }
+
   #wait(server: Server): void {
     const { deadline } = server;
-    if (deadline === null) return this.closeAll("timeout");
+    if (deadline === null) return this.#closeKept("timeout");
     this.#clock.wakeAt(deadline, () => {
       server.tick();
       this.#wait(server);

@@ -32,6 +32,7 @@ import { Prepare } from "../server/prepare.ts";
 import { Server } from "../server/server.ts";
 import { SessionTracker } from "../server/sessions.ts";
 import type { Tally } from "../server/stats.ts";
+import { ConnectionCount } from "../server/throttle.ts";
 import { openDataDirs } from "../store/data_dirs.ts";
 import { Autopurge } from "../store/retention.ts";
 import type { SnapshotInfo } from "../store/snapshot/writer.ts";
@@ -41,6 +42,7 @@ import type { Tree, TreeOptions } from "../tree/tree.ts";
 import { AdminServer, type AdminServers } from "./operators/admin.ts";
 import { auditOf } from "./operators/audit.ts";
 import { ClientListener } from "./links/clients.ts";
+import type { ArrivalRules } from "./links/lobby.ts";
 import { AuthenticatedNetwork, MemberSasl } from "./links/member_sasl.ts";
 import type { Config, Member } from "../config/config.ts";
 import { ClientHold } from "./client_hold.ts";
@@ -196,7 +198,10 @@ export class Peer implements RoleContext {
     };
     this.#clock = ports.newClock();
     const holdMs = config.isGuest ? 0 : config.maxClientHoldTimeMs;
-    this.hold = new ClientHold(holdMs, ports.newClock(), ports.note);
+    this.hold = new ClientHold(holdMs, ports.newClock(), ports.note, {
+      begins: () => this.#clientPorts.forEach((port) => port.holdBegins()),
+      ends: () => this.#clientPorts.forEach((port) => port.holdEnds()),
+    });
     const storeClock = ports.newClock();
     const { disk, random, note, lookAtGarbage } = ports;
     const storeOptions = {
@@ -634,6 +639,7 @@ export class Peer implements RoleContext {
         secure,
         auth: authOptions(config),
         idleMs: config.sessionlessCnxnTimeoutMs,
+        arrivals: this.#arrivalRules(secure),
       },
       {
         bound: (bound) => {
@@ -649,6 +655,26 @@ export class Peer implements RoleContext {
         word: (word, mask) => this.operator.word(word, mask),
       },
     );
+  }
+
+  /** Clients that arrive during a hold share the limits with those that are kept. */
+  #arrivalRules(secure: boolean): ArrivalRules {
+    const { hold, config, limits } = this;
+    const nobody = new ConnectionCount(serverOptions(config).throttle);
+    return {
+      get takesArrivals() {
+        return hold.takesArrivals;
+      },
+      waitsUntil: (acceptedAt, asked) => {
+        const { members } = (this.#ensemble ?? this.#guest ?? config).membership;
+        const timeoutMs = Math.min(asked, config.maxSessionTimeoutMs);
+        return hold.waitsUntil(acceptedAt, timeoutMs, members.size);
+      },
+      hasRoom: (host, ofHost, all) => {
+        const kept = hold.server?.countOf({ secure }) ?? nobody;
+        return kept.total + all < limits.connections && kept.hasRoom(host, ofHost, all);
+      },
+    };
   }
 
   /**

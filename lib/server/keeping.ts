@@ -46,7 +46,7 @@ export interface HoldResult {
  * The share of its session's timeout that a client waits at most. Clients ping after a third, and
  * give up after two thirds. If only this member is cut off, they need the rest to move.
  */
-const TIMEOUT_SHARE = 1 / 4;
+export const TIMEOUT_SHARE = 1 / 4;
 
 interface Kept {
   readonly conn: Connection;

@@ -103,6 +103,11 @@ export class Server {
     return this.#state.room.ownBytes;
   }
 
+  /** The connections of the plain or the secure port. */
+  countOf({ secure }: Pick<ClientConn, "secure">): ConnectionCount {
+    return secure ? this.#counts.secure : this.#counts.plain;
+  }
+
   get tree(): Tree {
     return this.#state.tree;
   }
@@ -120,7 +125,7 @@ export class Server {
   accept(client: ClientConn): Connection | null {
     const state = this.#state;
     state.readClock();
-    if (this.#isStopped || !this.#countOf(client).enter(client.host)) {
+    if (this.#isStopped || !this.countOf(client).enter(client.host)) {
       this.#rejected.add(1);
       if (!this.#isStopped) this.#tellRejected(client.host);
       return null;
@@ -176,7 +181,7 @@ export class Server {
     }
     conn.state = "closed";
     this.#state.room.closed(conn);
-    if (this.#state.connections.delete(conn)) this.#countOf(conn.client).leave(conn.client.host);
+    if (this.#state.connections.delete(conn)) this.countOf(conn.client).leave(conn.client.host);
   }
 
   /** The next committed txn, in zxid order: applies it, fires watches, answers our client. */
@@ -354,10 +359,6 @@ export class Server {
   }
 
   // ---- helpers ------------------------------------------------------------------------------------
-
-  #countOf(client: ClientConn): ConnectionCount {
-    return client.secure ? this.#counts.secure : this.#counts.plain;
-  }
 
   /** A write of our own client is in the tree. */
   #finish(write: Waiting, applied: Applied): void {

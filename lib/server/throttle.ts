@@ -52,13 +52,17 @@ export class ConnectionCount {
     return this.#total;
   }
 
+  /** Whether one more fits, beside `all` that are not counted here, and those of them `ofHost`. */
+  hasRoom(host: string, ofHost = 0, all = 0): boolean {
+    const { maxClientCnxns, maxCnxns } = this.#options;
+    if (maxCnxns > 0 && this.#total + all >= maxCnxns) return false;
+    return maxClientCnxns <= 0 || (this.#byHost.get(host) ?? 0) + ofHost < maxClientCnxns;
+  }
+
   /** False when a limit forbids one more. */
   enter(host: string): boolean {
-    const { maxClientCnxns, maxCnxns } = this.#options;
-    const here = this.#byHost.get(host) ?? 0;
-    if (maxCnxns > 0 && this.#total >= maxCnxns) return false;
-    if (maxClientCnxns > 0 && here >= maxClientCnxns) return false;
-    this.#byHost.set(host, here + 1);
+    if (!this.hasRoom(host)) return false;
+    this.#byHost.set(host, (this.#byHost.get(host) ?? 0) + 1);
     this.#total += 1;
     return true;
   }

@@ -1,6 +1,5 @@
 // The client listener of one process, whatever its role is. It hands connections to the server of
-// the current role. While there is no such server, it answers four-letter words itself and closes
-// every other connection.
+// the current role. While there is no such server, they go to lobby.ts.
 //
 // Must agree with Java's NIOServerCnxnFactory; the words with operations.md 2.1.
 
@@ -12,8 +11,7 @@ import type { Address, Clock, Closable, Link, Millis, Network, Trace } from "../
 import type { Connection } from "../../server/connection.ts";
 import type { ClientConn } from "../../server/request.ts";
 import type { Server } from "../../server/server.ts";
-import { wordOf } from "../../server/words.ts";
-import { ByteQueue, FrameSplitter } from "../../wire/frames.ts";
+import { type ArrivalRules, GREETING_MAX, greetingWith, Lobby, type Newcomer } from "./lobby.ts";
 import { LoneClient } from "./lone_client.ts";
 
 /** Bytes that a client may send ahead where the runtime cannot make it wait: with TLS on Deno. */
@@ -28,6 +26,8 @@ export interface ClientListenerOptions {
   readonly auth: AuthOptions;
   /** How long a link may send nothing while no role serves clients. */
   readonly idleMs: Millis;
+  /** Absent: no client waits for the next role. */
+  readonly arrivals?: ArrivalRules;
 }
 
 export interface ClientListenerHandler {
@@ -42,8 +42,7 @@ export interface ClientListenerHandler {
   word(word: string, mask: bigint | null): string;
 }
 
-/** Most links that may wait for their first four bytes while no role serves clients. */
-const IDLE_MAX = 1000;
+const NO_BYTES = new Uint8Array(0);
 
 export class ClientListener {
   readonly #network: Network;
@@ -51,8 +50,9 @@ export class ClientListener {
   readonly #clock: Clock;
   readonly #options: ClientListenerOptions;
   readonly #handler: ClientListenerHandler;
-  /** Links accepted while no role served clients, oldest first, with the time to close each. */
-  readonly #unserved = new Map<Link, Millis>();
+  readonly #lobby: Lobby;
+  /** Connections that have sent nothing after their handshake yet. */
+  readonly #newcomers = new Map<Connection, Newcomer>();
   /**
    * Links whose other side has stopped sending. They are closed after their requests are answered.
    */
@@ -76,6 +76,12 @@ export class ClientListener {
     this.#options = options;
     this.#at = options.at;
     this.#handler = handler;
+    this.#lobby = new Lobby(ports.clock, {
+      idleMs: options.idleMs,
+      rules: options.arrivals ?? null,
+      hasServer: () => this.#server !== null,
+      word: (word, mask) => handler.word(word, mask),
+    });
   }
 
   get isSecure(): boolean {
@@ -135,12 +141,38 @@ export class ClientListener {
 
   /**
    * Sets the server that gets new connections. The previous server closes or keeps its own.
-   * Links that came while no role served clients are closed: as in Java, they do not count as
-   * connections.
    */
   serve(server: Server | null): void {
     this.#server = server;
-    if (server !== null) this.#dropUnserved();
+    if (server === null) return;
+    this.#lobby.closeUninvited();
+    // Not at once: the events that are ready may show that some clients have left.
+    if (!this.#lobby.isEmpty) this.#clock.soon(() => this.#admitWaiting());
+  }
+
+  /**
+   * The role of the server has ended, and a hold begins. A client that has only just come waits like
+   * one that comes next. Not so one that has asked for a new session, which may exist by now.
+   */
+  holdBegins(): void {
+    const server = this.#server;
+    this.#server = null;
+    if (this.#listener === null) return; // the process stops
+    for (const [conn, newcomer] of this.#newcomers) {
+      const isReturning = conn.state === "deciding" && server?.tree.sessions.has(conn.sessionId);
+      if (conn.state !== "fresh" && !isReturning) continue;
+      if (conn.hasLeft || newcomer.greeting.length > GREETING_MAX) continue;
+      this.#lone.closed(conn);
+      server?.closed(conn);
+      this.#lobby.enter(newcomer);
+      newcomer.link.hold(false);
+    }
+    this.#newcomers.clear();
+  }
+
+  /** Closes the clients that wait, unless they have a server now. */
+  holdEnds(): void {
+    if (this.#server === null) this.#lobby.dismissWaiting();
   }
 
   /** After a turn: closes the links whose other side has stopped sending. */
@@ -154,12 +186,28 @@ export class ClientListener {
     this.#next?.close();
     this.#listener?.close();
     this.#listener = null;
-    this.#dropUnserved();
+    this.#lobby.closeAll();
   }
 
   #accepted(link: Link): void {
+    const newcomer = { link, acceptedAt: this.#clock.now().mono, greeting: NO_BYTES };
+    if (this.#server === null) this.#lobby.enter(newcomer);
+    else this.#admit(this.#server, newcomer);
+  }
+
+  #admitWaiting(): void {
     const server = this.#server;
-    if (server === null) return this.#refuse(link);
+    if (server === null) return;
+    const newcomers = this.#lobby.takeAll();
+    if (newcomers.length === 0) return;
+    this.#note("info", "client", "clients that came during the election are served now", {
+      count: newcomers.length,
+    });
+    for (const newcomer of newcomers) this.#admit(server, newcomer);
+  }
+
+  #admit(server: Server, newcomer: Newcomer): void {
+    const { link, greeting } = newcomer;
     const client: ClientConn = {
       host: javaHost(link.remote.host),
       port: link.remote.port,
@@ -177,12 +225,15 @@ export class ClientListener {
     };
     const conn: Connection | null = server.accept(client);
     if (conn === null) return link.destroy();
+    let isNew = true;
+    this.#newcomers.set(conn, newcomer);
     const receive = (chunk: Uint8Array): void => {
       server.bytes(conn, chunk);
       this.#handler.busy();
     };
     link.attach({
       bytes: (chunk) => {
+        if (isNew) isNew = this.#greets(conn, newcomer, chunk);
         if (this.#lone.heard(conn, chunk)) this.#handler.inOwnTurn(() => receive(chunk));
         else receive(chunk);
       },
@@ -200,57 +251,21 @@ export class ClientListener {
           this.#note("warn", "client", "a connection was closed", { why: why.message });
         }
         this.#ending.delete(link);
+        this.#newcomers.delete(conn);
         this.#lone.closed(conn);
         server.closed(conn);
         this.#handler.busy();
       },
     });
+    if (greeting.length > 0) receive(greeting);
   }
 
-  /** No role serves clients: answers a four-letter word, and closes any other link. */
-  #refuse(link: Link): void {
-    if (this.#unserved.size >= IDLE_MAX) return link.destroy();
-    this.#unserved.set(link, this.#clock.now().mono + this.#options.idleMs);
-    if (this.#unserved.size === 1) this.#wakeForUnserved();
-    const queue = new ByteQueue();
-    const frames = new FrameSplitter(0, "client link", queue);
-    const finish = (): void => {
-      this.#unserved.delete(link);
-      link.end();
-    };
-    link.attach({
-      bytes: (chunk) => {
-        if (!this.#unserved.has(link)) return;
-        queue.push(chunk);
-        const asked = wordOf(frames);
-        if (asked === undefined) return;
-        if (asked === null) return finish();
-        link.write(new TextEncoder().encode(this.#handler.word(asked.word, asked.mask)));
-        finish();
-      },
-      drained: () => {},
-      ended: finish,
-      closed: () => void this.#unserved.delete(link),
-    });
-  }
-
-  #dropUnserved(): void {
-    for (const link of this.#unserved.keys()) link.destroy();
-    this.#unserved.clear();
-    this.#clock.wakeAt(null, () => {});
-  }
-
-  #wakeForUnserved(): void {
-    const [first] = this.#unserved.values();
-    this.#clock.wakeAt(first ?? null, () => {
-      const { mono } = this.#clock.now();
-      for (const [link, until] of this.#unserved) {
-        if (until > mono) break;
-        this.#unserved.delete(link);
-        link.destroy();
-      }
-      this.#wakeForUnserved();
-    });
+  /** Keeps the bytes of a handshake for {@link holdBegins}. False: the handshake is over. */
+  #greets(conn: Connection, newcomer: Newcomer, chunk: Uint8Array): boolean {
+    const isNew = conn.state === "fresh" || conn.state === "deciding";
+    if (isNew) newcomer.greeting = greetingWith(newcomer.greeting, chunk);
+    else this.#newcomers.delete(conn);
+    return isNew;
   }
 }
 

@@ -1,0 +1,225 @@
+// A client that arrives during a hold waits for the next role (quorum.md 7.12). These clients only
+// send bytes, so no library hides a refusal by trying again.
+
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { describe, it } from "node:test";
+import { GREETING_MAX } from "../../lib/peer/links/lobby.ts";
+import { passwordOf } from "../../lib/server/passwords.ts";
+import { CLIENT_PORT } from "../../lib/sim/cluster.ts";
+import { SimNetwork } from "../../lib/sim/network.ts";
+import { Process } from "../../lib/sim/world.ts";
+import { held, HeldClients, TIMEOUT_MS } from "./held_clients.ts";
+
+function connectRequest(timeoutMs = TIMEOUT_MS, session = 0n) {
+  const bytes = Buffer.alloc(49);
+  bytes.writeInt32BE(45, 0);
+  bytes.writeInt32BE(timeoutMs, 16);
+  bytes.writeBigInt64BE(session, 20);
+  bytes.writeInt32BE(16, 28);
+  if (session !== 0n) bytes.set(passwordOf(session), 32);
+  return new Uint8Array(bytes);
+}
+
+/** Connects and sends `bytes`. `session` is that of the answer, `closedAt` the time of the close. */
+async function arrive(sim, node, bytes = connectRequest(), host = "10.0.2.1") {
+  const network = new SimNetwork(sim.cluster.internet, new Process(sim.world, "client"), host);
+  const to = { host: node.host, port: CLIENT_PORT };
+  const link = await new Promise((done) => network.dial(to, 1000, done));
+  const client = { link, at: sim.world.now, got: Buffer.alloc(0), session: null, closedAt: null };
+  link.attach({
+    bytes: (chunk) => {
+      client.got = Buffer.concat([client.got, chunk]);
+      if (client.got.length >= 20) client.session = client.got.readBigInt64BE(12);
+    },
+    drained: () => {},
+    closed: () => client.closedAt = sim.world.now,
+  });
+  link.write(bytes);
+  return client;
+}
+
+/** The leader dies, and the next election lasts until the returned function is called. */
+async function longElection(sim) {
+  const [node, other] = sim.others;
+  other.pause();
+  sim.leader.crash();
+  await sim.until(() => node.peer.server === null);
+  return async () => {
+    other.resume();
+    await sim.allServe();
+    await sim.sleep(100);
+  };
+}
+
+const fates = (clients) =>
+  clients.map(({ session, closedAt }) => closedAt ? "closed" : session ? "served" : "waits");
+
+describe("a client that arrives during an election", () => {
+  const ENSEMBLES = {
+    "zkpeers": {},
+    "Java 3.9": { kinds: ["zkpeer", "3.9", "3.9"] },
+    "Java 3.4": { kinds: ["zkpeer", "3.4", "3.4"] },
+    "an observer of Java": { observers: 1, kinds: ["3.9", "3.9", "3.9"] },
+  };
+  for (const [name, options] of Object.entries(ENSEMBLES)) {
+    it(`gets its session, unless it has left: ${name}`, async () => {
+      for (let seed = 1; seed <= 12; seed++) {
+        await new HeldClients({ seed, ...options }).run(async (sim) => {
+          const dice = sim.world.random("arrivals");
+          const node = sim.cluster.nodes.at(options.observers ? -1 : 0);
+          const wanted = dice.oneIn(2) ? [(await sim.at(node)).sessionId] : [];
+          const moving = await arrive(sim, sim.leader);
+          await sim.sleep(100);
+          sim.leader.crash();
+          // The member may not know yet that its leader is dead.
+          const moved = await arrive(sim, node, connectRequest(TIMEOUT_MS, moving.session));
+          await sim.until(() => node.peer.server === null);
+          const stayed = [moved];
+          for (let i = 0; i < 8; i++) {
+            const [request, cut] = [connectRequest(), dice.below(50)];
+            const client = await arrive(sim, node, request.subarray(0, cut));
+            await sim.sleep(dice.below(10));
+            client.link.write(request.subarray(cut));
+            const leaves = dice.pick([null, null, "end", "destroy"]);
+            if (leaves === null) stayed.push(client);
+            else client.link[leaves]();
+          }
+          await sim.allServe();
+          await sim.sleep(100);
+          assert.deepEqual(fates(stayed), stayed.map(() => "served"), `seed ${seed}`);
+          assert.equal(moved.session, moving.session);
+          wanted.push(...stayed.map(({ session }) => session));
+          assert.deepEqual(new Set(node.peer.tree.sessions.keys()), new Set(wanted));
+        });
+      }
+    });
+  }
+
+  it(
+    "keeps its session if the dead leader was asked about it",
+    held(async (sim) => {
+      const first = await arrive(sim, sim.leader);
+      await sim.sleep(100);
+      sim.leader.pause();
+      const moved = await arrive(sim, sim.others[0], connectRequest(TIMEOUT_MS, first.session));
+      await sim.sleep(100);
+      await (await longElection(sim))();
+      assert.deepEqual([fates([moved]), moved.session], [["served"], first.session]);
+    }),
+  );
+
+  it(
+    "is served if it says nothing until the election is over",
+    held(async (sim) => {
+      const elect = await longElection(sim);
+      const client = await arrive(sim, sim.others[0], new Uint8Array(0));
+      await elect();
+      client.link.write(connectRequest());
+      await sim.sleep(100);
+      assert.deepEqual(fates([client]), ["served"]);
+    }),
+  );
+
+  it(
+    "shares maxClientCnxns with the kept clients, and keeps no four-letter word waiting",
+    held(async (sim) => {
+      const [node] = sim.others;
+      const clients = [await arrive(sim, node)];
+      await sim.sleep(100);
+      const elect = await longElection(sim);
+      for (const host of ["10.0.2.1", "10.0.2.1", "10.0.2.2"]) {
+        clients.push(await arrive(sim, node, connectRequest(), host));
+        await sim.sleep(5);
+      }
+      const probe = await arrive(sim, node, new TextEncoder().encode("srvr"));
+      await sim.sleep(10);
+      assert.match(probe.got.toString(), /not currently serving/);
+      assert.deepEqual(fates(clients), ["served", "waits", "closed", "waits"]);
+      await elect();
+      assert.deepEqual(fates(clients), ["served", "served", "closed", "served"]);
+    }, { settings: { maxClientCnxns: "2" } }),
+  );
+});
+
+describe("a client that arrives without a leader is closed", () => {
+  const AT_ONCE = {
+    "with maxClientHoldTime=0": [connectRequest(), { settings: { maxClientHoldTime: "0" } }],
+    "if it sends too much": [Buffer.concat([connectRequest(), Buffer.alloc(GREETING_MAX)])],
+    "if it speaks another protocol": [new TextEncoder().encode("GET / HTTP/1.1\r\n")],
+    "if its request is too short": [Uint8Array.of(0, 0, 0, 2, 0, 0)],
+  };
+  for (const [name, [bytes, options]] of Object.entries(AT_ONCE)) {
+    it(
+      `at once ${name}`,
+      held(async (sim) => {
+        await longElection(sim);
+        const client = await arrive(sim, sim.others[0], bytes);
+        await sim.sleep(10);
+        assert.deepEqual(fates([client]), ["closed"]);
+      }, options),
+    );
+  }
+
+  it(
+    "at once by a member that has not served since its start",
+    held(async (sim) => {
+      for (const node of sim.cluster.nodes) node.crash();
+      sim.leader.start();
+      await sim.sleep(10);
+      const client = await arrive(sim, sim.leader);
+      await sim.sleep(10);
+      assert.deepEqual(fates([client]), ["closed"]);
+    }),
+  );
+
+  it("before it gives up by itself, and within the limits of the hold", async () => {
+    for (let seed = 1; seed <= 12; seed++) {
+      const voters = seed % 2 === 0 ? 3 : 5;
+      const settings = { maxSessionTimeout: "40000" };
+      await new HeldClients({ seed, voters, settings }).run(async (sim) => {
+        const dice = sim.world.random("arrivals");
+        const [node] = sim.others;
+        const timeoutMs = dice.pick([2000, 10_000, 40_000]);
+        sim.isolate(node);
+        const cutAt = sim.world.now;
+        await sim.sleep(5 + dice.below(100));
+        const client = await arrive(sim, node, connectRequest(timeoutMs));
+        await sim.until(() => client.closedAt !== null);
+        assert.ok(client.closedAt - client.at > 50, "it has waited");
+        assert.ok(client.closedAt - client.at < timeoutMs / voters, `seed ${seed}`);
+        assert.ok(client.closedAt - cutAt < Math.min(5000, timeoutMs / 4) + 30, `seed ${seed}`);
+        await sim.sleep(timeoutMs / 4);
+        const again = await arrive(sim, node, connectRequest(timeoutMs));
+        await sim.sleep(10);
+        assert.deepEqual(fates([again]), ["closed"], "it does not wait a second time");
+      });
+    }
+  });
+
+  it(
+    "as soon as the member hears that the others still have their leader",
+    held(async (sim) => {
+      const [node] = sim.others;
+      const rejoin = sim.isolate(node);
+      await sim.until(() => node.peer.server === null);
+      const client = await arrive(sim, node);
+      await sim.sleep(50);
+      assert.deepEqual(fates([client]), ["waits"]);
+      rejoin();
+      await sim.until(() => client.closedAt !== null, 1500);
+    }),
+  );
+
+  it(
+    "when the member stops",
+    held(async (sim) => {
+      await longElection(sim);
+      const [node] = sim.others;
+      const client = await arrive(sim, node);
+      await sim.sleep(10);
+      node.proc.run(() => node.peer.stop(() => {}));
+      await sim.until(() => client.closedAt !== null, 10);
+    }),
+  );
+});
