@@ -105,6 +105,7 @@ export class TestMember implements EmbeddedServer {
   }
 
   async stop(): Promise<void> {
+    this.clients.finish(); // or the stop would wait for the replies that are delayed
     await this.#run.stop();
     this.clients.finish();
   }
