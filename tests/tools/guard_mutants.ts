@@ -299,6 +299,49 @@ export const GUARD_MUTANTS = rows<string>(
     "this.#audit",
     "peer/audit",
   ],
+  // leader_changes.md
+  [
+    "a server that stops reads on",
+    "server/parting.ts",
+    "state.isParting = true;",
+    "",
+    "peer/planned_stop",
+  ],
+  [
+    "a stop closes a client whose write is open",
+    "server/parting.ts",
+    'if (waitsFor === "commit" || waitsFor === "sync") return true;',
+    "",
+    "peer/planned_stop",
+  ],
+  [
+    "a stop drops the replies that a hold has kept back",
+    "server/parting.ts",
+    "if (conn.withheldWrites > 0 && conn.out !== null) return true;",
+    "",
+    "peer/planned_stop",
+  ],
+  [
+    "a follower stops before its observers have their answers",
+    "peer/planned_stop.ts",
+    " && !observers?.openWriters",
+    "",
+    "peer/planned_stop",
+  ],
+  [
+    "a client that has left during a hold gets a session",
+    "peer/links/lobby.ts",
+    "ended: () => this.#dismiss(visitor),",
+    "ended: () => {},",
+    "peer/arrivals",
+  ],
+  [
+    "a connect request waits until its client has moved",
+    "peer/client_hold.ts",
+    ", arrivedAt + patience);",
+    ");",
+    "peer/arrivals",
+  ],
   // undo.md
   [
     "a run of deletions ends where its history ends",
