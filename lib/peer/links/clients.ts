@@ -151,8 +151,8 @@ export class ClientListener {
   }
 
   /**
-   * The role of the server has ended, and a hold begins. A client that has only just come waits like
-   * one that comes next. Not so one that has asked for a new session, which may exist by now.
+   * The role of the server has ended, and a hold begins. A client that has only just come goes to
+   * the lobby, unless it has asked for a new session, which may exist by now.
    */
   holdBegins(): void {
     const server = this.#server;
