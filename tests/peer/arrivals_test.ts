@@ -4,11 +4,12 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
-import { GREETING_MAX } from "../../lib/peer/links/lobby.ts";
+import { GREETING_MAX, Lobby, WAITING_MAX } from "../../lib/peer/links/lobby.ts";
 import { passwordOf } from "../../lib/server/passwords.ts";
 import { CLIENT_PORT } from "../../lib/sim/cluster.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
 import { Process } from "../../lib/sim/world.ts";
+import { FakeLink } from "../support/fakes/link.ts";
 import { held, HeldClients, TIMEOUT_MS } from "./held_clients.ts";
 
 function connectRequest(timeoutMs = TIMEOUT_MS, session = 0n) {
@@ -222,4 +223,22 @@ describe("a client that arrives without a leader is closed", () => {
       await sim.until(() => client.closedAt !== null, 10);
     }),
   );
+});
+
+describe("the lobby", () => {
+  it("closes the client beyond its limit, and still answers a four-letter word", () => {
+    const clock = { now: () => ({ mono: 0, wall: 0 }), wakeAt: () => {} };
+    const rules = { takesArrivals: true, waitsUntil: () => 1000, hasRoom: () => true };
+    const options = { idleMs: 1000, rules, hasServer: () => false, word: () => "imok" };
+    const lobby = new Lobby(clock, options);
+    const enter = (greeting) => {
+      const link = new FakeLink();
+      lobby.enter({ link, acceptedAt: 0, greeting });
+      return link;
+    };
+    const links = Array.from({ length: WAITING_MAX + 1 }, () => enter(connectRequest()));
+    assert.deepEqual(links.slice(-2).map(({ state }) => state), ["open", "ended"]);
+    assert.equal(enter(new TextEncoder().encode("ruok")).written, "imok");
+    assert.equal(lobby.takeAll().length, WAITING_MAX);
+  });
 });
