@@ -154,7 +154,7 @@ export interface Http {
 
 /** Files. Callers pass absolute paths with `/`. */
 export interface Disk {
-  // Synchronous calls, for small files and for the time before serving. They throw Fault. Their
+  // Synchronous calls, for tools and for the time before serving. They throw Fault. Their
   // changes are durable when they return, including the names in a folder. They do not wait for
   // asynchronous calls in progress on the same path: callers must not mix both kinds on one path.
   /** Names in a folder, sorted; null when there is no such folder. */
@@ -207,7 +207,22 @@ export interface Disk {
   release(path: string): void;
   /** Removes a file that is no longer needed. After a crash it may exist again. */
   discard(path: string, done: Done): void;
+  /**
+   * Makes a synchronous call without waiting for it: `later("size", [path], done)`. `done` gets its
+   * result or its fault, never from within this call. Such calls have no order among themselves,
+   * nor with other calls on their path.
+   */
+  later<Name extends LaterName>(...call: Later<Name>): void;
 }
+
+export type LaterName = "list" | "size" | "read" | "remove" | "replaceNow" | "free" | "obstacle";
+
+/** The arguments of {@link Disk.later}. */
+export type Later<Name extends LaterName> = [
+  name: Name,
+  args: Parameters<Disk[Name]>,
+  done: (result: ReturnType<Disk[Name]> | Fault) => void,
+];
 
 /** Null: done. Never called from within the call that it reports on. */
 export type Done = (fault: Fault | null) => void;

@@ -1,5 +1,6 @@
 // Files through node:fs. Synchronous calls also flush what they change. Asynchronous calls wait in
-// one queue for each path (file_queue.ts).
+// one queue for each path (file_queue.ts). later_calls.ts has the asynchronous twins of synchronous
+// calls.
 //
 // Unlike Java, we also flush the folder after a file was created, renamed or removed (FileTxnLog
 // and AtomicFileOutputStream flush only the file).
@@ -7,31 +8,29 @@
 import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
 import { type DiskObstacle, Fault } from "../base/errors.ts";
-import type { Disk, Done } from "../ports.ts";
+import type { Disk, Done, Later, LaterName } from "../ports.ts";
+import { type FileCalls, type FileSystemFacts, pooledCalls } from "./file_calls.ts";
 import { FileQueue } from "./file_queue.ts";
 import { FlushWaiter } from "./flush_waiter.ts";
 import { keepHandles, withSpare } from "./handles.ts";
-import { diskFault, systemCode } from "./system_errors.ts";
+import { LaterCalls, modeLike, PROBE } from "./later_calls.ts";
+import { diskFault, obstacleOf, systemCode } from "./system_errors.ts";
 import { runTool } from "./tools.ts";
-
-/** EACCES is absent, because another user than the server's may ask. */
-const OBSTACLES = new Map<unknown, DiskObstacle>([
-  ["ENOSPC", "full"],
-  ["EDQUOT", "full"],
-  ["EROFS", "read-only"],
-  ["EIO", "failing"],
-]);
 
 /** Bytes per read and write when a part of a file is rewritten. */
 const REWRITE_PIECE = 1 << 20;
 
-/** Up to this, the two sizes of {@link BlockCounts} are the same. */
+/** Up to this, the two block sizes of a file system are the same. */
 const PAGE_BYTES = 4096;
 
-interface BlockCounts {
-  readonly bsize: number;
-  readonly frsize?: number;
-  readonly blocks: number;
+export interface HostDiskOptions {
+  /**
+   * The event loop may wait for short writes and flushes. Not for a member of an ensemble, since
+   * the others wait for its heartbeats.
+   */
+  readonly mayWait?: boolean;
+  /** Makes the asynchronous calls. */
+  readonly calls?: FileCalls;
 }
 
 export class HostDisk implements Disk {
@@ -39,14 +38,14 @@ export class HostDisk implements Disk {
   /** By folder, if the runtime does not report it. */
   readonly #blockSizes = new Map<string, number>();
   readonly #waiter: FlushWaiter | null;
+  readonly #calls: FileCalls;
+  readonly #later: LaterCalls;
 
-  /**
-   * `mayWait`: the event loop may wait for short flushes. Not for a member of an ensemble, since the
-   * others wait for its heartbeats.
-   */
-  constructor({ mayWait = false } = {}) {
+  constructor({ mayWait = false, calls = pooledCalls }: HostDiskOptions = {}) {
     keepHandles();
     this.#waiter = mayWait ? new FlushWaiter() : null;
+    this.#calls = calls;
+    this.#later = new LaterCalls(calls, (path, facts) => this.#freeIn(path, facts));
   }
 
   list(dir: string): string[] | null {
@@ -82,7 +81,7 @@ export class HostDisk implements Disk {
       createProbe(dir);
       return null;
     } catch (error) {
-      return OBSTACLES.get(systemCode(error)) ?? null;
+      return obstacleOf(error);
     }
   }
 
@@ -171,18 +170,21 @@ export class HostDisk implements Disk {
 
   free(path: string): number | null {
     try {
-      const stats = fs.statfsSync(path);
-      return stats.bavail * this.#blockSize(path, stats);
+      return this.#freeIn(path, fs.statfsSync(path));
     } catch {
       return null; // some file systems do not report it; null means unknown
     }
+  }
+
+  #freeIn(path: string, facts: FileSystemFacts): number {
+    return facts.bavail * this.#blockSize(path, facts);
   }
 
   /**
    * The unit in which a file system counts its blocks. `bsize` is the size of its transfers, which is
    * larger on network and user-space file systems. Only newer runtimes report both.
    */
-  #blockSize(path: string, stats: BlockCounts): number {
+  #blockSize(path: string, stats: FileSystemFacts): number {
     if (stats.frsize !== undefined) return stats.frsize;
     if (stats.bsize <= PAGE_BYTES) return stats.bsize;
     const known = this.#blockSizes.get(path);
@@ -218,12 +220,19 @@ export class HostDisk implements Disk {
     this.release(path);
   }
 
+  later<Name extends LaterName>(...[name, args, done]: Later<Name>): void {
+    const result = Reflect.apply(this.#later[name], this.#later, args);
+    // Outside of the promise, so that an error in `done` is not taken for one of the disk.
+    const tell = (outcome: Parameters<typeof done>[0]): void => queueMicrotask(() => done(outcome));
+    result.then(tell, tell);
+  }
+
   #queueOf(path: string): FileQueue {
     return this.#queues.get(path) ?? this.#newQueue(path);
   }
 
   #newQueue(path: string): FileQueue {
-    const queue = new FileQueue(path, this.#waiter, () => this.#queues.delete(path));
+    const queue = new FileQueue(path, this.#calls, this.#waiter, () => this.#queues.delete(path));
     this.#queues.set(path, queue);
     return queue;
   }
@@ -264,11 +273,10 @@ function createPrivate(path: string): void {
 function copyPermissions(from: string, to: string): void {
   const original = fs.statSync(from, { throwIfNoEntry: false });
   if (original === undefined) return;
-  const { uid, gid, mode } = original;
+  const { uid, gid } = original;
   const own = fs.statSync(to);
   const hasGroup = changeOwner(to, uid, gid) || own.gid === gid || changeOwner(to, own.uid, gid);
-  // Another group gets only what everybody was allowed.
-  const wanted = hasGroup ? mode & 0o777 : (mode & 0o707) | ((mode & 0o007) << 3);
+  const wanted = modeLike(original, hasGroup);
   if (wanted !== (own.mode & 0o777)) fs.chmodSync(to, wanted);
 }
 
@@ -297,7 +305,7 @@ function ownFile(path: string): string {
 }
 
 function createProbe(dir: string): void {
-  const probe = `${dir}/.zkpeer-probe`;
+  const probe = `${dir}/${PROBE}`;
   withSpare(() => fs.closeSync(fs.openSync(probe, "w")));
   fs.rmSync(probe, { force: true }); // another member may probe the same folder
 }

@@ -1,10 +1,10 @@
 // The asynchronous calls on one path. They run one after another, on one handle that stays open.
 // After a fault, all calls fail until the file is released.
 //
-// The calls run in the runtime's thread pool, so that a slow device does not block the event loop.
-// There are two exceptions, since a thread needs longer to wake up: a short write that a flush
-// follows, which only goes to the system's cache, and the flush of a few bytes by a server that may
-// wait for it (flush_waiter.ts).
+// The calls run in other threads, so that a slow device does not block the event loop. Only a
+// server that may wait has two shortcuts, since a thread needs longer to wake up: a short write that
+// a flush follows, which only goes to the system's cache, and the flush of a few bytes
+// (flush_waiter.ts).
 
 import * as fs from "node:fs";
 import { dirname } from "node:path";
@@ -12,8 +12,9 @@ import { setImmediate } from "node:timers";
 import { Deque } from "../base/deque.ts";
 import type { Fault } from "../base/errors.ts";
 import type { Done } from "../ports.ts";
+import type { FileCalls } from "./file_calls.ts";
 import type { FlushWaiter } from "./flush_waiter.ts";
-import { closeLater, openLater } from "./handles.ts";
+import { closeLater, withHandleLater } from "./handles.ts";
 import { diskFault, systemCode } from "./system_errors.ts";
 
 /**
@@ -35,6 +36,7 @@ type Call =
 
 export class FileQueue {
   readonly #path: string;
+  readonly #calls: FileCalls;
   readonly #waiter: FlushWaiter | null;
   readonly #onUnused: () => void;
   readonly #waiting = new Deque<Call>();
@@ -49,33 +51,38 @@ export class FileQueue {
   #unflushed = 0;
   /** The waiting calls are being started. */
   #isStarting = false;
-  /** A caller is being told that its call is done. */
-  #isReporting = false;
   #fault: Fault | null = null;
 
   /** `onUnused` is called when the queue has no calls, no handle and no fault any more. */
-  constructor(path: string, waiter: FlushWaiter | null, onUnused: () => void) {
+  constructor(path: string, calls: FileCalls, waiter: FlushWaiter | null, onUnused: () => void) {
     this.#path = path;
+    this.#calls = calls;
     this.#waiter = waiter;
     this.#onUnused = onUnused;
   }
 
   write(at: number, bytes: Uint8Array, done: Done | undefined): void {
-    const isChained = done !== undefined && this.#isReporting;
+    const mayWait = this.#waiter !== null && done === undefined && bytes.length <= SHORT_WRITE;
     const use = (handle: number): void => {
       this.#isDirty = true;
       this.#unflushed += bytes.length;
-      const over = this.#over;
-      if (done === undefined && bytes.length <= SHORT_WRITE) writeNow(handle, bytes, at, over);
-      else writeAll(handle, bytes, 0, at, isChained ? afterSockets(handle, over) : over);
+      if (mayWait) writeNow(handle, bytes, at, this.#over);
+      else this.#writeLater(handle, bytes, at);
     };
-    this.#submit({ use, done });
+    if (mayWait || done !== undefined) return this.#submit({ use, done });
+    // The next call starts this one. It is usually a flush, and the two then share a trip.
+    this.#waiting.push({ use, done });
+    queueMicrotask(this.#startLeft);
   }
 
   resize(length: number): void {
     const use = (handle: number): void => {
       this.#isDirty = true;
-      fs.ftruncate(handle, length, (error) => this.#over(error, "setting the length"));
+      this.#calls(
+        "ftruncate",
+        [handle, length],
+        (error) => this.#over(error, "setting the length"),
+      );
     };
     this.#submit({ use, done: undefined });
   }
@@ -88,9 +95,9 @@ export class FileQueue {
   rename(to: string, done: Done): void {
     const rename: Over = (error, doing) => {
       if (error !== null) return this.#over(error, doing);
-      fs.rename(this.#path, to, (error) => {
+      this.#calls("rename", [this.#path, to], (error) => {
         if (error !== null) return this.#over(error, `renaming to ${to}`);
-        flushFolderLater(dirname(to), this.#over);
+        flushFolderLater(this.#calls, dirname(to), this.#over);
       });
     };
     this.#submit({ use: (handle) => this.#flush(handle, null, rename), done });
@@ -98,7 +105,7 @@ export class FileQueue {
 
   remove(done: Done): void {
     const run = (): void =>
-      fs.rm(this.#path, { force: true }, (error) => this.#over(error, "removing"));
+      this.#calls("rm", [this.#path, { force: true }], (error) => this.#over(error, "removing"));
     this.#submit({ use: null, run, done });
   }
 
@@ -113,6 +120,10 @@ export class FileQueue {
     this.#waiting.push(call);
     this.#startWaiting();
   }
+
+  readonly #startLeft = (): void => {
+    if (this.#waiting.size > 0) this.#startWaiting();
+  };
 
   /** A loop, because recursion would be too deep if many calls end at once. */
   #startWaiting(): void {
@@ -143,9 +154,7 @@ export class FileQueue {
     if (call === this.#release) this.#fault = null;
     this.#call = null;
     this.#startWaiting();
-    this.#isReporting = true;
     call?.done?.(fault);
-    this.#isReporting = false;
   };
 
   // ---- the file -----------------------------------------------------------------------------------
@@ -156,12 +165,29 @@ export class FileQueue {
       this.#handle = handle;
       use(handle);
     };
-    openLater(this.#path, "r+", (error, handle) => {
+    withHandleLater(this.#calls, "open", [this.#path, "r+"], (error, handle) => {
       if (error === null || systemCode(error) !== "ENOENT") return opened(error, handle);
       this.#isNew = true;
-      openLater(this.#path, "w+", opened);
+      withHandleLater(this.#calls, "open", [this.#path, "w+"], opened);
     });
   }
+
+  /** If nobody waits for the write and a flush is next, that flush becomes the running call. */
+  #writeLater(handle: number, bytes: Uint8Array, at: number): void {
+    const flushes = this.#call?.done === undefined && !this.#isNew &&
+      this.#waiting.first()?.use === this.#flushAndEnd;
+    if (flushes) {
+      this.#call = this.#waiting.shift() ?? null;
+      this.#isDirty = false;
+      this.#unflushed = 0;
+    }
+    this.#calls("write", [handle, bytes, at, flushes], this.#written);
+  }
+
+  readonly #written = (error: unknown): void => {
+    const isOfFlush = (error as NodeJS.ErrnoException | null)?.syscall === "fdatasync";
+    this.#over(error, isOfFlush ? "flushing" : "writing");
+  };
 
   readonly #release: Call = { use: null, run: () => this.#close(), done: undefined };
 
@@ -171,7 +197,7 @@ export class FileQueue {
     this.#isNew = false;
     this.#isDirty = false;
     if (handle === null) endSoon(this.#over);
-    else closeLater(handle, (error) => this.#over(error, "closing"));
+    else closeLater(this.#calls, handle, (error) => this.#over(error, "closing"));
   }
 
   readonly #flushAndEnd = (handle: number): void => {
@@ -189,27 +215,18 @@ export class FileQueue {
       else over(error, "flushing");
     };
     if (waiter?.mayWait() === true) waiter.flush(handle, flushed);
-    else fs.fdatasync(handle, flushed);
+    else this.#calls("fdatasync", [handle], flushed);
   }
 
   #flushName(over: Over): void {
     this.#isNew = false;
-    flushFolderLater(dirname(this.#path), over);
+    flushFolderLater(this.#calls, dirname(this.#path), over);
   }
 }
 
 /** Ends a call that has nothing to do. Its caller is never told before the call has returned. */
 function endSoon(over: Over): void {
   setImmediate(() => over(null, ""));
-}
-
-/**
- * Delays `over` until sockets were served. Deno writes without a thread, and rarely polls its
- * sockets until it has to wait. A chain of writes, such as a snapshot, would keep every client
- * waiting. So we wait for a cheap call that does use a thread. setImmediate is not enough.
- */
-function afterSockets(handle: number, over: Over): Over {
-  return (error, doing) => fs.fstat(handle, () => over(error, doing));
 }
 
 function writeNow(handle: number, bytes: Uint8Array, at: number, over: Over): void {
@@ -223,18 +240,11 @@ function writeNow(handle: number, bytes: Uint8Array, at: number, over: Over): vo
   over(null, "");
 }
 
-function writeAll(handle: number, bytes: Uint8Array, from: number, at: number, over: Over): void {
-  fs.write(handle, bytes, from, bytes.length - from, at, (error, count) => {
-    if (error !== null || from + count === bytes.length) return over(error, "writing");
-    writeAll(handle, bytes, from + count, at + count, over);
-  });
-}
-
-function flushFolderLater(dir: string, over: Over): void {
-  openLater(dir, "r", (error, handle) => {
+function flushFolderLater(calls: FileCalls, dir: string, over: Over): void {
+  withHandleLater(calls, "open", [dir, "r"], (error, handle) => {
     if (error !== null) return over(error, "opening the folder");
-    fs.fsync(handle, (flushError) => {
-      closeLater(handle, (error) => over(flushError ?? error, "flushing the folder"));
+    calls("fsync", [handle], (flushError) => {
+      closeLater(calls, handle, (error) => over(flushError ?? error, "flushing the folder"));
     });
   });
 }

@@ -1,11 +1,11 @@
 // File handles, with a reserve. Clients can use up all handles of the process by connecting, and a
 // log that cannot open its next file would stop the server. So a few handles are kept in reserve.
-// When one of them was used, the reserve is refilled while the next file is closed, in the same
-// call, so that no new connection can take the handle first.
+// When one of them was used, the reserve is refilled as soon as the next file is closed.
 
 import * as fs from "node:fs";
 import { devNull } from "node:os";
-import { setImmediate, setTimeout } from "node:timers";
+import { setTimeout } from "node:timers";
+import type { Calls, Ended, FileCalls } from "./file_calls.ts";
 import { systemCode } from "./system_errors.ts";
 
 /** Enough for a new log, the previous log, a snapshot and their folders, with some to spare. */
@@ -13,8 +13,6 @@ const KEPT = 8;
 /** A connection may take a freed handle first. Connections without a session end after 10 s. */
 const WAIT_MS = 15_000;
 const RETRY_MS = 20;
-
-type Opened = (error: unknown, handle: number) => void;
 
 const kept: number[] = [];
 
@@ -67,35 +65,34 @@ export function withSpare<T>(use: () => T): T {
   }
 }
 
-/** Like `fs.open`, with the reserve. When that is empty too, waits for a handle to become free. */
-export function openLater(path: string, flags: string, opened: Opened): void {
+/**
+ * Makes a call that may need a new handle, with the reserve. When that is empty too, waits for a
+ * handle to become free.
+ */
+export function withHandleLater<Name extends keyof Calls>(
+  calls: FileCalls,
+  name: Name,
+  args: Parameters<Calls[Name]>,
+  ended: Ended<ReturnType<Calls[Name]>>,
+): void {
   const until = performance.now() + WAIT_MS;
   const attempt = (): void =>
-    fs.open(path, flags, (error, handle) => {
-      if (error === null || !isShortage(error)) return opened(error, handle);
-      if (giveOne(error)) {
-        try {
-          // Synchronous, so that nothing else in this process can take the handle.
-          return opened(null, fs.openSync(path, flags));
-        } catch (again) {
-          error = again as NodeJS.ErrnoException;
-        }
-      }
-      if (!isShortage(error) || performance.now() > until) return opened(error, handle);
-      setTimeout(attempt, RETRY_MS);
+    calls(name, args, (error, result) => {
+      if (!isShortage(error) || performance.now() > until) ended(error, result);
+      else if (giveOne(error)) attempt();
+      else setTimeout(attempt, RETRY_MS);
     });
   attempt();
 }
 
-/** Like `fs.close`, and refills the reserve. */
-export function closeLater(handle: number, closed: (error: unknown) => void): void {
-  if (kept.length === KEPT) return fs.close(handle, closed);
-  let trouble: unknown = null;
-  try {
-    fs.closeSync(handle);
-  } catch (error) {
-    trouble = error;
-  }
-  keepHandles();
-  setImmediate(() => closed(trouble));
+/** Closes a file, and refills the reserve. */
+export function closeLater(
+  calls: FileCalls,
+  handle: number,
+  closed: (error: unknown) => void,
+): void {
+  calls("close", [handle], (error) => {
+    keepHandles();
+    closed(error);
+  });
 }

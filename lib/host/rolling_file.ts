@@ -3,12 +3,20 @@
 
 import { closeSync, fstatSync, openSync, renameSync, statSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
+import process from "node:process";
 import { setImmediate } from "node:timers";
 import { Rarely } from "../base/rarely.ts";
+import type { FileCalls } from "./file_calls.ts";
+import { promised, withFile } from "./later_calls.ts";
 import { checkWritable } from "./ownership.ts";
 import { diskFault, systemCode } from "./system_errors.ts";
 
+/** So many characters may wait for a disk that hangs. Further lines are lost. */
+const WAITING_MAX = 8 << 20;
+
 export interface RollingOptions {
+  /** Without them, the event loop waits for the disk. */
+  readonly calls?: FileCalls;
   readonly bytesMax: number;
   /** How many older files are kept. */
   readonly kept: number;
@@ -23,6 +31,8 @@ export class RollingFile {
   readonly #options: RollingOptions;
   readonly #failures = new Rarely(60_000);
   #lines: string[] = [];
+  #waiting = 0;
+  #isWriting = false;
 
   constructor(path: string, options: RollingOptions) {
     this.#path = path;
@@ -31,15 +41,19 @@ export class RollingFile {
 
   /** All lines of one turn are written together, at its end. */
   add(line: string): void {
-    if (this.#lines.length === 0) setImmediate(() => this.flush());
+    const { calls } = this.#options;
+    if (calls === undefined) {
+      if (this.#lines.length === 0) setImmediate(this.flush);
+    } else if (!this.#isWriting) this.#writeLater(calls);
+    else if (this.#waiting > WAITING_MAX) return this.#lose("too many lines wait for the disk");
     this.#lines.push(line);
+    this.#waiting += line.length;
   }
 
   /** Writes the waiting lines now. */
-  flush(): void {
+  readonly flush = (): void => {
     if (this.#lines.length === 0) return;
-    const text = this.#lines.map((line) => `${line}\n`).join("");
-    this.#lines = [];
+    const text = this.#take();
     try {
       const file = openSync(this.#path, "a");
       let isFull = false;
@@ -51,21 +65,67 @@ export class RollingFile {
       }
       if (isFull) this.#roll();
     } catch (error) {
-      const times = this.#failures.happened(this.#path, Date.now());
-      if (times > 0) this.#options.lost(diskFault(error, "writing", this.#path).message, times);
+      this.#lose(diskFault(error, "writing", this.#path).message);
     }
+  };
+
+  async #writeLater(calls: FileCalls): Promise<void> {
+    const call = promised(calls);
+    this.#isWriting = true;
+    unfinished.add(this);
+    if (!process.listeners("exit").includes(flushAll)) process.on("exit", flushAll);
+    do {
+      try {
+        const size = await withFile(call, this.#path, "a", async (handle) => {
+          await call("write", handle, new TextEncoder().encode(this.#take()), null, false);
+          return (await call("stat", this.#path).catch(() => null))?.size ?? 0;
+        });
+        for (const [older, to] of size >= this.#options.bytesMax ? this.#renames() : []) {
+          await call("rename", older, to).catch(unlessMissing);
+        }
+      } catch (error) {
+        this.#take();
+        this.#lose(diskFault(error, "writing", this.#path).message);
+      }
+    } while (this.#lines.length > 0);
+    unfinished.delete(this);
+    this.#isWriting = false;
+  }
+
+  #take(): string {
+    this.#waiting = 0;
+    return this.#lines.splice(0).map((line) => `${line}\n`).join("");
+  }
+
+  #lose(why: string): void {
+    const times = this.#failures.happened(this.#path, Date.now());
+    if (times > 0) this.#options.lost(why, times);
   }
 
   #roll(): void {
-    for (let number = this.#options.kept; number > 0; number--) {
-      const older = number === 1 ? this.#path : `${this.#path}.${number - 1}`;
+    for (const [older, to] of this.#renames()) {
       try {
-        renameSync(older, `${this.#path}.${number}`);
+        renameSync(older, to);
       } catch (error) {
-        if (systemCode(error) !== "ENOENT") throw error; // there are fewer older files so far
+        unlessMissing(error);
       }
     }
   }
+
+  *#renames(): Iterable<readonly [from: string, to: string]> {
+    for (let number = this.#options.kept; number > 0; number--) {
+      yield [number === 1 ? this.#path : `${this.#path}.${number - 1}`, `${this.#path}.${number}`];
+    }
+  }
+}
+
+/** The files whose lines wait for another thread. The process writes them itself when it exits. */
+const unfinished = new Set<RollingFile>();
+const flushAll = (): void => unfinished.forEach((file) => file.flush());
+
+/** There may be fewer older files so far. */
+function unlessMissing(error: unknown): void {
+  if (systemCode(error) !== "ENOENT") throw error;
 }
 
 /** Why lines cannot be added to this file, or null. Changes nothing. */

@@ -1,7 +1,7 @@
 // Errors of the operating system as Faults: a stable code, what the error is about, and what a
 // person can do next.
 
-import { Fault, type FaultCode } from "../base/errors.ts";
+import { type DiskObstacle, Fault, type FaultCode } from "../base/errors.ts";
 
 interface SystemError {
   readonly code?: string;
@@ -60,6 +60,18 @@ const LISTENERS: Readonly<Record<string, Meaning>> = {
 /** A fault of the disk; `doing` completes the sentence "… failed". */
 export const diskFault = (error: unknown, doing: string, path: string): Fault =>
   fault(error, FILES, "DISK", doing, path);
+
+/** EACCES is absent, because another user than the server's may ask. */
+const OBSTACLES = new Map<unknown, DiskObstacle>([
+  ["ENOSPC", "full"],
+  ["EDQUOT", "full"],
+  ["EROFS", "read-only"],
+  ["EIO", "failing"],
+]);
+
+/** What an error at the creation of a file says about its file system. */
+export const obstacleOf = (error: unknown): DiskObstacle | null =>
+  OBSTACLES.get(systemCode(error)) ?? null;
 
 /** A fault of the network; `where` names the link or the listener. */
 export const linkFault = (error: unknown, doing: string, where: string): Fault =>

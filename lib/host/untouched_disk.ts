@@ -67,6 +67,7 @@ export function untouchedDisk(): Disk {
     rename: (_path, to) => refuseFolder(to),
     release: nothing,
     discard: nothing,
+    later: nothing,
   };
 }
 

@@ -5,8 +5,9 @@
 
 import { type DiskObstacle, Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
+import { resultOf } from "../store/asking.ts";
 import { LOG, SNAPSHOT, TEMPORARY, zxidOfName } from "../store/names.ts";
-import type { Disk, Done, Millis } from "../ports.ts";
+import type { Disk, Done, Later, LaterName, Millis } from "../ports.ts";
 import { type CrashOutcome, LOG_HEADER, SimFile } from "./file.ts";
 import { type Begun, type Call, type CallKind, OpenFile } from "./open_file.ts";
 import { type Process, ProcessEnded, type SimRandom, type World } from "./world.ts";
@@ -52,6 +53,8 @@ export class SimStorage {
   readonly random: SimRandom;
   /** The time of a write in addition to its fixed part. */
   bytesPerMs = Infinity;
+  /** While flushes are held, the calls of `later` wait too. */
+  isFrozen = false;
   /** How often the disk was replaced by an empty one. */
   wipes = 0;
   /** The highest zxid on one of the replaced disks; its server had acknowledged it. */
@@ -135,7 +138,14 @@ export class SimStorage {
     this.#held ??= [];
   }
 
+  /** Like {@link hold}, but reads and looks at the free space wait too. */
+  freeze(): void {
+    this.hold();
+    this.isFrozen = true;
+  }
+
   release(): void {
+    this.isFrozen = false;
     const held = this.#held ?? [];
     this.#held = null;
     for (const look of held) look();
@@ -398,6 +408,15 @@ export class SimDisk implements Disk {
       return { takes: 0.1, fault: null };
     }, done);
     this.release(path);
+  }
+
+  later<Name extends LaterName>(...[name, args, done]: Later<Name>): void {
+    const run = (): void => {
+      if (this.#storage.isFrozen && this.#storage.isHeld(wake)) return;
+      done(resultOf(this, name, args));
+    };
+    const wake = (): void => void this.#proc.after(0, run);
+    wake();
   }
 
   /** A change after which the file has at least this many bytes. */

@@ -5,6 +5,7 @@ import { HostClock } from "../host/clock.ts";
 import { HostDisk } from "../host/disk.ts";
 import { releaseMemory } from "../host/engine.ts";
 import { environment, fileTime, processFamilies, processGauges } from "../host/facts.ts";
+import { callsOffTheLoop } from "../host/file_thread.ts";
 import { lockFolder } from "../host/folder_lock.ts";
 import { hasHandles } from "../host/handles.ts";
 import { engineHeapLimit, memoryLimit } from "../host/memory_limit.ts";
@@ -39,12 +40,13 @@ export function hostPorts(config: Config, note: Trace["note"]): PeerPorts {
     exceeded: sum("exceeded"),
     plainAdmin: admin?.counts.plain ?? 0,
   });
+  const calls = config.mode === "standalone" ? undefined : callsOffTheLoop();
   return {
     newClock: () => new HostClock(),
     network: new HostNetwork(members),
     clientNetwork: new HostNetwork(clients),
     secureNetwork: new HostNetwork(secureClients),
-    disk: new HostDisk({ mayWait: config.mode === "standalone" }),
+    disk: new HostDisk({ mayWait: calls === undefined, calls }),
     lockFolder,
     certificates,
     hasHandles,
@@ -64,6 +66,6 @@ export function hostPorts(config: Config, note: Trace["note"]): PeerPorts {
     facts: { environment, gauges: processGauges, processFamilies, fileTime, tlsCounts },
     note,
     kerberos: kerberosOf(config),
-    audit: auditSink(config, note),
+    audit: auditSink(config, note, calls),
   };
 }

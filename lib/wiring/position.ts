@@ -5,12 +5,14 @@
 //   observer.stamp     the zxid and its stamp (feed/bookmark.ts), or the zxid and the word "ended".
 //                      It counts only if both files name the same zxid.
 
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { clearTimeout, setTimeout } from "node:timers";
 import { Fault } from "../base/errors.ts";
 import { hex, parseId } from "../base/ids.ts";
 import { type Bookmark, markAt } from "../feed/bookmark.ts";
+import { callsOffTheLoop } from "../host/file_thread.ts";
+import { promised, withFile } from "../host/later_calls.ts";
 
 const ENDED = "ended";
 /** After a kill, the lines of this time may be printed again. */
@@ -22,6 +24,8 @@ export class Position {
   #mark: Bookmark | null;
   #isEnded = false;
   #timer: ReturnType<typeof setTimeout> | null = null;
+  /** The save that another thread is making. */
+  #saving: { isOvertaken: boolean } | null = null;
 
   /** `named` replaces the stored position. Faults: DATA_DIR. */
   constructor(dir: string, named: Bookmark | null) {
@@ -38,7 +42,7 @@ export class Position {
   /** Saves the position soon. */
   reach(mark: Bookmark): void {
     this.#mark = mark;
-    this.#timer ??= setTimeout(() => this.save(), SAVE_MS);
+    this.#timer ??= setTimeout(() => this.#saveLater(), SAVE_MS);
   }
 
   /** The ensemble continues the position, so a named one is saved too. */
@@ -51,21 +55,54 @@ export class Position {
     this.#isEnded = true;
     this.save();
     // A wrong `named` position must not replace the stored one.
-    if (this.#mark !== null) this.#saveStamp(this.#mark);
+    if (this.#mark !== null) replace(this.#stampPath, this.#stampOf(this.#mark));
   }
 
   /** Saves the position now, if it has changed. */
   save(): void {
-    if (this.#timer === null || this.#mark === null) return;
-    clearTimeout(this.#timer);
+    if ((this.#timer === null && this.#saving === null) || this.#mark === null) return;
+    if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
-    this.#saveStamp(this.#mark);
-    replace(this.#path, hex(this.#mark.zxid));
+    if (this.#saving !== null) {
+      // Without its draft, a rename that is under way cannot bring an older line back.
+      this.#saving.isOvertaken = true;
+      rmSync(this.#draftPath, { force: true });
+    }
+    for (const [path, line] of this.#linesOf(this.#mark)) replace(path, line);
   }
 
-  #saveStamp({ zxid, stamp }: Bookmark): void {
+  /** The observer does not wait for this save, so a frozen folder does not stop it. */
+  async #saveLater(): Promise<void> {
+    this.#timer = null;
+    if (this.#mark === null) return;
+    if (this.#saving !== null) return this.reach(this.#mark);
+    const saving = this.#saving = { isOvertaken: false };
+    const call = promised(callsOffTheLoop());
+    try {
+      for (const [path, line] of this.#linesOf(this.#mark)) {
+        const bytes = new TextEncoder().encode(`${line}\n`);
+        await withFile(call, this.#draftPath, "w", (file) => call("write", file, bytes, 0, false));
+        if (saving.isOvertaken) break;
+        await call("rename", this.#draftPath, path);
+      }
+    } catch (error) {
+      if (!saving.isOvertaken) throw error;
+    } finally {
+      this.#saving = null;
+    }
+  }
+
+  get #draftPath(): string {
+    return `${this.#path}.new`;
+  }
+
+  #linesOf(mark: Bookmark): (readonly [path: string, line: string])[] {
+    return [[this.#stampPath, this.#stampOf(mark)], [this.#path, hex(mark.zxid)]];
+  }
+
+  #stampOf({ zxid, stamp }: Bookmark): string {
     const words = stamp === null ? [] : [stamp.before, stamp.time, stamp.session].map(hex);
-    replace(this.#stampPath, [hex(zxid), ...(this.#isEnded ? [ENDED] : words)].join(" "));
+    return [hex(zxid), ...(this.#isEnded ? [ENDED] : words)].join(" ");
   }
 
   #read(): Bookmark {

@@ -1,7 +1,7 @@
 // Clients may use up all file handles of our process. The server must still write its log.
 
 import assert from "node:assert/strict";
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import net from "node:net";
 import { it } from "node:test";
 import { freePorts } from "../support/servers/java.ts";
@@ -14,44 +14,57 @@ const WRITES = 100;
 
 const skip = existsSync("/proc/self/fd") ? false : "the number of open handles is unknown here";
 
-it(
-  "a server without free file handles writes logs and snapshots, and accepts again later",
-  { skip },
-  async () => {
-    // Long sessions, because a client that loses its connection now cannot get another.
-    const settings = { snapCount: "10", maxClientCnxns: "0", tickTime: "5000" };
-    await inPlace(settings, async (place) => {
-      const server = place.start({ before: `ulimit -n ${HANDLES}` });
-      await server.waitServing();
-      const client = await place.client();
-      await client.create("/counted");
-      const strangers = Array.from({ length: STRANGERS }, () => {
-        const stranger = net.connect(server.clientPort, server.clientHost);
-        stranger.on("error", () => {}); // those that got no handle
-        return stranger;
-      });
-      try {
-        const handles = `/proc/${server.pid}/fd`;
-        // The runtime itself uses one or two from time to time.
-        await until(() => readdirSync(handles).length >= HANDLES - 2, "all handles are taken");
-        for (let i = 1; i <= WRITES; i++) {
-          const { version } = await client.set("/counted", new Uint8Array(i)).catch((error) =>
-            assert.fail(`write ${i}: ${error}\n${server.log()}`)
+for (const kind of ["server", "member"]) {
+  it(
+    `a ${kind} without free file handles writes logs and snapshots, and accepts again later`,
+    { skip },
+    async () => {
+      // Long sessions, because a client that loses its connection now cannot get another.
+      const settings = { snapCount: "10", maxClientCnxns: "0", tickTime: "5000" };
+      const ports = (await freePorts(2)).join(":");
+      const ofMember = {
+        standaloneEnabled: "false",
+        initLimit: "10",
+        syncLimit: "5",
+        "server.1": `127.0.0.1:${ports}`,
+      };
+      await inPlace({ ...settings, ...kind === "member" && ofMember }, async (place) => {
+        writeFileSync(`${place.dataDir}/myid`, "1");
+        const server = place.start({ before: `ulimit -n ${HANDLES}` });
+        await server.waitServing();
+        const client = await place.client();
+        await client.create("/counted");
+        const strangers = Array.from({ length: STRANGERS }, () => {
+          const stranger = net.connect(server.clientPort, server.clientHost);
+          stranger.on("error", () => {}); // those that got no handle
+          return stranger;
+        });
+        try {
+          const handles = `/proc/${server.pid}/fd`;
+          // The runtime itself uses one or two from time to time.
+          await until(() => readdirSync(handles).length >= HANDLES - 2, "all handles are taken");
+          for (let i = 1; i <= WRITES; i++) {
+            const { version } = await client.set("/counted", new Uint8Array(i)).catch((error) =>
+              assert.fail(`write ${i}: ${error}\n${server.log()}`)
+            );
+            assert.equal(version, i);
+          }
+          const names = readdirSync(`${place.dataDir}/version-2`);
+          assert.ok(names.filter((name) => name.startsWith("log.")).length > 5, names.join(" "));
+          assert.ok(
+            names.filter((name) => name.startsWith("snapshot.")).length > 5,
+            names.join(" "),
           );
-          assert.equal(version, i);
+          assert.doesNotMatch(server.log(), /ERROR/);
+        } finally {
+          for (const stranger of strangers) stranger.destroy();
         }
-        const names = readdirSync(`${place.dataDir}/version-2`);
-        assert.ok(names.filter((name) => name.startsWith("log.")).length > 5, names.join(" "));
-        assert.ok(names.filter((name) => name.startsWith("snapshot.")).length > 5, names.join(" "));
-        assert.doesNotMatch(server.log(), /ERROR/);
-      } finally {
-        for (const stranger of strangers) stranger.destroy();
-      }
-      await server.waitServing();
-      assert.equal((await (await place.client()).get("/counted")).stat.version, WRITES);
-    });
-  },
-);
+        await server.waitServing();
+        assert.equal((await (await place.client()).get("/counted")).stat.version, WRITES);
+      });
+    },
+  );
+}
 
 it(
   "the AdminServer answers again after its connections have used up all handles",

@@ -2,24 +2,42 @@
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
+import { execFileSync } from "node:child_process";
+import { lookup } from "node:dns/promises";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { blockSizeByDf, HostDisk } from "../../lib/host/disk.ts";
+import { callsOffTheLoop } from "../../lib/host/file_thread.ts";
 import { diskContract } from "../support/contracts/disk.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { mountProblem, onDiskImage, onSmallDisk } from "../support/servers/small_disk.ts";
-import { until } from "../support/until.ts";
+import { until, within } from "../support/until.ts";
 
-for (const mayWait of [false, true]) {
-  diskContract(mayWait ? "host disk that may wait for flushes" : "host disk", () => {
+const KINDS = Object.entries({
+  "host disk": {},
+  "host disk that may wait for flushes": { mayWait: true },
+  "host disk of a member": { calls: callsOffTheLoop() },
+});
+
+for (const [kind, options] of KINDS) {
+  diskContract(kind, () => {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-disk-"));
     return {
-      disk: new HostDisk({ mayWait }),
+      disk: new HostDisk(options),
       dir,
       until,
       close: () => rmSync(dir, { recursive: true, force: true }),
@@ -128,12 +146,28 @@ function newFolder(t) {
   return dir;
 }
 
+it("calls that hang leave a thread to resolve host names", async (t) => {
+  const disk = new HostDisk({ calls: callsOffTheLoop() });
+  const pipe = join(newFolder(t), "pipe");
+  execFileSync("mkfifo", [pipe]); // opening it hangs until it has a writer
+  let ended = 0;
+  for (let count = 0; count < 8; count++) disk.later("read", [pipe, 0, 1], () => ended += 1);
+  try {
+    await within(lookup("localhost"), 30_000, () => "the look-up");
+    assert.equal(ended, 0);
+  } finally {
+    const writer = openSync(pipe, "r+");
+    await until(() => ended === 8);
+    closeSync(writer);
+  }
+});
+
 const flush = (disk, path) => new Promise((done) => disk.flush(path, done));
 
-for (const mayWait of [false, true]) {
-  describe(`a flush of the host disk, with mayWait ${mayWait}`, () => {
+for (const [kind, options] of KINDS) {
+  describe(`a flush of the ${kind}`, () => {
     it("reports each result, errors too", async (t) => {
-      const disk = new HostDisk({ mayWait });
+      const disk = new HostDisk(options);
       const [good, bad] = [join(newFolder(t), "file"), "/dev/null"];
       const codes = [];
       for (const path of [good, bad, bad, good, good, bad]) {
@@ -145,7 +179,7 @@ for (const mayWait of [false, true]) {
     });
 
     it("ends while another file is flushed too", async (t) => {
-      const disk = new HostDisk({ mayWait });
+      const disk = new HostDisk(options);
       const paths = [join(newFolder(t), "a"), join(newFolder(t), "b")];
       for (let round = 0; round < 5; round++) {
         for (const path of paths) disk.write(path, round * 100_000, new Uint8Array(100_000));
@@ -155,7 +189,7 @@ for (const mayWait of [false, true]) {
     });
 
     it("has put the bytes on the device when it is done", { skip: mountProblem() }, async (t) => {
-      const disk = new HostDisk({ mayWait });
+      const disk = new HostDisk(options);
       const [folder, image] = [newFolder(t), join(newFolder(t), "image")];
       const path = join(folder, "log");
       const txn = Buffer.from("an acknowledged write");

@@ -4,7 +4,8 @@
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
 import process from "node:process";
-import { openLater } from "../../lib/host/handles.ts";
+import { pooledCalls } from "../../lib/host/file_calls.ts";
+import { withHandleLater } from "../../lib/host/handles.ts";
 
 const taken: number[] = [];
 for (let isLeft = true; isLeft;) {
@@ -15,7 +16,7 @@ for (let isLeft = true; isLeft;) {
   }
 }
 setTimeout(() => closeSync(taken.pop() ?? -1), 100);
-openLater(devNull, "r", (error, handle) => {
+withHandleLater(pooledCalls, "open", [devNull, "r"], (error, handle) => {
   console.log(error === null && handle > 0 ? "opened" : String(error));
   process.exit(0);
 });

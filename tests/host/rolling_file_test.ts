@@ -6,7 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
+import { callsOffTheLoop } from "../../lib/host/file_thread.ts";
 import { RollingFile, whyNotWritable } from "../../lib/host/rolling_file.ts";
+import { until } from "../support/until.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "zkpeer-rolling-"));
 after(() => rmSync(dir, { recursive: true, force: true }));
@@ -26,6 +28,39 @@ describe("a rolling file", () => {
       readFileSync(join(folder, name), "utf8")
     );
     assert.deepEqual(texts, ["6\n", "4\n5\n", "three\n"]);
+  });
+
+  it("does the same without waiting, and loses lines when too many wait", async () => {
+    const folder = join(dir, "later");
+    mkdirSync(folder);
+    const texts = () =>
+      readdirSync(folder).sort().map((name) => readFileSync(join(folder, name), "utf8"));
+    let [running, waiting] = [0, null];
+    const calls = (name, args, ended) => {
+      if (waiting !== null) return waiting.push(() => calls(name, args, ended));
+      running += 1;
+      callsOffTheLoop()(name, args, (...result) => {
+        running -= 1;
+        ended(...result);
+      });
+    };
+    const lost = [];
+    const options = { bytesMax: 4, kept: 2, lost: (why) => lost.push(why), calls };
+    const file = new RollingFile(join(folder, "a"), options);
+    const isIdle = () => running === 0;
+    for (const line of ["one", "two", "three", "4", "5", "6"]) {
+      file.add(line);
+      await until(isIdle);
+    }
+    assert.deepEqual([texts(), lost], [["6\n", "4\n5\n", "three\n"], []]);
+    const frozen = waiting = [];
+    for (let count = 0; count < 20; count++) file.add("x".repeat(1 << 20));
+    waiting = null;
+    for (const call of frozen) call();
+    await until(isIdle);
+    assert.deepEqual([texts()[0].split("x\n").length - 1, lost], [9, [
+      "too many lines wait for the disk",
+    ]]);
   });
 
   it("reports once that lines are lost", async () => {

@@ -279,6 +279,33 @@ const laws: Record<string, Step> = {
   "a good folder has no obstacle, and the check leaves no file": ({ disk, dir }) => {
     assert.deepEqual([disk.obstacle(dir), disk.list(dir)], [null, []]);
   },
+  "later gives what the synchronous call gives, after it has returned": async (under) => {
+    const { disk, dir } = under;
+    const later = async (name, ...args) => {
+      const heard = [];
+      disk.later(name, args, (result) => heard.push(result));
+      assert.equal(heard.length, 0);
+      await under.until(() => heard.length > 0);
+      return heard[0];
+    };
+    const [file, none] = [`${dir}/f`, `${dir}/none`];
+    await later("replaceNow", file, text("one"));
+    await later("replaceNow", file, text("second"), file);
+    assert.deepEqual([disk.read(file), disk.list(dir)], [text("second"), ["f"]]);
+    for (
+      const [name, ...args] of [
+        ...[dir, none].map((path) => ["list", path]),
+        ...[file, none].map((path) => ["size", path]),
+        ...[[], [2], [2, 3], [4, 100], [6, 1], [9, 1]].map((part) => ["read", file, ...part]),
+        ["obstacle", dir],
+      ]
+    ) assert.deepEqual(await later(name, ...args), disk[name](...args), `${name} ${args}`);
+    assert.equal(typeof await later("free", dir), typeof disk.free(dir));
+    const { code, message } = await later("read", none);
+    assert.throws(() => disk.read(none), { code, message });
+    for (const path of [file, none]) assert.equal(await later("remove", path), undefined);
+    assert.deepEqual(disk.list(dir), []);
+  },
 };
 
 /** Registers a test for each rule. `name` is the implementation. */

@@ -3,7 +3,8 @@
 // full, or fail. Asynchronous calls wait until the test runs them.
 
 import { type DiskObstacle, Fault } from "../../../lib/base/errors.ts";
-import type { Disk, Done } from "../../../lib/ports.ts";
+import type { Disk, Done, Later, LaterName } from "../../../lib/ports.ts";
+import { resultOf } from "../../../lib/store/asking.ts";
 
 interface Change {
   readonly at: number;
@@ -225,6 +226,10 @@ export class MemoryDisk implements Disk {
       this.files.delete(path);
     });
     this.release(path);
+  }
+
+  later<Name extends LaterName>(...[name, args, done]: Later<Name>): void {
+    this.#calls.push({ path: "", done: undefined, run: () => done(resultOf(this, name, args)) });
   }
 
   #submit(path: string, done: Done | undefined, change: () => void): void {
