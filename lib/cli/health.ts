@@ -99,7 +99,9 @@ function diskObstacle(
   const dirs = versionDirs(wholePath(cwd, dataDir), wholePath(cwd, dataLogDir));
   const watch = new SpaceWatch(new HostDisk(), Number(diskReserveKb) * 1024);
   const free = watch.free(dirs);
-  if (free !== Infinity) return free <= watch.relief ? "full" : watch.obstacle(dirs);
+  if (free <= watch.relief) return "full";
+  watch.lookForObstacle(dirs);
+  if (free !== Infinity) return watch.obstacle;
   throw new Fault("CONFIG", "the free disk space cannot be read", {
     where: dirs.logs,
     hint: "run this command as the server's user, in its working directory",

@@ -11,7 +11,7 @@ import type { Disk, Millis, Trace } from "../ports.ts";
 import { type Config, configText, type Membership, parseMembership } from "../config/config.ts";
 import { TOLERANT } from "../config/dynamic_config.ts";
 import { changedMembership } from "./changed_membership.ts";
-import { MembershipFiles } from "./membership_files.ts";
+import { MembershipFiles, type MemberStore } from "./membership_files.ts";
 import { membershipNaming } from "./settings.ts";
 import type { ReconfigAsked, ReconfigPlan } from "../server/request.ts";
 import type { Tree } from "../tree/tree.ts";
@@ -42,9 +42,10 @@ export class Memberships {
    */
   #logged = NONE_LOGGED;
 
-  constructor(config: Config, disk: Disk, note: Trace["note"]) {
+  /** Without `store`, each change waits for its files. */
+  constructor(config: Config, disk: Disk, note: Trace["note"], store?: MemberStore) {
     this.#config = config;
-    this.#files = new MembershipFiles(config, disk, note);
+    this.#files = new MembershipFiles(config, disk, note, store);
     this.#note = note;
     this.#committed = config.membership;
     const next = config.reconfigEnabled ? config.nextMembership : null;

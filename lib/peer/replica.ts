@@ -5,17 +5,17 @@
 // Must agree with Java's ZKDatabase, with one difference: at the end of a role, everything that was
 // applied is in the log or in a snapshot (ZOOKEEPER-2845, 3642).
 
+import { isFault } from "../base/errors.ts";
 import { epochOf, type Sid, type Zxid } from "../base/ids.ts";
 import { MIB } from "../base/memory.ts";
-import type { Disk, Done, Instant } from "../ports.ts";
-import { attempt } from "../store/log/disk_log.ts";
+import type { Done, Instant } from "../ports.ts";
+import { type DiskLog, warnOfUnreadLog } from "../store/log/disk_log.ts";
 import { LogTail } from "../store/log/tail.ts";
-import { filesOf, SNAPSHOT } from "../store/names.ts";
 import type { Store, StoreRecovered } from "../store/store.ts";
 import { missesDigest } from "../tree/locale_digest.ts";
 import { Tree, type TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
-import type { CommittedLog, DiskLog } from "../zab/serving/catch_up.ts";
+import type { CommittedLog } from "../zab/serving/catch_up.ts";
 import { EarlierSyncs } from "../zab/serving/earlier_syncs.ts";
 import type { ClientHold } from "./client_hold.ts";
 import type { LogSource } from "./links/log_stream.ts";
@@ -39,15 +39,23 @@ export interface HistoryHandler {
   treeReplaced?(zxid: Zxid): void;
 }
 
+/** Txns that are read from the log on disk. Call `txns.next` only when they are ready. */
+export interface LoggedTxns {
+  readonly txns: Iterator<Txn>;
+  /** If not, `ready` is called when they are. The first two are. */
+  isReady(ready: () => void): boolean;
+}
+
 export class Replica {
   readonly store: Store;
   readonly log: CommittedLog;
-  readonly #disk: Disk;
   readonly #treeOptions: TreeOptions;
   readonly #handler: HistoryHandler;
   readonly #collect: () => void;
   #tree: Tree;
   #isStale = false;
+  /** Begins the role that waits for a log that was overrun. */
+  #whenDrained: Done | null = null;
   /** Our tree is wrong, or our log does not connect to the leader's: we need a snapshot. */
   needsSnapshot = false;
   /**
@@ -65,14 +73,12 @@ export class Replica {
     recovered: StoreRecovered,
     treeOptions: TreeOptions,
     log: CommittedLog,
-    disk: Disk,
     handler: HistoryHandler = {},
     collect: () => void = () => {},
   ) {
     this.#collect = collect;
     this.store = store;
     this.#handler = handler;
-    this.#disk = disk;
     this.#treeOptions = treeOptions;
     this.#tree = recovered.tree;
     this.log = log;
@@ -144,6 +150,7 @@ export class Replica {
    * When it becomes a voter, what it acknowledges and logs must build on a history on disk.
    */
   whenStored(done: Done): void {
+    if (this.store.isOverrun) return this.#afterOverrun(done);
     if (this.store.appended >= this.#tree.lastZxid) return done(null);
     this.#treeOptions.note(
       "info",
@@ -151,6 +158,18 @@ export class Replica {
       "saving txns that this observer received without a log",
     );
     this.install(done);
+  }
+
+  /** A role would add to the txns that fill the memory. Only the latest one that waits begins. */
+  #afterOverrun(done: Done): void {
+    const isWaiting = this.#whenDrained !== null;
+    this.#whenDrained = done;
+    if (isWaiting) return;
+    this.store.drain((fault) => {
+      const latest = this.#whenDrained;
+      this.#whenDrained = null;
+      latest?.(fault);
+    });
   }
 
   /** Makes the adopted tree our history, on disk. */
@@ -228,29 +247,35 @@ export class Replica {
   }
 
   /**
-   * The log on disk for {@link planCatchUp}. It stops where a snapshot replaced history.
-   * `worthBytes`: see {@link Store.readLog}.
+   * The log on disk from the newest txn up to `from` on, until it joins the log that is in memory
+   * now. It stops where a snapshot replaced history. `worthBytes`: see {@link Store.readLog}.
    */
-  diskLog(worthBytes: number = 0): DiskLog {
-    return { open: (from) => this.#openLog(from, worthBytes) };
+  readLog(from: Zxid, worthBytes: number, done: (logged: LoggedTxns | null) => void): void {
+    this.store.readLog(from, this.log.min ?? this.#tree.lastZxid, worthBytes, (log) => {
+      done(log && { txns: unbroken(log), isReady: (ready) => log.isReady(ready) });
+    });
   }
 
-  /** The log on disk for the backlog of one learner. */
+  /**
+   * The log on disk for the backlog of one learner. More is committed during each read, so the
+   * learner might never reach the end. Therefore txns from now on come from memory, if they are
+   * there.
+   */
   logSource(): LogSource {
-    const tail = new LogTail(this.#disk, this.store.dirs.logs);
+    const tail = new LogTail(this.store.ask, this.store.dirs.logs);
+    const newest = this.#tree.lastZxid;
     return {
       durable: () => this.store.durable,
-      read: (first, last) => attempt(() => tail.read(first, last), this.#treeOptions.note),
+      read: (first, last, done) => {
+        if (first > newest && this.log.has(first)) {
+          return done(this.log.after(first - 1n).filter(({ header }) => header.zxid <= last));
+        }
+        tail.read(first, last, (txns) => {
+          if (isFault(txns)) warnOfUnreadLog(txns, this.#treeOptions.note);
+          done(isFault(txns) ? null : txns);
+        });
+      },
     };
-  }
-
-  #openLog(from: Zxid, worthBytes: number): Iterator<Txn> | null {
-    return attempt(() => {
-      const log = this.store.readLog(from, worthBytes);
-      if (log === null) return null;
-      const snapshots = filesOf(this.#disk, this.store.dirs.snapshots, SNAPSHOT);
-      return unbroken(log, snapshots.map(({ zxid }) => zxid));
-    }, this.#treeOptions.note);
   }
 }
 
@@ -259,13 +284,13 @@ export class Replica {
  * in place of transactions that this log does not have. So the txns before it do not connect to
  * those after it.
  */
-function* unbroken(txns: Iterable<Txn>, snapshots: readonly Zxid[]): Generator<Txn, void> {
+function* unbroken(log: DiskLog): Generator<Txn, void> {
   let previous: Zxid | null = null;
-  for (const txn of txns) {
+  for (let txn = log.next(); txn !== null; txn = log.next()) {
     const { zxid } = txn.header;
     if (previous !== null && epochOf(zxid) !== epochOf(previous)) {
       const last = previous;
-      if (snapshots.some((snapshot) => snapshot > last && snapshot < zxid)) return;
+      if (log.snapshots.some((snapshot) => snapshot > last && snapshot < zxid)) return;
     }
     previous = zxid;
     yield txn;

@@ -4,6 +4,10 @@
 import type { Clock, Disk, Random, Trace } from "../ports.ts";
 
 export interface StoreOptions {
+  /** A member of an ensemble never waits for its disk while it serves. */
+  readonly mode?: "standalone" | "quorum";
+  /** How many bytes may wait for a flush that hangs; see StoreHandler.overrun. */
+  readonly unflushedBytesMax?: number;
   readonly dataDir: string;
   readonly dataLogDir: string;
   readonly dataDirAutocreate: boolean;
@@ -41,4 +45,6 @@ export interface StorePorts {
   readonly note: Trace["note"];
   /** Called now and then while the disk is read, because no timer runs meanwhile. */
   readonly lookAtGarbage?: () => void;
+  /** When a file was changed last, in wall-clock ms; null when it does not exist. */
+  readonly fileTime?: (path: string) => number | null;
 }

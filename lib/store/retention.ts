@@ -5,6 +5,7 @@
 import { type Fault, isFault } from "../base/errors.ts";
 import { hex, minOf, type Zxid } from "../base/ids.ts";
 import type { Disk, Millis, Random, Trace } from "../ports.ts";
+import { type Ask, askNow, sizeOfAll } from "./asking.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import {
   copiesOf,
@@ -15,6 +16,8 @@ import {
   LOG,
   SNAPSHOT,
 } from "./names.ts";
+import { ReadAhead } from "./read_ahead.ts";
+import type { ReadingDisk } from "./reading_disk.ts";
 import { replacedFiles } from "./set_aside.ts";
 import { wholeSnapshots } from "./snapshot/reader.ts";
 
@@ -98,9 +101,11 @@ export function planPurge(
   keep: number,
   neededFrom: Zxid | null = null,
 ): PurgePlan {
-  const kept = wholeSnapshots(disk, dirs.snapshots, Math.max(SNAPSHOTS_MIN, keep));
-  return planPurgeBefore(disk, dirs, kept.at(-1) ?? null, neededFrom);
+  return planPurgeBefore(disk, dirs, oldestKept(disk, dirs, keep), neededFrom);
 }
+
+const oldestKept = (disk: ReadingDisk, dirs: DataDirs, keep: number): DataFile | null =>
+  wholeSnapshots(disk, dirs.snapshots, Math.max(SNAPSHOTS_MIN, keep)).at(-1) ?? null;
 
 /** The same for a caller that has chosen the oldest snapshot to keep. */
 export function planPurgeBefore(
@@ -109,22 +114,31 @@ export function planPurgeBefore(
   oldest: DataFile | null,
   neededFrom: Zxid | null = null,
 ): PurgePlan {
-  if (oldest === null) return { remove: [], bytes: 0, oldest };
+  const remove = filesBefore(disk, dirs, oldest, neededFrom);
+  const bytes = remove.reduce((sum, { path }) => sum + (disk.size(path) ?? 0), 0);
+  return { remove, bytes, oldest };
+}
+
+function filesBefore(
+  disk: ReadingDisk,
+  dirs: DataDirs,
+  oldest: DataFile | null,
+  neededFrom: Zxid | null,
+): DataFile[] {
+  if (oldest === null) return [];
   const logs = filesOf(disk, dirs.logs, LOG);
   // The newest log at or below the snapshot may hold transactions after it (ZOOKEEPER-2574).
   const needed = new Set(filesFrom(logs, oldest.zxid).map(({ zxid }) => zxid));
   const limit = neededFrom === null
     ? oldest.zxid
     : minOf(oldest.zxid, filesFrom(logs, neededFrom)[0]?.zxid ?? neededFrom);
-  const remove = [
+  return [
     ...replacedFiles(disk, dirs).filter(({ zxid }) => zxid < limit),
     ...[...copiesOf(disk, dirs.logs, LOG), ...logs].filter(({ zxid }) =>
       zxid < limit && !needed.has(zxid)
     ),
     ...filesAndCopiesOf(disk, dirs.snapshots, SNAPSHOT).filter(({ zxid }) => zxid < limit),
   ];
-  const bytes = remove.reduce((sum, { path }) => sum + (disk.size(path) ?? 0), 0);
-  return { remove, bytes, oldest };
 }
 
 export interface PurgeResult {
@@ -158,6 +172,7 @@ export interface AutopurgeOptions {
 /** Purges at the start and then at every interval, when {@link tick} is called. */
 export class Autopurge {
   readonly #disk: Disk;
+  readonly #ask: Ask;
   readonly #dirs: DataDirs;
   readonly #options: AutopurgeOptions;
   readonly #note: Trace["note"];
@@ -170,7 +185,9 @@ export class Autopurge {
     options: AutopurgeOptions,
     note: Trace["note"],
     now: Millis,
+    ask: Ask = askNow(disk),
   ) {
+    this.#ask = ask;
     this.#disk = disk;
     this.#dirs = dirs;
     this.#options = options;
@@ -190,8 +207,8 @@ export class Autopurge {
   }
 
   /** Bytes that a purge would free; null when the folders cannot be read now. */
-  reclaimable(): number | null {
-    return this.#plan(null)?.bytes ?? null;
+  reclaimable(done: (bytes: number | null) => void): void {
+    this.#plan(null, (plan) => done(plan?.bytes ?? null));
   }
 
   /** `neededFrom`: as in {@link planPurge}. */
@@ -199,9 +216,14 @@ export class Autopurge {
     if (this.#next === null || now < this.#next) return;
     this.#next = now + this.#options.purgeIntervalMs;
     if (this.#isRunning) return;
-    const plan = this.#plan(neededFrom);
-    if (plan === null || plan.remove.length === 0) return;
     this.#isRunning = true;
+    this.#plan(neededFrom, (plan) => {
+      if (plan !== null && plan.remove.length > 0) this.#carryOut(plan);
+      else this.#isRunning = false;
+    });
+  }
+
+  #carryOut(plan: PurgePlan): void {
     purge(this.#disk, plan, ({ removed, bytes, fault }) => {
       this.#isRunning = false;
       if (fault !== null) return this.#failed(fault);
@@ -214,14 +236,19 @@ export class Autopurge {
   }
 
   /** Null when the folders cannot be read now. Old files can wait. */
-  #plan(neededFrom: Zxid | null): PurgePlan | null {
-    try {
-      return planPurge(this.#disk, this.#dirs, this.#options.snapRetainCount, neededFrom);
-    } catch (error) {
-      if (!isFault(error)) throw error;
-      this.#failed(error);
-      return null;
-    }
+  #plan(neededFrom: Zxid | null, done: (plan: PurgePlan | null) => void): void {
+    const disk = new ReadAhead(this.#ask);
+    disk.run(() => {
+      const oldest = oldestKept(disk, this.#dirs, this.#options.snapRetainCount);
+      return { oldest, remove: filesBefore(disk, this.#dirs, oldest, neededFrom) };
+    }, (found) => {
+      if (isFault(found)) {
+        this.#failed(found);
+        return done(null);
+      }
+      const paths = found.remove.map(({ path }) => path);
+      sizeOfAll(this.#ask, paths, (bytes) => done({ ...found, bytes }));
+    });
   }
 
   #failed(fault: Fault): void {

@@ -1,9 +1,12 @@
 // Watches the free space of both folders, so that writes are refused while there is still room to
 // finish what has begun. Java notices a full disk only when a write fails, and cannot recover from
 // that.
+//
+// A member of an ensemble does not wait for its disk, so it works with the latest answers.
 
-import { type DiskObstacle, Fault } from "../base/errors.ts";
+import { type DiskObstacle, Fault, isFault } from "../base/errors.ts";
 import type { Disk, Millis } from "../ports.ts";
+import { type Ask, askNow, Question } from "./asking.ts";
 import type { DataDirs } from "./data_dirs.ts";
 
 const EVERY: Millis = 1000;
@@ -16,11 +19,20 @@ export class SpaceWatch {
   /** Bytes that should stay free; 0: nothing is ever refused. */
   readonly reserve: number;
   readonly #disk: Disk;
+  readonly #ask: Ask;
+  readonly #freeQuestion = new Question<DataDirs>((dirs, done) => this.#askFree(dirs, done));
+  readonly #obstacleQuestion = new Question<DataDirs>((dirs, done) =>
+    this.#askFree(dirs, () => this.#askObstacle(dirs, done))
+  );
+  /** Null before the first answer. A number is infinite when the disk does not tell it. */
+  #free: { readonly logs: number; readonly snapshots: number } | null = null;
+  #obstacle: DiskObstacle | null = null;
   #isLow = false;
   #next: Millis = 0;
 
-  constructor(disk: Disk, reserve: number) {
+  constructor(disk: Disk, reserve: number, ask: Ask = askNow(disk)) {
     this.#disk = disk;
+    this.#ask = ask;
     this.reserve = reserve;
   }
 
@@ -40,41 +52,74 @@ export class SpaceWatch {
   /** Checks the space when it is time, and calls `changed` when the result has changed. */
   tick(now: Millis, dirs: DataDirs, changed: (isLow: boolean, free: number) => void): void {
     if (now < this.#next) return;
-    const free = this.free(dirs);
-    const isLow = this.#isLow ? free < this.relief : free < this.reserve;
-    this.#next = now + (isLow ? EVERY_WHILE_LOW : EVERY);
-    if (isLow === this.#isLow) return;
-    this.#isLow = isLow;
-    changed(isLow, free);
+    this.#next = now + (this.#isLow ? EVERY_WHILE_LOW : EVERY);
+    this.#freeQuestion.renew(dirs, () => {
+      const free = this.#least;
+      const isLow = this.#isLow ? free < this.relief : free < this.reserve;
+      if (isLow === this.#isLow) return;
+      this.#isLow = isLow;
+      this.#next = now + (isLow ? EVERY_WHILE_LOW : EVERY);
+      changed(isLow, free);
+    });
   }
 
-  /** Free bytes in the fuller of the two folders; infinite when unknown. */
+  /** Free bytes in the fuller of the two folders; infinite when unknown. Asks the disk again. */
   free(dirs: DataDirs): number {
-    return Math.min(
-      this.#disk.free(dirs.logs) ?? Infinity,
-      this.#disk.free(dirs.snapshots) ?? Infinity,
-    );
+    this.#freeQuestion.renew(dirs);
+    return this.#least;
   }
 
-  /** What prevents a new file in one of the two folders, or null. */
-  obstacle({ logs, snapshots }: DataDirs): DiskObstacle | null {
-    for (const dir of new Set([logs, snapshots])) {
-      const found = this.#disk.obstacle(dir);
-      if (found !== null) return found;
-    }
-    return null;
+  /** What prevented a new file in one of the two folders at the latest look, or null. */
+  get obstacle(): DiskObstacle | null {
+    return this.#least === 0 ? "full" : this.#obstacle;
+  }
+
+  /** Creates and removes a file in each folder. A later call replaces a `done` that waits. */
+  lookForObstacle(dirs: DataDirs, done?: () => void): void {
+    this.#obstacleQuestion.renew(dirs, done);
   }
 
   /** The reason why a snapshot of about `size` bytes must not be started, or null. */
   refuse(dirs: DataDirs, size: number): Fault | null {
-    const free = this.#disk.free(dirs.snapshots);
-    if (free === null || this.reserve === 0 || free >= size + this.reserve) return null;
+    this.#freeQuestion.renew(dirs);
+    const free = this.#free?.snapshots ?? Infinity;
+    if (this.reserve === 0 || free >= size + this.reserve) return null;
     return new Fault("DISK_FULL", "not enough space for a snapshot", {
       where: dirs.snapshots,
       free,
       needed: size + this.reserve,
       isEarly: true,
       hint: `free ${size + this.reserve - free} bytes; the log is still being written`,
+    });
+  }
+
+  get #least(): number {
+    return Math.min(this.#free?.logs ?? Infinity, this.#free?.snapshots ?? Infinity);
+  }
+
+  /** The first look is a part of the start, and its election needs the answer. */
+  #askFree(dirs: DataDirs, done: () => void): void {
+    const ask = this.#free === null ? askNow(this.#disk) : this.#ask;
+    const freeIn = (dir: string, then: (bytes: number) => void): void =>
+      ask("free", [dir], (bytes) => then(typeof bytes === "number" ? bytes : Infinity));
+    freeIn(dirs.logs, (logs) => {
+      const told = (snapshots: number): void => {
+        this.#free = { logs, snapshots };
+        done();
+      };
+      if (dirs.snapshots === dirs.logs) told(logs);
+      else freeIn(dirs.snapshots, told);
+    });
+  }
+
+  #askObstacle({ logs, snapshots }: DataDirs, done: () => void): void {
+    const told = (found: DiskObstacle | Fault | null): void => {
+      this.#obstacle = isFault(found) ? null : found;
+      done();
+    };
+    this.#ask("obstacle", [logs], (found) => {
+      if (found !== null || snapshots === logs) told(found);
+      else this.#ask("obstacle", [snapshots], told);
     });
   }
 }

@@ -10,15 +10,18 @@
 import { assert } from "../base/assert.ts";
 import { type DiskObstacle, Fault, isFault } from "../base/errors.ts";
 import { type Epoch, hex, type Zxid } from "../base/ids.ts";
+import { MIB } from "../base/memory.ts";
 import { atOnce } from "../base/steps.ts";
 import type { Done, Millis } from "../ports.ts";
 import type { Tree, TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
+import { type Ask, askLater, askNow } from "./asking.ts";
 import { type DataDirs, initializeFiles, openDataDirs } from "./data_dirs.ts";
-import { DiskLog, logSizeLimit } from "./log/disk_log.ts";
+import { DiskLog } from "./log/disk_log.ts";
 import { EpochFiles, type EpochName, type Epochs } from "./epochs.ts";
+import { type DirSizes, FolderSizes } from "./folder_sizes.ts";
 import { type FlushInfo, GroupCommit } from "./log/group_commit.ts";
-import { type DataFile, finalOf, join, LOG, SNAPSHOT, snapshotName } from "./names.ts";
+import { type DataFile, finalOf, join, snapshotName } from "./names.ts";
 import type { StoreOptions, StorePorts } from "./options.ts";
 import { mend } from "./mend.ts";
 import { type Survey, survey } from "./survey.ts";
@@ -46,12 +49,21 @@ export interface StoreRecovered extends Omit<Survey, "lastZxid"> {
 const RESERVE_KB = 64 << 10;
 /** The size of a znode in a snapshot, without its path and data. */
 const NODE_BYTES = 80;
+/** How often a member measures its folders, besides when it makes a file or is asked. */
+const SIZES_EVERY: Millis = 10_000;
+/** A flush that has taken less is at work on a burst, however many bytes wait for the next. */
+const OVERRUN_AFTER: Millis = 1000;
+
+/** For a process with this memory. A buffer that grows needs up to three times its content. */
+export const unflushedBytesMax = (memoryLimit = Infinity): number =>
+  Math.min(256 * MIB, memoryLimit / 16);
 
 /** The state between recover and close. */
 interface Opened {
   readonly dirs: DataDirs;
   readonly epochs: EpochFiles;
   readonly lastZxid: Zxid;
+  readonly sizes: FolderSizes;
   commit: GroupCommit;
 }
 
@@ -67,11 +79,18 @@ export interface StoreHandler {
    */
   spaceChanged?(isLow: boolean, free: number): void;
   flushed?(flush: FlushInfo): void;
+  /**
+   * More than `unflushedBytesMax` waits for a flush that hangs. Stop appending, or the memory fills.
+   * It is called from within {@link Store.append}, once until the log has caught up.
+   */
+  overrun?(bytes: number): void;
   /** A snapshot was written, in this time. */
   snapshotTaken?(snapshot: SnapshotInfo, millis: Millis): void;
 }
 
 export class Store {
+  /** For everything that asks this disk while the server serves. */
+  readonly ask: Ask;
   readonly #ports: StorePorts;
   readonly #options: StoreOptions;
   readonly #handler: StoreHandler;
@@ -82,15 +101,29 @@ export class Store {
   #fault: Fault | null = null;
   /** Transactions that arrived while the history is being replaced. */
   #held: Txn[] | null = null;
+  /** The number of open calls of {@link holdBack}, and what waits for their end. */
+  #holds = 0;
+  #afterHolds: (() => void)[] = [];
+  #isOverrun = false;
+  #sizesDue: Millis = 0;
+  /** The log that was being written when the folders were measured. */
+  #measuredLog: string | null = null;
+  #lastSnapshotTime: number | null = null;
 
   constructor(ports: StorePorts, options: StoreOptions, handler: StoreHandler = {}) {
     this.#ports = ports;
     this.#options = options;
     this.#handler = handler;
     this.#schedule = new SnapshotSchedule(ports.random, options);
-    this.#space = new SpaceWatch(ports.disk, 1024 * (options.diskReserveKb ?? RESERVE_KB));
+    this.ask = options.mode === "quorum" ? askLater(ports.disk) : askNow(ports.disk);
+    const reserve = 1024 * (options.diskReserveKb ?? RESERVE_KB);
+    this.#space = new SpaceWatch(ports.disk, reserve, this.ask);
     this.#snapshots = new Snapshots(ports, options);
-    this.#snapshots.onTaken = (snapshot, millis) => handler.snapshotTaken?.(snapshot, millis);
+    this.#snapshots.onTaken = (snapshot, millis) => {
+      this.#lastSnapshotTime = ports.clock.now().wall;
+      this.#keepSizes();
+      handler.snapshotTaken?.(snapshot, millis);
+    };
   }
 
   /**
@@ -125,9 +158,13 @@ export class Store {
     }
     const { lastZxid } = recovered;
     const epochs = new EpochFiles(disk, dirs.snapshots, note);
-    this.#opened = { dirs, epochs, lastZxid, commit: this.#commitFrom(dirs, lastZxid) };
+    const sizes = new FolderSizes(this.ask, dirs);
+    if (this.#options.mode === "quorum") sizes.measure(askNow(disk));
+    this.#sizesDue = clock.now().mono + SIZES_EVERY;
+    this.#opened = { dirs, epochs, lastZxid, sizes, commit: this.#commitFrom(dirs, lastZxid) };
     this.#snapshots.tree = recovered.tree;
-    this.#snapshots.last = this.#firstSnapshot(dirs, recovered);
+    const first = this.#snapshots.last = this.#firstSnapshot(dirs, recovered);
+    this.#lastSnapshotTime = first && (this.#ports.fileTime?.(first.path) ?? null);
     note("info", "store", "the data directory was read", {
       lastZxid: hex(lastZxid),
       snapshot: recovered.snapshot?.name ?? null,
@@ -177,20 +214,35 @@ export class Store {
     return this.#snapshots.last;
   }
 
+  /** When that snapshot was written, in wall-clock ms; null when unknown. */
+  get lastSnapshotTime(): number | null {
+    return this.#lastSnapshotTime;
+  }
+
+  /** From {@link StoreHandler.overrun} until the log has caught up. */
+  get isOverrun(): boolean {
+    return this.#isOverrun;
+  }
+
   /** Whether space is low, as last reported by {@link StoreHandler.spaceChanged}. */
   get isSpaceLow(): boolean {
     return this.#space.isLow;
   }
 
-  /** Asks the system, which takes too long for each write. Null when unknown. */
+  /** Asks the system; a member gets the previous answer. Null when unknown. */
   freeBytes(): number | null {
     const free = this.#space.free(this.dirs);
     return free === Infinity ? null : free;
   }
 
-  /** What prevents writes, or null. This creates and removes a file. */
-  diskObstacle(): DiskObstacle | null {
-    return this.isSpaceLow || this.freeBytes() === 0 ? "full" : this.#space.obstacle(this.dirs);
+  /** What prevents writes, as of the latest {@link lookForObstacle}; or null. */
+  get diskObstacle(): DiskObstacle | null {
+    return this.isSpaceLow ? "full" : this.#space.obstacle;
+  }
+
+  /** Creates and removes a file. Of the callbacks that wait for a slow disk, the last is kept. */
+  lookForObstacle(done: () => void): void {
+    this.#space.lookForObstacle(this.dirs, done);
   }
 
   /** Bytes that should stay free. */
@@ -211,8 +263,9 @@ export class Store {
   tick(now: Millis): void {
     if (this.#fault !== null || this.#opened === null) return;
     this.#space.tick(now, this.#opened.dirs, (isLow, free) => {
-      this.#handler.spaceChanged?.(isLow, free);
+      if (this.#opened !== null) this.#handler.spaceChanged?.(isLow, free);
     });
+    if (now >= this.#sizesDue) this.#keepSizes();
     this.#opened.commit.turn();
   }
 
@@ -225,6 +278,29 @@ export class Store {
     const { commit } = this.#open();
     const size = commit.append(txn);
     if (size > 0 && this.#schedule.logged(size)) this.#snapshotIsDue(commit);
+    if (commit.unflushedBytes > (this.#options.unflushedBytesMax ?? Infinity)) {
+      this.#overrun(commit);
+    }
+  }
+
+  /**
+   * No txn and no epoch becomes durable until the returned function is called. So a file that is
+   * written meanwhile is on disk before this server acknowledges anything that came after it.
+   */
+  holdBack(): () => void {
+    this.#holds += 1;
+    return () => {
+      if (--this.#holds === 0) {
+        for (const go of this.#afterHolds.splice(0)) {
+          this.#whenAllowed(go);
+        }
+      }
+    };
+  }
+
+  /** Calls `done` when everything appended is on disk, or with the fault that prevents it. */
+  drain(done: Done): void {
+    this.#open().commit.drain(done);
   }
 
   /** Call this once per turn: writes what was appended, unless a flush is in progress. */
@@ -246,17 +322,22 @@ export class Store {
   }
 
   /**
-   * The transactions on disk, from the newest one up to `from` on, for a learner that lacks more
-   * than memory has. Null when they are not there, or are more than `snapshotSizeFactor` allows.
-   * `worthBytes` of them are sent even if a snapshot is smaller.
+   * The transactions on disk from the newest one up to `from` on, until `upTo`, for a learner that
+   * lacks more than memory has. Waits until they are durable. Null when they are not there, or are
+   * more than `snapshotSizeFactor` allows. `worthBytes` of them are sent even if a snapshot is
+   * smaller.
    */
-  readLog(from: Zxid, worthBytes: number = 0): DiskLog | null {
-    const { disk, note } = this.#ports;
-    const { snapshotSizeFactor, diffBytes = Infinity } = this.#options;
-    const limit = logSizeLimit(disk, this.dirs, snapshotSizeFactor);
-    if (limit === null) return null;
-    const bytesMax = limit === 0 ? 0 : Math.min(Math.max(limit, worthBytes), diffBytes);
-    return DiskLog.open(disk, this.dirs, from, bytesMax, note);
+  readLog(from: Zxid, upTo: Zxid, worthBytes: number, done: (log: DiskLog | null) => void): void {
+    const { snapshotSizeFactor: factor, diffBytes = Infinity } = this.#options;
+    if (factor < 0) return done(null);
+    const bytesMax = (snapshotBytes: number): number => {
+      const limit = Math.floor(snapshotBytes * (factor > 1 ? 0.33 : factor));
+      return limit === 0 ? Infinity : Math.min(Math.max(limit, worthBytes), diffBytes);
+    };
+    const { dirs, commit } = this.#open();
+    commit.afterDurable(upTo, () => {
+      DiskLog.open(this.ask, dirs, { from, upTo, bytesMax }, this.#ports.note, done);
+    });
   }
 
   /**
@@ -360,10 +441,12 @@ export class Store {
   saveEpoch(which: EpochName, epoch: Epoch, done: Done): void {
     const { epochs, commit } = this.#open();
     const save = () =>
-      epochs.save(which, epoch, (fault) => {
-        if (fault !== null) this.#fail(fault);
-        done(fault);
-      });
+      this.#whenAllowed(() =>
+        epochs.save(which, epoch, (fault) => {
+          if (fault !== null) this.#fail(fault);
+          done(fault);
+        })
+      );
     if (which === "acceptedEpoch") save();
     else commit.afterDurable(commit.appended, save);
   }
@@ -379,13 +462,11 @@ export class Store {
     });
   }
 
-  /** Bytes of the files in both folders; 0 for a folder that cannot be read now, as in Java. */
-  dirSizes(): { readonly snapshots: number; readonly logs: number } {
-    const { dirs } = this.#open();
-    return {
-      snapshots: this.#sizeOf(dirs.snapshots, SNAPSHOT),
-      logs: this.#sizeOf(dirs.logs, LOG),
-    };
+  /** Measures the files in both folders; a member gets the previous answer. */
+  dirSizes(): DirSizes {
+    const { sizes } = this.#open();
+    sizes.renew();
+    return sizes.known;
   }
 
   /** Closes the store. When `done(null)` is called, everything appended is on disk. */
@@ -396,7 +477,9 @@ export class Store {
     opened.commit.drain((fault) => {
       this.#opened = null;
       if (fault !== null) return done(fault);
-      opened.commit.close((failure) => this.#snapshots.whenRemoved(() => done(failure)));
+      opened.commit.close((failure) =>
+        this.#snapshots.whenRemoved(() => this.#whenAllowed(() => done(failure)))
+      );
     });
   }
 
@@ -420,9 +503,40 @@ export class Store {
         this.#handler.durable?.(upTo);
         this.#snapshots.lull();
       },
-      flushed: (flush) => this.#handler.flushed?.(flush),
+      flushed: (flush) => {
+        this.#flushed();
+        this.#handler.flushed?.(flush);
+      },
       failed: (fault) => this.#fail(fault),
+      whenAllowed: (go) => this.#whenAllowed(go),
     });
+  }
+
+  #whenAllowed(go: () => void): void {
+    if (this.#holds === 0) go();
+    else this.#afterHolds.push(go);
+  }
+
+  #overrun({ flushBegan, unflushedBytes }: GroupCommit): void {
+    if (this.#isOverrun || flushBegan === null) return;
+    if (this.#ports.clock.now().mono - flushBegan < OVERRUN_AFTER) return;
+    this.#isOverrun = true;
+    this.#handler.overrun?.(unflushedBytes);
+  }
+
+  #flushed(): void {
+    const commit = this.#opened?.commit;
+    if (commit === undefined) return;
+    if (commit.unflushedBytes <= (this.#options.unflushedBytesMax ?? 0)) this.#isOverrun = false;
+    if (commit.path === this.#measuredLog) return;
+    this.#measuredLog = commit.path;
+    this.#keepSizes();
+  }
+
+  /** A member measures its folders before anybody asks, since it will not wait then. */
+  #keepSizes(): void {
+    this.#sizesDue = this.#ports.clock.now().mono + SIZES_EVERY;
+    if (this.#options.mode === "quorum") this.#opened?.sizes.renew();
   }
 
   #snapshotIsDue(commit: GroupCommit): void {
@@ -481,17 +595,6 @@ export class Store {
         done(null);
       });
     });
-  }
-
-  #sizeOf(dir: string, prefix: string): number {
-    const { disk } = this.#ports;
-    try {
-      const names = (disk.list(dir) ?? []).filter((name) => name.startsWith(`${prefix}.`));
-      return names.reduce((sum, name) => sum + (disk.size(join(dir, name)) ?? 0), 0);
-    } catch (error) {
-      if (!isFault(error)) throw error;
-      return 0; // for example out of file handles; a size query must not stop the server
-    }
   }
 
   #fail(fault: Fault): void {

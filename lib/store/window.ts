@@ -8,7 +8,7 @@ import type { ReadingDisk } from "./reading_disk.ts";
 /** Returns the next piece, or null at the end. Pieces are not empty, and the window owns them. */
 export type Source = () => Uint8Array | null;
 
-const PIECE = 1 << 18;
+export const PIECE = 1 << 18;
 
 /**
  * Returns the bytes of a file from `from` on. With `isRecycled`, a piece is valid only until the
@@ -34,6 +34,8 @@ export class Window {
   /** Position of `bytes[0]` in the whole stream. */
   #base: number;
   readonly #source: Source;
+  /** Pieces that were read when the source threw, which read_ahead.ts does to wait for the next. */
+  #pieces: Uint8Array[] = [];
 
   constructor(source: Source, base = 0) {
     this.#source = source;
@@ -62,14 +64,15 @@ export class Window {
 
   /** `rest` with further pieces after it, until there are `count` bytes or no more pieces. */
   protected extend(rest: Uint8Array, count: number, source: Source): Uint8Array {
-    const pieces = rest.length === 0 ? [] : [rest];
-    let length = rest.length;
+    let length = this.#pieces.reduce((sum, piece) => sum + piece.length, rest.length);
     while (length < count) {
       const piece = source();
       if (piece === null) break;
-      pieces.push(piece);
+      this.#pieces.push(piece);
       length += piece.length;
     }
+    const pieces = rest.length === 0 ? this.#pieces : [rest, ...this.#pieces];
+    this.#pieces = [];
     return pieces.length === 1 ? pieces[0] : concat(pieces);
   }
 

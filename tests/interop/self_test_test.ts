@@ -48,7 +48,8 @@ it("a leader whose flush hangs steps down, and nobody else may stop until it is 
     const release = hangDisk(mixed, old);
     await mixed.persist(others, "/first");
     const said = /stepping down as leader.*a flush of the log hangs, and the others are a quorum/;
-    await eventually(() => said.test(mixed.server(old).log()), mixed.server(old).log);
+    const { log } = mixed.server(old);
+    await eventually(() => said.test(log()), log, { limitMs: 90_000 });
     await mixed.persist(others, "/second");
     assert.notEqual(await mixed.leader(), old);
     assert.equal((await mayStop(mixed, others[0])).code, 1);

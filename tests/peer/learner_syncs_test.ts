@@ -26,7 +26,12 @@ it("a backlog of many parts pauses, although the link takes everything at once",
   const learner = { sid: 1n, log: null, packets: new PacketLink(link, MIB, {}) };
   const clock = { now: () => ({ mono: 0 }), wakeAt: (_, wake) => alarm = wake };
   const context = {
-    replica: { logSource: () => ({ durable: () => PARTS, read: (first) => [txnAt(first)] }) },
+    replica: {
+      logSource: () => ({
+        durable: () => PARTS,
+        read: (first, _last, done) => done([txnAt(first)]),
+      }),
+    },
     note: () => {},
     newClock: () => clock,
     busy: () => turns.push(() => learner.stream && syncs.send(1, learner, learner.stream)),

@@ -355,13 +355,19 @@ describe("a learner that gets a snapshot", () => {
     const late = create(zx(3, 1), "/c");
     harness.leader.say(bare(PacketType.DIFF, zx(3, 1)), P(late), C(late), NEWLEADER(3n));
     harness.leader.hears("ACK 0x300000000");
-    assert.equal(host.replica.diskLog().open(zx(1, 1)), null, "it is set aside");
+    const open = (from) => {
+      let logged;
+      host.replica.readLog(from, 0, (result) => logged = result);
+      harness.until(() => logged !== undefined, "the disk answers");
+      return logged?.txns ?? null;
+    };
+    assert.equal(open(zx(1, 1)), null, "it is set aside");
     const { files } = harness.storage;
     for (const [path, file] of [...files]) { // as a Java server leaves it
       files.set(path.replace(/before-sync-\w+\./, ""), file);
     }
     // On disk: 1.1, 1.2, then a snapshot of 2.2, then 3.1. A learner at 1.1 must not get 1.2, 3.1.
-    const txns = host.replica.diskLog().open(zx(1, 1));
+    const txns = open(zx(1, 1));
     const zxids: Zxid[] = [];
     for (let step = txns?.next(); step?.done === false; step = txns?.next()) {
       zxids.push(step.value.header.zxid);
@@ -372,7 +378,7 @@ describe("a learner that gets a snapshot", () => {
       peerLastZxid: zx(1, 1),
       lastProcessed: host.replica.tree.lastZxid,
       log: host.replica.log,
-      disk: host.replica.diskLog(),
+      disk: { open },
       epoch: null,
       forceSnapshot: false,
       snapshotDue: null,

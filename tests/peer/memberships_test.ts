@@ -12,6 +12,8 @@ import { Memberships } from "../../lib/peer/memberships.ts";
 import { electionPlace, electorateOf, leaderRoleOptions } from "../../lib/peer/settings.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { HostDisk } from "../../lib/host/disk.ts";
+import { callsOffTheLoop } from "../../lib/host/file_thread.ts";
+import { askLater, askNow } from "../../lib/store/asking.ts";
 
 const FILE = "/conf/zoo.cfg";
 const STATIC = "dataDir=/d\ninitLimit=5\nsyncLimit=2\nreconfigEnabled=true\n" +
@@ -54,15 +56,20 @@ describe("a membership that is committed", () => {
 });
 
 describe("a rewritten zoo.cfg and its backup", () => {
-  for (const mode of [0o400, 0o640, 0o664]) {
-    it(`keep the mode ${mode.toString(8)} of the original`, () => {
+  const rows = [0o400, 0o640, 0o664].flatMap((mode) => [[mode, askNow], [mode, askLater]]);
+  for (const [mode, asking] of rows) {
+    it(`keep the mode ${mode.toString(8)} of the original (${asking.name})`, async () => {
       const folder = mkdtempSync(join(tmpdir(), "zkpeer-mode-"));
       try {
         const configPath = join(folder, "zoo.cfg");
         writeFileSync(configPath, STATIC);
         chmodSync(configPath, mode);
         writeFileSync(`${configPath}.tmp`, "left by a crash");
-        new Memberships({ ...configOf(STATIC), configPath }, new HostDisk(), () => {}).commit(NEXT);
+        const disk = new HostDisk({ calls: callsOffTheLoop() });
+        await new Promise((written) => {
+          const store = { ask: asking(disk), holdBack: () => written };
+          new Memberships({ ...configOf(STATIC), configPath }, disk, () => {}, store).commit(NEXT);
+        });
         assert.match(readFileSync(configPath, "latin1"), /dynamicConfigFile=/);
         for (const path of [configPath, `${configPath}.bak`]) {
           assert.equal(statSync(path).mode & 0o777, mode, path);

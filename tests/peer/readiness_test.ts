@@ -82,7 +82,10 @@ it("a member whose disk hangs or takes no new file is not ready", () => {
 });
 
 it("a member whose file system turns read-only is not ready at once", () => {
-  const { nodes: [member] } = ensemble();
+  const { nodes: [member], world } = ensemble();
   member.health = { ...GOOD_DISK, obstacle: "read-only" };
+  let hasLooked = false;
+  member.peer.store.lookForObstacle(() => hasLooked = true); // as the AdminServer does
+  assert.ok(world.runFor(1, () => hasLooked));
   assert.equal(page(member, "ready"), "503 not ready: the server has a read-only disk");
 });

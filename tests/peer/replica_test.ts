@@ -28,12 +28,12 @@ describe("a member's folder", () => {
     tree.lastZxid = 20n;
     SnapshotWriter.writeNow(disk, "/data/version-2", tree, { digest: true, lastZxid: true });
     const { store, found } = open(disk);
-    return new Replica(store, found, treeOptions(), new CommittedLog(), disk);
+    return new Replica(store, found, treeOptions(), new CommittedLog());
   }
 
   it("gets no snapshot of a discarded tree", () => {
-    const { store, found, disk, settle } = open(diskWith(new Workload(5).many(20)));
-    new Replica(store, found, treeOptions(), new CommittedLog(), disk).discard();
+    const { store, found, settle } = open(diskWith(new Workload(5).many(20)));
+    new Replica(store, found, treeOptions(), new CommittedLog()).discard();
     let result;
     store.takeSnapshot(false, (taken) => result = taken);
     settle();
@@ -41,10 +41,10 @@ describe("a member's folder", () => {
   });
 
   it("is read again only after a large old tree was collected", () => {
-    const { store, found, disk } = open(diskWith(new Workload(5).many(20)));
+    const { store, found } = open(diskWith(new Workload(5).many(20)));
     const seen = [];
     const collect = () => seen.push(replica.tree.lastZxid);
-    const replica = new Replica(store, found, treeOptions(), new CommittedLog(), disk, {}, collect);
+    const replica = new Replica(store, found, treeOptions(), new CommittedLog(), {}, collect);
     replica.reload();
     assert.deepEqual(seen, []);
     Object.defineProperty(replica.tree.memory, "held", { value: 8 << 20 });

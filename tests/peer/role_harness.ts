@@ -163,7 +163,6 @@ export class TestMember implements RoleContext, MemberContext {
       recovered,
       treeOptions(this.note),
       new CommittedLog(),
-      disk,
     );
   }
 

@@ -81,11 +81,18 @@ describe("the verdict", () => {
 
 describe("a leader whose flush hangs", () => {
   it(
-    "steps down, says why, and leads again only when its disk works",
+    "steps down after 30 s, says why, and leads again only when its disk works",
     trial(async (sim, leader, followers) => {
       const log = logOf(sim);
+      const began = sim.world.now;
       leader.storage.hold();
       assert.ok(await sim.writes());
+      assert.equal(await sim.until(() => leader.roleName !== "leading", 3500), false);
+      assert.match((await sim.health()).reason, /a flush has not ended/);
+      assert.equal(
+        await sim.until(() => leader.roleName !== "leading", began + 29_500 - sim.world.now),
+        false,
+      );
       assert.ok(await sim.until(() => leader.roleName !== "leading", 7000));
       assert.ok(log.some((line) => /stepping down as leader: a flush of the log hangs/.test(line)));
       assert.equal(await sim.until(() => leader.roleName === "leading", 30_000), false);
@@ -107,7 +114,7 @@ describe("a leader whose flush hangs", () => {
       const log = logOf(sim);
       follower.crash();
       leader.storage.hold();
-      assert.equal(await sim.writes(20_000), false);
+      assert.equal(await sim.writes(45_000), false);
       assert.equal(leader.roleName, "leading");
       assert.equal(
         log.filter((line) => /still leads: the others are not a q/.test(line)).length,

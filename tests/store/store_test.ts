@@ -14,7 +14,7 @@ describe("group commit", () => {
     feed(opened, work.many(1));
     assert.deepEqual(durable, []);
     feed(opened, work.many(98)); // while the first flush is under way
-    disk.run(3);
+    disk.run(4);
     assert.deepEqual(durable, [1n]);
     assert.equal(store.durable, 1n);
     opened.settle();
@@ -245,23 +245,33 @@ describe("the log for learners", () => {
     return open(disk, { snapshotSizeFactor: factor });
   };
 
+  /** All that the store gives for a learner at `from`; null if it offers no log. */
+  function readLog(store, from) {
+    let read;
+    store.readLog(from, store.durable, 0, (log) => {
+      read = log && [];
+      for (let txn; log?.isReady(() => {}) && (txn = log.next()) !== null;) read.push(txn);
+    });
+    return read;
+  }
+
   test("begins with the newest txn up to the zxid, and ends with the latest one", () => {
     const { store } = make(0);
     for (const [from, first] of [[1n, 1], [30n, 30], [31n, 31], [75n, 75], [95n, 90]] as const) {
-      const log = store.readLog(from);
+      const log = readLog(store, from);
       assert.ok(log !== null);
       assert.deepEqual(
         [...log].map((txn) => txn.header.zxid),
         txns.slice(first - 1).map((txn) => txn.header.zxid),
       );
     }
-    assert.deepEqual([...store.readLog(70n) ?? []][5], txns[74]);
+    assert.deepEqual(readLog(store, 70n)[5], txns[74]);
   });
 
   test("is not offered if it is disabled, too long, or begins later", () => {
-    assert.equal(make(-1).store.readLog(50n), null);
-    assert.equal(make(0.33).store.readLog(50n), null, "the snapshot is tiny");
-    assert.equal(make(0).store.readLog(0n), null);
+    assert.equal(readLog(make(-1).store, 50n), null);
+    assert.equal(readLog(make(0.33).store, 50n), null, "the snapshot is tiny");
+    assert.equal(readLog(make(0).store, 0n), null);
   });
 
   test("is not offered if it would not fit into a learner's memory", () => {
@@ -271,7 +281,7 @@ describe("the log for learners", () => {
       for (let id = 1n; id < 50_000n; id++) tree.sessions.set(id, 1000); // for a long snapshot
       opened.store.takeSnapshot(false, () => {});
       opened.settle();
-      return opened.store.readLog(70n) !== null;
+      return readLog(opened.store, 70n) !== null;
     };
     assert.deepEqual([isOffered(1 << 20), isOffered(1000)], [true, false]);
   });
@@ -281,7 +291,7 @@ describe("the log for learners", () => {
     const bytes = opened.disk.get("/data/version-2/log.1f").slice();
     bytes[300] ^= 1;
     opened.disk.put("/data/version-2/log.1f", bytes);
-    const read = [...opened.store.readLog(5n) ?? []];
+    const read = readLog(opened.store, 5n);
     assert.ok(read.length >= 26 && read.length < 56);
   });
 
@@ -292,7 +302,7 @@ describe("the log for learners", () => {
       opened.store.append(txn);
       opened.store.commitTurn();
       opened.disk.run(1);
-      const read = [...opened.store.readLog(61n) ?? []];
+      const read = readLog(opened.store, 61n);
       assert.ok(read.length >= 30);
       assert.ok(BigInt(60 + read.length) <= opened.store.appended);
     }

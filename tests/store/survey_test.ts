@@ -65,7 +65,11 @@ describe("a copy beside a log", () => {
 
   test("is not sent in a DIFF", () => {
     const { store } = open(folder({ "log.1.bak": logOf(15) }), { snapshotSizeFactor: 0 });
-    assert.deepEqual([...store.readLog(12n) ?? []], txns.slice(11));
+    const read = [];
+    store.readLog(12n, store.durable, 0, (log) => {
+      for (let txn = log.next(); txn !== null; txn = log.next()) read.push(txn);
+    });
+    assert.deepEqual(read, txns.slice(11));
   });
 
   test("leaves the history at a TRUNC and at a SNAP", () => {

@@ -161,7 +161,7 @@ describe("log writer", () => {
     assert.equal(log.buffered, 100);
     commit(disk, log);
     assert.equal(log.buffered, 0);
-    assert.deepEqual([disk.ran, disk.flushes], [2, 1]);
+    assert.deepEqual([disk.ran, disk.flushes], [3, 1], "a new file is looked for first");
   });
 
   test("starts a file named after its first transaction, and trims the previous one", () => {
@@ -200,7 +200,14 @@ describe("log writer", () => {
   test("never overwrites an existing log", () => {
     const disk = emptyDisk();
     disk.put("/log/log.1", RECORDED);
-    assert.throws(() => writer(disk).append(createSession()), isCorrupt("/log/log.1"));
+    const before = disk.get("/log/log.1");
+    const second = writer(disk);
+    let fault;
+    second.append(createSession());
+    second.commit((result) => fault = result);
+    disk.run();
+    assert.ok(isCorrupt("/log/log.1")(fault));
+    assert.deepEqual(disk.get("/log/log.1"), before);
   });
 
   test("reports a failed batch", () => {

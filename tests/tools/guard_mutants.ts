@@ -46,6 +46,35 @@ export const GUARD_MUTANTS = rows<string>(
     "used",
     "peer/silent_leader",
   ],
+  // disks.md
+  [
+    "the log does not wait for the file of a membership",
+    "store/store.ts",
+    "if (this.#holds === 0) go();",
+    "if (this.#holds >= 0) go();",
+    "peer/frozen_disk",
+  ],
+  [
+    "txns wait for a frozen disk without a limit",
+    "store/store.ts",
+    "this.#handler.overrun?.(unflushedBytes);",
+    "",
+    "peer/frozen_disk",
+  ],
+  [
+    "a role begins while the log is overrun",
+    "peer/replica.ts",
+    "if (this.store.isOverrun) return this.#afterOverrun(done);",
+    "",
+    "peer/frozen_disk",
+  ],
+  [
+    "a late plan of a sync is made for the present",
+    "peer/roles/learner_syncs.ts",
+    "{ ...input, log, disk:",
+    "{ ...input, lastProcessed: this.#context.replica.tree.lastZxid, disk:",
+    "peer/frozen_disk",
+  ],
   // security.md
   [
     "a clear list outweighs one that revokes",

@@ -467,7 +467,13 @@ export const MUTANTS: readonly Mutant[] = [
         "    }",
         "      return;\n    }\n    this.#isStepping = false;",
       ],
-      ["if (!isFault(error)) throw error;", "throw error;", "store/log/disk_log.ts"],
+      // No effect waits for the disk, so none fails without this.
+      [
+        "    commit.afterDurable(upTo, () => {",
+        "    for (let i = 0; i < 20; i++) this.#ports.disk.list(dirs.logs);\n" +
+        "    commit.afterDurable(upTo, () => {",
+        "store/store.ts",
+      ],
     ],
   },
   {
@@ -612,7 +618,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "a purge removes logs that a learner still needs",
     file: "store/retention.ts",
-    changes: [["this.#plan(neededFrom);", "this.#plan(null);"]],
+    changes: [["this.#plan(neededFrom, ", "this.#plan(null, "]],
   },
   {
     name: "a backlog is read from the log before it is durable",

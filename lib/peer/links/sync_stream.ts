@@ -19,7 +19,7 @@ export const SLICE_BYTES = 256 << 10;
 export type StreamState =
   /** There is more to write, and it may be written at once. */
   | "more"
-  /** There is more to write when the link has drained, or when the log is flushed. */
+  /** There is more to write when the link has drained, or when the disk has answered. */
   | "waiting"
   | "done"
   /** The logs do not join: the learner needs a snapshot, on another link. */
@@ -29,12 +29,23 @@ export class SyncStream {
   readonly #plan: CatchUpPlan;
   readonly #wire: PacketLink;
   readonly #dump: TreeDump | null;
+  readonly #hasNextTxn: () => boolean;
   #hasBegun = false;
   /** When the other side last received bytes. */
   movedAt: Millis;
 
-  /** `dump`: of the tree as it was when a SNAP was planned. */
-  constructor(plan: CatchUpPlan, wire: PacketLink, dump: TreeDump | null, now: Millis) {
+  /**
+   * `dump`: of the tree as it was when a SNAP was planned. `hasNextTxn`: false while the next txn of
+   * a DIFF is being read from disk.
+   */
+  constructor(
+    plan: CatchUpPlan,
+    wire: PacketLink,
+    dump: TreeDump | null,
+    now: Millis,
+    hasNextTxn: () => boolean = () => true,
+  ) {
+    this.#hasNextTxn = hasNextTxn;
     this.#plan = plan;
     this.#wire = wire;
     this.#dump = dump;
@@ -77,6 +88,7 @@ export class SyncStream {
       return "done";
     }
     while (out.size < SLICE_BYTES) {
+      if (!this.#hasNextTxn()) return "waiting";
       const txn = plan.txns.next();
       if (txn === null) return "done";
       if (txn === "gap") return "gap";

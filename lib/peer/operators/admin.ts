@@ -11,7 +11,16 @@ import { fields, jsonText } from "../../admin/json.ts";
 import { AdminPages } from "../../admin/pages.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { hex, type Sid, type Zxid } from "../../base/ids.ts";
-import type { Address, Clock, Closable, Disk, Http, HttpExchange, Trace } from "../../ports.ts";
+import type {
+  Address,
+  Clock,
+  Closable,
+  Disk,
+  Http,
+  HttpExchange,
+  Millis,
+  Trace,
+} from "../../ports.ts";
 import type { SnapshotInfo } from "../../store/store.ts";
 import { readJson } from "../../text/json.ts";
 import type { Tree, TreeOptions } from "../../tree/tree.ts";
@@ -51,6 +60,9 @@ export interface AdminHandler {
 /** Bytes of a streamed snapshot that are read and written in one step. */
 const SLICE_BYTES = 256 << 10;
 
+/** How long a probe of readiness waits for the disk. Then the disk's previous answer counts. */
+const PROBE_WAIT: Millis = 250;
+
 export class AdminServer {
   readonly #ports: AdminServers;
   readonly #server: AdministeredServer;
@@ -59,6 +71,8 @@ export class AdminServer {
   readonly #pages: AdminPages;
   #listener: Closable | null = null;
   #isRestoring = false;
+  /** The probes of readiness that wait for the disk. */
+  readonly #probes: HttpExchange[] = [];
 
   constructor(ports: AdminServers, server: AdministeredServer, handler: AdminHandler) {
     this.#ports = ports;
@@ -94,9 +108,23 @@ export class AdminServer {
   close(): void {
     this.#listener?.close();
     this.#listener = null;
+    this.#probes.length = 0;
+    this.#clock.wakeAt(null, () => {});
   }
 
   #asked(exchange: HttpExchange): void {
+    if (!exchange.target.includes("/health/ready")) return this.#answer(exchange);
+    if (this.#probes.push(exchange) > 1) return;
+    this.#clock.wakeAt(this.#clock.now().mono + PROBE_WAIT, this.#answerProbes);
+    this.#server.store.lookForObstacle(this.#answerProbes);
+  }
+
+  readonly #answerProbes = (): void => {
+    this.#clock.wakeAt(null, () => {});
+    for (const exchange of this.#probes.splice(0)) this.#answer(exchange);
+  };
+
+  #answer(exchange: HttpExchange): void {
     const { method, target, headers, remote, certificateName } = exchange;
     const request = { method, target, headers, remote: remote.host, certificateName };
     const view = this.#server.operator.pagesView();
@@ -143,16 +171,16 @@ export class AdminServer {
   #stream(exchange: HttpExchange, file: SnapshotInfo, facts: Record<string, string>): void {
     let at = 0;
     let isGone = false;
+    let isReading = false;
     const pump = (): void => {
-      while (!isGone && at < file.size) {
-        let bytes: Uint8Array;
-        try {
-          bytes = this.#ports.disk.read(file.path, at, Math.min(SLICE_BYTES, file.size - at));
-        } catch (error) {
-          if (!isFault(error)) throw error;
-          bytes = new Uint8Array(0);
-        }
-        if (bytes.length === 0) {
+      if (isGone || isReading) return;
+      if (at >= file.size) return exchange.end();
+      isReading = true;
+      const length = Math.min(SLICE_BYTES, file.size - at);
+      this.#ports.disk.later("read", [file.path, at, length], (bytes) => {
+        isReading = false;
+        if (isGone) return;
+        if (isFault(bytes) || bytes.length === 0) {
           // The file was purged meanwhile, or the disk failed. The client must see that the
           // snapshot is incomplete.
           this.#ports.note("warn", "admin", "a snapshot that was streaming cannot be read", {
@@ -162,9 +190,8 @@ export class AdminServer {
           return exchange.destroy();
         }
         at += bytes.length;
-        if (!exchange.write(bytes)) return;
-      }
-      if (!isGone) exchange.end();
+        if (exchange.write(bytes)) pump();
+      });
     };
     exchange.onDrained = pump;
     exchange.onGone = () => isGone = true;

@@ -119,7 +119,7 @@ export class Operator {
       ...this.#view(),
       serving: this.#serving(),
       member: ensemble === null ? null : memberView(ensemble, config),
-      diskObstacle: () => store.diskObstacle(),
+      diskObstacle: () => store.diskObstacle,
       flaws: () => this.#shown.selfTest?.outlook.flaws ?? [],
       slowFlushes: this.#slowFlushes,
       configuration: () => this.#configuration(),
@@ -127,10 +127,10 @@ export class Operator {
         config.configPath === null ? null : withoutSecrets(config.configFileText),
       properties: () => this.#properties(),
       lastSnapshot: () => {
-        const last = store.lastSnapshot;
-        if (last === null) return null;
-        const wall = this.#facts?.fileTime(last.path) ?? null;
-        return wall === null ? null : { zxid: last.zxid, seconds: Math.floor(wall / 1000) };
+        const { lastSnapshot: last, lastSnapshotTime: wall } = store;
+        return last === null || wall === null
+          ? null
+          : { zxid: last.zxid, seconds: Math.floor(wall / 1000) };
       },
     };
   }

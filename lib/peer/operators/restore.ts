@@ -146,8 +146,12 @@ export class Upload {
   /** The log is on the same disk: an upload must not fill it. */
   #checkSpace(): void {
     this.#checked = this.#size;
-    const free = this.#ports.disk.free(this.#dir);
-    if (free === null || free >= this.#reserve) return;
+    this.#ports.disk.later("free", [this.#dir], (free) => {
+      if (typeof free === "number" && free < this.#reserve) this.#failForSpace();
+    });
+  }
+
+  #failForSpace(): void {
     this.#fail(
       new Fault("DISK_FULL", "the disk has no room for the database to be restored", {
         where: this.#dir,

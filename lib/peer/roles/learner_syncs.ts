@@ -6,7 +6,12 @@
 import { hex, type Sid, type Zxid } from "../../base/ids.ts";
 import type { Clock, Millis } from "../../ports.ts";
 import type { Txn } from "../../txn/txn.ts";
-import { type CatchUpPlan, planCatchUp } from "../../zab/serving/catch_up.ts";
+import {
+  type CatchUpInput,
+  type CatchUpPlan,
+  CommittedLog,
+  planCatchUp,
+} from "../../zab/serving/catch_up.ts";
 import type { LeaderEffect, LearnerView } from "../../zab/leader/events.ts";
 import type { Membership } from "../../zab/quorums.ts";
 import { CATCH_UP_MAX } from "../guest/gap.ts";
@@ -14,6 +19,7 @@ import { isGuestId } from "../guest/ids.ts";
 import { LogStream } from "../links/log_stream.ts";
 import { PEER_PACKET_MAX } from "../links/packet_link.ts";
 import { SLICE_BYTES, SyncStream } from "../links/sync_stream.ts";
+import type { LoggedTxns } from "../replica.ts";
 import type { ConnectedLearner } from "./connected_learner.ts";
 import type { RoleContext } from "./role.ts";
 
@@ -46,12 +52,19 @@ export interface LearnerSyncsHandler {
 /** A sync pauses after it has sent this much, which takes some ten milliseconds. */
 const BYTES_IN_ROW = 8 * SLICE_BYTES;
 
+/** A learner waits for our log for this share of the time that its sync may take. */
+const DISK_SHARE = 1 / 4;
+
 export class LearnerSyncs {
   readonly #context: RoleContext;
   readonly #clock: Clock;
   readonly #options: LearnerSyncsOptions;
   readonly #learners: Map<number, ConnectedLearner>;
   readonly #handler: LearnerSyncsHandler;
+  /** The part of each DIFF that comes from disk. */
+  readonly #logged = new WeakMap<CatchUpPlan, LoggedTxns>();
+  /** The reads of the log that were given up, and that the disk has still not answered. */
+  #overdue = 0;
   #bytesInRow = 0;
   #pause: Clock | null = null;
 
@@ -74,27 +87,77 @@ export class LearnerSyncs {
     const { link, peerLastZxid, epoch, mayHaveMore, mayDropDiff } = asked;
     const learner = this.#learners.get(link);
     if (learner === undefined) return;
-    const { replica, note } = this.#context;
+    const { replica } = this.#context;
     const sid = this.#handler.learners().find((view) => view.link === link)?.sid ?? null;
     learner.sid = sid;
-    const plan = planCatchUp({
+    const input: CatchUpInput = {
       peerLastZxid,
       lastProcessed: replica.tree.lastZxid,
       epoch,
       mayHaveMore,
       mayDropDiff,
       log: replica.log,
-      // For a guest, a snapshot is no substitute: its backup or feed needs each txn.
-      disk: replica.diskLog(sid !== null && isGuestId(sid) ? CATCH_UP_MAX : 0),
+      disk: null,
       forceSnapshot: this.#options.forceSnapshot,
       snapshotDue: sid === null ? null : replica.snapshotDue.get(sid) ?? null,
       mayCut: sid !== null && this.#handler.membership().members.has(sid),
+    };
+    let needsDisk = false;
+    const open = (): null => {
+      needsDisk = true;
+      return null;
+    };
+    const plan = planCatchUp({ ...input, disk: { open } });
+    // The dump begins now. What is committed from here on is sent after it.
+    if (plan.syncMode === "snap") learner.dump = replica.tree.dump();
+    if (needsDisk) this.#planWithDisk(learner, input, plan);
+    else this.#planned(learner, peerLastZxid, plan);
+  }
+
+  /**
+   * Plans again when the disk has answered, or falls back on `snap` if it does not. The learner's
+   * backlog has begun, so the plan must be for the state of this moment.
+   */
+  #planWithDisk(learner: ConnectedLearner, input: CatchUpInput, snap: CatchUpPlan): void {
+    const { peerLastZxid } = input;
+    // For a guest, a snapshot is no substitute: its backup or feed needs each txn.
+    const isGuest = learner.sid !== null && isGuestId(learner.sid);
+    if (this.#overdue > 0 && !isGuest) return this.#planned(learner, peerLastZxid, snap);
+    const log = new CommittedLog(Infinity, Infinity);
+    for (const txn of input.log.after(-1n)) log.push(txn);
+    const isLinked = (): boolean => this.#learners.get(learner.link) === learner;
+    const alarm = this.#context.newClock();
+    let isGivenUp = false;
+    const giveUp = (): void => {
+      isGivenUp = true;
+      this.#overdue += 1;
+      if (!isLinked()) return;
+      const text = "the log on disk cannot be read in time, so a learner gets a snapshot";
+      this.#context.note("warn", this.#handler.role, text, { sid: learner.sid });
+      this.#planned(learner, peerLastZxid, snap);
+    };
+    const { initLimit, tickMs } = this.#options;
+    if (!isGuest) alarm.wakeAt(alarm.now().mono + DISK_SHARE * initLimit * tickMs, giveUp);
+    this.#context.replica.readLog(peerLastZxid, isGuest ? CATCH_UP_MAX : 0, (logged) => {
+      alarm.wakeAt(null, () => {});
+      if (isGivenUp) this.#overdue -= 1;
+      if (isGivenUp || !isLinked()) return;
+      const plan = planCatchUp({ ...input, log, disk: { open: () => logged?.txns ?? null } });
+      if (logged !== null) this.#logged.set(plan, logged);
+      if (plan.syncMode !== "snap") {
+        learner.cancelSync();
+        learner.dump = null;
+      }
+      this.#planned(learner, peerLastZxid, plan);
     });
+  }
+
+  #planned(learner: ConnectedLearner, peerLastZxid: Zxid, plan: CatchUpPlan): void {
+    const { note } = this.#context;
+    const { link, sid } = learner;
     if (plan.syncMode === "cut" || (plan.syncMode === "snap" && !plan.covers)) {
       this.#snapshotIsDue(sid, peerLastZxid);
     }
-    // The dump begins now. What is committed from here on is sent after it.
-    if (plan.syncMode === "snap") learner.dump = replica.tree.dump();
     note("info", this.#handler.role, "Synchronizing with Learner sid", {
       learner: learner.packets.remote,
       sid,
@@ -108,7 +171,10 @@ export class LearnerSyncs {
   begin({ link, plan }: LeaderEffect & { type: "stream" }): void {
     const learner = this.#learners.get(link);
     if (learner === undefined) return;
-    learner.stream = new SyncStream(plan, learner.packets, learner.dump, this.#clock.now().mono);
+    const logged = this.#logged.get(plan);
+    const hasNextTxn = (): boolean => logged?.isReady(this.#wake) ?? true;
+    const { mono } = this.#clock.now();
+    learner.stream = new SyncStream(plan, learner.packets, learner.dump, mono, hasNextTxn);
     this.#context.busy();
   }
 
@@ -124,9 +190,12 @@ export class LearnerSyncs {
         from: hex(part.first),
       });
     }
-    learner.stream = new LogStream(part, learner.packets, learner.log, this.#clock.now().mono);
+    const { mono } = this.#clock.now();
+    learner.stream = new LogStream(part, learner.packets, learner.log, mono, this.#wake);
     this.#context.busy();
   }
+
+  readonly #wake = (): void => this.#context.busy();
 
   /** Sends one slice. Call this once per turn, so that clients and other learners get theirs. */
   send(link: number, learner: ConnectedLearner, stream: SyncStream | LogStream): void {
@@ -139,7 +208,7 @@ export class LearnerSyncs {
       case "more":
         return this.#context.busy();
       case "waiting":
-        return; // `drained` or `durable` makes the next turn
+        return; // `drained`, `durable` or the disk's answer makes the next turn
       case "gap":
         this.#snapshotIsDue(learner.sid, 0n);
         return this.#handler.close(

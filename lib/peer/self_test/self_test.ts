@@ -15,6 +15,8 @@ import type { VoterTests } from "./voter.ts";
 const HANDLES_NEEDED = 16;
 /** A disk may take this long for a flush, however short the ticks are. */
 const HANG_MIN: Millis = 2000;
+/** While its followers commit without it, a leader's disk costs less than an election would. */
+const STEP_DOWN_MIN: Millis = 30_000;
 /** How long the results of all voters count for a decision of their leader. */
 const SURVEY_MS: Millis = 30_000;
 
@@ -45,6 +47,7 @@ export class SelfTest {
   readonly #hangMs: Millis;
   readonly #disk: DiskTest;
   readonly #logHang: Hang;
+  readonly #longLogHang: Hang;
   readonly #testHang: Hang;
   readonly #own: Routine[];
   readonly #voters = new Map<Sid, VoterTests>();
@@ -60,6 +63,7 @@ export class SelfTest {
     this.#clock = ports.newClock();
     this.#hangMs = Math.max(syncMs, HANG_MIN);
     this.#logHang = new Hang(this.#hangMs);
+    this.#longLogHang = new Hang(Math.max(this.#hangMs, STEP_DOWN_MIN));
     this.#testHang = new Hang(this.#hangMs);
     this.#disk = new DiskTest(ports.disk, this.#clock, store.dirs);
     const { hasHandles, certificates } = ports;
@@ -86,14 +90,14 @@ export class SelfTest {
     for (const routine of this.#routines) routine.stop();
   }
 
-  /** A flush of the log has not ended in time. */
+  /** A flush of the log has taken so long that a leader should step down. */
   get doesLogHang(): boolean {
-    return this.#logHang.isSure;
+    return this.#longLogHang.isSure;
   }
 
-  /** The same for any flush. */
+  /** Any flush has not ended in time, or too many txns wait for one. */
   get doesDiskHang(): boolean {
-    return this.#logHang.isSure || this.#testHang.isSure;
+    return this.#logHang.isSure || this.#testHang.isSure || this.#store.isOverrun;
   }
 
   get voters(): ReadonlyMap<Sid, VoterTests> {
@@ -105,9 +109,12 @@ export class SelfTest {
     const hang = (why: string): Flaw => ({ code: "disk-hangs", other: null, why });
     const { doesDiskHang } = this;
     const isSuspected = this.#logHang.isSuspected || this.#testHang.isSuspected;
+    const whyHung = this.#store.isOverrun
+      ? "a flush has not ended, and too many txns wait for the next one"
+      : `a flush has not ended for ${this.#hangMs / 1000} s`;
     const ends: readonly CertificateEnd[] = this.#ports.certificates?.ends() ?? [];
     const flaws = [
-      doesDiskHang ? hang(`a flush has not ended for ${this.#hangMs / 1000} s`) : null,
+      doesDiskHang ? hang(whyHung) : null,
       ...ends.map((end) => certificateFlaw(end, now.wall)),
       ...this.#routines.map(({ flaw }) => flaw),
       ...Array.from(this.#voters.values(), (tests) => tests.certificateFlaw(now)),
@@ -149,6 +156,7 @@ export class SelfTest {
     this.#clock.wakeAt(this.#clock.now().mono + LOOK_EVERY, () => {
       this.#lookLater();
       this.#logHang.look(this.#store.flushBegan);
+      this.#longLogHang.look(this.#store.flushBegan);
       this.#testHang.look(this.#disk.began);
       this.#followMembership();
       this.#tell();

@@ -6,7 +6,7 @@
 // device has. Nothing is acknowledged afterwards. Must agree with SyncRequestProcessor.
 
 import { assert } from "../../base/assert.ts";
-import { type Fault, isFault } from "../../base/errors.ts";
+import type { Fault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
 import type { Done, Millis } from "../../ports.ts";
 import type { Txn } from "../../txn/txn.ts";
@@ -25,6 +25,8 @@ export interface CommitHandler {
   durable(upTo: Zxid): void;
   flushed(flush: FlushInfo): void;
   failed(fault: Fault): void;
+  /** Calls `go` when the next batch may be written; at once if it may be now. */
+  whenAllowed(go: () => void): void;
 }
 
 export class GroupCommit {
@@ -38,6 +40,7 @@ export class GroupCommit {
   #durable: Zxid;
   #isFlushing = false;
   #flushBegan: Millis = 0;
+  #unflushedBytes = 0;
   #postponedUntil: Millis | null = null;
   #lastFlush: Millis = 0;
   #whenIdle: (() => void)[] = [];
@@ -80,6 +83,16 @@ export class GroupCommit {
     return this.#isFlushing ? this.#flushBegan : null;
   }
 
+  /** Bytes of the records that are not on disk yet. They are all in memory. */
+  get unflushedBytes(): number {
+    return this.#unflushedBytes;
+  }
+
+  /** The file for the next record, unless a new one begins. */
+  get path(): string | null {
+    return this.#log.path;
+  }
+
   get isBusy(): boolean {
     return this.#isFlushing || this.#log.buffered > 0;
   }
@@ -104,16 +117,11 @@ export class GroupCommit {
         before: hex(this.#appended),
       });
     }
-    try {
-      const size = this.#log.append(txn);
-      this.#gathering.appended(txn);
-      if (zxid > this.#appended) this.#appended = zxid;
-      return size;
-    } catch (error) {
-      if (!isFault(error)) throw error;
-      this.fail(error);
-      return 0;
-    }
+    const size = this.#log.append(txn);
+    this.#unflushedBytes += size;
+    this.#gathering.appended(txn);
+    if (zxid > this.#appended) this.#appended = zxid;
+    return size;
   }
 
   /** The next transaction starts a new file. */
@@ -179,11 +187,17 @@ export class GroupCommit {
   }
 
   #flush(begun: Millis): void {
-    const upTo = this.#appended;
-    const txns = this.#log.buffered;
     this.#isFlushing = true;
     this.#flushBegan = begun;
     this.#postponedUntil = null;
+    this.#handler.whenAllowed(this.#write);
+  }
+
+  readonly #write = (): void => {
+    const begun = this.#flushBegan;
+    const upTo = this.#appended;
+    const txns = this.#log.buffered;
+    const bytes = this.#unflushedBytes;
     this.#gathering.flushing(begun);
     this.#log.commit((fault) => {
       this.#isFlushing = false;
@@ -194,6 +208,7 @@ export class GroupCommit {
       this.#gathering.flushed(now, now - begun);
       this.#warnIfSlow(now - begun);
       this.#durable = upTo;
+      this.#unflushedBytes -= bytes;
       this.#handler.flushed({ txns, millis: now - begun });
       this.turn(); // the disk works on the next batch while this one is applied
       this.#handler.durable(upTo);
@@ -201,7 +216,7 @@ export class GroupCommit {
       this.turn();
       this.#idle();
     });
-  }
+  };
 
   #warnIfSlow(millis: Millis): void {
     if (millis <= this.#options.fsyncWarningThresholdMs) return;

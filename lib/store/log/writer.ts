@@ -76,7 +76,7 @@ export class LogWriter {
     return this.#isRolling ? null : this.#current?.path ?? null;
   }
 
-  /** Buffers a record; returns its size on disk. Fault CORRUPT: its new file exists already. */
+  /** Buffers a record; returns its size on disk. */
   append(txn: Txn): number {
     const segment = this.#isRolling ? this.#begin(txn.header.zxid) : this.#current;
     assert(segment !== null, "an open log has a segment");
@@ -101,7 +101,8 @@ export class LogWriter {
   /**
    * Writes everything that is buffered; `done` is called when it is durable. There is one batch at
    * a time; the next one may be started from within `done`. Files are flushed in order: after a
-   * crash, a later file must not follow a gap in an earlier one.
+   * crash, a later file must not follow a gap in an earlier one. Fault CORRUPT: a new file exists
+   * already.
    */
   commit(done: Done): void {
     const last = this.#current;
@@ -164,8 +165,24 @@ export class LogWriter {
     }
     const at = segment.written;
     segment.written += bytes.length;
+    if (at > 0) return this.#write(segment, at, bytes, over);
+    this.#disk.later("size", [segment.path], (size) => {
+      if (isFault(size)) return over(size);
+      if ((size ?? 0) === 0) {
+        return this.#write(segment, 0, bytes, this.#orGiveUp(segment.path, over));
+      }
+      // Java would overwrite such a file. Recovery has removed all files that may be overwritten.
+      over(
+        new Fault("CORRUPT", "a transaction log of this name exists already", {
+          where: segment.path,
+          hint: "two servers may be using this folder",
+        }),
+      );
+    });
+  }
+
+  #write(segment: Segment, at: number, bytes: Uint8Array, done: Done): void {
     segment.allocated = Math.max(segment.allocated, segment.written);
-    const done = at === 0 ? this.#orGiveUp(segment.path, over) : over;
     this.#disk.write(segment.path, at, bytes, this.#options.flushes ? undefined : done);
     this.#fit(segment);
     if (this.#options.flushes) this.#disk.flush(segment.path, done);
@@ -178,12 +195,9 @@ export class LogWriter {
    */
   #orGiveUp(path: string, done: Done): Done {
     return (fault) => {
-      try {
-        if (fault !== null) this.#disk.remove(path);
-      } catch (error) {
-        if (!isFault(error)) throw error; // the earlier fault is the one to report
-      }
-      done(fault);
+      if (fault === null) return done(null);
+      this.#disk.release(path);
+      this.#disk.later("remove", [path], () => done(fault)); // the earlier fault is the one to report
     };
   }
 
@@ -205,13 +219,6 @@ export class LogWriter {
 
   #begin(first: Zxid): Segment {
     const path = join(this.#dir, logName(first)) + (this.#options.ending ?? "");
-    // Java would overwrite such a file. Recovery has removed all files that may be overwritten.
-    if ((this.#disk.size(path) ?? 0) > 0) {
-      throw new Fault("CORRUPT", "a transaction log of this name exists already", {
-        where: path,
-        hint: "two servers may be using this folder",
-      });
-    }
     const out = new Output(SCRATCH);
     writeFileHeader(out, { magic: LOG_MAGIC, version: LOG_VERSION, dbid: 0n });
     const segment: Segment = {
