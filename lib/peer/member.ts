@@ -166,7 +166,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
       ? new ReadOnlyMode(context, config.tickTimeMs)
       : null;
     this.#masters = new ObserverMasters(config, ports.random);
-    this.#members = new Memberships(config, ports.disk, note);
+    this.#members = new Memberships(config, ports.disk, note, context.replica.store);
     const { tree } = context.replica;
     this.#members.remember(configIn(tree), tree.lastZxid);
     this.#oracle = config.oraclePath === null

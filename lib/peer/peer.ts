@@ -36,7 +36,7 @@ import { ConnectionCount } from "../server/throttle.ts";
 import { openDataDirs } from "../store/data_dirs.ts";
 import { Autopurge } from "../store/retention.ts";
 import type { SnapshotInfo } from "../store/snapshot/writer.ts";
-import { Store, type StoreRecovered } from "../store/store.ts";
+import { Store, type StoreRecovered, unflushedBytesMax } from "../store/store.ts";
 import type { TreeDifference } from "../tree/digest_check.ts";
 import type { Tree, TreeOptions } from "../tree/tree.ts";
 import { AdminServer, type AdminServers } from "./operators/admin.ts";
@@ -208,8 +208,12 @@ export class Peer implements RoleContext {
       ...config,
       commitLogBytes: committedBytesMax(ports.memoryLimit),
       diffBytes: this.limits.diffBytes,
+      unflushedBytesMax: config.mode === "quorum" && !config.isGuest
+        ? unflushedBytesMax(ports.memoryLimit)
+        : Infinity,
     };
-    const storePorts = { disk, random, note, lookAtGarbage, clock: storeClock };
+    const fileTime = ports.facts?.fileTime;
+    const storePorts = { disk, random, note, lookAtGarbage, fileTime, clock: storeClock };
     this.store = new Store(storePorts, storeOptions, {
       durable: (upTo) => this.#durable(upTo),
       failed: (fault) => this.fatal(fault),
@@ -219,6 +223,7 @@ export class Peer implements RoleContext {
         handler.snapshotTaken?.(snapshot);
       },
       spaceChanged: (isLow, free) => this.#spaceChanged(isLow, free),
+      overrun: (bytes) => storeClock.soon(() => this.#overrun(bytes)),
     });
     this.operator = new Operator(this, ports.facts ?? null);
     // Standalone servers call themselves 1, as Java's do (client.md 2.4).
@@ -278,13 +283,12 @@ export class Peer implements RoleContext {
       recovered,
       this.treeOptions,
       new CommittedLog(config.commitLogCount, committedBytesMax(this.#ports.memoryLimit)),
-      disk,
       this.#handler,
       this.#ports.releaseMemory,
     );
     this.#replica.hold = this.hold;
     const now = this.#clock.now().mono;
-    this.#purge = new Autopurge(disk, store.dirs, config, this.note, now);
+    this.#purge = new Autopurge(disk, store.dirs, config, this.note, now, store.ask);
     this.#listenForOperators();
     this.#listenForPrometheus();
     for (const port of this.#clientPorts) port.listen();
@@ -683,8 +687,16 @@ export class Peer implements RoleContext {
    * disk_room.ts decides what a member does.
    */
   #spaceChanged(isLow: boolean, free: number): void {
+    if (this.#isStopped) return;
+    if (isLow) this.#purge?.reclaimable((bytes) => this.#spaceIsLow(free, bytes));
+    else this.note("info", "store", "there is room on the disk again", { free });
+    this.#ensemble?.lookAtSpace();
+    this.#schedule();
+  }
+
+  #spaceIsLow(free: number, reclaimable: number | null): void {
+    if (this.#isStopped) return;
     const { note } = this.#ports;
-    if (!isLow) return note("info", "store", "there is room on the disk again", { free });
     const follows = this.config.mode === "standalone"
       ? "writes that add data are refused"
       : "another member leads if a quorum has room";
@@ -694,12 +706,21 @@ export class Peer implements RoleContext {
       free,
       reserve: reserveBytes,
       in: dirs.logs === dirs.snapshots ? dirs.logs : `${dirs.logs} or ${dirs.snapshots}`,
-      reclaimable: this.#purge?.reclaimable() ?? null,
+      reclaimable,
       hint: purgeIntervalMs > 0
         ? "old snapshots and logs are purged now; else free space or make the disk larger"
         : "free space, make the disk larger, or let autopurge.purgeInterval remove old files",
     });
     this.#purge?.hurry(this.#clock.now().mono);
+    this.#schedule();
+  }
+
+  /** The others commit without our disk. The next role begins when the log has caught up. */
+  #overrun(bytes: number): void {
+    const why = "too many txns wait in memory for a flush of the log that hangs";
+    const hint = "check the disk of dataLogDir";
+    this.note("error", "store", `leaving the quorum: ${why}`, { bytes, hint });
+    this.#current?.role?.stop(why);
   }
 
   // ---- turns and time ---------------------------------------------------------------------------
