@@ -3,6 +3,7 @@
 // other call on an open file. A network file system can hang in both (Deno 2.9).
 //
 // A handle is valid only in the thread that has opened it. One thread serves the whole process.
+// Bytes travel as an ArrayBuffer: a message with a Uint8Array costs Deno 0.2 µs for each byte.
 
 import process from "node:process";
 import { Worker } from "node:worker_threads";
@@ -23,7 +24,8 @@ const SLOW_FLUSH_MS = 5;
 let isSlow = false;
 
 const own = {
-  write(handle, bytes, at, flushes, ended) {
+  write(handle, memory, at, flushes, ended) {
+    const bytes = new Uint8Array(memory);
     for (let put = 0; put < bytes.length;) {
       put += fs.writeSync(handle, bytes, put, bytes.length - put, at === null ? null : at + put);
     }
@@ -40,7 +42,8 @@ const own = {
   read(handle, from, length, ended) {
     const bytes = new Uint8Array(length);
     const count = fs.readSync(handle, bytes, 0, length, from);
-    ended(null, bytes.subarray(0, count), [bytes.buffer]);
+    const memory = count === length ? bytes.buffer : bytes.buffer.slice(0, count);
+    ended(null, memory, [memory]);
   },
   stat(path, ended) {
     const { size, uid, gid, mode } = fs.statSync(path);
@@ -85,7 +88,7 @@ function startThread(): FileCalls {
     const [id, error, result] = typeof answer === "number" ? [answer, null, undefined] : answer;
     const ended = open.get(id);
     open.delete(id);
-    ended?.(error, result);
+    ended?.(error, result instanceof ArrayBuffer ? new Uint8Array(result) : result);
     if (open.size === 0) worker.unref(); // an idle thread must not keep the process alive
   });
   worker.unref();
@@ -94,8 +97,7 @@ function startThread(): FileCalls {
     open.set(++lastId, ended as Ended<unknown>);
     const [handle, bytes, ...rest] = args;
     if (!(bytes instanceof Uint8Array)) return worker.postMessage([lastId, name, args]);
-    // A message would copy all the memory of which the bytes are a view.
-    const copy = new Uint8Array(bytes);
-    worker.postMessage([lastId, name, [handle, copy, ...rest]], [copy.buffer]);
+    const { buffer } = new Uint8Array(bytes); // a copy, since the caller keeps its memory
+    worker.postMessage([lastId, name, [handle, buffer, ...rest]], [buffer]);
   };
 }
