@@ -14,7 +14,7 @@ import type { Fault } from "../base/errors.ts";
 import type { Done } from "../ports.ts";
 import type { FileCalls } from "./file_calls.ts";
 import type { FlushWaiter } from "./flush_waiter.ts";
-import { closeLater, withHandleLater } from "./handles.ts";
+import { withHandleLater } from "./handles.ts";
 import { diskFault, systemCode } from "./system_errors.ts";
 
 /**
@@ -197,7 +197,7 @@ export class FileQueue {
     this.#isNew = false;
     this.#isDirty = false;
     if (handle === null) endSoon(this.#over);
-    else closeLater(this.#calls, handle, (error) => this.#over(error, "closing"));
+    else withHandleLater(this.#calls, "close", [handle], (error) => this.#over(error, "closing"));
   }
 
   readonly #flushAndEnd = (handle: number): void => {
@@ -244,7 +244,12 @@ function flushFolderLater(calls: FileCalls, dir: string, over: Over): void {
   withHandleLater(calls, "open", [dir, "r"], (error, handle) => {
     if (error !== null) return over(error, "opening the folder");
     calls("fsync", [handle], (flushError) => {
-      closeLater(calls, handle, (error) => over(flushError ?? error, "flushing the folder"));
+      withHandleLater(
+        calls,
+        "close",
+        [handle],
+        (error) => over(flushError ?? error, "flushing the folder"),
+      );
     });
   });
 }

@@ -4,8 +4,8 @@
 
 import * as fs from "node:fs";
 import { devNull } from "node:os";
-import { setTimeout } from "node:timers";
-import type { Calls, Ended, FileCalls } from "./file_calls.ts";
+import { setImmediate, setTimeout } from "node:timers";
+import { type Calls, type Ended, type FileCalls, pooledCalls } from "./file_calls.ts";
 import { systemCode } from "./system_errors.ts";
 
 /** Enough for a new log, the previous log, a snapshot and their folders, with some to spare. */
@@ -15,6 +15,8 @@ const WAIT_MS = 15_000;
 const RETRY_MS = 20;
 
 const kept: number[] = [];
+/** When a call last found no free handle. */
+let shortAt = -Infinity;
 
 /** Fills the reserve as far as handles are available. */
 export function keepHandles(): void {
@@ -66,8 +68,8 @@ export function withSpare<T>(use: () => T): T {
 }
 
 /**
- * Makes a call that may need a new handle, with the reserve. When that is empty too, waits for a
- * handle to become free.
+ * Makes a call that may need a new handle or frees one, with the reserve. When that is empty too,
+ * waits for a handle to become free.
  */
 export function withHandleLater<Name extends keyof Calls>(
   calls: FileCalls,
@@ -75,24 +77,35 @@ export function withHandleLater<Name extends keyof Calls>(
   args: Parameters<Calls[Name]>,
   ended: Ended<ReturnType<Calls[Name]>>,
 ): void {
+  // Deno's worker has handles of its own. On Deno, listeners stop accepting during a shortage.
+  const mayWait = calls === pooledCalls && ["open", "readdir", "close"].includes(name);
   const until = performance.now() + WAIT_MS;
-  const attempt = (): void =>
-    calls(name, args, (error, result) => {
-      if (!isShortage(error) || performance.now() > until) ended(error, result);
-      else if (giveOne(error)) attempt();
-      else setTimeout(attempt, RETRY_MS);
+  const attempt = (): void => {
+    const isShort = kept.length < KEPT || performance.now() < shortAt + WAIT_MS;
+    (mayWait && isShort ? callsOnTheLoop : calls)(name, args, (error, result) => {
+      if (isShortage(error)) shortAt = performance.now();
+      if (isShortage(error) && shortAt <= until) {
+        return giveOne(error) ? attempt() : void setTimeout(attempt, RETRY_MS);
+      }
+      if (name === "close" || name === "readdir") keepHandles();
+      ended(error, result);
     });
+  };
   attempt();
 }
 
-/** Closes a file, and refills the reserve. */
-export function closeLater(
-  calls: FileCalls,
-  handle: number,
-  closed: (error: unknown) => void,
-): void {
-  calls("close", [handle], (error) => {
-    keepHandles();
-    closed(error);
-  });
-}
+/**
+ * Opens, closes or lists at once, so that no new connection can take a handle of the reserve in
+ * between. Only during a shortage does the event loop wait for these calls.
+ */
+const callsOnTheLoop: FileCalls = (name, args, ended) => {
+  let error: unknown = null;
+  let result: Parameters<typeof ended>[1];
+  try {
+    result = Reflect.apply(Reflect.get(fs, `${name}Sync`), undefined, args);
+  } catch (thrown) {
+    error = thrown;
+  }
+  if (name !== "open" || error !== null) keepHandles();
+  setImmediate(() => ended(error, result));
+};

@@ -4,7 +4,7 @@
 import { dirname } from "node:path";
 import type { DiskObstacle } from "../base/errors.ts";
 import type { Calls, FileCalls, FileFacts, FileSystemFacts } from "./file_calls.ts";
-import { keepHandles, withHandleLater } from "./handles.ts";
+import { withHandleLater } from "./handles.ts";
 import { diskFault, obstacleOf, systemCode } from "./system_errors.ts";
 
 /** The name of the file that shows whether a folder takes new files. */
@@ -23,7 +23,6 @@ type Call = <Name extends keyof Calls>(
 export const promised = (calls: FileCalls): Call => (name, ...args) =>
   new Promise((resolve, reject) =>
     withHandleLater(calls, name, args, (error, result) => {
-      if (name === "close" || name === "readdir") keepHandles();
       if (error === null) resolve(result);
       else reject(error);
     })

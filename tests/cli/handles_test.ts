@@ -34,11 +34,15 @@ for (const kind of ["server", "member"]) {
         await server.waitServing();
         const client = await place.client();
         await client.create("/counted");
-        const strangers = Array.from({ length: STRANGERS }, () => {
-          const stranger = net.connect(server.clientPort, server.clientHost);
-          stranger.on("error", () => {}); // those that got no handle
-          return stranger;
-        });
+        // Those that got no handle come back, so each handle that becomes free is taken at once.
+        let isOver = false;
+        const strangers = [];
+        const knock = (i) => {
+          strangers[i] = net.connect(server.clientPort, server.clientHost)
+            .on("error", () => {})
+            .on("close", () => setTimeout(() => isOver || knock(i), i % 20));
+        };
+        for (let i = 0; i < STRANGERS; i++) knock(i);
         try {
           const handles = `/proc/${server.pid}/fd`;
           // The runtime itself uses one or two from time to time.
@@ -57,6 +61,7 @@ for (const kind of ["server", "member"]) {
           );
           assert.doesNotMatch(server.log(), /ERROR/);
         } finally {
+          isOver = true;
           for (const stranger of strangers) stranger.destroy();
         }
         await server.waitServing();
