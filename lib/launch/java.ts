@@ -273,7 +273,12 @@ function extras(version: string): string[][] {
   if (from("3.6.0")) wanted.push(["org.xerial.snappy", "snappy-java", "1.1.10.5"]);
   if (from("3.6.0")) wanted.push(["io.dropwizard.metrics", "metrics-core", "4.1.12.1"]);
   // For the AdminServer. We do not compare ours with that of older releases.
-  if (from("3.9.0")) wanted.push(["org.eclipse.jetty", "jetty-servlet", "9.4.58.v20250814"]);
+  if (from("3.10.0")) wanted.push(["org.eclipse.jetty.ee10", "jetty-ee10-servlet", "12.1.12"]);
+  else if (from("3.9.0")) wanted.push(["org.eclipse.jetty", "jetty-servlet", "9.4.58.v20250814"]);
+  // For TLS. From 3.10 on Netty is optional, so Maven leaves it out.
+  for (const part of from("3.10.0") ? ["handler", "transport-native-epoll"] : []) {
+    wanted.push(["io.netty", `netty-${part}`, "4.1.138.Final"]);
+  }
   const logging = from("3.8.0") ? "2.0.13" : "1.7.36";
   if (from("3.5.0")) wanted.push(["org.slf4j", "slf4j-simple", logging]);
   return wanted;
