@@ -179,6 +179,14 @@ export interface TlsFields {
   trustStorePassword: string;
   trustStorePasswordPath: string | null;
   trustStoreType: "PEM" | "JKS" | "PKCS12" | null;
+  clientKeyStoreLocation: string | null;
+  clientKeyStorePassword: string;
+  clientKeyStorePasswordPath: string | null;
+  clientKeyStoreType: "PEM" | "JKS" | "PKCS12" | null;
+  serverTrustStoreLocation: string | null;
+  serverTrustStorePassword: string;
+  serverTrustStorePasswordPath: string | null;
+  serverTrustStoreType: "PEM" | "JKS" | "PKCS12" | null;
   protocol: "TLS" | "TLSv1.2" | "TLSv1.3" | null;
   enabledProtocols: string | null;
   cipherSuites: string | null;

@@ -146,7 +146,7 @@ const reachesJava = ({ isRemoved, isInScript, launcher, where }: Flag): boolean 
 /** Properties of the JDK that restrict TLS, and the keys after `ssl.` that do the same. */
 export const JDK_TLS: ReadonlyMap<string, readonly string[]> = new Map([
   ["com.sun.net.ssl.checkRevocation", ["crl", "ocsp"]],
-  ["javax.net.ssl.trustStore", ["trustStore.location"]],
+  ["javax.net.ssl.trustStore", ["trustStore.location", "server.trustStore.location"]],
   ["jdk.tls.server.protocols", ["enabledProtocols", "protocol"]],
   ["jdk.tls.server.cipherSuites", ["ciphersuites"]],
 ]);

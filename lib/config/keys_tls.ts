@@ -2,54 +2,61 @@
 // for clients and for members.
 
 import type { Table, TlsFields } from "./fields.ts";
-import { bool, honoured, int, maybeOneOf, name, oneOf, text } from "./values.ts";
+import { bool, honoured, int, maybeOneOf, type More, name, oneOf, text } from "./values.ts";
+
+const FROM_3_10 = "Java reads it from 3.10 on";
+
+/** The four keys of one store. None of them falls back to the key of another store. */
+function storeKeys(store: string, meaning: string, more: More<string | null> = {}) {
+  return {
+    location: honoured(`${store}.location`, name, null, "S", meaning, more),
+    password: honoured(`${store}.password`, text, "", "S", "its password", { secret: true }),
+    passwordPath: honoured(
+      `${store}.passwordPath`,
+      name,
+      null,
+      "S",
+      "file with the password; wins over the literal one",
+    ),
+    type: honoured(`${store}.type`, maybeOneOf("PEM", "JKS", "PKCS12"), null, "S", "its format", {
+      shown: "by the file's suffix: .pem, .jks, .p12",
+      remark: "BCFKS stores must be converted, for example to PKCS12",
+    }),
+  };
+}
 
 /** TLS settings exist twice, for clients (`ssl.`) and for members (`ssl.quorum.`). */
 export function tlsKeys(prefix: "ssl" | "ssl.quorum"): Table<TlsFields> {
   const who = prefix === "ssl" ? "clients" : "members";
-  const store = maybeOneOf("PEM", "JKS", "PKCS12");
-  const storeMore = {
-    shown: "by the file's suffix: .pem, .jks, .p12",
-    remark: "BCFKS stores must be converted, for example to PKCS12",
-  };
+  const keys = storeKeys(`${prefix}.keyStore`, `keys for ${who}`);
+  const trust = storeKeys(`${prefix}.trustStore`, `trusted certificates, to check ${who}`);
+  const clientKeys = storeKeys(
+    `${prefix}.client.keyStore`,
+    `keys for dialling ${prefix === "ssl" ? "a client port, as observe does" : "other members"}`,
+    { shown: `= ${prefix}.keyStore`, remark: FROM_3_10 },
+  );
+  const serverTrust = storeKeys(
+    `${prefix}.server.trustStore`,
+    `trusted certificates, to check ${who} that connect`,
+    { shown: `= ${prefix}.trustStore`, remark: FROM_3_10 },
+  );
   return {
-    keyStoreLocation: honoured(`${prefix}.keyStore.location`, name, null, "S", `keys for ${who}`),
-    keyStorePassword: honoured(`${prefix}.keyStore.password`, text, "", "S", "its password", {
-      secret: true,
-    }),
-    keyStorePasswordPath: honoured(
-      `${prefix}.keyStore.passwordPath`,
-      name,
-      null,
-      "S",
-      "file with the password; wins over the literal one",
-    ),
-    keyStoreType: honoured(`${prefix}.keyStore.type`, store, null, "S", "its format", storeMore),
-    trustStoreLocation: honoured(
-      `${prefix}.trustStore.location`,
-      name,
-      null,
-      "S",
-      `trusted certificates, to check ${who}`,
-    ),
-    trustStorePassword: honoured(`${prefix}.trustStore.password`, text, "", "S", "its password", {
-      secret: true,
-    }),
-    trustStorePasswordPath: honoured(
-      `${prefix}.trustStore.passwordPath`,
-      name,
-      null,
-      "S",
-      "file with the password; wins over the literal one",
-    ),
-    trustStoreType: honoured(
-      `${prefix}.trustStore.type`,
-      store,
-      null,
-      "S",
-      "its format",
-      storeMore,
-    ),
+    keyStoreLocation: keys.location,
+    keyStorePassword: keys.password,
+    keyStorePasswordPath: keys.passwordPath,
+    keyStoreType: keys.type,
+    trustStoreLocation: trust.location,
+    trustStorePassword: trust.password,
+    trustStorePasswordPath: trust.passwordPath,
+    trustStoreType: trust.type,
+    clientKeyStoreLocation: clientKeys.location,
+    clientKeyStorePassword: clientKeys.password,
+    clientKeyStorePasswordPath: clientKeys.passwordPath,
+    clientKeyStoreType: clientKeys.type,
+    serverTrustStoreLocation: serverTrust.location,
+    serverTrustStorePassword: serverTrust.password,
+    serverTrustStorePasswordPath: serverTrust.passwordPath,
+    serverTrustStoreType: serverTrust.type,
     protocol: honoured(
       `${prefix}.protocol`,
       maybeOneOf("TLS", "TLSv1.2", "TLSv1.3"),

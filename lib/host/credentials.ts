@@ -44,6 +44,10 @@ export interface CredentialOptions {
   readonly keyStore: StoreFile | null;
   /** Null: this side trusts no certificate. */
   readonly trustStore: StoreFile | null;
+  /** If given, it replaces {@link keyStore} when we dial. */
+  readonly clientKeyStore?: StoreFile | null;
+  /** If given, it replaces {@link trustStore} for those who dial us. */
+  readonly serverTrustStore?: StoreFile | null;
   readonly versions: readonly TlsVersion[];
   /** Names of the JDK or of OpenSSL; null: the suites with forward secrecy. */
   readonly ciphers: readonly string[] | null;
@@ -60,14 +64,28 @@ export interface Credentials {
 
 type Contexts = Readonly<Record<Side, SecureContext>>;
 
-interface Loaded {
-  readonly anchors: readonly Certificate[];
+/** What we use as one side: our keys, and the anchors by which we check the other side. */
+interface Stores {
+  readonly keyStore: StoreFile | null;
+  readonly trustStore: StoreFile | null;
+}
+
+interface Contents {
   readonly keys: readonly KeyMaterial[];
-  /** Equal for stores with the same certificates. */
-  readonly content: string;
+  readonly anchors: readonly Certificate[];
+}
+
+interface Prepared extends Contents {
   /** The choice among several keys depends on the time, so each connection makes it. */
   readonly contextFor: (side: Side, now: number) => SecureContext;
 }
+
+interface Loaded extends Readonly<Record<Side, Prepared>> {
+  /** Equal for stores with the same certificates. */
+  readonly content: string;
+}
+
+const OTHER = { server: "client", client: "server" } as const;
 
 const NEWLINE = Uint8Array.of(10);
 const LOOK_EVERY: Millis = 1000;
@@ -79,6 +97,7 @@ export const isDeno = "deno" in process.versions;
 
 export class CredentialFiles {
   readonly #options: CredentialOptions;
+  readonly #stores: Readonly<Record<Side, Stores>>;
   readonly #note: Trace["note"];
   #current: Loaded;
   #seen: string;
@@ -91,6 +110,11 @@ export class CredentialFiles {
   constructor(options: CredentialOptions, note: Trace["note"]) {
     refuseOldDeno(process.versions.deno);
     this.#options = options;
+    const { keyStore, trustStore, clientKeyStore, serverTrustStore } = options;
+    this.#stores = {
+      server: { keyStore, trustStore: serverTrustStore ?? trustStore },
+      client: { keyStore: clientKeyStore ?? keyStore, trustStore },
+    };
     this.#note = note;
     this.#seen = this.#fingerprint();
     this.#current = this.#load();
@@ -103,17 +127,23 @@ export class CredentialFiles {
       this.#lookedAt = now;
       this.#look();
     }
-    return { context: this.#current.contextFor(side, now), anchors: this.#current.anchors };
+    const { contextFor, anchors } = this.#current[side];
+    return { context: contextFor(side, now), anchors };
   }
 
-  /** When the certificate that new connections get expires; null without one. */
+  /** When the first of the certificates that new connections get expires; null without one. */
   get endsAt(): Millis | null {
-    const { keys, anchors } = this.#current;
+    const ends = this.#shown(this.#current).map(({ chain, anchors }) => endOfChain(chain, anchors));
+    return ends.length === 0 ? null : Math.min(...ends);
+  }
+
+  /** The chains that we show now, each with the anchors by which a server like us checks it. */
+  #shown(loaded: Loaded) {
     const sides: Side[] = this.#options.isMember === true ? ["server", "client"] : ["server"];
-    const chosen = sides.flatMap((side) => chooseKey(keys, side, Date.now()) ?? []);
-    return chosen.length === 0
-      ? null
-      : Math.min(...chosen.map(({ chain }) => endOfChain(chain, anchors)));
+    return sides.flatMap((side) => {
+      const chain = chooseKey(loaded[side].keys, side, Date.now())?.chain;
+      return chain === undefined ? [] : { side, chain, anchors: loaded[OTHER[side]].anchors };
+    });
   }
 
   /** Reloads changed stores if that is allowed. Null: the files have what is in use. */
@@ -130,7 +160,7 @@ export class CredentialFiles {
 
   #compare(): string | null {
     try {
-      const isSame = contentOf(...this.#read()) === this.#current.content;
+      const isSame = contentOf(this.#read()) === this.#current.content;
       return isSame ? null : "have changed, but the old ones are still in use";
     } catch (error) {
       if (!(error instanceof Fault)) throw error;
@@ -138,12 +168,15 @@ export class CredentialFiles {
     }
   }
 
-  #read(): [KeyMaterial[], Certificate[]] {
-    const { keyStore, trustStore } = this.#options;
-    return [
-      keyStore === null ? [] : readStore(keyStore, readKeyStore),
-      trustStore === null ? [] : readStore(trustStore, readTrustStore),
-    ];
+  /** Both sides get the same object if they have the same stores. */
+  #read(): Record<Side, Contents> {
+    const read = ({ keyStore, trustStore }: Stores): Contents => ({
+      keys: keyStore === null ? [] : readStore(keyStore, readKeyStore),
+      anchors: trustStore === null ? [] : readStore(trustStore, readTrustStore),
+    });
+    const server = read(this.#stores.server);
+    const isSplit = Boolean(this.#options.clientKeyStore ?? this.#options.serverTrustStore);
+    return { server, client: isSplit ? read(this.#stores.client) : server };
   }
 
   #look(): void {
@@ -167,14 +200,16 @@ export class CredentialFiles {
     this.#seen = seen;
   }
 
+  #files(): StoreFile[] {
+    const { keyStore, trustStore, clientKeyStore, serverTrustStore } = this.#options;
+    return [keyStore, trustStore, clientKeyStore, serverTrustStore].flatMap((store) => store ?? []);
+  }
+
   #paths(): string[] {
-    const { keyStore, trustStore } = this.#options;
-    return [keyStore, trustStore].flatMap((store) =>
-      store === null ? [] : [
-        ...(store.parts ?? [store.path]).filter((part) => typeof part === "string"),
-        ...(store.passwordPath === null ? [] : [store.passwordPath]),
-      ]
-    );
+    return this.#files().flatMap((store) => [
+      ...(store.parts ?? [store.path]).filter((part) => typeof part === "string"),
+      ...(store.passwordPath === null ? [] : [store.passwordPath]),
+    ]);
   }
 
   #fingerprint(): string {
@@ -189,14 +224,24 @@ export class CredentialFiles {
   }
 
   #load(): Loaded {
-    const [found, anchors] = this.#read();
-    const first = chooseKey(found, "server", Date.now());
-    const usual = contextsOf(first, anchors, this.#options);
+    const found = this.#read();
+    const server = this.#prepare("server", found.server);
+    const client = found.client === found.server ? server : this.#prepare("client", found.client);
+    const loaded = { server, client, content: contentOf(found) };
+    this.#warnOfOpenBlocks();
+    this.#warnOfRefusals(loaded);
+    return loaded;
+  }
+
+  #prepare(use: Side, { keys: found, anchors }: Contents): Prepared {
+    const options = { ...this.#options, ...this.#stores[use] };
+    const first = chooseKey(found, use, Date.now());
+    const usual = contextsOf(first, anchors, options);
     const keys = found.flatMap((key) => {
       try {
         return [{
           ...key,
-          contexts: key === first ? usual : contextsOf(key, anchors, this.#options),
+          contexts: key === first ? usual : contextsOf(key, anchors, options),
         }];
       } catch (error) {
         this.#note("warn", "tls", "one of several keys is left out", {
@@ -206,20 +251,17 @@ export class CredentialFiles {
         return [];
       }
     });
-    this.#warnOfOpenBlocks();
-    this.#warnOfRefusals(keys, anchors);
     return {
       anchors,
       keys,
-      content: contentOf(found, anchors),
       contextFor: (side, now) => (chooseKey(keys, side, now)?.contexts ?? usual)[side],
     };
   }
 
   /** Earlier releases used the rest of such a store, so it is not refused. */
   #warnOfOpenBlocks(): void {
-    for (const store of [this.#options.keyStore, this.#options.trustStore]) {
-      if (store?.type !== "PEM" || !readStore(store, hasOpenBlock)) continue;
+    for (const store of this.#files()) {
+      if (store.type !== "PEM" || !readStore(store, hasOpenBlock)) continue;
       this.#note("warn", "tls", "a part of this store is left out; the file may be cut short", {
         why: "a block has no END line",
         file: store.path,
@@ -227,39 +269,31 @@ export class CredentialFiles {
     }
   }
 
-  #warnOfRefusals(keys: readonly KeyMaterial[], anchors: readonly Certificate[]): void {
-    const { keyStore, isMember = false } = this.#options;
-    const file = keyStore?.path ?? "";
-    const now = Date.now();
-    const sides: Side[] = isMember ? ["server", "client"] : ["server"];
-    const unfit = sides.map((side) => {
-      const own = chooseKey(keys, side, now)?.chain[0];
-      return own && (keyWeakness(own.publicKey) ?? useProblem(own, side));
-    });
-    for (const why of new Set(unfit)) {
-      if (why) this.#note("warn", "tls", "others may refuse our own certificate", { why, file });
-    }
-    for (const { chain } of new Set(sides.flatMap((side) => chooseKey(keys, side, now) ?? []))) {
+  #warnOfRefusals(loaded: Loaded): void {
+    // One certificate often serves both sides, and each of its faults is told once.
+    const told = new Set<string>();
+    for (const { side, chain, anchors } of this.#shown(loaded)) {
       const [own] = chain;
-      if (own.notAfter < now) {
-        this.#note("warn", "tls", "our own certificate has expired; others will refuse it", {
-          expired: own.lastDay,
-          file,
-        });
+      const file = this.#stores[side].keyStore?.path ?? "";
+      const warn = (text: string, detail: Record<string, string>): void => {
+        const line = JSON.stringify([text, detail, file]);
+        if (!told.has(line)) this.#note("warn", "tls", text, { ...detail, file });
+        told.add(line);
+      };
+      const unfit = keyWeakness(own.publicKey) ?? useProblem(own, side);
+      if (unfit !== null) warn("others may refuse our own certificate", { why: unfit });
+      if (own.notAfter < Date.now()) {
+        warn("our own certificate has expired; others will refuse it", { expired: own.lastDay });
       }
-      if (!isMember) continue;
+      if (this.#options.isMember !== true) continue;
       const why = chainSignatureProblem(chain, anchors);
       if (why !== null) {
-        this.#note("warn", "tls", "this member refuses certificates that are signed like its own", {
-          why,
-          file,
-        });
+        warn("this member refuses certificates that are signed like its own", { why });
       }
       const form = formProblem(own);
       if (form === null) continue;
-      this.#note("warn", "tls", "members that run zkpeer on Deno will refuse our own certificate", {
+      warn("members that run zkpeer on Deno will refuse our own certificate", {
         why: `${form}; ${STRICT_FORM_HINT}`,
-        file,
       });
     }
   }
@@ -379,8 +413,10 @@ export const SAFE_CONTEXT = {
 
 const pemOf = ({ der }: Certificate): string => pemText("CERTIFICATE", der);
 
-const contentOf = (keys: readonly KeyMaterial[], anchors: readonly Certificate[]): string =>
-  [...keys.flatMap(({ chain }) => chain), ...anchors].map(pemOf).join("");
+const contentOf = ({ server, client }: Record<Side, Contents>): string =>
+  [server, client].map(({ keys, anchors }) =>
+    [...keys.flatMap(({ chain }) => chain), ...anchors].map(pemOf).join("")
+  ).join();
 
 /** Throws Fault "CONFIG" with the file and the cause. */
 export function readStore<T>(

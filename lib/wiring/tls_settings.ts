@@ -6,8 +6,12 @@
 
 import { Fault } from "../base/errors.ts";
 import type { Config, TlsSettings } from "../config/config.ts";
-import type { MetricsTls } from "../config/prometheus.ts";
-import { CredentialFiles, type StoreFile, type TlsVersion } from "../host/credentials.ts";
+import {
+  CredentialFiles,
+  type CredentialOptions,
+  type StoreFile,
+  type TlsVersion,
+} from "../host/credentials.ts";
 import { RevocationProofs } from "../host/revocation_proofs.ts";
 import { type TlsPolicy, TlsSecurity } from "../host/tls.ts";
 import type { CertificateEnd, Certificates, Trace } from "../ports.ts";
@@ -26,13 +30,20 @@ export interface ServerSecurity {
 
 type Prefix = "ssl" | "ssl.quorum" | "metricsProvider.ssl";
 
-/** The settings for stores and protocols. */
+/** The stores, by the beginning of their fields, with their names in keys. */
+const STORES = {
+  keyStore: "keyStore",
+  trustStore: "trustStore",
+  clientKeyStore: "client.keyStore",
+  serverTrustStore: "server.trustStore",
+} as const;
+
+type Store = keyof typeof STORES;
+
+/** The port for metrics has only the first two stores. */
 type StoreSettings =
-  & Omit<
-    MetricsTls,
-    "keyStorePasswordPath" | "trustStorePasswordPath" | "protocol" | "clientAuth" | "isShared"
-  >
-  & Pick<TlsSettings, "keyStorePasswordPath" | "trustStorePasswordPath" | "protocol">;
+  & Pick<TlsSettings, "protocol" | "enabledProtocols" | "cipherSuites">
+  & Partial<Pick<TlsSettings, `${Store}${"Location" | "Password" | "PasswordPath" | "Type"}`>>;
 
 /** Loads every store that the configuration needs. */
 export function serverSecurity(config: Config, note: Trace["note"]): ServerSecurity {
@@ -45,31 +56,35 @@ export function serverSecurity(config: Config, note: Trace["note"]): ServerSecur
 
   const forMembers = hasMemberTls
     ? filesOf(quorumTls, "ssl.quorum", {
+      ...memberStores(config),
       reloads: config.sslQuorumReloadCertFiles,
-      needsTrust: true,
       isMember: true,
     }, note)
     : null;
-  // Java's AdminServer reads its stores once.
+  // Java's AdminServer reads its stores once, and 3.10 does not give it `server.trustStore`.
   const forAdmin = hasAdminTls
-    ? filesOf(
-      quorumTls,
-      "ssl.quorum",
-      { reloads: false, needsTrust: config.adminNeedClientAuth },
-      note,
-    )
+    ? filesOf(quorumTls, "ssl.quorum", {
+      ...portStores(quorumTls, "ssl.quorum", "trustStore", config.adminNeedClientAuth),
+      reloads: false,
+    }, note)
     : null;
   const forClients = hasClientTls
-    ? filesOf(tls, "ssl", { reloads: true, needsTrust: tls.clientAuth !== "none" }, note)
+    ? filesOf(tls, "ssl", {
+      ...portStores(tls, "ssl", trustOfServer(tls), tls.clientAuth !== "none"),
+      reloads: true,
+    }, note)
     : null;
 
   const metricsTls = config.prometheus?.tls ?? null;
-  const forMetrics = metricsTls === null ? null : filesOf(
-    metricsTls,
-    "metricsProvider.ssl",
-    { reloads: true, needsTrust: metricsTls.clientAuth !== "none" },
-    note,
-  );
+  const forMetrics = metricsTls === null ? null : filesOf(metricsTls, "metricsProvider.ssl", {
+    ...portStores(
+      metricsTls,
+      "metricsProvider.ssl",
+      "trustStore",
+      metricsTls.clientAuth !== "none",
+    ),
+    reloads: true,
+  }, note);
 
   const secure = (files: CredentialFiles | null, policy: TlsPolicy): TlsSecurity | null =>
     files === null ? null : new TlsSecurity(files, policy, proofs, note);
@@ -163,7 +178,7 @@ const NAME_CHECKS = ["ssl.quorum.hostnameVerification", "ssl.quorum.clientHostna
 /** The trust store of an x509 provider on a server that has no TLS port for clients. */
 function providerFiles(config: Config, note: Trace["note"]): CredentialFiles | null {
   const trustStore = config.authSchemes.has("x509")
-    ? storeOf(config.tls, "ssl", "trustStore")
+    ? storeOf(config.tls, "ssl", trustOfServer(config.tls))
     : null;
   if (trustStore === null) return null;
   const options = { keyStore: null, trustStore, versions: VERSIONS, ciphers: null, reloads: true };
@@ -190,44 +205,76 @@ const policyOf = (settings: TlsSettings) => ({
   handshakesMax: -1,
 });
 
-function filesOf(
+type Stores = Pick<CredentialOptions, Store>;
+
+/** The store that decides who may connect (tls-sasl.md 3). */
+const trustOfServer = (settings: TlsSettings): Store =>
+  settings.serverTrustStoreLocation === null ? "trustStore" : "serverTrustStore";
+
+/** The stores of a port on which we only accept connections. */
+function portStores(
   settings: StoreSettings,
   prefix: Prefix,
-  { needsTrust, ...use }: { reloads: boolean; needsTrust: boolean; isMember?: boolean },
-  note: Trace["note"],
-): CredentialFiles {
+  trust: Store,
+  needsTrust: boolean,
+): Stores {
   const keyStore = storeOf(settings, prefix, "keyStore");
-  const trustStore = storeOf(settings, prefix, "trustStore");
+  const trustStore = storeOf(settings, prefix, trust);
   if (keyStore === null) {
     throw new Fault("CONFIG", `${prefix}.keyStore.location is not set, and TLS needs it`);
   }
-  if (needsTrust && trustStore === null) {
-    throw new Fault("CONFIG", `${prefix}.trustStore.location is not set`, {
-      hint: "certificates of the other side are checked against it",
-    });
-  }
-  const ciphers = settings.cipherSuites?.split(",").map((name) => name.trim()).filter((n) => n);
-  const versions = versionsOf(settings, prefix, note);
-  const options = { keyStore, trustStore, versions, ciphers: ciphers ?? null, ...use };
-  return new CredentialFiles(options, note);
+  if (needsTrust && trustStore === null) throw noTrustStore(prefix);
+  return { keyStore, trustStore };
 }
 
-function storeOf(
+const noTrustStore = (prefix: Prefix): Fault =>
+  new Fault("CONFIG", `${prefix}.trustStore.location is not set`, {
+    hint: "certificates of the other side are checked against it",
+  });
+
+/** A member needs only the stores of the directions in which it speaks TLS. */
+function memberStores({ quorumTls, sslQuorum, isGuest }: Config): Stores {
+  const store = (which: Store): StoreFile | null => storeOf(quorumTls, "ssl.quorum", which);
+  const accepting = (trust: Store): Stores => portStores(quorumTls, "ssl.quorum", trust, true);
+  if (!sslQuorum) return accepting(trustOfServer(quorumTls));
+  const clientKeyStore = store("clientKeyStore");
+  if (!isGuest) {
+    return {
+      ...accepting("trustStore"),
+      clientKeyStore,
+      serverTrustStore: store("serverTrustStore"),
+    };
+  }
+  // Nobody dials a guest.
+  if (clientKeyStore === null) return accepting("trustStore");
+  const trustStore = store("trustStore");
+  if (trustStore === null) throw noTrustStore("ssl.quorum");
+  return { keyStore: null, clientKeyStore, trustStore };
+}
+
+function filesOf(
   settings: StoreSettings,
   prefix: Prefix,
-  which: "keyStore" | "trustStore",
-): StoreFile | null {
-  const path = settings[`${which}Location`];
+  use: Omit<CredentialOptions, "versions" | "ciphers">,
+  note: Trace["note"],
+): CredentialFiles {
+  const ciphers = settings.cipherSuites?.split(",").map((name) => name.trim()).filter((n) => n);
+  const versions = versionsOf(settings, prefix, note);
+  return new CredentialFiles({ versions, ciphers: ciphers ?? null, ...use }, note);
+}
+
+function storeOf(settings: StoreSettings, prefix: Prefix, which: Store): StoreFile | null {
+  const path = settings[`${which}Location`] ?? null;
   if (path === null) return null;
   const type = settings[`${which}Type`] ?? typeBySuffix(path);
   if (type === null) {
     throw new Fault("CONFIG", "the type of this store cannot be told by its name", {
       where: path,
-      hint: `set ${prefix}.${which}.type to PEM, JKS or PKCS12`,
+      hint: `set ${prefix}.${STORES[which]}.type to PEM, JKS or PKCS12`,
     });
   }
-  const password = settings[`${which}Password`];
-  return { path, type, password, passwordPath: settings[`${which}PasswordPath`] };
+  const password = settings[`${which}Password`] ?? "";
+  return { path, type, password, passwordPath: settings[`${which}PasswordPath`] ?? null };
 }
 
 const VERSIONS: readonly TlsVersion[] = ["TLSv1.2", "TLSv1.3"];

@@ -111,6 +111,12 @@ it("--client and --compare use TLS and SASL, from options or from a member's fil
       const byFile = await compare(0, file, "--ask", connectString, "--sasl", "u:p");
       assert.equal(byFile.match(allRead)?.length, 2, byFile);
       assert.match(await compare(1, file, "--ask", connectString), /cannot be read/);
+      const foreign = pemStore(join(dir, "foreign.pem"), issue({ name: "listener" }));
+      const split = [`ssl.keyStore.location=${foreign}`, `ssl.client.keyStore.location=${own}`];
+      const secure = `secureClientPort=${members[0].port}`;
+      writeFileSync(file, [lines, secure, stores[1], ...split].join("\n"));
+      const byClientKeys = await compare(0, file, "--ask", connectString, "--sasl", "u:p");
+      assert.equal(byClientKeys.match(allRead)?.length, 2, byClientKeys);
     } finally {
       await ensemble.stop();
     }

@@ -11,6 +11,7 @@ import { javaUnavailable } from "../support/servers/java.ts";
 const TRIALS = [
   { seed: 1, java: "3.9.5", check: "none", trustStore: "jks", mixtures: 20 },
   { seed: 2, java: "3.9.6", check: "ocsp", trustStore: "p12", mixtures: 20 },
+  { seed: 3, java: "3.10.0", check: "crl", trustStore: "jks", mixtures: 20, isSplit: true },
 ];
 
 describe("certificates beside Java", { skip: javaUnavailable() ?? false }, () => {

@@ -77,6 +77,20 @@ export const GUARD_MUTANTS = rows<string>(
   ],
   // security.md
   [
+    "the trust store for dialling lets members in",
+    "host/credentials.ts",
+    "serverTrustStore ?? trustStore }",
+    "trustStore }",
+    "host/split_stores",
+  ],
+  [
+    "the trust store for dialling lets clients in",
+    "wiring/tls_settings.ts",
+    "settings.serverTrustStoreLocation === null",
+    "settings.trustStoreLocation !== null",
+    "host/split_stores",
+  ],
+  [
     "a clear list outweighs one that revokes",
     "tls/chain.ts",
     "if (problems.includes(REVOKED)) return REVOKED;",

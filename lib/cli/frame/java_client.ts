@@ -56,7 +56,8 @@ export function tlsOf(property: Property, io: CliIo): ClientTls {
   for (const name of ["protocol", "enabledProtocols", "ciphersuites"].filter(ssl)) {
     io.stderr.write(`warning: zookeeper.ssl.${name} is ignored; TLS 1.2 or 1.3 is used\n`);
   }
-  const [trust, key] = ["trustStore", "keyStore"].map((store) => {
+  const own = ssl("client.keyStore.location") === null ? "keyStore" : "client.keyStore";
+  const [trust, key] = ["trustStore", own].map((store) => {
     const [path, type, password, passwordPath] = ["location", "type", "password", "passwordPath"]
       .map((name) => ssl(`${store}.${name}`) ?? undefined);
     return {

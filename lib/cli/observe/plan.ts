@@ -117,12 +117,15 @@ function withStoresOf(
     return remote;
   };
   if (tls.trustStoreLocation === null) return without("ssl.trustStore.location is not set");
+  const own = tls.clientKeyStoreLocation === null ? "keyStore" : "clientKeyStore";
   try {
     const secured = hostRemote({
       trustStore: tls.trustStoreLocation,
       trustStorePassword: password(tls.trustStorePasswordPath, tls.trustStorePassword),
-      keyStore: tls.keyStoreLocation ?? undefined,
-      keyStorePassword: password(tls.keyStorePasswordPath, tls.keyStorePassword),
+      trustStoreType: tls.trustStoreType ?? undefined,
+      keyStore: tls[`${own}Location`] ?? undefined,
+      keyStorePassword: password(tls[`${own}PasswordPath`], tls[`${own}Password`]),
+      keyStoreType: tls[`${own}Type`] ?? undefined,
       checksHost: tls.hostnameVerification,
     });
     return { ...remote, ...secured };

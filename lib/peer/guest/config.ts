@@ -134,7 +134,8 @@ const isGiven = ({ settings = [] }: GuestOptions, key: string): boolean =>
 export function servesOnlyTls({ membership, clientPort, secureClientPort, tls }: Config): boolean {
   const ports = [{ clientPort, secureClientPort }, ...membership.members.values()];
   return ports.every((each) => each.clientPort === null) &&
-    (tls.keyStoreLocation !== null || ports.some((each) => each.secureClientPort !== null));
+    ((tls.keyStoreLocation ?? tls.clientKeyStoreLocation) !== null ||
+      ports.some((each) => each.secureClientPort !== null));
 }
 
 function clientPorts(read: Config, options: GuestOptions): Pick<Config, "client" | "secureClient"> {

@@ -22,6 +22,8 @@ export interface TlsTrial {
   readonly check: "none" | "crl" | "ocsp";
   readonly trustStore: "jks" | "p12" | "pem";
   readonly mixtures: number;
+  /** The trust store is `ssl.server.trustStore` of 3.10, and `ssl.trustStore` trusts a stranger. */
+  readonly isSplit?: boolean;
 }
 
 const RUNTIMES = ["deno", "node"] as const;
@@ -49,6 +51,13 @@ export async function tlsTrial(probe: TlsProbe, trial: TlsTrial): Promise<string
       else response.end(file);
     });
     const settings = await settingsOf(probe, trial, cases, dir, random);
+    if (trial.isSplit) {
+      const authority = issue({ name: "public", isCa: true });
+      settings["ssl.trustStore.location"] = pemTrust(join(dir, "public.pem"), authority);
+      const signer = issue({ name: "stranger", issuer: authority });
+      const shown = { protocol: "TLSv1.3", chain: [signer.der], signer };
+      cases.push({ title: "only ssl.trustStore trusts it", shown, rows: [], inOrder: null });
+    }
     mkdirSync(join(dir, "java"));
     servers.push(await standalone(await prepare(trial.java), { dir: join(dir, "java"), settings }));
     for (const runtime of RUNTIMES) {
@@ -93,7 +102,7 @@ async function compare(probe, cases, [java, ...ours]): Promise<string[]> {
 }
 
 /** The key store has one fit key among others, in an order of the seed. */
-async function settingsOf(probe, { check, trustStore }, cases, dir, random) {
+async function settingsOf(probe, { check, trustStore, isSplit }, cases, dir, random) {
   const issuer = issue({ name: "servers", isCa: true });
   const own = issue({ name: "server", issuer });
   const keys = [
@@ -106,6 +115,7 @@ async function settingsOf(probe, { check, trustStore }, cases, dir, random) {
   const trusted = cases.flatMap((one) => one.trusted);
   if (trustStore === "pem") pemTrust(trustPath, ...trusted);
   else await probe.store(trustPath, cases.flatMap((one) => one.keyEntries), trusted);
+  const trust = isSplit ? "ssl.server.trustStore" : "ssl.trustStore";
   return {
     "client.portUnification": "true",
     serverCnxnFactory: "org.apache.zookeeper.server.NettyServerCnxnFactory",
@@ -113,8 +123,8 @@ async function settingsOf(probe, { check, trustStore }, cases, dir, random) {
     "ssl.enabledProtocols": "TLSv1.2,TLSv1.3",
     "ssl.keyStore.location": await probe.store(keyPath, keys, [earlier]),
     "ssl.keyStore.password": ASCII_PASSWORD,
-    "ssl.trustStore.location": trustPath,
-    "ssl.trustStore.password": ASCII_PASSWORD,
+    [`${trust}.location`]: trustPath,
+    [`${trust}.password`]: ASCII_PASSWORD,
     ...(check === "none" ? {} : { [`ssl.${check}`]: "true" }),
   };
 }
