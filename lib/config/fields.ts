@@ -96,6 +96,8 @@ export interface ClientFields {
   enableEagerAclCheck: boolean;
   globalOutstandingLimit: number;
   largeRequestThreshold: number;
+  multiReadMaxOps: number;
+  multiReadMaxBytes: number;
   largeRequestMaxBytes: number;
   fourLetterWords: readonly string[];
   throttleTokens: number;

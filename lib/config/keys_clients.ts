@@ -75,6 +75,22 @@ export const CLIENTS: Table<ClientFields> = {
     "S",
     "total size of pending large requests; above it a connection is closed",
   ),
+  multiReadMaxOps: honoured(
+    "multiRead.maxOps",
+    int(),
+    0,
+    "S",
+    "refuse a multiRead with more parts; 0 or less = no limit",
+    { remark: "Java has 1000 from 3.9.7 on" },
+  ),
+  multiReadMaxBytes: honoured(
+    "multiRead.maxResponseBytes",
+    long(),
+    0,
+    "S",
+    "refuse a multiRead whose data and names have more bytes; 0 or less = only our own limit",
+    { remark: "Java has 64 MiB from 3.9.7 on; our own limit is 64 MiB for the whole reply" },
+  ),
   fourLetterWords: honoured(
     "4lw.commands.whitelist",
     list,

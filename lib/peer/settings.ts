@@ -107,6 +107,8 @@ export function serverOptions(config: Config): ServerOptions {
       throttledOpWaitMs: config.throttledOpWaitMs,
       largeRequestThreshold: config.largeRequestThreshold,
       largeRequestMaxBytes: config.largeRequestMaxBytes,
+      multiReadMaxOps: config.multiReadMaxOps,
+      multiReadMaxBytes: config.multiReadMaxBytes,
       tokens: config.throttleTokens,
       tokenFillMs: config.throttleFillTimeMs,
       tokenFillCount: config.throttleFillCount,

@@ -236,6 +236,11 @@ export class Reads {
     const tree = this.#tree;
     const reads = readMultiReads(input);
     const start = out.size;
+    const { multiReadMaxOps, multiReadMaxBytes } = this.#state.options.throttle;
+    if (multiReadMaxOps > 0 && (reads?.length ?? 0) > multiReadMaxOps) {
+      return ErrorCode.BADARGUMENTS;
+    }
+    let bytes = 0;
     let err = reads === null ? ErrorCode.MARSHALLINGERROR as number : 0;
     for (const { type, path } of reads ?? []) {
       if (out.size - start > this.#multiReadMax) return this.#tooLong(conn, out, start);
@@ -251,14 +256,18 @@ export class Reads {
         continue;
       }
       writeMultiHeader(out, { type, done: false, err: 0 });
-      if (type === OpCode.getChildren) {
-        if (this.#writeChildren(conn, node, out)) continue;
+      const contentAt = out.size + INT_SIZE;
+      if (type === OpCode.getData) tree.writeData(node, out);
+      else if (!this.#writeChildren(conn, node, out)) {
         out.rewind(start);
         return ErrorCode.MARSHALLINGERROR;
-      } else {
-        tree.writeData(node, out);
-        tree.writeStat(node, out);
       }
+      bytes += out.size - contentAt;
+      if (multiReadMaxBytes > 0 && bytes > multiReadMaxBytes) {
+        out.rewind(start);
+        return ErrorCode.BADARGUMENTS;
+      }
+      if (type === OpCode.getData) tree.writeStat(node, out);
     }
     writeMultiHeader(out, MULTI_END);
     return err;

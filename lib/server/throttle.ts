@@ -21,6 +21,9 @@ export interface ThrottleOptions {
   /** A request with more bytes is large; −1: no request is. */
   readonly largeRequestThreshold: number;
   readonly largeRequestMaxBytes: number;
+  /** Most parts of a multiRead, and most bytes of their data and names; 0 or less: no limit. */
+  readonly multiReadMaxOps: number;
+  readonly multiReadMaxBytes: number;
   /** `connection_throttle_tokens` and the rest; 0: off. */
   readonly tokens: number;
   readonly tokenFillMs: number;

@@ -52,6 +52,8 @@ export function defaultServerOptions(auth: AuthOptions, tickTimeMs = 3000): Serv
       throttledOpWaitMs: 0,
       largeRequestThreshold: -1,
       largeRequestMaxBytes: 100 * 1024 * 1024,
+      multiReadMaxOps: 0,
+      multiReadMaxBytes: 0,
       tokens: 0,
       tokenFillMs: 1,
       tokenFillCount: 1,
