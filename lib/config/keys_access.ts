@@ -253,6 +253,7 @@ export const ACCESS_REST: readonly Key[] = [
     "principals contain the members' host names as configured",
   ),
   ignored("kerberos.minReLoginTimeMs", long(), 60000, "S", OWN_TICKETS),
+  ignored("kerberos.shutdownTimeoutMs", long(), 5000, "S", OWN_TICKETS),
   ignored(
     "requireKerberosConfig",
     bool,
@@ -272,6 +273,7 @@ export const ACCESS_REST: readonly Key[] = [
     "disableAutoWatchReset",
     "sasl.client",
     "sasl.client.username",
+    "sasl.client.allowReverseDnsLookup",
     "sasl.client.canonicalize.hostname",
     "sasl.clientconfig",
     "server.principal",

@@ -1,0 +1,35 @@
+// Each setting of each supported release has a row in our table of keys, which implements it,
+// refuses it or says why it has no effect. An unknown key gets only a warning, and may open a port.
+
+import assert from "node:assert/strict";
+import { dirname } from "node:path";
+import { it } from "node:test";
+import { KEYS } from "../../lib/config/keys_access.ts";
+import { compareVersions, javaUnavailable, prepare } from "../support/servers/java.ts";
+import { assertKnown, namesInJars } from "../support/servers/java_properties.ts";
+import { newestAndSlice } from "../support/slice.ts";
+
+const RELEASES = [
+  "3.4.14",
+  "3.5.10",
+  "3.6.4",
+  "3.7.2",
+  "3.8.7",
+  "3.9.5",
+  "3.9.6",
+  "3.9.7",
+  "3.10.0",
+];
+
+for (const release of newestAndSlice(RELEASES)) {
+  const skip = javaUnavailable(release) ?? false;
+  it(`the table of keys has every setting of Java ${release}`, { skip }, async () => {
+    const { classpath } = await prepare(release);
+    const names = namesInJars(dirname(classpath.split(":")[0]));
+    assertKnown(names);
+    if (compareVersions(release, "3.10.0") < 0) return;
+    // Java puts these names together while it runs, so the search could miss them most easily.
+    const tls = KEYS.filter(({ name }) => name.startsWith("ssl."));
+    assert.deepEqual(tls.filter(({ property }) => !names.has(property)), []);
+  });
+}
