@@ -42,12 +42,14 @@ export function changedMembership(
     : full(asked.newMembers, rules);
   if (typeof next === "number") return next;
   if (votersOf(next).length < (rules.standaloneEnabled ? 2 : 1)) return ErrorCode.BADARGUMENTS;
-  // Releases before 3.10 cannot read a third part, and such members would leave the ensemble.
-  if ([...next.members.values()].some((member) => member.secureClientPort !== null)) {
-    return ErrorCode.BADARGUMENTS;
-  }
+  // Releases before 3.10 cannot read a third part, and such members would leave the ensemble. Once
+  // a line has one, all members have shown that they can.
+  if (hasSecurePorts(next) && !hasSecurePorts(current)) return ErrorCode.BADARGUMENTS;
   return { ...next, version };
 }
+
+const hasSecurePorts = ({ members }: Membership): boolean =>
+  [...members.values()].some((member) => member.secureClientPort !== null);
 
 function full(text: string, rules: ReconfigRules): Membership | number {
   let next: Membership;
@@ -86,7 +88,7 @@ function incremental(
     } catch (error) {
       return refusalOf(error);
     }
-    if (member.clientPort === null) return ErrorCode.BADARGUMENTS;
+    if ((member.clientPort ?? member.secureClientPort) === null) return ErrorCode.BADARGUMENTS;
     members.delete(sid);
     if (collides(member, members.values())) return ErrorCode.BADARGUMENTS;
     members.set(sid, member);
@@ -118,9 +120,12 @@ function placesOf(member: Member): { host: string; port: number }[] {
     { host, port: quorumPort },
     { host, port: electionPort },
   ]);
-  const { clientHost, clientPort } = member;
+  const { clientHost, clientPort, secureClientHost, secureClientPort } = member;
   if (clientHost !== null && clientPort !== null) {
     places.push({ host: clientHost, port: clientPort });
+  }
+  if (secureClientHost !== null && secureClientPort !== null) {
+    places.push({ host: secureClientHost, port: secureClientPort });
   }
   return places;
 }

@@ -41,6 +41,7 @@ import type { TreeDifference } from "../tree/digest_check.ts";
 import type { Tree, TreeOptions } from "../tree/tree.ts";
 import { AdminServer, type AdminServers } from "./operators/admin.ts";
 import { auditOf } from "./operators/audit.ts";
+import { followLine } from "./links/client_line.ts";
 import { ClientListener } from "./links/clients.ts";
 import type { ArrivalRules } from "./links/lobby.ts";
 import { AuthenticatedNetwork, MemberSasl } from "./links/member_sasl.ts";
@@ -153,6 +154,8 @@ export class Peer implements RoleContext {
   /** Null before the start, and on a guest. */
   selfTest: SelfTest | null = null;
   readonly #clientPorts: readonly ClientListener[];
+  /** This member's line, once a membership other than that of the start is in force. */
+  #ownLine: Member | null = null;
   readonly #ids: SessionIds;
   /** Sessions of this server alone; null when they are off (client.md 7.4). */
   readonly #local: SessionTracker | null;
@@ -602,14 +605,10 @@ export class Peer implements RoleContext {
     this.serve(null);
   }
 
-  /** A port that the membership does not name does not change. */
-  moveClients({ clientHost, clientPort, secureClientHost, secureClientPort }: Member): void {
-    for (const listener of this.#clientPorts) {
-      const [host, port] = listener.isSecure
-        ? [secureClientHost, secureClientPort]
-        : [clientHost, clientPort];
-      if (host !== null && port !== null) listener.move({ host, port });
-    }
+  moveClients(own: Member): void {
+    const before = this.#ownLine ?? this.config.membership.members.get(own.sid);
+    this.#ownLine = own;
+    followLine(this.#clientPorts, before, own, this.#ports.note);
   }
 
   ended(why: string): void {

@@ -81,6 +81,28 @@ describe("an incremental reconfig", () => {
     assert.equal(ask({ leavingServers: "1,2,3" }, THREE, false), BADARGUMENTS);
   });
 
+  describe("in an ensemble whose lines have TLS ports, as Java 3.10 answers", () => {
+    const SECURE = THREE.replaceAll("0.0.0.0:9", "0.0.0.0:9;x:10");
+    const [one, two, observer] = [ONE, TWO, OBSERVER].map((line) => `${line};x:10`);
+    const four = "server.4=d:1:2:participant";
+    const joins = (ports) => ask({ joiningServers: `${four};${ports}` }, SECURE);
+
+    it("removes a member, and takes a whole new list", () => {
+      assert.equal(ask({ leavingServers: "3" }, SECURE), lines(one, two));
+      assert.equal(ask({ newMembers: `${ONE};9;x:10,${TWO};9;x:10` }, SECURE), lines(one, two));
+    });
+
+    it("adds a member with both client ports, or with one of them", () => {
+      assert.equal(joins("9;d:10"), lines(one, two, observer, `${four};d:10`));
+      assert.equal(joins(";d:10"), lines(one, two, observer, `${four};;d:10`));
+      assert.equal(joins("9"), lines(one, two, observer, four));
+    });
+
+    it("refuses a member without a client port, or with the TLS address of another", () => {
+      for (const ports of [";", "9;x:10", "x:10"]) assert.equal(joins(ports), BADARGUMENTS, ports);
+    });
+  });
+
   it("is refused in an ensemble with groups", () => {
     assert.equal(ask({ leavingServers: "3" }, GROUPED), BADARGUMENTS);
   });

@@ -88,6 +88,10 @@ export class ClientListener {
     return this.#options.secure;
   }
 
+  get isListening(): boolean {
+    return this.#listener !== null;
+  }
+
   listen(): void {
     assert(this.#listener === null, "a port listens once");
     const at = this.#at;
