@@ -28,7 +28,12 @@ const BY_KIND: Readonly<Record<MetricKind, string>> = {
     unsuccessful_handshake insecure_admin_count tls_handshake_exceeded
     cnxn_closed_without_zk_server_running skip_learner_request_to_next_processor_count
     requests_not_forwarded_to_commit_processor response_bytes watch_bytes ttl_node_deleted_count
-    ttl_node_created_count`,
+    ttl_node_created_count op_count_total op_count_add_watch op_count_check op_count_check_watches
+    op_count_close_session op_count_create op_count_create_session op_count_delete op_count_exists
+    op_count_get_acl op_count_get_all_children_number op_count_get_children op_count_get_data
+    op_count_get_ephemerals op_count_multi op_count_multi_read op_count_ping op_count_reconfig
+    op_count_remove_watches op_count_set_acl op_count_set_data op_count_set_watches op_count_sync
+    op_count_who_am_i`,
   summary: `
     fsynctime snapshottime restore_time dbinittime follower_sync_time observer_sync_time
     election_time connection_token_deficit inflight_snap_count inflight_diff_count

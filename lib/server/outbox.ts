@@ -16,6 +16,7 @@ import type { Millis } from "../ports.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Connection, ConnectionOutput } from "./connection.ts";
 import type { FlowControl } from "./flow.ts";
+import { OpCounts } from "./op_counts.ts";
 import type { Meters, ServerStats, Tally } from "./stats.ts";
 
 /** A buffer starts small, because one write may send an event to thousands of connections. */
@@ -52,6 +53,7 @@ export class Outbox implements ConnectionOutput {
   readonly #turn: { readonly mono: Millis };
   readonly #watchBytes: Tally;
   readonly #responseBytes: Tally;
+  readonly #opCounts: OpCounts;
   /** Connections with something to send or to close at the end of the turn. */
   readonly #dirty = new Deque<Connection>();
   /** Connections whose events may wait for a later turn. */
@@ -72,6 +74,7 @@ export class Outbox implements ConnectionOutput {
     this.#turn = deps;
     this.#watchBytes = deps.meters.tally("watch_bytes");
     this.#responseBytes = deps.meters.tally("response_bytes");
+    this.#opCounts = new OpCounts(deps.meters);
   }
 
   /** Some events wait only for the next turn. */
@@ -131,6 +134,7 @@ export class Outbox implements ConnectionOutput {
   done(conn: Connection, name: string, xid: number, waited: Millis): void {
     const latency = Math.floor(waited);
     this.#stats.latency.add(latency);
+    this.#opCounts.add(name);
     conn.stats.answered(name, xid, this.#tree.lastZxid, this.#turn.mono, latency);
   }
 

@@ -45,6 +45,7 @@ const ONLY_OURS = [
   [/^hold_(kept_clients|closed_\w+)$/, "Java closes its clients at an election"],
   [/^zkpeer_version$/, "Java is not zkpeer"],
   [/^ttl_node_(created|deleted)_count$/, "Java has them after 3.9"],
+  [/^op_count_/, "the same; tests/interop/new_releases_test.ts compares them"],
 ];
 /** What Java counts and we do not. */
 const STAY_0 = [
