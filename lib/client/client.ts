@@ -316,7 +316,10 @@ export class ZkClient {
     return namesOf(found.ephemerals).map((path) => root.inner(path));
   }
 
-  /** Several reads in one request. Each succeeds or fails by itself. Needs ZooKeeper 3.6. */
+  /**
+   * Several reads in one request, or in several if the server refuses so many. Each succeeds or
+   * fails by itself. Needs ZooKeeper 3.6.
+   */
   async readMany(reads: readonly ReadPart[], options: CallOptions = {}): Promise<ReadResult[]> {
     check("readMany", "reads", reads, READS);
     checkOptions("readMany", options, ONLY_SIGNAL);

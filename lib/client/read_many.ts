@@ -1,4 +1,5 @@
-// Several reads in one request: the protocol's multiRead (client.md 4.8).
+// Several reads in one request: the protocol's multiRead (client.md 4.8). They are split over
+// several requests only if the server refuses one, because one request shows one state of the tree.
 
 import { ErrorCode, OpCode } from "../txn/opcodes.ts";
 import { partHeader } from "../wire/multi.ts";
@@ -23,21 +24,53 @@ export const READS: Kind = listOf([
     typeof (Object(read).get ?? Object(read).children) === "string",
 ]);
 
+/** The default of `multiRead.maxOps` in Java 3.9.7 and later. */
+const USUAL_PARTS_MAX = 1000;
+
 export async function readMany(
   connection: Connection,
   reads: readonly ReadPart[],
   signal?: AbortSignal,
 ): Promise<ReadResult[]> {
+  const results: ReadResult[] = [];
+  let size = reads.length;
+  do {
+    const batch = reads.slice(results.length, results.length + size);
+    try {
+      for (const result of await readAtOnce(connection, batch, signal)) results.push(result);
+    } catch (error) {
+      // The server does not say whether the parts are too many or their results too long.
+      if (!(error instanceof ZkError) || error.code !== ErrorCode.BADARGUMENTS) throw error;
+      if (batch.length === 0) throw error;
+      if (batch.length === 1) results.push(failure(batch[0], error.code));
+      else size = batch.length > USUAL_PARTS_MAX ? USUAL_PARTS_MAX : Math.ceil(batch.length / 2);
+    }
+  } while (results.length < reads.length);
+  return results;
+}
+
+const kindOf = (read: ReadPart) => "get" in read ? "getData" : "getChildren";
+const pathOf = (read: ReadPart): string => "get" in read ? read.get : read.children;
+const failure = (read: ReadPart, code: number): ReadResult => ({
+  error: new ZkError(code, pathOf(read), "", kindOf(read)),
+});
+
+async function readAtOnce(
+  connection: Connection,
+  reads: readonly ReadPart[],
+  signal?: AbortSignal,
+): Promise<ReadResult[]> {
   const parts = reads.map((read) => {
-    const kind = "get" in read ? "getData" : "getChildren";
-    const record = { path: "get" in read ? read.get : read.children, watch: false };
+    const kind = kindOf(read);
+    const record = { path: pathOf(read), watch: false };
     return { kind, header: partHeader(OpCode[kind]), record } as const;
   });
   const results = await multi(connection, OpCode.multiRead, parts, signal);
-  return results.map(({ kind, record }, at) => {
+  return reads.map((read, at) => {
+    if (at >= results.length) return failure(read, ErrorCode.MARSHALLINGERROR);
+    const { kind, record } = results[at];
     if (kind === "getData") return ownZnode(record);
     if (kind === "getChildren") return { children: namesOf(record.children) };
-    const code = kind === "error" ? record.err : ErrorCode.MARSHALLINGERROR;
-    return { error: new ZkError(code, parts[at].record.path, "", parts[at].kind) };
+    return failure(read, kind === "error" ? record.err : ErrorCode.MARSHALLINGERROR);
   });
 }

@@ -39,7 +39,8 @@ export interface SessionOptions {
 export const SESSION_DEFAULTS: SessionOptions = {
   timeoutMs: 30_000,
   readOnly: false,
-  frameLimit: 64 * 1024 * 1024,
+  // Java limits the data of a multiRead to 64 MiB, and the headers of its parts come on top.
+  frameLimit: 65 * 1024 * 1024,
 };
 
 /** A reply. `lost`: the link broke first, and it is unknown whether the request was executed. */

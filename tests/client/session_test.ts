@@ -350,12 +350,12 @@ it("a session counts its xids, and resumes with its password and its highest zxi
   assert.deepEqual([request, readOnly], [{ ...response, lastZxidSeen: 9n }, false]);
 });
 
-it("a session accepts a reply of 64 MiB, and no longer one", () => {
+it("a session accepts a reply of 65 MiB, and no longer one", () => {
   const announce = (length) => {
     const world = new World();
     world.link();
     world.session.bytes(frame((out) => out.int(length)).subarray(4), NOW);
   };
-  announce(2 ** 26);
-  assert.throws(() => announce(2 ** 26 + 1), { code: "FRAME_TOO_LONG", message: /replies/ });
+  announce(65 << 20);
+  assert.throws(() => announce((65 << 20) + 1), { code: "FRAME_TOO_LONG", message: /replies/ });
 });
