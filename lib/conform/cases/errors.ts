@@ -89,18 +89,17 @@ export const ERRORS: Group = {
     {
       id: "errors/8",
       level: "should",
-      since: "3.5.1",
+      since: "3.8.7, 3.9.6",
       needs: ["harm"],
-      java: "makes a session, and before 3.9.6 deletes the container",
-      title: "a client cannot use the requests with which servers delete containers",
+      title: "a client cannot use the request with which servers delete containers",
       see: "client.md 3.3",
       steps: [
         ok(createContainer("$/a")),
-        ask({ ...sync("$/a"), op: OpCode.deleteContainer, recordOf: OpCode.sync }, UNIMPLEMENTED),
+        ask({ ...sync("$/a"), op: OpCode.deleteContainer, recordOf: OpCode.sync }, UNIMPLEMENTED, {
+          also: ["closed"],
+        }),
         closed("a"),
         ok(exists("$/a"), { on: "b" }),
-        ask(rawRequest(OpCode.createSession, "00002710"), UNIMPLEMENTED, { on: "b" }),
-        closed("b"),
       ],
     },
     {
@@ -137,6 +136,16 @@ export const ERRORS: Group = {
         together(...Array.from({ length: 500 }, () => ok(exists("/"), { also: [THROTTLEDOP] }))),
         ok(exists("/"), { also: [THROTTLEDOP] }),
       ],
+    },
+    {
+      id: "errors/12",
+      level: "should",
+      since: "3.5.1",
+      needs: ["harm"],
+      java: "makes a session",
+      title: "a client cannot use the request with which servers make sessions",
+      see: "client.md 3.3",
+      steps: [ask(rawRequest(OpCode.createSession, "00002710"), UNIMPLEMENTED), closed("a")],
     },
   ],
 };
