@@ -1,4 +1,4 @@
-// Reads the answers of Java 3.4 to 3.9 and of zkpeer, as text of a four-letter word or as a page of
+// Reads the answers of Java 3.4 to 3.10 and of zkpeer, as text of a four-letter word or as a page of
 // the AdminServer.
 
 import { type MemberFacts, servingFacts } from "../admin/facts.ts";
