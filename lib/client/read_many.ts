@@ -36,15 +36,12 @@ export async function readMany(
   let size = reads.length;
   do {
     const batch = reads.slice(results.length, results.length + size);
-    try {
-      for (const result of await readAtOnce(connection, batch, signal)) results.push(result);
-    } catch (error) {
-      // The server does not say whether the parts are too many or their results too long.
-      if (!(error instanceof ZkError) || error.code !== ErrorCode.BADARGUMENTS) throw error;
-      if (batch.length === 0) throw error;
-      if (batch.length === 1) results.push(failure(batch[0], error.code));
-      else size = batch.length > USUAL_PARTS_MAX ? USUAL_PARTS_MAX : Math.ceil(batch.length / 2);
+    const found = await readAtOnce(connection, batch, signal);
+    if (found === null && batch.length > 1) {
+      size = batch.length > USUAL_PARTS_MAX ? USUAL_PARTS_MAX : Math.ceil(batch.length / 2);
+      continue;
     }
+    for (const result of found ?? [failure(batch[0], ErrorCode.BADARGUMENTS)]) results.push(result);
   } while (results.length < reads.length);
   return results;
 }
@@ -55,17 +52,25 @@ const failure = (read: ReadPart, code: number): ReadResult => ({
   error: new ZkError(code, pathOf(read), "", kindOf(read)),
 });
 
+/** Null: the server refuses. It does not say whether the parts are too many or too long. */
 async function readAtOnce(
   connection: Connection,
   reads: readonly ReadPart[],
   signal?: AbortSignal,
-): Promise<ReadResult[]> {
+): Promise<ReadResult[] | null> {
   const parts = reads.map((read) => {
     const kind = kindOf(read);
     const record = { path: pathOf(read), watch: false };
     return { kind, header: partHeader(OpCode[kind]), record } as const;
   });
-  const results = await multi(connection, OpCode.multiRead, parts, signal);
+  // An invalid path throws the same code, but here and not through the promise.
+  const reply = multi(connection, OpCode.multiRead, parts, signal);
+  const results = await reply.catch((error: unknown) => {
+    const isRefusal = error instanceof ZkError && error.code === ErrorCode.BADARGUMENTS;
+    if (isRefusal && reads.length > 0) return null;
+    throw error;
+  });
+  if (results === null) return null;
   return reads.map((read, at) => {
     if (at >= results.length) return failure(read, ErrorCode.MARSHALLINGERROR);
     const { kind, record } = results[at];
