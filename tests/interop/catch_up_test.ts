@@ -15,7 +15,7 @@ import { sliceOf } from "../support/slice.ts";
 const each = (...sids) =>
   sids.map((sid) => ({ sid, title: `server ${sid} has all writes and nothing else` }));
 
-for (const kind of sliceOf(["3.4.14", "3.6.4", "3.9.6"])) {
+for (const kind of sliceOf(["3.4.14", "3.6.4", "3.9.6", "3.10.0"])) {
   const skip = javaUnavailable(kind) ?? false;
 
   describe(`after learners of ${kind} caught up from our log under writes`, { skip }, () => {

@@ -1,9 +1,10 @@
-// The unmodified command-line client of Apache ZooKeeper 3.9.6, with every command that a
+// The unmodified command-line client of Apache ZooKeeper 3.9 and 3.10, with every command that a
 // standalone server supports (operations.md 5.2). Its output on both streams must be the same with
 // Java's server and with ours.
 
 import { compareClient, SERVER_VERSION } from "../support/clients/compare.ts";
 import { javaTools, javaUnavailable, prepare } from "../support/servers/java.ts";
+import { sliceOf } from "../support/slice.ts";
 
 const acl = "digest:bob:PCGRUm8WFBmVOxjVyjYw7YBN8J8=:cdrwa"; // bob:2
 
@@ -223,19 +224,21 @@ function normalise(text: string): string {
   return [...rest.slice(0, end), "## events", ...events, ...rest.slice(end)].join("\n");
 }
 
-const why = javaUnavailable(SERVER_VERSION);
-const dist = why === null ? await prepare(SERVER_VERSION) : null;
+for (const release of sliceOf([SERVER_VERSION, "3.9.7", "3.10.0"])) {
+  const why = javaUnavailable(release);
+  const dist = why === null ? await prepare(release) : null;
 
-compareClient({
-  title: `zkCli ${SERVER_VERSION}`,
-  installed: dist === null ? { why: why ?? "no Java" } : { dir: "" },
-  cases: [...Object.keys(session).map((name) => name.replaceAll(" ", "_")), "events"],
-  command: (hosts) => {
-    const jvm = ["-Xmx128m", "-XX:TieredStopAtLevel=1", "-Dfile.encoding=UTF-8"];
-    const classpath = ["-cp", dist?.classpath ?? ""];
-    return ["java", ...jvm, ...classpath, javaTools.cli, "-server", hosts];
-  },
-  stdin,
-  takesStderr: true,
-  normalise,
-});
+  compareClient({
+    title: `zkCli ${release}`,
+    installed: dist === null ? { why: why ?? "no Java" } : { dir: "" },
+    cases: [...Object.keys(session).map((name) => name.replaceAll(" ", "_")), "events"],
+    command: (hosts) => {
+      const jvm = ["-Xmx128m", "-XX:TieredStopAtLevel=1", "-Dfile.encoding=UTF-8"];
+      const classpath = ["-cp", dist?.classpath ?? ""];
+      return ["java", ...jvm, ...classpath, javaTools.cli, "-server", hosts];
+    },
+    stdin,
+    takesStderr: true,
+    normalise,
+  });
+}

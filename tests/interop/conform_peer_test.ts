@@ -18,6 +18,8 @@ const VERSIONS: readonly [version: string, only: readonly string[], least: numbe
   ["3.4.14", ["sync"], 14],
   ["3.6.4", ["sync"], 15],
   ["3.9.6", [], 56],
+  ["3.9.7", [], 56],
+  ["3.10.0", [], 56],
 ];
 
 describe("zkpeer conform peer", () => {

@@ -22,7 +22,7 @@ import { ensemble } from "../support/servers/java_ensemble.ts";
 import { until } from "../support/until.ts";
 import { runZkpeer } from "../support/servers/zkpeer_process.ts";
 
-const VERSIONS = ["3.4.14", "3.9.6"];
+const VERSIONS = ["3.4.14", "3.9.6", "3.9.7", "3.10.0"];
 const NEWEST = "3.9.6";
 const SUPER = "super:secret";
 
@@ -192,6 +192,22 @@ describe("zkpeer conform server", () => {
           const options = { ...COMMON, address, mayHarm: true, slow: true };
           const { outcomes } = await runCases(choose(ids), options);
           assert.deepEqual(unfit(outcomes), []);
+        } finally {
+          await java.stop();
+        }
+      });
+    });
+  }
+
+  for (const version of ["3.8.7", "3.9.6", "3.9.7", "3.10.0"]) {
+    it(`passes Java ${version} in errors/8, and fails it in errors/12`, { skip }, async () => {
+      await inFolder(async (dir) => {
+        const java = await standalone(await prepare(version), { dir });
+        try {
+          const address = { host: "127.0.0.1", port: java.clientPort };
+          const options = { ...COMMON, release: version, address, mayHarm: true };
+          const { outcomes } = await runCases(choose(["errors/8", "errors/12"]), options);
+          assert.deepEqual(outcomes.map(({ result }) => result), ["passed", "failed"]);
         } finally {
           await java.stop();
         }

@@ -7,7 +7,18 @@ import { compareVersions, javaUnavailable } from "../support/servers/java.ts";
 import { javaToUs, usToJava } from "../support/data/data_dir_stories.ts";
 import { sliceOf } from "../support/slice.ts";
 
-for (const version of sliceOf(["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"])) {
+for (
+  const version of sliceOf([
+    "3.4.14",
+    "3.5.10",
+    "3.6.4",
+    "3.7.2",
+    "3.8.7",
+    "3.9.6",
+    "3.9.7",
+    "3.10.0",
+  ])
+) {
   const skip = javaUnavailable(version) ?? false;
   const packings = compareVersions(version, "3.6.0") < 0
     ? [""] as const

@@ -12,7 +12,7 @@ import { electionMember } from "../support/servers/zkpeer_election.ts";
 import { newestAndSlice } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 
-const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"];
+const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6", "3.9.7", "3.10.0"];
 const skip = (await javaUnavailable()) ?? false;
 
 const LIMIT_MS = 90_000;

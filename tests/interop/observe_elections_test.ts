@@ -5,7 +5,7 @@ import { joinDuringElections } from "../support/safety/guest_joins.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { sliceOf } from "../support/slice.ts";
 
-for (const version of sliceOf(["3.4.14", "3.9.6"])) {
+for (const version of sliceOf(["3.4.14", "3.9.6", "3.10.0"])) {
   const skip = javaUnavailable(version) ?? false;
   it(
     `20 guests with wrong lists do no harm to Java ${version}`,

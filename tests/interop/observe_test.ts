@@ -33,7 +33,7 @@ async function becomes(expected: string, ask: () => Promise<string | undefined>,
   await eventually(async () => await ask() === expected, what, { everyMs: 1 });
 }
 
-for (const version of sliceOf(["3.9.6", "3.6.4", "3.4.14"])) {
+for (const version of sliceOf(["3.10.0", "3.9.6", "3.6.4", "3.4.14"])) {
   const title =
     `prints what an ensemble of Java ${version} logs, despite a lost leader, a TRUNC and restarts`;
   it(title, { skip: javaUnavailable(version) ?? false }, async () => {

@@ -33,7 +33,7 @@ async function namesIn(path: string): Promise<string[]> {
 const OLD = ["a", "b", "c"];
 const NEW = ["p", "q", "r", "s", "t", "u"];
 
-for (const version of sliceOf(["3.4.14", "3.5.10", "3.9.6"])) {
+for (const version of sliceOf(["3.4.14", "3.5.10", "3.9.6", "3.10.0"])) {
   const title = `observers do not continue into another history of Java ${version}`;
   it(title, { skip: javaUnavailable(version) ?? false }, async () => {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-other-history-"));

@@ -15,7 +15,7 @@ import { sliceOf } from "../support/slice.ts";
 const host = "127.0.0.1";
 const PATIENT = 60_000;
 
-for (const release of sliceOf(["3.4.14", "3.5.10", "3.9.6"])) {
+for (const release of sliceOf(["3.4.14", "3.5.10", "3.9.6", "3.10.0"])) {
   it(
     `Java ${release} tells its facts and its clients`,
     { skip: javaUnavailable() ?? false },

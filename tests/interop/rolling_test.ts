@@ -75,7 +75,7 @@ async function roll(version: string, say: (line: string) => void): Promise<strin
   }
 }
 
-for (const version of sliceOf(["3.9.6", "3.6.4"])) {
+for (const version of sliceOf(["3.10.0", "3.9.7", "3.9.6", "3.6.4"])) {
   describe(`a loaded ensemble of ${version}`, { skip: javaUnavailable(version) ?? false }, () => {
     it("becomes ours and then Java's again, and no write is lost", {
       timeout: 900_000,

@@ -17,7 +17,7 @@ const ours = { kind: OURS, past: shared };
 const each = (...sids: number[]) =>
   sids.map((sid) => ({ sid, title: `server ${sid} has all writes and nothing else` }));
 
-for (const release of sliceOf(["3.6.4", "3.9.6"])) { // a leader of 3.4 does not send from its disk
+for (const release of sliceOf(["3.6.4", "3.9.6", "3.10.0"])) { // a leader of 3.4 does not send from its disk
   const skip = javaUnavailable(release) ?? false;
 
   describe(

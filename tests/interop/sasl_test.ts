@@ -19,9 +19,10 @@ import {
 } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
+import { sliceOf } from "../support/slice.ts";
 
-const VERSION = "3.9.6";
-const skip = javaUnavailable(VERSION) ?? false;
+const RELEASES = sliceOf(["3.9.6", "3.9.7", "3.10.0"]);
+const skip = javaUnavailable() ?? false;
 const MODULE = "org.apache.zookeeper.server.auth.DigestLoginModule required";
 const settings = {
   "authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
@@ -99,53 +100,58 @@ describe("our server with SASL", () => {
     assert.equal(stdout, lines.join(""), stderr);
   });
 
-  it("authenticates Java's client", { skip }, async () => {
-    const dist = await prepare(VERSION);
-    const run = (password: string, ...command: string[]) => {
-      const file = join(dir, `client-${password.length}.conf`);
-      writeFileSync(file, `Client { ${MODULE} username="bob" password="${password}"; };`);
-      return runJava(dist, javaTools.cli, ["-server", hosts, ...command], {
-        // Java's clients refuse DIGEST-MD5 in FIPS mode.
-        jvmArgs: [`-Djava.security.auth.login.config=${file}`, "-Dzookeeper.fips-mode=false"],
-      });
-    };
-    const made = await run("b0b", "create", "/java", "x", "sasl:bob:cdrwa");
-    assert.match(made.stdout + made.stderr, /Created \/java/);
-    await using bob = connect(hosts, { sasl: { user: "bob", password: "b0b" } });
-    assert.equal((await bob.get("/java")).stat.version, 0);
-    const refused = await run("wrong", "get", "/java");
-    assert.match(refused.stdout + refused.stderr, /AuthFailed/i);
-  });
-});
-
-describe("a Java server with SASL", { skip }, () => {
-  it("refuses passwords in FIPS mode", async () => {
-    const options = { dir: join(dir, "fips"), settings, jvmArgs: [flag] };
-    const server = await standalone(await prepare(VERSION), options);
-    try {
-      await using ann = connect(`${server.clientHost}:${server.clientPort}`, { sasl: ANN });
-      await assert.rejects(ann.get("/"), { code: ErrorCode.AUTHFAILED });
-    } finally {
-      await server.stop();
-    }
-  });
-
-  it("gives our client its rights", async () => {
-    const folder = join(dir, "java");
-    mkdirSync(folder);
-    const dist = await prepare(VERSION);
-    const server = await standalone(dist, {
-      dir: folder,
-      settings,
-      jvmArgs: [flag, "-Dzookeeper.fips-mode=false"],
+  for (const release of RELEASES) {
+    it(`authenticates the client of Java ${release}`, { skip }, async () => {
+      const dist = await prepare(release);
+      const run = (password: string, ...command: string[]) => {
+        const file = join(dir, `client-${password.length}.conf`);
+        writeFileSync(file, `Client { ${MODULE} username="bob" password="${password}"; };`);
+        return runJava(dist, javaTools.cli, ["-server", hosts, ...command], {
+          // Java's clients refuse DIGEST-MD5 in FIPS mode.
+          jvmArgs: [`-Djava.security.auth.login.config=${file}`, "-Dzookeeper.fips-mode=false"],
+        });
+      };
+      const path = `/java-${release}`;
+      const made = await run("b0b", "create", path, "x", "sasl:bob:cdrwa");
+      assert.match(made.stdout + made.stderr, RegExp(`Created ${path}`));
+      await using bob = connect(hosts, { sasl: { user: "bob", password: "b0b" } });
+      assert.equal((await bob.get(path)).stat.version, 0);
+      const refused = await run("wrong", "get", path);
+      assert.match(refused.stdout + refused.stderr, /AuthFailed/i);
     });
-    try {
-      await checkRights(`${server.clientHost}:${server.clientPort}`);
-    } finally {
-      await server.stop();
-    }
-  });
+  }
 });
+
+for (const release of RELEASES) {
+  describe(`a server of Java ${release} with SASL`, { skip }, () => {
+    it("refuses passwords in FIPS mode", async () => {
+      const options = { dir: join(dir, `fips-${release}`), settings, jvmArgs: [flag] };
+      const server = await standalone(await prepare(release), options);
+      try {
+        await using ann = connect(`${server.clientHost}:${server.clientPort}`, { sasl: ANN });
+        await assert.rejects(ann.get("/"), { code: ErrorCode.AUTHFAILED });
+      } finally {
+        await server.stop();
+      }
+    });
+
+    it("gives our client its rights", async () => {
+      const folder = join(dir, release);
+      mkdirSync(folder);
+      const dist = await prepare(release);
+      const server = await standalone(dist, {
+        dir: folder,
+        settings,
+        jvmArgs: [flag, "-Dzookeeper.fips-mode=false"],
+      });
+      try {
+        await checkRights(`${server.clientHost}:${server.clientPort}`);
+      } finally {
+        await server.stop();
+      }
+    });
+  });
+}
 
 describe("members with SASL", { skip }, () => {
   const file = (name: string, password: string): string => {
@@ -158,52 +164,54 @@ describe("members with SASL", { skip }, () => {
     return `-Djava.security.auth.login.config=${path}`;
   };
 
-  it("come to require it by rolling restarts; we follow and lead a Java server", async () => {
-    const good = file("members.conf", "secret");
-    const env = { SERVER_JVMFLAGS: good };
-    const jvmArgs = [good, "-Dzookeeper.fips-mode=false"];
-    const settings = { "quorum.auth.enableSasl": "true" };
-    const made = await MixedEnsemble.lay([OURS, VERSION, OURS], { settings, env, jvmArgs });
-    const restart = async (sid: number): Promise<void> => {
-      await made.stop(sid);
-      await made.start(sid);
-      await made.serving([sid]);
-    };
-    try {
-      await made.startAll();
-      for (const key of ["learnerRequireSasl", "serverRequireSasl"]) {
-        made.configure({ [`quorum.auth.${key}`]: "true" });
-        for (const sid of made.sids) await restart(sid);
+  for (const release of RELEASES) {
+    it(`come to require it by rolling restarts; we follow and lead Java ${release}`, async () => {
+      const good = file("members.conf", "secret");
+      const env = { SERVER_JVMFLAGS: good };
+      const jvmArgs = [good, "-Dzookeeper.fips-mode=false"];
+      const settings = { "quorum.auth.enableSasl": "true" };
+      const made = await MixedEnsemble.lay([OURS, release, OURS], { settings, env, jvmArgs });
+      const restart = async (sid: number): Promise<void> => {
+        await made.stop(sid);
+        await made.start(sid);
+        await made.serving([sid]);
+      };
+      try {
+        await made.startAll();
+        for (const key of ["learnerRequireSasl", "serverRequireSasl"]) {
+          made.configure({ [`quorum.auth.${key}`]: "true" });
+          for (const sid of made.sids) await restart(sid);
+        }
+        await made.stop(3);
+        await made.align("/same"); // so that the larger sid wins
+        await restart(1);
+        assert.equal(await made.leader(), 2);
+        await made.persist([1], "/they-lead");
+        env.SERVER_JVMFLAGS = file("wrong.conf", "wrong");
+        await made.start(3);
+        await made.eventually("a refusal", 30_000, () => {
+          const log = made.server(3).log();
+          const isRefused = [1, 2].every((sid) =>
+            log.includes(`Cannot authenticate to server ${sid}`)
+          );
+          return Promise.resolve(isRefused);
+        });
+        assert.equal((await made.roles()).has(3), false);
+        env.SERVER_JVMFLAGS = good;
+        await restart(3);
+        await made.stop(2);
+        assert.notEqual(await made.leader(), 2);
+        await made.persist([1], "/we-lead");
+        await made.start(2);
+        assert.deepEqual(await made.serving([2]), ["follower"]);
+        const client = made.client([2]);
+        await made.level(client, 2, "/");
+        const children = await client.children("/");
+        assert.ok(["we-lead", "they-lead"].every((name) => children.includes(name)));
+      } finally {
+        await made.close();
+        rmSync(made.dir, { recursive: true, force: true });
       }
-      await made.stop(3);
-      await made.align("/same"); // so that the larger sid wins
-      await restart(1);
-      assert.equal(await made.leader(), 2);
-      await made.persist([1], "/they-lead");
-      env.SERVER_JVMFLAGS = file("wrong.conf", "wrong");
-      await made.start(3);
-      await made.eventually("a refusal", 30_000, () => {
-        const log = made.server(3).log();
-        const isRefused = [1, 2].every((sid) =>
-          log.includes(`Cannot authenticate to server ${sid}`)
-        );
-        return Promise.resolve(isRefused);
-      });
-      assert.equal((await made.roles()).has(3), false);
-      env.SERVER_JVMFLAGS = good;
-      await restart(3);
-      await made.stop(2);
-      assert.notEqual(await made.leader(), 2);
-      await made.persist([1], "/we-lead");
-      await made.start(2);
-      assert.deepEqual(await made.serving([2]), ["follower"]);
-      const client = made.client([2]);
-      await made.level(client, 2, "/");
-      const children = await client.children("/");
-      assert.ok(["we-lead", "they-lead"].every((name) => children.includes(name)));
-    } finally {
-      await made.close();
-      rmSync(made.dir, { recursive: true, force: true });
-    }
-  });
+    });
+  }
 });

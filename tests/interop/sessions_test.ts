@@ -21,7 +21,7 @@ import { digestTrouble, equalTrees, logTrouble } from "../support/servers/trees.
 import { unbroken } from "../support/until.ts";
 import { newestAndSlice } from "../support/slice.ts";
 
-const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"];
+const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6", "3.9.7", "3.10.0"];
 /** The releases for which client.md 2.6 describes replies after a refused write. */
 const OUTPACED = ["3.4.14", "3.9.6"];
 /** 3 is the leader; 1 is of its kind, 2 of the other. */

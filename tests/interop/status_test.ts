@@ -174,7 +174,7 @@ describe("status of three Java servers", { skip }, () => {
   });
 });
 
-for (const release of sliceOf(["3.4.14", "3.5.10"])) {
+for (const release of sliceOf(["3.4.14", "3.5.10", "3.9.7", "3.10.0"])) {
   it(`status needs only srvr from Java ${release}`, { skip }, async () => {
     const java = await MixedEnsemble.lay([release, release, release], { ownHosts: true });
     try {

@@ -19,7 +19,7 @@ import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 
 /** Reconfig exists since 3.5. 1 and 3 are Java servers, 3 is the leader; 2 and later 4 are ours. */
-const VERSIONS = ["3.5.10", "3.9.6"];
+const VERSIONS = ["3.5.10", "3.9.6", "3.10.0"];
 const SETTINGS = {
   tickTime: "500",
   initLimit: "60",

@@ -14,7 +14,7 @@ import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 
-const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6"];
+const VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2", "3.8.7", "3.9.6", "3.9.7", "3.10.0"];
 
 /** 1 and 3 keep running, 3 is the leader; 2 returns as a follower, 4 as an observer. */
 const [STAYS, FOLLOWER, LEADS, OBSERVER] = [1, 2, 3, 4];

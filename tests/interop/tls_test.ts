@@ -56,7 +56,10 @@ async function withEnsemble(kinds, type, settings, use) {
 }
 
 describe("members over TLS", { skip }, () => {
-  const rows = [["3.9.6", "JKS"], ["3.8.6", "PKCS12"], ["3.5.10", "PEM"]];
+  const rows = [["3.10.0", "PKCS12"], ["3.9.7", "PEM"], ["3.9.6", "JKS"], ["3.8.6", "PKCS12"], [
+    "3.5.10",
+    "PEM",
+  ]];
   for (const [version, type] of sliceOf(rows)) {
     it(`we lead and follow servers of ${version} with ${type} stores`, async () => {
       const settings = { sslQuorum: "true" };
