@@ -147,6 +147,8 @@ describe(`stores for each direction beside ${JAVA}`, { skip: javaUnavailable() ?
     };
     const file = join(mixed.seat(3).dir, "zoo.cfg");
     assert.doesNotMatch(await zkpeer(["serve", file, "--check-config"]), /unknown key|may refuse/);
+    const rehearsal = await zkpeer(["serve", join(mixed.seat(1).dir, "zoo.cfg"), "--dry-run"]);
+    assert.doesNotMatch(rehearsal, /unknown key|may refuse/);
     const flags = Object.entries({
       "client.secure": true,
       "ssl.trustStore.location": "public.pem",
