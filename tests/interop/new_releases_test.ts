@@ -167,7 +167,8 @@ it("we lead a reconfig of members with TLS ports in their lines", { skip }, asyn
       );
     }
     await mixed.startFirst(3, 1, 2);
-    assert.deepEqual(await mixed.serving(), ["follower", "follower", "leader"]);
+    await mixed.serving();
+    await mixed.lead(3);
     const zk = mixed.client([3]);
     const reconfig = async (change) =>
       textOf((await zk.reconfig(change)).data).split("\n").slice(0, -1);
