@@ -200,8 +200,7 @@ export class Peer implements RoleContext {
       },
     };
     this.#clock = ports.newClock();
-    const holdMs = config.isGuest ? 0 : config.maxClientHoldTimeMs;
-    this.hold = new ClientHold(holdMs, ports.newClock(), ports.note, {
+    this.hold = new ClientHold(config.maxClientHoldTimeMs, ports.newClock(), ports.note, {
       begins: () => this.#clientPorts.forEach((port) => port.holdBegins()),
       ends: () => this.#clientPorts.forEach((port) => port.holdEnds()),
     });

@@ -220,11 +220,11 @@ export class LearnerRole implements Role, Backend, LeaderLink {
 
   /** Asks something that changes nothing. The answer comes behind all that the leader has queued. */
   probe(): void {
-    this.#probe(Infinity, 0);
+    this.#probe(this.#guest === null ? Infinity : null, 0);
   }
 
   /** `reportedAt`: see {@link Receipts}. */
-  #probe(reportedAt: Millis, timeoutMs: Millis): void {
+  #probe(reportedAt: Millis | null, timeoutMs: Millis): void {
     this.#receipts.asked(reportedAt);
     this.revalidate(PROBE_SESSION, timeoutMs);
   }
@@ -376,8 +376,9 @@ export class LearnerRole implements Role, Backend, LeaderLink {
         const { sessionId, valid } = effect;
         if (sessionId === PROBE_SESSION && this.#receipts.answered()) {
           this.isReplaceable ||= valid;
-          return this.#guest?.probeAnswered();
+          return;
         }
+        if (sessionId === PROBE_SESSION && this.#guest !== null) return this.#guest.probeAnswered();
         if (this.observers?.revalidated(sessionId, valid) === true) return;
         return this.#server?.revalidated(sessionId, valid);
       }

@@ -8,7 +8,7 @@ import type { Millis } from "../../ports.ts";
 export class Receipts {
   /**
    * When the report before each open question was sent. Infinity: the question follows no report.
-   * Null: we pass it on for an observer.
+   * Null: its answer is for an observer of ours, or for a guest that measures its lag.
    */
   readonly #open = new Deque<Millis | null>();
 
