@@ -13,6 +13,7 @@ const LIST = [1, 2, 3].map((sid) => `server.${sid}=zk${sid}:2888:3888`);
 const WITH_PORTS = LIST.map((line) => `${line};2181`);
 const NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n";
 const GREETING_BYTES = 8;
+const ANY_LEADER = { after: null, hurryMs: 0, heard() {} };
 
 /** Server 3 leads. Its vote fits both an established epoch 1 and an election after an empty one. */
 function stage(membership: string | null, members = LIST) {
@@ -53,7 +54,7 @@ function stage(membership: string | null, members = LIST) {
   const assertFoundAfter = (leastMs, seen = { epoch: 0n, zxid: 0n }) => {
     const began = world.now;
     let isFound = false;
-    search.find(seen, () => isFound = true);
+    search.find({ ...ANY_LEADER, seen, found: () => isFound = true });
     assert.ok(world.runFor(leastMs * 1.25 + 100, () => isFound), "the leader is found");
     assert.ok(world.now - began >= leastMs, `found after ${world.now - began} ms`);
   };
@@ -68,7 +69,7 @@ it("a starting guest outwaits a leader of 3.4 without a client port, and says so
 
 it("a guest does not lack a leader while it waits for one that it has found", () => {
   const { world, search } = stage(null);
-  search.find({ epoch: 0n, zxid: 0n }, () => {});
+  search.find({ ...ANY_LEADER, seen: { epoch: 0n, zxid: 0n }, found() {} });
   assert.ok(search.lacksLeader);
   world.runFor(15_000, () => false);
   assert.deepEqual([search.isSearching, search.lacksLeader], [true, false]);

@@ -26,6 +26,11 @@ export const isSameRole = (a: Notification, b: Notification): boolean =>
   a.state === b.state && a.leader === b.leader && a.peerEpoch === b.peerEpoch &&
   a.electionEpoch === b.electionEpoch;
 
+/** Whether the sender is in the epoch that this leader has told: as that leader, or as its learner. */
+export const isWith = (answer: Notification, { leader, peerEpoch }: Notification): boolean =>
+  answer.leader === leader && answer.peerEpoch === peerEpoch &&
+  answer.state !== ServerState.looking;
+
 /**
  * The membership in a text of the member at `host`; null if there is none. In containers, a member
  * often has 0.0.0.0 in its own line.

@@ -11,7 +11,7 @@ import type { Notification } from "../../records/election.ts";
 import { ServerState } from "../../zab/election/election.ts";
 import { Quorums } from "../../zab/quorums.ts";
 import { electionAddresses } from "../settings.ts";
-import { isSameRole, tellsEpoch } from "./answers.ts";
+import { isSameRole, isWith, tellsEpoch } from "./answers.ts";
 import type { Testimony } from "./witnesses.ts";
 
 /**
@@ -118,12 +118,9 @@ function supportOf(
   { claim, heard }: Evidence,
   membership: Membership,
 ): { following: Sid[]; silent: Sid[] } {
-  const { leader, peerEpoch } = claim.answer;
   const answersOf = (sid: Sid): Notification[] =>
     electionAddresses(membership, sid).flatMap((at) => heard.get(addressText(at))?.answer ?? []);
-  const agrees = (answer: Notification): boolean =>
-    answer.leader === leader && answer.peerEpoch === peerEpoch &&
-    answer.state !== ServerState.looking;
+  const agrees = (answer: Notification): boolean => isWith(answer, claim.answer);
   const sids = [...membership.members.keys()];
   return {
     following: sids.filter((sid) => answersOf(sid).some(agrees)),

@@ -4,12 +4,17 @@
 //   searching --found--> connecting --> visiting (roles/learner.ts) --> pausing --> searching
 //
 // search.ts finds the leader, and pace.ts decides when to leave it and for how long.
+//
+// Its clients wait for the next leader as those of a member do (client_hold.ts). They cannot wait
+// long, so the guest also searches for a successor of its leader while it pauses, and while that
+// leader is silent.
 
 import { addressText } from "../../base/address.ts";
 import { ExitCode, Fault } from "../../base/errors.ts";
 import type { Epoch, Sid, Zxid } from "../../base/ids.ts";
 import { type Config, configText, type Membership } from "../../config/config.ts";
 import type { Address, Clock, Closable, Link, Millis, Network, Random } from "../../ports.ts";
+import type { CloseReason } from "../../server/keeping.ts";
 import { SessionIds } from "../../server/passwords.ts";
 import type { Epochs } from "../../store/store.ts";
 import type { Tree } from "../../tree/tree.ts";
@@ -20,10 +25,10 @@ import type { MemberHandler } from "../member.ts";
 import { LearnerRole, type LearnerRoleOptions } from "../roles/learner.ts";
 import type { LearnerContext, Role, RoleContext } from "../roles/role.ts";
 import { learnerRoleOptions } from "../settings.ts";
-import { differences, misnumbered, toldMembership } from "./answers.ts";
+import { differences, isWith, misnumbered, toldMembership } from "./answers.ts";
 import { CATCH_UP_MAX, weighGap } from "./gap.ts";
 import { freeSessionByte, usesGuestId, usesSessionByte } from "./ids.ts";
-import { LAG_MAX, Pace, Pauses, PROBE_MS } from "./pace.ts";
+import { LAG_MAX, Pace, Pauses, PROBE_FOR_CLIENTS_MS, PROBE_MS, RETRY_MIN } from "./pace.ts";
 import { type FoundLeader, LeaderSearch } from "./search.ts";
 
 /** What a second, short link to the leader needs. */
@@ -43,6 +48,8 @@ interface Stay {
   readonly began: Millis;
   servedSince: Millis | null;
   isBehind: boolean;
+  /** The leader of a later epoch, if the guest leaves for one. */
+  successor: FoundLeader | null;
 }
 
 export class Guest implements LearnerContext, Succession {
@@ -70,7 +77,10 @@ export class Guest implements LearnerContext, Succession {
   #wasRefused = false;
   /** The guest has all that was committed before this time. */
   #levelAt: Millis = -Infinity;
-  #pause: Millis = 0;
+  /** The leader with which its clients were served last. */
+  #served: FoundLeader | null = null;
+  /** What follows the visit that has ended. */
+  #goOn: () => void = () => {};
   #isReady: () => boolean = () => true;
 
   constructor(
@@ -159,17 +169,18 @@ export class Guest implements LearnerContext, Succession {
     const earliest = this.#clock.now().mono + PROBE_MS;
     this.#isReady = () => this.#clock.now().mono >= earliest && isReady();
     const isOnItsWay = this.#search.isSearching || this.#connecting !== null;
-    if (this.#stay === null && !isOnItsWay) return;
-    this.stop();
-    if (this.#stay === null) return this.#after(PROBE_MS, () => this.#look());
-    this.#stay.isBehind = true;
+    if (this.#stay !== null || isOnItsWay) this.stop();
+    if (this.#stay !== null) this.#stay.isBehind = true;
+    else if (isOnItsWay) this.#after(PROBE_MS, () => this.#look());
     this.#leave(why);
+    this.#closeClients("not_serving");
   }
 
   /** Leaves, and comes back for the leader's whole tree. */
   askSnapshot(why: string): void {
     this.#context.replica.needsSnapshot = true;
     this.#leave(why);
+    this.#closeClients("tree_replaced");
   }
 
   /** For the txns after a zxid. Null unless the guest is synced. */
@@ -194,13 +205,61 @@ export class Guest implements LearnerContext, Succession {
     };
   }
 
+  // ---- its clients --------------------------------------------------------------------------------
+
+  get #servesClients(): boolean {
+    return this.#config.client !== null || this.#config.secureClient !== null;
+  }
+
+  get #areClientsWaiting(): boolean {
+    return (this.#context.replica.hold?.server ?? null) !== null;
+  }
+
+  /** For clients that would wait in vain. The sooner they know, the sooner they try elsewhere. */
+  #closeClients(reason: CloseReason): void {
+    this.#context.replica.hold?.closeAll(reason);
+  }
+
   // ---- the way to a leader ------------------------------------------------------------------------
 
   #look(): void {
     if (!this.#isReady()) return this.#after(PROBE_MS, () => this.#look());
     this.#context.tally("looking_count").add(1);
-    const seen = { epoch: this.#epochs.accepted, zxid: this.#context.replica.newestZxid };
-    this.#search.find(seen, (leader) => this.#found(leader));
+    this.#find(null, (leader) => this.#found(leader));
+  }
+
+  /** Searches for a leader: any, or one of a later epoch than that of `former`. */
+  #find(former: FoundLeader | null, found: (leader: FoundLeader) => void): void {
+    const { replica } = this.#context;
+    this.#search.find({
+      seen: { epoch: this.#epochs.accepted, zxid: replica.newestZxid },
+      after: former?.answer.peerEpoch ?? null,
+      hurryMs: this.#servesClients ? this.#config.maxClientHoldTimeMs : 0,
+      heard: (answer) => {
+        const isOldReign = this.#served !== null && isWith(answer, this.#served.answer);
+        if (isOldReign && this.#stay === null) replica.hold?.othersFollowOn();
+      },
+      found,
+    });
+  }
+
+  /**
+   * A pause spares the leader that the guest has left. So it ends early for a successor, if clients
+   * wait for one or if that leader has fallen `silent`.
+   */
+  #pauseFor(ms: Millis, silent: FoundLeader | null = null): void {
+    const former = silent ?? (this.#areClientsWaiting ? this.#served : null);
+    if (former === null || ms <= RETRY_MIN) return this.#after(ms, () => this.#look());
+    this.#after(RETRY_MIN, () => {
+      this.#after(ms - RETRY_MIN, () => this.#look());
+      this.#find(former, (leader) => this.#foundSuccessor(leader));
+    });
+  }
+
+  #foundSuccessor(leader: FoundLeader): void {
+    if (!this.#isReady()) return this.#look();
+    this.#clock.wakeAt(null, () => {});
+    this.#found(leader);
   }
 
   #found(leader: FoundLeader): void {
@@ -295,7 +354,7 @@ export class Guest implements LearnerContext, Succession {
     this.#context.note("warn", "observe", `cannot join server ${sid}: ${why}`);
     this.#failures += 1;
     const visit = { lastedMs: 0, servedMs: 0, tookSnapshot: false, wasBehind: false };
-    this.#after(this.#pauses.after(visit), () => this.#look());
+    this.#pauseFor(this.#pauses.after(visit));
   }
 
   #visit(leader: FoundLeader, address: Address, link: Link): void {
@@ -306,7 +365,16 @@ export class Guest implements LearnerContext, Succession {
       link,
       probeAnswered: () => pace.answered(),
     });
-    const stay: Stay = { leader, address, role, pace, began, servedSince: null, isBehind: false };
+    const stay: Stay = {
+      leader,
+      address,
+      role,
+      pace,
+      began,
+      servedSince: null,
+      isBehind: false,
+      successor: null,
+    };
     this.#stay = stay;
     this.#watch(stay);
     this.current.begin(role);
@@ -327,11 +395,24 @@ export class Guest implements LearnerContext, Succession {
     const now = this.#clock.now().mono;
     if (role.server !== null) pace.logged(store.appended, store.durable, now);
     const why = pace.whyBehind(now);
-    if (why !== null) return this.fellBehind(why);
-    this.#after(Math.min(PROBE_MS, pace.deadline - now), () => this.#watch(stay));
-    if (role.server === null) return;
-    pace.probed(now);
-    role.probe();
+    if (why !== null) return this.#search.lacksLeader ? this.#leave(why) : this.fellBehind(why);
+    const everyMs = this.#servesClients ? PROBE_FOR_CLIENTS_MS : PROBE_MS;
+    this.#after(Math.min(everyMs, pace.deadline - now), () => this.#watch(stay));
+    if (role.server !== null) {
+      pace.probed(now);
+      role.probe();
+    }
+    this.#watchForSuccessor(stay, pace.isOverdue(now));
+  }
+
+  /** A leader whose machine has died closes no link. Only the voters can tell that it is gone. */
+  #watchForSuccessor(stay: Stay, isOverdue: boolean): void {
+    if (isOverdue === this.#search.isSearching) return;
+    if (!isOverdue) return this.#search.callOff();
+    this.#find(stay.leader, (leader) => {
+      stay.successor = leader;
+      this.#leave(`server ${leader.sid} leads a newer epoch`);
+    });
   }
 
   #after(ms: Millis, task: () => void): void {
@@ -348,6 +429,8 @@ export class Guest implements LearnerContext, Succession {
     } else if (this.#sessions !== null && usesSessionByte(membership, this.#sessions.byte)) {
       this.#sessions = null;
       this.#leave("a new member makes session ids like those of this observer");
+      // Their server would go on with the old ids.
+      this.#closeClients("not_serving");
     }
   }
 
@@ -367,8 +450,7 @@ export class Guest implements LearnerContext, Succession {
   }
 
   #chooseSessionIds(): void {
-    const { client, secureClient } = this.#config;
-    if (this.#sessions !== null || (client === null && secureClient === null)) return;
+    if (this.#sessions !== null || !this.#servesClients) return;
     const sessions = this.#context.replica.tree.sessions.keys();
     const byte = freeSessionByte(this.#membership, sessions, this.#random);
     if (byte === null) {
@@ -386,28 +468,35 @@ export class Guest implements LearnerContext, Succession {
     for (const cut of [...this.#cutters]) cut(why);
     if (stay === null || this.#context.isStopped) return;
     const now = this.#clock.now().mono;
-    const { servedSince, isBehind, role, leader, address } = stay;
+    const { servedSince, isBehind, role, leader, address, successor } = stay;
+    const isSilent = this.#search.lacksLeader;
+    if (this.#search.isSearching) this.#search.callOff();
     this.#wasRefused = role.syncMode === null;
     if (this.#wasRefused) this.#failures += 1;
     // Without a log, a sync that was broken off leads back to an old snapshot.
     this.#levelAt = servedSince === null ? -Infinity : stay.pace.levelAt;
-    this.#pause = this.#pauses.after({
+    // A leader with short time limits drops a slow guest before the guest leaves.
+    const wasBehind = isBehind || now - stay.pace.levelAt > LAG_MAX / 2;
+    const pause = successor !== null ? 0 : this.#pauses.after({
       lastedMs: now - stay.began,
       servedMs: servedSince === null ? 0 : Math.max(1, now - servedSince),
       tookSnapshot: role.syncMode === "snap",
-      // A leader with short time limits drops a slow guest before the guest leaves.
-      wasBehind: isBehind || now - stay.pace.levelAt > LAG_MAX / 2,
+      wasBehind,
     });
-    const isUsual = servedSince !== null && this.#pause < PROBE_MS;
+    this.#goOn = successor === null
+      ? () => this.#pauseFor(pause, isSilent ? leader : null)
+      : () => this.#after(0, () => this.#foundSuccessor(successor));
+    if (this.#context.replica.needsSnapshot) this.#closeClients("tree_replaced");
+    const isUsual = servedSince !== null && pause < PROBE_MS;
     const text = `the observer left server ${leader.sid} (${addressText(address)}): ${why}`;
     this.#context.note(isUsual ? "info" : "warn", isUsual ? "peer" : "observe", text, {
-      pauseSeconds: Math.round(this.#pause / 100) / 10,
+      pauseSeconds: Math.round(pause / 100) / 10,
     });
     this.#handler.roleEnded?.(why);
   }
 
   next(): void {
-    this.#after(this.#pause, () => this.#look());
+    this.#goOn();
   }
 
   restorePoint(): Zxid {
@@ -432,6 +521,7 @@ export class Guest implements LearnerContext, Succession {
     const stay = this.#stay;
     if (stay === null) return;
     stay.servedSince = this.#clock.now().mono;
+    this.#served = stay.leader;
     this.#failures = 0;
     this.#search.close();
     this.#after(0, () => this.#watch(stay));

@@ -11,6 +11,10 @@ import type { Millis } from "../../ports.ts";
 /** The leader holds the writes of at most this time for a guest that is synced. */
 export const LAG_MAX: Millis = 10_000;
 export const PROBE_MS: Millis = 1000;
+/** A hold counts from the leader's last packet. So a guest that serves clients probes more often. */
+export const PROBE_FOR_CLIENTS_MS: Millis = 250;
+/** A guest that has waited this long for its leader asks the voters whether they have a newer one. */
+const OVERDUE_MS: Millis = 1000;
 
 /** The lag of one visit to a leader. */
 export class Pace {
@@ -38,6 +42,12 @@ export class Pace {
   /** A guest that is synced has all that the leader committed before this time. */
   get levelAt(): Millis {
     return this.#levelAt;
+  }
+
+  /** Whether a probe or the sync takes so long that the leader may be gone. */
+  isOverdue(now: Millis): boolean {
+    const since = this.#probes.first() ?? (this.#isSyncing ? this.#levelAt : now);
+    return now - since >= OVERDUE_MS;
   }
 
   probed(now: Millis): void {
@@ -81,7 +91,7 @@ export interface Visit {
 }
 
 const SHORT_VISIT: Millis = 2000;
-const RETRY_MIN: Millis = 100;
+export const RETRY_MIN: Millis = 100;
 const RETRY_MAX: Millis = 10_000;
 const PAUSE_MIN: Millis = 2000;
 /** The longest pause. A guest that stays for as long begins again with the shortest. */

@@ -22,6 +22,7 @@ import {
   claimsToLead,
   electionPortOf,
   isSameRole,
+  isWith,
   quorumPortOf,
   tellsEpoch,
   toldMembership,
@@ -34,6 +35,8 @@ import { Witnesses } from "./witnesses.ts";
 /** The pause between two rounds of questions grows, because Java members log each question. */
 const ROUND_MIN: Millis = 200;
 const ROUND_MAX: Millis = 2000;
+/** The pause while clients may be waiting for the next leader. */
+const ROUND_HURRIED: Millis = 100;
 const REPEAT_WARNING_MS: Millis = 60_000;
 /** The first three ids of a guest are for its links to the leader. */
 const LEARNER_IDS = 3;
@@ -51,6 +54,17 @@ export interface FoundLeader {
   readonly informant: Informant;
 }
 
+export interface Wanted {
+  readonly seen: Seen;
+  /** Only a leader of a later epoch counts; null: any leader does. */
+  readonly after: Epoch | null;
+  /** For this long, the rounds of questions follow each other quickly. */
+  readonly hurryMs: Millis;
+  /** Gets the answer of each member. */
+  heard(answer: Notification): void;
+  found(leader: FoundLeader): void;
+}
+
 export class LeaderSearch {
   readonly #config: Config;
   readonly #ports: ElectionPorts;
@@ -65,7 +79,8 @@ export class LeaderSearch {
   /** The membership of the last leader. */
   #known: Membership | null = null;
   #lastLeader: Notification | null = null;
-  #wanted: { readonly seen: Seen; readonly found: (leader: FoundLeader) => void } | null = null;
+  #wanted: Wanted | null = null;
+  #hurryUntil: Millis = 0;
 
   /** `quorumNetwork` runs SASL by itself; the network of `ports` does not. */
   constructor(config: Config, ports: ElectionPorts, quorumNetwork: Network) {
@@ -85,11 +100,12 @@ export class LeaderSearch {
       ![...this.#heard.values()].some(({ answer }) => claimsToLead(answer));
   }
 
-  /** Asks until it has `found` a leader. */
-  find(seen: Seen, found: (leader: FoundLeader) => void): void {
-    this.#wanted = { seen, found };
+  /** Asks until it has found a leader. */
+  find(wanted: Wanted): void {
+    this.#wanted = wanted;
+    this.#hurryUntil = this.#clock.now().mono + wanted.hurryMs;
     this.#heard.clear();
-    this.#round(ROUND_MIN);
+    this.#round(ROUND_MIN, true);
   }
 
   /** A leader has told this membership. It replaces what others have told. */
@@ -100,9 +116,15 @@ export class LeaderSearch {
 
   /** Ends the search, and closes all links to election ports. */
   close(): void {
+    this.callOff();
+    for (const informant of this.#informants.values()) informant.close();
+  }
+
+  /** Ends the search. An open question may belong to {@link connect}, so it keeps its link. */
+  callOff(): void {
     this.#wanted = null;
     this.#clock.wakeAt(null, () => {});
-    for (const informant of this.#informants.values()) informant.close();
+    for (const informant of this.#informants.values()) if (!informant.isAsking) informant.close();
     for (const witnesses of this.#witnesses.values()) witnesses.close();
   }
 
@@ -129,16 +151,20 @@ export class LeaderSearch {
     };
   }
 
-  #round(pause: Millis): void {
+  #round(pause: Millis, isFirst = false): void {
     // The user's addresses come first: those of the members may not be reachable from here.
-    const others = pause === ROUND_MIN ? [] : [this.#known ?? [], ...this.#told.values()].flat();
+    const others = isFirst ? [] : [this.#known ?? [], ...this.#told.values()].flat();
     for (const at of [this.#config.membership, ...others].flatMap(addressesIn)) {
       const informant = this.#informantAt(electionPortOf(at));
       if (informant?.isAsking !== false) continue;
       informant.ask((answer) => this.#answered(informant, answer));
     }
+    const now = this.#clock.now().mono;
+    if (now < this.#hurryUntil) {
+      return this.#clock.wakeAt(now + ROUND_HURRIED, () => this.#round(pause));
+    }
     const next = Math.min(ROUND_MAX, Math.round(pause * 1.25));
-    this.#clock.wakeAt(this.#clock.now().mono + pause, () => this.#round(next));
+    this.#clock.wakeAt(now + pause, () => this.#round(next));
   }
 
   /** Two addresses may be of one member, which keeps one link for an id. So each has its own id. */
@@ -160,6 +186,7 @@ export class LeaderSearch {
       this.#heard.delete(key);
       return this.#warn(`cannot ask ${key} who leads: ${answer.message}`);
     }
+    this.#wanted.heard(answer);
     const now = this.#clock.now().mono;
     const before = this.#heard.get(key);
     const heard = before !== undefined && isSameRole(before.answer, answer)
@@ -175,7 +202,7 @@ export class LeaderSearch {
     if (membership !== null) this.#told.set(key, membership);
     else if (now - heard.since > 2 * SETTLE_34) this.#warnOfUnlisted(answer);
     // This answer may complete the quorum of a leader that has answered before.
-    if (!claimsToLead(answer)) return this.#informants.forEach((other) => this.#judge(other));
+    if (!this.#isCandidate(answer)) return this.#informants.forEach((other) => this.#judge(other));
     if (before === undefined || !isSameRole(before.answer, answer)) {
       this.#witnesses.get(key)?.close();
       this.#witnesses.set(key, new Witnesses(this.#ports, () => this.#judge(informant)));
@@ -184,12 +211,17 @@ export class LeaderSearch {
     this.#judge(informant);
   }
 
+  #isCandidate(answer: Notification): boolean {
+    const after = this.#wanted?.after ?? null;
+    return claimsToLead(answer) && (after === null || answer.peerEpoch > after);
+  }
+
   /** Ends the search if this member leads and no doubt is left. */
   #judge(informant: Informant): void {
     const key = addressText(informant.address);
     const wanted = this.#wanted;
     const heard = this.#heard.get(key);
-    if (wanted === null || heard === undefined || !claimsToLead(heard.answer)) return;
+    if (wanted === null || heard === undefined || !this.#isCandidate(heard.answer)) return;
     const { answer } = heard;
     const membership = toldMembership(answer.config, informant.address.host);
     const testimony = this.#witnesses.get(key)?.testimonyOf(this.#clientPorts(answer)) ?? "unknown";
@@ -213,7 +245,7 @@ export class LeaderSearch {
   }
 
   /** The known client ports of this leader and its followers, unless another member may be there. */
-  #clientPorts({ leader, peerEpoch }: Notification): Address[] {
+  #clientPorts(claim: Notification): Address[] {
     const { membership: listed, clientPort: usual, sslQuorum } = this.#config;
     // Releases with TLS between members do not count a guest.
     if (sslQuorum) return [];
@@ -228,9 +260,7 @@ export class LeaderSearch {
         )
       )?.clientPort ?? usual;
       if (answer === undefined || port === null) return [];
-      const agrees = answer.leader === leader && answer.peerEpoch === peerEpoch &&
-        answer.state !== ServerState.looking;
-      return [{ at: { host, port }, agrees }];
+      return [{ at: { host, port }, agrees: isWith(answer, claim) }];
     });
     const doubted = places.filter(({ agrees }) => !agrees).map(({ at }) => addressText(at));
     return places.map(({ at }) => at).filter((at) => !doubted.includes(addressText(at)));
