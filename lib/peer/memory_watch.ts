@@ -36,6 +36,11 @@ export class MemoryWatch {
     return usage !== null && usage.roomBelow(usage.nearest) <= 0;
   }
 
+  get hasRoomForSecondTree(): boolean {
+    const usage = this.#usage;
+    return usage !== null && usage.roomBelow(usage.nearest) >= (this.#watched.tree?.usedBytes ?? 0);
+  }
+
   /** The bytes of committed txns that may wait for one learner. */
   get lagBytesMax(): number {
     const { budgetBytes } = this.#watched.limits;

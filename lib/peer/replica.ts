@@ -6,13 +6,14 @@
 // applied is in the log or in a snapshot (ZOOKEEPER-2845, 3642).
 
 import { isFault } from "../base/errors.ts";
-import { epochOf, type Sid, type Zxid } from "../base/ids.ts";
+import { counterOf, epochOf, type Sid, type Zxid } from "../base/ids.ts";
 import { MIB } from "../base/memory.ts";
 import type { Done, Instant } from "../ports.ts";
 import { type DiskLog, warnOfUnreadLog } from "../store/log/disk_log.ts";
 import { LogTail } from "../store/log/tail.ts";
 import type { Store, StoreRecovered } from "../store/store.ts";
 import { missesDigest } from "../tree/locale_digest.ts";
+import { isSameState } from "../tree/same_state.ts";
 import { Tree, type TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import type { CommittedLog } from "../zab/serving/catch_up.ts";
@@ -125,16 +126,37 @@ export class Replica {
   discard(): void {
     const isWorthCollecting = this.#mayBeLarge;
     this.hold?.closeAll("tree_replaced");
+    this.#leaveHistory();
+    this.#tree = new Tree(this.#treeOptions);
+    if (isWorthCollecting) this.#collect();
+  }
+
+  /** Neither the disk nor the committed log leads to the next tree. */
+  #leaveHistory(): void {
     this.#isStale = true;
     this.log.clear();
-    this.#tree = new Tree(this.#treeOptions);
     this.store.detach();
-    if (isWorthCollecting) this.#collect();
   }
 
   /** A snapshot that was cut off has left a tree of unknown size. */
   get #mayBeLarge(): boolean {
     return this.#isStale || this.#tree.memory.held >= COLLECTED_FROM;
+  }
+
+  /**
+   * Whether clients wait whose tree may be the very one that a leader sends as its snapshot of
+   * `zxid`. A Java leader sends one if it has had no txn since its start (quorum.md 7.12).
+   */
+  mayHoldSnapshot(zxid: Zxid): boolean {
+    return (this.hold?.server ?? null) !== null && counterOf(zxid) === 0n && !this.needsSnapshot;
+  }
+
+  /** Like {@link adopt} without {@link discard}: if `tree` equals ours, ours stays with its watches. */
+  adoptIfOther(tree: Tree, zxid: Zxid): void {
+    const isSame = this.mayHoldSnapshot(zxid) && isSameState(this.#tree, tree);
+    if (isSame) this.#leaveHistory();
+    else this.discard();
+    this.adopt(isSame ? this.#tree : tree, zxid);
   }
 
   /** The tree of a leader, complete up to `zxid`; not on disk yet. */

@@ -502,10 +502,15 @@ export class LearnerRole implements Role, Backend, LeaderLink {
   // ---- being synced ------------------------------------------------------------------------
 
   #receive(zxid: Zxid): void {
-    this.#context.replica.discard();
-    this.#wire?.receiveSnapshot(this.#context.replica.treeOptions, (tree) => {
-      this.#context.replica.adopt(tree, zxid);
-      this.#member.treeReplaced(tree);
+    const { replica, memory } = this.#context;
+    // Only the tree of an observer has nothing that was not committed.
+    const compares = this.#options.isObserver && replica.mayHoldSnapshot(zxid) &&
+      memory?.hasRoomForSecondTree !== false;
+    if (!compares) replica.discard();
+    this.#wire?.receiveSnapshot(replica.treeOptions, (tree) => {
+      if (compares) replica.adoptIfOther(tree, zxid);
+      else replica.adopt(tree, zxid);
+      this.#member.treeReplaced(replica.tree);
       this.#step({ type: "snapshotReceived" });
     });
   }

@@ -32,7 +32,11 @@ import type { SessionGrace } from "../session_grace.ts";
 export interface RoleContext {
   readonly replica: Replica;
   /** Absent: the memory has no limit. */
-  readonly memory?: { readonly isLow: boolean; readonly lagBytesMax: number };
+  readonly memory?: {
+    readonly isLow: boolean;
+    readonly lagBytesMax: number;
+    readonly hasRoomForSecondTree: boolean;
+  };
   readonly network: Network;
   readonly note: Trace["note"];
   /** The process is ending: the next start reads the disk. */
