@@ -295,6 +295,14 @@ export class Server {
     });
   }
 
+  /** Closes the clients whose sessions have at most this timeout. Returns how many it closed. */
+  closeClientsUpTo(timeoutMs: Millis): number {
+    const due = [...this.#state.connections]
+      .filter((conn) => conn.state === "open" && conn.timeoutMs <= timeoutMs);
+    for (const conn of due) this.#state.close(conn);
+    return due.length;
+  }
+
   /** Closes every client connection and accepts no more. */
   stop(): void {
     this.#isStopped = true;
