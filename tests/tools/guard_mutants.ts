@@ -75,6 +75,21 @@ export const GUARD_MUTANTS = rows<string>(
     "{ ...input, lastProcessed: this.#context.replica.tree.lastZxid, disk:",
     "peer/frozen_disk",
   ],
+  // observer_for_clients.md
+  [
+    "a guest that is cut off keeps its clients",
+    "peer/guest/guest.ts",
+    "if (isOverdue) this.#closeUnheard(role, now - pace.levelAt);",
+    "",
+    "peer/guest_clients",
+  ],
+  [
+    "an observer keeps its tree for any snapshot",
+    "peer/replica.ts",
+    " && isSameState(this.#tree, tree)",
+    "",
+    "peer/guest_clients",
+  ],
   // security.md
   [
     "the trust store for dialling lets members in",

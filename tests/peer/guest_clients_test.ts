@@ -1,0 +1,262 @@
+// A guest keeps its clients through an election as a member does, and closes them at once where they
+// would wait in vain. The seeds with guests have clients that move (lib/sim/guests.ts).
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { CLIENT_PORT, ELECTION_PORT, memberLine } from "../../lib/sim/cluster.ts";
+import { GuestMachine } from "../../lib/sim/guest_machine.ts";
+import { HeldClients } from "./held_clients.ts";
+
+const KEPT = { kept: 1, closed: 0 };
+const closedFor = (reason) => ({ kept: 0, closed: 1, [reason]: 1 });
+const java = (release) => ({ kinds: [release, release, release] });
+
+/** The body of a test. `story` also gets a guest, and a client of it with a session of 10 s. */
+const atGuest = (story, options) => () =>
+  new HeldClients(options).run(async (sim) => {
+    const guest = new GuestMachine(sim.cluster, 1);
+    const list = [1n, 2n, 3n].map((sid) => memberLine(sid, false));
+    guest.start(list, { client: { host: guest.host, port: CLIENT_PORT } });
+    await sim.until(() => guest.isJoined);
+    const zk = await sim.at(guest);
+    await zk.create("/a");
+    await sim.sleep(3000);
+    await story(sim, guest, zk);
+  });
+
+/** Kills the leader, and starts it again when the guest has the next one. */
+async function replaceLeader(sim, guest) {
+  const [leader, { epoch }] = [sim.cluster.leader(), guest.peer.guest];
+  leader.crash();
+  await sim.until(() => guest.peer.guest.epoch > epoch);
+  leader.start();
+  await sim.allServe();
+}
+
+describe("a guest keeps its clients", () => {
+  const ENSEMBLES = { "zkpeers": {}, "Java 3.9": java("3.9"), "Java 3.6": java("3.6") };
+  for (const [name, options] of Object.entries(ENSEMBLES)) {
+    it(`and answers each request once, whenever the leader dies: ${name}`, async () => {
+      for (let seed = 1; seed <= 12; seed++) {
+        await atGuest(async (sim, guest, zk) => {
+          await zk.addWatch("/a");
+          const asked = [1, 2, 3].flatMap((n) => [
+            zk.set("/a", `${n}`).then(({ version }) => version),
+            zk.get("/a").then(({ stat }) => stat.version),
+          ]);
+          await sim.sleep((seed - 1) / 2);
+          await replaceLeader(sim, guest);
+          assert.deepEqual(await Promise.all(asked), [1, 1, 2, 2, 3, 3], `seed ${seed}`);
+          assert.deepEqual([zk.seen, guest.lastHold], [Array(3).fill("event 3 /a"), KEPT]);
+        }, { seed, ...options })();
+      }
+    });
+
+    for (const writes of [true, false]) {
+      it(
+        `through ten elections in quick succession, ${writes ? "with" : "without"} writes: ${name}`,
+        atGuest(async (sim, guest, zk) => {
+          for (let i = 0; i < 10; i++) {
+            await replaceLeader(sim, guest);
+            if (writes) await zk.set("/a", "");
+          }
+          assert.deepEqual(zk.seen, []);
+        }, options),
+      );
+    }
+  }
+
+  it(
+    "after it has served them for longer than their timeout",
+    atGuest(async (sim, guest, zk) => {
+      await sim.sleep(60_000);
+      await replaceLeader(sim, guest);
+      assert.deepEqual([zk.seen, guest.warnings.filter((text) => /left/.test(text))], [[], []]);
+    }),
+  );
+
+  it(
+    "through an election that takes two seconds",
+    atGuest(async (sim, guest, zk) => {
+      sim.others[0].crash();
+      sim.leader.crash();
+      await sim.sleep(1700);
+      sim.others[0].start();
+      await zk.set("/a", "");
+      assert.deepEqual(guest.lastHold, KEPT);
+    }),
+  );
+
+  it(
+    "when the voters replace a leader that has fallen silent",
+    atGuest(async (sim, guest, zk) => {
+      const { leader, others, cluster: { internet } } = sim;
+      leader.pause();
+      const write = zk.set("/a", "");
+      await sim.sleep(1300);
+      for (const { host } of others) internet.separate(host, leader.host);
+      assert.equal((await write).version, 1);
+      assert.deepEqual([zk.seen, guest.lastHold], [[], KEPT]);
+    }, { settings: { tickTime: "2000" } }),
+  );
+
+  it(
+    "with a leader that was only slow, and stops asking the voters",
+    atGuest(async (sim, guest, zk) => {
+      let asked = 0;
+      sim.cluster.internet.tap = ({ local, remote }) => {
+        if (local.host === guest.host && remote.port === ELECTION_PORT) asked += 1;
+      };
+      guest.bytesPerMs = 0.02;
+      await sim.until(() => asked > 0);
+      guest.bytesPerMs = Infinity;
+      await sim.sleep(8000);
+      asked = 0;
+      await sim.sleep(5000);
+      assert.deepEqual([asked, zk.seen, guest.lastHold], [0, [], null]);
+    }),
+  );
+});
+
+describe("a guest closes its clients at once", () => {
+  const closes = (reason, withinMs, cause, options) =>
+    atGuest(async (sim, guest) => {
+      await cause(sim, guest);
+      await sim.until(() => guest.lastHold !== null, withinMs);
+      assert.deepEqual(guest.lastHold, closedFor(reason));
+    }, options);
+  const tell = (order) => (_, guest) => guest.proc.run(() => order(guest.peer.guest));
+
+  it("when it falls behind", closes("not_serving", 0, tell((guest) => guest.fellBehind("slow"))));
+
+  it(
+    "when it needs a snapshot",
+    closes("tree_replaced", 0, tell((guest) => guest.askSnapshot(""))),
+  );
+
+  it(
+    "when it comes back to the same leader",
+    closes(
+      "same_epoch",
+      500,
+      (sim, { host }) => sim.cluster.internet.breakBetween(host, sim.leader.host),
+    ),
+  );
+
+  it(
+    "when the voters still follow a leader that it cannot reach",
+    closes(
+      "same_epoch",
+      1500,
+      (sim, { host }) => sim.cluster.internet.separate(host, sim.leader.host),
+    ),
+  );
+
+  it(
+    "when it has missed an epoch",
+    closes("skipped_epoch", 500, async (sim, guest) => {
+      const repair = sim.isolate(guest);
+      for (let i = 0; i < 2; i++) {
+        const leader = sim.cluster.leader();
+        leader.crash();
+        leader.start();
+        await sim.until(() => sim.cluster.leader() !== null);
+      }
+      repair();
+    }),
+  );
+
+  it(
+    "when a new member makes session ids like its own",
+    closes("not_serving", 500, async (sim, guest) => {
+      const [id] = guest.peer.tree.sessions.keys();
+      const operator = await sim.at(sim.leader);
+      await operator.reconfig({ add: [`server.${id >> 56n}=10.0.9.9:2888:3888:observer;2181`] });
+    }, {
+      spares: 1,
+      settings: { reconfigEnabled: "true", standaloneEnabled: "false", skipACL: "yes" },
+    }),
+  );
+
+  it("when the ensemble was made anew", closes("tree_replaced", 2000, (sim) => sim.loseData()));
+});
+
+it("the client of a guest that is cut off gives up its lock before another can take it", async () => {
+  for (const timeoutMs of [4000, 6000, 10_000, 20_000]) {
+    for (let seed = 1; seed <= 6; seed++) {
+      await atGuest(async (sim, guest) => {
+        const { internet, nodes } = sim.cluster;
+        const holder = await sim.at(guest, { timeoutMs });
+        await holder.create("/lock", null, { ephemeral: true });
+        await sim.sleep(timeoutMs * (1 + seed / 18));
+        for (const { host } of nodes) {
+          internet.cut(guest.host, host);
+          internet.cut(host, guest.host);
+        }
+        await sim.until(() => sim.leader.peer.tree.get("/lock") === undefined);
+        assert.equal(holder.seen[0], "suspended", `${timeoutMs} ms, seed ${seed}`);
+      }, { seed, settings: { tickTime: "2000" } })();
+    }
+  }
+});
+
+describe("a guest that gets a snapshot while its clients wait", () => {
+  const options = { ...java("3.9"), settings: { forceSnapshotSync: "true" } };
+
+  it(
+    "keeps them and their watches if it is its own tree",
+    atGuest(async (sim, guest, zk) => {
+      await zk.addWatch("/a");
+      for (let i = 0; i < 3; i++) await replaceLeader(sim, guest);
+      await zk.set("/a", "");
+      assert.deepEqual([new Set(sim.syncs), zk.seen], [new Set(["snap"]), ["event 3 /a"]]);
+    }, options),
+  );
+
+  const MISSED = {
+    "new data": (zk) => zk.set("/a", "new"),
+    "a new access list": (zk) =>
+      zk.setAcl("/a", [{ perms: 1, id: { scheme: "world", id: "anyone" } }]),
+    "the end of a session": (zk) => zk.close(),
+    "a child that came and went below /zookeeper": async (zk) =>
+      zk.delete(await zk.create("/zookeeper/b")),
+    "new data in /zookeeper": (zk) => zk.set("/zookeeper", "new"),
+  };
+  for (const [what, write] of Object.entries(MISSED)) {
+    it(
+      `closes them if it has missed ${what}`,
+      atGuest(async (sim, guest) => {
+        const other = await sim.at(sim.leader);
+        await sim.sleep(100);
+        const repair = sim.isolate(guest);
+        await write(other);
+        await sim.sleep(50);
+        sim.leader.crash();
+        repair();
+        await sim.until(() => guest.lastHold !== null);
+        assert.deepEqual(guest.lastHold, closedFor("tree_replaced"));
+      }, options),
+    );
+  }
+});
+
+it("a guest without clients joins the successor of a silent leader without a pause", () =>
+  new HeldClients({ ...java("3.9"), settings: { tickTime: "2000", syncLimit: "6" } }).run(
+    async (sim) => {
+      const guest = new GuestMachine(sim.cluster, 1);
+      guest.start([1n, 2n, 3n].map((sid) => memberLine(sid, false)));
+      await sim.until(() => guest.isJoined);
+      await (await sim.at(sim.others[0])).create("/a");
+      // Each time that it is behind, its pause doubles.
+      for (let i = 0; i < 4; i++) {
+        const [leader, { epoch }] = [sim.cluster.leader(), guest.peer.guest];
+        leader.pause();
+        await sim.until(() => sim.cluster.nodes.some((node) => node.currentEpoch > epoch));
+        await sim.until(() => guest.peer.guest.epoch > epoch, 2500);
+        leader.crash();
+        leader.start();
+        await sim.allServe();
+        await (await sim.at(sim.cluster.leader())).set("/a", "");
+      }
+    },
+  ));
