@@ -1,5 +1,5 @@
 // What must hold for guests: no quorum contains one, no member takes its configuration from one, and
-// no leader keeps bytes for one for long. The checks read the links, and judge by the rules of the
+// no leader keeps bytes for one for long. Their clients hear nothing during a hold. The checks read the links, and judge by the rules of the
 // least careful Java release, whichever kind of server is at the other end.
 
 import { Deque } from "../base/deque.ts";
@@ -13,6 +13,7 @@ import { PacketType } from "../txn/opcodes.ts";
 import { readNotification } from "../wire/election.ts";
 import { PacketReader } from "../wire/learner.ts";
 import { dataOf } from "../wire/packets.ts";
+import type { Checks } from "./checks.ts";
 import { CLIENT_PORT, type Cluster, ELECTION_PORT, type Node } from "./cluster.ts";
 import type { GuestMachine } from "./guest_machine.ts";
 import type { SimLink } from "./network.ts";
@@ -31,14 +32,16 @@ interface Backlog {
 
 export class GuestChecks {
   readonly #cluster: Cluster;
+  readonly #checks: Checks;
   readonly #violation: (what: string) => void;
   /** For each link of a guest; null if it speaks the protocol of elections. */
   readonly #readers = new WeakMap<SimLink, PacketReader | null>();
   readonly #backlogs = new WeakMap<SimLink, Backlog>();
 
-  constructor(cluster: Cluster, violation: (what: string) => void) {
+  constructor(cluster: Cluster, checks: Checks) {
     this.#cluster = cluster;
-    this.#violation = violation;
+    this.#checks = checks;
+    this.#violation = (what) => checks.violation(what);
   }
 
   watch(guests: readonly GuestMachine[]): void {
@@ -50,11 +53,22 @@ export class GuestChecks {
       if (!isFromGuest && !hosts.has(link.remote.host)) return others?.(link, bytes);
       const member = isFromGuest ? link.remote : link.local;
       const node = nodes.find(({ host }) => host === member.host);
+      if (link.local.port === CLIENT_PORT && isFromGuest) return this.#answers(link, guests);
       // On a client port, a guest only asks whether the member serves.
       if (node === undefined || member.port === CLIENT_PORT) return;
       if (isFromGuest) this.#said(link, bytes.slice(), node);
       else if (member.port !== ELECTION_PORT) this.#served(link, bytes, node);
     };
+  }
+
+  /** Even the answer to a ping would tell a client that its session is safe. */
+  #answers({ local }: SimLink, guests: readonly GuestMachine[]): void {
+    const guest = guests.find(({ host }) => host === local.host);
+    const server = guest?.peer?.server ?? null;
+    // A Java leader informs its observers of a commit before it has applied that txn itself.
+    if (server !== null) this.#checks.served(server.tree.lastZxid);
+    if ((guest?.peer?.hold.server ?? null) === null) return;
+    this.#violation(`${guest?.name} has no leader, and sends something to a client`);
   }
 
   #said(link: SimLink, bytes: Uint8Array, to: Node): void {

@@ -5,6 +5,7 @@ import { Fault } from "../base/errors.ts";
 import { guestConfig, type GuestOptions } from "../peer/guest/config.ts";
 import { Peer } from "../peer/peer.ts";
 import type { Link, Network } from "../ports.ts";
+import { CLOSE_REASONS } from "../server/keeping.ts";
 import type { Cluster } from "./cluster.ts";
 import { SimDisk, SimStorage } from "./disk.ts";
 import { SimNetwork } from "./network.ts";
@@ -17,6 +18,8 @@ export class GuestMachine {
   /** What its processes have warned of, and why they ended by themselves. */
   readonly warnings: string[] = [];
   readonly faults: Fault[] = [];
+  /** The details of the log line about its last hold. */
+  lastHold: Readonly<Record<string, unknown>> | null = null;
   /** How fast each link brings bytes to it. */
   bytesPerMs = Infinity;
   proc: Process | null = null;
@@ -46,7 +49,12 @@ export class GuestMachine {
       members,
       dataDir: options.isKept ? "/data" : `/tmp/${++this.#starts}`,
       isKept: false,
-      settings: ["diskReserveSize=0", "preAllocSize=8", "extendedTypesEnabled=true"],
+      settings: [
+        "diskReserveSize=0",
+        "preAllocSize=8",
+        "extendedTypesEnabled=true",
+        "minSessionTimeout=1",
+      ],
       random,
       ...options,
     });
@@ -67,6 +75,7 @@ export class GuestMachine {
       random,
       note: (level, area, text, detail) => {
         if (level === "warn" && area === "observe") this.warnings.push(text);
+        if (detail !== undefined && "heldMs" in detail) this.#held(detail);
         trace.note(level, area, text, detail);
       },
     }, {
@@ -87,6 +96,13 @@ export class GuestMachine {
     this.peer = null;
     this.#cluster.internet.died(proc);
     this.storage.crash();
+  }
+
+  #held({ heldMs: _, ...counts }: Readonly<Record<string, unknown>>): void {
+    this.lastHold = counts;
+    for (const reason of ["kept", ...CLOSE_REASONS]) {
+      if (Number(counts[reason]) > 0) this.#cluster.world.count(`a guest's clients: ${reason}`);
+    }
   }
 
   /** Each chunk takes its time, and the next ones wait at the sender meanwhile. */

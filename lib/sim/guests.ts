@@ -1,12 +1,14 @@
 // Users who run `zkpeer observe` during a run: with right and wrong lists, over slow and cut links,
-// with slow disks and stopped processes. At the end, an operator may force fewer members on the
+// with slow disks and stopped processes. The busy clients of the run use them too. At the end, an operator may force fewer members on the
 // ensemble while guests still know the old ones. guest_checks.ts has the rules.
 
 import { PAUSE_MAX } from "../peer/guest/pace.ts";
 import type { Millis } from "../ports.ts";
-import { type Cluster, ELECTION_PORT, type Node, QUORUM_PORT } from "./cluster.ts";
+import type { Checks } from "./checks.ts";
+import { CLIENT_PORT, type Cluster, ELECTION_PORT, type Node, QUORUM_PORT } from "./cluster.ts";
 import { GuestChecks } from "./guest_checks.ts";
 import { GuestMachine } from "./guest_machine.ts";
+import type { SimClient } from "./workload.ts";
 import type { SimRandom } from "./world.ts";
 
 const LISTS = ["right", "some", "renumbered", "one voter", "a stranger", "ports swapped"] as const;
@@ -14,6 +16,8 @@ const TROUBLES = [
   "restart",
   "restart",
   "restart",
+  "none",
+  "none",
   "slow link",
   "slow disk",
   "cut",
@@ -33,24 +37,32 @@ export class Guests {
   readonly #random: SimRandom;
   readonly #machines: readonly GuestMachine[];
   readonly #violation: (what: string) => void;
+  #clients: readonly SimClient[] = [];
   #isStopped = false;
 
-  constructor(cluster: Cluster, violation: (what: string) => void) {
+  constructor(cluster: Cluster, checks: Checks) {
     this.#cluster = cluster;
-    this.#violation = violation;
+    this.#violation = (what) => checks.violation(what);
     this.#random = cluster.world.random("guests");
     const length = this.#random.between(2, 3);
     this.#machines = Array.from({ length }, (_, i) => new GuestMachine(cluster, i + 1));
-    new GuestChecks(cluster, violation).watch(this.#machines);
+    new GuestChecks(cluster, checks).watch(this.#machines);
   }
 
   start(): void {
     for (const machine of this.#machines) this.#trouble(machine, "restart");
   }
 
-  /** No more troubles begin. */
+  /** What these clients see at a guest must pass the checks of all histories. */
+  admit(clients: readonly SimClient[]): void {
+    this.#clients = clients;
+    for (const client of clients) client.guests = this.#machines;
+  }
+
+  /** No more troubles begin. Those under way outlast the repairs, so the clients leave. */
   stop(): void {
     this.#isStopped = true;
+    for (const client of this.#clients) client.leaveGuests();
   }
 
   /** After the repairs, each guest must get the leader's tree, whatever its list is. */
@@ -100,7 +112,12 @@ export class Guests {
     const { internet, nodes } = this.#cluster;
     switch (trouble) {
       case "restart":
-        machine.start(this.#list(), { isKept: this.#random.oneIn(2) });
+        machine.start(this.#list(), {
+          isKept: this.#random.oneIn(2),
+          client: { host: machine.host, port: CLIENT_PORT },
+        });
+        return () => {};
+      case "none":
         return () => {};
       case "slow link":
         machine.bytesPerMs = this.#random.pick([0.2, 1, 5]);

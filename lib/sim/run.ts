@@ -163,15 +163,13 @@ class Run {
   }
 
   all(): void {
-    const guests = this.#options.guests === true
-      ? new Guests(this.#cluster, (what) => this.#checks.violation(what))
-      : null;
+    const guests = this.#options.guests === true ? new Guests(this.#cluster, this.#checks) : null;
     guests?.start();
     for (const node of this.#cluster.nodes) node.start();
     if (!this.#within(PROGRESS_MS, () => this.#isLevel(), "the first election")) return;
     if (!this.#makeNodes()) return;
     slowCopies(this.#cluster, this.#strains);
-    this.#rage();
+    this.#rage(guests);
     if (this.#checks.violations.length > 0) return;
     this.#cluster.heal();
     guests?.stop();
@@ -294,8 +292,9 @@ class Run {
     };
   }
 
-  #rage(): void {
+  #rage(guests: Guests | null): void {
     for (let i = 1; i <= this.#shape.workload.clients; i++) this.#client(i).start();
+    guests?.admit(this.clients.filter(({ isStopped }) => !isStopped));
     if (this.#options.reconfig === true) this.#operator = this.#newOperator();
     const skip = {
       has: (fault: number): boolean =>

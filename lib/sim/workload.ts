@@ -34,6 +34,9 @@ export interface ClientHandler {
   isCommitted?(zxid: Zxid): boolean;
 }
 
+/** A machine whose server takes clients. */
+type Door = Pick<Node, "host" | "peer">;
+
 /** What a read has found; null: it got no answer, or another error. */
 type Found = { value: string; stat: Stat } | "absent" | null;
 
@@ -60,12 +63,15 @@ export class SimClient {
   isQuiet = false;
   /** No fault makes a server silent, so each must answer in time or close the connection. */
   expectsAnswers = false;
+  /** It makes every second connection to one of these. */
+  guests: readonly Door[] = [];
   #proc: Process;
   #index = 0;
   #value = 0;
   #syncedAt: Millis | null = null;
   #highest: Zxid = 0n;
   #node: Node | null = null;
+  #guest: Door | null = null;
   /** The server it is connected to. A member that closes its clients begins another one. */
   #server: object | null = null;
   #isAtZkpeer = false;
@@ -148,6 +154,12 @@ export class SimClient {
     this.#link.drop();
   }
 
+  /** Uses only members from now on. */
+  leaveGuests(): void {
+    this.guests = [];
+    if (this.#guest !== null) this.move();
+  }
+
   /** Called at the end: the watches must have reported the last change of each node. */
   judgeWatches(nodes: ReadonlyMap<string, Stat>): void {
     if (this.isConnected) this.#watcher.judge(nodes);
@@ -210,8 +222,8 @@ export class SimClient {
   #state(session: ClientSession, state: SessionState): void {
     if (session !== this.session) return;
     if (state === "connected") {
-      this.#server = this.#node?.peer?.server ?? null;
-      this.#isAtZkpeer = this.#node?.lastKind === "zkpeer";
+      this.#server = (this.#guest ?? this.#node)?.peer?.server ?? null;
+      this.#isAtZkpeer = this.#guest !== null || this.#node?.lastKind === "zkpeer";
       this.sessions.set(session.id, this.sessions.get(session.id) ?? false);
       this.#cluster.world.count("session connected");
     }
@@ -229,8 +241,11 @@ export class SimClient {
 
   #dial(): void {
     if (!this.#link.isIdle) return;
-    this.#node = this.#random.pick(this.#cluster.nodes);
-    this.#link.dial({ host: this.#node.host, port: CLIENT_PORT }, 2000);
+    const random = this.#random;
+    const node = random.pick(this.#cluster.nodes);
+    this.#guest = this.guests.length > 0 && random.oneIn(2) ? random.pick(this.guests) : null;
+    this.#node = this.#guest === null ? node : null;
+    this.#link.dial({ host: (this.#guest ?? node).host, port: CLIENT_PORT }, 2000);
   }
 
   #later(): void {

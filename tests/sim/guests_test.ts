@@ -7,6 +7,7 @@ import { tryRun } from "../../lib/sim/shrink.ts";
 
 const ROWS = [
   ["members that behave as Java", { java: true }, "a guest has joined"],
+  ["members that keep their clients", {}, "a guest's clients: kept"],
   ["members that change", { reconfig: true }, "a forced change of members beside guests"],
   [
     "Java members that change",
