@@ -137,6 +137,12 @@ it("a guest uses no file of a member", () => {
   assert.match(config.warned, /dataDir has no effect on an observer; use --data-dir/);
 });
 
+it("a guest with clients reports a mistyped key for logins in the member's file", () => {
+  const lines = ["enforce.auth.enable=true"];
+  assert.match(configOf(lines, { client: at("a") }).warned, /enforce\.auth\.enable\b/);
+  assert.equal(configOf(lines).warned, "");
+});
+
 it("a guest reports an unknown key of --set, and ignores an id that it is given", () => {
   const config = configOf([], { settings: ["sslQuorom=true"], env: { ZKPEER_MYID: "1" } });
   assert.match(config.warned, /sslQuorom.*sslQuorum/);

@@ -118,7 +118,9 @@ function readConfig(options: GuestOptions): Config {
   });
   if (!result.ok) throw refused(result.complaints.filter(({ severity }) => severity === "error"));
   for (const { where, message, hint } of result.warnings) {
-    if (where === SET) warn?.(`${SET}: ${message}${hint === null ? "" : `; ${hint}`}`);
+    // A warning may say that a setting for logins is not in force, which matters with clients.
+    if (where !== SET && !hasClients) continue;
+    warn?.(`${where === null ? "" : `${where}: `}${message}${hint === null ? "" : `; ${hint}`}`);
   }
   for (const [key, instead] of Object.entries(WITHOUT_EFFECT)) {
     if (isGiven(options, key)) warn?.(`${SET}: ${key} has no effect on an observer; ${instead}`);
