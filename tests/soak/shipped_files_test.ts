@@ -1,17 +1,21 @@
-// The unit, the Compose file and the StatefulSet, judged by the tools that will read them. Each tool
-// also gets a spoiled file, which it must refuse. Needs systemd-analyze and micromamba.
+// The units, the Compose file and the manifests, judged by the tools that will read them. Each tool
+// also gets a spoiled file, which it must refuse. The observer's commands also run. Needs systemd-analyze and micromamba.
 
 import assert from "node:assert/strict";
 import { generateKeyPairSync, randomUUID } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import process from "node:process";
 import { after, it } from "node:test";
+import { configText } from "../../lib/config/config.ts";
 import { ownPath } from "../../lib/launch/paths.ts";
+import { connect, startEnsemble } from "../../mod.ts";
 import { install } from "../support/clients/install.ts";
 import { output, run } from "../support/servers/archive.ts";
 import { startChild } from "../support/servers/child.ts";
 import { freePorts } from "../support/servers/java.ts";
+import { denoPath } from "../support/servers/zkpeer.ts";
 import { eventually } from "../support/until.ts";
 
 const fromConda = (name, ...packages) =>
@@ -36,13 +40,53 @@ function written(name, text) {
   return join(dir, name);
 }
 
+const unitOf = (name) => shipped(`conf/${name}`).replaceAll("/opt/zkpeer", ownPath("lib/deploy"));
+
+async function verify(text) {
+  const words = ["verify", "--man=no", "--recursive-errors=no", written("zkpeer.service", text)];
+  const { code, stdout, stderr } = await run(["systemd-analyze", ...words]);
+  return [code, stdout + stderr];
+}
+
+/** Runs an observer's command with this test's folders and port. `probe` must tell when it serves. */
+async function runObserver(command, probe = null) {
+  const own = mkdtempSync(join(dir, "observer-"));
+  const [port] = await freePorts(1);
+  const moved = (words) =>
+    words.map((word) =>
+      word.replace(/\/etc\/zkpeer-observer|(?=\/var\/lib\/|\/data\/)/, own)
+        .replace(/(?<=127\.0\.0\.1.)2181/, `${port}`)
+    );
+  const passes = async () => (await run(moved(probe))).code === 0;
+  const ensemble = await startEnsemble();
+  const lines = configText(ensemble.members[0].peer.config.membership);
+  writeFileSync(join(own, "zoo.cfg"), `tickTime=2000\ndataDir=/none\n${lines}\n`);
+  for (const member of [2, 3]) await ensemble.stopMember(member);
+  const env = { DENO: denoPath(), PATH: `${ownPath("lib/deploy/bin")}:${process.env.PATH}` };
+  const child = startChild(moved(command), { logFile: join(own, "log"), env });
+  try {
+    await eventually(() => child.log().includes("cannot ask"), child.log);
+    if (probe !== null) assert.equal(await passes(), false, "without a quorum");
+    await ensemble.startMember(2);
+    await eventually(() => child.log().includes("joined server"), child.log);
+    if (probe !== null) assert.equal(await passes(), true, "with a quorum");
+    await using zk = connect(`127.0.0.1:${port}`);
+    assert.equal(await zk.create("/through"), "/through");
+  } finally {
+    await child.stop();
+    await ensemble.stop();
+  }
+  assert.equal(child.exit().code, 0, child.log());
+}
+
+it("the unit of the observer is valid, and its command serves", { skip: noSystemd }, async () => {
+  const unit = unitOf("zkpeer-observer.service");
+  assert.deepEqual(await verify(unit), [0, ""]);
+  await runObserver(/^ExecStart=(.*)$/m.exec(unit)[1].split(" "));
+});
+
 it("systemd-analyze finds nothing in the unit", { skip: noSystemd }, async () => {
-  const unit = shipped("conf/zkpeer.service").replaceAll("/opt/zkpeer", ownPath("lib/deploy"));
-  const verify = async (text) => {
-    const words = ["verify", "--man=no", "--recursive-errors=no", written("zkpeer.service", text)];
-    const { code, stdout, stderr } = await run(["systemd-analyze", ...words]);
-    return [code, stdout + stderr];
-  };
+  const unit = unitOf("zkpeer.service");
   assert.deepEqual(await verify(unit), [0, ""]);
   assert.match((await verify(unit.replace("RestartSec", "RestartSecs")))[1], /RestartSecs/);
   assert.match((await verify(unit.replace("zkServer.sh", "none.sh")))[1], /not executable/);
@@ -121,7 +165,7 @@ async function withApiServer(work) {
 }
 
 it(
-  "Kubernetes takes the StatefulSet and its Pod under the restricted policy",
+  "Kubernetes takes both manifests and their Pods under the restricted policy, and the sidecar serves",
   { skip: kubernetes.why },
   () =>
     withApiServer(async (words) => {
@@ -148,5 +192,12 @@ it(
       assert.deepEqual(await create("zk-0"), { code: 0, stdout: "pod/zk-0 created\n", stderr: "" });
       delete spec.securityContext.seccompProfile;
       assert.match((await create("zk-1")).stderr, /Forbidden.*violates PodSecurity "restricted/);
+
+      // The policy warns of a Deployment whose Pods it would refuse, and warnings are errors here.
+      const sidecar = ownPath("lib/deploy/image/sidecar.yaml");
+      await output(...kubectl, "apply", "--validate=strict", "-f", sidecar);
+      const app = JSON.parse(await output(...kubectl, "get", "deployment", "app", "-o", "json"));
+      const [{ command, args, startupProbe }] = app.spec.template.spec.initContainers;
+      await runObserver([...command, ...args], startupProbe.exec.command);
     }),
 );
