@@ -44,8 +44,8 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
     name: "a member keeps its clients although its tree is replaced",
     file: "peer/replica.ts",
     changes: [[
-      '    this.hold?.closeAll("tree_replaced");\n    this.#isStale',
-      "    this.#isStale",
+      '    this.hold?.closeAll("tree_replaced");\n    this.#leaveHistory',
+      "    this.#leaveHistory",
     ]],
   },
   {
