@@ -1,5 +1,6 @@
 // What observers cost the leader: its processor time and the bytes that it sends, for each write.
-// Writes come at a fixed rate, so other load on the machine changes these less than a latency.
+// Writes come one at a time. So the leader cannot send several together, which it would do more often
+// on a busy machine, and each write has its full cost.
 //
 // Each observer is a process of `zkpeer observe --client-port`. Rounds with each number of observers
 // alternate, and the median counts. Needs Linux and `ss`.
@@ -32,15 +33,13 @@ const { options } = optionsOf({
   summary: "Measures what 1, 5 and 20 observers cost the leader of three voters",
   options: {
     only: { value: "KIND,...", help: "measure only these kinds of voters" },
-    rate: { value: "N", help: "writes of 100 bytes in a second; 100 by default" },
-    seconds: { value: "N", help: "length of a round; 10 by default" },
+    writes: { value: "N", help: "writes of 100 bytes in a round; 1000 by default" },
     rounds: { value: "N", help: "rounds with each number of observers; 3 by default" },
   },
   more: `The kinds: ${KINDS.join(", ")}.`,
 });
 const kinds = namesOf(options.only, KINDS);
-const rate = countOf("--rate", options.rate, 100);
-const seconds = countOf("--seconds", options.seconds, 10);
+const writes = countOf("--writes", options.writes, 1000);
 const rounds = countOf("--rounds", options.rounds, 3);
 const WRITE = burstOf([setAsk("/bench")]);
 
@@ -59,8 +58,7 @@ async function round(mixed: MixedEnsemble, leader: number, writer: LoadConnectio
   const { host, quorumPort } = mixed.seat(leader);
   const { pid } = mixed.server(leader);
   const [bytes, time] = [sentBytes(host, quorumPort), processorSeconds(pid)];
-  const end = performance.now() + 1000 * seconds;
-  const writes = await writer.paced(WRITE, 1000 / rate, () => performance.now() >= end);
+  await writer.oneAtATime(WRITE, writes);
   noErrors([writer]);
   return {
     microseconds: (processorSeconds(pid) - time) * 1e6 / writes,
@@ -84,7 +82,8 @@ async function measure(kind: string, dir: string): Promise<void> {
   const how = { dir, settings: SETTINGS, jvmArgs: ["-Xmx1g"], isMeasured: true };
   const mixed = await MixedEnsemble.lay([kind, kind, kind], how);
   const observers: Observer[] = [];
-  const stopObservers = () => Promise.all(observers.splice(0).map(({ child }) => child.stop()));
+  const stopObservers = (kept = 0) =>
+    Promise.all(observers.splice(kept).map(({ child }) => child.stop()));
   try {
     await mixed.startAll();
     const leader = await mixed.leader();
@@ -96,17 +95,20 @@ async function measure(kind: string, dir: string): Promise<void> {
     const costs = COUNTS.map((): Cost[] => []);
     let resident = 0;
     for (let i = 0; i < rounds; i++) {
-      await stopObservers();
-      for (const [row, count] of COUNTS.entries()) {
+      // Every second pass goes downwards, so that a leader that still warms up favours no row.
+      const rows = [...COUNTS.entries()];
+      for (const [row, count] of i % 2 === 0 ? rows : rows.reverse()) {
+        await stopObservers(count);
         while (observers.length < count) observers.push(await addObserver(mixed));
         costs[row].push(await round(mixed, leader, writer));
+        for (const { child } of observers) {
+          if (child.log().includes("lost the leader")) throw new Error(child.log());
+          resident = Math.max(resident, residentBytes(child.pid));
+        }
       }
-      const gone = observers.find(({ child }) => child.log().includes("lost the leader"));
-      if (gone !== undefined) throw new Error(`an observer has left: ${gone.child.log()}`);
-      resident = residentBytes(observers[0].child.pid);
     }
     await writer.close();
-    console.log(`${kind}, ${rate} writes/s; an observer has ${resident >> 20} MiB resident`);
+    console.log(`${kind}: an observer has up to ${resident >> 20} MiB resident`);
     for (const [row, count] of COUNTS.entries()) {
       const time = spread(costs[row].map(({ microseconds }) => microseconds));
       const bytes = spread(costs[row].map(({ bytes }) => bytes));
