@@ -69,11 +69,6 @@ export interface GuestLink {
 
 /** Java gives up after 5 tries 100 ms apart; our elections may end before its leader listens. */
 const DIAL_TRIES = 12;
-/**
- * While Java voters elect, they tell an observer their vote for the old leader, so it often dials
- * that one (quorum.md 7.12). If its clients wait, it soon asks the voters again.
- */
-const DIAL_TRIES_IN_HOLD = 2;
 /** The leader was elected at the same moment, and is about to listen. Then we try less often. */
 const FIRST_PAUSES: readonly Millis[] = [5, 20];
 
@@ -296,7 +291,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     const within = this.#dialUntil - this.#now().mono;
     candidate.tries += 1;
     // After this many refusals we give up on the other addresses too: nothing listens there.
-    if (within <= 0 || candidate.tries > this.#dialTriesMax) {
+    if (within <= 0 || candidate.tries > DIAL_TRIES) {
       return this.stop(`server ${this.#options.leader} cannot be reached`);
     }
     const dial = this.#context.network.dial(candidate.address, within, (link) => {
@@ -310,11 +305,6 @@ export class LearnerRole implements Role, Backend, LeaderLink {
       }
     });
     this.#dials.add(dial);
-  }
-
-  get #dialTriesMax(): number {
-    const isHolding = (this.#context.replica.hold?.server ?? null) !== null;
-    return this.#options.isObserver && isHolding ? DIAL_TRIES_IN_HOLD : DIAL_TRIES;
   }
 
   #dialLater(candidate: Candidate, fault: Fault): void {
