@@ -420,7 +420,9 @@ export class Election {
     if (!this.#electorate.voters.has(from)) {
       const vote = this.#looking ? this.#proposal : this.#current;
       const isAsking = n.state === ServerState.looking;
-      if (!this.#isRepeated(from, vote, now, isAsking)) {
+      // No server answers with a question, so these two cannot begin an endless exchange.
+      const isOfGuest = isAsking && n.leader === NOBODY && n.electionEpoch === 0n;
+      if (isOfGuest || isQuestion(n) || !this.#isRepeated(from, vote, now, isAsking)) {
         effects.push(this.#answer(from, vote, this.#round));
       }
       return effects;
