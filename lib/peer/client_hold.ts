@@ -14,8 +14,11 @@ import type { Backend } from "../server/request.ts";
 import type { Server } from "../server/server.ts";
 import type { SessionTracker } from "../server/sessions.ts";
 
-/** Within this time, all members notice that their leader has ended. Java members are the slowest. */
-const NOTICED_WITHIN: Millis = 1000;
+/**
+ * Within this time, all members stop saying that they follow a leader that has ended. Java members
+ * are slow to notice it, and a zkpeer pauses for up to a second after several short roles.
+ */
+const NOTICED_WITHIN: Millis = 1200;
 
 /**
  * A client that arrives may wait for an election, even if the leader has long been silent. If it
