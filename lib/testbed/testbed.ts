@@ -7,6 +7,7 @@ import { Fault } from "../base/errors.ts";
 import { hex, parseId, type SessionId } from "../base/ids.ts";
 import { HostClock } from "../host/clock.ts";
 import { HostHttp } from "../host/http.ts";
+import { LearnerRole } from "../peer/roles/learner.ts";
 import type { Address, Closable, Millis } from "../ports.ts";
 import { expiryRequest, LOCAL } from "../server/request.ts";
 import { answer } from "./control.ts";
@@ -23,6 +24,7 @@ const FORWARD_MAX: Millis = 3652 * 24 * 3_600_000;
 const SLOW_MAX: Millis = 3_600_000;
 /** Servers in one process exchange a ping and its answer in this time. */
 const PING_TAKES: Millis = 2;
+const PING_LOOKS_MAX = 100;
 /** A connection for orders without traffic is closed after this time. */
 const IDLE_MS: Millis = 60_000;
 /** How long the sender of the order `end` can read the answer. */
@@ -267,6 +269,10 @@ export class Testbed implements Orders {
           this.members[member - 1].clients.from(client)?.ping();
         }
         await this.#pause(this.members.length === 1 ? 0 : PING_TAKES);
+        // On a busy machine, timers can ring many times before a socket is read.
+        for (let looks = 0; looks < PING_LOOKS_MAX && this.#isPingUnderWay(); looks++) {
+          await this.#pause(LOOK_EVERY);
+        }
       }
       await this.#settle();
       return `the time has moved forward by ${ms} ms`;
@@ -365,6 +371,16 @@ export class Testbed implements Orders {
       if (config.mode === "quorum") timeouts.push(config.syncLimitTicks * config.tickTimeMs);
     }
     return Math.max(1, Math.floor(Math.min(FORWARD_MAX, ...timeouts) / 4));
+  }
+
+  /** Whether a learner has not got the ping that its leader sends every half tick. */
+  #isPingUnderWay(): boolean {
+    return this.members.filter(({ isStopped }) => !isStopped).some(({ peer }) => {
+      const role = peer.server?.backend;
+      if (!(role instanceof LearnerRole)) return false;
+      const now = peer.newClock().now().mono;
+      return now - (role.silentSince ?? now) > peer.config.tickTimeMs;
+    });
   }
 
   async #until(what: string, isTrue: () => boolean): Promise<void> {
