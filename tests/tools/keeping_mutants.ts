@@ -104,8 +104,8 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
       "this.#wire?.send(revalidatePacket(sessionId, timeoutMs));",
       "peer/roles/learner.ts",
     ], [
-      "import { PROBE_SESSION }",
-      "import { PROBE_SESSION, revalidatePacket }",
+      "PROBE_SESSION } from",
+      "PROBE_SESSION, revalidatePacket } from",
       "peer/roles/learner.ts",
     ]],
   },
