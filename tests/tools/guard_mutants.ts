@@ -10,7 +10,7 @@ const rows = <Finder>(...all: Row<Finder>[]): (Mutant & { by: Finder })[] =>
 
 /** tests/interop/guards_test.ts runs `tests/BY_test.ts` with each. */
 export const GUARD_MUTANTS = rows<string>(
-  // leader_changes.md
+  // leader_changes.md, "A silent leader"
   [
     "a voter that is alone in its suspicion leaves its leader",
     "zab/election/silence.ts",
@@ -357,7 +357,7 @@ export const GUARD_MUTANTS = rows<string>(
     "this.#audit",
     "peer/audit",
   ],
-  // leader_changes.md
+  // leader_changes.md, "Stop a member"
   [
     "a server that stops reads on",
     "server/parting.ts",

@@ -15,6 +15,7 @@ import {
   leaderInfoPacket,
   newLeaderPacket,
   NO_ZXID,
+  PROBE_SESSION,
   revalidatedPacket,
 } from "../../wire/packets.ts";
 import { type Payload, readPayload, writeBare, writeTxnPacket } from "../../wire/payloads.ts";
@@ -205,7 +206,9 @@ export class Leader {
         return true;
       case PacketType.REVALIDATE: {
         const { sessionId } = readRevalidateRequest(new Input(packet.data ?? new Uint8Array(0)));
-        this.link.sendPacket({ ...revalidatedPacket(sessionId, true), zxid: packet.zxid });
+        // Java knows no session 0. A yes for it would say that the kit is a zkpeer leader.
+        const isValid = sessionId !== PROBE_SESSION;
+        this.link.sendPacket({ ...revalidatedPacket(sessionId, isValid), zxid: packet.zxid });
         return true;
       }
       case PacketType.REQUEST: {
