@@ -50,7 +50,8 @@ describe("Prometheus", () => {
     // The parser itself ends the names of counters in _total.
     for (const [name, kind] of METRIC_KINDS) {
       if (kind.endsWith("Set")) continue; // shown once they have a key
-      assert.ok(values.has(kind === "counter" ? `${name}_total` : `${name}_count`), name);
+      const sample = kind === "counter" ? name.replace(/(_total)?$/, "_total") : `${name}_count`;
+      assert.ok(values.has(sample), name);
     }
     assert.equal(Number(values.get("commit_count_total")) >= 20, true);
     assert.equal(values.get("quorum_size"), "1.0");
