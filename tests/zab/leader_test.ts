@@ -1041,10 +1041,21 @@ describe("a leader's timeouts", () => {
 
   it("a stall of the leader's own process closes no links", () => {
     const harness = serving();
-    harness.now = 60_000;
+    harness.now = 560; // syncLimit is over after 500 ms
     harness.step({ type: "time" });
     assert.equal(harness.leader.phase, "serving");
+    harness.hear(2, PONG);
+    run(harness, 60_000, () => void harness.hear(2, PONG));
+    assert.equal(harness.leader.phase, "serving");
     run(harness, 61_000);
+    assert.equal(harness.leader.phase, "over");
+  });
+
+  it("after a stall of more than syncLimit and a tick, old packets do not make a quorum", () => {
+    const harness = serving();
+    harness.now = 60_000;
+    harness.hear(2, PONG);
+    harness.step({ type: "time" });
     assert.equal(harness.leader.phase, "over");
   });
 

@@ -442,8 +442,10 @@ export class Leader {
   // ---- time (quorum.md 7.6) ---------------------------------------------------------------------
 
   #beat(): void {
+    const lateMs = this.#state.now - (this.learners.deadline ?? Infinity);
     if (!this.learners.beats()) return;
-    this.#isFullTick = !this.#isFullTick;
+    // After a stall, the quorum is checked before a client is told that its session still exists.
+    this.#isFullTick = !this.#isFullTick || lateMs > this.#state.options.tickMs / 2;
     this.learners.dropSlow();
     this.#checkPhase();
     if (this.#state.isOver) return;

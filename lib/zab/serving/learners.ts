@@ -139,7 +139,7 @@ export class Learners {
   readonly #acks = (learner: LearnerLink, run: ZxidRun): void => {
     learner.heardAt = this.#state.now;
     if (learner.isServing) {
-      learner.syncedUntil = this.#state.now + this.#state.syncMs;
+      learner.countsUntil(this.#state.now + this.#state.syncMs);
       return this.#owner.acked(learner, run.first, lastOf(run));
     }
     for (let i = 0, zxid = run.first; i < run.count; i++, zxid++) {
@@ -154,7 +154,7 @@ export class Learners {
 
   #servedPacket(learner: LearnerLink, packet: QuorumPacket): void {
     const { effects, now, syncMs } = this.#state;
-    learner.syncedUntil = now + syncMs;
+    learner.countsUntil(now + syncMs);
     switch (packet.type) {
       case PacketType.ACK:
         return this.#owner.acked(learner, packet.zxid, packet.zxid);
@@ -163,7 +163,8 @@ export class Learners {
         if (touch !== null) effects.push(touch);
         learner.isDiskLow = saysDiskLow(packet);
         learner.isMemoryLow = saysMemoryLow(packet);
-        return this.#owner.ponged(learner);
+        this.#owner.ponged(learner);
+        return learner.countsUntil(now + syncMs); // this may be the answer that it owed
       }
       case PacketType.REVALIDATE:
         return effects.push(revalidationOf(learner.link, packet));
@@ -388,11 +389,16 @@ export class Learners {
 
   /** True once in each half of a tick. A stall of this process does not count against learners. */
   beats(): boolean {
-    const { now, options, links } = this.#state;
+    const { now, options, links, syncMs } = this.#state;
     if (this.#nextBeat === null || now < this.#nextBeat) return false;
     const half = options.tickMs / 2;
     const lost = now - this.#nextBeat;
-    if (lost > half) { for (const learner of links.values()) learner.forgive(lost); }
+    if (lost > half) {
+      for (const learner of links.values()) {
+        learner.forgive(lost);
+        learner.doubt(this.#nextBeat + syncMs + options.tickMs);
+      }
+    }
     this.#nextBeat = lost > half ? now + half : this.#nextBeat + half;
     return true;
   }

@@ -58,6 +58,8 @@ export class LearnerLink {
   /** PINGs sent while it was served, and its answers. It answers each of them, in order. */
   pinged = 0;
   ponged = 0;
+  /** The number of the first PING after the last stall of this process. */
+  #firstFreshPing = 0;
   /** What it last reported about its disk and memory. Java's followers report nothing. */
   isDiskLow = false;
   isMemoryLow = false;
@@ -132,6 +134,22 @@ export class LearnerLink {
   sentOnly(now: Millis): void {
     this.#owedSince = now;
     this.#newestSince = now;
+  }
+
+  /** It has sent a packet while it is served. */
+  countsUntil(time: Millis): void {
+    if (this.ponged >= this.#firstFreshPing) this.syncedUntil = time;
+  }
+
+  /**
+   * This process was stalled, and the followers may have elected another leader meanwhile. Packets
+   * that have waited in the socket prove nothing, so a follower counts for a quorum only until
+   * `latest`, unless it answers a new PING.
+   */
+  doubt(latest: Millis): void {
+    if (!this.isServing || this.isObserver) return;
+    this.syncedUntil = Math.min(this.syncedUntil, latest);
+    this.#firstFreshPing = this.pinged + 1;
   }
 
   /** This process was stalled for `lost` ms, which must not count against the learner. */
