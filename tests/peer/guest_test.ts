@@ -16,9 +16,9 @@ import { HeldClients } from "./held_clients.ts";
 
 const ALL = [1n, 2n, 3n].map((sid) => memberLine(sid, false));
 
-function stage(kind: "3.9" | "zkpeer" = "3.9") {
+function stage(kind: "3.9" | "zkpeer" = "3.9", more = {}) {
   const world = new World(1);
-  const settings = { initLimit: "100", snapCount: "100000", snapshotSizeFactor: "0" };
+  const settings = { initLimit: "100", snapCount: "100000", snapshotSizeFactor: "0", ...more };
   const cluster = new Cluster(world, {
     voters: 3,
     observers: 0,
@@ -204,6 +204,40 @@ describe("a guest", () => {
       sourceOf(guest.peer, null).askMissed(after, "all", (result) => missed = result);
       reach(() => missed !== undefined);
       assert.equal(missed.kind, answer);
+    });
+  }
+
+  describe("with clients and the folder of an earlier run", () => {
+    const syncsOfRestart = (settings) => {
+      const { cluster, guest, join, write, pass } = stage("zkpeer", settings);
+      const options = { isKept: true, client: { host: guest.host, port: 2181 } };
+      write(3);
+      join(ALL, options);
+      pass(1000);
+      guest.kill();
+      write(3);
+      const syncs = [];
+      cluster.observer.syncing = (_, by) => syncs.push(by);
+      join(ALL, options);
+      assert.equal(guest.peer.tree.nodeCount, cluster.leader().peer.tree.nodeCount);
+      return syncs.filter((by) => by !== "trunc"); // a short link weighs what it has missed
+    };
+
+    it("asks only for what it has missed, if a digest confirms its tree", () => {
+      assert.deepEqual(syncsOfRestart({}), ["diff"]);
+    });
+
+    it("serves only after a snapshot, if the ensemble sends no digests", () => {
+      assert.deepEqual(syncsOfRestart({ "digest.enabled": "false" }), ["diff", "snap"]);
+    });
+  });
+
+  for (const [tickTime, warning] of [["2000", /^$/], ["10000", /short sessions .* will expire/]]) {
+    it(`tells whether its sessions are too short for a leader with tickTime=${tickTime}`, () => {
+      const { guest, join, pass, warned } = stage("3.9", { tickTime });
+      join(ALL, { client: { host: guest.host, port: 2181 }, settings: ["diskReserveSize=0"] });
+      pass(20_000);
+      assert.match(warned(), warning);
     });
   }
 

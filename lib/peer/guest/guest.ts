@@ -28,6 +28,7 @@ import { learnerRoleOptions } from "../settings.ts";
 import { differences, isWith, misnumbered, toldMembership } from "./answers.ts";
 import { CATCH_UP_MAX, weighGap } from "./gap.ts";
 import { freeSessionByte, usesGuestId, usesSessionByte } from "./ids.ts";
+import { LeaderTick } from "./leader_tick.ts";
 import { LAG_MAX, Pace, Pauses, PROBE_FOR_CLIENTS_MS, PROBE_MS, RETRY_MIN } from "./pace.ts";
 import { type FoundLeader, LeaderSearch } from "./search.ts";
 
@@ -74,6 +75,9 @@ export class Guest implements LearnerContext, Succession {
   #membership: Membership;
   #configText: string;
   #isListChecked = false;
+  #hasToldOfTick = false;
+  /** How many digests were compared at the start; null once the tree is known to be the leader's. */
+  #comparedAtStart: number | null = null;
   #sessions: { readonly byte: number; readonly ids: SessionIds } | null = null;
   #connecting: Closable | null = null;
   /** Visits that failed since the last sync. Each tries another address of the leader. */
@@ -108,7 +112,9 @@ export class Guest implements LearnerContext, Succession {
 
   /** Faults: CORRUPT, when the epoch files contradict the log. */
   start(): void {
-    this.#epochs = this.#context.replica.store.epochs();
+    const { store, tree } = this.#context.replica;
+    this.#epochs = store.epochs();
+    if (tree.lastZxid > 0n && this.#servesClients) this.#comparedAtStart = tree.check.compared;
     this.#look();
   }
 
@@ -236,6 +242,31 @@ export class Guest implements LearnerContext, Succession {
     const text = "closing clients, because the leader may not hear of their sessions";
     this.#context.note("warn", "observe", text, { closed, unheardMs: Math.round(unheardMs) });
     this.#context.busy();
+  }
+
+  /** The leader hears of sessions only once in half of its tick. Shorter ones expire while in use. */
+  #checkTick(leaderTickMs: Millis | null): void {
+    const { minSessionTimeoutMs } = this.#config;
+    if (leaderTickMs === null || leaderTickMs <= minSessionTimeoutMs) return;
+    if (this.#hasToldOfTick || !this.#servesClients) return;
+    this.#hasToldOfTick = true;
+    const text = "short sessions of this observer's clients will expire while they are in use: " +
+      "the leader's tickTime is longer than they are";
+    this.#context.note("warn", "observe", text, {
+      leaderTickMs: Math.round(leaderTickMs / 100) * 100,
+      minSessionTimeout: minSessionTimeoutMs,
+      hint: "give the observer the members' tickTime, in its zoo.cfg or with --set tickTime=MS",
+    });
+  }
+
+  /**
+   * Whether clients may read the tree. A folder of an earlier run may be of an ensemble that was made
+   * anew since. That has the same zxids, so its leader sends only what seems to be missing.
+   */
+  #isTreeConfirmed({ syncMode }: LearnerRole): boolean {
+    const { compared, missed } = this.#context.replica.tree.check;
+    if (this.#comparedAtStart === null || syncMode === "snap") return true;
+    return compared > this.#comparedAtStart && missed === null;
   }
 
   // ---- the way to a leader ------------------------------------------------------------------------
@@ -378,10 +409,12 @@ export class Guest implements LearnerContext, Succession {
   #visit(leader: FoundLeader, address: Address, link: Link): void {
     const began = this.#clock.now().mono;
     const pace = new Pace(began, this.#syncMaxMs);
+    const leaderTick = new LeaderTick();
     const options = this.#optionsFor(leader, address);
     const role = new LearnerRole(this.#context, this, options, {
       link,
       probeAnswered: () => pace.answered(),
+      pinged: (now) => this.#checkTick(leaderTick.pinged(now)),
     });
     const stay: Stay = {
       leader,
@@ -540,6 +573,11 @@ export class Guest implements LearnerContext, Succession {
   established(epoch: Epoch): void {
     const stay = this.#stay;
     if (stay === null) return;
+    const isConfirmed = this.#isTreeConfirmed(stay.role);
+    this.#comparedAtStart = null;
+    if (!isConfirmed) {
+      return this.askSnapshot("no digest confirms the data folder of an earlier run");
+    }
     stay.servedSince = this.#clock.now().mono;
     this.#served = stay.leader;
     this.#failures = 0;

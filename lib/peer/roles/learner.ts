@@ -65,6 +65,7 @@ export interface LearnerRoleOptions {
 export interface GuestLink {
   readonly link: Link;
   probeAnswered(): void;
+  pinged(now: Millis): void;
 }
 
 /** Java gives up after 5 tries 100 ms apart; our elections may end before its leader listens. */
@@ -367,6 +368,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
       case "acks":
         return this.#wire?.sendRun(PacketType.ACK, effect.run);
       case "pong":
+        this.#guest?.pinged(this.#heardAt.mono);
         return this.#pong(effect.zxid);
       case "synced": {
         const observer = this.#syncs.shift() ?? null;
