@@ -479,6 +479,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     if (silenceMs === 0) return role;
     this.#silence = new SilenceWatch(this.#context, role, {
       election: this.#election,
+      tests: this.#tests,
       electorate: () => this.#electorate(),
       leave: (why) => {
         this.#silence?.stop();

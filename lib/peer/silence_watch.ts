@@ -1,11 +1,14 @@
 // Watches the leader of one learner role for silence: carries out what zab/election/silence.ts
 // orders, on the learner's link and on the election port.
 
+import { isDisabling } from "../admin/outlook.ts";
 import { unreachable } from "../base/assert.ts";
 import type { Sid } from "../base/ids.ts";
 import type { Notification } from "../records/election.ts";
+import type { Store } from "../store/store.ts";
 import type { Electorate } from "../zab/election/election.ts";
 import {
+  type Prospects,
   Silence,
   type SilenceEffect,
   type SilenceEvent,
@@ -15,9 +18,14 @@ import type { ElectionService } from "./links/election.ts";
 import { MachineLoop } from "./machine_loop.ts";
 import type { LearnerRole } from "./roles/learner.ts";
 import type { RoleContext } from "./roles/role.ts";
+import type { SelfTest } from "./self_test/self_test.ts";
+
+/** From the first vote to the first write, an election waits for about so many flushes in a row. */
+const FLUSHES_OF_AN_ELECTION = 15;
 
 export interface WatchingMember {
   readonly election: Pick<ElectionService, "ask" | "withdraw">;
+  readonly tests: SelfTest;
   electorate(): Electorate;
   /** Must end the role, and stop this watch. */
   leave(why: string): void;
@@ -42,7 +50,8 @@ export class SilenceWatch {
     this.#member = member;
     this.#leader = options.leader;
     const clock = context.newClock();
-    const silence = new Silence(options, role, () => member.electorate(), clock.now());
+    const prospects = prospectsOf(context.replica.store, member.tests);
+    const silence = new Silence(options, role, () => member.electorate(), prospects, clock.now());
     this.#loop = new MachineLoop(silence, clock, {
       perform: (effect) => this.#do(effect),
       woken: () => this.#loop.step({ type: "time" }),
@@ -83,4 +92,14 @@ export class SilenceWatch {
   #tell(text: string): void {
     this.#context.note("info", this.#role.role, text, { leader: this.#leader });
   }
+}
+
+function prospectsOf(store: Store, tests: SelfTest): Prospects {
+  return {
+    get electionMs() {
+      const isUnfit = tests.outlook.flaws.some(isDisabling);
+      return isUnfit ? Infinity : FLUSHES_OF_AN_ELECTION * store.flushMs;
+    },
+    canFollow: (sid) => tests.voters.get(sid)?.isQuorumPortBlocked !== true,
+  };
 }

@@ -171,6 +171,42 @@ describe("no member leaves its leader", () => {
     }),
   );
 
+  const SLOW_DISK = { ...GOOD_DISK, slowOneIn: 1, flushSlow: 300 };
+
+  it(
+    "for a short pause, when an election would take longer on these disks",
+    undisturbed(async (sim) => {
+      const zk = await sim.at(sim.leader);
+      for (const node of sim.cluster.nodes) node.health = SLOW_DISK;
+      for (let i = 0; i < 3; i++) await zk.create(`/${i}`);
+      await pause(sim, 3000, sim.leader);
+    }),
+  );
+
+  it(
+    "when the voter that completes the quorum waits for its disk",
+    undisturbed(async (sim) => {
+      const zk = await sim.at(sim.leader);
+      sim.others[1].health = { ...SLOW_DISK, flushSlow: 6000 };
+      await zk.create("/a");
+      sim.others[1].health = GOOD_DISK;
+      await pause(sim, 3000, sim.leader);
+    }),
+  );
+
+  it(
+    "for a voter whose quorum port it cannot reach",
+    stories(async (sim) => {
+      const [first, second] = sim.others;
+      sim.cluster.internet.block(first.host, { host: second.host, port: QUORUM_PORT }, "drop");
+      await sim.sleep(40_000);
+      const zk = await sim.at(first);
+      await pause(sim, 3000, sim.leader);
+      await zk.create("/a");
+      assert.deepEqual([epochs(sim), zk.seen], [[1n, 1n, 1n], []]);
+    }),
+  );
+
   it("when a Java leader pauses", undisturbed(leaderPauses, { kinds: [OURS, OURS, JAVA] }));
 
   it(
@@ -214,6 +250,28 @@ it(
     assert.deepEqual(new Set(sent), new Set([5])); // answers to PINGs
   }, { kinds: [OURS, OURS, JAVA] }),
 );
+
+describe("a leader that was frozen and is cut off stops serving before its clients' locks are free", () => {
+  for (const frozenMs of [3000, 7000, 9500, 11_000, 13_000, 20_000]) {
+    it(
+      `frozen for ${frozenMs} ms`,
+      stories(async (sim) => {
+        const { leader, others } = sim;
+        const zk = await sim.at(leader, { timeoutMs: 4000 });
+        await zk.create("/lock", "", { ephemeral: true });
+        await sim.sleep(100);
+        leader.pause();
+        await sim.sleep(1000); // the followers' probes now wait in its sockets
+        cutOff(sim, leader);
+        await sim.sleep(frozenMs - 1000);
+        leader.resume();
+        await sim.sleep(1);
+        await sim.until(() => others.some(({ peer }) => peer.server && !peer.tree.get("/lock")));
+        assert.ok(leader.peer.server === null, "the old leader still serves");
+      }),
+    );
+  }
+});
 
 describe("after an early election, a session expires no sooner than without it", () => {
   /** The time from the cut to the end of the session of a client that stays with the old leader. */

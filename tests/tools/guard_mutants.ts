@@ -33,6 +33,20 @@ export const GUARD_MUTANTS = rows<string>(
     "peer/silent_leader",
   ],
   [
+    "a voter with a slow disk begins an election that costs more than the pause",
+    "zab/election/silence.ts",
+    "isReplaceable && silentMs >= this.#prospects.electionMs",
+    "isReplaceable",
+    "peer/silent_leader",
+  ],
+  [
+    "a leader that wakes from a freeze trusts the old packets of its followers",
+    "zab/serving/link.ts",
+    "this.#firstFreshPing = this.pinged + 1;",
+    "",
+    "peer/silent_leader",
+  ],
+  [
     "a new leader counts timeouts from an early election",
     "peer/roles/leader.ts",
     "tracker.countsFrom = this.#member.grace.until;",

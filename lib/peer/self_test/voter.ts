@@ -47,6 +47,12 @@ export class VoterTests {
       .map((test) => new Routine(ports.newClock(), test));
   }
 
+  /** Only its quorum port is out of reach. If both ports were, it may have come back since. */
+  get isQuorumPortBlocked(): boolean {
+    const [election, quorum] = this.routines;
+    return quorum.flaw !== null && election.flaw === null;
+  }
+
   /** A member that tests itself warns of its own certificate. */
   certificateFlaw({ wall }: Instant): Flaw | null {
     const endsAt = this.#certificateEnd;

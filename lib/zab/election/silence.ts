@@ -29,6 +29,14 @@ export interface LeaderLink {
   readonly isReplaceable: boolean;
 }
 
+/** What this voter knows about the election that would follow. */
+export interface Prospects {
+  /** How long it would take on this server's disk; Infinity if this server could not take part. */
+  readonly electionMs: Millis;
+  /** False: that voter might win, but this server could not connect to it. */
+  canFollow(sid: Sid): boolean;
+}
+
 export type SilenceEvent =
   | { readonly type: "time" }
   | { readonly type: "notified"; readonly from: Sid; readonly notification: Notification };
@@ -68,6 +76,7 @@ export class Silence {
   readonly #options: SilenceOptions;
   readonly #link: LeaderLink;
   readonly #electorate: () => Electorate;
+  readonly #prospects: Prospects;
   readonly #said = new Map<Sid, Said>();
   #due: Millis;
   /** This process has run without a pause since then. Earlier silence may be its own fault. */
@@ -75,16 +84,20 @@ export class Silence {
   #probedAt: Millis = -Infinity;
   /** When the voters were last asked; null while the leader is not suspected. */
   #askedAt: Millis | null = null;
+  /** The last question said that this server would replace the leader. */
+  #wouldReplace = false;
 
   constructor(
     options: SilenceOptions,
     link: LeaderLink,
     electorate: () => Electorate,
+    prospects: Prospects,
     now: Instant,
   ) {
     this.#options = options;
     this.#link = link;
     this.#electorate = electorate;
+    this.#prospects = prospects;
     this.#awakeSince = now.mono;
     this.#due = now.mono + this.#lookMs;
   }
@@ -99,7 +112,7 @@ export class Silence {
     const silentSince = Math.max(this.#link.silentSince ?? now, this.#awakeSince);
     if (now < silentSince + this.#patienceMs) return this.#wait(silentSince, now);
     // Even a voter that leaves at once must ask: its question tells the others of its suspicion.
-    const effects = this.#ask(now);
+    const effects = this.#ask(now - silentSince, now);
     const why = this.#whyLeave(silentSince, now);
     return why === null ? effects : [...effects, { type: "leave", why }];
   }
@@ -127,18 +140,22 @@ export class Silence {
     return effects;
   }
 
-  #ask(now: Millis): SilenceEffect[] {
+  #ask(silentMs: Millis, now: Millis): SilenceEffect[] {
     const { sid, voters } = this.#electorate();
     const { epoch, isReplaceable } = this.#link;
     const every = isReplaceable && !voters.has(sid) ? OBSERVER_ASKS_EVERY : ASK_EVERY;
-    const isDue = this.#askedAt === null || now >= this.#askedAt + every;
+    // The leader may still come back. To wait is cheaper until it has cost as much as an election.
+    const wouldReplace = isReplaceable && silentMs >= this.#prospects.electionMs;
+    const isDue = this.#askedAt === null || now >= this.#askedAt + every ||
+      wouldReplace !== this.#wouldReplace;
+    this.#wouldReplace = wouldReplace;
     if (isDue) this.#askedAt = now;
     this.#due = Math.min(now + this.#lookMs, (this.#askedAt ?? now) + every);
     if (!isDue) return [];
     // A leader that still gathers its quorum may give up when a voter seems to look (quorum.md 7.8).
     const isAsked = (voter: Sid): boolean => epoch !== null || voter !== this.#options.leader;
     const to = [...voters].filter((voter) => voter !== sid && isAsked(voter));
-    return [{ type: "ask", to, epoch: isReplaceable ? epoch ?? NOBODY : NOBODY }];
+    return [{ type: "ask", to, epoch: wouldReplace ? epoch ?? NOBODY : NOBODY }];
   }
 
   #remember(from: Sid, notification: Notification, now: Millis): void {
@@ -169,9 +186,9 @@ export class Silence {
     const newer = this.#newerLeader(said);
     if (newer !== null) return `${silent}, and a quorum follows server ${newer}`;
     const { sid, isVoter, isQuorum } = this.#electorate();
-    if (!isVoter || !this.#link.isReplaceable) return null;
+    if (!isVoter || !this.#wouldReplace) return null;
     const others = said.filter(([from, { at, lacksFrom }]) =>
-      at >= lacksFrom && from !== this.#options.leader
+      at >= lacksFrom && from !== this.#options.leader && this.#prospects.canFollow(from)
     ).map(([from]) => from);
     if (!isQuorum(new Set([sid, ...others]))) return null;
     return `${silent}, and these voters do not hear it either: ${others.join(", ")}`;
