@@ -73,7 +73,8 @@ export class SilentLeader {
     const { world, nodes } = this.#cluster;
     const others = nodes.filter((node) => !behind.has(node));
     const next = (): Node | undefined => others.find(({ peer }) => peer?.server?.role === "leader");
-    const isEarly = leader.peer instanceof Peer &&
+    // Of two voters with an oracle, the follower is alone in its suspicion, so it waits for syncLimit.
+    const isEarly = leader.peer instanceof Peer && this.#cluster.voters.length > 2 &&
       this.#isQuorum((node) => !behind.has(node) && node.peer instanceof Peer);
     const end = world.now + (SYNC_LIMIT + 2) * this.#tickMs;
     const heal = this.#part(behind, others);
