@@ -22,11 +22,14 @@ function stage(membership: string | null, members = LIST) {
   const vote = { leader: 3n, zxid: 0n, electionEpoch: 1n, peerEpoch: 1n, config: membership };
   const silent = new Set(["zk1"]);
   const looking = new Set<string>();
+  /** What a member tells differently from `vote`. */
+  const own = new Map();
   const warnings: string[] = [];
   const answerOf = (host) => {
     const state =
       ServerState[host === "zk3" ? "leading" : looking.has(host) ? "looking" : "following"];
-    return notificationFrame({ ...vote, state, version: membership ? 2 : 1 }, membership ? 44 : 40);
+    const answer = { ...vote, ...own.get(host), state, version: membership ? 2 : 1 };
+    return notificationFrame(answer, membership ? 44 : 40);
   };
   const srvr = new Map<string, string>();
   const dial = ({ host, port }, _within, done) => {
@@ -58,7 +61,7 @@ function stage(membership: string | null, members = LIST) {
     assert.ok(world.runFor(leastMs * 1.25 + 100, () => isFound), "the leader is found");
     assert.ok(world.now - began >= leastMs, `found after ${world.now - began} ms`);
   };
-  return { world, search, srvr, vote, silent, looking, warnings, assertFoundAfter };
+  return { world, search, srvr, vote, own, silent, looking, warnings, assertFoundAfter };
 }
 
 it("a starting guest outwaits a leader of 3.4 without a client port, and says so", () => {
@@ -111,6 +114,12 @@ it("a guest that reaches only the leader waits a second for its followers", () =
   const { silent, assertFoundAfter } = stage(LIST.join("\n"));
   silent.add("zk2");
   assertFoundAfter(1000);
+});
+
+it("a guest does not trust a leader's silent voters while another follows in a later epoch", () => {
+  const { own, assertFoundAfter } = stage(LIST.join("\n"));
+  own.set("zk2", { leader: 1n, peerEpoch: 2n });
+  assertFoundAfter(20_000);
 });
 
 it("a running guest believes the next leader of 3.4 that a majority has followed for a while", () => {

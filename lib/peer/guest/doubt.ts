@@ -104,7 +104,14 @@ function unfollowedMs(evidence: Evidence, told: Membership, initMs: Millis): Mil
   const holds = (sids: Sid[]): boolean =>
     new Quorums(told).holds(new Set([evidence.claim.answer.leader, ...sids]));
   if (holds(following)) return 0;
-  return holds([...following, ...silent]) ? SILENT_MS : initMs;
+  return holds([...following, ...silent]) && !isOvertaken(evidence) ? SILENT_MS : initMs;
+}
+
+/** Whether a member follows in a later epoch. Its leader may be one of the silent voters. */
+function isOvertaken({ claim, heard }: Evidence): boolean {
+  return [...heard.values()].some(({ answer: { state, peerEpoch } }) =>
+    state === ServerState.following && peerEpoch > claim.answer.peerEpoch
+  );
 }
 
 /** Whether a quorum says that it is in the epoch of this leader. */
