@@ -122,6 +122,12 @@ it("a guest does not trust a leader's silent voters while another follows in a l
   assertFoundAfter(20_000);
 });
 
+it("a guest does not trust a leader's silent voter while the other one looks", () => {
+  const { looking, assertFoundAfter } = stage(LIST.join("\n"));
+  looking.add("zk2");
+  assertFoundAfter(20_000);
+});
+
 it("a running guest believes the next leader of 3.4 that a majority has followed for a while", () => {
   const { vote, warnings, assertFoundAfter } = stage(null);
   assertFoundAfter(22_000);

@@ -101,17 +101,13 @@ function hasLiveMajority({ claim, heard }: Evidence, listed: Membership): boolea
  */
 function unfollowedMs(evidence: Evidence, told: Membership, initMs: Millis): Millis {
   const { following, silent } = supportOf(evidence, told);
-  const holds = (sids: Sid[]): boolean =>
-    new Quorums(told).holds(new Set([evidence.claim.answer.leader, ...sids]));
-  if (holds(following)) return 0;
-  return holds([...following, ...silent]) && !isOvertaken(evidence) ? SILENT_MS : initMs;
-}
-
-/** Whether a member follows in a later epoch. Its leader may be one of the silent voters. */
-function isOvertaken({ claim, heard }: Evidence): boolean {
-  return [...heard.values()].some(({ answer: { state, peerEpoch } }) =>
-    state === ServerState.following && peerEpoch > claim.answer.peerEpoch
+  const supporters = new Set([evidence.claim.answer.leader, ...following]);
+  if (new Quorums(told).holds(supporters)) return 0;
+  // A silent voter may be down, or lead itself. So silence counts only while no voter disagrees.
+  const isUndisputed = votersOf(told).every(({ sid }) =>
+    supporters.has(sid) || silent.includes(sid)
   );
+  return isUndisputed ? SILENT_MS : initMs;
 }
 
 /** Whether a quorum says that it is in the epoch of this leader. */
