@@ -8,6 +8,7 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { launchWith } from "../support/memory/ensemble.ts";
 import { startChild } from "../support/servers/child.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
@@ -33,9 +34,11 @@ it(`a loaded ensemble on a busy machine keeps its leader for ${MINUTES} minutes`
   const flusher = 'while :; do dd if=/dev/zero of="$0" bs=1M count=64 conv=fsync status=none; done';
   const scripts = [...Array(SPINNERS).fill("while :; do :; done"), flusher];
   const hogs = [];
+  let hasPassed = false;
   t.after(async () => {
     await Promise.all([made.close(), ...hogs.map((hog) => hog.stop())]);
-    rmSync(made.dir, { recursive: true });
+    if (hasPassed) rmSync(made.dir, { recursive: true });
+    else console.log(`# the logs are in ${made.dir}`);
   });
   await made.startAll();
   for (const script of scripts) {
@@ -48,13 +51,22 @@ it(`a loaded ensemble on a busy machine keeps its leader for ${MINUTES} minutes`
   const before = count("LEADER ELECTION TOOK");
   const end = Date.now() + MINUTES * 60_000;
   let writes = 0;
-  await Promise.all(clients.map(async (zk) => {
+  const failures = new Set();
+  await Promise.all(clients.map(async (zk, i) => {
     const write = (n) => n < ZNODES ? zk.create(`/${n}`, "x".repeat(100)) : zk.set("/", `${n}`);
     while (Date.now() < end) {
-      await Promise.all(Array.from({ length: AT_ONCE }, () => write(writes++)));
+      const results = await Promise.allSettled(
+        Array.from({ length: AT_ONCE }, () => write(writes++)),
+      );
+      const reason = results.find(({ status }) => status === "rejected")?.reason;
+      if (reason === undefined) continue;
+      failures.add(`${new Date().toISOString()} at member ${i + 1}: ${reason.message}`);
+      await sleep(1000);
     }
   }));
   console.log(`# ${writes} writes; suspicions of each member: ${count("the leader is silent")}`);
   assert.deepEqual(count("LEADER ELECTION TOOK"), before);
   assert.equal((await clients[0].set("/", "")).mzxid >> 32n, epoch);
+  assert.deepEqual([...failures], []);
+  hasPassed = true;
 });
