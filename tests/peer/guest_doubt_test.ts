@@ -65,7 +65,7 @@ const TABLE = {
   "is of 3.5 or later, and no client port answers": [
     [{ ...NO_PORT, others: ["following", "looking"] }, 0],
     [{ ...NO_PORT, others: [] }, 1000],
-    [{ ...NO_PORT, others: ["looking"] }, 1000],
+    [{ ...NO_PORT, others: ["looking"] }, INIT],
     [{ ...NO_PORT, others: ["looking", "looking"] }, INIT],
   ],
   "is of 3.4": [[OLD, 2000]],

@@ -260,8 +260,8 @@ export class Guest implements LearnerContext, Succession {
   }
 
   /**
-   * Whether clients may read the tree. A folder of an earlier run may be of an ensemble that was made
-   * anew since. That has the same zxids, so its leader sends only what seems to be missing.
+   * Whether clients may read the tree. A folder of an earlier run may be of an ensemble that was
+   * made anew since. That has the same zxids, so its leader sends only what seems to be missing.
    */
   #isTreeConfirmed({ syncMode }: LearnerRole): boolean {
     const { compared, missed } = this.#context.replica.tree.check;
