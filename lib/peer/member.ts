@@ -536,7 +536,9 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
       why,
       lastedMs: Math.round(lasted),
     });
-    this.#pause = lasted >= STABLE_MS ? 0 : Math.min(PAUSE_MAX, this.#pause * 2 || PAUSE_MIN);
+    // During a pause, this member would still name the silent leader to the other voters.
+    const looksAtOnce = lasted >= STABLE_MS || this.#silentLeader !== null;
+    this.#pause = looksAtOnce ? 0 : Math.min(PAUSE_MAX, this.#pause * 2 || PAUSE_MIN);
   }
 
   /** Follows the next leader at once when a reconfig named it; else looks for one, soon. */
