@@ -8,16 +8,19 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { APPLICATION, application } from "./support/application.ts";
 import { inTurn, measured } from "./support/contest.ts";
 import { BenchEnsemble, type Kind } from "./support/ensembles.ts";
 import { ENTRANT_OPTIONS, entrantsOf, withoutJava } from "./support/entrants.ts";
 import { HALF_LOAD, halfLoad } from "./support/half_load.ts";
-import { burstOf, LoadConnection, noErrors } from "./support/load.ts";
+import { burstOf, LoadConnection, noErrors, type Target } from "./support/load.ts";
 import { measureOf, nodes, type Scene, setAsk } from "./support/measures.ts";
 import { fill } from "./support/million.ts";
 import { countOf, helpOf, namesOf, optionsOf, wordsOf } from "./support/options.ts";
+import { STEADY_LOAD, steadyLoad } from "./support/steady_load.ts";
 import {
   type Expected,
+  type Facts,
   percentile,
   type Row,
   rowsOf,
@@ -30,6 +33,7 @@ import { waitingLoad } from "./support/waiting_load.ts";
 
 const MIB = 2 ** 20;
 const LOADS = [
+  "mixed-1000",
   "set-pipelined",
   "create-pipelined",
   "get-pipelined",
@@ -46,10 +50,12 @@ const CREATE_SINGLE = {
   title: "create, one at a time, at a follower",
 };
 const ALL = [
+  APPLICATION,
   ...LOADS,
   CREATE_SINGLE,
   { name: "latency", title: "setData, one at a time, at a follower" },
   HALF_LOAD,
+  STEADY_LOAD,
   { name: "fail-over", title: "kill -9 of the leader to the next write" },
   { name: "writer-pause", title: "the pause of Apache's client when the leader changes" },
   { name: "level", title: "a large tree: memory, and the sync of an empty member" },
@@ -88,12 +94,17 @@ const kinds: Kind[] = [
   ...hasJava ? javaKinds : [],
 ];
 
-async function createSingle(ensembles: readonly BenchEnsemble[]): Promise<Row[]> {
+/** The rate of one session at a follower. */
+async function oneSession(
+  ensembles: readonly BenchEnsemble[],
+  facts: Facts,
+  prepare: (follower: Target, all: readonly Target[]) => Promise<Scene>,
+): Promise<Row[]> {
   const { figures, seconds } = await inTurn(ensembles, rounds, async (ensemble) => {
     const { followers } = await ensemble.roles();
-    return CREATE_SINGLE.prepare([ensemble.target(followers[0])], false);
+    return prepare(ensemble.target(followers[0]), ensemble.targets);
   });
-  return rowsOf(CREATE_SINGLE, ensembles, figures, seconds);
+  return rowsOf(facts, ensembles, figures, seconds);
 }
 
 /** Background writes at two members. The rate is the same for all, and low enough for Java. */
@@ -208,9 +219,14 @@ try {
   }
   for (const { targets } of ensembles) await nodes(targets[0]);
   for (const load of LOADS) await run(load.name, () => measured(ensembles, load, rounds, false));
-  await run(CREATE_SINGLE.name, () => createSingle(ensembles));
+  await run(APPLICATION.name, () => oneSession(ensembles, APPLICATION, application));
+  await run(
+    CREATE_SINGLE.name,
+    () => oneSession(ensembles, CREATE_SINGLE, (at) => CREATE_SINGLE.prepare([at], false)),
+  );
   for (const isLoaded of [false, true]) await run("latency", () => latency(ensembles, isLoaded));
   await run(HALF_LOAD.name, () => halfLoad(ensembles, rounds.counted));
+  await run(STEADY_LOAD.name, () => steadyLoad(ensembles, rounds.counted));
   const servers = ensembles.filter(({ isServer }) => isServer);
   await run("fail-over", () => failOver(servers));
   await run("writer-pause", () => writerPause(servers));

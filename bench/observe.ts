@@ -111,10 +111,10 @@ async function measure(release: string, isTls: boolean, root: string): Promise<v
         return LoadConnection.open({ host, port: clientPort });
       }),
     );
-    await writers[0].oneAtATime(burstOf([createAsk("/bench")]), 1);
+    await writers[0].once(burstOf([createAsk("/bench")]));
     const write = burstOf([setAsk("/bench")]);
     const round = async (): Promise<number[]> => {
-      const times = await Promise.all(writers.map((one) => one.oneAtATime(write, writes)));
+      const times = await Promise.all(writers.map((one) => one.oneAtATime([write], writes)));
       return times.flatMap((each) => [...each]);
     };
     for (let i = 0; i < 10; i++) await round(); // warms up the compilers

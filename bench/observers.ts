@@ -58,7 +58,7 @@ async function round(mixed: MixedEnsemble, leader: number, writer: LoadConnectio
   const { host, quorumPort } = mixed.seat(leader);
   const { pid } = mixed.server(leader);
   const [bytes, time] = [sentBytes(host, quorumPort), processorSeconds(pid)];
-  await writer.oneAtATime(WRITE, writes);
+  await writer.oneAtATime([WRITE], writes);
   noErrors([writer]);
   return {
     microseconds: (processorSeconds(pid) - time) * 1e6 / writes,
@@ -91,7 +91,7 @@ async function measure(kind: string, dir: string): Promise<void> {
     const writer = await LoadConnection.open({ host, port });
     await writer.once(burstOf([createAsk("/bench")]));
     observers.push(await addObserver(mixed));
-    await writer.oneAtATime(burstOf(Array(10).fill(setAsk("/bench"))), WARM_UP_WRITES / 10);
+    await writer.oneAtATime([burstOf(Array(10).fill(setAsk("/bench")))], WARM_UP_WRITES / 10);
     const costs = COUNTS.map((): Cost[] => []);
     let resident = 0;
     for (let i = 0; i < rounds; i++) {

@@ -26,6 +26,7 @@ import {
   type Running,
   type Secured,
 } from "./support/servers.ts";
+import { STEADY_LOAD, steadyLoad } from "./support/steady_load.ts";
 import { type Row, rowsOf, shown, tableOf, withoutTargets } from "./support/table.ts";
 import { JAVA, JAVA_ZNODE_BYTES, tunedJava } from "./support/tuned_java.ts";
 
@@ -34,6 +35,7 @@ const START_UPS = 7;
 const ALL = [
   ...MEASURES,
   HALF_LOAD,
+  STEADY_LOAD,
   { name: "start-up", title: "start to first answer" },
   { name: "million", title: "a large tree: memory, start, requests during a snapshot" },
 ];
@@ -121,7 +123,7 @@ function secured(dir: string): Secured {
 /** All measures of running servers. */
 async function serving(): Promise<Row[]> {
   const measures = MEASURES.filter(({ name }) => only.includes(name));
-  if (measures.length === 0 && !only.includes(HALF_LOAD.name)) return [];
+  if (![...measures, HALF_LOAD, STEADY_LOAD].some(({ name }) => only.includes(name))) return [];
   const rows: Row[] = [];
   const running: Running[] = [];
   try {
@@ -135,6 +137,7 @@ async function serving(): Promise<Row[]> {
       rows.push(...shown(await measured(sides, measure, rounds, options.quick)));
     }
     if (only.includes(HALF_LOAD.name)) rows.push(...shown(await halfLoad(sides, roundsOr(9))));
+    if (only.includes(STEADY_LOAD.name)) rows.push(...shown(await steadyLoad(sides, roundsOr(9))));
   } finally {
     await Promise.all(running.map(({ server }) => server.stop()));
   }

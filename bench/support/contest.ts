@@ -39,7 +39,7 @@ export interface Results<T> {
 const QUIET_MS = 30;
 const QUIET_TRIES = 100;
 
-const secondsOf = (side: Side): number =>
+export const secondsOf = (side: Side): number =>
   side.pids().reduce((sum, pid) => sum + processorSeconds(pid), 0);
 
 /**

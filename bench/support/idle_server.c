@@ -15,7 +15,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-enum { GET_DATA = 4, CLOSE_SESSION = -11 };
+enum { GET_DATA = 4, PING = 11, CLOSE_SESSION = -11 };
 enum { REQUEST = 1, PROPOSAL = 2, ACK = 3, COMMIT = 4 };
 enum { TXN_EXTRA = 44, REPLY_SIZE = 88, LARGE_REPLY_SIZE = 100092, LARGE_MARK = 'L' };
 enum { BUFFER_SIZE = 1 << 17, QUEUE_SIZE = 1 << 14, RECORDS_SIZE = 1 << 22 };
@@ -85,7 +85,7 @@ static void from_client(Link *link, int xid, int op, int size, const char *end) 
     send_frame(link, 24, 0, 0);
   } else if (op == GET_DATA && end[-2] == LARGE_MARK) {
     send_frame(link, LARGE_REPLY_SIZE, 1, 0);
-  } else if (op == GET_DATA || op == CLOSE_SESSION) {
+  } else if (op == GET_DATA || op == PING || op == CLOSE_SESSION) {
     send_frame(link, REPLY_SIZE, 1, 0);
   } else {
     writers[asked++ % QUEUE_SIZE] = link;

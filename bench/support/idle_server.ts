@@ -111,7 +111,9 @@ function fromClient(link: Link, bytes: Buffer, start: number, end: number): void
   if (xid === 0) return link.send(CONNECTED);
   if (op === OpCode.getData && bytes[end - 1] === 1) watchers.push(link);
   if (op === OpCode.getData && bytes[end - 2] === LARGE_MARK) return link.send(LARGE_REPLY);
-  if (op === OpCode.getData || op === OpCode.closeSession) return link.send(REPLY);
+  if (op === OpCode.getData || op === OpCode.ping || op === OpCode.closeSession) {
+    return link.send(REPLY);
+  }
   writers.push(link);
   const size = end - start + TXN_EXTRA;
   if (leader === null) propose(sid, size);

@@ -234,9 +234,9 @@ export class LoadConnection {
   }
 
   /** Sends one request after another; returns the latency of each in milliseconds. */
-  async oneAtATime(burst: Burst, count: number): Promise<Float64Array> {
+  async oneAtATime(bursts: readonly Burst[], count: number): Promise<Float64Array> {
     const latencies = new Float64Array(count);
-    for (let i = 0; i < count; i++) latencies[i] = await this.once(burst);
+    for (let i = 0; i < count; i++) latencies[i] = await this.once(bursts[i % bursts.length]);
     return latencies;
   }
 

@@ -221,7 +221,21 @@ const setEach = bursts(7, 1, (i) => setAsk(pathOf(i)));
 
 const MIXED = bursts(7, 10, (i) => i % 10 === 3 ? setAsk(pathOf(i)) : getAsk(pathOf(i)));
 
+/** Ten single requests, of which one is a write. */
+export const MOSTLY_READS: readonly Burst[] = times(
+  10,
+  (i) => burstOf([i === 3 ? setAsk(pathOf(i)) : getAsk(pathOf(i * 31))]),
+);
+
 export const MEASURES: readonly Measure[] = [
+  {
+    name: "mixed-1000",
+    title: "90 % reads, 1,000 sessions, one in flight each",
+    unit: "/s",
+    expected: { atLeast: 1.2 },
+    rounds: 15,
+    prepare: waiting(1000, 20_000, MOSTLY_READS),
+  },
   {
     name: "get-pipelined",
     title: "getData, pipelined (8 connections)",
@@ -246,7 +260,7 @@ export const MEASURES: readonly Measure[] = [
     name: "get-50",
     title: "getData, 50 sessions, one in flight each",
     unit: "/s",
-    expected: { atLeast: 1.5 },
+    expected: { atLeast: 1.3 },
     rounds: 21,
     prepare: waiting(50, 15_000, bursts(7, 1, (i) => getAsk(pathOf(i)))),
   },

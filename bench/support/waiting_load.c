@@ -51,13 +51,17 @@ static Frames frames_of(const char *digits) {
   return frames;
 }
 
+// Where the frame after the one at this offset begins. The first follows the last.
+static int after(Frames frames, int at) {
+  return (at + 4 + int_at(frames.bytes + at)) % frames.size;
+}
+
 // Sends the frames in turn, one for each call.
 static void ask(Session *session, Frames frames) {
-  if (session->next >= frames.size) session->next = 0;
   const char *frame = frames.bytes + session->next;
   int size = 4 + int_at(frame);
   check(send(session->socket, frame, size, MSG_NOSIGNAL) == size, "sending");
-  session->next += size;
+  session->next = after(frames, session->next);
 }
 
 // Reads once. True when the reply is whole.
@@ -76,7 +80,6 @@ static void exchange(Session *session, Frames frame) {
   session->next = 0;
   ask(session, frame);
   while (!receive(session)) continue;
-  session->next = 0;
 }
 
 static void dial(Session *session, const char *host, const char *port) {
@@ -125,6 +128,8 @@ int main(int argc, char **argv) {
     char **target = argv + 5 + 2 * (i % targets);
     dial(&sessions[i], target[0], target[1]);
     exchange(&sessions[i], connecting);
+    // Each session begins with another request, so that they do not all write at the same time.
+    if (i > 0) sessions[i].next = after(requests, sessions[i - 1].next);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = &sessions[i]};
     check(epoll_ctl(poller, EPOLL_CTL_ADD, sessions[i].socket, &event) == 0, "polling");
   }

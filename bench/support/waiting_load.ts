@@ -71,6 +71,10 @@ async function inC(
   };
 }
 
+/** Each session begins with another request, so that they do not all write at the same time. */
+const beginningAt = (first: number, requests: readonly Burst[]): Burst[] =>
+  requests.map((_, i) => requests[(first + i) % requests.length]);
+
 async function inProcess(
   targets: readonly Target[],
   sessions: number,
@@ -81,8 +85,8 @@ async function inProcess(
     async round(each) {
       const begun = performance.now();
       let latencies: Float64Array = new Float64Array(0);
-      if (sessions === 1) latencies = await all[0].oneAtATime(requests[0], each);
-      else await Promise.all(all.map((one) => one.flood(requests, each, 1)));
+      if (sessions === 1) latencies = await all[0].oneAtATime(requests, each);
+      else await Promise.all(all.map((one, i) => one.flood(beginningAt(i, requests), each, 1)));
       noErrors(all);
       return { seconds: (performance.now() - begun) / 1000, latencies };
     },
