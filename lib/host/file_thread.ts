@@ -7,7 +7,9 @@
 
 import process from "node:process";
 import { Worker } from "node:worker_threads";
-import { type Ended, type FileCalls, pooledCalls } from "./file_calls.ts";
+import { type Calls, type Ended, type FileCalls, pooledCalls } from "./file_calls.ts";
+import { FlushMailbox, MAILBOX_BYTES, MAILBOX_WAIT, SERVE_MAILBOX } from "./flush_mailbox.ts";
+import { loopWork } from "./loop_work.ts";
 
 /**
  * The program of the thread. It is text, so that no build has to ship a second entry point.
@@ -23,12 +25,15 @@ import { parentPort } from "node:worker_threads";
 const SLOW_FLUSH_MS = 5;
 let isSlow = false;
 
+function writeAll(handle, bytes, at) {
+  for (let put = 0; put < bytes.length;) {
+    put += fs.writeSync(handle, bytes, put, bytes.length - put, at === null ? null : at + put);
+  }
+}
+
 const own = {
   write(handle, memory, at, flushes, ended) {
-    const bytes = new Uint8Array(memory);
-    for (let put = 0; put < bytes.length;) {
-      put += fs.writeSync(handle, bytes, put, bytes.length - put, at === null ? null : at + put);
-    }
+    writeAll(handle, new Uint8Array(memory), at);
     if (!flushes) return ended(null);
     const begun = performance.now();
     const flushed = (error) => {
@@ -55,13 +60,18 @@ const own = {
   },
 };
 
+const answerOf = (id) => (error, result, moved) => {
+  if (error) {
+    const { code, message, syscall } = error;
+    parentPort.postMessage([id, { code, message, syscall }]);
+  } else parentPort.postMessage(result === undefined ? id : [id, null, result], moved);
+};
+
+${SERVE_MAILBOX}
+
 parentPort.on("message", ([id, name, args]) => {
-  const ended = (error, result, moved) => {
-    if (error) {
-      const { code, message, syscall } = error;
-      parentPort.postMessage([id, { code, message, syscall }]);
-    } else parentPort.postMessage(result === undefined ? id : [id, null, result], moved);
-  };
+  if (name === "mailbox") return serveMailbox(...args);
+  const ended = answerOf(id);
   try {
     (own[name] ?? fs[name])(...args, ended);
   } catch (error) {
@@ -78,7 +88,7 @@ let thread: FileCalls | null = null;
 /** Calls of which none waits on the event loop, whatever the disk does. */
 export function callsOffTheLoop(): FileCalls {
   if (process.versions.deno === undefined) return pooledCalls;
-  return thread ??= canStartThread() ? startThread() : pooledCalls;
+  return thread ??= canStartThread() ? new FileThread().call : pooledCalls;
 }
 
 /** Deno's worker fails at its start if the working folder is deleted, or its name is not UTF-8. */
@@ -91,24 +101,74 @@ function canStartThread(): boolean {
   }
 }
 
-function startThread(): FileCalls {
-  const worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(PROGRAM)}`));
-  const open = new Map<number, Ended<unknown>>();
-  let lastId = 0;
-  worker.on("message", (answer: Answer) => {
-    const [id, error, result] = typeof answer === "number" ? [answer, null, undefined] : answer;
-    const ended = open.get(id);
-    open.delete(id);
-    ended?.(error, result instanceof ArrayBuffer ? new Uint8Array(result) : result);
-    if (open.size === 0) worker.unref(); // an idle thread must not keep the process alive
-  });
-  worker.unref();
-  return (name, args, ended) => {
-    if (open.size === 0) worker.ref();
-    open.set(++lastId, ended as Ended<unknown>);
-    const [handle, bytes, ...rest] = args;
-    if (!(bytes instanceof Uint8Array)) return worker.postMessage([lastId, name, args]);
-    const { buffer } = new Uint8Array(bytes); // a copy, since the caller keeps its memory
-    worker.postMessage([lastId, name, [handle, buffer, ...rest]], [buffer]);
+class FileThread {
+  readonly #worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(PROGRAM)}`));
+  readonly #mailbox = new FlushMailbox((memory) =>
+    this.#worker.postMessage([0, "mailbox", [memory]])
+  );
+  /** The calls whose answer will come as a message. */
+  readonly #open = new Map<number, Ended<unknown>>();
+  #lastId = 0;
+  /** Whether the latest write with a flush has ended in the time that the loop would wait. */
+  #isQuick = false;
+  /** A flush that follows at once is not waited for, or a chain of them would block the loop. */
+  #hasJustWaited = false;
+
+  constructor() {
+    this.#worker.on("message", (answer: Answer) => this.#answered(answer));
+    this.#worker.unref();
+  }
+
+  readonly call: FileCalls = (name, args, ended) => {
+    if (name === "write") {
+      this.#write(...args as Parameters<Calls["write"]>, ended as Ended<unknown>);
+    } else this.#post(name, args, ended as Ended<unknown>);
   };
+
+  #write(
+    handle: number,
+    bytes: Uint8Array,
+    at: number | null,
+    flushes: boolean,
+    ended: Ended<unknown>,
+  ): void {
+    const begun = performance.now();
+    const timed: Ended<unknown> = (error) => {
+      if (flushes) this.#isQuick = performance.now() - begun < MAILBOX_WAIT;
+      ended(error, undefined);
+    };
+    const mayWait = this.#isQuick && !this.#hasJustWaited && this.#open.size === 0;
+    if (!mayWait || !flushes || at === null || bytes.length > MAILBOX_BYTES) {
+      const { buffer } = new Uint8Array(bytes); // a copy, since the caller keeps its memory
+      return this.#post("write", [handle, buffer, at, flushes], timed, [buffer]);
+    }
+    const id = ++this.#lastId;
+    if (!this.#mailbox.write(id, handle, bytes, at)) return this.#expect(id, timed);
+    queueMicrotask(() => {
+      this.#hasJustWaited = true;
+      ended(null, undefined);
+      this.#hasJustWaited = false;
+    });
+  }
+
+  #post(name: string, args: unknown, ended: Ended<unknown>, moved?: ArrayBuffer[]): void {
+    this.#mailbox.dismissThread();
+    this.#expect(++this.#lastId, ended);
+    this.#worker.postMessage([this.#lastId, name, args], moved);
+  }
+
+  #expect(id: number, ended: Ended<unknown>): void {
+    if (this.#open.size === 0) this.#worker.ref();
+    this.#open.set(id, ended);
+    loopWork.awaited += 1;
+  }
+
+  #answered(answer: Answer): void {
+    const [id, error, result] = typeof answer === "number" ? [answer, null, undefined] : answer;
+    const ended = this.#open.get(id);
+    this.#open.delete(id);
+    loopWork.awaited -= 1;
+    ended?.(error, result instanceof ArrayBuffer ? new Uint8Array(result) : result);
+    if (this.#open.size === 0) this.#worker.unref(); // an idle thread must not keep the process alive
+  }
 }

@@ -20,10 +20,12 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
+import { setTimeout as wait } from "node:timers/promises";
 import { blockSizeByDf, HostDisk } from "../../lib/host/disk.ts";
 import { callsOffTheLoop } from "../../lib/host/file_thread.ts";
 import { diskContract } from "../support/contracts/disk.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
+import { Seeded } from "../support/generate.ts";
 import { mountProblem, onDiskImage, onSmallDisk } from "../support/servers/small_disk.ts";
 import { until, within } from "../support/until.ts";
 
@@ -188,19 +190,41 @@ for (const [kind, options] of KINDS) {
       for (const path of paths) disk.release(path);
     });
 
+    it("follows short writes in their order, between other calls", async (t) => {
+      const disk = new HostDisk(options);
+      const [path, other] = [join(newFolder(t), "log"), join(newFolder(t), "other")];
+      const [random, sent] = [new Seeded(3), []];
+      for (let at = 0; sent.length < 150; at += sent.at(-1).length) {
+        sent.push(random.bytes(1 + random.below(5000)));
+        disk.write(path, at, sent.at(-1));
+        const flushed = flush(disk, path);
+        if (random.below(5) === 0) disk.write(other, at, Uint8Array.of(1));
+        assert.equal(await flushed, null);
+        await wait(0);
+      }
+      assert.equal(await flush(disk, other), null);
+      for (const one of [path, other]) disk.release(one);
+      assert.ok(readFileSync(path).equals(Buffer.concat(sent)));
+    });
+
     it("has put the bytes on the device when it is done", { skip: mountProblem() }, async (t) => {
       const disk = new HostDisk(options);
       const [folder, image] = [newFolder(t), join(newFolder(t), "image")];
       const path = join(folder, "log");
-      const txn = Buffer.from("an acknowledged write");
-      const isOnDevice = () => readFileSync(image).includes(txn);
+      const isOnDevice = (txn) => readFileSync(image).includes(txn);
       await onDiskImage(folder, image, async () => {
         await flush(disk, path); // creates the file
-        disk.write(path, 0, txn);
-        const before = isOnDevice();
-        const seen = { before, fault: await flush(disk, path), after: isOnDevice() };
+        const seen = [];
+        // After a quick flush, a member's next one takes another way.
+        for (let i = 0; i < 10; i++) {
+          const txn = Buffer.from(`the acknowledged write ${i}`);
+          disk.write(path, 100 * i, txn);
+          const before = isOnDevice(txn);
+          seen.push({ before, fault: await flush(disk, path), after: isOnDevice(txn) });
+          await wait(0);
+        }
         disk.release(path);
-        assert.deepEqual(seen, { before: false, fault: null, after: true });
+        assert.deepEqual(seen, Array(10).fill({ before: false, fault: null, after: true }));
       });
     });
   });

@@ -1,0 +1,84 @@
+// The quick way to the thread of file_thread.ts, for a short write that must be flushed. The bytes go
+// through shared memory, and the event loop waits for the result. That saves two messages, which cost
+// a member a fifth of the time of a single write. The wait has a limit, so a disk that hangs does not
+// stop the loop: the result then comes as a message, like that of any other call.
+//
+// One word of shared memory has the state:
+//
+//   DONE --loop: write--> ASKED --thread: it is durable--> DONE
+//   ASKED --loop: too late, or thread: it has failed--> GIVEN_UP    the thread answers and leaves
+//   DONE --loop: another call is coming--> LEAVE                    the thread leaves
+
+import type { Millis } from "../ports.ts";
+
+const [DONE, ASKED, GIVEN_UP, LEAVE] = [0, 1, 2, 3];
+export const MAILBOX_BYTES = 4 << 10;
+/** The longest time that the loop waits. */
+export const MAILBOX_WAIT: Millis = 2;
+/** After the state come four numbers of the call, and then its bytes. */
+const [CALL_AT, BYTES_AT] = [8, 40];
+
+/**
+ * A part of the thread's program, which has `writeAll` and `answerOf`. While this function runs,
+ * the thread reads no messages.
+ */
+export const SERVE_MAILBOX = `
+function serveMailbox(memory) {
+  const state = new Int32Array(memory, 0, 1);
+  const call = new Float64Array(memory, ${CALL_AT}, 4);
+  for (;;) {
+    while (Atomics.load(state, 0) === ${DONE}) Atomics.wait(state, 0, ${DONE});
+    if (Atomics.load(state, 0) === ${LEAVE}) return;
+    const [id, handle, at, length] = call;
+    let failure = null;
+    try {
+      writeAll(handle, new Uint8Array(memory, ${BYTES_AT}, length).slice(), at);
+      fs.fdatasyncSync(handle);
+    } catch (error) {
+      failure = error;
+    }
+    const next = failure === null ? ${DONE} : ${GIVEN_UP};
+    const before = Atomics.compareExchange(state, 0, ${ASKED}, next);
+    Atomics.notify(state, 0);
+    if (before !== ${ASKED} || failure !== null) return answerOf(id)(failure);
+  }
+}
+`;
+
+/** The loop's side. */
+export class FlushMailbox {
+  readonly #memory = new SharedArrayBuffer(BYTES_AT + MAILBOX_BYTES);
+  readonly #state = new Int32Array(this.#memory, 0, 1);
+  readonly #call = new Float64Array(this.#memory, CALL_AT, 4);
+  readonly #bytes = new Uint8Array(this.#memory, BYTES_AT);
+  readonly #callThread: (memory: SharedArrayBuffer) => void;
+  #isServed = false;
+
+  /** `callThread` sends the message that makes the thread run `serveMailbox`. */
+  constructor(callThread: (memory: SharedArrayBuffer) => void) {
+    this.#callThread = callThread;
+  }
+
+  /**
+   * The thread must have no other call. True: the bytes are durable. False: the answer to `id` will
+   * come as a message.
+   */
+  write(id: number, handle: number, bytes: Uint8Array, at: number): boolean {
+    const state = this.#state;
+    this.#call.set([id, handle, at, bytes.length]);
+    this.#bytes.set(bytes);
+    Atomics.store(state, 0, ASKED);
+    if (this.#isServed) Atomics.notify(state, 0);
+    else this.#callThread(this.#memory);
+    Atomics.wait(state, 0, ASKED, MAILBOX_WAIT);
+    return this.#isServed = Atomics.compareExchange(state, 0, ASKED, GIVEN_UP) === DONE;
+  }
+
+  /** Call this before any other message to the thread. */
+  dismissThread(): void {
+    if (!this.#isServed) return;
+    this.#isServed = false;
+    Atomics.store(this.#state, 0, LEAVE);
+    Atomics.notify(this.#state, 0);
+  }
+}
