@@ -79,8 +79,6 @@ export interface Link {
 export interface ListenOptions {
   readonly backlog?: number;
   readonly keepAlive?: boolean;
-  /** Where a runtime cannot stop reading, a held link closes when it has this many unread bytes. */
-  readonly heldMax?: number;
   /** A problem of a listener that continues to listen, for example no free file handles. */
   readonly troubled?: (fault: Fault) => void;
 }

@@ -13,13 +13,6 @@ const DROPS_ERRORS = /^2\.[3-8]\./.test(process.versions.deno ?? "");
 export const pauseReading = (socket: Socket): void => void Duplex.prototype.pause.call(socket);
 export const resumeReading = (socket: Socket): void => void Duplex.prototype.resume.call(socket);
 
-/**
- * A paused TLS socket of Deno goes on reading into memory. Pausing the socket below it prevents
- * that, but then a link now and then never reads again.
- */
-export const readsWhilePaused = (socket: Socket): boolean =>
-  process.versions.deno !== undefined && "encrypted" in socket;
-
 /** Older releases of Deno drop an error that a listener throws. Here it stays uncaught. */
 export function onChunk(socket: Socket, listener: (chunk: Uint8Array) => void): void {
   if (!DROPS_ERRORS) return void socket.on("data", listener);

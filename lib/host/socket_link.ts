@@ -4,14 +4,15 @@
 import type { Socket } from "node:net";
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { addressText } from "../base/address.ts";
-import { Fault } from "../base/errors.ts";
+import type { Fault } from "../base/errors.ts";
 import type { Address, Closable, Link, LinkHandler, Millis } from "../ports.ts";
-import { onChunk, pauseReading, readsWhilePaused, resumeReading } from "./reading.ts";
+import { awaitUntilClosed } from "./loop_work.ts";
+import { onChunk, pauseReading, resumeReading } from "./reading.ts";
 import { SendQueue } from "./send_queue.ts";
 import { linkFault } from "./system_errors.ts";
 
 /** `write` returns false when more bytes than this wait to be sent. */
-const QUEUE_BYTES = 1 << 20;
+export const QUEUE_BYTES = 1 << 20;
 /**
  * After this many bytes in long chunks, a link lets other events run. A runtime would read
  * megabytes from one socket in a row, which would delay all heartbeats.
@@ -24,9 +25,6 @@ export const LINGER: Millis = 10_000;
 /** Longer writes are split: the runtime reports a write only when all of it was accepted. */
 const PIECE_BYTES = 256 * 1024;
 
-/** How often a held link checks how much its runtime has read ahead. */
-const LOOK_EVERY: Millis = 50;
-
 /** For sockets that are closed: an error without a listener would end the process. */
 const ignoreError = (): void => {};
 
@@ -36,8 +34,6 @@ export class SocketLink implements Link {
   readonly certificateName?: string;
   certificateLives?: Link["certificateLives"];
   readonly releasesBytes: boolean;
-  /** See `ListenOptions.heldMax`. */
-  heldMax = Infinity;
   readonly #socket: Socket;
   readonly #lingerMs: Millis;
   #handler: LinkHandler | null = null;
@@ -48,8 +44,6 @@ export class SocketLink implements Link {
   #restBytes = 0;
   /** How many pieces the runtime has not written yet. */
   #pieces = 0;
-  #delivered = 0;
-  #isLooking = false;
   #readInTurn = 0;
   #isHeld = false;
   #isWaitingForDrain = false;
@@ -65,10 +59,10 @@ export class SocketLink implements Link {
     this.#socket = socket;
     this.#lingerMs = lingerMs;
     socket.setNoDelay(true);
+    if (!socket.destroyed) awaitUntilClosed(socket);
     this.remote = { host: plainHost(socket.remoteAddress), port: socket.remotePort ?? 0 };
     this.local = { host: plainHost(socket.localAddress), port: socket.localPort ?? 0 };
     onChunk(socket, (chunk) => {
-      this.#delivered += chunk.length;
       // A Uint8Array, because slice() of the runtime's Buffer does not copy.
       this.#handler?.bytes(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength));
       if (chunk.length >= LONG_CHUNK_BYTES) this.#takeTurns(chunk.length);
@@ -161,27 +155,8 @@ export class SocketLink implements Link {
   hold(on: boolean): void {
     this.#isHeld = on;
     if (this.#handler === null || this.#socket.destroyed) return;
-    if (!on) return resumeReading(this.#socket);
-    pauseReading(this.#socket);
-    if (this.#isLooking || this.heldMax === Infinity || !readsWhilePaused(this.#socket)) return;
-    this.#isLooking = true;
-    this.#look();
-  }
-
-  #look(): void {
-    const socket = this.#socket;
-    if (socket.destroyed || !this.#isHeld) this.#isLooking = false;
-    else if (socket.bytesRead - this.#delivered <= this.heldMax) {
-      setTimeout(() => this.#look(), LOOK_EVERY).unref();
-    } else {
-      const why = `it sent over ${this.heldMax} bytes while it had to wait, and TLS on Deno ` +
-        "cannot slow a sender. Let it have fewer requests in flight, or run zkpeer on Node";
-      this.#fault ??= new Fault("LINK", why, {
-        where: addressText(this.remote),
-        isOurRefusal: true,
-      });
-      socket.destroy();
-    }
+    if (on) pauseReading(this.#socket);
+    else resumeReading(this.#socket);
   }
 
   end(): void {
@@ -214,7 +189,7 @@ export class SocketLink implements Link {
 }
 
 /** Cuts a link that has ended. A slow reader gets all of the rest, as long as it reads. */
-function linger(link: Pick<Link, "queued">, ms: Millis, cut: () => void): Closable {
+export function linger(link: Pick<Link, "queued">, ms: Millis, cut: () => void): Closable {
   let before = link.queued;
   const look = (): void => {
     if (link.queued >= before) return cut();

@@ -5,7 +5,7 @@ import { createServer, type Server, Socket } from "node:net";
 import { addressText } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import { Fault } from "../base/errors.ts";
-import type { Address, Closable, Link, ListenOptions, Millis } from "../ports.ts";
+import type { Address, Closable, Link, ListenOptions, Millis, Network } from "../ports.ts";
 import { keepAccepting } from "./deaf_listeners.ts";
 import { pauseReading } from "./reading.ts";
 import type { SecuredSocket, SocketSecurity } from "./security.ts";
@@ -23,7 +23,16 @@ export interface Attempt extends Closable {
   isConnected(): boolean;
 }
 
-export class Sockets {
+/** One way to get sockets. The other is in epoll/sockets.ts. */
+export interface Transport extends Pick<Network, "listen"> {
+  /**
+   * Connects to one IP address of `to`, without a time limit. `done` is never called from within
+   * this call, and not after `close`. After `done`, `close` does nothing.
+   */
+  connect(address: string, to: Address, done: (link: Link | Fault) => void): Attempt;
+}
+
+export class Sockets implements Transport {
   readonly #security: SocketSecurity | null;
   readonly #lingerMs: Millis;
 
@@ -47,9 +56,7 @@ export class Sockets {
       if (this.#security === null) return accepted(new SocketLink(socket, this.#lingerMs));
       this.#security.accept(socket, (secured) => {
         if (isClosed) return void secured.socket.destroy();
-        const link = new SocketLink(secured.socket, this.#lingerMs, secured.certificateName);
-        link.heldMax = options.heldMax ?? Infinity;
-        accepted(link);
+        accepted(new SocketLink(secured.socket, this.#lingerMs, secured.certificateName));
       });
     });
     server.on("error", (error) => {
@@ -78,10 +85,6 @@ export class Sockets {
     };
   }
 
-  /**
-   * Connects to one IP address of `to`, without a time limit. `done` is never called from within
-   * this call, and not after `close`. After `done`, `close` does nothing.
-   */
   connect(address: string, to: Address, done: (link: Link | Fault) => void): Attempt {
     const socket = new Socket({ allowHalfOpen: true });
     let isOver = false;

@@ -19,6 +19,7 @@ import { pauseReading } from "./reading.ts";
 import type { RevocationProofs } from "./revocation_proofs.ts";
 import type { SecuredSocket, SocketSecurity } from "./security.ts";
 import { plainHost } from "./socket_link.ts";
+import { tlsAbove } from "./tls_feed.ts";
 
 export interface TlsPolicy {
   /** What accepted connections may speak; `any`: the first byte decides. */
@@ -146,12 +147,13 @@ export class TlsSecurity implements SocketSecurity {
   ): void {
     const { clientAuth, checksClientName } = this.#policy;
     const credentials = this.#files.current("server");
-    const secure = new TLSSocket(socket, {
-      isServer: true,
-      secureContext: credentials.context,
-      requestCert: clientAuth !== "none",
-      rejectUnauthorized: false, // decided below
-    });
+    const secure = tlsAbove(socket, (below) =>
+      new TLSSocket(below, {
+        isServer: true,
+        secureContext: credentials.context,
+        requestCert: clientAuth !== "none",
+        rejectUnauthorized: false, // decided below
+      }));
     secure.on("error", (error) => refuse(`the TLS handshake failed: ${error.message}`));
     secure.on("close", () => refuse("closed during the TLS handshake"));
     secure.once("secure", () => {
@@ -179,12 +181,13 @@ export class TlsSecurity implements SocketSecurity {
     const address = plainHost(socket.remoteAddress);
     const where = `${bracketed(address)}:${socket.remotePort}`;
     const credentials = this.#files.current("client");
-    const secure = connect({
-      socket,
-      secureContext: credentials.context,
-      rejectUnauthorized: false, // decided below
-      ...(isIP(host) === 0 ? { servername: host } : {}),
-    });
+    const secure = tlsAbove(socket, (below) =>
+      connect({
+        socket: below,
+        secureContext: credentials.context,
+        rejectUnauthorized: false, // decided below
+        ...(isIP(host) === 0 ? { servername: host } : {}),
+      }));
     let isOver = false;
     const finish = (result: SecuredSocket | Fault): void => {
       if (isOver) return;

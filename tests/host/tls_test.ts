@@ -20,6 +20,7 @@ import { HostNetwork } from "../../lib/host/network.ts";
 import { RevocationProofs } from "../../lib/host/revocation_proofs.ts";
 import { TlsSecurity } from "../../lib/host/tls.ts";
 import { Purpose } from "../../lib/tls/certificate.ts";
+import { networkContract } from "../support/contracts/network.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { issue, revoke, seq, tlv } from "../support/pki/certificates.ts";
 import { ASCII_PASSWORD, pemStore, pemTrust } from "../support/pki/key_stores.ts";
@@ -128,6 +129,15 @@ async function eventually(asked) {
 
 const caller = (options) => side({ chain: [client, middle], ...options });
 
+networkContract("TLS", () => ({
+  network: side().network,
+  host: HOST,
+  name: "localhost",
+  unknownName: "no-such-host.invalid",
+  until,
+  close: () => {},
+}));
+
 describe("TLS links", () => {
   it("carry bytes both ways and name the client, in both versions", async () => {
     await listening(side(), async (port) => {
@@ -142,8 +152,11 @@ describe("TLS links", () => {
     it(`that are held keep a limited number of bytes when the other sends ${what}`, async (t) => {
       let [held, fault, got] = [undefined, undefined, 0];
       const at = await new Promise((done) => {
-        const [accepted, options] = [(link) => held = link, { heldMax: 2 << 20 }];
-        const listener = side().network.listen({ host: HOST, port: 0 }, accepted, done, options);
+        const listener = side().network.listen(
+          { host: HOST, port: 0 },
+          (link) => held = link,
+          done,
+        );
         t.after(() => listener.close());
       });
       const sender = await new Promise((done) => caller().network.dial(at, 10_000, done));
@@ -156,20 +169,55 @@ describe("TLS links", () => {
       held.attach({ bytes, drained() {}, closed: (why) => fault = why });
       sender.attach({ bytes() {}, drained() {}, closed() {} });
       sender.write(new Uint8Array(size));
-      if (isDeno && what === "much") {
-        await until(() => fault !== undefined);
-        return assert.match(
-          fault.message,
-          /sent over 2097152 bytes while it had to wait.* on Node/,
-        );
-      }
       await until(() => got > 0);
       for (let before = Infinity; sender.queued < before; await wait(300)) before = sender.queued;
       if (what === "much") assert.ok(sender.queued > size / 2, "the sender must wait");
       held.hold(false);
       await until(() => got === size);
+      assert.equal(fault, undefined);
     });
   }
+
+  it("that are held again and again lose nothing, and their senders stay behind", async (t) => {
+    const [LINKS, SIZE, PIECE] = [4, 40 << 20, 1 << 18];
+    const accepted = [];
+    const at = await new Promise((done) => {
+      const listener = side().network.listen(
+        { host: HOST, port: 0 },
+        (one) => accepted.push(one),
+        done,
+      );
+      t.after(() => listener.close());
+    });
+    let [ended, mostAhead] = [0, 0];
+    for (let i = 0; i < LINKS; i++) {
+      const dialled = await new Promise((done) => caller().network.dial(at, 10_000, done));
+      await until(() => accepted.length > i);
+      t.after(() => [dialled, accepted[i]].forEach((link) => link.destroy()));
+      const [sender, reader] = i % 2 === 0 ? [dialled, accepted[i]] : [accepted[i], dialled];
+      let [sent, got, chunks] = [0, 0, 0];
+      const send = () => {
+        while (sent < SIZE) {
+          const piece = new Uint8Array(PIECE).fill(sent / PIECE);
+          sent += PIECE;
+          if (!sender.write(piece)) return;
+        }
+        sender.end();
+      };
+      const bytes = (chunk) => {
+        assert.equal(chunk[0], Math.floor(got / PIECE));
+        got += chunk.length;
+        mostAhead = Math.max(mostAhead, sent - got);
+        reader.hold(true);
+        (++chunks % 16 === 0 ? setTimeout : setImmediate)(() => reader.hold(false));
+      };
+      reader.attach({ bytes, drained() {}, closed: (why) => ended += +(!why && got === SIZE) });
+      sender.attach({ bytes() {}, drained: send, closed() {} });
+      send();
+    }
+    await until(() => ended === LINKS);
+    assert.ok(mostAhead < SIZE / 2, `a sender was ${mostAhead} bytes ahead`);
+  });
 
   it("begin with a hello that may arrive byte by byte", async () => {
     await listening(side(), async (port) => {

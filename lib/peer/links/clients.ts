@@ -14,9 +14,6 @@ import type { Server } from "../../server/server.ts";
 import { type ArrivalRules, GREETING_MAX, greetingWith, Lobby, type Newcomer } from "./lobby.ts";
 import { LoneClient } from "./lone_client.ts";
 
-/** Bytes that a client may send ahead where the runtime cannot make it wait: with TLS on Deno. */
-const HELD_MAX = 64 * 1024 * 1024;
-
 export interface ClientListenerOptions {
   /** Null: the port stays closed until a reconfig opens it. */
   readonly at: Address | null;
@@ -156,7 +153,6 @@ export class ClientListener {
       this.#note("warn", "client", "the client listener is in trouble", { why: fault.message });
     return this.#network.listen(at, (link) => this.#accepted(link), ready, {
       keepAlive,
-      heldMax: HELD_MAX,
       troubled,
       ...(backlog > 0 ? { backlog } : {}),
     });
@@ -269,10 +265,7 @@ export class ClientListener {
         this.#ending.add(link);
         this.#handler.busy();
       },
-      closed: (why) => {
-        if (why?.detail.isOurRefusal === true) {
-          this.#note("warn", "client", "a connection was closed", { why: why.message });
-        }
+      closed: () => {
         this.#ending.delete(link);
         this.#newcomers.delete(conn);
         this.#lone.closed(conn);

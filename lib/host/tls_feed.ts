@@ -1,0 +1,39 @@
+// Lets a paused TLS socket make its sender wait. Deno's TLS takes over the handle of a TCP socket and
+// reads on into memory while it is paused. So on Deno it gets a stream instead, which we feed from
+// the socket only while the TLS socket is not paused.
+
+import type { Socket } from "node:net";
+import { Duplex } from "node:stream";
+import type { TLSSocket } from "node:tls";
+import { isDeno } from "./credentials.ts";
+import { pauseReading, resumeReading } from "./reading.ts";
+
+const ADDRESS_FIELDS = ["remoteAddress", "remotePort", "localAddress", "localPort"] as const;
+
+/** `start` makes the TLS socket above what it is given. `socket` is connected. */
+export function tlsAbove(socket: Socket, start: (below: Socket) => TLSSocket): TLSSocket {
+  if (!isDeno) return start(socket);
+  const feed = new Duplex({
+    read() {},
+    write: (chunk, _encoding, written) => void socket.write(chunk, written),
+    final: (ended) => void socket.end(ended),
+    destroy(error, destroyed) {
+      socket.destroy();
+      destroyed(error);
+    },
+  });
+  // The runtimes take any Duplex here, though their types name only Socket.
+  const secure = start(feed as Socket);
+  for (const name of ADDRESS_FIELDS) Object.defineProperty(secure, name, { value: socket[name] });
+  socket.setNoDelay(true);
+  socket.on("data", (chunk) => feed.push(chunk));
+  socket.on("end", () => feed.push(null));
+  socket.on("error", (error) => secure.destroy(error));
+  // After a normal end, the TLS socket may still have bytes that its reader has not taken.
+  socket.on("close", () => socket.readableEnded || secure.destroy());
+  secure.on("close", () => socket.destroy());
+  const follow = (): void => secure.isPaused() ? pauseReading(socket) : resumeReading(socket);
+  secure.on("pause", follow).on("resume", follow);
+  resumeReading(socket);
+  return secure;
+}
