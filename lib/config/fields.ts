@@ -152,6 +152,7 @@ export interface SystemFields {
   containerMaxNeverUsedMs: number;
   leaderServes: boolean;
   maxLeaderSilenceMs: number;
+  usesEpoll: boolean;
   electionConnectTimeoutMs: number;
   quorumCnxnTimeoutMs: number;
   electionPortBindRetry: number;

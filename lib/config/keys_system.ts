@@ -222,6 +222,14 @@ export const SYSTEM: Table<SystemFields> = {
     bare("znode.container.maxNeverUsedIntervalMs"),
   ),
   leaderServes: honoured("leaderServes", yesNo, true, "A", "the leader serves clients"),
+  usesEpoll: honoured(
+    "epoll",
+    bool,
+    true,
+    "S",
+    "links without TLS use Linux's epoll directly, where Deno allows that; false = node:net",
+    { remark: "Java has no such key" },
+  ),
   maxLeaderSilenceMs: honoured(
     "maxLeaderSilence",
     ms(),

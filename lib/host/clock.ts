@@ -3,8 +3,9 @@
 // is never called before the requested instant.
 
 import { performance } from "node:perf_hooks";
-import { clearTimeout, setImmediate, setTimeout } from "node:timers";
+import { clearTimeout, setTimeout } from "node:timers";
 import type { Clock, Instant, Millis } from "../ports.ts";
+import { soon } from "./loop_work.ts";
 
 /** The longest timeout of the runtime's timers. With a longer one they fire at once. */
 export const LONGEST_TIMER: Millis = 0x7fffffff;
@@ -33,7 +34,7 @@ export class HostClock implements Clock {
 
   /** Runs after all events that are ready now, so that one turn flushes once for many links. */
   soon(task: () => void): void {
-    setImmediate(task);
+    soon(task);
   }
 
   afterEvent(task: () => void): void {

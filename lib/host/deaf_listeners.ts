@@ -7,9 +7,9 @@ import { clearInterval, setInterval } from "node:timers";
 import type { Closable, Millis } from "../ports.ts";
 import { hasHandles } from "./handles.ts";
 
-const LOOK_EVERY: Millis = 250;
+export const LOOK_EVERY: Millis = 250;
 /** With fewer free handles, an accept may fail before the next look. */
-const HANDLES_MIN = 3;
+export const HANDLES_MIN = 3;
 
 const listeners = new Set<{ mayBeDeaf: boolean }>();
 

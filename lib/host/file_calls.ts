@@ -4,6 +4,7 @@
 import * as fs from "node:fs";
 import process from "node:process";
 import { Deque } from "../base/deque.ts";
+import { loopWork } from "./loop_work.ts";
 
 export interface FileFacts {
   readonly size: number;
@@ -68,9 +69,11 @@ let running = 0;
 export const pooledCalls: FileCalls = (name, args, ended) => {
   if (running >= THREADS_MAX) return waiting.push(() => pooledCalls(name, args, ended));
   running += 1;
+  loopWork.awaited += 1;
   const call = name === "write" ? write : name === "read" ? read : Reflect.get(fs, name);
   const over: typeof ended = (error, result) => {
     running -= 1;
+    loopWork.awaited -= 1;
     waiting.shift()?.();
     ended(error ?? null, result);
   };

@@ -8,13 +8,13 @@
 
 import * as fs from "node:fs";
 import { dirname } from "node:path";
-import { setImmediate } from "node:timers";
 import { Deque } from "../base/deque.ts";
 import type { Fault } from "../base/errors.ts";
 import type { Done } from "../ports.ts";
 import type { FileCalls } from "./file_calls.ts";
 import type { FlushWaiter } from "./flush_waiter.ts";
 import { withHandleLater } from "./handles.ts";
+import { soon } from "./loop_work.ts";
 import { diskFault, systemCode } from "./system_errors.ts";
 
 /**
@@ -226,7 +226,7 @@ export class FileQueue {
 
 /** Ends a call that has nothing to do. Its caller is never told before the call has returned. */
 function endSoon(over: Over): void {
-  setImmediate(() => over(null, ""));
+  soon(() => over(null, ""));
 }
 
 function writeNow(handle: number, bytes: Uint8Array, at: number, over: Over): void {

@@ -14,6 +14,7 @@ import { addressText } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import type { Fault } from "../base/errors.ts";
 import type { Address, Closable, Http, HttpExchange, HttpOptions } from "../ports.ts";
+import { awaitUntilClosed } from "./loop_work.ts";
 import { resumeReading } from "./reading.ts";
 import { keepAccepting } from "./deaf_listeners.ts";
 import type { SocketSecurity } from "./security.ts";
@@ -169,6 +170,7 @@ class NodeExchange implements HttpExchange {
     const { remoteAddress, remotePort } = request.socket;
     this.remote = { host: plainHost(remoteAddress), port: remotePort ?? 0 };
     this.certificateName = certificateNames.get(request.socket);
+    awaitUntilClosed(response);
     response.on("drain", () => this.onDrained());
     response.on("close", () => this.#gone());
     response.on("error", () => this.#gone());

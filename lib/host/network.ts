@@ -11,13 +11,13 @@ import { LONGEST_TIMER } from "./clock.ts";
 import { Names } from "./names.ts";
 import type { SocketSecurity } from "./security.ts";
 import { LINGER } from "./socket_link.ts";
-import { type Attempt, Sockets } from "./sockets.ts";
+import { type Attempt, Sockets, type Transport } from "./sockets.ts";
 import { linkFault, listenFault } from "./system_errors.ts";
 
 const SYSTEM_NAMES = new Names();
 
 export class HostNetwork implements Network {
-  readonly #sockets: Sockets;
+  readonly #sockets: Transport;
   readonly #names: Names;
 
   /** `security` decides about each connection before anybody hears of it; null: plain TCP. */
@@ -25,9 +25,15 @@ export class HostNetwork implements Network {
     security: SocketSecurity | null = null,
     lingerMs: Millis = LINGER,
     names: Names = SYSTEM_NAMES,
+    sockets: Transport = new Sockets(security, lingerMs),
   ) {
     this.#names = names;
-    this.#sockets = new Sockets(security, lingerMs);
+    this.#sockets = sockets;
+  }
+
+  /** Plain links through another transport than node:net. */
+  static over(sockets: Transport): HostNetwork {
+    return new HostNetwork(null, LINGER, SYSTEM_NAMES, sockets);
   }
 
   listen(
@@ -76,7 +82,7 @@ function tryToListen(at: Address, done: (error: Error | null) => void): void {
  * One dial: resolves the name, then tries one address after another, each with a share of the time.
  */
 class Dialing implements Closable {
-  readonly #sockets: Sockets;
+  readonly #sockets: Transport;
   readonly #to: Address;
   readonly #deadline: Millis;
   readonly #done: (link: Link | Fault) => void;
@@ -86,7 +92,7 @@ class Dialing implements Closable {
   #isOver = false;
 
   constructor(
-    sockets: Sockets,
+    sockets: Transport,
     to: Address,
     within: Millis,
     done: (link: Link | Fault) => void,

@@ -1,6 +1,7 @@
 // Errors of the operating system as Faults: a stable code, what the error is about, and what a
 // person can do next.
 
+import { constants } from "node:os";
 import { type DiskObstacle, Fault, type FaultCode } from "../base/errors.ts";
 import { sandboxHint } from "./sandbox.ts";
 
@@ -93,6 +94,12 @@ export function listenFault(error: unknown, where: string): Fault {
     "listening",
     where,
   );
+}
+
+/** The error that the runtime would give for a native call that returned minus an errno. */
+export function errorOf(result: number): Error {
+  const code = Object.entries(constants.errno).find(([, number]) => number === -result)?.[0];
+  return Object.assign(new Error(code ?? `error ${-result} of the system`), { code });
 }
 
 /** Linux errors that Deno reports only by number, in the message. */

@@ -43,8 +43,15 @@ function madeOnUse(make: () => Network): Network {
   };
 }
 
-/** Every server needs its own ports. Throws Fault "CONFIG" when TLS cannot be set up. */
-export function hostPorts(config: Config, note: Trace["note"]): PeerPorts {
+/**
+ * Every server needs its own ports. Links without TLS use `plain`, which is node:net by default.
+ * Throws Fault "CONFIG" when TLS cannot be set up.
+ */
+export function hostPorts(
+  config: Config,
+  note: Trace["note"],
+  plain: Network = new HostNetwork(),
+): PeerPorts {
   checkSystem();
   const security = serverSecurity(config, note);
   const { members, clients, admin, metrics, certificates } = security;
@@ -60,7 +67,7 @@ export function hostPorts(config: Config, note: Trace["note"]): PeerPorts {
   const calls = config.mode === "standalone" ? undefined : callsOffTheLoop();
   const anyHosts = anyHostsOf(config.listensOnIpv4Only);
   const networkOf = (security: SocketSecurity | null): Network => {
-    const network = new HostNetwork(security);
+    const network = security === null ? plain : new HostNetwork(security);
     return {
       dial: (...asked) => network.dial(...asked),
       listen: (at, accepted, ready, options) =>

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { connect } from "node:net";
 import { describe, it } from "node:test";
-import { HostNetwork } from "../../lib/host/network.ts";
+import { TRANSPORTS } from "../support/transports.ts";
 import { until } from "../support/until.ts";
 
 const HOST = "127.0.0.1";
@@ -54,9 +54,13 @@ async function pairs(t, network, count) {
 
 const pattern = (size, seed) => new Uint8Array(size).map((_, i) => (i % 251) + seed);
 
-describe("reading", () => {
+for (const [transport, newNetwork] of Object.entries(TRANSPORTS)) {
+  describe(`reading on ${transport}`, () => reading(newNetwork));
+}
+
+function reading(newNetwork) {
   it("never changes a chunk that a handler has kept", async (t) => {
-    const ends = await pairs(t, new HostNetwork(), 3);
+    const ends = await pairs(t, newNetwork(), 3);
     const sent = ends.map(() => []);
     let total = 0;
     for (const size of SIZES) {
@@ -73,7 +77,7 @@ describe("reading", () => {
   });
 
   it("loses nothing of a held link while another link is read", async (t) => {
-    const [held, other] = await pairs(t, new HostNetwork(), 2);
+    const [held, other] = await pairs(t, newNetwork(), 2);
     const sent = [];
     for (const [i, size] of SIZES.entries()) {
       // Releasing a link starts a read a little later, when it is held again.
@@ -89,4 +93,4 @@ describe("reading", () => {
     assert.ok(Buffer.concat(held.chunks).equals(Buffer.concat(sent)));
     assert.ok(held.chunks.every((chunk) => chunk.constructor === Uint8Array));
   });
-});
+}

@@ -1,10 +1,10 @@
-// Run by tests/host/network_test.ts with few file handles. It echoes, and prints its port.
-// After the byte 1 it uses up all handles, and frees them half a second later.
+// Run by tests/host/network_test.ts with few file handles, and the name of a transport. It echoes,
+// and prints its port. After the byte 1 it uses up all handles, and frees them half a second later.
 
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
 import process from "node:process";
-import { HostNetwork } from "../../lib/host/network.ts";
+import { TRANSPORTS } from "../support/transports.ts";
 
 function useUpHandles() {
   const taken = [];
@@ -17,7 +17,7 @@ function useUpHandles() {
 
 // As a server does. Deno would otherwise set up its signals later, and fail without a handle.
 process.on("SIGTERM", () => process.exit(0));
-new HostNetwork().listen({ host: "127.0.0.1", port: 0 }, (link) => {
+TRANSPORTS[process.argv[2]]().listen({ host: "127.0.0.1", port: 0 }, (link) => {
   const bytes = (chunk) => {
     if (chunk[0] === 1) useUpHandles();
     link.write(chunk);

@@ -10,23 +10,27 @@ import { setImmediate } from "node:timers";
 import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { HostHttp } from "../../lib/host/http.ts";
-import { HostNetwork, probePort } from "../../lib/host/network.ts";
+import { hasIpv6 } from "../../lib/host/listeners.ts";
+import { probePort } from "../../lib/host/network.ts";
 import { networkContract } from "../support/contracts/network.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
+import { TRANSPORTS } from "../support/transports.ts";
 import { until, within } from "../support/until.ts";
 
-const newNetwork = (lingerMs) => new HostNetwork(null, lingerMs);
+for (const [transport, newNetwork] of Object.entries(TRANSPORTS)) {
+  networkContract(`real sockets on ${transport}`, () => ({
+    network: newNetwork(),
+    host: "127.0.0.1",
+    name: "localhost",
+    unknownName: "no-such-host.invalid",
+    until,
+    close: () => {},
+  }));
+  describe(`listeners on ${transport}`, () => listeners(transport, newNetwork));
+  describe(`links on ${transport}`, () => links(newNetwork));
+}
 
-networkContract("real sockets", () => ({
-  network: newNetwork(),
-  host: "127.0.0.1",
-  name: "localhost",
-  unknownName: "no-such-host.invalid",
-  until,
-  close: () => {},
-}));
-
-describe("listeners", () => {
+function listeners(transport, newNetwork) {
   const HOST = "127.0.0.1";
   const echo = (link) =>
     link.attach({ bytes: (chunk) => link.write(chunk), drained() {}, closed() {} });
@@ -69,6 +73,25 @@ describe("listeners", () => {
     });
   }
 
+  for (const host of ["", "::", "::1"]) {
+    it(`a listener at "${host}" serves IPv6 if the machine has it`, async (t) => {
+      const accepted = [];
+      const { bound } = await listen(t, { host, port: 0 }, (link) => accepted.push(link));
+      const to = { host: "0:0:0:0:0:0:0:1", port: bound.port ?? 1 };
+      const link = await new Promise((done) => newNetwork().dial(to, 10_000, done));
+      if (!hasIpv6()) return assert.equal(link.code, "LINK");
+      await until(() => accepted.length > 0);
+      t.after(() => [link, ...accepted].forEach((one) => one.destroy()));
+      assert.deepEqual(accepted[0].local, { host: "::1", port: bound.port });
+      assert.deepEqual(accepted[0].remote, link.local);
+    });
+  }
+
+  it("a listener at an unknown name reports a fault of the name", async (t) => {
+    const { bound } = await listen(t, { host: "no-such-host.invalid", port: 0 });
+    assert.equal(bound.code, "RESOLVE");
+  });
+
   it("a listener that is closed before it is ready reports nothing, and keeps no port", async (t) => {
     const { listener, bound } = await listen(t, { host: HOST, port: 0 });
     listener.close();
@@ -92,7 +115,7 @@ for i in range(20):
   it("a listener without free handles serves old links, and new ones again later", async (t) => {
     const program = fileURLToPath(new URL("./full_listener.ts", import.meta.url));
     const command = zkpeerCommand(undefined, [], undefined, program);
-    const child = spawn("sh", ["-c", 'ulimit -n 200 && exec "$@"', "sh", ...command], {
+    const child = spawn("sh", ["-c", 'ulimit -n 200 && exec "$@"', "sh", ...command, transport], {
       stdio: ["ignore", "pipe", "inherit"],
     });
     t.after(() => child.kill("SIGKILL"));
@@ -106,9 +129,9 @@ for i in range(20):
     assert.ok(await within(echoed(t, port), 10_000, () => "a new connection to be served"));
     assert.equal(child.exitCode, null);
   });
-});
+}
 
-describe("links", () => {
+function links(newNetwork) {
   describe("an address that this machine does not have", () => {
     const at = { host: "192.0.2.77", port: 0 }; // for documentation only
     const ways = {
@@ -167,6 +190,87 @@ describe("links", () => {
     const far = spawn("bash", ["-c", script], { stdio: "ignore" });
     await until(() => total === SIZE && far.exitCode !== null);
     assert.ok(most <= 1 << 20, `one turn has read ${most} bytes`);
+  });
+
+  /** Accepts `count` links from a network of the same kind. Returns the pairs, the dialler first. */
+  async function pairs(t, count) {
+    const [network, accepted, dialled] = [newNetwork(), [], []];
+    let listener;
+    const at = await new Promise((done) => {
+      listener = network.listen({ host: "127.0.0.1", port: 0 }, (one) => accepted.push(one), done);
+    });
+    t.after(() => [...accepted, ...dialled].forEach((link) => link.destroy()));
+    for (let i = 0; i < count; i++) {
+      dialled.push(await new Promise((done) => network.dial(at, 10_000, done)));
+    }
+    await until(() => accepted.length === count);
+    listener.close();
+    return dialled.map((link, i) => [link, accepted[i]]);
+  }
+
+  it("each of many busy links gets its share", async (t) => {
+    const SIZE = 4 << 20;
+    const all = await pairs(t, 24);
+    const got = all.map(() => 0);
+    let leastAtFirstEnd = null;
+    for (const [near] of all) near.write(new Uint8Array(SIZE));
+    for (const [i, [, far]] of all.entries()) {
+      const bytes = ({ length }) => {
+        if ((got[i] += length) === SIZE) leastAtFirstEnd ??= Math.min(...got);
+      };
+      far.attach({ bytes, drained() {}, closed() {} });
+    }
+    await until(() => got.every((size) => size === SIZE));
+    assert.ok(leastAtFirstEnd >= SIZE / 8, `one link had only ${leastAtFirstEnd} bytes`);
+  });
+
+  it("a link that a neighbour's handler destroys or holds hears nothing more", async (t) => {
+    for (const stop of [(link) => link.destroy(), (link) => link.hold(true)]) {
+      const all = await pairs(t, 8);
+      let heard = 0;
+      const bytes = () => {
+        heard += 1;
+        for (const [, far] of all) stop(far);
+      };
+      for (const [near] of all) near.write(Uint8Array.of(1));
+      for (const [, far] of all) far.attach({ bytes, drained() {}, closed: assert.fail });
+      await until(() => heard > 0);
+      await wait(50);
+      assert.equal(heard, 1);
+    }
+  });
+
+  it("a closed link does not touch the link that gets its handle next", async (t) => {
+    const [old] = await pairs(t, 1);
+    for (const link of old) link.destroy();
+    const got = [];
+    const next = (await pairs(t, 2)).flat();
+    for (const link of next) {
+      link.attach({ bytes: (chunk) => got.push(...chunk), drained() {}, closed: assert.fail });
+    }
+    for (const link of old) {
+      link.write(Uint8Array.of(9));
+      link.hold(true);
+      link.end();
+      link.destroy();
+    }
+    for (const link of next) link.write(Uint8Array.of(1));
+    await until(() => got.length >= 4);
+    assert.deepEqual(got, [1, 1, 1, 1]);
+  });
+
+  it("a held link whose bytes wait reports a reset, and not from within a call", async (t) => {
+    const [[near, far]] = await pairs(t, 1);
+    const closed = [];
+    near.attach({ bytes() {}, drained() {}, closed: (why) => closed.push(why.cause.code) });
+    near.hold(true);
+    near.write(new Uint8Array(24 << 20));
+    await wait(20);
+    far.destroy(); // it has unread bytes, so the system resets the connection
+    near.write(Uint8Array.of(1));
+    assert.deepEqual(closed, []);
+    await until(() => closed.length > 0);
+    assert.match(closed.join(), /^(ECONNRESET|EPIPE)$/);
   });
 
   describe("a link that has ended", () => {
@@ -255,4 +359,4 @@ describe("links", () => {
       listener.close();
     });
   });
-});
+}

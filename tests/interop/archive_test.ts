@@ -252,7 +252,7 @@ describe("the archive", { skip: debian.why ?? javaUnavailable() ?? false }, () =
       const rights = procText(`${pid}/cmdline`).split("\0").filter((word) =>
         /^(-A|--allow-(all|ffi|write))/.test(word)
       );
-      assert.deepEqual(rights, [`--allow-write=${data},${data}/version-2`]);
+      assert.deepEqual(rights, [`--allow-write=${data},${data}/version-2`, "--allow-ffi"]);
       process.kill(pid, "SIGHUP");
       await output(...tool("zkCli", "-server", `127.0.0.1:${port}`, "create", "/kept", "x"));
       assert.match(await fourLetter(port, "mntr"), /zk_open_file_descriptor_count\t[1-9]\d/);

@@ -4,4 +4,4 @@
 
 import { everyByteOn, MAIN_LINES } from "../support/runtimes/every_byte.ts";
 
-for (const line of MAIN_LINES) everyByteOn(line, { both: false });
+for (const line of MAIN_LINES) everyByteOn(line, { all: line === "deno@2" });

@@ -51,25 +51,31 @@ function ask(socket, bytes) {
   return once(socket, "reply");
 }
 
-it("no client is passed over while thousands of watchers read after each event", () =>
-  inPlace({ maxClientCnxns: "0", maxSessionTimeout: "120000", forceSync: "no" }, async (place) => {
-    await place.start().waitServing();
-    const sockets = [];
-    try {
-      while (sockets.length < WATCHERS) {
-        sockets.push(...await Promise.all(Array.from({ length: 100 }, () => open(place.port))));
-      }
-      await Promise.all(sockets.map((socket) => ask(socket, WATCH)));
-      let [written, most] = [0, 0];
-      for (const socket of sockets) {
-        const asked = [];
-        socket.on("event", () => (asked.push(written), socket.write(READ)));
-        socket.on("reply", () => most = Math.max(most, written - asked.shift()));
-      }
-      const writer = await place.client();
-      for (; written < WRITES; written++) await writer.set("/", "");
-      assert.ok(most > 0 && most <= OVERTAKEN_MAX, `${most} writes have overtaken one read`);
-    } finally {
-      for (const socket of sockets) socket.destroy();
+const SETTINGS = { maxClientCnxns: "0", maxSessionTimeout: "120000", forceSync: "no" };
+
+for (const epoll of ["true", "false"]) {
+  it(`no client is passed over while thousands of watchers read, with epoll=${epoll}`, () =>
+    inPlace({ ...SETTINGS, epoll }, storm));
+}
+
+async function storm(place) {
+  await place.start().waitServing();
+  const sockets = [];
+  try {
+    while (sockets.length < WATCHERS) {
+      sockets.push(...await Promise.all(Array.from({ length: 100 }, () => open(place.port))));
     }
-  }));
+    await Promise.all(sockets.map((socket) => ask(socket, WATCH)));
+    let [written, most] = [0, 0];
+    for (const socket of sockets) {
+      const asked = [];
+      socket.on("event", () => (asked.push(written), socket.write(READ)));
+      socket.on("reply", () => most = Math.max(most, written - asked.shift()));
+    }
+    const writer = await place.client();
+    for (; written < WRITES; written++) await writer.set("/", "");
+    assert.ok(most > 0 && most <= OVERTAKEN_MAX, `${most} writes have overtaken one read`);
+  } finally {
+    for (const socket of sockets) socket.destroy();
+  }
+}

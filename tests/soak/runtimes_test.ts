@@ -2,4 +2,4 @@
 
 import { everyByteOn, MAIN_LINES, OTHER_LINES } from "../support/runtimes/every_byte.ts";
 
-for (const line of [...MAIN_LINES, ...OTHER_LINES]) everyByteOn(line, { both: true });
+for (const line of [...MAIN_LINES, ...OTHER_LINES]) everyByteOn(line, { all: true });

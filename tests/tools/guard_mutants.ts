@@ -62,6 +62,22 @@ export const GUARD_MUTANTS = rows<string>(
     "true",
     "cli/dropped_flags",
   ],
+  // operating.md, "Permissions on Deno"
+  [
+    "a server keeps the permission for native code",
+    "host/epoll/load.ts",
+    'if (!isGranted("run")) deno',
+    "if (false) deno",
+    "cli/transport",
+  ],
+  // disks.md, "A disk that hangs"
+  [
+    "a flush that takes too long counts as done",
+    "host/flush_mailbox.ts",
+    "ASKED, GIVEN_UP) === DONE",
+    "ASKED, GIVEN_UP) !== GIVEN_UP",
+    "host/flush_mailbox",
+  ],
   // leader_changes.md, "A silent leader"
   [
     "a voter that is alone in its suspicion leaves its leader",

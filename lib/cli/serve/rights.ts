@@ -6,6 +6,7 @@ import { dirname } from "node:path";
 import process from "node:process";
 import { isFault } from "../../base/errors.ts";
 import type { Config } from "../../config/config.ts";
+import { mayHaveEpoll } from "../../host/epoll/load.ts";
 import { isRefusal } from "../../host/proc.ts";
 import { toolPath } from "../../host/tools.ts";
 import { wholePath } from "../../host/whole_path.ts";
@@ -46,7 +47,9 @@ export function serverRights(
   if (args.includes("--dry-run")) return [...READING, "--allow-net"];
   const paths = written.flatMap(namesOf);
   if (paths.some((path) => SEPARATOR.test(path))) return ALL;
-  return [...READING, "--allow-net", `--allow-write=${[...new Set(paths)]}`];
+  // The server gives this permission up as soon as it has bound the calls for its sockets.
+  const native = setup.config.usesEpoll && mayHaveEpoll() ? ["--allow-ffi"] : [];
+  return [...READING, "--allow-net", `--allow-write=${[...new Set(paths)]}`, ...native];
 }
 
 interface Setup {

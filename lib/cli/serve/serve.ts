@@ -37,6 +37,7 @@ import { withLogFile } from "./log_file.ts";
 import { settleMemory } from "./memory.ts";
 import { loadServe, SERVE, type ServeOptions } from "./options.ts";
 import { shellLine } from "./shell_line.ts";
+import { plainNetwork } from "./transport.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../../base/version.ts";
 
 /** How long clients have to read their last replies and close, in milliseconds. */
@@ -81,6 +82,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
     dataDir: config.dataDir,
   });
   const note: Trace["note"] = (level, area, text, detail) => log.note(level, area, text, detail);
+  const plain = plainNetwork(config, note);
   onToolFailure((text, why) => note("warn", "serve", text, { why }));
   logLoopback(config, note);
   settleMemory(options, io.env.ZK_SERVER_HEAP, note);
@@ -128,7 +130,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
           if (!isFirstStart) return;
           note("info", "serve", `to read and write znodes, type: ${shellLine(config, port, io)}`);
         };
-        const ports = { ...hostPorts(config, note), lookAtGarbage: garbage.look };
+        const ports = { ...hostPorts(config, note, plain), lookAtGarbage: garbage.look };
         peer = new Peer(config, ports, { failed, bound });
         peer.start();
         if ((peer.tree?.nodeCount ?? 0) >= LARGE_TREE) releaseMemory();

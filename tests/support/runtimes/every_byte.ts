@@ -89,13 +89,19 @@ async function compare(client, writers) {
   assert.deepEqual(paths.filter((path, i) => !isRight(path, i)).slice(0, 3), []);
 }
 
-/** Declares the run for a line. With `both`, a line that has TLS also runs without it. */
-export function everyByteOn(line, { both }) {
-  if (both || !hasTls(line)) describe(`every byte on ${line}`, () => declare(line, false));
+/**
+ * Declares the runs for a line. With `all`, a line that has TLS also runs without it, and Deno does
+ * so on both of its transports.
+ */
+export function everyByteOn(line, { all }) {
+  if (all || !hasTls(line)) describe(`every byte on ${line}`, () => declare(line, false));
+  if (all && line.startsWith("deno")) {
+    describe(`every byte on ${line}, with epoll=false`, () => declare(line, false, false));
+  }
   if (hasTls(line)) describe(`every byte on ${line}, with TLS`, () => declare(line, true));
 }
 
-function declare(line, usesTls) {
+function declare(line, usesTls, epoll = true) {
   let dir, launch, tls, made;
   const writers = [];
   const children = [];
@@ -120,10 +126,11 @@ function declare(line, usesTls) {
     launch = await launchOf(line);
     tls = usesTls ? secured(dir) : { settings: {}, judge: {}, library: {} };
     // A member stalls for as long as a client works, which takes 20 s on a busy machine.
-    const settings = { ...tls.settings, syncLimit: "240" };
+    const settings = { ...tls.settings, syncLimit: "240", epoll: `${epoll}` };
     made = await MixedEnsemble.lay([OURS, OURS, OURS], { dir, host: HOST, launch, settings });
     await made.start(1, 2);
     await made.serving([1, 2]);
+    assert.equal(made.server(1).log().includes("use epoll"), epoll && launch.runtime === "deno");
   });
   after(async () => {
     await Promise.all([made?.close(), ...children.map((child) => child.stop())]);

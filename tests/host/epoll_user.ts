@@ -1,0 +1,23 @@
+// Run by tests/cli/transport_test.ts on Deno. It loads the epoll transport from the library that is
+// named, sends a byte to itself, and prints what it saw. It must end without calling `exit`.
+
+import process from "node:process";
+import { loadPoller } from "../../lib/host/epoll/load.ts";
+import { EpollSockets } from "../../lib/host/epoll/sockets.ts";
+import { HostNetwork } from "../../lib/host/network.ts";
+
+const poller = loadPoller(process.argv[2]);
+console.log(`native code: ${Deno.permissions.querySync({ name: "ffi" }).state}`);
+if (typeof poller === "string") console.log(poller);
+else {
+  const network = HostNetwork.over(new EpollSockets(poller));
+  const accepted = (link) =>
+    link.attach({ bytes: ([byte]) => console.log(`got ${byte}`), drained() {}, closed() {} });
+  const listener = network.listen({ host: "127.0.0.1", port: 0 }, accepted, (at) => {
+    network.dial(at, 10_000, (link) => {
+      link.write(Uint8Array.of(7));
+      link.end();
+      setTimeout(() => listener.close(), 200); // by then a thread waits for it
+    });
+  });
+}
