@@ -1,0 +1,218 @@
+// The account of usage: who does what, and what it costs. A server feeds it with its requests, the
+// decoder with a capture, and `observe` with txns. Its memory is bounded, and time is an argument.
+//
+//   const account = new Account(WHOLE, now);
+//   account.add({ client: clientName(host, login), op, path, err, ... }, now);
+//   account.census(heldByClient, now);
+//   usageLines(account.report(now), 5);      // tables.ts; the report itself is the JSON form
+
+import type { Millis } from "../ports.ts";
+import { errorName, OpCode, opName } from "../txn/opcodes.ts";
+import { addCounts, costOf, type Counts, isWrite, noCounts } from "./counts.ts";
+import { Ledger } from "./ledger.ts";
+import {
+  actionName,
+  actionOf,
+  foldedPath,
+  OTHER_CLIENTS,
+  widerAction,
+  widerPath,
+} from "./names.ts";
+import { byGrowth, type Held, type Holder, type UsageReport } from "./report.ts";
+
+/**
+ * One request with its reply. There are four special cases:
+ *
+ * - A multi is added as its parts, and not as itself: see {@link Account.addParts}.
+ * - A session that begins is a `createSession`. One that ends or expires is a `closeSession`.
+ * - A watch event is a `notification` with `replyBytes`, for the client that gets it.
+ * - Pings and logins are not added.
+ */
+export interface Use {
+  /** From `clientName`. */
+  readonly client: string;
+  readonly op: number;
+  /** As the client sent it; empty if the operation has none. */
+  readonly path: string;
+  readonly err: number;
+  /** Without the length in front. 0 if the source does not see it. */
+  readonly requestBytes: number;
+  readonly replyBytes: number;
+  /** From request to reply. 0 if the source does not see it. */
+  readonly ms: Millis;
+  readonly setsWatch: boolean;
+}
+
+/** A part of a multi. In a refused multi, only the part that failed has an error. */
+export type UsePart = Pick<Use, "op" | "path" | "err">;
+
+export interface AccountOptions {
+  /** Counts are kept by periods of this length, so that a report can cover the last ones. */
+  readonly periodMs: Millis;
+  readonly periods: number;
+  /** For each of the tables: clients, paths and actions. */
+  readonly rowsMax: number;
+}
+
+/** For an account without periods, such as that of a capture. */
+export const WHOLE: AccountOptions = { periodMs: Infinity, periods: 1, rowsMax: 10_000 };
+
+/** Growth is measured over this time, with a census kept from each sixth of it. */
+const GROWTH_MS: Millis = 60_000;
+export const CENSUS_EVERY: Millis = GROWTH_MS / 6;
+
+interface Census {
+  readonly at: Millis;
+  readonly held: ReadonlyMap<string, Held>;
+}
+
+export class Account {
+  /** The note of a client is its last path, or the operation if that had none. */
+  readonly clients: Ledger;
+  readonly paths: Ledger;
+  /** The note of an action is the name of its last error. */
+  readonly actions: Ledger;
+  /** One row for each name of an operation. */
+  readonly ops: Ledger;
+  readonly #options: AccountOptions;
+  readonly #began: Millis;
+  /** The greatest `times` of each period that had one above 1. */
+  readonly #sampling = new Map<number, number>();
+  /** Oldest first. Growth is measured from the first to {@link #latest}. */
+  readonly #censuses: Census[] = [];
+  #latest: ReadonlyMap<string, Held> = new Map();
+
+  constructor(options: AccountOptions, now: Millis) {
+    const { rowsMax, periods } = options;
+    this.#options = options;
+    this.#began = now;
+    this.clients = new Ledger(rowsMax, periods, () => OTHER_CLIENTS);
+    this.paths = new Ledger(rowsMax, periods, widerPath);
+    this.actions = new Ledger(rowsMax, periods, widerAction);
+    this.ops = new Ledger(rowsMax, periods, () => "other");
+  }
+
+  periodOf(now: Millis): number {
+    return Math.floor(now / this.#options.periodMs);
+  }
+
+  /** This takes about a microsecond. A source that lacks the time asks a `Sampler` for `times`. */
+  add(use: Use, now: Millis, times = 1): void {
+    const period = this.periodOf(now);
+    const counts = countsOf(use, times);
+    const op = opName(use.op);
+    const path = foldedPath(use.path);
+    const error = use.err === 0 ? "" : errorName(use.err);
+    this.clients.add(use.client, period, counts, path === "" ? op : path);
+    if (path !== "") this.paths.add(path, period, counts);
+    this.actions.add(actionName(use.client, op, path), period, counts, error);
+    this.ops.add(op, period, counts);
+    if (times > 1) this.#sampled(period, times);
+  }
+
+  /** Adds a multi as its parts, which share its bytes and its time evenly. */
+  addParts(multi: Use, parts: readonly UsePart[], now: Millis, times = 1): void {
+    if (parts.length === 0) return this.add(multi, now, times);
+    const { client } = multi;
+    const requestBytes = Math.round(multi.requestBytes / parts.length);
+    const replyBytes = Math.round(multi.replyBytes / parts.length);
+    const ms = multi.ms / parts.length;
+    for (const { op, path, err } of parts) {
+      this.add(
+        { client, op, path, err, requestBytes, replyBytes, ms, setsWatch: false },
+        now,
+        times,
+      );
+    }
+  }
+
+  /**
+   * The sessions and watches that each client has now. Call this about every {@link CENSUS_EVERY},
+   * and before a report. The account keeps the map.
+   */
+  census(held: ReadonlyMap<string, Held>, now: Millis): void {
+    const censuses = this.#censuses;
+    const isWhole = this.#options.periodMs === Infinity;
+    this.#latest = held;
+    const last = censuses.at(-1);
+    if (last === undefined || (!isWhole && now - last.at >= CENSUS_EVERY)) {
+      censuses.push({ at: now, held });
+    }
+    while (censuses.length > 1 && censuses[1].at <= now - GROWTH_MS) censuses.shift();
+  }
+
+  /** Covers the whole periods that reach `lastMs` back. Each list has about `rowsMax` rows at most. */
+  report(now: Millis, lastMs: Millis = Infinity, rowsMax = 200): UsageReport {
+    const { periodMs, periods } = this.#options;
+    const oldest = this.periodOf(now) - periods + 1;
+    const first = Math.max(oldest, this.periodOf(Math.max(this.#began, now - lastMs)));
+    const from = periodMs === Infinity ? this.#began : Math.max(this.#began, first * periodMs);
+    const [clients, paths, actions] = [this.clients, this.paths, this.actions]
+      .map((ledger) => ledger.read(first, rowsMax));
+    const samplings = [...this.#sampling].map(([period, times]) => period >= first ? times : 1);
+    return {
+      seconds: Math.round(now - from) / 1000,
+      sampling: Math.max(1, ...samplings),
+      slack: Math.max(clients.slack, paths.slack, actions.slack),
+      all: clients.entries.reduce((sum, { recent }) => addCounts(sum, recent), noCounts()),
+      clients: clients.entries.map(({ name, recent }) => ({ client: name, ...recent })),
+      paths: paths.entries.map(({ name, recent }) => ({ path: name, ...recent })),
+      actions: actions.entries.map(({ name, recent, note }) => ({
+        ...actionOf(name),
+        ...recent,
+        error: recent.errors > 0 ? note : null,
+      })),
+      holders: this.#holders(rowsMax),
+    };
+  }
+
+  #sampled(period: number, times: number): void {
+    const sampling = this.#sampling;
+    if (times <= (sampling.get(period) ?? 1)) return;
+    sampling.set(period, times);
+    for (const old of sampling.keys()) {
+      if (old <= period - this.#options.periods) sampling.delete(old);
+    }
+  }
+
+  #holders(rowsMax: number): Holder[] {
+    const before = this.#censuses.at(0)?.held;
+    const holders = Array.from(this.#latest, ([client, { sessions, watches }]) => ({
+      client,
+      sessions,
+      watches,
+      sessionGrowth: sessions - (before?.get(client)?.sessions ?? 0),
+      watchGrowth: watches - (before?.get(client)?.watches ?? 0),
+    })).sort(byGrowth);
+    const rest = holders.splice(rowsMax);
+    const sum = (key: Exclude<keyof Holder, "client">): number =>
+      rest.reduce((sum, holder) => sum + holder[key], 0);
+    return rest.length === 0 ? holders : [...holders, {
+      client: OTHER_CLIENTS,
+      sessions: sum("sessions"),
+      watches: sum("watches"),
+      sessionGrowth: sum("sessionGrowth"),
+      watchGrowth: sum("watchGrowth"),
+    }];
+  }
+}
+
+function countsOf(use: Use, times: number): Counts {
+  const { op, err, requestBytes, replyBytes } = use;
+  const bytes = requestBytes + replyBytes;
+  const isEvent = op === OpCode.notification;
+  const writes = isWrite(op) ? times : 0;
+  return {
+    cost: costOf(op, bytes) * times,
+    reads: isEvent ? 0 : times - writes,
+    writes,
+    errors: err === 0 ? 0 : times,
+    bytes: bytes * times,
+    largest: Math.max(requestBytes, replyBytes),
+    micros: Math.round(use.ms * 1000) * times,
+    opened: op === OpCode.createSession && err === 0 ? times : 0,
+    closed: op === OpCode.closeSession && err === 0 ? times : 0,
+    watchesSet: use.setsWatch ? times : 0,
+    events: isEvent ? times : 0,
+  };
+}
