@@ -1,77 +1,82 @@
-// What the clients of an ensemble do, from its committed transactions: who writes, where, and which
-// kinds of writes. Also counts sessions that begin and end, and new ephemeral znodes.
+// Feeds the account of usage with the committed transactions of an ensemble. A txn names a session
+// and no host, so here a client is a session. Also counts how sessions end, and new ephemeral znodes.
 
 import { hex } from "../base/ids.ts";
 import { parentOf } from "../tree/paths.ts";
-import { OpCode, opName } from "../txn/opcodes.ts";
+import { ErrorCode, OpCode } from "../txn/opcodes.ts";
 import type { Txn, TxnBody } from "../txn/txn.ts";
-import { Rates } from "./rates.ts";
+import { Account } from "../usage/account.ts";
+import { noCounts } from "../usage/counts.ts";
+import { type Entry, Ledger } from "../usage/ledger.ts";
+import { foldedPath, widerPath } from "../usage/names.ts";
 
-/** At most this many sessions and paths are counted at a time. */
+/** Rates per second are averages over this time. */
+export const WINDOW_SECONDS = 10;
+/** At most this many sessions and paths are counted at a time, and so many are shown. */
 const NAMES_MAX = 10_000;
+const ROWS_MAX = 2000;
+
+const ONE_WRITE = { ...noCounts(), cost: 1, writes: 1 };
 
 /** How a session began or ended. The leader ends one that has expired, with a cxid of 0. */
 export type SessionEvent = "opened" | "closed" | "expired";
 
+type Tables = Record<"sessions" | "paths" | "kinds" | "ephemerals" | "sessionEvents", Entry[]>;
+
 export class Activity {
-  readonly sessions = new Rates(NAMES_MAX);
-  readonly paths = new Rates(NAMES_MAX);
-  readonly kinds = new Rates(NAMES_MAX);
+  readonly #account = new Account(
+    { periodMs: 1000, periods: WINDOW_SECONDS, rowsMax: NAMES_MAX },
+    0,
+  );
   /** Ephemeral znodes that were created, by parent, because their own names are often numbered. */
-  readonly ephemerals = new Rates(NAMES_MAX);
-  readonly sessionEvents = new Rates(3);
-  #writes = 0;
+  readonly #ephemerals = new Ledger(NAMES_MAX, WINDOW_SECONDS, widerPath);
+  readonly #sessionEvents = new Ledger(NAMES_MAX, WINDOW_SECONDS, (name) => name);
+  #second = 0;
 
-  /** Since the start. */
-  get writes(): number {
-    return this.#writes;
-  }
-
-  committed({ header, body }: Txn): void {
-    const kind = opName(header.type);
-    this.#writes += 1;
-    this.kinds.add(kind);
+  committed({ header, body, bytes }: Txn): void {
     const event = sessionEventOf(header.type, header.cxid);
-    if (event !== null) this.sessionEvents.add(event);
-    const path = this.#visit(body, kind);
-    this.sessions.add(hex(header.clientId), path === "" ? kind : path);
+    if (event !== null) this.#sessionEvents.add(event, this.#second, ONE_WRITE);
+    const client = hex(header.clientId);
+    const isMulti = body.kind === "multi" && body.parts.length > 0;
+    const parts = isMulti ? body.parts : [{ type: header.type, body }];
+    const sizes = parts.map((part) => dataBytesOf(part.body));
+    // What is not data is shared evenly.
+    const rest = Math.round(sizes.reduce((rest, size) => rest - size, bytes.length) / parts.length);
+    parts.forEach((part, i) => this.#add(client, part.type, part.body, rest + sizes[i]));
   }
 
+  /** Call this every second. */
   turn(): void {
-    const all = [this.sessions, this.paths, this.kinds, this.ephemerals, this.sessionEvents];
-    for (const rates of all) rates.turn();
+    this.#second += 1;
   }
 
-  /** Counts the paths of a transaction and returns the first one. */
-  #visit(body: TxnBody, kind: string): string {
-    switch (body.kind) {
-      case "createSession":
-      case "closeSession":
-      case "error":
-        return "";
-      case "multi": {
-        const paths = body.parts.map((part) => this.#visit(part.body, opName(part.type)));
-        return paths.find((path) => path !== "") ?? "";
-      }
-      default: {
-        const path = body.record.path ?? "";
-        this.paths.add(folded(path), kind);
-        if (body.kind === "create" && body.record.ephemeral) {
-          this.ephemerals.add(folded(parentOf(path) || "/"));
-        }
-        return path;
-      }
+  /** The rows that have writes in the window, the costliest first. */
+  read(): Tables {
+    const rows = (ledger: Ledger): Entry[] =>
+      ledger.read(this.#second - WINDOW_SECONDS + 1, ROWS_MAX).entries;
+    const { clients, paths, ops } = this.#account;
+    return {
+      sessions: rows(clients),
+      paths: rows(paths),
+      kinds: rows(ops),
+      ephemerals: rows(this.#ephemerals),
+      sessionEvents: rows(this.#sessionEvents),
+    };
+  }
+
+  #add(client: string, op: number, body: TxnBody, requestBytes: number): void {
+    const path = "record" in body && "path" in body.record ? body.record.path ?? "" : "";
+    const err = body.kind === "error" ? body.record.err : ErrorCode.OK;
+    const use = { client, op, path, err, requestBytes, replyBytes: 0, ms: 0, setsWatch: false };
+    this.#account.add(use, 1000 * this.#second);
+    if (body.kind === "create" && body.record.ephemeral) {
+      this.#ephemerals.add(foldedPath(parentOf(path) || "/"), this.#second, ONE_WRITE);
     }
   }
 }
 
-/** What makes a sequential name unique: its counter, and the id that a recipe puts before it. */
-const SEQUENTIAL = /(?<=\/)([^/]*)\d{10}(?=\/|$)/g;
-const RECIPE_ID = /[0-9a-f]{8}(?:-?[0-9a-f]{4}){3}-?[0-9a-f]{12}/;
-
-/** `/jobs/job-0000000017` becomes `/jobs/job-*`, so that all such names share one row. */
-const folded = (path: string): string =>
-  path.replace(SEQUENTIAL, (_, name: string) => `${name.replace(RECIPE_ID, "*")}*`);
+const dataBytesOf = (body: TxnBody): number =>
+  "record" in body && "data" in body.record ? body.record.data?.length ?? 0 : 0;
 
 function sessionEventOf(type: number, cxid: number): SessionEvent | null {
   if (type === OpCode.createSession) return "opened";

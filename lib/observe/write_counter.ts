@@ -8,9 +8,12 @@ export class WriteCounter {
   readonly #counts = new Map<string, number>();
   #isQuiet = false;
 
-  count({ header }: Txn): void {
-    const kind = opName(header.type);
-    this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
+  /** A multi counts as its parts. */
+  count({ header, body }: Txn): void {
+    for (const { type } of body.kind === "multi" && body.parts.length > 0 ? body.parts : [header]) {
+      const kind = opName(type);
+      this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
+    }
   }
 
   /**

@@ -2,11 +2,15 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Activity } from "../../lib/observe/activity.ts";
-import { Rates, WINDOW_SECONDS } from "../../lib/observe/rates.ts";
+import { Activity, WINDOW_SECONDS } from "../../lib/observe/activity.ts";
 import { fitted, readable, widthOf } from "../../lib/text/safe.ts";
 import { Subtrees } from "../../lib/observe/subtrees.ts";
-import { frameOf, plainLines, rateText, TopScreen } from "../../lib/observe/top_screen.ts";
+import { frameOf, plainLines } from "../../lib/observe/top_screen.ts";
+import { noCounts } from "../../lib/usage/counts.ts";
+import { Ledger } from "../../lib/usage/ledger.ts";
+import { widerPath } from "../../lib/usage/names.ts";
+import { TopScreen } from "../../lib/usage/screen.ts";
+import { rateText } from "../../lib/usage/table.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { makeTxn, type TxnBody } from "../../lib/txn/txn.ts";
 import { createPart } from "../support/data/tree_txns.ts";
@@ -84,14 +88,33 @@ describe("the table of --top", () => {
         "2.8 writes/s: setData 2.0, create 0.5, closeSession 0.2, createSession 0.1",
         "2 sessions (1 opened, 1 closed, 1 expired in 10 s), 12 znodes, 4.9 KiB",
         "[1 sessions] 2 paths  3 kinds  4 subtrees  5 ephemerals ",
-        "writes/s↓    total  client                 last path",
-        "      2.0       20  10.0.0.1:40000         /app/config",
+        " writes/s    total   cost%↓  client          last path",
+        "      2.0       20     62.5  10.0.0.1:40000  /app/config",
       ],
     );
     screen.keys("2", frame);
-    assert.match(screen.lines(frame(), 80, 24)[5], /^ +2\.0 +20 {2}\/app\/config$/);
+    assert.match(screen.lines(frame(), 80, 24)[5], /^ +2\.0 +20 +62\.5 {2}\/app\/config$/);
     screen.keys("5", frame);
     assert.match(screen.lines(frame(), 80, 24)[5], /^ +0\.5 +5 {2}\/locks$/);
+  });
+
+  it("counts a multi as its parts, and ranks by cost", () => {
+    const activity = busy();
+    const remove = (path: string) => ({
+      type: OpCode.delete,
+      body: { kind: "delete", record: { path } },
+    });
+    const large = { path: "/blob", data: new Uint8Array(100_000), version: 1 };
+    const parts = [remove("/t/a"), remove("/t"), {
+      type: OpCode.setData,
+      body: { kind: "setData", record: large },
+    }];
+    activity.committed(txn(0x66n, OpCode.multi, { kind: "multi", parts } as TxnBody));
+    const { summary, tables: [sessions, paths] } = frameOf(facts, activity, [], addressOf);
+    assert.match(summary[0], /^3\.1 writes\/s: setData 2\.1, create 0\.5, .*delete 0\.2/);
+    assert.doesNotMatch(summary[0], /multi/);
+    assert.deepEqual([sessions.rows[0].name, sessions.rows[0].numbers[1]], ["0x66", 3]);
+    assert.deepEqual(paths.rows.slice(0, 2).map(({ name }) => name), ["/blob", "/app/config"]);
   });
 
   it("fits every window, whatever characters clients use", () => {
@@ -124,10 +147,10 @@ describe("the table of --top", () => {
     const now = () => frameOf(facts, activity, [], addressOf);
     const screen = new TopScreen();
     const paths = () =>
-      screen.lines(now(), 80, 24).slice(5, -2).filter((l) => l !== "").map((l) => l.split(/ +/)[3]);
+      screen.lines(now(), 80, 24).slice(5, -2).filter((l) => l !== "").map((l) => l.split(/ +/)[4]);
     screen.keys("2", now);
     assert.deepEqual(paths(), ["/new", "/old"]);
-    screen.keys("s", now); // by the total
+    screen.keys("ss", now); // by the total
     assert.deepEqual(paths(), ["/old", "/new"]);
     screen.keys("/NEq\x7f", now); // q is text while a filter is typed
     screen.keys("\r", now);
@@ -148,23 +171,24 @@ describe("the table of --top", () => {
     assert.deepEqual(plainLines(frame(), 1), [
       "12:30:11 zxid 0x100000103  2.8 writes/s: setData 2.0, create 0.5, closeSession 0.2, " +
       "createSession 0.1; 2 sessions (1 opened, 1 closed, 1 expired in 10 s), 12 znodes, 4.9 KiB",
-      "12:30:11 sessions: 10.0.0.1:40000  writes/s 2.0, total 20  /app/config",
-      "12:30:11 paths: /app/config  writes/s 2.0, total 20",
+      "12:30:11 sessions: 10.0.0.1:40000  writes/s 2.0, total 20, cost% 62.5  /app/config",
+      "12:30:11 paths: /app/config  writes/s 2.0, total 20, cost% 62.5",
       "12:30:11 ephemerals: /locks  new/s 0.5, total 5",
     ]);
   });
 });
 
 it("rates cover the last seconds, and new names replace the rarest ones", () => {
-  const rates = new Rates(100);
-  for (let i = 0; i < 50; i++) rates.add("often");
-  for (let i = 0; i < 100_000; i++) rates.add(`/path/${i}`);
+  const rates = new Ledger(100, WINDOW_SECONDS, widerPath);
+  const one = { ...noCounts(), cost: 1, writes: 1 };
+  for (let i = 0; i < 50; i++) rates.add("/often", 0, one);
+  for (let i = 0; i < 100_000; i++) rates.add(`/path/${i}`, 0, one);
   assert.ok(rates.size <= 100, `${rates.size} names`);
-  assert.equal(rates.get("often")?.recent, 50);
-  for (let i = 1; i < WINDOW_SECONDS; i++) rates.turn();
-  assert.equal(rates.get("often")?.recent, 50);
-  rates.turn();
-  assert.deepEqual([rates.get("often")?.recent, rates.get("often")?.total], [0, 50]);
+  const often = (first: number) => rates.read(first).entries.find(({ name }) => name === "/often");
+  assert.equal(often(0)?.recent.writes, 50);
+  assert.equal(often(1), undefined);
+  for (let second = 1; second <= WINDOW_SECONDS; second++) rates.add("/often", second, one);
+  assert.deepEqual([often(1)?.recent.writes, often(1)?.total.writes], [10, 60]);
   assert.deepEqual([0, 0.01, 12.34, 12345.6].map(rateText), ["0", "<0.1", "12.3", "12346"]);
 });
 

@@ -1,8 +1,6 @@
 // `zkpeer observe --top`: who writes what, as an interactive table in a terminal, or as plain lines
 // in any other output.
 
-import type { Buffer } from "node:buffer";
-import process from "node:process";
 import { clearInterval, setInterval } from "node:timers";
 import { addressText } from "../../base/address.ts";
 import { hex } from "../../base/ids.ts";
@@ -10,10 +8,9 @@ import { Activity } from "../../observe/activity.ts";
 import { Subtrees } from "../../observe/subtrees.ts";
 import {
   type EnsembleFacts,
-  type Frame,
   frameOf,
+  type ObservedFrame,
   plainLines,
-  TopScreen,
 } from "../../observe/top_screen.ts";
 import type { Peer } from "../../peer/peer.ts";
 import type { Txn } from "../../txn/txn.ts";
@@ -21,7 +18,7 @@ import type { Members } from "../../observe/members.ts";
 import { clientsOf } from "../../remote/facts.ts";
 import { askMember } from "../../remote/words.ts";
 import type { CliIo } from "../frame/io.ts";
-import { ENTER, LEAVE, screenRows } from "../frame/screen.ts";
+import { TableScreen } from "../frame/table_screen.ts";
 import type { View, ViewContext } from "./observation.ts";
 
 const SECOND_MS = 1000;
@@ -80,10 +77,10 @@ export class TopView implements View {
   readonly ownsOutput: boolean;
   readonly #context: ViewContext;
   readonly #options: TopOptions;
-  readonly #quiet: QuietIo | null;
   readonly #activity = new Activity();
   readonly #subtrees = new Subtrees();
-  readonly #screen = new TopScreen();
+  /** Null for plain lines. */
+  readonly #screen: TableScreen | null;
   readonly #timer: ReturnType<typeof setInterval>;
   readonly #began = performance.now();
   #seconds = 0;
@@ -102,9 +99,13 @@ export class TopView implements View {
   constructor(context: ViewContext, options: TopOptions, quiet: QuietIo | null) {
     this.#context = context;
     this.#options = options;
-    this.#quiet = quiet;
     this.ownsOutput = quiet !== null;
-    if (quiet !== null) this.#openScreen();
+    this.#screen = quiet && new TableScreen(context.io, {
+      frame: () => this.#frame(),
+      message: () => quiet.latest,
+      quit: () => context.end(0),
+      closed: () => quiet.release(),
+    });
     this.#timer = setInterval(() => this.#second(), SECOND_MS);
   }
 
@@ -127,12 +128,7 @@ export class TopView implements View {
 
   finish(): Promise<void> {
     clearInterval(this.#timer);
-    if (this.#quiet === null) return Promise.resolve();
-    process.stdin.off("data", this.#typed);
-    process.stdout.off("resize", this.#paint);
-    process.off("exit", this.#closeScreen);
-    this.#closeScreen();
-    process.stdin.pause();
+    this.#screen?.close();
     return Promise.resolve();
   }
 
@@ -148,7 +144,7 @@ export class TopView implements View {
       this.#nextLook = now + Math.max(LOOK_LEAST_MS, took / LOOK_SHARE);
     }
     if (this.#hasStranger || now - this.#askedAt > ASK_MS) this.#ask(now);
-    if (this.#quiet !== null) this.#paint();
+    if (this.#screen !== null) this.#screen.paint();
     else if (this.#isJoined && this.#seconds % this.#options.everySeconds === 0) {
       const lines = plainLines(this.#frame(), PLAIN_ROWS);
       this.#context.io.stdout.write(`${lines.join("\n")}\n`);
@@ -183,7 +179,7 @@ export class TopView implements View {
     return undefined;
   }
 
-  #frame(): Frame {
+  #frame(): ObservedFrame {
     const peer = this.#peer;
     const tree = peer?.tree;
     const leader = this.#isJoined ? peer?.guest?.leader ?? null : null;
@@ -199,42 +195,12 @@ export class TopView implements View {
     return frameOf(facts, this.#activity, this.#subtrees.largest, (id) => this.#addressOf(id));
   }
 
-  // ---- the terminal -----------------------------------------------------------------------------
-
-  #openScreen(): void {
-    const { stdin, stdout } = process;
-    process.on("exit", this.#closeScreen);
-    this.#context.io.stdout.write(ENTER);
-    stdout.on("resize", this.#paint);
-    if (!stdin.isTTY) return;
-    stdin.setRawMode(true);
-    stdin.on("data", this.#typed);
-    stdin.resume();
-  }
-
-  readonly #closeScreen = (): void => {
-    this.#context.io.stdout.write(LEAVE);
-    if (process.stdin.isTTY) process.stdin.setRawMode(false);
-    this.#quiet?.release();
-  };
-
-  readonly #typed = (keys: Buffer | string): void => {
-    if (this.#screen.keys(String(keys), () => this.#frame())) return this.#context.end(0);
-    this.#paint();
-  };
-
   #paintSoon(): void {
-    if (this.#quiet === null || this.#isDue) return;
+    if (this.#screen === null || this.#isDue) return;
     this.#isDue = true;
-    queueMicrotask(() => this.#paint());
+    queueMicrotask(() => {
+      this.#isDue = false;
+      this.#screen?.paint();
+    });
   }
-
-  readonly #paint = (): void => {
-    this.#isDue = false;
-    const { io } = this.#context;
-    const height = screenRows();
-    const message = this.#quiet?.latest ?? "";
-    const lines = this.#screen.lines(this.#frame(), io.columns, height, message);
-    io.stdout.write(`\x1b[H${lines.map((line) => `${line}\x1b[K`).join("\r\n")}\x1b[J`);
-  };
 }
