@@ -88,6 +88,8 @@ export interface AccessFields {
 
 export interface ClientFields {
   maxClientHoldTimeMs: number;
+  usageEnabled: boolean;
+  slowRequestThresholdMs: number;
   maxCnxns: number;
   clientTcpKeepAlive: boolean;
   sessionlessCnxnTimeoutMs: number;

@@ -18,6 +18,22 @@ export const CLIENTS: Table<ClientFields> = {
     "how long a member keeps its clients while it has no leader; 0 = it closes them, as Java does",
     { remark: "Java has no such key: each election closes all client connections" },
   ),
+  usageEnabled: honoured(
+    "usage.enabled",
+    bool,
+    true,
+    "S",
+    "count requests by client and path, for zkpeer top and the console",
+    { remark: "Java has no such account" },
+  ),
+  slowRequestThresholdMs: honoured(
+    "slowRequestThreshold",
+    ms(),
+    250,
+    "S",
+    "log requests that take this long, with where they waited; 0 = none",
+    { remark: "Java has no log of slow requests" },
+  ),
   clientTcpKeepAlive: honoured("clientTcpKeepAlive", bool, false, "S", "keep-alive to clients"),
   sessionlessCnxnTimeoutMs: honoured(
     "nio.sessionlessCnxnTimeout",

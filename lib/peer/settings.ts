@@ -99,6 +99,8 @@ export function serverOptions(config: Config): ServerOptions {
     reapIntervalMs: config.containerCheckIntervalMs,
     reapsPerMinute: config.containerMaxPerMinute,
     neverUsedContainerMs: config.containerMaxNeverUsedMs,
+    countsUsage: config.usageEnabled,
+    slowRequestMs: config.slowRequestThresholdMs,
     throttle: {
       maxClientCnxns: config.maxClientCnxns,
       maxCnxns: config.maxCnxns,

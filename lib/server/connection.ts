@@ -19,6 +19,7 @@ import type { Output } from "../codec/output.ts";
 import type { ACL, Id } from "../records/data.ts";
 import type { Watcher } from "../tree/watches.ts";
 import { Xid } from "../txn/opcodes.ts";
+import type { Use } from "../usage/account.ts";
 import { EVENT_STATE } from "../wire/client.ts";
 import { FrameSplitter } from "../wire/frames.ts";
 import type { Expiring } from "./buckets.ts";
@@ -61,7 +62,7 @@ export interface ConnectionOutput {
   /** The same for a watch event, which may leave in a later turn. */
   lendForEvent(conn: Connection): Output;
   /** A watch event of `size` bytes was written. */
-  eventWritten(conn: Connection, size: number): void;
+  eventWritten(conn: Connection, path: string, size: number): void;
 }
 
 export class Connection implements Watcher, Expiring {
@@ -106,6 +107,13 @@ export class Connection implements Watcher, Expiring {
   throttledSince = 0;
   /** The last round of the touch table that contains this session. */
   touchRound = -1;
+  /** Its name in the account of usage, and the ids that it was made from. Set by accounting.ts. */
+  name = "";
+  namedBy: readonly Id[] | null = null;
+  /** Since when its socket is full, when it last was, and the longest reply in it: slow_requests.ts. */
+  fullSince: number | null = null;
+  drainedAt = -1;
+  longReply: Use | null = null;
   // Idle buckets.
   deadline = 0;
   bucket = 0;
@@ -167,7 +175,7 @@ export class Connection implements Watcher, Expiring {
     out.int(EVENT_STATE);
     out.ustring(path);
     out.patchLength(at);
-    this.#output.eventWritten(this, out.size - at);
+    this.#output.eventWritten(this, path, out.size - at);
   }
 
   canRead(acl: readonly ACL[] | null): boolean {

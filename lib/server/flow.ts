@@ -36,6 +36,8 @@ export interface FlowHandler {
   heard(conn: Connection): void;
   /** Closes the connection of a client that needs too much memory. */
   disconnect(conn: Connection, why: string): void;
+  /** Bytes were handed to the socket. Without room, it has kept some of them. */
+  sent(conn: Connection, hasRoom: boolean): void;
 }
 
 /** The state of a client that is behind, kept while it is. */
@@ -110,6 +112,7 @@ export class FlowControl {
     const before = this.#behind.size > 0 ? this.#behind.get(conn) : undefined;
     if (before !== undefined) before.sent += bytes.length;
     const hasRoom = client.send(bytes);
+    this.#handler.sent(conn, hasRoom);
     if (hasRoom && before !== undefined) this.#ready.add(conn);
     else if (!hasRoom && client.queued > UNREAD_MAX) this.#fallBehind(conn);
     if (before !== undefined && before.events > PILED_MAX && client.queued > PILED_MAX) {

@@ -144,6 +144,7 @@ export class Handshake {
       conn.session = local.track(id, conn.timeoutMs, state.mono);
       conn.session.owner = LOCAL;
       conn.isLocal = true;
+      state.accounting.note(conn, OpCode.createSession, "", 0, 0);
       return this.finish(conn, true);
     }
     // A read-only server cannot make a global session. Java answers with a stray header.

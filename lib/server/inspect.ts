@@ -5,6 +5,7 @@ import type { ConnectionLine } from "../base/connection_line.ts";
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { ACL } from "../records/data.ts";
 import { ROOT } from "../tree/nodes.ts";
+import type { UsageReport } from "../usage/report.ts";
 import { Connection } from "./connection.ts";
 import type { TrackedSession } from "./sessions.ts";
 import type { ServerState } from "./state.ts";
@@ -133,6 +134,10 @@ export class Inspection {
     watches.sweep();
     const { watcherCount, pathCount, size } = watches.data;
     return { connections: watcherCount, paths: pathCount, total: size };
+  }
+
+  usage(lastMs: number): UsageReport | null {
+    return this.#state.accounting.report(lastMs);
   }
 
   rootAcl(): readonly ACL[] | null {

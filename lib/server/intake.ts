@@ -321,9 +321,11 @@ export class Intake {
       // The reply to an eager refusal has no zxid. Only eager refusals give these two codes here.
       const isEager = err === ErrorCode.NOAUTH || err === ErrorCode.INVALIDACL;
       outbox.reply(conn, xid, isEager ? 0n : state.tree.lastZxid, err);
+      state.accounting.wrote(request, err, EMPTY_REPLY_SIZE, null);
       outbox.answered(conn, NO_OP, xid, waited, EMPTY_REPLY_SIZE);
     } else if (op === OpCode.closeSession) {
       this.#locals.close(conn);
+      state.accounting.wrote(request, 0, EMPTY_REPLY_SIZE, null);
       outbox.replyNow(conn, xid, 0);
       outbox.countSent(conn);
       state.close(conn);
@@ -338,7 +340,7 @@ export class Intake {
 
   /** Answers a read that arrived `waited` ms ago. */
   #read(conn: Connection, xid: number, op: number, waited: Millis): void {
-    const { input, outbox } = this.#state;
+    const { input, outbox, accounting } = this.#state;
     const { session } = conn;
     if (session !== null && session.owner !== LOCAL) {
       if (session.owner !== null) return this.#state.close(conn); // moved to another server
@@ -346,8 +348,11 @@ export class Intake {
     }
     const out = conn.output();
     const at = out.size;
-    this.#reads.answer(conn, xid, op, input);
-    outbox.answered(conn, shortName(op), xid, waited, out.size - at);
+    const start = input.at;
+    const err = this.#reads.answer(conn, xid, op, input);
+    const size = out.size - at;
+    accounting.read(conn, op, start, err, size, waited);
+    outbox.answered(conn, shortName(op), xid, waited, size);
     this.#readLatency.add(waited);
   }
 

@@ -30,5 +30,9 @@ export interface ServerOptions {
   readonly reapIntervalMs: number;
   readonly reapsPerMinute: number;
   readonly neverUsedContainerMs: number;
+  /** `usage.enabled`: the server keeps the account that `zkpeer top` shows. */
+  readonly countsUsage: boolean;
+  /** A request that takes this long is logged; 0: none is. */
+  readonly slowRequestMs: number;
   readonly throttle: ThrottleOptions;
 }

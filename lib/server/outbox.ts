@@ -14,6 +14,7 @@ import { Blocks } from "../codec/blocks.ts";
 import { Output } from "../codec/output.ts";
 import type { Millis } from "../ports.ts";
 import type { Tree } from "../tree/tree.ts";
+import { OpCode } from "../txn/opcodes.ts";
 import type { Connection, ConnectionOutput } from "./connection.ts";
 import type { FlowControl } from "./flow.ts";
 import { OpCounts } from "./op_counts.ts";
@@ -41,6 +42,9 @@ export interface OutboxDeps {
   readonly stats: ServerStats;
   readonly meters: Meters;
   readonly flow: FlowControl;
+  readonly accounting: {
+    note(conn: Connection, op: number, path: string, err: number, replyBytes: number): void;
+  };
   /** Monotonic time of the turn. */
   readonly mono: Millis;
 }
@@ -50,6 +54,7 @@ export class Outbox implements ConnectionOutput {
   readonly #tree: Tree;
   readonly #stats: ServerStats;
   readonly #flow: FlowControl;
+  readonly #accounting: OutboxDeps["accounting"];
   readonly #turn: { readonly mono: Millis };
   readonly #watchBytes: Tally;
   readonly #responseBytes: Tally;
@@ -71,6 +76,7 @@ export class Outbox implements ConnectionOutput {
     this.#tree = deps.tree;
     this.#stats = deps.stats;
     this.#flow = deps.flow;
+    this.#accounting = deps.accounting;
     this.#turn = deps;
     this.#watchBytes = deps.meters.tally("watch_bytes");
     this.#responseBytes = deps.meters.tally("response_bytes");
@@ -108,8 +114,9 @@ export class Outbox implements ConnectionOutput {
     this.reply(conn, xid, this.#tree.lastZxid, err);
   }
 
-  eventWritten(conn: Connection, size: number): void {
+  eventWritten(conn: Connection, path: string, size: number): void {
     this.countSent(conn);
+    this.#accounting.note(conn, OpCode.notification, path, 0, size - LENGTH_SIZE);
     this.#stats.responses.add(size - LENGTH_SIZE);
     this.#watchBytes.add(size - LENGTH_SIZE);
     this.#flow.eventWritten(conn, size);

@@ -50,8 +50,8 @@ export class Reads {
     this.#multiReadMax = Math.min(MULTI_READ_MAX, state.limits.listBytes);
   }
 
-  /** Answers one read whose body is in `input`. */
-  answer(conn: Connection, xid: number, op: number, input: Input): void {
+  /** Answers one read whose body is in `input`. Returns the error code of the answer. */
+  answer(conn: Connection, xid: number, op: number, input: Input): number {
     if (op === OpCode.setWatches || op === OpCode.setWatches2) {
       return this.#setWatches(conn, xid, op, input);
     }
@@ -76,6 +76,7 @@ export class Reads {
       out.patch(errAt, err);
     }
     out.patchLength(at);
+    return err;
   }
 
   /** Writes the body. Returns the error code; 0: no error. */
@@ -152,6 +153,7 @@ export class Reads {
     const at = out.size;
     if (!this.#writeChildren(conn, node, out)) return ErrorCode.MARSHALLINGERROR;
     if (watch && !this.#setWatch(tree.watches.child, path, conn)) return NO_ROOM;
+    this.#state.longLists.listed(path, node, out.size - at, conn);
     const count = tree.childCount(node);
     // Java counts the names and a stat, also if it sends no stat.
     this.#namespaces.add(path, out.size - at - INT_SIZE * (1 + count) + STAT_SIZE);
@@ -234,6 +236,7 @@ export class Reads {
   /** Every part has its own result; one that fails does not stop the others. */
   #multiRead(conn: Connection, input: Input, out: Output): number {
     const tree = this.#tree;
+    const { accounting, longLists } = this.#state;
     const reads = readMultiReads(input);
     const start = out.size;
     const { multiReadMaxOps, multiReadMaxBytes } = this.#state.options.throttle;
@@ -253,6 +256,7 @@ export class Reads {
         const refusal = node === undefined ? ErrorCode.NONODE : ErrorCode.NOAUTH;
         writeMultiHeader(out, { type: OpCode.error, done: false, err: refusal });
         out.int(refusal);
+        accounting.note(conn, type, path, refusal, 0);
         continue;
       }
       writeMultiHeader(out, { type, done: false, err: 0 });
@@ -268,6 +272,8 @@ export class Reads {
         return ErrorCode.BADARGUMENTS;
       }
       if (type === OpCode.getData) tree.writeStat(node, out);
+      else longLists.listed(path, node, out.size - contentAt, conn);
+      accounting.note(conn, type, path, 0, out.size - contentAt);
     }
     writeMultiHeader(out, MULTI_END);
     return err;
@@ -302,9 +308,12 @@ export class Reads {
   }
 
   /** The events go out first, then the reply. */
-  #setWatches(conn: Connection, xid: number, op: number, input: Input): void {
+  #setWatches(conn: Connection, xid: number, op: number, input: Input): number {
     // Clients ignore an error of this request, and would wait for events that never come.
-    if (this.#state.room.refusesReturningWatches(conn)) return this.#state.close(conn);
+    if (this.#state.room.refusesReturningWatches(conn)) {
+      this.#state.close(conn);
+      return NO_ROOM;
+    }
     let err = ErrorCode.MARSHALLINGERROR as number;
     try {
       const asked = op === OpCode.setWatches2
@@ -315,6 +324,7 @@ export class Reads {
       this.#undecoded(conn, op, fault);
     }
     this.#state.outbox.replyNow(conn, xid, err);
+    return err;
   }
 
   #undecoded(conn: Connection, op: number, fault: unknown): void {

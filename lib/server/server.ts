@@ -39,6 +39,8 @@ import { ConnectionCount } from "./throttle.ts";
 
 /** The pause between two slices that free the watches of ended connections. */
 const SWEEP_EVERY: Millis = 25;
+/** Length, version, timeout, session and password. */
+const CONNECT_REPLY_SIZE = 40;
 
 export class Server {
   /** For operators. */
@@ -163,6 +165,7 @@ export class Server {
   /** The client has taken everything it was sent, after {@link ClientConn.send} said false. */
   drained(conn: Connection): void {
     this.#state.readClock();
+    this.#state.slow.drained(conn);
     this.#state.flow.drained(conn);
   }
 
@@ -209,6 +212,7 @@ export class Server {
       tracker?.remove(header.clientId);
     }
     countWrite(this.#namespaces, txn.body);
+    state.longLists.committed(txn.body);
     if (write !== null) this.#finish(write, applied);
     else if (state.bySession.size > 0) this.#noteRival(rivalledBy(txn, applied));
     if (header.type === OpCode.closeSession) this.#closeSession(header.clientId);
@@ -230,6 +234,7 @@ export class Server {
   flushTurn(): void {
     if (this.#state.flow.mayReadOn) this.#state.readClock();
     this.#state.flow.endTurn();
+    this.#state.slow.endTurn();
     this.#state.room.makeRoomForTree();
     this.#state.outbox.flush();
   }
@@ -241,6 +246,7 @@ export class Server {
     if (this.#keeping !== null) return this.#keeping.expire();
     state.flow.renew();
     this.#expiry.run();
+    state.accounting.tick();
     if (state.mono >= this.#nextSweep) {
       this.#nextSweep = state.mono + SWEEP_EVERY;
       state.tree.watches.sweep();
@@ -378,6 +384,7 @@ export class Server {
     if (!conn.isOpen && op !== OpCode.closeSession) this.#staleReplies.add(1);
     if (op === OpCode.createSession) {
       if (!conn.isOpen) return;
+      state.accounting.wrote(write, applied.err, CONNECT_REPLY_SIZE, applied);
       this.#handshake.finish(conn, true);
       return state.outbox.done(conn, shortName(op), write.xid, state.mono - write.arrivedMono);
     }
@@ -405,6 +412,7 @@ export class Server {
     const size = out.size - at;
     const waited = mono - write.arrivedMono;
     this.#updateLatency.add(waited);
+    this.#state.accounting.wrote(write, err, size, applied);
     const name = applied.type === OpCode.error ? NO_OP : shortName(op);
     outbox.answered(conn, name, xid, waited, size);
     if (op === OpCode.closeSession) this.#state.close(conn);

@@ -8,18 +8,21 @@ import { hex, type SessionId } from "../base/ids.ts";
 import { Input } from "../codec/input.ts";
 import type { Instant, Millis, Random, Trace } from "../ports.ts";
 import type { Tree } from "../tree/tree.ts";
+import { Accounting } from "./accounting.ts";
 import { ExpiryBuckets } from "./buckets.ts";
 import type { Audit } from "./audit.ts";
 import { ClientRoom } from "./client_room.ts";
 import type { Connection } from "./connection.ts";
 import { FlowControl, type FlowHandler } from "./flow.ts";
 import { type Limits, WIDE_LIMITS } from "./limits.ts";
+import { LongLists } from "./long_lists.ts";
 import type { ServerOptions } from "./options.ts";
 import { Outbox } from "./outbox.ts";
 import type { SessionIds } from "./passwords.ts";
 import { PendingRequests } from "./pending.ts";
 import type { Backend } from "./request.ts";
 import type { SessionTracker } from "./sessions.ts";
+import { SlowRequests } from "./slow_requests.ts";
 import { type Meters, ServerStats } from "./stats.ts";
 import { ConnectThrottle, RequestThrottle } from "./throttle.ts";
 
@@ -77,6 +80,9 @@ export class ServerState {
   readonly pending: PendingRequests;
   readonly flow: FlowControl;
   readonly outbox: Outbox;
+  readonly slow: SlowRequests;
+  readonly accounting: Accounting;
+  readonly longLists: LongLists;
   /**
    * The clock of this turn. Only {@link readClock} sets it. These are plain fields, because each
    * request reads them.
@@ -86,7 +92,7 @@ export class ServerState {
   instant: Instant = { mono: -Infinity, wall: 0 };
   readonly #now: () => Instant;
 
-  constructor(deps: ServerDeps, handler: Omit<FlowHandler, "disconnect">) {
+  constructor(deps: ServerDeps, handler: Omit<FlowHandler, "disconnect" | "sent">) {
     const { options, meters } = deps;
     this.tree = deps.tree;
     this.backend = deps.backend;
@@ -111,7 +117,11 @@ export class ServerState {
     this.requests = new RequestThrottle(options.throttle, this.limits.requestBytes);
     this.pending = new PendingRequests(this.requests);
     const disconnect = (conn: Connection, why: string): void => this.#disconnect(conn, why);
-    this.flow = new FlowControl(this.requests, meters, { ...handler, disconnect });
+    this.slow = new SlowRequests(this);
+    this.accounting = new Accounting(this);
+    this.longLists = new LongLists(this);
+    const sent = (conn: Connection, hasRoom: boolean): void => this.slow.sent(conn, hasRoom);
+    this.flow = new FlowControl(this.requests, meters, { ...handler, disconnect, sent });
     this.outbox = new Outbox(this);
   }
 
@@ -127,6 +137,11 @@ export class ServerState {
     this.wall = now.wall;
   }
 
+  /** How long ago the clock of this turn was read. It stays as it is. */
+  sinceClock(): Millis {
+    return Math.max(0, this.#now().mono - this.mono);
+  }
+
   /** Closes a connection after its replies are sent, and forgets it at once. */
   close(conn: Connection): void {
     if (!conn.isOpen) return;
@@ -139,6 +154,7 @@ export class ServerState {
     this.tree.watches.drop(conn);
     if (this.bySession.get(conn.sessionId) === conn) this.bySession.delete(conn.sessionId);
     this.flow.forget(conn);
+    this.slow.drained(conn);
     this.idle.remove(conn);
     this.pending.abandon(conn);
   }

@@ -105,6 +105,11 @@ export class WatchTable {
     return owner === undefined ? 0 : owner.text + PATH_BYTES * owner.paths;
   }
 
+  /** The number of paths that a connection watches. */
+  countOf(watcher: Watcher): number {
+    return this.#byWatcher.get(watcher)?.paths ?? 0;
+  }
+
   watchers(): IterableIterator<Watcher> {
     return this.#byWatcher.keys();
   }

@@ -112,6 +112,10 @@ export class Watches {
     return this.data.bytesOf(watcher) + this.child.bytesOf(watcher);
   }
 
+  countOf(watcher: Watcher): number {
+    return this.data.countOf(watcher) + this.child.countOf(watcher);
+  }
+
   get needsSweep(): boolean {
     return this.data.needsSweep || this.child.needsSweep;
   }

@@ -23,7 +23,9 @@ const UNIQUE = /[0-9a-f]{8}(?:-?[0-9a-f]{4}){3}-?[0-9a-f]{12}|\d{10,}(?=\/|$)/g;
 
 /** `/jobs/job-0000000017` becomes `/jobs/job-*`, so that all such names share one row. */
 export const foldedPath = (path: string): string =>
-  path.length <= 10 ? path : cut(path, PATH_MAX).replace(UNIQUE, "*");
+  path.length <= 10 ? path : shortPath(path).replace(UNIQUE, "*");
+
+export const shortPath = (path: string): string => cut(path, PATH_MAX);
 
 /** Copies, because a slice would keep the whole text in memory. */
 const cut = (text: string, length: number): string =>

@@ -89,7 +89,10 @@ function sessionsTable({ holders, actions }: UsageReport): Table {
   };
 }
 
-/** A line about all clients together, and one about the counting if that was not exact. */
+/** Growth from which the summary names a client, because a leak may cost next to nothing. */
+const NOTABLE = { sessions: 10, watches: 100 };
+
+/** Two lines about all clients together, and one about the client that grows most. */
 export function usageSummary(report: UsageReport): string[] {
   const { all, sampling } = report;
   const seconds = secondsOf(report);
@@ -103,7 +106,22 @@ export function usageSummary(report: UsageReport): string[] {
   ];
   const sessions = `${countText(all.opened, "session")} opened, ${numberText(all.closed)} closed`;
   const counting = sampling === 1 ? "" : `; sampled: down to 1 in ${sampling} small requests`;
-  return [rates.join(", "), `in ${Math.round(seconds)} s: ${sessions}${counting}`];
+  return [
+    rates.join(", "),
+    `in ${Math.round(seconds)} s: ${sessions}${counting}`,
+    ...growthLine(report),
+  ];
+}
+
+function growthLine({ holders }: UsageReport): string[] {
+  const first = holders.find(({ sessionGrowth, watchGrowth }) =>
+    sessionGrowth >= NOTABLE.sessions || watchGrowth >= NOTABLE.watches
+  );
+  if (first === undefined) return [];
+  const has = first.sessionGrowth >= NOTABLE.sessions
+    ? `${numberText(first.sessions)} sessions (+${numberText(first.sessionGrowth)})`
+    : `${numberText(first.watches)} watches (+${numberText(first.watchGrowth)})`;
+  return [`growing: ${readable(first.client)} has ${has}`];
 }
 
 /** The summary, and the first rows of each table that has any. */

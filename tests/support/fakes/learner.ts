@@ -27,6 +27,7 @@ export class FakeLearner {
   }[] = [];
   /** How many txns of the leader's log have arrived here. */
   delivered = 0;
+  readonly notes: string[] = [];
   mono = 1_000_000;
   wall = 1_700_000_000_000;
 
@@ -37,7 +38,7 @@ export class FakeLearner {
     upgrading = false,
   ) {
     this.leader = new FakeServer(options);
-    const note = () => {};
+    const note = (_level: string, _area: string, text: string) => void this.notes.push(text);
     this.tree = new Tree({ digest: true, extendedTypes: false, emulate353Ttl: false, note });
     const backend: Backend = {
       role,

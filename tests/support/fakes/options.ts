@@ -44,6 +44,8 @@ export function defaultServerOptions(auth: AuthOptions, tickTimeMs = 3000): Serv
     reapIntervalMs: 60_000,
     reapsPerMinute: 10_000,
     neverUsedContainerMs: 0,
+    countsUsage: true,
+    slowRequestMs: 250,
     throttle: {
       maxClientCnxns: 60,
       maxCnxns: 0,

@@ -68,10 +68,15 @@ export class FakeServer {
   readonly standalone: Standalone;
   readonly log: Txn[] = [];
   readonly notes: string[] = [];
+  /** One for each note. */
+  readonly details: Record<string, unknown>[] = [];
   readonly #instant: boolean;
 
   constructor(options: FakeOptions = {}) {
-    const note = (_level: string, _area: string, text: string) => void this.notes.push(text);
+    const note = (_level: string, _area: string, text: string, detail = {}) => {
+      this.notes.push(text);
+      this.details.push(detail);
+    };
     const owners = { extendedTypes: options.extendedTypes ?? false, emulate353Ttl: false };
     const limits = { ...WIDE_LIMITS, ...options.limits };
     this.#instant = options.instant ?? true;

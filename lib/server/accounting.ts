@@ -1,0 +1,203 @@
+// Feeds the account of usage with the requests of this server's clients, and hands slow ones to
+// their log. Every request passes here, so most cost only a few comparisons: a path is decoded again
+// only for a request that is chosen for the account, or that was slow.
+
+import { userNameOf } from "../auth/mod.ts";
+import { isFault } from "../base/errors.ts";
+import type { SessionId } from "../base/ids.ts";
+import { Input } from "../codec/input.ts";
+import type { Millis } from "../ports.ts";
+import type { Applied, Tree } from "../tree/tree.ts";
+import { ErrorCode, OpCode } from "../txn/opcodes.ts";
+import { Account, CENSUS_EVERY, type Use, type UsePart } from "../usage/account.ts";
+import { costOf, WRITE_COST } from "../usage/counts.ts";
+import { clientName, shortPath } from "../usage/names.ts";
+import type { Held, UsageReport } from "../usage/report.ts";
+import { Sampler, STRIDE_MAX } from "../usage/sampler.ts";
+import { readMultiRequest } from "../wire/multi.ts";
+import type { Connection, Waiting } from "./connection.ts";
+import type { ServerOptions } from "./options.ts";
+import type { SlowRequests } from "./slow_requests.ts";
+
+/** A report can reach a minute back. */
+const LIVE = { periodMs: 5000, periods: 13, rowsMax: 2000 };
+/** Bytes of a request besides its body: xid and op. */
+const HEADER_SIZE = 8;
+const LENGTH_SIZE = 4;
+
+export interface AccountingDeps {
+  readonly options: ServerOptions;
+  readonly tree: Tree;
+  readonly bySession: ReadonlyMap<SessionId, Connection>;
+  readonly slow: SlowRequests;
+  /** The cursor of the request that is being answered. */
+  readonly input: Input;
+  /** The clock of the turn. */
+  readonly mono: Millis;
+  readonly wall: Millis;
+  sinceClock(): Millis;
+}
+
+export class Accounting {
+  readonly #state: AccountingDeps;
+  readonly #slow: SlowRequests;
+  /** Null: it is turned off. */
+  readonly #account: Account | null;
+  readonly #sampler = new Sampler();
+  readonly #input = new Input(new Uint8Array(0));
+  /** Added to the monotonic time, so that the periods of all members begin together. */
+  readonly #offset: Millis;
+  #nextCensus: Millis = 0;
+
+  constructor(state: AccountingDeps) {
+    this.#state = state;
+    this.#slow = state.slow;
+    this.#offset = state.wall - state.mono;
+    this.#account = state.options.countsUsage ? new Account(LIVE, state.wall) : null;
+    this.#account?.census(new Map(), state.wall);
+  }
+
+  /** A read was answered with `size` bytes. Its body is in the server's input, from `start` on. */
+  read(
+    conn: Connection,
+    op: number,
+    start: number,
+    err: number,
+    size: number,
+    waited: Millis,
+  ): void {
+    if (op === OpCode.ping) return;
+    const { bytes, end } = this.#state.input;
+    const cost = costOf(op, HEADER_SIZE + end - start + size - LENGTH_SIZE);
+    const isCostly = cost >= STRIDE_MAX;
+    // The parts of a multiRead were counted as they were answered.
+    const times = op === OpCode.multiRead && err === 0 ? 0 : this.#timesFor(cost);
+    if (times === 0 && !isCostly && !this.#slow.cares(waited)) return;
+    const ms = isCostly ? waited + this.#state.sinceClock() : waited;
+    const use = this.#useOf(conn, op, this.#input.reset(bytes, start, end), err, size, ms);
+    if (times > 0) this.#account?.add(use, this.#now, times);
+    this.#slow.answered(conn, use, waited, isCostly);
+  }
+
+  /** A write was answered, or a request was refused without a txn. Then `applied` is null. */
+  wrote(request: Waiting, err: number, size: number, applied: Applied | null): void {
+    const { conn, op, body } = request;
+    const waited = this.#state.mono - request.arrivedMono;
+    const moreParts = Math.max(0, (applied?.parts?.length ?? 0) - 1);
+    const cost = costOf(op, HEADER_SIZE + body.length + size - LENGTH_SIZE);
+    const times = this.#timesFor(cost + WRITE_COST * moreParts);
+    if (times === 0 && !this.#slow.cares(waited)) return;
+    const use = this.#useOf(conn, op, this.#input.reset(body), err, size, waited);
+    const parts = op === OpCode.multi ? this.#partsOf(body, err, applied) : [];
+    if (times > 0) this.#account?.addParts(use, parts, this.#now, times);
+    const shown = parts.length === 0 ? use : { ...use, path: shortPath(parts[0].path) };
+    this.#slow.answered(conn, shown, waited, false);
+  }
+
+  /** Something without a body of its own: a watch event, a part of a multiRead, a local session. */
+  note(conn: Connection, op: number, path: string, err: number, replyBytes: number): void {
+    const times = this.#timesFor(costOf(op, replyBytes));
+    if (times === 0) return;
+    const client = this.#nameOf(conn);
+    const use = { client, op, path, err, requestBytes: 0, replyBytes, ms: 0, setsWatch: false };
+    this.#account?.add(use, this.#now, times);
+  }
+
+  /** Call this now and then. */
+  tick(): void {
+    if (this.#state.mono >= this.#nextCensus) this.#census();
+  }
+
+  /** Null: the account is turned off. */
+  report(lastMs: Millis): UsageReport | null {
+    this.#census();
+    return this.#account?.report(this.#now, lastMs) ?? null;
+  }
+
+  get #now(): Millis {
+    return this.#state.mono + this.#offset;
+  }
+
+  #timesFor(cost: number): number {
+    return this.#account === null ? 0 : this.#sampler.timesFor(cost, this.#state.mono);
+  }
+
+  #census(): void {
+    const { bySession, tree, mono } = this.#state;
+    this.#nextCensus = mono + CENSUS_EVERY;
+    if (this.#account === null) return;
+    const byClient = new Map<string, Held>();
+    for (const conn of bySession.values()) {
+      const name = this.#nameOf(conn);
+      const held = byClient.get(name) ?? { sessions: 0, watches: 0 };
+      held.sessions += 1;
+      held.watches += tree.watches.countOf(conn);
+      byClient.set(name, held);
+    }
+    this.#account.census(byClient, this.#now);
+  }
+
+  /** With its first login. Of a digest, that is the user alone. */
+  #nameOf(conn: Connection): string {
+    if (conn.namedBy === conn.ids) return conn.name;
+    const id = conn.ids.find(({ scheme }) => scheme !== "ip" && scheme !== "super");
+    const login = id === undefined ? "" : userNameOf(id, this.#state.options.auth);
+    conn.namedBy = conn.ids;
+    return conn.name = clientName(conn.address, login === "" ? null : login);
+  }
+
+  #useOf(conn: Connection, op: number, body: Input, err: number, size: number, ms: Millis): Use {
+    const requestBytes = HEADER_SIZE + body.left;
+    const path = WITHOUT_PATH.has(op) ? "" : pathIn(body);
+    const asksForWatch = op === OpCode.addWatch ||
+      (WITH_WATCH_FLAG.has(op) && body.left > 0 && body.boolean());
+    const setsWatch = asksForWatch &&
+      (err === 0 || (op === OpCode.exists && err === ErrorCode.NONODE));
+    const replyBytes = size - LENGTH_SIZE;
+    return { client: this.#nameOf(conn), op, path, err, requestBytes, replyBytes, ms, setsWatch };
+  }
+
+  /** None if the multi cannot be decoded. `err`: that of the whole multi. */
+  #partsOf(body: Uint8Array, err: number, applied: Applied | null): UsePart[] {
+    try {
+      return readMultiRequest(this.#input.reset(body)).parts.map(({ header, record }, i) => {
+        const own = applied?.parts?.[i]?.err ?? err;
+        // The parts behind the one that failed only say that they were not tried.
+        const isUntried = own === ErrorCode.RUNTIMEINCONSISTENCY;
+        return { op: header.type, path: record.path ?? "", err: isUntried ? 0 : own };
+      });
+    } catch (fault) {
+      if (!isFault(fault)) throw fault;
+      return [];
+    }
+  }
+}
+
+/** The bodies of all other operations begin with their path. */
+const WITHOUT_PATH: ReadonlySet<number> = new Set([
+  OpCode.createSession,
+  OpCode.closeSession,
+  OpCode.multi,
+  OpCode.multiRead,
+  OpCode.reconfig,
+  OpCode.setWatches,
+  OpCode.setWatches2,
+  OpCode.whoAmI,
+]);
+
+const WITH_WATCH_FLAG: ReadonlySet<number> = new Set([
+  OpCode.exists,
+  OpCode.getData,
+  OpCode.getChildren,
+  OpCode.getChildren2,
+]);
+
+/** Empty for a request that cannot be decoded. */
+function pathIn(body: Input): string {
+  try {
+    return shortPath(body.ustring() ?? "");
+  } catch (fault) {
+    if (!isFault(fault)) throw fault;
+    return "";
+  }
+}

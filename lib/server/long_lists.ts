@@ -1,0 +1,90 @@
+// Warns of a znode whose list of children nears the longest reply that Java's client accepts. Beyond
+// it, that client drops its connection with "Packet len ... is out of range", and so it cannot even
+// delete the children. Creates are watched too, because a queue may grow while nobody lists it.
+
+import { Rarely } from "../base/rarely.ts";
+import { Output } from "../codec/output.ts";
+import type { Millis, Trace } from "../ports.ts";
+import { parentOf } from "../tree/paths.ts";
+import type { Tree, Znode } from "../tree/tree.ts";
+import type { TxnBody } from "../txn/txn.ts";
+import { shortPath } from "../usage/names.ts";
+import type { Connection } from "./connection.ts";
+
+/** The default of `jute.maxbuffer`. A server cannot know what its clients have set. */
+const CLIENT_LIMIT = 0xfffff;
+const NEAR_BYTES = 0.8 * CLIENT_LIMIT;
+/** One of this many creates below a znode makes us look at it. */
+const CREATES_PER_LOOK = 64;
+/** To measure a list takes some milliseconds. */
+const MEASURE_EVERY: Millis = 5000;
+const WARN_EVERY: Millis = 600_000;
+/** The length in front of each name. */
+const INT_SIZE = 4;
+
+export interface LongListsDeps {
+  readonly tree: Tree;
+  readonly note: Trace["note"];
+  readonly mono: Millis;
+}
+
+export class LongLists {
+  readonly #state: LongListsDeps;
+  readonly #measured = new Rarely(MEASURE_EVERY);
+  readonly #warned = new Rarely(WARN_EVERY);
+
+  constructor(state: LongListsDeps) {
+    this.#state = state;
+  }
+
+  /** A client got a list of this size. */
+  listed(path: string, node: Znode, bytes: number, conn: Connection): void {
+    if (bytes >= NEAR_BYTES) this.#warn(path, node, bytes, conn.address);
+  }
+
+  /** This txn is in the tree. */
+  committed(body: TxnBody): void {
+    switch (body.kind) {
+      case "create":
+      case "createContainer":
+      case "createTTL":
+        if (body.record.parentCVersion % CREATES_PER_LOOK === 0) this.#look(body.record.path ?? "");
+        return;
+      case "multi":
+        for (const part of body.parts) this.committed(part.body);
+        return;
+      default:
+        return;
+    }
+  }
+
+  /** Measures the list of the child's parent, if it would be long with names like this one. */
+  #look(child: string): void {
+    const { tree, mono } = this.#state;
+    const path = parentOf(child) || "/";
+    const node = tree.get(path);
+    if (node === undefined) return;
+    const nameLength = child.length - child.lastIndexOf("/") - 1;
+    const estimate = tree.childCount(node) * (INT_SIZE + nameLength);
+    if (estimate < NEAR_BYTES || this.#measured.happened(shortPath(path), mono) === 0) return;
+    const list = new Output();
+    const fits = tree.writeChildren(node, list, CLIENT_LIMIT);
+    const bytes = fits ? list.size : Math.max(estimate, CLIENT_LIMIT + 1);
+    if (bytes >= NEAR_BYTES) this.#warn(path, node, bytes, null);
+  }
+
+  #warn(whole: string, node: Znode, bytes: number, client: string | null): void {
+    const { tree, mono, note } = this.#state;
+    const path = shortPath(whole);
+    const how = bytes > CLIENT_LIMIT ? "exceeds" : "nears";
+    if (this.#warned.happened(`${how} ${path}`, mono) === 0) return;
+    note("warn", "server", `a list of children ${how} the 1 MiB that Java clients accept`, {
+      path,
+      children: tree.childCount(node),
+      bytes,
+      ...client === null ? {} : { client },
+      hint:
+        "delete children or spread them over several znodes; or raise jute.maxbuffer on clients",
+    });
+  }
+}
