@@ -20,6 +20,15 @@ export type Json =
 export const fields = (...rows: readonly (readonly [string, Json])[]): Map<string, Json> =>
   new Map(rows);
 
+/** The fields of plain data: objects, arrays, text, numbers and null. */
+export const fieldsOf = (data: object): Map<string, Json> =>
+  new Map(Object.entries(data).map(([name, value]) => [name, jsonOf(value)]));
+
+function jsonOf(value: Json | object): Json {
+  if (typeof value !== "object" || value === null) return value;
+  return Array.isArray(value) ? value.map(jsonOf) : fieldsOf(value);
+}
+
 /** The JSON text, without a newline at the end. */
 export function jsonText(value: Json): string {
   return textOf(value, "\n");

@@ -116,3 +116,12 @@ export function outlookIn(text: string): Outlook | null {
   const line = text.split("\n").find((line) => line.startsWith(LABEL));
   return line === undefined ? null : readJson(OUTLOOK, line.slice(LABEL.length)) ?? null;
 }
+
+/** This line travels with the outlook, because members on one host have different ports. */
+export const adminPortLine = (port: number | null): string => `Admin port: ${port ?? 0}\n`;
+
+/** 0: the server has no AdminServer. Null: the text has no such line. */
+export function adminPortIn(text: string): number | null {
+  const port = Number(/^Admin port: (\d{1,5})$/m.exec(text)?.[1]);
+  return port <= 65535 ? port : null;
+}

@@ -4,7 +4,7 @@
 import type { AuthOptions } from "../auth/mod.ts";
 import type { Sid } from "../base/ids.ts";
 import type { FourLetterWords } from "./four_letter.ts";
-import { fields, type Json } from "./json.ts";
+import { fields, fieldsOf, type Json } from "./json.ts";
 import {
   addConnections,
   addStats,
@@ -180,6 +180,7 @@ export const ROUTES: readonly Route[] = [
     const sorted = [...view.properties()].sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
     for (const [key, value] of sorted) page.set(key, value);
   }),
+  route(["usage"], "GET", "rights", usage),
   get(["voting_view"], (page, { member }) => void page.set("current_config", votersRow(member))),
   get(["watches", "wchc"], (page, _view, serving) => {
     const bySession = fields();
@@ -296,6 +297,16 @@ function stepDown({ parameters }: Asked): Page {
   if (to === undefined) return { kind: "stepDown", successor: null };
   if (/^\d{1,19}$/.test(to)) return { kind: "stepDown", successor: BigInt(to) };
   return failed(400, "step_down", "name the successor by its id, as in ?to=2");
+}
+
+function usage({ parameters, view }: Asked): Page {
+  const seconds = parameters.get("seconds") ?? "10";
+  if (!/^[1-9]\d?$/.test(seconds) || Number(seconds) > 60) {
+    return failed(400, "usage", "seconds must be 1 to 60, as in ?seconds=30");
+  }
+  const report = view.serving?.usage(1000 * Number(seconds)) ?? null;
+  if (report === null) return failed(503, "usage", "it is turned off by usage.enabled=false");
+  return done("usage", fieldsOf(report));
 }
 
 export const text = (status: number, words: string): Page => ({

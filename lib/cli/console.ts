@@ -16,7 +16,7 @@ const IDLE_MS = 30_000;
 
 export const webConsole = command({
   name: "console",
-  summary: "show an ensemble in a browser: health, charts, sessions and the tree",
+  summary: "show an ensemble in a browser: health, charts, sessions, load and the tree",
   ...ENSEMBLE_WORD,
   options: {
     port: { kind: PORT, fallback: 8181, help: "where to listen on 127.0.0.1; 0 for any free port" },

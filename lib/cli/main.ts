@@ -55,6 +55,10 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Row>>>> = {
       "show whether an ensemble is healthy",
       async () => (await import("./status/status.ts" as string)).status,
     ],
+    top: [
+      "show which clients and paths make the load",
+      async () => (await import("./top.ts" as string)).top,
+    ],
     console: [
       "show an ensemble in a browser",
       async () => (await import("./console.ts" as string)).webConsole,

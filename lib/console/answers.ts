@@ -9,10 +9,12 @@ import { sessionsOf } from "../remote/facts.ts";
 import type { Monitor } from "../remote/monitor.ts";
 import { type Remote, usesTls, withSession } from "../remote/remote.ts";
 import type { Target } from "../remote/target.ts";
-import { countdown } from "../remote/words.ts";
+import { UsageReader } from "../remote/usage.ts";
+import { ANSWER_MS, countdown } from "../remote/words.ts";
 import { validatePath } from "../tree/paths.ts";
 import { ErrorCode } from "../txn/opcodes.ts";
-import type { Answers, Question, SessionList } from "../web/console_data.ts";
+import { gapsOf, summaryOf, tablesOf } from "../usage/ensemble.ts";
+import type { Answers, Question, SessionList, UsageView } from "../web/console_data.ts";
 import { containing, readZnode, search, type Visit } from "./tree.ts";
 
 const FRESH_MS: Millis = 700;
@@ -20,6 +22,10 @@ const SEARCH_MS: Millis = 5000;
 const VISIT_MS: Millis = 20_000;
 const VISITS_MAX = 4;
 const SESSION_ROWS = 200;
+const USAGE_ROWS = 15;
+const USAGE_SECONDS = 10;
+/** Without any login, the members would judge the console's address. This one has no rights. */
+const ANONYMOUS = { user: "console-visitor", password: "none" };
 
 /** A question that gets no answer, with the status of HTTP. */
 export class Declined extends Error {
@@ -37,6 +43,7 @@ export class Answerer {
   readonly #treeRefusal: string | null;
   readonly #status: () => Promise<Status>;
   readonly #sessions: () => Promise<SessionList>;
+  readonly #usage: UsageReader;
   #visits = 0;
 
   constructor(target: Target, monitor: Monitor, treeRefusal: string | null) {
@@ -51,6 +58,7 @@ export class Answerer {
         return statusOf(await monitor.look(), wall);
       },
     );
+    this.#usage = new UsageReader(target, ANSWER_MS);
     this.#sessions = shared(target, () => this.#allSessions());
   }
 
@@ -65,6 +73,8 @@ export class Answerer {
         const found = rows.filter(({ id, client }) => matches(id) || matches(client));
         return { rows: found.slice(0, SESSION_ROWS), count: found.length, unknown };
       }
+      case "usage":
+        return await this.#usageFor(question);
       case "znode":
         return await this.#visit(question, (visit) => readZnode(visit, question));
       case "search":
@@ -92,6 +102,32 @@ export class Answerer {
     return { rows, count: rows.length, unknown };
   }
 
+  /** The members check the visitor's login at each question. */
+  async #usageFor({ login }: Question): Promise<UsageView> {
+    if (login?.scheme === "sasl") {
+      throw new Declined(403, "an AdminServer takes no SASL login; log in with digest");
+    }
+    const { members } = await this.#status();
+    const caller = { digest: login ?? ANONYMOUS, hasCertificate: false, advice: "log in above" };
+    const usage = await this.#counted(() =>
+      this.#usage.read(members, this.#monitor.serving, caller, USAGE_SECONDS)
+    );
+    const tables = tablesOf(usage).map((one) => ({ ...one, rows: one.rows.slice(0, USAGE_ROWS) }));
+    return { summary: summaryOf(usage), gaps: gapsOf(usage), tables };
+  }
+
+  async #counted<T>(read: () => Promise<T>): Promise<T> {
+    if (this.#visits >= VISITS_MAX) {
+      throw new Declined(429, "too many reads are under way; try again");
+    }
+    this.#visits += 1;
+    try {
+      return await read();
+    } finally {
+      this.#visits -= 1;
+    }
+  }
+
   /** Each question has a session of its own, so no login is kept or shared. */
   async #visit<T>({ path, login }: Question, read: (visit: Visit) => Promise<T>): Promise<T> {
     if (this.#treeRefusal !== null) throw new Declined(403, this.#treeRefusal);
@@ -101,27 +137,18 @@ export class Answerer {
     const servers = this.#monitor.serving.filter(({ isLagging, isAhead }) => !isLagging && !isAhead)
       .map(({ probe }) => probe.place.client);
     if (servers.length === 0) throw new Declined(503, "no member serves clients");
-    if (this.#visits >= VISITS_MAX) {
-      throw new Declined(429, "too many reads are under way; try again");
-    }
     const remote: Remote = {
       ...this.#target,
       sasl: login?.scheme === "sasl" ? login : undefined,
       digest: login?.scheme === "digest" ? login : undefined,
     };
     const options = { servers, root: this.#target.root, readOnly: true };
-    this.#visits += 1;
     try {
-      return await withSession(
-        remote,
-        options,
-        VISIT_MS,
-        (zk) => read({ zk, login, isTls: usesTls(remote) }),
+      return await this.#counted(() =>
+        withSession(remote, options, VISIT_MS, (zk) => read({ zk, login, isTls: usesTls(remote) }))
       );
     } catch (error) {
       throw declined(error, path);
-    } finally {
-      this.#visits -= 1;
     }
   }
 }

@@ -26,7 +26,7 @@ export interface SiteOptions extends ConsoleData {
 }
 
 const QUESTION = z.object({
-  ask: z.enum(["status", "sessions", "znode", "search"]),
+  ask: z.enum(["status", "sessions", "usage", "znode", "search"]),
   path: z.prefault(z.string(), "/"),
   find: z.prefault(z.string(), ""),
   after: z.prefault(z.string(), ""),

@@ -4,8 +4,9 @@ import type { Silence } from "../admin/silence.ts";
 import { addressText } from "../base/address.ts";
 import type { Sid } from "../base/ids.ts";
 import type { Address, Millis, Network } from "../ports.ts";
+import { adminLogin } from "./admin_login.ts";
 import { readFacts } from "./facts.ts";
-import { pause, type Remote, usesTls } from "./remote.ts";
+import { pause, type Remote } from "./remote.ts";
 import type { Place } from "./target.ts";
 import { adminOf, askMember, countdown, exchange, getPage } from "./words.ts";
 
@@ -37,16 +38,8 @@ export async function askToStepDown(remote: Remote, asked: StepDownAsked): Promi
   const found = await findAdmin(remote, asked);
   if (typeof found === "string") return refused(found);
   const { admin, network } = found;
-  const { digest } = remote;
-  const isClear = network === remote.plainNetwork;
-  if (digest && isClear && usesTls(remote) && !/^(127\.[\d.]+|::1|localhost)$/.test(admin.host)) {
-    return refused("its AdminServer has no TLS, so the password would travel in the clear");
-  }
-  const password = digest && `${digest.user}:${digest.password}`;
-  if (/[^!-~]/.test(password ?? "")) {
-    return refused("an AdminServer takes only logins of printable ASCII without spaces");
-  }
-  const login = password ? `digest ${password}` : hasCertificate && !isClear ? "x509" : "ip";
+  const login = adminLogin(remote, admin, network, hasCertificate);
+  if (typeof login !== "string") return refused(login.why);
   const request = [
     `POST /commands/step_down${successor === null ? "" : `?to=${successor}`} HTTP/1.0`,
     `Host: ${addressText(admin)}`,

@@ -96,7 +96,7 @@ export class Account {
     return Math.floor(now / this.#options.periodMs);
   }
 
-  /** This takes about a microsecond. A source that lacks the time asks a `Sampler` for `times`. */
+  /** This takes 1 to 3 µs. A source that lacks the time asks a `Sampler` for `times`. */
   add(use: Use, now: Millis, times = 1): void {
     const period = this.periodOf(now);
     const counts = countsOf(use, times);

@@ -87,7 +87,8 @@ export class TopScreen {
       body.push(this.#filter === "" ? "nothing yet" : `nothing contains ${readable(this.#filter)}`);
     }
     while (body.length < room) body.push("");
-    const keys = `1-${frame.tables.length} table  s sort  / filter  space pause  q quit`;
+    const choice = frame.tables.length > 1 ? `1-${frame.tables.length} table  ` : "";
+    const keys = `${choice}s sort  / filter  space pause  q quit`;
     const filter = `filter: ${readable(this.#filter)}`;
     const last = this.#isTyping
       ? `${filter}_  (enter: keep, esc: none)`

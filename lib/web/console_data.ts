@@ -1,6 +1,7 @@
 // What the page of the console asks its server, and what it gets. Ids are hexadecimal strings.
 
 import type { Status } from "../admin/status.ts";
+import type { Table } from "../usage/table.ts";
 
 export interface ConsoleData {
   /** Why the tree cannot be read here; null if it can. */
@@ -26,6 +27,7 @@ export interface Question {
 export interface Answers {
   readonly status: Status;
   readonly sessions: SessionList;
+  readonly usage: UsageView;
   readonly znode: ZnodeView;
   readonly search: SearchResult;
 }
@@ -44,6 +46,14 @@ export interface SessionList {
   readonly count: number;
   /** A sentence for each member that did not tell its sessions. */
   readonly unknown: readonly string[];
+}
+
+/** What `zkpeer top` shows. All its text is safe to print. */
+export interface UsageView {
+  readonly summary: readonly string[];
+  /** Sentences about what the tables lack. */
+  readonly gaps: readonly string[];
+  readonly tables: readonly Table[];
 }
 
 export interface ZnodeView {

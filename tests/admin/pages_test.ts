@@ -155,7 +155,7 @@ describe("the index", () => {
       const names = [...page.text.matchAll(/<a href="\/commands\/(\w+)">\1<\/a>\n<br\/>\n/g)]
         .map(([, name]) => name);
       assert.deepEqual(names, names.toSorted());
-      assert.equal(names.length, 31, "Java's, set_observer_master and step_down");
+      assert.equal(names.length, 32, "Java's, set_observer_master, step_down and usage");
       assert.equal(page.text.replaceAll(/<a href="[^"]*">\w+<\/a>\n<br\/>\n/g, ""), "");
     });
   }
@@ -465,6 +465,7 @@ describe("a guarded command from a web page", () => {
   it("is refused if the page has another origin", () => {
     for (const origin of ["http://other", "http://zk1:8081", "http://zk1:8080.other", "null", ""]) {
       assert.equal(world().json("snapshot", from(origin))[0], 403, origin);
+      assert.equal(world().json("usage", from(origin))[0], 403, origin);
       for (const name of ["restore", "shed_connections", "set_observer_master", "step_down"]) {
         assert.equal(world().json(name, from(origin), "POST")[0], 403, `${name} ${origin}`);
       }

@@ -80,7 +80,7 @@ describe("the table of commands", () => {
 
 describe("a number without a unit", () => {
   const rows = [
-    ...["status", "health", "console", "step-down"].map((
+    ...["status", "health", "console", "step-down", "top"].map((
       name,
     ) => [`${name} --timeout`, "5s", 5000]),
     ...["", " client", " peer", " proxy"].map((name) => [`conform${name} --wait`, "5s", 5000]),

@@ -92,7 +92,10 @@ export class AdminServer {
       (exchange) => this.#asked(exchange),
       (bound) => {
         if (this.#listener === null) return;
-        if (!(bound instanceof Fault)) return this.#handler.bound(bound);
+        if (!(bound instanceof Fault)) {
+          this.#server.operator.adminPort = bound.port;
+          return this.#handler.bound(bound);
+        }
         this.#handler.failed(
           new Fault(bound.code, "the AdminServer cannot listen", {
             where: `${listenerText(at)}, command URL ${config.adminCommandUrl}`,

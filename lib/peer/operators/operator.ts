@@ -5,10 +5,11 @@
 import { type AdminView, FourLetterWords } from "../../admin/four_letter.ts";
 import { buildDate } from "../../admin/java_text.ts";
 import { Metrics } from "../../admin/metrics.ts";
-import { outlookGauges, outlookLine } from "../../admin/outlook.ts";
+import { adminPortLine, outlookGauges, outlookLine } from "../../admin/outlook.ts";
 import { VERSION as OWN_VERSION, ZOOKEEPER_VERSION } from "../../base/version.ts";
 import type { ProcessFamily, PrometheusView } from "../../admin/prometheus.ts";
 import type { PagesView } from "../../admin/page_views.ts";
+import type { Address } from "../../ports.ts";
 import type { Inspection } from "../../server/inspect.ts";
 import type { Server } from "../../server/server.ts";
 import type { Tally } from "../../server/stats.ts";
@@ -54,6 +55,7 @@ export interface ShownServer {
   readonly tree: Tree | null;
   /** Null on a standalone server. */
   readonly ensemble: EnsembleMember | null;
+  readonly clientAddress?: Address | null;
   readonly guest?: Guest | null;
   readonly selfTest?: SelfTest | null;
 }
@@ -70,6 +72,8 @@ export class Operator {
   readonly #shown: ShownServer;
   readonly #facts: HostFacts | null;
   readonly words: FourLetterWords;
+  /** Where the AdminServer listens; null without one. */
+  adminPort: number | null = null;
   readonly #fsyncTime: Tally;
   readonly #batchSize: Tally;
   readonly #queuedForLog: Tally;
@@ -97,7 +101,7 @@ export class Operator {
     const { selfTest } = this.#shown;
     if (word !== "srvr" || mask === null || !selfTest) return answer;
     if (mask >= 0n) selfTest.renew(Number(mask));
-    return outlookLine(selfTest.outlook) + answer;
+    return outlookLine(selfTest.outlook) + adminPortLine(this.adminPort) + answer;
   }
 
   prometheusView(): PrometheusView {
@@ -235,8 +239,9 @@ export class Operator {
   }
 
   *#configuration(): Iterable<readonly [string, string | number]> {
-    const { config, store } = this.#shown;
-    yield ["client_port", config.client?.port ?? -1];
+    const { config, store, clientAddress } = this.#shown;
+    // With clientPort=0, the system has chosen the port.
+    yield ["client_port", (config.client?.port === 0 ? clientAddress : config.client)?.port ?? -1];
     yield ["data_dir", store.dirs.snapshots];
     yield ["data_log_dir", store.dirs.logs];
     yield ["tick_time", config.tickTimeMs];

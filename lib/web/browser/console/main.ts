@@ -5,6 +5,7 @@ import { addToCharts } from "./charts.ts";
 import { showEnsemble, showVerdict } from "./ensemble.ts";
 import { ask } from "./parts.ts";
 import { showSessions } from "./sessions.ts";
+import { showTop } from "./top.ts";
 import { openPath } from "./tree.ts";
 
 const LOOK_MS = 800;
@@ -13,7 +14,8 @@ const SESSIONS_MS = 3000;
 const STALE_MS = 5000;
 
 function route(): void {
-  const [, view = "ensemble", path = "/"] = /^#(sessions|tree)(\/.*)?$/.exec(location.hash) ?? [];
+  const [, view = "ensemble", path = "/"] = /^#(sessions|top|tree)(\/.*)?$/.exec(location.hash) ??
+    [];
   for (const section of document.querySelectorAll("section")) {
     section.hidden = section.id !== `${view}-view`;
   }
@@ -21,6 +23,7 @@ function route(): void {
     tab.ariaCurrent = `${tab.hash.startsWith(`#${view}`)}`;
   }
   if (view === "sessions") showSessions();
+  if (view === "top") showTop();
   if (view === "tree") openPath(decoded(path));
 }
 
@@ -53,4 +56,5 @@ route();
 repeat(LOOK_MS, look);
 repeat(SESSIONS_MS, async () => {
   if (!byId("sessions-view").hidden && !document.hidden) await showSessions();
+  if (!byId("top-view").hidden && !document.hidden) await showTop();
 });

@@ -1,0 +1,191 @@
+// Asks all members who does what. A zkpeer gives its account on the page `usage`, to a caller with
+// all permissions on `/`. Any other member is asked for `cons` and `wchs`.
+
+import { adminPortIn } from "../admin/outlook.ts";
+import type { SeenMember } from "../admin/sight.ts";
+import type { Status } from "../admin/status.ts";
+import { readUsagePage } from "../admin/usage_page.ts";
+import { addressText, parseAddress } from "../base/address.ts";
+import type { Address, Millis, Network } from "../ports.ts";
+import type { EnsembleUsage, HostConnections, UsageMember } from "../usage/ensemble.ts";
+import { sumOfReports, type UsageReport } from "../usage/report.ts";
+import { adminLogin } from "./admin_login.ts";
+import { type ConnectedSession, sessionsOf } from "./facts.ts";
+import { outlookRequest } from "./outlooks.ts";
+import type { Probe } from "./probe.ts";
+import { type Login, pause, type Remote } from "./remote.ts";
+import { adminOf, countdown, exchange } from "./words.ts";
+
+/** `cons` has counts since each connection began, so a rate needs two answers this far apart. */
+const SAMPLE_MS: Millis = 1000;
+const SAMPLE_AGE_MAX: Millis = 60_000;
+
+export interface Caller {
+  readonly digest: Login | undefined;
+  readonly hasCertificate: boolean;
+  /** How this caller can give a login. */
+  readonly advice: string;
+}
+
+type ServingMember = SeenMember & { readonly probe: Probe };
+
+interface Told extends UsageMember {
+  readonly report: UsageReport | null;
+  readonly connections: readonly HostConnections[];
+}
+
+interface Sample {
+  readonly at: Millis;
+  readonly sessions: readonly ConnectedSession[];
+}
+
+export class UsageReader {
+  readonly #remote: Remote;
+  readonly #within: Millis;
+  readonly #samples = new WeakMap<Probe, Sample>();
+
+  /** `within`: how long a member may take for each answer. */
+  constructor(remote: Remote, within: Millis) {
+    this.#remote = remote;
+    this.#within = within;
+  }
+
+  /** `all` and `serving` are from the same look. Never rejects. */
+  async read(
+    all: Status["members"],
+    serving: readonly ServingMember[],
+    caller: Caller,
+    seconds: number,
+  ): Promise<EnsembleUsage> {
+    const told = await Promise.all(all.map(({ id, address, role }) => {
+      const member = `${id ?? address}`;
+      const seen = serving.find((one) => one.address === address);
+      if (seen !== undefined) return this.#ask(member, seen, caller, seconds);
+      const silent = role === "looking" ? "it serves no clients now" : "it has not answered";
+      const trouble = address === null
+        ? "its client port is unknown; name all members as HOST:PORT,HOST:PORT"
+        : `${silent}; see zkpeer status`;
+      return { ...NOTHING, member, trouble };
+    }));
+    return {
+      ...sumOfReports(told.flatMap(({ report }) => report ?? [])),
+      members: told.map(({ report: _, connections: __, ...member }) => member),
+      connections: told.flatMap(({ connections }) => connections)
+        .sort((a, b) => b.requestsPerSecond - a.requestsPerSecond || b.sessions - a.sessions),
+    };
+  }
+
+  async #ask(member: string, seen: ServingMember, caller: Caller, seconds: number): Promise<Told> {
+    const { probe, facts } = seen;
+    const isJava = facts.state === "serving" && !facts.isZkpeer;
+    const report = isJava ? null : await this.#account(probe, caller, seconds);
+    if (report !== null && typeof report !== "string") {
+      return { ...NOTHING, member, source: "account", report };
+    }
+    const connections = await this.#connections(probe, member);
+    if (typeof connections === "string") {
+      return { ...NOTHING, member, isJava, trouble: report ?? connections };
+    }
+    const wchs = await probe.ask("wchs", this.#within);
+    const count = typeof wchs === "string"
+      ? /(?:Total watches|"num_total_watches" ?): ?(\d+)/.exec(wchs)
+      : null;
+    const dataWatches = count === null ? null : Number(count[1]);
+    const source = "connections";
+    return { member, source, isJava, trouble: report, dataWatches, report: null, connections };
+  }
+
+  /** Or why there is none. */
+  async #account(probe: Probe, caller: Caller, seconds: number): Promise<UsageReport | string> {
+    const found = await this.#findAdmin(probe);
+    if (typeof found === "string") return found;
+    const { admin, network } = found;
+    const remote = { ...this.#remote, digest: caller.digest };
+    const login = adminLogin(remote, admin, network, caller.hasCertificate);
+    if (typeof login !== "string") return login.why;
+    const request = `GET /commands/usage?seconds=${seconds} HTTP/1.0\r\n` +
+      `Host: ${addressText(admin)}\r\nAuthorization: ${login}\r\n\r\n`;
+    const { bytes, trouble } = await exchange({ ...remote, network }, admin, request, this.#within);
+    if (trouble !== null) return `its AdminServer gave no account: ${trouble.why}`;
+    const text = new TextDecoder().decode(bytes);
+    if (/^HTTP\/1.\d 40[13] /.test(text)) {
+      return `its account needs a login with all permissions on /; ${caller.advice}`;
+    }
+    const page = readUsagePage(text.slice(text.indexOf("\r\n\r\n") + 4));
+    if (typeof page !== "string") return page;
+    return page.startsWith("Unknown command")
+      ? "its zkpeer is too old to keep an account"
+      : `it gave no account: ${page}`;
+  }
+
+  /** The port that the member names comes first. The given one may lead there through a proxy. */
+  async #findAdmin(probe: Probe): Promise<{ admin: Address; network: Network } | string> {
+    const { place } = probe;
+    const srvr = await probe.ask(outlookRequest(null), this.#within, { ...place, admin: null });
+    const named = typeof srvr === "string" ? adminPortIn(srvr) : null;
+    if (named === 0) return "its account needs the AdminServer; set admin.enableServer=true";
+    let why = "its AdminServer is not asked, by the zoo.cfg or by --admin-port 0";
+    if (place.admin === null) return why;
+    for (const port of new Set([named ?? place.admin.port, place.admin.port])) {
+      const admin = { host: place.admin.host, port };
+      const left = countdown(this.#remote, this.#within);
+      const network = await adminOf(this.#remote, { ...place, admin }, left);
+      if (!("state" in network)) return { admin, network };
+      if (port !== (named ?? port)) continue;
+      why = `its account needs the AdminServer, which is not at ${
+        addressText(admin)
+      }: ${network.why}`;
+    }
+    return why;
+  }
+
+  async #connections(probe: Probe, member: string): Promise<HostConnections[] | string> {
+    const now = this.#remote.newClock().now().mono;
+    const kept = this.#samples.get(probe);
+    const before = kept && now - kept.at < SAMPLE_AGE_MAX ? kept : await this.#sample(probe);
+    if (typeof before === "string") return before;
+    await pause(this.#remote, Math.max(0, Math.min(SAMPLE_MS, before.at + SAMPLE_MS - now)));
+    const after = await this.#sample(probe);
+    if (typeof after === "string") return after;
+    this.#samples.set(probe, after);
+    return hostsOf(member, before, after);
+  }
+
+  async #sample(probe: Probe): Promise<Sample | string> {
+    const cons = await probe.ask("cons", this.#within);
+    if (typeof cons !== "string") return `it does not tell its connections: ${cons.why}`;
+    return { at: this.#remote.newClock().now().mono, sessions: sessionsOf(cons) };
+  }
+}
+
+const NOTHING = {
+  source: null,
+  isJava: false,
+  trouble: null,
+  dataWatches: null,
+  report: null,
+  connections: [],
+} as const;
+
+function hostsOf(member: string, before: Sample, after: Sample): HostConnections[] {
+  const earlier = new Map(before.sessions.map(({ client, received }) => [client, received]));
+  const seconds = Math.max(1, after.at - before.at) / 1000;
+  const sessions = after.sessions.map(({ client, received, lastOp }) => ({
+    // Java writes an IPv6 address with or without brackets.
+    host: parseAddress(client)?.host ?? client.replace(/:\d+$/, ""),
+    rate: Math.max(0, received - (earlier.get(client) ?? 0)) / seconds || 0,
+    lastOp,
+  })).sort((a, b) => b.rate - a.rate);
+  const hosts = new Map<string, HostConnections>();
+  for (const { host, rate, lastOp } of sessions) {
+    const sum = hosts.get(host);
+    hosts.set(host, {
+      client: host,
+      member,
+      sessions: (sum?.sessions ?? 0) + 1,
+      requestsPerSecond: (sum?.requestsPerSecond ?? 0) + rate,
+      lastOp: sum?.lastOp ?? lastOp,
+    });
+  }
+  return [...hosts.values()];
+}

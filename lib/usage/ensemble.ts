@@ -1,0 +1,96 @@
+// The usage of a whole ensemble, as `zkpeer top` and the console show it: the sum of the members'
+// accounts, what members without an account tell of their connections, and what is missing.
+
+import { countText, numberText } from "../text/amounts.ts";
+import { readable } from "../text/safe.ts";
+import { wrapped } from "../text/table.ts";
+import type { UsageReport } from "./report.ts";
+import { type Table, tableLines } from "./table.ts";
+import { usageSummary, usageTables } from "./tables.ts";
+
+export interface UsageMember {
+  /** Its id, or its address if that is unknown. */
+  readonly member: string;
+  /** `account`: it is in the sum. `connections`: only `cons` and `wchs` were read. */
+  readonly source: "account" | "connections" | null;
+  readonly isJava: boolean;
+  /** Why it has told less than a server of its kind can; null if it has not. */
+  readonly trouble: string | null;
+  /** From `wchs`, which counts no watches on children. */
+  readonly dataWatches: number | null;
+}
+
+/** The sessions of one host on one member, from `cons`. */
+export interface HostConnections {
+  readonly client: string;
+  readonly member: string;
+  readonly sessions: number;
+  /** Pings count too. */
+  readonly requestsPerSecond: number;
+  /** Of its busiest session, in the words of `cons`. */
+  readonly lastOp: string;
+}
+
+export interface EnsembleUsage extends UsageReport {
+  readonly members: readonly UsageMember[];
+  /** The busiest first. */
+  readonly connections: readonly HostConnections[];
+}
+
+const counted = ({ members }: EnsembleUsage): UsageMember[] =>
+  members.filter(({ source }) => source === "account");
+
+export const titleOf = (usage: EnsembleUsage): string =>
+  `accounts of ${counted(usage).length} of ${countText(usage.members.length, "member")}`;
+
+export function summaryOf(usage: EnsembleUsage): string[] {
+  const watches = usage.members.flatMap(({ member, dataWatches }) =>
+    dataWatches === null ? [] : `${numberText(dataWatches)} on member ${readable(member)}`
+  );
+  return [
+    ...counted(usage).length > 0 ? usageSummary(usage) : [],
+    ...watches.length > 0 ? [`data watches: ${watches.join(", ")}`] : [],
+  ];
+}
+
+/** Sentences about what the tables lack. */
+export function gapsOf({ members }: EnsembleUsage): string[] {
+  const java = members.filter(({ isJava }) => isJava).map(({ member }) => member);
+  const who = java.length === 1 ? `member ${java[0]} runs` : `members ${java.join(", ")} run`;
+  const ofJava = `${who} Java, which tells no paths, sizes or costs: see the table connections. ` +
+    "zkpeer observe --top shows the writes of all members, and zkpeer decode shows reads in a capture";
+  return [
+    ...members.flatMap(({ member, trouble }) => trouble ? `member ${member}: ${trouble}` : []),
+    ...java.length > 0 ? [ofJava] : [],
+  ].map(readable);
+}
+
+export function tablesOf(usage: EnsembleUsage): Table[] {
+  const connections: Table = {
+    title: "connections",
+    numbers: ["reqs/s", "sessions"],
+    name: "client",
+    note: "on a member without an account",
+    sort: 0,
+    rows: usage.connections.map(({ client, member, sessions, requestsPerSecond, lastOp }) => ({
+      numbers: [requestsPerSecond, sessions],
+      name: readable(client),
+      note: readable(`member ${member}, last operation ${lastOp}`),
+    })),
+  };
+  if (counted(usage).length === 0) return [connections];
+  const hasOthers = usage.members.some(({ source }) => source === "connections");
+  return [...usageTables(usage), ...hasOthers ? [connections] : []];
+}
+
+export const gapLines = (usage: EnsembleUsage, width: number): string[] =>
+  gapsOf(usage).flatMap((gap) => wrapped(gap, width));
+
+/** For output that is not a terminal. */
+export const linesOf = (usage: EnsembleUsage, rowsMax: number): string[] => [
+  titleOf(usage),
+  ...summaryOf(usage),
+  ...gapLines(usage, 100),
+  ...tablesOf(usage).filter(({ rows }) => rows.length > 0)
+    .flatMap((table) => ["", `${table.title}:`, ...tableLines(table, rowsMax)]),
+];

@@ -1,0 +1,124 @@
+// `zkpeer top` and the console's view of it, against real servers.
+
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "node:test";
+import { exchange } from "../../lib/remote/words.ts";
+import { hostRemote } from "../../lib/wiring/connect.ts";
+import { connect, digestAcl, startServer } from "../../mod.ts";
+import { runHere } from "../support/fakes/io.ts";
+import { becomes, findableEnsemble, startConsole } from "../support/status.ts";
+import { eventually } from "../support/until.ts";
+
+const ADMIN = ["admin.enableServer=true", "admin.serverPort=0", "admin.serverAddress=127.0.0.1"];
+
+async function http(port: number, head: string, body = "") {
+  const request = `${head}\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+  const { bytes } = await exchange(hostRemote(), { host: "127.0.0.1", port }, request, 60_000);
+  return new TextDecoder().decode(bytes);
+}
+
+describe("top of three members on one host", () => {
+  let ensemble, clients;
+  const more = () => ["--admin-port", `${ensemble.adminPorts[0]}`, "--timeout", "30"];
+  const top = (...args: string[]) =>
+    runHere(["top", ensemble.addresses[0], "--last", "1m", ...more(), ...args]);
+
+  before(async () => {
+    ensemble = await findableEnsemble([...ADMIN, "4lw.commands.whitelist=srvr,conf"]);
+    await becomes(ensemble.addresses.join(), "healthy");
+    clients = ensemble.addresses.map((address) => connect(address));
+    await clients[0].auth("digest", "ann:pw");
+    await clients[0].create("/private", "dear diary".repeat(1000));
+    for (const zk of clients) {
+      await zk.sync("/");
+      for (let i = 0; i < 20; i++) await zk.get("/private");
+    }
+    await clients[0].setAcl("/", [digestAcl("ann", "pw")]);
+    for (const zk of clients) await zk.sync("/");
+  });
+  after(() => Promise.all(clients.map((zk) => zk.close())).then(() => ensemble.close()));
+
+  it("finds all AdminServers and adds up their accounts", async () => {
+    const { code, out } = await top("--auth", "ann:pw", "--json");
+    const { members, paths, clients } = JSON.parse(out);
+    assert.deepEqual(members.map(({ source }) => source), ["account", "account", "account"]);
+    assert.deepEqual([code, paths[0].path, paths[0].reads, paths[0].writes], [
+      0,
+      "/private",
+      60,
+      1,
+    ]);
+    assert.deepEqual(clients.map(({ client }) => client).sort(), ["127.0.0.1", "ann@127.0.0.1"]);
+    assert.doesNotMatch(out, /diary/);
+  });
+
+  it("prints tables when its output is not a terminal", async () => {
+    const { out } = await top("--auth", "ann:pw", "--rows", "1");
+    assert.match(out, /^accounts of 3 of 3 members\n/);
+    assert.match(out, /\npaths:\ncost%.*\n.* \/private +127\.0\.0\.1\n\nrequests:/);
+  });
+
+  it("gets no path without all permissions on /, and says how to log in", async () => {
+    for (const { code, out } of await Promise.all([top(), top("--auth", "ann:wrong")])) {
+      assert.equal(code, 1);
+      assert.match(out, /member 2: its account needs a login with all permissions on \/; log in/);
+      assert.doesNotMatch(out, /private/);
+    }
+    const page = (head: string) => http(ensemble.adminPorts[0], `GET /commands/${head}`);
+    assert.match(await page("usage HTTP/1.0"), /^HTTP\/1.\d 401/);
+    const login = "HTTP/1.0\r\nAuthorization: digest ann:pw";
+    assert.match(await page(`usage ${login}`), /"path" : "\/private"/);
+    assert.match(await page(`usage?seconds=61 ${login}`), /^HTTP\/1.\d 400/);
+  });
+
+  it("is shown by the console only with the visitor's own login", async () => {
+    await using site = await startConsole(ensemble.addresses[0], "--auth", "ann:pw", ...more());
+    const login = { scheme: "digest", user: "ann", password: "pw" };
+    await Promise.all([site.port, ensemble.adminPorts[1]].map(async (port) => {
+      const ask = (login) => http(port, "POST / HTTP/1.0", JSON.stringify({ ask: "usage", login }));
+      assert.match(await ask(login), /"name":"\/private"/);
+      const anonymous = await ask(null);
+      assert.match(anonymous, /needs a login/);
+      assert.doesNotMatch(anonymous, /private/);
+    }));
+  });
+
+  it("names a member that is down, and ends with 1", async () => {
+    await ensemble.stop(2);
+    // The others may have to elect a leader first.
+    const { code, out } = await eventually(async () => {
+      const ended = await top("--auth", "ann:pw");
+      return ended.out.startsWith("accounts of 2 of 3 members\n") && ended;
+    });
+    assert.equal(code, 1);
+    assert.match(out, /\nmember 2: it has not answered/);
+  });
+});
+
+describe("top of a server without an account", { concurrency: true }, () => {
+  const CASES = [
+    [[...ADMIN, "usage.enabled=false"], /it is turned off by usage\.enabled=false/],
+    [["admin.enableServer=false"], /needs the AdminServer; set admin\.enableServer=true/],
+  ] as const;
+  for (const [settings, why] of CASES) {
+    it(`says why, and shows its connections: ${settings.at(-1)}`, async () => {
+      await using server = await startServer({
+        settings: [...settings, "4lw.commands.whitelist=*"],
+      });
+      await using zk = connect(server.connectString);
+      await zk.exists("/");
+      const port = `${server.adminPort ?? 0}`;
+      const { code, out } = await runHere([
+        "top",
+        server.connectString,
+        "--admin-port",
+        port,
+        "--timeout",
+        "30",
+      ]);
+      assert.equal(code, 1);
+      assert.match(out, why);
+      assert.match(out, /\nconnections:\n.*\n +\S+ +1 {2}127\.0\.0\.1 /);
+    });
+  }
+});
