@@ -35,7 +35,7 @@ function siteOf(server: AdministeredServer, bound: Address, note: Trace["note"])
   const { config, operator } = server;
   const membership = server.ensemble?.membership ?? null;
   const host = bound.host === "" || isAnyHost(bound.host) ? "127.0.0.1" : bound.host;
-  const admin = config.adminPort === 0 ? null : { host, port: config.adminPort };
+  const admin = operator.adminPort === null ? null : { host, port: operator.adminPort };
   const own = { sid: config.sid, client: { host, port: bound.port }, admin };
   const target = {
     ...hostRemote(),
