@@ -3,6 +3,7 @@
 
 import type { AuthOptions } from "../auth/mod.ts";
 import type { Sid } from "../base/ids.ts";
+import { SECONDS_KEPT } from "../usage/report.ts";
 import type { FourLetterWords } from "./four_letter.ts";
 import { fields, fieldsOf, type Json } from "./json.ts";
 import {
@@ -301,8 +302,8 @@ function stepDown({ parameters }: Asked): Page {
 
 function usage({ parameters, view }: Asked): Page {
   const seconds = parameters.get("seconds") ?? "10";
-  if (!/^[1-9]\d?$/.test(seconds) || Number(seconds) > 60) {
-    return failed(400, "usage", "seconds must be 1 to 60, as in ?seconds=30");
+  if (!/^[1-9]\d?$/.test(seconds) || Number(seconds) > SECONDS_KEPT) {
+    return failed(400, "usage", `seconds must be 1 to ${SECONDS_KEPT}, as in ?seconds=30`);
   }
   const report = view.serving?.usage(1000 * Number(seconds)) ?? null;
   if (report === null) return failed(503, "usage", "it is turned off by usage.enabled=false");

@@ -153,7 +153,6 @@ export const COMMANDS: ReadonlyMap<string, Row> = new Map(
 const HINTS: ReadonlyMap<string, string> = new Map([
   ["start", "zkpeer serve zoo.cfg runs a server"],
   ["ls", "zkpeer shell -s SERVERS ls PATH lists znodes"],
-  ["top", "zkpeer observe SERVERS --top shows who writes what"],
   ["undo", "zkpeer restore BACKUP --path PATH finds a deletion, and --into undoes it"],
 ]);
 

@@ -14,6 +14,7 @@ import {
   tablesOf,
   titleOf,
 } from "../usage/ensemble.ts";
+import { SECONDS_KEPT } from "../usage/report.ts";
 import type { Frame } from "../usage/screen.ts";
 import { command } from "./frame/command.ts";
 import type { CliIo } from "./frame/io.ts";
@@ -30,7 +31,11 @@ export const top = command({
   summary: "show which clients and paths make the load",
   ...ENSEMBLE_WORD,
   options: {
-    last: { kind: timeUpTo(60), fallback: "10s", help: "how far back to count, at most 1m" },
+    last: {
+      kind: timeUpTo(3600),
+      fallback: "10s",
+      help: "how far back to count; members keep only 1m",
+    },
     once: { help: "print the tables and end, as when the output is not a terminal" },
     rows: { kind: whole(1, 1000), fallback: 5, help: "rows of each printed table" },
     json: { excludes: "once", help: "print all rows as JSON and end" },
@@ -53,7 +58,7 @@ export const top = command({
       if (status === null || Date.now() - status.time > LOOK_MS) {
         status = statusOf(await monitor.look(), Date.now());
       }
-      const seconds = Math.ceil(options.last / 1000);
+      const seconds = Math.min(SECONDS_KEPT, Math.ceil(options.last / 1000));
       const usage = await reader.read(status.members, monitor.serving, caller, seconds);
       if (usage.members.some(({ source }) => source === null)) status = null;
       return usage;

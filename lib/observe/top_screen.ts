@@ -37,8 +37,8 @@ export function frameOf(
   const seconds = Math.max(1, Math.min(WINDOW_SECONDS, facts.seconds));
   const { sessions, paths, kinds, ephemerals, sessionEvents } = activity.read();
   const allCost = kinds.reduce((sum, { recent }) => sum + recent.cost, 0);
-  const rowOf = ({ name, recent, total }: Entry): Row => ({
-    numbers: [recent.writes / seconds, total.writes, 100 * recent.cost / allCost],
+  const rowOf = ({ name, recent, totalWrites }: Entry): Row => ({
+    numbers: [recent.writes / seconds, totalWrites, 100 * recent.cost / allCost],
     name: readable(name),
     note: "",
   });
@@ -91,8 +91,8 @@ export function frameOf(
         sort: 0,
         name: "created below",
         note: "",
-        rows: ephemerals.map(({ name, recent, total }) => ({
-          numbers: [recent.writes / seconds, total.writes],
+        rows: ephemerals.map(({ name, recent, totalWrites }) => ({
+          numbers: [recent.writes / seconds, totalWrites],
           name: readable(name),
           note: "",
         })),

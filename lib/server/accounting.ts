@@ -12,15 +12,16 @@ import { ErrorCode, OpCode } from "../txn/opcodes.ts";
 import { Account, CENSUS_EVERY, type Use, type UsePart } from "../usage/account.ts";
 import { costOf, WRITE_COST } from "../usage/counts.ts";
 import { clientName, shortPath } from "../usage/names.ts";
-import type { Held, UsageReport } from "../usage/report.ts";
-import { Sampler, STRIDE_MAX } from "../usage/sampler.ts";
+import { type Held, SECONDS_KEPT, type UsageReport } from "../usage/report.ts";
+import { COSTLY, Sampler } from "../usage/sampler.ts";
 import { readMultiRequest } from "../wire/multi.ts";
 import type { Connection, Waiting } from "./connection.ts";
 import type { ServerOptions } from "./options.ts";
 import type { SlowRequests } from "./slow_requests.ts";
 
-/** A report can reach a minute back. */
-const LIVE = { periodMs: 5000, periods: 13, rowsMax: 2000 };
+/** The period that is under way comes on top of the whole ones. */
+const LIVE = { periodMs: 5000, periods: SECONDS_KEPT / 5 + 1, rowsMax: 2000 };
+const SAMPLING_INTERVAL: Millis = 200;
 /** Bytes of a request besides its body: xid and op. */
 const HEADER_SIZE = 8;
 const LENGTH_SIZE = 4;
@@ -43,7 +44,7 @@ export class Accounting {
   readonly #slow: SlowRequests;
   /** Null: it is turned off. */
   readonly #account: Account | null;
-  readonly #sampler = new Sampler();
+  readonly #sampler = new Sampler(SAMPLING_INTERVAL);
   readonly #input = new Input(new Uint8Array(0));
   /** Added to the monotonic time, so that the periods of all members begin together. */
   readonly #offset: Millis;
@@ -67,16 +68,15 @@ export class Accounting {
     waited: Millis,
   ): void {
     if (op === OpCode.ping) return;
-    const { bytes, end } = this.#state.input;
-    const cost = costOf(op, HEADER_SIZE + end - start + size - LENGTH_SIZE);
-    const isCostly = cost >= STRIDE_MAX;
+    const cost = costOf(op, HEADER_SIZE + this.#state.input.end - start + size - LENGTH_SIZE);
     // The parts of a multiRead were counted as they were answered.
     const times = op === OpCode.multiRead && err === 0 ? 0 : this.#timesFor(cost);
-    if (times === 0 && !isCostly && !this.#slow.cares(waited)) return;
-    const ms = isCostly ? waited + this.#state.sinceClock() : waited;
+    if (times === 0 && cost < COSTLY && !this.#slow.cares(waited)) return;
+    const { bytes, end } = this.#state.input;
+    const ms = cost < COSTLY ? waited : waited + this.#state.sinceClock();
     const use = this.#useOf(conn, op, this.#input.reset(bytes, start, end), err, size, ms);
     if (times > 0) this.#account?.add(use, this.#now, times);
-    this.#slow.answered(conn, use, waited, isCostly);
+    this.#slow.answered(conn, use, waited, cost >= COSTLY);
   }
 
   /** A write was answered, or a request was refused without a txn. Then `applied` is null. */

@@ -1,4 +1,4 @@
-// One table of an account: counts by name, for each of the last periods and in total. It has a limit
+// One table of an account: counts by name, for each of the last periods. It has a limit
 // on its rows. At the limit, the cheaper half gives its counts to rows with wider names, such as
 // `/jobs/**`. So nothing is lost from the sums, and a costly name keeps its row.
 
@@ -9,8 +9,8 @@ export interface Entry {
   readonly name: string;
   /** Of the periods that were asked for. */
   readonly recent: Counts;
-  /** Since the name got its row. */
-  readonly total: Counts;
+  /** The writes since the name got its row. */
+  totalWrites: number;
   /** The last note that was not empty. */
   note: string;
 }
@@ -23,8 +23,7 @@ interface Period {
 class Row {
   /** Oldest first. Only those in which something happened. */
   periods: Period[] = [];
-  /** The sum of the periods that are no longer kept. */
-  earlier: Counts | null = null;
+  totalWrites = 0;
   note = "";
 
   add(number: number, counts: Readonly<Counts>, kept: number): void {
@@ -33,25 +32,32 @@ class Row {
     while (at > 0 && periods[at - 1].number > number) at -= 1;
     if (at > 0 && periods[at - 1].number === number) addCounts(periods[at - 1].counts, counts);
     else periods.splice(at, 0, { number, counts: addCounts(noCounts(), counts) });
-    if (periods.length <= kept) return;
-    this.earlier = addCounts(this.earlier ?? noCounts(), periods[0].counts);
-    periods.shift();
+    if (periods.length > kept) periods.shift();
   }
 
   take(other: Row, kept: number): void {
     for (const { number, counts } of other.periods) this.add(number, counts, kept);
-    if (other.earlier !== null) this.earlier = addCounts(this.earlier ?? noCounts(), other.earlier);
+    this.totalWrites += other.totalWrites;
     this.note ||= other.note;
   }
 
-  since(first: number): Counts {
-    const sum = noCounts();
-    for (const { number, counts } of this.periods) if (number >= first) addCounts(sum, counts);
-    return sum;
+  /** This and the next go from the end, so that they do not touch older periods. */
+  addTo(entry: Entry, first: number): void {
+    const { periods } = this;
+    for (let i = periods.length - 1; i >= 0 && periods[i].number >= first; i--) {
+      addCounts(entry.recent, periods[i].counts);
+    }
+    entry.totalWrites += this.totalWrites;
+    entry.note ||= this.note;
   }
 
   costSince(first: number): number {
-    return this.periods.reduce((sum, one) => one.number >= first ? sum + one.counts.cost : sum, 0);
+    const { periods } = this;
+    let cost = 0;
+    for (let i = periods.length - 1; i >= 0 && periods[i].number >= first; i--) {
+      cost += periods[i].counts.cost;
+    }
+    return cost;
   }
 }
 
@@ -81,6 +87,7 @@ export class Ledger {
     if (this.#rows.size >= this.#rowsMax && !this.#rows.has(name)) this.#makeRoom(period);
     const row = rowIn(this.#rows, name);
     row.add(period, counts, this.#kept);
+    row.totalWrites += counts.writes;
     if (note !== "") row.note = note;
   }
 
@@ -91,18 +98,16 @@ export class Ledger {
   read(first: number, rowsMax = Infinity): { entries: Entry[]; slack: number } {
     const ranked = this.#ranked(first).filter(({ cost }) => cost > 0);
     const own = Math.ceil(rowsMax * 3 / 4);
-    const rest = ranked.length > rowsMax ? ranked.splice(own) : [];
-    const rows = this.#widened(rest, rowsMax - own);
-    for (const { name, row } of ranked) {
-      if (rows.has(name)) rows.get(name)?.take(row, this.#kept);
-      else rows.set(name, row);
-    }
-    const entries = Array.from(rows, ([name, row]) => ({
-      name,
-      recent: row.since(first),
-      total: addCounts(row.since(-Infinity), row.earlier ?? noCounts()),
-      note: row.note,
-    })).sort((a, b) => b.recent.cost - a.recent.cost);
+    const rest = ranked.length > rowsMax ? ranked.slice(own) : [];
+    const names = ranked.slice(0, ranked.length - rest.length).map(({ name }) => name)
+      .concat(this.#widerNames(rest, rowsMax - own));
+    const sums = new Map<string, Entry>();
+    names.forEach((name, i) => {
+      const entry = sums.get(name) ?? { name, recent: noCounts(), totalWrites: 0, note: "" };
+      sums.set(name, entry);
+      ranked[i].row.addTo(entry, first);
+    });
+    const entries = [...sums.values()].sort((a, b) => b.recent.cost - a.recent.cost);
     return { entries, slack: this.#slack.costSince(first) + (rest.at(0)?.cost ?? 0) };
   }
 
@@ -116,31 +121,25 @@ export class Ledger {
     const cheap = this.#ranked(period - this.#kept + 1).slice(this.#rowsMax >> 1);
     this.#slack.add(period, { ...noCounts(), cost: cheap[0].cost }, this.#kept);
     for (const { name } of cheap) this.#rows.delete(name);
-    for (const [name, row] of this.#widened(cheap, this.#rowsMax >> 3)) {
-      rowIn(this.#rows, name).take(row, this.#kept);
-    }
+    this.#widerNames(cheap, this.#rowsMax >> 3)
+      .forEach((name, i) => rowIn(this.#rows, name).take(cheap[i].row, this.#kept));
   }
 
-  /** New rows with the same counts, under names that are wide enough to need at most `rowsMax`. */
-  #widened(rows: readonly Named[], rowsMax: number): Map<string, Row> {
+  /** A name for each row, wide enough that at most `rowsMax` differ. */
+  #widerNames(rows: readonly Ranked[], rowsMax: number): string[] {
     let names = rows.map(({ name }) => this.#wider(name));
     for (let distinct = new Set(names); distinct.size > rowsMax; distinct = new Set(names)) {
       const wider = new Map(Array.from(distinct, (name) => [name, this.#wider(name)]));
       if (names.every((name) => wider.get(name) === name)) break;
       names = names.map((name) => wider.get(name) ?? name);
     }
-    const sums = new Map<string, Row>();
-    rows.forEach(({ row }, i) => rowIn(sums, names[i]).take(row, this.#kept));
-    return sums;
+    return names;
   }
 }
 
-interface Named {
+interface Ranked {
   readonly name: string;
   readonly row: Row;
-}
-
-interface Ranked extends Named {
   readonly cost: number;
 }
 

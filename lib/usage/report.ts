@@ -4,6 +4,9 @@
 import { addCounts, type Counts, noCounts } from "./counts.ts";
 import { type Action, actionName } from "./names.ts";
 
+/** How far back the report of a server can reach. */
+export const SECONDS_KEPT = 60;
+
 /** What a client has at one moment. */
 export interface Held {
   sessions: number;

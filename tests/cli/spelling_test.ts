@@ -161,7 +161,6 @@ describe("a command line that cannot work", () => {
   const rows = [
     ["start", /^unknown command start; zkpeer serve /],
     ["ls /", /^unknown command ls; zkpeer shell -s SERVERS ls /],
-    ["top", /^unknown command top; zkpeer observe SERVERS --top /],
     ["undo", /^unknown command undo; zkpeer restore /],
     ["shell a:2181 ls /", /^zkpeer shell: .*zkpeer shell -s a:2181\n/],
     ["health a:2181", /^zkpeer health: .*zoo.cfg.*zkpeer status a:2181\n/],

@@ -188,7 +188,7 @@ it("rates cover the last seconds, and new names replace the rarest ones", () => 
   assert.equal(often(0)?.recent.writes, 50);
   assert.equal(often(1), undefined);
   for (let second = 1; second <= WINDOW_SECONDS; second++) rates.add("/often", second, one);
-  assert.deepEqual([often(1)?.recent.writes, often(1)?.total.writes], [10, 60]);
+  assert.deepEqual([often(1)?.recent.writes, often(1)?.totalWrites], [10, 60]);
   assert.deepEqual([0, 0.01, 12.34, 12345.6].map(rateText), ["0", "<0.1", "12.3", "12346"]);
 });
 

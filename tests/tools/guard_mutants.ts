@@ -10,6 +10,21 @@ const rows = <Finder>(...all: Row<Finder>[]): (Mutant & { by: Finder })[] =>
 
 /** tests/interop/guards_test.ts runs `tests/BY_test.ts` with each. */
 export const GUARD_MUTANTS = rows<string>(
+  // top.md, "What it needs"
+  [
+    "the account of usage is public",
+    "admin/routes.ts",
+    'route(["usage"], "GET", "rights", usage)',
+    'route(["usage"], "GET", "serving", usage)',
+    "cli/top",
+  ],
+  [
+    "the console lends its login for the account of usage",
+    "console/answers.ts",
+    "login ?? ANONYMOUS",
+    "login ?? this.#target.digest",
+    "cli/top",
+  ],
   // swapping.md, "Rehearse"
   [
     "a rehearsal passes with an unknown key for security",

@@ -185,9 +185,9 @@ describe("a sampler", () => {
       if (times > 0) chosen += 1;
       if (i % 20_000 === 0) assert.equal(sampler.timesFor(256, 0), 1);
     }
-    assert.ok(chosen < 10_000, `${chosen}`);
+    assert.ok(chosen < 4000, `${chosen}`);
     for (const estimate of estimates) {
-      assert.ok(Math.abs(estimate - (1 << 14)) <= samplingError(estimate, 256), `${estimate}`);
+      assert.ok(Math.abs(estimate - (1 << 14)) <= samplingError(estimate, 1024), `${estimate}`);
     }
   });
 });
