@@ -55,6 +55,10 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Row>>>> = {
       "show whether an ensemble is healthy",
       async () => (await import("./status/status.ts" as string)).status,
     ],
+    top: [
+      "show which clients and paths make the load",
+      async () => (await import("./top.ts" as string)).top,
+    ],
     console: [
       "show an ensemble in a browser",
       async () => (await import("./console.ts" as string)).webConsole,
@@ -149,7 +153,6 @@ export const COMMANDS: ReadonlyMap<string, Row> = new Map(
 const HINTS: ReadonlyMap<string, string> = new Map([
   ["start", "zkpeer serve zoo.cfg runs a server"],
   ["ls", "zkpeer shell -s SERVERS ls PATH lists znodes"],
-  ["top", "zkpeer observe SERVERS --top shows who writes what"],
   ["undo", "zkpeer restore BACKUP --path PATH finds a deletion, and --into undoes it"],
 ]);
 

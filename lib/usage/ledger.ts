@@ -1,0 +1,150 @@
+// One table of an account: counts by name, for each of the last periods. It has a limit
+// on its rows. At the limit, the cheaper half gives its counts to rows with wider names, such as
+// `/jobs/**`. So nothing is lost from the sums, and a costly name keeps its row.
+
+import { addCounts, type Counts, noCounts } from "./counts.ts";
+
+/** A row at one moment. */
+export interface Entry {
+  readonly name: string;
+  /** Of the periods that were asked for. */
+  readonly recent: Counts;
+  /** The writes since the name got its row. */
+  totalWrites: number;
+  /** The last note that was not empty. */
+  note: string;
+}
+
+interface Period {
+  readonly number: number;
+  readonly counts: Counts;
+}
+
+class Row {
+  /** Oldest first. Only those in which something happened. */
+  periods: Period[] = [];
+  totalWrites = 0;
+  note = "";
+
+  add(number: number, counts: Readonly<Counts>, kept: number): void {
+    const { periods } = this;
+    let at = periods.length;
+    while (at > 0 && periods[at - 1].number > number) at -= 1;
+    if (at > 0 && periods[at - 1].number === number) addCounts(periods[at - 1].counts, counts);
+    else periods.splice(at, 0, { number, counts: addCounts(noCounts(), counts) });
+    if (periods.length > kept) periods.shift();
+  }
+
+  take(other: Row, kept: number): void {
+    for (const { number, counts } of other.periods) this.add(number, counts, kept);
+    this.totalWrites += other.totalWrites;
+    this.note ||= other.note;
+  }
+
+  /** This and the next go from the end, so that they do not touch older periods. */
+  addTo(entry: Entry, first: number): void {
+    const { periods } = this;
+    for (let i = periods.length - 1; i >= 0 && periods[i].number >= first; i--) {
+      addCounts(entry.recent, periods[i].counts);
+    }
+    entry.totalWrites += this.totalWrites;
+    entry.note ||= this.note;
+  }
+
+  costSince(first: number): number {
+    const { periods } = this;
+    let cost = 0;
+    for (let i = periods.length - 1; i >= 0 && periods[i].number >= first; i--) {
+      cost += periods[i].counts.cost;
+    }
+    return cost;
+  }
+}
+
+export class Ledger {
+  readonly #rowsMax: number;
+  readonly #kept: number;
+  readonly #wider: (name: string) => string;
+  readonly #rows = new Map<string, Row>();
+  /** Its cost grows by that of the costliest row, each time that rows are given up. */
+  readonly #slack = new Row();
+
+  /**
+   * `kept`: how many periods can be asked for. `wider` names the row that takes the counts of
+   * another. Repeated, it must lead to a few names that it leaves as they are.
+   */
+  constructor(rowsMax: number, kept: number, wider: (name: string) => string) {
+    this.#rowsMax = rowsMax;
+    this.#kept = kept;
+    this.#wider = wider;
+  }
+
+  get size(): number {
+    return this.#rows.size;
+  }
+
+  add(name: string, period: number, counts: Readonly<Counts>, note = ""): void {
+    if (this.#rows.size >= this.#rowsMax && !this.#rows.has(name)) this.#makeRoom(period);
+    const row = rowIn(this.#rows, name);
+    row.add(period, counts, this.#kept);
+    row.totalWrites += counts.writes;
+    if (note !== "") row.note = note;
+  }
+
+  /**
+   * The rows with a cost since the period `first`, the costliest first. Beyond about `rowsMax`,
+   * they are added up under wider names. `slack`: the most cost that one name may have left to those.
+   */
+  read(first: number, rowsMax = Infinity): { entries: Entry[]; slack: number } {
+    const ranked = this.#ranked(first).filter(({ cost }) => cost > 0);
+    const own = Math.ceil(rowsMax * 3 / 4);
+    const rest = ranked.length > rowsMax ? ranked.slice(own) : [];
+    const names = ranked.slice(0, ranked.length - rest.length).map(({ name }) => name)
+      .concat(this.#widerNames(rest, rowsMax - own));
+    const sums = new Map<string, Entry>();
+    names.forEach((name, i) => {
+      const entry = sums.get(name) ?? { name, recent: noCounts(), totalWrites: 0, note: "" };
+      sums.set(name, entry);
+      ranked[i].row.addTo(entry, first);
+    });
+    const entries = [...sums.values()].sort((a, b) => b.recent.cost - a.recent.cost);
+    return { entries, slack: this.#slack.costSince(first) + (rest.at(0)?.cost ?? 0) };
+  }
+
+  #ranked(first: number): Ranked[] {
+    return Array.from(this.#rows, ([name, row]) => ({ name, row, cost: row.costSince(first) }))
+      .sort((a, b) => b.cost - a.cost);
+  }
+
+  /** Frees half of the rows. A smaller part would make this happen more often. */
+  #makeRoom(period: number): void {
+    const cheap = this.#ranked(period - this.#kept + 1).slice(this.#rowsMax >> 1);
+    this.#slack.add(period, { ...noCounts(), cost: cheap[0].cost }, this.#kept);
+    for (const { name } of cheap) this.#rows.delete(name);
+    this.#widerNames(cheap, this.#rowsMax >> 3)
+      .forEach((name, i) => rowIn(this.#rows, name).take(cheap[i].row, this.#kept));
+  }
+
+  /** A name for each row, wide enough that at most `rowsMax` differ. */
+  #widerNames(rows: readonly Ranked[], rowsMax: number): string[] {
+    let names = rows.map(({ name }) => this.#wider(name));
+    for (let distinct = new Set(names); distinct.size > rowsMax; distinct = new Set(names)) {
+      const wider = new Map(Array.from(distinct, (name) => [name, this.#wider(name)]));
+      if (names.every((name) => wider.get(name) === name)) break;
+      names = names.map((name) => wider.get(name) ?? name);
+    }
+    return names;
+  }
+}
+
+interface Ranked {
+  readonly name: string;
+  readonly row: Row;
+  readonly cost: number;
+}
+
+function rowIn(rows: Map<string, Row>, name: string): Row {
+  let row = rows.get(name);
+  if (row === undefined) rows.set(name, row = new Row());
+  return row;
+}
