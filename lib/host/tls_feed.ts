@@ -28,9 +28,11 @@ export function tlsAbove(socket: Socket, start: (below: Socket) => TLSSocket): T
   socket.setNoDelay(true);
   socket.on("data", (chunk) => feed.push(chunk));
   socket.on("end", () => feed.push(null));
-  socket.on("error", (error) => secure.destroy(error));
+  for (const below of [socket, feed]) below.on("error", (error) => secure.destroy(error));
   // After a normal end, the TLS socket may still have bytes that its reader has not taken.
   socket.on("close", () => socket.readableEnded || secure.destroy());
+  // Deno does not end the stream below TLS, and Java's client notices only the end of TCP.
+  secure.on("finish", () => feed.end());
   secure.on("close", () => socket.destroy());
   const follow = (): void => secure.isPaused() ? pauseReading(socket) : resumeReading(socket);
   secure.on("pause", follow).on("resume", follow);

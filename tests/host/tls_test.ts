@@ -18,6 +18,7 @@ import { cipherList, CredentialFiles, isDeno, refuseOldDeno } from "../../lib/ho
 import { HostHttp } from "../../lib/host/http.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
 import { RevocationProofs } from "../../lib/host/revocation_proofs.ts";
+import { LINGER } from "../../lib/host/socket_link.ts";
 import { TlsSecurity } from "../../lib/host/tls.ts";
 import { Purpose } from "../../lib/tls/certificate.ts";
 import { networkContract } from "../support/contracts/network.ts";
@@ -26,7 +27,7 @@ import { issue, revoke, seq, tlv } from "../support/pki/certificates.ts";
 import { ASCII_PASSWORD, pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { looseCertificates, looseForms } from "../support/pki/loose_forms.ts";
 import { PROTOCOLS, TlsProbe } from "../support/pki/tls_probe.ts";
-import { until } from "../support/until.ts";
+import { until, within } from "../support/until.ts";
 
 const HOST = "127.0.0.1";
 let dir = "";
@@ -218,6 +219,75 @@ describe("TLS links", () => {
     await until(() => ended === LINKS);
     assert.ok(mostAhead < SIZE / 2, `a sender was ${mostAhead} bytes ahead`);
   });
+
+  /** A link that was accepted, one that was dialled, and the TCP sockets of a relay between them. */
+  async function relayed(t) {
+    let accepted, toServer, toClient;
+    const at = await new Promise((done) => {
+      const listener = side().network.listen(
+        { host: HOST, port: 0 },
+        (one) => accepted = one,
+        done,
+      );
+      t.after(() => listener.close());
+    });
+    const relay = createTcpServer({ allowHalfOpen: true }, (socket) => {
+      [toClient, toServer] = [socket, connectTcp({ ...at, allowHalfOpen: true })];
+      toClient.on("error", () => {}).pipe(toServer, { end: false });
+      toServer.on("error", () => {}).pipe(toClient, { end: false });
+    });
+    await new Promise((done) => relay.listen(0, HOST, done));
+    const to = { host: HOST, port: relay.address().port };
+    const dialled = await new Promise((done) => caller().network.dial(to, 10_000, done));
+    await until(() => accepted !== undefined);
+    relay.close();
+    t.after(() => [accepted, dialled, toServer, toClient].forEach((one) => one.destroy()));
+    return { accepted: [accepted, toServer, dialled], dialled: [dialled, toClient, accepted] };
+  }
+
+  for (const who of ["accepted", "dialled"]) {
+    // Apache's Java client takes no notice of the end of TLS. It waits for that of TCP.
+    it(`that were ${who} end their TCP connection too, after their last byte`, async (t) => {
+      const [link, below, other] = (await relayed(t))[who];
+      const SIZE = 8 << 20;
+      let [got, isClosed] = [0, false];
+      link.attach({ bytes() {}, drained() {}, closed: () => isClosed = true });
+      other.attach({ bytes: ({ length }) => got += length, drained() {}, ended() {}, closed() {} });
+      link.write(new Uint8Array(SIZE));
+      link.end();
+      await until(() => below.readableEnded && got === SIZE);
+      assert.equal(isClosed, false, "it has ended only because it was cut");
+    });
+
+    it(`that were ${who} send all their bytes to a slow side that has ended first`, async (t) => {
+      const [link, below, other] = (await relayed(t))[who];
+      const SIZE = 16 << 20;
+      let [got, hasEnded] = [0, false];
+      const bytes = ({ length }) => {
+        got += length;
+        other.hold(true);
+        setImmediate(() => other.hold(false));
+      };
+      link.attach({ bytes() {}, drained() {}, ended: () => hasEnded = true, closed() {} });
+      other.attach({ bytes, drained() {}, closed() {} });
+      other.write(Uint8Array.of(1));
+      other.end();
+      await until(() => hasEnded);
+      link.write(new Uint8Array(SIZE));
+      link.end();
+      await until(() => below.readableEnded && got === SIZE);
+    });
+
+    for (const how of ["end", "destroy", "resetAndDestroy"]) {
+      it(`that were ${who} close when their TCP connection does, by ${how}`, async (t) => {
+        const [link, below] = (await relayed(t))[who];
+        let isClosed = false;
+        link.attach({ bytes() {}, drained() {}, closed: () => isClosed = true });
+        below[how]();
+        await within(until(() => isClosed), LINGER - 1000, () => "the link to close");
+      });
+    }
+  }
 
   it("begin with a hello that may arrive byte by byte", async () => {
     await listening(side(), async (port) => {
