@@ -139,7 +139,7 @@ export class Findings {
   end(time: number): Finding[] {
     const { members, paths } = this.#state;
     const links = [...this.#links.values()];
-    for (const link of links) link.end();
+    for (const link of links) link.finish();
     const terms = termsOf(links);
     // Each step can use the names that the other has found.
     for (let round = 0; round < 3; round++) {
@@ -154,7 +154,7 @@ export class Findings {
       (name, at) => this.fates.hasRefused(name, at),
     );
     const isLed = (at: number): boolean =>
-      links.some(({ serving, conn }) => serving < Infinity && conn.heard[conn.serverSide] > at);
+      links.some(({ serving, end }) => serving < Infinity && end.leaderHeard > at);
     changes.push(
       ...[...this.#hints.values()].filter(({ what, from, until }) =>
         !changes.some((change) => from <= change.until && until >= change.from) &&

@@ -8,11 +8,10 @@
 
 import { counterOf, epochOf, zxidOf } from "../../../base/ids.ts";
 import type { Members } from "../../members.ts";
-import { hasStalled, stallOf } from "../../packets/trouble.ts";
 import type { Clients } from "./clients.ts";
 import { counted, type Draft, FOREIGN_RESET, grouped, listed, span } from "./finding.ts";
 import type { Link } from "./link.ts";
-import { isClosedByLeader, tooLarge } from "./link_ends.ts";
+import { isClosedByLeader, tooLarge } from "./link_words.ts";
 
 /** The time in which one server leads. */
 export interface Term {
@@ -21,8 +20,6 @@ export interface Term {
   readonly links: readonly Link[];
 }
 
-/** A machine that is up acknowledges a FIN within this time. */
-const ANSWER_NS = 1e9;
 /** Connections that end within this time have ended together. */
 export const TOGETHER_NS = 1e9;
 /** Sessions time out after 20 ticks at most, usually 40 seconds. */
@@ -38,24 +35,16 @@ const CHECKS: Readonly<Record<string, string>> = {
   "reconfig": "that clients know the members that remain",
 };
 
-const closedAt = ({ conn }: Link): number => conn.flow.closeTime;
-const isAnswered = (link: Link): boolean => link.conn.flow.answerTime - closedAt(link) < ANSWER_NS;
-/** TCP repeats the last bytes or the FIN of one side. A packet that was captured twice comes sooner. */
-const isResending = ({ conn: { flow, heard } }: Link): boolean =>
-  flow.halves.some(({ resentTime }, side) => resentTime - heard[side] > ANSWER_NS / 2);
-
-/** When the first bytes were repeated that then stayed without acknowledgement; else Infinity. */
-const stalledAt = ({ conn }: Link): number =>
-  Math.min(...conn.flow.halves.map((half) => stallOf(half)?.from ?? Infinity));
+const closedAt = ({ end }: Link): number => end.closed;
+const isAnswered = ({ end }: Link): boolean => end.isAnswered;
+const isResending = ({ end }: Link): boolean => end.isResending;
+const stalledAt = ({ end }: Link): number => end.stalled ?? Infinity;
+const heardOf = ({ end }: Link): number[] => [end.leaderHeard, end.learnerHeard];
 
 /** The leader dropped a follower that still worked through its bytes. TCP held back newer ones. */
-function isBehind(link: Link): boolean {
-  const { conn: { flow, heard, clientSide, serverSide }, silenceMax } = link;
-  const { next, acked, isAckKnown } = flow.halves[serverSide];
-  return isClosedByLeader(link) && isAckKnown && ((next - acked) | 0) > 1 &&
-    heard[clientSide] - heard[serverSide] > silenceMax &&
-    !hasStalled(flow);
-}
+const isBehind = ({ end, silenceMax }: Link): boolean =>
+  end.closer === "leader" && end.hasBacklog && end.stalled === null &&
+  end.learnerHeard - end.leaderHeard > silenceMax;
 
 export function termsOf(links: readonly Link[]): Term[] {
   const served = links.filter((link) =>
@@ -192,14 +181,13 @@ function endingOf(
 ): Ending {
   const nameOf = ({ conn }: Link): string => members.nameOf(conn, conn.clientSide);
   const links = [...new Map(term.links.map((link) => [nameOf(link), link])).values()];
-  const lastBytes = Math.max(...term.links.map(({ conn }) => conn.heard[conn.serverSide]));
+  const lastBytes = Math.max(...term.links.map(({ end }) => end.leaderHeard));
   const heard = Math.min(until, Math.max(term.from, lastBytes));
   const endOf = (link: Link): number => Math.min(closedAt(link), until);
-  const isMute = (link: Link): boolean =>
-    endOf(link) - link.conn.heard[link.conn.clientSide] > link.silenceMax;
+  const isMute = (link: Link): boolean => endOf(link) - link.end.learnerHeard > link.silenceMax;
   // The leader went on talking to others long after nothing got through on this link.
   const isCutOff = (link: Link): boolean =>
-    heard - Math.max(stalledAt(link), ...link.conn.heard) > link.silenceMax;
+    heard - Math.max(stalledAt(link), ...heardOf(link)) > link.silenceMax;
   const last = links.filter((link) => closedAt(link) >= heard - link.silenceMax && !isCutOff(link));
   const waiting = last.filter((link) => endOf(link) - heard > link.silenceMax && !isBehind(link));
   const isOfOneLink = links.length === 1;
@@ -220,7 +208,7 @@ function endingOf(
   const isStalled = isReplaced && last.length > 0 &&
     last.every((link) => stalledAt(link) < until && stalledAt(link) > until - AFTERMATH_NS);
   if (isStalled || (isQuiet && last.some(isResending) && !last.some(isAnswered))) {
-    const cuts = last.map((link) => Math.min(stalledAt(link), ...link.conn.heard));
+    const cuts = last.map((link) => Math.min(stalledAt(link), ...heardOf(link)));
     const from = Math.max(term.from, ...cuts);
     const text = "was cut off: not even TCP got through between it and its followers";
     const guess = "the network failed, or a machine is down";
@@ -255,12 +243,12 @@ function endingOf(
   if (Math.max(voters - gone.length, staying.length + 1) * 2 <= voters) {
     const fateOf = (link: Link): string => {
       if (isCutOff(link)) return "was cut off from it";
-      if (link.conn.flow.isResetForeign) return "lost its connection to a reset";
+      if (link.end.isForeignReset) return "lost its connection to a reset";
       return isMute(link) ? "fell silent" : isBehind(link) ? "fell behind" : "left";
     };
     const who = gone.map((link) => `${nameOf(link)} ${fateOf(link)}`);
     const from = Math.max(
-      ...gone.map((link) => isMute(link) ? link.conn.heard[link.conn.clientSide] : endOf(link)),
+      ...gone.map((link) => isMute(link) ? link.end.learnerHeard : endOf(link)),
       term.from,
     );
     const reason = gone.length > 0 && gone.every(tooLarge) ? tooLarge(gone[0]) : null;
@@ -280,8 +268,7 @@ function endingOf(
     const text = `was replaced after ${nameOf(refuser)} left${more}`;
     return { ...advice, cause: "unknown", from, text };
   }
-  const [{ conn }] = staying;
-  const at = conn.flow.closeTime;
+  const [{ conn, end: { closed: at } }] = staying;
   const others = clients.closesAt(members.nameOf(conn, conn.serverSide), at);
   const isAll = others.length > 0 && others.every((time) => time - at < TOGETHER_NS);
   const times = [...staying.map(closedAt), ...isAll ? others : []];
@@ -289,7 +276,7 @@ function endingOf(
   const which = isAll
     ? "all captured connections to followers and clients"
     : `${counted(staying.length, "captured connection")} to followers`;
-  if (staying.some(({ conn }) => conn.flow.isResetForeign)) {
+  if (staying.some(({ end }) => end.isForeignReset)) {
     const { more, ...advice } = FOREIGN_RESET;
     const text = `lost ${which}; one was reset from its side${more}`;
     return { ...advice, cause: "unknown", from, text, isOfOneLink };

@@ -5,7 +5,7 @@ import type { Members } from "../../members.ts";
 import { type Draft, grouped, RECOVERY_NS, span } from "./finding.ts";
 import { termsOf, TOGETHER_NS } from "./leaders.ts";
 import type { Link } from "./link.ts";
-import { closerWords, whyLeft, whyNotSynced } from "./link_ends.ts";
+import { closerWords, whyLeft, whyNotSynced } from "./link_words.ts";
 import { MEMBER_SID_MAX } from "./voters.ts";
 
 /** A learner that syncs this often with one leader does more than restart. */
@@ -20,14 +20,14 @@ export function learnerFindings(
   // The link to an old leader may end long after the change.
   // Its late packets may even look like a new link, but they have the old epoch.
   const terms = changes.length === 0 ? [] : termsOf(all);
-  const isBroken = ({ serving, epoch, conn: { flow: { closeTime } } }: Link): boolean =>
+  const isBroken = ({ serving, epoch, end: { closed: closeTime } }: Link): boolean =>
     closeTime < Infinity &&
     !(serving < Infinity && terms.some((term) => term.epoch > epoch && term.from < serving)) &&
     !changes.some(({ from, until, isOver }) =>
       closeTime > from - TOGETHER_NS && (closeTime <= until || (isOver === true && serving < from))
     );
   // A sync may fail in any election. It matters if there is still no leader long after it.
-  const isLastTry = ({ conn: { flow: { closeTime } } }: Link): boolean =>
+  const isLastTry = ({ end: { closed: closeTime } }: Link): boolean =>
     changes.some(({ what, from, until, isOver }) =>
       what === "leader change" && isOver === false && closeTime > from &&
       until - closeTime > RECOVERY_NS
@@ -37,8 +37,8 @@ export function learnerFindings(
   const byLearner = grouped(ofMembers, ({ conn }) => members.nameOf(conn, conn.clientSide));
   return [...byLearner].flatMap(([name, links]): Draft[] => {
     const syncs = links.filter(({ hasSync }) => hasSync);
-    const failed = syncs.filter(({ serving, conn }) =>
-      serving === Infinity && conn.flow.closer !== null && conn.lost === 0
+    const failed = syncs.filter(({ serving, conn, end }) =>
+      serving === Infinity && end.closer !== null && conn.lost === 0
     );
     const repeated = [...grouped(syncs, ({ epoch }) => epoch).values()].find(({ length }) =>
       length >= REPEATS
@@ -49,9 +49,9 @@ export function learnerFindings(
     if (shown.length === 0) return [];
     const last = shown[shown.length - 1];
     const { conn, step } = last;
-    const { closeTime, firstTime, lastTime } = conn.flow;
+    const { closed: closeTime, began: firstTime, lastPacket: lastTime } = last.end;
     const sid = members.sidOf(conn, conn.clientSide);
-    const from = shown === left ? shown[0].conn.flow.closeTime : shown[0].conn.flow.firstTime;
+    const from = shown === left ? shown[0].end.closed : shown[0].end.began;
     const common = {
       severity: "warning",
       from,
@@ -70,7 +70,7 @@ export function learnerFindings(
     }
     if (shown === repeated) {
       const text = `${name} synced${often} with the same leader within ${span(firstTime - from)}`;
-      const ended = shown.findLast((link) => link.conn.flow.closer !== null) ?? last;
+      const ended = shown.findLast((link) => link.end.closer !== null) ?? last;
       const { more = "", ...advice } = whyLeft(ended);
       const end = more === "" ? "" : `; the last link ended${more.slice(1)}`;
       return [{ ...common, ...advice, what: "repeated sync", text: text + end }];

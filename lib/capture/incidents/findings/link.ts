@@ -5,6 +5,7 @@ import { PacketType } from "../../../txn/opcodes.ts";
 import type { Connection } from "../../connection.ts";
 import { i32, i64 } from "../../packets/bytes.ts";
 import type { Piece } from "../../packets/piece.ts";
+import { type LinkEnd, linkEndOf } from "./link_end.ts";
 import { Waits } from "./waits.ts";
 
 /** A leader pings twice a tick, and the usual tick has two seconds. */
@@ -47,9 +48,15 @@ export class Link {
   #firstPing = NaN;
   #pingCount = 0;
   #pingEvery = USUAL_PING_NS;
+  #end: LinkEnd | null = null;
 
   constructor(conn: Connection) {
     this.conn = conn;
+  }
+
+  /** Read it only when the capture is over. */
+  get end(): LinkEnd {
+    return this.#end ??= linkEndOf(this.conn);
   }
 
   /** A side that sends nothing for this long has missed several pings. */
@@ -107,7 +114,7 @@ export class Link {
   }
 
   /** Counts a proposal and a ping that still wait for their answers, unless the capture may lack that. */
-  end(): void {
+  finish(): void {
     const { lost, heard, clientSide } = this.conn;
     if (lost > 0) return;
     this.acks.add(this.#proposed, heard[clientSide], true);

@@ -100,11 +100,11 @@ export class Silences {
         check: "the leader's garbage collection, swap and disk, and the network to it",
       };
     });
-    const learners = links.flatMap(({ conn, pinged, silenceMax }): Draft[] => {
-      const from = Math.max(pinged, conn.heard[conn.clientSide]);
-      const until = conn.heard[conn.serverSide];
+    const learners = links.flatMap(({ conn, end, pinged, silenceMax }): Draft[] => {
+      const from = Math.max(pinged, end.learnerHeard);
+      const until = end.leaderHeard;
       const isSilent = conn.lost === 0 && until - from > Math.max(SILENCE_NS, silenceMax);
-      if (!isSilent || hasStalled(conn.flow)) return [];
+      if (!isSilent || end.stalled !== null) return [];
       const name = members.nameOf(conn, conn.clientSide);
       const text = `${name} did not answer its leader's pings for ${span(until - from)}`;
       const address = conn.client;
@@ -121,13 +121,11 @@ export class Silences {
 
 /** Finds leaders that go on pinging, but no longer commit what a follower has acknowledged. */
 export function stuckCommits(links: readonly Link[], members: Members): Draft[] {
-  const stuck = links.filter(({ conn, uncommitted }) =>
-    conn.lost === 0 && !hasStalled(conn.flow) &&
-    conn.heard[conn.serverSide] - uncommitted > SILENCE_NS
+  const stuck = links.filter(({ conn, end, uncommitted }) =>
+    conn.lost === 0 && end.stalled === null && end.leaderHeard - uncommitted > SILENCE_NS
   );
   return [...grouped(stuck, ({ conn }) => conn.server).values()].map(([link]): Draft => {
-    const { conn, uncommitted: from } = link;
-    const until = conn.heard[conn.serverSide];
+    const { conn, uncommitted: from, end: { leaderHeard: until } } = link;
     return {
       ...{ what: "no answer", cause: "commits", severity: "critical", from, until },
       address: conn.client,
@@ -158,19 +156,19 @@ function silentLeader(
   { from, until }: Silence,
   members: Members,
 ): string | null {
-  const open = links.filter(({ serving, conn }) => serving < until && conn.flow.closeTime >= until);
-  const isSilent = open.every(({ conn, silenceMax }) =>
-    conn.heard[conn.serverSide] <= from && until - from > silenceMax
+  const open = links.filter(({ serving, end }) => serving < until && end.closed >= until);
+  const isSilent = open.every(({ end, silenceMax }) =>
+    end.leaderHeard <= from && until - from > silenceMax
   );
-  const waiting = open.find(({ conn }) => conn.heard[conn.clientSide] >= from)?.conn;
+  const waiting = open.find(({ end }) => end.learnerHeard >= from)?.conn;
   return isSilent && waiting !== undefined ? members.nameOf(waiting, waiting.serverSide) : null;
 }
 
 /** A link that carries nothing any more, although nobody has closed it. */
-function deadLink({ conn, knowsPings, silenceMax }: Link, members: Members, end: number): Draft[] {
-  const { closer, lastTime: from } = conn.flow;
+function deadLink(link: Link, members: Members, end: number): Draft[] {
+  const { conn, knowsPings, silenceMax, end: { closer, stalled, lastPacket: from } } = link;
   const isDead = closer === null && knowsPings && end - from > Math.max(SILENCE_NS, silenceMax);
-  if (!isDead || hasStalled(conn.flow)) return [];
+  if (!isDead || stalled !== null) return [];
   const [learner, leader] = [conn.clientSide, conn.serverSide].map((side) =>
     members.nameOf(conn, side)
   );

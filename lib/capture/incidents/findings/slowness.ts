@@ -80,8 +80,8 @@ export class Slowness {
         address,
       });
     };
-    for (const { conn, acks, pings } of links) {
-      if (hasStalled(conn.flow)) continue;
+    for (const { conn, end, acks, pings } of links) {
+      if (end.stalled !== null) continue;
       const isDisk = pings.count > 0 && pings.worst === null;
       const guess = isDisk ? "its disk is slow, because it answers pings in time" : undefined;
       if (acks.worst !== null) tell("PROPOSAL to ACK", conn, conn.clientSide, acks, guess);

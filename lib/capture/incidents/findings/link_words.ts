@@ -1,7 +1,6 @@
 // Guesses why the link between a learner and its leader has ended, from what came just before.
 
 import { PacketType } from "../../../txn/opcodes.ts";
-import { hasStalled } from "../../packets/trouble.ts";
 import { AT_ONCE_NS } from "../fates/fate.ts";
 import { type Advice, FOREIGN_RESET, span } from "./finding.ts";
 import type { Link } from "./link.ts";
@@ -9,19 +8,19 @@ import type { Link } from "./link.ts";
 /** `more` is what else the capture shows. */
 type Reason = Advice & { readonly more?: string };
 
-export const isClosedByLeader = ({ conn }: Link): boolean => conn.flow.closer === conn.serverSide;
+export const isClosedByLeader = ({ end }: Link): boolean => end.closer === "leader";
 
 export function closerWords(link: Link): string {
   const isByLeader = isClosedByLeader(link);
-  return link.conn.flow.isResetForeign
+  return link.end.isForeignReset
     ? `the connection was reset from ${isByLeader ? "the leader's" : "its"} side`
     : `${isByLeader ? "the leader" : "it"} closed the connection`;
 }
 
 /** The receiver of a large packet has closed the connection at once. */
 export function tooLarge(link: Link): Reason | null {
-  const { large, conn } = link;
-  const isAtOnce = large !== null && conn.flow.closeTime - large.time < AT_ONCE_NS;
+  const { large, end } = link;
+  const isAtOnce = large !== null && end.closed - large.time < AT_ONCE_NS;
   if (!isAtOnce || large.isLearner !== isClosedByLeader(link)) return null;
   return {
     more: `, right after a packet of ${large.size} bytes`,
@@ -33,7 +32,7 @@ export function tooLarge(link: Link): Reason | null {
 export function whyNotSynced(link: Link): Reason {
   const { step, epoch, acceptedEpoch } = link;
   const isByLeader = isClosedByLeader(link);
-  if (link.conn.flow.isResetForeign) return FOREIGN_RESET;
+  if (link.end.isForeignReset) return FOREIGN_RESET;
   if (step === PacketType.LEADERINFO && acceptedEpoch > epoch) {
     return {
       more: `, with epoch ${epoch}, but the learner had accepted epoch ${acceptedEpoch}`,
@@ -61,18 +60,18 @@ export function whyNotSynced(link: Link): Reason {
       check: "the leader's log, and leader.maxConcurrentSnapSyncs",
     };
   }
-  if (hasStalled(link.conn.flow)) return whyLeft(link);
+  if (link.end.stalled !== null) return whyLeft(link);
   const late = "the sync takes longer than initLimit, because the data is large or the link or " +
     "the learner's disk is slow";
   const limit = "initLimit and tickTime, against the size of a snapshot";
-  if (isByLeader && link.conn.flow.closeTime - link.conn.flow.firstTime < AT_ONCE_NS) {
+  if (isByLeader && link.end.closed - link.end.began < AT_ONCE_NS) {
     return {
       guess: "the leader ended or gave up, or wants to sync this learner in another way",
       check: "the leader's log",
     };
   }
   if (isByLeader) return { guess: late, check: limit };
-  const isQuick = link.conn.flow.closeTime - link.conn.heard[link.conn.serverSide] < AT_ONCE_NS;
+  const isQuick = link.end.closed - link.end.leaderHeard < AT_ONCE_NS;
   return tooLarge(link) ?? {
     guess: isQuick
       ? "the learner cannot take the data: its disk or heap is full, or a znode exceeds its " +
@@ -83,15 +82,15 @@ export function whyNotSynced(link: Link): Reason {
 }
 
 export function whyLeft(link: Link): Reason {
-  const { conn: { flow, heard, clientSide, serverSide }, silenceMax, pinged } = link;
+  const { end, silenceMax, pinged } = link;
   const pauses = "its garbage collection, swap and fsync times, against syncLimit";
   const isByLeader = isClosedByLeader(link);
-  if (flow.isResetForeign) return FOREIGN_RESET;
-  if (hasStalled(flow)) {
+  if (end.isForeignReset) return FOREIGN_RESET;
+  if (end.stalled !== null) {
     const guess = "the network failed, because TCP had to repeat the same bytes before";
     return { guess, check: "the network between it and the leader" };
   }
-  const silence = flow.closeTime - heard[isByLeader ? clientSide : serverSide];
+  const silence = end.closed - (isByLeader ? end.learnerHeard : end.leaderHeard);
   if (silence > silenceMax && silence < Infinity) {
     return {
       more: `, after ${span(silence)} without a packet of the other`,
@@ -99,8 +98,8 @@ export function whyLeft(link: Link): Reason {
       check: pauses,
     };
   }
-  const waited = flow.closeTime - link.proposed;
-  if (isByLeader && waited > AT_ONCE_NS && !(flow.closeTime - pinged > silenceMax)) {
+  const waited = end.closed - link.proposed;
+  if (isByLeader && waited > AT_ONCE_NS && !(end.closed - pinged > silenceMax)) {
     return {
       more: `, when a proposal had waited ${span(waited)} for its ACK`,
       guess: "the learner's disk is slow or hangs, because it still answered pings",
