@@ -159,7 +159,7 @@ function ofMessages(conn: Connection): Verdict | null {
   if (conn.loginRefused !== null) return { name: "login failed", time: conn.loginRefused };
   const [asked, answer] = [openingOf(conn, clientSide), openingOf(conn, serverSide)];
   if (answer !== null && answer.speech !== "unknown" && answer.speech !== asked?.speech) {
-    return { name: "foreign answer", time, detail: answer.text };
+    return { name: "foreign answer", time, detail: answer.speech };
   }
   // What the capture lacks may be the reason for the end.
   if (conn.lost > 0 || client.debt + server.debt > 0) return null;

@@ -11,8 +11,8 @@ export type Speech = Protocol | "proxy" | "ssh" | "kafka";
 
 export interface Opening {
   readonly speech: Speech;
-  /** For people: "a TLS handshake". */
-  readonly text: string;
+  /** The first bytes of an unknown speech, in hex. Null for text, which may be a password. */
+  readonly start: string | null;
 }
 
 const TEXTS: Readonly<Record<Exclude<Speech, "unknown">, string>> = {
@@ -43,11 +43,16 @@ export function openingOf(conn: Connection, side: Side): Opening | null {
   if (bytes === null) return null;
   const isDialler = side === conn.clientSide;
   const speech = foreignSpeech(bytes) ?? (isDialler ? diallerSpeech(conn, bytes) : "unknown");
-  if (speech !== "unknown") return { speech, text: TEXTS[speech] };
-  // Text is not shown, because it may be a password for another program.
+  if (speech !== "unknown") return { speech, start: null };
   const isText = bytes.every((byte) => byte < 0x7f && (byte >= 0x20 || byte === 10 || byte === 13));
   const start = Buffer.from(bytes.subarray(0, SHOWN_BYTES)).toString("hex");
-  return { speech, text: isText ? "a text that is no known command" : `the bytes ${start}` };
+  return { speech, start: isText ? null : start };
+}
+
+/** For people: "a four-letter word". */
+export function openingWords({ speech, start }: Opening): string {
+  if (speech !== "unknown") return TEXTS[speech];
+  return start === null ? "a text that is no known command" : `the bytes ${start}`;
 }
 
 function foreignSpeech(bytes: Uint8Array): Speech | null {

@@ -17,6 +17,8 @@ interface Cause extends Advice {
   readonly cause: string;
   /** What follows the words "closed N connections". */
   readonly more: string;
+  /** The times in those words. Findings with the same cause and the same times are joined. */
+  readonly times?: readonly number[];
 }
 
 export function closeFindings(all: readonly Fate[], facts: Facts): Draft[] {
@@ -35,8 +37,10 @@ export function closeFindings(all: readonly Fate[], facts: Facts): Draft[] {
   );
   const alike = grouped(
     judged,
-    ({ fates: [{ server, isOfServer }], cause, more }) =>
-      `${facts.ports.purposeOf(server)} ${isOfServer || cause === "forgotten"} ${cause} ${more}`,
+    ({ fates: [{ server, isOfServer }], cause, times = [] }) =>
+      `${facts.ports.purposeOf(server)} ${isOfServer || cause === "forgotten"} ${cause} ${
+        times.map(span)
+      }`,
   );
   return [...alike.values()].map((groups) => {
     const fates = groups.flatMap((one) => one.fates).sort((a, b) => a.time - b.time);
@@ -94,6 +98,7 @@ function signOf(fate: Fate, alike: readonly Fate[], { ports }: Facts): Sign {
 }
 
 const idleOf = ({ time, heard }: Fate): number => time - heard;
+const silenceOf = ({ time, clientHeard }: Fate): number => time - clientHeard;
 const ageOf = ({ time, opened }: Fate): number => time - opened;
 
 /** Whether a timer may have closed these connections. */
@@ -103,12 +108,19 @@ function isEven(fates: readonly Fate[], measure: (fate: Fate) => number): boolea
     times[times.length - 1] <= TIMER_SPREAD * times[0];
 }
 
-const usual = (fates: readonly Fate[], measure: (fate: Fate) => number): string => {
+/** The least and the most of these times, or twice the middle one if they are about equal. */
+function rangeOf(fates: readonly Fate[], measure: (fate: Fate) => number): number[] {
   const times = fates.map(measure).filter(Number.isFinite).sort((a, b) => a - b);
-  const [least, most] = [times[0], times[times.length - 1]];
-  if (most > TIMER_SPREAD * least) return `${span(least)} to ${span(most)}`;
-  return `${times.length > 1 ? "about " : ""}${span(times[times.length >> 1])}`;
-};
+  const [least, most, middle] = [times[0], times[times.length - 1], times[times.length >> 1]];
+  if (most > TIMER_SPREAD * least) return [least, most];
+  return times.length > 1 ? [middle, middle] : [middle];
+}
+
+function usual(fates: readonly Fate[], measure: (fate: Fate) => number): string {
+  const [least, most] = rangeOf(fates, measure);
+  if (most === undefined) return span(least);
+  return least === most ? `about ${span(least)}` : `${span(least)} to ${span(most)}`;
+}
 
 const TIMEOUTS = "the timeouts of balancers, proxies and firewalls on the way";
 
@@ -140,9 +152,10 @@ function causeOf(sign: Sign, fates: readonly Fate[]): Cause {
     case "silent":
       return {
         cause: "silent client",
-        more: `, after the client had sent nothing new for ${
-          usual(fates, ({ time, clientHeard }) => time - clientHeard)
-        }${loweredWords(fates[0])}`,
+        times: [...rangeOf(fates, silenceOf), ...changedTimeout(fates[0])],
+        more: `, after the client had sent nothing new for ${usual(fates, silenceOf)}${
+          loweredWords(fates[0])
+        }`,
         guess: "the client was paused or cut off and its session timed out, or a proxy has an " +
           "idle timeout",
         check: "the client's garbage collection, and its session timeout",
@@ -161,15 +174,19 @@ function causeOf(sign: Sign, fates: readonly Fate[]): Cause {
   }
 }
 
-function loweredWords({ tally }: Fate): string {
+/** The timeout that the client asked for and the one that it got, if they differ. */
+function changedTimeout({ tally }: Fate): number[] {
   const [asked, granted] = [tally?.askedTimeoutMs ?? 0, tally?.timeoutMs ?? Infinity];
-  if (asked > 0 && asked < granted && granted < Infinity) {
-    return `; it had asked for a timeout of ${span(asked * 1e6)}, and got ${span(granted * 1e6)}`;
-  }
-  if (asked <= granted) return "";
-  return `; maxSessionTimeout had cut its timeout from ${span(asked * 1e6)} to ${
-    span(granted * 1e6)
-  }`;
+  const isRaised = asked > 0 && asked < granted && granted < Infinity;
+  return isRaised || asked > granted ? [asked * 1e6, granted * 1e6] : [];
+}
+
+function loweredWords(fate: Fate): string {
+  const [asked, granted] = changedTimeout(fate);
+  if (asked === undefined) return "";
+  return asked < granted
+    ? `; it had asked for a timeout of ${span(asked)}, and got ${span(granted)}`
+    : `; maxSessionTimeout had cut its timeout from ${span(asked)} to ${span(granted)}`;
 }
 
 function otherCause(fates: readonly Fate[]): Cause {
@@ -179,6 +196,7 @@ function otherCause(fates: readonly Fate[]): Cause {
     const isAgeToo = isEven(fates, ageOf) ? ", or a limit on their age" : "";
     return {
       cause: "idle",
+      times: rangeOf(fates, idleOf),
       more: `, each after ${usual(fates, idleOf)} without any bytes${sessions}`,
       guess: `a balancer or proxy has an idle timeout that is shorter than the time between two ` +
         `pings${isAgeToo}`,
@@ -188,17 +206,19 @@ function otherCause(fates: readonly Fate[]): Cause {
   if (isEven(fates, ageOf)) {
     return {
       cause: "age",
+      times: rangeOf(fates, ageOf),
       more: `, each when it was ${usual(fates, ageOf)} old${sessions}`,
       guess: "a balancer or proxy limits the age of connections",
       check: TIMEOUTS,
     };
   }
-  const idle = fates.every((fate) => idleOf(fate) >= TIMER_MIN_NS && idleOf(fate) < Infinity)
-    ? `, after ${usual(fates, idleOf)} without any bytes`
-    : "";
+  const isIdle = fates.every((fate) => idleOf(fate) >= TIMER_MIN_NS && idleOf(fate) < Infinity);
+  const idle = isIdle ? `, after ${usual(fates, idleOf)} without any bytes` : "";
+  const times = isIdle ? rangeOf(fates, idleOf) : [];
   return isOfServer
     ? {
       cause: "by the server",
+      times,
       more: idle,
       guess: "the server ended or lost its leader, the session expired or moved, the server " +
         "rejected a request, or a proxy closed it",
@@ -206,6 +226,7 @@ function otherCause(fates: readonly Fate[]): Cause {
     }
     : {
       cause: "by the client",
+      times,
       more: idle + sessions,
       guess: "the client was paused, got no reply in time, or rejected one; or a proxy closed it",
       check: "the client's log at that time",

@@ -10,11 +10,12 @@ import { LONG_SEARCH_NS } from "../elections.ts";
 import { Clients } from "./clients.ts";
 import { Divergence } from "./divergence.ts";
 import { Fates } from "./fates.ts";
-import { added, type Draft, FOREIGN_RESET, listed, span } from "./finding.ts";
+import { added, type Draft, listed, span } from "./finding.ts";
 import { Herds } from "./herds.ts";
 import { leaderFindings, nameLeader, rivalFindings, termsOf } from "./leaders.ts";
 import { learnerFindings } from "./learners.ts";
 import { Link } from "./link.ts";
+import type { HasEnded } from "./link_words.ts";
 import { Locks } from "./locks.ts";
 import { Replies } from "./replies.ts";
 import { Silences, stuckCommits } from "./silences.ts";
@@ -108,7 +109,15 @@ export class Findings {
     }, in round ${round}`;
     const guess = "too few voters are up, or they cannot reach each other";
     const check = "which members run, their election ports, and their server.N lines";
-    this.#hint({ what: "no leader", severity: "critical", from, until, text, guess, check });
+    this.#hint(`round ${round} ${from}`, {
+      what: "no leader",
+      severity: "critical",
+      from,
+      until,
+      text,
+      guess,
+      check,
+    });
   }
 
   /** A client's write was answered with a zxid of this epoch. */
@@ -117,7 +126,7 @@ export class Findings {
       const from = this.#answered;
       const text = `no write was answered for ${span(time - from)}; ` +
         `by then a leader had begun epoch ${epoch}, and no cause was found`;
-      this.#hint({
+      this.#hint(`epoch ${epoch}`, {
         what: "leader change",
         cause: "unknown",
         severity: "critical",
@@ -132,8 +141,8 @@ export class Findings {
     this.#answered = time;
   }
 
-  #hint(draft: Draft): void {
-    added(this.#hints, draft.text, draft, () => 0);
+  #hint(key: string, draft: Draft): void {
+    added(this.#hints, key, draft, () => 0);
   }
 
   end(time: number): Finding[] {
@@ -146,13 +155,8 @@ export class Findings {
       for (const term of terms) nameLeader(term, members);
       members.conclude(terms.at(0)?.from ?? Infinity);
     }
-    const changes = leaderFindings(
-      terms,
-      members,
-      this.clients,
-      time,
-      (name, at) => this.fates.hasRefused(name, at),
-    );
+    const hasEnded: HasEnded = (name, at) => this.fates.hasRefused(name, at);
+    const changes = leaderFindings(terms, members, this.clients, time, hasEnded);
     const isLed = (at: number): boolean =>
       links.some(({ serving, end }) => serving < Infinity && end.leaderHeard > at);
     changes.push(
@@ -161,8 +165,8 @@ export class Findings {
         !(what === "no leader" && isLed(from))
       ),
     );
-    const ofMembers = [...changes, ...learnerFindings(links, changes, members)]
-      .map((draft) => this.#withVotes(this.#withRefusals(draft)));
+    const ofMembers = [...changes, ...learnerFindings(links, changes, members, hasEnded)]
+      .map((draft) => this.#withVotes(draft));
     const ofFates = this.fates.findings(ofMembers, (fate) => this.clients.explains(fate));
     const isElection = ({ from, until }: Draft): boolean =>
       changes.some((one) => one.what === "leader change" && from >= one.from && until <= one.until);
@@ -195,20 +199,6 @@ export class Findings {
     const isOpen = draft.what === "leader change" && draft.isOver !== true;
     if (!isOpen || elected === null || elected.time < draft.from) return draft;
     return { ...draft, text: `${draft.text}, but the votes chose server.${elected.leader}` };
-  }
-
-  /** A server that closes its connections and then refuses new ones has ended. */
-  #withRefusals(draft: Draft): Draft {
-    const { subjects = [], from, cause, what } = draft;
-    const hasClosed = cause === "ended" || what === "follower left";
-    const isForeign = draft.guess === FOREIGN_RESET.guess;
-    if (!hasClosed || isForeign || !this.fates.hasRefused(subjects[0], from)) return draft;
-    const guess = "its process ended, because its ports then refused connections";
-    return {
-      ...draft,
-      guess,
-      check: "the end of its log, dmesg for a lack of memory, and its disk",
-    };
   }
 }
 

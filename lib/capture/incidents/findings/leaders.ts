@@ -11,7 +11,7 @@ import type { Members } from "../../members.ts";
 import type { Clients } from "./clients.ts";
 import { counted, type Draft, FOREIGN_RESET, grouped, listed, span } from "./finding.ts";
 import type { Link } from "./link.ts";
-import { isClosedByLeader, tooLarge } from "./link_words.ts";
+import { type HasEnded, isClosedByLeader, PROCESS_ENDED, tooLarge } from "./link_words.ts";
 
 /** The time in which one server leads. */
 export interface Term {
@@ -71,7 +71,7 @@ export function leaderFindings(
   members: Members,
   clients: Clients,
   end: number,
-  hasEnded: (name: string, time: number) => boolean,
+  hasEnded: HasEnded,
 ): Draft[] {
   const leaderOf = ({ links: [{ conn }] }: Term): string => members.nameOf(conn, conn.serverSide);
   return terms.flatMap((term, i): Draft[] => {
@@ -104,6 +104,7 @@ export function leaderFindings(
       isOver: next !== undefined,
       check: ending.check ?? CHECKS[ending.cause ?? ""] ?? "the logs of the members at that time",
       text: [`leader ${leaderOf(term)} ${ending.text}`, ...sequel].join("; "),
+      ...ending.cause === "ended" && hasEnded(leaderOf(term), from) ? PROCESS_ENDED : {},
     }];
   });
 }

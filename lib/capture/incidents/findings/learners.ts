@@ -5,7 +5,7 @@ import type { Members } from "../../members.ts";
 import { type Draft, grouped, RECOVERY_NS, span } from "./finding.ts";
 import { termsOf, TOGETHER_NS } from "./leaders.ts";
 import type { Link } from "./link.ts";
-import { closerWords, whyLeft, whyNotSynced } from "./link_words.ts";
+import { closerWords, type HasEnded, PROCESS_ENDED, whyLeft, whyNotSynced } from "./link_words.ts";
 import { MEMBER_SID_MAX } from "./voters.ts";
 
 /** A learner that syncs this often with one leader does more than restart. */
@@ -16,6 +16,7 @@ export function learnerFindings(
   all: readonly Link[],
   changes: readonly Draft[],
   members: Members,
+  hasEnded: HasEnded,
 ): Draft[] {
   // The link to an old leader may end long after the change.
   // Its late packets may even look like a new link, but they have the old epoch.
@@ -84,6 +85,7 @@ export function learnerFindings(
     return [{
       ...common,
       ...advice,
+      ...!last.end.isForeignReset && hasEnded(name, from) ? PROCESS_ENDED : {},
       what: "follower left",
       subjects: [name],
       text: `${name} stopped ${role}${often}: ${closed}${more}${after}`,

@@ -8,6 +8,14 @@ import type { Link } from "./link.ts";
 /** `more` is what else the capture shows. */
 type Reason = Advice & { readonly more?: string };
 
+/** A server that closes its connections at this time and then refuses new ones has ended. */
+export type HasEnded = (name: string, time: number) => boolean;
+
+export const PROCESS_ENDED: Advice = {
+  guess: "its process ended, because its ports then refused connections",
+  check: "the end of its log, dmesg for a lack of memory, and its disk",
+};
+
 export const isClosedByLeader = ({ end }: Link): boolean => end.closer === "leader";
 
 export function closerWords(link: Link): string {

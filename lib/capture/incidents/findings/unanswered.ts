@@ -5,12 +5,14 @@ import { hex } from "../../../base/ids.ts";
 import { hostOf } from "../../members.ts";
 import type { Protocol } from "../../message.ts";
 import { AT_ONCE_NS, type Fate, type FateName } from "../fates/fate.ts";
-import type { Speech } from "../fates/opening.ts";
+import { openingWords, type Speech } from "../fates/opening.ts";
 import { connectionWords, countOf, type Facts, placeOf, portWords } from "./fate_words.ts";
 import { type Advice, counted, type Draft, grouped, listed } from "./finding.ts";
 
-/** A finding without its place. Those with equal advice are joined. */
+/** A finding without its place. Those with equal codes are joined. */
 interface Judgement extends Advice, Pick<Draft, "what" | "cause"> {
+  /** The codes and numbers, besides `what` and `cause`, from which its words are made. */
+  readonly codes: readonly unknown[];
   /** `port` and `connections` are words for all the joined fates. */
   text(port: string, connections: string): string;
 }
@@ -41,13 +43,12 @@ export function unansweredFindings(all: readonly Fate[], facts: Facts): Draft[] 
   });
   const alike = grouped(
     judged,
-    ({ fates: [{ server }], judgement: { text, guess } }) =>
-      `${ports.purposeOf(server)} ${text("", "")} ${guess}`,
+    ({ fates: [{ server }], judgement }) => `${ports.purposeOf(server)} ${keyOf(judgement)}`,
   );
   return [...alike.values()].map((groups) => {
     const fates = groups.flatMap((one) => one.fates).sort((a, b) => a.time - b.time);
     const [{ name, server }] = fates;
-    const { text, ...judgement } = groups[0].judgement;
+    const { text, codes: _, ...judgement } = groups[0].judgement;
     return {
       ...placeOf(fates),
       ...judgement,
@@ -61,6 +62,8 @@ export function unansweredFindings(all: readonly Fate[], facts: Facts): Draft[] 
   });
 }
 
+const keyOf = ({ what, cause, codes }: Judgement): string => [what, cause, ...codes].join();
+
 /** For equal fates of one host at one port. */
 function judge(fates: readonly Fate[], facts: Facts): Judgement | null {
   const fate = fates.findLast(({ opening }) => opening !== null) ?? fates[0];
@@ -71,6 +74,7 @@ function judge(fates: readonly Fate[], facts: Facts): Judgement | null {
     return {
       what: "login failed",
       cause: "member",
+      codes: [],
       text: (port, connections) => `${port} refused the SASL login of ${connections}`,
       guess: "the members have different passwords or principals, or fips-mode forbids DIGEST-MD5",
       check: "QuorumLearner in the dialler's JAAS file, and QuorumServer in the other's",
@@ -80,6 +84,7 @@ function judge(fates: readonly Fate[], facts: Facts): Judgement | null {
     return {
       what: "closed before a reply",
       cause: name,
+      codes: [],
       text: (port, connections) => `${port} closed ${connections} that had sent nothing`,
       guess: "a check or a scanner leaves them open, or the dialler is paused or cut off",
       check: "what runs on that host; at an election port, each one blocks the other members",
@@ -87,7 +92,7 @@ function judge(fates: readonly Fate[], facts: Facts): Judgement | null {
   }
   const own: unknown[] = purpose === "client" ? ["client", "words"] : [purpose];
   if (name === "foreign answer" || (opening && purpose && !own.includes(opening.speech))) {
-    return wrongProtocol(fate, purpose, name === "foreign answer" ? detail : null, facts);
+    return wrongProtocol(fate, purpose, name === "foreign answer" ? detail as Speech : null, facts);
   }
   if (purpose === "election" && countOf(fates) < ELECTION_CLOSES_MIN) return null;
   if (facts.ports.isOfMember(server)) return unansweredMember(fate, purpose === "election");
@@ -131,12 +136,14 @@ const SWAPPED: Advice = {
 function wrongProtocol(
   fate: Fate,
   purpose: Protocol | null,
-  answer: string | null,
+  answer: Speech | null,
   { ports }: Facts,
 ): Judgement {
-  const { speech = "unknown", text: asked = "nothing" } = fate.opening ?? {};
+  const { opening } = fate;
+  const speech = opening?.speech ?? "unknown";
+  const asked = opening === null ? "nothing" : openingWords(opening);
   const isOfMember = ports.isOfMember(fate.server);
-  const wantsTls = answer === "TLS" || purpose === "tls" ||
+  const wantsTls = answer === "tls" || purpose === "tls" ||
     ports.at(fate.server).protocol === "tls";
   const settings = isOfMember
     ? "sslQuorum and portUnification on both members"
@@ -155,9 +162,12 @@ function wrongProtocol(
     ...advice,
     what: "wrong protocol",
     cause: speech,
+    codes: [opening === null, opening?.start, answer, wantsTls && isOurs],
     text: (port, connections) =>
       `${connections} began with ${asked} at ${port}, which ` +
-      (answer === null ? "did not reply" : `answered in ${answer}`),
+      (answer === null
+        ? "did not reply"
+        : `answered in ${openingWords({ speech: answer, start: null })}`),
   };
 }
 
@@ -186,6 +196,7 @@ function failedHandshake({ isOfServer, detail }: Fate, purpose: Protocol | null)
   return {
     what: "TLS failed",
     cause: detail || null,
+    codes: [isOfServer],
     text: (port, connections) =>
       `the TLS handshake of ${least}${connections} at ${port} failed: ${who} ${how}`,
     guess: ALERTS.find(([alert]) => alert.test(detail))?.[1] ?? distrust,
@@ -203,6 +214,7 @@ function unansweredMember(fate: Fate, isElection: boolean): Judgement {
   return {
     what: "closed before a reply",
     cause: "member",
+    codes: [fate.isOfServer],
     // A close after the greeting alone is ordinary there, and is not counted.
     text: (port, connections) =>
       closedWords(fate)(port, (isElection ? "at least " : "") + connections),
@@ -218,10 +230,11 @@ function unansweredClient(fates: readonly Fate[], fate: Fate, { ports }: Facts):
   const [{ time: from }, { time: until }] = [fates[0], fates[fates.length - 1]];
   const port = ports.at(server);
   const closed = closedWords(fate);
-  const judgement = (cause: string, more: string, advice: Advice): Judgement => ({
+  const judgement = (cause: string, codes: unknown[], more: string, advice: Advice): Judgement => ({
     ...advice,
     what: "closed before a reply",
     cause,
+    codes: [fate.isOfServer, ...codes],
     text: (...words) => closed(...words) + more,
   });
   const ahead = fates.find(({ tally, time }) =>
@@ -230,7 +243,7 @@ function unansweredClient(fates: readonly Fate[], fate: Fate, { ports }: Facts):
   if (ahead !== undefined) {
     const more = `; the client had seen zxid ${hex(ahead)}, but the server's replies reached ` +
       `only ${hex(port.zxid)}`;
-    return judgement("zxid", more, {
+    return judgement("zxid", [ahead, port.zxid], more, {
       guess: "the server is behind the client: it has lost its data, or is of another ensemble",
       check: "the server's dataDir and its history; a new session of that client would work",
     });
@@ -246,7 +259,7 @@ function unansweredClient(fates: readonly Fate[], fate: Fate, { ports }: Facts):
   if (isServing && (isUnread || held >= HELD_MANY)) {
     const more = `; that host held ${counted(held, "connection")} there, of ${stays.length} in all`;
     const limit = held > 0 ? "the host has reached maxClientCnxns, or " : "";
-    return judgement("limit", more, {
+    return judgement("limit", [held, stays.length], more, {
       guess: `${limit}the server has reached maxCnxns; or a proxy refuses them`,
       check: held > 0
         ? "maxClientCnxns (60 by default), and whether the client leaks connections or is behind NAT"
@@ -255,10 +268,11 @@ function unansweredClient(fates: readonly Fate[], fate: Fate, { ports }: Facts):
   }
   const seen = fate.tally?.zxidSeen ?? 0n;
   const speech = opening?.speech;
+  const isPlainAtTls = port.protocol === "tls" && speech !== "tls";
+  const unknownPort = port.protocol !== null ? null : speech === "tls" ? "plain" : "tls";
+  const codes = [isPlainAtTls, isServing, seen, speech === "words", isUnread, unknownPort];
   const causes = [
-    ...port.protocol === "tls" && speech !== "tls"
-      ? ["the port serves TLS, and this client is plain"]
-      : [],
+    ...isPlainAtTls ? ["the port serves TLS, and this client is plain"] : [],
     ...isServing
       ? []
       : ["the server has no quorum, is still starting, or leads with leaderServes=no"],
@@ -267,10 +281,10 @@ function unansweredClient(fates: readonly Fate[], fate: Fate, { ports }: Facts):
     ...speech === "words" ? ["the script closed its side too early, or the word is disabled"] : [],
     ...isUnread ? ["the server has reached maxClientCnxns or maxCnxns"] : [],
     ...isServing ? [] : ["a balancer has no server behind this port"],
-    ...port.protocol === null && speech !== "tls" ? ["the port expects TLS"] : [],
-    ...port.protocol === null && speech === "tls" ? ["the port is plain"] : [],
+    ...unknownPort === "tls" ? ["the port expects TLS"] : [],
+    ...unknownPort === "plain" ? ["the port is plain"] : [],
   ];
-  return judgement("unknown", isServing ? ", while it served others" : "", {
+  return judgement("unknown", codes, isServing ? ", while it served others" : "", {
     guess: listed(causes, "; ", "; or ", Infinity),
     check: `the answer to srvr, and the server's log${
       isServing ? "; connection_throttle_tokens" : ""
