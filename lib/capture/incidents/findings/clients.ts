@@ -235,13 +235,7 @@ export class Clients {
     return [0, 1].some((earlier) => this.#expirySeconds.has(Math.floor(time / SHORT_NS) - earlier));
   }
 
-  /** Servers refuse all clients during `changes` of the leader. */
-  findings(changes: readonly Draft[]): Draft[] {
-    const isExplained = ({ cause, from, until }: Draft): boolean =>
-      cause === "was refused" &&
-      changes.some((change) =>
-        from >= change.from - SHORT_NS && until <= change.until + LOOP_GAP_NS
-      );
+  findings(): Draft[] {
     const series = [...this.#series.values()].filter(({ count, least }) => count >= least)
       .map(({ from, until, count, draft }): Draft => ({
         ...draft(count, until - from),
@@ -251,7 +245,7 @@ export class Clients {
       }));
     return [
       ...this.#expiries(),
-      ...series.filter((one) => !isExplained(one)),
+      ...series,
       ...this.#busiest("writes"),
       ...this.#busiest("reads"),
     ];

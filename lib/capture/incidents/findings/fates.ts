@@ -4,11 +4,11 @@
 import type { Connection } from "../../connection.ts";
 import { hostOf, type Members } from "../../members.ts";
 import type { Protocol } from "../../message.ts";
-import { AT_ONCE_NS, type Fate, type FateName, fateOf } from "../fates/fate.ts";
+import { type Fate, type FateName, fateOf } from "../fates/fate.ts";
 import { portOf, Ports } from "../fates/ports.ts";
 import { closeFindings } from "./closes.ts";
 import { deliveryFindings, Losses } from "./delivery.ts";
-import { added, type Draft, RECOVERY_NS } from "./finding.ts";
+import { added, type Draft, type IsExplained, RECOVERY_NS, type Sign } from "./finding.ts";
 import { Probes } from "./probes.ts";
 import { unansweredFindings } from "./unanswered.ts";
 import { unreachedFindings } from "./unreached.ts";
@@ -20,14 +20,6 @@ const KEPT_MAX = 50_000;
 const HOSTS_MAX = 64;
 /** Lower ports belong to other services. */
 const PORT_MIN = 1024;
-
-/** What any election does to connections. */
-const OF_ELECTIONS: readonly FateName[] = [
-  "closed before a reply",
-  "closed by the server",
-  "closed by the client",
-];
-const OF_CUTS: readonly FateName[] = ["not acknowledged", "never answered", "not accepted"];
 
 export class Fates {
   readonly ports: Ports;
@@ -88,13 +80,10 @@ export class Fates {
     );
   }
 
-  /** `others`: the findings that may explain fates. `isTold`: those of clients do. */
-  findings(others: readonly Draft[], isTold: (fate: Fate) => boolean): Draft[] {
-    const causes = others.filter(({ what, subjects }) =>
-      subjects !== undefined || what === "leader change"
-    );
+  /** `isTold`: the fate is ordinary for its client, or part of a finding about that. */
+  findings(isExplained: IsExplained, isTold: (fate: Fate) => boolean): Draft[] {
     const left = this.#all()
-      .filter((fate) => !isTold(fate) && !causes.some((cause) => this.#explains(cause, fate)))
+      .filter((fate) => !isTold(fate) && !isExplained(this.#signOf(fate)))
       .sort((a, b) => a.time - b.time);
     const facts = { ports: this.ports, members: this.#members };
     return [
@@ -111,19 +100,18 @@ export class Fates {
     return [...this.#kept.values()].flatMap((hosts) => [...hosts.values()].flat());
   }
 
-  #explains({ what, cause, subjects = [], from, until, isOver }: Draft, fate: Fate): boolean {
-    const { name, time, server, client, isOfServer, opening } = fate;
-    if (time < from - AT_ONCE_NS) return false;
-    const isSoon = time <= until + RECOVERY_NS;
-    const isOwn = subjects.includes(this.#members.nameAt(isOfServer ? server : client));
-    const isCut = cause === "cut off" && OF_CUTS.includes(name);
-    if (isOwn && (isCut || (name === "refused" && fate.detail === ""))) return true;
-    if (isOwn && name === "forgotten") return true;
-    const isElection = what === "leader change";
-    if (name === "refused") {
-      return isElection && isOver === true && isSoon && this.ports.purposeOf(server) === "quorum";
-    }
-    const isUsual = opening === null || opening.speech === this.ports.purposeOf(server);
-    return isSoon && (isOwn || isElection) && (isCut || (OF_ELECTIONS.includes(name) && isUsual));
+  #signOf({ name, detail, time, server, client, isOfServer, opening }: Fate): Sign {
+    const port = this.ports.purposeOf(server);
+    const isStranger = name.startsWith("closed") && opening !== null && opening.speech !== port;
+    const how = name === "refused" && detail === "" ? ": by a reset" : "";
+    const members = this.#members;
+    return {
+      ...{ what: "fate", cause: isStranger ? "stranger" : name + how, from: time, until: time },
+      port,
+      // Finding a name takes time, and few rows ask for it.
+      get subjects(): string[] {
+        return [members.nameAt(isOfServer ? server : client)];
+      },
+    };
   }
 }

@@ -1,15 +1,36 @@
 // What the sources of findings share: the draft of a finding, its words, and bounded tables.
 
-import type { Finding } from "../../message.ts";
+import type { Finding, Protocol } from "../../message.ts";
 
+/**
+ * Something that went wrong, in codes and numbers. explanations.ts sees no more than this. Its code
+ * is `what: cause`.
+ */
+export interface Sign {
+  /** A kind of finding, or of the things from which a rule makes one. */
+  readonly what: Finding["what"] | "fate" | "link end" | "silence" | "hint";
+  readonly cause?: string | null;
+  readonly from: number;
+  readonly until: number;
+  /** The names of the servers that have failed. */
+  readonly subjects?: readonly string[];
+  /** The ensemble has got over it at `until`. */
+  readonly isOver?: boolean;
+  /** Of a link: since when its learner has served. */
+  readonly serving?: number;
+  /** Of a fate: what its port is for. */
+  readonly port?: Protocol | null;
+}
+
+/** Asks the table of explanations. A rule that joins many signs leaves out the explained ones. */
+export type IsExplained = (sign: Sign) => boolean;
+
+/** A sign with its words. */
 export type Draft =
-  & Pick<Finding, "what" | "severity" | "from" | "until" | "text">
-  & Partial<Pick<Finding, "cause" | "guess" | "check" | "sid" | "session" | "address" | "path">>
+  & Sign
+  & Pick<Finding, "what" | "severity" | "text">
+  & Partial<Pick<Finding, "guess" | "check" | "sid" | "session" | "address" | "path">>
   & {
-    /** The names of the servers that have failed. What happens to them afterwards is an effect. */
-    readonly subjects?: readonly string[];
-    /** The ensemble has got over it at `until`. */
-    readonly isOver?: boolean;
     /** The filter begins here, to show what has led to it. */
     readonly since?: number;
   };

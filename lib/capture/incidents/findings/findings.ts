@@ -1,5 +1,6 @@
 // Gathers the findings of a capture, worst first. They are made at its end, when the names of the
-// servers and the consequences of each event are known.
+// servers and the consequences of each event are known. No rule sees the drafts of another: only
+// the table in explanations.ts decides that one is the effect of another.
 
 import { hex, type Sid } from "../../../base/ids.ts";
 import type { Connection } from "../../connection.ts";
@@ -9,8 +10,9 @@ import type { CaptureState } from "../../state.ts";
 import { LONG_SEARCH_NS } from "../elections.ts";
 import { Clients } from "./clients.ts";
 import { Divergence } from "./divergence.ts";
+import { Explanations } from "./explanations.ts";
 import { Fates } from "./fates.ts";
-import { added, type Draft, listed, span } from "./finding.ts";
+import { added, type Draft, type IsExplained, listed, span } from "./finding.ts";
 import { Herds } from "./herds.ts";
 import { leaderFindings, nameLeader, rivalFindings, termsOf } from "./leaders.ts";
 import { learnerFindings } from "./learners.ts";
@@ -156,41 +158,40 @@ export class Findings {
       members.conclude(terms.at(0)?.from ?? Infinity);
     }
     const hasEnded: HasEnded = (name, at) => this.fates.hasRefused(name, at);
-    const changes = leaderFindings(terms, members, this.clients, time, hasEnded);
     const isLed = (at: number): boolean =>
       links.some(({ serving, end }) => serving < Infinity && end.leaderHeard > at);
-    changes.push(
-      ...[...this.#hints.values()].filter(({ what, from, until }) =>
-        !changes.some((change) => from <= change.until && until >= change.from) &&
-        !(what === "no leader" && isLed(from))
+    const explanations = new Explanations();
+    const isExplained: IsExplained = (sign) => explanations.explains(sign);
+    const found: Draft[] = [];
+    const add = (drafts: readonly Draft[]): void => {
+      for (const draft of drafts) {
+        if (isExplained(draft)) continue;
+        explanations.add(draft);
+        found.push(draft);
+      }
+    };
+    // Causes come before their effects.
+    add(leaderFindings(terms, members, this.clients, time, hasEnded));
+    add(
+      [...this.#hints.values()].filter(({ what, from, until }) =>
+        !isExplained({ what: "hint", from, until }) && !(what === "no leader" && isLed(from))
       ),
     );
-    const ofMembers = [...changes, ...learnerFindings(links, changes, members, hasEnded)]
-      .map((draft) => this.#withVotes(draft));
-    const ofFates = this.fates.findings(ofMembers, (fate) => this.clients.explains(fate));
-    const isElection = ({ from, until }: Draft): boolean =>
-      changes.some((one) => one.what === "leader change" && from >= one.from && until <= one.until);
-    const ofReplies = this.replies.findings().filter((one) =>
-      (one.what !== "not serving" && one.what !== "not joined") || !isElection(one)
-    );
-    return [
-      ...ofMembers,
-      ...rivalFindings(terms, members),
-      ...this.divergence.findings(members, paths),
-      ...ofFates,
-      ...ofReplies,
-      ...this.voters.findings([...ofMembers, ...ofFates]),
-      ...stuckCommits(links, members),
-      ...this.silences.findings(links, changes, { members, ports: this.fates.ports }, time),
-      ...this.slowness.findings(links, changes, members),
-      ...this.clients.findings(changes),
-      ...this.trees.findings(),
-      ...this.locks.findings(),
-      ...this.herds.findings(paths),
-    ].sort((a, b) => rankOf(a) - rankOf(b) || a.from - b.from).map((draft) => {
-      const { subjects: _, isOver: __, since: ___, ...said } = draft;
-      return { type: "finding", time, ...UNSAID, ...said, filter: filterOf(draft) };
-    });
+    add(learnerFindings(links, members, hasEnded, isExplained));
+    add(rivalFindings(terms, members));
+    add(this.divergence.findings(members, paths));
+    add(this.fates.findings(isExplained, (fate) => this.clients.explains(fate)));
+    add(this.replies.findings());
+    add(this.voters.findings());
+    add(stuckCommits(links, members));
+    add(this.silences.findings(links, { members, ports: this.fates.ports }, time, isExplained));
+    add(this.slowness.findings(links, members));
+    add(this.clients.findings());
+    add(this.trees.findings());
+    add(this.locks.findings());
+    add(this.herds.findings(paths));
+    return found.sort((a, b) => rankOf(a) - rankOf(b) || a.from - b.from)
+      .map((draft) => findingOf(this.#withVotes(draft), time));
   }
 
   /** The capture may have the votes for a new leader, and none of its links. */
@@ -209,6 +210,11 @@ const UNSAID = {
   ...{ cause: null, guess: null, check: null },
   ...{ sid: null, session: null, address: null, path: null },
 };
+
+function findingOf(draft: Draft, time: number): Finding {
+  const { subjects: _s, isOver: _o, serving: _v, since: _t, ...said } = draft;
+  return { type: "finding", time, ...UNSAID, ...said, filter: filterOf(draft) };
+}
 
 function filterOf(
   { from, since = from, until, sid = null, session = null, address = null, path = null }: Draft,

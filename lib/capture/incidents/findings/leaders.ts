@@ -21,7 +21,7 @@ export interface Term {
 }
 
 /** Connections that end within this time have ended together. */
-export const TOGETHER_NS = 1e9;
+const TOGETHER_NS = 1e9;
 /** Sessions time out after 20 ticks at most, usually 40 seconds. */
 const AFTERMATH_NS = 45e9;
 

@@ -2,8 +2,8 @@
 
 import { packetName } from "../../../txn/opcodes.ts";
 import type { Members } from "../../members.ts";
-import { type Draft, grouped, RECOVERY_NS, span } from "./finding.ts";
-import { termsOf, TOGETHER_NS } from "./leaders.ts";
+import { type Draft, grouped, type IsExplained, type Sign, span } from "./finding.ts";
+import { type Term, termsOf } from "./leaders.ts";
 import type { Link } from "./link.ts";
 import { closerWords, type HasEnded, PROCESS_ENDED, whyLeft, whyNotSynced } from "./link_words.ts";
 import { MEMBER_SID_MAX } from "./voters.ts";
@@ -11,28 +11,15 @@ import { MEMBER_SID_MAX } from "./voters.ts";
 /** A learner that syncs this often with one leader does more than restart. */
 const REPEATS = 3;
 
-/** `changes` of the leader explain the links that end during them. */
 export function learnerFindings(
   all: readonly Link[],
-  changes: readonly Draft[],
   members: Members,
   hasEnded: HasEnded,
+  isExplained: IsExplained,
 ): Draft[] {
-  // The link to an old leader may end long after the change.
-  // Its late packets may even look like a new link, but they have the old epoch.
-  const terms = changes.length === 0 ? [] : termsOf(all);
-  const isBroken = ({ serving, epoch, end: { closed: closeTime } }: Link): boolean =>
-    closeTime < Infinity &&
-    !(serving < Infinity && terms.some((term) => term.epoch > epoch && term.from < serving)) &&
-    !changes.some(({ from, until, isOver }) =>
-      closeTime > from - TOGETHER_NS && (closeTime <= until || (isOver === true && serving < from))
-    );
-  // A sync may fail in any election. It matters if there is still no leader long after it.
-  const isLastTry = ({ end: { closed: closeTime } }: Link): boolean =>
-    changes.some(({ what, from, until, isOver }) =>
-      what === "leader change" && isOver === false && closeTime > from &&
-      until - closeTime > RECOVERY_NS
-    );
+  const terms = termsOf(all);
+  const isBroken = (link: Link): boolean =>
+    link.end.closer !== null && !isExplained(signOf(link, terms));
   const ofMembers = withoutEchoes(all)
     .filter(({ conn }) => (conn.sids[conn.clientSide] ?? 0n) <= MEMBER_SID_MAX);
   const byLearner = grouped(ofMembers, ({ conn }) => members.nameOf(conn, conn.clientSide));
@@ -45,7 +32,7 @@ export function learnerFindings(
       length >= REPEATS
     );
     const left = links.filter((link) => link.serving < Infinity && isBroken(link));
-    const isFailing = failed.length >= REPEATS || failed.some(isBroken) || failed.some(isLastTry);
+    const isFailing = failed.length >= REPEATS || failed.some(isBroken);
     const shown = isFailing ? failed : repeated ?? left;
     if (shown.length === 0) return [];
     const last = shown[shown.length - 1];
@@ -91,6 +78,12 @@ export function learnerFindings(
       text: `${name} stopped ${role}${often}: ${closed}${more}${after}`,
     }];
   });
+}
+
+function signOf({ serving, epoch, end: { closed } }: Link, terms: readonly Term[]): Sign {
+  const isOld = terms.some((term) => term.epoch > epoch && term.from < serving);
+  const cause = serving === Infinity ? "syncing" : isOld ? "old epoch" : "serving";
+  return { what: "link end", cause, from: closed, until: closed, serving };
 }
 
 /** An end that has missed a reset goes on sending. That looks like a link without a handshake. */

@@ -4,7 +4,15 @@ import { hostOf, type Members } from "../../members.ts";
 import { hasStalled } from "../../packets/trouble.ts";
 import type { ClientConnection } from "../../protocols/handler.ts";
 import type { Facts } from "./fate_words.ts";
-import { added, type Advice, type Draft, grouped, listed, span } from "./finding.ts";
+import {
+  added,
+  type Advice,
+  type Draft,
+  grouped,
+  type IsExplained,
+  listed,
+  span,
+} from "./finding.ts";
 import type { Link } from "./link.ts";
 
 const SILENCE_NS = 2e9;
@@ -55,17 +63,16 @@ export class Silences {
     );
   }
 
-  /** `changes` of the leader explain the silences during them. */
   findings(
     links: readonly Link[],
-    changes: readonly Draft[],
     { members, ports }: Facts,
     end: number,
+    isExplained: IsExplained,
   ): Draft[] {
-    const isUnexplained = ({ from, until }: Pick<Draft, "from" | "until">): boolean =>
-      !changes.some((change) => from <= change.until && until >= change.from);
     const byServer = grouped(
-      [...this.#silences.values()].filter(isUnexplained),
+      [...this.#silences.values()].filter(({ from, until }) =>
+        !isExplained({ what: "silence", from, until })
+      ),
       (one) => one.server,
     );
     const servers = [...byServer].map(([address, all]): Draft => {
@@ -110,12 +117,7 @@ export class Silences {
       const address = conn.client;
       return [{ ...COMMON, cause: "pings", severity: "warning", from, until, text, address }];
     });
-    const isOld = ({ serving }: Link): boolean =>
-      changes.some(({ until }) => serving < until && until < end);
-    const dead = links.filter((link) => !isOld(link)).flatMap((link) =>
-      deadLink(link, members, end)
-    );
-    return [...servers, ...[...learners, ...dead].filter(isUnexplained)];
+    return [...servers, ...learners, ...links.flatMap((link) => deadLink(link, members, end))];
   }
 }
 
@@ -174,6 +176,7 @@ function deadLink(link: Link, members: Members, end: number): Draft[] {
   );
   return [{
     ...{ what: "no answer", cause: "link", severity: "critical", from, until: end },
+    serving: link.serving,
     address: conn.client,
     text: `no packet passed between ${learner} and its leader ${leader} in the last ` +
       `${span(end - from)}, and neither closed their connection`,

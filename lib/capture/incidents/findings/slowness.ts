@@ -21,6 +21,7 @@ const GUESSES = {
   "PING to PING": "its network is slow, or it pauses",
 } as const;
 type Hop = keyof typeof GUESSES;
+const WHOLE_WAYS: readonly Hop[] = ["request to reply", "read to reply"];
 
 /** The server on this side cannot help it: the network fails, or the other end does not read. */
 const isHindered = ({ flow }: Connection, side: Side): boolean =>
@@ -44,7 +45,7 @@ export class Slowness {
     waits?.add(from, until);
   }
 
-  findings(links: readonly Link[], changes: readonly Draft[], members: Members): Draft[] {
+  findings(links: readonly Link[], members: Members): Draft[] {
     const found: Draft[] = [];
     const tell = (
       hop: Hop,
@@ -90,12 +91,8 @@ export class Slowness {
     for (const { conn, side, hops } of this.#servers.values()) {
       for (const [hop, waits] of hops) tell(hop, conn, side, waits);
     }
-    // The whole way of a write says nothing new where one of its hops is known to be slow.
-    const writes = found.filter(({ cause }) => cause !== "read to reply");
-    const exact = writes.filter(({ cause }) => cause !== "request to reply");
-    if (writes.length > 0) return exact.length > 0 ? exact : writes;
-    return found.filter(({ from, until }) =>
-      !changes.some((change) => from <= change.until && until >= change.from)
-    );
+    // The hops come first, because they explain the whole way of a request.
+    const rankOf = ({ cause }: Draft): number => WHOLE_WAYS.findIndex((way) => way === cause);
+    return found.sort((a, b) => rankOf(a) - rankOf(b));
   }
 }

@@ -15,15 +15,6 @@ const GREETINGS_MIN = 4;
 const LOOKING_NS = 5e9;
 const ANY_HOST = /^(0\.0\.0\.0|\[::\]):/;
 const LITERAL = /^([\d.]+|\[[\da-f:]+\]):\d+$/;
-/** The findings that explain why a member looks for a leader. */
-const OF_MEMBERS: readonly Draft["what"][] = [
-  "no leader",
-  "leader change",
-  "failed sync",
-  "repeated sync",
-  "follower left",
-  "duplicate id",
-];
 
 const NAMES_ANY_HOST: Advice = {
   guess: "the other member dials back to 0.0.0.0, and so reaches itself",
@@ -151,15 +142,14 @@ export class Voters {
     life.until = Math.max(life.until, until);
   }
 
-  /** `others` may explain why a member looks for a leader. */
-  findings(others: readonly Draft[]): Draft[] {
-    const twins = this.#twins();
-    const known = [...twins, ...others].filter(({ what }) => OF_MEMBERS.includes(what));
-    const isOpen = ({ from, until }: Draft): boolean =>
-      !known.some((one) => from <= one.until + LOOKING_NS && until >= one.from);
-    const uncalled = twins.length > 0 ? [] : this.#uncalled(others);
-    const looking = uncalled.length > 0 ? [] : this.#looking().filter(isOpen);
-    return [...twins, ...this.#misplaced(), ...this.#disagreement(), ...uncalled, ...looking];
+  findings(): Draft[] {
+    return [
+      ...this.#twins(),
+      ...this.#misplaced(),
+      ...this.#disagreement(),
+      ...this.#uncalled(),
+      ...this.#looking(),
+    ];
   }
 
   /** A host has said that it is a server, while the other host of that server was at work. */
@@ -237,10 +227,9 @@ export class Voters {
   }
 
   /** The member with the higher id closes such a connection, and must dial back (quorum.md 1.3). */
-  #uncalled(others: readonly Draft[]): Draft[] {
+  #uncalled(): Draft[] {
     const calls = [...this.#calls.values()].filter(({ count, conn, from, until }) =>
       count >= GREETINGS_MIN && until - from >= LOOKING_NS / 5 &&
-      !others.some(({ what }) => what === "login failed" || what === "wrong protocol") &&
       conn.lost === 0
     );
     return [...grouped(calls, ({ sid }) => sid)].map(([sid, all]) => {

@@ -1,0 +1,148 @@
+// The one place that decides which finding explains another. An effect that a row matches gets no
+// finding of its own. The rows see codes and times, never words.
+
+import type { Sign } from "./finding.ts";
+
+const S = 1e9;
+
+interface Row {
+  /** Codes. "leader change" also stands for "leader change: silent" and its other causes. */
+  readonly cause: readonly string[];
+  readonly effect: readonly string[];
+  /**
+   * The whole effect lies in the time of the cause. The two numbers are added to the beginning and
+   * the end of that time.
+   */
+  readonly within?: readonly [number, number];
+  /** The same for any part of the effect. Without a window, the times do not matter. */
+  readonly touches?: readonly [number, number];
+  /** What both must have in common. */
+  readonly same?: "subjects";
+  readonly only?: (cause: Sign, effect: Sign) => boolean;
+}
+
+const NO_LEADER = ["leader change", "no leader"];
+const MEMBER_GONE = ["leader change", "follower left"];
+/** What any election does to connections. */
+const CLOSES = [
+  "fate: closed before a reply",
+  "fate: closed by the server",
+  "fate: closed by the client",
+];
+const CUTS = ["fate: not acknowledged", "fate: never answered", "fate: not accepted"];
+const SLOW_HOPS = [
+  "slow member: request to REQUEST",
+  "slow member: REQUEST to PROPOSAL",
+  "slow member: PROPOSAL to ACK",
+  "slow member: last ACK to COMMIT",
+  "slow member: COMMIT to reply",
+  "slow member: PING to PING",
+];
+/** Clients and members are back this long after an election. */
+const RECOVERY = 10 * S;
+
+const EXPLANATIONS: readonly Row[] = [
+  // ---- a time without a leader
+  // The links show more about a change than the votes and the zxids of replies do.
+  { cause: ["leader change"], effect: ["hint"], touches: [0, 0] },
+  // The late packets of an old leader may look like a new link.
+  { cause: NO_LEADER, effect: ["link end: old epoch"] },
+  // The link to an old leader may end long after the change.
+  {
+    cause: NO_LEADER,
+    effect: ["link end: serving"],
+    within: [-1 * S, Infinity],
+    only: ({ from, until, isOver }, end) =>
+      end.until <= until || (isOver === true && (end.serving ?? Infinity) < from),
+  },
+  // A sync may fail in any election. It matters if there is still no leader long after it.
+  {
+    cause: NO_LEADER,
+    effect: ["link end: syncing"],
+    within: [-1 * S, 0],
+    only: ({ from, until, isOver }, end) =>
+      !(isOver === false && end.until > from && until - end.until > RECOVERY),
+  },
+  {
+    cause: NO_LEADER,
+    effect: ["silence", "no answer: pings", "no answer: link", "slow member: read to reply"],
+    touches: [0, 0],
+  },
+  // Nobody needs to close the link to a leader that was replaced.
+  {
+    cause: NO_LEADER,
+    effect: ["no answer: link"],
+    only: ({ until }, link) => (link.serving ?? Infinity) < until && until < link.until,
+  },
+  { cause: NO_LEADER, effect: ["reconnect loop: was refused"], within: [-1 * S, RECOVERY] },
+  {
+    cause: ["leader change"],
+    effect: ["not serving", "not joined: counted by the leader"],
+    within: [0, 0],
+  },
+
+  // ---- the fates of connections
+  { cause: ["leader change"], effect: CLOSES, within: [-1 * S, RECOVERY] },
+  { cause: ["follower left"], effect: CLOSES, within: [-1 * S, RECOVERY], same: "subjects" },
+  { cause: ["leader change: cut off"], effect: CUTS, within: [-1 * S, RECOVERY] },
+  { cause: ["leader change: cut off"], effect: CUTS, within: [-1 * S, Infinity], same: "subjects" },
+  {
+    cause: MEMBER_GONE,
+    effect: ["fate: refused: by a reset", "fate: forgotten"],
+    within: [-1 * S, Infinity],
+    same: "subjects",
+  },
+  // The followers dial the winner before it listens.
+  {
+    cause: ["leader change"],
+    effect: ["fate: refused"],
+    within: [-1 * S, RECOVERY],
+    only: ({ isOver }, { port }) => isOver === true && port === "quorum",
+  },
+
+  // ---- members that do not join
+  {
+    cause: ["duplicate id", "login failed: member", "wrong protocol"],
+    effect: ["not joined: no votes"],
+  },
+  { cause: ["not joined: no votes"], effect: ["not joined: looking"] },
+  {
+    cause: [...NO_LEADER, "failed sync", "repeated sync", "follower left", "duplicate id"],
+    effect: ["not joined: looking"],
+    touches: [0, 5 * S],
+  },
+
+  // ---- slow members
+  // The whole way of a request says nothing new where one of its hops is known to be slow.
+  { cause: SLOW_HOPS, effect: ["slow member: request to reply", "slow member: read to reply"] },
+  { cause: ["slow member: request to reply"], effect: ["slow member: read to reply"] },
+];
+
+/** Holds the causes that were found so far. */
+export class Explanations {
+  readonly #rows = EXPLANATIONS.map((row) => ({ row, causes: [] as Sign[] }));
+
+  add(cause: Sign): void {
+    for (const { row, causes } of this.#rows) if (isAmong(cause, row.cause)) causes.push(cause);
+  }
+
+  explains(effect: Sign): boolean {
+    return this.#rows.some(({ row, causes }) =>
+      causes.length > 0 && isAmong(effect, row.effect) &&
+      causes.some((cause) => holds(row, cause, effect))
+    );
+  }
+}
+
+function isAmong({ what, cause }: Sign, codes: readonly string[]): boolean {
+  const own = `${what}: ${cause}: `;
+  return codes.some((code) => own.startsWith(`${code}: `));
+}
+
+function holds({ within, touches, same, only }: Row, cause: Sign, effect: Sign): boolean {
+  const [before, after] = within ?? touches ?? [-Infinity, Infinity];
+  const [first, last] = within ? [effect.from, effect.until] : [effect.until, effect.from];
+  if (first < cause.from + before || last > cause.until + after) return false;
+  if (same && !effect[same]?.some((one) => cause[same]?.includes(one))) return false;
+  return only?.(cause, effect) ?? true;
+}
