@@ -235,6 +235,7 @@ export class Members {
     }
     const seen = new Set<string>();
     for (const [address, protocol] of this.services) {
+      if (protocol === "tls") continue; // all ports of one server may speak it
       const key = `${protocol} ${hostOf(address)}`;
       if (seen.has(key)) this.#shared.add(hostOf(address));
       seen.add(key);

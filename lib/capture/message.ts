@@ -309,7 +309,8 @@ export interface Finding extends IncidentBase {
     | "two leaders"
     | "deadlock"
     | "full counter"
-    | "disabled word";
+    | "disabled word"
+    | "rolling restart";
   /** A word for programs, where a kind has several causes: "cut off". */
   readonly cause: string | null;
   readonly severity: "critical" | "warning" | "notice";

@@ -55,7 +55,6 @@ describe("a recording of Java servers has its cause first", () => {
     idle_proxy: [
       /^5 connections .* each after about 2.00 s without any bytes.* idle timeout/,
       ...Array(2).fill("closed connection: idle"),
-      ...Array(2).fill("reconnect loop: reconnected"),
     ],
     unread_replies: [/^client 10.7.0.100\S* read nothing/, "not read"],
     unread_request: [/^session .* sent create \/big of 1400051 bytes/, "large packet"],

@@ -78,7 +78,6 @@ const SICK = {
     "session <session> .* setData /app of 1200024 bytes.* 6 times",
     "setData",
     "large packet",
-    "reconnect loop: reconnected",
   ],
   chatty_client: [
     "session <session> .* reads most: 1600 of .* exists /app/flag",
@@ -331,7 +330,10 @@ describe("findings", () => {
     const refused = (i) => talk(2181, i).send(0, HELLO).reset(1);
     const closed = "closed before a reply: unknown";
     assert.deepEqual(of(...many(9, refused)), [closed]);
-    assert.deepEqual(of(...many(10, refused)), [closed, "reconnect loop: was refused"]);
+    assert.deepEqual(of(...many(10, refused)), [closed], "the closes explain the loop");
+    const hasty = (i) => talk(2181, i).send(0, HELLO).reset(0);
+    assert.deepEqual(of(...many(9, hasty)), []);
+    assert.deepEqual(of(...many(10, hasty)), ["reconnect loop: was refused"]);
     assert.deepEqual(of(...many(30, (i) => client(i).close())), [
       "reconnect loop: opened a short session",
     ]);

@@ -70,16 +70,10 @@ it("a server that closes connections before their requests arrive has not left t
   assert.doesNotMatch(summary, /did not answer/);
 });
 
-it("hosts whose addresses differ in the last digit are counted apart", async () => {
+it("hosts that are all refused make one finding, and no loop of their own", async () => {
   const summary = await summaryOf("throttled_sessions");
-  const loops = [
-    ...summary.matchAll(/(\d+) connects in a loop: it got no session at least (\d+)/g),
-  ];
-  assert.deepEqual(loops.map(([, host, count]) => `${host} ${count}`), [
-    "157 12",
-    "177 12",
-    "168 10",
-  ]);
+  assert.match(summary, /closed 48 connections from \S+150, \S+152, \S+157 and 3 more/);
+  assert.doesNotMatch(summary, /connects in a loop/);
 });
 
 it("a port is not named after one member's wrong line, and an unsent vote is none", async () => {
@@ -184,6 +178,25 @@ it("in a rolling restart, searches stay apart and sessions at other members coun
   const summary = await summaryOf("rolling_restart");
   assert.match(summary, /server.2 looked for a leader in round 1; 1, 3 said that 3 leads/);
   assert.match(summary, /in the capture, 2 sessions reconnected/);
+});
+
+it("a rolling restart is one finding, but leaders that end in turn are not", async () => {
+  const summary = await summaryOf("rolling_restart");
+  assert.match(
+    summary,
+    /^findings, worst first \S+ server.1, server.2 and leader server.3 stopped/,
+  );
+  assert.equal(summary.match(/ see --/g).length, 1);
+  assert.doesNotMatch(summary, /dmesg/);
+  for (const name of ["three_leader_changes", "hasty_restart"]) {
+    assert.doesNotMatch(await summaryOf(name), /rolling restart|connects in a loop/, name);
+  }
+});
+
+it("packets that a paused receiver got twice are not called lost", async () => {
+  for (const name of ["closed_window", "follower_behind"]) {
+    assert.doesNotMatch(await summaryOf(name), /TCP had to repeat \d+ of/, name);
+  }
 });
 
 it("a reset that another machine has sent is not blamed on the end that it names", async () => {

@@ -61,8 +61,7 @@ export class Correlator implements ConversationHandler {
 
   /** A connection is over, or the capture is. Returns its fate, unless that is ordinary. */
   over(conn: Connection, now: number): string | null {
-    this.#findings.voters.over(conn);
-    return this.#findings.fates.over(conn, now);
+    return this.#findings.over(conn, now);
   }
 
   end(time: number): Finding[] {

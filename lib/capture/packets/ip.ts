@@ -33,6 +33,8 @@ export interface Segment extends Payload {
   ack: number;
   flags: number;
   window: number;
+  /** Its sender says that it has got some bytes twice (D-SACK, RFC 2883). */
+  reportsDuplicate: boolean;
   /** The time to live, which each router lowers. */
   hopsLeft: number;
   /** Stands for the machine that put the frame on the captured link. */
@@ -170,6 +172,7 @@ export class IpReader {
     ack: 0,
     flags: 0,
     window: 0,
+    reportsDuplicate: false,
     hopsLeft: 0,
     lastHop: 0,
     bytes: new Uint8Array(0),
@@ -332,7 +335,22 @@ export class IpReader {
     segment.bytes = bytes;
     segment.wireLength = length - headerLength;
     segment.start = Math.min(at + headerLength, end);
+    segment.reportsDuplicate = headerLength >= 32 &&
+      hasDuplicateBlock(bytes, at + 20, segment.start, segment.ack);
     segment.end = end;
     return null;
   }
+}
+
+const TcpOption = { end: 0, padding: 1, sack: 5 } as const;
+/** Kind, length, and the two edges of one block. */
+const SACK_MIN = 10;
+
+/** Whether the first SACK block in these options begins below the acknowledged number. */
+function hasDuplicateBlock(bytes: Uint8Array, start: number, end: number, ack: number): boolean {
+  for (let at = start; at + SACK_MIN <= end && bytes[at] !== TcpOption.end;) {
+    if (bytes[at] === TcpOption.sack) return ((i32(bytes, at + 2) - ack) | 0) < 0;
+    at += bytes[at] === TcpOption.padding ? 1 : Math.max(2, bytes[at + 1]);
+  }
+  return false;
 }

@@ -162,6 +162,7 @@ export class TcpReader {
     if (segment.window === 0 || half.trouble !== null) {
       troubleOf(half).window(segment.window === 0, time);
     }
+    if (segment.reportsDuplicate && other.trouble !== null) other.trouble.needless += 1;
     if (hasAck && (!other.isAckKnown || ((segment.ack - other.acked) | 0) > 0)) {
       other.acked = segment.ack;
       other.isAckKnown = true;

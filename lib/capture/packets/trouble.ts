@@ -33,6 +33,8 @@ export interface Closure {
 export class Trouble {
   /** Segments that were sent again. */
   repeats = 0;
+  /** Those of them that the other end has got twice. */
+  needless = 0;
   longestStall: Stall | null = null;
   longestClosure: Closure | null = null;
   #stall: Stall | null = null;

@@ -57,8 +57,10 @@ interface Series {
 const nameOf = (session: SessionId | null, address: string): string =>
   session === null ? `client ${address}` : `session ${hex(session)} of ${hostOf(address)}`;
 const largeKey = (who: SessionId | string, op: number): string => `large ${who} ${op}`;
-const focusOf = (session: SessionId | null, address: string): Partial<Draft> =>
-  session === null ? { address } : { session };
+const focusOf = (session: SessionId | null, address: string): Partial<Draft> => ({
+  hosts: [hostOf(address)],
+  ...session === null ? { address } : { session },
+});
 
 export class Clients {
   readonly #state: CaptureState;

@@ -9,7 +9,14 @@ import { added, type Advice, counted, type Draft, grouped, span } from "./findin
 
 /** Every usual link carries a shorter segment. */
 const MTU_SAFE = 1200;
-const LOSS = { repeats: 5, share: 0.005 };
+const LOSS = { repeats: 5, share: 0.005, needlessShare: 0.75 };
+/** A machine acknowledges late while its program does not read. */
+const LATE = {
+  cause: "late acknowledgements",
+  guess: "most of them had arrived, so one end pauses and acknowledges late, or acknowledgements " +
+    "get lost",
+  check: "the pauses and the CPU limits of both ends, and mtr between them",
+};
 
 const receiverOf = ({ isOfServer, server, client }: Fate): string => isOfServer ? server : client;
 const senderOf = ({ isOfServer, server, client }: Fate): string => isOfServer ? client : server;
@@ -117,6 +124,8 @@ interface Path {
   repeats: number;
   /** Segments that were repeated, each counted once. */
   segments: number;
+  /** Repetitions of bytes that had arrived. */
+  needless: number;
 }
 
 /** Counts the repeated packets between each two hosts. */
@@ -130,11 +139,17 @@ export class Losses {
     const hosts = [hostOf(client), hostOf(server)].sort().join(" and ");
     const fresh = { hosts, address: hostOf(client), from: Infinity, until: 0 };
     const path = this.#paths.get(hosts) ??
-      added(this.#paths, hosts, { ...fresh, packets: 0, repeats: 0, segments: 0 }, weightOf);
+      added(
+        this.#paths,
+        hosts,
+        { ...fresh, packets: 0, repeats: 0, segments: 0, needless: 0 },
+        weightOf,
+      );
     path.packets += flow.packets;
     for (const { trouble } of flow.halves) {
       if (trouble === null) continue;
       path.repeats += trouble.repeats;
+      path.needless += trouble.needless;
       // A short cut makes each connection repeat one segment.
       path.segments += Math.max(0, trouble.repeats - (trouble.longestStall?.count ?? 0));
       path.from = Math.min(path.from, flow.firstTime);
@@ -145,11 +160,12 @@ export class Losses {
   findings(): Draft[] {
     return [...this.#paths.values()]
       .filter(({ segments, packets }) => segments >= Math.max(LOSS.repeats, packets * LOSS.share))
-      .map(({ hosts, address, from, until, packets, repeats }) => ({
+      .map(({ hosts, address, from, until, packets, repeats, needless }) => ({
         ...{ what: "packet loss", severity: "warning", from, until, address },
         text: `TCP had to repeat ${repeats} of ${packets} packets between ${hosts}`,
         guess: "the network loses packets, or one of the machines drops them or acknowledges late",
         check: "ip -s link and nstat on both, and mtr between them",
+        ...needless >= repeats * LOSS.needlessShare ? LATE : {},
       }));
   }
 }

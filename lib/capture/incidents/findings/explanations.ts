@@ -16,8 +16,10 @@ interface Row {
   readonly within?: readonly [number, number];
   /** The same for any part of the effect. Without a window, the times do not matter. */
   readonly touches?: readonly [number, number];
+  /** The effect may begin within one cause and end within another. */
+  readonly isChain?: true;
   /** What both must have in common. */
-  readonly same?: "subjects";
+  readonly same?: "subjects" | "hosts";
   readonly only?: (cause: Sign, effect: Sign) => boolean;
 }
 
@@ -74,7 +76,12 @@ const EXPLANATIONS: readonly Row[] = [
     effect: ["no answer: link"],
     only: ({ until }, link) => (link.serving ?? Infinity) < until && until < link.until,
   },
-  { cause: NO_LEADER, effect: ["reconnect loop: was refused"], within: [-1 * S, RECOVERY] },
+  {
+    cause: NO_LEADER,
+    effect: ["reconnect loop: was refused"],
+    within: [-1 * S, RECOVERY],
+    isChain: true,
+  },
   {
     cause: ["leader change"],
     effect: ["not serving", "not joined: counted by the leader"],
@@ -116,6 +123,60 @@ const EXPLANATIONS: readonly Row[] = [
   // The whole way of a request says nothing new where one of its hops is known to be slow.
   { cause: SLOW_HOPS, effect: ["slow member: request to reply", "slow member: read to reply"] },
   { cause: ["slow member: request to reply"], effect: ["slow member: read to reply"] },
+  // A member that pauses does not read, so its machine acknowledges late and TCP repeats.
+  {
+    cause: ["slow member", "not read", "no answer", "leader change: silent"],
+    effect: ["packet loss: late acknowledgements"],
+    touches: [0, 0],
+  },
+
+  // ---- clients that connect again and again
+  {
+    cause: ["closed before a reply", "wrong protocol"],
+    effect: ["reconnect loop: was refused"],
+    touches: [-1 * S, 1 * S],
+    same: "hosts",
+  },
+  // Closes without a known cause explain nothing, because two processes may share the session.
+  {
+    cause: [
+      "large packet",
+      "closed connection: idle",
+      "closed connection: age",
+      "closed connection: auth",
+      "closed connection: foreign reset",
+      "closed connection: forgotten",
+      "closed connection: open requests",
+    ],
+    effect: ["reconnect loop: reconnected"],
+    touches: [-1 * S, 1 * S],
+    same: "hosts",
+  },
+
+  // ---- a rolling restart
+  // A leader that loses its quorum in it, or a follower that cannot sync, remains a finding.
+  {
+    cause: ["rolling restart"],
+    effect: ["leader change: ended", "follower left"],
+    within: [-1 * S, RECOVERY],
+    same: "subjects",
+    only: (_, { isOver }) => isOver !== false,
+  },
+  {
+    cause: ["rolling restart"],
+    effect: [
+      "unreachable member: refused",
+      "unreachable server: refused",
+      "not serving",
+      "not joined: counted by the leader",
+      "closed before a reply: unknown",
+      "closed connection: by the server",
+      "closed connection: all at once",
+      "closed connection: forgotten",
+      "reconnect loop: was refused",
+    ],
+    within: [-1 * S, RECOVERY],
+  },
 ];
 
 /** Holds the causes that were found so far. */
@@ -127,10 +188,13 @@ export class Explanations {
   }
 
   explains(effect: Sign): boolean {
-    return this.#rows.some(({ row, causes }) =>
-      causes.length > 0 && isAmong(effect, row.effect) &&
-      causes.some((cause) => holds(row, cause, effect))
-    );
+    return this.#rows.some(({ row, causes }) => {
+      if (causes.length === 0 || !isAmong(effect, row.effect)) return false;
+      const parts = row.isChain
+        ? [effect.from, effect.until].map((time) => ({ ...effect, from: time, until: time }))
+        : [effect];
+      return parts.every((part) => causes.some((cause) => holds(row, cause, part)));
+    });
   }
 }
 

@@ -50,12 +50,15 @@ export function connectionWords(fates: readonly Fate[]): string {
 }
 
 /** The time of these fates, and the address that they share. */
-export function placeOf(fates: readonly Fate[]): Pick<Draft, "from" | "until" | "address"> {
+export function placeOf(
+  fates: readonly Fate[],
+): Pick<Draft, "from" | "until" | "address" | "hosts"> {
   const [servers, hosts] = [serversOf(fates), hostsOf(fates)];
   const isOneHost = hosts.length === 1 && hostOf(fates[0].client) !== "";
   return {
     from: fates[0].time,
     until: fates.reduce((last, { until }) => Math.max(last, until), 0),
+    hosts,
     address: isOneHost ? hosts[0] : servers.length === 1 ? servers[0] : null,
   };
 }

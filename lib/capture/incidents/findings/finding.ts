@@ -14,6 +14,8 @@ export interface Sign {
   readonly until: number;
   /** The names of the servers that have failed. */
   readonly subjects?: readonly string[];
+  /** The hosts of the clients that it is about. */
+  readonly hosts?: readonly string[];
   /** The ensemble has got over it at `until`. */
   readonly isOver?: boolean;
   /** Of a link: since when its learner has served. */

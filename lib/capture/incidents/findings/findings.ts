@@ -16,10 +16,11 @@ import { added, type Draft, type IsExplained, listed, span } from "./finding.ts"
 import { Herds } from "./herds.ts";
 import { leaderFindings, nameLeader, rivalFindings, termsOf } from "./leaders.ts";
 import { learnerFindings } from "./learners.ts";
-import { Link } from "./link.ts";
+import { encryptedLinks, isEncryptedLink, Link } from "./link.ts";
 import type { HasEnded } from "./link_words.ts";
 import { Locks } from "./locks.ts";
 import { Replies } from "./replies.ts";
+import { Restarts } from "./restarts.ts";
 import { Silences, stuckCommits } from "./silences.ts";
 import { Slowness } from "./slowness.ts";
 import { Trees } from "./trees.ts";
@@ -59,6 +60,7 @@ const ORDER: readonly Finding["what"][] = [
   "expired session",
   "disabled word",
   "reconnect loop",
+  "rolling restart",
   "herd",
   "busy session",
 ];
@@ -78,6 +80,8 @@ export class Findings {
   readonly slowness = new Slowness();
   readonly #state: CaptureState;
   readonly #links = new Map<number, Link>();
+  readonly #encrypted = new Map<number, Connection>();
+  readonly #restarts = new Restarts();
   /** Changes of the leader that only votes or the zxids of replies show. */
   readonly #hints = new Map<string, Draft>();
   #elected: { readonly leader: Sid; readonly time: number } | null = null;
@@ -95,6 +99,18 @@ export class Findings {
 
   link(conn: Connection): Link {
     return added(this.#links, conn.id, new Link(conn), (link) => link.conn.messages);
+  }
+
+  /** A connection is over, or the capture is. Returns its fate, unless that is ordinary. */
+  over(conn: Connection, now: number): string | null {
+    this.voters.over(conn);
+    const fate = this.fates.over(conn, now);
+    const port = this.fates.ports.purposeOf(conn.server);
+    if (port === "election" || port === "quorum") this.#restarts.over(conn, port === "election");
+    if (port === "quorum" && isEncryptedLink(conn)) {
+      added(this.#encrypted, conn.id, conn, ({ messages }) => messages);
+    }
+    return fate;
   }
 
   election({ round, time, leader, unanswered }: ElectionIncident): void {
@@ -149,8 +165,11 @@ export class Findings {
 
   end(time: number): Finding[] {
     const { members, paths } = this.#state;
-    const links = [...this.#links.values()];
-    for (const link of links) link.finish();
+    const plain = [...this.#links.values()];
+    for (const link of plain) link.finish();
+    // Real epochs do not compare with the numbers that encrypted links get.
+    const hasEpochs = plain.some(({ serving }) => serving < Infinity);
+    const links = hasEpochs ? plain : [...plain, ...encryptedLinks(this.#encrypted.values())];
     const terms = termsOf(links);
     // Each step can use the names that the other has found.
     for (let round = 0; round < 3; round++) {
@@ -190,7 +209,11 @@ export class Findings {
     add(this.trees.findings());
     add(this.locks.findings());
     add(this.herds.findings(paths));
-    return found.sort((a, b) => rankOf(a) - rankOf(b) || a.from - b.from)
+    add(this.#restarts.findings(members, this.clients));
+    // A cause may also be found after its effect, which has then explained its own effects.
+    return found.filter((draft) => !isExplained(draft)).sort((a, b) =>
+      rankOf(a) - rankOf(b) || a.from - b.from
+    )
       .map((draft) => findingOf(this.#withVotes(draft), time));
   }
 
@@ -212,7 +235,7 @@ const UNSAID = {
 };
 
 function findingOf(draft: Draft, time: number): Finding {
-  const { subjects: _s, isOver: _o, serving: _v, since: _t, ...said } = draft;
+  const { subjects: _s, hosts: _h, isOver: _o, serving: _v, since: _t, ...said } = draft;
   return { type: "finding", time, ...UNSAID, ...said, filter: filterOf(draft) };
 }
 

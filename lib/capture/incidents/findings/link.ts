@@ -54,6 +54,19 @@ export class Link {
     this.conn = conn;
   }
 
+  /** A link under TLS. The times of its records stand for those of its pings. */
+  static encrypted(conn: Connection, epoch: number): Link {
+    const link = new Link(conn);
+    const { began, leaderHeard, learnerHeard } = link.end;
+    link.epoch = epoch;
+    link.serving = began;
+    // Half of the records are the leader's. On an idle link, each of them is a ping.
+    link.#pingCount = conn.messages / 2;
+    link.#pingEvery = Math.max(USUAL_PING_NS, (leaderHeard - began) / link.#pingCount);
+    if (leaderHeard > learnerHeard) link.#pinged = Math.max(began, learnerHeard);
+    return link;
+  }
+
   /** Read it only when the capture is over. */
   get end(): LinkEnd {
     return this.#end ??= linkEndOf(this.conn);
@@ -154,6 +167,20 @@ export class Link {
       this.serving = time;
     }
   }
+}
+
+/** Whether a leader has kept this encrypted connection for longer than a refusal takes. */
+export const isEncryptedLink = ({ protocol, flow, heard, serverSide }: Connection): boolean =>
+  protocol === "tls" &&
+  heard[serverSide] - flow.firstTime >= (flow.opener === null ? 0 : USUAL_PING_NS);
+
+/** Their epochs are hidden, so they are numbered: each new leader begins the next. */
+export function encryptedLinks(conns: Iterable<Connection>): Link[] {
+  const sorted = [...conns].sort((a, b) => a.flow.firstTime - b.flow.firstTime);
+  let epoch = 0;
+  return sorted.map((conn, i) =>
+    Link.encrypted(conn, conn.server === sorted[i - 1]?.server ? epoch : ++epoch)
+  );
 }
 
 const SYNC_STEPS: ReadonlySet<number> = new Set(

@@ -28,6 +28,8 @@ const NAMES: readonly FateName[] = [
 const ELECTION_CLOSES_MIN = 3;
 /** With this many connections of one host, a limit is likely however the next one is closed. */
 const HELD_MANY = 10;
+/** A client that is refused tries again sooner. */
+const EPISODE_GAP_NS = 20e9;
 
 export function unansweredFindings(all: readonly Fate[], facts: Facts): Draft[] {
   const { ports } = facts;
@@ -37,10 +39,7 @@ export function unansweredFindings(all: readonly Fate[], facts: Facts): Draft[] 
     const kind = detail === ports.purposeOf(server) ? "" : detail;
     return `${name} ${kind} ${isOfServer} ${hostOf(client)} ${server}`;
   });
-  const judged = [...pairs.values()].flatMap((fates) => {
-    const judgement = judge(fates, facts);
-    return judgement === null ? [] : [{ fates, judgement }];
-  });
+  const judged = [...pairs.values()].flatMap((fates) => judgeEpisodes(fates, facts));
   const alike = grouped(
     judged,
     ({ fates: [{ server }], judgement }) => `${ports.purposeOf(server)} ${keyOf(judgement)}`,
@@ -60,6 +59,37 @@ export function unansweredFindings(all: readonly Fate[], facts: Facts): Draft[] 
       text: text(portWords(fates, facts), connectionWords(fates)),
     };
   });
+}
+
+interface Judged {
+  readonly fates: readonly Fate[];
+  readonly judgement: Judgement;
+}
+
+/**
+ * A server may refuse a client for one reason now, and for another minutes later. So each episode
+ * is judged by the facts of its own time. Of several at the same limit, the last gives the numbers.
+ */
+function judgeEpisodes(fates: readonly Fate[], facts: Facts): Judged[] {
+  // Members wait up to a minute between two tries.
+  const episodes = facts.ports.isOfMember(fates[0].server) ? [fates] : episodesOf(fates);
+  const judged = episodes.flatMap((fates) => {
+    const judgement = judge(fates, facts);
+    return judgement === null ? [] : [{ fates, judgement }];
+  });
+  const last = judged.findLast(({ judgement }) => judgement.cause === "limit");
+  return judged.map((one) =>
+    last !== undefined && one.judgement.cause === "limit" ? { ...last, fates: one.fates } : one
+  );
+}
+
+function episodesOf(fates: readonly Fate[]): Fate[][] {
+  const episodes: Fate[][] = [];
+  for (const [i, fate] of fates.entries()) {
+    if (i > 0 && fate.time - fates[i - 1].time < EPISODE_GAP_NS) episodes.at(-1)?.push(fate);
+    else episodes.push([fate]);
+  }
+  return episodes;
 }
 
 const keyOf = ({ what, cause, codes }: Judgement): string => [what, cause, ...codes].join();
