@@ -60,6 +60,12 @@ export type SnapshotPartName =
   | "end"
   | "signature";
 
+/** One operation of a multi. */
+export interface MessagePart {
+  readonly op: string;
+  readonly path: string;
+}
+
 export interface Message {
   readonly type: "message";
   /** Counts from 1 in the order of the capture. */
@@ -87,6 +93,8 @@ export interface Message {
   readonly session: SessionId | null;
   readonly zxid: Zxid | null;
   readonly path: string | null;
+  /** Of a multi, of its reply, and of the packets that carry it. */
+  readonly parts?: readonly MessagePart[];
   /** Error code of a reply; 0 is OK. */
   readonly error: number | null;
   /** Reply: nanoseconds since its request. Event: since the watch was armed. */
@@ -178,6 +186,8 @@ export interface WriteIncident extends IncidentBase {
   readonly cxid: number;
   readonly op: string;
   readonly path: string | null;
+  /** Of a multi. */
+  readonly parts?: readonly MessagePart[];
   /** Error code of an error transaction; 0 for a change. */
   readonly error: number;
   /** Client to server; server to leader; leader to members; server to client. */

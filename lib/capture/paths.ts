@@ -5,6 +5,7 @@ import { decodeText } from "../codec/input.ts";
 
 const PATHS_MAX = 1 << 18;
 const ARENA_MAX = 32 << 20;
+const ENCODER = new TextEncoder();
 
 /** The numbers for no path, and for any path after the table was full. */
 export const NO_PATH = 0;
@@ -49,6 +50,11 @@ export class PathTable {
     }
     if (this.isFull) return OTHER_PATH;
     return this.#add(slot, hash, bytes, start, end);
+  }
+
+  numberOfText(path: string): number {
+    const bytes = ENCODER.encode(path);
+    return this.numberOf(bytes, 0, bytes.length);
   }
 
   text(number: number): string {

@@ -9,6 +9,7 @@ import type { Incident, Layout, Message, MessageKind } from "./message.ts";
 import type { Piece, Side } from "./packets/piece.ts";
 import type { LossReason } from "./packets/tcp.ts";
 import { PathTable } from "./paths.ts";
+import { namedParts, type Part } from "./protocols/parts.ts";
 
 /** Receives everything that the decoder finds. */
 export interface Listener {
@@ -29,6 +30,16 @@ export interface Exchange {
   time: number;
   zxidHigh: number;
   zxidLow: number;
+  /** Without the length in front. */
+  requestBytes: number;
+  replyBytes: number;
+  /** The request asks for a watch, or for an ephemeral znode. */
+  isWatch: boolean;
+  isEphemeral: boolean;
+  /** Of a multi; null for other requests. */
+  parts: readonly Part[] | null;
+  /** The place of the part that has the error; -1 if no part has it. */
+  failedPart: number;
 }
 
 /** Counts without an object for each message: names are numbers of the protocols' own tables. */
@@ -52,6 +63,7 @@ export interface Draft {
   session?: SessionId | null;
   zxid?: Zxid | null;
   path?: string | null;
+  parts?: readonly Part[] | null;
   error?: number | null;
   latency?: number | null;
   about?: number | null;
@@ -106,6 +118,7 @@ export class CaptureState {
       session: draft.session ?? null,
       zxid: draft.zxid ?? null,
       path: draft.path ?? null,
+      ...draft.parts ? { parts: namedParts(draft.parts) } : {},
       error: draft.error ?? null,
       latency: draft.latency ?? null,
       about: draft.about ?? null,

@@ -324,6 +324,12 @@ describe("filters", () => {
     assert.ok(found.some((row) => row.kind === "packet" && row.name === "PROPOSAL"));
     assert.deepEqual(await pick("--path", "/m/none"), []);
   });
+  it("--op finds the parts of a multi, and one part must match both op and path", async () => {
+    const found = await pick("--path", "/m/short", "--op", "delete");
+    const kinds = new Set(found.filter(({ parts }) => parts).map(({ kind }) => kind));
+    assert.deepEqual([...kinds].sort(), ["packet", "reply", "request"]);
+    assert.deepEqual(await pick("--path", "/m/short", "--op", "check"), []);
+  });
   it("--since and --until accept offsets and times of day", async () => {
     const between = all.filter((one) => one.time >= 5e9 && one.time <= 6e9).length;
     assert.equal((await pick("--since", "+5", "--until", "+6")).length, between);

@@ -10,6 +10,7 @@ import { hostOf } from "../members.ts";
 import type { WriteHop, WriteIncident } from "../message.ts";
 import { NO_PATH } from "../paths.ts";
 import type { ClientConnection, SeenTxn } from "../protocols/handler.ts";
+import { namedParts, type Part } from "../protocols/parts.ts";
 import type { CaptureState } from "../state.ts";
 import { added } from "./findings/finding.ts";
 import type { Slowness } from "./findings/slowness.ts";
@@ -39,6 +40,7 @@ interface Write {
   readonly cxid: number;
   op: number;
   path: string | null;
+  readonly parts: readonly Part[] | null;
   error: number;
   requested: number;
   forwarded: number;
@@ -228,6 +230,7 @@ export class Writes {
       cxid,
       op: origin?.pending.opAt(at) ?? forwarded?.op ?? txn.type,
       path: txn.path ?? (path === NO_PATH ? null : this.#state.paths.text(path)),
+      parts: txn.type === OpCode.multi ? txn.parts : null,
       error: txn.error,
       requested: origin?.pending.timeAt(at) ?? NaN,
       forwarded: forwarded?.time ?? NaN,
@@ -331,6 +334,7 @@ export class Writes {
       cxid: write.cxid,
       op: opName(write.op),
       path: write.path,
+      ...write.parts ? { parts: namedParts(write.parts) } : {},
       error: write.error,
       requested: known(write.requested),
       forwarded: known(write.forwarded),

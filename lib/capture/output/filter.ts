@@ -4,14 +4,17 @@
 import { longOf, type SessionId, type Sid, type Zxid } from "../../base/ids.ts";
 import { opName } from "../../txn/opcodes.ts";
 import type { Connection } from "../connection.ts";
-import { type Decoded, type Incident, type Message, PART_FAILED } from "../message.ts";
+import {
+  type Decoded,
+  type Incident,
+  type Message,
+  type MessagePart,
+  PART_FAILED,
+} from "../message.ts";
 import { NO_PATH } from "../paths.ts";
 import { CONNECT_OP } from "../protocols/client_messages.ts";
+import { namedParts } from "../protocols/parts.ts";
 import type { CaptureState, Exchange } from "../state.ts";
-import { spansOf } from "./fields.ts";
-
-const MULTIS: ReadonlySet<string> = new Set(["multi", "multiRead"]);
-const MULTIS_MAX = 1 << 16;
 
 export interface Criteria {
   /** Op, packet or word names, lower case. */
@@ -52,8 +55,6 @@ export function globToRegExp(glob: string): RegExp {
 export class Filter {
   readonly #criteria: Criteria;
   readonly #paths: readonly RegExp[];
-  /** Multis that were shown for their paths and have no reply yet. */
-  readonly #multis = new Set<number>();
 
   constructor(criteria: Criteria) {
     this.#criteria = criteria;
@@ -71,9 +72,10 @@ export class Filter {
   }
 
   message(message: Message): boolean {
-    const { ops, sessions, errors, slower } = this.#criteria;
-    if (ops !== undefined && !this.#isOp(message)) return false;
-    if (this.#paths.length > 0 && !this.#isOnPath(message)) return false;
+    const { sessions, errors, slower } = this.#criteria;
+    // A packet that carries an op (REQUEST, PROPOSAL) counts by either name.
+    const names = message.kind === "packet" ? [message.name, message.note] : [message.name];
+    if (!this.#isAbout(names, message.path, message.parts)) return false;
     if (sessions !== undefined && (message.session === null || !sessions.has(message.session))) {
       return false;
     }
@@ -93,12 +95,10 @@ export class Filter {
     if (!this.#isInTime(time)) return false;
     if (errors === true && error === 0) return false;
     if (slower !== undefined && !(latency >= slower)) return false;
-    if (ops !== undefined && !ops.has(op === CONNECT_OP ? "connect" : opName(op).toLowerCase())) {
-      return false;
-    }
-    if (this.#paths.length > 0) {
-      const text = path === NO_PATH ? null : state.paths.text(path);
-      if (!this.#isPath(text)) return false;
+    if (ops !== undefined || this.#paths.length > 0) {
+      const name = op === CONNECT_OP ? "connect" : opName(op);
+      const text = path === NO_PATH || this.#paths.length === 0 ? null : state.paths.text(path);
+      if (!this.#isAbout([name], text, namedParts(exchange.parts ?? []))) return false;
     }
     if (sessions !== undefined) {
       const session = conn.conversation?.session ?? null;
@@ -129,28 +129,14 @@ export class Filter {
     return !(since !== undefined && time < since) && !(until !== undefined && time > until);
   }
 
-  /** A packet that carries an op (REQUEST, PROPOSAL) counts by either name. */
-  #isOp(message: Message): boolean {
+  /** Whether op and path match. A multi counts as its parts, and one part must match both. */
+  #isAbout(names: string[], path: string | null, parts: readonly MessagePart[] = []): boolean {
     const { ops } = this.#criteria;
-    if (ops === undefined || ops.has(message.name.toLowerCase())) return true;
-    return message.kind === "packet" && ops.has(message.note.toLowerCase());
-  }
-
-  /** A multi is on every path that one of its parts names, and so is its reply. */
-  #isOnPath(message: Message): boolean {
-    if (message.path !== null) return this.#isPath(message.path);
-    const { kind, name, note, about } = message;
-    if (kind === "reply") return about !== null && this.#multis.delete(about);
-    const isMulti = kind === "request" ? MULTIS.has(name) : kind === "packet" && MULTIS.has(note);
-    const isOnPath = isMulti &&
-      spansOf(message).some(({ tag, value }) =>
-        tag === "path" && typeof value === "string" && this.#isPath(value)
-      );
-    if (isOnPath && kind === "request") {
-      if (this.#multis.size >= MULTIS_MAX) this.#multis.clear();
-      this.#multis.add(message.n);
-    }
-    return isOnPath;
+    const isOp = (name: string): boolean => ops === undefined || ops.has(name.toLowerCase());
+    const isPath = (path: string | null): boolean => this.#paths.length === 0 || this.#isPath(path);
+    const isNamed = ops === undefined || names.some(isOp);
+    return (isNamed && isPath(path)) ||
+      parts.some((part) => (isNamed || isOp(part.op)) && isPath(part.path));
   }
 
   #isPath(path: string | null): boolean {
@@ -180,15 +166,12 @@ export class Filter {
   }
 
   #incident(incident: Incident): boolean {
-    const { ops, sessions, sids, clients, errors, slower } = this.#criteria;
+    const { sessions, sids, clients, errors, slower } = this.#criteria;
     const zxid = "zxid" in incident ? incident.zxid : null;
     if (!this.#isZxid(zxid)) return false;
-    if (ops !== undefined && !("op" in incident && ops.has(incident.op.toLowerCase()))) {
-      return false;
-    }
-    if (this.#paths.length > 0 && !("path" in incident && this.#isPath(incident.path))) {
-      return false;
-    }
+    const names = "op" in incident ? [incident.op] : [];
+    const parts = "parts" in incident ? incident.parts : [];
+    if (!this.#isAbout(names, "path" in incident ? incident.path : null, parts)) return false;
     if (
       sessions !== undefined &&
       !("session" in incident && incident.session !== null && sessions.has(incident.session))

@@ -96,6 +96,7 @@ function messageJson(message: Message, origin: bigint): { [key: string]: Json } 
     session: session === null ? null : hex(session),
     zxid: zxid === null ? null : hex(zxid),
     path: message.path,
+    parts: message.parts?.map(({ op, path }) => ({ op, path })) ?? null,
     error,
     errorName: error === null ? null : errorName(error),
     latencyMs: latency === null ? null : millis(latency),

@@ -27,7 +27,7 @@ import type { Output, OutputContext } from "./output.ts";
 import { lanesOf } from "./lanes.ts";
 import { Selection, type Spot } from "./selection.ts";
 import { isRare, Signs, spotsOf } from "./spots.ts";
-import { byteCount, duration, incidentWords } from "./text.ts";
+import { byteCount, duration, incidentWords, partsText } from "./text.ts";
 import { readable } from "../../text/safe.ts";
 
 export function reportOutput(context: OutputContext): Output {
@@ -215,7 +215,8 @@ function messageRow(
   const spans = (message.spans ?? fieldsOf(message))
     .map(([start, end, name, value]) => [start, end, fields.numberOf(name), value] as const);
   const { n, protocol, kind, from, to, connection, size, lost, xid, about } = message;
-  const { session, zxid, path, error, latency } = message;
+  const { session, zxid, parts, error, latency } = message;
+  const path = parts?.length ? partsText(parts) : message.path;
   return {
     ...{ n, protocol, kind, from, to, connection, size, lost, xid, about, lanes, spans },
     time: ms(message.time),

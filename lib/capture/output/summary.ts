@@ -167,9 +167,11 @@ export class Summary implements Counter {
       this.opErrors[slot] += 1;
       this.errors[error < 0 && error > -ERRORS ? -error : 0] += 1;
     }
-    if (path !== NO_PATH) {
-      if (path >= this.#pathCounts.length) this.#widen(path);
-      this.#pathCounts[path] += 1;
+    this.#countPath(path);
+    if (exchange.parts !== null) {
+      for (const part of exchange.parts) {
+        this.#countPath(this.#paths?.numberOfText(part.path) ?? NO_PATH);
+      }
     }
     const all = this.byOp[slot] ?? (this.byOp[slot] = new Histogram());
     if (latency !== latency) { // NaN: the reply may belong to another request
@@ -180,6 +182,12 @@ export class Summary implements Counter {
     const { member } = row;
     (member.byOp[slot] ?? (member.byOp[slot] = new Histogram())).add(latency);
     if (latency > this.#threshold) this.#slow(conn, exchange);
+  }
+
+  #countPath(path: number): void {
+    if (path === NO_PATH) return;
+    if (path >= this.#pathCounts.length) this.#widen(path);
+    this.#pathCounts[path] += 1;
   }
 
   #widen(path: number): void {

@@ -13,6 +13,7 @@ import type {
   ElectionIncident,
   Incident,
   Message,
+  MessagePart,
   SyncIncident,
   WriteIncident,
 } from "../message.ts";
@@ -34,6 +35,8 @@ export const textOutput = (context: OutputContext): Output => ({
 
 /** Longest value shown in a line of fields. */
 const VALUE_MAX = 64;
+/** Most parts of a multi that its line shows. */
+const PARTS_MAX = 4;
 
 /** 0.412 ms, 12.3 ms, 4.56 s. */
 export function duration(ns: number): string {
@@ -97,11 +100,22 @@ function paintName(message: Message, palette: Palette): (text: string) => string
   }
 }
 
+/** A recursive delete ends with its root, so the last part is always shown. */
+export function partsText(parts: readonly MessagePart[]): string {
+  const words = ({ op, path }: MessagePart): string => `${op} ${path}`.trimEnd();
+  if (parts.length <= PARTS_MAX) return parts.map(words).join(", ");
+  const first = parts.slice(0, PARTS_MAX - 2).map(words);
+  return [...first, `${parts.length - first.length - 1} more`, ...parts.slice(-1).map(words)].join(
+    ", ",
+  );
+}
+
 function details(message: Message, palette: Palette): string {
   const { xid, error, latency, zxid, path, note, lost, session } = message;
   const isReply = message.kind === "reply" || message.kind === "connected";
   const parts: string[] = [];
   if (path !== null) parts.push(readable(path));
+  if (message.parts?.length) parts.push(readable(partsText(message.parts)));
   if (message.protocol === "client" && xid !== null && xid !== -1) {
     parts.push(palette.dim(`xid ${xid}`));
   }
@@ -276,7 +290,8 @@ function writeWords(incident: WriteIncident): string {
   steps.sort(([a], [b]) => a - b);
   const [[first] = [0]] = steps;
   const shown = steps.map(([time, name]) => `${name} +${((time - first) / 1e6).toFixed(3)}`);
-  const path = incident.path === null ? "" : ` ${incident.path}`;
+  const target = incident.parts?.length ? `(${partsText(incident.parts)})` : incident.path;
+  const path = target === null ? "" : ` ${target}`;
   const error = incident.error === 0 ? "" : ` ${errorName(incident.error)}`;
   return `write ${hex(incident.zxid)} ${incident.op}${path}${error}: ${shown.join(", ")} ms`;
 }

@@ -30,10 +30,11 @@ import {
 } from "./client_messages.ts";
 import { FramedConversation } from "./conversation.ts";
 import { type ClientConnection, type ConversationHandler, RUN_NS, SLOW_NS } from "./handler.ts";
-import { type Asked, PendingRequests } from "./pending.ts";
+import { failedPart, isEphemeralMode, isMulti, requestParts } from "./parts.ts";
+import { type Asked, PendingRequests, Trait, TRAIT_BITS } from "./pending.ts";
 import type { Opening, ProtocolDefinition, Sign } from "./protocol.ts";
 import { LARGE_MIN, Tally } from "./tally.ts";
-import { isArming, Watches } from "./watches.ts";
+import { asksForWatch, isArming, Watches } from "./watches.ts";
 
 const CONNECT_REQUEST: Sign = { role: "client", why: "a connect request" };
 const CONNECT_RESPONSE: Sign = { role: "server", why: "a connect response" };
@@ -94,6 +95,12 @@ export class ClientConversation extends FramedConversation implements ClientConn
     time: NaN,
     zxidHigh: 0,
     zxidLow: 0,
+    requestBytes: 0,
+    replyBytes: 0,
+    isWatch: false,
+    isEphemeral: false,
+    parts: null,
+    failedPart: -1,
   };
 
   constructor(opening: Opening) {
@@ -119,7 +126,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
       this.state.counter?.unanswered(this.conn, this.pending.opAt(i));
     }
     // The session may refer to this object for hours; it needs only times and ops.
-    this.pending.forgetMessages();
+    this.pending.forgetDetails();
     this.#watches.clear();
   }
 
@@ -202,6 +209,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
   #connecting(piece: Piece): void {
     const { bytes, start, end } = piece;
     this.#connectTime = piece.time;
+    this.#exchange.requestBytes = piece.size - 4;
     const isCut = end - start < 28;
     this.tally.asked = isCut ? null : i64(bytes, start + 20);
     if (!isCut) this.tally.zxidSeen = i64(bytes, start + 8);
@@ -237,6 +245,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
     exchange.time = time;
     exchange.zxidHigh = 0;
     exchange.zxidLow = 0;
+    exchange.replyBytes = piece.size - 4;
     this.state.counter?.answered(this.conn, exchange);
     if (this.state.wantsMessages) {
       this.state.emit(this.conn, {
@@ -272,13 +281,16 @@ export class ClientConversation extends FramedConversation implements ClientConn
     if (xid === Xid.watchEvent) this.#hasEventXid = true;
     const length = piece.size - 4;
     if (length > LARGE_MIN) this.tally.large = { isReply: false, xid, op, path, length, time };
-    // The flags are the last field of a create.
+    // The last field says whether a read sets a watch, and has the flags of a create.
+    const flags = end - start === piece.size ? bytes[end - 1] : 0;
+    let traits = length << TRAIT_BITS | (asksForWatch(op, flags) ? Trait.watch : 0);
     if (op === OpCode.create || op === OpCode.create2) {
-      const flags = end - start === piece.size ? bytes[end - 1] : 0;
+      if (isEphemeralMode(flags)) traits |= Trait.ephemeral;
       this.tally.isEphemeral = (flags & 1) !== 0;
       this.tally.isSequential = (flags & 2) !== 0;
     }
     if (this.#queue !== null && path !== NO_PATH) this.#inQueue(op, piece);
+    const parts = isMulti(op) ? requestParts(op, bytes, body, end) : null;
     let asked: Asked | null = null;
     if (this.state.wantsMessages) {
       const message = this.state.emit(this.conn, {
@@ -288,10 +300,12 @@ export class ClientConversation extends FramedConversation implements ClientConn
         xid,
         session: this.session,
         path: path === NO_PATH ? null : textOf(bytes, body, end),
+        parts,
       }, piece);
       asked = askedBy(message, op);
     }
-    const dropped = this.pending.push(xid, op, path, time, asked);
+    const details = asked === null && parts === null ? null : { asked, parts };
+    const dropped = this.pending.push(xid, op, path, time, details, traits);
     if (dropped >= 0) this.state.counter?.unanswered(this.conn, dropped);
     if (op !== OpCode.closeSession) return;
     this.tally.isEnding = true;
@@ -328,11 +342,13 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const at = pending.find(xid);
     const op = at < 0 ? null : pending.opAt(at);
     // The header of a failed multi has no error.
-    const isMulti = op === OpCode.multi && code === 0;
-    const error = isMulti ? errorOfMulti(bytes, start + REPLY_HEADER, piece.end) : code;
+    const hasParts = op === OpCode.multi && code === 0;
+    const error = hasParts ? errorOfMulti(bytes, start + REPLY_HEADER, piece.end) : code;
     const isSure = at >= 0 && (xid > 0 || (!this.#isUncertain && !pending.isSecond(at)));
     const latency = isSure ? time - pending.timeAt(at) : NaN;
-    if (op !== null && state.counter !== null) {
+    const details = at < 0 ? null : pending.detailsAt(at);
+    if (op !== null) {
+      const traits = pending.traitsAt(at);
       const exchange = this.#exchange;
       exchange.op = op;
       exchange.error = error;
@@ -341,9 +357,17 @@ export class ClientConversation extends FramedConversation implements ClientConn
       exchange.time = time;
       exchange.zxidHigh = high;
       exchange.zxidLow = low;
-      state.counter.answered(this.conn, exchange);
+      exchange.requestBytes = traits >>> TRAIT_BITS;
+      exchange.replyBytes = piece.size - 4;
+      exchange.isWatch = (traits & Trait.watch) !== 0;
+      exchange.isEphemeral = (traits & Trait.ephemeral) !== 0;
+      exchange.parts = details?.parts ?? null;
+      exchange.failedPart = error === code
+        ? -1
+        : failedPart(bytes, start + REPLY_HEADER, piece.end);
+      state.counter?.answered(this.conn, exchange);
     }
-    const request = at < 0 ? null : pending.messageAt(at);
+    const request = details?.asked ?? null;
     if (state.wantsMessages) {
       state.emit(this.conn, {
         kind: "reply",
@@ -353,6 +377,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
         session: this.session,
         zxid: i64(bytes, start + 8),
         path: request?.path ?? null,
+        parts: details?.parts,
         error: code,
         note: error === code ? "" : `${PART_FAILED} ${errorName(error)}`,
         latency: Number.isNaN(latency) ? null : latency,

@@ -8,6 +8,7 @@ import { ErrorCode, errorName, OpCode, Xid } from "../../txn/opcodes.ts";
 import { requestCodec, responseCodec } from "../../wire/bodies.ts";
 import { partCodec, resultCodec } from "../../wire/multi.ts";
 import { i32 } from "../packets/bytes.ts";
+import { failedPart, isMulti, PART_HEADER } from "./parts.ts";
 import { EPOCH_MAX, fills, LENGTH_MAX, NEED, walk } from "./shapes.ts";
 
 /** The number under which connect requests are counted; no op has it. */
@@ -59,13 +60,8 @@ export const isFatal = (error: number): boolean =>
 
 /** Why a multi has failed, from the results at `at`; 0 if it has not. */
 export function errorOfMulti(bytes: Uint8Array, at: number, end: number): number {
-  // All results of a failed multi are errors. Those before the cause are 0.
-  for (let next = at; next + PART_HEADER + 4 <= end; next += PART_HEADER + 4) {
-    if (i32(bytes, next) !== OpCode.error) return 0;
-    const error = i32(bytes, next + PART_HEADER);
-    if (error !== 0) return error;
-  }
-  return 0;
+  const part = failedPart(bytes, at, end);
+  return part < 0 ? 0 : i32(bytes, at + part * (PART_HEADER + 4) + PART_HEADER);
 }
 
 const EVENT_NAMES: ReadonlyMap<number, string> = new Map([
@@ -123,7 +119,6 @@ const BODILESS: ReadonlySet<number> = new Set([
   OpCode.whoAmI,
   OpCode.closeSession,
 ]);
-const isMulti = (op: number): boolean => op === OpCode.multi || op === OpCode.multiRead;
 
 /** True when `op` is one that a client may send. */
 const isRequestOp = (op: number): boolean =>
@@ -210,9 +205,6 @@ function replyFits(bytes: Uint8Array, at: number, end: number, stop: number): bo
   return REPLIES.some((shape) => fills(shape, bytes, at, end, stop)) ||
     partsFit(resultCodec, bytes, at, end, stop);
 }
-
-/** Type, whether it is the last, and error, in front of each part of a multi. */
-const PART_HEADER = 9;
 
 /** A multi: headers with their records; the last header says that it is the last. */
 function partsFit(

@@ -6,6 +6,7 @@ import type { Notification } from "../../records/election.ts";
 import type { Connection } from "../connection.ts";
 import type { SnapshotPartName } from "../message.ts";
 import type { Piece, Side } from "../packets/piece.ts";
+import type { Part } from "./parts.ts";
 import type { PendingRequests } from "./pending.ts";
 import type { Tally } from "./tally.ts";
 
@@ -46,6 +47,8 @@ export interface SeenTxn {
   /** Error code of an error transaction. */
   readonly error: number;
   readonly path: string | null;
+  /** Of a multi, a create, a delete and the end of a session; null for other txns. */
+  readonly parts: readonly Part[] | null;
 }
 
 /** Follows one learner until it is synced with its leader. */

@@ -3,12 +3,23 @@
 
 import { OpCode, Xid } from "../../txn/opcodes.ts";
 import type { Message } from "../message.ts";
+import type { Part } from "./parts.ts";
 
 /**
  * The facts about a request that its reply needs. `bytes` are kept only if they show which watches
  * it sets.
  */
 export type Asked = Pick<Message, "n" | "name" | "path" | "lost" | "bytes">;
+
+/** What is kept of a request besides its numbers: for a multi, and when messages are wanted. */
+export interface Details {
+  readonly asked: Asked | null;
+  readonly parts: readonly Part[] | null;
+}
+
+/** A request's length shares one number with these bits. */
+export const Trait = { watch: 1, ephemeral: 2 } as const;
+export const TRAIT_BITS = 2;
 
 const PENDING_MAX = 1 << 16;
 const NONE: readonly number[] = [];
@@ -17,8 +28,9 @@ export class PendingRequests {
   #xids = new Int32Array(8);
   #ops = new Int32Array(8);
   #paths = new Int32Array(8);
+  #traits = new Int32Array(8);
   #times = new Float64Array(8);
-  #messages: (Asked | null)[] = [];
+  #details: (Details | null)[] = [];
   #head = 0;
   /** How many of the oldest may have been answered in bytes that the capture lacks. */
   #doubtful = 0;
@@ -31,7 +43,12 @@ export class PendingRequests {
   size = 0;
 
   /** Returns the op of a request that was dropped for this one, or -1. */
-  push(xid: number, op: number, path: number, time: number, message: Asked | null): number {
+  push(
+    xid: number,
+    op: number,
+    path: number,
+    time: number, details: Details | null, traits: number = 0
+  ): number {
     let dropped = -1;
     if (this.size === this.#xids.length) {
       if (this.size >= PENDING_MAX) {
@@ -49,8 +66,9 @@ export class PendingRequests {
     this.#xids[at] = xid;
     this.#ops[at] = op;
     this.#paths[at] = path;
+    this.#traits[at] = traits;
     this.#times[at] = time;
-    if (message !== null) this.#messages[at] = message;
+    if (details !== null) this.#details[at] = details;
     this.size += 1;
     return dropped;
   }
@@ -124,13 +142,17 @@ export class PendingRequests {
     return this.#times[this.#place(i)];
   }
 
-  messageAt(i: number): Asked | null {
-    return this.#messages[this.#place(i)] ?? null;
+  traitsAt(i: number): number {
+    return this.#traits[this.#place(i)];
+  }
+
+  detailsAt(i: number): Details | null {
+    return this.#details[this.#place(i)] ?? null;
   }
 
   /** No more replies will come. */
-  forgetMessages(): void {
-    this.#messages = [];
+  forgetDetails(): void {
+    this.#details = [];
   }
 
   /**
@@ -162,12 +184,13 @@ export class PendingRequests {
     this.#xids[b] = this.#xids[a];
     this.#ops[b] = this.#ops[a];
     this.#paths[b] = this.#paths[a];
+    this.#traits[b] = this.#traits[a];
     this.#times[b] = this.#times[a];
-    if (this.#messages.length > 0) this.#messages[b] = this.#messages[a];
+    if (this.#details.length > 0) this.#details[b] = this.#details[a];
   }
 
   #shift(): void {
-    if (this.#messages.length > 0) this.#messages[this.#head] = null;
+    if (this.#details.length > 0) this.#details[this.#head] = null;
     this.#head = (this.#head + 1) & (this.#xids.length - 1);
     this.size -= 1;
     if (this.#doubtful > 0) this.#doubtful -= 1;
@@ -179,18 +202,21 @@ export class PendingRequests {
     const xids = new Int32Array(length * 2);
     const ops = new Int32Array(length * 2);
     const paths = new Int32Array(length * 2);
+    const traits = new Int32Array(length * 2);
     const times = new Float64Array(length * 2);
     for (let i = 0; i < length; i++) {
       const from = order[i];
       xids[i] = this.#xids[from];
       ops[i] = this.#ops[from];
       paths[i] = this.#paths[from];
+      traits[i] = this.#traits[from];
       times[i] = this.#times[from];
     }
-    if (this.#messages.length > 0) {
-      this.#messages = order.map((from) => this.#messages[from] ?? null);
+    if (this.#details.length > 0) {
+      this.#details = order.map((from) => this.#details[from] ?? null);
     }
     [this.#xids, this.#ops, this.#paths, this.#times] = [xids, ops, paths, times];
+    this.#traits = traits;
     this.#head = 0;
   }
 }

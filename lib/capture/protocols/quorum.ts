@@ -13,6 +13,7 @@ import type { Draft } from "../state.ts";
 import { PATHLESS } from "./client_messages.ts";
 import { FramedConversation } from "./conversation.ts";
 import type { ConversationHandler, LearnerProgress } from "./handler.ts";
+import { isCreate, requestParts, txnParts } from "./parts.ts";
 import type { Opening, ProtocolDefinition, Role, Sign } from "./protocol.ts";
 import {
   checkPacket,
@@ -286,7 +287,8 @@ export class QuorumConversation extends FramedConversation {
     this.#handler.forwarded(this.conn, session, cxid, op, time);
     if (!this.state.wantsMessages) return NOTHING;
     const path = PATHLESS.has(op) || op < 0 ? null : textAt(bytes, data + 16, end);
-    return { session, xid: cxid, path, note: opName(op) };
+    const parts = op === OpCode.multi ? requestParts(op, bytes, data + 16, end) : null;
+    return { session, xid: cxid, path, parts, note: opName(op) };
   }
 
   /** A PROPOSAL or INFORM with its transaction at `data`. */
@@ -299,9 +301,10 @@ export class QuorumConversation extends FramedConversation {
     const body = data + TXN_HEADER;
     const error = type === OpCode.error && end - body >= 4 ? i32(bytes, body) : 0;
     const path = type > 0 && type !== OpCode.multi ? textAt(bytes, body, end) : null;
+    const parts = hasParts(type) ? txnParts(type, bytes, body, dataEnd(piece)) : null;
     if (!this.#learner.isReplaying) {
       const [high, low] = [i32(bytes, start + 4), i32(bytes, start + 8)];
-      const txn = { high, low, session, cxid, type, error, path };
+      const txn = { high, low, session, cxid, type, error, path, parts };
       const isInform = packetType !== PacketType.PROPOSAL;
       this.#handler.proposed(this.conn, txn, isInform, time);
       // No client asked for it: a client's closeSession has a cxid.
@@ -311,11 +314,21 @@ export class QuorumConversation extends FramedConversation {
       }
     }
     if (!this.state.wantsMessages) return NOTHING;
-    return { session, xid: cxid, path, error: error === 0 ? null : error, note: opName(type) };
+    return {
+      ...{ session, xid: cxid, path, error: error === 0 ? null : error, note: opName(type) },
+      parts: type === OpCode.multi ? parts : null,
+    };
   }
 }
 
 const NOTHING: Partial<Draft> = {};
+
+const hasParts = (type: number): boolean =>
+  type === OpCode.multi || type === OpCode.delete || type === OpCode.closeSession || isCreate(type);
+
+/** Where the captured data of a packet ends. */
+const dataEnd = ({ bytes, start, end }: Piece): number =>
+  Math.min(end, start + PACKET_HEADER + i32(bytes, start + 12));
 
 /** The captured part of the string at `at`; null if there is none. */
 function textAt(bytes: Uint8Array, at: number, end: number): string | null {

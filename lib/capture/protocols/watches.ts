@@ -129,6 +129,10 @@ const BY_TYPE: ReadonlyMap<number, readonly WatchKind[]> = new Map([
   [WatcherType.persistentRecursive, ["recursive"]],
 ]);
 
+/** Whether a request with this op and this last byte asks for a watch on its path. */
+export const asksForWatch = (op: number, last: number): boolean =>
+  op === OpCode.addWatch || (last === 1 && BY_FLAG.has(op));
+
 /** True when a request may arm or remove watches; the bytes of others need not be kept. */
 export const isArming = (op: number): boolean =>
   BY_FLAG.has(op) || BY_BODY.has(op) || op === OpCode.removeWatches;
