@@ -320,7 +320,14 @@ export interface Finding extends IncidentBase {
     | "deadlock"
     | "full counter"
     | "disabled word"
-    | "rolling restart";
+    | "rolling restart"
+    | "session leak"
+    | "watch leak"
+    | "polling loop"
+    | "deleted in use"
+    | "vanished registration"
+    | "stuck lock"
+    | "large listing";
   /** A word for programs, where a kind has several causes: "cut off". */
   readonly cause: string | null;
   readonly severity: "critical" | "warning" | "notice";

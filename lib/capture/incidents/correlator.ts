@@ -6,7 +6,7 @@ import type { Notification } from "../../records/election.ts";
 import { isQuestion, ServerState } from "../../zab/election/election.ts";
 import type { Connection } from "../connection.ts";
 import type { Finding, Protocol } from "../message.ts";
-import type { Side } from "../packets/piece.ts";
+import type { Piece, Side } from "../packets/piece.ts";
 import type {
   ClientConnection,
   ConnectAnswer,
@@ -14,7 +14,9 @@ import type {
   LearnerProgress,
   SeenTxn,
 } from "../protocols/handler.ts";
-import type { CaptureState } from "../state.ts";
+import { requestParts } from "../protocols/parts.ts";
+import type { Repeat } from "../protocols/repeats.ts";
+import type { CaptureState, Exchange } from "../state.ts";
 import { Elections } from "./elections.ts";
 import { Expiries } from "./expiries.ts";
 import { Findings } from "./findings/findings.ts";
@@ -74,6 +76,7 @@ export class Correlator implements ConversationHandler {
 
   connected(client: ClientConnection, answer: ConnectAnswer): void {
     this.sessions.connected(client, answer);
+    this.#findings.applications.connected(client, answer);
     const { asked, session, time, latency } = answer;
     if (asked === 0n) this.#writes.opened(session, time - latency, time);
     if (answer.isReadOnly && client.conn.lost === 0) {
@@ -94,6 +97,7 @@ export class Correlator implements ConversationHandler {
     this.#findings.silences.left(client);
     this.#findings.trees.left(client);
     this.#findings.locks.left(client);
+    this.#findings.applications.left(client);
   }
 
   queued(conn: Connection, own: string, watched: string | null, time: number): void {
@@ -128,8 +132,17 @@ export class Correlator implements ConversationHandler {
     this.#findings.divergence.found(conn, path, high, time);
   }
 
-  fired(conn: Connection, path: number, time: number): void {
-    this.#findings.herds.fired(conn.id, path, time);
+  fired(client: ClientConnection, type: number, path: number, time: number): void {
+    this.#findings.herds.fired(client.conn.id, path, time);
+    this.#findings.applications.fired(client, type, path, time);
+  }
+
+  answered(client: ClientConnection, exchange: Exchange, reply: Piece): void {
+    this.#findings.applications.answered(client, exchange, reply);
+  }
+
+  repeated(client: ClientConnection, repeat: Readonly<Repeat>): void {
+    this.#findings.applications.polling.repeated(client, repeat);
   }
 
   replied(client: ClientConnection, at: number, high: number, low: number, time: number): void {
@@ -158,9 +171,20 @@ export class Correlator implements ConversationHandler {
     this.#writes.forwarded(conn, session, cxid, op, time);
   }
 
+  forwardedBody(session: SessionId, cxid: number, op: number, piece: Piece, at: number): void {
+    const { applications } = this.#findings;
+    if (!applications.wantsForwarded(op) || this.#isCaptured(session)) return;
+    for (const part of requestParts(op, piece.bytes, at, piece.end)) {
+      applications.forwarded(session, cxid, part);
+    }
+  }
+
+  readonly #isCaptured = (session: SessionId): boolean => this.sessions.clientOf(session) !== null;
+
   proposed(conn: Connection, txn: SeenTxn, isInform: boolean, time: number): void {
     if (txn.high !== this.#epochOfTxn) this.running(BigInt(this.#epochOfTxn = txn.high));
     if (txn.error !== 0) this.#findings.replies.refused(conn, txn, time);
+    this.#findings.applications.proposed(txn, time, this.#isCaptured);
     this.#writes.proposed(conn, txn, isInform, time);
   }
 

@@ -33,6 +33,7 @@ import { type ClientConnection, type ConversationHandler, RUN_NS, SLOW_NS } from
 import { failedPart, isEphemeralMode, isMulti, requestParts } from "./parts.ts";
 import { type Asked, PendingRequests, Trait, TRAIT_BITS } from "./pending.ts";
 import type { Opening, ProtocolDefinition, Sign } from "./protocol.ts";
+import { Repeats } from "./repeats.ts";
 import { LARGE_MIN, Tally } from "./tally.ts";
 import { asksForWatch, isArming, Watches } from "./watches.ts";
 
@@ -60,12 +61,9 @@ const FRAME_MAX = 1 << 28;
 const CONNECT_RESPONSE_WITH_FLAG = 41;
 /** The highest number of a sequential name, and the first one after its overflow. */
 const LAST_NUMBERS = /214748364[78]$/;
-const READS_OF_A_ZNODE: ReadonlySet<number> = new Set([
-  OpCode.exists,
-  OpCode.getData,
-  OpCode.getChildren,
-  OpCode.getChildren2,
-]);
+const isReadOfAZnode = (op: number): boolean =>
+  op === OpCode.getData || op === OpCode.exists || op === OpCode.getChildren ||
+  op === OpCode.getChildren2;
 
 export class ClientConversation extends FramedConversation implements ClientConnection {
   readonly protocol: Protocol = "client";
@@ -75,6 +73,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
   readonly #handler: ConversationHandler;
   readonly #clientSide: Side;
   readonly #watches = new Watches();
+  readonly #repeats = new Repeats((repeat) => this.#handler.repeated(this, repeat));
   /** The next message of that side is its first. */
   readonly #isFirst: [boolean, boolean] = [true, true];
   /** Requests were lost: a reply with a special xid may belong to one of them. */
@@ -118,6 +117,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
 
   override close(time: number): void {
     super.close(time);
+    this.#repeats.end();
     this.#handler.left(this);
     if (!Number.isNaN(this.#connectTime) && this.tally.timeoutMs === null) {
       this.state.counter?.unanswered(this.conn, CONNECT_OP);
@@ -398,6 +398,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
     }
     if (isWrite(op)) this.#handler.replied(this, at, high, low, time);
     else if (latency >= SLOW_NS || time < this.#readsMatterUntil) this.#read(latency, time);
+    if (op !== OpCode.ping) this.#answered(piece);
     if (request !== null) this.#watches.answered(request, op, error, time);
     if (op === OpCode.closeSession && error === ErrorCode.OK) this.#handler.closed(this, time);
     if (xid > 0) this.#isUncertain = false;
@@ -405,11 +406,21 @@ export class ClientConversation extends FramedConversation implements ClientConn
     for (const lostOp of skipped) state.counter?.unanswered(this.conn, lostOp);
   }
 
+  #answered(reply: Piece): void {
+    const { tally } = this;
+    const exchange = this.#exchange;
+    tally.lastAnswered = reply.time;
+    this.#handler.answered(this, exchange, reply);
+    if (exchange.path > OTHER_PATH && isReadOfAZnode(exchange.op)) {
+      this.#repeats.read(exchange, reply, tally.writes);
+    }
+  }
+
   /** Reports what the reply to the pending request `at` says about the existence of a znode. */
   #sighted({ bytes, start, time }: Piece, at: number): void {
     const { conn, pending } = this;
     const path = pending.pathAt(at);
-    if (path <= OTHER_PATH || conn.lost > 0 || !READS_OF_A_ZNODE.has(pending.opAt(at))) return;
+    if (path <= OTHER_PATH || conn.lost > 0 || !isReadOfAZnode(pending.opAt(at))) return;
     const [high, error] = [i32(bytes, start + 8), i32(bytes, start + 16)];
     if (error === 0) this.#handler.found(conn, path, high, time);
     if (error === ErrorCode.NONODE) {
@@ -440,7 +451,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const type = end - body >= 4 ? i32(bytes, body) : 0;
     this.state.counter?.event(this.conn, type, time);
     const number = this.#path(bytes, body + 8, end);
-    if (number > OTHER_PATH) this.#handler.fired(this.conn, number, time);
+    if (number > OTHER_PATH) this.#handler.fired(this, type, number, time);
     if (
       this.#queue?.watched && number !== NO_PATH &&
       this.#queue.watched === textOf(bytes, body + 8, end)

@@ -6,8 +6,10 @@ import type { Notification } from "../../records/election.ts";
 import type { Connection } from "../connection.ts";
 import type { SnapshotPartName } from "../message.ts";
 import type { Piece, Side } from "../packets/piece.ts";
+import type { Exchange } from "../state.ts";
 import type { Part } from "./parts.ts";
 import type { PendingRequests } from "./pending.ts";
+import type { Repeat } from "./repeats.ts";
 import type { Tally } from "./tally.ts";
 
 /** A wait of this length is worth a look. */
@@ -92,7 +94,11 @@ export interface ConversationHandler {
   /** A read has found its znode, at a zxid whose lower half is {@link deniedAt}. */
   found(conn: Connection, path: number, high: number, time: number): void;
   /** A watch event about the path with this number. */
-  fired(conn: Connection, path: number, time: number): void;
+  fired(client: ClientConnection, type: number, path: number, time: number): void;
+  /** Any request but a ping has its reply. */
+  answered(client: ClientConnection, exchange: Exchange, reply: Piece): void;
+  /** A row of equal reads is over. */
+  repeated(client: ClientConnection, repeat: Readonly<Repeat>): void;
   /** A write has its reply; `at` is its place among the client's pending requests. */
   replied(client: ClientConnection, at: number, high: number, low: number, time: number): void;
 
@@ -100,6 +106,8 @@ export interface ConversationHandler {
   learner(conn: Connection): LearnerProgress;
   /** A learner forwarded a client's request to the leader. */
   forwarded(conn: Connection, session: SessionId, cxid: number, op: number, time: number): void;
+  /** The body of that request is `piece.bytes` from `at` on. */
+  forwardedBody(session: SessionId, cxid: number, op: number, piece: Piece, at: number): void;
   /** PROPOSAL to a follower, or INFORM to an observer, which is the commit as well. */
   proposed(conn: Connection, txn: SeenTxn, isInform: boolean, time: number): void;
   acked(conn: Connection, high: number, low: number, time: number): void;

@@ -97,6 +97,10 @@ export function failedPart(bytes: Uint8Array, at: number, end: number): number {
   return -1;
 }
 
+/** The text at `at`; null unless all of it is there. */
+export const textAt = (bytes: Uint8Array, at: number, end: number): string | null =>
+  new Cursor(bytes, at, end).text();
+
 /** The names in the list at `at`. */
 export function* namesAt(bytes: Uint8Array, at: number, end: number): Generator<string> {
   const cursor = new Cursor(bytes, at, end);

@@ -47,7 +47,9 @@ export class PendingRequests {
     xid: number,
     op: number,
     path: number,
-    time: number, details: Details | null, traits: number = 0
+    time: number,
+    details: Details | null,
+    traits: number = 0,
   ): number {
     let dropped = -1;
     if (this.size === this.#xids.length) {

@@ -278,13 +278,15 @@ export class QuorumConversation extends FramedConversation {
     this.state.members.config(decodeText(bytes, text, text + length));
   }
 
-  #request({ bytes, start, end, time }: Piece): Partial<Draft> {
+  #request(piece: Piece): Partial<Draft> {
+    const { bytes, start, end, time } = piece;
     const data = start + PACKET_HEADER;
     if (end - data < 16) return NOTHING;
     const session = i64(bytes, data);
     const cxid = i32(bytes, data + 8);
     const op = i32(bytes, data + 12);
     this.#handler.forwarded(this.conn, session, cxid, op, time);
+    this.#handler.forwardedBody(session, cxid, op, piece, data + 16);
     if (!this.state.wantsMessages) return NOTHING;
     const path = PATHLESS.has(op) || op < 0 ? null : textAt(bytes, data + 16, end);
     const parts = op === OpCode.multi ? requestParts(op, bytes, data + 16, end) : null;

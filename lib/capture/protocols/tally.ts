@@ -43,8 +43,14 @@ export class Tally {
   /** The most BADVERSIONs in a row, and those since the last write that succeeded. */
   conflictsMax = 0;
   conflicts = 0;
-  /** The op of the last request that was no ping. */
+  /** Of the last request that was no ping: op and path, and when one was last answered. */
   lastOp = 0;
+  lastPath = NO_PATH;
+  lastAnswered = NaN;
+  /** It has created an ephemeral znode. */
+  hasEphemeral = false;
+  /** The watches that it has set in the capture, and still has. */
+  watches = 0;
   reads = 0;
   writes = 0;
   /** The majority vote of Boyer and Moore: this request was sent at least `lead` times. */
@@ -73,6 +79,7 @@ export class Tally {
     if (this.large?.isReply === true) this.large = null;
     if (op === OpCode.ping) return;
     this.lastOp = op;
+    this.lastPath = path;
     if (isWrite(op)) this.writes += 1;
     else this.reads += 1;
     if (this.lead === 0) {

@@ -153,6 +153,29 @@ const EXPLANATIONS: readonly Row[] = [
     same: "hosts",
   },
 
+  // ---- what applications do
+  { cause: ["session leak: host"], effect: ["session leak: elsewhere"] },
+  {
+    cause: ["session leak: host"],
+    effect: ["closed before a reply: limit", "reconnect loop: was refused", "watch leak"],
+    same: "hosts",
+  },
+  // Its victims ask again and again.
+  {
+    cause: ["deleted in use"],
+    effect: ["error reply: NONODE", "polling loop", "herd"],
+    within: [-1 * S, 1 * S],
+  },
+  { cause: ["deadlock"], effect: ["stuck lock"], touches: [0, 0] },
+  { cause: ["polling loop", "watch leak"], effect: ["busy session: reads"], same: "hosts" },
+  // The client that hangs up shows that its limit was reached.
+  { cause: ["large packet"], effect: ["large listing: over the limit"], same: "hosts" },
+  {
+    cause: ["large listing"],
+    effect: ["polling loop"],
+    only: (listing, loop) => listing.path === loop.path,
+  },
+
   // ---- a rolling restart
   // A leader that loses its quorum in it, or a follower that cannot sync, remains a finding.
   {

@@ -16,6 +16,7 @@ export interface Sign {
   readonly subjects?: readonly string[];
   /** The hosts of the clients that it is about. */
   readonly hosts?: readonly string[];
+  readonly path?: string | null;
   /** The ensemble has got over it at `until`. */
   readonly isOver?: boolean;
   /** Of a link: since when its learner has served. */
@@ -31,7 +32,7 @@ export type IsExplained = (sign: Sign) => boolean;
 export type Draft =
   & Sign
   & Pick<Finding, "what" | "severity" | "text">
-  & Partial<Pick<Finding, "guess" | "check" | "sid" | "session" | "address" | "path">>
+  & Partial<Pick<Finding, "guess" | "check" | "sid" | "session" | "address">>
   & {
     /** The filter begins here, to show what has led to it. */
     readonly since?: number;

@@ -7,6 +7,7 @@ import type { Connection } from "../../connection.ts";
 import { hostOf } from "../../members.ts";
 import type { ElectionIncident, Finding, Protocol } from "../../message.ts";
 import type { CaptureState } from "../../state.ts";
+import { Applications } from "../applications/applications.ts";
 import { LONG_SEARCH_NS } from "../elections.ts";
 import { Clients } from "./clients.ts";
 import { Divergence } from "./divergence.ts";
@@ -49,6 +50,13 @@ const ORDER: readonly Finding["what"][] = [
   "packet loss",
   "unreachable server",
   "not serving",
+  "deleted in use",
+  "vanished registration",
+  "stuck lock",
+  "session leak",
+  "watch leak",
+  "large listing",
+  "polling loop",
   "slow member",
   "large packet",
   "separate servers",
@@ -68,6 +76,7 @@ const ORDER: readonly Finding["what"][] = [
 export const MARGIN_NS = 500e6;
 
 export class Findings {
+  readonly applications: Applications;
   readonly clients: Clients;
   readonly fates: Fates;
   readonly replies: Replies;
@@ -94,6 +103,7 @@ export class Findings {
     this.fates = new Fates(state.members, ports);
     this.replies = new Replies(state.paths);
     this.voters = new Voters(state.members);
+    this.applications = new Applications(state.paths);
     this.clients = new Clients(state);
   }
 
@@ -209,6 +219,7 @@ export class Findings {
     add(this.trees.findings());
     add(this.locks.findings());
     add(this.herds.findings(paths));
+    add(this.applications.findings(time));
     add(this.#restarts.findings(members, this.clients));
     // A cause may also be found after its effect, which has then explained its own effects.
     return found.filter((draft) => !isExplained(draft)).sort((a, b) =>

@@ -1,0 +1,21 @@
+// Names many paths by what most of them have in common.
+
+import { grouped } from "../findings/finding.ts";
+
+export function mostFrequent<T>(items: readonly T[]): T[] {
+  return [...grouped(items, (item) => item).values()]
+    .reduce((most, same) => same.length > most.length ? same : most, []);
+}
+
+/** `/jobs/17/done` and `/jobs/18/done` give a glob with a star in place of the number. */
+export function usualPattern(paths: readonly string[]): string {
+  const all = paths.map((path) => path.split("/"));
+  const [depth] = mostFrequent(all.map(({ length }) => length));
+  let alike = all.filter(({ length }) => length === depth);
+  return Array.from({ length: depth }, (_, i) => {
+    const names = mostFrequent(alike.map((segments) => segments[i]));
+    if (names.length * 2 <= alike.length) return "*";
+    alike = alike.filter((segments) => segments[i] === names[0]);
+    return names[0];
+  }).join("/");
+}
