@@ -86,6 +86,7 @@ export class Decoder implements TcpSink {
   #leftOver = 0;
   #encrypted = 0;
   #quorumLinks = 0;
+  #clientConnections = 0;
   #findings: readonly Finding[] = [];
   readonly #ends: readonly KnownEnds[];
 
@@ -203,6 +204,7 @@ export class Decoder implements TcpSink {
       encrypted: this.#encrypted,
       hasQuorum: this.#quorumLinks > 0,
       quorumLinks: this.#quorumLinks,
+      clientConnections: this.#clientConnections,
       isPartial: this.#leftOver > 0,
       findings: this.#findings,
     };
@@ -288,6 +290,7 @@ export class Decoder implements TcpSink {
     if (conn.protocol === "unknown") this.#unknown += conn.bytes;
     if (conn.protocol === "tls") this.#encrypted += conn.bytes;
     if (conn.protocol === "quorum") this.#quorumLinks += 1;
+    if (conn.protocol === "client") this.#clientConnections += 1;
     this.#lost += conn.lost;
     this.#unreadable += conn.unreadable;
     const fate = this.correlator.over(conn, this.#now);

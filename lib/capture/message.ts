@@ -395,6 +395,8 @@ export interface CaptureFacts {
   readonly hasQuorum: boolean;
   /** How many such connections. */
   readonly quorumLinks: number;
+  /** How many connections of clients could be read. */
+  readonly clientConnections: number;
   /** A file ends within a packet, or could not be read. */
   readonly isPartial: boolean;
   /** Worst first; empty until the capture has ended. */

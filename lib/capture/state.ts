@@ -49,7 +49,10 @@ export interface Counter {
   answered(conn: Connection, exchange: Exchange): void;
   /** The reply to a request of this op was never seen. */
   unanswered(conn: Connection, op: number): void;
-  event(conn: Connection, type: number, time: number): void;
+  /** `path`: its number. `bytes`: without the length in front. */
+  event(conn: Connection, type: number, time: number, path?: number, bytes?: number): void;
+  /** A client's connection is over, or the capture is. */
+  left?(conn: Connection): void;
   packet(conn: Connection, type: number, size: number, time: number): void;
   notification(conn: Connection, time: number): void;
 }

@@ -3,6 +3,7 @@
 import { jsonlOutput } from "./json.ts";
 import type { Output, OutputContext } from "./output.ts";
 import { reportOutput } from "./report.ts";
+import { summaryJsonOutput } from "./summary_json.ts";
 import { summaryOutput } from "./summary_text.ts";
 import { textOutput } from "./text.ts";
 
@@ -10,5 +11,6 @@ export const FORMATS: ReadonlyMap<string, (context: OutputContext) => Output> = 
   ["text", textOutput],
   ["jsonl", jsonlOutput],
   ["summary", summaryOutput],
+  ["summary-json", summaryJsonOutput],
   ["html", reportOutput],
 ]);

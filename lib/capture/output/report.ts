@@ -233,7 +233,11 @@ function messageRow(
 
 function findingRow(finding: Finding): FindingRow {
   const { severity, from, until, sid, session, address, path } = finding;
-  const find = sid !== null ? `server.${sid}` : session !== null ? hex(session) : address ?? path;
+  const find = sid !== null
+    ? `server.${sid}`
+    : session !== null
+    ? hex(session)
+    : address ?? path?.split("*")[0] ?? null;
   return {
     severity,
     time: ms(from),

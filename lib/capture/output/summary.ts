@@ -5,6 +5,7 @@
 
 import type { SessionId } from "../../base/ids.ts";
 import { OpCode, opName, packetName } from "../../txn/opcodes.ts";
+import type { UsageReport } from "../../usage/report.ts";
 import type { Connection } from "../connection.ts";
 import { added } from "../incidents/findings/finding.ts";
 import type {
@@ -22,6 +23,7 @@ import { CONNECT_OP, eventName } from "../protocols/client_messages.ts";
 import type { Counter, Exchange } from "../state.ts";
 import type { Wanted } from "./filter.ts";
 import { Histogram } from "./histogram.ts";
+import { CapturedUsage } from "./usage.ts";
 
 const OPS = 128;
 /** closeSession has the lowest op code. */
@@ -128,6 +130,7 @@ export class Summary implements Counter {
   readonly #logNames = new Map<bigint | string, string>();
   readonly #sessionSteps = new Map<string, null>();
   #paths: PathTable | null = null;
+  #usage: CapturedUsage | null = null;
   readonly #wanted: Wanted | null;
   /** The writes that a filter has let through; null without a filter. */
   readonly #counted: WeakSet<WriteIncident> | null;
@@ -147,6 +150,17 @@ export class Summary implements Counter {
   /** Where the numbers of paths come from. Call it before anything is counted. */
   usePaths(paths: PathTable): void {
     this.#paths = paths;
+    this.#usage = new CapturedUsage(paths);
+  }
+
+  /** Who does what, once the capture has ended at this time. Null without {@link usePaths}. */
+  usage(end: number): UsageReport | null {
+    return this.#usage?.report(end) ?? null;
+  }
+
+  left(conn: Connection): void {
+    // A filter on messages says nothing about what a connection holds.
+    if (this.#wanted === null) this.#usage?.left(conn);
   }
 
   message(conn: Connection, side: Side, size: number): void {
@@ -156,6 +170,7 @@ export class Summary implements Counter {
 
   answered(conn: Connection, exchange: Exchange): void {
     if (this.#wanted?.exchange(conn, exchange) === false) return;
+    this.#usage?.answered(conn, exchange);
     const { op, error, latency, path } = exchange;
     const slot = slotOf(op);
     const row = this.#row(conn);
@@ -260,8 +275,15 @@ export class Summary implements Counter {
     if (this.#wanted === null) this.opUnanswered[slotOf(op)] += 1;
   }
 
-  event(conn: Connection, type: number, time: number): void {
+  event(
+    conn: Connection,
+    type: number,
+    time: number,
+    path: number = NO_PATH,
+    bytes: number = 0,
+  ): void {
     if (this.#wanted?.other(conn, eventName(type), time) === false) return;
+    this.#usage?.event(conn, path, bytes, time);
     if (type >= -1 && type < 15) this.events[type + 1] += 1;
   }
 

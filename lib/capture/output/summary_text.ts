@@ -3,6 +3,7 @@
 import { hex } from "../../base/ids.ts";
 import type { Palette } from "../../text/palette.ts";
 import { errorName, packetName } from "../../txn/opcodes.ts";
+import { usageLines } from "../../usage/tables.ts";
 import type { Members } from "../members.ts";
 import type { CaptureFacts } from "../message.ts";
 import { skippedText } from "../packets/link.ts";
@@ -37,6 +38,7 @@ type Row = readonly string[];
 
 /** Rows about fates, about TLS, and about the broken syncs of one learner. */
 const ROWS_MAX = 20;
+const USAGE_ROWS_MAX = 5;
 
 /** Everything that was counted, as text. */
 export function summaryText(
@@ -48,6 +50,7 @@ export function summaryText(
 ): string {
   const sections: [string, string][] = [
     ["capture", captureSection(facts, summary)],
+    ["who does what, by cost", usageSection(summary, facts)],
     ["connections", connectionsSection(summary)],
     ["connections that went wrong", fatesSection(summary)],
     ["requests by op", opsSection(summary)],
@@ -100,6 +103,12 @@ function captureSection(facts: CaptureFacts, summary: Summary): string {
   if (skipped !== "") rows.push(["passed over", skipped]);
   if (facts.leftOver > 0) rows.push(["unfinished", `the file ends within a packet`]);
   return table(rows, 2);
+}
+
+function usageSection(summary: Summary, facts: CaptureFacts): string {
+  const report = summary.usage(facts.end);
+  if (report === null || report.clients.length === 0) return "";
+  return usageLines(report, USAGE_ROWS_MAX).map((line) => `  ${line}`.trimEnd() + "\n").join("");
 }
 
 function connectionsSection(summary: Summary): string {

@@ -23,6 +23,7 @@ import {
   isCutConnect,
   isFatal,
   isWrite,
+  loginOf,
   mayBeConnectRequest,
   PATHLESS,
   REPLY_HEADER,
@@ -119,6 +120,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
     super.close(time);
     this.#repeats.end();
     this.#handler.left(this);
+    this.state.counter?.left?.(this.conn);
     if (!Number.isNaN(this.#connectTime) && this.tally.timeoutMs === null) {
       this.state.counter?.unanswered(this.conn, CONNECT_OP);
     }
@@ -278,6 +280,9 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const body = start + REQUEST_HEADER;
     const path = PATHLESS.has(op) ? NO_PATH : this.#path(bytes, body, end);
     this.tally.request(op, path);
+    if (op === OpCode.auth || op === OpCode.sasl) {
+      this.tally.login ??= loginOf(op, bytes, body, end);
+    }
     if (xid === Xid.watchEvent) this.#hasEventXid = true;
     const length = piece.size - 4;
     if (length > LARGE_MIN) this.tally.large = { isReply: false, xid, op, path, length, time };
@@ -449,8 +454,8 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const { bytes, start, end, time } = piece;
     const body = start + REPLY_HEADER;
     const type = end - body >= 4 ? i32(bytes, body) : 0;
-    this.state.counter?.event(this.conn, type, time);
     const number = this.#path(bytes, body + 8, end);
+    this.state.counter?.event(this.conn, type, time, number, piece.size - 4);
     if (number > OTHER_PATH) this.#handler.fired(this, type, number, time);
     if (
       this.#queue?.watched && number !== NO_PATH &&

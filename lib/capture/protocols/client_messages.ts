@@ -8,7 +8,7 @@ import { ErrorCode, errorName, OpCode, Xid } from "../../txn/opcodes.ts";
 import { requestCodec, responseCodec } from "../../wire/bodies.ts";
 import { partCodec, resultCodec } from "../../wire/multi.ts";
 import { i32 } from "../packets/bytes.ts";
-import { failedPart, isMulti, PART_HEADER } from "./parts.ts";
+import { failedPart, isMulti, PART_HEADER, textAt } from "./parts.ts";
 import { EPOCH_MAX, fills, LENGTH_MAX, NEED, walk } from "./shapes.ts";
 
 /** The number under which connect requests are counted; no op has it. */
@@ -62,6 +62,17 @@ export const isFatal = (error: number): boolean =>
 export function errorOfMulti(bytes: Uint8Array, at: number, end: number): number {
   const part = failedPart(bytes, at, end);
   return part < 0 ? 0 : i32(bytes, at + part * (PART_HEADER + 4) + PART_HEADER);
+}
+
+/** The user of a digest or DIGEST-MD5 login, from the request's body. Kerberos encrypts its user. */
+export function loginOf(op: number, bytes: Uint8Array, at: number, end: number): string | null {
+  if (op === OpCode.sasl) {
+    return /(?:^|,)username="([^"]{1,100})"/.exec(textAt(bytes, at, end) ?? "")?.[1] ?? null;
+  }
+  const scheme = "digest";
+  if (textAt(bytes, at + 4, end) !== scheme) return null;
+  // Without a colon, all of it may be a password.
+  return /^([^:]{1,100}):/.exec(textAt(bytes, at + 8 + scheme.length, end) ?? "")?.[1] ?? null;
 }
 
 const EVENT_NAMES: ReadonlyMap<number, string> = new Map([

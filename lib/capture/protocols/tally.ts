@@ -47,6 +47,8 @@ export class Tally {
   lastOp = 0;
   lastPath = NO_PATH;
   lastAnswered = NaN;
+  /** The user as whom it has logged in. */
+  login: string | null = null;
   /** It has created an ephemeral znode. */
   hasEphemeral = false;
   /** The watches that it has set in the capture, and still has. */

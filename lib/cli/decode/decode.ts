@@ -36,10 +36,11 @@ Several files are read as one capture, in the order of their times. "-" is stand
 
 Each line of jsonl is an object with a type. "message": n, time, at (seconds from the start),
 connection, protocol, from, to, fromSid, toSid, direction, kind, name, size, lost, xid, session,
-zxid, path, error, errorName, latencyMs, about (n of the request answered, or of the one that armed
-the watch), note, fields. Others tell what became of something: connection, loss, session, write
-(each hop of it), election, sync, epoch, tls. Last comes a "finding" for each thing that went wrong;
-the summary and the report open with these. Absent fields are unknown or do not apply.
+zxid, path, parts (of a multi), error, errorName, latencyMs, about (n of the request answered, or of
+the one that armed the watch), note, fields. Others tell what became of something: connection, loss,
+session, write (each hop of it), election, sync, epoch, tls. Last comes a "finding" for each thing
+that went wrong; the summary and the report open with these. Absent fields are unknown or do not
+apply.
 `,
   run,
 });

@@ -29,7 +29,12 @@ const TIME = kind(
 );
 
 export const OUTPUT_OPTIONS = {
-  format: { kind: FORMAT, fallback: "text", short: "f", help: "text, jsonl, summary or html" },
+  format: {
+    kind: FORMAT,
+    fallback: "text",
+    short: "f",
+    help: "text, jsonl, summary, summary-json or html",
+  },
   json: { excludes: "format", help: "the same as --format jsonl" },
   verbose: { short: "v", help: "text: the fields of each message, and connections" },
   hex: { short: "x", help: "text: every byte with its field" },

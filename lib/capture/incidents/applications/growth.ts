@@ -4,7 +4,7 @@
 const BUCKETS = 128;
 const FIRST_WIDTH_NS = 250e6;
 /** A shorter rise may be the start of a program. */
-const RISE_MIN_NS = 10e9;
+export const RISE_MIN_NS = 10e9;
 /** Each of these parts of a steady rise has at least half of its even share. */
 const PARTS = 4;
 

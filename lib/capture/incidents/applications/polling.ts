@@ -11,7 +11,7 @@ import { added, counted, type Draft, grouped, listed, span } from "../findings/f
 import { usualPattern } from "./patterns.ts";
 
 /** A second's reads of one session that count at all, that are a loop, and those of all together. */
-const RATE = { least: 4, alone: 15, together: 50, heavy: 200 };
+const RATE = { least: 4, alone: 8, together: 50, heavy: 200 };
 /** Fewer reads are a loop too if they are this large. */
 const HEAVY_BYTES_PER_SECOND = 500_000;
 const LOOP_MIN_NS = 5e9;
