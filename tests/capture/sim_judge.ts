@@ -7,11 +7,13 @@ import { FAULTS, recordedRun } from "./sim_run.ts";
 
 /** A finding's times may be this far from those of the truth. */
 const SLACK_MS = 60;
+/** The faults that the times of encrypted records show. */
+const BY_TIMES = ["a crash", "a stop", "a pause", "a member without a network", "no quorum"];
 const kindOf = ({ what, cause }) => cause === null ? what : `${what}: ${cause}`;
 
 /** The false statements about one seed, seen from each machine in turn. */
-export async function falsehoodsOf(seed) {
-  const truth = await recordedRun(seed);
+export async function falsehoodsOf(seed, isEncrypted = false) {
+  const truth = await recordedRun(seed, isEncrypted);
   const { name, recorder, nodes, begin } = truth;
   const wrong = [];
   for (const host of [null, ...nodes.map((node) => node.host), "10.0.1.1", "10.0.1.2"]) {
@@ -28,7 +30,10 @@ export async function falsehoodsOf(seed) {
       }
     }
     const { cause } = FAULTS[name];
-    if (host === null && cause && !cause.test(findings.map(kindOf).join())) {
+    if (
+      host === null && cause && (!isEncrypted || BY_TIMES.includes(name)) &&
+      !cause.test(findings.map(kindOf).join())
+    ) {
       say(`the cause is not first in [${findings.map(kindOf).join(", ")}]`);
     }
     if (/healthy/.test(headlines(facts)[1]) && isVisible(truth, host)) say("it is called healthy");

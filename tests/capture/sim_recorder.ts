@@ -16,12 +16,15 @@ export class Recorder {
   failures = [];
   #internet;
   #resets;
+  /** The bytes at this port are replaced by TLS records. */
+  #securePort;
   #dials = new Map();
   #ends = new Map();
   #port = 50_000;
 
   /** `resets`: a closed socket sends RST, as one with unread bytes does. */
-  constructor(internet, resets) {
+  constructor(internet, resets, securePort = null) {
+    this.#securePort = securePort;
     this.#internet = internet;
     this.#resets = resets;
     internet.sniffer = this;
@@ -57,7 +60,9 @@ export class Recorder {
     this.#ends.set(result, near).set(result.other, far);
   }
 
-  wrote(link, bytes) {
+  wrote(link, plain) {
+    const end = this.#ends.get(link);
+    const bytes = end.isSecure ? encrypted(plain, end) : plain;
     for (let at = 0; at < bytes.length; at += MSS) this.#send(link, bytes.slice(at, at + MSS));
   }
 
@@ -80,7 +85,7 @@ export class Recorder {
     const addresses = [{ host: from, port: this.#port++ }, to];
     const packets = new TcpPackets(addresses);
     const ends = addresses.map(({ host }, side) => (
-      { side, host, packets, next: 0, got: 0, open: [] }
+      { side, host, packets, next: 0, got: 0, open: [], isSecure: to.port === this.#securePort }
     ));
     [ends[0].other, ends[1].other] = [ends[1], ends[0]];
     return ends;
@@ -137,4 +142,11 @@ export class Recorder {
     end.isReset = true;
     if (this.#emit(end, RST | ACK, end.next)) end.other.isReset = true;
   }
+}
+
+/** Records of about the same length, which begin with a hello. */
+function encrypted({ length }, { side, next }) {
+  const record = (type, body) => [type, 3, 3, body.length >> 8, body.length & 255, ...body];
+  const hello = next === 0 ? record(22, [side + 1, 0, 0, 0]) : [];
+  return Uint8Array.from([...hello, ...record(23, Array(Math.min(length, 1000) + 33).fill(0xaa))]);
 }

@@ -119,13 +119,18 @@ const sampleOf = ({ world, cluster: { nodes, internet } }) => ({
   isCut: nodes.map((a) => nodes.map((b) => internet.isCut(a.host, b.host))),
 });
 
-export async function recordedRun(seed) {
+/** `isEncrypted`: the quorum port speaks TLS. */
+export async function recordedRun(seed, isEncrypted = false) {
   const names = Object.keys(FAULTS);
   const name = names[seed % names.length];
   const sim = new SimClients({ seed, isStarted: false, ...shapeOf(seed / names.length | 0) });
   const { world, cluster } = sim;
   const random = world.random("capture");
-  const recorder = new Recorder(cluster.internet, random.oneIn(3));
+  const recorder = new Recorder(
+    cluster.internet,
+    random.oneIn(3),
+    isEncrypted ? QUORUM_PORT : null,
+  );
   const truth = {
     name,
     seed,

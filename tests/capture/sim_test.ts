@@ -30,3 +30,9 @@ for (
     assert.deepEqual(await falsehoodsOf(seed), []);
   });
 }
+
+for (const seed of [0, 3, 6, 17, 60]) {
+  it(`the times of encrypted links show ${NAMES[seed % NAMES.length]} (seed ${seed})`, async () => {
+    assert.deepEqual(await falsehoodsOf(seed, true), []);
+  });
+}

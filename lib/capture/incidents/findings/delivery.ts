@@ -12,11 +12,12 @@ const MTU_SAFE = 1200;
 const LOSS = { repeats: 5, share: 0.005, needlessShare: 0.75 };
 /** A machine acknowledges late while its program does not read. */
 const LATE = {
+  severity: "notice",
   cause: "late acknowledgements",
   guess: "most of them had arrived, so one end pauses and acknowledges late, or acknowledgements " +
     "get lost",
   check: "the pauses and the CPU limits of both ends, and mtr between them",
-};
+} as const;
 
 const receiverOf = ({ isOfServer, server, client }: Fate): string => isOfServer ? server : client;
 const senderOf = ({ isOfServer, server, client }: Fate): string => isOfServer ? client : server;

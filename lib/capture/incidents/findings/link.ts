@@ -10,6 +10,8 @@ import { Waits } from "./waits.ts";
 
 /** A leader pings twice a tick, and the usual tick has two seconds. */
 const USUAL_PING_NS = 1e9;
+/** A busy link hides its pings. Three of these are still well above the usual time between two. */
+const ENCRYPTED_PING_MIN_NS = 0.7e9;
 const USUAL_SIZE = 2000;
 const SILENCE_MIN_NS = 300e6;
 
@@ -62,7 +64,7 @@ export class Link {
     link.serving = began;
     // Half of the records are the leader's. On an idle link, each of them is a ping.
     link.#pingCount = conn.messages / 2;
-    link.#pingEvery = Math.max(USUAL_PING_NS, (leaderHeard - began) / link.#pingCount);
+    link.#pingEvery = Math.max(ENCRYPTED_PING_MIN_NS, (leaderHeard - began) / link.#pingCount);
     if (leaderHeard > learnerHeard) link.#pinged = Math.max(began, learnerHeard);
     return link;
   }
@@ -167,20 +169,6 @@ export class Link {
       this.serving = time;
     }
   }
-}
-
-/** Whether a leader has kept this encrypted connection for longer than a refusal takes. */
-export const isEncryptedLink = ({ protocol, flow, heard, serverSide }: Connection): boolean =>
-  protocol === "tls" &&
-  heard[serverSide] - flow.firstTime >= (flow.opener === null ? 0 : USUAL_PING_NS);
-
-/** Their epochs are hidden, so they are numbered: each new leader begins the next. */
-export function encryptedLinks(conns: Iterable<Connection>): Link[] {
-  const sorted = [...conns].sort((a, b) => a.flow.firstTime - b.flow.firstTime);
-  let epoch = 0;
-  return sorted.map((conn, i) =>
-    Link.encrypted(conn, conn.server === sorted[i - 1]?.server ? epoch : ++epoch)
-  );
 }
 
 const SYNC_STEPS: ReadonlySet<number> = new Set(
