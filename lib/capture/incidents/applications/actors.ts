@@ -30,12 +30,26 @@ export class Actors {
   readonly #owners = new Map<string, Actor>();
   readonly #owned = new Map<ActorKey, Set<string>>();
   #ownedCount = 0;
+  /** Hosts with a lasting connection whose session the capture does not name. */
+  readonly #unnamed = new Map<string, null>();
 
   /** Remembers the newest connection of a session. */
   saw(client: ClientConnection): void {
     const { session, conn } = client;
     if (session === null || (this.#clients.get(session)?.conn.id ?? 0) >= conn.id) return;
     added(this.#clients, session, client, ({ conn }) => conn.flow.closer === null ? 1 : 0);
+  }
+
+  left(client: ClientConnection): void {
+    this.saw(client);
+    const { session, conn: { flow, client: address } } = client;
+    if (session !== null || flow.opener !== null || flow.closer !== null) return;
+    added(this.#unnamed, hostOf(address), null, () => 0);
+  }
+
+  /** An old session that never writes may belong to any of these. */
+  get unnamedHosts(): string[] {
+    return [...this.#unnamed.keys()].sort();
   }
 
   began(session: SessionId, time: number): void {

@@ -2,7 +2,6 @@
 // members, which also covers the clients of other servers, and as a reply. It counts once.
 
 import type { SessionId } from "../../../base/ids.ts";
-import { parentOf } from "../../../tree/paths.ts";
 import { EventType } from "../../../tree/watches.ts";
 import { ErrorCode, OpCode } from "../../../txn/opcodes.ts";
 import { i32, i64 } from "../../packets/bytes.ts";
@@ -16,6 +15,7 @@ import { added, type Draft } from "../findings/finding.ts";
 import { type Actor, Actors } from "./actors.ts";
 import { Deletions } from "./deletions.ts";
 import { LISTING_NEAR, Listings } from "./listings.ts";
+import { parentPath } from "./patterns.ts";
 import { Polling } from "./polling.ts";
 import { Registrations, START_NS } from "./registrations.ts";
 import { SessionLeaks } from "./session_leaks.ts";
@@ -61,14 +61,13 @@ export class Applications {
     const { op, error, path, time } = exchange;
     if (exchange.isWatch) this.#watches.asked(client, exchange);
     if (error !== 0) return this.#refused(client, exchange);
-    if (isWrite(op)) {
-      return op === OpCode.setData ? undefined : this.#written(client, exchange, reply);
-    }
+    if (isWrite(op) && op !== OpCode.setData) return this.#written(client, exchange, reply);
     if (path <= OTHER_PATH) return;
     if (op === OpCode.getChildren || op === OpCode.getChildren2) {
       this.#listed(client, exchange, reply);
-    } else if (op === OpCode.exists || op === OpCode.getData) this.#found(client, exchange, reply);
-    else if (op === OpCode.removeWatches) this.#watches.removed(client, path, time);
+    } else if (op === OpCode.exists || op === OpCode.getData || op === OpCode.setData) {
+      this.#found(client, exchange, reply);
+    } else if (op === OpCode.removeWatches) this.#watches.removed(client, path, time);
   }
 
   #listed(client: ClientConnection, exchange: Exchange, { bytes, start, end, size }: Piece): void {
@@ -83,11 +82,14 @@ export class Applications {
 
   #found(client: ClientConnection, { op, path, isWatch, time }: Exchange, reply: Piece): void {
     const isContender = isWatch && this.#locks.contends(client);
-    const mayRegister = op === OpCode.exists && !isWatch &&
+    const mayRegister = op !== OpCode.getData && !isWatch &&
       time - client.conn.flow.firstTime < START_NS;
     if (!isContender && !mayRegister) return;
     const owner = ownerIn(reply);
-    if (isContender) this.#locks.watched(client, this.#paths.text(path), owner);
+    if (isContender) {
+      const address = op === OpCode.getData ? addressIn(reply) : null;
+      this.#locks.watched(client, this.#paths.text(path), owner, address);
+    }
     if (!mayRegister || owner === null || owner === client.session) return;
     const text = this.#paths.text(path);
     if (this.#actors.ownerOf(text) === null) this.#actors.owns(owner, text);
@@ -130,7 +132,7 @@ export class Applications {
   }
 
   left(client: ClientConnection): void {
-    this.#actors.saw(client);
+    this.#actors.left(client);
     this.#sessions.left(client);
     this.#watches.left(client);
     this.#registrations.left(client);
@@ -199,7 +201,7 @@ export class Applications {
     if (!this.#hasTxns) this.#registrations.vanished(path, null, false, time);
     // Those who ask whether a znode exists, or who delete it, expect that it may be gone.
     if (op === OpCode.exists || op === OpCode.delete) return;
-    this.#deletions.missed(actor, isCreate(op) ? parentOf(path) ?? "/" : path, isWrite(op), time);
+    this.#deletions.missed(actor, isCreate(op) ? parentPath(path) : path, isWrite(op), time);
   }
 
   /** `listed`: the ephemeral znodes that the txn names. */
@@ -235,4 +237,10 @@ function ownerIn({ bytes, start, end, size }: Piece): SessionId | null {
   const at = end - OWNER_BACK;
   if (end - start !== size || size < REPLY_HEADER + STAT_BYTES) return null;
   return i32(bytes, at) === 0 && i32(bytes, at + 4) === 0 ? null : i64(bytes, at);
+}
+
+/** Curator writes its host's address into the znode of a lock. Other data is not shown. */
+function addressIn({ bytes, start, end }: Piece): string | null {
+  const data = textAt(bytes, start + REPLY_HEADER, Math.min(end, start + REPLY_HEADER + 20)) ?? "";
+  return /^(?!127\.)\d+(\.\d+){3}$/.test(data) ? data : null;
 }

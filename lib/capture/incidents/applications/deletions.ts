@@ -3,7 +3,8 @@
 
 import { parentOf } from "../../../tree/paths.ts";
 import { added, counted, type Draft, grouped, listed, span } from "../findings/finding.ts";
-import { type Actor, type Actors, isSame, keyOf, sessionOf } from "./actors.ts";
+import { type Actor, type Actors, isSame, keyOf } from "./actors.ts";
+import { parentPath } from "./patterns.ts";
 
 /** Deletes of one client that follow each other this closely are one removal. */
 const TOGETHER_NS = 10e9;
@@ -60,7 +61,7 @@ export class Deletions {
     removal.isDeleted = true;
     removal.size += 1;
     if (owner !== null) removal.owners.push(owner);
-    const above = removal.above = this.#removalAt(parentOf(path) ?? "/", actor, time);
+    const above = removal.above = this.#removalAt(parentPath(path), actor, time);
     above.size += removal.size;
     above.from = Math.min(above.from, removal.from);
     above.owners.push(...removal.owners.slice(0, Math.max(0, OWNERS_MAX - above.owners.length)));
@@ -114,15 +115,19 @@ export class Deletions {
     const actors = this.#actors;
     const isSubtree = scope.isDeleted && scope.size >= SUBTREE_MIN;
     const bySession = [...grouped(misses, ({ actor }) => keyOf(actor)).values()];
-    const isVictim = (own: readonly Miss[]): boolean =>
-      isSubtree ? isRepeated(own) : own.some((miss) =>
-        isRepeated([miss]) &&
-        (miss.writes >= VICTIM.count || (scope.size >= SUBTREE_MIN && !miss.removal.isRecreated))
-      );
+    const isVictim = (own: readonly Miss[]): boolean => {
+      if (isSubtree) return isRepeated(own, scope.until);
+      const repeated = own.filter((miss) => isRepeated([miss], miss.removal.until));
+      return repeated.some(({ writes }) => writes >= VICTIM.count);
+    };
+    // Several znodes that went together are no flags, if others go on asking for them.
+    const lacking = misses.filter((miss) => !miss.removal.isRecreated && isRepeated([miss], 0));
+    const isEmptied = scope.size >= SUBTREE_MIN &&
+      new Set(lacking.map(({ removal }) => removal)).size > 1;
     const writers = bySession.filter((own) => own.some(({ writes }) => writes > 0));
     const owners = [...new Map(scope.owners.map((owner) => [keyOf(owner), owner])).values()]
       .filter((owner) => actors.endOf(owner) - scope.until >= VICTIM.ns);
-    const isHarm = bySession.some(isVictim) ||
+    const isHarm = bySession.some(isVictim) || (!isSubtree && isEmptied) ||
       (isSubtree && (owners.length > 1 || (scope.size >= LARGE_MIN && writers.length > 1)));
     if (!isHarm) return [];
     const names = (some: readonly Actor[]): string =>
@@ -153,8 +158,7 @@ export class Deletions {
       hosts: [actor, ...victims].flatMap((one) => actors.hostOf(one) ?? []),
       text: [`${actors.name(actor)} deleted ${what}`, ...effects].join("; "),
       guess: "somebody deleted it by hand, or a cleanup job took it for unused",
-      check: `who used ${sessionOf(actor) === null ? "that host" : "that session"}; ` +
-        "zkpeer restore can bring a deleted subtree back",
+      check: "who used that client; zkpeer restore --into brings a subtree back from a backup",
     }];
   }
 }
@@ -166,7 +170,9 @@ function scopeOf(removal: Removal): Removal {
   return top.size === 1 && top.isDeleted ? top.above ?? top : top;
 }
 
-const isRepeated = (misses: readonly Miss[]): boolean =>
-  misses.reduce((sum, { count }) => sum + count, 0) >= VICTIM.count &&
-  Math.max(...misses.map(({ until }) => until)) - Math.min(...misses.map(({ from }) => from)) >=
-    VICTIM.ns;
+/** Only the time after `since` counts, because a cache races with each step of a long delete. */
+function isRepeated(misses: readonly Miss[], since: number): boolean {
+  const from = Math.max(since, Math.min(...misses.map(({ from }) => from)));
+  return misses.reduce((sum, { count }) => sum + count, 0) >= VICTIM.count &&
+    Math.max(...misses.map(({ until }) => until)) - from >= VICTIM.ns;
+}

@@ -1,6 +1,10 @@
-// Names many paths by what most of them have in common.
+// Names paths: the parent of one, and what most of many have in common.
 
+import { parentOf } from "../../../tree/paths.ts";
 import { grouped } from "../findings/finding.ts";
+
+/** The root is its own parent. */
+export const parentPath = (path: string): string => parentOf(path) || "/";
 
 export function mostFrequent<T>(items: readonly T[]): T[] {
   return [...grouped(items, (item) => item).values()]

@@ -1,17 +1,16 @@
 // Finds polling loops: a session reads the same znode again and again, and gets the same answer.
 // Health checks and heartbeats do that too, but only about once a second.
 
-import { parentOf } from "../../../tree/paths.ts";
 import { opName } from "../../../txn/opcodes.ts";
 import { hostOf } from "../../members.ts";
 import type { PathTable } from "../../paths.ts";
 import type { ClientConnection } from "../../protocols/handler.ts";
 import type { Repeat } from "../../protocols/repeats.ts";
 import { added, counted, type Draft, grouped, listed, span } from "../findings/finding.ts";
-import { usualPattern } from "./patterns.ts";
+import { parentPath, usualPattern } from "./patterns.ts";
 
 /** A second's reads of one session that count at all, that are a loop, and those of all together. */
-const RATE = { least: 4, alone: 8, together: 50, heavy: 200 };
+const RATE = { least: 1.5, alone: 8, together: 50, heavy: 200 };
 /** Fewer reads are a loop too if they are this large. */
 const HEAVY_BYTES_PER_SECOND = 500_000;
 const LOOP_MIN_NS = 5e9;
@@ -41,7 +40,7 @@ export class Polling {
   findings(paths: PathTable): Draft[] {
     const byParent = grouped(this.#loops.values(), ({ path }) => {
       const text = paths.text(path);
-      return (parentOf(text) ?? "/") === "/" ? text : `${parentOf(text)}/`;
+      return parentPath(text) === "/" ? text : `${parentPath(text)}/`;
     });
     return [...byParent.values()].flatMap((loops) => draftOf(loops, paths));
   }

@@ -5,11 +5,11 @@
 //   not renewed        the old session expires, and the new one registers nothing
 
 import { hex } from "../../../base/ids.ts";
-import { parentOf } from "../../../tree/paths.ts";
 import { hostOf } from "../../members.ts";
 import type { ClientConnection } from "../../protocols/handler.ts";
 import { added, counted, type Draft, grouped, span } from "../findings/finding.ts";
 import { type Actor, type Actors, isSame, sessionOf } from "./actors.ts";
+import { parentPath } from "./patterns.ts";
 
 /** An application registers this soon after it has got its session. */
 export const START_NS = 15e9;
@@ -22,7 +22,7 @@ const OF_RECIPES = /(?<![a-z])(r?locks?|latch|leases?)(?![a-z])/i;
 interface Claim {
   readonly actor: Actor;
   readonly time: number;
-  /** Its create failed. Otherwise it only asked whether the znode exists. */
+  /** Its create failed. Otherwise it only asked whether the znode exists, or set its data. */
   readonly hasTried: boolean;
 }
 
@@ -66,7 +66,7 @@ export class Registrations {
   changed(path: string, isEphemeral: boolean, time: number): void {
     this.#claims.delete(path);
     this.#losses.delete(path);
-    if (isEphemeral) added(this.#renewed, parentOf(path) ?? "/", time, () => 0);
+    if (isEphemeral) added(this.#renewed, parentPath(path), time, () => 0);
   }
 
   /** The znode has gone with the session `old`, or (null) in a way that the capture does not show. */
@@ -118,7 +118,7 @@ export class Registrations {
   }
 
   #heirByHost({ old, path, time }: Loss, byHost: Map<string, ClientConnection[]>): Actor | null {
-    if (old === null || (this.#renewed.get(parentOf(path) ?? "/") ?? -Infinity) > time) return null;
+    if (old === null || (this.#renewed.get(parentPath(path)) ?? -Infinity) > time) return null;
     // A process that has ended closes its connection before its session expires.
     const conn = this.#actors.clientOf(old)?.conn;
     const hasLived = conn !== undefined && conn.flow.closer === conn.serverSide;

@@ -3,11 +3,13 @@
 // wait behind one znode, but they leave only when their process does.
 
 import type { SessionId } from "../../../base/ids.ts";
-import { parentOf } from "../../../tree/paths.ts";
 import { added, type Draft, listed, span } from "../findings/finding.ts";
 import { type Actor, type ActorKey, type Actors, isSame, keyOf } from "./actors.ts";
+import { parentPath } from "./patterns.ts";
 
 const GIVE_UPS_MIN = 3;
+/** One less will do after waits of this length. */
+const LONG_WAIT_NS = 5e9;
 /** The holder has kept others waiting this long. If it lets go in the capture, it takes longer. */
 const HELD_NS = { toTheEnd: 5e9, released: 20e9 };
 /** A client that leaves sooner has only tried the lock, and did not want to wait. */
@@ -56,6 +58,8 @@ export class StuckLocks {
   readonly #holds = new Map<string, Hold>();
   /** The last holder of each lock that a list has shown. */
   readonly #heads = new Map<string, string>();
+  /** The hosts that contenders have written into their znodes. */
+  readonly #addresses = new Map<string, string>();
 
   constructor(actors: Actors) {
     this.#actors = actors;
@@ -68,7 +72,7 @@ export class StuckLocks {
   /** An ephemeral znode was created. `isTxn`: the capture has all txns, so no delete is missed. */
   created(actor: Actor, path: string, isTxn: boolean, time: number): void {
     if (!NUMBERED.test(path)) return;
-    const parent = parentOf(path) ?? "/";
+    const parent = parentPath(path);
     const queue = this.#queues.get(parent) ?? added(this.#queues, parent, [], (one) => one.length);
     if (queue.length >= QUEUE_MAX) return;
     const holder = isTxn ? this.#heads.get(parent) ?? queue.at(0)?.path ?? null : null;
@@ -82,8 +86,8 @@ export class StuckLocks {
     else this.#contending.delete(keyOf(actor));
   }
 
-  #own(actor: Actor, parent: string | null): Contender[] {
-    return this.#queues.get(parent ?? "")?.filter((one) => isSame(one.actor, actor)) ?? [];
+  #own(actor: Actor, parent: string): Contender[] {
+    return this.#queues.get(parent)?.filter((one) => isSame(one.actor, actor)) ?? [];
   }
 
   /** A contender has listed the children of `parent`. */
@@ -104,11 +108,12 @@ export class StuckLocks {
     for (const one of own) one.holder = one.path === head ? null : head;
   }
 
-  /** A contender watches this znode. The Stat in the reply names its `owner`. */
-  watched(actor: Actor, path: string, owner: SessionId | null): void {
-    for (const one of this.#own(actor, parentOf(path))) {
+  /** A contender watches this znode. The reply names its `owner`, and perhaps an `address`. */
+  watched(actor: Actor, path: string, owner: SessionId | null, address: string | null): void {
+    for (const one of this.#own(actor, parentPath(path))) {
       if (one.path === path) continue;
       one.watched = path;
+      if (address !== null) added(this.#addresses, path, address, () => 0);
       if (owner !== null && this.#actors.ownerOf(path) === null) this.#actors.owns(owner, path);
     }
   }
@@ -117,7 +122,7 @@ export class StuckLocks {
   removed(path: string, actor: Actor | null, time: number): void {
     if (!NUMBERED.test(path)) return;
     this.released(path, time);
-    const parent = parentOf(path) ?? "/";
+    const parent = parentPath(path);
     const queue = this.#queues.get(parent) ?? [];
     const at = queue.findIndex((one) => one.path === path);
     if (at < 0) return;
@@ -137,7 +142,7 @@ export class StuckLocks {
 
   /** This znode holds no lock any more. */
   released(path: string, time: number): void {
-    const parent = parentOf(path) ?? "/";
+    const parent = parentPath(path);
     const hold = this.#holds.get(path);
     if (hold !== undefined) hold.released = Math.min(hold.released, time);
     if (this.#heads.get(parent) === path) this.#heads.delete(parent);
@@ -163,27 +168,39 @@ export class StuckLocks {
     const waits = giveUps.map(({ from, until }) => until - from);
     const isTimeout = EXCLUSIVE.test(path) &&
       Math.max(...waits) <= TIMEOUT_SPREAD * Math.min(...waits);
-    return (isTimeout ? giveUps : survivors).length >= GIVE_UPS_MIN;
+    const least = GIVE_UPS_MIN - (Math.min(...waits) >= LONG_WAIT_NS ? 1 : 0);
+    return (isTimeout ? giveUps : survivors).length >= least;
   }
 
   #draftOf(holder: string, { owner, released, count, giveUps }: Hold): Draft {
     const actors = this.#actors;
     const [from, until] = [giveUps[0].from, Math.min(released, actors.end)];
-    const parent = parentOf(holder) ?? "/";
+    const parent = parentPath(holder);
     const waiters = listed([...new Set(giveUps.map(({ actor }) => actors.shortName(actor)))]);
     const waited = giveUps.reduce((sum, one) => sum + one.until - one.from, 0) / giveUps.length;
+    const isKnown = owner !== null && actors.hostOf(owner) !== null;
+    const address = this.#addresses.get(holder);
+    const [host, suspects] = isKnown
+      ? ["", []]
+      : address === undefined
+      ? ["", actors.unnamedHosts]
+      : [`, which names the host ${address}`, []];
+    const idle = suspects.length === 0
+      ? ""
+      : `; unless it uses another server, it is on ${listed(suspects, ", ", " or ")}`;
     return {
       ...{ what: "stuck lock", severity: "warning", from, until },
       path: `${parent === "/" ? "" : parent}/*`,
       hosts: giveUps.flatMap(({ actor }) => actors.hostOf(actor) ?? []),
       text:
         `${owner === null ? "one session" : actors.name(owner)} held the lock ${parent} for at ` +
-        `least ${span(until - from)}, with ${holder}; ${waiters} gave up waiting ${count} times, ` +
+        `least ${
+          span(until - from)
+        }, with ${holder}${host}; ${waiters} gave up waiting ${count} times, ` +
         `after ${span(waited)} on average`,
-      guess:
-        "the holder hangs or did not release the lock, while its client keeps the session alive",
+      guess: `the holder hangs or did not release the lock, and its session lives on${idle}`,
       check:
-        "a dump of the holder's threads; dump names the session of that znode, and cons its host",
+        "the holder's threads; the word dump names the session of that znode, and cons its host",
     };
   }
 }

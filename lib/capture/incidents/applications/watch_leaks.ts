@@ -15,7 +15,7 @@ import { usualPattern } from "./patterns.ts";
  * A watch on a missing znode may never fire, so few of them make a leak. A cache that follows
  * events watches each new znode, and needs many more.
  */
-const LEAK_MIN = { missing: 50, existing: 200, following: 2000 };
+const LEAK_MIN = { missing: 50, existing: 100, following: 2000 };
 /** A watch that is set this soon after an event about new znodes follows that event. */
 const FOLLOW_NS = 1e9;
 /** Of all connections together. Further watches are not counted. */

@@ -1,0 +1,324 @@
+// What applications do to a simulated ensemble: troubles, and ordinary work that looks like them.
+// A story gets real clients. Its trouble lasts until the capture ends.
+
+import { SimNetwork } from "../../lib/sim/network.ts";
+import { Process, SimClock } from "../../lib/sim/world.ts";
+import { CLIENT_PORT } from "../../lib/sim/cluster.ts";
+import { ZkClient } from "../../lib/client/client.ts";
+import { part } from "../../lib/client/parts.ts";
+import { SimClients } from "../client/sim_clients.ts";
+import { Recorder } from "./sim_recorder.ts";
+
+export const CULPRIT = "10.0.2.1";
+const OTHER = "10.0.2.2";
+const THIRD = "10.0.2.3";
+const LENGTH_MS = 20_000;
+const TIMEOUT_MS = 4000;
+
+const EPHEMERAL = { ephemeral: true };
+const QUEUED = { ephemeral: true, sequential: true };
+const ignore = () => {};
+const createAll = (zk, paths) => Promise.all(paths.map((path) => zk.create(path)));
+const numbered = (count, make) => Array.from({ length: count }, (_, i) => make(i));
+const TABLES = ["/tables", "/tables/t", ...numbered(4, (i) => `/tables/t/p${i}`)];
+
+/** Queues for a lock as Curator and kazoo do, and leaves the queue again after `ms`. */
+async function waitFor(zk, { sleep }, prefix, ms) {
+  const own = await zk.create(prefix, "", QUEUED);
+  const parent = prefix.slice(0, prefix.lastIndexOf("/"));
+  const names = (await zk.children(parent)).sort();
+  const before = names[names.indexOf(own.slice(parent.length + 1)) - 1];
+  if (before !== undefined) await zk.get(`${parent}/${before}`, true).catch(ignore);
+  await sleep(ms);
+  await zk.delete(own);
+}
+
+/**
+ * `setUp` runs before the capture. `first` matches the first finding at the server of the clients,
+ * and `elsewhere` that at the leader, where txns suffice.
+ */
+export const TROUBLES = {
+  "sessions that nobody closes": {
+    first: /^session leak: the sessions of 10.0.2.1 only grow: it opened 40 .* getData \/config$/,
+    elsewhere: /^session leak: the ensemble's sessions only grow/,
+    run: ({ every, open }) => every(500, () => open(CULPRIT).get("/config")),
+  },
+  "a session that leaks on every third task": {
+    first: /^session leak: the sessions of 10.0.2.1 only grow/,
+    run: ({ every, open }) =>
+      every(480, async (i) => {
+        const zk = open(CULPRIT);
+        await zk.get("/config", true);
+        if (i % 3 !== 0) await zk.close();
+      }),
+  },
+  "watches on replies that never come": {
+    first: /^watch leak: the watches of 10.0.2.1 only grow.* on \/replies\/\*\/done, which do not/,
+    run: ({ every, culprit }) => every(200, (i) => culprit.exists(`/replies/${i}/done`, true)),
+  },
+  "a persistent watch for each task": {
+    first: /^watch leak: the watches of 10.0.2.1 only grow.* on \/tasks\/\*$/,
+    run: ({ every, culprit }) => every(80, (i) => culprit.addWatch(`/tasks/${i}`)),
+  },
+  "a loop that waits for a flag": {
+    first: /^polling loop: 10.0.2.1 polls \/flag: .* exists .* never changed$/,
+    run: ({ every, culprit }) => every(100, () => culprit.exists("/flag")),
+  },
+  "a fleet without a cache": {
+    first: /^polling loop: 10.0.3.\d+, .* poll \/config: .* from 12 sessions/,
+    run({ every, open }) {
+      const fleet = numbered(12, (i) => open(`10.0.3.${i + 1}`));
+      return every(200, () => Promise.all(fleet.map((zk) => zk.get("/config"))));
+    },
+  },
+  "a subtree that one multi deletes under its readers": {
+    first: /^deleted in use: 10.0.2.1 .* deleted \/tables with 5 .* \(10.0.2.2\) then got NONODE/,
+    setUp: ({ other }) => createAll(other, TABLES),
+    async run({ every, sleep, culprit, other }) {
+      every(1000, () => other.children("/tables/t").catch(ignore));
+      await sleep(5000);
+      await culprit.multi(TABLES.toReversed().map((path) => part.delete(path)));
+    },
+  },
+  "a subtree that is deleted one by one under its writers": {
+    first: /^deleted in use: 10.0.2.1 .* deleted \/tables with 5 /,
+    elsewhere: /^deleted in use: session 0x\w+ .* deleted \/tables with 5 .* got NONODE/,
+    setUp: ({ other }) => createAll(other, TABLES),
+    async run({ every, sleep, culprit, other }) {
+      every(1000, () => other.set("/tables/t/p1", "x").catch(ignore));
+      await sleep(5000);
+      for (const path of TABLES.toReversed()) await culprit.delete(path);
+    },
+  },
+  "children that are deleted under their readers": {
+    first: /^deleted in use: 10.0.2.1 .* deleted 4 znodes below \/tables\/t; /,
+    setUp: ({ other }) => createAll(other, TABLES),
+    async run({ every, sleep, culprit, other }) {
+      every(500, (i) => other.get(`/tables/t/p${i % 4}`).catch(ignore));
+      await sleep(5000);
+      for (const path of TABLES.slice(2)) await culprit.delete(path);
+    },
+  },
+  "a registry that is deleted with its registrations": {
+    first: /^deleted in use: 10.0.2.1 .* 2 other sessions .* lost ephemeral znodes with it$/,
+    elsewhere: /^deleted in use: .* deleted \/services with 2 /,
+    async run({ sleep, open, culprit, other }) {
+      await other.create("/services/a", "", EPHEMERAL);
+      await open(THIRD).create("/services/b", "", EPHEMERAL);
+      await sleep(5000);
+      await culprit.deleteTree("/services");
+    },
+  },
+  "a restart that takes the old registration for its own": {
+    first: /^vanished registration: \/services\/a vanished .* 10.0.2.1 .* had got NODEEXISTS/,
+    elsewhere: /^vanished registration: \/services\/a vanished .* had got NODEEXISTS/,
+    setUp: ({ culprit }) => culprit.create("/services/a", "", EPHEMERAL),
+    async run({ sleep, open, culprit }) {
+      await sleep(3000);
+      culprit.abandon();
+      await open(CULPRIT).create("/services/a", "", EPHEMERAL).catch(ignore);
+    },
+  },
+  "a restart that registers only if the znode is missing": {
+    first: /^vanished registration: \/services\/a vanished .* 10.0.2.1 .* had found it/,
+    setUp: ({ culprit }) => culprit.create("/services/a", "", EPHEMERAL),
+    async run({ sleep, open, culprit }) {
+      await sleep(3000);
+      culprit.abandon();
+      await open(CULPRIT).exists("/services/a");
+    },
+  },
+  "a new session after an expiry that registers nothing": {
+    first: /^vanished registration: \/services\/a vanished .* 10.0.2.1 .* has registered nothing/,
+    setUp: ({ culprit }) => culprit.create("/services/a", "", EPHEMERAL),
+    async run({ sleep, open, pause, culprit }) {
+      await sleep(2000);
+      await pause(culprit, 2 * TIMEOUT_MS);
+      await open(CULPRIT).get("/config");
+    },
+  },
+  "a lock that is never released": {
+    first: /^stuck lock: 10.0.2.1 .* held the lock \/locks .* 10.0.2.2 gave up waiting/,
+    elsewhere: /^stuck lock: session 0x\w+ .* held the lock \/locks /,
+    async run(stage) {
+      await stage.culprit.create("/locks/lock-", "", QUEUED);
+      await stage.every(3000, () => waitFor(stage.other, stage, "/locks/lock-", 2000));
+    },
+  },
+  "a lock from before the capture, for which jobs time out": {
+    first: /^stuck lock: session 0x\w+.* held the lock \/locks .* names the host 10.0.2.1; /,
+    setUp: ({ culprit }) => culprit.create("/locks/a__lock__", CULPRIT, QUEUED),
+    run: (stage) =>
+      stage.every(3000, async () => {
+        const job = stage.open(OTHER);
+        await waitFor(job, stage, "/locks/b__lock__", 2000);
+        await job.close();
+      }),
+  },
+};
+
+export const ORDINARY = {
+  "a deploy that replaces instances": {
+    async run({ every, open }) {
+      const register = async () => {
+        const zk = open(CULPRIT);
+        await zk.create("/services/n-", "", QUEUED);
+        await zk.children("/services", true);
+        return zk;
+      };
+      const running = await Promise.all(numbered(8, register));
+      await every(500, async () => {
+        running.push(await register());
+        await running.shift().close();
+      });
+    },
+  },
+  "a host that starts many workers, some late": {
+    async run({ sleep, open }) {
+      for (const pause of [0, 8000, 10_000]) {
+        await sleep(pause);
+        await Promise.all(numbered(12, () => open(CULPRIT).get("/config", true)));
+      }
+    },
+  },
+  "a cache that loads a tree and follows it": {
+    setUp: ({ other }) => createAll(other, numbered(300, (i) => `/services/s${i}`)),
+    async run({ every, culprit, other }) {
+      await culprit.cache("/services");
+      await every(100, (i) => other.set(`/services/s${i}`, "x"));
+    },
+  },
+  "watches from before the capture that fire and are set again": {
+    async setUp({ culprit, other }) {
+      const paths = numbered(300, (i) => `/services/s${i}`);
+      await createAll(other, paths);
+      await Promise.all(paths.map((path) => culprit.get(path, true)));
+    },
+    run: ({ every, culprit, other }) =>
+      every(70, async (i) => {
+        await other.set(`/services/s${i}`, "x");
+        await culprit.get(`/services/s${i}`, true);
+      }),
+  },
+  "watches on replies that come": {
+    run: ({ every, culprit, other }) =>
+      every(200, async (i) => {
+        await culprit.exists(`/services/${i}`, true);
+        await other.create(`/services/${i}`);
+        await culprit.delete(`/services/${i}`);
+      }),
+  },
+  "a counter that is read and written in a loop": {
+    run: ({ every, culprit }) =>
+      every(50, async () => {
+        await culprit.exists("/flag");
+        await culprit.set("/config", await culprit.getText("/config"));
+      }),
+  },
+  "consumers that race for the items of a queue": {
+    run: ({ every, culprit, other }) =>
+      every(300, async () => {
+        const item = await other.create("/services/item-", "", { sequential: true });
+        await culprit.delete(item);
+        await other.get(item).catch(ignore);
+      }),
+  },
+  "a flag that is taken down, and a finished job that is cleaned up": {
+    setUp: ({ other }) => createAll(other, [...TABLES, "/flag"]),
+    async run({ every, sleep, culprit, other }) {
+      every(1000, () => other.get("/flag").catch(ignore));
+      await sleep(3000);
+      await culprit.delete("/flag");
+      await culprit.deleteTree("/tables");
+      await other.children("/tables/t").catch(ignore);
+    },
+  },
+  "a lock that changes hands, with some timeouts": {
+    run({ every, sleep, open }) {
+      const contenders = numbered(3, (i) => open(`10.0.3.${i + 1}`));
+      for (const zk of contenders) {
+        every(2000, async () => {
+          const lock = await zk.lock("/locks", { timeoutMs: 900 }).catch(ignore);
+          await sleep(700);
+          await lock?.release();
+        });
+      }
+    },
+  },
+  "candidates that are replaced while their leader stays": {
+    async run({ every, sleep, open, culprit }) {
+      await culprit.create("/locks/latch-", "", QUEUED);
+      await every(3000, async () => {
+        const candidate = open(OTHER);
+        await waitFor(candidate, { sleep }, "/locks/latch-", 2000);
+        await candidate.close();
+      });
+    },
+  },
+  "a restart that waits for its old registration to go": {
+    setUp: ({ culprit }) => culprit.create("/services/a", "", EPHEMERAL),
+    async run({ sleep, open, culprit }) {
+      const next = open(CULPRIT);
+      await next.create("/services/a", "", EPHEMERAL).catch(ignore);
+      await sleep(2000);
+      await culprit.close();
+      await next.create("/services/a", "", EPHEMERAL);
+    },
+  },
+  "a standby that finds the master's znode, which then stops": {
+    setUp: ({ culprit }) => culprit.create("/master", "", EPHEMERAL),
+    async run({ sleep, open, culprit }) {
+      await open(OTHER).create("/master", "", EPHEMERAL).catch(ignore);
+      await sleep(2000);
+      await culprit.close();
+    },
+  },
+};
+
+/** Plays a story whose clients use a follower. Returns captures of that follower and of the leader. */
+export async function capturesOf(story, seed) {
+  const sim = new SimClients({ seed, isStarted: false });
+  const { world, cluster } = sim;
+  const recorder = new Recorder(cluster.internet, false);
+  for (const node of cluster.nodes) node.start();
+  world.runFor(60_000, () => cluster.nodes.every(({ peer }) => peer?.server));
+  const leader = cluster.leader();
+  const follower = cluster.nodes.find((node) => node !== leader);
+  const procs = new Map();
+  const open = (host) => {
+    const proc = new Process(world, `client ${procs.size}`);
+    const servers = [{ host: follower.host, port: CLIENT_PORT }];
+    const network = new SimNetwork(cluster.internet, proc, host);
+    const options = { servers, timeoutMs: TIMEOUT_MS, onError: ignore };
+    const zk = new ZkClient(network, new SimClock(proc, { offset: 0 }), options);
+    procs.set(zk, proc);
+    return zk;
+  };
+  let begin = Infinity;
+  const stage = {
+    ...{ open, sleep: sim.sleep, culprit: open(CULPRIT), other: open(OTHER) },
+    async every(ms, act) {
+      for (let i = 0, next = world.now; next < begin + LENGTH_MS; i++, next += ms) {
+        await sim.sleep(Math.max(0, next - world.now));
+        await act(i);
+      }
+    },
+    async pause(zk, ms) {
+      procs.get(zk).pause();
+      await sim.sleep(ms);
+      procs.get(zk).resume();
+    },
+  };
+  await sim.run(async () => {
+    const heart = open(THIRD);
+    await createAll(heart, ["/config", "/services", "/locks", "/beat"]);
+    await Promise.all([stage.culprit.connected(), stage.other.connected()]);
+    await story.setUp?.(stage);
+    await sim.sleep(100);
+    begin = world.now;
+    // Heartbeats and monitoring run beside every story.
+    stage.every(1000, () => Promise.all([heart.set("/beat", ""), heart.exists("/maintenance")]));
+    await Promise.all([story.run(stage), sim.sleep(LENGTH_MS)]);
+  });
+  return [follower, leader].map(({ host }) => recorder.capture(begin, host));
+}

@@ -1,0 +1,111 @@
+// Seeded mixes of well-behaved clients and one culprit go to a server. The summary of their capture
+// must put the culprit first, with the counts of a plain model.
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, describe, it } from "node:test";
+import { TcpWriter, writePcapHeader, writePcapPacket } from "../../lib/capture/packets/write.ts";
+import { Output } from "../../lib/codec/output.ts";
+import { samplingError } from "../../lib/usage/report.ts";
+import { runHere } from "../support/fakes/io.ts";
+import { FakeServer } from "../support/fakes/server.ts";
+import { modelOf, play, prepare, TROUBLES, usageMix } from "../support/usage_mix.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "zkpeer-usage-"));
+after(() => rmSync(folder, { recursive: true }));
+const FILE = join(folder, "mix.pcap");
+
+/** Plays the mix, and writes its capture. */
+function record(mix) {
+  const server = new FakeServer();
+  prepare(server, mix);
+  const out = new Output();
+  writePcapHeader(out);
+  const wires = new Map();
+  let micros = 0;
+  const take = (packet) => writePcapPacket(out, 1.7e15 + micros++, packet);
+  play(server, mix, ({ atMs, host, session }, from, bytes) => {
+    micros = Math.max(micros, Math.round(atMs * 1000));
+    const key = `${host} ${session}`;
+    const ends = [{ host, port: 40_000 + session }, { host: "10.9.0.1", port: 2181 }];
+    if (!wires.has(key)) wires.set(key, new TcpWriter(...ends, take));
+    wires.get(key).send(from === "client" ? 0 : 1, bytes);
+  });
+  writeFileSync(FILE, out.view());
+}
+
+const decode = async (...args) => (await runHere(["decode", ...args, FILE])).out;
+const summaryOf = async (...args) => JSON.parse(await decode("-f", "summary-json", ...args));
+const countsOf = (rows, key) =>
+  new Map(rows.map(({ [key]: name, reads, writes, errors }) => [name, { reads, writes, errors }]));
+
+/** The troubles of a mix that also are a finding. */
+const FINDINGS = {
+  "large listing": "large listing",
+  "polling": "polling loop",
+  "session leak": "session leak",
+  "watch leak": "watch leak",
+};
+
+describe("the summary of a mix", () => {
+  for (const [seed, trouble] of TROUBLES.entries()) {
+    it(`puts the culprit of "${trouble}" first, and counts as the model does`, async () => {
+      const mix = usageMix(seed, trouble, 15);
+      record(mix);
+      const { usage, findings } = await summaryOf();
+      const { host, path } = mix.culprit;
+      const [first] = trouble.endsWith("leak") ? usage.holders : usage.clients;
+      assert.equal(first.client, host);
+      assert.deepEqual(countsOf(usage.clients, "client"), modelOf(mix).hosts);
+      if (trouble !== "crawling") {
+        assert.deepEqual(countsOf(usage.paths, "path"), modelOf(mix).paths);
+      }
+      if (!(trouble in FINDINGS)) return;
+      assert.deepEqual(findings.map(({ what, address }) => [what, address]), [[
+        FINDINGS[trouble],
+        host,
+      ]]);
+      assert.equal(findings[0].path?.replace(/\/\*$/, "") ?? null, path);
+    });
+  }
+
+  it("has no finding without a culprit, and says what it has judged", async () => {
+    record(usageMix(100, null, 15));
+    const text = (await decode("-f", "summary")).replace(/\s+/g, " ");
+    assert.match(
+      text,
+      /^no findings.* Judged: .* growing sessions and watches.* Not judged: the data/,
+    );
+    assert.match(text, /who does what, by cost .* cost% reads\/s writes\/s KiB\/s client /);
+    record(usageMix(100, null, 5));
+    assert.match(
+      (await summaryOf()).verdict.replace(/\s+/g, " "),
+      /Not judged: leaks, which need 10 s/,
+    );
+  });
+
+  it("samples a busy capture, within the stated error", async () => {
+    const mix = usageMix(101, "polling", 2, 4000);
+    record(mix);
+    const { usage: { sampling, clients } } = await summaryOf();
+    assert.ok(sampling > 1);
+    assert.equal(clients[0].client, mix.culprit.host);
+    for (const { client, reads } of clients) {
+      const real = modelOf(mix).hosts.get(client).reads;
+      assert.ok(Math.abs(reads - real) <= samplingError(real, sampling), `${reads} for ${real}`);
+    }
+  });
+
+  it("shows the paths of a multi in its line, and finds it by the op of a part", async () => {
+    const mix = usageMix(102, "multis", 2);
+    record(mix);
+    const { path } = mix.culprit;
+    const [line] = (await decode("--op", "delete", "--path", `${path}/**`)).split("\n");
+    assert.match(
+      line,
+      RegExp(`multi +create ${path}/part-0+, .*, 17 more, delete ${path}/part-0+9 `),
+    );
+  });
+});
