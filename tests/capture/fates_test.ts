@@ -140,6 +140,21 @@ const summaryOf = async (...talks) => {
 };
 const of = (...talks) => kinds(findingsOf(...talks));
 
+it("refusals that are minutes apart are each judged by the facts of their own time", () => {
+  const early = talk({ at: 2, to: 2 }).send(0, HELLO).reset(1);
+  const held = many(
+    3,
+    (i) => ping(session({ at: 100, to: 2 }, welcome(2, 0, i)).wait(200 * SECOND)),
+  );
+  const late = talk({ at: 240, to: 2 }).send(0, HELLO).reset(1);
+  const findings = findingsOf(early, ...held, late);
+  assert.deepEqual(kinds(findings), [
+    "closed before a reply: unknown",
+    "closed before a reply: limit",
+  ]);
+  assert.match(findings[1].text, /closed 1 connection .* held 3 connections/);
+});
+
 describe("a connection without a message", () => {
   const { syn, ack, rst } = TCP_FLAGS;
   const packet = (at, flags, { port = 2181, isAnswer = false, own = 40_000 } = {}) => {

@@ -5,6 +5,7 @@ import { createReadStream, readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { gunzipSync } from "node:zlib";
+import { Explanations } from "../../lib/capture/incidents/findings/explanations.ts";
 import { added, ROWS_MAX } from "../../lib/capture/incidents/findings/finding.ts";
 import { decodeCapture } from "../../lib/capture/iterate.ts";
 import { filterText, headlines } from "../../lib/capture/output/findings.ts";
@@ -339,6 +340,30 @@ describe("findings", () => {
     ]);
   });
 
+  it("count the loops of hosts apart whose addresses differ in the last digit", () => {
+    const hasty = (host, count) =>
+      many(count, (i) =>
+        new Conversation([host, 40_000 + i], ["10.0.0.2", 2181], { time: i * 1e8 })
+          .open().send(0, HELLO).reset(0));
+    const found = findingsOf(merged(...hasty("10.0.0.157", 12), ...hasty("10.0.0.158", 10)));
+    assert.deepEqual(found.map(({ text }) => /(\d+) connects .* least (\d+)/.exec(text).slice(1)), [
+      ["157", "12"],
+      ["158", "10"],
+    ]);
+  });
+
+  it("name a session leak before the refusals that it leads to", () => {
+    const welcome = (i) => WELCOME.with(19, i);
+    const leaked = many(20, (i) => talk(2181, i).send(0, HELLO).send(1, welcome(i)));
+    leaked[0].wait(9e9).send(0, framed(b32(-2), b32(11))).send(
+      1,
+      framed(...[-2, 1, 1, 0].map(b32)),
+    );
+    const refused = many(12, (i) => talk(2181, 20 + i).send(0, HELLO).reset(1));
+    assert.deepEqual(of(...leaked), []);
+    assert.deepEqual(of(...leaked, ...refused), ["session leak: host"]);
+  });
+
   it("name a large reply only if the client hangs up", () => {
     const read = () =>
       client().send(0, framed(b32(1), b32(4), b32(1), [47, 0])).send(
@@ -366,6 +391,27 @@ describe("findings", () => {
 
   it("do not call an empty capture healthy", () => {
     assert.match(headlines(decodeAll(pcapFile([])).facts)[1], /has no ZooKeeper messages/);
+  });
+
+  it("take an effect out only where a row of the table holds", () => {
+    const table = new Explanations();
+    table.add({ what: "leader change", cause: "ended", from: 10e9, until: 12e9 });
+    table.add({ what: "leader change", cause: "silent", from: 40e9, until: 42e9 });
+    table.add({ what: "large packet", from: 60e9, until: 70e9, hosts: ["a"] });
+    const loop = (cause, from, until, hosts = []) =>
+      table.explains({
+        what: "reconnect loop",
+        cause,
+        from: from * 1e9,
+        until: until * 1e9,
+        hosts,
+      });
+    const refused = [[9, 22], [8, 22], [9, 23], [11, 45]].map((at) => loop("was refused", ...at));
+    assert.deepEqual(refused, [true, false, false, true]);
+    assert.deepEqual(
+      [[11, 12, ["a"]], [65, 90, ["a"]], [65, 90, ["b"]]].map((at) => loop("reconnected", ...at)),
+      [false, true, false],
+    );
   });
 
   it("quote a path for the shell", () => {

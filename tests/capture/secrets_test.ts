@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { spansOf } from "../../lib/capture/output/fields.ts";
 import { hideSecrets } from "../../lib/capture/output/secrets.ts";
+import { loginOf } from "../../lib/capture/protocols/client_messages.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { captureBytes } from "../support/captures/recorded.ts";
 import { runHere } from "../support/fakes/io.ts";
@@ -119,4 +120,13 @@ describe("decode", () => {
     assert.equal(code, 2);
     assert.match(err, /--show-secrets.*--hide-secrets/);
   });
+});
+
+it("the summary takes only the user's name from a login", () => {
+  const sized = (text) => [0, 0, 0, text.length, ...Buffer.from(text)];
+  const login = (op, ...body) => loginOf(op, Uint8Array.from(body), 0, body.length);
+  const auth = (scheme, text) => login(OpCode.auth, 0, 0, 0, 0, ...sized(scheme), ...sized(text));
+  assert.equal(auth("digest", "billing:pass:word"), "billing");
+  assert.deepEqual([auth("digest", "password"), auth("token", "a:b")], [null, null]);
+  assert.equal(login(OpCode.sasl, ...sized('charset=utf-8,username="bob",nonce="x"')), "bob");
 });
