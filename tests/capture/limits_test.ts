@@ -261,7 +261,7 @@ describe("memory", () => {
     const talk = client().send(0, write(1, zeros(5000))).send(0, read(2));
     decoder.push(pcapFile(talk.frames));
     const pending = decoder.correlator.sessions.clientOf(SESSION)?.pending;
-    assert.deepEqual([0, 1].map((i) => pending?.messageAt(i)?.bytes.length), [0, read(2).length]);
+    assert.deepEqual([0, 1].map((i) => pending?.detailsAt(i)?.asked.bytes.length), [0, read(2).length]);
     assert.deepEqual([0, 1].map((i) => pending?.messageAt(i)?.path), ["/a", "/a"]);
   });
 
@@ -274,7 +274,7 @@ describe("memory", () => {
     assert.ok(gone !== null);
     assert.equal(gone.kept, 0);
     assert.deepEqual([gone.pending.size, gone.pending.opAt(0)], [1, OpCode.getData]);
-    assert.equal(gone.pending.messageAt(0), null);
+    assert.equal(gone.pending.detailsAt(0), null);
   });
 
   it("the report keeps only the bytes that it shows", () => {

@@ -1,6 +1,7 @@
 // Feeds the account of usage from the client connections of a capture. It counts like a server, so
 // the summary ranks clients and paths as `zkpeer top` does.
 
+import type { Millis } from "../../ports.ts";
 import { OpCode } from "../../txn/opcodes.ts";
 import { Account, type Use, WHOLE } from "../../usage/account.ts";
 import { costOf } from "../../usage/counts.ts";
@@ -16,12 +17,21 @@ import { CONNECT_OP } from "../protocols/client_messages.ts";
 import type { Tally } from "../protocols/tally.ts";
 import type { Exchange } from "../state.ts";
 
-const OPTIONS = { ...WHOLE, rowsMax: 2000 };
+/** So many requests of each second are all counted. The others are sampled. */
+const EXACT_PER_SECOND = 500;
+/**
+ * A sampler starts anew each second, which suits a server. The decoder reads many seconds in one, so
+ * its sampler's clock is this much slower.
+ */
+const SAMPLER_SLOWDOWN = 60;
 
 export class CapturedUsage {
   readonly #paths: PathTable;
-  readonly #account = new Account(OPTIONS, 0);
+  readonly #account = new Account(WHOLE, 0);
   readonly #sampler = new Sampler();
+  /** When the current second is over, and how many more of its requests are counted for sure. */
+  #until = -Infinity;
+  #exact = 0;
   /** What each client had when the capture began, and when it ended. */
   readonly #first = new Map<string, Held>();
   readonly #last = new Map<string, Held>();
@@ -41,7 +51,7 @@ export class CapturedUsage {
     const now = exchange.time / 1e6;
     const cost = costOf(op, requestBytes + replyBytes) * (parts?.length || 1);
     // Sessions are few, and their counts should agree with the table of sessions.
-    const times = op < 0 ? 1 : this.#sampler.timesFor(cost, now);
+    const times = op < 0 ? 1 : this.#timesFor(cost, now);
     if (times === 0) return;
     const use: Use = {
       client: nameOf(conn),
@@ -61,11 +71,17 @@ export class CapturedUsage {
   }
 
   event(conn: Connection, path: number, replyBytes: number, time: number): void {
-    const times = this.#sampler.timesFor(1, time / 1e6);
+    const times = this.#timesFor(1, time / 1e6);
     if (times === 0) return;
     const use = { client: nameOf(conn), op: OpCode.notification, path: this.#paths.text(path) };
     const rest = { err: 0, requestBytes: 0, replyBytes, ms: 0, setsWatch: false };
     this.#account.add({ ...use, ...rest }, time / 1e6, times);
+  }
+
+  /** 0: leave this request out. Otherwise the number of requests that it stands for. */
+  #timesFor(cost: number, now: Millis): number {
+    if (now >= this.#until) [this.#until, this.#exact] = [now + 1000, EXACT_PER_SECOND];
+    return this.#exact-- > 0 ? 1 : this.#sampler.timesFor(cost, now / SAMPLER_SLOWDOWN);
   }
 
   /** A client's connection is over, or the capture is. Watches from before the capture are unknown. */

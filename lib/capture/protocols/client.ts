@@ -58,6 +58,8 @@ export const client: ProtocolDefinition = {
 
 /** The longest frame that is accepted in step. The servers' own limit is a setting. */
 const FRAME_MAX = 1 << 28;
+/** With more requests waiting, as in a capture of one direction, the parts of a multi are not kept. */
+const PENDING_MULTIS_MAX = 1024;
 /** Length of a connect response that says whether the server is read-only. */
 const CONNECT_RESPONSE_WITH_FLAG = 41;
 /** The highest number of a sequential name, and the first one after its overflow. */
@@ -309,7 +311,8 @@ export class ClientConversation extends FramedConversation implements ClientConn
       }, piece);
       asked = askedBy(message, op);
     }
-    const details = asked === null && parts === null ? null : { asked, parts };
+    const kept = this.pending.size < PENDING_MULTIS_MAX ? parts : null;
+    const details = asked === null && kept === null ? null : { asked, parts: kept };
     const dropped = this.pending.push(xid, op, path, time, details, traits);
     if (dropped >= 0) this.state.counter?.unanswered(this.conn, dropped);
     if (op !== OpCode.closeSession) return;

@@ -6,6 +6,7 @@ import type { Piece } from "../packets/piece.ts";
 import type { Exchange } from "../state.ts";
 
 const SLOTS = 32;
+const OP_BITS = 4;
 /** A longer pause ends a row of reads. */
 const PAUSE_NS = 2e9;
 /** Shorter rows are not reported. */
@@ -15,7 +16,7 @@ const [PZXID_BACK, MZXID_BACK] = [4, 56];
 /** Length, xid and zxid differ between equal replies. */
 const ANSWER_START = 16;
 
-/** A row of reads with the same op and path. */
+/** A row of reads with the same op and path. It lacks the first ones. */
 export interface Repeat {
   op: number;
   path: number;
@@ -34,7 +35,9 @@ export interface Repeat {
 }
 
 export class Repeats {
-  readonly #slots: (Repeat | null)[] = new Array<Repeat | null>(SLOTS).fill(null);
+  readonly #slots = new Array<Repeat | null>(SLOTS).fill(null);
+  /** For each slot two keys: that of its row, and that of the last other read. */
+  readonly #keys = new Array<number>(2 * SLOTS).fill(0);
   readonly #report: (repeat: Readonly<Repeat>) => void;
 
   /** `report` gets each row when it is over, and must copy it. */
@@ -44,6 +47,10 @@ export class Repeats {
 
   read({ op, path, time }: Exchange, reply: Piece, writes: number): void {
     const at = (path + 11 * op) & (SLOTS - 1);
+    const keys = this.#keys;
+    const key = path << OP_BITS | op;
+    // Most reads do not come twice in a row, and need not touch the slot.
+    if (key !== keys[2 * at] && key !== keys[2 * at + 1]) return void (keys[2 * at + 1] = key);
     const row = this.#slots[at] ??= newRepeat();
     const isGoingOn = time - row.until < PAUSE_NS;
     if (row.path === path && row.op === op && isGoingOn) {
@@ -56,6 +63,7 @@ export class Repeats {
       row.bytes += reply.size;
     } else if (!isGoingOn || --row.lead < 0) {
       if (row.count >= COUNT_MIN) this.#report(row);
+      keys[2 * at] = key;
       row.op = op;
       row.path = path;
       row.from = row.until = time;

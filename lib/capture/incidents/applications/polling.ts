@@ -69,7 +69,8 @@ function draftOf(loops: Loop[], paths: PathTable): Draft[] {
     ...{ what: "polling loop", from, until, hosts, path },
     severity: isLarge || count >= RATE.heavy * seconds ? "warning" : "notice",
     address: hosts.length === 1 ? hosts[0] : null,
-    text: `${listed(hosts)} poll${hosts.length === 1 ? "s" : ""} ${path}: ${count} times ` +
+    text:
+      `${listed(hosts)} poll${hosts.length === 1 ? "s" : ""} ${path}: at least ${count} times ` +
       `${opName(most.op)} in ${span(until - from)}, ${
         Math.round(count / seconds)
       } a second${size}, ` +
