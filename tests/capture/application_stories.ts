@@ -56,6 +56,14 @@ export const TROUBLES = {
     first: /^watch leak: the watches of 10.0.2.1 only grow.* on \/replies\/\*\/done, which do not/,
     run: ({ every, culprit }) => every(200, (i) => culprit.exists(`/replies/${i}/done`, true)),
   },
+  "watches that leak beside a busy and sound program of the same host": {
+    first: /^watch leak: the watches of 10.0.2.1 only grow.* on \/replies\/\*, which do not/,
+    run({ every, open, culprit, other }) {
+      const sound = open(CULPRIT);
+      every(100, () => sound.get("/config", true).then(() => other.set("/config", "x")));
+      return every(300, (i) => culprit.exists(`/replies/${i}`, true));
+    },
+  },
   "a persistent watch for each task": {
     first: /^watch leak: the watches of 10.0.2.1 only grow.* on \/tasks\/\*$/,
     run: ({ every, culprit }) => every(80, (i) => culprit.addWatch(`/tasks/${i}`)),
@@ -172,6 +180,17 @@ export const ORDINARY = {
         await running.shift().close();
       });
     },
+  },
+  "a deploy that replaces instances with watches from before the capture": {
+    async setUp(stage) {
+      stage.start = async () => {
+        const zk = stage.open(CULPRIT);
+        await Promise.all(numbered(20, (i) => zk.exists(`/overrides/${i}`, true)));
+        return zk;
+      };
+      stage.old = await Promise.all(numbered(10, stage.start));
+    },
+    run: ({ every, start, old }) => every(2000, (i) => start().then(() => old[i].close())),
   },
   "a host that starts many workers, some late": {
     async run({ sleep, open }) {

@@ -261,7 +261,10 @@ describe("memory", () => {
     const talk = client().send(0, write(1, zeros(5000))).send(0, read(2));
     decoder.push(pcapFile(talk.frames));
     const pending = decoder.correlator.sessions.clientOf(SESSION)?.pending;
-    assert.deepEqual([0, 1].map((i) => pending?.detailsAt(i)?.asked.bytes.length), [0, read(2).length]);
+    assert.deepEqual([0, 1].map((i) => pending?.detailsAt(i)?.asked.bytes.length), [
+      0,
+      read(2).length,
+    ]);
     assert.deepEqual([0, 1].map((i) => pending?.messageAt(i)?.path), ["/a", "/a"]);
   });
 

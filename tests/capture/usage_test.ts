@@ -17,10 +17,11 @@ const folder = mkdtempSync(join(tmpdir(), "zkpeer-usage-"));
 after(() => rmSync(folder, { recursive: true }));
 const FILE = join(folder, "mix.pcap");
 
-/** Plays the mix, and writes its capture. */
+/** Plays the mix and writes its capture. Returns the server's own account, which `top` shows. */
 function record(mix) {
   const server = new FakeServer();
   prepare(server, mix);
+  server.pass(120_000);
   const out = new Output();
   writePcapHeader(out);
   const wires = new Map();
@@ -34,6 +35,7 @@ function record(mix) {
     wires.get(key).send(from === "client" ? 0 : 1, bytes);
   });
   writeFileSync(FILE, out.view());
+  return server.server.inspection.usage(mix.seconds * 1000);
 }
 
 const decode = async (...args) => (await runHere(["decode", ...args, FILE])).out;
@@ -51,13 +53,16 @@ const FINDINGS = {
 
 describe("the summary of a mix", () => {
   for (const [seed, trouble] of TROUBLES.entries()) {
-    it(`puts the culprit of "${trouble}" first, and counts as the model does`, async () => {
+    it(`puts the culprit of "${trouble}" first, and counts as the server and the model do`, async () => {
       const mix = usageMix(seed, trouble, 15);
-      record(mix);
+      const live = record(mix);
       const { usage, findings } = await summaryOf();
       const { host, path } = mix.culprit;
-      const [first] = trouble.endsWith("leak") ? usage.holders : usage.clients;
-      assert.equal(first.client, host);
+      for (const { holders, clients } of [usage, live]) {
+        assert.equal((trouble.endsWith("leak") ? holders : clients)[0].client, host);
+      }
+      const costs = ({ clients }) => new Map(clients.map(({ client, cost }) => [client, cost]));
+      assert.deepEqual(costs(usage), costs(live));
       assert.deepEqual(countsOf(usage.clients, "client"), modelOf(mix).hosts);
       if (trouble !== "crawling") {
         assert.deepEqual(countsOf(usage.paths, "path"), modelOf(mix).paths);

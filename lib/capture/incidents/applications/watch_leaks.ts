@@ -1,5 +1,6 @@
-// Counts the watches of each connection, and finds hosts whose watches only grow. The capture lacks
-// the watches from before it, so an event for an unknown watch also counts as one less.
+// Finds connections whose watches only grow. A host's sum would also grow in a deploy, where each new
+// instance sets its watches once. The capture lacks the watches from before it, so an event for an
+// unknown watch also counts as one less.
 
 import { EventType } from "../../../tree/watches.ts";
 import { ErrorCode, OpCode } from "../../../txn/opcodes.ts";
@@ -7,9 +8,9 @@ import { hostOf } from "../../members.ts";
 import { OTHER_PATH, type PathTable } from "../../paths.ts";
 import type { ClientConnection } from "../../protocols/handler.ts";
 import type { Exchange } from "../../state.ts";
-import { added, type Draft, span } from "../findings/finding.ts";
+import { added, type Draft, grouped, span } from "../findings/finding.ts";
 import { Growth } from "./growth.ts";
-import { usualPattern } from "./patterns.ts";
+import { mostFrequent, usualPattern } from "./patterns.ts";
 
 /**
  * A watch on a missing znode may never fire, so few of them make a leak. A cache that follows
@@ -26,25 +27,28 @@ const SAMPLES_MAX = 64;
 const Kind = { data: 0, children: 1, persistent: 2 } as const;
 const KINDS = 3;
 
-interface Host {
+type Reason = keyof typeof LEAK_MIN;
+
+/** A connection that has many watches when the capture ends. */
+interface Suspect {
+  readonly address: string;
   readonly growth: Growth;
-  set: number;
-  missing: number;
-  following: number;
-  /** The numbers of the paths that it has watched last. */
-  readonly samples: number[];
+  readonly count: number;
+  /** Of its newest watches. */
+  readonly reason: Reason;
+  readonly paths: readonly number[];
 }
 
 interface Watcher {
-  readonly host: Host;
-  /** The number of a path times {@link KINDS}, plus the kind. */
-  readonly watches: Set<number>;
+  readonly growth: Growth;
+  /** By the number of the path times {@link KINDS}, plus the kind. */
+  readonly watches: Map<number, Reason>;
   hasPersistent: boolean;
   woken: number;
 }
 
 export class WatchLeaks {
-  readonly #hosts = new Map<string, Host>();
+  readonly #suspects = new Map<number, Suspect>();
   readonly #watchers = new Map<ClientConnection, Watcher>();
   #count = 0;
 
@@ -53,17 +57,15 @@ export class WatchLeaks {
     const isMissing = op === OpCode.exists && error === ErrorCode.NONODE;
     if ((error !== 0 && !isMissing) || path <= OTHER_PATH || this.#count >= WATCHES_MAX) return;
     const watcher = this.#watcherOf(client);
-    const { host, watches } = watcher;
+    const { growth, watches } = watcher;
     const watch = path * KINDS + kindOf(op);
     if (watches.has(watch)) return;
-    watches.add(watch);
+    const isFollowing = time - watcher.woken < FOLLOW_NS;
+    watches.set(watch, isMissing ? "missing" : isFollowing ? "following" : "existing");
     watcher.hasPersistent ||= op === OpCode.addWatch;
     client.tally.watches = watches.size;
     this.#count += 1;
-    host.growth.add(time, 1);
-    host.samples[host.set++ % SAMPLES_MAX] = path;
-    if (isMissing) host.missing += 1;
-    else if (time - watcher.woken < FOLLOW_NS) host.following += 1;
+    growth.add(time, 1);
   }
 
   fired(client: ClientConnection, type: number, path: number, time: number): void {
@@ -74,7 +76,8 @@ export class WatchLeaks {
       ? [Kind.data, Kind.children]
       : [isOfChildren ? Kind.children : Kind.data];
     const isKnown = this.#remove(client, watcher, path, kinds, time);
-    if (!isKnown && !watcher.hasPersistent) watcher.host.growth.add(time, -1);
+    const isOld = client.tally.asked !== 0n;
+    if (!isKnown && isOld && !watcher.hasPersistent) watcher.growth.add(time, -1);
   }
 
   /** The client has removed watches from this path. */
@@ -86,13 +89,20 @@ export class WatchLeaks {
     const watcher = this.#watchers.get(client);
     if (watcher === undefined) return;
     this.#watchers.delete(client);
-    this.#count -= watcher.watches.size;
-    watcher.host.growth.add(client.conn.flow.closeTime, -watcher.watches.size);
+    const { growth, watches } = watcher;
+    const { id, flow, client: address } = client.conn;
+    this.#count -= watches.size;
+    if (flow.closer !== null || watches.size < LEAK_MIN.missing) return;
+    const newest = [...watches].slice(-SAMPLES_MAX);
+    const [reason] = mostFrequent(newest.map(([, reason]) => reason));
+    const paths = newest.map(([watch]) => Math.floor(watch / KINDS));
+    const suspect = { address: hostOf(address), growth, count: watches.size, reason, paths };
+    added(this.#suspects, id, suspect, ({ count }) => count);
   }
 
   #remove(
     { tally }: ClientConnection,
-    { host, watches }: Watcher,
+    { growth, watches }: Watcher,
     path: number,
     kinds: readonly number[],
     time: number,
@@ -100,30 +110,30 @@ export class WatchLeaks {
     const count = kinds.filter((kind) => watches.delete(path * KINDS + kind)).length;
     this.#count -= count;
     tally.watches = watches.size;
-    host.growth.add(time, -count);
+    growth.add(time, -count);
     return count > 0;
   }
 
   #watcherOf(client: ClientConnection): Watcher {
     let watcher = this.#watchers.get(client);
     if (watcher !== undefined) return watcher;
-    const name = hostOf(client.conn.client);
-    const fresh = { growth: new Growth(), set: 0, missing: 0, following: 0, samples: [] };
-    const host = this.#hosts.get(name) ?? added(this.#hosts, name, fresh, ({ set }) => set);
-    watcher = { host, watches: new Set(), hasPersistent: false, woken: -Infinity };
+    watcher = { growth: new Growth(), watches: new Map(), hasPersistent: false, woken: -Infinity };
     this.#watchers.set(client, watcher);
     return watcher;
   }
 
+  /** One finding for each host. */
   findings(end: number, paths: PathTable): Draft[] {
-    return [...this.#hosts].flatMap(([address, host]): Draft[] => {
-      const { growth, set, missing, following, samples } = host;
-      const cause = missing * 2 > set ? "missing" : following * 2 > set ? "following" : "existing";
-      const rise = growth.rise(LEAK_MIN[cause], end, cause === "missing");
-      if (rise === null) return [];
-      const { from, until, gain } = rise;
-      const path = usualPattern(samples.map((number) => paths.text(number)));
-      return [{
+    const leaks = [...this.#suspects.values()].flatMap((one) => {
+      const rise = one.growth.rise(LEAK_MIN[one.reason], end, one.reason === "missing");
+      return rise === null ? [] : [{ ...one, ...rise }];
+    });
+    return [...grouped(leaks, ({ address }) => address)].map(([address, all]): Draft => {
+      const worst = all.reduce((a, b) => b.gain > a.gain ? b : a);
+      const { from, until, reason: cause } = worst;
+      const gain = all.reduce((sum, one) => sum + one.gain, 0);
+      const path = usualPattern(worst.paths.map((number) => paths.text(number)));
+      return {
         ...{ what: "watch leak", cause, severity: "warning", from, until, address, path },
         hosts: [address],
         text: `the watches of ${address} only grow: by ${gain} in ${span(until - from)}, most of ` +
@@ -132,7 +142,7 @@ export class WatchLeaks {
           ? "it waits for znodes that never come, and does not remove the watch when it gives up"
           : "it watches each znode that it reads and removes no watch, or it fills a cache slowly",
         check: "wchs for the number by now, and whether the application calls removeWatches",
-      }];
+      };
     });
   }
 }
