@@ -265,7 +265,7 @@ describe("memory", () => {
       0,
       read(2).length,
     ]);
-    assert.deepEqual([0, 1].map((i) => pending?.messageAt(i)?.path), ["/a", "/a"]);
+    assert.deepEqual([0, 1].map((i) => pending?.detailsAt(i)?.asked.path), ["/a", "/a"]);
   });
 
   it("a closed connection keeps no bytes, though its session is remembered", () => {

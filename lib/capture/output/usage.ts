@@ -20,8 +20,8 @@ import type { Exchange } from "../state.ts";
 /** So many requests of each second are all counted. The others are sampled. */
 const EXACT_PER_SECOND = 500;
 /**
- * A sampler starts anew each second, which suits a server. The decoder reads many seconds in one, so
- * its sampler's clock is this much slower.
+ * A sampler starts anew each second, which suits a server. The decoder reads many seconds in one,
+ * so its sampler's clock is this much slower.
  */
 const SAMPLER_SLOWDOWN = 60;
 
