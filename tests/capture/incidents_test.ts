@@ -180,7 +180,7 @@ it("in a rolling restart, searches stay apart and sessions at other members coun
   assert.match(summary, /in the capture, 2 sessions reconnected/);
 });
 
-it("a rolling restart is one finding, but leaders that end in turn are not", async () => {
+it("a rolling restart is one finding, but leaders that end in turn and outages are not", async () => {
   const summary = await summaryOf("rolling_restart");
   assert.match(
     summary,
@@ -188,7 +188,7 @@ it("a rolling restart is one finding, but leaders that end in turn are not", asy
   );
   assert.equal(summary.match(/ see --/g).length, 1);
   assert.doesNotMatch(summary, /dmesg/);
-  for (const name of ["three_leader_changes", "hasty_restart"]) {
+  for (const name of ["three_leader_changes", "hasty_restart", "../3.9.5"]) {
     assert.doesNotMatch(await summaryOf(name), /rolling restart|connects in a loop/, name);
   }
 });

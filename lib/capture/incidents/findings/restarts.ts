@@ -28,6 +28,7 @@ interface End {
 interface Restart {
   readonly name: string;
   readonly stopped: number;
+  /** Infinity if it stays away. */
   readonly back: number;
   readonly wasLeader: boolean;
 }
@@ -46,10 +47,14 @@ export class Restarts {
       ([0, 1] as const).map((side) => endOf(conn, side, isElection, members))
     );
     const restarts = [...grouped(ends, ({ name }) => name).values()].flatMap(restartsOf);
-    // Leaders that end one after another have more likely crashed, each of the same cause.
-    return roundsOf(restarts)
-      .filter((round) => round.length > 1 && !round.every(({ wasLeader }) => wasLeader))
-      .map((round) => draftOf(round, clients));
+    // Members that are away at the same time are an outage, or at least no careful restart.
+    const alone = restarts.filter((one) =>
+      one.back < Infinity &&
+      restarts.every((other) =>
+        other === one || other.back <= one.stopped || other.stopped >= one.back
+      )
+    );
+    return roundsOf(alone).filter(isPlanned).map((round) => draftOf(round, clients));
   }
 }
 
@@ -76,7 +81,6 @@ function restartsOf(ends: readonly End[]): Restart[] {
     const back = Math.min(
       ...ends.map(({ opened }) => opened).filter((at) => at >= stopped + START_NS),
     );
-    if (back === Infinity) break;
     found.push({ name, stopped, back, wasLeader: old.some(({ isLeader }) => isLeader) });
   }
   return found;
@@ -94,6 +98,15 @@ function roundsOf(restarts: Restart[]): Restart[][] {
     else rounds.push([restart]);
   }
   return rounds;
+}
+
+/**
+ * The finding hides the changes of leader in it, so those need more proof than two restarts.
+ * Leaders that end one after another have more likely crashed, each of the same cause.
+ */
+function isPlanned(round: readonly Restart[]): boolean {
+  const leaders = round.filter(({ wasLeader }) => wasLeader).length;
+  return leaders < round.length && round.length >= (leaders === 0 ? 2 : 3);
 }
 
 function draftOf(round: readonly Restart[], clients: Clients): Draft {
