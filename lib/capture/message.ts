@@ -60,6 +60,12 @@ export type SnapshotPartName =
   | "end"
   | "signature";
 
+/** One operation of a multi. */
+export interface MessagePart {
+  readonly op: string;
+  readonly path: string;
+}
+
 export interface Message {
   readonly type: "message";
   /** Counts from 1 in the order of the capture. */
@@ -87,6 +93,8 @@ export interface Message {
   readonly session: SessionId | null;
   readonly zxid: Zxid | null;
   readonly path: string | null;
+  /** Of a multi, of its reply, and of the packets that carry it. */
+  readonly parts?: readonly MessagePart[];
   /** Error code of a reply; 0 is OK. */
   readonly error: number | null;
   /** Reply: nanoseconds since its request. Event: since the watch was armed. */
@@ -178,6 +186,8 @@ export interface WriteIncident extends IncidentBase {
   readonly cxid: number;
   readonly op: string;
   readonly path: string | null;
+  /** Of a multi. */
+  readonly parts?: readonly MessagePart[];
   /** Error code of an error transaction; 0 for a change. */
   readonly error: number;
   /** Client to server; server to leader; leader to members; server to client. */
@@ -309,7 +319,15 @@ export interface Finding extends IncidentBase {
     | "two leaders"
     | "deadlock"
     | "full counter"
-    | "disabled word";
+    | "disabled word"
+    | "rolling restart"
+    | "session leak"
+    | "watch leak"
+    | "polling loop"
+    | "deleted in use"
+    | "vanished registration"
+    | "stuck lock"
+    | "large listing";
   /** A word for programs, where a kind has several causes: "cut off". */
   readonly cause: string | null;
   readonly severity: "critical" | "warning" | "notice";
@@ -377,6 +395,8 @@ export interface CaptureFacts {
   readonly hasQuorum: boolean;
   /** How many such connections. */
   readonly quorumLinks: number;
+  /** How many connections of clients could be read. */
+  readonly clientConnections: number;
   /** A file ends within a packet, or could not be read. */
   readonly isPartial: boolean;
   /** Worst first; empty until the capture has ended. */

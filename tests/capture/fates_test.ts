@@ -55,7 +55,6 @@ describe("a recording of Java servers has its cause first", () => {
     idle_proxy: [
       /^5 connections .* each after about 2.00 s without any bytes.* idle timeout/,
       ...Array(2).fill("closed connection: idle"),
-      ...Array(2).fill("reconnect loop: reconnected"),
     ],
     unread_replies: [/^client 10.7.0.100\S* read nothing/, "not read"],
     unread_request: [/^session .* sent create \/big of 1400051 bytes/, "large packet"],
@@ -140,6 +139,21 @@ const summaryOf = async (...talks) => {
   return out;
 };
 const of = (...talks) => kinds(findingsOf(...talks));
+
+it("refusals that are minutes apart are each judged by the facts of their own time", () => {
+  const early = talk({ at: 2, to: 2 }).send(0, HELLO).reset(1);
+  const held = many(
+    3,
+    (i) => ping(session({ at: 100, to: 2 }, welcome(2, 0, i)).wait(200 * SECOND)),
+  );
+  const late = talk({ at: 240, to: 2 }).send(0, HELLO).reset(1);
+  const findings = findingsOf(early, ...held, late);
+  assert.deepEqual(kinds(findings), [
+    "closed before a reply: unknown",
+    "closed before a reply: limit",
+  ]);
+  assert.match(findings[1].text, /closed 1 connection .* held 3 connections/);
+});
 
 describe("a connection without a message", () => {
   const { syn, ack, rst } = TCP_FLAGS;

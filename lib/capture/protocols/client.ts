@@ -23,6 +23,7 @@ import {
   isCutConnect,
   isFatal,
   isWrite,
+  loginOf,
   mayBeConnectRequest,
   PATHLESS,
   REPLY_HEADER,
@@ -30,10 +31,12 @@ import {
 } from "./client_messages.ts";
 import { FramedConversation } from "./conversation.ts";
 import { type ClientConnection, type ConversationHandler, RUN_NS, SLOW_NS } from "./handler.ts";
-import { type Asked, PendingRequests } from "./pending.ts";
+import { failedPart, isEphemeralMode, isMulti, requestParts } from "./parts.ts";
+import { type Asked, PendingRequests, Trait, TRAIT_BITS } from "./pending.ts";
 import type { Opening, ProtocolDefinition, Sign } from "./protocol.ts";
+import { Repeats } from "./repeats.ts";
 import { LARGE_MIN, Tally } from "./tally.ts";
-import { isArming, Watches } from "./watches.ts";
+import { asksForWatch, isArming, Watches } from "./watches.ts";
 
 const CONNECT_REQUEST: Sign = { role: "client", why: "a connect request" };
 const CONNECT_RESPONSE: Sign = { role: "server", why: "a connect response" };
@@ -55,16 +58,15 @@ export const client: ProtocolDefinition = {
 
 /** The longest frame that is accepted in step. The servers' own limit is a setting. */
 const FRAME_MAX = 1 << 28;
+/** With more requests waiting, as in a capture of one direction, the parts of a multi are not kept. */
+const PENDING_MULTIS_MAX = 1024;
 /** Length of a connect response that says whether the server is read-only. */
 const CONNECT_RESPONSE_WITH_FLAG = 41;
 /** The highest number of a sequential name, and the first one after its overflow. */
 const LAST_NUMBERS = /214748364[78]$/;
-const READS_OF_A_ZNODE: ReadonlySet<number> = new Set([
-  OpCode.exists,
-  OpCode.getData,
-  OpCode.getChildren,
-  OpCode.getChildren2,
-]);
+const isReadOfAZnode = (op: number): boolean =>
+  op === OpCode.getData || op === OpCode.exists || op === OpCode.getChildren ||
+  op === OpCode.getChildren2;
 
 export class ClientConversation extends FramedConversation implements ClientConnection {
   readonly protocol: Protocol = "client";
@@ -74,6 +76,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
   readonly #handler: ConversationHandler;
   readonly #clientSide: Side;
   readonly #watches = new Watches();
+  readonly #repeats = new Repeats((repeat) => this.#handler.repeated(this, repeat));
   /** The next message of that side is its first. */
   readonly #isFirst: [boolean, boolean] = [true, true];
   /** Requests were lost: a reply with a special xid may belong to one of them. */
@@ -94,6 +97,12 @@ export class ClientConversation extends FramedConversation implements ClientConn
     time: NaN,
     zxidHigh: 0,
     zxidLow: 0,
+    requestBytes: 0,
+    replyBytes: 0,
+    isWatch: false,
+    isEphemeral: false,
+    parts: null,
+    failedPart: -1,
   };
 
   constructor(opening: Opening) {
@@ -111,7 +120,9 @@ export class ClientConversation extends FramedConversation implements ClientConn
 
   override close(time: number): void {
     super.close(time);
+    this.#repeats.end();
     this.#handler.left(this);
+    this.state.counter?.left?.(this.conn);
     if (!Number.isNaN(this.#connectTime) && this.tally.timeoutMs === null) {
       this.state.counter?.unanswered(this.conn, CONNECT_OP);
     }
@@ -119,7 +130,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
       this.state.counter?.unanswered(this.conn, this.pending.opAt(i));
     }
     // The session may refer to this object for hours; it needs only times and ops.
-    this.pending.forgetMessages();
+    this.pending.forgetDetails();
     this.#watches.clear();
   }
 
@@ -202,6 +213,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
   #connecting(piece: Piece): void {
     const { bytes, start, end } = piece;
     this.#connectTime = piece.time;
+    this.#exchange.requestBytes = piece.size - 4;
     const isCut = end - start < 28;
     this.tally.asked = isCut ? null : i64(bytes, start + 20);
     if (!isCut) this.tally.zxidSeen = i64(bytes, start + 8);
@@ -237,6 +249,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
     exchange.time = time;
     exchange.zxidHigh = 0;
     exchange.zxidLow = 0;
+    exchange.replyBytes = piece.size - 4;
     this.state.counter?.answered(this.conn, exchange);
     if (this.state.wantsMessages) {
       this.state.emit(this.conn, {
@@ -269,16 +282,22 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const body = start + REQUEST_HEADER;
     const path = PATHLESS.has(op) ? NO_PATH : this.#path(bytes, body, end);
     this.tally.request(op, path);
+    if (op === OpCode.auth || op === OpCode.sasl) {
+      this.tally.login ??= loginOf(op, bytes, body, end);
+    }
     if (xid === Xid.watchEvent) this.#hasEventXid = true;
     const length = piece.size - 4;
     if (length > LARGE_MIN) this.tally.large = { isReply: false, xid, op, path, length, time };
-    // The flags are the last field of a create.
+    // The last field says whether a read sets a watch, and has the flags of a create.
+    const flags = end - start === piece.size ? bytes[end - 1] : 0;
+    let traits = length << TRAIT_BITS | (asksForWatch(op, flags) ? Trait.watch : 0);
     if (op === OpCode.create || op === OpCode.create2) {
-      const flags = end - start === piece.size ? bytes[end - 1] : 0;
+      if (isEphemeralMode(flags)) traits |= Trait.ephemeral;
       this.tally.isEphemeral = (flags & 1) !== 0;
       this.tally.isSequential = (flags & 2) !== 0;
     }
     if (this.#queue !== null && path !== NO_PATH) this.#inQueue(op, piece);
+    const parts = isMulti(op) ? requestParts(op, bytes, body, end) : null;
     let asked: Asked | null = null;
     if (this.state.wantsMessages) {
       const message = this.state.emit(this.conn, {
@@ -288,10 +307,13 @@ export class ClientConversation extends FramedConversation implements ClientConn
         xid,
         session: this.session,
         path: path === NO_PATH ? null : textOf(bytes, body, end),
+        parts,
       }, piece);
       asked = askedBy(message, op);
     }
-    const dropped = this.pending.push(xid, op, path, time, asked);
+    const kept = this.pending.size < PENDING_MULTIS_MAX ? parts : null;
+    const details = asked === null && kept === null ? null : { asked, parts: kept };
+    const dropped = this.pending.push(xid, op, path, time, details, traits);
     if (dropped >= 0) this.state.counter?.unanswered(this.conn, dropped);
     if (op !== OpCode.closeSession) return;
     this.tally.isEnding = true;
@@ -328,11 +350,13 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const at = pending.find(xid);
     const op = at < 0 ? null : pending.opAt(at);
     // The header of a failed multi has no error.
-    const isMulti = op === OpCode.multi && code === 0;
-    const error = isMulti ? errorOfMulti(bytes, start + REPLY_HEADER, piece.end) : code;
+    const hasParts = op === OpCode.multi && code === 0;
+    const error = hasParts ? errorOfMulti(bytes, start + REPLY_HEADER, piece.end) : code;
     const isSure = at >= 0 && (xid > 0 || (!this.#isUncertain && !pending.isSecond(at)));
     const latency = isSure ? time - pending.timeAt(at) : NaN;
-    if (op !== null && state.counter !== null) {
+    const details = at < 0 ? null : pending.detailsAt(at);
+    if (op !== null) {
+      const traits = pending.traitsAt(at);
       const exchange = this.#exchange;
       exchange.op = op;
       exchange.error = error;
@@ -341,9 +365,17 @@ export class ClientConversation extends FramedConversation implements ClientConn
       exchange.time = time;
       exchange.zxidHigh = high;
       exchange.zxidLow = low;
-      state.counter.answered(this.conn, exchange);
+      exchange.requestBytes = traits >>> TRAIT_BITS;
+      exchange.replyBytes = piece.size - 4;
+      exchange.isWatch = (traits & Trait.watch) !== 0;
+      exchange.isEphemeral = (traits & Trait.ephemeral) !== 0;
+      exchange.parts = details?.parts ?? null;
+      exchange.failedPart = error === code
+        ? -1
+        : failedPart(bytes, start + REPLY_HEADER, piece.end);
+      state.counter?.answered(this.conn, exchange);
     }
-    const request = at < 0 ? null : pending.messageAt(at);
+    const request = details?.asked ?? null;
     if (state.wantsMessages) {
       state.emit(this.conn, {
         kind: "reply",
@@ -353,6 +385,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
         session: this.session,
         zxid: i64(bytes, start + 8),
         path: request?.path ?? null,
+        parts: details?.parts,
         error: code,
         note: error === code ? "" : `${PART_FAILED} ${errorName(error)}`,
         latency: Number.isNaN(latency) ? null : latency,
@@ -373,6 +406,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
     }
     if (isWrite(op)) this.#handler.replied(this, at, high, low, time);
     else if (latency >= SLOW_NS || time < this.#readsMatterUntil) this.#read(latency, time);
+    if (op !== OpCode.ping) this.#answered(piece);
     if (request !== null) this.#watches.answered(request, op, error, time);
     if (op === OpCode.closeSession && error === ErrorCode.OK) this.#handler.closed(this, time);
     if (xid > 0) this.#isUncertain = false;
@@ -380,11 +414,21 @@ export class ClientConversation extends FramedConversation implements ClientConn
     for (const lostOp of skipped) state.counter?.unanswered(this.conn, lostOp);
   }
 
+  #answered(reply: Piece): void {
+    const { tally } = this;
+    const exchange = this.#exchange;
+    tally.lastAnswered = reply.time;
+    this.#handler.answered(this, exchange, reply);
+    if (exchange.path > OTHER_PATH && isReadOfAZnode(exchange.op)) {
+      this.#repeats.read(exchange, reply, tally.writes);
+    }
+  }
+
   /** Reports what the reply to the pending request `at` says about the existence of a znode. */
   #sighted({ bytes, start, time }: Piece, at: number): void {
     const { conn, pending } = this;
     const path = pending.pathAt(at);
-    if (path <= OTHER_PATH || conn.lost > 0 || !READS_OF_A_ZNODE.has(pending.opAt(at))) return;
+    if (path <= OTHER_PATH || conn.lost > 0 || !isReadOfAZnode(pending.opAt(at))) return;
     const [high, error] = [i32(bytes, start + 8), i32(bytes, start + 16)];
     if (error === 0) this.#handler.found(conn, path, high, time);
     if (error === ErrorCode.NONODE) {
@@ -413,9 +457,9 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const { bytes, start, end, time } = piece;
     const body = start + REPLY_HEADER;
     const type = end - body >= 4 ? i32(bytes, body) : 0;
-    this.state.counter?.event(this.conn, type, time);
     const number = this.#path(bytes, body + 8, end);
-    if (number > OTHER_PATH) this.#handler.fired(this.conn, number, time);
+    this.state.counter?.event(this.conn, type, time, number, piece.size - 4);
+    if (number > OTHER_PATH) this.#handler.fired(this, type, number, time);
     if (
       this.#queue?.watched && number !== NO_PATH &&
       this.#queue.watched === textOf(bytes, body + 8, end)

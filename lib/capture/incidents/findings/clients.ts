@@ -57,8 +57,10 @@ interface Series {
 const nameOf = (session: SessionId | null, address: string): string =>
   session === null ? `client ${address}` : `session ${hex(session)} of ${hostOf(address)}`;
 const largeKey = (who: SessionId | string, op: number): string => `large ${who} ${op}`;
-const focusOf = (session: SessionId | null, address: string): Partial<Draft> =>
-  session === null ? { address } : { session };
+const focusOf = (session: SessionId | null, address: string): Partial<Draft> => ({
+  hosts: [hostOf(address)],
+  ...session === null ? { address } : { session },
+});
 
 export class Clients {
   readonly #state: CaptureState;
@@ -235,13 +237,7 @@ export class Clients {
     return [0, 1].some((earlier) => this.#expirySeconds.has(Math.floor(time / SHORT_NS) - earlier));
   }
 
-  /** Servers refuse all clients during `changes` of the leader. */
-  findings(changes: readonly Draft[]): Draft[] {
-    const isExplained = ({ cause, from, until }: Draft): boolean =>
-      cause === "was refused" &&
-      changes.some((change) =>
-        from >= change.from - SHORT_NS && until <= change.until + LOOP_GAP_NS
-      );
+  findings(): Draft[] {
     const series = [...this.#series.values()].filter(({ count, least }) => count >= least)
       .map(({ from, until, count, draft }): Draft => ({
         ...draft(count, until - from),
@@ -251,7 +247,7 @@ export class Clients {
       }));
     return [
       ...this.#expiries(),
-      ...series.filter((one) => !isExplained(one)),
+      ...series,
       ...this.#busiest("writes"),
       ...this.#busiest("reads"),
     ];

@@ -1,22 +1,28 @@
 // Gathers the findings of a capture, worst first. They are made at its end, when the names of the
-// servers and the consequences of each event are known.
+// servers and the consequences of each event are known. No rule sees the drafts of another: only
+// the table in explanations.ts decides that one is the effect of another.
 
 import { hex, type Sid } from "../../../base/ids.ts";
 import type { Connection } from "../../connection.ts";
 import { hostOf } from "../../members.ts";
 import type { ElectionIncident, Finding, Protocol } from "../../message.ts";
 import type { CaptureState } from "../../state.ts";
+import { Applications } from "../applications/applications.ts";
 import { LONG_SEARCH_NS } from "../elections.ts";
 import { Clients } from "./clients.ts";
 import { Divergence } from "./divergence.ts";
+import { encryptedLinks, isEncryptedLink } from "./encrypted.ts";
+import { Explanations } from "./explanations.ts";
 import { Fates } from "./fates.ts";
-import { added, type Draft, FOREIGN_RESET, listed, span } from "./finding.ts";
+import { added, type Draft, type IsExplained, listed, span } from "./finding.ts";
 import { Herds } from "./herds.ts";
 import { leaderFindings, nameLeader, rivalFindings, termsOf } from "./leaders.ts";
 import { learnerFindings } from "./learners.ts";
 import { Link } from "./link.ts";
+import type { HasEnded } from "./link_words.ts";
 import { Locks } from "./locks.ts";
 import { Replies } from "./replies.ts";
+import { Restarts } from "./restarts.ts";
 import { Silences, stuckCommits } from "./silences.ts";
 import { Slowness } from "./slowness.ts";
 import { Trees } from "./trees.ts";
@@ -45,6 +51,13 @@ const ORDER: readonly Finding["what"][] = [
   "packet loss",
   "unreachable server",
   "not serving",
+  "deleted in use",
+  "vanished registration",
+  "stuck lock",
+  "session leak",
+  "watch leak",
+  "large listing",
+  "polling loop",
   "slow member",
   "large packet",
   "separate servers",
@@ -56,6 +69,7 @@ const ORDER: readonly Finding["what"][] = [
   "expired session",
   "disabled word",
   "reconnect loop",
+  "rolling restart",
   "herd",
   "busy session",
 ];
@@ -63,6 +77,7 @@ const ORDER: readonly Finding["what"][] = [
 export const MARGIN_NS = 500e6;
 
 export class Findings {
+  readonly applications: Applications;
   readonly clients: Clients;
   readonly fates: Fates;
   readonly replies: Replies;
@@ -75,6 +90,8 @@ export class Findings {
   readonly slowness = new Slowness();
   readonly #state: CaptureState;
   readonly #links = new Map<number, Link>();
+  readonly #encrypted = new Map<number, Connection>();
+  readonly #restarts = new Restarts();
   /** Changes of the leader that only votes or the zxids of replies show. */
   readonly #hints = new Map<string, Draft>();
   #elected: { readonly leader: Sid; readonly time: number } | null = null;
@@ -87,11 +104,24 @@ export class Findings {
     this.fates = new Fates(state.members, ports);
     this.replies = new Replies(state.paths);
     this.voters = new Voters(state.members);
+    this.applications = new Applications(state.paths);
     this.clients = new Clients(state);
   }
 
   link(conn: Connection): Link {
     return added(this.#links, conn.id, new Link(conn), (link) => link.conn.messages);
+  }
+
+  /** A connection is over, or the capture is. Returns its fate, unless that is ordinary. */
+  over(conn: Connection, now: number): string | null {
+    this.voters.over(conn);
+    const fate = this.fates.over(conn, now);
+    const port = this.fates.ports.purposeOf(conn.server);
+    if (port === "election" || port === "quorum") this.#restarts.over(conn, port === "election");
+    if (port === "quorum" && isEncryptedLink(conn)) {
+      added(this.#encrypted, conn.id, conn, ({ messages }) => messages);
+    }
+    return fate;
   }
 
   election({ round, time, leader, unanswered }: ElectionIncident): void {
@@ -108,7 +138,15 @@ export class Findings {
     }, in round ${round}`;
     const guess = "too few voters are up, or they cannot reach each other";
     const check = "which members run, their election ports, and their server.N lines";
-    this.#hint({ what: "no leader", severity: "critical", from, until, text, guess, check });
+    this.#hint(`round ${round} ${from}`, {
+      what: "no leader",
+      severity: "critical",
+      from,
+      until,
+      text,
+      guess,
+      check,
+    });
   }
 
   /** A client's write was answered with a zxid of this epoch. */
@@ -117,7 +155,7 @@ export class Findings {
       const from = this.#answered;
       const text = `no write was answered for ${span(time - from)}; ` +
         `by then a leader had begun epoch ${epoch}, and no cause was found`;
-      this.#hint({
+      this.#hint(`epoch ${epoch}`, {
         what: "leader change",
         cause: "unknown",
         severity: "critical",
@@ -132,61 +170,63 @@ export class Findings {
     this.#answered = time;
   }
 
-  #hint(draft: Draft): void {
-    added(this.#hints, draft.text, draft, () => 0);
+  #hint(key: string, draft: Draft): void {
+    added(this.#hints, key, draft, () => 0);
   }
 
   end(time: number): Finding[] {
     const { members, paths } = this.#state;
-    const links = [...this.#links.values()];
-    for (const link of links) link.end();
+    const plain = [...this.#links.values()];
+    for (const link of plain) link.finish();
+    // Real epochs do not compare with the numbers that encrypted links get.
+    const hasEpochs = plain.some(({ serving }) => serving < Infinity);
+    const links = hasEpochs ? plain : [...plain, ...encryptedLinks(this.#encrypted.values())];
     const terms = termsOf(links);
     // Each step can use the names that the other has found.
     for (let round = 0; round < 3; round++) {
       for (const term of terms) nameLeader(term, members);
       members.conclude(terms.at(0)?.from ?? Infinity);
     }
-    const changes = leaderFindings(
-      terms,
-      members,
-      this.clients,
-      time,
-      (name, at) => this.fates.hasRefused(name, at),
-    );
+    const hasEnded: HasEnded = (name, at) => this.fates.hasRefused(name, at);
     const isLed = (at: number): boolean =>
-      links.some(({ serving, conn }) => serving < Infinity && conn.heard[conn.serverSide] > at);
-    changes.push(
-      ...[...this.#hints.values()].filter(({ what, from, until }) =>
-        !changes.some((change) => from <= change.until && until >= change.from) &&
-        !(what === "no leader" && isLed(from))
+      links.some(({ serving, end }) => serving < Infinity && end.leaderHeard > at);
+    const explanations = new Explanations();
+    const isExplained: IsExplained = (sign) => explanations.explains(sign);
+    const found: Draft[] = [];
+    const add = (drafts: readonly Draft[]): void => {
+      for (const draft of drafts) {
+        if (isExplained(draft)) continue;
+        explanations.add(draft);
+        found.push(draft);
+      }
+    };
+    // Causes come before their effects.
+    add(leaderFindings(terms, members, this.clients, time, hasEnded));
+    add(
+      [...this.#hints.values()].filter(({ what, from, until }) =>
+        !isExplained({ what: "hint", from, until }) && !(what === "no leader" && isLed(from))
       ),
     );
-    const ofMembers = [...changes, ...learnerFindings(links, changes, members)]
-      .map((draft) => this.#withVotes(this.#withRefusals(draft)));
-    const ofFates = this.fates.findings(ofMembers, (fate) => this.clients.explains(fate));
-    const isElection = ({ from, until }: Draft): boolean =>
-      changes.some((one) => one.what === "leader change" && from >= one.from && until <= one.until);
-    const ofReplies = this.replies.findings().filter((one) =>
-      (one.what !== "not serving" && one.what !== "not joined") || !isElection(one)
-    );
-    return [
-      ...ofMembers,
-      ...rivalFindings(terms, members),
-      ...this.divergence.findings(members, paths),
-      ...ofFates,
-      ...ofReplies,
-      ...this.voters.findings([...ofMembers, ...ofFates]),
-      ...stuckCommits(links, members),
-      ...this.silences.findings(links, changes, { members, ports: this.fates.ports }, time),
-      ...this.slowness.findings(links, changes, members),
-      ...this.clients.findings(changes),
-      ...this.trees.findings(),
-      ...this.locks.findings(),
-      ...this.herds.findings(paths),
-    ].sort((a, b) => rankOf(a) - rankOf(b) || a.from - b.from).map((draft) => {
-      const { subjects: _, isOver: __, since: ___, ...said } = draft;
-      return { type: "finding", time, ...UNSAID, ...said, filter: filterOf(draft) };
-    });
+    add(learnerFindings(links, members, hasEnded, isExplained));
+    add(rivalFindings(terms, members));
+    add(this.divergence.findings(members, paths));
+    add(this.fates.findings(isExplained, (fate) => this.clients.explains(fate)));
+    add(this.replies.findings());
+    add(this.voters.findings());
+    add(stuckCommits(links, members));
+    add(this.silences.findings(links, { members, ports: this.fates.ports }, time, isExplained));
+    add(this.slowness.findings(links, members));
+    add(this.clients.findings());
+    add(this.trees.findings());
+    add(this.locks.findings());
+    add(this.herds.findings(paths));
+    add(this.applications.findings(time));
+    add(this.#restarts.findings(members, this.clients));
+    // A cause may also be found after its effect, which has then explained its own effects.
+    return found.filter((draft) => !isExplained(draft)).sort((a, b) =>
+      rankOf(a) - rankOf(b) || a.from - b.from
+    )
+      .map((draft) => findingOf(this.#withVotes(draft), time));
   }
 
   /** The capture may have the votes for a new leader, and none of its links. */
@@ -195,20 +235,6 @@ export class Findings {
     const isOpen = draft.what === "leader change" && draft.isOver !== true;
     if (!isOpen || elected === null || elected.time < draft.from) return draft;
     return { ...draft, text: `${draft.text}, but the votes chose server.${elected.leader}` };
-  }
-
-  /** A server that closes its connections and then refuses new ones has ended. */
-  #withRefusals(draft: Draft): Draft {
-    const { subjects = [], from, cause, what } = draft;
-    const hasClosed = cause === "ended" || what === "follower left";
-    const isForeign = draft.guess === FOREIGN_RESET.guess;
-    if (!hasClosed || isForeign || !this.fates.hasRefused(subjects[0], from)) return draft;
-    const guess = "its process ended, because its ports then refused connections";
-    return {
-      ...draft,
-      guess,
-      check: "the end of its log, dmesg for a lack of memory, and its disk",
-    };
   }
 }
 
@@ -219,6 +245,11 @@ const UNSAID = {
   ...{ cause: null, guess: null, check: null },
   ...{ sid: null, session: null, address: null, path: null },
 };
+
+function findingOf(draft: Draft, time: number): Finding {
+  const { subjects: _s, hosts: _h, isOver: _o, serving: _v, since: _t, ...said } = draft;
+  return { type: "finding", time, ...UNSAID, ...said, filter: filterOf(draft) };
+}
 
 function filterOf(
   { from, since = from, until, sid = null, session = null, address = null, path = null }: Draft,

@@ -5,10 +5,13 @@ import { PacketType } from "../../../txn/opcodes.ts";
 import type { Connection } from "../../connection.ts";
 import { i32, i64 } from "../../packets/bytes.ts";
 import type { Piece } from "../../packets/piece.ts";
+import { type LinkEnd, linkEndOf } from "./link_end.ts";
 import { Waits } from "./waits.ts";
 
 /** A leader pings twice a tick, and the usual tick has two seconds. */
 const USUAL_PING_NS = 1e9;
+/** A busy link hides its pings. Three of these are still well above the usual time between two. */
+const ENCRYPTED_PING_MIN_NS = 0.7e9;
 const USUAL_SIZE = 2000;
 const SILENCE_MIN_NS = 300e6;
 
@@ -47,9 +50,28 @@ export class Link {
   #firstPing = NaN;
   #pingCount = 0;
   #pingEvery = USUAL_PING_NS;
+  #end: LinkEnd | null = null;
 
   constructor(conn: Connection) {
     this.conn = conn;
+  }
+
+  /** A link under TLS. The times of its records stand for those of its pings. */
+  static encrypted(conn: Connection, epoch: number): Link {
+    const link = new Link(conn);
+    const { began, leaderHeard, learnerHeard } = link.end;
+    link.epoch = epoch;
+    link.serving = began;
+    // Half of the records are the leader's. On an idle link, each of them is a ping.
+    link.#pingCount = conn.messages / 2;
+    link.#pingEvery = Math.max(ENCRYPTED_PING_MIN_NS, (leaderHeard - began) / link.#pingCount);
+    if (leaderHeard > learnerHeard) link.#pinged = Math.max(began, learnerHeard);
+    return link;
+  }
+
+  /** Read it only when the capture is over. */
+  get end(): LinkEnd {
+    return this.#end ??= linkEndOf(this.conn);
   }
 
   /** A side that sends nothing for this long has missed several pings. */
@@ -107,7 +129,7 @@ export class Link {
   }
 
   /** Counts a proposal and a ping that still wait for their answers, unless the capture may lack that. */
-  end(): void {
+  finish(): void {
     const { lost, heard, clientSide } = this.conn;
     if (lost > 0) return;
     this.acks.add(this.#proposed, heard[clientSide], true);
