@@ -39,7 +39,7 @@ export function learnerFindings(
     const { conn, step } = last;
     const { closed: closeTime, began: firstTime, lastPacket: lastTime } = last.end;
     const sid = members.sidOf(conn, conn.clientSide);
-    const from = shown === left ? shown[0].end.closed : shown[0].end.began;
+    const from = shown === left ? leftAt(shown[0], links) : shown[0].end.began;
     const common = {
       severity: "warning",
       from,
@@ -78,6 +78,12 @@ export function learnerFindings(
       text: `${name} stopped ${role}${often}: ${closed}${more}${after}`,
     }];
   });
+}
+
+/** A FIN waits behind bytes that do not get through. The learner may have a new link before it. */
+function leftAt({ serving, end: { closed, stalled } }: Link, links: readonly Link[]): number {
+  const isBack = links.some((next) => next.serving > serving && next.serving < closed);
+  return isBack ? stalled ?? closed : closed;
 }
 
 function signOf({ serving, epoch, end: { closed } }: Link, terms: readonly Term[]): Sign {
