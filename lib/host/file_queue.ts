@@ -15,6 +15,7 @@ import type { FileCalls } from "./file_calls.ts";
 import type { FlushWaiter } from "./flush_waiter.ts";
 import { withHandleLater } from "./handles.ts";
 import { soon } from "./loop_work.ts";
+import { SHORT_FLUSH } from "./patience.ts";
 import { diskFault, systemCode } from "./system_errors.ts";
 
 /**
@@ -22,9 +23,6 @@ import { diskFault, systemCode } from "./system_errors.ts";
  * batch of five hundred txns of 4 kB fits.
  */
 const SHORT_WRITE = 2 << 20;
-
-/** A flush of more bytes goes through the thread pool. */
-const SHORT_FLUSH = 4 << 10;
 
 /** Ends a call. `doing` names the step that gave the error, if there is one. */
 type Over = (error: unknown, doing: string) => void;

@@ -8,8 +8,9 @@
 import process from "node:process";
 import { Worker } from "node:worker_threads";
 import { type Calls, type Ended, type FileCalls, pooledCalls } from "./file_calls.ts";
-import { FlushMailbox, MAILBOX_BYTES, MAILBOX_WAIT, SERVE_MAILBOX } from "./flush_mailbox.ts";
+import { FlushMailbox, MAILBOX_WAIT, SERVE_MAILBOX } from "./flush_mailbox.ts";
 import { loopWork } from "./loop_work.ts";
+import { SHORT_FLUSH } from "./patience.ts";
 
 /**
  * The program of the thread. It is text, so that no build has to ship a second entry point.
@@ -85,7 +86,7 @@ type Answer = number | readonly [id: number, error: unknown, result: unknown];
 
 let thread: FileCalls | null = null;
 
-/** Calls of which none waits on the event loop, whatever the disk does. */
+/** Calls of which none holds the event loop for more than 2 ms, whatever the disk does. */
 export function callsOffTheLoop(): FileCalls {
   if (process.versions.deno === undefined) return pooledCalls;
   return thread ??= canStartThread() ? new FileThread().call : pooledCalls;
@@ -138,7 +139,7 @@ class FileThread {
       ended(error, undefined);
     };
     const mayWait = this.#isQuick && !this.#hasJustWaited && this.#open.size === 0;
-    if (!mayWait || !flushes || at === null || bytes.length > MAILBOX_BYTES) {
+    if (!mayWait || !flushes || at === null || bytes.length > SHORT_FLUSH) {
       const { buffer } = new Uint8Array(bytes); // a copy, since the caller keeps its memory
       return this.#post("write", [handle, buffer, at, flushes], timed, [buffer]);
     }

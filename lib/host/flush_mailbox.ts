@@ -10,9 +10,9 @@
 //   DONE --loop: another call is coming--> LEAVE                    the thread leaves
 
 import type { Millis } from "../ports.ts";
+import { SHORT_FLUSH } from "./patience.ts";
 
 const [DONE, ASKED, GIVEN_UP, LEAVE] = [0, 1, 2, 3];
-export const MAILBOX_BYTES = 4 << 10;
 /** The longest time that the loop waits. */
 export const MAILBOX_WAIT: Millis = 2;
 /** After the state come four numbers of the call, and then its bytes. */
@@ -47,7 +47,7 @@ function serveMailbox(memory) {
 
 /** The loop's side. */
 export class FlushMailbox {
-  readonly #memory = new SharedArrayBuffer(BYTES_AT + MAILBOX_BYTES);
+  readonly #memory = new SharedArrayBuffer(BYTES_AT + SHORT_FLUSH);
   readonly #state = new Int32Array(this.#memory, 0, 1);
   readonly #call = new Float64Array(this.#memory, CALL_AT, 4);
   readonly #bytes = new Uint8Array(this.#memory, BYTES_AT);
@@ -60,8 +60,8 @@ export class FlushMailbox {
   }
 
   /**
-   * The thread must have no other call. True: the bytes are durable. False: the answer to `id` will
-   * come as a message.
+   * For at most {@link SHORT_FLUSH} bytes, while the thread has no other call. True: the bytes are
+   * durable. False: the answer to `id` will come as a message.
    */
   write(id: number, handle: number, bytes: Uint8Array, at: number): boolean {
     const state = this.#state;

@@ -5,6 +5,9 @@
 
 import type { Millis } from "../ports.ts";
 
+/** The loop never waits for a flush of more bytes. The writes of 200 waiting sessions fit. */
+export const SHORT_FLUSH = 32 << 10;
+
 /** A flush that takes longer than this counts as slow. */
 const SLOW_FLUSH: Millis = 5;
 /** A slow flush is forgotten after this multiple of its duration. */

@@ -23,6 +23,7 @@ import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { blockSizeByDf, HostDisk } from "../../lib/host/disk.ts";
 import { callsOffTheLoop } from "../../lib/host/file_thread.ts";
+import { SHORT_FLUSH } from "../../lib/host/patience.ts";
 import { diskContract } from "../support/contracts/disk.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { Seeded } from "../support/generate.ts";
@@ -195,7 +196,7 @@ for (const [kind, options] of KINDS) {
       const [path, other] = [join(newFolder(t), "log"), join(newFolder(t), "other")];
       const [random, sent] = [new Seeded(3), []];
       for (let at = 0; sent.length < 150; at += sent.at(-1).length) {
-        sent.push(random.bytes(1 + random.below(5000)));
+        sent.push(random.bytes(random.pick([1, 300, 5000, SHORT_FLUSH, SHORT_FLUSH + 1])));
         disk.write(path, at, sent.at(-1));
         const flushed = flush(disk, path);
         if (random.below(5) === 0) disk.write(other, at, Uint8Array.of(1));
