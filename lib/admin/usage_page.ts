@@ -17,6 +17,7 @@ const COUNTS = {
   closed: COUNT,
   watchesSet: COUNT,
   events: COUNT,
+  created: COUNT,
 };
 const [client, path, op] = [z.string(), z.string(), z.string()];
 const REPORT = z.object({
@@ -33,6 +34,8 @@ const REPORT = z.object({
     watches: COUNT,
     sessionGrowth: z.number(),
     watchGrowth: z.number(),
+    sessionJump: COUNT,
+    watchJump: COUNT,
   })),
 });
 const REFUSAL = z.object({ error: z.string() });

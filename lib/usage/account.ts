@@ -13,12 +13,14 @@ import { Ledger } from "./ledger.ts";
 import {
   actionName,
   actionOf,
+  commonPath,
   foldedPath,
+  isRest,
   OTHER_CLIENTS,
   widerAction,
   widerPath,
 } from "./names.ts";
-import { byGrowth, type Held, type Holder, type UsageReport } from "./report.ts";
+import { addHolder, byGrowth, type Held, type Holder, type UsageReport } from "./report.ts";
 
 /**
  * One request with its reply. There are four special cases:
@@ -41,10 +43,28 @@ export interface Use {
   /** From request to reply. 0 if the source does not see it. */
   readonly ms: Millis;
   readonly setsWatch: boolean;
+  /** It has created a znode that is not ephemeral, not a container and has no TTL. */
+  readonly createsPersistent?: boolean;
+  /** For `largest`, if the bytes above are only a part of the request or reply. */
+  readonly wholeBytes?: number;
 }
 
 /** A part of a multi. In a refused multi, only the part that failed has an error. */
-export type UsePart = Pick<Use, "op" | "path" | "err">;
+export interface UsePart extends Pick<Use, "op" | "path" | "err" | "createsPersistent"> {
+  /** The data that it writes, if the source sees that. */
+  readonly dataBytes?: number;
+}
+
+/** A multi with more parts is counted by their parents, so that it changes only a few rows. */
+const PARTS_MAX = 32;
+
+/** Parts of a multi that share a row. */
+interface Group {
+  readonly op: number;
+  readonly err: number;
+  path: string;
+  readonly counts: Counts;
+}
 
 export interface AccountOptions {
   /** Counts are kept by periods of this length, so that a report can cover the last ones. */
@@ -99,31 +119,53 @@ export class Account {
   /** This takes 1 to 3 µs. A source that lacks the time asks a `Sampler` for `times`. */
   add(use: Use, now: Millis, times = 1): void {
     const period = this.periodOf(now);
-    const counts = countsOf(use, times);
-    const op = opName(use.op);
-    const path = foldedPath(use.path);
-    const error = use.err === 0 ? "" : errorName(use.err);
-    this.clients.add(use.client, period, counts, path === "" ? op : path);
-    if (path !== "") this.paths.add(path, period, counts);
-    this.actions.add(actionName(use.client, op, path), period, counts, error);
-    this.ops.add(op, period, counts);
+    this.#count(use.client, use, countsOf(use, times), period);
     if (times > 1) this.#sampled(period, times);
   }
 
-  /** Adds a multi as its parts, which share its bytes and its time evenly. */
+  /** Adds a multi as its parts. Each has its own data; they share the other bytes and the time. */
   addParts(multi: Use, parts: readonly UsePart[], now: Millis, times = 1): void {
     if (parts.length === 0) return this.add(multi, now, times);
     const { client } = multi;
-    const requestBytes = Math.round(multi.requestBytes / parts.length);
-    const replyBytes = Math.round(multi.replyBytes / parts.length);
+    const period = this.periodOf(now);
+    const shared = parts.reduce((rest, part) => rest - (part.dataBytes ?? 0), multi.requestBytes);
+    const wholeBytes = Math.max(multi.requestBytes, multi.replyBytes);
     const ms = multi.ms / parts.length;
-    for (const { op, path, err } of parts) {
-      this.add(
-        { client, op, path, err, requestBytes, replyBytes, ms, setsWatch: false },
-        now,
-        times,
-      );
+    const shareOf = (bytes: number, i: number): number => Math.floor((bytes + i) / parts.length);
+    const groups = new Map<string, Group>();
+    parts.forEach((part, i) => {
+      const { op, path, err, createsPersistent, dataBytes = 0 } = part;
+      const counts = countsOf({
+        client,
+        op,
+        path,
+        err,
+        requestBytes: dataBytes + shareOf(shared, i),
+        replyBytes: shareOf(multi.replyBytes, i),
+        ms,
+        setsWatch: false,
+        createsPersistent,
+        wholeBytes,
+      }, times);
+      if (parts.length <= PARTS_MAX) this.#count(client, part, counts, period);
+      else addToGroup(groups, part, counts);
+    });
+    for (const group of groups.values()) {
+      this.#count(client, group, group.counts, period);
+      if (!isRest(group.path)) continue;
+      for (const ledger of [this.paths, this.actions]) ledger.addSlack(period, group.counts.cost);
     }
+    if (times > 1) this.#sampled(period, times);
+  }
+
+  #count(client: string, what: UsePart, counts: Counts, period: number): void {
+    const op = opName(what.op);
+    const path = foldedPath(what.path);
+    const error = what.err === 0 ? "" : errorName(what.err);
+    this.clients.add(client, period, counts, path === "" ? op : path);
+    if (path !== "") this.paths.add(path, period, counts);
+    this.actions.add(actionName(client, op, path), period, counts, error);
+    this.ops.add(op, period, counts);
   }
 
   /**
@@ -177,24 +219,35 @@ export class Account {
 
   #holders(rowsMax: number): Holder[] {
     const before = this.#censuses.at(0)?.held;
+    const steps = [...this.#censuses.map(({ held }) => held), this.#latest];
+    const jumpOf = (client: string, key: keyof Held): number => {
+      const counts = steps.map((held) => held.get(client)?.[key] ?? 0);
+      return counts.reduce((most, count, i) => Math.max(most, count - (counts[i - 1] ?? count)), 0);
+    };
     const holders = Array.from(this.#latest, ([client, { sessions, watches }]) => ({
       client,
       sessions,
       watches,
       sessionGrowth: sessions - (before?.get(client)?.sessions ?? 0),
       watchGrowth: watches - (before?.get(client)?.watches ?? 0),
+      sessionJump: jumpOf(client, "sessions"),
+      watchJump: jumpOf(client, "watches"),
     })).sort(byGrowth);
-    const rest = holders.splice(rowsMax);
-    const sum = (key: Exclude<keyof Holder, "client">): number =>
-      rest.reduce((sum, holder) => sum + holder[key], 0);
-    return rest.length === 0 ? holders : [...holders, {
-      client: OTHER_CLIENTS,
-      sessions: sum("sessions"),
-      watches: sum("watches"),
-      sessionGrowth: sum("sessionGrowth"),
-      watchGrowth: sum("watchGrowth"),
-    }];
+    const [first, ...rest] = holders.splice(rowsMax);
+    if (first === undefined) return holders;
+    for (const holder of rest) addHolder(first, holder);
+    return [...holders, { ...first, client: OTHER_CLIENTS }];
   }
+}
+
+/** One group for each operation, error and parent. When they are too many, parents share one. */
+function addToGroup(groups: Map<string, Group>, { op, err, path }: UsePart, counts: Counts): void {
+  const own = `${op} ${err} ${path.slice(0, path.lastIndexOf("/") + 1)}`;
+  const key = groups.size < PARTS_MAX || groups.has(own) ? own : `${op} ${err}`;
+  const group = groups.get(key);
+  if (group === undefined) return void groups.set(key, { op, err, path, counts });
+  group.path = commonPath(group.path, path);
+  addCounts(group.counts, counts);
 }
 
 function countsOf(use: Use, times: number): Counts {
@@ -208,11 +261,12 @@ function countsOf(use: Use, times: number): Counts {
     writes,
     errors: err === 0 ? 0 : times,
     bytes: bytes * times,
-    largest: Math.max(requestBytes, replyBytes),
+    largest: use.wholeBytes ?? Math.max(requestBytes, replyBytes),
     micros: Math.round(use.ms * 1000) * times,
     opened: op === OpCode.createSession && err === 0 ? times : 0,
     closed: op === OpCode.closeSession && err === 0 ? times : 0,
     watchesSet: use.setsWatch ? times : 0,
     events: isEvent ? times : 0,
+    created: use.createsPersistent === true ? times : 0,
   };
 }

@@ -23,6 +23,8 @@ export interface Counts {
   /** Requests that set a watch, and watch events that were sent. */
   watchesSet: number;
   events: number;
+  /** New znodes that stay until they are deleted. 0 if the source does not see their kind. */
+  created: number;
 }
 
 export const noCounts = (): Counts => ({
@@ -37,6 +39,7 @@ export const noCounts = (): Counts => ({
   closed: 0,
   watchesSet: 0,
   events: 0,
+  created: 0,
 });
 
 export function addCounts(sum: Counts, more: Readonly<Counts>): Counts {
@@ -51,6 +54,7 @@ export function addCounts(sum: Counts, more: Readonly<Counts>): Counts {
   sum.closed += more.closed;
   sum.watchesSet += more.watchesSet;
   sum.events += more.events;
+  sum.created += more.created;
   return sum;
 }
 

@@ -47,8 +47,9 @@ export function summaryOf(usage: EnsembleUsage): string[] {
   const watches = usage.members.flatMap(({ member, dataWatches }) =>
     dataWatches === null ? [] : `${numberText(dataWatches)} on member ${readable(member)}`
   );
+  const accounts = counted(usage).length;
   return [
-    ...counted(usage).length > 0 ? usageSummary(usage) : [],
+    ...accounts > 0 ? usageSummary(usage, accounts === usage.members.length) : [],
     ...watches.length > 0 ? [`data watches: ${watches.join(", ")}`] : [],
   ];
 }

@@ -1,8 +1,10 @@
 // One table of an account: counts by name, for each of the last periods. It has a limit
 // on its rows. At the limit, the cheaper half gives its counts to rows with wider names, such as
-// `/jobs/**`. So nothing is lost from the sums, and a costly name keeps its row.
+// `/jobs/**`. So nothing is lost from the sums, and a costly name keeps its row. Names with
+// errors or watches have room of their own, because they matter even if they cost little.
 
 import { addCounts, type Counts, noCounts } from "./counts.ts";
+import { foldedNames } from "./folding.ts";
 
 /** A row at one moment. */
 export interface Entry {
@@ -51,13 +53,13 @@ class Row {
     entry.note ||= this.note;
   }
 
-  costSince(first: number): number {
+  sumSince(first: number, key: keyof Counts): number {
     const { periods } = this;
-    let cost = 0;
+    let sum = 0;
     for (let i = periods.length - 1; i >= 0 && periods[i].number >= first; i--) {
-      cost += periods[i].counts.cost;
+      sum += periods[i].counts[key];
     }
-    return cost;
+    return sum;
   }
 }
 
@@ -91,16 +93,21 @@ export class Ledger {
     if (note !== "") row.note = note;
   }
 
+  /** This much cost was added under wider names than its own. */
+  addSlack(period: number, cost: number): void {
+    this.#slack.add(period, { ...noCounts(), cost }, this.#kept);
+  }
+
   /**
    * The rows with a cost since the period `first`, the costliest first. Beyond about `rowsMax`,
    * they are added up under wider names. `slack`: the most cost that one name may have left to those.
    */
   read(first: number, rowsMax = Infinity): { entries: Entry[]; slack: number } {
-    const ranked = this.#ranked(first).filter(({ cost }) => cost > 0);
-    const own = Math.ceil(rowsMax * 3 / 4);
-    const rest = ranked.length > rowsMax ? ranked.slice(own) : [];
-    const names = ranked.slice(0, ranked.length - rest.length).map(({ name }) => name)
-      .concat(this.#widerNames(rest, rowsMax - own));
+    const all = this.#ranked(first).filter(({ cost }) => cost > 0);
+    const room = all.length > rowsMax ? Math.ceil(rowsMax * 3 / 4) : all.length;
+    const { own, rest } = divided(all, first, room);
+    const ranked = [...own, ...rest];
+    const names = [...own.map(({ name }) => name), ...this.#widerNames(rest, rowsMax - room)];
     const sums = new Map<string, Entry>();
     names.forEach((name, i) => {
       const entry = sums.get(name) ?? { name, recent: noCounts(), totalWrites: 0, note: "" };
@@ -108,33 +115,51 @@ export class Ledger {
       ranked[i].row.addTo(entry, first);
     });
     const entries = [...sums.values()].sort((a, b) => b.recent.cost - a.recent.cost);
-    return { entries, slack: this.#slack.costSince(first) + (rest.at(0)?.cost ?? 0) };
+    return { entries, slack: this.#slack.sumSince(first, "cost") + (rest.at(0)?.cost ?? 0) };
   }
 
   #ranked(first: number): Ranked[] {
-    return Array.from(this.#rows, ([name, row]) => ({ name, row, cost: row.costSince(first) }))
+    return Array.from(
+      this.#rows,
+      ([name, row]) => ({ name, row, cost: row.sumSince(first, "cost") }),
+    )
       .sort((a, b) => b.cost - a.cost);
   }
 
   /** Frees half of the rows. A smaller part would make this happen more often. */
   #makeRoom(period: number): void {
-    const cheap = this.#ranked(period - this.#kept + 1).slice(this.#rowsMax >> 1);
-    this.#slack.add(period, { ...noCounts(), cost: cheap[0].cost }, this.#kept);
+    const first = period - this.#kept + 1;
+    const cheap = divided(this.#ranked(first), first, this.#rowsMax >> 1).rest;
+    this.addSlack(period, cheap[0].cost);
     for (const { name } of cheap) this.#rows.delete(name);
     this.#widerNames(cheap, this.#rowsMax >> 3)
       .forEach((name, i) => rowIn(this.#rows, name).take(cheap[i].row, this.#kept));
   }
 
-  /** A name for each row, wide enough that at most `rowsMax` differ. */
   #widerNames(rows: readonly Ranked[], rowsMax: number): string[] {
-    let names = rows.map(({ name }) => this.#wider(name));
-    for (let distinct = new Set(names); distinct.size > rowsMax; distinct = new Set(names)) {
-      const wider = new Map(Array.from(distinct, (name) => [name, this.#wider(name)]));
-      if (names.every((name) => wider.get(name) === name)) break;
-      names = names.map((name) => wider.get(name) ?? name);
-    }
-    return names;
+    return foldedNames(rows.map(({ name }) => name), rowsMax, this.#wider);
   }
+}
+
+/** Of the rows that keep their names, this share is for errors, and as much for watches. */
+const RESERVED_SHARE = 1 / 5;
+
+/** Chooses `room` rows that keep their names. Both lists stay in the order of `ranked`. */
+function divided(
+  ranked: readonly Ranked[],
+  first: number,
+  room: number,
+): { own: readonly Ranked[]; rest: readonly Ranked[] } {
+  if (ranked.length <= room) return { own: ranked, rest: [] };
+  const most = (key: keyof Counts): Ranked[] =>
+    ranked.filter(({ row }) => row.sumSince(first, key) > 0)
+      .sort((a, b) => b.row.sumSince(first, key) - a.row.sumSince(first, key))
+      .slice(0, Math.floor(room * RESERVED_SHARE));
+  const reserved = new Set([...most("errors"), ...most("watchesSet")]);
+  let left = room - reserved.size;
+  const [own, rest]: Ranked[][] = [[], []];
+  for (const one of ranked) (reserved.has(one) || left-- > 0 ? own : rest).push(one);
+  return { own, rest };
 }
 
 interface Ranked {

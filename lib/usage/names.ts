@@ -44,6 +44,14 @@ export function widerPath(path: string): string {
     : ALL_PATHS;
 }
 
+/** The narrowest row that has room for both paths. `row` may be a row for a subtree already. */
+export function commonPath(row: string, path: string): string {
+  if (row === path) return row;
+  let wide = isRest(row) ? row : widerPath(row);
+  while (wide !== ALL_PATHS && !path.startsWith(wide.slice(0, -2))) wide = widerPath(wide);
+  return wide;
+}
+
 /** One kind of request of one client. Without a path, `path` is empty. */
 export interface Action {
   readonly client: string;

@@ -18,6 +18,9 @@ export interface Holder extends Held {
   /** Since a minute ago; in an account without periods, since its first census. */
   sessionGrowth: number;
   watchGrowth: number;
+  /** The most that they grew from one census to the next. */
+  sessionJump: number;
+  watchJump: number;
 }
 
 export type ClientRow = Counts & { readonly client: string };
@@ -74,11 +77,13 @@ export function sumOfReports(reports: readonly UsageReport[]): UsageReport {
   };
 }
 
-function addHolder(sum: Holder, more: Holder): void {
+export function addHolder(sum: Holder, more: Holder): void {
   sum.sessions += more.sessions;
   sum.watches += more.watches;
   sum.sessionGrowth += more.sessionGrowth;
   sum.watchGrowth += more.watchGrowth;
+  sum.sessionJump += more.sessionJump;
+  sum.watchJump += more.watchJump;
 }
 
 /** One new row for each name. */

@@ -4,6 +4,7 @@ import { countText, numberText, sizeText } from "../text/amounts.ts";
 import { readable } from "../text/safe.ts";
 import type { Counts } from "./counts.ts";
 import type { ActionRow, UsageReport } from "./report.ts";
+import { growthLine, herdLine, pileLine } from "./suspects.ts";
 import { rateText, type Table, tableLines } from "./table.ts";
 
 /** The tables clients, paths, requests, errors and sessions. */
@@ -89,11 +90,11 @@ function sessionsTable({ holders, actions }: UsageReport): Table {
   };
 }
 
-/** Growth from which the summary names a client, because a leak may cost next to nothing. */
-const NOTABLE = { sessions: 10, watches: 100 };
-
-/** Two lines about all clients together, and one about the client that grows most. */
-export function usageSummary(report: UsageReport): string[] {
+/**
+ * Two lines about all clients together, and those that name a suspect. `hasAllWrites`: no member is
+ * missing, whose clients might delete what others create.
+ */
+export function usageSummary(report: UsageReport, hasAllWrites = true): string[] {
   const { all, sampling } = report;
   const seconds = secondsOf(report);
   const rate = (count: number, what: string): string => `${rateText(count / seconds)} ${what}/s`;
@@ -110,18 +111,9 @@ export function usageSummary(report: UsageReport): string[] {
     rates.join(", "),
     `in ${Math.round(seconds)} s: ${sessions}${counting}`,
     ...growthLine(report),
+    ...herdLine(report),
+    ...hasAllWrites ? pileLine(report) : [],
   ];
-}
-
-function growthLine({ holders }: UsageReport): string[] {
-  const first = holders.find(({ sessionGrowth, watchGrowth }) =>
-    sessionGrowth >= NOTABLE.sessions || watchGrowth >= NOTABLE.watches
-  );
-  if (first === undefined) return [];
-  const has = first.sessionGrowth >= NOTABLE.sessions
-    ? `${numberText(first.sessions)} sessions (+${numberText(first.sessionGrowth)})`
-    : `${numberText(first.watches)} watches (+${numberText(first.watchGrowth)})`;
-  return [`growing: ${readable(first.client)} has ${has}`];
 }
 
 /** The summary, and the first rows of each table that has any. */

@@ -8,7 +8,7 @@ import { noCounts } from "../../lib/usage/counts.ts";
 import { clientName, foldedPath, widerPath } from "../../lib/usage/names.ts";
 import { samplingError, sumOfReports } from "../../lib/usage/report.ts";
 import { Sampler } from "../../lib/usage/sampler.ts";
-import { usageLines } from "../../lib/usage/tables.ts";
+import { usageLines, usageSummary } from "../../lib/usage/tables.ts";
 import { readable } from "../../lib/text/safe.ts";
 import { Seeded } from "../support/generate.ts";
 
@@ -75,6 +75,44 @@ describe("an account", () => {
     );
   });
 
+  it("counts a long multi in a few rows, with exact sums and a true slack", () => {
+    for (const pathOf of [(i) => `/d/e${i}x/f`, (i) => `/d/k${i % 700}`, (i) => `/d${i}`]) {
+      const account = new Account(WHOLE, 0);
+      const parts = Array.from({ length: 5000 }, (_, i) => ({
+        op: i % 2 === 0 ? OpCode.check : OpCode.delete,
+        path: pathOf(i),
+        err: i === 4000 ? ErrorCode.NONODE : 0,
+      }));
+      account.addParts(use("a", "", { op: OpCode.multi, requestBytes: 123_456 }), parts, 0);
+      assert.ok(account.actions.size <= 40, `${account.actions.size} rows`);
+      const { all, actions, slack } = account.report(0);
+      assert.deepEqual([all.writes, all.errors, all.bytes], [5000, 1, 123_556]);
+      assert.equal(actions.find(({ errors }) => errors > 0)?.path, pathOf(4000));
+      assert.equal(actions[0].path, pathOf(0).startsWith("/d/") ? "/d/**" : "/**");
+      assert.ok(slack >= 80);
+    }
+  });
+
+  it("keeps the names of cheap rows with errors or watches, and folds no further than it must", () => {
+    const account = new Account({ ...LIVE, rowsMax: 2000 }, 0);
+    for (let c = 0; c < 20; c++) {
+      account.add(use(`c${c}`, "/maintenance", { err: ErrorCode.NONODE }), 0);
+      account.add(use(`c${c}`, "/config", { setsWatch: true }), 0);
+    }
+    account.add(use("lone", "/only/one"), 0);
+    for (let i = 0; i < 3000; i++) {
+      account.add(use("w", `/a/b/t${i}/p/q`, { op: OpCode.setData }), 0);
+    }
+    const { actions } = account.report(0);
+    const count = (path) => actions.filter((row) => row.path === path).length;
+    assert.deepEqual(["/maintenance", "/config", "/only/one", "/a/b/**"].map(count), [
+      20,
+      20,
+      1,
+      1,
+    ]);
+  });
+
   it("reports the periods that are asked for, and forgets older ones", () => {
     const account = new Account(LIVE, 0);
     for (let at = 0; at < 200_000; at += 100) account.add(use("a", "/p"), at);
@@ -98,8 +136,24 @@ describe("an account", () => {
       );
     }
     assert.deepEqual(account.report(300_000).holders, [
-      { client: "leaky", sessions: 1, watches: 300, sessionGrowth: 0, watchGrowth: 60 },
-      { client: "big", sessions: 90, watches: 9000, sessionGrowth: 0, watchGrowth: 0 },
+      {
+        client: "leaky",
+        sessions: 1,
+        watches: 300,
+        sessionGrowth: 0,
+        watchGrowth: 60,
+        sessionJump: 0,
+        watchJump: 10,
+      },
+      {
+        client: "big",
+        sessions: 90,
+        watches: 9000,
+        sessionGrowth: 0,
+        watchGrowth: 0,
+        sessionJump: 0,
+        watchJump: 0,
+      },
     ]);
   });
 
@@ -166,6 +220,61 @@ describe("an account", () => {
     const lines = usageLines(account.report(1000), 5);
     assert.equal(lines.filter((line) => line.includes("/\\u001b[2J\\u000a\\u202e")).length, 5);
     for (const line of lines) assert.equal(readable(line), line);
+  });
+});
+
+describe("the summary of an account", () => {
+  const suspects = (account, now = 30_000) => usageSummary(account.report(now)).slice(2);
+  const after = (rounds: number, uses: (i: number) => Use[]) => {
+    const account = new Account(LIVE, 0);
+    for (let i = 0; i < rounds; i++) for (const one of uses(i)) account.add(one, 0);
+    return suspects(account);
+  };
+  const create = (client, path, createsPersistent) =>
+    use(client, path, { op: OpCode.create, createsPersistent });
+  const remove = (client, path) => use(client, path, { op: OpCode.delete });
+
+  it("names who changes a znode that a herd lists, but not if the lists are cheap", () => {
+    const herd = (replyBytes) => (i) => [
+      i % 2 === 0 ? create("flapper", "/s/me", false) : remove("flapper", "/s/me"),
+      use("other", "/state", { op: OpCode.setData, requestBytes: 9000 }),
+      ...[..."abcdef"].flatMap((client) => [
+        use(client, "/s", { op: OpCode.notification }),
+        use(client, "/s", { op: OpCode.getChildren, replyBytes, setsWatch: true }),
+      ]),
+    ];
+    assert.deepEqual(after(40, herd(13_000)), [
+      "herd: flapper changed /s 40 times; the events and the reads after them are 92 % of the cost",
+    ]);
+    assert.deepEqual(after(40, herd(100)), []);
+  });
+
+  it("names who leaves persistent znodes behind, but no lock, queue or registration", () => {
+    const lock = (at) => [create("a", `${at}/lock-`, false), remove("a", `${at}/lock-0000000001`)];
+    assert.deepEqual(
+      after(212, (i) => [create("a", `/x/${1e10 + i}`, true), ...lock(`/x/${1e10 + i}`)]),
+      [
+        "more znodes: a created 212 below /x, and all clients deleted 0 there",
+      ],
+    );
+    assert.deepEqual(after(900, () => lock("/x")), []);
+    assert.deepEqual(
+      after(900, (i) => [create("a", `/q/i${i}`, true), remove("b", `/q/i${i}`)]),
+      [],
+    );
+    assert.deepEqual(after(900, (i) => [create("a", `/hosts/h${i}`, false)]), []);
+  });
+
+  it("names growth only if it goes on", () => {
+    const grown = (...counts: number[]) => {
+      const account = new Account(LIVE, 0);
+      counts.forEach((watches, i) =>
+        account.census(new Map([["a", { sessions: 1, watches }]]), i * 10_000)
+      );
+      return suspects(account);
+    };
+    assert.deepEqual(grown(0, 150, 151, 152), []);
+    assert.deepEqual(grown(0, 50, 100, 150), ["growing: a has 150 watches (+150)"]);
   });
 });
 
