@@ -2,13 +2,13 @@
 // their log. Every request passes here, so most cost only a few comparisons: a path is decoded again
 // only for a request that is chosen for the account, or that was slow.
 
-import { userNameOf } from "../auth/mod.ts";
+import { digestIdOf, userNameOf } from "../auth/mod.ts";
 import { isFault } from "../base/errors.ts";
 import type { SessionId } from "../base/ids.ts";
 import { Input } from "../codec/input.ts";
 import type { Millis } from "../ports.ts";
 import type { Applied, Tree } from "../tree/tree.ts";
-import { ErrorCode, OpCode } from "../txn/opcodes.ts";
+import { ErrorCode, OpCode, opName } from "../txn/opcodes.ts";
 import { Account, CENSUS_EVERY, type Use, type UsePart } from "../usage/account.ts";
 import { costOf, WRITE_COST } from "../usage/counts.ts";
 import { clientName, shortPath } from "../usage/names.ts";
@@ -16,6 +16,7 @@ import { type Held, SECONDS_KEPT, type UsageReport } from "../usage/report.ts";
 import { COSTLY, Sampler } from "../usage/sampler.ts";
 import { readMultiRequest } from "../wire/multi.ts";
 import type { Connection, Waiting } from "./connection.ts";
+import { kindOf } from "./op_kinds.ts";
 import type { ServerOptions } from "./options.ts";
 import type { SlowRequests } from "./slow_requests.ts";
 
@@ -25,6 +26,9 @@ const SAMPLING_INTERVAL: Millis = 200;
 /** Bytes of a request besides its body: xid and op. */
 const HEADER_SIZE = 8;
 const LENGTH_SIZE = 4;
+const PART_HEADER_SIZE = 9;
+/** So many bytes of a request that is too long are searched for its path. */
+const HEAD_MAX = 1024;
 
 export interface AccountingDeps {
   readonly options: ServerOptions;
@@ -89,7 +93,10 @@ export class Accounting {
     if (times === 0 && !this.#slow.cares(waited)) return;
     const use = this.#useOf(conn, op, this.#input.reset(body), err, size, waited);
     const parts = op === OpCode.multi ? this.#partsOf(body, err, applied) : [];
-    if (times > 0) this.#account?.addParts(use, parts, this.#now, times);
+    const node = op === OpCode.create || op === OpCode.create2 ? applied?.node ?? null : null;
+    const isPersistent = node !== null && this.#state.tree.kindOf(node) === "persistent";
+    const counted = isPersistent ? { ...use, createsPersistent: true } : use;
+    if (times > 0) this.#account?.addParts(counted, parts, this.#now, times);
     const shown = parts.length === 0 ? use : { ...use, path: shortPath(parts[0].path) };
     this.#slow.answered(conn, shown, waited, false);
   }
@@ -98,9 +105,30 @@ export class Accounting {
   note(conn: Connection, op: number, path: string, err: number, replyBytes: number): void {
     const times = this.#timesFor(costOf(op, replyBytes));
     if (times === 0) return;
-    const client = this.#nameOf(conn);
+    const client = this.nameOf(conn);
     const use = { client, op, path, err, requestBytes: 0, replyBytes, ms: 0, setsWatch: false };
     this.#account?.add(use, this.#now, times);
+  }
+
+  /**
+   * The next request is too long, and costs the client its connection. Returns what its first bytes
+   * tell, for the log. Of a multi, that is the path of its first part.
+   */
+  tooLong(conn: Connection, length: number): { op?: string; path?: string } {
+    const { queue } = conn.frames;
+    const requestBytes = Math.min(queue.size - LENGTH_SIZE, HEAD_MAX);
+    const head = Uint8Array.from({ length: requestBytes }, (_, i) => queue.byteAt(LENGTH_SIZE + i));
+    const named = requestBytes < HEADER_SIZE ? OpCode.error : queue.intAt(LENGTH_SIZE + 4);
+    const isKnown = named > 0 && named !== OpCode.sasl && kindOf(named) !== null;
+    const op = isKnown ? named : OpCode.error;
+    const isMulti = op === OpCode.multi || op === OpCode.multiRead;
+    const body = head.subarray(HEADER_SIZE + (isMulti ? PART_HEADER_SIZE : 0));
+    const hasPath = isKnown && (isMulti || !WITHOUT_PATH.has(op));
+    const path = hasPath ? pathIn(this.#input.reset(body)) : "";
+    const use = { client: this.nameOf(conn), op, path, err: ErrorCode.CONNECTIONLOSS };
+    const sizes = { requestBytes, replyBytes: 0, wholeBytes: length };
+    this.#account?.add({ ...use, ...sizes, ms: 0, setsWatch: false }, this.#now);
+    return { ...isKnown && { op: opName(op) }, ...path !== "" && { path } };
   }
 
   /** Call this now and then. */
@@ -128,7 +156,7 @@ export class Accounting {
     if (this.#account === null) return;
     const byClient = new Map<string, Held>();
     for (const conn of bySession.values()) {
-      const name = this.#nameOf(conn);
+      const name = this.nameOf(conn);
       const held = byClient.get(name) ?? { sessions: 0, watches: 0 };
       held.sessions += 1;
       held.watches += tree.watches.countOf(conn);
@@ -138,10 +166,14 @@ export class Accounting {
   }
 
   /** With its first login. Of a digest, that is the user alone. */
-  #nameOf(conn: Connection): string {
+  nameOf(conn: Connection): string {
     if (conn.namedBy === conn.ids) return conn.name;
     const id = conn.ids.find(({ scheme }) => scheme !== "ip" && scheme !== "super");
-    const login = id === undefined ? "" : userNameOf(id, this.#state.options.auth);
+    const { auth } = this.#state.options;
+    const user = id === undefined ? "" : userNameOf(id, auth);
+    // A digest without a colon has no password: its user is the whole credential.
+    const isSecret = id?.scheme === "digest" && id.id === digestIdOf(user, auth.digestAlg);
+    const login = isSecret ? "" : user;
     conn.namedBy = conn.ids;
     return conn.name = clientName(conn.address, login === "" ? null : login);
   }
@@ -154,7 +186,7 @@ export class Accounting {
     const setsWatch = asksForWatch &&
       (err === 0 || (op === OpCode.exists && err === ErrorCode.NONODE));
     const replyBytes = size - LENGTH_SIZE;
-    return { client: this.#nameOf(conn), op, path, err, requestBytes, replyBytes, ms, setsWatch };
+    return { client: this.nameOf(conn), op, path, err, requestBytes, replyBytes, ms, setsWatch };
   }
 
   /** None if the multi cannot be decoded. `err`: that of the whole multi. */
@@ -164,7 +196,14 @@ export class Accounting {
         const own = applied?.parts?.[i]?.err ?? err;
         // The parts behind the one that failed only say that they were not tried.
         const isUntried = own === ErrorCode.RUNTIMEINCONSISTENCY;
-        return { op: header.type, path: record.path ?? "", err: isUntried ? 0 : own };
+        return {
+          op: header.type,
+          path: record.path ?? "",
+          err: isUntried ? 0 : own,
+          dataBytes: "data" in record ? record.data?.length ?? 0 : 0,
+          createsPersistent: applied?.err === 0 && "flags" in record &&
+            PERSISTENT_MODES.has(record.flags),
+        };
       });
     } catch (fault) {
       if (!isFault(fault)) throw fault;
@@ -172,6 +211,9 @@ export class Accounting {
     }
   }
 }
+
+/** The flags of a create: plain, and sequential. */
+const PERSISTENT_MODES: ReadonlySet<number> = new Set([0, 2]);
 
 /** The bodies of all other operations begin with their path. */
 const WITHOUT_PATH: ReadonlySet<number> = new Set([

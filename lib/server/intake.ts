@@ -210,7 +210,13 @@ export class Intake {
       return this.#state.close(conn);
     }
     const text = `Len error: ${fault.message}`;
-    this.#state.note("warn", "server", text, { session: hex(conn.sessionId) });
+    const { accounting, note } = this.#state;
+    const isRequest = conn.state === "open" && typeof length === "number" && length > 0;
+    note("warn", "server", text, {
+      session: hex(conn.sessionId),
+      client: accounting.nameOf(conn),
+      ...isRequest && accounting.tooLong(conn, length),
+    });
     this.#state.close(conn);
   }
 

@@ -19,8 +19,12 @@ const CREATES_PER_LOOK = 64;
 /** To measure a list takes some milliseconds. */
 const MEASURE_EVERY: Millis = 5000;
 const WARN_EVERY: Millis = 600_000;
+/** So many measured lists are followed create by create. */
+const FOLLOWED_MAX = 100;
 /** The length in front of each name. */
 const INT_SIZE = 4;
+
+const sizeInList = (child: string): number => INT_SIZE + child.length - child.lastIndexOf("/") - 1;
 
 export interface LongListsDeps {
   readonly tree: Tree;
@@ -32,6 +36,9 @@ export class LongLists {
   readonly #state: LongListsDeps;
   readonly #measured = new Rarely(MEASURE_EVERY);
   readonly #warned = new Rarely(WARN_EVERY);
+  /** For lists that still fitted: with how many children they probably no longer do. */
+  readonly #fullAt = new Map<string, number>();
+  #followedUntil: Millis = 0;
 
   constructor(state: LongListsDeps) {
     this.#state = state;
@@ -48,6 +55,7 @@ export class LongLists {
       case "create":
       case "createContainer":
       case "createTTL":
+        if (this.#fullAt.size > 0) this.#follow(body.record.path ?? "");
         if (body.record.parentCVersion % CREATES_PER_LOOK === 0) this.#look(body.record.path ?? "");
         return;
       case "multi":
@@ -64,13 +72,33 @@ export class LongLists {
     const path = parentOf(child) || "/";
     const node = tree.get(path);
     if (node === undefined) return;
-    const nameLength = child.length - child.lastIndexOf("/") - 1;
-    const estimate = tree.childCount(node) * (INT_SIZE + nameLength);
+    const estimate = tree.childCount(node) * sizeInList(child);
     if (estimate < NEAR_BYTES || this.#measured.happened(shortPath(path), mono) === 0) return;
+    this.#measure(path, node, child);
+  }
+
+  /** A list may pass the limit sooner than the next look, and then get no further child. */
+  #follow(child: string): void {
+    const { tree, mono } = this.#state;
+    if (mono > this.#followedUntil) return this.#fullAt.clear();
+    const path = parentOf(child) || "/";
+    const fullAt = this.#fullAt.get(path);
+    const node = fullAt === undefined ? undefined : tree.get(path);
+    if (node === undefined || tree.childCount(node) < (fullAt ?? 0)) return;
+    this.#measure(path, node, child);
+  }
+
+  #measure(path: string, node: Znode, child: string): void {
+    const { tree, mono } = this.#state;
+    const [count, size] = [tree.childCount(node), sizeInList(child)];
     const list = new Output();
     const fits = tree.writeChildren(node, list, CLIENT_LIMIT);
-    const bytes = fits ? list.size : Math.max(estimate, CLIENT_LIMIT + 1);
+    const bytes = fits ? list.size : Math.max(count * size, CLIENT_LIMIT + 1);
     if (bytes >= NEAR_BYTES) this.#warn(path, node, bytes, null);
+    this.#fullAt.delete(path);
+    if (bytes > CLIENT_LIMIT || this.#fullAt.size >= FOLLOWED_MAX) return;
+    this.#fullAt.set(path, count + 1 + Math.floor((CLIENT_LIMIT - bytes) / size));
+    this.#followedUntil = mono + WARN_EVERY;
   }
 
   #warn(whole: string, node: Znode, bytes: number, client: string | null): void {

@@ -197,6 +197,12 @@ export class Server {
     if (write !== null) {
       this.#keeping?.committing(write);
       state.flow.answerBeforeWrite(write.conn);
+      if (txn.body.kind === "delete") {
+        state.troubles.deleting(header.clientId, txn.body.record.path ?? "");
+      }
+    }
+    if (header.type === OpCode.closeSession) {
+      state.troubles.ending(header.clientId, write === null && header.cxid === 0);
     }
     const applied = tree.apply(txn, write !== null);
     const { mismatches } = tree.check;

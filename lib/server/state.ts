@@ -22,6 +22,7 @@ import type { SessionIds } from "./passwords.ts";
 import { PendingRequests } from "./pending.ts";
 import type { Backend } from "./request.ts";
 import type { SessionTracker } from "./sessions.ts";
+import { SessionTroubles } from "./session_troubles.ts";
 import { SlowRequests } from "./slow_requests.ts";
 import { type Meters, ServerStats } from "./stats.ts";
 import { ConnectThrottle, RequestThrottle } from "./throttle.ts";
@@ -83,6 +84,7 @@ export class ServerState {
   readonly slow: SlowRequests;
   readonly accounting: Accounting;
   readonly longLists: LongLists;
+  readonly troubles: SessionTroubles;
   /**
    * The clock of this turn. Only {@link readClock} sets it. These are plain fields, because each
    * request reads them.
@@ -120,6 +122,7 @@ export class ServerState {
     this.slow = new SlowRequests(this);
     this.accounting = new Accounting(this);
     this.longLists = new LongLists(this);
+    this.troubles = new SessionTroubles(this);
     const sent = (conn: Connection, hasRoom: boolean): void => this.slow.sent(conn, hasRoom);
     this.flow = new FlowControl(this.requests, meters, { ...handler, disconnect, sent });
     this.outbox = new Outbox(this);
@@ -152,7 +155,10 @@ export class ServerState {
   /** A connection is closing, or its socket is gone. */
   forget(conn: Connection): void {
     this.tree.watches.drop(conn);
-    if (this.bySession.get(conn.sessionId) === conn) this.bySession.delete(conn.sessionId);
+    if (this.bySession.get(conn.sessionId) === conn) {
+      this.bySession.delete(conn.sessionId);
+      this.troubles.left(conn);
+    }
     this.flow.forget(conn);
     this.slow.drained(conn);
     this.idle.remove(conn);

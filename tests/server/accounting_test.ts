@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import { writeAuthPacket, writeMultiHeader } from "../../lib/records/client.ts";
+import { writeAuthPacket, writeCreateRequest, writeMultiHeader } from "../../lib/records/client.ts";
 import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
 import { linesOf, summaryOf, tablesOf } from "../../lib/usage/ensemble.ts";
 import { samplingError } from "../../lib/usage/report.ts";
 import { MULTI_END, partHeader } from "../../lib/wire/multi.ts";
-import { FakeClient, FakeServer } from "../support/fakes/server.ts";
+import { FakeClient, FakeServer, OPEN } from "../support/fakes/server.ts";
 import { modelOf, play, prepare, TROUBLES, usageMix } from "../support/usage_mix.ts";
 
 const MEMBER = { member: "1", source: "account", isJava: false, trouble: null, dataWatches: null };
@@ -127,6 +127,53 @@ describe("the account of a server", () => {
     client.create("/a", "hunter2");
     assert.deepEqual(actionsOf(server), ["127.0.0.1 createSession", "ann@127.0.0.1 create /a"]);
     assert.doesNotMatch(JSON.stringify(server.server.inspection.usage(10_000)), /hunter|ann:/);
+  });
+
+  it("does not show a digest login without a colon, which is the whole credential", () => {
+    const server = new FakeServer();
+    const client = server.connect();
+    const auth = Buffer.from("hunter2");
+    client.ask(OpCode.auth, (out) => writeAuthPacket(out, { type: 0, scheme: "digest", auth }), -4);
+    client.replies();
+    client.create("/a");
+    assert.deepEqual(actionsOf(server), ["127.0.0.1 createSession", "127.0.0.1 create /a"]);
+  });
+
+  const creates = (out, parts) => {
+    for (const [path, size, flags] of parts) {
+      writeMultiHeader(out, partHeader(OpCode.create));
+      writeCreateRequest(out, { path, data: Buffer.alloc(size), acl: OPEN, flags });
+    }
+    writeMultiHeader(out, MULTI_END);
+  };
+
+  it("gives each part of a multi its data, and counts only persistent znodes as created", () => {
+    const server = new FakeServer();
+    const client = server.connect();
+    client.call(OpCode.multi, (out) => creates(out, [["/big", 50_000, 0], ["/small", 0, 1]]));
+    client.call(OpCode.multi, (out) => creates(out, [["/refused", 0, 0], ["/big", 0, 0]]));
+    for (const flags of [0, 1, 2, 3]) client.create(`/mode${flags}`, "", flags);
+    const { paths } = server.server.inspection.usage(10_000);
+    const small = paths.find(({ path }) => path === "/small");
+    assert.ok(paths[0].bytes > 50_000 && small.bytes < 200 && small.largest > 50_000);
+    const created = paths.filter(({ created }) => created > 0).map(({ path }) => path);
+    assert.deepEqual(created, ["/big", "/mode0", "/mode2"]);
+  });
+
+  it("names a request that is too long by the bytes that have arrived", () => {
+    const frame = FakeClient.frame(1, OpCode.multi, (out) => creates(out, [["/t", 3 << 20, 0]]));
+    for (const [arrived, op, path] of [[4000, "multi", "/t"], [14, "multi"], [4]]) {
+      const server = new FakeServer();
+      server.connect().raw(frame.subarray(0, arrived));
+      const [line] = server.details;
+      assert.deepEqual([line.client, line.op, line.path], ["127.0.0.1", op, path]);
+      const row = server.server.inspection.usage(10_000).actions.find(({ errors }) => errors > 0);
+      assert.deepEqual([row.error, row.path, row.largest], [
+        "CONNECTIONLOSS",
+        path ?? "",
+        frame.length - 4,
+      ]);
+    }
   });
 
   it("counts the parts of a refused multi and of a multiRead, and watch events", () => {

@@ -133,13 +133,21 @@ describe("the warning about a long list of children", () => {
     assert.deepEqual(server.notes, []);
     grow(client, 200);
     client.read(OpCode.getChildren, "/queue");
-    grow(client, 1000);
-    client.read(OpCode.getChildren, "/queue");
+    grow(client, 943);
     assert.deepEqual(lines(server), [
       "a list of children nears the 1 MiB that Java clients accept: path=/queue children=4224 bytes=844804",
-      "a list of children exceeds the 1 MiB that Java clients accept: path=/queue children=5300 " +
-      "bytes=1060004 client=127.0.0.1",
+      "a list of children exceeds the 1 MiB that Java clients accept: path=/queue children=5243 " +
+      "bytes=1048600",
     ]);
+  });
+
+  it("names the client that asks for a list that is too long", () => {
+    const server = new FakeServer();
+    const client = server.connect();
+    client.create("/queue");
+    for (let i = 0; i < 11; i++) client.create(`/queue/${"x".repeat(99_986)}`, "", 2);
+    client.read(OpCode.getChildren, "/queue");
+    assert.match(lines(server).join(), /exceeds .* children=11 bytes=1100004 client=127.0.0.1$/);
   });
 
   it("does not come for one long name among short ones", () => {

@@ -25,6 +25,13 @@ export const GUARD_MUTANTS = rows<string>(
     "login ?? this.#target.digest",
     "cli/top",
   ],
+  [
+    "a digest login without a colon is shown",
+    "server/accounting.ts",
+    'isSecret ? "" : user',
+    "user",
+    "server/accounting",
+  ],
   // swapping.md, "Rehearse"
   [
     "a rehearsal passes with an unknown key for security",
