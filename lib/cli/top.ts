@@ -53,6 +53,9 @@ export const top = command({
       hasCertificate: options["key-store"] !== null,
       advice: "log in with --auth or --key-store",
     };
+    if (options.last > 1000 * SECONDS_KEPT) {
+      io.stderr.write("zkpeer top: members keep only 1m, so --last counts as 1m\n");
+    }
     let status: Status | null = null;
     const read = async (): Promise<EnsembleUsage> => {
       if (status === null || Date.now() - status.time > LOOK_MS) {

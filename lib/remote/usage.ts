@@ -57,9 +57,16 @@ export class UsageReader {
     caller: Caller,
     seconds: number,
   ): Promise<EnsembleUsage> {
+    // Standalone servers have no ids, so two names of one server look like two servers.
+    const [alone, ...doubles] = serving.filter(isStandalone);
     const told = await Promise.all(all.map(({ id, address, role }) => {
       const member = `${id ?? address}`;
       const seen = serving.find((one) => one.address === address);
+      if (seen !== undefined && doubles.includes(seen)) {
+        const trouble = `it is not counted, because it is standalone and may be ${alone.address} ` +
+          "under another name; ask each standalone server by itself";
+        return { ...NOTHING, member, trouble };
+      }
       if (seen !== undefined) return this.#ask(member, seen, caller, seconds);
       const silent = role === "looking" ? "it serves no clients now" : "it has not answered";
       const trouble = address === null
@@ -78,7 +85,7 @@ export class UsageReader {
   async #ask(member: string, seen: ServingMember, caller: Caller, seconds: number): Promise<Told> {
     const { probe, facts } = seen;
     const isJava = facts.state === "serving" && !facts.isZkpeer;
-    const report = isJava ? null : await this.#account(probe, caller, seconds);
+    const report = isJava ? null : await this.#account(seen, caller, seconds);
     if (report !== null && typeof report !== "string") {
       return { ...NOTHING, member, source: "account", report };
     }
@@ -91,13 +98,19 @@ export class UsageReader {
       ? /(?:Total watches|"num_total_watches" ?): ?(\d+)/.exec(wchs)
       : null;
     const dataWatches = count === null ? null : Number(count[1]);
+    const why = typeof wchs === "string" ? "its answer to wchs has no count" : wchs.why;
+    const trouble = report ?? (count === null ? `it does not tell its watches: ${why}` : null);
     const source = "connections";
-    return { member, source, isJava, trouble: report, dataWatches, report: null, connections };
+    return { member, source, isJava, trouble, dataWatches, report: null, connections };
   }
 
   /** Or why there is none. */
-  async #account(probe: Probe, caller: Caller, seconds: number): Promise<UsageReport | string> {
-    const found = await this.#findAdmin(probe);
+  async #account(
+    seen: ServingMember,
+    caller: Caller,
+    seconds: number,
+  ): Promise<UsageReport | string> {
+    const found = await this.#findAdmin(seen);
     if (typeof found === "string") return found;
     const { admin, network } = found;
     const remote = { ...this.#remote, digest: caller.digest };
@@ -119,8 +132,8 @@ export class UsageReader {
   }
 
   /** The port that the member names comes first. The given one may lead there through a proxy. */
-  async #findAdmin(probe: Probe): Promise<{ admin: Address; network: Network } | string> {
-    const { place } = probe;
+  async #findAdmin(seen: ServingMember): Promise<{ admin: Address; network: Network } | string> {
+    const { probe, probe: { place } } = seen;
     const srvr = await probe.ask(outlookRequest(null), this.#within, { ...place, admin: null });
     const named = typeof srvr === "string" ? adminPortIn(srvr) : null;
     if (named === 0) return "its account needs the AdminServer; set admin.enableServer=true";
@@ -129,7 +142,10 @@ export class UsageReader {
     for (const port of new Set([named ?? place.admin.port, place.admin.port])) {
       const admin = { host: place.admin.host, port };
       const left = countdown(this.#remote, this.#within);
-      const network = await adminOf(this.#remote, { ...place, admin }, left);
+      // With TLS, an AdminServer is known by its id. That of a place may be only a position in a list.
+      const sid = seen.sid ?? place.sid;
+      const isAlone = isStandalone(seen) && port === named;
+      const network = await adminOf(this.#remote, { ...place, sid, admin }, left, isAlone);
       if (!("state" in network)) return { admin, network };
       if (port !== (named ?? port)) continue;
       why = `its account needs the AdminServer, which is not at ${
@@ -157,6 +173,9 @@ export class UsageReader {
     return { at: this.#remote.newClock().now().mono, sessions: sessionsOf(cons) };
   }
 }
+
+const isStandalone = ({ facts }: SeenMember): boolean =>
+  facts.state === "serving" && facts.role === "standalone";
 
 const NOTHING = {
   source: null,

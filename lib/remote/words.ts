@@ -94,11 +94,15 @@ async function askPage(
   return "state" in network ? network : await getPage({ ...remote, network }, place, word, left());
 }
 
-/** The network on which the AdminServer of this member answers, or why it does not. */
+/**
+ * The network on which the AdminServer of this member answers, or why it does not. `isAlone`: the
+ * member is standalone, so it has no id to compare, and it has named this port itself.
+ */
 export async function adminOf(
   remote: Remote,
   place: Place,
   left: () => Millis,
+  isAlone = false,
 ): Promise<Network | Silence> {
   const { network, plainNetwork } = remote;
   const tryOn = async (network: Network): Promise<Network | Silence> => {
@@ -106,12 +110,16 @@ export async function adminOf(
     if (typeof conf !== "string") return conf;
     // The port may belong to another server of that host. The page does not name a port for TLS.
     const { client_port: port, server_id: sid } = pageOf(conf) ?? {};
-    const isOwn = port === `${place.client.port}` || (usesTls(remote) && sid === `${place.sid}`);
+    const hasOwnId = isAlone ? Number(sid) <= 0 : sid === `${place.sid}`;
+    const isOwn = port === `${place.client.port}` || (usesTls(remote) && hasOwnId);
     return isOwn ? network : { state: "foreign", why: "that of another server answers there" };
   };
   const first = await tryOn(network);
-  const mayBePlain = usesTls(remote) && "state" in first && first.state === "closed";
-  return mayBePlain ? await tryOn(plainNetwork) : first;
+  if (!("state" in first) || first.state !== "closed") return first;
+  if (!usesTls(remote)) return { ...first, why: `${first.why}; it may need TLS` };
+  const plain = await tryOn(plainNetwork);
+  const needsTls = "state" in plain && plain.state === "closed";
+  return needsTls ? { ...first, why: `TLS with it fails: ${first.why}` } : plain;
 }
 
 /** The body of a page of the member's AdminServer. */

@@ -1,11 +1,18 @@
 // `zkpeer top` and the console's view of it, against real servers.
 
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { UsageReader } from "../../lib/remote/usage.ts";
 import { exchange } from "../../lib/remote/words.ts";
 import { hostRemote } from "../../lib/wiring/connect.ts";
 import { connect, digestAcl, startServer } from "../../mod.ts";
 import { runHere } from "../support/fakes/io.ts";
+import { issue } from "../support/pki/certificates.ts";
+import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { freePorts } from "../support/servers/java.ts";
 import { becomes, findableEnsemble, startConsole } from "../support/status.ts";
 import { eventually } from "../support/until.ts";
 
@@ -92,6 +99,73 @@ describe("top of three members on one host", () => {
     });
     assert.equal(code, 1);
     assert.match(out, /\nmember 2: it has not answered/);
+  });
+});
+
+describe("top of a standalone server", { concurrency: true }, () => {
+  const dir = mkdtempSync(join(tmpdir(), "zkpeer-top-"));
+  after(() => rmSync(dir, { recursive: true }));
+  const root = issue({ name: "Root", isCa: true });
+  const trust = pemTrust(join(dir, "ca.pem"), root);
+  const own = pemStore(join(dir, "own.pem"), issue({ issuer: root, hosts: ["127.0.0.1"] }));
+  const strange = pemStore(join(dir, "strange.pem"), issue({ hosts: ["127.0.0.1"] }));
+  const top = async (server, address: string, ...args: string[]) => {
+    const more = ["--admin-port", `${server.adminPort ?? 0}`, "--timeout", "30"];
+    const ended = await runHere(["top", address, ...more, ...args]);
+    return { ...ended, out: ended.out.replaceAll("\n", " ") };
+  };
+  const overTls = async (...settings: string[]) => {
+    const [port] = await freePorts(1);
+    await using server = await startServer({
+      settings: [
+        ...ADMIN,
+        `secureClientPort=${port}`,
+        `ssl.keyStore.location=${own}`,
+        `ssl.trustStore.location=${trust}`,
+        "ssl.clientAuth=none",
+        ...settings,
+      ],
+    });
+    return await top(server, `127.0.0.1:${port}`, "--trust-store", trust);
+  };
+
+  it("counts it once under two names, and says that it keeps only a minute", async () => {
+    await using server = await startServer({ settings: ADMIN });
+    const port = server.connectString.split(":").at(-1);
+    const { code, out, err } = await top(
+      server,
+      `127.0.0.1:${port},localhost:${port}`,
+      "--last",
+      "1h",
+    );
+    assert.match(out, /^accounts of 1 of 2 members .* it is not counted, because it is standalone/);
+    assert.match(err, /members keep only 1m/);
+    assert.equal(code, 1);
+  });
+
+  it("finds its AdminServer from the port for TLS", async () => {
+    const { code, out } = await overTls();
+    assert.match(out, /^accounts of 1 of 1 member/);
+    assert.equal(code, 0);
+  });
+
+  it("names TLS if the AdminServer's certificate is not trusted", async () => {
+    const stores = [
+      `ssl.quorum.keyStore.location=${strange}`,
+      `ssl.quorum.trustStore.location=${trust}`,
+    ];
+    assert.match((await overTls("admin.forceHttps=true", ...stores)).out, /TLS with it fails: /);
+  });
+});
+
+describe("top of a Java member", () => {
+  it("says so if wchs is not allowed", async () => {
+    const ask = (word: string) =>
+      Promise.resolve(word === "cons" ? "" : { state: "refusing", why: "wchs is not allowed" });
+    const seen = { address: "a", facts: { state: "serving", isZkpeer: false }, probe: { ask } };
+    const reader = new UsageReader(hostRemote(), 1000);
+    const { members } = await reader.read([{ id: 3, address: "a" }], [seen], {}, 10);
+    assert.equal(members[0].trouble, "it does not tell its watches: wchs is not allowed");
   });
 });
 
