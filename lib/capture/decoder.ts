@@ -204,6 +204,7 @@ export class Decoder implements TcpSink {
       encrypted: this.#encrypted,
       hasQuorum: this.#quorumLinks > 0,
       quorumLinks: this.#quorumLinks,
+      isStandalone: this.correlator.isStandalone,
       clientConnections: this.#clientConnections,
       isPartial: this.#leftOver > 0,
       findings: this.#findings,

@@ -327,7 +327,9 @@ export interface Finding extends IncidentBase {
     | "deleted in use"
     | "vanished registration"
     | "stuck lock"
-    | "large listing";
+    | "large listing"
+    | "flapping registration"
+    | "growing znode";
   /** A word for programs, where a kind has several causes: "cut off". */
   readonly cause: string | null;
   readonly severity: "critical" | "warning" | "notice";
@@ -395,6 +397,8 @@ export interface CaptureFacts {
   readonly hasQuorum: boolean;
   /** How many such connections. */
   readonly quorumLinks: number;
+  /** Replies have zxids, and all are of epoch 0, which only a standalone server has. */
+  readonly isStandalone: boolean;
   /** How many connections of clients could be read. */
   readonly clientConnections: number;
   /** A file ends within a packet, or could not be read. */

@@ -49,6 +49,8 @@ export interface Counter {
   answered(conn: Connection, exchange: Exchange): void;
   /** The reply to a request of this op was never seen. */
   unanswered(conn: Connection, op: number): void;
+  /** The server closed the connection in place of a reply to this large request. */
+  dropped?(conn: Connection, exchange: Exchange): void;
   /** `path`: its number. `bytes`: without the length in front. */
   event(conn: Connection, type: number, time: number, path?: number, bytes?: number): void;
   /** A client's connection is over, or the capture is. */

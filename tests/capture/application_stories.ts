@@ -33,9 +33,28 @@ async function waitFor(zk, { sleep }, prefix, ms) {
   await zk.delete(own);
 }
 
+/** Consumers on three hosts list the children of a znode again after each change. */
+function follow({ open }, path) {
+  return Promise.all(numbered(3, (i) => {
+    const list = () => zk.children(path, true).catch(ignore);
+    const zk = open(`10.0.3.${i + 1}`, list);
+    return list();
+  }));
+}
+
+/** While consumers follow `/services`, a child of it comes and goes twice a second. */
+async function comeAndGo(stage, create, remove = (path) => stage.culprit.delete(path)) {
+  await follow(stage, "/services");
+  await stage.every(500, async (i) => {
+    const path = await create(i);
+    await stage.sleep(250);
+    await remove(path, i);
+  });
+}
+
 /**
  * `setUp` runs before the capture. `first` matches the first finding at the server of the clients,
- * and `elsewhere` that at the leader, where txns suffice.
+ * `guess` its guess, and `elsewhere` the first finding at the leader, where txns suffice.
  */
 export const TROUBLES = {
   "sessions that nobody closes": {
@@ -162,6 +181,57 @@ export const TROUBLES = {
         await waitFor(job, stage, "/locks/b__lock__", 2000);
         await job.close();
       }),
+  },
+  "a registration that flaps, with the time in its name": {
+    first: /^flapping registration: 10.0.2.1 registered 40 times .*10.0.3.3.* \/services\/a-\*$/,
+    run: (stage) =>
+      comeAndGo(stage, (i) => stage.culprit.create(`/services/a-${1.7e12 + i}`, "", EPHEMERAL)),
+  },
+  "a service that restarts in a loop": {
+    first: /^flapping registration: 10.0.2.1 registered .* is \/services\/a$/,
+    run(stage) {
+      let zk;
+      const start = () => (zk = stage.open(CULPRIT)).create("/services/a", "", EPHEMERAL);
+      return comeAndGo(stage, start, () => zk.close());
+    },
+  },
+  "locks that leave their parents behind": {
+    first: /^growing znode: the children of \/locks only grow: 10.0.2.1 created 80 /,
+    elsewhere: /^growing znode: the children of \/locks only grow: session 0x/,
+    run: ({ every, culprit }) =>
+      every(250, async (i) => {
+        await culprit.create(`/locks/job${i}`);
+        await culprit.delete(await culprit.create(`/locks/job${i}/lock-`, "", QUEUED));
+      }),
+  },
+  "a leader that pauses until its session expires": {
+    first: /^expired session: .* of 10.0.2.1 .* it had the ephemeral znode \/locks\/latch-0+$/,
+    elsewhere: /^expired session: .* it had the ephemeral znode \/locks\/latch-0+$/,
+    async run({ pause, culprit }) {
+      await culprit.create("/locks/latch-", "", QUEUED);
+      await pause(culprit, 2 * TIMEOUT_MS);
+    },
+  },
+  "a standby that tries the master's znode again and again": {
+    first: /^error reply: .* of 10.0.2.1 with NODEEXISTS .*; 10.0.2.2 \(session \w+\) owned it$/,
+    guess: /^the client is a standby/,
+    async run({ every, culprit, other }) {
+      await other.create("/master", "", EPHEMERAL);
+      await every(1000, () => culprit.create("/master", "", EPHEMERAL).catch(ignore));
+    },
+  },
+  "a client whose own host has the znode that it tries": {
+    first: /^error reply: .* of 10.0.2.1 with NODEEXISTS \(-110\)$/,
+    guess: /an old session of the same client/,
+    async run({ every, open, culprit }) {
+      await open(CULPRIT).create("/master", "", EPHEMERAL);
+      await every(1000, () => culprit.create("/master", "", EPHEMERAL).catch(ignore));
+    },
+  },
+  "workers that start one by one until the capture ends, which look like a leak": {
+    first: /^session leak: the sessions of 10.0.2.1 only grow/,
+    guess: /or it is still starting its workers/,
+    run: ({ every, open }) => every(1000, () => open(CULPRIT).get("/config", true)),
   },
 };
 
@@ -292,6 +362,30 @@ export const ORDINARY = {
       await culprit.close();
     },
   },
+  "requests that queue as ephemeral znodes, which others follow": {
+    run: (stage) => comeAndGo(stage, () => stage.culprit.create("/services/r-", "", QUEUED)),
+  },
+  "an ephemeral znode that changes hands, which others follow": {
+    run(stage) {
+      const owner = (i) => i % 2 === 0 ? stage.culprit : stage.other;
+      const take = (i) => owner(i).create("/services/turn", "", EPHEMERAL);
+      return comeAndGo(stage, take, (path, i) => owner(i).delete(path));
+    },
+  },
+  "an ephemeral marker that comes and goes, and wakes nobody": {
+    run: ({ every, culprit }) =>
+      every(500, async () => culprit.delete(await culprit.create("/busy", "", EPHEMERAL))),
+  },
+  "a bulk load that ends shortly before the capture does": {
+    run: ({ every, culprit }) => every(200, (i) => i < 88 && culprit.create(`/services/s${i}`)),
+  },
+  "a queue whose consumer is slower than its producer": {
+    run: ({ every, culprit, other }) =>
+      every(200, async (i) => {
+        await culprit.create(`/services/s${i}`);
+        if (i % 4 === 0) await other.delete(`/services/s${i / 4}`);
+      }),
+  },
 };
 
 /** Plays a story whose clients use a follower. Returns captures of that follower and of the leader. */
@@ -304,11 +398,11 @@ export async function capturesOf(story, seed) {
   const leader = cluster.leader();
   const follower = cluster.nodes.find((node) => node !== leader);
   const procs = new Map();
-  const open = (host) => {
+  const open = (host, onEvent = ignore) => {
     const proc = new Process(world, `client ${procs.size}`);
     const servers = [{ host: follower.host, port: CLIENT_PORT }];
     const network = new SimNetwork(cluster.internet, proc, host);
-    const options = { servers, timeoutMs: TIMEOUT_MS, onError: ignore };
+    const options = { servers, timeoutMs: TIMEOUT_MS, onError: ignore, onEvent };
     const zk = new ZkClient(network, new SimClock(proc, { offset: 0 }), options);
     procs.set(zk, proc);
     return zk;

@@ -1,7 +1,11 @@
 // The findings about applications, from captures of a simulated ensemble that begin in mid-stream.
 
 import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { describe, it } from "node:test";
+import { runHere } from "../support/fakes/io.ts";
 import { capturesOf, ORDINARY, TROUBLES } from "./application_stories.ts";
 import { decodeAll } from "./capture_damage.ts";
 
@@ -11,8 +15,10 @@ const findingsOf = (capture) =>
 describe("the first finding names the host and the znode", () => {
   for (const [seed, [name, story]] of Object.entries(TROUBLES).entries()) {
     it(`of ${name}`, async () => {
-      const [atFollower, atLeader] = (await capturesOf(story, seed)).map(findingsOf);
+      const captures = await capturesOf(story, seed);
+      const [atFollower, atLeader] = captures.map(findingsOf);
       assert.match(atFollower[0] ?? "", story.first);
+      if (story.guess) assert.match(decodeAll(captures[0]).facts.findings[0].guess, story.guess);
       if (story.elsewhere) assert.match(atLeader[0] ?? "", story.elsewhere);
     });
   }
@@ -23,5 +29,24 @@ describe("ordinary work has no finding", () => {
     it(name, async () => {
       assert.deepEqual((await capturesOf(story, seed)).map(findingsOf), [[], []]);
     });
+  }
+});
+
+it("the samples of the manual are what its commands print", async () => {
+  const page = readFileSync(new URL("../../docs/debug/applications.md", import.meta.url), "utf8");
+  const name = "a subtree that one multi deletes under its readers";
+  const [capture] = await capturesOf(TROUBLES[name], Object.keys(TROUBLES).indexOf(name));
+  const folder = mkdtempSync(join(tmpdir(), "zkpeer-applications-"));
+  const file = join(folder, "sick.pcap");
+  writeFileSync(file, capture);
+  let printed = "";
+  for (const [, words] of page.matchAll(/^zkpeer (decode .*) sick\.pcap$/gm)) {
+    printed += (await runHere([...words.replaceAll("'", "").split(" "), file])).out;
+  }
+  rmSync(folder, { recursive: true });
+  const samples = [...page.matchAll(/^```text\n([^`]*)```/gm)].map(([, sample]) => sample);
+  assert.equal(samples.length, 3);
+  for (const sample of samples) {
+    assert.ok(printed.includes(sample), `${sample}\nnot in\n${printed}`);
   }
 });

@@ -307,6 +307,53 @@ describe("a working connection that is closed", () => {
   });
 });
 
+describe("a multi that is too large", () => {
+  const part = (path, size) =>
+    put(b32(OpCode.create), [0], b32(-1), create(0, path, 0, new Uint8Array(size)).subarray(12));
+  const multi = (...parts) => framed(b32(1), b32(OpCode.multi), ...parts, b32(-1), [1], b32(-1));
+  /** The server hangs up after the first bytes. */
+  const refused = (one, request) => one.send(0, request.subarray(0, 30_000)).reset(1);
+  const HUGE = multi(part("/log/entry", 10), part("/tables/big", 1 << 20));
+
+  it("is named by its largest part, or by the subtree that has most of its bytes", () => {
+    const [one] = findingsOf(refused(session(), HUGE));
+    assert.match(one.text, /sent multi \/tables\/big of \d+ bytes, over/);
+    const spread = multi(part("/log", 9), ...many(1100, (i) => part(`/tables/t/${i}/x`, 1000)));
+    const [other] = findingsOf(refused(session(), spread));
+    assert.match(other.text, /sent multi \/tables\/t\/\*\* of \d+ bytes, over/);
+  });
+
+  it("is one finding for all sessions of a host", () => {
+    const tries = many(2, (i) => refused(session({ at: 2 + i }, welcome(1, 0, 1 + i)), HUGE));
+    const [{ text, filter }, ...others] = findingsOf(...tries);
+    assert.match(text, /^client 10.0.1.1 sent multi .* at least 2 times$/);
+    assert.deepEqual([filter.slice(0, 2), others], [["--client", "10.0.1.1"], []]);
+  });
+
+  it("counts in who does what, unless the capture ends before its reply", async () => {
+    assert.match(await summaryOf(refused(session(), HUGE)), /CONNECTIONLOSS multi \/tables\/big/);
+    assert.doesNotMatch(await summaryOf(session().send(0, HUGE.subarray(0, 30_000))), /tables/);
+  });
+});
+
+it("only a member of an ensemble is said to lack quorum traffic", async () => {
+  assert.match(await summaryOf(ping(session(), 0)), /^no findings: .* healthy\n.* standalone/);
+  assert.match(await summaryOf(ping(session(), 1)), /^no findings, but .* no quorum traffic/);
+});
+
+it("children that only grow are a finding only where the capture shows all deletes", () => {
+  const creates = (epoch) => {
+    const one = session();
+    for (let xid = 1; xid <= 60; xid++) {
+      const path = `/jobs/${xid}`;
+      one.wait(SECOND / 4).send(0, create(xid, path, 0));
+      one.send(1, reply(xid, 0, epoch, sized(text(path))));
+    }
+    return kinds(decodeAll(pcapFile(one.frames)).facts.findings);
+  };
+  assert.deepEqual([creates(0), creates(1)], [["growing znode"], []]);
+});
+
 describe("replies", () => {
   const failing = (count, error, flags = 0) => {
     const one = session();

@@ -72,6 +72,10 @@ export class Correlator implements ConversationHandler {
     return this.#findings.end(time);
   }
 
+  get isStandalone(): boolean {
+    return this.#findings.trees.isStandalone;
+  }
+
   // ---- clients --------------------------------------------------------------------------------------
 
   connected(client: ClientConnection, answer: ConnectAnswer): void {

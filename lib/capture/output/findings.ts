@@ -36,6 +36,9 @@ function verdictOf(facts: CaptureFacts): string {
     return `no findings, but packets were passed over: ${skippedText(skipped)}`;
   }
   if (lost > 0) return `no findings, but the capture lacks ${lost} bytes`;
+  if (!hasQuorum && facts.isStandalone) {
+    return "no findings: the captured traffic looks healthy\nIts zxids are those of a standalone server.";
+  }
   if (!hasQuorum) {
     return "no findings, but the capture has no quorum traffic, which shows expiries and slow members";
   }
@@ -45,13 +48,16 @@ function verdictOf(facts: CaptureFacts): string {
 }
 
 /** What the rules have looked at, so that nobody takes their silence for more. */
-function judgedOf({ connections, clientConnections, end }: CaptureFacts): string[] {
+function judgedOf(facts: CaptureFacts): string[] {
+  const { connections, clientConnections, end, hasQuorum, isStandalone } = facts;
   const all = `Judged: how ${counted(connections, "connection")} began, delivered and ended.`;
   if (clientConnections === 0) return [`${all} No requests of clients could be read.`];
   const leaks = end >= RISE_MIN_NS ? "growing sessions and watches, " : "";
+  const growing = leaks !== "" && (hasQuorum || isStandalone) ? "growing znodes, " : "";
   return wrapped(
-    `${all} On ${clientConnections} of clients: errors, slow replies, ${leaks}polling loops, large ` +
-      "listings, stuck locks, vanished registrations, and deletes of znodes in use. Not judged: " +
+    `${all} On ${clientConnections} of clients: errors, slow replies, ${leaks}${growing}` +
+      "polling loops, large listings, stuck locks, vanished and flapping registrations, and " +
+      "deletes of znodes in use. Not judged: " +
       `${leaks === "" ? `leaks, which need ${RISE_MIN_NS / 1e9} s to show, ` : ""}the data of ` +
       "znodes, and the reads of clients at other servers.",
     WIDTH,

@@ -271,6 +271,12 @@ export class Summary implements Counter {
     if (slowest.length === SLOWEST) this.#threshold = slowest[SLOWEST - 1].latency;
   }
 
+  dropped(conn: Connection, exchange: Exchange): void {
+    if (this.#wanted?.exchange(conn, exchange) === false) return;
+    // Parts would share its bytes evenly, which hides the large one.
+    this.#usage?.answered(conn, { ...exchange, parts: null });
+  }
+
   unanswered(_conn: Connection, op: number): void {
     if (this.#wanted === null) this.opUnanswered[slotOf(op)] += 1;
   }

@@ -31,7 +31,7 @@ import {
 } from "./client_messages.ts";
 import { FramedConversation } from "./conversation.ts";
 import { type ClientConnection, type ConversationHandler, RUN_NS, SLOW_NS } from "./handler.ts";
-import { failedPart, isEphemeralMode, isMulti, requestParts } from "./parts.ts";
+import { bulkOf, failedPart, isEphemeralMode, isMulti, requestParts } from "./parts.ts";
 import { type Asked, PendingRequests, Trait, TRAIT_BITS } from "./pending.ts";
 import type { Opening, ProtocolDefinition, Sign } from "./protocol.ts";
 import { Repeats } from "./repeats.ts";
@@ -123,6 +123,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
     this.#repeats.end();
     this.#handler.left(this);
     this.state.counter?.left?.(this.conn);
+    this.#countDropped();
     if (!Number.isNaN(this.#connectTime) && this.tally.timeoutMs === null) {
       this.state.counter?.unanswered(this.conn, CONNECT_OP);
     }
@@ -132,6 +133,21 @@ export class ClientConversation extends FramedConversation implements ClientConn
     // The session may refer to this object for hours; it needs only times and ops.
     this.pending.forgetDetails();
     this.#watches.clear();
+  }
+
+  /** A server hangs up on a request that is too large. Its client then gets CONNECTIONLOSS. */
+  #countDropped(): void {
+    const { conn, pending, tally: { large } } = this;
+    if (large === null || large.isReply || conn.flow.closer !== conn.serverSide) return;
+    const at = pending.find(large.xid);
+    if (at < 0) return;
+    const { op, path, time, length: requestBytes } = large;
+    this.state.counter?.dropped?.(conn, {
+      ...{ op, path, time, requestBytes, error: ErrorCode.CONNECTIONLOSS, latency: NaN },
+      ...{ zxidHigh: 0, zxidLow: 0, replyBytes: 0, isWatch: false, isEphemeral: false },
+      parts: pending.detailsAt(at)?.parts ?? null,
+      failedPart: -1,
+    });
   }
 
   /** Memory and watches that are kept for later messages. */
@@ -287,7 +303,6 @@ export class ClientConversation extends FramedConversation implements ClientConn
     }
     if (xid === Xid.watchEvent) this.#hasEventXid = true;
     const length = piece.size - 4;
-    if (length > LARGE_MIN) this.tally.large = { isReply: false, xid, op, path, length, time };
     // The last field says whether a read sets a watch, and has the flags of a create.
     const flags = end - start === piece.size ? bytes[end - 1] : 0;
     let traits = length << TRAIT_BITS | (asksForWatch(op, flags) ? Trait.watch : 0);
@@ -298,6 +313,10 @@ export class ClientConversation extends FramedConversation implements ClientConn
     }
     if (this.#queue !== null && path !== NO_PATH) this.#inQueue(op, piece);
     const parts = isMulti(op) ? requestParts(op, bytes, body, end) : null;
+    if (length > LARGE_MIN) {
+      const about = parts?.length ? this.state.paths.numberOfText(bulkOf(parts)) : path;
+      this.tally.large = { isReply: false, xid, op, path: about, length, time };
+    }
     let asked: Asked | null = null;
     if (this.state.wantsMessages) {
       const message = this.state.emit(this.conn, {

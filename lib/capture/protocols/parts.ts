@@ -14,8 +14,15 @@ export interface Part {
   readonly isEphemeral: boolean;
 }
 
+export interface RequestPart extends Part {
+  /** Its share of the request, also if the capture lacks some of its data. */
+  readonly bytes: number;
+}
+
 /** Type, whether it is the last, and error, in front of each part of a multi. */
 export const PART_HEADER = 9;
+/** Each level of a path costs a pass over all parts. */
+const DEPTH_MAX = 16;
 
 export const isMulti = (op: number): boolean => op === OpCode.multi || op === OpCode.multiRead;
 export const isCreate = (op: number): boolean =>
@@ -26,10 +33,15 @@ export const namedParts = (parts: readonly Part[]): MessagePart[] =>
   parts.map(({ op, path }) => ({ op: opName(op), path }));
 
 /** The parts of the multi whose body is at `at`, or the one part of another request with a path. */
-export function requestParts(op: number, bytes: Uint8Array, at: number, end: number): Part[] {
+export function requestParts(
+  op: number,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+): RequestPart[] {
   const cursor = new Cursor(bytes, at, end);
   if (!isMulti(op)) return requestPart(op, cursor);
-  const parts: Part[] = [];
+  const parts: RequestPart[] = [];
   while (cursor.has(PART_HEADER) && bytes[cursor.at + 4] === 0) {
     const type = cursor.int();
     cursor.at += PART_HEADER - 4;
@@ -38,7 +50,8 @@ export function requestParts(op: number, bytes: Uint8Array, at: number, end: num
   return parts;
 }
 
-function requestPart(op: number, cursor: Cursor): Part[] {
+function requestPart(op: number, cursor: Cursor): RequestPart[] {
+  const start = cursor.at;
   const path = cursor.text();
   if (path === null) return [];
   if (isCreate(op) || op === OpCode.setData) cursor.skipBuffer();
@@ -46,11 +59,28 @@ function requestPart(op: number, cursor: Cursor): Part[] {
   // The last field is a watch flag, a version or the flags of a create. A TTL follows those.
   if (op === OpCode.getData || op === OpCode.getChildren) {
     cursor.at += 1;
-    return [{ op, path, isEphemeral: false }];
+    return [{ op, path, isEphemeral: false, bytes: cursor.at - start }];
   }
   const flags = cursor.int();
   if (op === OpCode.createTTL) cursor.at += 8;
-  return [{ op, path, isEphemeral: isCreate(op) && isEphemeralMode(flags) }];
+  return [{
+    op,
+    path,
+    isEphemeral: isCreate(op) && isEphemeralMode(flags),
+    bytes: cursor.at - start,
+  }];
+}
+
+/** Where most bytes of a multi go: the path of its largest part, or a glob for a subtree around it. */
+export function bulkOf(parts: readonly RequestPart[]): string {
+  const bytesBelow = (prefix: string): number =>
+    parts.reduce((sum, { path, bytes }) => path.startsWith(prefix) ? sum + bytes : sum, 0);
+  const half = bytesBelow("") / 2;
+  const { path, bytes } = parts.reduce((a, b) => b.bytes > a.bytes ? b : a);
+  if (bytes > half) return path;
+  const names = path.split("/", DEPTH_MAX);
+  do names.pop(); while (names.length > 1 && bytesBelow(`${names.join("/")}/`) <= half);
+  return `${names.join("/")}/**`;
 }
 
 /** The modes 1 and 3 of a create. */

@@ -15,6 +15,7 @@ export interface LargePacket {
   readonly isReply: boolean;
   readonly xid: number;
   readonly op: number;
+  /** For a multi, where most of its bytes go. */
   readonly path: number;
   readonly length: number;
   readonly time: number;

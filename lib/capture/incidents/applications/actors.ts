@@ -21,6 +21,9 @@ export const keyOf = (actor: Actor): ActorKey =>
 
 export const isSame = (a: Actor, b: Actor): boolean => keyOf(a) === keyOf(b);
 
+/** Of all expired sessions together. */
+const LOST_MAX = 8 * ROWS_MAX;
+
 export class Actors {
   /** The time of the last packet, once the capture is over. */
   end = Infinity;
@@ -30,6 +33,11 @@ export class Actors {
   readonly #owners = new Map<string, Actor>();
   readonly #owned = new Map<ActorKey, Set<string>>();
   #ownedCount = 0;
+  /** The ephemeral znodes of expired sessions. */
+  readonly #lost = new Map<ActorKey, readonly string[]>();
+  #lostCount = 0;
+  /** Who owned each znode when somebody else last failed to create it. */
+  readonly #incumbents = new Map<string, Actor>();
   /** Hosts with a lasting connection whose session the capture does not name. */
   readonly #unnamed = new Map<string, null>();
 
@@ -61,6 +69,30 @@ export class Actors {
     const key = keyOf(actor);
     if (!this.#ended.has(key)) added(this.#ended, key, time, () => 0);
     return [...this.#owned.get(key) ?? []];
+  }
+
+  expired(actor: Actor, paths: readonly string[]): void {
+    if (paths.length === 0 || this.#lostCount >= LOST_MAX) return;
+    this.#lostCount += paths.length;
+    this.#lost.set(keyOf(actor), paths);
+  }
+
+  lostBy(session: SessionId): readonly string[] {
+    return this.#lost.get(session) ?? [];
+  }
+
+  /** A create of this ephemeral znode has got NODEEXISTS. */
+  contested(path: string): void {
+    const owner = this.ownerOf(path);
+    if (owner !== null) added(this.#incumbents, path, owner, () => 0);
+  }
+
+  /** The name of that znode's owner, if it is known to be on none of these hosts. */
+  rivalOf(path: string, hosts: ReadonlySet<string>): string | null {
+    const owner = this.#incumbents.get(path);
+    if (owner === undefined) return null;
+    const host = this.hostOf(owner);
+    return host === null || hosts.has(host) ? null : this.name(owner);
   }
 
   owns(actor: Actor, path: string): void {

@@ -14,6 +14,8 @@ import type { Exchange } from "../../state.ts";
 import { added, type Draft } from "../findings/finding.ts";
 import { type Actor, Actors } from "./actors.ts";
 import { Deletions } from "./deletions.ts";
+import { Flapping } from "./flapping.ts";
+import { Leftovers } from "./leftovers.ts";
 import { LISTING_NEAR, Listings } from "./listings.ts";
 import { parentPath } from "./patterns.ts";
 import { Polling } from "./polling.ts";
@@ -36,6 +38,8 @@ export class Applications {
   readonly #deletions = new Deletions(this.#actors);
   readonly #registrations = new Registrations(this.#actors);
   readonly #locks = new StuckLocks(this.#actors);
+  readonly #flapping = new Flapping(this.#actors);
+  readonly #leftovers = new Leftovers(this.#actors);
   /** The first and the last zxid that was proposed. */
   #proposedFrom = Infinity;
   #proposedUpTo = -Infinity;
@@ -44,6 +48,11 @@ export class Applications {
 
   constructor(paths: PathTable) {
     this.#paths = paths;
+  }
+
+  /** Who owned which ephemeral znode, for the findings about sessions and errors. */
+  get owners(): Pick<Actors, "lostBy" | "rivalOf"> {
+    return this.#actors;
   }
 
   // ---- the client port ------------------------------------------------------------------------------
@@ -125,6 +134,9 @@ export class Applications {
 
   fired(client: ClientConnection, type: number, path: number, time: number): void {
     this.#watches.fired(client, type, path, time);
+    if (type === EventType.NodeChildrenChanged && this.#flapping.hasSuspects) {
+      this.#flapping.woke(client, this.#paths.text(path));
+    }
     if (type !== EventType.NodeDeleted || this.#hasTxns) return;
     const text = this.#paths.text(path);
     this.#registrations.vanished(text, null, false, time);
@@ -183,11 +195,19 @@ export class Applications {
       if (op === OpCode.delete) {
         this.#deletions.deleted(actor, path, time);
         this.#locks.removed(path, actor, time);
+        this.#leftovers.deleted(path);
         this.#actors.removed(path);
         continue;
       }
       this.#deletions.created(path);
-      if (!isEphemeral) continue;
+      if (!isEphemeral) {
+        // The server itself deletes containers and znodes with a TTL.
+        if (op === OpCode.create || op === OpCode.create2) {
+          this.#leftovers.created(actor, path, time);
+        }
+        continue;
+      }
+      this.#flapping.created(actor, path, time);
       this.#actors.owns(actor, path);
       this.#locks.created(actor, path, isTxn, time);
     }
@@ -195,6 +215,7 @@ export class Applications {
 
   #failed(actor: Actor, { op, path, isEphemeral }: Part, error: number, time: number): void {
     if (error === ErrorCode.NODEEXISTS && isEphemeral) {
+      this.#actors.contested(path);
       this.#registrations.claimed(actor, path, true, time);
     }
     if (error !== ErrorCode.NONODE) return;
@@ -207,14 +228,17 @@ export class Applications {
   /** `listed`: the ephemeral znodes that the txn names. */
   #ended(actor: Actor, listed: readonly Part[], isExpired: boolean, time: number): void {
     const named = listed.map(({ path }) => path).filter((path) => path.startsWith("/"));
-    for (const path of new Set([...named, ...this.#actors.ended(actor, time)])) {
+    const paths = [...new Set([...named, ...this.#actors.ended(actor, time)])];
+    if (isExpired) this.#actors.expired(actor, paths);
+    for (const path of paths) {
       this.#registrations.vanished(path, actor, isExpired, time);
       this.#locks.removed(path, isExpired ? null : actor, time);
       this.#actors.removed(path);
     }
   }
 
-  findings(end: number): Draft[] {
+  /** `isStandalone`: the server is in no ensemble, so its replies show all writes. */
+  findings(end: number, isStandalone: boolean): Draft[] {
     const [actors, paths] = [this.#actors, this.#paths];
     actors.end = end;
     return [
@@ -225,6 +249,9 @@ export class Applications {
       ...this.#watches.findings(end, paths),
       ...this.#listings.findings(paths),
       ...this.polling.findings(paths),
+      ...this.#flapping.findings(),
+      // A client of another server may delete them unseen.
+      ...this.#hasTxns || isStandalone ? this.#leftovers.findings() : [],
     ];
   }
 }

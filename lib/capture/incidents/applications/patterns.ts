@@ -3,6 +3,9 @@
 import { parentOf } from "../../../tree/paths.ts";
 import { grouped } from "../findings/finding.ts";
 
+/** An application takes such ephemeral znodes only when it needs them. */
+export const OF_RECIPES = /(?<![a-z])(r?locks?|latch|leases?)(?![a-z])/i;
+
 /** The root is its own parent. */
 export const parentPath = (path: string): string => parentOf(path) || "/";
 

@@ -9,14 +9,12 @@ import { hostOf } from "../../members.ts";
 import type { ClientConnection } from "../../protocols/handler.ts";
 import { added, counted, type Draft, grouped, span } from "../findings/finding.ts";
 import { type Actor, type Actors, isSame, sessionOf } from "./actors.ts";
-import { parentPath } from "./patterns.ts";
+import { OF_RECIPES, parentPath } from "./patterns.ts";
 
 /** An application registers this soon after it has got its session. */
 export const START_NS = 15e9;
 /** An application that watches its registration has renewed it after this time. */
 const RENEWAL_NS = 3e9;
-/** An application takes these only when it needs them. */
-const OF_RECIPES = /(?<![a-z])(r?locks?|latch|leases?)(?![a-z])/i;
 
 /** A new session has found a znode that it would otherwise have created. */
 interface Claim {

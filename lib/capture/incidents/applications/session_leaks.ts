@@ -19,7 +19,8 @@ const AT_LIMIT = { unused: 20, refusals: 3 };
 const SAMPLES_MAX = 32;
 
 const ADVICE = {
-  guess: "the application makes a new client for each task or each retry, and never closes it",
+  guess: "the application makes a new client for each task or each retry, and never closes it; " +
+    "or it is still starting its workers, one after another",
   check: "where it creates its ZooKeeper client, and cons for the number that the host has by now",
 };
 

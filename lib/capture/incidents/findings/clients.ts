@@ -9,7 +9,7 @@ import type { ClientConnection } from "../../protocols/handler.ts";
 import { MAX_BUFFER, type Tally } from "../../protocols/tally.ts";
 import type { CaptureState } from "../../state.ts";
 import type { Fate } from "../fates/fate.ts";
-import { added, counted, type Draft, grouped, span } from "./finding.ts";
+import { added, counted, type Draft, grouped, listed, span } from "./finding.ts";
 
 /** A busy session sends this many requests, at this rate, and this many times those of all others. */
 const BUSY = { count: 1000, perSecond: 100, factor: 2 };
@@ -50,6 +50,8 @@ interface Series {
   from: number;
   until: number;
   count: number;
+  /** Of large packets: the session or connection, while all are of the same one. */
+  who: SessionId | string | null;
   readonly least: number;
   readonly draft: (count: number, took: number) => Omit<Draft, "from" | "until" | "severity">;
 }
@@ -141,18 +143,27 @@ export class Clients {
     const isOver = length > MAX_BUFFER;
     const over = isOver ? `, over the default limit of ${MAX_BUFFER}` : "";
     const isWatches = op === OpCode.setWatches || op === OpCode.setWatches2;
-    // A server's limit is the same for all sessions. Below the default, one close may be chance.
-    const key = largeKey(isOver || isReply ? session ?? address : hostOf(address), op);
-    this.#repeat(key, time, isOver ? 1 : 2, (count) => ({
-      what: "large packet",
-      text: `${nameOf(session, address)} ${packet}${over}; ` +
-        `the ${receiver} closed the connection${count > 1 ? `, at least ${count} times` : ""}`,
-      guess: `the packet exceeds the ${receiver}'s jute.maxbuffer`,
-      check: `jute.maxbuffer on clients and servers, and the ${
-        isWatches ? "number of watches" : "size of that znode or the number of its children"
-      }`,
-      ...focusOf(session, address),
-    }));
+    const size = isWatches
+      ? "number of watches"
+      : op === OpCode.multi
+      ? "number of parts and their data"
+      : "size of that znode or the number of its children";
+    // A limit is the same for all sessions of a host. Below the default, one close may be chance.
+    const host = hostOf(address);
+    const key = largeKey(isReply && !isOver ? session ?? address : host, op);
+    const series = this.#repeat(key, time, isOver ? 1 : 2, (count) => {
+      const [one, where] = series.who === null ? [null, host] : [session, address];
+      return {
+        what: "large packet",
+        text: `${nameOf(one, where)} ${packet}${over}; ` +
+          `the ${receiver} closed the connection${count > 1 ? `, at least ${count} times` : ""}`,
+        guess: `the packet exceeds the ${receiver}'s jute.maxbuffer`,
+        check: `jute.maxbuffer on clients and servers, and the ${size}`,
+        ...focusOf(one, where),
+      };
+    });
+    const who = session ?? address;
+    series.who = series.count === 1 || series.who === who ? who : null;
   }
 
   #looped(
@@ -180,15 +191,16 @@ export class Clients {
     );
   }
 
-  #repeat(key: string, time: number, least: number, draft: Series["draft"]): void {
+  #repeat(key: string, time: number, least: number, draft: Series["draft"]): Series {
     let series = this.#series.get(key);
     if (series === undefined || (series.count < least && time - series.until > LOOP_GAP_NS)) {
-      const fresh = { from: time, until: time, count: 0, least, draft };
+      const fresh = { from: time, until: time, count: 0, who: null, least, draft };
       series = added(this.#series, key, fresh, (one) => one.count / one.least);
     }
     series.count += 1;
     series.from = Math.min(series.from, time);
     series.until = Math.max(series.until, time);
+    return series;
   }
 
   #request(op: number, path: number): string {
@@ -237,7 +249,8 @@ export class Clients {
     return [0, 1].some((earlier) => this.#expirySeconds.has(Math.floor(time / SHORT_NS) - earlier));
   }
 
-  findings(): Draft[] {
+  /** `ownedBy`: the ephemeral znodes that an expired session is known to have had. */
+  findings(ownedBy: (session: SessionId) => readonly string[]): Draft[] {
     const series = [...this.#series.values()].filter(({ count, least }) => count >= least)
       .map(({ from, until, count, draft }): Draft => ({
         ...draft(count, until - from),
@@ -246,7 +259,7 @@ export class Clients {
         until,
       }));
     return [
-      ...this.#expiries(),
+      ...this.#expiries(ownedBy),
       ...series,
       ...this.#busiest("writes"),
       ...this.#busiest("reads"),
@@ -254,7 +267,7 @@ export class Clients {
   }
 
   /** One finding for each cause. */
-  #expiries(): Draft[] {
+  #expiries(ownedBy: (session: SessionId) => readonly string[]): Draft[] {
     // A server closes the connection of an expired session, which hints at an unnamed client.
     const unnamed = grouped(
       [...this.#clients.values()].filter(({ session, last }) =>
@@ -267,9 +280,12 @@ export class Clients {
         unnamed.get(Math.floor(time / SHORT_NS) + later)
           ?.find(({ last }) => last.closed >= time && time - last.heard > SHORT_NS)?.last
       ).find(Boolean);
-    const all = [...this.#expired.values()].map((one) =>
-      expiryOf(one, this.#clients.get(one.session)?.last, closedAfter(one.time))
-    );
+    const all = [...this.#expired.values()].map((one) => {
+      const draft = expiryOf(one, this.#clients.get(one.session)?.last, closedAfter(one.time));
+      const owned = ownedBy(one.session);
+      const znodes = `ephemeral znode${owned.length === 1 ? "" : "s"} ${listed(owned)}`;
+      return owned.length === 0 ? draft : { ...draft, text: `${draft.text}; it had the ${znodes}` };
+    });
     return [...grouped(all, ({ cause }) => cause).values()].map(([first, ...others]) =>
       others.length === 0 ? first : {
         ...first,

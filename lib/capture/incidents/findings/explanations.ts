@@ -166,6 +166,11 @@ const EXPLANATIONS: readonly Row[] = [
     effect: ["error reply: NONODE", "polling loop", "herd"],
     within: [-1 * S, 1 * S],
   },
+  {
+    cause: ["flapping registration"],
+    effect: ["herd"],
+    only: (flap, herd) => flap.path?.startsWith(`${herd.path}/`) === true,
+  },
   { cause: ["deadlock"], effect: ["stuck lock"], touches: [0, 0] },
   { cause: ["polling loop", "watch leak"], effect: ["busy session: reads"], same: "hosts" },
   // The client that hangs up shows that its limit was reached.

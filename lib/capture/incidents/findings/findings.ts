@@ -57,6 +57,7 @@ const ORDER: readonly Finding["what"][] = [
   "session leak",
   "watch leak",
   "large listing",
+  "flapping registration",
   "polling loop",
   "slow member",
   "large packet",
@@ -70,6 +71,7 @@ const ORDER: readonly Finding["what"][] = [
   "disabled word",
   "reconnect loop",
   "rolling restart",
+  "growing znode",
   "herd",
   "busy session",
 ];
@@ -211,16 +213,17 @@ export class Findings {
     add(rivalFindings(terms, members));
     add(this.divergence.findings(members, paths));
     add(this.fates.findings(isExplained, (fate) => this.clients.explains(fate)));
-    add(this.replies.findings());
+    const { owners } = this.applications;
+    add(this.replies.findings((path, hosts) => owners.rivalOf(path, hosts)));
     add(this.voters.findings());
     add(stuckCommits(links, members));
     add(this.silences.findings(links, { members, ports: this.fates.ports }, time, isExplained));
     add(this.slowness.findings(links, members));
-    add(this.clients.findings());
+    add(this.clients.findings((session) => owners.lostBy(session)));
     add(this.trees.findings());
     add(this.locks.findings());
     add(this.herds.findings(paths));
-    add(this.applications.findings(time));
+    add(this.applications.findings(time, this.trees.isStandalone));
     add(this.#restarts.findings(members, this.clients));
     // A cause may also be found after its effect, which has then explained its own effects.
     return found.filter((draft) => !isExplained(draft)).sort((a, b) =>

@@ -86,13 +86,21 @@ const ERRORS: Advices = {
 const ORDINARY: Advices = {
   NONODE: ["the znode, its parent or the client's chroot is missing", "the path and the chroot"],
   NODEEXISTS: [
-    "another session owns this ephemeral znode, perhaps an old one of the same client",
+    "another session owns this ephemeral znode: a rival, or an old session of the same client",
     "its ephemeralOwner, and the session timeout",
   ],
   BADVERSION: ["several writers compete, or this one has an old version", "who else writes there"],
   NOTEMPTY: ["the znode still has children", "who creates them"],
 };
+/** For NODEEXISTS, where the capture shows the owner on another host. */
+const RIVAL: Advice = {
+  guess: "the client is a standby that waits for its turn, or two hosts were given the same name",
+  check: "whether both should want that znode; a standby can watch it in place of trying again",
+};
 const UNKNOWN = ["the server has a fault, or has reached a limit", "the server's log"] as const;
+
+/** Names the owner of an ephemeral znode, if that is known to be on none of these hosts. */
+type RivalOf = (path: string, hosts: ReadonlySet<string>) => string | null;
 
 /** Equal events. `draft` is null while they are too few. */
 interface Row {
@@ -101,7 +109,7 @@ interface Row {
   count: number;
   readonly hosts: Set<string>;
   readonly servers: Set<string>;
-  readonly draft: (row: Row) => Omit<Draft, "from" | "until"> | null;
+  readonly draft: (row: Row, rivalOf?: RivalOf) => Omit<Draft, "from" | "until"> | null;
 }
 
 export class Replies {
@@ -140,7 +148,7 @@ export class Replies {
     const isLogin = op === OpCode.sasl || op === OpCode.auth ||
       error === ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH;
     const [guess, check] = ERRORS[name] ?? ORDINARY[name] ?? UNKNOWN;
-    return this.#add(key, time, ({ count, hosts, servers }) => {
+    return this.#add(key, time, ({ count, hosts, servers }, rivalOf) => {
       const isOrdinary = name in ORDINARY;
       const isStuck = !tally.hasWritten ||
         (name === "BADVERSION" && tally.conflictsMax >= CONFLICTS_MIN) ||
@@ -149,13 +157,15 @@ export class Replies {
       const which = count === 1
         ? request
         : `${count} requests (${isOrdinary ? "each" : "the first was"} ${request})`;
+      const rival = name === "NODEEXISTS" ? rivalOf?.(this.#paths.text(path), hosts) : null;
       return {
-        ...{ guess, check, cause: name, address: hosts.size === 1 ? [...hosts][0] : null },
+        ...rival ? RIVAL : { guess, check },
+        ...{ cause: name, address: hosts.size === 1 ? [...hosts][0] : null },
         what: isLogin ? "login failed" : "error reply",
         severity: isOrdinary ? "notice" : "warning",
         text: `${listed([...servers])} answered ${which} of ${
           listed([...hosts])
-        } with ${name} (${error})`,
+        } with ${name} (${error})${rival ? `; ${rival} owned it` : ""}`,
       };
     });
   }
@@ -251,11 +261,11 @@ export class Replies {
     return added(this.#rows, key, row, (one) => one.draft(one) === null ? 0 : one.count);
   }
 
-  findings(): Draft[] {
+  findings(rivalOf: RivalOf): Draft[] {
     const alone = this.#rows.get(ALONE)?.servers;
     const isMixed = [...this.#members].some((server) => !alone?.has(server));
     return [...this.#rows].flatMap(([key, row]) => {
-      const draft = key === ALONE && !isMixed ? null : row.draft(row);
+      const draft = key === ALONE && !isMixed ? null : row.draft(row, rivalOf);
       return draft === null ? [] : [{ ...draft, from: row.from, until: row.until }];
     });
   }

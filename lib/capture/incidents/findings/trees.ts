@@ -20,8 +20,15 @@ interface Use {
 
 export class Trees {
   readonly #uses = new Map<string, Use>();
+  /** The highest epoch in a reply; -1 before the first. */
+  #epoch = -1;
+
+  get isStandalone(): boolean {
+    return this.#epoch === 0;
+  }
 
   left({ conn, session, tally }: ClientConnection): void {
+    if (tally.zxidTime > -Infinity) this.#epoch = Math.max(this.#epoch, tally.zxidHigh);
     if (session === null || tally.asked !== 0n || tally.zxidTime === -Infinity) return;
     const [host, maker] = [hostOf(conn.client), session >> COUNTER_BITS];
     const [from, until] = [conn.flow.firstTime, tally.zxidTime];
