@@ -25,6 +25,13 @@ export const GUARD_MUTANTS = rows<string>(
     "login ?? this.#target.digest",
     "cli/top",
   ],
+  [
+    "a capture shows a login without a colon as the user's name",
+    "capture/protocols/client_messages.ts",
+    "/^([^:]{1,100}):/",
+    "/^([^:]{1,100})/",
+    "capture/secrets",
+  ],
   // swapping.md, "Rehearse"
   [
     "a rehearsal passes with an unknown key for security",
