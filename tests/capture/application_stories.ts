@@ -372,6 +372,19 @@ export const ORDINARY = {
       return comeAndGo(stage, take, (path, i) => owner(i).delete(path));
     },
   },
+  "a semaphore whose contenders each keep one name, and watch the others": {
+    run: (stage) =>
+      Promise.all(numbered(3, (i) => {
+        const list = () => zk.children("/services", true).catch(ignore);
+        const zk = stage.open(`10.0.3.${i + 1}`, list);
+        list();
+        return stage.every(1000 + 70 * i, async () => {
+          await zk.create(`/services/${i}`, "", EPHEMERAL);
+          await stage.sleep(400);
+          await zk.delete(`/services/${i}`);
+        });
+      })),
+  },
   "an ephemeral marker that comes and goes, and wakes nobody": {
     run: ({ every, culprit }) =>
       every(500, async () => culprit.delete(await culprit.create("/busy", "", EPHEMERAL))),

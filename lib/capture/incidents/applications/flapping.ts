@@ -11,7 +11,8 @@ import { OF_RECIPES, parentPath } from "./patterns.ts";
 const FLAPS = { count: 6, ns: 5e9 };
 /** Events for each create. A single watcher gets two: one for the create, and one for the delete. */
 const EVENTS_MIN = 3;
-const HOSTS_MAX = 64;
+/** Events for further hosts are not counted. */
+const HOSTS_MAX = 256;
 /** Seconds or milliseconds since 1970. Dubbo has them in the name of a registration. */
 const TIMESTAMP = /(?<!\d)[12]\d{9}(\d{3})?(?!\d)/g;
 const SEQUENTIAL = /(?<!\d)0\d{9}$/;
@@ -25,17 +26,12 @@ interface Flap {
   count: number;
 }
 
-/** The events about the children of one znode, since one of them first came back. */
-interface Audience {
-  events: number;
-  readonly hosts: Set<string>;
-}
-
 export class Flapping {
   readonly #actors: Actors;
   /** By the path, with a star in place of a timestamp. */
   readonly #flaps = new Map<string, Flap>();
-  readonly #audiences = new Map<string, Audience>();
+  /** For each parent, the events that each host got since a child first came back. */
+  readonly #audiences = new Map<string, Map<string, number>>();
 
   constructor(actors: Actors) {
     this.#actors = actors;
@@ -58,12 +54,7 @@ export class Flapping {
       flap.count += 1;
       const parent = parentPath(path);
       if (this.#audiences.has(parent)) return;
-      added(
-        this.#audiences,
-        parent,
-        { events: 0, hosts: new Set<string>() },
-        ({ events }) => events,
-      );
+      added(this.#audiences, parent, new Map(), ({ size }) => size);
     } else if (flap === undefined || flap.count < FLAPS.count) {
       const fresh = { actor, path, from: time, until: time, count: 1 };
       added(this.#flaps, name, fresh, ({ count }) => count);
@@ -78,25 +69,34 @@ export class Flapping {
   woke({ conn }: ClientConnection, parent: string): void {
     const audience = this.#audiences.get(parent);
     if (audience === undefined) return;
-    audience.events += 1;
-    if (audience.hosts.size < HOSTS_MAX) audience.hosts.add(hostOf(conn.client));
+    const host = hostOf(conn.client);
+    const events = audience.get(host) ?? 0;
+    if (events > 0 || audience.size < HOSTS_MAX) audience.set(host, events + 1);
   }
 
   findings(): Draft[] {
+    // The contenders of a semaphore come and go too, and wake only each other.
+    const contenders = new Set(
+      [...this.#flaps.values()].filter(({ count }) => count > 1)
+        .map(({ actor, path }) => `${this.#actors.hostOf(actor)} ${parentPath(path)}`),
+    );
     return [...this.#flaps].flatMap(([path, flap]): Draft[] => {
       const { actor, from, until, count } = flap;
-      const parent = parentPath(flap.path);
-      const audience = this.#audiences.get(parent);
       if (count < FLAPS.count || until - from < FLAPS.ns) return [];
-      if (audience === undefined || audience.events < EVENTS_MIN * count) return [];
+      const parent = parentPath(flap.path);
+      const woken = [...this.#audiences.get(parent) ?? []]
+        .filter(([host]) => !contenders.has(`${host} ${parent}`));
+      const events = woken.reduce((sum, [, events]) => sum + events, 0);
+      if (events < EVENTS_MIN * count) return [];
+      const watchers = listed(woken.map(([host]) => host).sort());
       const address = this.#actors.hostOf(actor);
       return [{
         ...{ what: "flapping registration", severity: "warning", from, until, address, path },
         hosts: address === null ? [] : [address],
         text:
           `${this.#actors.shortName(actor)} registered ${count} times in ${span(until - from)} ` +
-          `below ${parent}, whose watchers (${listed([...audience.hosts].sort())}) got ` +
-          `${audience.events} events; the ephemeral znode that comes and goes is ${path}`,
+          `below ${parent}, whose watchers (${watchers}) got ` +
+          `${events} events; the ephemeral znode that comes and goes is ${path}`,
         guess: "its health check wavers, or the application restarts or reconnects in a loop",
         check: "that application's log, and whether the watchers can wait before they list again",
       }];
