@@ -23,9 +23,9 @@ const WAIT: Millis = 1;
 /** Events are in quick order while fewer waits than this have passed between them. */
 const WAITS_MAX = 4;
 /** After reading this much, the other events get their turn, or heartbeats would be late. */
-const TURN_BYTES = 256 * 1024;
+const TURN_BYTES = 768 * 1024;
 /** The most that one socket gives at a time. */
-const READ_BYTES = 64 * 1024;
+const READ_BYTES = 128 * 1024;
 /**
  * Short chunks share blocks, because an array with memory of its own is expensive. A chunk that is
  * kept also keeps its block, so blocks are small.
