@@ -4,6 +4,7 @@
 import process from "node:process";
 import { loadPoller } from "../../lib/host/epoll/load.ts";
 import { EpollSockets } from "../../lib/host/epoll/sockets.ts";
+import { soon } from "../../lib/host/loop_work.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
 
 const poller = loadPoller(process.argv[2]);
@@ -17,7 +18,8 @@ else {
     network.dial(at, 10_000, (link) => {
       link.write(Uint8Array.of(7));
       link.end();
-      setTimeout(() => listener.close(), 200); // by then a thread waits for it
+      // By then a thread waits. The task makes the poller look once more, after the last close.
+      setTimeout(() => (soon(() => {}), listener.close()), 200);
     });
   });
 }

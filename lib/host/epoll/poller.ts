@@ -59,7 +59,8 @@ export class Poller {
     this.#epoll = epoll;
     this.#bell = bell;
     libc.change(epoll, Change.add, bell, Events.IN);
-    this.#watched[bell] = () => libc.silence(bell);
+    // Without a socket, the bell must go on ringing until the thread has heard it.
+    this.#watched[bell] = () => this.#sockets > 0 && libc.silence(bell);
     loopWork.beforeTask = this.#schedule;
   }
 
