@@ -15,15 +15,29 @@ const skip = ipv6Problem() ||
   (!(works("unshare", "-n", "ip", "link") && works("gcc", "--version")) &&
     "it needs root, ip and gcc");
 
-/** A kernel that was started with ipv6.disable=1 answers like this. */
+/**
+ * A kernel that was started with ipv6.disable=1 answers like this. It is a filter in the kernel,
+ * because the epoll transport would not call a preloaded `socket`.
+ */
 const NO_IPV6 = `#include <errno.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
-#include <unistd.h>
-int socket(int family, int type, int protocol) {
-  if (family != AF_INET6) return syscall(SYS_socket, family, type, protocol);
-  errno = EAFNOSUPPORT;
-  return -1;
+__attribute__((constructor)) static void refuse_ipv6(void) {
+  struct sock_filter rules[] = {
+    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_socket, 0, 3),
+    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[0])),
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_INET6, 0, 1),
+    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EAFNOSUPPORT),
+    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+  };
+  struct sock_fprog filter = {sizeof rules / sizeof *rules, rules};
+  if (prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) != 0) abort();
 }`;
 
 /** The server has a network of its own, so these ports are free. */
