@@ -222,30 +222,26 @@ function isClaimed(port: number): boolean {
   return true;
 }
 
+/** Without a host, on all addresses. */
+const canListen = (port: number, host?: string): Promise<boolean> =>
+  new Promise((resolve) => {
+    const server = createServer().on("error", () => resolve(false));
+    server.listen({ port, host }, () => server.close(() => resolve(true)));
+  });
+
 /**
- * Different ports on which nobody listens at `host`. They are below the range that the system uses
- * for outgoing connections, which could otherwise take a port before its server is up.
+ * Different ports that are free at `host`, and on all addresses, because Java binds some ports
+ * there. They are below the range that the system uses for outgoing connections, which could
+ * otherwise take a port before its server is up.
  */
 export async function freePorts(count: number, host = "127.0.0.1"): Promise<number[]> {
-  const held: ReturnType<typeof createServer>[] = [];
   const ports: number[] = [];
   mkdirSync(CLAIMS, { recursive: true });
   for (let tries = 0; ports.length < count; tries++) {
     if (tries > 200 * count) throw new Error(`no ${count} free ports at ${host}`);
     const port = FIRST_PORT + Math.floor(Math.random() * (FREE_PORTS.first - FIRST_PORT));
-    if (!isClaimed(port)) continue;
-    const server = createServer();
-    const isFree = await new Promise<boolean>((resolve) => {
-      server.on("error", () => resolve(false));
-      server.listen(port, host, () => resolve(true));
-    });
-    if (!isFree) continue;
-    held.push(server);
-    ports.push(port);
+    if (isClaimed(port) && await canListen(port, host) && await canListen(port)) ports.push(port);
   }
-  await Promise.all(
-    held.map((server) => new Promise<void>((resolve) => server.close(() => resolve()))),
-  );
   return ports;
 }
 
