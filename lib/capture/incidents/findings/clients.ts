@@ -9,7 +9,7 @@ import type { ClientConnection } from "../../protocols/handler.ts";
 import { MAX_BUFFER, type Tally } from "../../protocols/tally.ts";
 import type { CaptureState } from "../../state.ts";
 import type { Fate } from "../fates/fate.ts";
-import { added, counted, type Draft, grouped, listed, span } from "./finding.ts";
+import { added, counted, type Draft, grouped, listed, type Sign, span } from "./finding.ts";
 
 /** A busy session sends this many requests, at this rate, and this many times those of all others. */
 const BUSY = { count: 1000, perSecond: 100, factor: 2 };
@@ -227,19 +227,22 @@ export class Clients {
       : [`in the capture, ${counted(back, "session")} reconnected, ${expired || "none"} expired`];
   }
 
-  /** Whether the end of this connection is ordinary, or part of a finding about its client. */
-  explains({ name, session, client, time, opened, tally, heard }: Fate): boolean {
-    if (name !== "closed by the server" && name !== "closed by the client") return false;
+  /** Many programs end without closing their session. If that matters, it expires. */
+  hasLeft({ name, session, opened, heard }: Fate): boolean {
+    const next = (session === null ? undefined : this.#clients.get(session))?.last;
+    const hasNext = next?.isNew === false && !(next.from <= opened) && next.from > heard - SHORT_NS;
+    return name === "closed by the client" && !hasNext;
+  }
+
+  /** What had happened to the client of a closed connection. */
+  before({ name, session, client, time, tally }: Fate): Sign["after"] {
+    if (name !== "closed by the server" && name !== "closed by the client") return null;
     const op = tally?.large?.op ?? 0;
     const isLarge = [session ?? client, hostOf(client)].some((who) => {
       const series = this.#series.get(largeKey(who, op));
       return series !== undefined && series.count >= series.least;
     });
-    const next = (session === null ? undefined : this.#clients.get(session))?.last;
-    const hasNext = next?.isNew === false && !(next.from <= opened) && next.from > heard - SHORT_NS;
-    // Many programs end without closing their session. If that matters, it expires.
-    const isGone = name === "closed by the client" && !hasNext;
-    return isLarge || isGone || this.#hasExpired(session, time);
+    return isLarge ? "large packet" : this.#hasExpired(session, time) ? "expired session" : null;
   }
 
   /** A server closes the connection of an expired session. That session may be unknown. */

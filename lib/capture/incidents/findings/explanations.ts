@@ -99,6 +99,11 @@ const EXPLANATIONS: readonly Row[] = [
     within: [-1 * S, Infinity],
     same: "subjects",
   },
+  {
+    cause: ["large packet", "expired session"],
+    effect: ["fate"],
+    only: ({ what }, { after }) => after === what,
+  },
   // The followers dial the winner before it listens.
   {
     cause: ["leader change"],

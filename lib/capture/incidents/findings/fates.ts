@@ -6,6 +6,7 @@ import { hostOf, type Members } from "../../members.ts";
 import type { Protocol } from "../../message.ts";
 import { type Fate, type FateName, fateOf } from "../fates/fate.ts";
 import { portOf, Ports } from "../fates/ports.ts";
+import type { Clients } from "./clients.ts";
 import { closeFindings } from "./closes.ts";
 import { deliveryFindings, Losses } from "./delivery.ts";
 import { added, type Draft, type IsExplained, RECOVERY_NS, type Sign } from "./finding.ts";
@@ -80,10 +81,11 @@ export class Fates {
     );
   }
 
-  /** `isTold`: the fate is ordinary for its client, or part of a finding about that. */
-  findings(isExplained: IsExplained, isTold: (fate: Fate) => boolean): Draft[] {
+  findings(isExplained: IsExplained, clients: Pick<Clients, "hasLeft" | "before">): Draft[] {
     const left = this.#all()
-      .filter((fate) => !isTold(fate) && !isExplained(this.#signOf(fate)))
+      .filter((fate) =>
+        !clients.hasLeft(fate) && !isExplained(this.#signOf(fate, clients.before(fate)))
+      )
       .sort((a, b) => a.time - b.time);
     const facts = { ports: this.ports, members: this.#members };
     return [
@@ -100,7 +102,10 @@ export class Fates {
     return [...this.#kept.values()].flatMap((hosts) => [...hosts.values()].flat());
   }
 
-  #signOf({ name, detail, time, server, client, isOfServer, opening }: Fate): Sign {
+  #signOf(
+    { name, detail, time, server, client, isOfServer, opening }: Fate,
+    after: Sign["after"],
+  ): Sign {
     const port = this.ports.purposeOf(server);
     const isStranger = name.startsWith("closed") && opening !== null && opening.speech !== port;
     const how = name === "refused" && detail === "" ? ": by a reset" : "";
@@ -108,6 +113,7 @@ export class Fates {
     return {
       ...{ what: "fate", cause: isStranger ? "stranger" : name + how, from: time, until: time },
       port,
+      after,
       // Finding a name takes time, and few rows ask for it.
       get subjects(): string[] {
         return [members.nameAt(isOfServer ? server : client)];

@@ -23,6 +23,8 @@ export interface Sign {
   readonly serving?: number;
   /** Of a fate: what its port is for. */
   readonly port?: Protocol | null;
+  /** Of a fate: what had happened to its own session or host before the close. */
+  readonly after?: "large packet" | "expired session" | null;
 }
 
 /** Asks the table of explanations. A rule that joins many signs leaves out the explained ones. */

@@ -212,14 +212,14 @@ export class Findings {
     add(learnerFindings(links, members, hasEnded, isExplained));
     add(rivalFindings(terms, members));
     add(this.divergence.findings(members, paths));
-    add(this.fates.findings(isExplained, (fate) => this.clients.explains(fate)));
     const { owners } = this.applications;
+    add(this.clients.findings((session) => owners.lostBy(session)));
+    add(this.fates.findings(isExplained, this.clients));
     add(this.replies.findings((path, hosts) => owners.rivalOf(path, hosts)));
     add(this.voters.findings());
     add(stuckCommits(links, members));
     add(this.silences.findings(links, { members, ports: this.fates.ports }, time, isExplained));
     add(this.slowness.findings(links, members));
-    add(this.clients.findings((session) => owners.lostBy(session)));
     add(this.trees.findings());
     add(this.locks.findings());
     add(this.herds.findings(paths));
