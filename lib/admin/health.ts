@@ -10,6 +10,7 @@ import {
   LAG_MS,
   lagOf,
   leaderOf,
+  linksOfLeader,
   nameOf,
   namesOf,
   type SeenMember,
@@ -281,13 +282,11 @@ function* outdated({ members, rule }: Sight): Iterable<Finding> {
 }
 
 function* absent({ members }: Sight): Iterable<Finding> {
-  const leader = leaderOf(members);
   const outside = members.filter(({ facts }) =>
     facts.state === "serving" ? facts.role === "read-only" : facts.state === "looking"
   );
-  const links = leader && (gaugeOf(leader.facts, "learners") ?? gaugeOf(leader.facts, "followers"));
-  const areLinked =
-    (links ?? 0) >= withRole(members, "follower", "observer").length + outside.length;
+  const areLinked = (linksOfLeader(members) ?? 0) >=
+    withRole(members, "follower", "observer").length + outside.length;
   for (const member of members.filter((member) => !isUnasked(member))) {
     if (member.facts.state !== "serving" && isSilent(member.facts)) {
       yield { code: "member-down", members: [member], ...silenceText(member, member.facts) };

@@ -1,7 +1,7 @@
 // What one look at a whole ensemble has found. remote/monitor.ts fills it, and health.ts judges it.
 
 import { counterOf, epochOf, type Sid, type Zxid } from "../base/ids.ts";
-import type { MemberFacts, Serving } from "./facts.ts";
+import { gaugeOf, type MemberFacts, type Serving } from "./facts.ts";
 import type { Flaw, Outlook } from "./outlook.ts";
 import type { Silence } from "./silence.ts";
 
@@ -60,6 +60,12 @@ export const active = (members: readonly SeenMember[]): ServingMember[] =>
 export function leaderOf<M extends SeenMember>(members: readonly M[]): (M & ServingMember) | null {
   const leaders = withRole(members, "leader", "standalone");
   return leaders.length === 1 ? leaders[0] : null;
+}
+
+/** The links that the leader has to followers and observers. Null if its `mntr` is unknown. */
+export function linksOfLeader(members: readonly SeenMember[]): number | null {
+  const leader = leaderOf(members);
+  return leader && (gaugeOf(leader.facts, "learners") ?? gaugeOf(leader.facts, "followers"));
 }
 
 /** How many txns of the leader's epoch a member lacks. */

@@ -1,8 +1,9 @@
 // Asks all members who does what. A zkpeer gives its account on the page `usage`, to a caller with
 // all permissions on `/`. Any other member is asked for `cons` and `wchs`.
 
+import { gaugeOf } from "../admin/facts.ts";
 import { adminPortIn } from "../admin/outlook.ts";
-import type { SeenMember } from "../admin/sight.ts";
+import { linksOfLeader, type SeenMember, withRole } from "../admin/sight.ts";
 import type { Status } from "../admin/status.ts";
 import { readUsagePage } from "../admin/usage_page.ts";
 import { addressText, parseAddress } from "../base/address.ts";
@@ -77,6 +78,7 @@ export class UsageReader {
     return {
       ...sumOfReports(told.flatMap(({ report }) => report ?? [])),
       members: told.map(({ report: _, connections: __, ...member }) => member),
+      unlistedObservers: alone === undefined ? unlistedAmong(serving, all.length) : 0,
       connections: told.flatMap(({ connections }) => connections)
         .sort((a, b) => b.requestsPerSecond - a.requestsPerSecond || b.sessions - a.sessions),
     };
@@ -176,6 +178,15 @@ export class UsageReader {
 
 const isStandalone = ({ facts }: SeenMember): boolean =>
   facts.state === "serving" && facts.role === "standalone";
+
+/** Each member but the leader has one link: to the leader, or to a follower as its observer master. */
+function unlistedAmong(serving: readonly SeenMember[], found: number): number | null {
+  const direct = linksOfLeader(serving);
+  if (direct === null) return null;
+  const links = withRole(serving, "follower")
+    .reduce((sum, { facts }) => sum + (gaugeOf(facts, "synced_observers") ?? 0), direct);
+  return Math.max(0, links - (found - 1));
+}
 
 const NOTHING = {
   source: null,

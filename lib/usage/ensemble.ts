@@ -33,6 +33,8 @@ export interface HostConnections {
 
 export interface EnsembleUsage extends UsageReport {
   readonly members: readonly UsageMember[];
+  /** So many more observers follow than were found, and their clients are missing. Null: unknown. */
+  readonly unlistedObservers: number | null;
   /** The busiest first. */
   readonly connections: readonly HostConnections[];
 }
@@ -55,7 +57,7 @@ export function summaryOf(usage: EnsembleUsage): string[] {
 }
 
 /** Sentences about what the tables lack. */
-export function gapsOf({ members }: EnsembleUsage): string[] {
+export function gapsOf({ members, unlistedObservers }: EnsembleUsage): string[] {
   const java = members.filter(({ isJava }) => isJava).map(({ member }) => member);
   const who = java.length === 1 ? `member ${java[0]} runs` : `members ${java.join(", ")} run`;
   const ofJava = `${who} Java, which tells no paths, sizes or costs: see the table connections. ` +
@@ -63,7 +65,18 @@ export function gapsOf({ members }: EnsembleUsage): string[] {
   return [
     ...members.flatMap(({ member, trouble }) => trouble ? `member ${member}: ${trouble}` : []),
     ...java.length > 0 ? [ofJava] : [],
+    ...unlistedWords(unlistedObservers),
   ].map(readable);
+}
+
+function unlistedWords(count: number | null): string[] {
+  if (count === 0) return [];
+  const what = count === null
+    ? "no leader has answered mntr, so there may be observers"
+    : `the ensemble has ${countText(count, "observer")}`;
+  return [
+    `${what} that the configuration does not list; name those with clients among the servers`,
+  ];
 }
 
 export function tablesOf(usage: EnsembleUsage): Table[] {

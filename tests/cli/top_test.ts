@@ -90,6 +90,27 @@ describe("top of three members on one host", () => {
     }));
   });
 
+  it("says that an observer is missing, and counts it when it is named", async () => {
+    const observer = await ensemble.addUnlistedObserver();
+    await using zk = connect(observer);
+    await zk.get("/private");
+    // The word mntr is not allowed here, so only the leader's own page tells its links.
+    const ask = (servers: string, admin: number, ...args: string[]) =>
+      runHere(["top", servers, "--admin-port", `${admin}`, "--auth", "ann:pw", ...args]);
+    const admins = ensemble.adminPorts.slice(0, 3);
+    const unnamed = await Promise.all(admins.map((port) => ask(ensemble.addresses[0], port)));
+    const lines = unnamed.map(({ out }) => /\n(.*) that the configuration/.exec(out)?.[1]);
+    const unknown = "no leader has answered mntr, so there may be observers";
+    assert.deepEqual(lines.toSorted(), [unknown, unknown, "the ensemble has 1 observer"]);
+    assert.deepEqual(unnamed.map(({ code }) => code), [0, 0, 0]);
+    const leader = admins[lines.findIndex((line) => line !== unknown)];
+    const named = await ask(`${ensemble.addresses[0]},${observer}`, leader, "--json");
+    const { members, unlistedObservers } = JSON.parse(named.out);
+    assert.deepEqual([named.code, members.length, unlistedObservers], [0, 4, 0]);
+    await zk.close();
+    await ensemble.stop(4);
+  });
+
   it("names a member that is down, and ends with 1", async () => {
     await ensemble.stop(2);
     // The others may have to elect a leader first.

@@ -20,7 +20,7 @@ function usageAfter(mix) {
   server.pass(120_000);
   play(server, mix);
   const report = server.server.inspection.usage(mix.seconds * 1000);
-  return { ...report, members: [MEMBER], connections: [] };
+  return { ...report, members: [MEMBER], unlistedObservers: 0, connections: [] };
 }
 
 /** Rows that the report lacks must be within its slack. */

@@ -48,7 +48,7 @@ export async function findableEnsemble(settings: readonly string[]) {
     `server.${i + 1}=127.0.0.1:${ports[i + 3]}:${ports[i + 6]};127.0.0.1:${ports[i]}`
   );
   const adminPorts = [];
-  const peers = lines.map((_, i) => {
+  const start = (i: number, more: string[] = []) => {
     const overrides = [
       `dataDir=${mkdtempSync(join(dir, "s"))}`,
       "initLimit=20",
@@ -56,6 +56,7 @@ export async function findableEnsemble(settings: readonly string[]) {
       "admin.enableServer=false",
       ...lines,
       ...settings,
+      ...more,
     ];
     const { config } = loadConfig({
       path: null,
@@ -70,12 +71,21 @@ export async function findableEnsemble(settings: readonly string[]) {
     });
     peer.start();
     return peer;
-  });
+  };
+  const peers = lines.map((_, i) => start(i));
   const running = new Set(peers);
   const stop = (peer) => running.delete(peer) && new Promise((done) => peer.stop(done));
   return {
     adminPorts,
     addresses: ports.slice(0, 3).map((port) => `127.0.0.1:${port}`),
+    /** Starts an observer that the others' configuration lacks, and returns its client port. */
+    async addUnlistedObserver() {
+      const [client, quorum, election] = await freePorts(3);
+      const line = `server.4=127.0.0.1:${quorum}:${election}:observer;127.0.0.1:${client}`;
+      peers.push(start(3, [line, "peerType=observer"]));
+      running.add(peers[3]);
+      return `127.0.0.1:${client}`;
+    },
     stop: (sid: number) => stop(peers[sid - 1]),
     close: () => Promise.all(peers.map(stop)).then(() => rmSync(dir, { recursive: true })),
   };
