@@ -33,3 +33,29 @@ export class Rarely {
     return (told?.count ?? 0) + 1;
   }
 }
+
+/** Allows one line for each key in an interval, and only so many lines for all keys together. */
+export class FewLines {
+  readonly #interval: Millis;
+  readonly #linesMax: number;
+  readonly #told: Rarely;
+  #linesLeft = 0;
+  #intervalEnd: Millis = -Infinity;
+
+  constructor(interval: Millis, linesMax: number) {
+    this.#interval = interval;
+    this.#linesMax = linesMax;
+    this.#told = new Rarely(interval);
+  }
+
+  /** Whether a line about `key` may be written now. If so, it counts as written. */
+  allows(key: string, now: Millis): boolean {
+    if (now >= this.#intervalEnd) {
+      this.#intervalEnd = now + this.#interval;
+      this.#linesLeft = this.#linesMax;
+    }
+    if (this.#linesLeft === 0 || this.#told.happened(key, now) === 0) return false;
+    this.#linesLeft -= 1;
+    return true;
+  }
+}

@@ -3,7 +3,7 @@
 // before the txn is applied, while it still has the ephemeral znodes.
 
 import { hex, numberOf, type SessionId } from "../base/ids.ts";
-import { Rarely } from "../base/rarely.ts";
+import { FewLines } from "../base/rarely.ts";
 import type { Millis, Trace } from "../ports.ts";
 import { parentOf } from "../tree/paths.ts";
 import type { Tree } from "../tree/tree.ts";
@@ -49,9 +49,7 @@ export class SessionTroubles {
   /** The clients of sessions that have lost their connection to this server. */
   readonly #left = new Map<SessionId, string>();
   readonly #locks = new Map<string, Lock>();
-  readonly #told = new Rarely(INTERVAL);
-  #linesLeft = 0;
-  #intervalEnd: Millis = -Infinity;
+  readonly #lines = new FewLines(INTERVAL, LINES_MAX);
   #untold = 0;
 
   constructor(state: SessionTroublesDeps) {
@@ -68,13 +66,13 @@ export class SessionTroubles {
 
   /** A session is about to end. Only a server that has had its client knows the host. */
   ending(session: SessionId, hasExpired: boolean): void {
-    const { tree, note } = this.#state;
+    const { tree, mono, note } = this.#state;
     const client = hasExpired ? this.#clientOf(session) : undefined;
     this.#left.delete(session);
     if (client === undefined) return;
     const nodes = tree.ephemeralNodesOf(session);
     // A session without ephemerals must not take the line of one that has some.
-    if (!this.#mayTell(`${nodes.length > 0} ${client}`)) return void (this.#untold += 1);
+    if (!this.#lines.allows(`${nodes.length > 0} ${client}`, mono)) return void (this.#untold += 1);
     const paths = tree.pathsOf(nodes.subarray(0, PATHS_SHOWN)).map(shortPath).join(" ");
     note("warn", "server", "a session has expired", {
       client,
@@ -109,7 +107,7 @@ export class SessionTroubles {
     const node = gaveUp < GIVEN_UP_MIN ? undefined : tree.get(first);
     if (node === undefined) return;
     const age = wall - numberOf(tree.persisted(node).ctime);
-    if (age < AGE_MIN || !this.#mayTell(shortPath(lock))) return;
+    if (age < AGE_MIN || !this.#lines.allows(shortPath(lock), mono)) return;
     const client = this.#clientOf(tree.ownerOf(node));
     note("warn", "server", "waiters give up on a lock while its holder stays", {
       holder,
@@ -122,16 +120,5 @@ export class SessionTroubles {
   #clientOf(session: SessionId): string | undefined {
     const conn = this.#state.bySession.get(session);
     return conn === undefined ? this.#left.get(session) : this.#state.accounting.nameOf(conn);
-  }
-
-  #mayTell(key: string): boolean {
-    const { mono } = this.#state;
-    if (mono >= this.#intervalEnd) {
-      this.#intervalEnd = mono + INTERVAL;
-      this.#linesLeft = LINES_MAX;
-    }
-    if (this.#linesLeft === 0 || this.#told.happened(key, mono) === 0) return false;
-    this.#linesLeft -= 1;
-    return true;
   }
 }

@@ -6,11 +6,10 @@
 // request of another connection, which may have waited for all of them.
 
 import { hex } from "../base/ids.ts";
-import { Rarely } from "../base/rarely.ts";
+import { FewLines } from "../base/rarely.ts";
 import type { Millis, Trace } from "../ports.ts";
-import { OpCode, opName } from "../txn/opcodes.ts";
+import { isWrite, OpCode, opName } from "../txn/opcodes.ts";
 import type { Use } from "../usage/account.ts";
-import { isWrite } from "../usage/counts.ts";
 import type { Connection } from "./connection.ts";
 import type { ServerOptions } from "./options.ts";
 import type { Backend } from "./request.ts";
@@ -55,9 +54,7 @@ export interface SlowRequestsDeps {
 export class SlowRequests {
   readonly #state: SlowRequestsDeps;
   readonly #thresholdMs: Millis;
-  readonly #told = new Rarely(INTERVAL);
-  #linesLeft = 0;
-  #intervalEnd: Millis = -Infinity;
+  readonly #lines = new FewLines(INTERVAL, LINES_MAX);
   /** Slow requests since the last line. */
   #untold = 0;
   #stretch: Stretch | null = null;
@@ -145,15 +142,10 @@ export class SlowRequests {
 
   #tell(conn: Connection, use: Use, ms: Millis, place: Place): void {
     const { mono, note } = this.#state;
-    if (mono >= this.#intervalEnd) {
-      this.#intervalEnd = mono + INTERVAL;
-      this.#linesLeft = LINES_MAX;
-    }
-    if (this.#linesLeft === 0 || this.#told.happened(`${place} ${use.client}`, mono) === 0) {
+    if (!this.#lines.allows(`${place} ${use.client}`, mono)) {
       this.#untold += 1;
       return;
     }
-    this.#linesLeft -= 1;
     const behind = place === "others" ? this.#stretch?.longest : undefined;
     note("warn", "server", `slow request: it waited ${WAITED[place]}`, {
       ms: Math.round(ms),

@@ -100,6 +100,27 @@ export type PacketType = (typeof PacketType)[keyof typeof PacketType];
 /** Special xids (client.md 3.2). */
 export const Xid = { watchEvent: -1, ping: -2, auth: -4, setWatches: -8 } as const;
 
+/** A bit for each of these ops, which is faster than a set. */
+const WRITES = [
+  OpCode.create,
+  OpCode.create2,
+  OpCode.createContainer,
+  OpCode.createTTL,
+  OpCode.delete,
+  OpCode.deleteContainer,
+  OpCode.setData,
+  OpCode.setACL,
+  OpCode.check,
+  OpCode.multi,
+  OpCode.reconfig,
+].reduce((bits: number, op) => bits | 1 << op, 0);
+
+/** Whether the operation becomes a txn, or a part of one. */
+export const isWrite = (op: number): boolean =>
+  op >>> 5 === 0
+    ? (WRITES >>> op & 1) === 1
+    : op === OpCode.createSession || op === OpCode.closeSession || op === OpCode.error;
+
 const reversed = (table: Readonly<Record<string, number>>): ReadonlyMap<number, string> =>
   new Map(Object.entries(table).map(([name, code]) => [code, name]));
 

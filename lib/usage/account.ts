@@ -7,8 +7,8 @@
 //   usageLines(account.report(now), 5);      // tables.ts; the report itself is the JSON form
 
 import type { Millis } from "../ports.ts";
-import { errorName, OpCode, opName } from "../txn/opcodes.ts";
-import { addCounts, costOf, type Counts, isWrite, noCounts } from "./counts.ts";
+import { errorName, isWrite, OpCode, opName } from "../txn/opcodes.ts";
+import { addCounts, costOf, type Counts, noCounts } from "./counts.ts";
 import { Ledger } from "./ledger.ts";
 import {
   actionName,

@@ -2,7 +2,7 @@
 // operation and the sizes alone, so a server and a capture of its traffic rank clients alike. Times
 // would not do: the requests that take longest are often those of the victims.
 
-import { OpCode } from "../txn/opcodes.ts";
+import { isWrite, OpCode } from "../txn/opcodes.ts";
 
 export interface Counts {
   /** In small reads: see {@link costOf}. */
@@ -76,22 +76,3 @@ export function costOf(op: number, bytes: number): number {
 export const isListing = (op: number): boolean =>
   op === OpCode.getChildren || op === OpCode.getChildren2 || op === OpCode.getEphemerals ||
   op === OpCode.setWatches || op === OpCode.setWatches2;
-
-/** Whether the operation becomes a txn, or a part of one. */
-export function isWrite(op: number): boolean {
-  return op < 0 || (op < 32 && (WRITES >>> op & 1) === 1);
-}
-
-const WRITES = [
-  OpCode.create,
-  OpCode.create2,
-  OpCode.createContainer,
-  OpCode.createTTL,
-  OpCode.delete,
-  OpCode.deleteContainer,
-  OpCode.setData,
-  OpCode.setACL,
-  OpCode.check,
-  OpCode.multi,
-  OpCode.reconfig,
-].reduce((bits: number, op) => bits | 1 << op, 0);

@@ -4,7 +4,7 @@
 
 import type { SessionId } from "../../base/ids.ts";
 import { decodeText } from "../../codec/input.ts";
-import { ErrorCode, errorName, OpCode, opName, Xid } from "../../txn/opcodes.ts";
+import { ErrorCode, errorName, isWrite, OpCode, opName, Xid } from "../../txn/opcodes.ts";
 import { parentOf } from "../../tree/paths.ts";
 import { type Message, PART_FAILED, type Protocol } from "../message.ts";
 import { i32, i64 } from "../packets/bytes.ts";
@@ -22,7 +22,6 @@ import {
   isConnectResponse,
   isCutConnect,
   isFatal,
-  isWrite,
   loginOf,
   mayBeConnectRequest,
   PATHLESS,

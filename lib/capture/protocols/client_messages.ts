@@ -32,27 +32,6 @@ export const PATHLESS: ReadonlySet<number> = new Set([
   OpCode.reconfig,
 ]);
 
-/** Ops that become transactions. */
-const WRITES: ReadonlySet<number> = new Set([
-  OpCode.create,
-  OpCode.create2,
-  OpCode.createContainer,
-  OpCode.createTTL,
-  OpCode.delete,
-  OpCode.deleteContainer,
-  OpCode.setData,
-  OpCode.setACL,
-  OpCode.multi,
-  OpCode.reconfig,
-  OpCode.check,
-  OpCode.closeSession,
-]);
-
-/** A bit for each of them from 0 to 31, which is faster than the set. */
-const WRITE_BITS = [...WRITES].reduce((bits, op) => op >>> 5 === 0 ? bits | 1 << op : bits, 0);
-export const isWrite = (op: number): boolean =>
-  op >>> 5 === 0 ? (WRITE_BITS >> op & 1) === 1 : WRITES.has(op);
-
 /** Whether a server closes the connection after this error (client.md 2.7). */
 export const isFatal = (error: number): boolean =>
   error === ErrorCode.AUTHFAILED || error === ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH ||

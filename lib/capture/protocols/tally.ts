@@ -1,9 +1,8 @@
 // Counts the requests of one client connection for the findings, in a few numbers.
 
 import { longOf, type SessionId, type Zxid } from "../../base/ids.ts";
-import { ErrorCode, OpCode } from "../../txn/opcodes.ts";
+import { ErrorCode, isWrite, OpCode } from "../../txn/opcodes.ts";
 import { NO_PATH } from "../paths.ts";
-import { isWrite } from "./client_messages.ts";
 
 /** The default of jute.maxbuffer. */
 export const MAX_BUFFER = 0xfffff;

@@ -3,11 +3,11 @@
 
 import type { SessionId } from "../../../base/ids.ts";
 import { EventType } from "../../../tree/watches.ts";
-import { ErrorCode, OpCode } from "../../../txn/opcodes.ts";
+import { ErrorCode, isWrite, OpCode } from "../../../txn/opcodes.ts";
 import { i32, i64 } from "../../packets/bytes.ts";
 import type { Piece } from "../../packets/piece.ts";
 import { OTHER_PATH, type PathTable } from "../../paths.ts";
-import { isWrite, REPLY_HEADER } from "../../protocols/client_messages.ts";
+import { REPLY_HEADER } from "../../protocols/client_messages.ts";
 import type { ClientConnection, ConnectAnswer, SeenTxn } from "../../protocols/handler.ts";
 import { isCreate, namesAt, type Part, textAt } from "../../protocols/parts.ts";
 import type { Exchange } from "../../state.ts";

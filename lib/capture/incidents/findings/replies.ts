@@ -3,11 +3,10 @@
 
 import { hex, longOf, type Zxid } from "../../../base/ids.ts";
 import { parentOf } from "../../../tree/paths.ts";
-import { ErrorCode, errorName, OpCode, opName } from "../../../txn/opcodes.ts";
+import { ErrorCode, errorName, isWrite, OpCode, opName } from "../../../txn/opcodes.ts";
 import type { Connection } from "../../connection.ts";
 import { hostOf } from "../../members.ts";
 import type { PathTable } from "../../paths.ts";
-import { isWrite } from "../../protocols/client_messages.ts";
 import type { ClientConnection, SeenTxn } from "../../protocols/handler.ts";
 import type { Tally } from "../../protocols/tally.ts";
 import { added, type Advice, counted, type Draft, listed } from "./finding.ts";
