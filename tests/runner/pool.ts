@@ -14,7 +14,7 @@ export interface PoolLimits {
   idleCores(): number;
 }
 
-const IDLE_CORES_FOR_A_JOB = 0.6;
+const IDLE_CORES_FOR_A_JOB = 0.4;
 const CORES_MAX = 8;
 
 /** `jobs`: a fixed number of jobs at a time. */
@@ -25,7 +25,7 @@ export function limitsOfMachine(jobs: number | null): PoolLimits {
   return {
     least: jobs ?? cores,
     most: jobs ?? 2 * cores + 1,
-    lookEveryMs: 2000,
+    lookEveryMs: 500,
     idleCores() {
       const before = last;
       last = { idleMs: idleMs(), at: performance.now() };
