@@ -7,6 +7,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { VERSION } from "../../lib/base/version.ts";
 import { ownPath } from "../../lib/launch/paths.ts";
 import { connect, digestAcl, READ_ACL, startServer } from "../../mod.ts";
 import { scripts } from "../support/clients/install.ts";
@@ -26,10 +27,23 @@ const TODAY = resolve(ownPath("."));
 const JAVA = "3.9.5";
 const SLOWLY = { limitMs: 120_000, everyMs: 500 };
 
-/** For each release, the pages of its manual that have whole programs, and how many those are. */
+/**
+ * For each release: the version that it tells in `mntr`, the pages of its manual that have whole
+ * programs, how many those are, and what it can export.
+ */
 const RELEASES = {
   "9368254": { pages: ["embedding", "testing"], count: 2 },
-  "e27a4c1": { pages: ["embedding", "testing", "typescript_client", "recipes"], count: 9 },
+  "e27a4c1": {
+    pages: ["embedding", "testing", "typescript_client", "recipes"],
+    count: 9,
+    exports: "znodes",
+  },
+  "d7e91803": {
+    version: "1.0.0",
+    pages: ["program/embedding", "test/testing", "program/typescript_client", "program/recipes"],
+    count: 9,
+    exports: "counters",
+  },
 };
 
 const commandOf = (checkout) => zkpeerCommand(undefined, undefined, checkout);
@@ -74,8 +88,8 @@ async function replace(made, launch, sid, checkout) {
     JSON.parse((await status("--json")).out).members
       .some(({ id, role }) => `${id}` === `${sid}` && /^(follower|leader)$/.test(role));
   await eventually(serves, () => last.out, SLOWLY);
-  const isToday = (await made.gauges(sid)).has("zkpeer_version");
-  assert.equal(isToday, checkout === TODAY, "another release runs");
+  const version = (await made.gauges(sid)).get("zkpeer_version");
+  assert.equal(version, checkout === TODAY ? VERSION : launch.oldVersion, "another release runs");
 }
 
 async function takeSnapshot(address, file) {
@@ -127,8 +141,8 @@ async function layOut(launch) {
   return { made, admin: `${hosts[0]}:${adminPort}` };
 }
 
-async function upgradeAndGoBack(old) {
-  const launch = { checkout: old };
+async function upgradeAndGoBack(old, oldVersion) {
+  const launch = { checkout: old, oldVersion };
   const { made, admin } = await layOut(launch);
   const children = [];
   await using _ = {
@@ -204,7 +218,7 @@ async function upgradeAndGoBack(old) {
   fs.rmSync(made.dir, { recursive: true });
 }
 
-async function importExport(old) {
+async function importExport(old, release) {
   await using source = await startServer();
   await using target = await startServer();
   await using from = connect(source.connectString);
@@ -221,6 +235,7 @@ async function importExport(old) {
     await from.create(`/app${path}`, data, { acl });
   }
   await from.create("/app/ephemeral", null, { ephemeral: true });
+  await from.delete(await from.create("/app/text/job-", null, { sequential: true }));
 
   const file = join(old, "app.jsonl");
   const shell = ({ connectString }) => ["shell", "-s", connectString, "--auth", "ann:pw"];
@@ -231,6 +246,9 @@ async function importExport(old) {
     assert.deepEqual((await to.getAcl(path)).acl, acl, path);
   }
   assert.equal(await to.exists("/app/ephemeral"), null);
+  if (release.exports !== "counters") return;
+  const next = (zk) => zk.create("/app/text/job-", null, { sequential: true });
+  assert.equal(await next(to), await next(from));
 }
 
 /** A comment after `console.log` says what a program prints. */
@@ -261,7 +279,7 @@ async function runPrograms(old, { pages, count }) {
   }
 }
 
-for (const [commit, manual] of Object.entries(RELEASES)) {
+for (const [commit, release] of Object.entries(RELEASES)) {
   describe(`release ${commit}`, () => {
     const old = fs.mkdtempSync(join(tmpdir(), "zkpeer-released-"));
     before(() => {
@@ -272,11 +290,10 @@ for (const [commit, manual] of Object.entries(RELEASES)) {
 
     it("is upgraded under load and back, and loses no write, session, watch or backup", {
       skip: javaUnavailable(JAVA) ?? installed.why ?? false,
-    }, () => upgradeAndGoBack(old));
+    }, () => upgradeAndGoBack(old, release.version));
 
-    it("has programs in its manual that still compile and run", () => runPrograms(old, manual));
+    it("has programs in its manual that still compile and run", () => runPrograms(old, release));
 
-    // The release before it has no shell.
-    if (commit === "e27a4c1") it("exports a file that is imported", () => importExport(old));
+    if (release.exports) it("exports a file that is imported", () => importExport(old, release));
   });
 }
