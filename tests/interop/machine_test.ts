@@ -9,6 +9,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import process from "node:process";
 import { it } from "node:test";
+import { Samples } from "../support/samples.ts";
 import { BIN, scriptEnv } from "../support/servers/plain_user.ts";
 import { runCommand } from "../support/servers/run_command.ts";
 import { mountProblem } from "../support/servers/small_disk.ts";
@@ -159,6 +160,12 @@ it("a folder that the unit's sandbox closes gets the drop-in that opens it", { s
     new RegExp(`sandbox .* "systemctl edit \\S+", .* ReadWritePaths=${path} `);
   assert.match(said.existing, advice("/disk/zk"));
   assert.match(said.existing, /^exit 3$/m);
+  const page = new Samples("docs/start/installing.md");
+  page.sample("sandbox").assertShows(/^error: .*/m.exec(said.existing)[0], {
+    names: { "/disk/zk": "/data/zk" },
+    varying: [/(?<=systemctl edit )[^"]+/g],
+  });
+  page.assertAllCompared();
   assert.match(said.missing, advice("/disk/new"));
   assert.match(said.missing, /dataLogDir needs.* create the folder/);
   assert.match(said.linked, advice("/disk/zk"));

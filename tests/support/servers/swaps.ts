@@ -21,7 +21,7 @@ export const TRAITS = ["leader", "follower", "no admin", "only TLS", "only IPv6"
 const HOSTS = ["127.0.0.1", "127.0.0.2", "::1"];
 const IPV4_FLAG = "-Djava.net.preferIPv4Stack=true";
 /** What Apache's zkServer.sh gives every server. */
-const APACHE_FLAGS = [
+export const APACHE_FLAGS = [
   "-XX:+HeapDumpOnOutOfMemoryError",
   "-XX:OnOutOfMemoryError=kill -9 %p",
   "-Dcom.sun.management.jmxremote",
