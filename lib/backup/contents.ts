@@ -59,9 +59,9 @@ export interface Found {
 export const unheard: Trace["note"] = () => {};
 
 export const noBackup = (where: string): Fault =>
-  new Fault("CONFIG", "there is no backup in this folder", {
+  new Fault("CONFIG", "there is no backup in this folder, and no snapshot of a server", {
     where,
-    hint: "name the folder of zkpeer observe --backup, or the dataDir or zoo.cfg of a server",
+    hint: "name the folder of zkpeer backup, or the dataDir or zoo.cfg of a server",
   });
 
 /** The histories in a folder, oldest first. Faults: CONFIG when there is none, DISK, CORRUPT. */
@@ -85,7 +85,7 @@ export function rangesOf(
   }
   throw new Fault("CONFIG", "no snapshot in this folder is complete and usable", {
     where: path,
-    hint: "wait for a running backup's first snapshot, or name another copy of the data",
+    hint: "name another copy of the data; if this is a new backup, wait for its first snapshot",
   });
 }
 
@@ -214,8 +214,9 @@ export function find(
       const rivals = places.filter(({ isFound, isLost }) => isFound || isLost);
       if (rivals.length > 1) {
         const text = `several histories have ${hex(zxid)}`;
-        const hint = `name one in place of the backup: ${rivals.map(placeText).join(" or ")}; ` +
-          "zkpeer restore with only the backup lists their times";
+        const hint =
+          `name one of them in place of the backup: ${rivals.map(placeText).join(" or ")}; ` +
+          "to see their times, run zkpeer restore on the backup without options";
         if (target.isStrict) throw new Fault("CONFIG", text, { hint });
         note("warn", "backup", `${text}; the newest is used`, { hint });
       }

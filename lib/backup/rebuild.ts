@@ -2,7 +2,7 @@
 // A server may start on a tree that mixes states or misses its digest, but a restore must not give
 // one. If a snapshot cannot be used, an older one leads to the same state.
 
-import { Fault, isFault } from "../base/errors.ts";
+import { Fault, isFault, plainReason } from "../base/errors.ts";
 import { type Epoch, epochOf, hex, type Zxid } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import type { Disk, Trace } from "../ports.ts";
@@ -39,8 +39,7 @@ export function* rebuildSteps(
     const options = upTo === null ? { without } : { without, upTo };
     const found: Survey = yield* survey(disk, dirs, offlineTreeOptions(note), options);
     const { tree, snapshot } = found;
-    const fault = found.damage ?? cutLogOf(disk, history, found) ??
-      shortfall(found, upTo, dirs.logs, without);
+    const fault = damageIn(disk, history, found) ?? shortfall(found, upTo, dirs.logs, without);
     if (fault !== null || snapshot === null) {
       if (unsure === null) throw refusal ?? fault ?? noSnapshot(dirs.snapshots);
       const text = "a snapshot does not say when it ended, and no older one can replace it; " +
@@ -68,8 +67,18 @@ export function* rebuildSteps(
   }
 }
 
+/** The hints of a survey are for a server, which can copy from its leader. A backup cannot. */
+export function damageIn(disk: ReadingDisk, history: HistoryFolder, found: Survey): Fault | null {
+  const { damage, lastZxid } = found;
+  if (damage === null) return cutLogOf(disk, history, found);
+  if (!isBackup(disk, history)) return damage;
+  const rest = lastZxid === null ? "" : `, or try the state before the damage: ${hex(lastZxid)}`;
+  const hint = `take the files from another copy of the backup${rest}`;
+  return new Fault(damage.code, plainReason(damage), { ...damage.detail, hint });
+}
+
 /** A backup gives a log its final name when it is complete. So no crash explains a torn end. */
-export function cutLogOf(disk: ReadingDisk, history: HistoryFolder, found: Survey): Fault | null {
+function cutLogOf(disk: ReadingDisk, history: HistoryFolder, found: Survey): Fault | null {
   const torn = found.repairs.find(({ kind, file }) =>
     (kind === "cut" || kind === "remove") && !file.name.endsWith(TEMPORARY)
   );
@@ -105,7 +114,7 @@ const ahead = ({ path }: DataFile, zxid: Zxid): Fault =>
   new Fault("CORRUPT", `a snapshot already shows transactions after ${hex(zxid)}`, {
     where: path,
     hint:
-      "it gives only later states, and needs their logs; an earlier state needs an older snapshot",
+      "this state needs an older snapshot; this snapshot gives only later states, with their logs",
   });
 
 /**

@@ -158,7 +158,7 @@ async function compared(
   }
   if (holder === "us" && keepsLists && !list.acl.some(({ id }) => id.scheme === "world")) {
     throw new Fault("CONFIG", `${readable(saved.path)} is unfinished, and must not become open`, {
-      hint: "finish it with its saved access list",
+      hint: "run the import without --no-acl, so that it gets its saved access list",
     });
   }
   const { version, numChildren, ephemeralOwner, czxid } = znode.stat;

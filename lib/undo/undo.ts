@@ -141,7 +141,7 @@ function checkSavedLists({ lists }: Plan): void {
   const held = lists.find(({ saved }) => holderOf(saved.acl) !== null)?.saved;
   if (held === undefined) return;
   throw new Fault("CONFIG", `in this state, a restore had not finished ${readable(held.path)}`, {
-    hint: "choose a moment before the accident",
+    hint: "its temporary access list would lock it for good; choose a moment before the accident",
   });
 }
 
@@ -152,7 +152,7 @@ function strayFault(paths: readonly string[]): Fault | null {
     "CONFIG",
     `an earlier restore has not finished ${names}, which this state lacks`,
     {
-      hint: 'give --to the zxid that it printed after "from:"',
+      hint: 'finish that restore first: use --to with the zxid that it printed after "from:"',
     },
   );
 }

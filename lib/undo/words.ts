@@ -9,8 +9,8 @@ import type { Saved } from "./saved.ts";
 const PLANNED_MAX = 5;
 const HARMLESS_MAX = 20;
 
-const CONTAINER = "made anew, perhaps as a container that the server will delete; " +
-  "to be sure, delete it while it is not in use, and run again";
+const CONTAINER = "that a client has created again, perhaps as a container that the server will " +
+  "delete; to be sure, delete it while it is not in use, and run the restore again";
 const PARENT = "above the subtree, with another access list or other data than was saved; " +
   "a restore changes no existing parent";
 
@@ -18,7 +18,7 @@ const PARENT = "above the subtree, with another access list or other data than w
 const REASONS: Readonly<Record<Why, string>> = {
   missing: "missing; run the restore again",
   deleted: "deleted again during the restore; stop the program that deletes",
-  held: "with the temporary access list of a restore",
+  held: "still with the temporary access list of a restore; run the restore again",
   data: "with other data; --overwrite replaces it",
   acl: "with another access list; --overwrite replaces it",
   ephemeral: "now ephemeral, and owned by a live session",
@@ -27,8 +27,8 @@ const REASONS: Readonly<Record<Why, string>> = {
   unreadable: "that this login cannot compare",
   unknown: "whose password hashes this login may not see",
   parent: PARENT,
-  consumed: "with a sequential name that others have taken in the meantime",
-  expired: "gone in the meantime, as an empty container or at the end of a TTL",
+  consumed: "restored, and deleted since, as the items of a queue are by its consumers",
+  expired: "restored, and deleted since, as an empty container or at the end of a TTL",
   changed: "that others have changed in the meantime",
   extra: "that the saved state lacks; a restore deletes none",
 };
@@ -66,7 +66,7 @@ export function planLines(plan: Plan, ephemerals: number, isVerbose: boolean): s
     ...some(
       "warning: --overwrite destroys",
       items,
-      " that may be new in a queue; restore below another root to get both",
+      " that may be new items of a queue; to keep them, restore below another root",
     ),
     ...some("keep", unknown.filter((saved) => !isOverwritten(saved)), ` ${REASONS.unreadable}`),
     ...some("keep the access list of", unknown.filter(isOverwritten), ` ${REASONS.unknown}`),

@@ -89,6 +89,9 @@ function folderAt(
   path: string,
   dataLogDir: string | null,
 ): Source & { readonly kind: "folder" } {
+  if (disk.list(path) === null) {
+    throw new Fault("CONFIG", "there is no such file or folder", { where: path });
+  }
   const histories = historiesIn(disk, path);
   if (histories.length === 0) throw noBackup(path);
   if (dataLogDir === null) return { kind: "folder", histories };

@@ -48,7 +48,7 @@ describe("the ranges of saved data", () => {
   });
 
   it("are refused without a snapshot, and on a failing disk", () => {
-    const refusal = { code: "CONFIG", message: /no backup in this folder \(\/saved\); name/ };
+    const refusal = { code: "CONFIG", message: /no backup in this folder, .*\(\/saved\); name/ };
     for (const files of [[], "1-3"]) {
       assert.throws(() => rangesIn(saved(files).disk, "/saved"), refusal);
     }

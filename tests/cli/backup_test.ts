@@ -107,7 +107,7 @@ describe("zkpeer observe --backup", () => {
       assert.equal(code, 2);
       assert.match(
         stderr,
-        /^the backup does not have 0x1\. It has\n\s+0x\w+ .* to .*\nnearest: 0x/,
+        /^\S+backup does not have the state at 0x1\. It has these ranges.*\n\s+0x\w+ .* to .*\nnearest: 0x/,
       );
     }));
 });
@@ -133,14 +133,17 @@ describe("the options of a backup", () => {
     [["observe", list, "--backup", "b", "--keep", "soon"], /^--keep wants a time such as 90m, 12h/],
     [["observe", list, "--backup", "b", "--keep-size", "9"], /^--keep-size wants a size such as/],
     [["observe", list, "--backup", "b", "--data-dir", "d"], /leave out --data-dir/],
-    [["restore"], /^name the folder of the backup/],
+    [["restore"], /^name a backup, a data directory/],
     [
       ["restore", "b", "--to", "yesterday", "--data-dir", "x"],
       /^--to wants a time .*not yesterday/,
     ],
     [["restore", "b", "--to", "0x5"], /^name a new folder: --data-dir DIR/],
     [["restore", "b", "--data-dir", "x"], /^say which state: --to TIME, ZXID or latest/],
-    [["restore", "/nowhere", "--to", "0x5", "--check"], /there is no backup in this folder/],
+    [
+      ["restore", "/nowhere", "--to", "0x5", "--check"],
+      /there is no such file or folder \(\/nowhere/,
+    ],
   ];
   for (const [args, complaint] of rows) {
     it(`${args.join(" ")} is refused with a hint`, async () => {

@@ -111,7 +111,10 @@ function makeHole(dir: string): void {
 story("a history whose logs have a hole at a zxid still counts", async ({ run, dir }) => {
   makeHole(dir);
   assert.match(await run("restore backup --to 0x3 --data-dir out"), /^2 .*several.*a hole there/);
-  assert.match(await run("restore backup --to 0x3 --check"), /^2 .*does not have 0x3/s);
+  assert.match(
+    await run("restore backup --to 0x3 --check"),
+    /^2 .*does not have the state at 0x3/s,
+  );
 });
 
 story("a state before a gap says that it lacks the gap", async ({ run, dir }) => {

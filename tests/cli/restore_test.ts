@@ -122,6 +122,32 @@ for (const size of [0, 16, 500]) {
     }));
 }
 
+for (const changes of ["damage log.21", "remove log.11, remove snapshot.20"]) {
+  it(`after ${changes}, a backup gets no advice that is meant for a server`, () =>
+    inServer(async (run, dir) => {
+      for (const [verb, name] of changes.split(", ").map((change) => change.split(" "))) {
+        CHANGES[verb](join(dir, name.startsWith("log") ? "logs" : "data", "version-2", name));
+      }
+      writeBackup(dir);
+      assert.match(await run(`restore zoo.cfg ${LATEST}`), /^1 .*copy from the leader/);
+      for (const line of [`restore backup ${LATEST}`, "inspect data backup"]) {
+        const said = await run(line);
+        assert.doesNotMatch(said, /leader|truncate|a start/);
+        const [, last] = /^1 .*another copy of the backup.*before the damage: (\w+)/s.exec(said);
+        assert.match(await run(`restore backup --to ${last} --check`), /^0 /);
+      }
+    }));
+}
+
+it("a state at the end of the logs says whether newer states exist", () =>
+  inServer(async (run, dir) => {
+    const lacking = async (to) => /not in it: (.*)/.exec(await run(`restore ${to} --check`))[1];
+    assert.match(await lacking("zoo.cfg --to latest"), /^any write after 2027.*no newer state$/);
+    assert.match(await lacking("data/version-2/snapshot.20 --to latest"), /this state; .*no newer/);
+    for (const log of ["log.11", "log.21"]) fs.rmSync(join(dir, "logs/version-2", log));
+    assert.match(await lacking("zoo.cfg --to 0x10"), /a gap follows, and then newer states$/);
+  }));
+
 it("a restore warns if a backup has had newer states than its files", () =>
   inServer(async (run, dir) => {
     const log = writeBackup(dir);

@@ -99,7 +99,7 @@ it("the finder tells an accident from the deletions of a worker just before it",
     for (const path of ["/app/d", "/app"]) await operator.delete(path);
 
     const found = await run("restore live --path /app");
-    assert.match(found, /writes during the run that this state lacks: 1\n/);
+    assert.match(found, /that state lacks 1 write that this subtree got during the run\n/);
     const [, hint] = /the state before that session: (.*)/.exec(found);
     const undone = await run(`restore live ${hint} --path /app --into ${server.connectString}`);
     assert.match(undone, /^4 .*\nnot confirmed: .*the session that deleted \/app had not begun/s);

@@ -58,7 +58,10 @@ describe("an undo", () => {
       assert.deepEqual(await compared(live, keepsLists), { ...SAME, isBare: true, ...expected });
     }
     await assert.rejects(compared(held("x")), fault(/not finished \/a; .*--own-password/));
-    await assert.rejects(compared(held("hash"), true), fault(/not become open; finish it/));
+    await assert.rejects(
+      compared(held("hash"), true),
+      fault(/not become open; run the import without --no-acl/),
+    );
   });
 
   it("asks for no znode that is known to be missing, but below an unreadable one", async () => {

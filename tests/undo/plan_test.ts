@@ -205,7 +205,7 @@ describe("a plan", () => {
       "set 1 access list",
       "keep 1 znode with other content[^/]*/own",
       "keep 1 znode that this login cannot compare  /masked",
-      "keep 1 znode made anew[^/]*/lock",
+      "keep 1 znode that a client has created again[^/]*/lock",
       "keep 1 znode above the subtree[^/]*/above",
       "keep 1 znode with the saved content",
       "leave out 2 ephemerals$",

@@ -49,7 +49,7 @@ describe("an undo", () => {
       [{}, { "/a": { acl: acl(1, "odd") } }, /refuses an access list \(\/a\).* schemes odd$/],
       [{}, { "/b": { acl: [...OPEN, ...acl(1, "odd")] } }, /schemes world, odd$/],
       [{}, { "/b": CONTAINER, "/c": TTL }, /znodes with a TTL \(\/c\)/],
-      [{}, { "/b": HELD }, /had not finished \/b; choose a moment/],
+      [{}, { "/b": HELD }, /had not finished \/b; .*choose a moment/],
     ];
     await zk.create("/hidden", null, PRIVATE);
     for (const [live, paths, why] of rows) {
@@ -141,7 +141,7 @@ describe("an undo", () => {
     const paths = { "/a": { ...await zk.get("/a"), ...await zk.exists("/a") } };
     assert.deepEqual((await restore(paths)).differences, [{ why: "extra", path: "/a/b" }]);
     await zk.create("/a/c", null, HELD);
-    await assert.rejects(restore(paths), fault(/finished \/a\/c, which .*; give --to/));
+    await assert.rejects(restore(paths), fault(/finished \/a\/c, which .*; finish that .* --to/));
     await zk.create("/a/d", null, HELD);
     await assert.rejects(restore(paths), fault(/finished \/a\/c and 1 more, which/));
   });

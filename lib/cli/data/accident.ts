@@ -2,7 +2,7 @@
 // state already lacks some of what they deleted.
 
 import { gapsSince, lastRuns } from "../../backup/deletions.ts";
-import { dirsOf } from "../../backup/histories.ts";
+import { dirsOf, numberInName } from "../../backup/histories.ts";
 import { placeOf, RECENT_TXNS } from "../../backup/place_of_state.ts";
 import { type Cut, headOf, type Run } from "../../backup/runs.ts";
 import type { Lookup, State } from "../../backup/state.ts";
@@ -11,7 +11,7 @@ import type { Steps } from "../../base/steps.ts";
 import { HostDisk } from "../../host/disk.ts";
 import type { ReadingDisk } from "../../store/reading_disk.ts";
 import { replacedFiles } from "../../store/set_aside.ts";
-import { znodesText } from "../../text/amounts.ts";
+import { countText, znodesText } from "../../text/amounts.ts";
 import { readable } from "../../text/safe.ts";
 import type { Subtree } from "../../undo/saved.ts";
 import { finished, sourceAt } from "../../wiring/saved_state.ts";
@@ -26,8 +26,9 @@ const RECENT_MS = 60_000;
 const RUNS_OF_A_GAP_MAX = 3;
 
 const MAY_BE_INSIDE = "this state may be in the middle of a run of deletions";
-const REPLACED_NOTE = "note: a leader has replaced older files of this server; to search them, " +
-  "copy the files before-sync-ZXID.* of one ZXID to a new folder, without that prefix\n";
+const REPLACED_NOTE = "note: a leader has replaced older files of this server, and they were " +
+  "not searched. To search them, copy the files before-sync-ZXID.* of one ZXID to a new folder, " +
+  "remove that prefix from their names, and run this command on that folder\n";
 
 function fromLogs<T>(io: CliIo, read: (disk: ReadingDisk) => Steps<T>): Promise<T | null> {
   const disk = followingRenames(new HostDisk());
@@ -40,7 +41,7 @@ const runText = ({ session, isShared, count, top, from, until }: Run): string =>
   (from === until ? `at ${timeText(from)}` : `from ${timeText(from)} to ${timeText(until)}`);
 
 const routineText = ({ isRoutine }: Run): string =>
-  isRoutine ? "; it looks like the work of a consumer or a lock" : "";
+  isRoutine ? "; that looks like the ordinary work of a consumer or a lock" : "";
 
 /** Histories may use the same zxids, so the option alone is not enough if there are several. */
 const beforeText = ({ history, first }: Run, hasSeveral: boolean): string =>
@@ -59,7 +60,10 @@ export async function showAccident(
   const found = await fromLogs(io, function* (disk) {
     const source = sourceAt(disk, name, { cwd: io.cwd, dataLogDir });
     if (source.kind === "snapshot") {
-      throw new Refusal("a snapshot has one state and no deletions: use --to latest");
+      throw new Refusal(
+        "a snapshot has no log in which to look for deletions; name its data directory, " +
+          "or restore its only state with --to latest",
+      );
     }
     const stops: Cut[] = [];
     const runs = yield* lastRuns(disk, source.histories, path, (stop) => stops.push(stop));
@@ -99,16 +103,18 @@ export async function showAccident(
 function detailLines(run: Run, hasSeveral: boolean): string[] {
   if (run.isRoutine) return [];
   const { writes, resumes, top, topFirst } = run;
-  const lines = writes > 0 ? [`writes during the run that this state lacks: ${writes}`] : [];
+  const lines = writes > 0
+    ? [`that state lacks ${countText(writes, "write")} that this subtree got during the run`]
+    : [];
   if (topFirst > run.first) {
     lines.push(
-      `the session that deleted ${top} began later; the others may have done ordinary work`,
+      `the session that deleted ${top} began later, so the first deletions may be ordinary work`,
       `the state before that session: ${beforeText({ ...run, first: topFirst }, hasSeveral)}`,
     );
   }
   if (resumes !== null) {
     lines.push(
-      `it may have begun before a pause: ${runText(resumes)}`,
+      `the accident may have begun earlier, if that session only paused: ${runText(resumes)}`,
       `the state before that: ${beforeText(resumes, hasSeveral)}`,
     );
   }
@@ -117,7 +123,7 @@ function detailLines(run: Run, hasSeveral: boolean): string[] {
 
 function gapText({ kind, history, last, open }: Cut, hasSeveral: boolean): string {
   if (kind === "start") {
-    return "warning: the logs begin just before the last run, and it may have begun earlier\n";
+    return "warning: the logs begin just before the last run, so the accident may have begun earlier\n";
   }
   const folder = readable(history.path);
   const [place, state] = last === null ? [folder, "latest"] : [pointText(last), hex(last.zxid)];
@@ -126,7 +132,8 @@ function gapText({ kind, history, last, open }: Cut, hasSeveral: boolean): strin
   )
     .slice(0, RUNS_OF_A_GAP_MAX);
   const beginnings = runs.map(headOf).map((run) =>
-    `  it may have begun just before the gap: ${readable(runText(run))}${routineText(run)}\n` +
+    "  the accident may have begun just before the gap: " +
+    `${readable(runText(run))}${routineText(run)}\n` +
     `  the state before that: ${readable(beforeText(run, hasSeveral))}\n`
   );
   return `warning: the logs have a gap after ${place}, and the accident may lie in it\n` +
@@ -154,23 +161,27 @@ export async function doubtOf(
   const hasSeveral = hasHistories(ranges);
   const maybe = (run: Run, why: string): Doubt => ({
     text: `${MAY_BE_INSIDE}: ${runText(run)}, ${why}; ` +
-      `if all that was the accident, use ${beforeText(run, hasSeveral)}`,
+      `if those deletions were part of the accident, use ${beforeText(run, hasSeveral)}`,
     inside: "maybe",
   });
   if (place?.kind === "inside" && zxid < place.run.topFirst) {
-    return maybe(place.run, `but the session that deleted ${place.run.top} had not begun`);
+    const why = `but the session that deleted ${place.run.top} had not begun, ` +
+      "so the deletions before this state may be ordinary work";
+    return maybe(place.run, why);
   }
   if (place?.kind === "inside") {
-    const text = `this state is in the middle of a run of deletions: ${runText(place.run)}; ` +
-      `the state before it is ${beforeText(place.run, hasSeveral)}`;
+    const text = "this state is in the middle of a run of deletions, so it lacks some znodes: " +
+      `${runText(place.run)}; for the state before the run, use ${
+        beforeText(place.run, hasSeveral)
+      }`;
     return { text, inside: "yes" };
   }
   if (place?.kind === "inStall") return maybe(place.run, "and deleted more after a pause");
   if (place?.kind === "beforeGap") return maybe(place.run, "and then the logs have a gap");
   if (place?.kind === "afterGap") {
-    const text =
-      `${MAY_BE_INSIDE}: it may have begun in a gap of the logs just before this state; ` +
-      "with only the whole backup and --path, a warning names the state before that gap";
+    const source = history && numberInName(history) > 0 ? "the whole backup" : "these files";
+    const text = `${MAY_BE_INSIDE} that began in a gap of the logs; to look for a state before ` +
+      `that gap, run zkpeer restore on ${source} with --path, but without --to, --before and --into`;
     return { text, inside: "maybe" };
   }
   const run = place?.run;
@@ -180,7 +191,7 @@ export async function doubtOf(
     return { text, inside: "no" };
   }
   if (lastDeletion === null || zxid - lastDeletion >= RECENT_TXNS) return null;
-  const text = `${hex(lastDeletion)} had already deleted znodes below ${path}; ` +
-    "if it was part of the accident, choose an earlier moment";
+  const text = `transaction ${hex(lastDeletion)} had already deleted znodes below ${path}; ` +
+    `if it was part of the accident, use --before ${hex(lastDeletion)} or an earlier moment`;
   return { text, inside: "no" };
 }

@@ -1,8 +1,8 @@
 // `zkpeer inspect data`: prints the survey of a data directory, or of each history of a backup. That
 // is what a start would load and repair, or why it would refuse.
 
-import { dirsOf } from "../../backup/histories.ts";
-import { cutLogOf, offlineTreeOptions } from "../../backup/rebuild.ts";
+import { dirsOf, isBackup } from "../../backup/histories.ts";
+import { damageIn, offlineTreeOptions } from "../../backup/rebuild.ts";
 import { hex } from "../../base/ids.ts";
 import { HostDisk } from "../../host/disk.ts";
 import type { Repair } from "../../store/mend.ts";
@@ -44,10 +44,11 @@ export async function inspectData(name: string, options: DataOptions, io: CliIo)
       () => finished(survey(disk, dirsOf(history), offlineTreeOptions(note)), io.signal),
     );
     if (found === null) return false;
-    const damage = found.damage ?? cutLogOf(disk, history, found);
+    const damage = damageIn(disk, history, found);
     const facts = factsOf(history.files, { ...found, damage });
     if (!options.isQuiet) {
-      io.stdout.write(`${options.isJson ? readableJson(facts) : textOf(facts)}\n`);
+      const start = isBackup(disk, history) ? "a server that starts on these files" : "a start";
+      io.stdout.write(`${options.isJson ? readableJson(facts) : textOf(facts, start)}\n`);
     }
     if (facts.damage !== null) io.stderr.write(`${readable(facts.damage)}\n`);
     isWhole &&= facts.damage === null;
@@ -80,7 +81,9 @@ const factsOf = (folder: string, found: Survey): Facts => ({
 /** A server starts in spite of the later ones, as Java's does. */
 export function damageOf({ damage, unreached, snapshot, tree, digest }: Survey): string | null {
   if (damage !== null) return damage.message;
-  if (unreached.length > 0) return `the logs do not reach the incomplete ${unreached[0].path}`;
+  if (unreached.length > 0) {
+    return `${unreached[0].path} is incomplete, and the logs end before its state`;
+  }
   if (snapshot !== null && snapshot.reach > tree.lastZxid) {
     return `${snapshot.path} needs the logs up to ${hex(snapshot.reach)}`;
   }
@@ -88,12 +91,13 @@ export function damageOf({ damage, unreached, snapshot, tree, digest }: Survey):
   return isRight ? null : "the tree does not have the digest that the ensemble recorded";
 }
 
-function textOf({ folder, lastZxid, znodes, snapshot, replayed, repairs, damage }: Facts): string {
+function textOf(facts: Facts, start: string): string {
+  const { folder, lastZxid, znodes, snapshot, replayed, repairs, damage } = facts;
   const state = lastZxid === null
     ? "no state"
     : `${lastZxid}, ${znodes} znodes, from ${snapshot} and ${replayed} transactions`;
   return [
     `${readable(folder)}: ${damage === null ? "" : "damaged; read so far: "}${state}`,
-    ...repairs.map((repair) => `  a start would ${repair}`),
+    ...repairs.map((repair) => `  ${start} would ${repair}`),
   ].join("\n");
 }

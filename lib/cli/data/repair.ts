@@ -23,8 +23,9 @@ import { withProgress } from "../frame/progress.ts";
 import { epochsOf, fingerprint, foldersOf, replaceFiles } from "./repair_files.ts";
 import { refuseRunning, serverFolders, warnRoot } from "./server_folders.ts";
 
-const FOR_MEMBERS = "This is a member of an ensemble. If the others have a leader, move " +
-  "version-2 away instead: the member then copies their data, and nothing is lost.";
+const FOR_MEMBERS = "This is a member of an ensemble. If the others have a leader, do not repair " +
+  "it: stop it, and move version-2 away from its dataDir and dataLogDir. At its next start, it " +
+  "copies their data, and nothing is lost.";
 
 export const repair = command({
   name: "repair",
@@ -103,7 +104,7 @@ async function examine(
     say(`This folder cannot be repaired: ${found.damage?.detail.hint ?? "restore a backup"}.`);
     return 1;
   }
-  if (losses.length === 0) say("lost: no transaction that the files show");
+  if (losses.length === 0) say("lost: no transaction, as far as the files show");
   let { epochs } = epochsOf(
     disk,
     dirs.snapshots,
@@ -111,7 +112,9 @@ async function examine(
   );
   if (!mayWrite) {
     if (epochs !== null) say(FOR_MEMBERS);
-    say("Nothing was changed. To keep this state, stop the server and add --yes.");
+    say(
+      "Nothing was changed. To repair the folder and give up what is lost, stop the server and add --yes.",
+    );
     return 1;
   }
   // Votes compare the current epoch first, so a member must not claim one whose history it lost.

@@ -69,11 +69,14 @@ Java servers and zkpeer can start on a --data-dir. The output says how to use it
 --into prints its plan, creates the znodes that are missing, and compares the result with the saved
 subtree. It deletes no znode. If it is interrupted, run the same command again.
 
-Exit codes: 0 done; 1 the backup is damaged, or --into did not finish; 2 wrong arguments, missing
-rights, or a state that the backup does not have; 3 the data directory has data or a server;
-4 --into did its writes, but some znodes differ or cannot be compared; 10 disk.`,
+Exit codes: 0 done; 1 SOURCE is damaged, or --into did not finish; 2 wrong arguments, missing
+rights, or a state that SOURCE does not have; 3 the new data directory has data or a server;
+4 --into did its writes, but znodes differ or cannot be compared, or the state may be in the middle
+of the accident; 10 disk.`,
   run(options, io, [source]) {
-    if (source === undefined) throw new Refusal("name the folder of the backup");
+    if (source === undefined) {
+      throw new Refusal("name a backup, a data directory, a zoo.cfg or a snapshot");
+    }
     const { "data-dir": out, "data-log-dir": dataLogDir } = options;
     const target = options.before ?? options.to ?? options.at;
     const destination = destinationOf(options, io);
@@ -96,7 +99,9 @@ rights, or a state that the backup does not have; 3 the data directory has data 
       throw new Refusal("say which state: --to TIME, ZXID or latest, or --before ZXID");
     }
     if (!hasWork) {
-      throw new Refusal("name a new folder: --data-dir DIR, or an ensemble: --into SERVERS");
+      throw new Refusal(
+        "name a new folder: --data-dir DIR, or an ensemble: --into SERVERS; or use --check",
+      );
     }
     if (out !== null) refuseBackup(wholePath(io.cwd, out), wholePath(io.cwd, source));
     // A reader such as `head` must not end the writes halfway.
@@ -106,7 +111,7 @@ rights, or a state that the backup does not have; 3 the data directory has data 
       const found = await stateOf(source, wanted, dataLogDir, working.io);
       if (typeof found === "number") return found;
       if (!found.isExact) {
-        throw new Fault("CORRUPT", "this snapshot alone does not give an exact state", {
+        throw new Fault("CORRUPT", "this snapshot may mix several states, so it needs its logs", {
           where: source,
           hint: "name its data directory, which has the logs",
         });
@@ -122,7 +127,9 @@ rights, or a state that the backup does not have; 3 the data directory has data 
 async function list(name: string, options: StateOptions, io: CliIo): Promise<number> {
   const disk = new HostDisk();
   const source = sourceAt(disk, name, options);
-  if (source.kind === "snapshot") throw new Refusal("a snapshot has one state: use --to latest");
+  if (source.kind === "snapshot") {
+    throw new Refusal("a snapshot has only one state: use --to latest");
+  }
   const ranges = await whileWritten(disk, () => rangesOf(disk, source.histories, options.note));
   io.stdout.write(`${name} has the states\n${rangesText(ranges)}\n`);
   return 0;

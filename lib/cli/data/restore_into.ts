@@ -110,7 +110,9 @@ export async function restoreInto(
     const named = differences.map(({ why, path }) => ({ why, path: root.outer(path) }));
     const lines = differenceLines(named, verbose);
     if (unlisted > 0) {
-      lines.push(`${znodesText(unlisted)} that the saved state lacks, in long lists`);
+      lines.push(
+        `${znodesText(unlisted)} that the saved state lacks, among too many siblings to list`,
+      );
     }
     if (differences.some(({ why }) => why === "unreadable")) say(UNKNOWN_WARNING);
     print(`compared with the saved state:${lines.length > 0 ? "" : " no difference"}`, lines);

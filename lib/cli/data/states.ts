@@ -30,8 +30,10 @@ export async function stateOf(
   const found = await readState(source, { cwd, signal, target, dataLogDir, note: warningsTo(io) });
   if (found === null) return 130;
   if ("tree" in found) return found;
-  const has = found.ranges.length === 0 ? "" : `. It has\n${rangesText(found.ranges)}`;
-  stderr.write(`the backup does not have ${targetText(target)}${has}\n`);
+  const has = found.ranges.length === 0
+    ? ""
+    : `. It has these ranges, which may have gaps:\n${rangesText(found.ranges)}`;
+  stderr.write(`${readable(source)} does not have ${targetText(target)}${has}\n`);
   stderr.write(`nearest: ${found.nearest.map(pointText).join(" or ") || "unknown"}\n`);
   return 2;
 }
@@ -43,7 +45,7 @@ export const hasHistories = (ranges: readonly Range[]): boolean =>
 export function rangesText(ranges: readonly Range[]): string {
   return ranges.map(({ history, first, last, until }) => {
     const rest = until !== null && until > (last.time ?? 0)
-      ? `, no further transaction until ${timeText(until)}`
+      ? `, and then no write until ${timeText(until)}`
       : "";
     const folder = hasHistories(ranges) ? `, in ${readable(history.path)}` : "";
     return `  ${pointText(first)} to ${pointText(last)}${rest}${folder}`;
@@ -53,12 +55,22 @@ export function rangesText(ranges: readonly Range[]): string {
 function targetText(target: Target): string {
   if (target.kind === "latest") return "a state";
   if (target.kind === "before") return `the state before ${hex(target.zxid)}`;
-  return target.kind === "zxid" ? hex(target.zxid) : timeText(target.time);
+  return `the state at ${target.kind === "zxid" ? hex(target.zxid) : timeText(target.time)}`;
 }
 
-export function stateText({ point, history, next, until, tree, ranges }: Lookup & State): string {
+/** What a state lacks when no logged transaction follows it. */
+function endText({ point, history, until, ranges }: Lookup & State): string {
+  const newest = ranges.at(-1);
+  const hasNewer = newest !== undefined &&
+    (newest.history !== history || newest.last.zxid > point.zxid);
+  return `any write after ${until === null ? "this state" : timeText(until)}; ` +
+    (hasNewer ? "a gap follows, and then newer states" : "these files have no newer state");
+}
+
+export function stateText(state: Lookup & State): string {
+  const { point, history, next, tree, ranges } = state;
   const after = next === null
-    ? `the end of this part of the backup, ${timeText(until)}`
+    ? endText(state)
     : follows(point.zxid, next.header.zxid)
     ? readable(txnSummary(next, tree))
     // The tree does not tell which znodes were protected after the gap.
