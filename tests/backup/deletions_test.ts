@@ -1,4 +1,4 @@
-// Which deletions form a run, by the rules of "Find the accident" in undo.md.
+// Which deletions form a run, by the rules of docs/protocol/accidents.md.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

@@ -1,4 +1,4 @@
-// Which states next to a gap are doubted, and which are not: "Gaps and pauses" in undo.md.
+// Which states next to a gap are doubted, and which are not: docs/protocol/accidents.md.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
