@@ -87,6 +87,95 @@ describe("a connection at the end of a role", () => {
     assert.deepEqual(changeRole(learner), { closed: ["skipped_epoch"], forwarded: [] });
   });
 
+  it("is closed without being counted if it has sent nothing", () => {
+    const learner = new FakeLearner();
+    const probe = learner.dial();
+    assert.deepEqual([changeRole(learner).closed, probe.isClosed], [[], true]);
+  });
+
+  it("is closed if its client had stopped sending before", () => {
+    const learner = new FakeLearner();
+    learner.server.ended(learner.connect().conn);
+    assert.deepEqual(changeRole(learner).closed, ["client_left"]);
+  });
+
+  it("is closed while its reconfig is open", () => {
+    const learner = new FakeLearner();
+    learner.connect().ask(OpCode.reconfig, (out) => {
+      for (const servers of [null, "3", null]) out.ustring(servers);
+      out.long(-1n);
+    });
+    assert.deepEqual(changeRole(learner), { closed: ["unsafe_request"], forwarded: [] });
+  });
+
+  it("is kept while its client closes the session", () => {
+    const leader = new FakeServer({ instant: false });
+    leader.connect().ask(OpCode.closeSession, () => {});
+    assert.deepEqual(changeRole(leader), { closed: [], forwarded: [OpCode.closeSession] });
+  });
+
+  const ELSEWHERE = {
+    session_moved: (leader, id) => {
+      const moved = leader.dial();
+      moved.connect(10_000, { id });
+      create(moved);
+    },
+    session_ended: (leader, id) => leader.server.backend.submit(expiryRequest(id, LOCAL)),
+  };
+  for (const [reason, happen] of Object.entries(ELSEWHERE)) {
+    it(`is closed if a txn of the change shows ${reason}`, () => {
+      const learner = new FakeLearner();
+      const [client, other] = [learner.connect(), learner.connect()];
+      happen(learner.leader, client.sessionId);
+      const meanwhile = () => learner.server.committed(decodeTxn(learner.leader.log.at(-1).bytes));
+      assert.deepEqual(changeRole(learner, { meanwhile }).closed, [reason]);
+      assert.deepEqual([client.isClosed, other.isClosed], [true, false]);
+    });
+  }
+
+  it("waits a quarter of its timeout at most, from its oldest open request on", () => {
+    const learner = new FakeLearner();
+    const clients = [learner.connect(), learner.connect(), learner.connect()];
+    const began = learner.mono;
+    for (const client of [clients[1], clients[0]]) {
+      create(client);
+      learner.mono += 1000;
+    }
+    learner.server.hold(learner.mono, 5000);
+    const closedAfter = (ms) => {
+      learner.mono = began + ms;
+      learner.server.tick();
+      return clients.map(({ isClosed }) => Number(isClosed)).join("");
+    };
+    assert.deepEqual([2499, 2500, 3500, 4500].map(closedAfter), ["000", "010", "110", "111"]);
+  });
+
+  it("is closed if its time ends just before the next role serves", () => {
+    const learner = new FakeLearner();
+    create(learner.connect());
+    const meanwhile = () => (learner.mono += 2495);
+    assert.deepEqual(changeRole(learner, { meanwhile }), { closed: ["timeout"], forwarded: [] });
+  });
+
+  const PING = frameOf(-2, OpCode.ping, new Uint8Array());
+  const WRITE = frameOf(7, OpCode.create, createBody("/a"));
+  const UNREAD = [
+    ["nothing", [], []],
+    ["pings", [PING, PING], []],
+    ["a write behind a ping", [PING, WRITE], ["unsafe_request"]],
+    ["the beginning of a request", [PING.subarray(0, 6)], ["unsafe_request"]],
+  ];
+  for (const [what, frames, closed] of UNREAD) {
+    const fate = closed.length === 0 ? "kept" : "closed";
+    it(`is ${fate} by an observer of a follower if it has sent ${what} meanwhile`, () => {
+      const learner = new FakeLearner("observer");
+      const client = learner.connect();
+      const meanwhile = () => frames.forEach((one) => learner.server.bytes(client.conn, one));
+      assert.deepEqual(changeRole(learner, { meanwhile, sharesOwner: true }).closed, closed);
+      assert.equal(client.take().length, closed.length === 0 ? 20 * frames.length : 0);
+    });
+  }
+
   it("gets no byte before the next role, and its reply then", () => {
     const learner = new FakeLearner();
     const client = learner.connect();

@@ -1,0 +1,86 @@
+// How `status` gets the results of self-tests, and when it waits for them (status.md, "Self-tests").
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { outlookLine } from "../../lib/admin/outlook.ts";
+import { outlookRequest, withOutlooks } from "../../lib/remote/outlooks.ts";
+import { outlook, seenMember } from "../support/fakes/outlooks.ts";
+import { FakeTime } from "../support/fakes/time.ts";
+
+const REQUESTS = { [outlookRequest(30_000)]: "repeat", [outlookRequest(null)]: "tell" };
+const BARE = "Mode: follower\n";
+const tells = (told, head = BARE) => head + outlookLine(outlook(told));
+const [PASSED, OPEN] = [tells(), tells({ doubts: ["few-handles"] })];
+const FAILED = tells({ flaws: ["few-handles"] });
+const SLOW = { state: "slow", why: "" };
+
+describe("a look with 200 ms for tests", () => {
+  /** The member, its answers (the last one repeats), the requests to it, and the result. */
+  const ROWS = [
+    ["does not ask Java", "java", [], "", null],
+    ["does not ask a member that is down", "unreachable", [], "", null],
+    ["asks a zkpeer once", "zkpeer", [PASSED], "repeat", ""],
+    ["waits for an open test", "zkpeer", [OPEN, FAILED], "repeat tell", "flaws few-handles"],
+    [
+      "keeps a doubt when its time is over",
+      "zkpeer",
+      [OPEN],
+      "repeat tell tell",
+      "doubts few-handles",
+    ],
+    [
+      "does not wait for the test of a member that is down",
+      "zkpeer",
+      [
+        tells({ doubts: ["election 9"] }),
+      ],
+      "repeat",
+      "doubts election-port-unreachable",
+    ],
+    ["asks again if the results are left out", "zkpeer", [BARE, PASSED], "repeat repeat", ""],
+    ["takes three such answers for an old zkpeer", "zkpeer", [BARE], "repeat repeat repeat", null],
+    ["repeats a request that was lost", "zkpeer", [SLOW, PASSED], "repeat repeat", ""],
+    ["doubts a silent zkpeer", "zkpeer", [SLOW], "repeat repeat repeat", "doubts disk-fails"],
+    [
+      "doubts a zkpeer that has stopped serving",
+      "zkpeer",
+      [
+        tells({}, ""),
+      ],
+      "repeat repeat repeat",
+      "doubts disk-fails",
+    ],
+    [
+      "takes only the flaws of a member that looks",
+      "looking",
+      [
+        tells({ flaws: ["port-closed"], doubts: ["few-handles"] }, ""),
+      ],
+      "tell",
+      "flaws port-closed",
+    ],
+    ["has nothing from a silent member that looks", "looking", [SLOW], "tell", null],
+  ];
+  for (const [claim, kind, answers, requests, wanted] of ROWS) {
+    it(claim, async () => {
+      const [time, asked] = [new FakeTime(), []];
+      const ask = (request, _within, { admin }) => {
+        assert.equal(admin, null, "the page of an AdminServer has no results");
+        return answers[asked.push(REQUESTS[request]) - 1] ?? answers.at(-1);
+      };
+      const probe = { place: { admin: {} }, ask };
+      const member = seenMember(1, kind === "java" || kind === "zkpeer" ? "leader" : kind, {
+        probe,
+      });
+      member.facts.isZkpeer = kind === "zkpeer";
+      const rows = [member, seenMember(2, "follower")];
+      const [{ outlook }] = await time.finish(
+        withOutlooks(time, rows, 30_000, () => 200 - time.now),
+      );
+      const found = outlook &&
+        ["flaws", "doubts"].flatMap((key) => outlook[key].map(({ code }) => `${key} ${code}`))
+          .join();
+      assert.deepEqual([asked.join(" "), found], [requests, wanted]);
+    });
+  }
+});
