@@ -2,7 +2,7 @@
 // and runs the nearest fast tests on each. It fails if more than 5 in 100 survive without a reason
 // in harmless_mutants.ts. A run that was interrupted continues, unless lib/ or tests/ has changed.
 //
-//   deno run -A tests/tools/draw_mutants.ts [--seed 1] [--count 100] [--only 7,12]
+//   deno run -A tests/tools/draw_mutants.ts [--seed 1] [--count 100] [--only 7,12] [--from tls/,auth/]
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -38,6 +38,79 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   [
     ["limits", "client_room", "write_room", "usage", "refusals"].map((name) => `server/${name}.ts`),
     ["server/room", "server/limits", "peer/memory"],
+  ],
+  // The hold
+  [["server/keeping.ts"], ["server/keeping", "peer/client_hold", "peer/keeping", "peer/audit"]],
+  [["peer/client_hold.ts"], ["peer/client_hold", "peer/arrivals", "peer/keeping"]],
+  [["peer/links/lobby.ts"], ["peer/arrivals", "peer/clients"]],
+  // The step-down
+  [["peer/step_down.ts", "peer/roles/hand_over.ts"], ["peer/hand_over", "peer/step_down_test"]],
+  [
+    ["cli/step_down.ts", "remote/step_down.ts", "remote/admin_login.ts"],
+    ["remote/step_down", "cli/step_down_outcomes", "cli/step_down_test"],
+  ],
+  // The self-tests
+  [["peer/self_test/"], ["peer/routine", "peer/self_test", "peer/voter_tests", "sim/verdict"]],
+  [["admin/prospects.ts", "admin/next_election.ts"], ["admin/prospects", "admin/health"]],
+  [["remote/outlooks.ts", "remote/outside.ts"], ["remote/out", "sim/verdict"]],
+  // The dry run
+  [
+    ["wiring/rehearsal.ts", "host/untouched_disk.ts"],
+    ["host/untouched_disk", "peer/misfits", "cli/dry_run_outcomes"],
+  ],
+  [
+    [
+      ...["dry_run", "java_defaults", "port_changes", "unknown_keys", "losses"]
+        .map((name) => `cli/serve/${name}.ts`),
+      "config/security_names.ts",
+      "wiring/running_server.ts",
+    ],
+    ["cli/dry_run_test", "cli/losses_test", "cli/dry_run_outcomes"],
+  ],
+  [["wiring/loopback_check.ts"], ["cli/loopback"]],
+  // The early election, the planned stop, and the watch for lost data
+  [
+    ["zab/election/silence.ts", "zab/election/late_answers.ts", "peer/silence_watch.ts"],
+    ["peer/silent_leader"],
+  ],
+  [["peer/session_grace.ts"], ["peer/session_grace", "peer/silent_leader"]],
+  [["peer/planned_stop.ts", "server/parting.ts"], ["peer/planned_stop", "peer/step_down_test"]],
+  [["peer/loss_watch.ts", "tree/landmarks.ts"], ["peer/lost_history"]],
+  // Sockets and files
+  [["host/epoll/", "host/loop_work.ts"], ["host/chunks", "host/network", "cli/transport"]],
+  [
+    ["flush_mailbox", "file_thread", "file_calls", "later_calls"].map((name) => `host/${name}.ts`),
+    ["host/flush_mailbox", "host/rolling_file", "host/disk"],
+  ],
+  [["host/memory_groups.ts"], ["host/memory_groups"]],
+  [["store/read_ahead.ts"], ["store/read_ahead", "peer/frozen_disk"]],
+  [
+    ["store/asking.ts", "store/folder_sizes.ts"],
+    ["store/disk_space", "store/store", "peer/blocking_calls", "peer/frozen_disk"],
+  ],
+  // The account of usage, and the log lines about clients
+  [["usage/"], ["usage/", "observe/top", "server/accounting", "cli/top"]],
+  [["server/accounting.ts"], ["server/accounting", "server/slow_requests", "cli/top"]],
+  [["server/slow_requests.ts", "server/long_lists.ts"], ["server/slow_requests"]],
+  [["server/session_troubles.ts"], ["server/session_troubles"]],
+  [["remote/usage.ts", "admin/usage_page.ts", "cli/top.ts"], ["cli/top"]],
+  // The causes of a member's silence
+  [
+    ["admin/silence.ts", "admin/unknowns.ts", "remote/tls_mismatch.ts"],
+    ["admin/health", "remote/silence_test"],
+  ],
+  // The findings of the decoder
+  [
+    [
+      "capture/incidents/applications/",
+      "capture/protocols/parts.ts",
+      "capture/protocols/repeats.ts",
+    ],
+    ["capture/applications", "capture/usage", "capture/limits"],
+  ],
+  [
+    ["explanations", "link_end", "restarts"].map((name) => `capture/incidents/findings/${name}.ts`),
+    ["capture/findings", "capture/fates", "capture/applications", "capture/sim"],
   ],
 ];
 
@@ -105,11 +178,18 @@ function mutantsOf(files: readonly string[]): Drawn[] {
   });
 }
 
+/** The sources of the areas that have one of these beginnings. */
+export function sourcesFrom(beginnings: readonly string[]): string[] {
+  const all = filesOf("lib", AREAS.flatMap(([sources]) => sources), ".ts");
+  const unknown = beginnings.find((start) => !all.some((file) => file.startsWith(start)));
+  if (unknown !== undefined) throw new Error(`no area has a file that begins with ${unknown}`);
+  return all.filter((file) => beginnings.some((start) => file.startsWith(start)));
+}
+
 /** A file is drawn by its length, then one of its mutants. A larger count only adds to a draw. */
-function draw(seed: number, count: number): Drawn[] {
+function draw(seed: number, count: number, files: readonly string[]): Drawn[] {
   const random = new Seeded(seed);
-  const lots = filesOf("lib", AREAS.flatMap(([sources]) => sources), ".ts")
-    .flatMap((file) => sourceOf(file).split("\n").map(() => file));
+  const lots = files.flatMap((file) => sourceOf(file).split("\n").map(() => file));
   // A file of types has no mutants, so some more are drawn.
   const picks = Array.from({ length: count + 5 }, () => [random.pick(lots), random.next()]);
   const left = new Set(mutantsOf([...new Set(picks.map(([file]) => file))]));
@@ -120,10 +200,11 @@ function draw(seed: number, count: number): Drawn[] {
   }).slice(0, count);
 }
 
-function nearestTests(file: string): string[] {
+/** The test with the name of the source comes first, unless the area gives it another place. */
+export function nearestTests(file: string): string[] {
   const [, tests] = AREAS.find(([sources]) => sources.some((start) => file.startsWith(start)));
   const namesake = `${file.split("/")[0]}/${basename(file, ".ts")}_test`;
-  return filesOf("tests", [namesake, ...tests], "_test.ts");
+  return filesOf("tests", tests.includes(namesake) ? tests : [namesake, ...tests], "_test.ts");
 }
 
 /** Results on the present sources and tests. They outlive the process. */
@@ -188,14 +269,19 @@ async function finderOf({ file, source }: Drawn, copy: ProjectCopy, journal: Jou
 }
 
 async function main(): Promise<void> {
-  const { seed = "1", count = "100", only } = parseArgs({
-    options: { seed: { type: "string" }, count: { type: "string" }, only: { type: "string" } },
+  const text = { type: "string" } as const;
+  const { seed = "1", count = "100", only, from = [""] } = parseArgs({
+    options: { seed: text, count: text, only: text, from: { ...text, multiple: true } },
   }).values;
   if (!/^\d+ [1-9]\d*$/.test(`${seed} ${count}`)) {
     throw new Error("--seed and --count take numbers");
   }
+  const files = sourcesFrom(from.flatMap((list) => list.split(",")));
   const journal = new Journal();
-  const mutants = await journal.once(`${seed} ${count}`, () => draw(Number(seed), Number(count)));
+  const mutants = await journal.once(
+    `${seed} ${count} ${from}`,
+    () => draw(Number(seed), Number(count), files),
+  );
   const copy = new ProjectCopy();
   process.on("exit", () => copy.remove());
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));

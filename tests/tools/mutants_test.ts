@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { it } from "node:test";
-import { AREAS, filesOf, repeatedFailures } from "./draw_mutants.ts";
+import { AREAS, filesOf, nearestTests, repeatedFailures, sourcesFrom } from "./draw_mutants.ts";
 import { GUARD_MUTANTS, RECIPE_MUTANTS } from "./guard_mutants.ts";
 import { sourcesOf } from "./mutants.ts";
 
@@ -21,6 +21,22 @@ it("each area of a draw has its sources and its tests", () => {
       assert.notDeepEqual(filesOf("tests", [start], "_test.ts"), [], start);
     }
   }
+});
+
+it("a draw can be limited to some sources of the areas, and refuses any other", () => {
+  assert.deepEqual(sourcesFrom(["cli/step", "client/connection.ts"]), [
+    "client/connection.ts",
+    "cli/step_down.ts",
+  ]);
+  assert.throws(() => sourcesFrom(["tls/", "zab/leader/"]), /no area has .* zab\/leader\//);
+});
+
+it("a source's own test runs first, unless its area has quicker ones before it", () => {
+  assert.equal(nearestTests("client/watches.ts")[0], "client/watches_test.ts");
+  assert.deepEqual(nearestTests("peer/step_down.ts"), [
+    "peer/hand_over_test.ts",
+    "peer/step_down_test.ts",
+  ]);
 });
 
 it("a drawn mutant is found only by a failure that repeats under the present load", async () => {
