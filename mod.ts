@@ -1,12 +1,27 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-// The public surface of zkpeer: a server or an ensemble to embed, a client, and the wire and disk
-// formats of ZooKeeper as types, codecs, JSON and dissections. Everything else is internal.
+/**
+ * zkpeer as a library: a ZooKeeper server or ensemble to embed ({@link startServer}), a client
+ * ({@link connect}), codecs for the three ports ({@link clientCodec}, {@link quorumCodec},
+ * {@link electionCodec}), the records of every format, and the decoder of captures
+ * ({@link decodeCapture}). What this module does not export is internal.
+ *
+ * ```ts
+ * import { connect, startServer } from "zkpeer";
+ *
+ * await using server = await startServer();
+ * await using zk = connect(server.connectString);
+ * await zk.create("/hello", "world");
+ * ```
+ *
+ * @module
+ */
 
 export {
   type Cut,
   type EmbeddedEnsemble,
   type EmbeddedServer,
   type EmbedOptions,
+  type EnsembleOptions,
   type Obeyed,
   type Orders,
   type StandaloneServer,
@@ -17,53 +32,144 @@ export {
   type TestbedSession,
   type TestbedState,
 } from "./lib/testbed/embed.ts";
+export type { RoleName } from "./lib/server/request.ts";
+export type { Level, Trace } from "./lib/ports.ts";
 export * from "./lib/wiring/client.ts";
 export { AssertionError } from "./lib/base/assert.ts";
-export {
-  counterOf,
-  type Epoch,
-  epochOf,
-  type SessionId,
-  type Sid,
-  type Zxid,
-} from "./lib/base/ids.ts";
+export { counterOf, type Epoch, epochOf, type Sid } from "./lib/base/ids.ts";
 export { Input } from "./lib/codec/input.ts";
 export { Output } from "./lib/codec/output.ts";
-export type { Shape } from "./lib/codec/shape.ts";
+export type {
+  Codec,
+  Field,
+  FieldType,
+  Primitive,
+  Shape,
+  Tag,
+  VectorType,
+} from "./lib/codec/shape.ts";
+export type { Span } from "./lib/codec/dissect.ts";
+export type { Json } from "./lib/codec/json.ts";
+/** The records that others are made of: Stat, ACL and Id. */
 export * as data from "./lib/records/data.ts";
+/** The records of the client port. */
 export * as client from "./lib/records/client.ts";
+/** The records of the quorum port. */
 export * as quorum from "./lib/records/quorum.ts";
+/** The records of the election port. */
 export * as election from "./lib/records/election.ts";
+/** The records of transactions, as they are logged and proposed. */
 export * as txn from "./lib/records/txn.ts";
+/** The records of logs and snapshots. */
 export * as disk from "./lib/records/disk.ts";
+// The records that messages and txns name.
+export type {
+  ConnectRequest,
+  ConnectResponse,
+  ReplyHeader,
+  RequestHeader,
+} from "./lib/records/client.ts";
+export type { AclEntry, SnapshotNode, SnapshotSession } from "./lib/records/disk.ts";
+export type { Notification } from "./lib/records/election.ts";
+export type {
+  ForwardedHeader,
+  LearnerInfo,
+  QuorumAuthPacket,
+  QuorumPacket,
+  RevalidateReply,
+  RevalidateRequest,
+  SessionTouch,
+} from "./lib/records/quorum.ts";
+export type {
+  CheckVersionTxn,
+  CreateContainerTxn,
+  CreateSessionTxn,
+  CreateTTLTxn,
+  CreateTxn,
+  DeleteTxn,
+  ErrorTxn,
+  SetACLTxn,
+  SetDataTxn,
+  TxnDigest,
+  TxnHeader,
+} from "./lib/records/txn.ts";
+export type { StatPersisted } from "./lib/records/data.ts";
 export { OpCode, opName, packetName, PacketType } from "./lib/txn/opcodes.ts";
-export { decodeTxn, makeTxn, type Txn, type TxnBody } from "./lib/txn/txn.ts";
+export { decodeTxn, makeTxn, type Txn, type TxnBody, type TxnPart } from "./lib/txn/txn.ts";
+export {
+  clientCodec,
+  type ClientCodecOptions,
+  type ClientMessage,
+  type CodecOptions,
+  electionCodec,
+  type ElectionMessage,
+  type PortCodec,
+  quorumCodec,
+  type QuorumMessage,
+} from "./lib/wire/port_codecs.ts";
 export { dissectMessage, encodeMessage, type Message } from "./lib/wire/message.ts";
 export {
   decodeConnectRequest,
   decodeConnectResponse,
+  decodeGreeting,
   decodeNotification,
   decodePacket,
   decodeReply,
   decodeRequest,
 } from "./lib/wire/message.ts";
-export { PacketReader } from "./lib/wire/learner.ts";
+export type {
+  Body,
+  ReplyFrame,
+  RequestBody,
+  RequestFrame,
+  ResponseBody,
+} from "./lib/wire/client.ts";
+export type { Multi, MultiRequest, MultiResponse } from "./lib/wire/multi.ts";
+export type { Greeting, NotificationForm } from "./lib/wire/election.ts";
+export { ServerState } from "./lib/zab/election/election.ts";
+export type { LearnerInfoSize, Payload, Side } from "./lib/wire/payloads.ts";
+export { PacketReader, type SnapshotPart } from "./lib/wire/learner.ts";
 export { FrameSplitter } from "./lib/wire/frames.ts";
 export { decodeCapture } from "./lib/capture/iterate.ts";
-export { Decoder, type DecoderOptions } from "./lib/capture/decoder.ts";
+export { Decoder, type DecoderOptions, type KnownEnds } from "./lib/capture/decoder.ts";
 export type {
   CaptureFacts,
+  ConnectionIncident,
   Decoded,
+  ElectionIncident,
+  ElectionVote,
+  EpochIncident,
   Finding,
   Incident,
+  IncidentBase,
+  Layout as CapturedLayout,
+  LossIncident,
   Message as CapturedMessage,
+  MessageKind,
+  MessagePart,
+  Protocol,
+  SessionIncident,
+  SnapshotPartName,
   Story,
+  SyncIncident,
+  TlsIncident,
+  WriteHop,
+  WriteIncident,
 } from "./lib/capture/message.ts";
+export { PROTOCOLS } from "./lib/capture/message.ts";
+export type { Skipped } from "./lib/capture/packets/link.ts";
+export type { Listener } from "./lib/capture/state.ts";
 export { jsonOf, spansOf } from "./lib/capture/output/fields.ts";
 export { hideSecrets } from "./lib/capture/output/secrets.ts";
 export { toJsonl } from "./lib/capture/output/json.ts";
-export { toText } from "./lib/capture/output/text.ts";
-export { Filter } from "./lib/capture/output/filter.ts";
-export { Summary } from "./lib/capture/output/summary.ts";
+export { type TextOptions, toText } from "./lib/capture/output/text.ts";
+export { type Colour, type Paint, PAINTED, type Palette, UNPAINTED } from "./lib/text/palette.ts";
+export { type Criteria, Filter } from "./lib/capture/output/filter.ts";
+export {
+  type ClientRow,
+  type SessionRow,
+  type SlowRequest,
+  Summary,
+} from "./lib/capture/output/summary.ts";
 export { summaryText } from "./lib/capture/output/summary_text.ts";
 export { Report } from "./lib/capture/output/report.ts";

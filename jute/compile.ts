@@ -192,15 +192,42 @@ function shapeOf(type: JuteType): string {
   }
 }
 
+/** Describes a field that has a tag and no description of its own. */
+const TAG_NOTES: Readonly<Record<string, string>> = {
+  path: "The path of the znode.",
+  session: "The id of the session.",
+  op: "One of `OpCode`.",
+  error: "One of `ErrorCode`; 0 is success.",
+  packet: "One of `PacketType`.",
+  perms: "The bits of `Perm`.",
+  flags: "One of `CreateMode`.",
+};
+
+function juteText(type: JuteType): string {
+  return type.kind === "vector" ? `vector<${juteText(type.item)}>` : type.name;
+}
+
+/** What a field means, and its type on the wire. */
+function fieldComment({ note, tag, type }: JuteField): string {
+  const meaning = note || TAG_NOTES[tag ?? ""];
+  return `  /** ${meaning ? `${meaning} ` : ""}Jute: \`${juteText(type)}\`. */`;
+}
+
 function printRecord(record: JuteRecord): string {
   const lines: string[] = [];
   const { name, fields } = record;
   if (record.note.length > 0) lines.push(`/** ${record.note.join(" ")} */`);
   lines.push(`export interface ${name} {`);
-  for (const field of fields) lines.push(`  ${field.name}: ${tsType(field.type, field.tag)};`);
+  for (const field of fields) {
+    lines.push(fieldComment(field), `  ${field.name}: ${tsType(field.type, field.tag)};`);
+  }
   lines.push("}");
   const runs = runsOf(record);
-  lines.push(...printWriter(name, runs), ...printReader(name, runs));
+  lines.push(`/** Appends one {@link ${name}}, with no length in front. */`);
+  lines.push(...printWriter(name, runs));
+  lines.push(`/** Reads one {@link ${name}}. Faults: SHORT, LENGTH. */`);
+  lines.push(...printReader(name, runs));
+  lines.push(`/** The names and types of the fields of {@link ${name}}. */`);
   lines.push(`export const ${name}Shape: Shape = {`);
   lines.push(`  name: "${name}",`);
   lines.push("  fields: [");
@@ -210,6 +237,7 @@ function printRecord(record: JuteRecord): string {
   }
   lines.push("  ],", "};");
   const parts = `shape: ${name}Shape, read: read${name}, write: write${name}`;
+  lines.push(`/** The shape, reader and writer of {@link ${name}}. */`);
   lines.push(`export const ${name}Codec: Codec<${name}> = { ${parts} };`);
   return lines.join("\n");
 }
@@ -251,7 +279,8 @@ function printFile(file: JuteFile): string {
     lines.push(`import { ${values.join(", ")} } from "./${from}.ts";`);
   }
   for (const record of file.records) lines.push("", printRecord(record));
-  lines.push("", `export const ${file.file}Codecs: readonly Codec<unknown>[] = [`);
+  lines.push("", "/** The codecs of all these records. */");
+  lines.push(`export const ${file.file}Codecs: readonly Codec<unknown>[] = [`);
   for (const record of file.records) lines.push(`  ${record.name}Codec,`);
   lines.push("];", "");
   return lines.join("\n");

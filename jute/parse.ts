@@ -1,6 +1,6 @@
 // Reads Jute schemas: modules, records, fields and comments. It knows the part of the language that
 // jute/*.jute uses, and reports file and line of anything else. A comment `// @tag` after a field
-// says what its number or text means (lib/codec/shape.ts).
+// says what its number or text means (lib/codec/shape.ts). Other text there describes the field.
 
 export type JuteType =
   | { readonly kind: "primitive"; readonly name: string }
@@ -11,6 +11,8 @@ export interface JuteField {
   readonly name: string;
   readonly type: JuteType;
   readonly tag: string | null;
+  /** Empty if the field has no description. */
+  readonly note: string;
 }
 export interface JuteRecord {
   readonly name: string;
@@ -35,9 +37,10 @@ export class JuteError extends Error {
   override readonly name = "JuteError";
 }
 
-function tokenize(file: string, text: string): { tokens: Token[]; tags: Map<number, string> } {
+/** `remarks` are the comments that follow code, by line. */
+function tokenize(file: string, text: string): { tokens: Token[]; remarks: Map<number, string> } {
   const tokens: Token[] = [];
-  const tags = new Map<number, string>();
+  const remarks = new Map<number, string>();
   let before: string[] = [];
   text.split("\n").forEach((source, index) => {
     const line = index + 1;
@@ -53,24 +56,23 @@ function tokenize(file: string, text: string): { tokens: Token[]; tags: Map<numb
       before = [];
     }
     if (comment === "") return;
-    const tag = /^@([a-z]+)/.exec(comment)?.[1];
-    if (words.length > 0 && tag !== undefined) tags.set(line, tag);
-    else if (words.length === 0) before = [...before, comment];
+    if (words.length > 0) remarks.set(line, comment);
+    else before = [...before, comment];
   });
-  return { tokens, tags };
+  return { tokens, remarks };
 }
 
 class Parser {
   #file: string;
   #tokens: Token[];
-  #tags: Map<number, string>;
+  #remarks: Map<number, string>;
   #at = 0;
 
   constructor(file: string, text: string) {
     this.#file = file;
-    const { tokens, tags } = tokenize(file, text);
+    const { tokens, remarks } = tokenize(file, text);
     this.#tokens = tokens;
-    this.#tags = tags;
+    this.#remarks = remarks;
   }
 
   parse(): JuteFile {
@@ -104,7 +106,9 @@ class Parser {
       if (/^(input|out|r|view[0-9]*|at[0-9]*)$/.test(field.text)) {
         this.#fail(`a field cannot be named '${field.text}'`);
       }
-      fields.push({ name: field.text, type, tag: this.#tags.get(field.line) ?? null });
+      const remark = this.#remarks.get(field.line) ?? "";
+      const [, tag = null, note = ""] = /^(?:@([a-z]+) *)?(.*)/.exec(remark) ?? [];
+      fields.push({ name: field.text, type, tag, note });
     }
     this.#expect("}");
     return { name, note, fields };

@@ -6,6 +6,7 @@ import type { AddressOrder } from "./base/address.ts";
 import type { CertificateLife } from "./base/certificate_life.ts";
 import type { DiskObstacle, Fault } from "./base/errors.ts";
 
+/** A duration in milliseconds. */
 export type Millis = number;
 
 export interface Instant {
@@ -27,8 +28,11 @@ export interface Clock {
   afterEvent(task: () => void): void;
 }
 
+/** Where a server listens. */
 export interface Address {
+  /** A name or an IP address; IPv6 without brackets. */
   readonly host: string;
+  /** The TCP port. */
   readonly port: number;
 }
 
@@ -282,9 +286,11 @@ export interface Certificates {
   whyUnfit(): string | null;
 }
 
+/** How important a line of the log is. */
 export type Level = "error" | "warn" | "info" | "debug";
 
 /** Events as data; the shell prints them as log lines. */
 export interface Trace {
+  /** One line of the log. `area` is the part of the server that writes it. */
   note(level: Level, area: string, text: string, detail?: Readonly<Record<string, unknown>>): void;
 }

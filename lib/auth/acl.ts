@@ -17,6 +17,7 @@ const BYTES_PER_UNIT = 4;
 const LONG = 32;
 const longLists = new WeakMap<readonly ACL[], LongList>();
 
+/** The permissions of an access list, as bits. */
 export const Perm = { READ: 1, WRITE: 2, CREATE: 4, DELETE: 8, ADMIN: 16, ALL: 31 } as const;
 
 /**

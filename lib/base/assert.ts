@@ -1,7 +1,9 @@
 // Programmer errors. A failed assertion is our own mistake. Nothing below the driver catches it:
 // the driver halts the peer, because its state can no longer be trusted.
 
+/** A bug in zkpeer: something that must be true was not. */
 export class AssertionError extends Error {
+  /** Always "AssertionError". */
   override readonly name = "AssertionError";
 }
 

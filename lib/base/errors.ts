@@ -2,6 +2,7 @@
 // bad disk stops the process, and no data is lost. Error codes of the ZooKeeper protocol are values
 // in replies; they are in txn/opcodes.ts.
 
+/** The stable codes of a {@link Fault}. */
 export type FaultCode =
   | "SHORT" // a record ends before its last field
   | "LENGTH" // an impossible length: negative, or over its limit
@@ -22,12 +23,15 @@ export type FaultCode =
   | "PORT_IN_USE"
   | "UNSUPPORTED";
 
+/** What a {@link Fault} knows besides its code. */
 export interface FaultDetail {
   /** What the fault is about: a link, file, key or field. */
   readonly where?: string;
   /** What a person can do next. */
   readonly hint?: string;
+  /** The error behind this one. */
   readonly cause?: unknown;
+  /** More facts, such as a `length` and its `limit`. */
   readonly [fact: string]: unknown;
 }
 
@@ -35,10 +39,14 @@ export interface FaultDetail {
  * An error of the outside world with a stable code; the message names what, where and what to do.
  */
 export class Fault extends Error {
+  /** Always "Fault". */
   override readonly name = "Fault";
+  /** The kind of fault. Compare this, and not the message. */
   readonly code: FaultCode;
+  /** The place, the hint and other facts. */
   readonly detail: FaultDetail;
 
+  /** The place and the hint of `detail` are added to the message. */
   constructor(code: FaultCode, message: string, detail: FaultDetail = {}) {
     const where = detail.where === undefined ? "" : ` (${detail.where})`;
     const hint = detail.hint === undefined ? "" : `; ${detail.hint}`;
@@ -48,6 +56,7 @@ export class Fault extends Error {
   }
 }
 
+/** Whether `error` is a {@link Fault}, with this code if one is given. */
 export function isFault(error: unknown, code?: FaultCode): error is Fault {
   return error instanceof Fault && (code === undefined || error.code === code);
 }

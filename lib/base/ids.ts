@@ -3,13 +3,16 @@
 // come later).
 
 declare const unit: unique symbol;
+/** @internal */
 type Unit<T, U extends string> = T & { readonly [unit]?: U };
 
 /** Transaction id: epoch in the high 32 bits, counter in the low 32. Signed on the wire. */
 export type Zxid = Unit<bigint, "zxid">;
 /** Server id (`myid`). */
 export type Sid = Unit<bigint, "sid">;
+/** The id of a client's session. Signed on the wire. */
 export type SessionId = Unit<bigint, "session">;
+/** The number of a leader's term, or of a round of an election. */
 export type Epoch = Unit<bigint, "epoch">;
 
 const COUNTER_BITS = 32n;
@@ -20,6 +23,7 @@ export const COUNTER_MAX = 0xfffffffen;
 
 /** Epoch of a zxid, by arithmetic shift, so that marker zxids keep their sign. */
 export const epochOf = (zxid: Zxid): Epoch => zxid >> COUNTER_BITS;
+/** The low 32 bits of a zxid, which count the txns of its epoch. */
 export const counterOf = (zxid: Zxid): bigint => zxid & COUNTER_MASK;
 export const zxidOf = (epoch: Epoch, counter: bigint): Zxid =>
   BigInt.asIntN(64, (epoch << COUNTER_BITS) | (counter & COUNTER_MASK));

@@ -21,6 +21,7 @@ export interface Conversation {
   close(time: number, why: string): void;
 }
 
+/** @internal */
 export class Connection {
   /** Counts from 1 in order of appearance. */
   readonly id: number;

@@ -22,6 +22,7 @@ import { CaptureState, type Counter, type Listener } from "./state.ts";
 
 export type { CaptureFacts } from "./message.ts";
 
+/** What a {@link Decoder} may be told in advance. */
 export interface DecoderOptions {
   /** Ports whose protocol is a hint, besides the usual ones. */
   readonly ports?: ReadonlyMap<number, Protocol>;
@@ -29,8 +30,11 @@ export interface DecoderOptions {
   readonly ends?: readonly KnownEnds[];
 }
 
+/** Who is at the ends of one connection. */
 export interface KnownEnds {
+  /** The server ids of the two ends; null where none is known. */
   readonly sids: readonly [Sid | null, Sid | null];
+  /** The session of a client's connection. */
   readonly session: SessionId | null;
   /** A connection with only a server id is otherwise recognised long after its end. */
   readonly isElection: boolean;
@@ -60,9 +64,13 @@ interface Closed {
   readonly time: number;
 }
 
+/** Decodes a capture that is pushed to it piece by piece. {@link decodeCapture} is simpler. */
 export class Decoder implements TcpSink {
+  /** What is known so far; `summaryText` and `Report` need its `members` and `paths`. */
   readonly state: CaptureState;
+  /** Finds the incidents. */
   readonly correlator: Correlator;
+  /** The connections whose protocol is not known yet. */
   readonly undecided: UndecidedConnections = new UndecidedConnections();
   readonly #context: DetectorContext;
   readonly #reader: CaptureReader;
@@ -116,6 +124,7 @@ export class Decoder implements TcpSink {
     return this.#reader.origin;
   }
 
+  /** How many packets were read so far. */
   get packets(): number {
     return this.#packets;
   }
@@ -182,6 +191,7 @@ export class Decoder implements TcpSink {
     for (const finding of this.#findings) this.state.tell(finding);
   }
 
+  /** The counts so far. The findings are there after {@link end}. */
   facts(): CaptureFacts {
     let [lost, unreadable] = [this.#lost, this.#unreadable];
     for (const conn of this.#conns.values()) {
@@ -225,6 +235,7 @@ export class Decoder implements TcpSink {
     this.introduce(conn);
   }
 
+  /** Gives a new connection the ends that the options name. */
   protected introduce(conn: Connection): void {
     const known = this.#ends.at(conn.id - 1);
     if (known === undefined) return;
@@ -264,6 +275,7 @@ export class Decoder implements TcpSink {
 
   ended(): void {}
 
+  /** The TCP layer reports that a connection has ended. */
   closed(flow: Flow, why: CloseReason, time: number): void {
     const conn = this.#conn(flow);
     if (conn === null) return;

@@ -22,6 +22,7 @@ export function decodeCapture(
   capture: Uint8Array | Iterable<Uint8Array>,
   options?: DecoderOptions,
 ): Generator<Decoded, CaptureFacts>;
+/** The same for an async stream of chunks. */
 export function decodeCapture(
   capture: AsyncIterable<Uint8Array>,
   options?: DecoderOptions,

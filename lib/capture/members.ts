@@ -26,6 +26,7 @@ interface End {
   readonly side: Side;
 }
 
+/** @internal */
 export class Members {
   /** `address:port` of a listening socket → sid. */
   readonly #listeners = new Map<string, Sid>();

@@ -16,8 +16,10 @@ export const PROTOCOLS = [
   "http",
   "unknown",
 ] as const;
+/** What a connection speaks. */
 export type Protocol = (typeof PROTOCOLS)[number];
 
+/** What a captured message is. */
 export type MessageKind =
   | "connect" // a client's connect request
   | "connected" // the answer to it
@@ -51,6 +53,7 @@ export type Layout =
   | { readonly of: "tls" }
   | { readonly of: "raw" };
 
+/** The parts of the snapshot that follows SNAP. */
 export type SnapshotPartName =
   | "sessionCount"
   | "session"
@@ -62,11 +65,15 @@ export type SnapshotPartName =
 
 /** One operation of a multi. */
 export interface MessagePart {
+  /** The name of the op. */
   readonly op: string;
+  /** The path of its znode. */
   readonly path: string;
 }
 
+/** One message of a capture. `spansOf` and `jsonOf` give all its fields. */
 export interface Message {
+  /** Tells it from the incidents. */
   readonly type: "message";
   /** Counts from 1 in the order of the capture. */
   readonly n: number;
@@ -74,24 +81,33 @@ export interface Message {
   readonly time: number;
   /** Counts from 1 in order of appearance. */
   readonly connection: number;
+  /** What its connection speaks. */
   readonly protocol: Protocol;
   /** `address:port`, IPv6 in brackets. */
   readonly from: string;
+  /** The receiver, written like `from`. */
   readonly to: string;
   /** `up`: from the side that dialled (client, learner) to the other. */
   readonly direction: "up" | "down";
   /** Server ids of the ends, if they are known at that time. */
   readonly fromSid: Sid | null;
+  /** The server id of the receiver. */
   readonly toSid: Sid | null;
+  /** What it is. */
   readonly kind: MessageKind;
   /** Name of the op, packet type, state or word. */
   readonly name: string;
   /** Bytes on the wire, including the length prefix, and how many of them the capture lacks. */
   readonly size: number;
+  /** How many of its bytes the capture lacks. */
   readonly lost: number;
+  /** The xid of a request or reply. */
   readonly xid: number | null;
+  /** The session that it belongs to, if that is known. */
   readonly session: SessionId | null;
+  /** The zxid that it carries. */
   readonly zxid: Zxid | null;
+  /** The znode that it is about. */
   readonly path: string | null;
   /** Of a multi, of its reply, and of the packets that carry it. */
   readonly parts?: readonly MessagePart[];
@@ -103,30 +119,41 @@ export interface Message {
   readonly about: number | null;
   /** More text for the message's line. */
   readonly note: string;
+  /** How its bytes are to be read. */
   readonly layout: Layout;
   /** A copy of the captured bytes of the message, including the length prefix. */
   readonly bytes: Uint8Array;
 }
 
-interface IncidentBase {
+/** What all incidents have. */
+export interface IncidentBase {
   /** When the incident was found, in nanoseconds after the first packet. */
   readonly time: number;
 }
 
 /** A connection whose protocol has been recognised, or that is over. */
 export interface ConnectionIncident extends IncidentBase {
+  /** The kind of incident. */
   readonly type: "connection";
+  /** What happened. */
   readonly what: "recognised" | "closed";
+  /** The number of the connection, as in its messages. */
   readonly connection: number;
+  /** What the connection speaks. */
   readonly protocol: Protocol;
+  /** The side that dialled, as `address:port`. */
   readonly from: string;
+  /** The other side. */
   readonly to: string;
   /** Closed: fin, reset, replaced, idle, end of capture. Recognised: by which message. */
   readonly why: string;
   /** What went wrong with a closed connection, such as "refused"; null if nothing did. */
   readonly fate: string | null;
+  /** How many messages it has carried. */
   readonly messages: number;
+  /** How many bytes it has carried. */
   readonly bytes: number;
+  /** How many bytes the capture lacks. */
   readonly lost: number;
   /** These are late bytes of a connection that was already reported as reset. */
   readonly isContinued?: true;
@@ -134,22 +161,32 @@ export interface ConnectionIncident extends IncidentBase {
 
 /** Bytes that the capture lacks, or that could not be read. */
 export interface LossIncident extends IncidentBase {
+  /** The kind of incident. */
   readonly type: "loss";
+  /** The number of the connection, as in its messages. */
   readonly connection: number;
+  /** What the connection speaks. */
   readonly protocol: Protocol;
+  /** The sender, as `address:port`. */
   readonly from: string;
+  /** The receiver. */
   readonly to: string;
   /**
    * `not captured` and `cut` are missing; `unreadable` were captured, but no whole message has
    * them.
    */
   readonly why: "not captured" | "cut" | "unreadable";
+  /** How many bytes. */
   readonly bytes: number;
 }
 
+/** A step in the life of a session. */
 export interface SessionIncident extends IncidentBase {
+  /** The kind of incident. */
   readonly type: "session";
+  /** The id of the session. */
   readonly session: SessionId;
+  /** What happened. */
   readonly what:
     | "opened"
     | "resumed" // on the server it was on before, or that server is not known
@@ -158,13 +195,19 @@ export interface SessionIncident extends IncidentBase {
     | "closing" // by its client
     | "closed"
     | "expired"; // by the leader
+  /** The client, as `address:port`. */
   readonly client: string | null;
+  /** The server, as `address:port`. */
   readonly server: string | null;
+  /** The id of that server. */
   readonly sid: Sid | null;
+  /** The session timeout. */
   readonly timeoutMs: number | null;
+  /** The zxid that belongs to this step, if one was seen. */
   readonly zxid: Zxid | null;
   /** Nanoseconds that the server took to answer the connect request. */
   readonly latency: number | null;
+  /** More text for people. */
   readonly note: string;
   /** A proxy passes on a step that was reported for its other side. */
   readonly isRelayed?: boolean;
@@ -172,19 +215,31 @@ export interface SessionIncident extends IncidentBase {
 
 /** One step of a write at one follower or observer; times as elsewhere, null when not seen. */
 export interface WriteHop {
+  /** The id of the learner. */
   readonly sid: Sid | null;
+  /** The address of the learner. */
   readonly to: string;
+  /** When the leader sent it the proposal. */
   readonly proposed: number | null;
+  /** When it acknowledged. */
   readonly acked: number | null;
+  /** When the leader sent it the commit. */
   readonly committed: number | null;
 }
 
+/** The way of one write through the ensemble. A time is null if its step was not seen. */
 export interface WriteIncident extends IncidentBase {
+  /** The kind of incident. */
   readonly type: "write";
+  /** The zxid of its txn. */
   readonly zxid: Zxid;
+  /** The session that wrote. */
   readonly session: SessionId;
+  /** The xid of the client's request. */
   readonly cxid: number;
+  /** The name of the op. */
   readonly op: string;
+  /** The path of its znode. */
   readonly path: string | null;
   /** Of a multi. */
   readonly parts?: readonly MessagePart[];
@@ -192,33 +247,51 @@ export interface WriteIncident extends IncidentBase {
   readonly error: number;
   /** Client to server; server to leader; leader to members; server to client. */
   readonly requested: number | null;
+  /** When a learner forwarded it to the leader. */
   readonly forwarded: number | null;
+  /** The id of that learner. */
   readonly forwardedBy: Sid | null;
+  /** Its steps at each learner. */
   readonly hops: readonly WriteHop[];
+  /** When the client got the reply. */
   readonly replied: number | null;
   /** The same write as it was reported before, when some of its steps were still to come. */
   readonly updates?: WriteIncident;
 }
 
+/** One vote of an election. */
 export interface ElectionVote {
+  /** The id of the sender. */
   readonly sid: Sid | null;
+  /** The address of the sender. */
   readonly from: string;
+  /** The state of the sender, such as LOOKING. */
   readonly state: string;
+  /** The server that it votes for. */
   readonly leader: Sid;
+  /** The last zxid of that server. */
   readonly zxid: Zxid;
+  /** The current epoch of that server. */
   readonly peerEpoch: bigint;
+  /** When it was sent. */
   readonly time: number;
 }
 
+/** One round of an election. */
 export interface ElectionIncident extends IncidentBase {
+  /** The kind of incident. */
   readonly type: "election";
+  /** The `electionEpoch` of its notifications. */
   readonly round: bigint;
+  /** When it began. */
   readonly from: number;
+  /** The winner; null if there is none. */
   readonly leader: Sid | null;
   /** Each vote that differs from the previous one of the same server, in order. */
   readonly votes: readonly ElectionVote[];
   /** Sids that ended with the leader's vote. */
   readonly supporters: readonly Sid[];
+  /** The reason for the result, in words. */
   readonly why: string;
   /** Without a leader: the first vote of each server that still looked, and when these voted. */
   readonly unanswered?: {
@@ -234,58 +307,97 @@ export interface ElectionIncident extends IncidentBase {
   readonly isSeenLate?: true;
 }
 
+/** A leader brings a learner up to date. */
 export interface SyncIncident extends IncidentBase {
+  /** The kind of incident. */
   readonly type: "sync";
+  /** The number of the connection, as in its messages. */
   readonly connection: number;
+  /** The id of the learner. */
   readonly sid: Sid | null;
+  /** What the learner joins as. */
   readonly role: "follower" | "observer";
+  /** The address of the leader. */
   readonly leader: string;
+  /** The first packet of the sync; null if it was not seen. */
   readonly kind: "DIFF" | "TRUNC" | "SNAP" | null;
   /** The learner's last zxid, and the zxid in the first sync packet. */
   readonly learnerZxid: Zxid | null;
+  /** The zxid in the first packet of the sync. */
   readonly zxid: Zxid | null;
+  /** The epoch that the learner joins. */
   readonly epoch: bigint | null;
+  /** How many txns the leader sent. */
   readonly proposals: number;
+  /** The zxid of the first of them. */
   readonly firstZxid: Zxid | null;
+  /** The zxid of the last of them. */
   readonly lastZxid: Zxid | null;
+  /** How many bytes the sync took. */
   readonly bytes: number;
+  /** How many znodes the snapshot had. */
   readonly snapshotNodes: number;
+  /** How many sessions the snapshot had. */
   readonly snapshotSessions: number;
+  /** How many bytes the capture lacks. */
   readonly lost: number;
   /** Times of the steps; null when not seen. */
   readonly started: number;
+  /** When DIFF, TRUNC or SNAP was sent. */
   readonly synced: number | null;
+  /** When NEWLEADER was sent. */
   readonly newLeader: number | null;
+  /** When the learner acknowledged it. */
   readonly acked: number | null;
+  /** When UPTODATE was sent. */
   readonly upToDate: number | null;
+  /** How far the sync came. */
   readonly outcome: "complete" | "broken off" | "under way";
 }
 
+/** A leader begins an epoch. */
 export interface EpochIncident extends IncidentBase {
+  /** The kind of incident. */
   readonly type: "epoch";
+  /** The number of the epoch. */
   readonly epoch: bigint;
+  /** The id of the leader. */
   readonly leader: Sid | null;
+  /** The address of the leader. */
   readonly at: string;
+  /** What happened. */
   readonly what: "proposed" | "established";
 }
 
 /** Facts of a TLS handshake, from its open part. */
 export interface TlsIncident extends IncidentBase {
+  /** The kind of incident. */
   readonly type: "tls";
+  /** The number of the connection, as in its messages. */
   readonly connection: number;
+  /** The sender, as `address:port`. */
   readonly from: string;
+  /** The receiver. */
   readonly to: string;
+  /** What happened. */
   readonly what: "client hello" | "server hello" | "certificate" | "alert" | "encrypted";
+  /** The version of TLS. */
   readonly version: string | null;
+  /** The cipher suite. */
   readonly cipher: string | null;
+  /** The name that the client asks for (SNI). */
   readonly serverName: string | null;
+  /** The application protocols that it names (ALPN). */
   readonly protocols: readonly string[];
+  /** More text for people. */
   readonly note: string;
 }
 
 /** Something that went wrong. Findings are made at the end of a capture. */
 export interface Finding extends IncidentBase {
+  /** The kind of incident. */
   readonly type: "finding";
+  /** The kind of finding. */
   readonly what:
     | "no leader"
     | "leader change"
@@ -332,9 +444,11 @@ export interface Finding extends IncidentBase {
     | "growing znode";
   /** A word for programs, where a kind has several causes: "cut off". */
   readonly cause: string | null;
+  /** How bad it is. */
   readonly severity: "critical" | "warning" | "notice";
   /** When it happened. */
   readonly from: number;
+  /** When it was over. */
   readonly until: number;
   /** What the capture shows. */
   readonly text: string;
@@ -344,8 +458,11 @@ export interface Finding extends IncidentBase {
   readonly check: string | null;
   /** What its messages have in common, besides their time. */
   readonly sid: Sid | null;
+  /** The session of its messages. */
   readonly session: SessionId | null;
+  /** The address of its messages. */
   readonly address: string | null;
+  /** The path of its messages. */
   readonly path: string | null;
   /** Arguments of `zkpeer decode` that show these messages. */
   readonly filter: readonly string[];
@@ -366,6 +483,7 @@ export type Incident =
 /** @deprecated Use {@link Incident}. */
 export type Story = Incident;
 
+/** What the decoder yields. `type` says which it is. */
 export type Decoded = Message | Incident;
 
 /** Facts about the capture. */
@@ -374,9 +492,13 @@ export interface CaptureFacts {
   readonly origin: bigint;
   /** Time of the last packet, nanoseconds after the first. */
   readonly end: number;
+  /** How many packets were read. */
   readonly packets: number;
+  /** The bytes of these packets. */
   readonly bytes: number;
+  /** How many TCP connections were seen. */
   readonly connections: number;
+  /** How many messages were decoded. */
   readonly messages: number;
   /** Payload bytes that were captured. */
   readonly payload: number;
@@ -385,7 +507,9 @@ export interface CaptureFacts {
    * protocols.
    */
   readonly lost: number;
+  /** Payload bytes that are part of no whole message. */
   readonly unreadable: number;
+  /** Payload bytes of other protocols. */
   readonly unknown: number;
   /** Packets that were passed over, by reason. */
   readonly skipped: ReadonlyMap<Skipped, number>;

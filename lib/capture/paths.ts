@@ -11,6 +11,7 @@ const ENCODER = new TextEncoder();
 export const NO_PATH = 0;
 export const OTHER_PATH = 1;
 
+/** @internal */
 export class PathTable {
   #slots = new Int32Array(1 << 12);
   #hashes = new Int32Array(1 << 11);

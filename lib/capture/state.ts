@@ -13,11 +13,16 @@ import { namedParts, type Part } from "./protocols/parts.ts";
 
 /** Receives everything that the decoder finds. */
 export interface Listener {
+  /** Gets each message. */
   message(message: Message): void;
+  /** Gets each incident. */
   incident(incident: Incident): void;
 }
 
-/** A client's request with its reply, as numbers. One object is reused for all. */
+/**
+ * A client's request with its reply, as numbers. One object is reused for all.
+ * @internal
+ */
 export interface Exchange {
   op: number;
   /** Error code of the reply. */
@@ -42,7 +47,10 @@ export interface Exchange {
   failedPart: number;
 }
 
-/** Counts without an object for each message: names are numbers of the protocols' own tables. */
+/**
+ * Counts without an object for each message: names are numbers of the protocols' own tables.
+ * @internal
+ */
 export interface Counter {
   /** A message of any protocol. */
   message(conn: Connection, side: Side, size: number): void;
@@ -75,6 +83,7 @@ export interface Draft {
   note?: string;
 }
 
+/** @internal */
 export class CaptureState {
   readonly paths: PathTable = new PathTable();
   readonly members: Members = new Members();

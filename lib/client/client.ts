@@ -49,16 +49,19 @@ export { ZkError } from "./errors.ts";
 export { part } from "./parts.ts";
 export { OPEN_ACL } from "./values.ts";
 
+/** The options of calls that change a znode. */
 export interface WriteOptions extends CallOptions {
   /** The call fails with BADVERSION unless the znode has this version. */
   readonly version?: number;
 }
 
+/** The options of `watch`. */
 export interface WatchOptions extends CallOptions {
   /** Also reports every znode below the path. */
   readonly recursive?: boolean;
 }
 
+/** The options of `removeWatches` and `hasWatches`. */
 export interface WatchTypeOptions extends CallOptions {
   /** Default: `WatchType.any`. */
   readonly type?: WatchType;
@@ -66,9 +69,11 @@ export interface WatchTypeOptions extends CallOptions {
 
 /** Either `members`, or `add` and `remove`. A member is a line such as `server.4=host:2888:3888`. */
 export interface ReconfigOptions extends CallOptions {
+  /** The members to add or change. */
   readonly add?: readonly string[];
   /** Server ids. */
   readonly remove?: readonly (number | bigint | string)[];
+  /** All members of the new configuration. */
   readonly members?: readonly string[];
   /** The call fails with BADVERSION unless the membership has this version. */
   readonly version?: bigint;
@@ -94,7 +99,12 @@ function writeOptions(call: string, path: string, given: WriteOptions | number):
   return options;
 }
 
+/**
+ * A session with an ensemble, which moves to another server when its own fails. `connect` makes
+ * one. Its calls reject with a `ZkError`.
+ */
 export class ZkClient {
+  /** The state of the session, for zkpeer's own tools. */
   readonly session: ClientSession;
   readonly #connection: Connection;
   readonly #context: Context;
@@ -112,6 +122,7 @@ export class ZkClient {
 
   // ---- the session ------------------------------------------------------------------------------
 
+  /** The id of the session; 0n before the first connection. */
   get sessionId(): SessionId {
     return this.session.id;
   }
@@ -121,6 +132,7 @@ export class ZkClient {
     return this.#connection.server;
   }
 
+  /** Whether the client is connected now. */
   get state(): ClientState {
     return this.#connection.state;
   }
@@ -200,6 +212,7 @@ export class ZkClient {
     return { path: made.path, stat: present(made.stat, "create2 gives a stat") };
   }
 
+  /** Replaces the data of a znode. A number in place of the options is the version. */
   async set(path: string, data: Data, options: WriteOptions | number = {}): Promise<Stat> {
     const { version = -1, signal } = writeOptions("set", path, options);
     const record = { path, data: bytesOf("set", data), version };
@@ -219,6 +232,7 @@ export class ZkClient {
     return (await asked.catch(throwAtCaller)).stat;
   }
 
+  /** Deletes a znode that has no children. A number in place of the options is the version. */
   async delete(path: string, options: WriteOptions | number = {}): Promise<Written> {
     const { version = -1, signal } = writeOptions("delete", path, options);
     try {
@@ -285,6 +299,7 @@ export class ZkClient {
     return this.#read("children", getChildren, path, options);
   }
 
+  /** The names of the children, with the stat of their parent. */
   childrenWithStat(
     path: string,
     options: ReadOptions = {},
@@ -292,6 +307,7 @@ export class ZkClient {
     return this.#read("childrenWithStat", getChildren2, path, options);
   }
 
+  /** The access list of a znode, with its stat. */
   async getAcl(path: string, options: CallOptions = {}): Promise<{ acl: Acl[]; stat: Stat }> {
     checkCall("getAcl", path, options);
     const { acl, stat } = await request(this.#connection, OpCode.getACL, { path }, options.signal)

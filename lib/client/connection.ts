@@ -25,14 +25,18 @@ import { ClientSession, SESSION_DEFAULTS } from "./session.ts";
 import type { Reply, SaslLogin, SessionState } from "./session.ts";
 import { type LinkLoss, type LinkPorts, lossText, SessionLink } from "./session_link.ts";
 
+/** The options of a {@link ZkClient}. */
 export interface ClientOptions {
+  /** The client ports of the members. */
   readonly servers: readonly Address[];
   /**
    * A znode that the client takes for the root of the tree, such as `/app`; `/` by default. It must
    * exist before anything is created below it.
    */
   readonly root?: string;
+  /** The session timeout to ask for. The server may grant another. */
   readonly timeoutMs?: Millis;
+  /** Also accepts a server that has no quorum and serves only reads. */
   readonly readOnly?: boolean;
   /** Calls fail with AUTHFAILED when a server refuses it. */
   readonly sasl?: SaslLogin;

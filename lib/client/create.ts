@@ -21,6 +21,7 @@ import {
   parentPath,
 } from "./values.ts";
 
+/** The options of `create`. */
 export interface CreateOptions extends ZnodeOptions, CallOptions {
   /** Creates missing parents: persistent ones, or containers where the server has them. */
   readonly parents?: boolean | "containers";

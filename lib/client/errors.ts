@@ -4,13 +4,16 @@ import { ErrorCode, errorName } from "../txn/opcodes.ts";
 
 /** An error reply, or a missing reply. */
 export class ZkError extends Error {
+  /** Always "ZkError". */
   override readonly name = "ZkError";
   /** ZooKeeper's code, one of `ErrorCode`. */
   readonly code: number;
+  /** The path of the call; null if it has none. */
   readonly path: string | null;
   /** The protocol's name of the operation, such as `setData`. */
   readonly operation: string | null;
 
+  /** `why` is added to the message. */
   constructor(code: number, path: string | null, why = "", operation: string | null = null) {
     const where = path === null ? "" : ` for ${path}`;
     const what = operation === null ? "" : ` (${operation})`;
@@ -39,6 +42,7 @@ export class TransactionError extends ZkError {
   /** The failed part, counted from 0. */
   readonly index: number;
 
+  /** Takes the facts of the part that failed. */
   constructor(code: number, path: string | null, operation: string, index: number) {
     super(code, path, `the transaction failed at index ${index} and changed nothing`, operation);
     this.index = index;

@@ -6,6 +6,7 @@ import { ACL_LIST, BOOLEAN, bytesOf, checkCall, INT, type Kind, listOf } from ".
 import { check } from "./arguments.ts";
 import { type Acl, CreateMode, type Data, OPEN_ACL } from "./values.ts";
 
+/** What kind of znode to create, and who may use it. */
 export interface ZnodeOptions {
   /** The znode ends with the session. */
   readonly ephemeral?: boolean;
@@ -86,7 +87,8 @@ export function createPart(
   return { kind: "createTTL", header: partHeader(OpCode.createTTL), record: { ...record, ttl } };
 }
 
-type Version = number | { readonly version?: number };
+/** The version that a znode must have, alone or as an option. */
+export type Version = number | { readonly version?: number };
 
 function versionOf(call: string, path: string, given: Version): number {
   const options = typeof given === "number" ? { version: given } : given;
@@ -94,14 +96,18 @@ function versionOf(call: string, path: string, given: Version): number {
   return options.version ?? -1;
 }
 
-interface PartMakers {
+/** The functions of {@link part}. */
+export interface PartMakers {
+  /** Creates a znode. */
   create(
     path: string,
     data?: Data,
     options?: ZnodeOptions | number,
     acl?: readonly Acl[],
   ): MultiPart;
+  /** Deletes a znode. */
   delete(path: string, version?: Version): MultiPart;
+  /** Replaces the data of a znode. */
   set(path: string, data: Data, version?: Version): MultiPart;
   /** Fails unless the znode has this version. With −1 it only has to exist. */
   check(path: string, version: Version): MultiPart;

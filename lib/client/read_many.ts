@@ -12,6 +12,7 @@ import type { Znode } from "./values.ts";
 /** The path whose data, or whose children, to read. */
 export type ReadPart = { readonly get: string } | { readonly children: string };
 
+/** The answer to one {@link ReadPart}. */
 export type ReadResult =
   | Znode
   | { readonly children: string[] }

@@ -14,10 +14,13 @@ import { PathRoot } from "./root.ts";
 import { type Reply, REQUEST_USUAL_MAX, type WatchKind } from "./session.ts";
 import type { CallOptions, Znode } from "./values.ts";
 
+/** The result of a write that returns nothing else. */
 export interface Written {
+  /** The zxid of the reply. */
   readonly zxid: Zxid;
 }
 
+/** The options of calls that read. */
 export interface ReadOptions extends CallOptions {
   /** Sets a watch that fires once. Its event goes to `onEvent`. */
   readonly watch?: boolean;

@@ -19,7 +19,10 @@ import { ErrorCode, OpCode, Xid } from "../txn/opcodes.ts";
 import { readConnectResponse, writeConnectRequest } from "../wire/client.ts";
 import { FrameSplitter } from "../wire/frames.ts";
 
-/** Whom to authenticate as with SASL (DIGEST-MD5), before anything else on each connection. */
+/**
+ * Whom to authenticate as with SASL (DIGEST-MD5), before anything else on each connection.
+ * @internal
+ */
 export interface SaslLogin extends SaslCredentials {
   /** A new unpredictable text for each exchange. */
   readonly nonce: () => string;
@@ -43,7 +46,10 @@ export const SESSION_DEFAULTS: SessionOptions = {
   frameLimit: 65 * 1024 * 1024,
 };
 
-/** A reply. `lost`: the link broke first, and it is unknown whether the request was executed. */
+/**
+ * A reply. `lost`: the link broke first, and it is unknown whether the request was executed.
+ * @internal
+ */
 export interface Reply {
   readonly err: number;
   readonly zxid: Zxid;
@@ -54,6 +60,7 @@ export interface Reply {
   readonly oversize?: number;
 }
 
+/** Where a session stands. "expired" and "closed" are final. */
 export type SessionState = "connecting" | "connected" | "disconnected" | "expired" | "closed";
 
 export interface SessionHandler {
@@ -95,6 +102,7 @@ export const REQUEST_USUAL_MAX = 0xfffff;
 
 const NOTHING = new Input(new Uint8Array(0));
 
+/** @internal */
 export class ClientSession {
   id: SessionId = 0n;
   password: Uint8Array = new Uint8Array(16);

@@ -8,6 +8,7 @@ import { nullOn, TransactionError } from "./errors.ts";
 import { part } from "./parts.ts";
 import { multi } from "./requests.ts";
 
+/** The result of one part of a transaction. */
 export interface PartResult {
   /** For a create, the path that the znode got. */
   readonly path: string;

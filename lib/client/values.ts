@@ -11,16 +11,21 @@ export type Acl = ACL;
 /** What a znode stores. A string is stored as UTF-8. */
 export type Data = Uint8Array | string | null;
 
+/** A znode as it was read. */
 export interface Znode {
+  /** Null if it was written as null. */
   data: Uint8Array | null;
+  /** Its versions, times and sizes. */
   stat: Stat;
 }
 
+/** The options that every call takes. */
 export interface CallOptions {
   /** Rejects the call with the signal's reason. A request that was sent may still be executed. */
   readonly signal?: AbortSignal;
 }
 
+/** The kinds of znode, by the numbers of the protocol. */
 export const CreateMode = {
   persistent: 0,
   ephemeral: 1,
@@ -30,10 +35,18 @@ export const CreateMode = {
   persistentWithTtl: 5,
   persistentSequentialWithTtl: 6,
 } as const;
+/** A value of {@link CreateMode}. */
 export type CreateMode = (typeof CreateMode)[keyof typeof CreateMode];
 
 /** Which watches `removeWatches` and `hasWatches` mean. The last two need ZooKeeper 3.9. */
-export const WatchType: typeof WatcherType = WatcherType;
+export const WatchType: {
+  readonly children: 1;
+  readonly data: 2;
+  readonly any: 3;
+  readonly persistent: 4;
+  readonly persistentRecursive: 5;
+} = WatcherType;
+/** A value of {@link WatchType}. */
 export type WatchType = (typeof WatchType)[keyof typeof WatchType];
 
 const ANYONE = { scheme: "world", id: "anyone" };

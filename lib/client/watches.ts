@@ -18,12 +18,15 @@ import { retried } from "./retry.ts";
 import type { WatchKind } from "./session.ts";
 import { parentPath, WatchType } from "./values.ts";
 
+/** What a {@link Watch} reports. */
 export interface WatchEvent {
   /** `missed`: events may have been lost, so read again what you need. */
   readonly type: "created" | "deleted" | "changed" | "children" | "missed";
+  /** The path of the znode. */
   readonly path: string;
 }
 
+/** The events of a lasting watch, for `for await`. */
 export interface Watch extends Stream<WatchEvent> {
   /** Resolves when the server has set the watch. */
   readonly ready: Promise<void>;

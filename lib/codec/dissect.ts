@@ -12,13 +12,17 @@ import { type FieldType, isShape, isVector, type Primitive, type Tag } from "./s
  * The field in `bytes[start..end)`. A length belongs to the text, buffer or vector that follows it.
  */
 export interface Span {
+  /** The index of its first byte. */
   readonly start: number;
+  /** The index after its last byte. */
   readonly end: number;
   /** For example `reply.stat.czxid` or `request.acl[0].perms`. */
   readonly path: string;
+  /** Its type in Jute; "bytes" have no length in front. */
   readonly type: Primitive | "bytes";
   /** The value as the reader of its type returns it; bytes are views. */
   readonly value: unknown;
+  /** What the value means, if the schema says so. */
   readonly tag: Tag | null;
 }
 

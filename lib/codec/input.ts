@@ -17,7 +17,9 @@ const SHORT_TEXT = 24;
 const UNITS = Array.from({ length: SHORT_TEXT + 1 }, (_, length) => [...new Uint8Array(length)]);
 const TEXTS = UNITS.map((units): string | null => String.fromCharCode(...units));
 
+/** Reads Jute values from bytes, one after another. Faults: SHORT, LENGTH. */
 export class Input {
+  /** The bytes that are read. */
   bytes: Uint8Array;
   /** Covers the whole memory that `bytes` is a view of; kept while frames of one chunk are read. */
   dataView: DataView;
@@ -32,6 +34,7 @@ export class Input {
   /** Longest buffer or string that is accepted, in bytes (`jute.maxbuffer` and its extra). */
   limit: number;
 
+  /** Reads `bytes[start..end)`, and refuses a buffer or string that is longer than `limit`. */
   constructor(bytes: Uint8Array, start = 0, end = bytes.length, limit = 0x7fffffff) {
     assert(end <= bytes.length, "an input ends within its bytes");
     this.bytes = bytes;
@@ -60,10 +63,12 @@ export class Input {
     return this;
   }
 
+  /** How many bytes are unread. */
   get left(): number {
     return this.end - this.at;
   }
 
+  /** One signed byte. */
   byte(): number {
     const at = this.at;
     if (at + 1 > this.end) this.#short(1);
@@ -79,10 +84,12 @@ export class Input {
     return this.bytes[at] !== 0;
   }
 
+  /** A signed number of four bytes. */
   int(): number {
     return this.dataView.getInt32(this.run(4));
   }
 
+  /** A signed number of eight bytes. */
   long(): bigint {
     return this.dataView.getBigInt64(this.run(8));
   }
@@ -93,10 +100,12 @@ export class Input {
     return this.dataView.getInt32(at) === hi && this.dataView.getInt32(at + 4) === lo;
   }
 
+  /** A floating-point number of four bytes. */
   float(): number {
     return this.dataView.getFloat32(this.run(4));
   }
 
+  /** A floating-point number of eight bytes. */
   double(): number {
     return this.dataView.getFloat64(this.run(8));
   }
@@ -121,6 +130,7 @@ export class Input {
     return this.#view(at, length);
   }
 
+  /** A length and UTF-8 text. The length −1 is null. */
   ustring(): string | null {
     const length = this.#length("string");
     if (length < 0) return null;
@@ -135,6 +145,7 @@ export class Input {
     return count === -1 ? -1 : count < 0 ? 0 : count;
   }
 
+  /** A count and that many items. The count −1 is null. */
   vector<T>(item: (input: Input) => T): T[] | null {
     const count = this.count();
     if (count < 0) return null;

@@ -15,6 +15,7 @@ import {
   type Tag,
 } from "./shape.ts";
 
+/** A value that `JSON.stringify` keeps as it is. */
 export type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
 
 export const isJsonObject = (json: Json | undefined): json is { [key: string]: Json } =>

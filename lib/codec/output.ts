@@ -26,14 +26,17 @@ const writeUtf8: WriteUtf8 = typeof write === "function"
   ? (bytes, text, at, room) => write.call(bytes, text, at, room)
   : (bytes, text, at, room) => encoder.encodeInto(text, bytes.subarray(at, at + room)).written;
 
+/** Writes Jute values into memory that grows. {@link take} returns the bytes. */
 export class Output {
   /** The memory that is written to. It is longer than what was written; for generated writers. */
   bytes: Uint8Array;
+  /** A view of {@link bytes}. Both are replaced when the memory grows. */
   dataView: DataView;
   /** The buffer of both. To ask an array for its buffer is a call into the runtime. */
   #buffer: ArrayBufferLike;
   #size = 0;
 
+  /** `startSize` is the first size of the memory, in bytes. */
   constructor(startSize = START_SIZE) {
     this.bytes = new Uint8Array(startSize);
     this.#buffer = this.bytes.buffer;
@@ -50,21 +53,25 @@ export class Output {
     return this.bytes.length;
   }
 
+  /** One byte. */
   byte(value: number): void {
     const at = this.run(1);
     this.bytes[at] = value;
   }
 
+  /** One byte, 1 or 0. */
   boolean(value: boolean): void {
     const at = this.run(1);
     this.bytes[at] = value ? 1 : 0;
   }
 
+  /** A signed number of four bytes. */
   int(value: number): void {
     const at = this.run(4);
     this.dataView.setInt32(at, value);
   }
 
+  /** A signed number of eight bytes. */
   long(value: bigint): void {
     const at = this.run(8);
     this.dataView.setBigInt64(at, value);
@@ -77,16 +84,19 @@ export class Output {
     this.dataView.setInt32(at + 4, lo);
   }
 
+  /** A floating-point number of four bytes. */
   float(value: number): void {
     const at = this.run(4);
     this.dataView.setFloat32(at, value);
   }
 
+  /** A floating-point number of eight bytes. */
   double(value: number): void {
     const at = this.run(8);
     this.dataView.setFloat64(at, value);
   }
 
+  /** A length and the bytes. Null is the length −1. */
   buffer(value: Uint8Array | null): void {
     if (value === null) return this.int(-1);
     const at = this.run(4 + value.length);
@@ -94,6 +104,7 @@ export class Output {
     this.bytes.set(value, at + 4);
   }
 
+  /** A length and UTF-8 text. Null is the length −1. */
   ustring(value: string | null): void {
     if (value === null) return this.int(-1);
     const length = value.length;
@@ -114,6 +125,7 @@ export class Output {
     this.#size = stop;
   }
 
+  /** A count and the items. Null is the count −1. */
   vector<T>(items: readonly T[] | null, item: (out: Output, value: T) => void): void {
     if (items === null) return this.int(-1);
     this.int(items.length);
@@ -199,6 +211,7 @@ export class Output {
     this.#size = 0;
   }
 
+  /** Forgets what was written. */
   reset(): void {
     this.#size = 0;
     if (this.bytes.length > KEEP_SIZE) this.#allocate(START_SIZE);

@@ -4,6 +4,7 @@
 import type { Input } from "./input.ts";
 import type { Output } from "./output.ts";
 
+/** The types of Jute that have no parts. */
 export type Primitive =
   | "byte"
   | "boolean"
@@ -39,23 +40,33 @@ export type Tag =
   | "magic"
   | "text"; // bytes that contain text
 
+/** The type of a field. */
 export type FieldType = Primitive | VectorType | Shape;
 
+/** A list with its count in front. */
 export interface VectorType {
+  /** The type of its items. */
   readonly vector: FieldType;
 }
 
+/** One field of a record. */
 export type Field = readonly [name: string, type: FieldType, tag?: Tag];
 
+/** Describes a record, for code that handles any record. */
 export interface Shape {
+  /** The name of the record. */
   readonly name: string;
+  /** Its fields, in the order of the wire. */
   readonly fields: readonly Field[];
 }
 
 /** A record's reader and writer with its shape. The tables in lib/wire consist of these. */
 export interface Codec<T> {
+  /** The fields of the record. */
   readonly shape: Shape;
+  /** Reads one record. Faults: SHORT, LENGTH. */
   read(input: Input): T;
+  /** Appends one record, with no length in front. */
   write(out: Output, record: T): void;
 }
 

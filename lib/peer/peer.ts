@@ -132,6 +132,7 @@ export interface PeerHandler extends MemberHandler, HistoryHandler {
   treeDiffers?(difference: TreeDifference): void;
 }
 
+/** @internal */
 export class Peer implements RoleContext {
   readonly config: Config;
   readonly limits: Limits;

@@ -8,11 +8,16 @@ import type { Input } from "../codec/input.ts";
 import type { Output } from "../codec/output.ts";
 import type { Codec, Shape } from "../codec/shape.ts";
 
+/** The greeting of the dialler, in the form of 3.5 and later. */
 export interface InitialMessage {
+  /** -65536 with one address, -65535 with several. Jute: `long`. */
   protocolVersion: bigint;
+  /** The id of the dialler. Jute: `long`. */
   sid: Sid;
+  /** Its election addresses as host:port, joined by `|`. Jute: `ustring`. */
   addresses: string | null;
 }
+/** Appends one {@link InitialMessage}, with no length in front. */
 export function writeInitialMessage(out: Output, r: InitialMessage): void {
   const at = out.run(16);
   const view = out.dataView;
@@ -20,6 +25,7 @@ export function writeInitialMessage(out: Output, r: InitialMessage): void {
   view.setBigInt64(at + 8, r.sid);
   out.ustring(r.addresses);
 }
+/** Reads one {@link InitialMessage}. Faults: SHORT, LENGTH. */
 export function readInitialMessage(input: Input): InitialMessage {
   const at = input.run(16);
   const view = input.dataView;
@@ -29,6 +35,7 @@ export function readInitialMessage(input: Input): InitialMessage {
     addresses: input.ustring(),
   };
 }
+/** The names and types of the fields of {@link InitialMessage}. */
 export const InitialMessageShape: Shape = {
   name: "InitialMessage",
   fields: [
@@ -37,17 +44,27 @@ export const InitialMessageShape: Shape = {
     ["addresses", "ustring"],
   ],
 };
+/** The shape, reader and writer of {@link InitialMessage}. */
 export const InitialMessageCodec: Codec<InitialMessage> = { shape: InitialMessageShape, read: readInitialMessage, write: writeInitialMessage };
 
+/** A vote, with the state of its sender. */
 export interface Notification {
+  /** The state of the sender, one of `ServerState`. Jute: `int`. */
   state: number;
+  /** The sid that the sender votes for. Jute: `long`. */
   leader: Sid;
+  /** The last zxid of that server. Jute: `long`. */
   zxid: Zxid;
+  /** The round of the election. Jute: `long`. */
   electionEpoch: Epoch;
+  /** The current epoch of that server. Not in 28 bytes. Jute: `long`. */
   peerEpoch: Epoch;
+  /** 1 in 40 bytes, 2 in 44, else 0. Encoding takes it from the form. Jute: `int`. */
   version: number;
+  /** The sender's configuration. Only in the form of 44 bytes. Jute: `ustring`. */
   config: string | null;
 }
+/** Appends one {@link Notification}, with no length in front. */
 export function writeNotification(out: Output, r: Notification): void {
   const at = out.run(40);
   const view = out.dataView;
@@ -59,6 +76,7 @@ export function writeNotification(out: Output, r: Notification): void {
   view.setInt32(at + 36, r.version);
   out.ustring(r.config);
 }
+/** Reads one {@link Notification}. Faults: SHORT, LENGTH. */
 export function readNotification(input: Input): Notification {
   const at = input.run(40);
   const view = input.dataView;
@@ -72,6 +90,7 @@ export function readNotification(input: Input): Notification {
     config: input.ustring(),
   };
 }
+/** The names and types of the fields of {@link Notification}. */
 export const NotificationShape: Shape = {
   name: "Notification",
   fields: [
@@ -84,8 +103,10 @@ export const NotificationShape: Shape = {
     ["config", "ustring"],
   ],
 };
+/** The shape, reader and writer of {@link Notification}. */
 export const NotificationCodec: Codec<Notification> = { shape: NotificationShape, read: readNotification, write: writeNotification };
 
+/** The codecs of all these records. */
 export const electionCodecs: readonly Codec<unknown>[] = [
   InitialMessageCodec,
   NotificationCodec,

@@ -35,6 +35,7 @@ export function expiryRequest(sessionId: SessionId, owner: Owner): Request {
   return { sessionId, cxid: 0, op: OpCode.closeSession, body: new Uint8Array(0), auth: [], owner };
 }
 
+/** The role in which a server serves clients. */
 export type RoleName = "standalone" | "leader" | "follower" | "observer" | "read-only";
 
 /** Orders writes, or forwards them to the leader that does. One per role, replaced with the role. */

@@ -29,6 +29,7 @@ export type {
   TestbedState,
 } from "./orders.ts";
 
+/** The options of {@link startServer}. */
 export interface EmbedOptions {
   /** 0, the default, uses a free port. */
   readonly clientPort?: number;
@@ -47,8 +48,11 @@ export interface StandaloneServer extends EmbeddedServer, Orders {}
 
 /** An ensemble that takes {@link Orders}. */
 export interface EmbeddedEnsemble extends Orders {
+  /** The members, in the order of their ids. */
   readonly members: readonly EmbeddedServer[];
+  /** The client ports of all members, for any client library. */
   readonly connectString: string;
+  /** Shuts all members down. */
   stop(): Promise<void>;
   /** {@link stop}, for `await using ensemble = await startEnsemble()`. */
   [Symbol.asyncDispose](): Promise<void>;
@@ -80,7 +84,7 @@ export async function startServer(options: EmbedOptions = {}): Promise<Standalon
 }
 
 /** Every member gets its own free ports. */
-type EnsembleOptions = Omit<EmbedOptions, "clientPort"> & { readonly members?: number };
+export type EnsembleOptions = Omit<EmbedOptions, "clientPort"> & { readonly members?: number };
 
 /** Starts an ensemble of `members` voters on loopback. Resolves when every member serves. */
 export async function startEnsemble(options: EnsembleOptions = {}): Promise<EmbeddedEnsemble> {

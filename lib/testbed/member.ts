@@ -15,8 +15,11 @@ import type { MemberLinks } from "./member_links.ts";
 import type { MovedTime } from "./moved_time.ts";
 import { type BoundPorts, ServerRun } from "./server_run.ts";
 
+/** A server that runs in this process. */
 export interface EmbeddedServer {
+  /** The address that it listens on. */
   readonly host: string;
+  /** Its client port. */
   readonly port: number;
   /**
    * Port of the AdminServer; null when it is off (the default) or a member found its port in use.

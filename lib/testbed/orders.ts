@@ -4,20 +4,25 @@ import type { SessionId } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
 import type { RoleName } from "../server/request.ts";
 
+/** One member in a {@link TestbedState}. */
 export interface TestbedMember {
   /** From 1 on. */
   readonly member: number;
+  /** Its client port, as `host:port`. */
   readonly connectString: string;
   /** "looking": it has no leader and serves no clients. */
   readonly role: RoleName | "looking" | "stopped";
+  /** Its disk looks full, by the order `fillDisk`. */
   readonly isDiskFull: boolean;
   /** How much later its clients get their answers. */
   readonly slowMs: Millis;
 }
 
+/** One open session in a {@link TestbedState}. */
 export interface TestbedSession {
   /** As `0x` and hex digits. */
   readonly session: string;
+  /** The timeout that the session was granted. */
   readonly timeoutMs: Millis;
   /** The member that its client is connected to; null while it is connected to none. */
   readonly member: number | null;
@@ -25,19 +30,27 @@ export interface TestbedSession {
   readonly client: string | null;
 }
 
+/** One connection of a client in a {@link TestbedState}. */
 export interface TestbedConnection {
+  /** `host:port` of the client. */
   readonly client: string;
+  /** The member that it is connected to. */
   readonly member: number;
   /** Null before the client has a session. */
   readonly session: string | null;
 }
 
+/** What a test can see of its servers. */
 export interface TestbedState {
+  /** The client ports of all members. */
   readonly connectString: string;
   /** The member that leads, or the standalone server; null when there is none. */
   readonly leader: number | null;
+  /** All members, also stopped ones. */
   readonly members: readonly TestbedMember[];
+  /** The open sessions. */
   readonly sessions: readonly TestbedSession[];
+  /** The connections of clients. */
   readonly connections: readonly TestbedConnection[];
   /** How far the servers' clocks are ahead. */
   readonly aheadMs: Millis;
@@ -45,11 +58,13 @@ export interface TestbedState {
 
 /** The answer to an order: what was done, in words, and the state after it. */
 export interface Obeyed extends TestbedState {
+  /** What was done, as a sentence. */
   readonly done: string;
 }
 
 /** Which connections to cut; all of them without a choice. */
 export interface Cut {
+  /** The connection of this session. */
   readonly session?: SessionId | string;
   /** `host:port` of the client. */
   readonly client?: string;
@@ -62,6 +77,7 @@ export interface Cut {
  * {@link Fault} when the order makes no sense now or has no effect in time.
  */
 export interface Orders {
+  /** The state at this moment. */
   state(): TestbedState;
   /** Ends a session as if its client had been silent for too long. */
   expire(session: SessionId | string): Promise<Obeyed>;
@@ -75,6 +91,7 @@ export interface Orders {
   stopMember(member?: number): Promise<Obeyed>;
   /** Starts one member that was stopped, or all of them, at the same address with its data. */
   startMember(member?: number): Promise<Obeyed>;
+  /** Stops one member, or all, and starts it again. */
   restartMember(member?: number): Promise<Obeyed>;
   /** Makes the disk of one member look full, or all disks. */
   fillDisk(member?: number): Promise<Obeyed>;

@@ -1,8 +1,11 @@
 // The colours of a terminal, and the same functions without colours.
 
+/** Gives a text one colour. */
 export type Paint = (text: string) => string;
 
-type Colour = "bold" | "dim" | "red" | "green" | "yellow" | "blue" | "magenta" | "cyan";
+/** The colours and styles of a {@link Palette}. */
+export type Colour = "bold" | "dim" | "red" | "green" | "yellow" | "blue" | "magenta" | "cyan";
+/** A function for each colour. */
 export type Palette = Readonly<Record<Colour, Paint>>;
 
 const paletteOf = (code: (open: number, close: number) => Paint): Palette => ({
@@ -16,5 +19,9 @@ const paletteOf = (code: (open: number, close: number) => Paint): Palette => ({
   cyan: code(36, 39),
 });
 
-export const PAINTED = paletteOf((open, close) => (text) => `\x1b[${open}m${text}\x1b[${close}m`);
-export const UNPAINTED = paletteOf(() => (text) => text);
+/** Colours text with the escape codes of a terminal. */
+export const PAINTED: Palette = paletteOf((open, close) => (text) =>
+  `\x1b[${open}m${text}\x1b[${close}m`
+);
+/** Leaves text as it is. */
+export const UNPAINTED: Palette = paletteOf(() => (text) => text);

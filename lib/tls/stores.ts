@@ -23,6 +23,7 @@ import { pemBlocks, pemKey, pemText } from "./pem.ts";
 import { pemCertificates } from "./pem_certificates.ts";
 import { readPkcs12 } from "./pkcs12.ts";
 
+/** The format of a key store or trust store. */
 export type StoreType = "PEM" | "JKS" | "PKCS12";
 
 /** The key and certificates of one side of a TLS link. */

@@ -1,6 +1,7 @@
 // The three tables of numbers on the wire: op codes (client.md 3.3), error codes (client.md 3.4)
 // and packet types (quorum.md 4). Must agree with ZooDefs.OpCode, KeeperException.Code and Leader.
 
+/** The numbers of the ops, in requests and in txns. */
 export const OpCode = {
   notification: 0,
   create: 1,
@@ -36,8 +37,10 @@ export const OpCode = {
   closeSession: -11,
   error: -1,
 } as const;
+/** A value of {@link OpCode}. */
 export type OpCode = (typeof OpCode)[keyof typeof OpCode];
 
+/** The error codes of replies. */
 export const ErrorCode = {
   OK: 0,
   SYSTEMERROR: -1,
@@ -72,8 +75,10 @@ export const ErrorCode = {
   QUOTAEXCEEDED: -125,
   THROTTLEDOP: -127,
 } as const;
+/** A value of {@link ErrorCode}. */
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 
+/** The types of quorum packets. */
 export const PacketType = {
   REQUEST: 1,
   PROPOSAL: 2,
@@ -95,6 +100,7 @@ export const PacketType = {
   ACKEPOCH: 18,
   INFORMANDACTIVATE: 19,
 } as const;
+/** A value of {@link PacketType}. */
 export type PacketType = (typeof PacketType)[keyof typeof PacketType];
 
 /** Special xids (client.md 3.2). */
@@ -107,6 +113,9 @@ const OP_NAMES = reversed(OpCode);
 const ERROR_NAMES = reversed(ErrorCode);
 const PACKET_NAMES = reversed(PacketType);
 
+/** The name of an op, such as `getData`; `op99` for an unknown one. */
 export const opName = (op: number): string => OP_NAMES.get(op) ?? `op${op}`;
+/** The name of an error code, such as `NONODE`; `error-99` for an unknown one. */
 export const errorName = (code: number): string => ERROR_NAMES.get(code) ?? `error${code}`;
+/** The name of a packet type, such as `PROPOSAL`; `packet99` for an unknown one. */
 export const packetName = (type: number): string => PACKET_NAMES.get(type) ?? `packet${type}`;

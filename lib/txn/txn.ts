@@ -67,13 +67,19 @@ export type TxnBody =
 
 /** One op of a multi: its type as on the wire, and its body. */
 export interface TxnPart {
+  /** One of `OpCode`. */
   readonly type: number;
+  /** What the part changes. */
   readonly body: TxnBody;
 }
 
+/** A transaction. {@link makeTxn} encodes one, and {@link decodeTxn} decodes one. */
 export interface Txn {
+  /** Who wrote, when, with which op and zxid. */
   readonly header: TxnHeader;
+  /** What it changes. */
   readonly body: TxnBody;
+  /** Null before 3.6, and where digests are off. */
   readonly digest: TxnDigest | null;
   /**
    * Header, body and digest as logged and proposed. They never change, but may share their memory

@@ -28,7 +28,10 @@ export type PathRow = Counts & { readonly path: string };
 /** `error`: the name of the last one, or null. */
 export type ActionRow = Counts & Action & { readonly error: string | null };
 
-/** Each list of counts has the costliest row first. */
+/**
+ * Each list of counts has the costliest row first.
+ * @internal
+ */
 export interface UsageReport {
   /** The time that the counts cover. */
   readonly seconds: number;

@@ -83,7 +83,9 @@ export type Body<M> =
   | { readonly kind: "multi"; readonly multi: M }
   /** Bytes without a known record: an unknown op, or deleteContainer before 3.9. */
   | { readonly kind: "raw"; readonly bytes: Uint8Array };
+/** What follows the header of a request. */
 export type RequestBody = Body<multi.MultiRequest>;
+/** What follows the header of a reply. */
 export type ResponseBody = Body<multi.MultiResponse>;
 
 const isMulti = (op: number): boolean => op === OpCode.multi || op === OpCode.multiRead;
@@ -157,8 +159,11 @@ function isTextRecord(input: Input): boolean {
 
 // ---- whole frames -------------------------------------------------------------------------------
 
+/** A message from a client after the connect request. */
 export interface RequestFrame {
+  /** The xid and the op. */
   readonly header: RequestHeader;
+  /** The record of that op. */
   readonly body: RequestBody;
   /** Bytes after the body. Every reader ignores them (client.md 1.1). */
   readonly tail: Uint8Array;

@@ -24,11 +24,19 @@ export const isKnock = (sid: Sid): boolean => sid === NAMELESS_SID || sid === CO
 /** Longest address text that Java accepts, inclusive. */
 export const ADDRESS_TEXT_MAX = 2048;
 
-export interface InitialMessage {
+/** The first bytes of the side that has dialled the election port. Java says InitialMessage. */
+export interface Greeting {
+  /** The id of the dialler. */
   readonly sid: Sid;
-  /** 0n: the greeting is only a sid, as 3.4 sends it, without addresses. */
-  readonly version: 0n | typeof GREETING_V1 | typeof GREETING_V2;
+  /** 0n: only the sid, as 3.4 sends it. -65536n: with one address. -65535n: with several. */
+  readonly version: 0n | -65536n | -65535n;
+  /** Where the dialler's own election port listens. Empty with the version 0n. */
   readonly addresses: readonly Address[];
+  /** Its length in bytes. Encoding ignores it. */
+  readonly size?: number;
+}
+
+export interface InitialMessage extends Greeting {
   /** Length of the greeting in bytes. What follows it belongs to the next message. */
   readonly size: number;
 }
@@ -76,10 +84,7 @@ export function readInitialMessage(bytes: Uint8Array): number | InitialMessage {
 }
 
 /** Writes a greeting. Send it in one write: Java reads the text with a single read. */
-export function writeInitialMessage(
-  out: Output,
-  message: Pick<InitialMessage, "sid" | "version" | "addresses">,
-): void {
+export function writeInitialMessage(out: Output, message: Greeting): void {
   if (message.version === 0n) return out.long(message.sid);
   out.long(message.version);
   out.long(message.sid);

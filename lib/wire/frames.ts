@@ -26,6 +26,7 @@ const NO_BYTES = new Uint8Array(0);
 /**
  * Bytes in the order of arrival. The queue owns the chunks pushed to it. Views that it returned
  * stay valid, because no byte is written twice.
+ * @internal
  */
 export class ByteQueue {
   /** The block that has the next byte, and the offset of that byte. */
@@ -144,6 +145,7 @@ export class ByteQueue {
 
 /** Splits a stream into length-prefixed frames. */
 export class FrameSplitter {
+  /** The bytes that were pushed and not yet taken. */
   readonly queue: ByteQueue;
   readonly #limit: number;
   readonly #where: string;
@@ -161,6 +163,7 @@ export class FrameSplitter {
     this.#min = shortest;
   }
 
+  /** Adds the next bytes of the stream. The splitter owns the chunk from here on. */
   push(chunk: Uint8Array): void {
     this.queue.push(chunk);
   }

@@ -20,7 +20,7 @@ import * as quorum from "../records/quorum.ts";
 import * as txns from "../records/txn.ts";
 import type { Txn, TxnBody } from "../txn/txn.ts";
 import type { Body, ReplyFrame, RequestFrame } from "./client.ts";
-import type { InitialMessage, NotificationForm } from "./election.ts";
+import type { Greeting, NotificationForm } from "./election.ts";
 import { LEARNER_INFO_FIELDS, NOTIFICATION_FIELDS, TXN_SHAPES } from "./forms.ts";
 import type { SnapshotPart } from "./learner.ts";
 import { type Multi, type MultiPart, type MultiResult, partCodec, resultCodec } from "./multi.ts";
@@ -97,7 +97,7 @@ export const textLayout = (name: "word" | "argument" | "text"): Layout => [
 
 // ---- election port ------------------------------------------------------------------------------
 
-export const initialMessageLayout = (message: InitialMessage): Layout => {
+export const initialMessageLayout = (message: Greeting): Layout => {
   const sid = field("sid", "long", "sid");
   if (message.version === 0n) return [group("greeting", [sid])];
   const version = field("protocolVersion", "long");

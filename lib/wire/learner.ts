@@ -80,7 +80,9 @@ const PLAIN_TEXT_MAX = 128;
 
 type Stage = "packets" | "sessionCount" | "sessions" | "aclCount" | "acls" | "nodes";
 
+/** Splits a stream of the quorum port into packets. `quorumCodec` also decodes their data. */
 export class PacketReader {
+  /** The bytes that were pushed and not yet taken. */
   readonly queue: ByteQueue;
   readonly #gauge: Gauge;
   readonly #where: string;
@@ -96,6 +98,7 @@ export class PacketReader {
 
   /** Words of the zxid of the last packet that {@link bare} took; signed. */
   hi = 0;
+  /** The low word; see {@link hi}. */
   lo = 0;
 
   /** `limit`: longest buffer or string accepted. `where` names the link in faults. */
@@ -195,6 +198,7 @@ export class PacketReader {
     return hasAuthMagic(this.queue);
   }
 
+  /** The next SASL packet, or null while it is incomplete. */
   nextAuth(): QuorumAuthPacket | null {
     const input = this.#whole(AUTH);
     return input === null ? null : readQuorumAuthPacket(input);

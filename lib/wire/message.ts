@@ -2,6 +2,7 @@
 // tests, the fuzzer. A message can be encoded to its exact bytes and dissected field by field.
 // Servers and clients use the readers of their port directly.
 
+import { Fault } from "../base/errors.ts";
 import { dissect, type Layout, type Span } from "../codec/dissect.ts";
 import { Input } from "../codec/input.ts";
 import { Output } from "../codec/output.ts";
@@ -19,6 +20,7 @@ import * as layouts from "./layout.ts";
 import { type SnapshotPart, writeSnapshotPart } from "./learner.ts";
 import { type Payload, readPayload, type Side, writePayload } from "./payloads.ts";
 
+/** Any message of the three ports. `kind` says which. */
 export type Message =
   // client port
   | {
@@ -35,7 +37,7 @@ export type Message =
   | { readonly kind: "reply"; readonly reply: client.ReplyFrame }
   | { readonly kind: "word" | "argument" | "text"; readonly bytes: Uint8Array }
   // election port
-  | { readonly kind: "greeting"; readonly greeting: election.InitialMessage }
+  | { readonly kind: "greeting"; readonly greeting: election.Greeting }
   | {
     readonly kind: "notification";
     readonly notification: Notification;
@@ -51,32 +53,64 @@ const FRAMED: ReadonlySet<Message["kind"]> = new Set(
   ["connectRequest", "connectResponse", "request", "reply", "notification"],
 );
 
-/** Decoders of frames: `frame` is the message without its length. */
+/** Decodes a connect request. `frame` is the message without the four bytes of its length. */
 export function decodeConnectRequest(frame: Uint8Array): Message {
   return { kind: "connectRequest", ...client.readConnectRequest(new Input(frame)) };
 }
+
+/** Decodes a connect response. `frame` is the message without the four bytes of its length. */
 export function decodeConnectResponse(frame: Uint8Array): Message {
   return { kind: "connectResponse", ...client.readConnectResponse(new Input(frame)) };
 }
+
+/** Decodes a request. `frame` is the message without the four bytes of its length. */
 export const decodeRequest = (frame: Uint8Array): Message => ({
   kind: "request",
   request: client.parseRequest(frame),
 });
+
+/**
+ * Decodes a reply or a watch event. `frame` is the message without the four bytes of its length.
+ * `op` is that of the request; with null, the body of a reply stays raw.
+ */
 export const decodeReply = (frame: Uint8Array, op: number | null): Message => ({
   kind: "reply",
   reply: client.parseReply(frame, op),
 });
+
+/**
+ * Decodes the greeting at the start of `bytes`, in its old or new form. A greeting has no length in
+ * front. Faults: SHORT, LENGTH, PROTOCOL.
+ */
+export function decodeGreeting(bytes: Uint8Array): Message {
+  const read = election.readInitialMessage(bytes);
+  if (typeof read === "number") {
+    throw new Fault("SHORT", `the greeting ends at least ${read} bytes too early`);
+  }
+  const { sid, version, addresses } = read;
+  return { kind: "greeting", greeting: { sid, version, addresses } };
+}
+
+/**
+ * Decodes a notification. `frame` is the message without the four bytes of its length, which
+ * {@link encodeMessage} writes. {@link electionCodec} reads the bytes as they are sent.
+ */
 export const decodeNotification = (frame: Uint8Array): Message => ({
   kind: "notification",
   ...election.readNotification(frame),
 });
+
+/** Decodes the data of a packet that {@link PacketReader} has read. `from` is who sent it. */
 export const decodePacket = (packet: QuorumPacket, from: Side): Message => ({
   kind: "packet",
   packet,
   payload: readPayload(packet, from),
 });
 
-/** The message as it is sent, with its length if it has one. */
+/**
+ * The message as it is sent. Connect records, requests, replies and notifications get their length
+ * in front; the other messages have none. The data of a packet is written from its `payload`.
+ */
 export function encodeMessage(message: Message): Uint8Array {
   const out = new Output();
   const length = FRAMED.has(message.kind) ? out.reserve() : null;
@@ -153,6 +187,6 @@ function layoutOfContent(message: Message): Layout {
   }
 }
 
-/** Every byte of a message as part of a named field; `bytes` as they were sent. */
+/** Every byte of a message as part of a named field; `bytes` as sent, with their length. */
 export const dissectMessage = (message: Message, bytes: Uint8Array): Span[] =>
   dissect(bytes, layoutOf(message));

@@ -32,18 +32,26 @@ export type MultiResult =
   | Part<"getChildren", records.GetChildrenResponse>
   | Part<"error", records.ErrorResponse>;
 
-interface Part<K extends string, R> {
+/** One part of a multi, in a request or a reply. */
+export interface Part<K extends string, R> {
+  /** Names the type of `record`. */
   readonly kind: K;
+  /** Its `type` is the op of the part. */
   readonly header: MultiHeader;
+  /** Null for a result that has no record. */
   readonly record: R;
 }
 
+/** The body of a multi or multiRead. */
 export interface Multi<P> {
+  /** The operations or their results, in order. */
   readonly parts: readonly P[];
   /** The last header: type −1, done, err −1. */
   readonly end: MultiHeader;
 }
+/** The body of the request. */
 export type MultiRequest = Multi<MultiPart>;
+/** The body of the reply. */
 export type MultiResponse = Multi<MultiResult>;
 
 interface Row {

@@ -1,9 +1,16 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-// The entry `zkpeer/client`: the client and its recipes, without the code of a server.
+/**
+ * The entry `zkpeer/client`: the client and its recipes, without the code of a server. Begin with
+ * {@link connect}.
+ *
+ * @module
+ */
 
 export { type ClientTls, connect, type ConnectOptions } from "./connect.ts";
+export type { Source as TlsSource } from "./client_tls.ts";
 export { Perm } from "../auth/acl.ts";
-export { Fault, type FaultCode, isFault } from "../base/errors.ts";
+export { Fault, type FaultCode, type FaultDetail, isFault } from "../base/errors.ts";
+export type { SessionId, Zxid } from "../base/ids.ts";
 export type { Stream } from "../client/async/queue.ts";
 export {
   type ReconfigOptions,
@@ -15,10 +22,15 @@ export {
 export type { ClientOptions, ClientState } from "../client/connection.ts";
 export type { CreateOptions } from "../client/create.ts";
 export { isZkError, TransactionError, ZkError } from "../client/errors.ts";
-export { part, type ZnodeOptions } from "../client/parts.ts";
+export {
+  part,
+  type PartMakers,
+  type Version as PartVersion,
+  type ZnodeOptions,
+} from "../client/parts.ts";
 export type { ReadPart, ReadResult } from "../client/read_many.ts";
 export type { CacheChange, TreeCache } from "../client/recipes/cache.ts";
-export type { Lock } from "../client/recipes/hold.ts";
+export type { HoldOptions, Lock } from "../client/recipes/hold.ts";
 export type { LockOptions } from "../client/recipes/line.ts";
 export type { RegisterOptions, Registration } from "../client/recipes/registration.ts";
 export type { ReadOptions, Written } from "../client/requests.ts";
@@ -39,6 +51,25 @@ export {
   type Znode,
 } from "../client/values.ts";
 export type { Watch, WatchEvent } from "../client/watches.ts";
-export type { Stat } from "../records/data.ts";
+export type { Address, Millis } from "../ports.ts";
+export type {
+  CheckVersionRequest,
+  Create2Response,
+  CreateRequest,
+  CreateResponse,
+  CreateTTLRequest,
+  DeleteRequest,
+  ErrorResponse,
+  GetChildrenRequest,
+  GetChildrenResponse,
+  GetDataRequest,
+  GetDataResponse,
+  MultiHeader,
+  SetDataRequest,
+  SetDataResponse,
+  WatcherEvent,
+} from "../records/client.ts";
+export type { ACL, Id, Stat } from "../records/data.ts";
+export type { StoreType } from "../tls/stores.ts";
 export { ErrorCode, errorName } from "../txn/opcodes.ts";
-export type { MultiPart, MultiResult } from "../wire/multi.ts";
+export type { MultiPart, MultiResult, Part as MultiEntry } from "../wire/multi.ts";

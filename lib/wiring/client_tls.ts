@@ -21,12 +21,15 @@ export interface ClientTls {
   readonly passphrase?: string;
   /** A store in place of `ca`. */
   readonly trustStore?: Source;
+  /** Opens `trustStore`. */
   readonly trustStorePassword?: string;
   /** A store in place of `cert` and `key`. */
   readonly keyStore?: Source;
+  /** Opens `keyStore`. */
   readonly keyStorePassword?: string;
   /** For stores whose names do not show their format. */
   readonly trustStoreType?: StoreType;
+  /** The same for `keyStore`. */
   readonly keyStoreType?: StoreType;
   /** Whether the server's certificate must be for the host that is dialled; true by default. */
   readonly checksHost?: boolean;

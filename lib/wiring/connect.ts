@@ -22,6 +22,7 @@ const DEFAULT_PORT = 2181;
 
 export type { ClientTls };
 
+/** The options of {@link connect}. */
 export interface ConnectOptions extends Omit<ClientOptions, "servers" | "sasl" | "drawAddress"> {
   /** Authenticates with SASL (DIGEST-MD5). Calls fail with AUTHFAILED when a server refuses it. */
   readonly sasl?: { readonly user: string; readonly password: string } | false | null;

@@ -27,6 +27,7 @@ import { Writes } from "./writes.ts";
 
 const TICK_NS = 50e6;
 
+/** @internal */
 export class Correlator implements ConversationHandler {
   readonly sessions: Sessions;
   readonly #findings: Findings;

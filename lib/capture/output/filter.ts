@@ -16,22 +16,29 @@ import { CONNECT_OP } from "../protocols/client_messages.ts";
 import { namedParts } from "../protocols/parts.ts";
 import type { CaptureState, Exchange } from "../state.ts";
 
+/** What a {@link Filter} accepts. Every criterion that is given must hold. */
 export interface Criteria {
   /** Op, packet or word names, lower case. */
   readonly ops?: ReadonlySet<string>;
   /** Globs: `*` within a path segment, `**` across, `?` for one character. */
   readonly paths?: readonly string[];
+  /** Only these sessions. */
   readonly sessions?: ReadonlySet<SessionId>;
+  /** Only from or to these servers. */
   readonly sids?: ReadonlySet<Sid>;
   /** `address` or `address:port`. */
   readonly clients?: readonly string[];
+  /** The lowest zxid. */
   readonly zxidFrom?: Zxid;
+  /** The highest zxid. */
   readonly zxidTo?: Zxid;
+  /** Only what has failed. */
   readonly errors?: boolean;
   /** Nanoseconds. */
   readonly slower?: number;
   /** Nanoseconds after the first packet. */
   readonly since?: number;
+  /** The latest time, in nanoseconds after the first packet. */
   readonly until?: number;
 }
 
@@ -52,10 +59,12 @@ export function globToRegExp(glob: string): RegExp {
   return new RegExp(`^${source}$`, "u");
 }
 
+/** Chooses messages and incidents of a capture, as the options of `zkpeer decode` do. */
 export class Filter {
   readonly #criteria: Criteria;
   readonly #paths: readonly RegExp[];
 
+  /** Without any criterion, it accepts everything. */
   constructor(criteria: Criteria) {
     this.#criteria = criteria;
     this.#paths = (criteria.paths ?? []).map(globToRegExp);
@@ -66,11 +75,13 @@ export class Filter {
     return Object.values(this.#criteria).every((value) => value === undefined || value === false);
   }
 
+  /** Whether a message or an incident meets all criteria. */
   accepts(decoded: Decoded): boolean {
     if (!this.#isInTime(decoded.type === "finding" ? decoded.from : decoded.time)) return false;
     return decoded.type === "message" ? this.message(decoded) : this.#incident(decoded);
   }
 
+  /** Whether a message meets all criteria but those of time. */
   message(message: Message): boolean {
     const { sessions, errors, slower } = this.#criteria;
     // A packet that carries an op (REQUEST, PROPOSAL) counts by either name.

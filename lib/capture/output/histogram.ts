@@ -4,6 +4,7 @@
 const UNIT = 100;
 const BUCKETS = 16 * 30;
 
+/** @internal */
 export class Histogram {
   readonly #counts = new Float64Array(BUCKETS);
   count = 0;

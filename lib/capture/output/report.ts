@@ -59,6 +59,7 @@ const ms = (ns: number): number => Math.round(ns) / 1e6;
 type Kept = Message & { readonly spans?: readonly Field[] };
 type Field = readonly [start: number, end: number, name: string, value: string];
 
+/** Collects messages and incidents for the page of `zkpeer decode --format html`. */
 export class Report {
   readonly #limit: number;
   readonly #messages: Selection<Kept>;
@@ -82,6 +83,7 @@ export class Report {
     this.#failed = new Selection(FAILED_MAX, () => [...spots(), ...this.#fateSpots()]);
   }
 
+  /** Takes the next result of the decoder. */
   add(decoded: Decoded): void {
     this.#signs?.note(decoded);
     if (decoded.type === "message") {

@@ -35,24 +35,40 @@ const INCIDENTS_MAX = 1000;
 /** How many of the slowest requests are kept. */
 const SLOWEST = 10;
 
+/** One of the slowest requests of a capture. */
 export interface SlowRequest {
+  /** Nanoseconds until its reply. */
   readonly latency: number;
+  /** One of `OpCode`. */
   readonly op: number;
+  /** The path of its znode; empty if it has none. */
   readonly path: string;
+  /** The error code of the reply. */
   readonly error: number;
+  /** The client, as `address:port`. */
   readonly client: string;
+  /** The server, as `address:port`. */
   readonly server: string;
+  /** Nanoseconds after the first packet. */
   readonly time: number;
 }
 
+/** What one client host has asked. */
 export interface ClientRow {
+  /** Its address. */
   readonly host: string;
+  /** How many of its requests were answered. */
   requests: number;
+  /** How many bytes it has sent. */
   bytes: number;
+  /** How many replies were errors. */
   errors: number;
 }
 
-/** What one server answered. */
+/**
+ * What one server answered.
+ * @internal
+ */
 export interface MemberRow {
   readonly server: string;
   readonly byOp: (Histogram | null)[];
@@ -61,9 +77,13 @@ export interface MemberRow {
 
 /** One session, or one connection whose session is unknown. */
 export interface SessionRow {
+  /** Null if the session is unknown. */
   readonly session: SessionId | null;
+  /** The client, as `address:port`. */
   readonly address: string;
+  /** How many of its requests were answered. */
   requests: number;
+  /** How many replies were errors. */
   errors: number;
 }
 
@@ -89,41 +109,61 @@ export const countedName = (op: number): string => op === CONNECT_OP ? "connect"
 export const slotName = (slot: number): string =>
   slot === OPS - 1 ? "other" : countedName(slot - OP_BASE);
 
+/** The counts of `zkpeer decode --format summary`. Give it to a `Decoder` as its counter. */
 export class Summary implements Counter {
+  /** The latencies of each op. The index is the op code plus 11. */
   readonly byOp: (Histogram | null)[] = new Array<Histogram | null>(OPS).fill(null);
+  /** The error replies, with the index of {@link byOp}. */
   readonly opErrors: Float64Array = new Float64Array(OPS);
+  /** The requests without a reply, with the index of {@link byOp}. */
   readonly opUnanswered: Float64Array = new Float64Array(OPS);
   /** Count by error code, negated. */
   readonly errors: Float64Array = new Float64Array(ERRORS);
+  /** The watch events. The index is the type plus 1. */
   readonly events: Float64Array = new Float64Array(16);
+  /** The quorum packets by type. */
   readonly packets: Float64Array = new Float64Array(32);
+  /** Their bytes by type. */
   readonly packetBytes: Float64Array = new Float64Array(32);
+  /** How many notifications were sent. */
   notifications = 0;
+  /** By the address of the server. */
   readonly members: Map<string, MemberRow> = new Map();
+  /** By the host of the client. */
   readonly clients: Map<string, ClientRow> = new Map();
   /** A connection is added at its end, when its session is best known. */
   readonly #bySession = new Map<SessionId | string, SessionRow>();
   #open: ConnRow[] = [];
   #openMax = OPEN_MIN;
+  /** The slowest requests, worst first. */
   readonly slowest: SlowRequest[] = [];
   #threshold = 0;
   #pathCounts = new Float64Array(1 << 12);
 
+  /** The rounds of elections, in order. */
   readonly elections: ElectionIncident[] = [];
+  /** The syncs of learners, in order. */
   readonly syncs: SyncIncident[] = [];
+  /** The epochs that were proposed or established, in order. */
   readonly epochs: EpochIncident[] = [];
+  /** The steps of TLS handshakes, in order. */
   readonly tls: TlsIncident[] = [];
   /** How many incidents came after their list was full. */
   readonly unlisted: Map<Incident["type"], number> = new Map();
+  /** How often each step of a session was seen. */
   readonly sessions: Map<SessionIncident["what"], number> = new Map();
+  /** The traffic of each protocol. */
   readonly protocols: Map<string, { connections: number; messages: number; bytes: number }> =
     new Map();
+  /** The losses by their reason. */
   readonly losses: Map<string, { count: number; bytes: number }> = new Map();
   /** By fate and port. */
   readonly fates: Map<string, { fate: string; server: string; count: number }> = new Map();
+  /** How many writes were seen. */
   writes = 0;
   /** The capture has both sides of a proxy. */
   hasProxy = false;
+  /** The times of each step of a write, by its name. */
   readonly hops: Map<string, Histogram> = new Map();
 
   /** The names of hops are kept, because making one for each write is slow. */
@@ -168,6 +208,7 @@ export class Summary implements Counter {
     this.#row(conn).client.bytes += size;
   }
 
+  /** Counts a request with its reply. */
   answered(conn: Connection, exchange: Exchange): void {
     if (this.#wanted?.exchange(conn, exchange) === false) return;
     this.#usage?.answered(conn, exchange);
@@ -293,6 +334,7 @@ export class Summary implements Counter {
     if (type >= -1 && type < 15) this.events[type + 1] += 1;
   }
 
+  /** Counts a quorum packet. */
   packet(conn: Connection, type: number, size: number, time: number): void {
     if (this.#wanted?.other(conn, packetName(type), time) === false) return;
     const slot = type > 0 && type < 31 ? type : 31;
@@ -300,6 +342,7 @@ export class Summary implements Counter {
     this.packetBytes[slot] += size;
   }
 
+  /** Counts a notification. */
   notification(conn: Connection, time: number): void {
     if (this.#wanted?.other(conn, "notification", time) === false) return;
     this.notifications += 1;
@@ -322,6 +365,7 @@ export class Summary implements Counter {
     this.incident(incident);
   }
 
+  /** Counts an incident, or keeps it in its list. */
   incident(incident: Incident): void {
     switch (incident.type) {
       case "election":

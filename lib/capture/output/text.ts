@@ -20,7 +20,9 @@ import type {
 import type { Output, OutputContext } from "./output.ts";
 import { readable } from "../../text/safe.ts";
 
+/** How {@link toText} prints. */
 export interface TextOptions {
+  /** `PAINTED` for a terminal, else `UNPAINTED`. */
   readonly palette: Palette;
   /** Adds a line with the fields. */
   readonly verbose: boolean;

@@ -55,6 +55,7 @@ export interface Half {
   trouble: Trouble | null;
 }
 
+/** @internal */
 export interface Flow {
   /** Counts from 1 in order of appearance. */
   readonly id: number;

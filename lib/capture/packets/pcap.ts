@@ -6,7 +6,10 @@ import { constants as zlib, gunzipSync } from "node:zlib";
 import { Fault } from "../../base/errors.ts";
 import { Carry, u16of, u32 } from "./bytes.ts";
 
-/** One captured packet. The object and its bytes are only valid during the call that shows it. */
+/**
+ * One captured packet. The object and its bytes are only valid during the call that shows it.
+ * @internal
+ */
 export interface Packet {
   bytes: Uint8Array;
   start: number;
@@ -23,6 +26,7 @@ export interface Packet {
   file?: number;
 }
 
+/** @internal */
 export interface PacketSink {
   packet(packet: Packet): void;
 }
@@ -78,6 +82,7 @@ export function gunzip(bytes: Uint8Array): Uint8Array {
   return gunzipSync(bytes, { finishFlush: zlib.Z_SYNC_FLUSH });
 }
 
+/** @internal */
 export class CaptureReader {
   readonly #sink: PacketSink;
   readonly #carry = new Carry();

@@ -1,12 +1,16 @@
 // The cursor that carries bytes from TCP up to the messages: one object for each producer, reused
 // for each piece, because a new object or seven arguments for each would cost too much.
 
-/** Which end of a flow: 0 sent the first packet that was captured, 1 is the other. */
+/**
+ * Which end of a flow: 0 sent the first packet that was captured, 1 is the other.
+ * @internal
+ */
 export type Side = 0 | 1;
 
 /**
  * Bytes that one side sent: a piece of its stream, or one message of it. The object and its bytes
  * are only valid during the call that gets them; copy what you keep.
+ * @internal
  */
 export interface Piece {
   side: Side;

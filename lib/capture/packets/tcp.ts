@@ -18,12 +18,19 @@ import {
 import { newPiece, type Piece, type Side } from "./piece.ts";
 import { COPY_NS, troubleOf } from "./trouble.ts";
 
-/** Why bytes are missing: not in the capture at all, or cut off by its snap length. */
+/**
+ * Why bytes are missing: not in the capture at all, or cut off by its snap length.
+ * @internal
+ */
 export type LossReason = "not captured" | "cut";
 
+/** @internal */
 export type CloseReason = "fin" | "reset" | "replaced" | "idle" | "end of capture";
 
-/** Receives the streams of all connections. */
+/**
+ * Receives the streams of all connections.
+ * @internal
+ */
 export interface TcpSink {
   /** The first packet of a flow; `flow.opener` is not yet settled. */
   opened(flow: Flow): void;

@@ -16,6 +16,7 @@ export interface Undecided {
   giveUp(): void;
 }
 
+/** @internal */
 export class UndecidedConnections {
   /** Oldest first. */
   readonly #kept = new Map<Undecided, number>();

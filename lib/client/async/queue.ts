@@ -6,6 +6,7 @@ import { onAbort } from "./abort.ts";
 
 /** Leaving the loop closes the stream. So do `close()`, `using` and `await using`. */
 export interface Stream<T> extends AsyncIterableIterator<T>, Disposable, AsyncDisposable {
+  /** Ends the stream. */
   close(): void;
 }
 

@@ -16,13 +16,17 @@ import { childPath, parentPath, type Znode } from "../values.ts";
 import type { WatchEvent } from "../watches.ts";
 import type { Context } from "./context.ts";
 
+/** One change of a {@link TreeCache}. */
 export interface CacheChange {
+  /** What happened to the znode. */
   readonly type: "created" | "changed" | "deleted";
+  /** The path of the znode. */
   readonly path: string;
   /** For `deleted`, the last state that the cache had. */
   readonly znode: Znode;
 }
 
+/** A copy of a subtree in memory, which watches keep up to date. */
 export class TreeCache implements Iterable<[string, Znode]>, AsyncDisposable {
   readonly #context: Context;
   readonly #top: string;
@@ -67,6 +71,7 @@ export class TreeCache implements Iterable<[string, Znode]>, AsyncDisposable {
     return this.#events.ended;
   }
 
+  /** How many znodes it has. */
   get size(): number {
     return this.#znodes.size;
   }
@@ -76,6 +81,7 @@ export class TreeCache implements Iterable<[string, Znode]>, AsyncDisposable {
     return this.#unreadable;
   }
 
+  /** The znode at this path; null if the cache has none. */
   get(path: string): Znode | null {
     return this.#znodes.get(path) ?? null;
   }
@@ -91,14 +97,17 @@ export class TreeCache implements Iterable<[string, Znode]>, AsyncDisposable {
     return this.#listeners.add(listener);
   }
 
+  /** Every path with its znode. */
   [Symbol.iterator](): IterableIterator<[string, Znode]> {
     return this.#znodes.entries();
   }
 
+  /** Stops the updates. */
   close(): void {
     this.#events.close();
   }
 
+  /** {@link close}, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return Promise.resolve(this.close());
   }

@@ -31,6 +31,7 @@ export interface Lock extends AsyncDisposable {
   release(): Promise<void>;
 }
 
+/** How a lock is held. */
 export interface HoldOptions extends CallOptions {
   /** Keeps the lock after a lost connection, for as long as its lease runs. */
   readonly outliveBreaks?: boolean;

@@ -15,6 +15,7 @@ import { type Acl, childPath, type Data, textOf } from "../values.ts";
 import type { Context } from "./context.ts";
 import { hold, type HoldOptions, type Lock } from "./hold.ts";
 
+/** The options of a lock or an election. */
 export interface LockOptions extends HoldOptions {
   /** The data of the contender's znode. It tells others who holds the lock, or who leads. */
   readonly data?: Data;

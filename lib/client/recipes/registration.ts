@@ -11,6 +11,7 @@ import { catchUp } from "../transaction.ts";
 import type { Acl, CallOptions, Data } from "../values.ts";
 import { type Context, wasClosedByUser } from "./context.ts";
 
+/** The options of `register`. */
 export interface RegisterOptions extends CallOptions {
   /** Default: `OPEN_ACL`. */
   readonly acl?: readonly Acl[];
@@ -18,7 +19,9 @@ export interface RegisterOptions extends CallOptions {
   readonly parentAcl?: readonly Acl[];
 }
 
+/** An ephemeral znode that is created again when it is lost. */
 export class Registration implements AsyncDisposable {
+  /** The path of the znode. */
   readonly path: string;
   readonly #context: Context;
   readonly #options: RegisterOptions;
@@ -78,6 +81,7 @@ export class Registration implements AsyncDisposable {
     return this.#closed ??= cleanUp(connection, removeOwn);
   }
 
+  /** Ends the registration, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

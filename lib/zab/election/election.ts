@@ -15,7 +15,9 @@ import type { Instant, Millis } from "../../ports.ts";
 import type { Notification } from "../../records/election.ts";
 import { type MayStandAlone, ORACLE_VOTERS_MAX } from "../quorums.ts";
 
+/** The state of a server, as its notifications tell it. */
 export const ServerState = { looking: 0, following: 1, leading: 2, observing: 3 } as const;
+/** A value of {@link ServerState}. */
 export type ServerState = (typeof ServerState)[keyof typeof ServerState];
 
 /**
