@@ -139,14 +139,14 @@ export function capturedVersions(): string[] {
 }
 
 /** The raw packet file of a version (classic pcap, Ethernet frames), for readers of such files. */
-export function captureBytes(version: string): Uint8Array {
-  return new Uint8Array(gunzipSync(readFileSync(`${folder}${version}.pcap.gz`)));
+export function captureBytes(version: string, from = folder): Uint8Array {
+  return new Uint8Array(gunzipSync(readFileSync(`${from}${version}.pcap.gz`)));
 }
 
-/** Facts and streams of one version's recording. */
-export function loadCapture(version: string): Capture {
-  const facts = JSON.parse(readFileSync(`${folder}${version}.json`, "utf8")) as CaptureFacts;
-  const streams = reassemble(readSegments(captureBytes(version)));
+/** Facts and streams of one version's recording. `from` is a folder, with a slash at its end. */
+export function loadCapture(version: string, from = folder): Capture {
+  const facts = JSON.parse(readFileSync(`${from}${version}.json`, "utf8")) as CaptureFacts;
+  const streams = reassemble(readSegments(captureBytes(version, from)));
   const connections = streams.connections.map((stream) => ({
     ...stream,
     kind: kindOf(facts, stream),

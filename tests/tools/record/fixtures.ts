@@ -2,6 +2,7 @@
 //
 //   deno task record                 all releases (about 20 seconds each)
 //   deno task record 3.9.5 3.4.14    some of them
+//   deno task record --to DIR 3.9.7  into another folder
 //
 // Needs root, Linux (all of 127.0.0.0/8 on loopback), tcpdump, Java 17 and Maven. Nothing else may
 // use
@@ -49,7 +50,7 @@ const network = "127.0.7";
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer I)[] ? I[] : T[K] };
 
-async function record(version: string): Promise<void> {
+async function record(version: string, folder: string): Promise<void> {
   // `conf` and `dirs` report this path, so it is in the fixture. It must not name a place or a
   // process.
   const dir = join(tmpdir(), "zkpeer-story");
@@ -71,7 +72,6 @@ async function record(version: string): Promise<void> {
     await laidOut.stopAll();
     facts.packets = await recorder.stop();
   }
-  const folder = fileURLToPath(new URL("../../../fixtures/captures/", import.meta.url));
   mkdirSync(folder, { recursive: true });
   const packed = gzipSync(withoutBareAcks(readFileSync(pcap)), { level: 9 });
   writeFileSync(join(folder, `${version}.pcap.gz`), packed);
@@ -210,5 +210,8 @@ async function tell(story: Story, facts: Writable<CaptureFacts>): Promise<void> 
 const reason = recorderUnavailable();
 if (reason !== null) throw new Error(reason);
 const asked = process.argv.slice(2);
-for (const version of asked.length > 0 ? asked : javaVersions) await record(version);
+const folder = asked[0] === "--to"
+  ? asked.splice(0, 2)[1]
+  : fileURLToPath(new URL("../../../fixtures/captures/", import.meta.url));
+for (const version of asked.length > 0 ? asked : javaVersions) await record(version, folder);
 process.exit(0);
