@@ -19,10 +19,11 @@ import process from "node:process";
 import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { connect, startServer } from "../../mod.ts";
+import { connect, startEnsemble, startServer, textOf } from "../../mod.ts";
 import { startChild } from "../support/servers/child.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { denoPath } from "../support/servers/zkpeer.ts";
+import { CAPTURE, EXAMPLES, VECTORS, WHO_LEADS } from "../support/wire_page.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const page = readFileSync(join(root, "docs/program/embedding.md"), "utf8");
@@ -155,8 +156,36 @@ describe("the npm package", () => {
     );
   });
 
-  it("as packed: the examples of the client's manual compile, and print what they say", async () => {
+  /** Compiles programs against the packed file, and runs each on Node and on Deno. */
+  async function printWhatTheySay(examples, options = {}) {
     const folder = join(place, "packed");
+    const files = examples.map((_, at) => `example${at}.ts`);
+    files.forEach((file, at) => writeFileSync(join(folder, file), examples[at].code));
+    const compilerOptions = {
+      ...STRICT.compilerOptions,
+      noEmit: false,
+      skipLibCheck: true,
+      ...options,
+    };
+    writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions, files }));
+    const inFolder = (program, ...words) =>
+      promisify(execFile)(program, words, {
+        cwd: folder,
+        env: { ...env, NO_COLOR: "1" },
+        timeout: 120_000,
+      });
+    await inFolder("node", join(root, "node_modules", "typescript", "bin", "tsc"), "-p", ".");
+    for (const [at, { output, args = [] }] of examples.entries()) {
+      for (const command of [["node", `example${at}.js`], [denoPath(), "run", "-qA", files[at]]]) {
+        assert.deepEqual({ ...await inFolder(...command, ...args) }, {
+          stdout: output,
+          stderr: "",
+        });
+      }
+    }
+  }
+
+  it("as packed: the examples of the client's manual compile, and print what they say", async () => {
     const server = await startServer();
     try {
       const examples = ["typescript_client", "recipes"]
@@ -166,32 +195,30 @@ describe("the npm package", () => {
           )
         )
         .map((code) => code.replaceAll("127.0.0.1:2181", server.connectString));
-      const files = examples.map((_, at) => `example${at}.ts`);
-      files.forEach((file, at) => writeFileSync(join(folder, file), examples[at]));
-      const compilerOptions = { ...STRICT.compilerOptions, noEmit: false, skipLibCheck: true };
-      writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions, files }));
-      run(folder, "node", join(root, "node_modules", "typescript", "bin", "tsc"), "-p", ".");
-      for (const [at, code] of examples.entries()) {
-        const stdout = code.match(/(?<=console\.log.*; +\/\/ ).*\n/g).join("");
-        for (
-          const [program, ...words] of [["node", `example${at}.js`], [
-            denoPath(),
-            "run",
-            "-qA",
-            files[at],
-          ]]
-        ) {
-          const printed = await promisify(execFile)(program, words, {
-            cwd: folder,
-            env: { ...env, NO_COLOR: "1" },
-            timeout: 120_000,
-          });
-          assert.deepEqual({ ...printed }, { stdout, stderr: "" });
-        }
-      }
+      await printWhatTheySay(examples.map((code) => ({
+        code,
+        output: code.match(/(?<=console\.log.*; +\/\/ ).*\n/g).join(""),
+      })));
     } finally {
       await server.stop();
     }
+  });
+
+  it("as packed: the examples of the codec compile, and print what they say", async () => {
+    cpSync(join(root, CAPTURE), join(place, "packed", CAPTURE));
+    await using bed = await startEnsemble();
+    await using zk = connect(bed.connectString);
+    const { leader } = bed.state();
+    const config = textOf((await zk.get("/zookeeper/config")).data);
+    const [, host, port] = new RegExp(`^server\\.${leader}=([^:]+):\\d+:(\\d+)`, "m").exec(config);
+    const output = `server ${leader} leads; this one is leading\n`;
+    const types = { types: ["node"], typeRoots: [join(root, "node_modules/@types")] };
+    await printWhatTheySay([...EXAMPLES, { code: WHO_LEADS, output, args: [host, port] }], types);
+  });
+
+  it("as packed: has the test vectors", () => {
+    const packed = join(place, "packed/node_modules/zkpeer/docs/program/wire_vectors.json");
+    assert.ok(readFileSync(packed).equals(readFileSync(VECTORS)));
   });
 
   /** A copy of the project's files, without anything that is installed or built. */
