@@ -51,6 +51,7 @@ export {
   type Znode,
 } from "../client/values.ts";
 export type { Watch, WatchEvent } from "../client/watches.ts";
+export type { Output } from "../codec/output.ts";
 export type { Address, Millis } from "../ports.ts";
 export type {
   CheckVersionRequest,
