@@ -18,7 +18,7 @@ const [, , codeFolder] = process.argv;
 const OUT = codeFolder ?? join(ROOT, "dist");
 const { env } = process;
 /** What programs import, without the ending. */
-const ENTRIES = ["mod", "lib/wiring/client"];
+const ENTRIES = ["mod", "lib/wiring/client", "lib/wiring/conform"];
 
 /** npm sets this variable while it installs the dependencies of a package that it cloned with git. */
 const isGitInstall = env._PACOTE_NO_PREPARE_ !== undefined;
@@ -105,7 +105,7 @@ function buildTypes() {
   const ts = require("typescript");
   const { config } = ts.readConfigFile(join(ROOT, "tsconfig.json"), ts.sys.readFile);
   const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, ROOT);
-  const program = ts.createProgram([join(ROOT, "mod.ts")], {
+  const program = ts.createProgram(ENTRIES.map((entry) => join(ROOT, `${entry}.ts`)), {
     ...options,
     noEmit: false,
     noCheck: true, // the type checker has its own step; here every second is somebody's install

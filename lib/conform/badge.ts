@@ -3,7 +3,6 @@
 import { escaped } from "../web/page.ts";
 import { levelCount } from "./report.ts";
 import type { Outcome } from "./run.ts";
-import { hasPassed, type Rules } from "./verdict.ts";
 
 const HEIGHT = 20;
 /** The width of a letter of Verdana in 11 pixels, about. */
@@ -11,7 +10,7 @@ const LETTER = 6.6;
 const PADDING = 12;
 const [GREEN, RED] = ["#2a7d3f", "#b02a37"];
 
-export function badgeOf(outcomes: readonly Outcome[], release: string, rules: Rules): string {
+export function badgeOf(outcomes: readonly Outcome[], release: string, hasPassed: boolean): string {
   const left = `ZooKeeper ${release.split(".").slice(0, 2).join(".")}`;
   const unrun = outcomes.filter(({ isUnrun }) => isUnrun === true).length;
   const right = (levelCount(outcomes, "must") || "not tested") +
@@ -29,9 +28,7 @@ export function badgeOf(outcomes: readonly Outcome[], release: string, rules: Ru
     `<rect width="${width}" height="${HEIGHT}" rx="3" fill="#444"/>`,
     `<path d="M${leftWidth} 0h${
       rightWidth - 3
-    }a3 3 0 0 1 3 3v14a3 3 0 0 1-3 3H${leftWidth}z" fill="${
-      hasPassed(outcomes, rules) ? GREEN : RED
-    }"/>`,
+    }a3 3 0 0 1 3 3v14a3 3 0 0 1-3 3H${leftWidth}z" fill="${hasPassed ? GREEN : RED}"/>`,
     `<g fill="#fff" font-family="Verdana,DejaVu Sans,sans-serif" font-size="11">`,
     text(leftWidth / 2, left) + text(leftWidth + rightWidth / 2, right),
     "</g></svg>\n",

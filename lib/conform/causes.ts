@@ -30,8 +30,6 @@ const SIGNS: readonly (readonly [sign: RegExp, cause: string])[] = [
   [/^header\.err is 0 /, "accepts $op where Java refuses it"],
   [/^header\.err is \S+ \((\w+)\)/, "answers $op with $1"],
   [/^the answer to \w{4} does not match/, "answers four-letter words with other texts"],
-  [/^\S+, (?:answer|event) \d+: ([\w.]+) is /, "changes $1"],
-  [/^\S+, (?:answer|event) \d+: /, "changes, adds or drops answers"],
   [/^([\w.[\]]+) (?:is|has|lacks|contains) /, "gets $1 wrong"],
   [/^(the [\w ]+?) is .*; Java sends /, "gets $1 wrong"],
 ];
@@ -54,6 +52,15 @@ function causeOf(outcome: Outcome): readonly [rank: number, name: string] {
   return [2, shortened(first)];
 }
 
+/** Each new difference of a proxy is a cause of its own, with the messages up to it. */
+function partsOf(outcome: Outcome, rules: Rules): [rank: number, name: string, part: Outcome][] {
+  if (outcome.differences === undefined) return [[...causeOf(outcome), outcome]];
+  return outcome.differences.flatMap(({ kind, rank, sentence, at }) => {
+    const part = { ...outcome, wrong: [sentence], said: outcome.said.slice(0, at + 1) };
+    return verdictOf(part, rules) === "known" ? [] : [[2 + rank, kind ?? causeOf(part)[1], part]];
+  });
+}
+
 /** Without what Java does, and without the nodes of the run. */
 const shortened = (sentence: string): string =>
   sentence.split("; Java")[0].replace(/\/zkpeer-conform-[\w/-]+/g, "…");
@@ -64,11 +71,13 @@ export function causesOf(outcomes: readonly Outcome[], rules: Rules): Cause[] {
     outcomes.filter((outcome) => verdicts.includes(verdictOf(outcome, rules)));
   const causes = new Map<string, { rank: number; counting: number; outcomes: Outcome[] }>();
   for (const outcome of [...are("failed", "unrun"), ...are("told")]) {
-    const [rank, name] = causeOf(outcome);
-    const cause = causes.get(name) ?? { rank, counting: 0, outcomes: [] };
-    causes.set(name, cause);
-    cause.outcomes.push(outcome);
-    if (verdictOf(outcome, rules) !== "told") cause.counting++;
+    for (const [rank, name, part] of partsOf(outcome, rules)) {
+      const cause = causes.get(name) ?? { rank, counting: 0, outcomes: [] };
+      causes.set(name, cause);
+      if (cause.outcomes.at(-1)?.case === part.case) continue;
+      cause.outcomes.push(part);
+      if (verdictOf(outcome, rules) !== "told") cause.counting++;
+    }
   }
   return Array.from(causes)
     .sort(([, a], [, b]) =>

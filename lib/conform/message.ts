@@ -51,6 +51,15 @@ export function framed(frame: Uint8Array): Uint8Array {
 export const isEvent = (bytes: Uint8Array): boolean =>
   bytes.length >= 8 && bytes.subarray(4, 8).every((byte) => byte === 0xff);
 
+const intAt = (bytes: Uint8Array, at: number): number =>
+  new DataView(bytes.buffer, bytes.byteOffset).getInt32(at);
+
+/** The xid of a request or a reply; null when it is too short for one. */
+export const xidOf = ({ bytes }: Shown): number | null => bytes.length < 8 ? null : intAt(bytes, 4);
+
+/** The op of a request of the kit. */
+export const opOf = ({ bytes }: Shown): number => intAt(bytes, 8);
+
 export function connectBytes(step: Connect, scope: Scope): Uint8Array {
   const json = fill({ ...NEW_SESSION, ...step.request }, scope);
   const out = new Output();

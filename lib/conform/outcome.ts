@@ -23,4 +23,17 @@ export interface Outcome {
   readonly isSecondTry?: true;
   /** The name of the request at which the case failed. */
   readonly lastAsked?: string;
+  /** What a proxy has changed, worst first. `wrong` has their sentences. */
+  readonly differences?: readonly Difference[];
+}
+
+/** One way in which the answers through a proxy differ from those past it. */
+export interface Difference {
+  /** Such as `changes stat.version`; null: the case's own rule found it. */
+  readonly kind: string | null;
+  /** A lower rank is worse. */
+  readonly rank: number;
+  readonly sentence: string;
+  /** The place in `said` of the message that shows it. */
+  readonly at: number;
 }

@@ -27,6 +27,7 @@ export function pageOf(
   release: string,
   tested: string,
   rules: Rules,
+  changes: readonly string[],
 ): string {
   const levels = [levelCount(outcomes, "must"), levelCount(outcomes, "should")];
   const total = levels.filter((part) => part !== "").join(", ");
@@ -49,11 +50,14 @@ export function pageOf(
   };
   const causes = causesOf(outcomes, rules);
   const list = causes.map(({ text }, i) => `<li><a href="#cause-${i}">${escaped(text)}</a></li>`);
+  // A proxy may differ in several ways in one case. Its square leads to the worst.
+  const isFirst = (outcome: Outcome, at: number): boolean =>
+    causes.findIndex(({ outcomes }) => outcomes.some((one) => one.case === outcome.case)) === at;
   const failures = [
     ...causes.length === 0 ? [] : [`<h2>Causes, worst first</h2><ol>${list.join("")}</ol>`],
     ...causes.flatMap(({ text, outcomes }, i) => [
       `<h2 id="cause-${i}">${escaped(text)}</h2>`,
-      ...outcomes.map((one) => article(one, verdictOf(one, rules))),
+      ...outcomes.map((one) => article(one, verdictOf(one, rules), isFirst(one, i))),
     ]),
     ...part("Known failures", "fixed", "known", "alike"),
   ];
@@ -62,6 +66,7 @@ export function pageOf(
   const title = `${tested} compared with ZooKeeper ${release}`;
   const body = [
     `<h1>${escaped(title)}</h1><p>${escaped(total)}</p>`,
+    ...changes.length === 0 ? [] : [`<pre>${escaped(changes.join("\n"))}</pre>`],
     ...failures.length === 0 ? ["<p>No case failed.</p>"] : failures,
     `<h2>All cases</h2><div class="cases">${legend.join("")}</div>`,
     ...sections,
@@ -77,9 +82,10 @@ const square = ({ case: { id, title } }: Outcome, verdict: Verdict): string => {
   return `<a class="${verdict}"${target} title="${label}" aria-label="${label}">${number}</a>`;
 };
 
-function article(outcome: Outcome, verdict: Verdict): string {
+function article(outcome: Outcome, verdict: Verdict, hasId = true): string {
   const { case: one, wrong } = outcome;
-  const head = `<article id="${escaped(one.id)}"><b>${escaped(one.id)}</b> ${escaped(one.title)}`;
+  const id = hasId ? ` id="${escaped(one.id)}"` : "";
+  const head = `<article${id}><b>${escaped(one.id)}</b> ${escaped(one.title)}`;
   const why = wrong.map((sentence) => `<br>${escaped(sentence)}`).join("");
   if (verdict === "skipped") {
     return `${head}<br>skipped${

@@ -2,13 +2,14 @@
 // what came back must be the same. Whether it is right does not matter here. Where the answers
 // differ, the case runs past the proxy again: what the server itself changes is no difference.
 
-import { jsonOf } from "../capture/output/fields.ts";
-import { isJsonObject, type Json } from "../codec/json.ts";
 import type { Address } from "../ports.ts";
+import type { Palette } from "../text/palette.ts";
 import type { Case } from "./case.ts";
-import type { Said } from "./conversation.ts";
-import { isEvent, type Shown } from "./message.ts";
+import { causesOf } from "./causes.ts";
+import { differencesOf } from "./differences.ts";
+import { causesText, detailsText } from "./report.ts";
 import { type Outcome, runCases, type RunOptions } from "./run.ts";
+import { type Rules, verdictOf } from "./verdict.ts";
 
 export interface ProxyResult {
   /** `passed`: the same answers. `said` is what was said through the proxy. */
@@ -63,112 +64,28 @@ function compared(through: Outcome, past: Outcome, again: Outcome): Outcome {
   if (past.result === "skipped" && (through.result === "skipped" || past.said.length === 0)) {
     return through;
   }
-  const found = through.case.varies === true
-    ? []
-    : differencesOf(answersIn(through.said), answersIn(past.said), answersIn(again.said));
-  const isRight = past.result === "passed" && again.result === "passed";
-  const wrong = found.length === 0 && isRight ? through.wrong : found;
-  return { ...through, wrong, result: wrong.length === 0 ? "passed" : "failed" };
+  const differences = differencesOf(through, past, again);
+  const wrong = differences.map(({ sentence }) => sentence);
+  return { ...through, wrong, differences, result: wrong.length === 0 ? "passed" : "failed" };
 }
 
-/**
- * What came on each connection, in order. Events have a list of their own, because their place
- * among the replies depends on the moment. The cases check the order that is promised.
- */
-function answersIn(said: readonly Said[]): Map<string, Json[]> {
-  const answers = new Map<string, Json[]>();
-  for (const { on, what, message } of said) {
-    if (what === "sent" || what === "cut") continue;
-    const isWatch = message?.layout.of === "reply" && isEvent(message.bytes);
-    const name = `${on}, ${isWatch ? "event" : "answer"}`;
-    const list = answers.get(name) ?? [];
-    answers.set(name, list);
-    if (message === null) list.push(what);
-    else list.push(message.layout.of === "raw" ? wordsOf(message) : plain(jsonOf(message)));
-  }
-  return answers;
-}
-
-/**
- * The answer to a four-letter word without its numbers, most of which count something, and without
- * the role, since a balancer may choose any member.
- */
-const wordsOf = ({ bytes }: Shown): string =>
-  new TextDecoder().decode(bytes).replace(/0x[0-9a-f]+|-?\d+(\.\d+)*/g, "N")
-    .replace(/^Mode: (leader|follower|observer)$/m, "Mode:").replace(/^Proposal sizes.*\n/m, "");
-
-/** The first difference on each connection. */
-function differencesOf(
-  through: ReadonlyMap<string, readonly Json[]>,
-  past: ReadonlyMap<string, readonly Json[]>,
-  again: ReadonlyMap<string, readonly Json[]>,
-): string[] {
-  const names = new Set([...through.keys(), ...past.keys()]);
-  return Array.from(names).flatMap((name) => {
-    const [left, right] = [through.get(name) ?? [], past.get(name) ?? []];
-    const count = Math.max(left.length, right.length);
-    for (let at = 0; at < count; at++) {
-      const found = difference(left[at], right[at], again.get(name)?.[at], "");
-      if (found !== null) return [`${name} ${at + 1}: ${found}`];
-    }
-    return [];
-  });
-}
-
-function difference(
-  through: Json | undefined,
-  past: Json | undefined,
-  again: Json | undefined,
-  name: string,
-): string | null {
-  if (isJsonObject(through) && isJsonObject(past)) {
-    for (const field of new Set([...Object.keys(through), ...Object.keys(past)])) {
-      const found = difference(
-        through[field],
-        past[field],
-        isJsonObject(again) ? again[field] : past[field],
-        name === "" ? field : `${name}.${field}`,
-      );
-      if (found !== null) return found;
-    }
-    return null;
-  }
-  const [left, right] = [shown(through), shown(past)];
-  // A value that the server changes by itself cannot be compared, but it must be there.
-  const varies = right !== shown(again) && typeof through === typeof past;
-  if (left === right || left === shown(again) || varies) return null;
-  return `${name === "" ? "" : `${name} is `}${left} through the proxy, ${right} past it`;
-}
-
-const shown = (json: Json | undefined): string =>
-  json === undefined ? "nothing" : JSON.stringify(json);
-
-const NO_IDS: ReadonlySet<string> = new Set(["0x0", "0xffffffffffffffff"]);
-/** Milliseconds since 1970. No other number of the protocol is as large. */
-const FIRST_TIME = 1_000_000_000_000;
-
-/** Lists whose order means nothing. Java's is that of hashes. */
-const SETS: ReadonlySet<string> = new Set(["children", "ephemerals", "clientInfo"]);
-
-/** Replaces what differs between two runs on one server: ids, times, orders, the random root. */
-function plain(json: Json, name = ""): Json {
-  if (Array.isArray(json)) {
-    const items = json.map((item) => plain(item, name));
-    if (!SETS.has(name)) return items;
-    // The root lists the node of a run only if another case has created it already.
-    return items.filter((item) => item !== "zkpeer-conform").map((item) => shown(item)).sort()
-      .map((text): Json => JSON.parse(text));
-  }
-  if (isJsonObject(json)) {
-    // Other clients may write below the root during the test.
-    if (json.czxid === "0x0") return "the Stat of the root";
-    // The server sees the address of the proxy.
-    if (json.authScheme === "ip") return { authScheme: "ip" };
-    return Object.fromEntries(Object.entries(json).map(([key, item]) => [key, plain(item, key)]));
-  }
-  if (typeof json === "number") return json > FIRST_TIME ? "a time" : json;
-  if (typeof json !== "string") return json;
-  if (name === "passwd") return /^[A0]*=*$/.test(json) ? json : "a password";
-  if (json.startsWith("0x")) return NO_IDS.has(json) ? json : "an id";
-  return json.replace(/(zkpeer-conform)[-:][\w+/=]{12,28}/g, "$1");
+/** Each kind of difference with the messages of one case, then the total. */
+export function proxyReport(outcomes: readonly Outcome[], rules: Rules, palette: Palette): string {
+  const causes = causesOf(outcomes, rules);
+  const firsts = causes.map((cause) =>
+    cause.outcomes[0].differences === undefined
+      ? cause
+      : { ...cause, outcomes: cause.outcomes.slice(0, 1) }
+  );
+  const details = detailsText(firsts, palette).slice(1);
+  const ran = outcomes.filter(({ result }) => result !== "skipped");
+  const same = ran.filter(({ result }) => result === "passed").length;
+  const more = ([["unrun", "not run"], ["known", "known to differ"]] as const).map(
+    ([verdict, words]) => {
+      const count = outcomes.filter((outcome) => verdictOf(outcome, rules) === verdict).length;
+      return count === 0 ? "" : `, ${count} ${words}`;
+    },
+  );
+  return `${causesText(causes, palette)}${details}${details === "" ? "" : "\n"}` +
+    `the same answers in ${same} of ${ran.length} cases${more.join("")}\n`;
 }

@@ -17,8 +17,6 @@ import type { Outcome } from "./run.ts";
 import { PLAIN_RULES, type Rules, type Verdict, verdictOf } from "./verdict.ts";
 import { readable } from "../text/safe.ts";
 
-export { hasPassed } from "./verdict.ts";
-
 type Group = GroupOf<CaseFacts>;
 
 /** How many of the messages before the last two a report shows. */
@@ -63,9 +61,6 @@ export function textReport(
     return own.length === 0 ? [] : [groupLine(group, own, palette, rules)];
   });
   const causes = causesOf(outcomes, rules);
-  const fixed = are("fixed").map((outcome) =>
-    `\n${palette.red(outcome.case.id)} passes now: remove it from the list of known failures\n`
-  );
   const skipped = counted(are("skipped"), whySkipped)
     .map(([why, count]) => `${count} skipped, because ${why}`);
   const unrun = are("unrun").length;
@@ -83,13 +78,15 @@ export function textReport(
   const more = skipped.length === 1 ? [] : skipped.map((sentence) => `${sentence}\n`);
   if (again.length > 0) more.push(`passed at the second try, alone: ${idsOf(again)}\n`);
   return `${causesText(causes, palette)}${lines.join("\n")}\n` +
-    `${detailsText(causes, palette)}${fixed.join("")}\n` +
+    `${detailsText(causes, palette)}\n` +
     `compared with Java ${release}: ${total}\n${more.join("")}`;
 }
 
-const idsOf = (outcomes: readonly Outcome[]): string =>
-  outcomes.slice(0, IDS_MAX).map((one) => one.case.id).join(" ") +
-  (outcomes.length > IDS_MAX ? " …" : "");
+/** The first ids of a list. */
+export const idList = (ids: readonly string[]): string =>
+  ids.slice(0, IDS_MAX).join(" ") + (ids.length > IDS_MAX ? " …" : "");
+
+const idsOf = (outcomes: readonly Outcome[]): string => idList(outcomes.map((one) => one.case.id));
 
 /** A line for each cause, and an empty one behind them. */
 export const causesText = (causes: readonly Cause[], palette: Palette): string =>
@@ -321,7 +318,7 @@ function junitCase(outcome: Outcome, rules: Rules): string {
   const reasons = verdict === "fixed"
     ? ["it passes now: remove it from the list of known failures"]
     : verdict === "known"
-    ? [`known: ${rules.known.get(one.id)}`, ...wrong]
+    ? [`known: ${rules.known.get(one.id)?.[0].note || "in the list of known failures"}`, ...wrong]
     : wrong;
   const message = escaped(readable(reasons.join("; ")));
   const text = result === "failed" ? escaped(failureText(outcome, UNPAINTED)) : "";

@@ -59,6 +59,8 @@ export interface Result {
   readonly left: string | null;
 }
 
+/** How long to wait for one answer, unless the user says. */
+export const PATIENCE_SECONDS = 5;
 const CASES_AT_ONCE = 4;
 const VERSION_MS = 2_000;
 /** A server that is ending may accept a connection for a moment, and then closes it. */

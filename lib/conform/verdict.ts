@@ -1,19 +1,25 @@
 // Decides what the result of a case means for the exit code: its level, the list of known failures
-// and a reference server count. Reads and writes that list: lines of an id and a reason.
+// and a reference server count.
 
-import { Fault } from "../base/errors.ts";
+import { isFlaky, type Known, newSymptoms } from "./expect.ts";
 import type { Outcome } from "./outcome.ts";
 
 export interface Rules {
   /** Failures of `should` cases count too. */
   readonly isStrict: boolean;
-  /** The reasons of known failures by id. */
-  readonly known: ReadonlyMap<string, string>;
+  readonly known: Known;
+  /** Listed cases that looked changed, but agreed with the list when they were repeated. */
+  readonly excused: ReadonlySet<string>;
   /** Results of the same cases on a reference server by id; null: there is none. */
   readonly reference: ReadonlyMap<string, Outcome> | null;
 }
 
-export const PLAIN_RULES: Rules = { isStrict: false, known: new Map(), reference: null };
+export const PLAIN_RULES: Rules = {
+  isStrict: false,
+  known: new Map(),
+  excused: new Set(),
+  reference: null,
+};
 
 export type Verdict =
   | "passed"
@@ -34,19 +40,32 @@ export type Verdict =
 export function verdictOf(outcome: Outcome, rules: Rules): Verdict {
   const { id, level } = outcome.case;
   if (outcome.isGone === true) return "unrun";
-  if (outcome.isUnrun === true) return rules.known.has(id) ? "known" : "unrun";
-  if (outcome.result === "skipped") return "skipped";
-  if (outcome.result === "passed") return rules.known.has(id) ? "fixed" : "passed";
-  if (rules.known.has(id)) return "known";
+  if (!isTested(outcome)) return "skipped";
+  const entries = rules.known.get(id);
+  const isExcused = rules.excused.has(id);
+  if (outcome.result === "passed") {
+    return entries === undefined || isFlaky(entries) || isExcused ? "passed" : "fixed";
+  }
+  if (entries !== undefined && (isExcused || newSymptoms(outcome, entries).length === 0)) {
+    return "known";
+  }
+  if (outcome.isUnrun === true) return "unrun";
   if (isAlike(outcome, rules.reference?.get(id))) return "alike";
   // Whatever the level of the case, no client may end a server.
   const endsServer = outcome.hasCrashed === true && !id.startsWith("client/");
   return level === "must" || rules.isStrict || endsServer ? "failed" : "told";
 }
 
-/** True when the exit code is 0. */
-export const hasPassed = (outcomes: readonly Outcome[], rules: Rules = PLAIN_RULES): boolean =>
-  outcomes.every((outcome) => !["failed", "unrun", "fixed"].includes(verdictOf(outcome, rules)));
+/** False for a case that does not apply. */
+export const isTested = ({ result, isUnrun }: Outcome): boolean =>
+  result !== "skipped" || isUnrun === true;
+
+/** True when the outcome makes the exit code 1. */
+export const counts = (outcome: Outcome, rules: Rules): boolean =>
+  ["failed", "unrun", "fixed"].includes(verdictOf(outcome, rules));
+
+export const hasPassed = (outcomes: readonly Outcome[], rules: Rules): boolean =>
+  !outcomes.some((outcome) => counts(outcome, rules));
 
 /** Names of nodes and ids differ between two runs. */
 const withoutNames = ({ wrong }: Outcome): string =>
@@ -54,45 +73,3 @@ const withoutNames = ({ wrong }: Outcome): string =>
 
 const isAlike = (outcome: Outcome, reference: Outcome | undefined): boolean =>
   reference?.result === "failed" && withoutNames(reference) === withoutNames(outcome);
-
-// ---- the list of known failures -----------------------------------------------------------------
-
-/**
- * `text` has an id and a reason in each line; lines with `#` at the front are comments. Throws Fault
- * "CONFIG" for a line without an id of `ids`.
- */
-export function readKnown(
-  text: string,
-  ids: ReadonlySet<string>,
-  file: string,
-): Map<string, string> {
-  const known = new Map<string, string>();
-  for (const [at, line] of text.split("\n").entries()) {
-    const [id, ...reason] = line.trim().split(/\s+/);
-    if (id === "" || id.startsWith("#")) continue;
-    if (!ids.has(id)) {
-      throw new Fault("CONFIG", `there is no case ${id}`, { where: `${file}, line ${at + 1}` });
-    }
-    known.set(id, reason.join(" "));
-  }
-  return known;
-}
-
-/**
- * The list after this run: all failures that count, with the reasons that are already known.
- * Entries of cases that did not run stay.
- */
-export function writtenKnown(outcomes: readonly Outcome[], rules: Rules): string {
-  const left = new Map(rules.known);
-  for (const outcome of outcomes) {
-    const { id } = outcome.case;
-    const verdict = verdictOf(outcome, rules);
-    if (verdict === "fixed") left.delete(id);
-    const reason = outcome.wrong.join("; ").replace(/\s+/g, " ");
-    if (verdict === "failed") left.set(id, reason);
-    if (verdict === "unrun") left.set(id, `not run: ${reason}`);
-  }
-  const width = Math.max(0, ...Array.from(left.keys(), (id) => id.length));
-  return Array.from(left, ([id, reason]) => `${id.padEnd(width)}  ${reason}`.trimEnd() + "\n")
-    .join("");
-}

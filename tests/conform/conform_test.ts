@@ -237,7 +237,10 @@ describe("a list of known failures", () => {
   it("is written by a run, and lets the next one pass", async () => {
     const written = await run("--write-expect", file);
     assert.equal(written.code, 0);
-    assert.match(readFileSync(file, "utf8"), /^create\/3 {2}header\.err is -1 .*\n$/);
+    assert.match(
+      readFileSync(file, "utf8"),
+      /^#.*\ncreate\/3 {2}\[fails\] .*header\.err is -1 .*\n$/,
+    );
     const { code, out } = await run("--expect", file);
     assert.match(out, /^create +1\/2 {2}\(create\/3\)$/m);
     assert.match(out, /must 1\/2, 1 known to fail\n$/);
@@ -251,13 +254,13 @@ describe("a list of known failures", () => {
     assert.equal(code, 1);
     const again = await run("--expect", file, "--write-expect", file);
     assert.equal(again.code, 0);
-    assert.equal(readFileSync(file, "utf8"), "create/3  error -1\n");
+    assert.match(readFileSync(file, "utf8"), /^#.*\n# a comment\n\ncreate\/3 .*` {2}error -1\n$/);
   });
 
   it("keeps the lines of cases that a run leaves out", async () => {
     writeFileSync(file, "create/4  another case\n");
     assert.equal((await run("--write-expect", file)).code, 0);
-    assert.match(readFileSync(file, "utf8"), /^create\/4 {2}another case\ncreate\/3 /);
+    assert.match(readFileSync(file, "utf8"), /^#.*\ncreate\/4 {2}another case\ncreate\/3 /);
   });
 
   it("does not hide a new failure", async () => {

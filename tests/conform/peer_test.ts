@@ -88,9 +88,12 @@ describe("zkpeer conform peer --config zoo.cfg -- COMMAND", () => {
       assert.deepEqual([written.code, existsSync(known)], [1, false]);
       writeFileSync(known, "sync/3  it was broken\nsync/6  this too\n");
       assert.equal((await conform([...only, "--expect", known], broken)).code, 1);
-      const fixed = await conform([...only, "--expect", known], server);
+      const fixed = await conform([...only, "--repeat", "0", "--expect", known], server);
       assert.match(fixed.out, /sync\/3 passes now: remove it from the list of known failures/);
       assert.equal(fixed.code, 1);
+      const again = await conform([...only, "--repeat", "1", "--write-expect", known], server);
+      assert.match(again.err, /removed: 2 cases \(sync\/3 sync\/6\)/);
+      assert.equal(readFileSync(known, "utf8"), "# Known failures of zkpeer conform peer\n");
     });
   });
 

@@ -73,6 +73,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "remote",
     "admin",
     "console",
+    "conform",
     "launch",
     "feed",
     "backup",

@@ -39,6 +39,35 @@ export const GUARD_MUTANTS = rows<string>(
     "/^([^:]{1,100})/",
     "capture/secrets",
   ],
+  // conformance_ci.md
+  [
+    "a known failure hides another failure of its case",
+    "conform/verdict.ts",
+    "newSymptoms(outcome, entries).length === 0",
+    "true",
+    "conform/expect",
+  ],
+  [
+    "a run without a verdict replaces the known failures",
+    "conform/judge.ts",
+    "if (tries.trouble !== null) return [];",
+    "",
+    "conform/expect",
+  ],
+  [
+    "a port without a server passes with known failures",
+    "conform/judge.ts",
+    "&& !hasSession",
+    "&& false",
+    "conform/expect",
+  ],
+  [
+    "a rewritten file loses the mark of a flaky case",
+    "conform/expect.ts",
+    "return isFlaky(old) ? old : [];",
+    "return [];",
+    "conform/expect",
+  ],
   // swapping.md, "Rehearse"
   [
     "a rehearsal passes with an unknown key for security",

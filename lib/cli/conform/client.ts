@@ -7,19 +7,22 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Fault } from "../../base/errors.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
+import type { ClientCase } from "../../conform/client/case.ts";
 import { CLIENT } from "../../conform/client/cases.ts";
 import type { StartProgram } from "../../conform/client/program.ts";
 import { OWN, READY_PROGRAMS } from "../../conform/client/programs.ts";
 import { ownClient } from "../../conform/client/programs/zkpeer.ts";
 import { runClientCases } from "../../conform/client/run.ts";
 import { chooseFrom } from "../../conform/groups.ts";
-import { jsonLine } from "../../conform/report.ts";
+import type { Ended, Round } from "../../conform/judge.ts";
 import { columns } from "../../text/table.ts";
+import { runSuite } from "../../wiring/conform_files.ts";
 import { hostRemote } from "../../wiring/connect.ts";
 import { command, Refusal } from "../frame/command.ts";
 import { oneOf } from "../frame/kinds.ts";
 import { built, processOf } from "./client_program.ts";
 import {
+  judgeOptions,
   LIST_OPTION,
   prepareOutput,
   runOptions,
@@ -40,7 +43,8 @@ export const client = command({
   options: {
     program: { kind: oneOf(NAMES), help: `instead of COMMAND: ${NAMES.join(", ")}` },
     ...runOptions("client/7", PATIENCE_SECONDS, "what must happen soon"),
-    html: VERDICT_OPTIONS.html,
+    strict: VERDICT_OPTIONS.strict,
+    badge: VERDICT_OPTIONS.badge,
     list: LIST_OPTION,
   },
   more: `
@@ -54,8 +58,8 @@ last two arguments. docs/test/conformance_clients.md describes what the program 
 What --program needs:
 
 ${columns(READY_PROGRAMS.map(({ name, needs }) => [name, needs]), "  ", 80)}
-Exit codes: 0 every must case passed, 1 a must case failed or a case did not run, 2 wrong
-arguments, or the program does not connect.
+Exit codes: 0 every must case passed or is known to fail, 1 another failure, a case that did not run
+or a known failure that passes now, 2 wrong arguments, or the program does not connect.
 `,
   async run(options, io, _words, child) {
     const cases = chooseFrom([CLIENT], options.only);
@@ -79,43 +83,41 @@ arguments, or the program does not connect.
       const words = ready === undefined ? child : await built(ready, folder, io);
       const start: StartProgram = options.program === OWN ? ownClient(ports) : processOf(words, io);
       using progress = new Progress(cases.length, io);
-      const outcomes = await runClientCases(cases, {
-        ports,
-        start,
-        release: ZOOKEEPER_VERSION,
-        patienceMs: options.wait,
-        casesAtOnce: CASES_AT_ONCE,
-        isStopped: () => io.signal.aborted || broken !== null,
-        ended: (outcome) => {
-          progress.add(outcome);
-          if (outcome.said.length > 0) hasConnected = true;
-          else if (!hasConnected && (outcome.result === "failed" || outcome.isUnrun === true)) {
-            broken = outcome.wrong.join("; "); // and so would all others
-            return;
-          }
-          if (options.json) io.stdout.write(`${jsonLine(outcome, ZOOKEEPER_VERSION)}\n`);
-        },
-      });
-      // 127 skips a case, but it is also the shell's code for a missing command.
-      if (!hasConnected && !io.signal.aborted) {
-        broken ??= `the program did not connect in any case: ${outcomes[0].wrong.join("; ")}`;
-      }
-      if (broken !== null) {
-        throw new Fault(
-          "CONFIG",
-          `${broken}${ready === undefined ? "" : `; ${ready.name} needs ${ready.needs}`}`,
-        );
-      }
-      const { json, junit } = options;
-      const results = {
-        name: "conform client",
-        json,
-        junit,
-        groups: [CLIENT],
-        more: { html: options.html, tested: options.program ?? child.join(" ") },
-        release: ZOOKEEPER_VERSION,
+      const run = async (some: readonly ClientCase[], ended: Ended | null): Promise<Round> => {
+        const outcomes = await runClientCases(some, {
+          ports,
+          start,
+          release: ZOOKEEPER_VERSION,
+          patienceMs: options.wait,
+          casesAtOnce: CASES_AT_ONCE,
+          isStopped: () => io.signal.aborted || broken !== null,
+          ended: (outcome) => {
+            if (outcome.said.length > 0) hasConnected = true;
+            else if (!hasConnected && (outcome.result === "failed" || outcome.isUnrun === true)) {
+              broken = outcome.wrong.join("; "); // and so would all others
+              return;
+            }
+            ended?.(outcome, ZOOKEEPER_VERSION);
+          },
+        });
+        // 127 skips a case, but it is also the shell's code for a missing command.
+        if (!hasConnected && !io.signal.aborted) {
+          broken ??= `the program did not connect in any case: ${outcomes[0].wrong.join("; ")}`;
+        }
+        if (broken !== null) {
+          throw new Fault(
+            "CONFIG",
+            `${broken}${ready === undefined ? "" : `; ${ready.name} needs ${ready.needs}`}`,
+          );
+        }
+        return { outcomes, release: ZOOKEEPER_VERSION };
       };
-      return writeResults(outcomes, cases.length, results, io) ? 0 : 1;
+      const tested = options.program ?? child.join(" ");
+      const results = await runSuite(
+        { mode: "client", groups: [CLIENT], cases, tested, run },
+        judgeOptions(options, progress, io),
+      );
+      return writeResults(results, "conform client", options, io);
     } finally {
       rmSync(folder, { recursive: true, force: true });
     }

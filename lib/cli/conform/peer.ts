@@ -13,18 +13,18 @@ import { PEER_GROUPS } from "../../conform/peer/groups.ts";
 import { runPeerCases } from "../../conform/peer/run.ts";
 import type { Ensemble } from "../../conform/peer/stage.ts";
 import { ForeignData } from "../../conform/peer/wrong.ts";
-import { jsonLine } from "../../conform/report.ts";
 import { Tape } from "../../conform/tape.ts";
 import { HostClock } from "../../host/clock.ts";
 import { HostNetwork, probePort } from "../../host/network.ts";
 import { columns } from "../../text/table.ts";
+import { runSuite } from "../../wiring/conform_files.ts";
 import { command, Refusal } from "../frame/command.ts";
 import { printComplaints, readLatin1 } from "../frame/config_files.ts";
 import {
+  judgeOptions,
   LIST_OPTION,
   prepareOutput,
   RELEASE,
-  rulesOf,
   runOptions,
   VERDICT_OPTIONS,
   writeResults,
@@ -99,39 +99,38 @@ or a known failure that passes now, 2 wrong arguments or configuration.
     const cases = chosen.filter(({ harms, isSlow }) =>
       (harms === undefined || options["may-harm"]) && (isSlow === undefined || options.slow)
     );
-    const rules = rulesOf(options, PEER_GROUPS, io);
     prepareOutput(options, io);
     const clock = new HostClock();
     const network = new HostNetwork();
     const tape = new Tape(clock);
     using progress = new Progress(cases.length, io);
+    let release = options.as;
     try {
-      const { outcomes, release } = await runPeerCases(cases, {
-        ports: {
-          network: options.pcap === null ? network : tape.recorded(network),
-          newClock: () => new HostClock(),
-        },
-        ensemble,
-        subject,
-        release: options.as,
-        patienceMs: options.wait,
-        quietMs: QUIET_MS,
-        startMs: options.wait * START_FACTOR,
-        isStopped: () => io.signal.aborted,
-        ended: (outcome, as) => {
-          progress.add(outcome);
-          if (options.json) io.stdout.write(`${jsonLine(outcome, as)}\n`);
-        },
-      });
-      const results = {
-        ...options,
-        name: "conform peer",
+      const results = await runSuite({
+        mode: "peer",
         groups: PEER_GROUPS,
-        release,
-        rules,
-        more: { ...options, tested: child.join(" "), wire: () => tape.events },
-      };
-      if (writeResults(outcomes, cases.length, results, io)) return 0;
+        cases,
+        tested: child.join(" "),
+        async run(some, ended) {
+          const round = await runPeerCases(some, {
+            ports: {
+              network: options.pcap === null || ended === null ? network : tape.recorded(network),
+              newClock: () => new HostClock(),
+            },
+            ensemble,
+            subject,
+            release,
+            patienceMs: options.wait,
+            quietMs: QUIET_MS,
+            startMs: options.wait * START_FACTOR,
+            isStopped: () => io.signal.aborted,
+            ended: ended ?? undefined,
+          });
+          release = round.release;
+          return { ...round, wire: () => tape.events };
+        },
+      }, judgeOptions(options, progress, io));
+      if (writeResults(results, "conform peer", options, io) === 0) return 0;
       io.stderr.write(`zkpeer conform peer: the output of the server is in ${subject.logFile}\n`);
       return 1;
     } catch (error) {

@@ -10,17 +10,24 @@ export class Progress implements Disposable {
   readonly #timer: ReturnType<typeof setInterval>;
   #ended = 0;
   #failed = 0;
+  #repeats: string | null = null;
 
   /** `count` is the number of cases. */
   constructor(count: number, io: CliIo, everyMs = EVERY_MS) {
     this.#timer = setInterval(() => {
-      io.stderr.write(`progress: ${this.#ended} of ${count} cases, ${this.#failed} failed\n`);
+      const first = `${this.#ended} of ${count} cases, ${this.#failed} failed`;
+      io.stderr.write(`progress: ${this.#repeats ?? first}\n`);
     }, everyMs);
   }
 
   add({ result }: Pick<Outcome, "result">): void {
     this.#ended++;
     if (result === "failed") this.#failed++;
+  }
+
+  /** All cases have ended, and `count` of them run again. */
+  repeats(round: number, count: number): void {
+    this.#repeats = `repeat ${round}, of ${count} cases`;
   }
 
   [Symbol.dispose](): void {

@@ -1,23 +1,19 @@
-// `zkpeer conform server`: runs the chosen cases against a server, and writes the results in every
-// form that was asked for.
+// `zkpeer conform server`: hands its options to conformServer, and writes the results in every form
+// that was asked for.
 
 import { addressText } from "../../base/address.ts";
-import { isFault } from "../../base/errors.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
-import { wireOf } from "../../conform/capture_file.ts";
-import { choose, GROUPS } from "../../conform/groups.ts";
-import { likeText } from "../../conform/like.ts";
-import { jsonLine } from "../../conform/report.ts";
-import { releaseOf, type Result, runCases } from "../../conform/run.ts";
+import { choose } from "../../conform/groups.ts";
+import { PATIENCE_SECONDS } from "../../conform/run.ts";
 import type { Address } from "../../ports.ts";
-import type { Palette } from "../../text/palette.ts";
-import { hostRemote } from "../../wiring/connect.ts";
+import { conformServer } from "../../wiring/conform.ts";
 import { LOGIN } from "../frame/kinds.ts";
 import type { Options, Values } from "../frame/options.ts";
 import {
+  isUnreached,
+  judgeOptions,
   prepareOutput,
   RELEASE,
-  rulesOf,
   runOptions,
   SERVER,
   VERDICT_OPTIONS,
@@ -26,8 +22,6 @@ import {
 import { Progress } from "./progress.ts";
 import { runCommand } from "./restart.ts";
 import type { CliIo } from "../frame/io.ts";
-
-const PATIENCE_SECONDS = 5;
 
 export const SERVER_OPTIONS = {
   ...runOptions("watch or create/7", PATIENCE_SECONDS),
@@ -57,9 +51,7 @@ export async function testServer(
   plan: Values<typeof SERVER_OPTIONS>,
   io: CliIo,
 ): Promise<number> {
-  const cases = choose(plan.only);
-  const patienceMs = plan.wait;
-  const rules = rulesOf(plan, GROUPS, io);
+  using progress = new Progress(choose(plan.only).length, io);
   prepareOutput(plan, io);
   for (const option of ["like", "second"] as const) {
     const other = plan[option];
@@ -68,54 +60,31 @@ export async function testServer(
       `zkpeer conform: warning: --${option} names the tested server, so it compares nothing\n`,
     );
   }
-  const ports = hostRemote();
-  const { like } = plan;
-  const release = plan.as ?? await releaseOf(ports, like ?? address) ?? ZOOKEEPER_VERSION;
-  const common = { ports, release, patienceMs, isStopped: () => io.signal.aborted };
-  const command = plan.restart;
-  using progress = new Progress(cases.length, io);
-  const test = (): Promise<Result> =>
-    runCases(cases, {
-      ...common,
-      address,
-      second: plan.second ?? undefined,
-      minority: plan.minority ?? undefined,
+  const [like, second, minority] = [plan.like, plan.second, plan.minority]
+    .map((other) => other === null ? undefined : addressText(other));
+  const restart = async (command: string): Promise<void> => {
+    const trouble = await runCommand(command, io.cwd);
+    if (trouble !== null) throw new Error(trouble);
+  };
+  try {
+    const results = await conformServer(addressText(address), {
+      ...judgeOptions(plan, progress, io),
+      only: plan.only,
+      as: plan.as ?? undefined,
+      waitMs: plan.wait,
+      like,
+      second,
+      minority,
       superUser: plan.super === null ? undefined : `${plan.super.user}:${plan.super.password}`,
-      restart: command === null ? undefined : () => runCommand(command, io.cwd),
+      restart: plan.restart === null ? undefined : restart.bind(null, plan.restart),
       mayHarm: plan["may-harm"],
       slow: plan.slow,
-      ended: (outcome) => {
-        progress.add(outcome);
-        if (plan.json) io.stdout.write(`${jsonLine(outcome, release)}\n`);
-      },
     });
-  const refer = async (): Promise<Result | null> =>
-    like === null ? null : await runCases(cases, { ...common, address: like, slow: plan.slow });
-  let ended: [Result, Result | null];
-  try {
-    ended = await Promise.all([test(), refer()]);
+    return writeResults(results, "conform", plan, io);
   } catch (error) {
-    if (!isFault(error)) throw error;
-    const names = [address, ...(like === null ? [] : [like])].map(addressText).join(" or ");
+    if (!isUnreached(error)) throw error;
+    const names = addressText(address) + (like === undefined ? "" : ` or ${like}`);
     io.stderr.write(`zkpeer conform: cannot reach ${names}: ${error.message}\n`);
     return 1;
   }
-  const [{ outcomes, left }, second] = ended;
-  const reference = second === null
-    ? null
-    : new Map(second.outcomes.map((outcome) => [outcome.case.id, outcome]));
-  for (const path of [left, second?.left ?? null]) {
-    if (path === null) continue;
-    io.stderr.write(`zkpeer conform: ${path} could not be removed; please delete it\n`);
-  }
-  const results = {
-    ...plan,
-    name: "conform",
-    groups: GROUPS,
-    release,
-    rules: { ...rules, reference },
-    more: { ...plan, tested: addressText(address), wire: () => wireOf(outcomes, address) },
-    after: (palette: Palette) => reference === null ? "" : likeText(outcomes, reference, palette),
-  };
-  return writeResults(outcomes, cases.length, results, io) ? 0 : 1;
 }

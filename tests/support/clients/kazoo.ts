@@ -19,3 +19,10 @@ export const kazooCommand = (dir, script, ...words) => [
   join(scripts, script),
   ...words,
 ];
+
+/** Python that plants a bug in kazoo: it forgets the last zxid that it has seen. */
+export const FORGETS_ZXID = `
+from kazoo.protocol.serialization import Connect
+right = Connect.serialize
+Connect.serialize = lambda self: right(self._replace(last_zxid_seen=0))
+`;

@@ -1,0 +1,205 @@
+// Runs the test of any mode and gives its verdict. It repeats cases to tell a flaky one from a
+// change, and decides when a run says too little to pass or to replace the known failures.
+
+import { isFault } from "../base/errors.ts";
+import { PAINTED, type Palette, UNPAINTED } from "../text/palette.ts";
+import { badgeOf } from "./badge.ts";
+import { captureOf, type WireEvent } from "./capture_file.ts";
+import type { CaseFacts, GroupOf } from "./case.ts";
+import { changesOf, editsOf } from "./changes.ts";
+import { type ExpectFile, isFlaky, knownIn, type Mode, readExpect, rewritten } from "./expect.ts";
+import { likeText } from "./like.ts";
+import type { Outcome } from "./outcome.ts";
+import { pageOf } from "./page.ts";
+import { jsonLine, junitReport, textReport } from "./report.ts";
+import type { CaseResult, ConformResults, JudgeOptions } from "./results.ts";
+import { counts, hasPassed, isTested, PLAIN_RULES, type Rules, verdictOf } from "./verdict.ts";
+
+export const REPEATS = 10;
+/** A case that always takes longer, or that crashes the program, gets a fifth of the repeats. */
+const SLOW_MS = 1_000;
+const SLOW_SHARE = 5;
+
+/** What one mode tests. */
+export interface Suite<C extends CaseFacts> {
+  readonly mode: Mode;
+  readonly groups: readonly GroupOf<CaseFacts>[];
+  readonly cases: readonly C[];
+  /** The tested program, as the page names it. */
+  readonly tested: string;
+  /** `ended` is null when cases are repeated. */
+  run(cases: readonly C[], ended: Ended | null): Promise<Round>;
+  /** A report other than the usual one. */
+  readonly text?: (outcomes: readonly Outcome[], rules: Rules, palette: Palette) => string;
+}
+
+export type Ended = (outcome: Outcome, release: string) => void;
+
+/** One run of some cases. */
+export interface Round {
+  readonly outcomes: readonly Outcome[];
+  readonly release: string;
+  /** Nodes that could not be removed. */
+  readonly left?: readonly string[];
+  readonly reference?: Rules["reference"];
+  readonly wire?: () => readonly WireEvent[];
+}
+
+/** The files of known failures, with their names for messages. */
+export interface ExpectFiles {
+  readonly read: { readonly name: string; readonly file: ExpectFile } | null;
+  readonly written: {
+    readonly name: string;
+    /** The lines to begin with. */
+    readonly file: ExpectFile;
+    replace(text: string): void;
+  } | null;
+}
+
+/** Rejects as the first run of the suite does. */
+export async function judge<C extends CaseFacts>(
+  suite: Suite<C>,
+  options: JudgeOptions,
+  { read, written }: ExpectFiles,
+): Promise<ConformResults> {
+  const first = await suite.run(
+    suite.cases,
+    (outcome, release) => options.onCase?.(caseResult(outcome, release)),
+  );
+  const { outcomes, release, reference = null } = first;
+  const tries = new Tries(suite, options, first);
+  const plain = { ...PLAIN_RULES, isStrict: options.strict === true, reference };
+  let rules: Rules = { ...plain, known: knownIn(read?.file ?? []) };
+  const edits: string[] = [];
+  if (written === null) rules = { ...rules, excused: await excusedCases(tries, rules) };
+  else edits.push(...await rewrite(suite, tries, written, plain));
+  const trouble = tries.trouble === null || written === null
+    ? tries.trouble
+    : `${written.name} was not written, because ${tries.trouble}`;
+  const isRight = trouble === null && hasPassed(outcomes, rules);
+  const changes = read === null ? [] : changesOf(outcomes, rules, read.name, tries.trouble);
+  const { groups } = suite;
+  return {
+    hasPassed: written === null ? isRight : trouble === null,
+    trouble,
+    cases: outcomes.map((outcome) => caseResult(outcome, release)),
+    changes,
+    notes: [
+      ...tries.left.map((node) => `${node} could not be removed; please delete it`),
+      ...edits,
+    ],
+    text(hasColours = false) {
+      const palette = hasColours ? PAINTED : UNPAINTED;
+      const report = suite.text?.(outcomes, rules, palette) ??
+        textReport(outcomes, groups, release, palette, undefined, rules);
+      const opening = changes.map((line, at) => `${at === 0 ? palette.bold(line) : line}\n`);
+      return opening.join("") + (read === null ? "" : "\n") + report +
+        (reference === null ? "" : likeText(outcomes, reference, palette));
+    },
+    junit: () => junitReport(outcomes, groups, rules),
+    html: () => pageOf(outcomes, groups, release, suite.tested, rules, changes),
+    badge: () => badgeOf(outcomes, release, isRight),
+    pcap: () => captureOf(first.wire?.() ?? []),
+  };
+}
+
+const caseResult = (outcome: Outcome, release: string): CaseResult =>
+  JSON.parse(jsonLine(outcome, release));
+
+/**
+ * The listed cases that look changed, but agree with the file when they are repeated: a known
+ * failure that passed by chance, or a flaky case with a rare symptom. Any other new failure counts
+ * at once, because a new bug may be flaky too.
+ */
+async function excusedCases(tries: Tries<CaseFacts>, rules: Rules): Promise<Set<string>> {
+  const agrees = (outcome: Outcome): boolean =>
+    ["passed", "known"].includes(verdictOf(outcome, rules));
+  const isDoubtful = (first: Outcome): boolean => {
+    const entries = rules.known.get(first.case.id) ?? [];
+    if (verdictOf(first, rules) === "fixed") return true;
+    return isFlaky(entries) && counts(first, rules) && first.hasCrashed !== true;
+  };
+  await tries.repeat((all) => isDoubtful(all[0]) && !all.some(agrees));
+  const excused = [...tries.byId].filter(([, all]) => isDoubtful(all[0]) && all.some(agrees));
+  return new Set(excused.map(([id]) => id));
+}
+
+/** Repeats all cases that can count, also those that passed, and writes the file. */
+async function rewrite(
+  { mode, groups }: Suite<CaseFacts>,
+  tries: Tries<CaseFacts>,
+  { name, file, replace }: NonNullable<ExpectFiles["written"]>,
+  plain: Rules,
+): Promise<string[]> {
+  const before = knownIn(file);
+  const belongs = (all: readonly Outcome[]): boolean =>
+    before.has(all[0].case.id) || all.some((outcome) => counts(outcome, plain));
+  await tries.repeat((all) => belongs(all) || plain.isStrict || all[0].case.level === "must");
+  if (tries.trouble !== null) return [];
+  const listed = new Map([...tries.byId].filter(([, all]) => belongs(all)));
+  const text = rewritten(file, mode, listed);
+  replace(text);
+  return editsOf(before, knownIn(readExpect(text, mode, groups, name)), listed, name);
+}
+
+/** All outcomes of each tested case, the first one first. */
+class Tries<C extends CaseFacts> {
+  readonly byId = new Map<string, Outcome[]>();
+  readonly left: string[] = [];
+  /** Why the test cannot be judged. */
+  trouble: string | null = null;
+  readonly #suite: Suite<C>;
+  readonly #options: JudgeOptions;
+
+  constructor(suite: Suite<C>, options: JudgeOptions, first: Round) {
+    this.#suite = suite;
+    this.#options = options;
+    this.#add(first, suite.cases.length);
+    this.trouble ??= whyUntested(first.outcomes);
+  }
+
+  /** Runs the cases again, round after round, as long as `isDue` says so of their outcomes. */
+  async repeat(isDue: (all: readonly Outcome[]) => boolean): Promise<void> {
+    const { repeat = REPEATS, onRepeat } = this.#options;
+    for (let round = 1; round <= repeat && this.trouble === null; round++) {
+      const due = this.#suite.cases.filter(({ id }) => {
+        const all = this.byId.get(id);
+        if (all === undefined || !isDue(all)) return false;
+        const isQuick = all.some(({ ms, hasCrashed }) => ms < SLOW_MS && hasCrashed !== true);
+        return isQuick || round <= Math.ceil(repeat / SLOW_SHARE);
+      });
+      if (due.length === 0) return;
+      onRepeat?.(round, due.length);
+      try {
+        this.#add(await this.#suite.run(due, null), due.length);
+      } catch (error) {
+        if (!isFault(error)) throw error;
+        this.trouble = `the cases could not be repeated: ${error.message}`;
+      }
+    }
+  }
+
+  #add({ outcomes, left = [] }: Round, count: number): void {
+    this.left.push(...left);
+    for (const outcome of outcomes.filter(isTested)) {
+      this.byId.set(outcome.case.id, [...this.byId.get(outcome.case.id) ?? [], outcome]);
+    }
+    const missing = count - outcomes.length;
+    if (missing > 0 || this.#options.signal?.aborted === true) {
+      this.trouble = `the test was stopped${missing > 0 ? `; ${missing} cases were not run` : ""}`;
+    } else if (outcomes.some(({ isGone }) => isGone)) {
+      this.trouble = "the server was gone for some cases";
+    }
+  }
+}
+
+/** No file of known failures may turn such a run green. */
+function whyUntested(outcomes: readonly Outcome[]): string | null {
+  if (!outcomes.some(isTested)) return "nothing was tested, because all cases were skipped";
+  if (outcomes.every(({ result }) => result === "skipped")) return "no case could be set up";
+  // An open port without a server behind it, as that of a container, passes or fails a few cases.
+  const hasSession = outcomes.some(({ said }) =>
+    said.some(({ message }) => message?.layout.of === "connectResponse")
+  );
+  return outcomes.some(({ isUnrun }) => isUnrun) && !hasSession ? "no case got a session" : null;
+}
