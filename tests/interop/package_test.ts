@@ -159,7 +159,7 @@ describe("the npm package", () => {
     const folder = join(place, "packed");
     const server = await startServer();
     try {
-      const examples = ["typescript_client", "recipes"]
+      const examples = ["typescript_client", "recipes", "../test/conformance_ci"]
         .flatMap((name) =>
           readFileSync(join(root, `docs/program/${name}.md`), "utf8").match(
             /(?<=```ts\n)[^]*?(?=```)/g,
