@@ -41,6 +41,10 @@ interface Talk {
   readonly sent: Exchange[];
   /** What still waits for its answer on the present connection. */
   open: Exchange[];
+  /** How many of each name were sent. Connects may be repeated, so one count for all would shift. */
+  readonly counts: Map<string, number>;
+  /** The key of the last one. */
+  key: string;
 }
 
 export function answersIn(said: readonly Said[]): Answers {
@@ -49,7 +53,7 @@ export function answersIn(said: readonly Said[]): Answers {
   const events: Heard[] = [];
   const talks = new Map<string, Talk>();
   for (const [at, { on, what, message }] of said.entries()) {
-    const talk = talks.get(on) ?? { sent: [], open: [] };
+    const talk: Talk = talks.get(on) ?? { sent: [], open: [], counts: new Map(), key: on };
     talks.set(on, talk);
     if (what === "cut" || message?.layout.of === "connectRequest") talk.open = [];
     if (what === "cut") continue;
@@ -58,13 +62,16 @@ export function answersIn(said: readonly Said[]): Answers {
       const place = `${on}, answer to ${name}`;
       const exchange = { at, sent: message, name, place, answer: null, isEarly: false };
       talk.open.push(exchange);
-      exchanges.set(`${on} ${talk.sent.push(exchange)}`, exchange);
+      talk.sent.push(exchange);
+      talk.counts.set(name, (talk.counts.get(name) ?? 0) + 1);
+      talk.key = `${place} ${talk.counts.get(name)}`;
+      exchanges.set(talk.key, exchange);
     } else if (message?.layout.of === "reply" && isEvent(message.bytes)) {
       events.push({ on, at, json: contentOf(message, null) });
     } else {
       const exchange = take(talk, message);
       const json = message === null ? what : contentOf(message, exchange?.sent ?? null);
-      if (exchange === undefined) extras.set(`${on} ${talk.sent.length}`, { on, at, json });
+      if (exchange === undefined) extras.set(talk.key, { on, at, json });
       else exchange.answer = { on, at, json };
     }
   }

@@ -2,13 +2,14 @@
 // case runs, and a file is replaced in one step, so that no interruption leaves half of it.
 
 import { accessSync, constants, readFileSync, realpathSync, renameSync } from "node:fs";
-import { statSync, writeFileSync } from "node:fs";
+import { existsSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { Fault, isFault } from "../base/errors.ts";
 import type { CaseFacts } from "../conform/case.ts";
 import { type ExpectFile, knownIn, readExpect } from "../conform/expect.ts";
 import { type ExpectFiles, judge, type Suite } from "../conform/judge.ts";
 import type { ConformResults, JudgeOptions } from "../conform/results.ts";
+import { systemCode } from "../host/system_errors.ts";
 
 /** Rejects with Fault "CONFIG" for a file that cannot be used, and as the suite does. */
 export async function runSuite<C extends CaseFacts>(
@@ -38,20 +39,30 @@ function target(
     if (found?.isDirectory() === true) throw new Error("it is a folder");
     const isDevice = found !== undefined && !found.isFile(); // such as /dev/stdout
     const real = found?.isFile() === true ? realpathSync(path) : path;
-    accessSync(isDevice ? real : dirname(real), constants.W_OK);
+    accessSync(found === undefined ? dirname(real) : real, constants.W_OK);
     const own = found?.isFile() === true ? load(path) : [];
     const known = knownIn(own);
     const more = given.filter(({ entry }) =>
       own.length === 0 || entry !== null && !known.has(entry.id)
     );
     const replace = (text: string): void =>
-      attempt(cannot, () => {
-        if (isDevice) return writeFileSync(real, text);
-        writeFileSync(`${real}.tmp`, text, { mode: found?.mode });
-        renameSync(`${real}.tmp`, real);
-      });
+      attempt(cannot, () => isDevice ? writeFileSync(real, text) : swap(real, text, found?.mode));
     return { name: basename(path), file: [...own, ...more], replace };
   });
+}
+
+/** A file that is mounted into a container, or whose folder is read-only, is written in place. */
+function swap(path: string, text: string, mode?: number): void {
+  const draft = `${path}.tmp`;
+  try {
+    writeFileSync(draft, text, { mode });
+    renameSync(draft, path);
+  } catch (error) {
+    if (!["EBUSY", "EACCES", "EPERM", "EROFS"].includes(systemCode(error) ?? "")) throw error;
+    writeFileSync(path, text);
+  } finally {
+    if (existsSync(draft)) rmSync(draft);
+  }
 }
 
 function attempt<T>(what: string, work: () => T): T {

@@ -138,6 +138,17 @@ describe("a proxy with several faults", () => {
     ]);
   });
 
+  it("compares the right replies behind a connect request that had to be repeated", async () => {
+    let count = 0;
+    const fault = { takes: () => ++count > 1 };
+    const steps = [
+      { ...step.connect("a", {}, {}), isPatient: true },
+      ok(sync("/")),
+      ok(exists("/")),
+    ];
+    assert.deepEqual(await kindsOf(fault, steps), ["closes the connection at a connect request"]);
+  });
+
   it("shows a wrong zxid, which only the case can see, beside other differences", async () => {
     const stat = { version: 0, mzxid: step.same("this.stat.czxid") };
     const fault = together(NO_FLAG, ofStat(OpCode.exists, { mzxid: 1n, version: 7 }));
