@@ -7,6 +7,7 @@
 
 import { hex } from "../base/ids.ts";
 import { OpCode } from "../txn/opcodes.ts";
+import type { Operation } from "./operations.ts";
 
 /** `must`: ZooKeeper promises it, or a real program depends on it. It decides the exit code. */
 export type Level = "must" | "should";
@@ -26,6 +27,11 @@ export interface CaseFacts {
   readonly java?: string;
   /** Right answers depend on the moment, so those of two servers are not compared. */
   readonly varies?: true;
+  /**
+   * The operations whose rule this is. A server that lacks one of them fails the case. If it lacks
+   * another one that the steps use, the case is not judged.
+   */
+  readonly about?: readonly Operation[];
 }
 
 /**
@@ -266,6 +272,11 @@ interface Common {
   readonly on: string;
   /** Later steps find the answer under this name. */
   readonly as?: string;
+  /**
+   * `setUp`: the step only prepares the case, which is not judged if it goes wrong. `served`: the
+   * rule is that the server carries the request out, and gives the session for it.
+   */
+  readonly role?: "setUp" | "served";
 }
 
 export interface Ask extends Common {
@@ -380,8 +391,16 @@ export const ask = (request: Request, answer: Answer, options: AskOptions = {}):
   answer,
   ...options,
 });
-/** An answer without error; the case is about something else. */
-export const ok = (request: Request, options: AskOptions = {}): Ask => ask(request, {}, options);
+/** The step only prepares the case. */
+export const setUp = <S extends Ask | Connect>(step: S): S => ({ ...step, role: "setUp" });
+/** A request that only prepares the case, and wants any answer without error. */
+export const ok = (request: Request, options: AskOptions = {}): Ask =>
+  setUp(ask(request, {}, options));
+/** A request that the rule is about, and that wants any answer without error. */
+export const served = (request: Request, options: AskOptions = {}): Ask => ({
+  ...ask(request, {}, options),
+  role: "served",
+});
 export const together = (...asks: readonly Ask[]): Step => ({ kind: "together", asks });
 export const connect = (
   on: string,
@@ -403,6 +422,12 @@ export const connect = (
   elseUnfit: null,
   ...options,
 });
+/** A new session that only prepares the case. */
+export const opened = (
+  on: string,
+  request: Connect["request"] = {},
+  options: Partial<Pick<Connect, "as" | "at">> = {},
+): Connect => setUp(connect(on, request, { timeOut: above(0) }, options));
 /** Opens `on` for the session of an earlier connect answer. */
 export const resume = (
   on: string,

@@ -22,6 +22,7 @@ const CRASHES = "crashes";
 /** The first row that fits a sentence names its cause. `$op` is the last request. */
 const SIGNS: readonly (readonly [sign: RegExp, cause: string])[] = [
   [/^header\.err is -6 /, "lacks $op"],
+  [/^a part of the multi gets error -6 /, "lacks $op"],
   [/^nothing came .*; Java answers/, "does not answer $op"],
   [/^the server closed the connection;/, "closes the connection at $op"],
   [/^(\w{4}) is not answered/, "does not answer four-letter words"],
@@ -38,17 +39,18 @@ const SIGNS: readonly (readonly [sign: RegExp, cause: string])[] = [
 
 /** The cause of one failure. A lower rank is worse. */
 function causeOf(outcome: Outcome): readonly [rank: number, name: string] {
-  const { wrong, lastAsked = "a request" } = outcome;
+  const { wrong, lacks, lastAsked = "a request" } = outcome;
   const [first = ""] = wrong;
   if (outcome.hasCrashed === true) {
     const doubt = / or became unreachable /.test(first) ? " or becomes unreachable" : "";
     return [0, `${CRASHES}${doubt} in${/ or another one /.test(first) ? " one of" : ""}`];
   }
+  if (outcome.isUnjudged === true) return [3, shortened(first)];
   if (outcome.isUnrun === true) return [1, `not run, because ${shortened(first)}`];
   for (const [sign, cause] of SIGNS) {
     const found = sign.exec(first);
     if (found === null) continue;
-    const name = cause.replace("$op", lastAsked).replace("$1", found[1] ?? "");
+    const name = cause.replace("$op", lacks ?? lastAsked).replace("$1", found[1] ?? "");
     return [2, name.replace(/\[\d+\]/g, "")];
   }
   return [2, shortened(first)];

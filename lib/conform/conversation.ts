@@ -9,7 +9,7 @@ import { fromHex } from "../base/hex_bytes.ts";
 import { isJsonObject, type Json } from "../codec/json.ts";
 import type { Address, Millis } from "../ports.ts";
 import { pause } from "../remote/remote.ts";
-import { errorName, OpCode, opName, Xid } from "../txn/opcodes.ts";
+import { ErrorCode, errorName, OpCode, opName, Xid } from "../txn/opcodes.ts";
 import {
   above,
   type Answer,
@@ -20,11 +20,11 @@ import {
   type Connect,
   connect,
   exists,
-  ok,
   ping,
+  served,
   text,
 } from "./case.ts";
-import type { Place, Step, Value, WatchEvent, Word } from "./case.ts";
+import type { Place, Request, Step, Value, WatchEvent, Word } from "./case.ts";
 import { askWord, type ConnectionPorts, type Nothing, RawConnection } from "./connection.ts";
 import {
   connectBytes,
@@ -47,6 +47,16 @@ export interface Said {
   /** The time, and the number of the connection in its conversation, for a capture. */
   readonly at?: Millis;
   readonly link?: number;
+}
+
+/** The step at which a conversation went wrong. */
+export interface Stop {
+  /** The step only prepares the case. */
+  readonly isSetUp: boolean;
+  /** Null: the step was no request of a session. */
+  readonly request: Request | null;
+  /** The error that the request got, or a part of it; `unanswered`: no reply came. */
+  readonly refusal: number | "unanswered" | null;
 }
 
 export interface ConversationOptions {
@@ -109,6 +119,7 @@ const READS: ReadonlySet<number> = new Set([
 /** How many events a sentence lists. */
 const EVENTS_SHOWN = 6;
 const NO_SESSION = "0x0";
+const RULE_BROKEN: Stop = { isSetUp: false, request: null, refusal: null };
 const EVENT_NAMES = ["", "created", "deleted", "data changed", "children changed"];
 
 export class Conversation {
@@ -119,6 +130,8 @@ export class Conversation {
   isSetUp = true;
   /** The name of the request whose answer was awaited last. */
   lastAsked: string | undefined;
+  /** After {@link run}: where it went wrong, or where the case turned out not to fit. */
+  stop: Stop = RULE_BROKEN;
   /** The highest zxid in a reply on any connection. */
   #zxid = 0n;
   #links = 0;
@@ -141,6 +154,7 @@ export class Conversation {
   async run(steps: readonly Step[]): Promise<string[]> {
     for (const step of steps) {
       try {
+        this.stop = RULE_BROKEN;
         const wrong = await this.#step(step);
         if (wrong.length > 0 || this.unfit !== null) return wrong;
       } catch (error) {
@@ -227,10 +241,13 @@ export class Conversation {
     const name = nameIn(step);
     if (!this.#parties.has(name)) {
       const isFirst = this.#links === 0;
-      const wrong = await this.#connect(connect(name, {}, { timeOut: above(0) }));
+      const isServed = step.kind === "ask" && step.role === "served";
+      const role = isServed ? "served" : "setUp";
+      const wrong = await this.#connect(connect(name, {}, { timeOut: above(0) }, { role }));
       this.isSetUp = wrong.length === 0 || !isFirst;
       if (!this.isSetUp) return wrong.map((sentence) => `there is no session: ${sentence}`);
       if (wrong.length > 0) return wrong;
+      this.stop = RULE_BROKEN;
     }
     const party = await this.#open(name);
     switch (step.kind) {
@@ -331,6 +348,7 @@ export class Conversation {
       this.#parties.get(step.on)?.connection.cut();
       this.#parties.delete(step.on);
     }
+    this.stop = { ...RULE_BROKEN, isSetUp: step.role === "setUp" };
     const party = await this.#open(step.on, step.at);
     const scope = this.#scope;
     this.lastAsked = "a connect request";
@@ -419,10 +437,11 @@ export class Conversation {
     const isMixed = written.some(({ step }) => step.isEarly === true);
     while (left.length > 0) {
       const [first] = left;
-      this.lastAsked = opName(first.step.request.op);
+      this.#stopsAt(first.step, null);
       if (choose(first.step.answer, this.#scope) === "closed") return await this.#closed(party);
       const frame = await this.#reply(party, left, isMixed);
       if (typeof frame === "string") {
+        this.#stopsAt(first.step, "unanswered");
         const wrong = this.#nothing(party, frame, describe(choose(first.step.answer, this.#scope)));
         return frame === "closed" && first.step.also?.includes(frame) === true ? [] : [wrong];
       }
@@ -438,6 +457,11 @@ export class Conversation {
     return [];
   }
 
+  #stopsAt({ request, role }: Ask, refusal: Stop["refusal"]): void {
+    this.lastAsked = opName(request.op);
+    this.stop = { isSetUp: role === "setUp", request, refusal };
+  }
+
   #compare(party: Party, step: Ask, xid: number, wanted: Answer, reply: Shown): string[] {
     const { fields, header, rest } = read(reply);
     const answer = { header, ...fields };
@@ -447,6 +471,8 @@ export class Conversation {
     party.zxid = isJsonObject(header) ? parseId(String(header.zxid)) ?? 0n : 0n;
     if (party.zxid > this.#zxid) this.#zxid = party.zxid;
     const got = errorOf(header);
+    const ofPart = step.request.op === OpCode.multi ? errorOfParts(fields.parts) : 0;
+    this.#stopsAt(step, got || ofPart || null);
     if (step.also?.includes(got) === true) wanted = got;
     const err = typeof wanted === "number" ? wanted : 0;
     const unfit = step.unfit?.[got];
@@ -457,6 +483,9 @@ export class Conversation {
     const expected = { xid, err, ...(step.header as { [field: string]: Value } | undefined) };
     const wrong = differences(header, expected, scope, "header");
     if (wrong.length > 0) return wrong;
+    if (ofPart !== 0 && JSON.stringify(wanted) === "{}") {
+      return [`a part of the multi gets ${describe(ofPart)}; Java carries out all parts`];
+    }
     if (wanted === null || typeof wanted === "number") {
       const names = Object.keys(fields);
       if (names.length > 0 || rest !== undefined) {
@@ -501,8 +530,8 @@ export class Conversation {
     isUnordered: boolean,
   ): Promise<string[]> {
     const { patienceMs, node } = this.#options;
-    for (const step of [ask(ping, null, { xid: Xid.ping }), ok(exists("/"))]) {
-      const wrong = await this.#ask(party, [step]);
+    for (const step of [served(ping, { xid: Xid.ping }), served(exists("/"))]) {
+      const wrong = await this.#bringOut(party, step);
       if (wrong.length > 0) return wrong;
     }
     while (party.events.length < wanted.length) {
@@ -518,12 +547,20 @@ export class Conversation {
       }
       party.events.push(shown);
     }
-    const last = await this.#ask(party, [ok(exists("/"))]);
+    const last = await this.#bringOut(party, served(exists("/")));
     if (last.length > 0) return last;
     const placeOf = (event: Shown): number =>
       wanted.findIndex(([, path]) => path.replace("$", node) === read(event).fields.path);
     if (isUnordered) party.events.sort((left, right) => placeOf(left) - placeOf(right));
     return this.#compareEvents(party, wanted, "");
+  }
+
+  /** A wrong reply says nothing about events. A connection that is lost has lost them too. */
+  async #bringOut(party: Party, step: Ask): Promise<string[]> {
+    const wrong = await this.#ask(party, [step]);
+    const isSetUp = this.stop.refusal !== "unanswered";
+    this.stop = wrong.length === 0 ? RULE_BROKEN : { ...this.stop, isSetUp };
+    return wrong;
   }
 
   #compareEvents(party: Party, wanted: readonly WatchEvent[], when: string): string[] {
@@ -642,6 +679,12 @@ const letters = (characters: string): Shown =>
 
 /** The error in the header of a reply; 0 when there is none. */
 const errorOf = (header: Json): number => isJsonObject(header) ? Number(header.err) : 0;
+
+/** The error of the part that made a multi fail; 0 when none did. */
+const errorOfParts = (parts: Json | undefined): number =>
+  (Array.isArray(parts) ? parts : [])
+    .map((part) => isJsonObject(part) ? Number(part.err ?? 0) : 0)
+    .find((err) => err !== 0 && err !== ErrorCode.RUNTIMEINCONSISTENCY) ?? 0;
 
 /** The connection of a step; all requests of one step go to the same. */
 const nameIn = (step: StepOnSession): string => {

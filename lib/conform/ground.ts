@@ -3,12 +3,13 @@
 import { isJsonObject, type Json } from "../codec/json.ts";
 import { ErrorCode, Xid } from "../txn/opcodes.ts";
 import { ask, auth, create, getChildren, multi, ok, remove } from "./case.ts";
-import type { Conversation, Said } from "./conversation.ts";
+import type { Conversation, Said, Stop } from "./conversation.ts";
 
 /** What went wrong with a node. */
 export interface Trouble {
   readonly wrong: readonly string[];
   readonly said: readonly Said[];
+  readonly stop: Stop;
 }
 
 /** A server that lists the same children everywhere must not keep us removing nodes for ever. */
@@ -43,17 +44,22 @@ export class Ground {
     this.#created ??= this.#create(this.root);
     const trouble = await this.#created;
     if (trouble === null) return await this.#create(node);
-    return isFirst ? trouble : { wrong: trouble.wrong, said: [] };
+    return isFirst ? trouble : { ...trouble, said: [] };
   }
 
   async #create(node: string): Promise<Trouble | null> {
     const conversation = this.#talk(node);
     const wrong = await conversation.run([ask(create("$"), { path: "$" }, { as: "created" })]);
     const said = [...conversation.said];
+    const { stop } = conversation;
     await conversation.end();
     return wrong.length === 0 || errorOf(conversation, "created") === ErrorCode.NODEEXISTS
       ? null
-      : { wrong: wrong.map((sentence) => `there is no node for this case: ${sentence}`), said };
+      : {
+        wrong: wrong.map((sentence) => `there is no node for this case: ${sentence}`),
+        said,
+        stop,
+      };
   }
 
   /** Removes the root. Returns its path if it is still there. */

@@ -16,6 +16,7 @@ import {
   READ,
   remove,
   same,
+  served,
   setACL,
   setData,
   since,
@@ -35,7 +36,7 @@ const ANY_IP = since(
 const ANN = "ann:secret";
 const ANN_ID = digestIdOf(ANN);
 const READ_ONLY = [acl(READ, "world", "anyone"), OWNER];
-const asAnn = (on: string) => ask(auth("digest", ANN), null, { on, xid: Xid.auth });
+const asAnn = (on: string) => ok(auth("digest", ANN), { on, xid: Xid.auth });
 
 export const ACL: Group = {
   name: "acl",
@@ -46,11 +47,12 @@ export const ACL: Group = {
       level: "must",
       title: "with the right to read, all changes are refused",
       see: "client.md 5.4",
+      about: ["access lists"],
       steps: [
         ok(create("$/a")),
         ok(create("$/a/b")),
         ok(setACL("$/a", READ_ONLY)),
-        ok(getData("$/a")),
+        served(getData("$/a")),
         ask(setData("$/a", text("x")), NOAUTH),
         ask(create("$/a/c"), NOAUTH),
         ask(remove("$/a/b"), NOAUTH),
@@ -62,6 +64,7 @@ export const ACL: Group = {
       level: "must",
       title: "the right to delete a node is that of its parent",
       see: "client.md 3.3",
+      about: ["access lists"],
       steps: [
         ok(create("$/a", { acl: [OWNER] })),
         ask(getData("$/a"), NOAUTH),
@@ -73,9 +76,10 @@ export const ACL: Group = {
       level: "must",
       title: "the scheme auth is stored as the digest ids of the client",
       see: "client.md 5.3",
+      about: ["access lists"],
       steps: [
         asAnn("a"),
-        ok(create("$/a", { acl: [acl(ALL, "auth", "")] })),
+        served(create("$/a", { acl: [acl(ALL, "auth", "")] })),
         ask(getACL("$/a"), { acl: [acl(ALL, "digest", ANN_ID)] }),
       ],
     },
@@ -84,6 +88,7 @@ export const ACL: Group = {
       level: "must",
       title: "the scheme auth is an error for a client without authentication",
       see: "client.md 5.3",
+      about: ["access lists"],
       steps: [ask(create("$/a", { acl: [acl(ALL, "auth", "")] }), INVALIDACL)],
     },
     {
@@ -91,13 +96,14 @@ export const ACL: Group = {
       level: "must",
       title: "a digest id opens a node to its user, and not with another password",
       see: "client.md 5.5",
+      about: ["access lists"],
       steps: [
         ok(create("$/a", { acl: [acl(ALL, "digest", ANN_ID)] })),
         ask(getData("$/a"), NOAUTH),
         ok(auth("digest", "ann:wrong"), { xid: Xid.auth }),
         ask(getData("$/a"), NOAUTH),
         asAnn("b"),
-        ok(getData("$/a"), { on: "b" }),
+        served(getData("$/a"), { on: "b" }),
       ],
     },
     {
@@ -105,6 +111,7 @@ export const ACL: Group = {
       level: "must",
       title: "unknown schemes and malformed ids are errors",
       see: "client.md 5.2",
+      about: ["access lists"],
       steps: [
         ask(create("$/a", { acl: [acl(ALL, "unknown", "x")] }), INVALIDACL),
         ask(create("$/a", { acl: [acl(ALL, "digest", "ann")] }), INVALIDACL),
@@ -117,10 +124,11 @@ export const ACL: Group = {
       since: "3.5",
       title: "the scheme ip names a range of addresses",
       see: "client.md 5.2",
+      about: ["access lists"],
       steps: [
-        ok(create("$/all", { acl: ANY_IP })),
-        ok(getData("$/all")),
-        ok(create("$/none", { acl: [acl(ALL, "ip", "240.0.0.0/8")] })),
+        served(create("$/all", { acl: ANY_IP })),
+        served(getData("$/all")),
+        served(create("$/none", { acl: [acl(ALL, "ip", "240.0.0.0/8")] })),
         ask(getData("$/none"), NOAUTH),
       ],
     },
@@ -130,13 +138,15 @@ export const ACL: Group = {
       since: "3.9.4",
       title: "addresses of IPv6 are valid ids",
       see: "client.md 5.5",
-      steps: [ok(create("$/a", { acl: [acl(ALL, "ip", "::1"), OWNER] }))],
+      about: ["access lists"],
+      steps: [served(create("$/a", { acl: [acl(ALL, "ip", "::1"), OWNER] }))],
     },
     {
       id: "acl/9",
       level: "must",
       title: "setACL raises aversion and nothing else; a wrong list version is an error",
       see: "client.md 4.6",
+      about: ["setACL"],
       steps: [
         ok(create("$/a")),
         ok(exists("$/a"), { as: "before" }),
@@ -158,6 +168,7 @@ export const ACL: Group = {
       level: "must",
       title: "getACL answers with the list in its order, then the Stat",
       see: "client.md 3.3",
+      about: ["getACL"],
       steps: [
         asAnn("a"),
         ok(create("$/a", {
@@ -175,6 +186,7 @@ export const ACL: Group = {
       since: "3.4.14, 3.5.5",
       title: "getACL hides the hashes from clients that may not change the list",
       see: "client.md 3.7",
+      about: ["getACL"],
       steps: [
         ok(create("$/a", { acl: [acl(READ, "world", "anyone"), acl(ALL, "digest", ANN_ID)] })),
         ask(getACL("$/a"), {
@@ -187,6 +199,7 @@ export const ACL: Group = {
       level: "should",
       title: "exists needs the right to read since 3.8.4 and 3.9.2",
       see: "client.md 3.3",
+      about: ["access lists"],
       steps: [
         ok(create("$/a", { acl: [acl(WRITE, "world", "anyone"), OWNER] })),
         ask(exists("$/a"), since("3.8.4, 3.9.2", NOAUTH, { stat: { version: 0 } })),

@@ -12,6 +12,8 @@ import {
   getData,
   type Group,
   ok,
+  served,
+  setUp,
 } from "../case.ts";
 import { cut, OWNER, resume, setData, text, together } from "../case.ts";
 import { digestIdOf } from "../../auth/mod.ts";
@@ -32,6 +34,7 @@ export const AUTH: Group = {
       level: "must",
       title: "auth is answered with a header with xid -4",
       see: "client.md 5.7",
+      about: ["auth"],
       steps: [ask(auth("digest", ANN), null, { xid: Xid.auth, header: { xid: -4 } })],
     },
     {
@@ -39,6 +42,7 @@ export const AUTH: Group = {
       level: "must",
       title: "an unknown scheme is an error, then the connection is closed",
       see: "client.md 5.7",
+      about: ["auth"],
       steps: [ask(auth("unknown", "x"), AUTHFAILED, { xid: Xid.auth }), closed("a")],
     },
     {
@@ -46,13 +50,14 @@ export const AUTH: Group = {
       level: "must",
       title: "a connection may have several users",
       see: "client.md 5.2",
+      about: ["auth"],
       steps: [
         ok(create("$/ann", only(ANN))),
         ok(create("$/bob", only(BOB))),
         login(ANN),
         login(BOB),
-        ok(getData("$/ann")),
-        ok(getData("$/bob")),
+        served(getData("$/ann")),
+        served(getData("$/bob")),
       ],
     },
     {
@@ -60,12 +65,13 @@ export const AUTH: Group = {
       level: "must",
       title: "a resumed session has to authenticate again",
       see: "client.md 5.2",
+      about: ["auth"],
       steps: [
-        login(ANN),
+        setUp(login(ANN)),
         ok(create("$/a", only(ANN))),
         ok(getData("$/a")),
         cut("a"),
-        resume("b", "a"),
+        setUp(resume("b", "a")),
         ask(getData("$/a"), NOAUTH, { on: "b" }),
       ],
     },
@@ -75,10 +81,11 @@ export const AUTH: Group = {
       varies: true,
       title: "auth may be answered before earlier requests, whose answers keep their order",
       see: "client.md 3.6",
+      about: ["auth"],
       steps: [
         ok(create("$/a")),
         together(
-          ...Array.from({ length: 20 }, () => ok(setData("$/a", LARGE))),
+          ...Array.from({ length: 20 }, () => served(setData("$/a", LARGE))),
           ask(auth("digest", ANN), null, { xid: Xid.auth, isEarly: true }),
           ask(getData("$/a"), { stat: { version: 20 } }),
         ),
@@ -90,12 +97,13 @@ export const AUTH: Group = {
       needs: ["super"],
       title: "the super user may do everything",
       see: "client.md 5.4",
+      about: ["auth"],
       steps: [
         ok(create("$/a", { acl: [OWNER] })),
-        ask(getData("$/a"), NOAUTH),
+        setUp(ask(getData("$/a"), NOAUTH)),
         ask(authSuper, null, { xid: Xid.auth }),
-        ok(getData("$/a")),
-        ok(setData("$/a", text("x"))),
+        served(getData("$/a")),
+        served(setData("$/a", text("x"))),
       ],
     },
     {
@@ -103,9 +111,10 @@ export const AUTH: Group = {
       level: "must",
       title: "a sasl request is answered where SASL is not set up",
       see: "client.md 9.2",
+      about: ["sasl"],
       steps: [
         ask({ op: OpCode.sasl, record: { token: "" } }, { token: null }),
-        ok(exists("/")),
+        served(exists("/")),
       ],
     },
     {

@@ -17,9 +17,11 @@ import {
   type Group,
   not,
   ok,
+  opened,
   probes,
   resume,
   same,
+  served,
   surplus,
   unique,
   wait,
@@ -103,14 +105,14 @@ export const CONNECT: Group = {
       title: "a session goes on after its connection was cut, with the same id and password",
       see: "client.md 2.6",
       steps: [
-        connect("first", {}, SESSION),
+        opened("first"),
         cut("first"),
         resume("second", "first", {
           sessionId: same("first.sessionId"),
           passwd: same("first.passwd"),
           timeOut: above(0),
         }),
-        ok(exists("/"), { on: "second" }),
+        served(exists("/"), { on: "second" }),
       ],
     },
     {
@@ -119,7 +121,7 @@ export const CONNECT: Group = {
       title: "a wrong password gets timeout 0 and session 0",
       see: "client.md 2.3",
       steps: [
-        connect("first", {}, SESSION),
+        opened("first"),
         cut("first"),
         connect(
           "second",
@@ -142,8 +144,9 @@ export const CONNECT: Group = {
       level: "must",
       title: "a session that was closed cannot be resumed",
       see: "client.md 2.6",
+      about: ["closeSession"],
       steps: [
-        connect("first", {}, SESSION),
+        opened("first"),
         ok(closeSession, { on: "first" }),
         resume("second", "first", INVALID),
       ],
@@ -155,7 +158,7 @@ export const CONNECT: Group = {
       title: "a session that moves to a new connection cannot write on the old one",
       see: "client.md 2.6",
       steps: [
-        connect("old", {}, SESSION),
+        opened("old"),
         resume("new", "old", { sessionId: same("old.sessionId") }),
         // Behind a balancer, the old connection may be at another member, which keeps it open.
         ask(create("$/a"), ErrorCode.SESSIONMOVED, { on: "old", also: ["closed"] }),
@@ -168,7 +171,9 @@ export const CONNECT: Group = {
       title: "requests in the segment of the connect request are answered after it, in order",
       see: "client.md 2.3",
       steps: [
-        connect("a", {}, SESSION, { asks: [ok(exists("/")), ok(exists("/")), ok(exists("/"))] }),
+        connect("a", {}, SESSION, {
+          asks: [served(exists("/")), served(exists("/")), served(exists("/"))],
+        }),
       ],
     },
     {
@@ -192,10 +197,10 @@ export const CONNECT: Group = {
       title: "a session goes on at another member of the ensemble",
       see: "client.md 2.6",
       steps: [
-        connect("first", {}, SESSION),
+        opened("first"),
         cut("first"),
         resume("second", "first", { sessionId: same("first.sessionId") }, { at: "second" }),
-        ok(exists("/"), { on: "second" }),
+        served(exists("/"), { on: "second" }),
       ],
     },
     {
@@ -232,7 +237,7 @@ export const CONNECT: Group = {
       level: "must",
       title: "connections that end without a request harm nobody",
       see: "client.md 2.1",
-      steps: [ok(exists("/")), probes(100), ok(exists("/")), ok(exists("/"), { on: "b" })],
+      steps: [ok(exists("/")), probes(100), served(exists("/")), served(exists("/"), { on: "b" })],
     },
     {
       id: "connect/21",
@@ -240,7 +245,7 @@ export const CONNECT: Group = {
       needs: ["harm"],
       title: "only the connections above the limit for one address are closed",
       see: "client.md 9.5",
-      steps: [ok(exists("/")), surplus(CONNECTIONS_MAX), ok(exists("/"))],
+      steps: [ok(exists("/")), surplus(CONNECTIONS_MAX), served(exists("/"))],
     },
     {
       id: "connect/22",
@@ -272,7 +277,7 @@ export const CONNECT: Group = {
       title: "clients that lose their connections at the same time resume their sessions",
       see: "client.md 2.6",
       steps: [
-        atOnce(CROWD.map((name) => connect(name, {}, SESSION))),
+        atOnce(CROWD.map((name) => opened(name))),
         ...CROWD.map(cut),
         atOnce(
           CROWD.map((name) =>
@@ -287,9 +292,9 @@ export const CONNECT: Group = {
       title: "a refused session gets a password of 16 zero bytes, then the connection is closed",
       see: "client.md 2.6",
       steps: [
-        connect("first", {}, SESSION),
+        opened("first"),
         ok(closeSession, { on: "first" }),
-        connect("living", {}, SESSION),
+        opened("living"),
         cut("living"),
         ...[
           { sessionId: same("first.sessionId"), passwd: same("first.passwd") },

@@ -14,6 +14,7 @@ import {
   remove,
   same,
   SEQUENTIAL,
+  served,
 } from "../case.ts";
 import { OPEN, until } from "../case.ts";
 import { ErrorCode } from "../../txn/opcodes.ts";
@@ -44,6 +45,7 @@ export const CREATE: Group = {
       level: "must",
       title: "create answers with the path and nothing else",
       see: "client.md 3.3",
+      about: ["create"],
       steps: [ask(create("$/a"), { path: "$/a" })],
     },
     {
@@ -52,6 +54,7 @@ export const CREATE: Group = {
       since: "3.5",
       title: "create2 answers with the path and a Stat whose zxids are that of the reply",
       see: "client.md 3.3",
+      about: ["create2"],
       steps: [
         ask(create2("$/a"), {
           path: "$/a",
@@ -75,6 +78,7 @@ export const CREATE: Group = {
       level: "must",
       title: "a path that exists is an error",
       see: "client.md 3.7",
+      about: ["create"],
       steps: [ok(create("$/a")), ask(create("$/a"), NODEEXISTS)],
     },
     {
@@ -82,6 +86,7 @@ export const CREATE: Group = {
       level: "must",
       title: "a missing parent is an error",
       see: "client.md 3.7",
+      about: ["create"],
       steps: [ask(create("$/a/b"), NONODE)],
     },
     {
@@ -89,15 +94,17 @@ export const CREATE: Group = {
       level: "must",
       title: "an ephemeral node has no children",
       see: "client.md 3.7",
-      steps: [ok(create("$/a", ephemeral)), ask(create("$/a/b"), NOCHILDRENFOREPHEMERALS)],
+      about: ["ephemeral nodes"],
+      steps: [served(create("$/a", ephemeral)), ask(create("$/a/b"), NOCHILDRENFOREPHEMERALS)],
     },
     {
       id: "create/6",
       level: "must",
       title: "the owner of an ephemeral node is its session, that of another node is 0",
       see: "client.md 4.4",
+      about: ["ephemeral nodes"],
       steps: [
-        ok(create("$/a", ephemeral)),
+        served(create("$/a", ephemeral)),
         ok(create("$/b")),
         ask(exists("$/a"), { stat: { ephemeralOwner: same("a.sessionId") } }),
         ask(exists("$/b"), { stat: { ephemeralOwner: "0x0" } }),
@@ -109,6 +116,7 @@ export const CREATE: Group = {
       title:
         "numbers of sequential nodes have ten digits and also count the parent's other children",
       see: "client.md 4.3",
+      about: ["sequential nodes"],
       steps: [
         ask(create("$/n-", sequential), { path: "$/n-0000000000" }),
         ask(create("$/n-", sequential), { path: "$/n-0000000001" }),
@@ -121,6 +129,7 @@ export const CREATE: Group = {
       level: "must",
       title: "numbers of sequential nodes go on after all children were deleted",
       see: "client.md 4.3",
+      about: ["sequential nodes"],
       steps: [
         ask(create("$/n-", sequential), { path: numbered("$/n-") }, { as: "first" }),
         ok(remove(same("first.path"))),
@@ -132,6 +141,7 @@ export const CREATE: Group = {
       level: "must",
       title: "the name of a sequential node may consist of its number",
       see: "client.md 4.3",
+      about: ["sequential nodes"],
       steps: [ask(create("$/", sequential), { path: numbered("$/") })],
     },
     {
@@ -139,9 +149,10 @@ export const CREATE: Group = {
       level: "must",
       title: "a create changes cversion, number of children and pzxid of the parent, nothing else",
       see: "client.md 4.2",
+      about: ["create"],
       steps: [
-        ask(exists("$"), {}, { as: "before" }),
-        ok(create("$/a"), { as: "create" }),
+        ok(exists("$"), { as: "before" }),
+        served(create("$/a"), { as: "create" }),
         ask(exists("$"), {
           stat: {
             czxid: same("before.stat.czxid"),
@@ -162,6 +173,7 @@ export const CREATE: Group = {
       level: "must",
       title: "a path must not end in a slash, and no name may be . or ..",
       see: "client.md 4.1",
+      about: ["create"],
       steps: [
         ok(create("$/a")),
         ask(create("$/a/"), BADARGUMENTS),
@@ -174,6 +186,7 @@ export const CREATE: Group = {
       level: "should",
       title: "an empty name within a path is a missing parent",
       see: "client.md 3.7",
+      about: ["create"],
       steps: [ok(create("$/a")), ask(create("$/a//b"), NONODE)],
     },
     {
@@ -181,6 +194,7 @@ export const CREATE: Group = {
       level: "should",
       title: "the root exists, // is no path, and a path of null is no request",
       see: "client.md 3.7",
+      about: ["create"],
       steps: [
         ask(create("/"), NODEEXISTS),
         ask(create("//"), BADARGUMENTS),
@@ -188,7 +202,7 @@ export const CREATE: Group = {
           { ...create(""), record: { path: null, data: "", acl: OPEN, flags: 0 } },
           MARSHALLINGERROR,
         ),
-        ok(exists("/")),
+        served(exists("/")),
       ],
     },
     {
@@ -197,6 +211,7 @@ export const CREATE: Group = {
       since: "3.5",
       title: "control characters and private characters are not allowed in names",
       see: "client.md 4.1",
+      about: ["create"],
       steps: ["\u0001", "\u001f", "\u007f", "\uf8ff"].map((character) =>
         ask(create(`$/x${character}`), BADARGUMENTS)
       ),
@@ -206,6 +221,7 @@ export const CREATE: Group = {
       level: "must",
       title: "an empty access list is an error",
       see: "client.md 5.3",
+      about: ["access lists"],
       steps: [ask(create("$/a", { acl: [] }), INVALIDACL), ask(exists("$/a"), NONODE)],
     },
     {
@@ -213,6 +229,7 @@ export const CREATE: Group = {
       level: "should",
       title: "an unknown flag is an error",
       see: "client.md 3.7",
+      about: ["create"],
       steps: [ask(create("$/a", { flags: 9 }), BADARGUMENTS)],
     },
     {
@@ -222,8 +239,9 @@ export const CREATE: Group = {
       needs: ["slow"],
       title: "a container disappears some time after its last child",
       see: "client.md 4.10",
+      about: ["createContainer"],
       steps: [
-        ok(createContainer("$/a")),
+        served(createContainer("$/a")),
         ok(create("$/a/b")),
         ok(remove("$/a/b")),
         until(ask(exists("$/a"), NONODE), CHECKS_SECONDS),
@@ -235,6 +253,7 @@ export const CREATE: Group = {
       since: "3.5.1",
       title: "the owner of a container is 0",
       see: "client.md 4.4",
+      about: ["createContainer"],
       steps: [ask(createContainer("$/a"), { path: "$/a", stat: { ephemeralOwner: "0x0" } })],
     },
     {
@@ -243,7 +262,8 @@ export const CREATE: Group = {
       since: "3.5.4",
       title: "createTTL is refused where TTL nodes are off, and the connection goes on",
       see: "client.md 3.7",
-      steps: [ask(createTTL("$/a", 1000), UNIMPLEMENTED, { unfit: WITH_TTL }), ok(exists("$"))],
+      about: ["createTTL"],
+      steps: [ask(createTTL("$/a", 1000), UNIMPLEMENTED, { unfit: WITH_TTL }), served(exists("$"))],
     },
     {
       id: "create/20",
@@ -252,6 +272,7 @@ export const CREATE: Group = {
       needs: ["slow"],
       title: "a node with a time to live disappears after it",
       see: "client.md 4.10",
+      about: ["createTTL"],
       steps: [
         ask(createTTL("$/a", 1_000), { path: "$/a" }, { unfit: WITHOUT_TTL }),
         until(ask(exists("$/a"), NONODE), CHECKS_SECONDS),
@@ -263,6 +284,7 @@ export const CREATE: Group = {
       since: "3.5.4",
       title: "a TTL must be above 0 and at most 1099511627775",
       see: "client.md 3.7",
+      about: ["createTTL"],
       steps: [
         ask(createTTL("$/a", 0), BADARGUMENTS, { unfit: WITHOUT_TTL }),
         ask(createTTL("$/b", 1_099_511_627_776), BADARGUMENTS),
@@ -277,9 +299,10 @@ export const CREATE: Group = {
       title:
         "createTTL with the flag of another kind and ttl -1 is answered, and the server goes on",
       see: "client.md 4.4",
+      about: ["createTTL"],
       steps: [
         ask(createTTL("$/a", -1, 0), BADARGUMENTS, { also: [0, UNIMPLEMENTED, MARSHALLINGERROR] }),
-        ok(create("$/b"), { on: "b" }),
+        served(create("$/b"), { on: "b" }),
       ],
     },
   ],

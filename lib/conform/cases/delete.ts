@@ -17,6 +17,7 @@ export const DELETE: Group = {
       level: "must",
       title: "delete is answered without a body, and the node is gone",
       see: "client.md 3.3",
+      about: ["delete"],
       steps: [ok(create("$/a")), ask(remove("$/a"), null), ask(exists("$/a"), NONODE)],
     },
     {
@@ -24,6 +25,7 @@ export const DELETE: Group = {
       level: "must",
       title: "a missing node is an error",
       see: "client.md 3.7",
+      about: ["delete"],
       steps: [ask(remove("$/a"), NONODE)],
     },
     {
@@ -31,6 +33,7 @@ export const DELETE: Group = {
       level: "must",
       title: "a wrong version is an error, the right one is not",
       see: "client.md 3.7",
+      about: ["delete"],
       steps: [ok(create("$/a")), ask(remove("$/a", 1), BADVERSION), ask(remove("$/a", 0), null)],
     },
     {
@@ -38,6 +41,7 @@ export const DELETE: Group = {
       level: "must",
       title: "a node with children is not deleted",
       see: "client.md 3.7",
+      about: ["delete"],
       steps: [ok(create("$/a")), ok(create("$/a/b")), ask(remove("$/a"), NOTEMPTY)],
     },
     {
@@ -45,6 +49,7 @@ export const DELETE: Group = {
       level: "must",
       title: "the root and /zookeeper cannot be deleted",
       see: "client.md 4.11",
+      about: ["delete"],
       // A server that would delete them finds a wrong version.
       steps: [
         ask(remove("/", WRONG_VERSION), BADARGUMENTS),
@@ -56,9 +61,10 @@ export const DELETE: Group = {
       level: "must",
       title: "a delete changes cversion, number of children and pzxid of the parent, nothing else",
       see: "client.md 4.5",
+      about: ["delete"],
       steps: [
         ok(create("$/a")),
-        ask(exists("$"), {}, { as: "before" }),
+        ok(exists("$"), { as: "before" }),
         ask(remove("$/a"), null, { as: "delete" }),
         ask(exists("$"), {
           stat: {
@@ -77,6 +83,7 @@ export const DELETE: Group = {
       level: "should",
       title: "without the right to delete, a missing node is not told from another",
       see: "client.md 3.7",
+      about: ["access lists"],
       steps: [
         ok(create("$/a", { acl: [acl(READ, "world", "anyone"), OWNER] })),
         ask(remove("$/a/b"), since("3.6", NOAUTH, NONODE)),

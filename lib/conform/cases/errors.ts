@@ -1,7 +1,19 @@
 // Which error is answered when two things are wrong at once, and that an error affects only its own
 // request.
 
-import { acl, ALL, ask, check, closed, create, exists, type Group, ok, OWNER } from "../case.ts";
+import {
+  acl,
+  ALL,
+  ask,
+  check,
+  closed,
+  create,
+  exists,
+  type Group,
+  ok,
+  OWNER,
+  served,
+} from "../case.ts";
 import { connect, createContainer, rawRequest, sync, together } from "../case.ts";
 import { READ, reconfig, remove, setACL, setData, text } from "../case.ts";
 import { ErrorCode, OpCode } from "../../txn/opcodes.ts";
@@ -45,6 +57,7 @@ export const ERRORS: Group = {
       level: "should",
       title: "create reports an invalid access list before a missing parent",
       see: "client.md 3.7",
+      about: ["access lists"],
       steps: [ask(create("$/a/b", { acl: [acl(ALL, "world", "somebody")] }), INVALIDACL)],
     },
     {
@@ -52,6 +65,7 @@ export const ERRORS: Group = {
       level: "should",
       title: "create reports missing rights before an existing path",
       see: "client.md 3.7",
+      about: ["access lists"],
       steps: [
         ok(create("$/a")),
         ok(create("$/a/b")),
@@ -64,6 +78,7 @@ export const ERRORS: Group = {
       level: "should",
       title: "setData reports missing rights before a wrong version",
       see: "client.md 3.7",
+      about: ["access lists"],
       steps: [ok(create("$/a", { acl: READ_ONLY })), ask(setData("$/a", text("x"), 9), NOAUTH)],
     },
     {
@@ -71,11 +86,12 @@ export const ERRORS: Group = {
       level: "should",
       title: "delete reports a wrong version before children",
       see: "client.md 3.7",
+      about: ["delete"],
       steps: [
         ok(create("$/a")),
         ok(create("$/a/b")),
         ask(remove("$/a", 9), BADVERSION),
-        ok(exists("$/a")),
+        served(exists("$/a")),
       ],
     },
     {
@@ -84,6 +100,7 @@ export const ERRORS: Group = {
       since: "3.8.5, 3.9.3",
       title: "a check outside a multi is refused, then the connection is closed",
       see: "client.md 3.3",
+      about: ["check"],
       steps: [ask(check("$", 0), UNIMPLEMENTED), closed("a")],
     },
     {
@@ -93,13 +110,14 @@ export const ERRORS: Group = {
       needs: ["harm"],
       title: "a client cannot use the request with which servers delete containers",
       see: "client.md 3.3",
+      about: ["deleteContainer"],
       steps: [
         ok(createContainer("$/a")),
         ask({ ...sync("$/a"), op: OpCode.deleteContainer, recordOf: OpCode.sync }, UNIMPLEMENTED, {
           also: ["closed"],
         }),
         closed("a"),
-        ok(exists("$/a"), { on: "b" }),
+        served(exists("$/a"), { on: "b" }),
       ],
     },
     {
@@ -108,6 +126,7 @@ export const ERRORS: Group = {
       since: "3.5.3",
       title: "reconfig is refused where it is switched off",
       see: "reconfig.md 2",
+      about: ["reconfig"],
       steps: [ask(reconfig({ leave: "250" }), RECONFIGDISABLED, { unfit: WITH_RECONFIG })],
     },
     {
@@ -123,7 +142,7 @@ export const ERRORS: Group = {
           elseUnfit: "the server gives no read-only sessions",
         }),
         ask(remove("/zkpeer-conform-none"), NOTREADONLY),
-        ok(exists("/")),
+        served(exists("/")),
       ],
     },
     {
@@ -133,8 +152,10 @@ export const ERRORS: Group = {
       title: "a request that waits too long for its turn is an error, and the connection goes on",
       see: "client.md 8.7",
       steps: [
-        together(...Array.from({ length: 500 }, () => ok(exists("/"), { also: [THROTTLEDOP] }))),
-        ok(exists("/"), { also: [THROTTLEDOP] }),
+        together(
+          ...Array.from({ length: 500 }, () => served(exists("/"), { also: [THROTTLEDOP] })),
+        ),
+        served(exists("/"), { also: [THROTTLEDOP] }),
       ],
     },
     {
@@ -145,6 +166,7 @@ export const ERRORS: Group = {
       java: "makes a session",
       title: "a client cannot use the request with which servers make sessions",
       see: "client.md 3.3",
+      about: ["createSession"],
       steps: [ask(rawRequest(OpCode.createSession, "00002710"), UNIMPLEMENTED), closed("a")],
     },
   ],

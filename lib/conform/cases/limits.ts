@@ -1,6 +1,16 @@
 // Limits that clients run into in normal use.
 
-import { ask, create, distinct, exists, getChildren, getData, type Group, hold } from "../case.ts";
+import {
+  ask,
+  create,
+  distinct,
+  exists,
+  getChildren,
+  getData,
+  type Group,
+  hold,
+  served,
+} from "../case.ts";
 import { multi, ok, post, remove, type Request, setData, type Step, text } from "../case.ts";
 import { together } from "../case.ts";
 import { ErrorCode } from "../../txn/opcodes.ts";
@@ -27,10 +37,10 @@ const parts = (request: (path: string) => Request): Step[] =>
 
 /** A quota on the case's node. The kit removes what is below these nodes. */
 const quota = (limits: string): Step[] => [
-  ask(create("/zookeeper/quota$root"), {}, { also: [NODEEXISTS] }),
-  ok(create("/zookeeper/quota$")),
-  ok(create("/zookeeper/quota$/zookeeper_limits", { data: text(limits) })),
-  ok(create("/zookeeper/quota$/zookeeper_stats", { data: text("count=0,bytes=0") })),
+  served(create("/zookeeper/quota$root"), { also: [NODEEXISTS] }),
+  served(create("/zookeeper/quota$")),
+  served(create("/zookeeper/quota$/zookeeper_limits", { data: text(limits) })),
+  served(create("/zookeeper/quota$/zookeeper_stats", { data: text("count=0,bytes=0") })),
 ];
 
 export const LIMITS: Group = {
@@ -42,9 +52,10 @@ export const LIMITS: Group = {
       level: "should",
       title: `${OUTSTANDING} writes in flight are all done`,
       see: "client.md 8.7",
+      about: ["setData"],
       steps: [
         ok(create("$/a")),
-        together(...Array.from({ length: OUTSTANDING }, () => ok(setData("$/a", text("x"))))),
+        together(...Array.from({ length: OUTSTANDING }, () => served(setData("$/a", text("x"))))),
         ask(getData("$/a"), { stat: { version: OUTSTANDING } }),
       ],
     },
@@ -58,8 +69,8 @@ export const LIMITS: Group = {
         ok(exists("/"), { on: "deaf" }),
         hold("deaf"),
         post(...Array.from({ length: 100 }, () => ok(getData("$/a"), { on: "deaf" }))),
-        ok(create("$/b")),
-        ok(getData("$/a"), { on: "b" }),
+        served(create("$/b")),
+        served(getData("$/a"), { on: "b" }),
       ],
     },
     {
@@ -69,7 +80,7 @@ export const LIMITS: Group = {
       title: `a client that counts its requests from 0 may have ${IN_FLIGHT} of them in flight`,
       see: "client.md 3.2",
       steps: [
-        together(...Array.from({ length: IN_FLIGHT }, (_, xid) => ok(exists("/"), { xid }))),
+        together(...Array.from({ length: IN_FLIGHT }, (_, xid) => served(exists("/"), { xid }))),
       ],
     },
     {
@@ -78,6 +89,7 @@ export const LIMITS: Group = {
       needs: ["slow"],
       title: `a node may have ${CHILDREN} children`,
       see: "client.md 3.3",
+      about: ["getChildren"],
       steps: [
         ...parts((name) => create(name)),
         ask(getChildren("$"), { children: distinct(CHILDREN) }),
@@ -106,8 +118,8 @@ export const LIMITS: Group = {
       see: "client.md 4.9",
       steps: [
         ...quota("count=1,bytes=-1"),
-        ok(create("$/a")),
-        ok(create("$/b")),
+        served(create("$/a")),
+        served(create("$/b")),
       ],
     },
     {
@@ -115,8 +127,9 @@ export const LIMITS: Group = {
       level: "must",
       title: "a node holds as much data as fits into a packet",
       see: "client.md 1.2",
+      about: ["create", "getData"],
       steps: [
-        ok(create("$/a", { data: LARGE })),
+        served(create("$/a", { data: LARGE })),
         ask(getData("$/a"), { data: LARGE, stat: { dataLength: 1_048_000 } }),
       ],
     },

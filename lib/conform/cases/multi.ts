@@ -17,7 +17,9 @@ import {
   remove,
   same,
   SEQUENTIAL,
+  served,
   setData,
+  setUp,
   since,
   text,
   type Value,
@@ -35,14 +37,16 @@ const done = (type: number, fields: { readonly [field: string]: Value } = {}): V
 const failed = (err: number): Value => ({ header: { type: -1, done: false, err }, err });
 const sequential = { flags: SEQUENTIAL };
 
+const CHANGE_BOTH = multi(setData("$/a", text("x")), setData("$/b", text("x")));
 /** Two nodes that multis change together, while the connection `b` reads them. */
 const CHANGING_PAIR = [
   ok(create("$/a")),
   ok(create("$/b"), { on: "b" }),
+  ok(CHANGE_BOTH), // nobody reads the answers to the others
   post(
     ...Array.from(
       { length: 300 },
-      () => ok(multi(setData("$/a", text("x")), setData("$/b", text("x")))),
+      () => ok(CHANGE_BOTH),
     ),
   ),
 ];
@@ -56,6 +60,13 @@ export const MULTI: Group = {
       level: "must",
       title: "every part has its result, and all share one zxid",
       see: "client.md 4.7",
+      about: [
+        "multi",
+        "create in a multi",
+        "setData in a multi",
+        "check in a multi",
+        "delete in a multi",
+      ],
       steps: [
         ask(
           multi(
@@ -86,6 +97,7 @@ export const MULTI: Group = {
       level: "must",
       title: "a part that fails undoes the others; the reply's header has no error",
       see: "client.md 4.7",
+      about: ["multi", "check in a multi"],
       steps: [
         ok(create("$/b")),
         ask(multi(create("$/a"), check("$/b", 9), remove("$/b")), {
@@ -100,6 +112,7 @@ export const MULTI: Group = {
       level: "must",
       title: "a part sees what the parts before it did",
       see: "client.md 4.7",
+      about: ["multi", "create in a multi"],
       steps: [
         ask(multi(create("$/a"), create("$/a/b")), {
           parts: [
@@ -114,6 +127,7 @@ export const MULTI: Group = {
       level: "must",
       title: "an empty multi is answered with the end alone",
       see: "client.md 4.7",
+      about: ["multi"],
       steps: [ask(multi(), { parts: absent, end: END })],
     },
     {
@@ -121,6 +135,7 @@ export const MULTI: Group = {
       level: "should",
       title: "a multi with a read among its writes is refused, and the connection goes on",
       see: "client.md 4.7",
+      about: ["multi"],
       steps: [
         ask(multi(create("$/a"), getData("$")), MARSHALLINGERROR),
         ask(exists("$/a"), NONODE),
@@ -132,6 +147,7 @@ export const MULTI: Group = {
       since: "3.5",
       title: "create2 in a multi is answered with path and Stat",
       see: "client.md 4.7",
+      about: ["create2 in a multi"],
       steps: [
         ask(multi(create2("$/a")), {
           parts: [
@@ -149,11 +165,12 @@ export const MULTI: Group = {
       level: "must",
       title: "watches fire for the changes of a multi, once each",
       see: "client.md 6.3",
+      about: ["multi"],
       steps: [
         ok(create("$/a")),
         ok(getData("$/a", true), { on: "b" }),
-        ask(exists("$/c", true), NONODE, { on: "b" }),
-        ok(multi(setData("$/a", text("x")), setData("$/a", text("y")), create("$/c"))),
+        setUp(ask(exists("$/c", true), NONODE, { on: "b" })),
+        served(multi(setData("$/a", text("x")), setData("$/a", text("y")), create("$/c"))),
         events("b", [3, "$/a"], [1, "$/c"]),
       ],
     },
@@ -162,10 +179,15 @@ export const MULTI: Group = {
       level: "must",
       title: "no watch fires for a multi that fails",
       see: "client.md 6.3",
+      about: ["multi"],
       steps: [
         ok(create("$/a")),
         ok(getData("$/a", true), { on: "b" }),
-        ok(multi(setData("$/a", text("x")), check("$/a", 9))),
+        setUp(
+          ask(multi(setData("$/a", text("x")), check("$/a", 9)), {
+            parts: [failed(0), failed(BADVERSION)],
+          }),
+        ),
         events("b"),
       ],
     },
@@ -174,6 +196,7 @@ export const MULTI: Group = {
       level: "must",
       title: "sequential nodes of one multi get rising numbers",
       see: "client.md 4.3",
+      about: ["multi", "create in a multi"],
       steps: [
         ask(multi(create("$/n-", sequential), create("$/n-", sequential)), {
           parts: [
@@ -189,11 +212,12 @@ export const MULTI: Group = {
       varies: true,
       title: "a reader sees all changes of a multi or none",
       see: "client.md 4.7",
+      about: ["multi"],
       steps: [
         ...CHANGING_PAIR,
         together(
           ...Array.from({ length: 100 }, (_, i) => [
-            ok(getData("$/a"), { on: "b", as: `${i}` }),
+            served(getData("$/a"), { on: "b", as: `${i}` }),
             ask(getData("$/b"), { stat: { version: above(`${i}.stat.version`, -1) } }, { on: "b" }),
           ]).flat(),
         ),
@@ -205,6 +229,7 @@ export const MULTI: Group = {
       since: "3.6",
       title: "a read that fails does not stop the other reads of a multiRead",
       see: "client.md 4.8",
+      about: ["multiRead"],
       steps: [
         ok(create("$/a", { data: text("x") })),
         ask(multiRead(getData("$/a"), getData("$/missing"), getChildren("$")), {
@@ -223,6 +248,7 @@ export const MULTI: Group = {
       since: "3.6",
       title: "a multiRead with a write is refused, and nothing is written",
       see: "client.md 4.8",
+      about: ["multiRead"],
       steps: [
         ask(multiRead(getData("$"), create("$/a")), MARSHALLINGERROR),
         ask(exists("$/a"), NONODE),
@@ -235,6 +261,7 @@ export const MULTI: Group = {
       since: "3.6",
       title: "a multiRead sees all changes of a multi or none",
       see: "client.md 4.8",
+      about: ["multiRead"],
       steps: [
         ...CHANGING_PAIR,
         together(

@@ -1,6 +1,17 @@
 // The order of replies and of writes.
 
-import { above, ask, create, exists, getData, type Group, ok, setData, text } from "../case.ts";
+import {
+  above,
+  ask,
+  create,
+  exists,
+  getData,
+  type Group,
+  ok,
+  served,
+  setData,
+  text,
+} from "../case.ts";
 import { connect, same, type Step, sync, together } from "../case.ts";
 import { ErrorCode } from "../../txn/opcodes.ts";
 
@@ -19,10 +30,10 @@ export const ORDER: Group = {
       steps: [
         together(
           ask(exists("$/a"), NONODE),
-          ok(create("$/a")),
-          ok(exists("$/a")),
-          ok(create("$/b")),
-          ok(exists("$/b")),
+          served(create("$/a")),
+          served(exists("$/a")),
+          served(create("$/b")),
+          served(exists("$/b")),
           ask(exists("$/c"), NONODE),
         ),
       ],
@@ -34,7 +45,7 @@ export const ORDER: Group = {
       see: "client.md 3.6",
       steps: [
         ok(create("$/a", { data: text("old") })),
-        together(ok(setData("$/a", text("new"))), ask(getData("$/a"), { data: text("new") })),
+        together(served(setData("$/a", text("new"))), ask(getData("$/a"), { data: text("new") })),
       ],
     },
     {
@@ -42,6 +53,7 @@ export const ORDER: Group = {
       level: "must",
       title: `${WRITES} writes that are sent at once are done in their order`,
       see: "client.md 3.6",
+      about: ["setData"],
       steps: [
         ok(create("$/a")),
         together(...Array.from(
@@ -61,7 +73,7 @@ export const ORDER: Group = {
           ...Array.from(
             { length: 20 },
             (_, i) =>
-              ok(i % 2 === 0 ? exists("$/a") : setData("$/a", text("x")), {
+              served(i % 2 === 0 ? exists("$/a") : setData("$/a", text("x")), {
                 as: String(i + 1),
                 header: { zxid: above(`${i}.header.zxid`, -1) },
               }),
@@ -74,11 +86,12 @@ export const ORDER: Group = {
       level: "must",
       title: "of two changes with the same version, one is refused",
       see: "client.md 4.6",
+      about: ["setData"],
       steps: [
         ok(create("$/a")),
-        ok(setData("$/a", text("one"), 0)),
+        served(setData("$/a", text("one"), 0)),
         ask(setData("$/a", text("two"), 0), BADVERSION, { on: "b" }),
-        ok(setData("$/a", text("two"), 1), { on: "b" }),
+        served(setData("$/a", text("two"), 1), { on: "b" }),
       ],
     },
     {
@@ -86,11 +99,12 @@ export const ORDER: Group = {
       level: "must",
       title: "a read behind a sync sees the write of another client",
       see: "client.md 8.5",
+      about: ["sync"],
       steps: [
         ok(create("$/a")),
         ok(setData("$/a", text("new"))),
         together(
-          ok(sync("$/a"), { on: "b" }),
+          served(sync("$/a"), { on: "b" }),
           ask(getData("$/a"), { data: text("new") }, { on: "b" }),
         ),
       ],

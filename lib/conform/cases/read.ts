@@ -18,6 +18,7 @@ import {
   ok,
   remove,
   same,
+  served,
   setData,
   text,
   whoAmI,
@@ -40,6 +41,7 @@ export const READ: Group = {
       level: "must",
       title: "exists answers with all fields of the Stat",
       see: "client.md 1.4",
+      about: ["exists"],
       steps: [
         ok(create("$/a", { data: text("hello") }), { as: "create" }),
         ok(create("$/a/b"), { as: "child" }),
@@ -65,6 +67,7 @@ export const READ: Group = {
       level: "must",
       title: "a missing node is an error",
       see: "client.md 3.7",
+      about: ["exists", "getData", "getChildren"],
       steps: [
         ask(exists("$/a"), NONODE),
         ask(getData("$/a"), NONODE),
@@ -76,6 +79,7 @@ export const READ: Group = {
       level: "must",
       title: "getData answers with the data and the same Stat as exists",
       see: "client.md 3.3",
+      about: ["getData"],
       steps: [
         ok(create("$/a", { data: text("hello") })),
         ok(exists("$/a"), { as: "exists" }),
@@ -87,6 +91,7 @@ export const READ: Group = {
       level: "must",
       title: "getChildren answers with names without path, getChildren2 adds the Stat",
       see: "client.md 3.3",
+      about: ["getChildren", "getChildren2"],
       steps: [
         ok(create("$/a")),
         ok(create("$/b")),
@@ -101,6 +106,7 @@ export const READ: Group = {
       level: "must",
       title: `${MANY} children come in one frame, also when that is longer than the packet limit`,
       see: "client.md 1.2",
+      about: ["getChildren"],
       steps: [
         ...Array.from(
           { length: MANY / 1000 },
@@ -119,6 +125,7 @@ export const READ: Group = {
       level: "should",
       title: "the empty path is the root for reads",
       see: "client.md 3.7",
+      about: ["exists"],
       steps: [
         ok(exists("/"), { as: "root" }),
         ask(exists(""), {
@@ -131,6 +138,7 @@ export const READ: Group = {
       level: "should",
       title: "a malformed path is a missing node for reads",
       see: "client.md 3.7",
+      about: ["getData", "exists"],
       steps: [ok(create("$/a")), ask(getData("$/a/"), NONODE), ask(exists("no-slash"), NONODE)],
     },
     {
@@ -138,6 +146,7 @@ export const READ: Group = {
       level: "must",
       title: "the root has the child zookeeper",
       see: "client.md 4.11",
+      about: ["getChildren"],
       steps: [ask(getChildren("/"), { children: having("zookeeper") })],
     },
     {
@@ -146,6 +155,7 @@ export const READ: Group = {
       since: "3.5",
       title: "every client can read the membership in /zookeeper/config",
       see: "client.md 4.11",
+      about: ["getData"],
       steps: [ask(getData("/zookeeper/config"), { stat: { ephemeralOwner: "0x0" } })],
     },
     {
@@ -154,6 +164,7 @@ export const READ: Group = {
       since: "3.6",
       title: "getAllChildrenNumber counts all nodes below a node, without itself",
       see: "client.md 3.7",
+      about: ["getAllChildrenNumber"],
       steps: [
         ok(create("$/a")),
         ok(create("$/a/b")),
@@ -168,6 +179,7 @@ export const READ: Group = {
       since: "3.6",
       title: "getEphemerals lists this session's ephemeral nodes whose paths begin with a text",
       see: "client.md 3.7",
+      about: ["getEphemerals"],
       steps: [
         ok(create("$/aa", ephemeral)),
         ok(create("$/ab", ephemeral)),
@@ -183,6 +195,7 @@ export const READ: Group = {
       since: "3.7",
       title: "whoAmI names the user after an auth",
       see: "client.md 5.5",
+      about: ["whoAmI"],
       steps: [
         ask(whoAmI, { clientInfo: [{ authScheme: "ip" }] }),
         ok(auth("digest", "ann:secret"), { xid: Xid.auth }),
@@ -196,10 +209,11 @@ export const READ: Group = {
       level: "must",
       title: "a change of a child's data changes nothing in the parent's Stat",
       see: "client.md 4.6",
+      about: ["setData"],
       steps: [
         ok(create("$/a")),
         ok(exists("$"), { as: "before" }),
-        ok(setData("$/a", text("x"))),
+        served(setData("$/a", text("x"))),
         ask(exists("$"), { stat: same("before.stat") }),
       ],
     },
@@ -208,6 +222,7 @@ export const READ: Group = {
       level: "must",
       title: "cversion counts created and deleted children",
       see: "client.md 1.4",
+      about: ["exists"],
       steps: [
         ...["a", "b", "c", "d", "e"].map((name) => ok(create(`$/${name}`))),
         ok(remove("$/a")),
@@ -219,6 +234,7 @@ export const READ: Group = {
       level: "must",
       title: "the root exists",
       see: "client.md 1.4",
+      about: ["exists"],
       steps: [ask(exists("/"), { stat: { ephemeralOwner: "0x0", numChildren: above(0) } })],
     },
     {
@@ -226,6 +242,7 @@ export const READ: Group = {
       level: "must",
       title: "the times of a node are milliseconds since 1970",
       see: "client.md 1.4",
+      about: ["exists"],
       steps: [
         ok(create("$/a")),
         ask(exists("$/a"), { stat: { ctime: now, mtime: now } }),

@@ -1,6 +1,6 @@
 // Changes of the membership. The cases join servers that do not exist, and let them leave again.
 
-import { type Ask, ask, authSuper, events, getData, type Group, ok } from "../case.ts";
+import { type Ask, ask, authSuper, events, getData, type Group, ok, setUp } from "../case.ts";
 import { type Membership, reconfig, says } from "../case.ts";
 import { ErrorCode, Xid } from "../../txn/opcodes.ts";
 
@@ -15,7 +15,7 @@ const UNFIT = {
 };
 const change = (membership: Membership, answer: Ask["answer"]): Ask =>
   ask(reconfig(membership), answer, { unfit: UNFIT });
-const login = ask(authSuper, null, { xid: Xid.auth });
+const login = ok(authSuper, { xid: Xid.auth });
 
 const observer = "server.250=127.0.0.1:2950:3950:observer;127.0.0.1:2150";
 /** So many that those who are there can be no quorum. */
@@ -38,6 +38,7 @@ export const RECONFIG: Group = {
       since: "3.5.3",
       title: "a client without rights on the membership cannot change it",
       see: "reconfig.md 2",
+      about: ["reconfig"],
       steps: [change({ leave: "250" }, NOAUTH)],
     },
     {
@@ -47,6 +48,7 @@ export const RECONFIG: Group = {
       needs,
       title: "a reconfig without a change answers with the membership and a Stat",
       see: "reconfig.md 1",
+      about: ["reconfig"],
       steps: [login, change({}, { data: says("^version="), stat: { ephemeralOwner: "0x0" } })],
     },
     {
@@ -56,6 +58,7 @@ export const RECONFIG: Group = {
       needs,
       title: "an observer that joins has a line in the answer",
       see: "reconfig.md 1",
+      about: ["reconfig"],
       steps: [login, joined, left],
     },
     {
@@ -65,6 +68,7 @@ export const RECONFIG: Group = {
       needs,
       title: "a server that is no member may leave",
       see: "reconfig.md 2",
+      about: ["reconfig"],
       steps: [login, left],
     },
     {
@@ -74,6 +78,7 @@ export const RECONFIG: Group = {
       needs,
       title: "the last voter cannot leave",
       see: "reconfig.md 2",
+      about: ["reconfig"],
       steps: [login, change({ leave: EVERYBODY }, BADARGUMENTS)],
     },
     {
@@ -83,6 +88,7 @@ export const RECONFIG: Group = {
       needs,
       title: "a text that is no member is an error",
       see: "reconfig.md 2",
+      about: ["reconfig"],
       steps: [login, change({ join: "server.250=nowhere" }, BADARGUMENTS)],
     },
     {
@@ -92,6 +98,7 @@ export const RECONFIG: Group = {
       needs,
       title: "a change of another version than the present one is an error",
       see: "reconfig.md 2",
+      about: ["reconfig"],
       steps: [login, change({ join: observer, version: "0x7fffffff00000000" }, BADVERSION)],
     },
     {
@@ -101,10 +108,11 @@ export const RECONFIG: Group = {
       needs,
       title: "a watch on /zookeeper/config reports a change",
       see: "reconfig.md 4",
+      about: ["reconfig"],
       steps: [
         ok(getData(CONFIG, true), { on: "b" }),
         login,
-        joined,
+        setUp(joined),
         events("b", [CHANGED, CONFIG]),
         left,
       ],
@@ -116,6 +124,7 @@ export const RECONFIG: Group = {
       needs,
       title: "texts that are empty, not null, are an error",
       see: "reconfig.md 2",
+      about: ["reconfig"],
       // An ensemble of one member sends the other error.
       steps: [
         login,
@@ -132,6 +141,7 @@ export const RECONFIG: Group = {
       needs,
       title: "new voters that are not connected are refused",
       see: "reconfig.md 2",
+      about: ["reconfig"],
       steps: [login, change({ join: strangers }, NEWCONFIGNOQUORUM)],
     },
   ],

@@ -15,11 +15,14 @@ import {
   multi,
   ok,
   oneOf,
+  opened,
   ping,
   remove,
   restart,
   resume,
   same,
+  served,
+  setUp,
   setWatches,
   type Step,
   wait,
@@ -32,7 +35,7 @@ const ephemeral = { flags: EPHEMERAL };
 
 /** Requests for three timeouts, with pauses of a third. */
 const keptBy = (request: Step): readonly Step[] => [
-  connect("a", { timeOut: 1 }, { timeOut: above(0) }, { as: "first" }),
+  opened("a", { timeOut: 1 }, { as: "first" }),
   ...Array.from({ length: 9 }, () => [wait(1 / 3, "first.timeOut"), request]).flat(),
 ];
 
@@ -45,8 +48,9 @@ export const SESSION: Group = {
       level: "must",
       title: "a ping is answered with xid -2, no body, and the last applied zxid",
       see: "client.md 7.5",
+      about: ["ping"],
       steps: [
-        ask(create("$/a"), { path: "$/a" }, { as: "create" }),
+        ok(create("$/a"), { as: "create" }),
         ask(ping, null, { xid: Xid.ping, header: { zxid: above("create.header.zxid", -1) } }),
       ],
     },
@@ -55,6 +59,7 @@ export const SESSION: Group = {
       level: "should",
       title: "a ping with another xid is answered with xid -2",
       see: "client.md 3.2",
+      about: ["ping"],
       steps: [ask(ping, null, { xid: 7, header: { xid: Xid.ping } })],
     },
     {
@@ -62,6 +67,7 @@ export const SESSION: Group = {
       level: "must",
       title: "closeSession is answered, then the server closes the connection",
       see: "client.md 7.6",
+      about: ["closeSession"],
       steps: [ask(closeSession, null), closed("a")],
     },
     {
@@ -69,6 +75,7 @@ export const SESSION: Group = {
       level: "must",
       title: "ephemeral nodes are gone when closeSession has been answered",
       see: "client.md 7.6",
+      about: ["closeSession", "ephemeral nodes"],
       steps: [
         ok(create("$/one", ephemeral)),
         ok(create("$/two", ephemeral)),
@@ -83,8 +90,9 @@ export const SESSION: Group = {
       needs: ["slow"],
       title: "a session whose client is silent ends after its timeout, with its ephemeral nodes",
       see: "client.md 7.2",
+      about: ["ephemeral nodes"],
       steps: [
-        connect("a", { timeOut: 1 }, { timeOut: above(0) }, { as: "first" }),
+        opened("a", { timeOut: 1 }, { as: "first" }),
         ok(create("$/a", ephemeral)),
         wait(2.5, "first.timeOut"),
         closed("a"),
@@ -98,6 +106,7 @@ export const SESSION: Group = {
       needs: ["slow"],
       title: "pings alone keep a session",
       see: "client.md 7.2",
+      about: ["ping"],
       steps: keptBy(ask(ping, null, { xid: Xid.ping })),
     },
     {
@@ -106,13 +115,14 @@ export const SESSION: Group = {
       needs: ["slow"],
       title: "reads alone keep a session",
       see: "client.md 7.2",
-      steps: keptBy(ok(exists("/"))),
+      steps: keptBy(served(exists("/"))),
     },
     {
       id: "session/8",
       level: "must",
       title: "ephemeral nodes stay while a session has no connection",
       see: "client.md 2.6",
+      about: ["ephemeral nodes"],
       steps: [
         ok(create("$/a", ephemeral)),
         cut("a"),
@@ -126,6 +136,7 @@ export const SESSION: Group = {
       level: "should",
       title: "all ephemeral nodes of a session are deleted under one zxid",
       see: "client.md 7.6",
+      about: ["closeSession", "ephemeral nodes"],
       steps: [
         ok(create("$/one"), { on: "b" }),
         ok(create("$/two"), { on: "b" }),
@@ -145,10 +156,10 @@ export const SESSION: Group = {
       see: "client.md 2.6",
       steps: [
         ok(create("$/a")),
-        resume("moved", "a", { sessionId: same("a.sessionId") }, { at: "second" }),
-        ok(create("$/b"), { on: "moved" }),
+        setUp(resume("moved", "a", { sessionId: same("a.sessionId") }, { at: "second" })),
+        served(create("$/b"), { on: "moved" }),
         ask(remove("$/a"), SESSIONMOVED, { also: ["closed"] }),
-        ok(exists("$/a"), { on: "moved" }),
+        served(exists("$/a"), { on: "moved" }),
       ],
     },
     {
@@ -157,6 +168,7 @@ export const SESSION: Group = {
       needs: ["restart"],
       title: "sessions and their ephemeral nodes outlive a restart of the server",
       see: "client.md 2.6",
+      about: ["ephemeral nodes"],
       steps: [
         ok(create("$/a", ephemeral)),
         restart,
@@ -171,7 +183,7 @@ export const SESSION: Group = {
       title: "a session that is resumed with another timeout gets that one",
       see: "client.md 2.6",
       steps: [
-        connect("low", { timeOut: 1 }, { timeOut: above(0) }),
+        opened("low", { timeOut: 1 }),
         cut("low"),
         connect("high", {
           timeOut: 2_000_000_000,
@@ -186,6 +198,7 @@ export const SESSION: Group = {
       since: "3.5",
       title: "a local session makes no ephemeral nodes, alone or in a multi",
       see: "client.md 7.4",
+      about: ["ephemeral nodes"],
       steps: [
         ask(create("$/a", ephemeral), EPHEMERALONLOCALSESSION, {
           unfit: { 0: "the sessions of the server are not local, or are upgraded" },
@@ -203,13 +216,14 @@ export const SESSION: Group = {
       needs: ["second"],
       title: "a local session that makes an ephemeral node may move to another member",
       see: "client.md 7.4",
+      about: ["ephemeral nodes"],
       steps: [
         ok(exists("/")),
         resume("early", "a", { timeOut: 0 }, {
           at: "second",
           elseUnfit: "the sessions of the server are not local",
         }),
-        ok(create("$/a", ephemeral), {
+        served(create("$/a", ephemeral), {
           unfit: { [EPHEMERALONLOCALSESSION]: "the server does not upgrade local sessions" },
         }),
         cut("a"),
@@ -222,12 +236,13 @@ export const SESSION: Group = {
       needs: ["restart"],
       title: "a client that resumes its session after a restart can set its watches again",
       see: "client.md 6.4",
+      about: ["setWatches"],
       steps: [
         ok(create("$/a", ephemeral)),
-        ask(exists("$/b", true), NONODE, { as: "seen" }),
+        setUp(ask(exists("$/b", true), NONODE, { as: "seen" })),
         ok(remove("$/c"), { also: [NONODE], on: "b" }), // the server's zxid is higher now
         restart,
-        resume("again", "a", { sessionId: same("a.sessionId") }),
+        setUp(resume("again", "a", { sessionId: same("a.sessionId") })),
         ask(setWatches(same("seen.header.zxid"), { existWatches: ["$/b"] }), null, {
           on: "again",
           xid: Xid.setWatches,

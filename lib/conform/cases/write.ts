@@ -3,12 +3,12 @@
 import {
   above,
   ask,
-  connect,
   create,
   exists,
   getData,
   type Group,
   ok,
+  opened,
   ping,
   same,
   setData,
@@ -28,6 +28,7 @@ export const WRITE: Group = {
       level: "must",
       title: "setData raises the version by one, and only the mzxid is that of the reply",
       see: "client.md 4.6",
+      about: ["setData"],
       steps: [
         ok(create("$/a"), { as: "create" }),
         ask(setData("$/a", text("one")), {
@@ -57,6 +58,7 @@ export const WRITE: Group = {
       level: "must",
       title: "a wrong version is an error, and the data stays",
       see: "client.md 3.7",
+      about: ["setData"],
       steps: [
         ok(create("$/a", { data: text("old") })),
         ask(setData("$/a", text("new"), 1), BADVERSION),
@@ -69,6 +71,7 @@ export const WRITE: Group = {
       level: "must",
       title: "data may be set to null",
       see: "client.md 1.1",
+      about: ["setData"],
       steps: [
         ok(create("$/a", { data: text("x") })),
         ask(setData("$/a", null), { stat: { dataLength: 0, version: 1 } }),
@@ -80,6 +83,7 @@ export const WRITE: Group = {
       level: "must",
       title: "sync gives the path back, also that of a missing node",
       see: "client.md 3.7",
+      about: ["sync"],
       steps: [ask(sync("$"), { path: "$" }), ask(sync("$/a"), { path: "$/a" })],
     },
     {
@@ -88,9 +92,10 @@ export const WRITE: Group = {
       needs: ["second"],
       title: "a read behind a sync at another member sees the write",
       see: "client.md 8.5",
+      about: ["sync"],
       steps: [
         ok(create("$/a")),
-        connect("b", {}, { timeOut: above(0) }, { at: "second" }),
+        opened("b", {}, { at: "second" }),
         ok(setData("$/a", text("new"))),
         ask(sync("$/a"), { path: "$/a" }, { on: "b" }),
         ask(getData("$/a"), { data: text("new") }, { on: "b" }),
@@ -101,8 +106,9 @@ export const WRITE: Group = {
       level: "should",
       title: "a write that fails takes a zxid as well",
       see: "client.md 3.8",
+      about: ["setData"],
       steps: [
-        ask(ping, null, { xid: Xid.ping, as: "before" }),
+        ok(ping, { xid: Xid.ping, as: "before" }),
         ask(setData("$/a", text("x")), NONODE, { header: { zxid: above("before.header.zxid") } }),
         ask(exists("$/a"), NONODE),
       ],

@@ -33,7 +33,7 @@ export interface Fault {
     readOnly: boolean | null,
     asked: ConnectRequest,
   ): { response: ConnectResponse; readOnly: boolean | null };
-  request?(request: RequestFrame): RequestFrame;
+  request?(request: RequestFrame): RequestFrame | undefined;
   /** True: the server ends at this request, with all connections. */
   ends?(request: RequestFrame): boolean;
   /** An empty list drops the reply; a reply that is returned later is delayed. */
@@ -55,6 +55,8 @@ export interface Fault {
 
 export interface FaultyServer {
   readonly port: number;
+  /** Closes all connections, and accepts new ones. */
+  cut(): void;
   stop(): Promise<void>;
 }
 
@@ -96,6 +98,7 @@ export async function startFaulty(port: number, planted: Planted, own = 0): Prom
   const bound = server.address();
   return {
     port: typeof bound === "object" && bound !== null ? bound.port : 0,
+    cut: () => sockets.forEach((socket) => socket.destroy()),
     stop: async () => {
       for (const socket of sockets) socket.destroy();
       if (server.listening) await new Promise<void>((done) => server.close(() => done()));

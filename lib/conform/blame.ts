@@ -1,0 +1,132 @@
+// Decides whether a step that went wrong breaks the rule of its case. It does not if the step only
+// prepares the case, or if the server lacks an operation that the case only uses.
+//
+// One refused request does not show that an operation is missing: the case may have sent it in an
+// unusual way. So the plainest request of that operation follows, on a session and a node of its own.
+
+import { ErrorCode, Xid } from "../txn/opcodes.ts";
+import * as make from "./case.ts";
+import { type Ask, ok } from "./case.ts";
+import type { Conversation, Stop } from "./conversation.ts";
+import type { Ground } from "./ground.ts";
+import { type Operation, operationsOf } from "./operations.ts";
+import type { Outcome } from "./outcome.ts";
+
+const { NOAUTH, NOWATCHER } = ErrorCode;
+const [DATA_WATCH, PERSISTENT, RECURSIVE] = [2, 0, 1];
+const PING = ok(make.ping, { xid: Xid.ping });
+const EXISTS = ok(make.exists("/"));
+const CHILD = ok(make.create("$/a"));
+
+/** The last request is that of the operation. Java carries out each, where TTL nodes are on. */
+export const PLAINEST: { readonly [operation in Operation]?: readonly Ask[] } = {
+  ping: [PING],
+  closeSession: [ok(make.closeSession)],
+  auth: [ok(make.auth("digest", "ann:secret"), { xid: Xid.auth })],
+  whoAmI: [ok(make.whoAmI)],
+  sync: [ok(make.sync("$"))],
+  create: [CHILD],
+  create2: [ok(make.create2("$/a"))],
+  createContainer: [ok(make.createContainer("$/a"))],
+  createTTL: [ok(make.createTTL("$/a", 60_000))],
+  "ephemeral nodes": [ok(make.create("$/a", { flags: make.EPHEMERAL }))],
+  "sequential nodes": [ok(make.create("$/a", { flags: make.SEQUENTIAL }))],
+  "access lists": [ok(make.create("$/a", { acl: [make.OWNER] }))],
+  delete: [CHILD, ok(make.remove("$/a"))],
+  setData: [ok(make.setData("$", make.text("x")))],
+  getACL: [ok(make.getACL("$"))],
+  setACL: [ok(make.setACL("$", make.OPEN))],
+  exists: [ok(make.exists("$"))],
+  getData: [ok(make.getData("$"))],
+  getChildren: [ok(make.getChildren("$"))],
+  getChildren2: [ok(make.getChildren2("$"))],
+  getEphemerals: [ok(make.getEphemerals("$"))],
+  getAllChildrenNumber: [ok(make.countChildren("$"))],
+  "watches of exists": [ok(make.exists("$", true))],
+  "watches of getData": [ok(make.getData("$", true))],
+  "watches of getChildren": [ok(make.getChildren("$", true))],
+  addWatch: [ok(make.addWatch("$", PERSISTENT))],
+  "recursive watches": [ok(make.addWatch("$", RECURSIVE))],
+  checkWatches: [ok(make.checkWatches("$", DATA_WATCH), { also: [NOWATCHER] })],
+  removeWatches: [ok(make.removeWatches("$", DATA_WATCH), { also: [NOWATCHER] })],
+  setWatches: [ok(make.setWatches("0x0", {}), { xid: Xid.setWatches })],
+  setWatches2: [ok(make.setWatches2("0x0", {}), { xid: Xid.setWatches })],
+  multi: [ok(make.multi())],
+  "create in a multi": [ok(make.multi(make.create("$/a")))],
+  "create2 in a multi": [ok(make.multi(make.create2("$/a")))],
+  "delete in a multi": [CHILD, ok(make.multi(make.remove("$/a")))],
+  "setData in a multi": [ok(make.multi(make.setData("$", make.text("x"))))],
+  "check in a multi": [ok(make.multi(make.check("$", 0)))],
+  multiRead: [ok(make.multiRead(make.getData("$")))],
+};
+
+/** For a comparison of two runs, in which the answers to the set-up count like all others. */
+export const asFailure = (outcome: Outcome): Outcome =>
+  outcome.isUnjudged === true
+    ? { ...outcome, result: "failed", isUnrun: undefined, isUnjudged: undefined }
+    : outcome;
+
+export class Blame {
+  readonly #talk: (node: string) => Conversation;
+  readonly #ground: Ground;
+  /** Asking again would cost a whole wait for each case, if the server does not answer. */
+  readonly #lacking = new Set<Operation>();
+  #nodes = 0;
+
+  constructor(talk: (node: string) => Conversation, ground: Ground) {
+    this.#talk = talk;
+    this.#ground = ground;
+  }
+
+  /** The outcome of a case that did not pass, with what `stop` and the server show about it. */
+  async of(found: Outcome, stop: Stop): Promise<Outcome> {
+    const lacks = await this.#lackedIn(stop);
+    const outcome = lacks === null ? found : { ...found, lacks };
+    if (outcome.result !== "failed") return outcome;
+    if (lacks === null ? !stop.isSetUp : outcome.case.about?.includes(lacks)) return outcome;
+    const why = lacks === null
+      ? `its set-up fails at ${outcome.lastAsked}: ${outcome.wrong[0]}`
+      : `the server lacks ${lacks}`;
+    const wrong = [`not judged, because ${why}`, ...outcome.wrong.slice(lacks === null ? 1 : 0)];
+    return { ...outcome, result: "skipped", isUnrun: true, isUnjudged: true, wrong };
+  }
+
+  async #lackedIn({ request, refusal }: Stop): Promise<Operation | null> {
+    if (request === null || refusal === null) return null;
+    for (const operation of operationsOf(request)) {
+      if (!this.#lacking.has(operation) && !await this.#isRefused(operation)) continue;
+      this.#lacking.add(operation);
+      return operation;
+    }
+    return null;
+  }
+
+  async #isRefused(operation: Operation): Promise<boolean> {
+    const steps = PLAINEST[operation];
+    if (steps === undefined) return false;
+    const node = `${this.#ground.root}/plain-${++this.#nodes}`;
+    const trouble = await this.#ground.prepare(node);
+    // Without a node, a server that keeps strangers out would seem to lack every operation.
+    if (trouble?.stop.refusal === NOAUTH) return false;
+    if (trouble !== null && operation !== "create" && operation !== "exists") return false;
+    const stop = trouble === null
+      ? await this.#stopIn(node, steps)
+      : operation === "create"
+      ? trouble.stop
+      : await this.#stopIn(node, [EXISTS]);
+    if (trouble === null) await this.#ground.clear(node);
+    if (stop === null || stop.request === null || stop.refusal === null) return false;
+    if (!operationsOf(stop.request).includes(operation)) return false;
+    // A server that answers nothing any more has another fault.
+    return await this.#stopIn(node, [operation === "ping" ? EXISTS : PING]) === null;
+  }
+
+  /** Null: all steps went well. */
+  async #stopIn(node: string, steps: readonly Ask[]): Promise<Stop | null> {
+    const conversation = this.#talk(node);
+    const wrong = await conversation.run(steps);
+    const { stop } = conversation;
+    await conversation.end();
+    return wrong.length === 0 ? null : stop;
+  }
+}

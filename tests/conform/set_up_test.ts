@@ -1,0 +1,122 @@
+// A case of `zkpeer conform server` fails only for its own rule. Where a request that only prepares
+// it goes wrong, or the server lacks an operation that it only uses, it is not judged.
+
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "node:test";
+import { PLAINEST } from "../../lib/conform/blame.ts";
+import { operationsOf } from "../../lib/conform/operations.ts";
+import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
+import { startServer } from "../../mod.ts";
+import { runConform } from "../support/conform.ts";
+import { startFaulty } from "../support/planted_faults/faulty_server.ts";
+import { lacking } from "../support/planted_faults/lacking.ts";
+import { ALL } from "./faults.ts";
+import { asksOf, testLacking, WAYS } from "./without.ts";
+
+let server;
+before(async () => {
+  server = await startServer();
+});
+after(() => server.stop());
+
+async function test(fault, id, ...more) {
+  const faulty = await startFaulty(server.port, fault);
+  try {
+    const address = `127.0.0.1:${faulty.port}`;
+    return await runConform(["server", address, "--only", id, "--wait", "60", ...more]);
+  } finally {
+    await faulty.stop();
+  }
+}
+
+const refused = (reply) => ({
+  ...reply,
+  header: { ...reply.header, err: ErrorCode.BADARGUMENTS },
+  body: { kind: "none" },
+});
+
+describe("a case is not judged", () => {
+  it("when the server refuses the long multis that prepare it", async () => {
+    const reply = (one, request) => [request?.body.multi?.parts.length >= 100 ? refused(one) : one];
+    const { code, out } = await test({ reply }, "read/5");
+    assert.match(
+      out,
+      /^not judged, because its set-up fails at multi: header\.err is -8 .*read\/5/,
+    );
+    assert.match(out, /^read +0\/0 +1 not run$/m);
+    assert.equal(code, 1);
+  });
+
+  it("when a part of such a multi fails, which the reply's header does not show", async () => {
+    const request = (frame) => {
+      if (frame.header.type !== OpCode.multi || frame.body.multi.parts.length < 100) return frame;
+      const { multi } = frame.body;
+      const parts = [...multi.parts, ...multi.parts.slice(0, 1)];
+      return { ...frame, body: { ...frame.body, multi: { ...multi, parts } } };
+    };
+    const { out } = await test({ request }, "read/5");
+    assert.match(out, /^not judged, .* a part of the multi gets error -110 \(NODEEXISTS\)/);
+  });
+
+  it("when it gets no second session", async () => {
+    let count = 0;
+    const connected = (response, readOnly) => ({
+      response: ++count % 2 === 0 ? { ...response, timeOut: 0 } : response,
+      readOnly,
+    });
+    const { out } = await test({ connected }, "connect/25", "--strict");
+    assert.match(out, /^not judged, because its set-up fails at a connect request: timeOut is 0/);
+  });
+
+  it("and that counts for the exit code only if its failure would", async () => {
+    const fault = {
+      reply: (reply, request) =>
+        request?.header.type === OpCode.checkWatches ? [refused(reply)] : [reply],
+    };
+    const only = ["framing/8", "--only", "create/1"];
+    const { code, out } = await test(fault, ...only);
+    assert.match(out, /1 skipped, .*the server lacks checkWatches/);
+    assert.deepEqual([code, (await test(fault, ...only, "--strict")).code], [0, 1]);
+  });
+});
+
+describe("a case that is not judged on either of two servers", () => {
+  it("is no difference between them, nor one that a proxy makes", async () => {
+    const behind = await startFaulty(server.port, () => lacking("setACL"));
+    const proxy = await startFaulty(behind.port, {});
+    try {
+      const [there, here] = [behind, proxy].map(({ port }) => `127.0.0.1:${port}`);
+      for (const [mode, option] of [["server", "--like"], ["proxy", "--behind"]]) {
+        const words = [mode, here, option, there, "--only", "watch/12", "--wait", "60"];
+        const { code, out } = await runConform(words);
+        assert.equal(code, 0, out);
+      }
+    } finally {
+      await Promise.all([proxy.stop(), behind.stop()]);
+    }
+  });
+});
+
+describe("the cases", () => {
+  it("send the operations that they are about", () => {
+    const idle = ALL.flatMap((one) => {
+      const sent = asksOf(one).flatMap(({ request }) => operationsOf(request));
+      return (one.about ?? []).filter((operation) => !sent.includes(operation))
+        .map((operation) => `${one.id}: ${operation}`);
+    });
+    assert.deepEqual(idle, []);
+  });
+
+  it("have a step that is judged", () => {
+    const isJudged = (step) =>
+      (step.asks?.length > 0 ? [step, ...step.asks] : [step.ask ?? step]).some((one) =>
+        one.role !== "setUp" && !["together", "post", "cut", "wait", "hold"].includes(one.kind)
+      );
+    assert.deepEqual(ALL.filter(({ steps }) => !steps.some(isJudged)).map(({ id }) => id), []);
+  });
+});
+
+// Each operation, refused in one of the ways. The soak tests try all ways.
+for (const [at, operation] of Object.keys(PLAINEST).entries()) {
+  testLacking(operation, WAYS[at % WAYS.length], true);
+}
