@@ -3,6 +3,7 @@
 import type { Millis } from "../ports.ts";
 import type { CaseFacts } from "./case.ts";
 import type { Said } from "./conversation.ts";
+import type { Operation } from "./operations.ts";
 
 export interface Outcome {
   readonly case: CaseFacts;
@@ -15,6 +16,10 @@ export interface Outcome {
   readonly ms: Millis;
   /** Skipped, because the set-up failed or the tested program was gone. The rule is untested. */
   readonly isUnrun?: true;
+  /** Not run, because a step of its own set-up failed, or an operation that it only uses. */
+  readonly isUnjudged?: true;
+  /** The case stopped at an operation of which the server refuses even the plainest request. */
+  readonly lacks?: Operation;
   /** Not run, because the tested program was gone. No list of known failures excuses that. */
   readonly isGone?: true;
   /** The tested program ended. */

@@ -5,6 +5,7 @@
 import { jsonOf } from "../capture/output/fields.ts";
 import { isJsonObject, type Json } from "../codec/json.ts";
 import type { Address } from "../ports.ts";
+import { asFailure } from "./blame.ts";
 import type { Case } from "./case.ts";
 import type { Said } from "./conversation.ts";
 import { isEvent, type Shown } from "./message.ts";
@@ -30,7 +31,7 @@ export async function compareProxy(
   const run = async (some: readonly Case[], more: Partial<RunOptions>) => {
     const result = await runCases(some, { ...options, ...more });
     if (result.left !== null) left.push(result.left);
-    return new Map(result.outcomes.map((outcome) => [outcome.case.id, outcome]));
+    return new Map(result.outcomes.map((outcome) => [outcome.case.id, asFailure(outcome)]));
   };
   const direct = { address: behind, restart: undefined };
   const past = await run(cases, direct);

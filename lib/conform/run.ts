@@ -15,6 +15,7 @@ import { AGAIN, deservesRetry, Retries } from "./again.ts";
 import { type Case, exists, type Need, ok } from "./case.ts";
 import { askWord, type ConnectionPorts, RawConnection } from "./connection.ts";
 import { Conversation, type ConversationOptions, type Said } from "./conversation.ts";
+import { Blame } from "./blame.ts";
 import { Ground } from "./ground.ts";
 import type { Outcome } from "./outcome.ts";
 import { isSince } from "./release.ts";
@@ -132,6 +133,7 @@ class Run {
   readonly #options: RunOptions;
   readonly #clock: Clock;
   readonly #ground: Ground;
+  readonly #blame: Blame;
   readonly #owner: string;
   readonly #outcomes: Outcome[] = [];
   readonly #late: Suspect[] = [];
@@ -148,6 +150,7 @@ class Run {
     const root = `/zkpeer-conform-${secret.slice(0, 12)}`;
     this.#owner = digestIdOf(user);
     this.#ground = new Ground((node) => this.#talk(node), user, root);
+    this.#blame = new Blame((node) => this.#talk(node), this.#ground);
   }
 
   async result(): Promise<Result> {
@@ -257,19 +260,21 @@ class Run {
     const node = `${this.#ground.root}/${one.id.replace("/", "-")}${suffix}`;
     const usesNode = JSON.stringify(one.steps).includes("$");
     const before = usesNode ? await this.#ground.prepare(node) : null;
-    if (before !== null) return unrun(before.wrong, before.said);
+    if (before !== null) return await this.#blame.of(unrun(before.wrong, before.said), before.stop);
     const conversation = this.#talk(node);
     const wrong = await conversation.run(one.steps);
     const said = [...conversation.said];
-    const { lastAsked, isSetUp } = conversation;
+    const { lastAsked, isSetUp, stop } = conversation;
     await conversation.end();
     if (usesNode) await this.#ground.clear(node);
     if (one.needs?.includes("harm") === true) {
       await this.#ground.clear(`/zookeeper/quota${this.#ground.root}`);
     }
-    if (conversation.unfit !== null) return ended("skipped", [conversation.unfit], said);
+    const { unfit } = conversation;
+    if (unfit !== null) return await this.#blame.of(ended("skipped", [unfit], said), stop);
     if (wrong.length === 0) return ended("passed", wrong, said);
-    return isSetUp ? { ...ended("failed", wrong, said), lastAsked } : unrun(wrong, said);
+    if (!isSetUp) return unrun(wrong, said);
+    return await this.#blame.of({ ...ended("failed", wrong, said), lastAsked }, stop);
   }
 
   #talk(node: string): Conversation {

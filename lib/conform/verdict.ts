@@ -34,6 +34,11 @@ export type Verdict =
 export function verdictOf(outcome: Outcome, rules: Rules): Verdict {
   const { id, level } = outcome.case;
   if (outcome.isGone === true) return "unrun";
+  if (outcome.isUnjudged === true && outcome.hasCrashed !== true && !rules.known.has(id)) {
+    // It counts only where a failure of the case would.
+    if (isAlike(outcome, rules.reference?.get(id))) return "alike";
+    if (level === "should" && !rules.isStrict) return "skipped";
+  }
   if (outcome.isUnrun === true) return rules.known.has(id) ? "known" : "unrun";
   if (outcome.result === "skipped") return "skipped";
   if (outcome.result === "passed") return rules.known.has(id) ? "fixed" : "passed";
@@ -53,7 +58,8 @@ const withoutNames = ({ wrong }: Outcome): string =>
   wrong.join("\n").replace(/\/zkpeer-conform-\w+/g, "").replace(/0x[0-9a-f]+/g, "0x");
 
 const isAlike = (outcome: Outcome, reference: Outcome | undefined): boolean =>
-  reference?.result === "failed" && withoutNames(reference) === withoutNames(outcome);
+  (reference?.result === "failed" || reference?.isUnjudged === true) &&
+  withoutNames(reference) === withoutNames(outcome);
 
 // ---- the list of known failures -----------------------------------------------------------------
 
