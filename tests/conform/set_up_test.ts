@@ -5,11 +5,12 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { PLAINEST } from "../../lib/conform/blame.ts";
 import { operationsOf } from "../../lib/conform/operations.ts";
-import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { startServer } from "../../mod.ts";
 import { runConform } from "../support/conform.ts";
 import { startFaulty } from "../support/planted_faults/faulty_server.ts";
-import { lacking } from "../support/planted_faults/lacking.ts";
+import { lacking, refusing } from "../support/planted_faults/lacking.ts";
+import { sliceOf } from "../support/slice.ts";
 import { ALL } from "./faults.ts";
 import { asksOf, testLacking, WAYS } from "./without.ts";
 
@@ -29,16 +30,12 @@ async function test(fault, id, ...more) {
   }
 }
 
-const refused = (reply) => ({
-  ...reply,
-  header: { ...reply.header, err: ErrorCode.BADARGUMENTS },
-  body: { kind: "none" },
-});
+const isLongMulti = ({ body }) => body.multi?.parts.length >= 100;
 
 describe("a case is not judged", () => {
   it("when the server refuses the long multis that prepare it", async () => {
-    const reply = (one, request) => [request?.body.multi?.parts.length >= 100 ? refused(one) : one];
-    const { code, out } = await test({ reply }, "read/5");
+    const fault = () => refusing(isLongMulti, ErrorCode.BADARGUMENTS);
+    const { code, out } = await test(fault, "read/5");
     assert.match(
       out,
       /^not judged, because its set-up fails at multi: header\.err is -8 .*read\/5/,
@@ -49,13 +46,18 @@ describe("a case is not judged", () => {
 
   it("when a part of such a multi fails, which the reply's header does not show", async () => {
     const request = (frame) => {
-      if (frame.header.type !== OpCode.multi || frame.body.multi.parts.length < 100) return frame;
+      if (!isLongMulti(frame)) return frame;
       const { multi } = frame.body;
       const parts = [...multi.parts, ...multi.parts.slice(0, 1)];
       return { ...frame, body: { ...frame.body, multi: { ...multi, parts } } };
     };
     const { out } = await test({ request }, "read/5");
     assert.match(out, /^not judged, .* a part of the multi gets error -110 \(NODEEXISTS\)/);
+  });
+
+  it("when the server lacks an operation that it only uses", async () => {
+    const { out } = await test(() => lacking("multi"), "read/5", "--only", "watch/14");
+    assert.match(out, /^not judged, because the server lacks multi: 2 cases \(read\/5 watch\/14\)/);
   });
 
   it("when it gets no second session", async () => {
@@ -69,10 +71,7 @@ describe("a case is not judged", () => {
   });
 
   it("and that counts for the exit code only if its failure would", async () => {
-    const fault = {
-      reply: (reply, request) =>
-        request?.header.type === OpCode.checkWatches ? [refused(reply)] : [reply],
-    };
+    const fault = () => lacking("checkWatches");
     const only = ["framing/8", "--only", "create/1"];
     const { code, out } = await test(fault, ...only);
     assert.match(out, /1 skipped, .*the server lacks checkWatches/);
@@ -116,7 +115,9 @@ describe("the cases", () => {
   });
 });
 
-// Each operation, refused in one of the ways. The soak tests try all ways.
-for (const [at, operation] of Object.keys(PLAINEST).entries()) {
-  testLacking(operation, WAYS[at % WAYS.length], true);
+// A quarter of the operations, each refused in one way. The soak tests try all in all ways.
+for (const quarter of sliceOf([0, 1, 2, 3])) {
+  for (const [at, operation] of Object.keys(PLAINEST).entries()) {
+    if (at % 4 === quarter) testLacking(operation, WAYS[at % WAYS.length], true);
+  }
 }

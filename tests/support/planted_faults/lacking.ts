@@ -7,6 +7,8 @@ import { ErrorCode, OpCode } from "../../../lib/txn/opcodes.ts";
 import type { RequestFrame } from "../../../lib/wire/client.ts";
 import type { Fault } from "./faulty_server.ts";
 
+type Answer = number | "closes";
+
 export function operationsIn({ header, body }: RequestFrame): Operation[] {
   const parts = body.kind !== "multi"
     ? []
@@ -16,11 +18,12 @@ export function operationsIn({ header, body }: RequestFrame): Operation[] {
 }
 
 /** `answer`: the error that it sends, or that it closes the connection without a reply. */
-export function lacking(
-  operation: Operation,
-  answer: number | "closes" = ErrorCode.UNIMPLEMENTED,
-): Fault {
-  const isMeant = (request) => request !== null && operationsIn(request).includes(operation);
+export const lacking = (operation: Operation, answer: Answer = ErrorCode.UNIMPLEMENTED): Fault =>
+  refusing((request) => operationsIn(request).includes(operation), answer);
+
+/** For one connection. */
+export function refusing(isRefused: (request: RequestFrame) => boolean, answer: Answer): Fault {
+  const isMeant = (request) => request !== null && isRefused(request);
   let closes = false;
   return {
     // A read of a missing node keeps the place of the reply among the others.
