@@ -23,10 +23,13 @@ const CRASHES = "crashes";
 const SIGNS: readonly (readonly [sign: RegExp, cause: string])[] = [
   [/^header\.err is -6 /, "lacks $op"],
   [/^a part of the multi gets error -6 /, "lacks $op"],
-  [/^nothing came .*; Java answers/, "does not answer $op"],
+  [/^nothing (?:but .* )?came .*; Java answers/, "does not answer $op"],
   [/^the server closed the connection;/, "closes the connection at $op"],
   [/^(\w{4}) is not answered/, "does not answer four-letter words"],
-  [/^(?:nothing|a frame) came.*; Java closes/, "does not close a connection that Java closes"],
+  [
+    /^(?:nothing(?: but .*)?|a frame) came.*; Java closes/,
+    "does not close a connection that Java closes",
+  ],
   [/^\d+ watch events came|^event \d+\./, "sends other watch events"],
   [/^header\.err is 0 /, "accepts $op where Java refuses it"],
   [/^header\.err is \S+ \((\w+)\)/, "answers $op with $1"],

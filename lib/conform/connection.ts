@@ -49,6 +49,11 @@ export class RawConnection {
     return this.#end !== null;
   }
 
+  /** How many bytes of a frame have come whose end has not. */
+  get partial(): number {
+    return this.#frames.queue.size;
+  }
+
   /** The connection owns the bytes. */
   send(bytes: Uint8Array): void {
     if (this.#end === null) this.#link.write(bytes);

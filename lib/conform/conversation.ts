@@ -35,6 +35,8 @@ import {
   type Shown,
   shownOf,
 } from "./message.ts";
+import { operationsOf } from "./operations.ts";
+import { mark, nothingBut } from "./transcript.ts";
 import { choose, differences, lookUp, type Scope } from "./value.ts";
 
 /** Something that happened on a connection. */
@@ -47,6 +49,10 @@ export interface Said {
   /** The time, and the number of the connection in its conversation, for a capture. */
   readonly at?: Millis;
   readonly link?: number;
+  /** The verdict is about it, so a transcript shows it however much follows. */
+  matters?: true;
+  /** It stands for so many older entries, which were not kept. */
+  readonly dropped?: number;
 }
 
 /** The step at which a conversation went wrong. */
@@ -83,6 +89,8 @@ interface Party {
   xid: number;
   /** Events that no step has looked at. */
   events: Shown[];
+  /** The requests that have set watches. */
+  readonly watching: Shown[];
   /** The zxid in the last reply. */
   zxid: bigint;
   /** Nobody reads the answers on this connection any more. */
@@ -135,6 +143,8 @@ export class Conversation {
   /** The highest zxid in a reply on any connection. */
   #zxid = 0n;
   #links = 0;
+  /** The messages that the present step judges. */
+  #judged: readonly Shown[] = [];
   readonly #options: ConversationOptions;
   readonly #answers = new Map<string, Json>();
   readonly #parties = new Map<string, Party>();
@@ -155,7 +165,9 @@ export class Conversation {
     for (const step of steps) {
       try {
         this.stop = RULE_BROKEN;
+        this.#judged = [];
         const wrong = await this.#step(step);
+        if (wrong.length > 0) this.#markJudged();
         if (wrong.length > 0 || this.unfit !== null) return wrong;
       } catch (error) {
         if (!isFault(error)) throw error;
@@ -164,6 +176,13 @@ export class Conversation {
       }
     }
     return [];
+  }
+
+  /** The last entry is what came in place of the right message, unless events are judged. */
+  #markJudged(): void {
+    const judged = new Set(this.#judged);
+    mark(this.said.filter(({ message }) => message !== null && judged.has(message)));
+    if (this.said.at(-1)?.message === null) mark([this.said.at(-1)]);
   }
 
   /** Closes all sessions of this conversation, also those whose connection is gone. */
@@ -296,6 +315,7 @@ export class Conversation {
       session: null,
       xid: 0,
       events: [],
+      watching: [],
       zxid: 0n,
       place,
       isLost: false,
@@ -354,6 +374,7 @@ export class Conversation {
     this.lastAsked = "a connect request";
     const shown = shownOf({ of: "connectRequest" }, connectBytes(step, scope));
     this.#say(party, "sent", shown);
+    this.#judged = [shown];
     const asks = step.asks.map((one) => this.#written(party, one));
     const segment = concat([shown, ...asks].map(({ bytes }) => bytes));
     for (const { message } of asks) {
@@ -370,6 +391,7 @@ export class Conversation {
     }
     const answer = shownOf({ of: "connectResponse" }, framed(frame));
     this.#say(party, "came", answer);
+    this.#judged = [shown, answer];
     const { fields, rest } = read(answer);
     this.#answers.set(step.as ?? step.on, fields);
     this.#answers.set("this", fields);
@@ -429,7 +451,11 @@ export class Conversation {
     const shown = isSecret
       ? requestBytes(step.request, xid, { ...this.#scope, superUser: text("(hidden)") })
       : bytes;
-    return { step, xid, bytes, message: shownOf({ of: "request" }, shown) };
+    const message = shownOf({ of: "request" }, shown);
+    if (operationsOf(step.request).some((name) => /watch/i.test(name))) {
+      party.watching.push(message);
+    }
+    return { step, xid, bytes, message };
   }
 
   async #replies(party: Party, written: readonly Written[]): Promise<string[]> {
@@ -438,6 +464,7 @@ export class Conversation {
     while (left.length > 0) {
       const [first] = left;
       this.#stopsAt(first.step, null);
+      this.#judged = [first.message];
       if (choose(first.step.answer, this.#scope) === "closed") return await this.#closed(party);
       const frame = await this.#reply(party, left, isMixed);
       if (typeof frame === "string") {
@@ -446,7 +473,8 @@ export class Conversation {
         return frame === "closed" && first.step.also?.includes(frame) === true ? [] : [wrong];
       }
       const at = isMixed ? indexOf(frame, left) : 0;
-      const [{ step, xid }] = left.splice(at, 1);
+      const [{ step, xid, message }] = left.splice(at, 1);
+      this.#judged = [message, frame];
       const wanted = choose(step.answer, this.#scope);
       const wrong = this.#compare(party, step, xid, wanted, frame);
       if (wrong.length > 0) return wrong;
@@ -543,6 +571,7 @@ export class Conversation {
       const shown = shownOf({ of: "reply", op: null }, framed(frame));
       this.#say(party, "came", shown);
       if (!isEvent(shown.bytes)) {
+        this.#judged = [shown];
         return ["a reply came without a request; Java sends a watch event"];
       }
       party.events.push(shown);
@@ -558,6 +587,7 @@ export class Conversation {
   /** A wrong reply says nothing about events. A connection that is lost has lost them too. */
   async #bringOut(party: Party, step: Ask): Promise<string[]> {
     const wrong = await this.#ask(party, [step]);
+    if (wrong.length === 0) this.#judged = [];
     const isSetUp = this.stop.refusal !== "unanswered";
     this.stop = wrong.length === 0 ? RULE_BROKEN : { ...this.stop, isSetUp };
     return wrong;
@@ -565,6 +595,7 @@ export class Conversation {
 
   #compareEvents(party: Party, wanted: readonly WatchEvent[], when: string): string[] {
     const came = party.events.map((event) => read(event));
+    this.#judged = [...party.watching, ...party.events, ...this.#judged];
     party.events = [];
     const wrong = wanted.flatMap(([type, path, zxid], i) => {
       const event = came[i];
@@ -594,6 +625,7 @@ export class Conversation {
     if (typeof frame === "string") return [this.#nothing(party, frame, "closed")];
     const message = shownOf({ of: "reply", op: null }, framed(frame));
     this.#say(party, "came", message);
+    this.#judged = [...this.#judged, message];
     return ["a frame came; Java closes the connection without it"];
   }
 
@@ -603,8 +635,13 @@ export class Conversation {
     switch (what) {
       case "closed":
         return `the server closed the connection; ${java}`;
-      case "silent":
-        return `nothing came within ${this.#options.patienceMs / 1000} s; ${java}`;
+      case "silent": {
+        const but = nothingBut([
+          [party.events.length, "watch event"],
+          [party.connection.partial, "byte of a frame", "bytes of a frame"],
+        ]);
+        return `${but} came within ${this.#options.patienceMs / 1000} s; ${java}`;
+      }
       case "garbage":
         return `bytes came that are not a frame; ${java}`;
     }

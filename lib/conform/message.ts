@@ -8,7 +8,7 @@ import { fromJson, isJsonObject, type Json } from "../codec/json.ts";
 import { Output } from "../codec/output.ts";
 import { type ConnectRequest, ConnectRequestShape } from "../records/client.ts";
 import { writeMultiHeader, writeRequestHeader } from "../records/client.ts";
-import { opName } from "../txn/opcodes.ts";
+import { opName, packetName } from "../txn/opcodes.ts";
 import { requestCodec } from "../wire/bodies.ts";
 import { writeConnectRequest } from "../wire/client.ts";
 import { MULTI_END, partCodec, partHeader } from "../wire/multi.ts";
@@ -50,6 +50,27 @@ export function framed(frame: Uint8Array): Uint8Array {
 /** Whether a message of a server, with its length, is a watch event: its xid is -1. */
 export const isEvent = (bytes: Uint8Array): boolean =>
   bytes.length >= 8 && bytes.subarray(4, 8).every((byte) => byte === 0xff);
+
+/** `getData`, `reply` or `PROPOSAL`. */
+export function nameOf({ layout, bytes }: Shown): string {
+  switch (layout.of) {
+    case "connectRequest":
+      return "connect request";
+    case "connectResponse":
+      return "connect response";
+    case "request":
+      return opName(new DataView(bytes.buffer, bytes.byteOffset).getInt32(8));
+    case "reply":
+      return isEvent(bytes) ? "watch event" : "reply";
+    case "greeting":
+    case "notification":
+      return layout.of;
+    case "packet":
+      return packetName(new DataView(bytes.buffer, bytes.byteOffset).getInt32(0));
+    default:
+      return "bytes";
+  }
+}
 
 export function connectBytes(step: Connect, scope: Scope): Uint8Array {
   const json = fill({ ...NEW_SESSION, ...step.request }, scope);

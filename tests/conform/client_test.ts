@@ -12,9 +12,11 @@ import type { StartProgram } from "../../lib/conform/client/program.ts";
 import { ownClient } from "../../lib/conform/client/programs/zkpeer.ts";
 import { runClientCases } from "../../lib/conform/client/run.ts";
 import { askWord } from "../../lib/conform/connection.ts";
+import { failureText } from "../../lib/conform/report.ts";
 import type { Outcome } from "../../lib/conform/run.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
+import { UNPAINTED } from "../../lib/text/palette.ts";
 import { CLIENT_FAULTS } from "../support/planted_faults/client_faults.ts";
 import { runConform } from "../support/conform.ts";
 import { fakeIo } from "../support/fakes/io.ts";
@@ -64,6 +66,14 @@ describe("zkpeer conform client", () => {
       assert.match(outcome.wrong.join("\n"), says);
     });
   }
+
+  it("shows the messages that a verdict is about, and no pings", async () => {
+    const textOf = async (number) => failureText((await faulty.get(number))[0], UNPAINTED);
+    const [persistent, many] = [await textOf(14), await textOf(15)];
+    assert.match(persistent, /came {2}addWatch [^]*cut by this test[^]*came {2}connect request/);
+    assert.match(many, /left out: .*getData ×400[^]*came {2}setWatches .*\n {4}000000 /);
+    assert.doesNotMatch(persistent + many, /came {2}ping/);
+  });
 
   it("has a planted fault for every case", () => {
     const found = CLIENT_FAULTS.map(([, number]) => `client/${number}`);

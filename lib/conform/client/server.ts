@@ -25,6 +25,7 @@ import { type MultiResult, partHeader, writeMultiResponse } from "../../wire/mul
 import type { ConnectionPorts } from "../connection.ts";
 import type { Said } from "../conversation.ts";
 import { framed, read, shownOf } from "../message.ts";
+import { keep } from "../transcript.ts";
 import { type Act, DATA, MANNER, type Manner, type Reply, ROOT } from "./case.ts";
 import { answerToWord } from "./words.ts";
 
@@ -40,6 +41,8 @@ export interface Deed {
   readonly fields: Json;
   /** What is wrong with the message itself. */
   readonly wrong: string | null;
+  /** Its line in the transcript, if it has one. */
+  readonly entry: Said | undefined;
 }
 
 interface Peer {
@@ -59,7 +62,6 @@ const HOST = "127.0.0.1";
 const SLOW_MS = 20;
 /** A client that repeats itself without a pause would fill the memory. */
 const DEEDS_MAX = 100_000;
-const SAID_MAX = 10_000;
 const FIRST_ZXID = 0x1_0000_0001n;
 const SESSION_ID = 0x1234_5678_9abc_0001n;
 const PASSWORD = Uint8Array.from({ length: 16 }, (_, i) => i + 1);
@@ -111,10 +113,9 @@ export class ScriptedServer {
     for (const peer of this.#peers) this.#drop(peer);
   }
 
-  /** Keeps what happened for the report, which shows the end of it. */
+  /** Keeps what happened for the report. */
   say(entry: Said): void {
-    if (this.said.length >= SAID_MAX) this.said.splice(0, SAID_MAX / 2);
-    this.said.push(entry);
+    keep(this.said, entry);
   }
 
   /** The newest connection that is open and has asked for a session. */
@@ -231,7 +232,11 @@ export class ScriptedServer {
   #note(peer: Peer, act: Deed["act"], fields: Json, wrong: string | null = null): void {
     if (this.deeds.length < DEEDS_MAX) {
       const at = this.#clock.now().mono;
-      this.deeds.push({ act, on: peer.name, server: peer.server, at, fields, wrong });
+      const isOwn = ({ on, what }: Said): boolean =>
+        on === peer.name && what !== "sent" &&
+        (what === "came" || act === "leave");
+      const entry = act === "dial" ? undefined : this.said.findLast(isOwn);
+      this.deeds.push({ act, on: peer.name, server: peer.server, at, fields, wrong, entry });
     }
     this.#happened();
   }

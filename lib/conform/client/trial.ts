@@ -6,12 +6,14 @@ import { isFault } from "../../base/errors.ts";
 import { fromHex } from "../../base/hex_bytes.ts";
 import type { Json } from "../../codec/json.ts";
 import type { Address, Clock, Millis } from "../../ports.ts";
-import { opName } from "../../txn/opcodes.ts";
 import type { Value } from "../case.ts";
 import type { ConnectionPorts } from "../connection.ts";
+import type { Said } from "../conversation.ts";
 import type { Outcome } from "../run.ts";
+import { mark } from "../transcript.ts";
 import { differences, type Scope } from "../value.ts";
 import { type Act, type ClientCase, type ClientStep, DATA, session, START } from "./case.ts";
+import { missing, nameOf } from "./missing.ts";
 import { fits, type Line, type Program, readLine, type StartProgram, UNABLE } from "./program.ts";
 import { type Deed, ScriptedServer } from "./server.ts";
 
@@ -35,15 +37,6 @@ const LINES_MAX = 10_000;
 /** The longest line of a program that a report shows. */
 const LINE_MAX = 200;
 
-const nameOf = (act: Act | "leave"): string =>
-  act === "dial"
-    ? "connection"
-    : act === "connect"
-    ? "connect request"
-    : typeof act === "number"
-    ? `${opName(act)} request`
-    : act;
-
 /** Thrown when the program cannot do what the case needs. */
 class Unable extends Error {}
 
@@ -61,6 +54,11 @@ export class Trial {
   #end: { readonly code: number | null; readonly why: string } | null = null;
   /** How many deeds of the client steps have looked at. */
   #seen = 0;
+  /** The deeds and lines that steps have taken, in that order. */
+  readonly #takenDeeds: Deed[] = [];
+  readonly #takenLines: Line[] = [];
+  /** Where the transcript has a line of the program, or the command with a number. */
+  readonly #entries = new Map<Line | number, Said>();
   /** The number of each command's latest use. */
   readonly #commands = new Map<string, number>();
   #commandsGiven = 0;
@@ -126,12 +124,15 @@ export class Trial {
       line: (text) => {
         const line = readLine(text);
         if (line === null || !isCurrent) return;
-        this.#say(`says ${text}`);
+        const entry = this.#say(`says ${text}`);
         if (line.unknown === true) {
           const [command = ""] = Array.from(this.#commands).find(([, to]) => to === line.to) ?? [];
           this.#unknown ??= command.split(" ")[0];
         }
-        if (this.#lines.length < LINES_MAX) this.#lines.push(line);
+        if (this.#lines.length < LINES_MAX) {
+          this.#lines.push(line);
+          this.#entries.set(line, entry);
+        }
         this.#wake();
       },
       ended: (code, why) => {
@@ -150,9 +151,11 @@ export class Trial {
     };
   }
 
-  #say(text: string): void {
+  #say(text: string): Said {
     const cut = text.length > LINE_MAX ? `${text.slice(0, LINE_MAX)}…` : text;
-    this.#server.say({ on: "program", what: "came", message: null, text: cut });
+    const entry: Said = { on: "program", what: "came", message: null, text: cut };
+    this.#server.say(entry);
+    return entry;
   }
 
   async #step(step: ClientStep): Promise<string[]> {
@@ -189,12 +192,16 @@ export class Trial {
         return [];
       case "bytes":
         server.bytes(fromHex(step.hex), null);
+        mark([server.said.at(-1)]);
         return [];
       case "release":
+        server.release();
+        return [];
       case "mute":
       case "cut":
       case "forget":
         server[step.kind]();
+        mark([server.said.at(-1)]); // whatever the client does wrong later, it does after this
         return [];
     }
   }
@@ -202,7 +209,7 @@ export class Trial {
   #tell(command: string): void {
     this.#commandsGiven += 1;
     this.#commands.set(command, this.#commandsGiven);
-    this.#say(`is told ${command}`);
+    this.#entries.set(this.#commandsGiven, this.#say(`is told ${command}`));
     this.#program?.tell(`${this.#commandsGiven} ${command}`);
   }
 
@@ -210,7 +217,9 @@ export class Trial {
   #line(isMeant: (line: Line) => boolean, ms = this.#patienceMs) {
     return this.#until(() => {
       const at = this.#lines.findIndex(isMeant);
-      return at < 0 ? null : this.#lines.splice(at, 1)[0];
+      if (at < 0) return null;
+      this.#takenLines.push(this.#lines[at]);
+      return this.#lines.splice(at, 1)[0];
     }, ms);
   }
 
@@ -218,17 +227,26 @@ export class Trial {
     const to = this.#commands.get(command) ?? 0;
     const answer = await this.#line((line) => line.to === to);
     const short = command.slice(0, LINE_MAX);
+    if (answer !== null && (wanted.length === 0 || wanted.some((one) => fits(answer, one)))) {
+      return [];
+    }
+    mark([this.#entries.get(to)]);
     if (answer === null) return [this.#nothing(`the program does not answer "${short}"`)];
-    if (wanted.length === 0 || wanted.some((one) => fits(answer, one))) return [];
+    mark([this.#entries.get(answer)]);
     const { to: _, ...rest } = answer;
     const right = wanted.map((one) => JSON.stringify(one).slice(0, LINE_MAX)).join(" or ");
     return [`the answer to "${short}" is ${JSON.stringify(rest).slice(0, LINE_MAX)}, not ${right}`];
   }
 
   async #reported(wanted: readonly Json[]): Promise<string[]> {
-    const line = await this.#line((line) => wanted.some((one) => fits(line, one)));
+    const isMeant = (line: Line): boolean => wanted.some((one) => fits(line, one));
+    if (await this.#line(isMeant) !== null) return [];
+    const earlier = this.#takenLines.filter(isMeant);
+    const others = this.#lines.filter(({ to }) => to === undefined);
+    mark([...earlier, ...others].map((line) => this.#entries.get(line)));
+    const again = earlier.length === 0 ? "" : " again";
     const right = wanted.map((one) => JSON.stringify(one)).join(" or ");
-    return line === null ? [this.#nothing(`the program does not report ${right}`)] : [];
+    return [this.#nothing(`the program does not report ${right}${again}`)];
   }
 
   /** Requests may fail until the client has connected again. */
@@ -252,6 +270,7 @@ export class Trial {
       for (let at = this.#seen; at < deeds.length; at++) {
         if (!acts.includes(deeds[at].act)) continue;
         this.#seen = at + 1;
+        this.#takenDeeds.push(deeds[at]);
         return deeds[at];
       }
       return null;
@@ -262,9 +281,17 @@ export class Trial {
     // Some clients notice a lost connection only when a ping stays unanswered.
     const ms = step.withinMs ?? (step.acts.includes("connect") ? this.#startMs : this.#patienceMs);
     const deed = await this.#deed(step.acts, ms);
-    if (deed === null) return [this.#nothing(`no ${nameOf(step.acts[0])} came`, ms)];
+    if (deed === null) return this.#missing(step.acts, ms);
     if (step.as !== undefined) this.#answers.set(step.as, deed.fields);
-    return deed.wrong !== null ? [deed.wrong] : this.#compare(deed.fields, step.wanted);
+    const wrong = deed.wrong !== null ? [deed.wrong] : this.#compare(deed.fields, step.wanted);
+    if (wrong.length > 0) mark([deed.entry]);
+    return wrong;
+  }
+
+  #missing(acts: readonly Act[], ms: Millis): string[] {
+    const { sentence, instead, about } = missing(acts, this.#server.deeds, this.#takenDeeds);
+    mark(about.map(({ entry }) => entry));
+    return [this.#nothing(sentence, ms), ...instead];
   }
 
   #compare(fields: Json, wanted: readonly Value[]): string[] {
@@ -278,17 +305,21 @@ export class Trial {
   async #atMost(step: Extract<ClientStep, { readonly kind: "atMost" }>): Promise<string[]> {
     const { act, times, ms, wanted } = step;
     const until = this.#clock.now().mono + ms;
-    let count = 0;
-    for (;; count++) {
+    const came: Deed[] = [];
+    for (;;) {
       const deed = await this.#deed([act], Math.max(0, until - this.#clock.now().mono));
       if (deed === null) break;
+      came.push(deed);
       const wrong = this.#compare(deed.fields, [wanted]);
-      if (wrong.length > 0) return wrong;
+      if (wrong.length === 0) continue;
+      mark([deed.entry]);
+      return wrong;
     }
-    if (count <= times) return [];
+    if (came.length <= times) return [];
+    mark(came.map(({ entry }) => entry));
     const most = times === 0 ? "none" : `at most ${times}`;
     const after = ms === 0 ? "" : ` in ${ms / 1000} s`;
-    return [`${nameOf(act)}: ${count} came${after}; ${most} may come`];
+    return [`${nameOf(act)}: ${came.length} came${after}; ${most} may come`];
   }
 
   /** The next connection may be noticed first, so what came before is looked at again. */
@@ -308,7 +339,7 @@ export class Trial {
         this.#start();
       }
       const deed = await this.#deed(["connect"], this.#startMs);
-      if (deed === null) return [this.#nothing("no connect request came", this.#startMs)];
+      if (deed === null) return this.#missing(["connect"], this.#startMs);
       first.add(deed.server);
       if (first.size > 1) return [];
       this.#seen = this.#server.deeds.length;

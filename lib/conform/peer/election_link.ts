@@ -7,6 +7,7 @@ import type { Notification } from "../../records/election.ts";
 import { type NotificationForm, notificationFrame, readNotification } from "../../wire/election.ts";
 import { FrameSplitter } from "../../wire/frames.ts";
 import { framed } from "../message.ts";
+import { onlyOthers } from "../transcript.ts";
 import type { Bell } from "./bell.ts";
 import type { SaidLog } from "./log.ts";
 import { Wrong } from "./wrong.ts";
@@ -79,9 +80,10 @@ export class ElectionLink {
       this.votes.find(isMeant) ?? (this.isClosed ? "closed" : null);
     const vote = await this.#seat.bell.until(look, within);
     if (vote === "closed") throw new Wrong("the server closed the connection; Java answers");
+    this.#seat.log.judge(vote === null ? this.votes : [vote]);
     if (vote !== null) return vote;
     this.#seat.log.happened(this.name, "silent");
-    throw new Wrong("no such answer came; Java answers");
+    throw new Wrong(`no such answer came${onlyOthers(this.votes)}; Java answers`);
   }
 
   cut(): void {
@@ -102,9 +104,10 @@ export class ElectionLink {
     this.#frames.push(chunk);
     try {
       for (let frame = this.#frames.next(); frame !== null; frame = this.#frames.next()) {
-        log.message(this.name, "came", { of: "notification" }, framed(frame));
+        const entry = log.message(this.name, "came", { of: "notification" }, framed(frame));
         const { notification, form } = readNotification(frame);
         const vote = { ...notification, form };
+        log.read(vote, entry);
         this.votes.push(vote);
         this.#heard(vote);
       }

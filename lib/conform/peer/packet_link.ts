@@ -9,6 +9,7 @@ import { type QuorumPacket, writeQuorumPacket } from "../../records/quorum.ts";
 import { packetName, PacketType } from "../../txn/opcodes.ts";
 import { PacketReader } from "../../wire/learner.ts";
 import type { Side } from "../../wire/payloads.ts";
+import { nothingBut, tally } from "../transcript.ts";
 import type { Bell } from "./bell.ts";
 import { Wrong } from "./wrong.ts";
 import type { SaidLog } from "./log.ts";
@@ -45,6 +46,8 @@ export class PacketLink {
   readonly #reader = new PacketReader();
   readonly #ready: QuorumPacket[] = [];
   #coming: Snapshot | null = null;
+  /** The names of the packets that the reflex has taken during the last wait. */
+  readonly #meanwhile = new Map<string, number>();
 
   constructor(parts: PacketLinkParts) {
     this.#parts = parts;
@@ -66,9 +69,8 @@ export class PacketLink {
     const out = new Output();
     write(out);
     const bytes = out.take();
-    const isPing = bytes[3] === PacketType.PING;
     const from = this.#parts.server === "leader" ? "learner" : "leader";
-    if (!isPing) this.#parts.log.message(this.name, "sent", { of: "packet", from }, bytes);
+    this.#parts.log.message(this.name, "sent", { of: "packet", from }, bytes);
     this.#parts.link.write(bytes);
   }
 
@@ -140,14 +142,18 @@ export class PacketLink {
   #why(within = this.#parts.patienceMs): string {
     if (this.isClosed) return "the server closed the connection";
     this.#parts.log.happened(this.name, "silent");
-    return `nothing came within ${within / 1000} s`;
+    const others = Array.from(this.#meanwhile, ([name, count]) => [count, name] as const);
+    return `${nothingBut(others)} came within ${within / 1000} s`;
   }
 
   async #next(within: Millis): Promise<QuorumPacket | null> {
     const look = (): QuorumPacket | "closed" | null =>
       this.#ready.shift() ?? (this.isClosed ? "closed" : null);
+    this.#meanwhile.clear();
     const found = await this.#parts.bell.until(look, within);
-    return found === "closed" ? null : found;
+    const packet = found === "closed" ? null : found;
+    this.#parts.log.judge(packet === null ? [] : [packet]);
+    return packet;
   }
 
   bytes(chunk: Uint8Array): void {
@@ -167,15 +173,15 @@ export class PacketLink {
     const packet = this.#reader.next();
     if (packet === null) return false;
     const { log, server } = this.#parts;
-    if (packet.type !== PacketType.PING) {
-      log.message(this.name, "came", { of: "packet", from: server }, this.#reader.taken);
-    }
+    const layout = { of: "packet", from: server } as const;
+    log.read(packet, log.message(this.name, "came", layout, this.#reader.taken));
     if (packet.type === PacketType.SNAP && server === "leader") {
       this.snapshot = null;
       this.#coming = { sessions: [], paths: [] };
       this.#reader.expectSnapshot();
     }
-    if (!this.reflex(packet)) this.#ready.push(packet);
+    if (this.reflex(packet)) tally(this.#meanwhile, packetName(packet.type));
+    else this.#ready.push(packet);
     return true;
   }
 

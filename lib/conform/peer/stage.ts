@@ -13,6 +13,7 @@ import { type ConnectionPorts, dial } from "../connection.ts";
 import { Conversation } from "../conversation.ts";
 import { isSince } from "../release.ts";
 import { releaseOf } from "../run.ts";
+import { onlyOthers } from "../transcript.ts";
 import { Bell } from "./bell.ts";
 import { ElectionLink, type Vote } from "./election_link.ts";
 import { Leader } from "./leader.ts";
@@ -315,8 +316,9 @@ export class Stage {
   /** The next notification of the server to this member that `isMeant` accepts. */
   async vote(seat: Seat, isMeant: (vote: Vote) => boolean, wanted: string): Promise<Vote> {
     const vote = await this.bell.until(() => seat.votes.find(isMeant) ?? null, this.patienceMs);
-    if (vote === null) throw new Wrong(`no such notification came; Java sends ${wanted}`);
-    return vote;
+    this.log.judge(vote === null ? seat.votes : [vote]);
+    if (vote !== null) return vote;
+    throw new Wrong(`no such notification came${onlyOthers(seat.votes)}; Java sends ${wanted}`);
   }
 
   /** A further connection to the election port, with this greeting. */
@@ -393,7 +395,7 @@ export class Stage {
     const [last] = await this.writes(1);
     const look = (): true | null => follower.committed >= last ? true : null;
     const isDone = await this.bell.until(look, this.patienceMs);
-    check(isDone !== null, "the follower gets no COMMIT; Java sends it");
+    check(isDone !== null, `the follower gets no COMMIT of ${hex(last)}; Java sends it`);
     follower.isWorking = false;
     return { follower, client: await this.client() };
   }

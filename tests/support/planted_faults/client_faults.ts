@@ -117,7 +117,12 @@ export const CLIENT_FAULTS: readonly (readonly [
     /no setWatches2 request came/,
     drops((op) => op === OpCode.setWatches2),
   ],
-  ["sets only some watches again", 15, /no setWatches request came/, onlyFirst(OpCode.setWatches)],
+  [
+    "sets only some watches again",
+    15,
+    /no second setWatches request came/,
+    onlyFirst(OpCode.setWatches),
+  ],
   ["does not ping", 16, /no ping request came within 6 s/, drops((op) => op === OpCode.ping)],
   ["stays with a silent server", 17, /did not close the connection/, { isSticky: true }],
   [
@@ -208,6 +213,11 @@ function keepsZxid(): ClientFault {
 }
 
 function onlyFirst(op: number): ClientFault {
-  let count = 0;
-  return drops((sent) => sent === op && count++ > 0);
+  let last: number | null = null;
+  // A second try sends other requests first, so its first one comes through again.
+  return drops((sent) => {
+    const isRepeated = sent === op && last === op;
+    if (sent !== OpCode.ping) last = sent;
+    return isRepeated;
+  });
 }

@@ -14,6 +14,7 @@ import { ErrorCode, OpCode, PacketType } from "../../../txn/opcodes.ts";
 import { decodeTxn, type Txn } from "../../../txn/txn.ts";
 import { readForwarded, readPayload } from "../../../wire/payloads.ts";
 import { ask, create, exists, getData, ok, setData, text, together } from "../../case.ts";
+import { onlyOthers } from "../../transcript.ts";
 import type { PeerGroup } from "../case.ts";
 import { check, same } from "../wrong.ts";
 import type { Learner } from "../learner.ts";
@@ -371,7 +372,9 @@ export const BROADCAST: PeerGroup = {
         leader.say(PacketType.PING, last);
         const look = () => leader.pongs.find(({ zxid }) => zxid === last) ?? null;
         const pong = await stage.bell.until(look, stage.patienceMs);
-        check(pong !== null, "no PING with that zxid came back; Java sends it");
+        stage.log.judge(pong === null ? leader.pongs : [pong]);
+        const only = onlyOthers(leader.pongs);
+        check(pong !== null, `no PING with that zxid came back${only}; Java sends it`);
         check(pong?.data !== null, "the list of sessions is null; Java sends an empty one");
       },
     },

@@ -304,7 +304,11 @@ export const ELECTION: PeerGroup = {
           await stage.bell.pause(SETTLED_MS);
           isAnswered = look();
         }
-        check(isAnswered !== null, "no answer came; Java sends its vote");
+        stage.log.judge(stage.higher.votes);
+        const only = stage.higher.votes.length === 0
+          ? ""
+          : ", only the votes that every member gets";
+        check(isAnswered !== null, `no answer came${only}; Java sends its vote`);
         const vote = stage.higher.votes[0];
         same("the round", vote.electionEpoch, electionEpoch);
         same("the leader", vote.leader, stage.ensemble.server.sid);
