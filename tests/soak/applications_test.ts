@@ -10,7 +10,8 @@ import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { connect } from "../../mod.ts";
 import { startChild } from "../support/servers/child.ts";
-import { install, scripts } from "../support/clients/install.ts";
+import { scripts } from "../support/clients/install.ts";
+import { installed as kafka } from "../support/clients/kafka.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { javaUnavailable } from "../support/servers/java_dist.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
@@ -54,15 +55,6 @@ async function withEnsemble(kinds, use) {
     rmSync(ensemble.dir, { recursive: true, force: true });
   }
 }
-
-const pom = join(scripts, "kafka", "pom.xml");
-const goal = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies";
-const kafka = await install({
-  name: "kafka-3.9.1",
-  needs: [["java", "-version"], ["mvn", "-v"]],
-  steps: [["mvn", "-q", "-B", "-f", pom, goal, "-DoutputDirectory={dir}/jars"]],
-  sources: ["kafka/pom.xml"],
-});
 
 const patroni = await programs();
 
