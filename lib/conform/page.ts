@@ -27,6 +27,7 @@ export function pageOf(
   release: string,
   tested: string,
   rules: Rules,
+  applications = "",
 ): string {
   const levels = [levelCount(outcomes, "must"), levelCount(outcomes, "should")];
   const total = levels.filter((part) => part !== "").join(", ");
@@ -63,6 +64,7 @@ export function pageOf(
   const body = [
     `<h1>${escaped(title)}</h1><p>${escaped(total)}</p>`,
     ...failures.length === 0 ? ["<p>No case failed.</p>"] : failures,
+    applications,
     `<h2>All cases</h2><div class="cases">${legend.join("")}</div>`,
     ...sections,
     ...part("Skipped", "skipped"),

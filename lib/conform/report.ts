@@ -7,13 +7,14 @@ import { fieldsText, hexText } from "../capture/output/text.ts";
 import { jsonOf } from "../capture/output/fields.ts";
 import { isJsonObject, type Json } from "../codec/json.ts";
 import { type Palette, UNPAINTED } from "../text/palette.ts";
-import { ErrorCode, OpCode, opName, packetName } from "../txn/opcodes.ts";
+import { ErrorCode, OpCode, opName } from "../txn/opcodes.ts";
 import { escaped } from "../web/page.ts";
 import type { CaseFacts, GroupOf, Level } from "./case.ts";
 import { type Cause, causesOf } from "./causes.ts";
 import type { Said } from "./conversation.ts";
-import { isEvent, read, type Shown } from "./message.ts";
+import { nameOf, read, type Shown } from "./message.ts";
 import type { Outcome } from "./run.ts";
+import { transcriptOf } from "./transcript.ts";
 import { PLAIN_RULES, type Rules, type Verdict, verdictOf } from "./verdict.ts";
 import { readable } from "../text/safe.ts";
 
@@ -21,8 +22,6 @@ export { hasPassed } from "./verdict.ts";
 
 type Group = GroupOf<CaseFacts>;
 
-/** How many of the messages before the last two a report shows. */
-const MESSAGES_BEFORE = 8;
 /** How many bytes of a message a report shows. */
 const BYTES_MAX = 256;
 /** How many ids stand beside a cause, how many sentences below a case, how many parts of a multi. */
@@ -146,22 +145,23 @@ function groupLine(
   return `${group.name.padEnd(10)}${paint(count)}  ${list}`.trimEnd();
 }
 
-/** What went wrong in a case, with the last messages byte by byte. */
+/** What went wrong in a case, with the messages that matter byte by byte. */
 export function failureText(outcome: Outcome, palette: Palette): string {
   const { case: one, wrong, said, isUnrun } = outcome;
   const paint = one.level === "must" ? palette.red : palette.yellow;
-  const last = said.slice(-2);
-  const before = said.slice(0, said.length - last.length);
-  const left = before.length - MESSAGES_BEFORE;
   return [
     `${paint(one.id)} (${isUnrun === true ? "not run" : one.level}): ${palette.bold(one.title)}\n`,
     ...wrong.slice(0, SENTENCES_MAX).map((sentence) => `  ${paint(readable(sentence))}\n`),
     ...(wrong.length > SENTENCES_MAX ? [`  … ${wrong.length - SENTENCES_MAX} more\n`] : []),
     ...(one.java === undefined ? [] : [`  Java's newest release fails too: it ${one.java}\n`]),
     `  see ${reference(one)}\n`,
-    ...(left > 0 ? [`  … ${left} messages before\n`] : []),
-    ...before.slice(-MESSAGES_BEFORE).map((entry) => `  ${line(entry, palette)}`),
-    ...last.map((entry) => `  ${line(entry, palette)}${bytesText(entry.message, palette)}`),
+    ...transcriptOf(said).map((row) =>
+      typeof row === "string"
+        ? `  … ${row}\n`
+        : `  ${line(row.entry, palette)}${
+          row.hasBytes ? bytesText(row.entry.message, palette) : ""
+        }`
+    ),
   ].join("");
 }
 
@@ -224,30 +224,14 @@ const cut = (message: Shown): Shown =>
     ? message
     : { ...message, bytes: message.bytes.subarray(0, BYTES_MAX) };
 
-function nameOf({ layout, bytes }: Shown): string {
-  switch (layout.of) {
-    case "connectRequest":
-      return "connect request";
-    case "connectResponse":
-      return "connect response";
-    case "request":
-      return opName(new DataView(bytes.buffer, bytes.byteOffset).getInt32(8));
-    case "reply":
-      return isEvent(bytes) ? "watch event" : "reply";
-    case "greeting":
-    case "notification":
-      return layout.of;
-    case "packet":
-      return packetName(new DataView(bytes.buffer, bytes.byteOffset).getInt32(0));
-    default:
-      return "bytes";
-  }
-}
-
 // ---- JSON ---------------------------------------------------------------------------------------
 
 /** One JSON object, without a newline. */
-export function jsonLine(outcome: Outcome, release: string): string {
+export function jsonLine(
+  outcome: Outcome,
+  release: string,
+  more: { [field: string]: Json } = {},
+): string {
   const { case: one, result, wrong, said, ms } = outcome;
   const line: Json = {
     id: one.id,
@@ -259,6 +243,7 @@ export function jsonLine(outcome: Outcome, release: string): string {
     ms: Math.round(ms),
     ...(outcome.isUnrun === true ? { notRun: true } : {}),
     ...(outcome.isSecondTry === true ? { secondTry: true } : {}),
+    ...more,
   };
   if (result === "skipped") return JSON.stringify({ ...line, why: wrong.join("; ") });
   if (result === "passed") return JSON.stringify(line);

@@ -135,6 +135,8 @@ export interface ResultOptions {
     readonly tested: string;
     readonly wire?: () => readonly WireEvent[];
   };
+  /** The section of the page about applications. */
+  readonly applications?: string;
   /** What the text has behind the results. */
   readonly after?: (palette: Palette) => string;
 }
@@ -156,7 +158,11 @@ export function writeResults(
     io.stdout.write(after?.(palette) ?? "");
   }
   write(junit, () => junitReport(outcomes, groups, rules), io);
-  write(more?.html, () => pageOf(outcomes, groups, release, more?.tested ?? "", rules), io);
+  write(
+    more?.html,
+    () => pageOf(outcomes, groups, release, more?.tested ?? "", rules, options.applications),
+    io,
+  );
   write(more?.badge, () => badgeOf(outcomes, release, rules), io);
   write(more?.pcap, () => captureOf(more?.wire?.() ?? []), io);
   const fail = (why: string): boolean => {

@@ -4,6 +4,11 @@
 import { addressText } from "../../base/address.ts";
 import { isFault } from "../../base/errors.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
+import {
+  applicationsHtml,
+  applicationsJson,
+  applicationsText,
+} from "../../conform/applications/report.ts";
 import { wireOf } from "../../conform/capture_file.ts";
 import { choose, GROUPS } from "../../conform/groups.ts";
 import { likeText } from "../../conform/like.ts";
@@ -86,7 +91,9 @@ export async function testServer(
       slow: plan.slow,
       ended: (outcome) => {
         progress.add(outcome);
-        if (plan.json) io.stdout.write(`${jsonLine(outcome, release)}\n`);
+        if (plan.json) {
+          io.stdout.write(`${jsonLine(outcome, release, applicationsJson(outcome))}\n`);
+        }
       },
     });
   const refer = async (): Promise<Result | null> =>
@@ -115,7 +122,10 @@ export async function testServer(
     release,
     rules: { ...rules, reference },
     more: { ...plan, tested: addressText(address), wire: () => wireOf(outcomes, address) },
-    after: (palette: Palette) => reference === null ? "" : likeText(outcomes, reference, palette),
+    applications: applicationsHtml(outcomes),
+    after: (palette: Palette) =>
+      (reference === null ? "" : likeText(outcomes, reference, palette)) +
+      applicationsText(outcomes, palette),
   };
   return writeResults(outcomes, cases.length, results, io) ? 0 : 1;
 }
