@@ -3,8 +3,8 @@
 // is about them. Each gap says what it hides.
 
 import { Xid } from "../txn/opcodes.ts";
-import type { Said } from "./conversation.ts";
 import { nameOf } from "./message.ts";
+import type { Said } from "./said.ts";
 
 /** An entry, or the sentence that stands for a gap. */
 export type Row = { readonly entry: Said; readonly hasBytes: boolean } | string;
