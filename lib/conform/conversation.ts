@@ -9,7 +9,7 @@ import { fromHex } from "../base/hex_bytes.ts";
 import { isJsonObject, type Json } from "../codec/json.ts";
 import type { Address, Millis } from "../ports.ts";
 import { pause } from "../remote/remote.ts";
-import { errorName, OpCode, opName, Xid } from "../txn/opcodes.ts";
+import { ErrorCode, errorName, OpCode, opName, Xid } from "../txn/opcodes.ts";
 import {
   above,
   type Answer,
@@ -20,11 +20,11 @@ import {
   type Connect,
   connect,
   exists,
-  ok,
   ping,
+  served,
   text,
 } from "./case.ts";
-import type { Place, Step, Value, WatchEvent, Word } from "./case.ts";
+import type { Place, Request, Step, Value, WatchEvent, Word } from "./case.ts";
 import { askWord, type ConnectionPorts, type Nothing, RawConnection } from "./connection.ts";
 import {
   connectBytes,
@@ -35,18 +35,21 @@ import {
   type Shown,
   shownOf,
 } from "./message.ts";
+import { operationsOf } from "./operations.ts";
+import type { Said } from "./said.ts";
+import { mark, nothingBut } from "./transcript.ts";
 import { choose, differences, lookUp, type Scope } from "./value.ts";
 
-/** Something that happened on a connection. */
-export interface Said {
-  readonly on: string;
-  readonly what: "sent" | "came" | "closed" | "cut" | "silent" | "garbage";
-  readonly message: Shown | null;
-  /** What happened, in words, where it was not on the wire. */
-  readonly text?: string;
-  /** The time, and the number of the connection in its conversation, for a capture. */
-  readonly at?: Millis;
-  readonly link?: number;
+export type { Said };
+
+/** The step at which a conversation went wrong. */
+export interface Stop {
+  /** The step only prepares the case. */
+  readonly isSetUp: boolean;
+  /** Null: the step was no request of a session. */
+  readonly request: Request | null;
+  /** The error that the request got, or a part of it; `unanswered`: no reply came. */
+  readonly refusal: number | "unanswered" | null;
 }
 
 export interface ConversationOptions {
@@ -73,6 +76,8 @@ interface Party {
   xid: number;
   /** Events that no step has looked at. */
   events: Shown[];
+  /** The requests that have set watches. */
+  readonly watching: Shown[];
   /** The zxid in the last reply. */
   zxid: bigint;
   /** Nobody reads the answers on this connection any more. */
@@ -109,6 +114,7 @@ const READS: ReadonlySet<number> = new Set([
 /** How many events a sentence lists. */
 const EVENTS_SHOWN = 6;
 const NO_SESSION = "0x0";
+const RULE_BROKEN: Stop = { isSetUp: false, request: null, refusal: null };
 const EVENT_NAMES = ["", "created", "deleted", "data changed", "children changed"];
 
 export class Conversation {
@@ -119,9 +125,13 @@ export class Conversation {
   isSetUp = true;
   /** The name of the request whose answer was awaited last. */
   lastAsked: string | undefined;
+  /** After {@link run}: where it went wrong, or where the case turned out not to fit. */
+  stop: Stop = RULE_BROKEN;
   /** The highest zxid in a reply on any connection. */
   #zxid = 0n;
   #links = 0;
+  /** The messages that the present step judges. */
+  #judged: readonly Shown[] = [];
   readonly #options: ConversationOptions;
   readonly #answers = new Map<string, Json>();
   readonly #parties = new Map<string, Party>();
@@ -141,7 +151,10 @@ export class Conversation {
   async run(steps: readonly Step[]): Promise<string[]> {
     for (const step of steps) {
       try {
+        this.stop = RULE_BROKEN;
+        this.#judged = [];
         const wrong = await this.#step(step);
+        if (wrong.length > 0) this.#markJudged();
         if (wrong.length > 0 || this.unfit !== null) return wrong;
       } catch (error) {
         if (!isFault(error)) throw error;
@@ -150,6 +163,13 @@ export class Conversation {
       }
     }
     return [];
+  }
+
+  /** The last entry is what came in place of the right message, unless events are judged. */
+  #markJudged(): void {
+    const judged = new Set(this.#judged);
+    mark(this.said.filter(({ message }) => message !== null && judged.has(message)));
+    if (this.said.at(-1)?.message === null) mark([this.said.at(-1)]);
   }
 
   /** Closes all sessions of this conversation, also those whose connection is gone. */
@@ -227,10 +247,13 @@ export class Conversation {
     const name = nameIn(step);
     if (!this.#parties.has(name)) {
       const isFirst = this.#links === 0;
-      const wrong = await this.#connect(connect(name, {}, { timeOut: above(0) }));
+      const isServed = step.kind === "ask" && step.role === "served";
+      const role = isServed ? "served" : "setUp";
+      const wrong = await this.#connect(connect(name, {}, { timeOut: above(0) }, { role }));
       this.isSetUp = wrong.length === 0 || !isFirst;
       if (!this.isSetUp) return wrong.map((sentence) => `there is no session: ${sentence}`);
       if (wrong.length > 0) return wrong;
+      this.stop = RULE_BROKEN;
     }
     const party = await this.#open(name);
     switch (step.kind) {
@@ -279,6 +302,7 @@ export class Conversation {
       session: null,
       xid: 0,
       events: [],
+      watching: [],
       zxid: 0n,
       place,
       isLost: false,
@@ -331,11 +355,13 @@ export class Conversation {
       this.#parties.get(step.on)?.connection.cut();
       this.#parties.delete(step.on);
     }
+    this.stop = { ...RULE_BROKEN, isSetUp: step.role === "setUp" };
     const party = await this.#open(step.on, step.at);
     const scope = this.#scope;
     this.lastAsked = "a connect request";
     const shown = shownOf({ of: "connectRequest" }, connectBytes(step, scope));
     this.#say(party, "sent", shown);
+    this.#judged = [shown];
     const asks = step.asks.map((one) => this.#written(party, one));
     const segment = concat([shown, ...asks].map(({ bytes }) => bytes));
     for (const { message } of asks) {
@@ -352,6 +378,7 @@ export class Conversation {
     }
     const answer = shownOf({ of: "connectResponse" }, framed(frame));
     this.#say(party, "came", answer);
+    this.#judged = [shown, answer];
     const { fields, rest } = read(answer);
     this.#answers.set(step.as ?? step.on, fields);
     this.#answers.set("this", fields);
@@ -411,7 +438,11 @@ export class Conversation {
     const shown = isSecret
       ? requestBytes(step.request, xid, { ...this.#scope, superUser: text("(hidden)") })
       : bytes;
-    return { step, xid, bytes, message: shownOf({ of: "request" }, shown) };
+    const message = shownOf({ of: "request" }, shown);
+    if (operationsOf(step.request).some((name) => /watch/i.test(name))) {
+      party.watching.push(message);
+    }
+    return { step, xid, bytes, message };
   }
 
   async #replies(party: Party, written: readonly Written[]): Promise<string[]> {
@@ -419,15 +450,18 @@ export class Conversation {
     const isMixed = written.some(({ step }) => step.isEarly === true);
     while (left.length > 0) {
       const [first] = left;
-      this.lastAsked = opName(first.step.request.op);
+      this.#stopsAt(first.step, null);
+      this.#judged = [first.message];
       if (choose(first.step.answer, this.#scope) === "closed") return await this.#closed(party);
       const frame = await this.#reply(party, left, isMixed);
       if (typeof frame === "string") {
+        this.#stopsAt(first.step, "unanswered");
         const wrong = this.#nothing(party, frame, describe(choose(first.step.answer, this.#scope)));
         return frame === "closed" && first.step.also?.includes(frame) === true ? [] : [wrong];
       }
       const at = isMixed ? indexOf(frame, left) : 0;
-      const [{ step, xid }] = left.splice(at, 1);
+      const [{ step, xid, message }] = left.splice(at, 1);
+      this.#judged = [message, frame];
       const wanted = choose(step.answer, this.#scope);
       const wrong = this.#compare(party, step, xid, wanted, frame);
       if (wrong.length > 0) return wrong;
@@ -436,6 +470,11 @@ export class Conversation {
       }
     }
     return [];
+  }
+
+  #stopsAt({ request, role }: Ask, refusal: Stop["refusal"]): void {
+    this.lastAsked = opName(request.op);
+    this.stop = { isSetUp: role === "setUp", request, refusal };
   }
 
   #compare(party: Party, step: Ask, xid: number, wanted: Answer, reply: Shown): string[] {
@@ -447,6 +486,8 @@ export class Conversation {
     party.zxid = isJsonObject(header) ? parseId(String(header.zxid)) ?? 0n : 0n;
     if (party.zxid > this.#zxid) this.#zxid = party.zxid;
     const got = errorOf(header);
+    const ofPart = step.request.op === OpCode.multi ? errorOfParts(fields.parts) : 0;
+    this.#stopsAt(step, got || ofPart || null);
     if (step.also?.includes(got) === true) wanted = got;
     const err = typeof wanted === "number" ? wanted : 0;
     const unfit = step.unfit?.[got];
@@ -457,6 +498,9 @@ export class Conversation {
     const expected = { xid, err, ...(step.header as { [field: string]: Value } | undefined) };
     const wrong = differences(header, expected, scope, "header");
     if (wrong.length > 0) return wrong;
+    if (ofPart !== 0 && JSON.stringify(wanted) === "{}") {
+      return [`a part of the multi gets ${describe(ofPart)}; Java carries out all parts`];
+    }
     if (wanted === null || typeof wanted === "number") {
       const names = Object.keys(fields);
       if (names.length > 0 || rest !== undefined) {
@@ -501,8 +545,8 @@ export class Conversation {
     isUnordered: boolean,
   ): Promise<string[]> {
     const { patienceMs, node } = this.#options;
-    for (const step of [ask(ping, null, { xid: Xid.ping }), ok(exists("/"))]) {
-      const wrong = await this.#ask(party, [step]);
+    for (const step of [served(ping, { xid: Xid.ping }), served(exists("/"))]) {
+      const wrong = await this.#bringOut(party, step);
       if (wrong.length > 0) return wrong;
     }
     while (party.events.length < wanted.length) {
@@ -514,11 +558,12 @@ export class Conversation {
       const shown = shownOf({ of: "reply", op: null }, framed(frame));
       this.#say(party, "came", shown);
       if (!isEvent(shown.bytes)) {
+        this.#judged = [shown];
         return ["a reply came without a request; Java sends a watch event"];
       }
       party.events.push(shown);
     }
-    const last = await this.#ask(party, [ok(exists("/"))]);
+    const last = await this.#bringOut(party, served(exists("/")));
     if (last.length > 0) return last;
     const placeOf = (event: Shown): number =>
       wanted.findIndex(([, path]) => path.replace("$", node) === read(event).fields.path);
@@ -526,8 +571,18 @@ export class Conversation {
     return this.#compareEvents(party, wanted, "");
   }
 
+  /** A wrong reply says nothing about events. A connection that is lost has lost them too. */
+  async #bringOut(party: Party, step: Ask): Promise<string[]> {
+    const wrong = await this.#ask(party, [step]);
+    if (wrong.length === 0) this.#judged = [];
+    const isSetUp = this.stop.refusal !== "unanswered";
+    this.stop = wrong.length === 0 ? RULE_BROKEN : { ...this.stop, isSetUp };
+    return wrong;
+  }
+
   #compareEvents(party: Party, wanted: readonly WatchEvent[], when: string): string[] {
     const came = party.events.map((event) => read(event));
+    this.#judged = [...party.watching, ...party.events, ...this.#judged];
     party.events = [];
     const wrong = wanted.flatMap(([type, path, zxid], i) => {
       const event = came[i];
@@ -557,6 +612,7 @@ export class Conversation {
     if (typeof frame === "string") return [this.#nothing(party, frame, "closed")];
     const message = shownOf({ of: "reply", op: null }, framed(frame));
     this.#say(party, "came", message);
+    this.#judged = [...this.#judged, message];
     return ["a frame came; Java closes the connection without it"];
   }
 
@@ -566,8 +622,13 @@ export class Conversation {
     switch (what) {
       case "closed":
         return `the server closed the connection; ${java}`;
-      case "silent":
-        return `nothing came within ${this.#options.patienceMs / 1000} s; ${java}`;
+      case "silent": {
+        const but = nothingBut([
+          [party.events.length, "watch event"],
+          [party.connection.partial, "byte of a frame", "bytes of a frame"],
+        ]);
+        return `${but} came within ${this.#options.patienceMs / 1000} s; ${java}`;
+      }
       case "garbage":
         return `bytes came that are not a frame; ${java}`;
     }
@@ -642,6 +703,12 @@ const letters = (characters: string): Shown =>
 
 /** The error in the header of a reply; 0 when there is none. */
 const errorOf = (header: Json): number => isJsonObject(header) ? Number(header.err) : 0;
+
+/** The error of the part that made a multi fail; 0 when none did. */
+const errorOfParts = (parts: Json | undefined): number =>
+  (Array.isArray(parts) ? parts : [])
+    .map((part) => isJsonObject(part) ? Number(part.err ?? 0) : 0)
+    .find((err) => err !== 0 && err !== ErrorCode.RUNTIMEINCONSISTENCY) ?? 0;
 
 /** The connection of a step; all requests of one step go to the same. */
 const nameIn = (step: StepOnSession): string => {

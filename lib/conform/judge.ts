@@ -3,6 +3,7 @@
 
 import { isFault } from "../base/errors.ts";
 import { PAINTED, type Palette, UNPAINTED } from "../text/palette.ts";
+import { applicationsHtml, applicationsJson, applicationsText } from "./applications/report.ts";
 import { badgeOf } from "./badge.ts";
 import { captureOf, type WireEvent } from "./capture_file.ts";
 import type { CaseFacts, GroupOf } from "./case.ts";
@@ -62,6 +63,10 @@ export async function judge<C extends CaseFacts>(
   options: JudgeOptions,
   { read, written }: ExpectFiles,
 ): Promise<ConformResults> {
+  // Only the cases of a server say which applications it breaks.
+  const isServer = suite.mode === "server";
+  const caseResult = (outcome: Outcome, release: string): CaseResult =>
+    JSON.parse(jsonLine(outcome, release, isServer ? applicationsJson(outcome) : {}));
   const first = await suite.run(
     suite.cases,
     (outcome, release) => options.onCase?.(caseResult(outcome, release)),
@@ -94,17 +99,24 @@ export async function judge<C extends CaseFacts>(
         textReport(outcomes, groups, release, palette, undefined, rules);
       const opening = changes.map((line, at) => `${at === 0 ? palette.bold(line) : line}\n`);
       return opening.join("") + (read === null ? "" : "\n") + report +
-        (reference === null ? "" : likeText(outcomes, reference, palette));
+        (reference === null ? "" : likeText(outcomes, reference, palette)) +
+        (isServer ? applicationsText(outcomes, palette) : "");
     },
     junit: () => junitReport(outcomes, groups, rules),
-    html: () => pageOf(outcomes, groups, release, suite.tested, rules, changes),
+    html: () =>
+      pageOf(
+        outcomes,
+        groups,
+        release,
+        suite.tested,
+        rules,
+        changes,
+        isServer ? applicationsHtml(outcomes) : "",
+      ),
     badge: () => badgeOf(outcomes, release, isRight),
     pcap: () => captureOf(first.wire?.() ?? []),
   };
 }
-
-const caseResult = (outcome: Outcome, release: string): CaseResult =>
-  JSON.parse(jsonLine(outcome, release));
 
 /**
  * The listed cases that look changed, but agree with the file when they are repeated: a known

@@ -8,7 +8,7 @@ import { fromJson, isJsonObject, type Json } from "../codec/json.ts";
 import { Output } from "../codec/output.ts";
 import { type ConnectRequest, ConnectRequestShape } from "../records/client.ts";
 import { writeMultiHeader, writeRequestHeader } from "../records/client.ts";
-import { opName } from "../txn/opcodes.ts";
+import { opName, packetName } from "../txn/opcodes.ts";
 import { requestCodec } from "../wire/bodies.ts";
 import { writeConnectRequest } from "../wire/client.ts";
 import { MULTI_END, partCodec, partHeader } from "../wire/multi.ts";
@@ -59,6 +59,27 @@ export const xidOf = ({ bytes }: Shown): number | null => bytes.length < 8 ? nul
 
 /** The op of a request of the kit. */
 export const opOf = ({ bytes }: Shown): number => intAt(bytes, 8);
+
+/** `getData`, `reply` or `PROPOSAL`. */
+export function nameOf({ layout, bytes }: Shown): string {
+  switch (layout.of) {
+    case "connectRequest":
+      return "connect request";
+    case "connectResponse":
+      return "connect response";
+    case "request":
+      return opName(new DataView(bytes.buffer, bytes.byteOffset).getInt32(8));
+    case "reply":
+      return isEvent(bytes) ? "watch event" : "reply";
+    case "greeting":
+    case "notification":
+      return layout.of;
+    case "packet":
+      return packetName(new DataView(bytes.buffer, bytes.byteOffset).getInt32(0));
+    default:
+      return "bytes";
+  }
+}
 
 export function connectBytes(step: Connect, scope: Scope): Uint8Array {
   const json = fill({ ...NEW_SESSION, ...step.request }, scope);

@@ -28,6 +28,7 @@ export function pageOf(
   tested: string,
   rules: Rules,
   changes: readonly string[],
+  applications = "",
 ): string {
   const levels = [levelCount(outcomes, "must"), levelCount(outcomes, "should")];
   const total = levels.filter((part) => part !== "").join(", ");
@@ -68,6 +69,7 @@ export function pageOf(
     `<h1>${escaped(title)}</h1><p>${escaped(total)}</p>`,
     ...changes.length === 0 ? [] : [`<pre>${escaped(changes.join("\n"))}</pre>`],
     ...failures.length === 0 ? ["<p>No case failed.</p>"] : failures,
+    applications,
     `<h2>All cases</h2><div class="cases">${legend.join("")}</div>`,
     ...sections,
     ...part("Skipped", "skipped"),

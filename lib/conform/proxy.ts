@@ -4,6 +4,7 @@
 
 import type { Address } from "../ports.ts";
 import type { Palette } from "../text/palette.ts";
+import { asFailure } from "./blame.ts";
 import type { Case } from "./case.ts";
 import { causesOf } from "./causes.ts";
 import { differencesOf } from "./differences.ts";
@@ -31,7 +32,7 @@ export async function compareProxy(
   const run = async (some: readonly Case[], more: Partial<RunOptions>) => {
     const result = await runCases(some, { ...options, ...more });
     if (result.left !== null) left.push(result.left);
-    return new Map(result.outcomes.map((outcome) => [outcome.case.id, outcome]));
+    return new Map(result.outcomes.map((outcome) => [outcome.case.id, asFailure(outcome)]));
   };
   const direct = { address: behind, restart: undefined };
   const past = await run(cases, direct);

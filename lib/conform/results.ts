@@ -43,6 +43,15 @@ export interface CaseResult {
   readonly why?: string;
   /** What was wrong in a failed case, as sentences. */
   readonly wrong?: readonly string[];
+  /** An operation of which the server refuses even the plainest request. */
+  readonly lacks?: string;
+  /** The recipes of known programs that this failure breaks, or that use the wrong operation. */
+  readonly applications?: readonly {
+    readonly program: string;
+    readonly recipe: string;
+    readonly finding: "breaks" | "usesWrong";
+    readonly operation: string;
+  }[];
   /** The messages of a failed case: the connection (`on`), `what` happened, `fields` and `hex`. */
   readonly said?: readonly Readonly<Record<string, unknown>>[];
 }

@@ -49,6 +49,11 @@ export function verdictOf(outcome: Outcome, rules: Rules): Verdict {
   if (entries !== undefined && (isExcused || newSymptoms(outcome, entries).length === 0)) {
     return "known";
   }
+  if (outcome.isUnjudged === true && outcome.hasCrashed !== true) {
+    // It counts only where a failure of the case would.
+    if (isAlike(outcome, rules.reference?.get(id))) return "alike";
+    if (level === "should" && !rules.isStrict) return "skipped";
+  }
   if (outcome.isUnrun === true) return "unrun";
   if (isAlike(outcome, rules.reference?.get(id))) return "alike";
   // Whatever the level of the case, no client may end a server.
@@ -72,4 +77,5 @@ const withoutNames = ({ wrong }: Outcome): string =>
   wrong.join("\n").replace(/\/zkpeer-conform-\w+/g, "").replace(/0x[0-9a-f]+/g, "0x");
 
 const isAlike = (outcome: Outcome, reference: Outcome | undefined): boolean =>
-  reference?.result === "failed" && withoutNames(reference) === withoutNames(outcome);
+  (reference?.result === "failed" || reference?.isUnjudged === true) &&
+  withoutNames(reference) === withoutNames(outcome);

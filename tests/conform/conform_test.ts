@@ -243,7 +243,7 @@ describe("a list of known failures", () => {
     );
     const { code, out } = await run("--expect", file);
     assert.match(out, /^create +1\/2 {2}\(create\/3\)$/m);
-    assert.match(out, /must 1\/2, 1 known to fail\n$/);
+    assert.match(out, /must 1\/2, 1 known to fail$/m);
     assert.equal(code, 0);
   });
 
