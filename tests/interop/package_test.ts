@@ -188,7 +188,7 @@ describe("the npm package", () => {
   it("as packed: the examples of the client's manual compile, and print what they say", async () => {
     const server = await startServer();
     try {
-      const examples = ["typescript_client", "recipes"]
+      const examples = ["typescript_client", "recipes", "../test/conformance_ci"]
         .flatMap((name) =>
           readFileSync(join(root, `docs/program/${name}.md`), "utf8").match(
             /(?<=```ts\n)[^]*?(?=```)/g,
