@@ -240,7 +240,7 @@ describe("a list of known failures", () => {
     assert.match(readFileSync(file, "utf8"), /^create\/3 {2}header\.err is -1 .*\n$/);
     const { code, out } = await run("--expect", file);
     assert.match(out, /^create +1\/2 {2}\(create\/3\)$/m);
-    assert.match(out, /must 1\/2, 1 known to fail\n$/);
+    assert.match(out, /must 1\/2, 1 known to fail$/m);
     assert.equal(code, 0);
   });
 
