@@ -108,4 +108,4 @@ export const nothingBut = (counts: readonly Count[]): string =>
 
 /** Follows `no such notification came`. */
 export const onlyOthers = ({ length }: readonly unknown[]): string =>
-  length === 0 ? "" : `, only ${length} ${length === 1 ? "other" : "others"}`;
+  length === 0 ? "" : ", only others";

@@ -9,7 +9,6 @@ import { type QuorumPacket, writeQuorumPacket } from "../../records/quorum.ts";
 import { packetName, PacketType } from "../../txn/opcodes.ts";
 import { PacketReader } from "../../wire/learner.ts";
 import type { Side } from "../../wire/payloads.ts";
-import { nothingBut, tally } from "../transcript.ts";
 import type { Bell } from "./bell.ts";
 import { Wrong } from "./wrong.ts";
 import type { SaidLog } from "./log.ts";
@@ -47,7 +46,7 @@ export class PacketLink {
   readonly #ready: QuorumPacket[] = [];
   #coming: Snapshot | null = null;
   /** The names of the packets that the reflex has taken during the last wait. */
-  readonly #meanwhile = new Map<string, number>();
+  readonly #meanwhile = new Set<string>();
 
   constructor(parts: PacketLinkParts) {
     this.#parts = parts;
@@ -142,8 +141,9 @@ export class PacketLink {
   #why(within = this.#parts.patienceMs): string {
     if (this.isClosed) return "the server closed the connection";
     this.#parts.log.happened(this.name, "silent");
-    const others = Array.from(this.#meanwhile, ([name, count]) => [count, name] as const);
-    return `${nothingBut(others)} came within ${within / 1000} s`;
+    // Their number differs from run to run, so it would keep equal failures apart.
+    const others = Array.from(this.#meanwhile).sort().join(" and ");
+    return `nothing${others === "" ? "" : ` but ${others}`} came within ${within / 1000} s`;
   }
 
   async #next(within: Millis): Promise<QuorumPacket | null> {
@@ -180,7 +180,7 @@ export class PacketLink {
       this.#coming = { sessions: [], paths: [] };
       this.#reader.expectSnapshot();
     }
-    if (this.reflex(packet)) tally(this.#meanwhile, packetName(packet.type));
+    if (this.reflex(packet)) this.#meanwhile.add(packetName(packet.type));
     else this.#ready.push(packet);
     return true;
   }

@@ -200,7 +200,7 @@ export const PLANTED: readonly Planted[] = [
   {
     id: "election/17",
     what: "does not answer members that are late",
-    says: /no answer came; Java sends its vote/,
+    says: /no answer came(, only the votes .*)?; Java sends its vote/,
     manner: "silent",
     fault: {
       hearsVote: (() => {
@@ -216,7 +216,7 @@ export const PLANTED: readonly Planted[] = [
   {
     id: "election/18",
     what: "stays in its round",
-    says: /no such notification came; Java sends its vote in round 4/,
+    says: /no such notification came, only others; Java sends its vote in round 4/,
     manner: "deaf",
     fault: {
       hearsVote: vote(({ electionEpoch }) => ({
@@ -248,7 +248,7 @@ export const PLANTED: readonly Planted[] = [
   {
     id: "election/22",
     what: "does not say that it leads",
-    says: /no such answer came; Java answers/,
+    says: /no such answer came, only others; Java answers/,
     manner: "silent",
     fault: { sendsVote: vote(({ state }) => state === 2 ? { state: 1 } : {}) },
   },
@@ -371,7 +371,7 @@ export const PLANTED: readonly Planted[] = [
   {
     id: "sync/1",
     what: "never says that a learner is up to date",
-    says: /nothing came within 3 s; Java sends UPTODATE/,
+    says: /nothing but PING came within 3 s; Java sends UPTODATE/,
     manner: "silent",
     fault: { sends: every(UPTODATE, 2, loses(UPTODATE)) },
   },
@@ -553,28 +553,28 @@ export const PLANTED: readonly Planted[] = [
   {
     id: "broadcast/4",
     what: "does not propose requests that fail",
-    says: /nothing came within 3 s; Java sends PROPOSAL/,
+    says: /nothing but PING came within 3 s; Java sends PROPOSAL/,
     manner: "silent",
     fault: { sends: loses(PROPOSAL, (data) => typeOf(data) === OpCode.error) },
   },
   {
     id: "broadcast/5",
     what: "does not answer requests that are cut short",
-    says: /nothing came within 3 s; Java sends PROPOSAL/,
+    says: /nothing but PING came within 3 s; Java sends PROPOSAL/,
     manner: "silent",
     fault: { sends: loses(PROPOSAL, (data) => typeOf(data) === OpCode.error) },
   },
   {
     id: "broadcast/6",
     what: "forgets acknowledgements that come too early",
-    says: /nothing came within 3 s; Java sends COMMIT/,
+    says: /nothing but PING came within 3 s; Java sends COMMIT/,
     manner: "silent",
     fault: { hears: inOrder() },
   },
   {
     id: "broadcast/7",
     what: "keeps a silent learner",
-    says: /nothing came within [\d.]+ s; Java closes the connection/,
+    says: /nothing but PING came within [\d.]+ s; Java closes the connection/,
     manner: "deaf",
     fault: { keepsLearners: true },
   },
@@ -671,14 +671,14 @@ export const PLANTED: readonly Planted[] = [
   {
     id: "broadcast/19",
     what: "applies what comes after a gap",
-    says: /nothing came within 3 s; Java closes the connection/,
+    says: /nothing (but .* )?came within 3 s; Java closes the connection/,
     manner: "silent",
     fault: { keepsLearners: true },
   },
   {
     id: "broadcast/20",
     what: "goes on after a COMMIT out of order",
-    says: /nothing came within 3 s; Java closes the connection/,
+    says: /nothing (but .* )?came within 3 s; Java closes the connection/,
     manner: "silent",
     fault: { keepsLearners: true },
   },
@@ -692,7 +692,7 @@ export const PLANTED: readonly Planted[] = [
   {
     id: "broadcast/21",
     what: "follows a silent leader",
-    says: /nothing came within [\d.]+ s; Java closes the connection/,
+    says: /nothing (but .* )?came within [\d.]+ s; Java closes the connection/,
     manner: "deaf",
     fault: { keepsLearners: true },
   },
