@@ -112,6 +112,22 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     ["explanations", "link_end", "restarts"].map((name) => `capture/incidents/findings/${name}.ts`),
     ["capture/findings", "capture/fates", "capture/applications", "capture/sim"],
   ],
+  // The codecs and the conformance kit
+  [["wire/port_codecs.ts"], ["wire/port_codecs", "wire/vectors"]],
+  [
+    [
+      ...["judge", "expect", "changes", "symptoms"].map((name) => `conform/${name}.ts`),
+      "wiring/conform",
+    ],
+    ["conform/expect"],
+  ],
+  [["conform/answers.ts", "conform/differences.ts"], ["conform/differences", "conform/proxy"]],
+  [["conform/blame.ts", "conform/operations.ts"], ["conform/set_up", "conform/applications"]],
+  [["conform/transcript.ts", "conform/client/missing.ts"], ["conform/transcript"]],
+  [
+    ["conform/applications/findings.ts", "conform/applications/report.ts"],
+    ["conform/applications"],
+  ],
 ];
 
 const STRYKER = "@stryker-mutator/instrumenter@9.6.1";
