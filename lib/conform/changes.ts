@@ -1,6 +1,7 @@
 // Says what has changed: in a run, compared with the file of known failures, and in that file when
 // it is written again.
 
+import { countText } from "../text/amounts.ts";
 import { isFlaky, type Known, newSymptoms } from "./expect.ts";
 import type { Outcome } from "./outcome.ts";
 import { idList } from "./report.ts";
@@ -9,12 +10,9 @@ import { isTested, type Rules, verdictOf } from "./verdict.ts";
 /** How many symptoms of a case are shown. */
 const SYMPTOMS_MAX = 3;
 
-const counted = (count: number, noun: string): string =>
-  `${count} ${noun}${count === 1 ? "" : "s"}`;
-
 /** A line about some cases; none when there are none. */
 const about = (what: string, ids: readonly string[]): string[] =>
-  ids.length === 0 ? [] : [`${what}: ${counted(ids.length, "case")} (${idList(ids)})`];
+  ids.length === 0 ? [] : [`${what}: ${countText(ids.length, "case")} (${idList(ids)})`];
 
 /** The lines that open a report. `trouble` is why the run cannot be judged. */
 export function changesOf(
@@ -32,7 +30,7 @@ export function changesOf(
   const loose = listed.filter(([, entries]) => entries.some(({ mark }) => mark === null));
   return [
     trouble === null
-      ? `${count === 0 ? "no change" : counted(count, "change")} since ${file}`
+      ? `${count === 0 ? "no change" : countText(count, "change")} since ${file}`
       : `this run cannot be compared with ${file}: ${trouble}`,
     ...failed.flatMap((outcome) => failureLines(outcome, rules.known)),
     ...about("not run", unrun.map((one) => one.case.id)),
@@ -71,7 +69,7 @@ export function editsOf(
   const isSame = (id: string): boolean =>
     JSON.stringify(before.get(id)) === JSON.stringify(after.get(id));
   return [
-    `wrote ${file}: ${counted(ids.length, "case")}, ${flaky.length} of them flaky`,
+    `wrote ${file}: ${countText(ids.length, "case")}, ${flaky.length} of them flaky`,
     ...about("added", ids.filter((id) => !before.has(id))),
     ...about("changed", ids.filter((id) => before.has(id) && !isSame(id))),
     ...about("removed", [...before.keys()].filter((id) => !after.has(id))),

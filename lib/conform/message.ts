@@ -68,14 +68,14 @@ export function nameOf({ layout, bytes }: Shown): string {
     case "connectResponse":
       return "connect response";
     case "request":
-      return opName(new DataView(bytes.buffer, bytes.byteOffset).getInt32(8));
+      return opName(intAt(bytes, 8));
     case "reply":
       return isEvent(bytes) ? "watch event" : "reply";
     case "greeting":
     case "notification":
       return layout.of;
     case "packet":
-      return packetName(new DataView(bytes.buffer, bytes.byteOffset).getInt32(0));
+      return packetName(intAt(bytes, 0));
     default:
       return "bytes";
   }

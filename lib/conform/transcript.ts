@@ -3,7 +3,7 @@
 // is about them. Each gap says what it hides.
 
 import { Xid } from "../txn/opcodes.ts";
-import { nameOf } from "./message.ts";
+import { nameOf, xidOf } from "./message.ts";
 import type { Said } from "./said.ts";
 
 /** An entry, or the sentence that stands for a gap. */
@@ -69,9 +69,7 @@ function kindOf({ on, what, message, dropped }: Said): string {
   if (dropped !== undefined) return "older";
   if (on === "program") return "program line";
   if (message === null) return what === "closed" || what === "cut" ? "close" : "note";
-  const { layout, bytes } = message;
-  const isPong = layout.of === "reply" && bytes.length >= 8 &&
-    new DataView(bytes.buffer, bytes.byteOffset).getInt32(4) === Xid.ping;
+  const isPong = message.layout.of === "reply" && xidOf(message) === Xid.ping;
   const name = nameOf(message);
   return isPong || name === "PING" ? "ping" : name;
 }

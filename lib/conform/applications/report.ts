@@ -4,11 +4,11 @@ import type { Json } from "../../codec/json.ts";
 import type { Palette } from "../../text/palette.ts";
 import { escaped } from "../../web/page.ts";
 import type { Operation } from "../operations.ts";
+import { idList } from "../report.ts";
 import type { Outcome } from "../outcome.ts";
 import { APPLICATIONS } from "./table.ts";
 import { type Finding, findingsOf } from "./findings.ts";
 
-const IDS_MAX = 6;
 const WARNING = "Applications that are not named here may fail too.";
 
 /** What the reader must know beside the name of a missing operation. */
@@ -19,7 +19,7 @@ const NOTES: { readonly [operation in Operation]?: string } = {
 };
 
 function headOf({ kind, operation, ids }: Finding): string {
-  const cases = ids.slice(0, IDS_MAX).join(" ") + (ids.length > IDS_MAX ? " …" : "");
+  const cases = idList(ids);
   return kind === "breaks"
     ? `breaks, because the server lacks ${operation}${NOTES[operation] ?? ""} (${cases}):`
     : `uses an operation that is wrong here, ${operation} (${cases}):`;
