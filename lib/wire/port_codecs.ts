@@ -22,6 +22,7 @@ import {
   encodeMessage,
   type Message,
 } from "./message.ts";
+import { checkFields } from "./message_check.ts";
 import type { Side } from "./payloads.ts";
 
 /** A message of the client port (2181). */
@@ -38,7 +39,10 @@ export type ElectionMessage = Extract<Message, { kind: "greeting" | "auth" | "no
  * Make a new codec for each connection, because it remembers how far each direction has come.
  */
 export interface PortCodec<M extends Message, From extends string> {
-  /** The bytes to send, with the length in front if the message has one. */
+  /**
+   * The bytes to send, with the length in front if the message has one. A field that is missing,
+   * of a wrong type or too large for its bytes is a TypeError that names it.
+   */
   encode(message: M): Uint8Array;
   /**
    * Takes the next bytes that the end `from` has sent, and yields the messages that they complete.
@@ -167,11 +171,13 @@ function codecOf<M extends Message, From extends string>(
 
 /** Refuses a message whose bytes would be read back as something else. */
 function checkMessage(message: Message, kinds: readonly string[], port: string): void {
-  if (!kinds.includes(message.kind)) {
-    throw new TypeError(`the ${port} has no "${message.kind}", only ${kinds.join(", ")}`);
+  if (!kinds.includes(message?.kind)) {
+    throw new TypeError(`the ${port} has no "${message?.kind}", only ${kinds.join(", ")}`);
   }
+  checkFields(message);
   if (message.kind === "packet" && message.payload.kind === "none" && message.packet.data) {
-    throw new TypeError('the data of a packet comes from its payload: use { kind: "raw", bytes }');
+    const hint = 'the data comes from the payload, such as { kind: "raw", bytes }';
+    throw new TypeError(`message.packet.data must be null: ${hint}`);
   }
 }
 

@@ -113,7 +113,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     ["capture/findings", "capture/fates", "capture/applications", "capture/sim"],
   ],
   // The codecs and the conformance kit
-  [["wire/port_codecs.ts"], ["wire/port_codecs", "wire/vectors"]],
+  [["wire/port_codecs.ts", "wire/message_check.ts"], ["wire/port_codecs", "wire/vectors"]],
   [
     [
       ...["judge", "expect", "changes", "symptoms"].map((name) => `conform/${name}.ts`),

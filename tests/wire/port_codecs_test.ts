@@ -241,6 +241,19 @@ function chunksOf(sent, random) {
   });
 }
 
+/** Copies of a value in which one field is missing, of another type or too large, with its path. */
+function* spoiltCopies(value, name) {
+  if (Object(value) !== value || value instanceof Uint8Array) return;
+  for (const [key, field] of Object.entries(value)) {
+    const path = Array.isArray(value) ? `${name}[${key}]` : `${name}.${key}`;
+    const copy = (one) => Array.isArray(value) ? value.with(+key, one) : { ...value, [key]: one };
+    const wrong = { number: [2 ** 32, 0.5, 1n], bigint: [2n ** 64n, -(2n ** 63n) - 1n, 1] };
+    for (const one of [undefined, ...wrong[typeof field] ?? [7]]) yield [path, copy(one)];
+    if (key === "codec") continue;
+    for (const [deeper, one] of spoiltCopies(field, path)) yield [deeper, copy(one)];
+  }
+}
+
 const PORTS = [
   ["client", clientCodec, clientTalk, ["client", "server"]],
   ["quorum", quorumCodec, quorumTalk, ["leader", "learner"]],
@@ -308,6 +321,26 @@ for (const [port, newCodec, talkOf, ends] of PORTS) {
         assert.deepEqual(one, other, `seed ${seed}`);
       }
       assert.ok(faults > 40, `only ${faults} faults`);
+    });
+
+    it("names a wrong field, or does not write it", () => {
+      let refused = 0;
+      for (let seed = 1; seed <= 30; seed++) {
+        for (const [, message] of talkOf(new Seeded(seed))) {
+          const bytes = newCodec().encode(message);
+          for (const [name, spoilt] of spoiltCopies(message, "message")) {
+            try {
+              assert.deepEqual(newCodec().encode(spoilt), bytes, name);
+            } catch (error) {
+              if (!(error instanceof TypeError)) throw error;
+              const start = name === "message.kind" ? `the ${port} port has no` : `${name} must be`;
+              assert.ok(error.message.startsWith(start), `${name}: ${error.message}`);
+              refused++;
+            }
+          }
+        }
+      }
+      assert.ok(refused > 500, `only ${refused} were refused`);
     });
 
     it("refuses an unknown sender, text in place of bytes, and a message of another port", () => {
@@ -390,6 +423,23 @@ describe("a codec", () => {
   it("refuses a packet whose data would be dropped", () => {
     const packet = { type: PacketType.PING, zxid: 0n, data: tail, authinfo: null };
     assert.throws(() => quorumCodec().encode({ kind: "packet", packet, payload: NONE }), TypeError);
+  });
+});
+
+describe("encode", () => {
+  const notification = { state: 0xffffffff, leader: 2n ** 64n - 1n, zxid: -1n, electionEpoch: -1n };
+  const vote = (form) => electionCodec().encode({ kind: "notification", notification, form });
+
+  it("writes odd values that fit, and needs no field that the form lacks", () => {
+    assert.deepEqual(vote(28), bytesOf(`0000001c${"ff".repeat(28)}`));
+  });
+
+  it("refuses an unknown form, and a word without bytes", () => {
+    assert.throws(() => vote(41), /TypeError: message.form must be one of 28, 36, 40, 44, not 41/);
+    assert.throws(
+      () => clientCodec().encode({ kind: "word", text: "ruok" }),
+      /TypeError: message.bytes must be a Uint8Array, not undefined/,
+    );
   });
 });
 
