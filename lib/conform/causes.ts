@@ -2,7 +2,7 @@
 // repair. The cause is read from the first sentence of a failure and from its last request.
 
 import type { Outcome } from "./outcome.ts";
-import { type Rules, verdictOf } from "./verdict.ts";
+import { isTested, type Rules, verdictOf } from "./verdict.ts";
 
 export interface Cause {
   /** With the number of cases: `lacks addWatch: 14 cases`. */
@@ -17,6 +17,8 @@ export interface Cause {
 export const hasTimedOut = ({ result, wrong }: Pick<Outcome, "result" | "wrong">): boolean =>
   result !== "passed" && wrong.some((sentence) => / within [\d.]+ m?s\b/.test(sentence));
 
+/** Why a case without a reason was skipped. */
+export const NOT_YET = "that release does not do it yet";
 const CRASHES = "crashes";
 
 /** The first row that fits a sentence names its cause. `$op` is the last request. */
@@ -46,6 +48,7 @@ function causeOf(outcome: Outcome): readonly [rank: number, name: string] {
     const doubt = / or became unreachable /.test(first) ? " or becomes unreachable" : "";
     return [0, `${CRASHES}${doubt} in${/ or another one /.test(first) ? " one of" : ""}`];
   }
+  if (!isTested(outcome)) return [1, `skipped now, because ${first || NOT_YET}`];
   if (outcome.isUnjudged === true) return [3, shortened(first)];
   if (outcome.isUnrun === true) return [1, `not run, because ${shortened(first)}`];
   for (const [sign, cause] of SIGNS) {

@@ -5,13 +5,13 @@ import { countText } from "../text/amounts.ts";
 import { isFlaky, type Known, newSymptoms } from "./expect.ts";
 import type { Outcome } from "./outcome.ts";
 import { idList } from "./report.ts";
-import { isTested, type Rules, verdictOf } from "./verdict.ts";
+import { isDropped, isTested, type Rules, verdictOf } from "./verdict.ts";
 
 /** How many symptoms of a case are shown. */
 const SYMPTOMS_MAX = 3;
 
 /** A line about some cases; none when there are none. */
-const about = (what: string, ids: readonly string[]): string[] =>
+export const about = (what: string, ids: readonly string[]): string[] =>
   ids.length === 0 ? [] : [`${what}: ${countText(ids.length, "case")} (${idList(ids)})`];
 
 /** The lines that open a report. `trouble` is why the run cannot be judged. */
@@ -26,6 +26,7 @@ export function changesOf(
   const [failed, unrun, fixed] = [are("failed"), are("unrun"), are("fixed")];
   const count = failed.length + unrun.length + fixed.length;
   const tested = new Set(outcomes.filter(isTested).map((one) => one.case.id));
+  const dropped = outcomes.filter((outcome) => isDropped(outcome, rules));
   const listed = [...rules.known];
   const loose = listed.filter(([, entries]) => entries.some(({ mark }) => mark === null));
   return [
@@ -33,7 +34,8 @@ export function changesOf(
       ? `${count === 0 ? "no change" : countText(count, "change")} since ${file}`
       : `this run cannot be compared with ${file}: ${trouble}`,
     ...failed.flatMap((outcome) => failureLines(outcome, rules.known)),
-    ...about("not run", unrun.map((one) => one.case.id)),
+    ...about("not run", unrun.filter(isTested).map((one) => one.case.id)),
+    ...about("tested before, but skipped now", dropped.map((one) => one.case.id)),
     ...fixed.map((one) => `${one.case.id} passes now: remove it from the list of known failures`),
     ...outcomes.filter((one) => rules.excused.has(one.case.id)).map((outcome) =>
       outcome.result === "passed"

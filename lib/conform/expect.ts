@@ -9,6 +9,7 @@ import { Fault } from "../base/errors.ts";
 import type { CaseFacts, GroupOf } from "./case.ts";
 import type { Outcome } from "./outcome.ts";
 import { CRASH, fits, masked, patternsOf, shapeOf, symptomsOf } from "./symptoms.ts";
+import { testedIn } from "./tested.ts";
 
 export type Mode = "server" | "client" | "peer" | "proxy";
 
@@ -22,7 +23,12 @@ export interface Entry {
 }
 
 /** The lines of a file. Comments and empty lines have no entry. */
-export type ExpectFile = readonly { readonly text: string; readonly entry: Entry | null }[];
+export type ExpectFile = readonly {
+  readonly text: string;
+  readonly entry: Entry | null;
+  /** The cases that the line names as tested; null for any other line. */
+  readonly tested: readonly string[] | null;
+}[];
 
 /** The entries of each listed case, by its id. */
 export type Known = ReadonlyMap<string, readonly Entry[]>;
@@ -48,12 +54,13 @@ export function readExpect(
       throw new Fault("CONFIG", `these are known failures of conform ${other}`, { where, hint });
     }
     const [, id = "#", mark, pattern = null, note] = ENTRY.exec(line) ?? [];
-    if (id.startsWith("#")) return { text, entry: null };
+    if (id.startsWith("#")) return { text, entry: null, tested: testedIn(line, ids) };
     if (!ids.has(id)) {
       const hint = `remove the line, if this is the file for conform ${mode}`;
       throw new Fault("CONFIG", `there is no case ${id}`, { where, hint });
     }
-    return { text, entry: { id, mark: (mark ?? null) as Entry["mark"], pattern, note } };
+    const entry = { id, mark: (mark ?? null) as Entry["mark"], pattern, note };
+    return { text, entry, tested: null };
   });
 }
 
@@ -64,6 +71,9 @@ export function knownIn(file: ExpectFile): Known {
   }
   return known;
 }
+
+export const testedOf = (file: ExpectFile): Set<string> =>
+  new Set(file.flatMap(({ tested }) => tested ?? []));
 
 export const isFlaky = (entries: readonly Entry[]): boolean =>
   entries.some(({ mark }) => mark === "flaky");
@@ -79,11 +89,13 @@ export const newSymptoms = (outcome: Outcome, entries: readonly Entry[]): string
 /**
  * The text of the file after a run. `tries` has all outcomes of each case that belongs in the file
  * or is there already. Comments, notes, marks of flaky cases and the lines of other cases stay.
+ * `tested` are the new lines that name the tested cases.
  */
 export function rewritten(
   file: ExpectFile,
   mode: Mode,
   tries: ReadonlyMap<string, readonly Outcome[]>,
+  tested: readonly string[],
 ): string {
   const known = knownIn(file);
   const due = new Map(tries);
@@ -92,11 +104,12 @@ export function rewritten(
     due.delete(id);
     return outcomes === undefined ? [] : entriesAfter(outcomes, known.get(id) ?? []).map(lineOf);
   };
-  const lines = file.flatMap(({ text, entry }) =>
+  const lines = file.filter((line) => line.tested === null).flatMap(({ text, entry }) =>
     entry !== null && tries.has(entry.id) ? take(entry.id) : [text]
   );
   const head = lines.some((line) => line.trim().startsWith(HEAD)) ? [] : [HEAD + mode];
-  return [...head, ...lines, ...[...due.keys()].flatMap(take)].map((line) => `${line}\n`).join("");
+  const added = [...due.keys()].flatMap(take);
+  return [...head, ...lines, ...added, ...tested].map((line) => `${line}\n`).join("");
 }
 
 /** The entries of a case after its tries. A few passes do not prove that a flaky case is mended. */

@@ -26,6 +26,8 @@ export class Ground {
   /** Creating the root, once for all cases; null before the first one needs it. */
   #created: Promise<Trouble | null> | null = null;
   #removals = 0;
+  /** The server has answered the removal of the root, so it was there at the end. */
+  isRemoved = false;
 
   constructor(talk: (node: string) => Conversation, user: string, root: string) {
     this.#talk = talk;
@@ -66,8 +68,8 @@ export class Ground {
   async end(): Promise<string | null> {
     if (this.#created === null) return null;
     const trouble = await this.#created;
-    const isGone = await this.clear(this.root);
-    return isGone || trouble !== null ? null : this.root;
+    this.isRemoved = await this.clear(this.root);
+    return this.isRemoved || trouble !== null ? null : this.root;
   }
 
   /** Removes a node with everything below it. False: it is still there. */

@@ -7,13 +7,15 @@ import { applicationsHtml, applicationsJson, applicationsText } from "./applicat
 import { badgeOf } from "./badge.ts";
 import { captureOf, type WireEvent } from "./capture_file.ts";
 import type { CaseFacts, GroupOf } from "./case.ts";
-import { changesOf, editsOf } from "./changes.ts";
+import { about, changesOf, editsOf } from "./changes.ts";
 import { type ExpectFile, isFlaky, knownIn, type Mode, readExpect, rewritten } from "./expect.ts";
+import { testedOf } from "./expect.ts";
 import { likeText } from "./like.ts";
 import type { Outcome } from "./outcome.ts";
 import { pageOf } from "./page.ts";
 import { jsonLine, junitReport, textReport } from "./report.ts";
 import type { CaseResult, ConformResults, JudgeOptions } from "./results.ts";
+import { testedLines } from "./tested.ts";
 import { counts, hasPassed, isTested, PLAIN_RULES, type Rules, verdictOf } from "./verdict.ts";
 
 export const REPEATS = 10;
@@ -42,6 +44,8 @@ export interface Round {
   readonly release: string;
   /** Nodes that could not be removed. */
   readonly left?: readonly string[];
+  /** The server has ended and did not come back, maybe only in the last case. */
+  readonly isGone?: boolean;
   readonly reference?: Rules["reference"];
   readonly wire?: () => readonly WireEvent[];
 }
@@ -72,9 +76,10 @@ export async function judge<C extends CaseFacts>(
     (outcome, release) => options.onCase?.(caseResult(outcome, release)),
   );
   const { outcomes, release, reference = null } = first;
-  const tries = new Tries(suite, options, first);
   const plain = { ...PLAIN_RULES, isStrict: options.strict === true, reference };
-  let rules: Rules = { ...plain, known: knownIn(read?.file ?? []) };
+  const tries = new Tries(suite, options, first, plain);
+  const file = read?.file ?? [];
+  let rules: Rules = { ...plain, known: knownIn(file), tested: testedOf(file) };
   const edits: string[] = [];
   if (written === null) rules = { ...rules, excused: await excusedCases(tries, rules) };
   else edits.push(...await rewrite(suite, tries, written, plain));
@@ -149,25 +154,37 @@ async function rewrite(
   await tries.repeat((all) => belongs(all) || plain.isStrict || all[0].case.level === "must");
   if (tries.trouble !== null) return [];
   const listed = new Map([...tries.byId].filter(([, all]) => belongs(all)));
-  const text = rewritten(file, mode, listed);
+  const tested = new Set([...testedOf(file), ...tries.byId.keys()]);
+  const dropped = [...testedOf(file)].filter((id) => tries.skipped.has(id));
+  for (const id of tries.skipped) tested.delete(id);
+  const text = rewritten(file, mode, listed, testedLines(tested, groups));
   replace(text);
-  return editsOf(before, knownIn(readExpect(text, mode, groups, name)), listed, name);
+  return [
+    ...editsOf(before, knownIn(readExpect(text, mode, groups, name)), listed, name),
+    ...about("no longer tested", dropped),
+  ];
 }
 
 /** All outcomes of each tested case, the first one first. */
 class Tries<C extends CaseFacts> {
   readonly byId = new Map<string, Outcome[]>();
+  /** The cases that the tested program has made skipped in some try. */
+  readonly skipped = new Set<string>();
   readonly left: string[] = [];
   /** Why the test cannot be judged. */
   trouble: string | null = null;
   readonly #suite: Suite<C>;
   readonly #options: JudgeOptions;
+  readonly #plain: Rules;
+  readonly #testedCount: number;
 
-  constructor(suite: Suite<C>, options: JudgeOptions, first: Round) {
+  constructor(suite: Suite<C>, options: JudgeOptions, first: Round, plain: Rules) {
     this.#suite = suite;
     this.#options = options;
+    this.#plain = plain;
+    this.#testedCount = first.outcomes.filter(isTested).length;
     this.#add(first, suite.cases.length);
-    this.trouble ??= whyUntested(first.outcomes);
+    this.trouble ??= whyUntested(first.outcomes) ?? this.#whyNotSetUp(first);
   }
 
   /** Runs the cases again, round after round, as long as `isDue` says so of their outcomes. */
@@ -183,7 +200,9 @@ class Tries<C extends CaseFacts> {
       if (due.length === 0) return;
       onRepeat?.(round, due.length);
       try {
-        this.#add(await this.#suite.run(due, null), due.length);
+        const again = await this.#suite.run(due, null);
+        this.#add(again, due.length);
+        this.trouble ??= this.#whyNotSetUp(again);
       } catch (error) {
         if (!isFault(error)) throw error;
         this.trouble = `the cases could not be repeated: ${error.message}`;
@@ -191,17 +210,34 @@ class Tries<C extends CaseFacts> {
     }
   }
 
-  #add({ outcomes, left = [] }: Round, count: number): void {
+  #add({ outcomes, left = [], isGone = false }: Round, count: number): void {
     this.left.push(...left);
     for (const outcome of outcomes.filter(isTested)) {
       this.byId.set(outcome.case.id, [...this.byId.get(outcome.case.id) ?? [], outcome]);
     }
+    for (const outcome of outcomes) {
+      if (!isTested(outcome) && outcome.isLeftOut !== true) this.skipped.add(outcome.case.id);
+    }
+    // Without a file, the case in which the server has ended fails by itself.
+    const hasFile = (this.#options.expect ?? this.#options.writeExpect) !== undefined;
     const missing = count - outcomes.length;
     if (missing > 0 || this.#options.signal?.aborted === true) {
       this.trouble = `the test was stopped${missing > 0 ? `; ${missing} cases were not run` : ""}`;
     } else if (outcomes.some(({ isGone }) => isGone)) {
       this.trouble = "the server was gone for some cases";
+    } else if (isGone && hasFile) {
+      this.trouble = "the server was gone at the end";
     }
+  }
+
+  /** A case that only uses a missing operation does not count: the server may lack it for good. */
+  #whyNotSetUp({ outcomes }: Round): string | null {
+    const { length } = outcomes.filter((outcome) =>
+      verdictOf(outcome, this.#plain) === "unrun" &&
+      (outcome.isUnjudged !== true || outcome.lacks === undefined)
+    );
+    const isMost = 2 * length > this.#testedCount;
+    return isMost ? `${length} of ${this.#testedCount} cases could not be set up` : null;
   }
 }
 

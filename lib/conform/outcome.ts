@@ -16,6 +16,8 @@ export interface Outcome {
   readonly ms: Millis;
   /** Skipped, because the set-up failed or the tested program was gone. The rule is untested. */
   readonly isUnrun?: true;
+  /** Skipped, because the user has left out an option that the case needs. */
+  readonly isLeftOut?: true;
   /** Not run, because a step of its own set-up failed, or an operation that it only uses. */
   readonly isUnjudged?: true;
   /** The case stopped at an operation of which the server refuses even the plainest request. */

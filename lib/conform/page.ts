@@ -5,7 +5,7 @@ import { UNPAINTED } from "../text/palette.ts";
 import { CONFORM_CSS } from "../web/built.ts";
 import { escaped, htmlPage } from "../web/page.ts";
 import type { CaseFacts, GroupOf } from "./case.ts";
-import { causesOf } from "./causes.ts";
+import { causesOf, NOT_YET } from "./causes.ts";
 import { failureText, levelCount, reference } from "./report.ts";
 import type { Outcome } from "./run.ts";
 import { type Rules, type Verdict, verdictOf } from "./verdict.ts";
@@ -90,9 +90,7 @@ function article(outcome: Outcome, verdict: Verdict, hasId = true): string {
   const head = `<article${id}><b>${escaped(one.id)}</b> ${escaped(one.title)}`;
   const why = wrong.map((sentence) => `<br>${escaped(sentence)}`).join("");
   if (verdict === "skipped") {
-    return `${head}<br>skipped${
-      wrong.length === 0 ? ": that release does not do it yet" : why
-    }</article>`;
+    return `${head}<br>skipped${wrong.length === 0 ? `: ${NOT_YET}` : why}</article>`;
   }
   return `${head} <i>${WORDS[verdict]}</i>${why}<br>see ${escaped(reference(one))}` +
     `<details><summary>messages</summary><pre>${escaped(failureText(outcome, UNPAINTED))}</pre>` +

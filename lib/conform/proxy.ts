@@ -17,6 +17,8 @@ export interface ProxyResult {
   readonly outcomes: readonly Outcome[];
   /** Nodes that could not be removed. */
   readonly left: readonly string[];
+  /** The proxy or the server has ended and did not come back. */
+  readonly isGone: boolean;
 }
 
 /**
@@ -29,9 +31,11 @@ export async function compareProxy(
   behind: Address,
 ): Promise<ProxyResult> {
   const left: string[] = [];
+  let isGone = false;
   const run = async (some: readonly Case[], more: Partial<RunOptions>) => {
     const result = await runCases(some, { ...options, ...more });
     if (result.left !== null) left.push(result.left);
+    isGone ||= result.isGone;
     return new Map(result.outcomes.map((outcome) => [outcome.case.id, asFailure(outcome)]));
   };
   const direct = { address: behind, restart: undefined };
@@ -52,7 +56,7 @@ export async function compareProxy(
       outcomes.set(id, compared(outcome, other, again));
     }
   }
-  return { outcomes: Array.from(outcomes.values()), left };
+  return { outcomes: Array.from(outcomes.values()), left, isGone };
 }
 
 /** `past` and `again` are two runs without the proxy. */

@@ -10,12 +10,12 @@ import { type Palette, UNPAINTED } from "../text/palette.ts";
 import { ErrorCode, OpCode, opName } from "../txn/opcodes.ts";
 import { escaped } from "../web/page.ts";
 import type { CaseFacts, GroupOf, Level } from "./case.ts";
-import { type Cause, causesOf } from "./causes.ts";
+import { type Cause, causesOf, NOT_YET } from "./causes.ts";
 import type { Said } from "./conversation.ts";
 import { nameOf, read, type Shown } from "./message.ts";
 import type { Outcome } from "./run.ts";
 import { transcriptOf } from "./transcript.ts";
-import { PLAIN_RULES, type Rules, type Verdict, verdictOf } from "./verdict.ts";
+import { isDropped, PLAIN_RULES, type Rules, type Verdict, verdictOf } from "./verdict.ts";
 import { readable } from "../text/safe.ts";
 
 type Group = GroupOf<CaseFacts>;
@@ -50,7 +50,7 @@ export function textReport(
   groups: readonly Group[],
   release: string,
   palette: Palette,
-  whySkipped = "that release does not do it yet",
+  whySkipped = NOT_YET,
   rules: Rules = PLAIN_RULES,
 ): string {
   const are = (...verdicts: readonly Verdict[]): Outcome[] =>
@@ -302,6 +302,8 @@ function junitCase(outcome: Outcome, rules: Rules): string {
   if (tag === null) return `${head}/>\n`;
   const reasons = verdict === "fixed"
     ? ["it passes now: remove it from the list of known failures"]
+    : isDropped(outcome, rules)
+    ? ["it is skipped now, but was tested before", ...wrong]
     : verdict === "known"
     ? [`known: ${rules.known.get(one.id)?.[0].note || "in the list of known failures"}`, ...wrong]
     : wrong;

@@ -58,6 +58,8 @@ export interface Result {
   readonly outcomes: readonly Outcome[];
   /** The node that could not be removed; null: the run has left nothing behind. */
   readonly left: string | null;
+  /** The server has ended and did not come back. */
+  readonly isGone: boolean;
 }
 
 /** How long to wait for one answer, unless the user says. */
@@ -67,6 +69,7 @@ const VERSION_MS = 2_000;
 /** A server that is ending may accept a connection for a moment, and then closes it. */
 const LOOK_MS = 100;
 const LOOKS_MAX = 5;
+const CLEAN_UPS_MAX = 2;
 /** How long a server may take from its start until it gives sessions. */
 const START_MS = 60_000;
 const START_PAUSE_MS = 200;
@@ -111,10 +114,13 @@ function isMet(need: Need, means: Means): boolean {
   }
 }
 
+const unmetNeeds = (one: Case, means: Means): Need[] =>
+  (one.needs ?? []).filter((need) => !isMet(need, means));
+
 /** Why the case cannot run; null: it can. */
 function whySkipped(one: Case, options: RunOptions): string[] | null {
   if (!isSince(options.release, one.since ?? "3.0")) return [];
-  const missing = (one.needs ?? []).filter((need) => !isMet(need, options));
+  const missing = unmetNeeds(one, options);
   return missing.length === 0
     ? null
     : [`they need ${missing.map((need) => NEEDS[need]).join(" and ")}`];
@@ -167,8 +173,20 @@ class Run {
       if (!isAlone(this.#cases[at]) || this.#isStopped) continue;
       await this.#settle(at, await this.#runAlone(at, "-alone"));
     }
-    const left = await this.#ground.end();
-    return { outcomes: this.#outcomes.filter((outcome) => outcome !== undefined), left };
+    const left = await this.#cleanUp();
+    const outcomes = this.#outcomes.filter((outcome) => outcome !== undefined);
+    return { outcomes, left, isGone: this.#end !== null };
+  }
+
+  /** Removes the nodes. That may end the server too, which is then started again. */
+  async #cleanUp(): Promise<string | null> {
+    let left: string | null = null;
+    for (let tries = 0; tries < CLEAN_UPS_MAX; tries++) {
+      left = await this.#ground.end();
+      if (this.#end !== null || this.#ground.isRemoved || !await this.#isDown()) break;
+      await this.#startAgain();
+    }
+    return left;
   }
 
   get #isStopped(): boolean {
@@ -253,7 +271,10 @@ class Run {
       ms: this.#clock.now().mono - began,
     });
     const skipped = whySkipped(one, this.#options);
-    if (skipped !== null) return ended("skipped", skipped, []);
+    if (skipped !== null) {
+      const isLeftOut = unmetNeeds(one, this.#options).length > 0 || undefined;
+      return { ...ended("skipped", skipped, []), isLeftOut };
+    }
     const unrun = (wrong: readonly string[], said: readonly Said[]): Outcome => ({
       ...ended("skipped", wrong, said),
       isUnrun: true,
@@ -297,10 +318,15 @@ class Run {
     return new Conversation(options);
   }
 
-  /** True when nobody listens any more. A case without a closed connection needs no look. */
+  /** A case without a closed connection needs no look. */
   async #hasEnded({ result, said, isUnrun }: Outcome): Promise<boolean> {
     const isQuiet = !said.some(({ what }) => what === "closed" || what === "cut");
     if (result === "skipped" && isUnrun !== true || result === "passed" && isQuiet) return false;
+    return await this.#isDown();
+  }
+
+  /** True when nobody listens any more. */
+  async #isDown(): Promise<boolean> {
     const { ports, address, patienceMs } = this.#options;
     let isOpen = true;
     for (let look = 0; look < LOOKS_MAX; look++) {

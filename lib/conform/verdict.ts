@@ -8,6 +8,8 @@ export interface Rules {
   /** Failures of `should` cases count too. */
   readonly isStrict: boolean;
   readonly known: Known;
+  /** The cases that were tested when the list was written. */
+  readonly tested: ReadonlySet<string>;
   /** Listed cases that looked changed, but agreed with the list when they were repeated. */
   readonly excused: ReadonlySet<string>;
   /** Results of the same cases on a reference server by id; null: there is none. */
@@ -17,6 +19,7 @@ export interface Rules {
 export const PLAIN_RULES: Rules = {
   isStrict: false,
   known: new Map(),
+  tested: new Set(),
   excused: new Set(),
   reference: null,
 };
@@ -26,7 +29,7 @@ export type Verdict =
   | "skipped"
   /** Counts for the exit code. */
   | "failed"
-  /** The rule is untested, because the set-up failed or the program was gone. Counts too. */
+  /** The rule is untested: the set-up failed, or the program was gone or dropped it. Counts too. */
   | "unrun"
   /** A failure that is only shown. */
   | "told"
@@ -40,7 +43,7 @@ export type Verdict =
 export function verdictOf(outcome: Outcome, rules: Rules): Verdict {
   const { id, level } = outcome.case;
   if (outcome.isGone === true) return "unrun";
-  if (!isTested(outcome)) return "skipped";
+  if (!isTested(outcome)) return isDropped(outcome, rules) ? "unrun" : "skipped";
   const entries = rules.known.get(id);
   const isExcused = rules.excused.has(id);
   if (outcome.result === "passed") {
@@ -64,6 +67,10 @@ export function verdictOf(outcome: Outcome, rules: Rules): Verdict {
 /** False for a case that does not apply. */
 export const isTested = ({ result, isUnrun }: Outcome): boolean =>
   result !== "skipped" || isUnrun === true;
+
+/** The case was tested when the list was written, and the tested program makes it skipped now. */
+export const isDropped = (outcome: Outcome, rules: Rules): boolean =>
+  !isTested(outcome) && outcome.isLeftOut !== true && rules.tested.has(outcome.case.id);
 
 /** True when the outcome makes the exit code 1. */
 export const counts = (outcome: Outcome, rules: Rules): boolean =>

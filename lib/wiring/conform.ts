@@ -81,6 +81,7 @@ const KINDS: { readonly [name in keyof ConformOptions]-?: Kind } = {
  * A failed case does not reject the promise: look at `hasPassed`. It rejects with an error whose
  * `code` is `LINK`, `RESOLVE` or `TIMEOUT` when the server cannot be reached, and `CONFIG` for an
  * unknown case, a wrong address or a file that cannot be used. A wrong option is a TypeError.
+ * If `onCase` or `onRepeat` throws, it stops, removes its node, and rejects with that error.
  */
 export async function conformServer(
   server: string,
@@ -103,9 +104,11 @@ export async function conformServer(
     async run(cases, ended) {
       chosenRelease ??= await releaseOf(ports, like ?? address) ?? ZOOKEEPER_VERSION;
       const release = chosenRelease;
-      const isStopped = (): boolean => signal?.aborted === true;
+      /** What `onCase` has thrown. It waits until the nodes are removed. */
+      const thrown: unknown[] = [];
+      const isStopped = (): boolean => signal?.aborted === true || thrown.length > 0;
       const common = { ports, release, patienceMs, slow, isStopped };
-      const [{ outcomes, left }, other] = await Promise.all([
+      const [{ outcomes, left, isGone }, other] = await Promise.all([
         runCases(cases, {
           ...common,
           address,
@@ -114,12 +117,20 @@ export async function conformServer(
           superUser,
           mayHarm,
           restart: restart === undefined ? undefined : () => troubleOf(restart),
-          ended: (outcome) => ended?.(outcome, release),
+          ended(outcome) {
+            try {
+              if (thrown.length === 0) ended?.(outcome, release);
+            } catch (error) {
+              thrown.push(error);
+            }
+          },
         }),
         like === undefined || ended === null ? null : runCases(cases, { ...common, address: like }),
       ]);
+      if (thrown.length > 0) throw thrown[0];
       return {
         outcomes,
+        isGone,
         release,
         left: [left, other?.left ?? null].filter((node) => node !== null),
         reference: other && new Map(other.outcomes.map((one) => [one.case.id, one])),

@@ -239,7 +239,7 @@ describe("a list of known failures", () => {
     assert.equal(written.code, 0);
     assert.match(
       readFileSync(file, "utf8"),
-      /^#.*\ncreate\/3 {2}\[fails\] .*header\.err is -1 .*\n$/,
+      /^#.*\ncreate\/3 {2}\[fails\] .*header\.err is -1 .*\n# Tested cases: create\/1,3\n$/,
     );
     const { code, out } = await run("--expect", file);
     assert.match(out, /^create +1\/2 {2}\(create\/3\)$/m);
@@ -254,7 +254,10 @@ describe("a list of known failures", () => {
     assert.equal(code, 1);
     const again = await run("--expect", file, "--write-expect", file);
     assert.equal(again.code, 0);
-    assert.match(readFileSync(file, "utf8"), /^#.*\n# a comment\n\ncreate\/3 .*` {2}error -1\n$/);
+    assert.match(
+      readFileSync(file, "utf8"),
+      /^#.*\n# a comment\n\ncreate\/3 .*` {2}error -1\n#.*\n$/,
+    );
   });
 
   it("keeps the lines of cases that a run leaves out", async () => {

@@ -23,7 +23,8 @@ describe("zkpeer conform", () => {
 
   it("fails if all cases are skipped", async () => {
     const at = server.connectString;
-    for (const mode of [["server", at], ["proxy", at, "--behind", at]]) {
+    await using other = await startServer();
+    for (const mode of [["server", at], ["proxy", at, "--behind", other.connectString]]) {
       const { code, err } = await runConform([...mode, "--only", "session/5"]);
       assert.match(err, /nothing was tested/);
       assert.equal(code, 1);

@@ -10,7 +10,10 @@ import process from "node:process";
 import { after, before, beforeEach, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { CREATE } from "../../lib/conform/cases/create.ts";
+import { readExpect, testedOf } from "../../lib/conform/expect.ts";
+import { GROUPS } from "../../lib/conform/groups.ts";
 import { fits, masked, patternsOf } from "../../lib/conform/symptoms.ts";
+import { testedLines } from "../../lib/conform/tested.ts";
 import { Fault } from "../../lib/base/errors.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { conformServer } from "../../lib/wiring/conform.ts";
@@ -87,6 +90,8 @@ describe("--expect", () => {
     [FAILS, "...a", true, /^create\/1 passed, but failed as listed .* mark it \[flaky\]$/m],
     [FAILS, ".!", false, /^this run cannot be compared with known\.txt: .* refused/],
     [FAILS, "-", true, /^listed, but not tested: 1 case \(create\/1\)$/m],
+    ["# Tested cases: create/1-2\n", "-", false, /^1 change .*\ntested before, but skipped now/],
+    ["# Tested cases: create/2,10-11\n", "-", true, /^no change since known\.txt$/],
     [FLAKY, "a", true, /^no change/],
     [FLAKY, ".", true, /^no change/],
     [FLAKY, "b", false, /fails in a new way: b is wrong/],
@@ -139,7 +144,8 @@ describe("--write-expect", () => {
     it(`makes ${JSON.stringify(written)} of ${JSON.stringify(text)} and the tries ${script}`, async () => {
       writeFileSync(file, text);
       assert.equal((await scripted(script, { writeExpect: file })).hasPassed, true);
-      assert.equal(content(), HEAD + written);
+      const tested = `# Tested cases: create/${script === "-" ? "2" : "1-2"}\n`;
+      assert.equal(content(), HEAD + written + tested);
       assert.deepEqual(readdirSync(folder), ["known.txt"]);
     });
   }
@@ -155,6 +161,22 @@ describe("--write-expect", () => {
       }
       assert.equal((await scripted("c", { expect: file })).hasPassed, false);
       if (count % 3 === 0) rmSync(file);
+    }
+  });
+
+  it("does not call a case tested that is skipped in some tries", async () => {
+    await scripted("..-.", { writeExpect: file });
+    assert.equal(content(), `${HEAD}# Tested cases: create/2\n`);
+  });
+
+  it("reads any set of tested cases back, from short lines", () => {
+    const random = new Seeded(1);
+    const ids = GROUPS.flatMap(({ cases }) => cases.map(({ id }) => id));
+    for (let share = 0; share <= 20; share++) {
+      const tested = new Set(ids.filter(() => random.below(20) < share));
+      const lines = testedLines(tested, GROUPS);
+      assert.deepEqual(testedOf(readExpect(lines.join("\n"), "server", GROUPS, "it")), tested);
+      assert.ok(lines.every((line) => line.length <= 100));
     }
   });
 
@@ -196,7 +218,7 @@ describe("--write-expect", () => {
     await scripted(".", { expect: other, writeExpect: link });
     assert.deepEqual([lstatSync(link).isSymbolicLink(), content()], [
       true,
-      `${HEAD}# why\n${FLAKY}`,
+      `${HEAD}# why\n${FLAKY}# Tested cases: create/1-2\n`,
     ]);
     for (const path of [link, other]) rmSync(path);
   });
@@ -250,7 +272,8 @@ describe("a run without a verdict", () => {
   });
 
   it("refuses a file that is stale, of another mode, or a place for results", async () => {
-    const [test, proxy] = modes(server.connectString);
+    const [test] = modes(server.connectString);
+    const [, proxy] = modes(`127.0.0.1:${(await freePorts(1))[0]}`);
     const ROWS = [
       [test, "create/1 [flaky]\ncreate/999\n", /there is no case create\/999/],
       [proxy, HEAD, /these are known failures of conform server/],

@@ -93,7 +93,10 @@ describe("zkpeer conform peer --config zoo.cfg -- COMMAND", () => {
       assert.equal(fixed.code, 1);
       const again = await conform([...only, "--repeat", "1", "--write-expect", known], server);
       assert.match(again.err, /removed: 2 cases \(sync\/3 sync\/6\)/);
-      assert.equal(readFileSync(known, "utf8"), "# Known failures of zkpeer conform peer\n");
+      assert.equal(
+        readFileSync(known, "utf8"),
+        "# Known failures of zkpeer conform peer\n# Tested cases: sync/3,6\n",
+      );
     });
   });
 

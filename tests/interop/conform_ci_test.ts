@@ -21,6 +21,10 @@ const page = readFileSync(ownPath("docs/test/conformance_ci.md"), "utf8");
 const place = mkdtempSync(join(tmpdir(), "zkpeer-ci-"));
 after(() => rmSync(place, { recursive: true }));
 
+/** The page shows the tested cases of a whole run. */
+const withoutTested = (text) => text.replace(/^# Tested cases: .*\n/gm, "");
+const TESTED = "# Tested cases: connect/1 create/3,5 delete/4 write/1\n";
+
 /** The blocks of a section, and a project in which `zkpeer conform` gets more options. */
 function projectOf(heading, options, env = {}) {
   const section = page.split(/^## /m).find((one) => one.startsWith(heading));
@@ -60,7 +64,7 @@ it("the job for a server passes with its written file, and fails after a change"
   const run = (commands) => project.run(commands.replaceAll(":2181", `:${server.port}`));
   try {
     assert.equal((await run(project.write)).code, 0);
-    assert.equal(project.read("known.txt"), file);
+    assert.equal(project.read("known.txt"), withoutTested(file) + TESTED);
     const green = await run(project.job);
     assert.deepEqual([green.code, green.out.includes(same)], [0, true], green.out + green.err);
     assert.match(project.read("conformance.xml"), /name="create" tests="2" failures="0"/);
@@ -85,7 +89,7 @@ it("the job for a client library passes kazoo, and fails after a change", {
   mkdirSync(join(project.folder, "tests"));
   cpSync(ownPath("lib/conform/client/programs/kazoo_program.py"), program);
   assert.equal((await project.run(project.write)).code, 0);
-  assert.equal(project.read("known.txt"), file.replace(/^client\/8 .*\n/m, ""));
+  assert.equal(withoutTested(project.read("known.txt")), file.replace(/^client\/8 .*\n/m, ""));
   const green = await project.run(project.job);
   assert.deepEqual([green.code, green.out.split("\n")[0]], [0, "no change since known.txt"]);
   writeFileSync(program, FORGETS_ZXID + readFileSync(program, "utf8"));

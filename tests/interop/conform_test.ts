@@ -17,6 +17,7 @@ import { HostRandom } from "../../lib/host/random.ts";
 import { UNPAINTED } from "../../lib/text/palette.ts";
 import { connect } from "../../mod.ts";
 import { runConform, withoutProgress } from "../support/conform.ts";
+import { startFaulty } from "../support/planted_faults/faulty_server.ts";
 import { javaUnavailable, prepare, standalone } from "../support/servers/java.ts";
 import { ensemble } from "../support/servers/java_ensemble.ts";
 import { until } from "../support/until.ts";
@@ -53,15 +54,16 @@ describe("zkpeer conform server", () => {
         // Java lists nodes in the order of their hashes, and each run has another root.
         const lists = ["read/4", "read/8", "read/11", "read/12", "watch/1", "words/2"];
         const only = lists.flatMap((id) => ["--only", id]);
+        const relay = await startFaulty(Number(address.split(":")[1]), {});
         const same = await runConform([
           "proxy",
-          address,
+          `127.0.0.1:${relay.port}`,
           "--behind",
           address,
           "--wait",
           "60",
           ...only,
-        ]);
+        ]).finally(() => relay.stop());
         assert.equal(same.code, 0, same.out);
       } finally {
         await java.stop();

@@ -68,6 +68,41 @@ export const GUARD_MUTANTS = rows<string>(
     "return [];",
     "conform/expect",
   ],
+  [
+    "the tested program switches cases off unseen",
+    "conform/verdict.ts",
+    "rules.tested.has(outcome.case.id)",
+    "false",
+    "conform/false_green",
+  ],
+  [
+    "a proxy is compared with itself",
+    "cli/conform/proxy.ts",
+    "await isSame(address, behind)",
+    "false",
+    "conform/false_green",
+  ],
+  [
+    "a run passes in which most cases could not be set up",
+    "conform/judge.ts",
+    "2 * length > this.#testedCount",
+    "false",
+    "conform/false_green",
+  ],
+  [
+    "a server that ends in the last case passes",
+    "conform/judge.ts",
+    "isGone && hasFile",
+    "false",
+    "conform/false_green",
+  ],
+  [
+    "a server that ends in the clean-up is not started again",
+    "conform/run.ts",
+    "this.#ground.isRemoved ||",
+    "true ||",
+    "conform/false_green",
+  ],
   // swapping.md, "Rehearse"
   [
     "a rehearsal passes with an unknown key for security",
