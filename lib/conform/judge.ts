@@ -8,8 +8,15 @@ import { badgeOf } from "./badge.ts";
 import { captureOf, type WireEvent } from "./capture_file.ts";
 import type { CaseFacts, GroupOf } from "./case.ts";
 import { about, changesOf, editsOf } from "./changes.ts";
-import { type ExpectFile, isFlaky, knownIn, type Mode, readExpect, rewritten } from "./expect.ts";
-import { testedOf } from "./expect.ts";
+import {
+  type ExpectFile,
+  isFlaky,
+  knownIn,
+  type Mode,
+  readExpect,
+  rewritten,
+  testedOf,
+} from "./expect.ts";
 import { likeText } from "./like.ts";
 import type { Outcome } from "./outcome.ts";
 import { pageOf } from "./page.ts";
