@@ -52,6 +52,17 @@ async function comeAndGo(stage, create, remove = (path) => stage.culprit.delete(
   });
 }
 
+/** A registration expires. `use` gets the host's next session, which has not forgotten to register. */
+const afterExpiry = (use) => ({
+  first: /^expired session: .* it had the ephemeral znode \/services\/a$/,
+  setUp: ({ culprit }) => culprit.create("/services/a", "", EPHEMERAL),
+  async run({ sleep, open, pause, culprit }) {
+    await sleep(2000);
+    await pause(culprit, 2 * TIMEOUT_MS);
+    await use(open(CULPRIT));
+  },
+});
+
 /**
  * `setUp` runs before the capture. `first` matches the first finding at the server of the clients,
  * `guess` its guess, and `elsewhere` the first finding at the leader, where txns suffice.
@@ -232,6 +243,28 @@ export const TROUBLES = {
     first: /^session leak: the sessions of 10.0.2.1 only grow/,
     guess: /or it is still starting its workers/,
     run: ({ every, open }) => every(1000, () => open(CULPRIT).get("/config", true)),
+  },
+  "a lock from before the capture, whose idle holder has not written its host into it": {
+    first: /^stuck lock: session 0x\w+.* held the lock \/locks /,
+    guess: /unless it uses another server, it is on 10.0.2.1$/,
+    setUp: ({ culprit }) => culprit.create("/locks/lock-", "", QUEUED),
+    run: (stage) => stage.every(3000, () => waitFor(stage.other, stage, "/locks/lock-", 2000)),
+  },
+  "an expiry, after which the host runs only a short job": afterExpiry(async (zk) => {
+    await zk.get("/config");
+    await zk.close();
+  }),
+  "an expiry, after which the host registers again": afterExpiry((zk) =>
+    zk.create("/services/b", "", EPHEMERAL)
+  ),
+  "an expiry, after which the host registers in another place": afterExpiry((zk) =>
+    zk.create("/standby", "", EPHEMERAL)
+  ),
+  "a slow growth of children that pauses for four of its gaps at the end of the capture": {
+    first: /^growing znode: the children of \/services only grow: 10.0.2.1 created 57 /,
+    async run({ every, culprit }) {
+      await every(333, (i) => i < 57 ? culprit.create(`/services/s${i}`) : culprit.exists("/"));
+    },
   },
 };
 

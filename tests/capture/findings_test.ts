@@ -414,6 +414,23 @@ describe("findings", () => {
     );
   });
 
+  it("keep a failed sync only if there is still no leader more than 10 s after it", () => {
+    const isExplained = ([isOver, ended]) => {
+      const table = new Explanations();
+      table.add({ what: "no leader", from: 10e9, until: 30e9, isOver });
+      return table.explains({
+        what: "link end",
+        cause: "syncing",
+        from: 9.5e9,
+        until: ended * 1e9,
+      });
+    };
+    assert.deepEqual(
+      [[false, 19], [false, 20], [false, 10], [true, 19]].map(isExplained),
+      [false, true, true, true],
+    );
+  });
+
   it("quote a path for the shell", () => {
     assert.equal(filterText({ filter: ["--path", "/it's $HOME"] }), `--path '/it'\\''s $HOME'`);
   });

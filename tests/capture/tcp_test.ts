@@ -3,6 +3,7 @@
 import { describe, it } from "node:test";
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
+import { linkEndOf } from "../../lib/capture/incidents/findings/link_end.ts";
 import { IpReader } from "../../lib/capture/packets/ip.ts";
 import { CaptureReader, gunzip, isGzip } from "../../lib/capture/packets/pcap.ts";
 import { type LossReason, TCP_LIMITS, TcpReader } from "../../lib/capture/packets/tcp.ts";
@@ -453,5 +454,19 @@ describe("TCP", () => {
         assert.ok(pieces.every((piece) => piece.why === null), `${where}: nothing was lost`);
       }
     }
+  }
+});
+
+it("a link has a backlog from two unacknowledged bytes on, since one may be a probe of TCP", () => {
+  // With the second first number, the sequence numbers wrap.
+  for (const isn of [900_000, 2 ** 31 - 7]) {
+    const hasBacklog = (unacknowledged) => {
+      const { frames } = new Conversation(["10.0.0.1", 40000], ["10.0.0.2", 2888], {
+        isn: [1000, isn],
+      }).open().send(1, say("hello")).send(1, say(unacknowledged), false);
+      const [{ flow }] = reassemble(pcapFile(frames)).flows;
+      return linkEndOf({ flow, heard: [0, 0], clientSide: 0, serverSide: 1 }).hasBacklog;
+    };
+    assert.deepEqual(["", "a", "ab"].map(hasBacklog), [false, false, true]);
   }
 });

@@ -110,7 +110,9 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   ],
   [
     ["explanations", "link_end", "restarts"].map((name) => `capture/incidents/findings/${name}.ts`),
-    ["capture/findings", "capture/fates", "capture/applications", "capture/sim"],
+    ["findings", "incidents", "tcp", "fates", "applications", "sim"].map((name) =>
+      `capture/${name}`
+    ),
   ],
   // The codecs and the conformance kit
   [["wire/port_codecs.ts"], ["wire/port_codecs", "wire/vectors"]],
