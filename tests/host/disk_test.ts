@@ -21,6 +21,7 @@ import { join, relative } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
 import { blockSizeByDf, HostDisk } from "../../lib/host/disk.ts";
 import { callsOffTheLoop } from "../../lib/host/file_thread.ts";
 import { SHORT_FLUSH } from "../../lib/host/patience.ts";
@@ -28,6 +29,7 @@ import { diskContract } from "../support/contracts/disk.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { Seeded } from "../support/generate.ts";
 import { mountProblem, onDiskImage, onSmallDisk } from "../support/servers/small_disk.ts";
+import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 import { until, within } from "../support/until.ts";
 
 const KINDS = Object.entries({
@@ -162,6 +164,28 @@ it("calls that hang leave a thread to resolve host names", async (t) => {
     const writer = openSync(pipe, "r+");
     await until(() => ended === 8);
     closeSync(writer);
+  }
+});
+
+describe("a process works on beside calls that hang, and ends by itself after the last", () => {
+  const PROGRAM = fileURLToPath(new URL("./hanging_calls.ts", import.meta.url));
+  const ROWS = [
+    ["on this runtime", undefined, undefined],
+    ["on Node with its usual pool", "node", undefined],
+    ["on Node with a pool of 2 threads", "node", "2"],
+    ["on Node with a pool of 8 threads", "node", "8"],
+  ];
+  for (const [name, runtime, UV_THREADPOOL_SIZE] of ROWS) {
+    it(name, (t) => {
+      const pipe = join(newFolder(t), "pipe");
+      execFileSync("mkfifo", [pipe]);
+      const [command, ...args] = zkpeerCommand(runtime, [], undefined, PROGRAM);
+      const env = { ...process.env, UV_THREADPOOL_SIZE };
+      assert.equal(
+        execFileSync(command, [...args, pipe], { env, encoding: "utf8", timeout: 30_000 }),
+        "another call has ended\na name is resolved\nall calls have ended\n",
+      );
+    });
   }
 });
 
