@@ -9,7 +9,10 @@ import { UsageReader } from "../../lib/remote/usage.ts";
 import { exchange } from "../../lib/remote/words.ts";
 import { hostRemote } from "../../lib/wiring/connect.ts";
 import { connect, digestAcl, startServer } from "../../mod.ts";
+import { adminAnswer, httpAnswer } from "../support/fakes/answers.ts";
 import { runHere } from "../support/fakes/io.ts";
+import { fakeNetwork } from "../support/fakes/network.ts";
+import { FakeTime } from "../support/fakes/time.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { freePorts } from "../support/servers/java.ts";
@@ -179,7 +182,48 @@ describe("top of a standalone server", { concurrency: true }, () => {
   });
 });
 
+/** What `top` reads of one member, whose words `ask` answers, and whose page `usage` is `page`. */
+function readFake(isZkpeer, ask, page = null) {
+  const time = new FakeTime();
+  const admin = (request) => adminAnswer(request, { sid: 3, port: 2181, voters: [] }) ?? page;
+  const network = fakeNetwork(time, () => admin);
+  const place = { sid: 3n, client: { host: "a", port: 2181 }, admin: { host: "a", port: 8080 } };
+  const probe = { place, ask: (word) => Promise.resolve(ask(word)) };
+  const seen = { address: "a", facts: { state: "serving", isZkpeer }, probe };
+  const reader = new UsageReader({ network, plainNetwork: network, newClock: time.newClock }, 1000);
+  return time.finish(reader.read([{ id: 3, address: "a" }], [seen], {}, 10));
+}
+
 describe("top of a Java member", () => {
+  it("adds up the sessions of a host, and shows the last operation of its busiest", async () => {
+    // The client, its requests in the first answer and in the one a second later, and its last.
+    const SESSIONS = [
+      ["10.0.0.1:1", 900, 901, "PING"],
+      ["10.0.0.1:2", 10, 50, "GETD"],
+      ["10.0.0.1:3", null, 2, "SESS"],
+      ["0:0:0:0:0:0:0:1:4", 0, 100, "SETD"],
+      ["10.0.0.2:5", 70, 3, "EXIS"], // its counts were reset
+      ["10.0.0.3:6", 5, null, "CLOS"],
+    ];
+    const answers = [1, 2].map((column) =>
+      SESSIONS.filter((row) => row[column] !== null).map((row, i) =>
+        ` /${row[0]}[1](queued=0,recved=${row[column]},sent=0,sid=0x${i + 1},lop=${row[3]})\n`
+      ).join("")
+    );
+    const ask = (word) => word === "cons" ? answers.shift() : "Total watches:7";
+    const { members, connections } = await readFake(false, ask);
+    assert.deepEqual([members[0].trouble, members[0].dataWatches], [null, 7]);
+    assert.deepEqual(
+      connections.map((one) => [one.client, one.sessions, one.requestsPerSecond, one.lastOp]),
+      [["0:0:0:0:0:0:0:1", 1, 100, "SETD"], ["10.0.0.1", 3, 43, "GETD"], [
+        "10.0.0.2",
+        1,
+        0,
+        "EXIS",
+      ]],
+    );
+  });
+
   it("says so if wchs is not allowed", async () => {
     const ask = (word: string) =>
       Promise.resolve(word === "cons" ? "" : { state: "refusing", why: "wchs is not allowed" });
@@ -214,6 +258,22 @@ describe("top of a server without an account", { concurrency: true }, () => {
       assert.equal(code, 1);
       assert.match(out, why);
       assert.match(out, /\nconnections:\n.*\n +\S+ +1 {2}127\.0\.0\.1 /);
+    });
+  }
+});
+
+describe("top of a zkpeer whose AdminServer gives no account", () => {
+  const ANSWERS = {
+    "it is too old": [httpAnswer({ error: "Unknown command: usage" }), /^its zkpeer is too old/],
+    "it refuses": [httpAnswer({ error: "not now" }), /^it gave no account: not now$/],
+    "its page is another one": [httpAnswer({ error: null }), /is not a page of usage$/],
+    "it is silent": [null, /^its AdminServer gave no account: .*in time/],
+  };
+  for (const [name, [page, why]] of Object.entries(ANSWERS)) {
+    it(`says why: ${name}`, async () => {
+      const { members: [{ trouble, source }] } = await readFake(true, () => "", page);
+      assert.match(trouble, why);
+      assert.equal(source, "connections");
     });
   }
 });
