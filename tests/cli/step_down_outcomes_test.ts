@@ -15,8 +15,8 @@ const MODES = { L: "leader", J: "leader", F: "follower", H: "follower", S: "stan
 
 /**
  * A letter for each member: a Leader, a Java leader, a Follower, one with too few Handles, a
- * Standalone server, or l if it looks. They are as `after` says once member 1 has got the request.
- * It has its AdminServer on its client port.
+ * Standalone server, l if it looks, or c if it closes each connection. They are as `after` says once
+ * member 1 has got the request. It has its AdminServer on its client port.
  */
 async function stepDown(before, args, { after = before, answer = { error: null }, interrupts }) {
   const interrupt = new AbortController();
@@ -28,6 +28,7 @@ async function stepDown(before, args, { after = before, answer = { error: null }
       return httpAnswer(answer);
     }
     const [letter, sid] = [letters[at], at + 1];
+    if (letter === "c") return "";
     const page = adminAnswer(request, { sid, port: ports[at], voters: [`127.0.0.1:${spare[0]}`] });
     if (page !== null) return page;
     if (letter === "l") return NOT_SERVING;
@@ -79,6 +80,7 @@ describe("zkpeer step-down", () => {
     ["the wanted member leads", "LFl", ["--to", "1"], 0, /member 1 leads already/],
     ["it leads without a quorum", "Lll", ["--to", "1"], 1, /no quorum was seen/],
     ["nobody leads", "lll", [], 1, /no single leader was found: .+; .+; see zkpeer status/],
+    ["nobody leads, and one member is at fault", "lcl", [], 1, /leader was found: member 2 /],
     ["two members lead", "LLF", [], 1, /no single leader was found: members 1, 2/],
     ["the server stands alone", "S", [], 1, /stands alone/],
     ["the leader is a Java server", "JFF", [], 1, /still leads: it is a Java server/],

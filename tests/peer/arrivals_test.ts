@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
-import { GREETING_MAX, Lobby, WAITING_MAX } from "../../lib/peer/links/lobby.ts";
+import { GREETING_MAX, greetingWith, Lobby, WAITING_MAX } from "../../lib/peer/links/lobby.ts";
 import { passwordOf } from "../../lib/server/passwords.ts";
 import { CLIENT_PORT } from "../../lib/sim/cluster.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
@@ -240,5 +240,16 @@ describe("the lobby", () => {
     assert.deepEqual(links.slice(-2).map(({ state }) => state), ["open", "ended"]);
     assert.equal(enter(new TextEncoder().encode("ruok")).written, "imok");
     assert.equal(lobby.takeAll().length, WAITING_MAX);
+  });
+
+  it("keeps at most one byte more of a link than its limit, however the bytes arrive", () => {
+    const sent = Uint8Array.from({ length: 3 * GREETING_MAX }, (_, i) => i % 251);
+    for (const size of [49, GREETING_MAX, GREETING_MAX + 1, sent.length]) {
+      let kept = new Uint8Array(0);
+      for (let at = 0; at < sent.length; at += size) {
+        kept = greetingWith(kept, sent.subarray(at, at + size));
+      }
+      assert.deepEqual(kept, sent.subarray(0, GREETING_MAX + 1), `chunks of ${size}`);
+    }
   });
 });
