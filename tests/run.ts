@@ -100,7 +100,7 @@ async function runSet(options: Options): Promise<FileResult[]> {
   }
   installPackages();
   if (runtime === "node") buildCommandLine();
-  process.env.ZKPEER_SLICE = slice;
+  process.env.ZKTEST_SLICE = slice;
   const { denoPath } = await import("./support/servers/zkpeer.ts"); // it may need the packages
   const executable = runtime === "deno" ? denoPath() : "node";
   const label = runtime + /\d+/.exec(execFileSync(executable, ["--version"]).toString());
@@ -181,7 +181,7 @@ function buildCommandLine(): void {
   const built = resolve(".cache", `built-${process.pid}`);
   process.on("exit", () => fs.rmSync(built, { recursive: true, force: true }));
   execFileSync("node", [join(".ci", "build_package.mjs"), built], { stdio: "inherit" });
-  process.env.ZKPEER_BUILT = built;
+  process.env.ZKTEST_BUILT = built;
   process.env.ZKPEER_CACHE ??= resolve(".cache");
 }
 

@@ -15,7 +15,7 @@ import { eventually } from "../support/until.ts";
 const skip = CHROMIUM === undefined ? "no Chromium is installed" : javaUnavailable() ?? false;
 const MARKUP = "<img src=x onerror=alert(1)>";
 /** Only a soak run checks times, because CI runs other files beside this one. */
-const IS_TIMED = (process.env.ZKPEER_SLICE ?? "all") === "all";
+const IS_TIMED = (process.env.ZKTEST_SLICE ?? "all") === "all";
 
 describe("the console in a browser", { skip }, () => {
   let mixed: MixedEnsemble;

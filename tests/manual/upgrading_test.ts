@@ -22,8 +22,7 @@ it(
       await (await place.client()).create("/app");
       const script = [`${BIN}/zkServer.sh`, "--config", dir, "--dry-run"];
       const env = { ...scriptEnv(), ZOO_LOG_DIR: `${dir}/logs` };
-      const withoutTestVariables = ["env", "-u", "ZKPEER_SLICE", "-u", "ZKPEER_BUILT"];
-      const { code, said } = await runCommand([...withoutTestVariables, ...script], { env });
+      const { code, said } = await runCommand(script, { env });
       assert.equal(code, 0, said);
       page.sample("--dry-run").assertShows(said, {
         names: {

@@ -1,4 +1,4 @@
-// Chooses which row of a long matrix runs. tests/run.ts sets ZKPEER_SLICE to the commit's hash, so a
+// Chooses which row of a long matrix runs. tests/run.ts sets ZKTEST_SLICE to the commit's hash, so a
 // commit always runs the same rows, and the next one runs others. `deno task soak` runs all rows, and
 // so does a file that is started without the runner.
 
@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import process from "node:process";
 
 /** One of the rows, or all of them. */
-export function sliceOf<T>(rows: readonly T[], slice = process.env.ZKPEER_SLICE ?? "all"): T[] {
+export function sliceOf<T>(rows: readonly T[], slice = process.env.ZKTEST_SLICE ?? "all"): T[] {
   if (slice === "all") return [...rows];
   const hash = createHash("sha256").update(JSON.stringify([slice, rows])).digest();
   return rows.filter((_, at) => at === hash.readUInt32BE() % rows.length);

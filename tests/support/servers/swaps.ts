@@ -58,10 +58,9 @@ const srvr = (host, port, isTls, maxVersion = "TLSv1.3") =>
       .on("close", () => (clearTimeout(alarm), done(text)));
   });
 
-/** The runner's own variables would cause warnings. */
 export const rehearsalOf = (cfgFile: string): string[] => [
-  ...["env", "-u", "ZKPEER_SLICE", "-u", "ZKPEER_BUILT"],
-  ...[...zkpeerCommand(), "serve", cfgFile, "--dry-run"],
+  ...zkpeerCommand(),
+  ...["serve", cfgFile, "--dry-run"],
 ];
 
 /** The lines of one part of a rehearsal's output. */

@@ -93,7 +93,7 @@ export function zkpeerCommand(
     return [deno, "run", "-A", "--no-check", ...flags, ...args, main];
   }
   const node = executable ?? (ownRuntime === "node" ? process.execPath : "node");
-  const built = process.env.ZKPEER_BUILT; // by tests/run.ts
+  const built = process.env.ZKTEST_BUILT; // by tests/run.ts
   return built !== undefined && checkout === root && script === undefined
     ? [node, ...args, join(built, "lib", "cli", "main.js")]
     : [node, "--import", "tsx", ...args, main];
