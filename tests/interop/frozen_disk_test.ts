@@ -1,5 +1,6 @@
 // While a member serves, no call on its event loop waits for its folders. A library that is preloaded
 // into the real processes notes every call with its thread, and can make all of them hang.
+// Runs in some slices: it is long, and peer/frozen_disk_test.ts has the same in the simulator.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

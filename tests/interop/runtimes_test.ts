@@ -1,7 +1,9 @@
 // Every byte is right on the oldest, the long-term and the newest line of Deno and of Node.
 //
-// Runs first: it installs five runtimes.
+// Runs first: it installs runtimes.
 
 import { everyByteOn, MAIN_LINES } from "../support/runtimes/every_byte.ts";
+import { sliceOf } from "../support/slice.ts";
 
-for (const line of MAIN_LINES) everyByteOn(line, { all: line === "deno@2" });
+const lines = ["deno@2", ...sliceOf(MAIN_LINES.filter((line) => line !== "deno@2"))];
+for (const line of lines) everyByteOn(line, { all: line === "deno@2" });

@@ -1,5 +1,6 @@
 // The reconfig of the simulated Java member against real Java servers: the same story must give the
 // same answers, roles, epochs, files and znodes.
+// Runs in some slices: it starts Java servers again and again.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

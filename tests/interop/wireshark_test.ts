@@ -1,4 +1,5 @@
 // The generated dissector in a real tshark, held against our own decoder.
+// Runs in some slices: it starts tshark many times.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
