@@ -40,7 +40,7 @@ export function changesOf(
     ...outcomes.filter((one) => rules.excused.has(one.case.id)).map((outcome) =>
       outcome.result === "passed"
         ? `${outcome.case.id} passed, but failed as listed when it was repeated: mark it [flaky]`
-        : `${outcome.case.id} is flaky, and failed in a new way, but not when it was repeated: ${
+        : `${outcome.case.id} failed in a new way, but not when it was repeated: ${
           newSymptoms(outcome, rules.known.get(outcome.case.id) ?? [])[0]
         }`
     ),

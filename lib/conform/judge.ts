@@ -8,15 +8,7 @@ import { badgeOf } from "./badge.ts";
 import { captureOf, type WireEvent } from "./capture_file.ts";
 import type { CaseFacts, GroupOf } from "./case.ts";
 import { about, changesOf, editsOf } from "./changes.ts";
-import {
-  type ExpectFile,
-  isFlaky,
-  knownIn,
-  type Mode,
-  readExpect,
-  rewritten,
-  testedOf,
-} from "./expect.ts";
+import { type ExpectFile, knownIn, type Mode, readExpect, rewritten, testedOf } from "./expect.ts";
 import { likeText } from "./like.ts";
 import type { Outcome } from "./outcome.ts";
 import { pageOf } from "./page.ts";
@@ -132,17 +124,14 @@ export async function judge<C extends CaseFacts>(
 
 /**
  * The listed cases that look changed, but agree with the file when they are repeated: a known
- * failure that passed by chance, or a flaky case with a rare symptom. Any other new failure counts
- * at once, because a new bug may be flaky too.
+ * failure that passed by chance, or that has a rare symptom. The failure of a case that is not
+ * listed counts at once, because a new bug may be flaky too.
  */
 async function excusedCases(tries: Tries<CaseFacts>, rules: Rules): Promise<Set<string>> {
   const agrees = (outcome: Outcome): boolean =>
     ["passed", "known"].includes(verdictOf(outcome, rules));
-  const isDoubtful = (first: Outcome): boolean => {
-    const entries = rules.known.get(first.case.id) ?? [];
-    if (verdictOf(first, rules) === "fixed") return true;
-    return isFlaky(entries) && counts(first, rules) && first.hasCrashed !== true;
-  };
+  const isDoubtful = (first: Outcome): boolean =>
+    rules.known.has(first.case.id) && counts(first, rules) && first.hasCrashed !== true;
   await tries.repeat((all) => isDoubtful(all[0]) && !all.some(agrees));
   const excused = [...tries.byId].filter(([, all]) => isDoubtful(all[0]) && all.some(agrees));
   return new Set(excused.map(([id]) => id));
