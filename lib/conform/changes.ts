@@ -37,13 +37,7 @@ export function changesOf(
     ...about("not run", unrun.filter(isTested).map((one) => one.case.id)),
     ...about("tested before, but skipped now", dropped.map((one) => one.case.id)),
     ...fixed.map((one) => `${one.case.id} passes now: remove it from the list of known failures`),
-    ...outcomes.filter((one) => rules.excused.has(one.case.id)).map((outcome) =>
-      outcome.result === "passed"
-        ? `${outcome.case.id} passed, but failed as listed when it was repeated: mark it [flaky]`
-        : `${outcome.case.id} failed in a new way, but not when it was repeated: ${
-          newSymptoms(outcome, rules.known.get(outcome.case.id) ?? [])[0]
-        }`
-    ),
+    ...rules.excused.values(),
     ...about("listed, but not tested", listed.map(([id]) => id).filter((id) => !tested.has(id))),
     ...about("listed without a mark, so any failure is accepted", loose.map(([id]) => id)),
   ];

@@ -7,6 +7,7 @@ import { applicationsHtml, applicationsJson, applicationsText } from "./applicat
 import { badgeOf } from "./badge.ts";
 import { captureOf, type WireEvent } from "./capture_file.ts";
 import type { CaseFacts, GroupOf } from "./case.ts";
+import { excuseOf, needsRepeat } from "./chance.ts";
 import { about, changesOf, editsOf } from "./changes.ts";
 import { type ExpectFile, knownIn, type Mode, readExpect, rewritten, testedOf } from "./expect.ts";
 import { likeText } from "./like.ts";
@@ -122,19 +123,15 @@ export async function judge<C extends CaseFacts>(
   };
 }
 
-/**
- * The listed cases that look changed, but agree with the file when they are repeated: a known
- * failure that passed by chance, or that has a rare symptom. The failure of a case that is not
- * listed counts at once, because a new bug may be flaky too.
- */
-async function excusedCases(tries: Tries<CaseFacts>, rules: Rules): Promise<Set<string>> {
-  const agrees = (outcome: Outcome): boolean =>
-    ["passed", "known"].includes(verdictOf(outcome, rules));
-  const isDoubtful = (first: Outcome): boolean =>
-    rules.known.has(first.case.id) && counts(first, rules) && first.hasCrashed !== true;
-  await tries.repeat((all) => isDoubtful(all[0]) && !all.some(agrees));
-  const excused = [...tries.byId].filter(([, all]) => isDoubtful(all[0]) && all.some(agrees));
-  return new Set(excused.map(([id]) => id));
+/** Repeats the listed cases that look changed, and finds those that differed by chance. */
+async function excusedCases(tries: Tries<CaseFacts>, rules: Rules): Promise<Map<string, string>> {
+  await tries.repeat((all) => needsRepeat(all, rules));
+  const excused = new Map<string, string>();
+  for (const [id, all] of tries.byId) {
+    const excuse = excuseOf(all, rules);
+    if (excuse !== null) excused.set(id, excuse);
+  }
+  return excused;
 }
 
 /** Repeats all cases that can count, also those that passed, and writes the file. */

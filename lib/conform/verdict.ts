@@ -10,8 +10,8 @@ export interface Rules {
   readonly known: Known;
   /** The cases that were tested when the list was written. */
   readonly tested: ReadonlySet<string>;
-  /** Listed cases that looked changed, but agreed with the list when they were repeated. */
-  readonly excused: ReadonlySet<string>;
+  /** Listed cases that differed from the list by chance, each with its line of the report. */
+  readonly excused: ReadonlyMap<string, string>;
   /** Results of the same cases on a reference server by id; null: there is none. */
   readonly reference: ReadonlyMap<string, Outcome> | null;
 }
@@ -20,7 +20,7 @@ export const PLAIN_RULES: Rules = {
   isStrict: false,
   known: new Map(),
   tested: new Set(),
-  excused: new Set(),
+  excused: new Map(),
   reference: null,
 };
 

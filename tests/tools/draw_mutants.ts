@@ -118,7 +118,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   [["wire/port_codecs.ts", "wire/message_check.ts"], ["wire/port_codecs", "wire/vectors"]],
   [
     [
-      ...["judge", "expect", "changes", "symptoms"].map((name) => `conform/${name}.ts`),
+      ...["judge", "chance", "expect", "changes", "symptoms"].map((name) => `conform/${name}.ts`),
       "wiring/conform",
     ],
     ["conform/expect"],

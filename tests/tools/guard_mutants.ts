@@ -55,6 +55,13 @@ export const GUARD_MUTANTS = rows<string>(
     "conform/expect",
   ],
   [
+    "a frequent new symptom of a listed case is excused",
+    "conform/chance.ts",
+    "failures.length * RARE_ONE_IN > all.length",
+    "false",
+    "conform/expect",
+  ],
+  [
     "a port without a server passes with known failures",
     "conform/judge.ts",
     "&& !hasSession",
