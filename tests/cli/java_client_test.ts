@@ -1,4 +1,4 @@
-// `restore` reads the flags of a Java client.
+// `restore` and `diff` read the flags of a Java client.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -86,4 +86,41 @@ describe("CLIENT_JVMFLAGS", () => {
     assert.equal(code, 0, out + err);
     assert.match(err, /^warning: a Java client's flags are ignored: /m);
   });
+
+  const [keys, trust] = stores;
+  const UNUSABLE_TLS = {
+    "revocation lists": [keys, trust, "ssl.crl=true"],
+    "OCSP": [keys, trust, "ssl.ocsp=true"],
+    "no trust store": [keys],
+    "a trust store that is gone": [keys, "ssl.trustStore.location=gone.pem"],
+    "a key store that is gone": [trust, "ssl.keyStore.location=gone.pem"],
+    "a password file that is gone": [keys, trust, "ssl.keyStore.passwordPath=gone"],
+    "a store of another type": [keys, trust, "ssl.keyStore.type=JKS"],
+    "an unknown type of store": [keys, trust, "ssl.keyStore.type=BCFKS"],
+  };
+  for (const [what, settings] of Object.entries(UNUSABLE_TLS)) {
+    const flags = ["client.secure=true", ...settings].map((flag) => `zookeeper.${flag}`);
+    const parent = `/${what.replaceAll(" ", "-")}`;
+    const diff = (flags, ...more) =>
+      run(flags, "diff", "saved", server.connectString + parent, "--path", "/a", ...more);
+
+    it(`never falls back to plain text when it asks for TLS with ${what}`, async () => {
+      await zk.create(parent, "");
+      for (const { code, out, err } of [await restore(flags, parent), await diff(flags)]) {
+        assert.equal(code, 2, out + err);
+        assert.doesNotMatch(err, /are ignored/);
+      }
+      assert.equal(await zk.exists(`${parent}/a`), null);
+    });
+
+    it(`lets the user choose plain text or other stores in spite of ${what}`, async () => {
+      const options = ["--trust-store", "ca.pem", "--key-store", "own.pem"];
+      const results = [
+        await restore([...flags, "zookeeper.client.secure=false"], parent),
+        await diff(flags, ...options),
+        await run(flags, "diff", "saved", "saved"),
+      ];
+      for (const { code, out, err } of results) assert.equal(code, 0, out + err);
+    });
+  }
 });

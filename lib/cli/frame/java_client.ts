@@ -51,7 +51,9 @@ export function tlsOf(property: Property, io: CliIo): ClientTls {
   const ssl: Property = (name) => property(`zookeeper.ssl.${name}`);
   const unknown = ["crl", "ocsp"].find((name) => isOn(ssl(name)));
   if (unknown !== undefined) {
-    throw new Fault("CONFIG", `zookeeper.ssl.${unknown}: this client cannot check revocations`);
+    throw new Fault("CONFIG", `zookeeper.ssl.${unknown}: this client cannot check revocations`, {
+      hint: "to use TLS without that check, remove the setting or give --trust-store",
+    });
   }
   for (const name of ["protocol", "enabledProtocols", "ciphersuites"].filter(ssl)) {
     io.stderr.write(`warning: zookeeper.ssl.${name} is ignored; TLS 1.2 or 1.3 is used\n`);

@@ -63,24 +63,19 @@ export const remoteOf = (options: Access, io: CliIo): Remote => ({
 
 /**
  * The options, and for the rest the flags of a Java client. On a server's machine those may be meant
- * for another program, so unusable flags only get a warning. Throws Fault "CONFIG" for an option.
+ * for another program, so an unusable login only gets a warning. Unusable TLS throws Fault "CONFIG",
+ * because going on without it would send data and passwords in plain text.
  */
 export function remoteWithFlags(options: Access, io: CliIo): Remote {
   const property = propertiesOf(null, io);
-  const orElse = <T>(read: (property: Property) => T): T => {
-    try {
-      return read(property);
-    } catch (error) {
-      if (!isFault(error)) throw error;
-      const without = read(() => null);
-      io.stderr.write(`warning: a Java client's flags are ignored: ${readable(error.message)}\n`);
-      return without;
-    }
-  };
-  return {
-    ...orElse((property) => transportOf(options, property, io)),
-    ...orElse((property) => loginsOf(options, property, io)),
-  };
+  const transport = transportOf(options, property, io);
+  try {
+    return { ...transport, ...loginsOf(options, property, io) };
+  } catch (error) {
+    if (!isFault(error)) throw error;
+    io.stderr.write(`warning: a Java client's flags are ignored: ${readable(error.message)}\n`);
+    return { ...transport, ...loginsOf(options, () => null, io) };
+  }
 }
 
 /** With TLS if the options or the properties ask for it. Throws Fault "CONFIG". */
