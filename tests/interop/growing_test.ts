@@ -13,11 +13,13 @@ import { BIN, scriptEnv } from "../support/servers/plain_user.ts";
 import { runCommand } from "../support/servers/run_command.ts";
 import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
+import { lineWith, Samples } from "../support/samples.ts";
 
 const PAGE = fs.readFileSync(new URL("../../docs/operate/ensembles.md", import.meta.url), "utf8");
 const [VALUES, PACK, NAME_MEMBERS, JOIN, , COPY_BACK, GO_BACK] = [
   ...PAGE.matchAll(/```sh\n(.*?)```/gs),
 ].map(([, commands]) => commands);
+const samples = new Samples("docs/operate/ensembles.md");
 const HOST = "127.0.0.1";
 const ZNODES = 20_000;
 const START = 'zkServer.sh --config "$conf" start';
@@ -108,6 +110,12 @@ for (const setup of sliceOf(SETUPS)) {
       await eventually(() => log(1).includes("data was lost"), () => log(1));
       const [line] = /^.* ERROR .*data was lost.*$/m.exec(log(1));
       assert.match(line, / znodesBefore=20006 zxidBefore=0x\w+ znodesNow=5 /);
+      if (!setup.isMember) {
+        const names = { [`${dir}/1/data`]: "/var/lib/zookeeper" };
+        samples.sample("are lost").assertShows(lineWith(rehearsal, "are lost"));
+        samples.sample("data was lost").assertShows(line, { names });
+        samples.assertAllCompared();
+      }
       await at(1, (zk) => zk.create("/since", null));
 
       const [, hint, lost, logs = "", zxid] =

@@ -15,6 +15,7 @@ import { Folder } from "../support/safety/folders.ts";
 import { eventually, fourTimes, unbroken } from "../support/until.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 import { sliceOf } from "../support/slice.ts";
+import { Samples } from "../support/samples.ts";
 
 /** Sessions that outlive the starts of servers on a busy machine. */
 const LASTING = { timeoutMs: 120_000 };
@@ -140,6 +141,13 @@ for (const version of ["3.8.6", "3.5.10"]) {
       const other = hasDigests ? "equal at zxid 0x\\w+, by its digest" : "no difference in";
       assert.match(log, new RegExp(`server ${sound.sid} .*: ${other}`));
       assert.equal(log.includes("DIFFERS: its digest at zxid"), hasDigests, log);
+      if (hasDigests) {
+        const linesOf = (sid) => log.match(new RegExp(`^server ${sid} .*(\n  .*)*`, "gm"));
+        new Samples("docs/debug/observing.md").sample("DIFFERS").assertShows(
+          [sound.sid, altered.sid, leader].flatMap(linesOf).join("\n"),
+          { names: { "/app/a/b": "/app/config" }, varying: [/\d \(\S+\)/g, /\d+(?= znodes)/g] },
+        );
+      }
     } finally {
       await java.stopAll();
       rmSync(dir, { recursive: true, force: true });

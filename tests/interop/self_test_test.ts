@@ -9,6 +9,8 @@ import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { hangDisk, lasting, secure, slowDiskLibrary, using } from "../support/servers/secured.ts";
 import { addressesOf, assertUndisturbed, runStatus, statusWith } from "../support/status.ts";
 import { eventually } from "../support/until.ts";
+import { Samples } from "../support/samples.ts";
+import { runHere } from "../support/fakes/io.ts";
 
 const mayStop = (mixed, sid) => runStatus(addressesOf(mixed), "--may-stop", `${sid}`);
 
@@ -21,6 +23,10 @@ it("status warns of certificates, and says no when they have expired behind open
     const early = await mayStop(mixed, leader);
     assert.match(early.out, /: member 1: its certificate for members expires on/);
     assert.equal(early.code, 0, early.out);
+    const follower = mixed.server(mixed.sids.find((sid) => sid !== leader));
+    const health = await runHere(["health", `${follower.dir}/zoo.cfg`]);
+    new Samples("docs/operate/monitoring.md").sample("ready:")
+      .assertShows(health.out + health.err, { varying: [/(?<=expires on ).*/g] });
     renew(lasting(-1));
     await mixed.persist([leader], "/still");
     const late = await mayStop(mixed, leader);

@@ -7,16 +7,16 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { after, before, describe, it } from "node:test";
 import { VERSION } from "../../lib/base/version.ts";
-import { Log, parseLevels } from "../../lib/cli/frame/log.ts";
 import { startServer } from "../../mod.ts";
 import { HeldClients } from "../peer/held_clients.ts";
-import { fakeIo, runHere } from "../support/fakes/io.ts";
+import { runHere } from "../support/fakes/io.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
-import { Samples } from "../support/samples.ts";
+import { lineWith, Samples } from "../support/samples.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { becomes, findableEnsemble, PATIENT, runStatus } from "../support/status.ts";
 import { eventually } from "../support/until.ts";
+import { textLog } from "./text_log.ts";
 
 const status = new Samples("docs/operate/status.md");
 const changes = new Samples("docs/operate/leader_changes.md");
@@ -118,21 +118,13 @@ describe("the manual shows what is printed", () => {
       const [follower] = sim.others;
       await sim.at(follower);
       await sim.sleep(3000);
-      const io = fakeIo();
-      const log = new Log(io, {
-        levels: parseLevels("info"),
-        format: "text",
-        myid: "1",
-        now: () => 0,
-      });
-      sim.cluster.observer.noted = (node, { level, area, text, detail }) => {
-        if (node === follower) log.note(level, area, text, detail);
-      };
+      const log = textLog(1);
+      sim.cluster.observer.noted = (node, note) => node === follower && log.add(note);
       sim.leader.pause();
       await sim.sleep(3000);
       const varying = [/(?<=Ms=)\d+/g];
-      changes.sample("the leader is silent").assertShows(io.err(), { varying });
-      const held = /^.*clients have waited.*/m.exec(io.err())[0];
+      changes.sample("the leader is silent").assertShows(log.text(), { varying });
+      const held = lineWith(log.text(), "clients have waited");
       changes.sample("clients have waited").assertShows(held, { varying });
     });
   });

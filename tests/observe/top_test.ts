@@ -16,6 +16,7 @@ import { makeTxn, type TxnBody } from "../../lib/txn/txn.ts";
 import { createPart } from "../support/data/tree_txns.ts";
 import { Tree } from "../../lib/tree/tree.ts";
 import { treeOptions } from "../support/data/store_kit.ts";
+import { Samples } from "../support/samples.ts";
 
 const facts = {
   leader: "server 3",
@@ -96,6 +97,11 @@ describe("the table of --top", () => {
     assert.match(screen.lines(frame(), 80, 24)[5], /^ +2\.0 +20 +62\.5 {2}\/app\/config$/);
     screen.keys("5", frame);
     assert.match(screen.lines(frame(), 80, 24)[5], /^ +0\.5 +5 {2}\/locks$/);
+  });
+
+  it("looks as the manual shows it", () => {
+    new Samples("docs/debug/observing.md").sample("[1 sessions]")
+      .assertShows(new TopScreen().lines(frame(), 80, 24).join("\n"));
   });
 
   it("counts a multi as its parts, and ranks by cost", () => {

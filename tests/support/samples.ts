@@ -1,5 +1,5 @@
-// Holds the samples of output in a page of the manual to real output. A sample is a `text` block,
-// or a command of a `console` block with the lines below it.
+// Holds the samples of output in a page of the manual to real output. A sample is a `text` or `json`
+// block, or a command of a `console` block with the lines below it.
 //
 //   const page = new Samples("docs/operate/status.md");
 //   const sample = page.sample("zkpeer status zk1:2181");
@@ -27,7 +27,7 @@ interface Differences {
 export class Sample {
   isCompared = false;
 
-  /** Without its `$`. Empty for a `text` block. */
+  /** Without its `$`. Empty for a block without commands. */
   readonly command: string;
   readonly output: string;
 
@@ -64,8 +64,10 @@ function renamed(text: string, names: Readonly<Record<string, string>>): string 
 }
 
 export function samplesIn(page: string): Sample[] {
-  return [...page.matchAll(/^( *)```(console|text)\n([^]*?)^\1```/gm)].flatMap(([, , kind, all]) =>
-    kind === "text" ? [new Sample("", all)] : all.split(/^ *\$ /m).slice(1).map((one) => {
+  return [...page.matchAll(/^( *)```(console|text|json)\n([^]*?)^\1```/gm)].flatMap((
+    [, , kind, all],
+  ) =>
+    kind !== "console" ? [new Sample("", all)] : all.split(/^ *\$ /m).slice(1).map((one) => {
       const [command, ...output] = one.replace(/ *\\\n */g, " ").split("\n");
       return new Sample(command, output.join("\n"));
     })
@@ -96,4 +98,9 @@ export class Samples {
     const left = this.#all.filter(({ isCompared, output }) => !isCompared && output.trim() !== "");
     assert.deepEqual(left.map(({ command, output }) => command || output), [], this.#path);
   }
+}
+
+/** The first line of a log that has this text. */
+export function lineWith(log: string, text: string): string {
+  return log.split("\n").find((line) => line.includes(text)) ?? assert.fail(`no ${text} in ${log}`);
 }

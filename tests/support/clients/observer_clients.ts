@@ -11,6 +11,7 @@ import { using } from "../servers/secured.ts";
 import { eventually } from "../until.ts";
 import { curatorCommand, installed as curator } from "./curator.ts";
 import { installed as kazoo, kazooCommand } from "./kazoo.ts";
+import { lineWith, Samples } from "../samples.ts";
 
 const VOTERS = [1, 2, 3];
 const LISTED = 4;
@@ -85,6 +86,10 @@ export function testRollingRestarts({ kind, java, rounds, writes }) {
           assert.match(holds().at(-1), /kept=2 closed=0/, observer.log());
         }
         assert.deepEqual([states(), await claimsIn(mixed)], before, observer.log());
+        if (kind === "guest") {
+          new Samples("docs/operate/observer_for_clients.md").sample("have waited")
+            .assertShows(lineWith(observer.log(), "kept=2"), { varying: [/(?<=Ms=)\d+/g] });
+        }
       } finally {
         await Promise.all(children.map((child) => child.stop()));
       }

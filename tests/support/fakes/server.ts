@@ -56,6 +56,7 @@ export interface FakeOptions {
   readonly kept?: boolean;
   readonly limits?: Partial<Limits>;
   readonly meters?: Meters;
+  readonly noted?: (note: object) => void;
 }
 
 export class FakeServer {
@@ -73,7 +74,8 @@ export class FakeServer {
   readonly #instant: boolean;
 
   constructor(options: FakeOptions = {}) {
-    const note = (_level: string, _area: string, text: string, detail = {}) => {
+    const note = (level: string, area: string, text: string, detail = {}) => {
+      options.noted?.({ level, area, text, detail });
       this.notes.push(text);
       this.details.push(detail);
     };
