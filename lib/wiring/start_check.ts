@@ -9,7 +9,7 @@ import { whyNotWritable } from "../host/rolling_file.ts";
 import { authOptions } from "../peer/settings.ts";
 import { auditPath } from "./audit_log.ts";
 import { kerberosOf } from "./kerberos.ts";
-import { serverSecurity } from "./tls_settings.ts";
+import { adminUsesTls, clientsUseTls, membersUseTls, serverSecurity } from "./tls_settings.ts";
 
 const complaint = (
   severity: Complaint["severity"],
@@ -35,6 +35,21 @@ function tlsComplaints(config: Config): Complaint[] {
   return complaints;
 }
 
+/** Operators check a new key store with `--set`. Under the wrong key, any file would seem to pass. */
+function unreadStores(config: Config): Complaint[] {
+  const isUsed = new Map([
+    ["ssl.keyStore.location", clientsUseTls(config)],
+    ["ssl.quorum.keyStore.location", membersUseTls(config) || adminUsesTls(config)],
+  ]);
+  const hint =
+    "ssl.keyStore is for client ports, ssl.quorum.keyStore for members and the AdminServer";
+  return config.effective
+    .filter(({ key, source }) => source === "--set" && isUsed.get(key.name) === false)
+    .map(({ key: { name } }) =>
+      complaint("warning", `${name} is not read, because no port uses it`, hint, name)
+    );
+}
+
 /**
  * What prevents the start, as errors, and what will not work, as warnings. The server
  * itself logs complaints without a key.
@@ -47,7 +62,7 @@ export function startComplaints(config: Config): Complaint[] {
     if (!isFault(error, "CONFIG")) throw error;
     complaints.push(complaint("error", error.message, null));
   }
-  complaints.push(...tlsComplaints(config));
+  complaints.push(...tlsComplaints(config), ...unreadStores(config));
   try {
     parseNameRules(config.nameRules);
     kerberosOf(config);

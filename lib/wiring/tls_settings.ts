@@ -52,7 +52,7 @@ export function serverSecurity(config: Config, note: Trace["note"]): ServerSecur
   const proofs = new RevocationProofs();
   const { sslQuorum, portUnification, tls, quorumTls, adminForceHttps } = config;
   const hasMemberTls = membersUseTls(config);
-  const hasAdminTls = config.adminEnabled && (adminForceHttps || config.adminPortUnification);
+  const hasAdminTls = adminUsesTls(config);
   const hasClientTls = clientsUseTls(config);
   if (hasClientTls) refuseClientNames(config);
 
@@ -321,3 +321,6 @@ export const membersUseTls = (config: Config): boolean =>
 
 export const clientsUseTls = (config: Config): boolean =>
   config.secureClient !== null || config.clientPortUnification;
+
+export const adminUsesTls = (config: Config): boolean =>
+  config.adminEnabled && (config.adminForceHttps || config.adminPortUnification);
