@@ -108,7 +108,28 @@ describe("the archive", { skip: debian.why ?? javaUnavailable() ?? false }, () =
     };
     const java = await story(await apacheHome(debian.dir, dir));
     assert.deepEqual(java[0].map(([, code]) => code), [1, 0, 0, 1, 0, 0, 0]);
-    assert.deepEqual(await story(home), java);
+    const [words, [out]] = java;
+    const [ownWords, logs] = await story(home);
+    assert.deepEqual([ownWords, logs.sort()], [words, [out, `${out}.1`, `${out}.2`]]);
+  });
+
+  it("keeps the logs of five earlier starts with their mode, and leaves a link alone", async () => {
+    const call = service(`${dir}/kept`, 1, ["clientPort=x"]);
+    await call(home, "start");
+    const logs = () => readdirSync(`${dir}/kept/logs`).sort().map((n) => `${dir}/kept/logs/${n}`);
+    const texts = () => logs().slice(1).map((file) => readFileSync(file, "utf8"));
+    const [out] = logs();
+    for (const [at, text] of [..."abcdef"].entries()) {
+      writeFileSync(at ? `${out}.${at}` : out, text);
+    }
+    await output("chmod", "600", out);
+    await call(home, "start");
+    assert.deepEqual(texts(), [..."abcde"]);
+    assert.match(await output("stat", "-c", "%a", out, `${out}.1`), /^600\n600$/m);
+
+    await output("ln", "-sf", `${out}.5`, out);
+    await call(home, "start");
+    assert.match(texts().join(""), /^abcd.*clientPort=x/);
   });
 
   // soak/surroundings_test.ts runs all seeds.

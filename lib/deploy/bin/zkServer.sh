@@ -31,6 +31,7 @@ echo "Using config: $ZOOCFG" >&2
 
 serve=("$zkpeer" serve "$ZOOCFG" --no-scripts)
 out=$ZOO_LOG_DIR/zookeeper-$USER-server-$HOSTNAME.out
+OLD_LOGS=5
 SERVER_JVMFLAGS="'-Dzookeeper.log.dir=$ZOO_LOG_DIR' $SERVER_JVMFLAGS"
 [[ -z $ZOO_LOG_FILE ]] || serve+=(--log-file "$ZOO_LOG_DIR/$ZOO_LOG_FILE")
 # In Java, a later -Xmx overrides this variable, so its value may be far too small.
@@ -186,6 +187,18 @@ wait_for_other_start() {
   { exec 9<"$ZOOCFG" && flock -w $((2 * START_SECONDS)) 9; } 2>/dev/null
 }
 
+# The log of the last run may be the only record of lost data, and has the audit log by default.
+# A link or a device stays in place, because somebody has sent the log elsewhere.
+keep_old_log() {
+  [[ -f $out && -s $out && -w $out && ! -L $out ]] || return 0
+  local number
+  for ((number = OLD_LOGS; number > 1; number--)); do
+    [[ ! -f $out.$((number - 1)) ]] || mv -f -- "$out.$((number - 1))" "$out.$number" || return
+  done
+  mv -f -- "$out" "$out.1" || return
+  cp -p --attributes-only -- "$out.1" "$out" 2>/dev/null || true # The same owner and mode.
+}
+
 start() {
   check_folders
   wait_for_other_start
@@ -193,6 +206,7 @@ start() {
   echo -n "Starting zookeeper ... "
   ! is_running || fail "already running as process $pid."
   mkdir -p "$ZOO_LOG_DIR"
+  keep_old_log || echo "warning: the log of the last run cannot be kept: $out" >&2
   "${serve[@]}" --check-config >"$out" 2>&1 || fail_to_start
   mkdir -p "$(dirname "$ZOOPIDFILE")" # Only now, because the check refuses a misspelt dataDir.
   true >"$ZOOPIDFILE" || fail "FAILED TO WRITE PID"
