@@ -1,13 +1,11 @@
 // `zkpeer conform proxy`: tests whether clients get the same answers through a proxy as from the
 // server behind it.
 
-import { lookup } from "node:dns/promises";
-import { addressText, isAnyHost, javaHost } from "../../base/address.ts";
+import { addressText } from "../../base/address.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
 import { choose, GROUPS } from "../../conform/groups.ts";
 import { compareProxy, proxyReport } from "../../conform/proxy.ts";
 import { PATIENCE_SECONDS, releaseOf } from "../../conform/run.ts";
-import type { Address } from "../../ports.ts";
 import { runSuite } from "../../wiring/conform_files.ts";
 import { hostRemote } from "../../wiring/connect.ts";
 import { command, Refusal } from "../frame/command.ts";
@@ -22,6 +20,7 @@ import {
 } from "./options.ts";
 import { Progress } from "./progress.ts";
 import { runCommand } from "./restart.ts";
+import { isSameAddress } from "./same_address.ts";
 
 export const proxy = command({
   name: "conform proxy",
@@ -54,7 +53,7 @@ gone, a case did not run, or a server cannot be reached, 2 wrong arguments.
     const { behind, restart } = options;
     const address = read("the proxy", SERVER, proxy);
     prepareOutput(options, io);
-    if (await isSame(address, behind)) {
+    if (await isSameAddress(address, behind)) {
       throw new Refusal(
         `${addressText(address)} and --behind ${addressText(behind)} are the same address, ` +
           "so nothing would be compared",
@@ -92,18 +91,3 @@ gone, a case did not run, or a server cannot be reached, 2 wrong arguments.
     }
   },
 });
-
-/** Also under two names, such as `localhost` and 127.0.0.1. */
-async function isSame(one: Address, other: Address): Promise<boolean> {
-  if (one.port !== other.port) return false;
-  const [ones, others] = await Promise.all([ipsOf(one.host), ipsOf(other.host)]);
-  return ones.some((ip) => others.includes(ip));
-}
-
-/** A name that cannot be resolved stands for itself; the run then says that it is unknown. */
-async function ipsOf(host: string): Promise<string[]> {
-  const found = await lookup(host, { all: true }).catch(() => [{ address: host }]);
-  // A connection to the address "any" goes to loopback.
-  return found.flatMap(({ address }) => isAnyHost(address) ? ["127.0.0.1", "::1"] : [address])
-    .map(javaHost);
-}

@@ -21,6 +21,7 @@ import {
 } from "./options.ts";
 import { Progress } from "./progress.ts";
 import { runCommand } from "./restart.ts";
+import { isSameAddress } from "./same_address.ts";
 import type { CliIo } from "../frame/io.ts";
 
 export const SERVER_OPTIONS = {
@@ -55,7 +56,7 @@ export async function testServer(
   prepareOutput(plan, io);
   for (const option of ["like", "second"] as const) {
     const other = plan[option];
-    if (other === null || addressText(other) !== addressText(address)) continue;
+    if (other === null || !await isSameAddress(other, address)) continue;
     io.stderr.write(
       `zkpeer conform: warning: --${option} names the tested server, so it compares nothing\n`,
     );
