@@ -23,7 +23,9 @@ export function changesOf(
 ): string[] {
   const are = (verdict: string): Outcome[] =>
     outcomes.filter((outcome) => verdictOf(outcome, rules) === verdict);
-  const [failed, unrun, fixed] = [are("failed"), are("unrun"), are("fixed")];
+  const [failed, unrun] = [are("failed"), are("unrun")];
+  // Only the repeats show that a pass was no chance, and a trouble cuts them short.
+  const fixed = trouble === null ? are("fixed") : [];
   const count = failed.length + unrun.length + fixed.length;
   const tested = new Set(outcomes.filter(isTested).map((one) => one.case.id));
   const dropped = outcomes.filter((outcome) => isDropped(outcome, rules));

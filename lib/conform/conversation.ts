@@ -65,6 +65,8 @@ export interface ConversationOptions {
   readonly minority?: Address;
   readonly superUser?: string;
   readonly restart?: () => Promise<string | null>;
+  /** Called when the tested server has answered a connect request. */
+  readonly connected?: () => void;
 }
 
 interface Party {
@@ -182,8 +184,8 @@ export class Conversation {
     for (const [sessionId, passwd] of [...this.#sessions]) {
       const wrong = await this.run([connect("end", { sessionId, passwd }, {})]);
       const party = this.#parties.get("end");
-      if (wrong.length > 0 || party === undefined) continue; // it will expire
-      await this.#leave(party);
+      if (party === undefined) continue;
+      if (wrong.length === 0) await this.#leave(party); // otherwise it will expire
       party.connection.cut();
     }
   }
@@ -378,6 +380,7 @@ export class Conversation {
     }
     const answer = shownOf({ of: "connectResponse" }, framed(frame));
     this.#say(party, "came", answer);
+    if (party.place === "tested") this.#options.connected?.();
     this.#judged = [shown, answer];
     const { fields, rest } = read(answer);
     this.#answers.set(step.as ?? step.on, fields);

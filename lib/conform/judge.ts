@@ -211,14 +211,12 @@ class Tries<C extends CaseFacts> {
     for (const outcome of outcomes) {
       if (!isTested(outcome) && outcome.isLeftOut !== true) this.skipped.add(outcome.case.id);
     }
-    // Without a file, the case in which the server has ended fails by itself.
-    const hasFile = (this.#options.expect ?? this.#options.writeExpect) !== undefined;
     const missing = count - outcomes.length;
     if (missing > 0 || this.#options.signal?.aborted === true) {
       this.trouble = `the test was stopped${missing > 0 ? `; ${missing} cases were not run` : ""}`;
     } else if (outcomes.some(({ isGone }) => isGone)) {
       this.trouble = "the server was gone for some cases";
-    } else if (isGone && hasFile) {
+    } else if (isGone) {
       this.trouble = "the server was gone at the end";
     }
   }

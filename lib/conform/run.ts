@@ -8,7 +8,6 @@
 
 import { Buffer } from "node:buffer";
 import { digestIdOf } from "../auth/mod.ts";
-import { isFault } from "../base/errors.ts";
 import type { Address, Clock, Millis, Random } from "../ports.ts";
 import { pause } from "../remote/remote.ts";
 import { AGAIN, deservesRetry, Retries } from "./again.ts";
@@ -17,6 +16,7 @@ import { askWord, type ConnectionPorts, RawConnection } from "./connection.ts";
 import { Conversation, type ConversationOptions, type Said } from "./conversation.ts";
 import { Blame } from "./blame.ts";
 import { Ground } from "./ground.ts";
+import { Liveness } from "./liveness.ts";
 import type { Outcome } from "./outcome.ts";
 import { isSince } from "./release.ts";
 
@@ -66,9 +66,6 @@ export interface Result {
 export const PATIENCE_SECONDS = 5;
 const CASES_AT_ONCE = 4;
 const VERSION_MS = 2_000;
-/** A server that is ending may accept a connection for a moment, and then closes it. */
-const LOOK_MS = 100;
-const LOOKS_MAX = 5;
 const CLEAN_UPS_MAX = 2;
 /** How long a server may take from its start until it gives sessions. */
 const START_MS = 60_000;
@@ -142,6 +139,7 @@ class Run {
   readonly #clock: Clock;
   readonly #ground: Ground;
   readonly #blame: Blame;
+  readonly #liveness: Liveness;
   readonly #owner: string;
   readonly #outcomes: Outcome[] = [];
   readonly #late: Suspect[] = [];
@@ -159,6 +157,7 @@ class Run {
     this.#owner = digestIdOf(user);
     this.#ground = new Ground((node) => this.#talk(node), user, root);
     this.#blame = new Blame((node) => this.#talk(node), this.#ground);
+    this.#liveness = new Liveness(options, () => this.#talk("/"));
   }
 
   async result(): Promise<Result> {
@@ -183,7 +182,7 @@ class Run {
     let left: string | null = null;
     for (let tries = 0; tries < CLEAN_UPS_MAX; tries++) {
       left = await this.#ground.end();
-      if (this.#end !== null || this.#ground.isRemoved || !await this.#isDown()) break;
+      if (this.#end !== null || this.#ground.isRemoved || !await this.#liveness.isDown()) break;
       await this.#startAgain();
     }
     return left;
@@ -314,6 +313,7 @@ class Run {
       minority,
       superUser,
       restart: restart === undefined ? undefined : () => this.#restart(restart),
+      connected: () => this.#liveness.noteConnected(),
     };
     return new Conversation(options);
   }
@@ -322,27 +322,7 @@ class Run {
   async #hasEnded({ result, said, isUnrun }: Outcome): Promise<boolean> {
     const isQuiet = !said.some(({ what }) => what === "closed" || what === "cut");
     if (result === "skipped" && isUnrun !== true || result === "passed" && isQuiet) return false;
-    return await this.#isDown();
-  }
-
-  /** True when nobody listens any more. */
-  async #isDown(): Promise<boolean> {
-    const { ports, address, patienceMs } = this.#options;
-    let isOpen = true;
-    for (let look = 0; look < LOOKS_MAX; look++) {
-      try {
-        const connection = await RawConnection.open(ports, address, patienceMs);
-        const came = await connection.next(LOOK_MS);
-        connection.cut();
-        if (came !== "closed") return false;
-        isOpen = true; // it may close connections without a request, or have too many
-      } catch (error) {
-        if (!isFault(error)) throw error;
-        isOpen = false;
-        await pause(ports, LOOK_MS);
-      }
-    }
-    return !isOpen;
+    return await this.#liveness.isDown();
   }
 
   async #startAgain(): Promise<void> {

@@ -99,7 +99,7 @@ describe("--expect", () => {
     [FAILS, ".", false, /^create\/1 passes now/m],
     [FAILS, ".b", false, /^create\/1 passes now/m],
     [FAILS, "...a", true, /^create\/1 passed, but failed as listed .* mark it \[flaky\]$/m],
-    [FAILS, ".!", false, /^this run cannot be compared with known\.txt: .* refused/],
+    [FAILS, ".!", false, /^this run cannot be compared with known\.txt: .* refused$/],
     [FAILS, "-", true, /^listed, but not tested: 1 case \(create\/1\)$/m],
     ["# Tested cases: create/1-2\n", "-", false, /^1 change .*\ntested before, but skipped now/],
     ["# Tested cases: create/2,10-11\n", "-", true, /^no change since known\.txt$/],

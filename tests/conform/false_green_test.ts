@@ -82,6 +82,28 @@ describe("a case that was tested, and is skipped now,", () => {
   });
 });
 
+describe("the program of a client", () => {
+  it("gets no file when it stops working half-way", async () => {
+    const program = `mkdir ${folder}/once && node ${
+      ownPath("lib/conform/client/programs/node_program.cjs")
+    } "$0" "$1"`;
+    const { code, err } = await runConform(
+      ["client", ...only("client/2"), "--write-expect", file, "--", "sh", "-c", program],
+      fakeIo(process.env, ownPath(".")),
+    );
+    assert.match(err, /was not written, because .* no longer connects in client\/2/);
+    assert.deepEqual([code, existsSync(file)], [1, false]);
+  });
+});
+
+describe("--like", () => {
+  it("gets a warning when it is the tested server under another name", async () => {
+    const like = ["--like", `localhost:${server.port}`, ...only("create/1")];
+    const { err } = await runConform(["server", server.connectString, ...like]);
+    assert.match(err, /--like names the tested server/);
+  });
+});
+
 describe("a proxy", () => {
   it("is not compared with itself, under any name", async () => {
     const at = (host) => `${host}:${server.port}`;
@@ -131,12 +153,12 @@ describe("a server that ends", () => {
     }
   });
 
-  it("while its nodes are removed fails only with a file", async () => {
+  it("while its nodes are removed cannot be judged, with or without a file", async () => {
     const atRoot = {
       ends: (request) =>
         atDelete.ends(request) && /^\/zkpeer-conform-\w+$/.test(request.body.record.path),
     };
-    assert.equal((await conformWith(atRoot, ...only("create/1"))).code, 0);
+    assert.equal((await conformWith(atRoot, ...only("create/1"))).code, 1);
     assert.equal((await conformWith(atRoot, ...only("create/1"), ...WRITE)).code, 1);
   });
 

@@ -99,9 +99,16 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a server that ends in the last case passes",
     "conform/judge.ts",
-    "isGone && hasFile",
-    "false",
+    "else if (isGone)",
+    "else if (false)",
     "conform/false_green",
+  ],
+  [
+    "a dead server behind an open port passes",
+    "conform/liveness.ts",
+    "this.#answers > 0",
+    "false",
+    "conform/dead_server",
   ],
   [
     "a server that ends in the clean-up is not started again",

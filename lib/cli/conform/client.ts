@@ -78,7 +78,8 @@ or a known failure that passes now, 2 wrong arguments, or the program does not c
     const ports = hostRemote();
     const folder = mkdtempSync(join(tmpdir(), "zkpeer-conform-"));
     let broken: string | null = null;
-    let hasConnected = false;
+    /** The cases in which the program has connected, in any round. */
+    const connected = new Set<string>();
     try {
       const words = ready === undefined ? child : await built(ready, folder, io);
       const start: StartProgram = options.program === OWN ? ownClient(ports) : processOf(words, io);
@@ -92,8 +93,13 @@ or a known failure that passes now, 2 wrong arguments, or the program does not c
           casesAtOnce: CASES_AT_ONCE,
           isStopped: () => io.signal.aborted || broken !== null,
           ended: (outcome) => {
-            if (outcome.said.length > 0) hasConnected = true;
-            else if (!hasConnected && (outcome.result === "failed" || outcome.isUnrun === true)) {
+            const { id } = outcome.case;
+            if (outcome.said.length > 0) connected.add(id);
+            else if (connected.has(id) && outcome.hasCrashed === true) {
+              broken = `the program no longer connects in ${id}: ${outcome.wrong.join("; ")}`;
+            } else if (
+              connected.size === 0 && (outcome.result === "failed" || outcome.isUnrun === true)
+            ) {
               broken = outcome.wrong.join("; "); // and so would all others
               return;
             }
@@ -101,7 +107,7 @@ or a known failure that passes now, 2 wrong arguments, or the program does not c
           },
         });
         // 127 skips a case, but it is also the shell's code for a missing command.
-        if (!hasConnected && !io.signal.aborted) {
+        if (connected.size === 0 && !io.signal.aborted) {
           broken ??= `the program did not connect in any case: ${outcomes[0].wrong.join("; ")}`;
         }
         if (broken !== null) {
