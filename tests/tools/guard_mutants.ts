@@ -85,7 +85,7 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a proxy is compared with itself",
     "cli/conform/proxy.ts",
-    "await isSame(address, behind)",
+    "await isSameAddress(address, behind)",
     "false",
     "conform/false_green",
   ],
