@@ -128,9 +128,8 @@ let privateNames = 0;
 
 /** Without `--target`, tsc 5 knows only ES5: it has no `#private`, and no Map or AsyncIterable. */
 function forAnyTarget(declarations) {
-  return declarations
-    .replace(/^(\s*)#private;$/gm, (_, indent) => `${indent}private "#${++privateNames}";`)
-    .replace(/^\/\/\/ <reference lib="esnext.disposable".*/, '/// <reference lib="es2020" />\n$&');
+  return '/// <reference lib="es2020" />\n' + declarations
+    .replace(/^(\s*)#private;$/gm, (_, indent) => `${indent}private "#${++privateNames}";`);
 }
 
 if (codeFolder !== undefined) await buildCode();

@@ -149,6 +149,13 @@ describe("the package in a CommonJS project", () => {
     assert.equal(run(...olderNode(), "program.js"), "world true\n");
   });
 
+  for (const entry of ["zkpeer/client", "zkpeer/conform"]) {
+    it(`has types for ${entry} that need no --target and no other entry`, () => {
+      write("alone.ts", `export * from "${entry}";`);
+      run("node", TSC, "--module", "commonjs", "--strict", "--noEmit", "alone.ts");
+    });
+  }
+
   it("has the same classes and types for a program that imports and requires it", () => {
     write("requiring.cts", REQUIRING);
     write("importing.mts", IMPORTING);
