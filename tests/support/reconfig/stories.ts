@@ -106,8 +106,12 @@ export const STORIES = {
     const zk = await begin(stage);
     const seen = [];
     const change = async (options, sids) => {
-      seen.push(await zk.reconfig(options).then(() => "done", ({ code }) => code));
-      seen.push(await look(stage, sids));
+      const before = membershipOf(stage, 3);
+      const answer = await zk.reconfig(options).then(() => "done", ({ code }) => code);
+      // zkpeer may reply before its files have changed. Then all files would still agree on the old
+      // membership, and a look would open a session at a member that is about to change its role.
+      if (answer === "done") await stage.until(() => membershipOf(stage, 3) !== before);
+      seen.push(answer, await look(stage, sids));
     };
     await change({ add: [stage.line(4, "participant")] }, [1, 2, 3, 4]);
     await change({ remove: [1], version: 1n }, [3]);
