@@ -12,8 +12,11 @@ const files = [
   ),
 ].filter((path) => path.endsWith(".ts"));
 
+// One entry imports all files. With an entry for each, esbuild would link most of lib a thousand times.
+const contents = files.map((path) => `import ${JSON.stringify(`./${path}`)};`).join("\n");
+
 await build({
-  entryPoints: files,
+  stdin: { contents, resolveDir: "." },
   bundle: true,
   write: false,
   outdir: "unused",
