@@ -9,6 +9,7 @@ import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } fr
 import { dirname, join, resolve } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
+import { layArchiveCode } from "./archive_code.mjs";
 import { writeRuntimeLicences } from "./runtime_licences.mjs";
 
 /** The runtime, and the library that calls Kerberos. */
@@ -51,9 +52,6 @@ const name = `zkpeer-${version}-${platform}-${arch}`;
 const home = join(OUT, name);
 const prefix = join(home, "lib/zkpeer");
 const modules = join(prefix, "node_modules");
-// Deno parses all modules of a program before it runs one, unless they are in an npm package. That
-// would cost each command 80 MiB, and a server would keep 50 of them.
-const code = join(modules, "zkpeer");
 
 const run = (program, ...words) => execFileSync(program, words, { stdio: ["ignore", 2, 2] });
 const copy = (from, to) => cpSync(resolve(ROOT, from), join(home, to), { recursive: true });
@@ -64,16 +62,10 @@ remove(home);
 mkdirSync(prefix, { recursive: true });
 const flags = ["--no-save", "--ignore-scripts", "--no-audit", `--cpu=${arch}`, "--libc=glibc"];
 run("npm", "install", "--prefix", prefix, ...flags, ...PINNED);
-run("node", join(ROOT, ".ci/build_package.mjs"), code);
-writeFileSync(join(code, "package.json"), '{ "type": "module" }\n');
-// With this file, Deno does not look at the working folder. The empty workspace keeps it from
-// reading the projects above the archive.
-const settings = { nodeModulesDir: "manual", lock: false, workspace: [] };
-writeFileSync(join(code, "deno.json"), JSON.stringify(settings) + "\n");
+const code = layArchiveCode(home);
 renameSync(join(modules, `@deno/linux-${arch}-glibc/deno`), join(home, "lib/deno"));
 run("chmod", "+x", join(home, "lib/deno"));
 
-copy("lib/deploy", ".");
 for (const file of ["docs", "README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE"]) {
   copy(file, file);
 }

@@ -8,10 +8,11 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { constants } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { buildForDeno, buildForNode } from "./runner/built_commands.ts";
 import { runFile } from "./runner/file_run.ts";
 import { limitsOfMachine, runPool } from "./runner/pool.ts";
 import { type FileResult, totalsOf } from "./runner/results.ts";
@@ -99,10 +100,11 @@ async function runSet(options: Options): Promise<FileResult[]> {
     process.on(signal, () => process.exit(128 + constants.signals[signal]));
   }
   installPackages();
-  if (runtime === "node") buildCommandLine();
   process.env.ZKTEST_SLICE = slice;
   const { denoPath } = await import("./support/servers/zkpeer.ts"); // it may need the packages
   const executable = runtime === "deno" ? denoPath() : "node";
+  if (runtime === "node") buildForNode();
+  else if (set === "fast") buildForDeno(executable);
   const label = runtime + /\d+/.exec(execFileSync(executable, ["--version"]).toString());
   console.log(`${set} tests on ${label}: ${files.length} files, --slice ${slice}`);
   console.log("  wall    CPU  passed");
@@ -174,15 +176,6 @@ function installPackages(): void {
   if (fs.existsSync(join("node_modules", "tsx"))) return;
   console.log("npm install, once");
   spawnSync("npm", ["install", "--no-audit", "--no-fund"], { stdio: "inherit" });
-}
-
-/** On Node, tests start `zkpeer` as the package ships it. A start through tsx is much slower. */
-function buildCommandLine(): void {
-  const built = resolve(".cache", `built-${process.pid}`);
-  process.on("exit", () => fs.rmSync(built, { recursive: true, force: true }));
-  execFileSync("node", [join(".ci", "build_package.mjs"), built], { stdio: "inherit" });
-  process.env.ZKTEST_BUILT = built;
-  process.env.ZKPEER_CACHE ??= resolve(".cache");
 }
 
 const seconds = (count: number): string => `${count.toFixed(1)}s`.padStart(6);

@@ -16,6 +16,7 @@ export interface FileRun {
   readonly log: string;
   readonly limitMs: number;
   readonly cwd?: string;
+  readonly env?: Readonly<Record<string, string>>;
   /** Only Deno can do that. */
   readonly stopsAtFailure?: boolean;
 }
@@ -38,7 +39,7 @@ export async function runFile(run: FileRun): Promise<FileResult> {
     stdio: ["ignore", "pipe", "inherit"],
     detached: true,
     cwd: run.cwd,
-    env: { ...env, NO_COLOR: "1", npm_config_loglevel: "error" },
+    env: { ...env, NO_COLOR: "1", npm_config_loglevel: "error", ...run.env },
   });
   const { pid } = child;
   if (pid === undefined) throw new Error(`cannot start sh for ${file}`);

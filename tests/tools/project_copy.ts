@@ -20,6 +20,8 @@ const COPIED = [
   "tsconfig.json",
 ];
 const LINKED = ["fixtures", "docs", "node_modules", ".cache"];
+/** Any row may be the one that finds a change, and commands must run the changed sources. */
+const env = { ZKTEST_SLICE: "all", ZKTEST_ARCHIVE: "" };
 
 export class ProjectCopy {
   readonly #dir = fs.mkdtempSync(join(tmpdir(), "zkpeer-copy-"));
@@ -41,7 +43,7 @@ export class ProjectCopy {
     const cwd = this.#dir;
     for (const [file, text] of sources) fs.writeFileSync(join(cwd, "lib", file), text);
     try {
-      const how = { runtime: "deno", executable: denoPath(), stopsAtFailure: true } as const;
+      const how = { runtime: "deno", executable: denoPath(), stopsAtFailure: true, env } as const;
       return await runFile({ ...how, file: `tests/${test}`, cwd, log: join(cwd, "log"), limitMs });
     } finally {
       for (const file of sources.keys()) fs.cpSync(join(ROOT, "lib", file), join(cwd, "lib", file));

@@ -86,6 +86,8 @@ export function zkpeerCommand(
   if (runtime === "deno") {
     const deno = executable ?? denoPath();
     if (checkout === root && script === undefined && runtimeArgs === undefined) {
+      const archive = process.env.ZKTEST_ARCHIVE; // by tests/run.ts
+      if (archive && executable === undefined) return [join(archive, "bin", "zkpeer")];
       return ["env", `DENO=${deno}`, join(root, "lib", "deploy", "bin", "zkpeer")];
     }
     const hasFlags = args.some(isV8Flags); // Deno takes this option once
