@@ -64,7 +64,7 @@ function digestAt(dataDir: string, zxid: bigint): string {
   return digest;
 }
 
-for (const version of [...RECENT, "3.4.14"]) {
+for (const version of sliceOf([...RECENT, "3.4.14"])) {
   const missing = [version, ...RELEASES].map((each) => javaUnavailable(each)).find(Boolean);
   const title = `restores a state in the middle of a load on Java ${version} as its servers had it`;
   it(title, { skip: missing ?? false }, async () => {

@@ -14,6 +14,7 @@ import { freePorts } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { using } from "../support/servers/secured.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
+import { sliceOf } from "../support/slice.ts";
 import { eventually, within } from "../support/until.ts";
 
 const SETTINGS = {
@@ -73,7 +74,7 @@ function startGuest(mixed, runtime, env) {
   return { child, folder: folderOf(dir) };
 }
 
-for (const runtime of ["deno", "node"]) {
+for (const runtime of sliceOf(["deno", "node"])) {
   it(`no member on ${runtime} waits for its folders while it serves`, async (t) => {
     const env = {};
     const options = {

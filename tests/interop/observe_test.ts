@@ -99,7 +99,7 @@ for (const version of sliceOf(["3.10.0", "3.9.6", "3.6.4", "3.4.14"])) {
   });
 }
 
-for (const version of ["3.8.6", "3.5.10"]) {
+for (const version of sliceOf(["3.8.6", "3.5.10"])) {
   const title = `finds the member of Java ${version} whose data was altered`;
   it(title, { skip: javaUnavailable(version) ?? false }, async () => {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-compare-java-"));

@@ -10,6 +10,7 @@ import { BIN, scriptEnv } from "../support/servers/plain_user.ts";
 import { runCommand } from "../support/servers/run_command.ts";
 import { APACHE_FLAGS, ipv6Problem, partOf, swapSeed, ZKPEER } from "../support/servers/swaps.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
+import { sliceOf } from "../support/slice.ts";
 
 const skip = javaUnavailable() ?? ipv6Problem();
 
@@ -29,7 +30,7 @@ const ROWS = [
   [ZKPEER, false, ["leader", "only TLS", "no admin", "frozen"]],
   [ZKPEER, true, []],
 ];
-for (const [seed, [old, drifts, traits]] of ROWS.entries()) {
+for (const [seed, [old, drifts, traits]] of sliceOf([...ROWS.entries()])) {
   const title = `a rehearsal beside ${old} (${traits.join(", ") || "plain"}) foretells a swap`;
   it(title + (drifts ? " to other addresses" : ""), { skip }, async () => {
     await swapSeed(seed, old, drifts, traits);
