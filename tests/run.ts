@@ -31,6 +31,8 @@ const USAGE = `usage: tests/run.ts [options]
 const LOGS = join(".cache", "test-logs");
 /** The sets, each with the time after which one of its files counts as hanging. */
 const LIMIT_MINUTES: Readonly<Record<string, number>> = { fast: 10, interop: 20, soak: 360 };
+/** The longest matrix, that of interop/guards_test.ts, takes half an hour beside other files. */
+const ALL_ROWS_MINUTES = 60;
 const RARE_ONE_IN = 16;
 const LOG_LINES_SHOWN = 80;
 
@@ -110,7 +112,7 @@ async function runSet(options: Options): Promise<FileResult[]> {
   console.log("  wall    CPU  passed");
 
   const results: FileResult[] = [];
-  const limitMs = LIMIT_MINUTES[set] * 60_000;
+  const limitMs = Math.max(LIMIT_MINUTES[set], slice === "all" ? ALL_ROWS_MINUTES : 0) * 60_000;
   const jobsOf = (turn: string | null): (() => Promise<void>)[] =>
     files.filter((file) => turnOf(file) === turn).map((file) => async () => {
       const log = join(LOGS, label, file.replace(/^tests\/(.*)_test\.ts$/, "$1.log"));
