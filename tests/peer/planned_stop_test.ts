@@ -100,35 +100,34 @@ const CASES = {
   },
 };
 
-describe("each write is either answered or not executed, at the stop of", () => {
-  for (const [name, row] of Object.entries(CASES)) {
-    const { stopped, clientsAt = stopped, idleMs = 0, before, after, ...options } = row;
-    it(name, async () => {
-      for (let seed = 1; seed <= 8; seed++) {
-        await new HeldClients({ seed, ...options }).run(async (sim) => {
-          const dice = sim.world.random("stop");
-          await sim.sleep(idleMs);
-          const node = stopped(sim);
-          const clients = [];
-          for (let i = 0; i < 3; i++) clients.push(await sim.at(clientsAt(sim), { moves: true }));
-          const writers = clients.map((zk, i) => write(sim, zk, i, dice.pick([1, 2, 8]), dice));
-          await sim.sleep(10 + dice.below(100) / 10);
-          await before?.(sim, dice);
-          if (after) sim.sleep(dice.below(20) / 10).then(() => after(sim));
-          const { warnings } = await stop(sim, node);
-          for (const other of sim.cluster.nodes) if (!other.isUp) other.start();
-          const answers = (await Promise.all(writers)).flat();
-          await sim.allServe();
-          await sim.sleep(500);
-          const found = new Set(await (await sim.at(node)).children("/"));
-          const wrong = answers.filter(([path, is]) => is !== found.has(path.slice(1)));
-          assert.deepEqual([wrong, warnings], [[], {}], `seed ${seed}`);
-          assert.ok(answers.some(([, isAnswered]) => isAnswered));
-        });
-      }
-    });
-  }
-});
+// These are in no describe(), so that a run with a planted bug ends at the first one that fails.
+for (const [name, row] of Object.entries(CASES)) {
+  const { stopped, clientsAt = stopped, idleMs = 0, before, after, ...options } = row;
+  it(`each write is either answered or not executed, at the stop of ${name}`, async () => {
+    for (let seed = 1; seed <= 8; seed++) {
+      await new HeldClients({ seed, ...options }).run(async (sim) => {
+        const dice = sim.world.random("stop");
+        await sim.sleep(idleMs);
+        const node = stopped(sim);
+        const clients = [];
+        for (let i = 0; i < 3; i++) clients.push(await sim.at(clientsAt(sim), { moves: true }));
+        const writers = clients.map((zk, i) => write(sim, zk, i, dice.pick([1, 2, 8]), dice));
+        await sim.sleep(10 + dice.below(100) / 10);
+        await before?.(sim, dice);
+        if (after) sim.sleep(dice.below(20) / 10).then(() => after(sim));
+        const { warnings } = await stop(sim, node);
+        for (const other of sim.cluster.nodes) if (!other.isUp) other.start();
+        const answers = (await Promise.all(writers)).flat();
+        await sim.allServe();
+        await sim.sleep(500);
+        const found = new Set(await (await sim.at(node)).children("/"));
+        const wrong = answers.filter(([path, is]) => is !== found.has(path.slice(1)));
+        assert.deepEqual([wrong, warnings], [[], {}], `seed ${seed}`);
+        assert.ok(answers.some(([, isAnswered]) => isAnswered));
+      });
+    }
+  });
+}
 
 describe("a planned stop", () => {
   it(
