@@ -9,7 +9,6 @@ import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } fr
 import { dirname, join, resolve } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
-import { layArchiveCode } from "./archive_code.mjs";
 import { writeRuntimeLicences } from "./runtime_licences.mjs";
 
 /** The runtime, and the library that calls Kerberos. */
@@ -52,6 +51,7 @@ const name = `zkpeer-${version}-${platform}-${arch}`;
 const home = join(OUT, name);
 const prefix = join(home, "lib/zkpeer");
 const modules = join(prefix, "node_modules");
+const code = join(modules, "zkpeer");
 
 const run = (program, ...words) => execFileSync(program, words, { stdio: ["ignore", 2, 2] });
 const copy = (from, to) => cpSync(resolve(ROOT, from), join(home, to), { recursive: true });
@@ -62,7 +62,7 @@ remove(home);
 mkdirSync(prefix, { recursive: true });
 const flags = ["--no-save", "--ignore-scripts", "--no-audit", `--cpu=${arch}`, "--libc=glibc"];
 run("npm", "install", "--prefix", prefix, ...flags, ...PINNED);
-const code = layArchiveCode(home);
+run("node", join(ROOT, ".ci/build_archive_code.mjs"), home);
 renameSync(join(modules, `@deno/linux-${arch}-glibc/deno`), join(home, "lib/deno"));
 run("chmod", "+x", join(home, "lib/deno"));
 
