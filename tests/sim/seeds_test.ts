@@ -8,6 +8,7 @@ import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { tryRun } from "../../lib/sim/shrink.ts";
 import { NO_STRAINS } from "../../lib/sim/strains.ts";
+import { denoPath } from "../support/servers/zkpeer.ts";
 import { readSeeds } from "./sim_seeds.ts";
 import { MUTANTS, sourcesOf } from "../tools/mutants.ts";
 
@@ -66,8 +67,8 @@ describe("an ensemble under a seed", () => {
       maxBuffer: 1 << 20,
     } as const;
     const node = execFileSync("node", ["--import", "tsx", script, ...seeds], options);
-    const words = ["-y", "deno@2", "run", "-A", "--no-check", script, ...seeds];
-    const deno = execFileSync("npx", words, options);
+    const words = ["run", "-A", "--no-check", script, ...seeds];
+    const deno = execFileSync(denoPath(), words, options);
     assert.equal(deno, node);
     assert.equal(node.trim().split("\n").length, seeds.length);
   });
