@@ -308,7 +308,7 @@ const neighbours = {
 /** These variables ask for more than zoo.cfg gives. A server must not go on without it. */
 const ofImage = (env) => ({
   lay: variables(env),
-  listed: /variables ask for members, TLS or logins that the server would not have/,
+  listed: /exits with code 2 if they name several members .* or if they ask for TLS or logins/,
   needs: ["users", "homes", "paths"],
 });
 
