@@ -3,7 +3,8 @@
 // does so when one was skipped, because everything that tests need can be installed there.
 //
 // A file may have a line `// Runs first: REASON` or `// Runs alone: REASON`. With a line
-// `// Runs in some slices: REASON`, it runs for one commit in 16, in soak, and when it is named.
+// `// Runs in some slices: REASON`, it runs for one commit in 16, and with a line
+// `// Runs in every third slice: REASON` for one in 3. Both always run in soak, and when they are named.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
@@ -15,6 +16,7 @@ import { parseArgs } from "node:util";
 import { buildForDeno, buildForNode } from "./runner/built_commands.ts";
 import { runFile } from "./runner/file_run.ts";
 import { limitsOfMachine, runPool } from "./runner/pool.ts";
+import { isSliced, restingFiles } from "./runner/resting.ts";
 import { type FileResult, totalsOf } from "./runner/results.ts";
 import { shareOf } from "./support/slice.ts";
 
@@ -33,7 +35,6 @@ const LOGS = join(".cache", "test-logs");
 const LIMIT_MINUTES: Readonly<Record<string, number>> = { fast: 10, interop: 20, soak: 360 };
 /** The longest matrix, that of interop/guards_test.ts, takes half an hour beside other files. */
 const ALL_ROWS_MINUTES = 60;
-const RARE_ONE_IN = 16;
 const LOG_LINES_SHOWN = 80;
 
 type Options = ReturnType<typeof readOptions>;
@@ -135,36 +136,30 @@ const filesBelow = (folder: string, ending: string): string[] =>
 /** The soak set also has every file of which the other sets run only a slice. */
 function filesOf({ set, only, except, "and-one-in": share }: Options, slice: string): string[] {
   const files = filesBelow("tests", "_test.ts")
-    .filter((file) => setOf(file) === set || (set === "soak" && isSliced(file)));
+    .filter((file) => setOf(file) === set || (set === "soak" && isSliced(sourceOf(file))));
   for (const text of [...only, ...except]) {
     if (!files.some((file) => file.includes(text))) refuse(`no ${set} test file matches ${text}`);
   }
   const drawn = share === undefined ? [] : shareOf(files, Number(share), slice);
-  const rare = only.length === 0 ? files.filter(isRare) : [];
-  const due = shareOf(rare, RARE_ONE_IN, slice);
-  const resting = rare.filter((file) => !due.includes(file));
+  const isNamed = (file: string): boolean => only.some((text) => file.includes(text));
+  const wanted = files.filter((file) => only.length === 0 || drawn.includes(file) || isNamed(file));
+  const resting = restingFiles(files, sourceOf, slice)
+    .filter((file) => wanted.includes(file) && !isNamed(file));
   if (resting.length > 0) console.log(`left to other slices and to soak: ${resting.join(" ")}`);
-  const chosen = files
+  const chosen = wanted
     .filter((file) => !resting.includes(file))
-    .filter((file) =>
-      only.length === 0 || drawn.includes(file) || only.some((text) => file.includes(text))
-    )
     .filter((file) => !except.some((text) => file.includes(text)));
   return chosen.length > 0 ? chosen : refuse("--except leaves no test file");
 }
 
 const setOf = (file: string): string => /^tests\/(interop|soak)\//.exec(file)?.[1] ?? "fast";
 
-const isRare = (file: string): boolean =>
-  /^\/\/ Runs in some slices: /m.test(fs.readFileSync(file, "utf8"));
-
-const isSliced = (file: string): boolean =>
-  isRare(file) || fs.readFileSync(file, "utf8").includes('/slice.ts"');
+const sourceOf = (file: string): string => fs.readFileSync(file, "utf8");
 
 /** The files of tests/soak load the whole machine for a long time. */
 function turnOf(file: string): string | null {
   if (setOf(file) === "soak") return "alone";
-  return /^\/\/ Runs (first|alone): /m.exec(fs.readFileSync(file, "utf8"))?.[1] ?? null;
+  return /^\/\/ Runs (first|alone): /m.exec(sourceOf(file))?.[1] ?? null;
 }
 
 /** Outside a clone, every run gets the same slice. */

@@ -1,5 +1,6 @@
 // Each finding about a simulated ensemble is true, wherever the capture was made. One seed for each
 // fault; soak/capture_test.ts runs many.
+// Runs in every third slice: it simulates many ensembles.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

@@ -1,4 +1,5 @@
 // Real clients do not notice a change of leader. tests/soak has the long runs.
+// Runs in every third slice: it starts many servers.
 
 import { testBesideJava, testStepDowns } from "../support/clients/leader_changes.ts";
 import { sliceOf } from "../support/slice.ts";

@@ -1,6 +1,7 @@
 // What Java 3.9.7 and 3.10 have added, on their servers and on ours: the limits of a multiRead, the
 // checks of quotas and of SASL identities, the counters of operations, and TLS ports in the lines
 // of members.
+// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,5 +1,6 @@
 // An ensemble of Java servers is made anew while a backup and --changes are down, and reaches a later
 // zxid of the same epoch. Its leader then offers both a DIFF. Afterwards the old state is restored.
+// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";

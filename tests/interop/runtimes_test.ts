@@ -1,6 +1,7 @@
 // Every byte is right on the oldest, the long-term and the newest line of Deno and of Node.
 //
 // Runs first: it installs runtimes.
+// Runs in every third slice: it is long, and CI runs the tests of sockets on three runtimes.
 
 import { everyByteOn, MAIN_LINES } from "../support/runtimes/every_byte.ts";
 import { sliceOf } from "../support/slice.ts";

@@ -1,5 +1,6 @@
 // SASL with DIGEST-MD5: unmodified clients at our server, our client at Java's, and members of both
 // kinds with each other.
+// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

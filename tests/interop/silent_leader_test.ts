@@ -1,5 +1,6 @@
 // A silent leader beside real Java servers (quorum.md 7.14). The times are bounds that tell an early
 // election from one after syncLimit, not measurements.
+// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

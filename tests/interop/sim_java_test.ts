@@ -1,5 +1,6 @@
 // The simulated Java member against real Java servers: both begin with the same bytes on disk, beside
 // two servers of ours, and must leave the same files, records and epochs behind.
+// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
 // `zkpeer status` names each fault of a real ensemble, and calls it healthy again afterwards.
+// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
 // Rehearsals beside healthy servers raise no alarm, and say exactly which ports a swap changes.
+// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { appendFileSync, rmSync } from "node:fs";

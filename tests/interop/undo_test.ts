@@ -1,4 +1,5 @@
 // `restore --into` on ensembles of Java servers. tests/soak has the same story with more znodes.
+// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";

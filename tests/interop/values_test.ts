@@ -1,5 +1,6 @@
 // Gives generated spellings of every key to the classes of Java 3.9.5 and to zkpeer, in zoo.cfg and
 // as flags. Where Java takes a value, zkpeer must start, take it alike, and warn of an odd one.
+// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";

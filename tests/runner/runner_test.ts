@@ -9,6 +9,7 @@ import { shareOf, sliceOf } from "../support/slice.ts";
 import { until } from "../support/until.ts";
 import { runFile } from "./file_run.ts";
 import { runPool } from "./pool.ts";
+import { isSliced, restingFiles } from "./resting.ts";
 import { totalsOf } from "./results.ts";
 
 function run(t, source, limitMs = 120_000) {
@@ -86,4 +87,16 @@ it("each commit gets one row of a matrix, and all rows get their turn", () => {
 it("the shares of several commits cover every file", () => {
   const shares = [..."0123456789"].map((hash) => shareOf([..."abcde"], 2, hash).join(""));
   assert.deepEqual(new Set(shares), new Set(["ace", "bd"]));
+});
+
+it("a slice runs a third of the files with that mark, and soak runs them all", () => {
+  const files = [..."abcdef", "plain"];
+  const sourceOf = (file) => file === "plain" ? "" : "// Runs in every third slice: it is long.";
+  const runs = [..."0123456789"].map((hash) => {
+    const resting = restingFiles(files, sourceOf, hash);
+    return files.filter((file) => !resting.includes(file)).join();
+  });
+  assert.deepEqual([...new Set(runs)].sort(), ["a,d,plain", "b,e,plain", "c,f,plain"]);
+  assert.deepEqual(restingFiles(files, sourceOf, "all"), []);
+  assert.deepEqual(files.filter((file) => !isSliced(sourceOf(file))), ["plain"]);
 });

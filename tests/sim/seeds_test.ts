@@ -9,11 +9,12 @@ import { fileURLToPath } from "node:url";
 import { tryRun } from "../../lib/sim/shrink.ts";
 import { NO_STRAINS } from "../../lib/sim/strains.ts";
 import { denoPath } from "../support/servers/zkpeer.ts";
+import { sliceOf } from "../support/slice.ts";
 import { readSeeds } from "./sim_seeds.ts";
 import { MUTANTS, sourcesOf } from "../tools/mutants.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
-const ALWAYS = [1, 3, 5, 7, 10, 12];
+const FIXED = sliceOf([[1, 3], [5, 7], [10, 12]]).flat();
 const STRAINED = [
   [14, { java: true }, "a snapshot outlasts initLimit"],
   [16, { java: true, reconfig: true }, "an open reconfig promotes a Java observer"],
@@ -23,7 +24,7 @@ const STRAINED = [
 ];
 
 describe("an ensemble under a seed", () => {
-  for (const seed of ALWAYS) {
+  for (const seed of FIXED) {
     it(`keeps every guarantee (seed ${seed})`, () => {
       const result = tryRun({ seed, members: null, minutes: 0.5, profile: null });
       assert.deepEqual(result.violations, [], result.tail.join("\n"));
@@ -31,7 +32,7 @@ describe("an ensemble under a seed", () => {
     });
   }
 
-  for (const seed of ALWAYS) {
+  for (const seed of FIXED) {
     it(`keeps every promise beside members that behave as Java does (seed ${seed})`, () => {
       const result = tryRun({ seed, members: null, minutes: 0.5, profile: null, java: true });
       assert.deepEqual(result.violations, [], result.tail.join("\n"));

@@ -13,7 +13,7 @@ export function sliceOf<T>(rows: readonly T[], slice = process.env.ZKTEST_SLICE 
 }
 
 /** Every nth row, from a first one that the slice chooses. */
-export function shareOf<T>(rows: readonly T[], n: number, slice: string): T[] {
+export function shareOf<T>(rows: readonly T[], n: number, slice?: string): T[] {
   const firsts = sliceOf([...Array(n).keys()], slice);
   return rows.filter((_, at) => firsts.includes(at % n));
 }

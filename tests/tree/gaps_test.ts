@@ -1,4 +1,5 @@
 // Freed memory is used again: under seeded churn, gaps stay small and every moved byte stays right.
+// Runs in every third slice: it moves a lot of data.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
