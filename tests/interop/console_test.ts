@@ -1,4 +1,5 @@
 // The console in Chromium, used by keyboard, for an ensemble with a Java member.
+// Runs in every third slice: it starts several real programs for one feature.
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";

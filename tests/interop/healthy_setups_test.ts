@@ -1,5 +1,6 @@
 // A healthy ensemble with all that is unusual at once gets no alarm from `status`, and true alarms
 // still come. tests/soak/healthy_setups_test.ts draws many combinations, also with slow answers.
+// Runs in every third slice: it starts several real programs for one feature.
 
 import { it } from "node:test";
 import { drawSetup, trySetup } from "../support/healthy_setup.ts";

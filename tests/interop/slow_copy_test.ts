@@ -1,4 +1,5 @@
 // A bare quorum comes to serve although the snapshot for its Java voter outlasts initLimit.
+// Runs in every third slice: it starts several real programs for one feature.
 
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// Whole ensembles under seeds: a few fixed ones, and each one that ever failed
+// Whole ensembles under seeds: a few fixed ones, and a third of those that ever failed
 // (fixtures/seeds.txt). A seed gives the same run on both runtimes.
 
 import assert from "node:assert/strict";
@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { tryRun } from "../../lib/sim/shrink.ts";
 import { NO_STRAINS } from "../../lib/sim/strains.ts";
 import { denoPath } from "../support/servers/zkpeer.ts";
-import { sliceOf } from "../support/slice.ts";
+import { shareOf, sliceOf } from "../support/slice.ts";
 import { readSeeds } from "./sim_seeds.ts";
 import { MUTANTS, sourcesOf } from "../tools/mutants.ts";
 
@@ -39,7 +39,7 @@ describe("an ensemble under a seed", () => {
     });
   }
 
-  for (const { seed, what, ...options } of readSeeds()) {
+  for (const { seed, what, ...options } of shareOf(readSeeds(), 3)) {
     it(`keeps every guarantee where it once did not (seed ${seed}: ${what})`, () => {
       const result = tryRun({
         seed,

@@ -50,7 +50,7 @@ export function partsOf(root: string): Part[] {
       name: `soak/${file.replace("_test.ts", "")}`,
       command: task("soak", "--only", `tests/soak/${file}`),
     })),
-    // `soak` also runs all rows of the fast files of which `ok` runs only a slice.
+    // `soak` also has the fast files that run in slices.
     { name: "soak/rows", command: task("soak", "--except=tests/soak/", "--except=tests/interop/") },
     { name: "drawn-mutants", command: task("mutants", "--seed", "6", "--count", "100") },
   ];
