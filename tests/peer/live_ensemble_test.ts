@@ -1,6 +1,6 @@
 // Two live mixed ensembles, short enough for every run of the tests: two of ours with one Java
 // server, and one of ours with two. The matrix of releases is in the interop tests.
-// Runs in every third slice: it is long, and interop/elections_test.ts runs in each.
+// Runs in every third slice: it is long, and interop/elections_test.ts runs for every commit.
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";

@@ -4,14 +4,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { STOP_WITHIN } from "../../lib/peer/planned_stop.ts";
-import { sliceOf } from "../support/slice.ts";
+import { shareOf } from "../support/slice.ts";
 import { held, HeldClients } from "./held_clients.ts";
 
 const IN_DOUBT = "stopping with writes in doubt: they may still be executed";
 const UNREAD = "stopping with replies that clients have not read: their writes may be in doubt";
 /** `zkpeer serve` lives this long after the stop, unless its clients close. */
 const LINGER_MS = 1000;
-const SEEDS = sliceOf([[1, 2], [3, 4], [5, 6], [7, 8]]).flat();
+const SEEDS = shareOf([1, 2, 3, 4, 5, 6, 7, 8], 4);
 
 /** Resolves to the time that the stop took, and its warnings. The process has ended by then. */
 async function stop(sim, node) {
@@ -102,7 +102,7 @@ const CASES = {
   },
 };
 
-// These are in no describe(), so that a run with a planted bug ends at the first one that fails.
+// Deno stops early only between top-level tests. In a describe(), a planted bug would run all cases.
 for (const [name, row] of Object.entries(CASES)) {
   const { stopped, clientsAt = stopped, idleMs = 0, before, after, ...options } = row;
   it(`each write is either answered or not executed, at the stop of ${name}`, async () => {

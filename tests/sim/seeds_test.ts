@@ -9,12 +9,12 @@ import { fileURLToPath } from "node:url";
 import { tryRun } from "../../lib/sim/shrink.ts";
 import { NO_STRAINS } from "../../lib/sim/strains.ts";
 import { denoPath } from "../support/servers/zkpeer.ts";
-import { shareOf, sliceOf } from "../support/slice.ts";
+import { shareOf } from "../support/slice.ts";
 import { readSeeds } from "./sim_seeds.ts";
 import { MUTANTS, sourcesOf } from "../tools/mutants.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
-const FIXED = sliceOf([[1, 3], [5, 7], [10, 12]]).flat();
+const FIXED = shareOf([1, 3, 5, 7, 10, 12], 3);
 const STRAINED = [
   [14, { java: true }, "a snapshot outlasts initLimit"],
   [16, { java: true, reconfig: true }, "an open reconfig promotes a Java observer"],

@@ -20,7 +20,7 @@ const COPIED = [
   "tsconfig.json",
 ];
 const LINKED = ["fixtures", "docs", "node_modules", ".cache"];
-/** Any row may be the one that finds a change, and commands must run the changed sources. */
+/** A copy runs all rows, and starts its own sources: the built archive lacks the planted bug. */
 const env = { ZKTEST_SLICE: "all", ZKTEST_ARCHIVE: "" };
 
 export class ProjectCopy {
