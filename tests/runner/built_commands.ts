@@ -16,7 +16,7 @@ export function buildForNode(): void {
 export function buildForDeno(deno: string): void {
   const home = build("build_archive_code.mjs");
   symlinkSync(deno, join(home, "lib", "deno"));
-  process.env.ZKTEST_ARCHIVE = home;
+  process.env.ZKTEST_BUILT_HOME = home;
 }
 
 /** Returns a folder that lasts as long as this process. */

@@ -86,7 +86,7 @@ export function zkpeerCommand(
   if (runtime === "deno") {
     const deno = executable ?? denoPath();
     if (checkout === root && script === undefined && runtimeArgs === undefined) {
-      const archive = process.env.ZKTEST_ARCHIVE; // by tests/run.ts
+      const archive = process.env.ZKTEST_BUILT_HOME; // by tests/run.ts
       if (archive && executable === undefined) return [join(archive, "bin", "zkpeer")];
       return ["env", `DENO=${deno}`, join(root, "lib", "deploy", "bin", "zkpeer")];
     }
