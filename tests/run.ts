@@ -2,7 +2,8 @@
 // last line is `N passed, N failed, N skipped`. Exits with 1 when a test failed. With CI=true it also
 // does so when one was skipped, because everything that tests need can be installed there.
 //
-// A file may have a line `// Runs first: REASON` or `// Runs alone: REASON`. With a line
+// In many folders the files share a process (runner/batches.ts). A file may have a line
+// `// Runs in its own process: REASON`, `// Runs first: REASON` or `// Runs alone: REASON`. With a line
 // `// Runs in some slices: REASON`, it runs for one commit in 16, and with a line
 // `// Runs in every third slice: REASON` for one in 3. Both always run in soak, and when they are named.
 
@@ -13,6 +14,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { type Batch, batchesOf, entryOf } from "./runner/batches.ts";
 import { buildForDeno, buildForNode } from "./runner/built_commands.ts";
 import { runFile } from "./runner/file_run.ts";
 import { limitsOfMachine, runPool } from "./runner/pool.ts";
@@ -114,13 +116,16 @@ async function runSet(options: Options): Promise<FileResult[]> {
 
   const results: FileResult[] = [];
   const limitMs = Math.max(LIMIT_MINUTES[set], slice === "all" ? ALL_ROWS_MINUTES : 0) * 60_000;
+  const batches = batchesOf(files, sourceOf);
   const jobsOf = (turn: string | null): (() => Promise<void>)[] =>
-    files.filter((file) => turnOf(file) === turn).map((file) => async () => {
-      const log = join(LOGS, label, file.replace(/^tests\/(.*)_test\.ts$/, "$1.log"));
-      const result = await runFile({ file, runtime, executable, log, limitMs });
+    batches.filter(({ files }) => turnOf(files[0]) === turn).map((batch) => async () => {
+      const log = join(LOGS, label, `${batch.name.replace(/^tests\/|_test\.ts$/g, "")}.log`);
+      const file = entryOf(batch, `${log}.mjs`);
+      const outcome = await runFile({ file, runtime, executable, log, limitMs });
+      const result = { ...outcome, file: batch.name };
       fs.writeFileSync(`${log}.json`, JSON.stringify(result));
       results.push(result);
-      show(result);
+      show(batch, result);
     });
   await runPool([...jobsOf("first"), ...jobsOf(null)], limitsOfMachine(options.jobs));
   for (const job of jobsOf("alone")) await job();
@@ -177,9 +182,11 @@ function installPackages(): void {
 
 const seconds = (count: number): string => `${count.toFixed(1)}s`.padStart(6);
 
-function show({ file, log, passed, failed, wallSeconds, processorSeconds }: FileResult): void {
+function show({ name, files }: Batch, result: FileResult): void {
+  const { log, passed, failed, wallSeconds, processorSeconds } = result;
+  const what = files.length === 1 ? files[0] : `${name} (${files.length} files)`;
   const figures = [seconds(wallSeconds), seconds(processorSeconds), String(passed).padStart(7)];
-  console.log(`${figures.join(" ")}  ${file}`);
+  console.log(`${figures.join(" ")}  ${what}`);
   if (failed.length === 0) return;
   for (const title of failed) console.log(`FAILED: ${title}`);
   const lines = fs.readFileSync(log, "utf8").trimEnd().split("\n").slice(-LOG_LINES_SHOWN);

@@ -1,5 +1,6 @@
 // A member that replaces its database, by a leader's snapshot or from its disk, must release the
 // old one: two of them may not fit into its memory.
+// Runs in its own process: it asks the garbage collector what is left.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

@@ -1,10 +1,10 @@
 // Runs one test file in a process group of its own, with its output in a log. A file also fails when
-// it hangs, exits with an error or reports no test.
+// it hangs, exits with an error, leaves an error uncaught or reports no test.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
 import process from "node:process";
 import { systemCode } from "../../lib/host/system_errors.ts";
 import { type FileResult, readReport } from "./results.ts";
@@ -24,14 +24,16 @@ export interface FileRun {
 /** Only the output of `times` reaches the pipe. */
 const TIMED = 'log=$1; shift; "$@" >"$log" 2>&1; code=$?; times; exit $code';
 
+const WATCH_UNCAUGHT = `--preload=${new URL("./uncaught.ts", import.meta.url)}`;
+
 const groups = new Set<number>();
 process.on("exit", () => groups.forEach(killGroup));
 
 export async function runFile(run: FileRun): Promise<FileResult> {
   const { file, log, limitMs } = run;
-  const report = `${log}.xml`;
+  const [report, uncaught] = [`${log}.xml`, resolve(`${log}.uncaught`)];
   mkdirSync(dirname(log), { recursive: true });
-  rmSync(report, { force: true });
+  for (const old of [report, uncaught]) rmSync(old, { force: true });
   const began = performance.now();
   // Under `node --test`, this variable would replace the reporters of the child.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
@@ -39,7 +41,13 @@ export async function runFile(run: FileRun): Promise<FileResult> {
     stdio: ["ignore", "pipe", "inherit"],
     detached: true,
     cwd: run.cwd,
-    env: { ...env, NO_COLOR: "1", npm_config_loglevel: "error", ...run.env },
+    env: {
+      ...env,
+      NO_COLOR: "1",
+      npm_config_loglevel: "error",
+      ZKTEST_UNCAUGHT: uncaught,
+      ...run.env,
+    },
   });
   const { pid } = child;
   if (pid === undefined) throw new Error(`cannot start sh for ${file}`);
@@ -56,6 +64,9 @@ export async function runFile(run: FileRun): Promise<FileResult> {
   killGroup(pid); // a forgotten server would slow down the later files
 
   const outcome = readReport(existsSync(report) ? readFileSync(report, "utf8") : "");
+  if (existsSync(uncaught)) {
+    troubles.push(`nobody caught ${readFileSync(uncaught, "utf8").split("\n")[0]}`);
+  }
   if (code !== 0) troubles.push(`the file ended with ${code ?? signal}`);
   if (outcome.passed + outcome.skipped.length === 0) troubles.push("the file reported no test");
   return {
@@ -73,7 +84,8 @@ function commandOf(run: FileRun, report: string): string[] {
   const { runtime, executable, file } = run;
   if (runtime === "deno") {
     const stop = run.stopsAtFailure ? ["--fail-fast"] : [];
-    return [executable, "test", "-A", "--no-check", ...stop, `--junit-path=${report}`, file];
+    const flags = ["-A", "--no-check", WATCH_UNCAUGHT, ...stop, `--junit-path=${report}`];
+    return [executable, "test", ...flags, file];
   }
   const reporters = Object.entries({ spec: "stdout", junit: report })
     .flatMap(([name, to]) => [`--test-reporter=${name}`, `--test-reporter-destination=${to}`]);

@@ -11,6 +11,7 @@ export interface Outcome {
 }
 
 export interface FileResult extends Outcome {
+  /** The folder, for files that may share a process. */
   readonly file: string;
   readonly log: string;
   readonly wallSeconds: number;
@@ -49,7 +50,7 @@ export function readReport(xml: string): Outcome {
   };
 }
 
-/** Counts the worst run of each file. */
+/** Counts the worst run of each file, and of equally good runs the one with most tests. */
 export function totalsOf(
   results: readonly FileResult[],
 ): Record<"passed" | "failed" | "skipped", number> {

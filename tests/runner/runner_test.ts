@@ -7,16 +7,22 @@ import { describe, it } from "node:test";
 import { ownRuntime } from "../support/servers/zkpeer.ts";
 import { shareOf, sliceOf } from "../support/slice.ts";
 import { until } from "../support/until.ts";
+import { batchesOf, entryOf } from "./batches.ts";
 import { runFile } from "./file_run.ts";
 import { runPool } from "./pool.ts";
 import { isSliced, restingFiles } from "./resting.ts";
 import { totalsOf } from "./results.ts";
 
-function run(t, source, limitMs = 120_000) {
+/** Runs one file, or several as a batch. */
+function run(t, sources, limitMs = 120_000) {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-runner-"));
   t.after(() => rmSync(dir, { recursive: true }));
-  const [file, log] = [join(dir, "a_test.mjs"), join(dir, "a.log")];
-  writeFileSync(file, `import { describe, it } from "node:test";\n${source}`);
+  const files = [sources].flat().map((source, at) => {
+    const file = join(dir, `${at}_test.mjs`);
+    writeFileSync(file, `import { describe, it } from "node:test";\n${source}`);
+    return file;
+  });
+  const [file, log] = [entryOf({ files }, join(dir, "all.mjs")), join(dir, "a.log")];
   return runFile({ file, log, limitMs, runtime: ownRuntime, executable: process.execPath });
 }
 
@@ -42,9 +48,51 @@ describe("a run of a test file", () => {
     assert.equal((await run(t, 'import "./missing.mjs";')).failed.length, 1);
   });
 
+  const UNCAUGHT = {
+    "after its first test": 'it("a", () => {}); throw new Error("oops");',
+    "after an await": 'it("a", () => {}); await null; throw new Error("oops");',
+    "in a timer": `it("a", () => new Promise((done) => {
+      setTimeout(() => { throw new Error("oops"); });
+      setTimeout(done, 50);
+    }));`,
+  };
+  for (const [where, source] of Object.entries(UNCAUGHT)) {
+    it(`fails when the file throws ${where}`, async (t) => {
+      const { failed, log } = await run(t, source);
+      assert.notDeepEqual(failed, []);
+      assert.match(readFileSync(log, "utf8"), /oops/);
+    });
+  }
+
   it("fails when the file hangs", async (t) => {
     const { failed } = await run(t, "await new Promise(() => setInterval(() => {}, 100));", 500);
     assert.deepEqual(failed, ["the file did not end within 0.5 s"]);
+  });
+});
+
+describe("files that share a process", () => {
+  const good = 'it("good", () => {});';
+
+  it("all run, also after a failure and when one of them loads slowly", async (t) => {
+    const bad = 'it("bad", () => { throw new Error("no"); });';
+    const slow = `await new Promise((done) => setTimeout(done, 200)); ${good}`;
+    const { passed, failed } = await run(t, [bad, slow, good]);
+    assert.deepEqual({ passed, failed }, { passed: 2, failed: ["bad"] });
+  });
+
+  it("fail when one of them cannot be loaded", async (t) => {
+    assert.notDeepEqual((await run(t, [good, 'throw new Error("no");'])).failed, []);
+  });
+
+  it("are those of one listed folder that do not ask for their own", () => {
+    const files = ["cli/a", "cli/b", "zab/a", "zab/own", "zab/z"].map((name) => `tests/${name}`);
+    const sourceOf = (file) => file.endsWith("own") ? "// Runs in its own process: why." : "";
+    assert.deepEqual(batchesOf(files, sourceOf).map(({ files }) => files.join()), [
+      "tests/cli/a",
+      "tests/cli/b",
+      "tests/zab/a,tests/zab/z",
+      "tests/zab/own",
+    ]);
   });
 });
 

@@ -1,5 +1,6 @@
 // Clients that request more than they read, after writes of their own. Waiting requests stay within
 // limits, keep their order, and see the tree as it was when their turn came.
+// Runs in its own process: after other files, its long paths take much longer to encode.
 
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";

@@ -1,4 +1,5 @@
 // A finished run must release its memory, or a long range of seeds fills the machine.
+// Runs in its own process: it asks the garbage collector what is left.
 
 import { it } from "node:test";
 import { runSeed } from "../../lib/sim/run.ts";
