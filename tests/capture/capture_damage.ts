@@ -56,7 +56,7 @@ function segmentOf(frame: Frame): Segment | null {
   const tcp = 14 + (bytes[14] & 15) * 4;
   const data = tcp + (bytes[tcp + 12] >> 4) * 4;
   if (bytes.length < tcp + 20) return null;
-  const address = (at: number) => [0, 1, 2, 3].map((i) => bytes[at + i]).join(".");
+  const address = (at: number) => `${bytes[at]}.${bytes[at + 1]}.${bytes[at + 2]}.${bytes[at + 3]}`;
   const from = `${address(26)}:${view.getUint16(tcp)}`;
   const to = `${address(30)}:${view.getUint16(tcp + 2)}`;
   const end = Math.min(bytes.length, 14 + view.getUint16(16));
@@ -151,6 +151,12 @@ export function placesOf(messages: readonly Message[]): Placed[] {
   return placed;
 }
 
+const identities = new WeakMap<Message, string>();
+
 /** What makes two messages the same bytes in the same stream. */
-export const identity = (message: Message): string =>
-  `${message.from}|${message.to}|${Buffer.from(message.bytes).toString("latin1")}`;
+export function identity(message: Message): string {
+  const text = identities.get(message) ??
+    `${message.from}|${message.to}|${Buffer.from(message.bytes).toString("latin1")}`;
+  identities.set(message, text);
+  return text;
+}

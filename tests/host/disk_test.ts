@@ -236,7 +236,8 @@ for (const [kind, options] of KINDS) {
       const disk = new HostDisk(options);
       const [folder, image] = [newFolder(t), join(newFolder(t), "image")];
       const path = join(folder, "log");
-      const isOnDevice = (txn) => readFileSync(image).includes(txn);
+      // Deno searches text much faster than a Buffer.
+      const isOnDevice = (txn) => readFileSync(image, "latin1").includes(txn.toString());
       await onDiskImage(folder, image, async () => {
         await flush(disk, path); // creates the file
         const seen = [];

@@ -31,7 +31,9 @@ export class Seeded {
   }
 
   bytes(length: number): Uint8Array {
-    return Uint8Array.from({ length }, () => this.next() & 0xff);
+    const bytes = new Uint8Array(length);
+    for (let at = 0; at < bytes.length; at++) bytes[at] = this.next() & 0xff;
+    return bytes;
   }
 }
 

@@ -1,5 +1,6 @@
 // Freed memory is used again: under seeded churn, gaps stay small and every moved byte stays right.
 // Runs in every third slice: it moves a lot of data.
+// Runs in its own process: after other files, its long paths take much longer to encode.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
@@ -12,6 +13,9 @@ import { Seeded } from "../support/generate.ts";
 
 /** Empty pages, the last page of each size, and the gaps of two rounds. */
 const SLACK = 9 * MIB;
+
+/** As `Buffer.alloc(length, text)`, which is slow on Deno. */
+const filled = (length, text) => Buffer.from("".padEnd(length, text));
 
 function newStore() {
   const store = new NodeStore({ digest: false });
@@ -38,13 +42,13 @@ for (const seed of [1, 2, 3]) {
       for (let n = 0; n < Math.min(20_000, 20 * MIB / size); n++) {
         const path = `/${round}-${n}`;
         sizes.set(path, Math.floor(size) - spread * dice.below(size));
-        create(path, Buffer.alloc(sizes.get(path), path));
+        create(path, filled(sizes.get(path), path));
       }
       for (const path of sizes.keys()) {
         const fate = dice.below(path.startsWith(`/${round}-`) ? 20 : 2);
         if (fate === 1) {
           sizes.set(path, dice.below(sizes.get(path)));
-          store.setData(store.find(path), Buffer.alloc(sizes.get(path), path));
+          store.setData(store.find(path), filled(sizes.get(path), path));
         } else if (fate > 1) {
           sizes.delete(path);
           remove(path);
@@ -53,7 +57,7 @@ for (const seed of [1, 2, 3]) {
       const { held, used } = store.nodes;
       assert.ok(held < used * 1.05 + SLACK, `round ${round}: ${held} for ${used}`);
       for (const [path, length] of sizes) {
-        assert.ok(Buffer.alloc(length, path).equals(store.nodes.data(store.find(path))), path);
+        assert.ok(filled(length, path).equals(store.nodes.data(store.find(path))), path);
       }
     }
   });

@@ -154,7 +154,7 @@ export class Model {
       );
       tail.writeBigInt64BE(stat.ephemeralOwner, 52);
       const whole = Buffer.concat([Buffer.from(path, "utf8"), data ?? Buffer.alloc(0), tail]);
-      sum += BigInt(crcOf(whole));
+      sum += BigInt(zlib.crc32(whole));
     }
     return BigInt.asIntN(64, sum);
   }
@@ -192,12 +192,6 @@ export class Model {
       digest: this.digest(),
     };
   }
-}
-
-/** zlib's own CRC, read from the end of a gzip stream. */
-function crcOf(bytes: Uint8Array): number {
-  const packed = zlib.gzipSync(bytes, { level: 0 });
-  return packed.readUInt32LE(packed.length - 8);
 }
 
 const NAMES = ["a", "b", "c", "dd", "é", "日本"];

@@ -1,5 +1,6 @@
 // A short run of the fuzzer with fixed inputs (tests/tools/fuzz.ts runs it for any time), and tests that
 // it would notice errors.
+// Runs in its own process: the fuzzer replaces globals to see allocations.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -36,10 +37,7 @@ describe("fuzzer", () => {
       refuses(/RangeError/),
     );
     assert.throws(run(() => new Uint8Array(1 << 20)), refuses(/1048576 bytes are allocated/));
-    const slowly = () => {
-      const end = performance.now() + 2100;
-      while (performance.now() < end);
-    };
+    const slowly = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2100);
     assert.throws(run(slowly), refuses(/took [0-9]+ ms/));
     run(() => {
       throw new Fault("SHORT", "as expected");

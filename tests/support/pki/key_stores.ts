@@ -15,6 +15,12 @@ function run(command: string, args: readonly string[]): void {
   execFileSync(command, args, { stdio: "pipe" });
 }
 
+/** It ends too soon to gain from Java's optimizing compiler. */
+function keytool(jvm: readonly string[], args: readonly string[]): void {
+  const options = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", ...jvm];
+  run("keytool", [...options.map((option) => `-J${option}`), ...args]);
+}
+
 /** The key and its chain in one file, in PEM. */
 export function pemStore(path: string, own: Issued, ...issuers: readonly Issued[]): string {
   writeFileSync(path, own.keyPem + [own, ...issuers].map(({ pem }) => pem).join(""));
@@ -57,8 +63,7 @@ export function keytoolStore(
   password: string,
   ...jvm: readonly string[]
 ): string {
-  run("keytool", [
-    ...jvm.map((option) => `-J${option}`),
+  keytool(jvm, [
     "-importkeystore",
     "-noprompt",
     "-srckeystore",
@@ -85,8 +90,7 @@ export function keytoolTrust(
   password: string,
   ...jvm: readonly string[]
 ): string {
-  run("keytool", [
-    ...jvm.map((option) => `-J${option}`),
+  keytool(jvm, [
     "-importcert",
     "-noprompt",
     "-alias",
