@@ -126,7 +126,8 @@ class RecipeRun {
 
   async #harm(zk) {
     const { sim, random } = this;
-    const harm = random.pick(["pause", "cutOff", "deafen", "deafen"]);
+    // A client notices silence only after its leases have ended. With `shutOut`, they end in a break.
+    const harm = random.pick(["pause", "cutOff", "deafen", "deafen", "shutOut", "shutOut"]);
     if (harm === "pause") sim.procOf(zk).pause();
     else sim[harm](zk);
     await sim.sleep(random.pick([100, 600, 600, 2 * TIMEOUT_MS]));

@@ -83,6 +83,12 @@ export class SimClients {
     }
   }
 
+  /** As `cutOff`, but the client learns at once that its connection is gone. */
+  shutOut(zk) {
+    this.reconnect(zk);
+    this.cutOff(zk);
+  }
+
   /** All members start again with empty disks. */
   loseData() {
     for (const node of this.cluster.nodes) {
