@@ -3,6 +3,7 @@
 // the socket only while the TLS socket is not paused.
 
 import type { Socket } from "node:net";
+import process from "node:process";
 import { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import { isDeno } from "./credentials.ts";
@@ -26,7 +27,6 @@ export function tlsAbove(socket: Socket, start: (below: Socket) => TLSSocket): T
   const secure = start(feed as Socket);
   for (const name of ADDRESS_FIELDS) Object.defineProperty(secure, name, { value: socket[name] });
   socket.setNoDelay(true);
-  socket.on("data", (chunk) => feed.push(chunk));
   socket.on("end", () => feed.push(null));
   for (const below of [socket, feed]) below.on("error", (error) => secure.destroy(error));
   // After a normal end, the TLS socket may still have bytes that its reader has not taken.
@@ -35,7 +35,12 @@ export function tlsAbove(socket: Socket, start: (below: Socket) => TLSSocket): T
   secure.on("finish", () => feed.end());
   secure.on("close", () => socket.destroy());
   const follow = (): void => secure.isPaused() ? pauseReading(socket) : resumeReading(socket);
-  secure.on("pause", follow).on("resume", follow);
-  resumeReading(socket);
+  // Deno starts a server's TLS in the next tick, and no byte may come before that. If the start
+  // finds a hello that it must refuse, it throws where nobody can catch it, and the process ends.
+  process.nextTick(() => {
+    socket.on("data", (chunk) => feed.push(chunk));
+    secure.on("pause", follow).on("resume", follow);
+    resumeReading(socket);
+  });
   return secure;
 }

@@ -1,6 +1,8 @@
-// TLS of a whole server: the limit on handshakes, the metrics over HTTPS, and `tap` in front of it.
+// TLS of a whole server: the limit on handshakes, handshakes that fail, the metrics over HTTPS, and
+// `tap` in front of it.
 
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
 import { connect as connectTcp } from "node:net";
@@ -8,7 +10,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { connect } from "../../lib/wiring/connect.ts";
+import { Seeded } from "../support/generate.ts";
 import { issue } from "../support/pki/certificates.ts";
+import { withEachDamage } from "../support/pki/damaged_link.ts";
 import { startChild } from "../support/servers/child.ts";
 import { fourLetter, freePorts } from "../support/servers/java.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
@@ -74,7 +78,7 @@ const page = (port: number, path: string, identity = {}): Promise<string> =>
     get({ ...options, ...identity }, (answer) => {
       let text = "";
       answer.on("data", (part) => text += part);
-      answer.on("end", () => done(text));
+      answer.on("end", () => done(text)).on("error", failed);
     }).on("error", failed);
   });
 const identity = { cert: own.pem, key: own.keyPem };
@@ -90,13 +94,33 @@ it("the AdminServer speaks HTTP and HTTPS with client certificates on one port",
   assert.match(await (await fetch(`http://${HOST}:${ports[3]}/commands/ruok`)).text(), /"ruok"/);
 });
 
+/** Offers an old version and weak suites, and then calls over links that damage the bytes. */
+async function failHandshakes(port: number): Promise<void> {
+  for (const [version, suites] of [["-tls1_1", "ALL"], ["-tls1_2", "kRSA:aNULL:eNULL"]]) {
+    const words = ["-connect", `${HOST}:${port}`, version, "-cipher", `${suites}:@SECLEVEL=0`];
+    const { stdout } = spawnSync("openssl", ["s_client", ...words], { encoding: "utf8" });
+    assert.match(stdout, /CONNECTED[^]*Cipher is \(NONE\)/, server.log());
+  }
+  await withEachDamage(
+    port,
+    new Seeded(1),
+    (via) => Promise.allSettled([page(via, "/", identity)]),
+  );
+}
+
+it("a server goes on after handshakes that fail, on each of its TLS ports", async () => {
+  for (const port of [ports[0], ports[1], ports[3]]) await failHandshakes(port);
+  assert.equal(server.exit(), null, server.log());
+  assert.match(await page(ports[3], "/commands/ruok", identity), /"ruok"/);
+});
+
 describe("tap with TLS on both sides", () => {
   const file = (name: string, text: string): string => {
     writeFileSync(join(dir, name), text);
     return join(dir, name);
   };
 
-  it("shows the messages of client and server", async () => {
+  it("shows the messages of client and server, also after handshakes that fail", async () => {
     const [cert, key] = [file("cert.pem", own.pem), file("key.pem", own.keyPem)];
     const log = join(dir, "tap.log");
     const tap = startChild([
@@ -107,6 +131,7 @@ describe("tap with TLS on both sides", () => {
     ], { logFile: log });
     try {
       await until(() => tap.log().includes("tapping"), "the tap listens");
+      await failHandshakes(ports[2]);
       await using zk = connect(`${HOST}:${ports[2]}`, { tls: { trustStore: stores.ca } });
       await zk.create("/tapped", null);
       await until(() => tap.log().includes("/tapped"), "the tap shows the request");

@@ -23,7 +23,9 @@ import { TlsSecurity } from "../../lib/host/tls.ts";
 import { Purpose } from "../../lib/tls/certificate.ts";
 import { networkContract } from "../support/contracts/network.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
+import { Seeded } from "../support/generate.ts";
 import { issue, revoke, seq, tlv } from "../support/pki/certificates.ts";
+import { withEachDamage } from "../support/pki/damaged_link.ts";
 import { ASCII_PASSWORD, pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { looseCertificates, looseForms } from "../support/pki/loose_forms.ts";
 import { PROTOCOLS, TlsProbe } from "../support/pki/tls_probe.ts";
@@ -312,6 +314,20 @@ describe("TLS links", () => {
   it("of a version that is not enabled are refused", async () => {
     await listening(side({ versions: ["TLSv1.3"] }), async (port) => {
       assert.match(await ask(caller({ versions: ["TLSv1.2"] }), port), /handshake failed/);
+    });
+  });
+
+  it("that are damaged on their way end without an uncaught error on either side", async () => {
+    const accepting = side();
+    await listening(accepting, async (port) => {
+      for (const version of ["TLSv1.2", "TLSv1.3"]) {
+        const dialling = caller({ versions: [version] });
+        await withEachDamage(port, new Seeded(1), (via) => ask(dialling, via));
+        assert.equal(await ask(dialling, port), "3 of CN=client");
+      }
+      const { counts } = accepting.security;
+      await until(() => counts.handshakes === 0, "no handshake is left");
+      assert.ok(counts.failed > 20, `${counts.failed} handshakes have failed`);
     });
   });
 
