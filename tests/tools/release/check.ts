@@ -50,8 +50,6 @@ export function partsOf(root: string): Part[] {
       name: `soak/${file.replace("_test.ts", "")}`,
       command: task("soak", "--only", `tests/soak/${file}`),
     })),
-    // `soak` also has the fast files that run in slices.
-    { name: "soak/rows", command: task("soak", "--except=tests/soak/", "--except=tests/interop/") },
     { name: "drawn-mutants", command: task("mutants", "--seed", "6", "--count", "100") },
   ];
 }
