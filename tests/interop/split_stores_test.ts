@@ -51,17 +51,19 @@ describe(`stores for each direction beside ${JAVA}`, { skip: javaUnavailable() ?
   let mixed;
   const securePorts = {};
   const adminPorts = {};
-  const start = async (sid) => {
-    mixed.configure({
-      secureClientPort: String(securePorts[sid]),
-      "admin.serverPort": String(adminPorts[sid]),
-    });
-    await mixed.start(sid);
-  };
 
   before(async () => {
+    const members = [];
     // Server 4 never runs. The test speaks in its name.
-    mixed = await MixedEnsemble.lay([JAVA, JAVA, OURS, OURS], { host: HOST, observers: [4] });
+    for (const [sid, version] of [[1, JAVA], [2, JAVA], [3, OURS], [4, OURS]]) {
+      [securePorts[sid], adminPorts[sid]] = await freePorts(2);
+      const settings = {
+        secureClientPort: String(securePorts[sid]),
+        "admin.serverPort": String(adminPorts[sid]),
+      };
+      members.push({ version, settings });
+    }
+    mixed = await MixedEnsemble.lay(members, { host: HOST, observers: [4] });
     const at = (name) => join(mixed.dir, name);
     const listener = issue({ issuer: open, hosts: [HOST], purposes: [Purpose.server] });
     writeFileSync(at("password"), "changeit\n");
@@ -87,10 +89,7 @@ describe(`stores for each direction beside ${JAVA}`, { skip: javaUnavailable() ?
       "admin.forceHttps": "true",
       "admin.needClientAuth": "true",
     });
-    for (const sid of [3, 2, 1]) {
-      [securePorts[sid], adminPorts[sid]] = await freePorts(2);
-      await start(sid);
-    }
+    await mixed.start(3, 2, 1);
     await mixed.serving([1, 2, 3]);
   });
   after(async () => {
@@ -135,7 +134,7 @@ describe(`stores for each direction beside ${JAVA}`, { skip: javaUnavailable() ?
   it("a Java leader lets the same in, and we follow it", async () => {
     await mixed.stop(3);
     assert.deepEqual(await doorsOf(await mixed.leader()), DOORS);
-    await start(3);
+    await mixed.start(3);
     assert.deepEqual(await mixed.serving([3]), ["follower"]);
     await mixed.persist([3], "/they-lead");
   });

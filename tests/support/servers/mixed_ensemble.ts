@@ -152,7 +152,10 @@ export class MixedEnsemble {
     return made;
   }
 
-  /** Changes lines of zoo.cfg for members that start from now on. */
+  /**
+   * Changes lines of zoo.cfg for all members that start from now on, also when `lead` restarts one.
+   * Give a member's own ports to `lay` instead.
+   */
   configure(settings: Readonly<Record<string, string>>): void {
     Object.assign(this.#settings, settings);
   }
