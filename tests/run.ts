@@ -14,7 +14,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { type Batch, batchesOf, entryOf } from "./runner/batches.ts";
+import { type Batch, batchesOf, entryOf, type Turn } from "./runner/batches.ts";
 import { buildForDeno, buildForNode } from "./runner/built_commands.ts";
 import { runFile } from "./runner/file_run.ts";
 import { limitsOfMachine, runPool } from "./runner/pool.ts";
@@ -117,8 +117,8 @@ async function runSet(options: Options): Promise<FileResult[]> {
   const results: FileResult[] = [];
   const limitMs = Math.max(LIMIT_MINUTES[set], slice === "all" ? ALL_ROWS_MINUTES : 0) * 60_000;
   const batches = batchesOf(files, sourceOf);
-  const jobsOf = (turn: string | null): (() => Promise<void>)[] =>
-    batches.filter(({ files }) => turnOf(files[0]) === turn).map((batch) => async () => {
+  const jobsOf = (turn: Turn): (() => Promise<void>)[] =>
+    batches.filter((batch) => batch.turn === turn).map((batch) => async () => {
       const log = join(LOGS, label, `${batch.name.replace(/^tests\/|_test\.ts$/g, "")}.log`);
       const file = entryOf(batch, `${log}.mjs`);
       const outcome = await runFile({ file, runtime, executable, log, limitMs });
@@ -127,7 +127,7 @@ async function runSet(options: Options): Promise<FileResult[]> {
       results.push(result);
       show(batch, result);
     });
-  await runPool([...jobsOf("first"), ...jobsOf(null)], limitsOfMachine(options.jobs));
+  await runPool([...jobsOf("first"), ...jobsOf("any")], limitsOfMachine(options.jobs));
   for (const job of jobsOf("alone")) await job();
   const processorSeconds = results.reduce((sum, each) => sum + each.processorSeconds, 0);
   console.log(`${seconds(process.uptime())} ${seconds(processorSeconds)}  in all`);
@@ -160,12 +160,6 @@ function filesOf({ set, only, except, "and-one-in": share }: Options, slice: str
 const setOf = (file: string): string => /^tests\/(interop|soak)\//.exec(file)?.[1] ?? "fast";
 
 const sourceOf = (file: string): string => fs.readFileSync(file, "utf8");
-
-/** The files of tests/soak load the whole machine for a long time. */
-function turnOf(file: string): string | null {
-  if (setOf(file) === "soak") return "alone";
-  return /^\/\/ Runs (first|alone): /m.exec(sourceOf(file))?.[1] ?? null;
-}
 
 /** Outside a clone, every run gets the same slice. */
 function commitHash(): string {

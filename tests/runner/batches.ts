@@ -1,5 +1,5 @@
-// Decides which test files share a process. The files of one folder use the same code, and for most
-// of them it takes longer to load and optimize that code than to run their tests.
+// Decides which test files share a process, and when it starts. The files of one folder use the same
+// code, and for most of them it takes longer to load and optimize that code than to run their tests.
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -10,24 +10,39 @@ export interface Batch {
   /** The path of the shared folder, or that of a file which runs by itself. */
   readonly name: string;
   readonly files: readonly string[];
+  readonly turn: Turn;
 }
 
-/** Their tests mostly compute. Those of other folders wait for servers, best side by side. */
+/** When a batch runs: before the others, among them, or after them with the whole machine. */
+export type Turn = "first" | "any" | "alone";
+
+/**
+ * The tests of these folders mostly compute. In the other folders, tests mostly wait for servers.
+ * Each file there gets its own process, so that several can wait at the same time.
+ */
 const SHARED_FOLDERS = [
   ...["admin", "auth", "backup", "base", "capture", "client", "codec", "config", "feed", "peer"],
   ...["remote", "server", "sim", "store", "tls", "tree", "undo", "usage", "wire", "zab"],
 ].map((name) => `tests/${name}`);
 
-const RUNS_BY_ITSELF = /^\/\/ Runs (first|alone|in its own process): /m;
+const OWN_PROCESS = /^\/\/ Runs in its own process: /m;
 
 export function batchesOf(files: readonly string[], sourceOf: (file: string) => string): Batch[] {
-  const batches = new Map<string, string[]>();
+  const batches = new Map<string, Batch>();
   for (const file of files) {
-    const shares = SHARED_FOLDERS.includes(dirname(file)) && !RUNS_BY_ITSELF.test(sourceOf(file));
-    const name = shares ? dirname(file) : file;
-    batches.set(name, [...batches.get(name) ?? [], file]);
+    const [folder, source] = [dirname(file), sourceOf(file)];
+    const turn = turnOf(file, source);
+    const shares = SHARED_FOLDERS.includes(folder) && turn === "any" && !OWN_PROCESS.test(source);
+    const name = shares ? folder : file;
+    batches.set(name, { name, turn, files: [...batches.get(name)?.files ?? [], file] });
   }
-  return [...batches].map(([name, files]) => ({ name, files }));
+  return [...batches.values()];
+}
+
+/** The files of tests/soak load the whole machine for a long time. */
+function turnOf(file: string, source: string): Turn {
+  if (file.startsWith("tests/soak/") || /^\/\/ Runs alone: /m.test(source)) return "alone";
+  return /^\/\/ Runs first: /m.test(source) ? "first" : "any";
 }
 
 /** The module to run. For several files, writes one at `path` that imports them all. */

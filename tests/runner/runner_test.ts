@@ -96,6 +96,22 @@ describe("files that share a process", () => {
   });
 });
 
+it("a file that runs first or alone leaves the process of its folder", () => {
+  const sources = {
+    "tests/zab/a": "// Runs first: why.",
+    "tests/zab/b": "",
+    "tests/zab/c": "// Runs alone: why.",
+    "tests/soak/d": "",
+  };
+  const batches = batchesOf(Object.keys(sources), (file) => sources[file]);
+  assert.deepEqual(batches.map(({ name, turn }) => `${name} ${turn}`), [
+    "tests/zab/a first",
+    "tests/zab any",
+    "tests/zab/c alone",
+    "tests/soak/d alone",
+  ]);
+});
+
 it("the totals count the worst run of each file", () => {
   const good = { file: "a", passed: 3, failed: [], skipped: [] };
   const other = { ...good, file: "b" };
