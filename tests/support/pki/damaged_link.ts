@@ -4,6 +4,7 @@ import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { clearTimeout, setTimeout } from "node:timers";
+import { Seeded } from "../generate.ts";
 
 const HOST = "127.0.0.1";
 /** After some damages, both sides would wait for more bytes until their time limit. */
@@ -27,7 +28,8 @@ const DAMAGES = [
 export async function withEachDamage(port, dice, use) {
   for (const damage of DAMAGES) {
     await Promise.all([0, 1, 2, 3, 4].map(async (place) => {
-      const proxy = createServer((near) => forward(near, connect(port, HOST), place, damage, dice));
+      const own = new Seeded(dice.below(2 ** 31)); // the links reach their places in any order
+      const proxy = createServer((near) => forward(near, connect(port, HOST), place, damage, own));
       await once(proxy.listen(0, HOST), "listening");
       await use(proxy.address().port).finally(() => proxy.close());
     }));
