@@ -126,7 +126,8 @@ class RecipeRun {
 
   async #harm(zk) {
     const { sim, random } = this;
-    // A client notices silence only after its leases have ended. With `shutOut`, they end in a break.
+    // After `cutOff`, a client's leases end while it still believes that it is connected. After
+    // `shutOut` it knows of the loss at once, so they end while it tries to reconnect.
     const harm = random.pick(["pause", "cutOff", "deafen", "deafen", "shutOut", "shutOut"]);
     if (harm === "pause") sim.procOf(zk).pause();
     else sim[harm](zk);
