@@ -38,6 +38,8 @@ const LIMIT_MINUTES: Readonly<Record<string, number>> = { fast: 10, interop: 20,
 /** The longest matrix, that of interop/guards_test.ts, takes half an hour beside other files. */
 const ALL_ROWS_MINUTES = 60;
 const LOG_LINES_SHOWN = 80;
+/** Maven only downloads jars here. Java's optimizing compiler would double its processor time. */
+const QUICK_MAVEN = "-XX:TieredStopAtLevel=1";
 
 type Options = ReturnType<typeof readOptions>;
 
@@ -106,10 +108,11 @@ async function runSet(options: Options): Promise<FileResult[]> {
   }
   installPackages();
   process.env.ZKTEST_SLICE = slice;
+  process.env.MAVEN_OPTS = `${QUICK_MAVEN} ${process.env.MAVEN_OPTS ?? ""}`;
   const { denoPath } = await import("./support/servers/zkpeer.ts"); // it may need the packages
   const executable = runtime === "deno" ? denoPath() : "node";
   if (runtime === "node") buildForNode();
-  else if (set === "fast") buildForDeno(executable);
+  else if (set !== "soak") buildForDeno(executable);
   const label = runtime + /\d+/.exec(execFileSync(executable, ["--version"]).toString());
   console.log(`${set} tests on ${label}: ${files.length} files, --slice ${slice}`);
   console.log("  wall    CPU  passed");
