@@ -5,7 +5,8 @@
 // In many folders the files share a process (runner/batches.ts). A file may have a line
 // `// Runs in its own process: REASON`, `// Runs first: REASON` or `// Runs alone: REASON`. With a line
 // `// Runs in some slices: REASON`, it runs for one commit in 16, and with a line
-// `// Runs in every third slice: REASON` for one in 3. Both always run in soak, and when they are named.
+// `// Runs in every third slice: REASON` for one in 3. With `// Runs only with --slice all: REASON`, it
+// runs for none. All three kinds always run in soak, and when they are named.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";

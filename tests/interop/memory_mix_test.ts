@@ -1,5 +1,5 @@
 // A short mix of work in a small heap, beside Java. tests/soak/memory_mix_test.ts has the long ones.
-// Runs in some slices: it needs the machine for two minutes.
+// Runs only with --slice all: it needs the machine for two minutes.
 
 import { mixOf } from "../support/memory/mixes.ts";
 import { sliceOf } from "../support/slice.ts";

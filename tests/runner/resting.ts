@@ -2,9 +2,13 @@
 
 import { shareOf } from "../support/slice.ts";
 
-const MARKS: readonly (readonly [line: RegExp, oneIn: number])[] = [
-  [/^\/\/ Runs in every third slice: /m, 3],
-  [/^\/\/ Runs in some slices: /m, 16],
+/** Those of the files with one mark that a slice runs. */
+type Choice = (marked: readonly string[], slice: string) => readonly string[];
+
+const MARKS: readonly (readonly [line: RegExp, choose: Choice])[] = [
+  [/^\/\/ Runs in every third slice: /m, (marked, slice) => shareOf(marked, 3, slice)],
+  [/^\/\/ Runs in some slices: /m, (marked, slice) => shareOf(marked, 16, slice)],
+  [/^\/\/ Runs only with --slice all: /m, (marked, slice) => slice === "all" ? marked : []],
 ];
 
 export function restingFiles(
@@ -12,9 +16,9 @@ export function restingFiles(
   sourceOf: (file: string) => string,
   slice: string,
 ): string[] {
-  return MARKS.flatMap(([line, oneIn]) => {
+  return MARKS.flatMap(([line, choose]) => {
     const marked = files.filter((file) => line.test(sourceOf(file)));
-    const due = shareOf(marked, oneIn, slice);
+    const due = choose(marked, slice);
     return marked.filter((file) => !due.includes(file));
   });
 }

@@ -164,3 +164,10 @@ it("a slice runs a third of the files with that mark, and soak runs them all", (
   assert.deepEqual(restingFiles(files, sourceOf, "all"), []);
   assert.deepEqual(files.filter((file) => !isSliced(sourceOf(file))), ["plain"]);
 });
+
+it("a file that is too long for any slice runs with --slice all, and in soak", () => {
+  const source = "// Runs only with --slice all: it is long.";
+  for (const hash of "0123456789") assert.deepEqual(restingFiles(["a"], () => source, hash), ["a"]);
+  assert.deepEqual(restingFiles(["a"], () => source, "all"), []);
+  assert.ok(isSliced(source));
+});
