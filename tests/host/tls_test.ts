@@ -1,5 +1,6 @@
 // TLS as the host offers it, on real sockets: what gets in, what is refused and why, and what the
 // refusal costs others.
+// Runs first: it waits for timeouts, and would be the last to end in CI's runs on Node.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
