@@ -10,7 +10,7 @@ import { digestAcl, part } from "../../mod.ts";
 import { CHROMIUM, openBrowser } from "../support/clients/browser.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
-import { addressesOf, startConsole } from "../support/status.ts";
+import { addressesOf, startConsole, WITHOUT_FLUSHES } from "../support/status.ts";
 import { eventually } from "../support/until.ts";
 
 const skip = CHROMIUM === undefined ? "no Chromium is installed" : javaUnavailable() ?? false;
@@ -23,7 +23,7 @@ describe("the console in a browser", { skip }, () => {
   let site, page, zk;
 
   before(async () => {
-    mixed = await MixedEnsemble.lay(["3.9.5", OURS, OURS]);
+    mixed = await MixedEnsemble.lay(["3.9.5", OURS, OURS], { settings: WITHOUT_FLUSHES });
     await mixed.startAll();
     zk = mixed.client([1]);
     site = await startConsole(addressesOf(mixed));

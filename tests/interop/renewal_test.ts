@@ -7,7 +7,7 @@ import { it } from "node:test";
 import { issue } from "../support/pki/certificates.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { secure, using } from "../support/servers/secured.ts";
-import { addressesOf, runStatus } from "../support/status.ts";
+import { addressesOf, runStatus, WITHOUT_FLUSHES } from "../support/status.ts";
 import { eventually } from "../support/until.ts";
 
 const REFUSED = [{ issuer: issue({ name: "other", isCa: true }) }, { hosts: ["other.invalid"] }];
@@ -16,6 +16,7 @@ it("status shows one member's certificate of another authority, or for another h
   using(await MixedEnsemble.lay([OURS, OURS, OURS]), async (mixed) => {
     const { renew } = secure(mixed);
     mixed.configure({
+      ...WITHOUT_FLUSHES,
       sslQuorumReloadCertFiles: "true",
       "ssl.quorum.hostnameVerification": "true",
     });

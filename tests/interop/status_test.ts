@@ -14,7 +14,7 @@ import { MixedEnsemble } from "../support/servers/mixed_ensemble.ts";
 import { slowDiskLibrary } from "../support/servers/secured.ts";
 import { mountProblem, onSmallDisk } from "../support/servers/small_disk.ts";
 import { sliceOf } from "../support/slice.ts";
-import { addressesOf, becomes, runStatus } from "../support/status.ts";
+import { addressesOf, becomes, runStatus, WITHOUT_FLUSHES } from "../support/status.ts";
 
 const skip = javaUnavailable() ?? false;
 const RELEASE = "3.9.6";
@@ -177,7 +177,10 @@ describe("status of three Java servers", { skip }, () => {
 
 for (const release of sliceOf(["3.4.14", "3.5.10", "3.9.7", "3.10.0"])) {
   it(`status needs only srvr from Java ${release}`, { skip }, async () => {
-    const java = await MixedEnsemble.lay([release, release, release], { ownHosts: true });
+    const java = await MixedEnsemble.lay([release, release, release], {
+      ownHosts: true,
+      settings: WITHOUT_FLUSHES,
+    });
     try {
       // As in production, all members have the same client port, and their lines do not name it.
       const [{ host, clientPort, dir }] = java.seats;

@@ -9,7 +9,7 @@ import { CHROMIUM, openBrowser } from "../support/clients/browser.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { freePorts, javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
-import { addressesOf, startConsole } from "../support/status.ts";
+import { addressesOf, startConsole, WITHOUT_FLUSHES } from "../support/status.ts";
 import { eventually } from "../support/until.ts";
 
 const LARGE = "/<img src=x onerror=alert(1)>";
@@ -26,7 +26,7 @@ describe("top of a mixed ensemble", { skip: javaUnavailable() ?? false }, () => 
       version: OURS,
       settings: { "admin.enableServer": "true", "admin.serverPort": `${port}` },
     }));
-    mixed = await MixedEnsemble.lay(["3.9.5", ...ours]);
+    mixed = await MixedEnsemble.lay(["3.9.5", ...ours], { settings: WITHOUT_FLUSHES });
     await mixed.startAll();
     more = ["--admin-port", `${ports[0]}`, "--timeout", "30"];
     const [onJava, lister, reader] = [1, 2, 3].map((sid) => mixed.client([sid]));

@@ -13,6 +13,12 @@ import { fakeIo, runHere } from "./fakes/io.ts";
 import type { MixedEnsemble } from "./servers/mixed_ensemble.ts";
 import { eventually } from "./until.ts";
 
+/**
+ * Settings for a test that expects "healthy" and is not about disks. Other tests can keep the disk so
+ * busy that `status` rightly calls it slow.
+ */
+export const WITHOUT_FLUSHES = { forceSync: "no" };
+
 /** Port 8080 is not the test's own, and a busy machine must not look like a silent member. */
 export const PATIENT = ["--admin-port", "0", "--timeout", "30"];
 
