@@ -2,11 +2,9 @@
 // last line is `N passed, N failed, N skipped`. Exits with 1 when a test failed. With CI=true it also
 // does so when one was skipped, because everything that tests need can be installed there.
 //
-// In many folders the files share a process (runner/batches.ts). A file may have a line
-// `// Runs in its own process: REASON`, `// Runs first: REASON` or `// Runs alone: REASON`. With a line
-// `// Runs in some slices: REASON`, it runs for one commit in 16, and with a line
-// `// Runs in every third slice: REASON` for one in 3. With `// Runs only with --slice all: REASON`, it
-// runs for none. All three kinds always run in soak, and when they are named.
+// A file's folder alone decides its set. In many folders the files share a process
+// (runner/batches.ts). A line `// Runs in its own process: REASON` keeps a file apart,
+// `// Runs first: REASON` starts it early, and `// Runs alone: REASON` gives it the whole machine.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
@@ -15,28 +13,24 @@ import { join } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { type Batch, batchesOf, entryOf, type Turn } from "./runner/batches.ts";
+import { type Batch, batchesOf, entryOf, setOf, type Turn } from "./runner/batches.ts";
 import { buildForDeno, buildForNode } from "./runner/built_commands.ts";
 import { runFile } from "./runner/file_run.ts";
 import { limitsOfMachine, runPool } from "./runner/pool.ts";
-import { isSliced, restingFiles } from "./runner/resting.ts";
 import { type FileResult, totalsOf } from "./runner/results.ts";
-import { shareOf } from "./support/slice.ts";
 
 const USAGE = `usage: tests/run.ts [options]
   --set fast|interop|soak  fast (the default) is everything outside tests/interop and tests/soak
   --runtime deno|node      by default the runtime of this program
   --only TEXT              files whose path contains the text; may be repeated
   --except TEXT            leaves such files out; may be repeated
-  --slice TEXT|all         chooses the rows of long matrices; by default the commit's hash
-  --and-one-in N           with --only, also runs this share of the other files, by the slice
+  --all-rows               also runs the rows of long matrices that their files do not name
   --jobs N                 runs N files at a time; by default the load decides
   --sum                    runs nothing, and sums up the results in .cache/test-logs`;
 
 const LOGS = join(".cache", "test-logs");
 /** The sets, each with the time after which one of its files counts as hanging. */
 const LIMIT_MINUTES: Readonly<Record<string, number>> = { fast: 10, interop: 20, soak: 360 };
-/** The longest matrix, that of interop/guards_test.ts, takes half an hour beside other files. */
 const ALL_ROWS_MINUTES = 60;
 const LOG_LINES_SHOWN = 80;
 /** Maven only downloads jars here. Java's optimizing compiler would double its processor time. */
@@ -75,8 +69,7 @@ function readOptions() {
         runtime: { ...text, default: "Deno" in globalThis ? "deno" : "node" },
         only: texts,
         except: texts,
-        slice: text,
-        "and-one-in": text,
+        "all-rows": flag,
         jobs: text,
         sum: flag,
         help: flag,
@@ -85,10 +78,7 @@ function readOptions() {
     const { set, runtime, jobs } = values;
     if (!Object.hasOwn(LIMIT_MINUTES, set)) refuse(`there is no set ${set}`);
     if (runtime !== "deno" && runtime !== "node") refuse(`there is no runtime ${runtime}`);
-    for (const name of ["jobs", "and-one-in"] as const) {
-      const count = values[name] ?? "1";
-      if (!/^[1-9]\d*$/.test(count)) refuse(`--${name} must be 1 or more, not ${count}`);
-    }
+    if (!/^[1-9]\d*$/.test(jobs ?? "1")) refuse(`--jobs must be 1 or more, not ${jobs}`);
     return { ...values, runtime, jobs: jobs === undefined ? null : Number(jobs) } as const;
   } catch (error) {
     return refuse((error as Error).message);
@@ -101,25 +91,25 @@ function refuse(why: string): never {
 }
 
 async function runSet(options: Options): Promise<FileResult[]> {
-  const { set, runtime, slice = set === "soak" ? "all" : commitHash() } = options;
-  const files = filesOf(options, slice);
+  const { set, runtime, "all-rows": hasAllRows } = options;
+  const files = filesOf(options);
   // Handlers of "exit" end the running files.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     process.on(signal, () => process.exit(128 + constants.signals[signal]));
   }
   installPackages();
-  process.env.ZKTEST_SLICE = slice;
+  process.env.ZKTEST_ALL_ROWS = hasAllRows ? "1" : "";
   process.env.MAVEN_OPTS = `${QUICK_MAVEN} ${process.env.MAVEN_OPTS ?? ""}`;
   const { denoPath } = await import("./support/servers/zkpeer.ts"); // it may need the packages
   const executable = runtime === "deno" ? denoPath() : "node";
   if (runtime === "node") buildForNode();
   else if (set !== "soak") buildForDeno(executable);
   const label = runtime + /\d+/.exec(execFileSync(executable, ["--version"]).toString());
-  console.log(`${set} tests on ${label}: ${files.length} files, --slice ${slice}`);
+  console.log(`${set} tests on ${label}: ${files.length} files${hasAllRows ? ", all rows" : ""}`);
   console.log("  wall    CPU  passed");
 
   const results: FileResult[] = [];
-  const limitMs = Math.max(LIMIT_MINUTES[set], slice === "all" ? ALL_ROWS_MINUTES : 0) * 60_000;
+  const limitMs = Math.max(LIMIT_MINUTES[set], hasAllRows ? ALL_ROWS_MINUTES : 0) * 60_000;
   const batches = batchesOf(files, sourceOf);
   const jobsOf = (turn: Turn): (() => Promise<void>)[] =>
     batches.filter((batch) => batch.turn === turn).map((batch) => async () => {
@@ -142,34 +132,18 @@ const filesBelow = (folder: string, ending: string): string[] =>
   fs.readdirSync(folder, { recursive: true }).map((name) => join(folder, String(name)))
     .filter((file) => file.endsWith(ending)).sort();
 
-/** The soak set also has every file of which the other sets run only a slice. */
-function filesOf({ set, only, except, "and-one-in": share }: Options, slice: string): string[] {
-  const files = filesBelow("tests", "_test.ts")
-    .filter((file) => setOf(file) === set || (set === "soak" && isSliced(sourceOf(file))));
+function filesOf({ set, only, except }: Options): string[] {
+  const files = filesBelow("tests", "_test.ts").filter((file) => setOf(file) === set);
   for (const text of [...only, ...except]) {
     if (!files.some((file) => file.includes(text))) refuse(`no ${set} test file matches ${text}`);
   }
-  const drawn = share === undefined ? [] : shareOf(files, Number(share), slice);
-  const isNamed = (file: string): boolean => only.some((text) => file.includes(text));
-  const wanted = files.filter((file) => only.length === 0 || drawn.includes(file) || isNamed(file));
-  const resting = restingFiles(files, sourceOf, slice)
-    .filter((file) => wanted.includes(file) && !isNamed(file));
-  if (resting.length > 0) console.log(`left to other slices and to soak: ${resting.join(" ")}`);
-  const chosen = wanted
-    .filter((file) => !resting.includes(file))
+  const chosen = files
+    .filter((file) => only.length === 0 || only.some((text) => file.includes(text)))
     .filter((file) => !except.some((text) => file.includes(text)));
   return chosen.length > 0 ? chosen : refuse("--except leaves no test file");
 }
 
-const setOf = (file: string): string => /^tests\/(interop|soak)\//.exec(file)?.[1] ?? "fast";
-
 const sourceOf = (file: string): string => fs.readFileSync(file, "utf8");
-
-/** Outside a clone, every run gets the same slice. */
-function commitHash(): string {
-  const { status, stdout } = spawnSync("git", ["rev-parse", "HEAD"], { encoding: "utf8" });
-  return status === 0 ? stdout.slice(0, 7) : "0";
-}
 
 /** Some tests run the same file on the other runtime, which needs the packages of package.json. */
 function installPackages(): void {

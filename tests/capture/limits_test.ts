@@ -1,6 +1,5 @@
 // What a long, odd or hostile capture costs: bounded memory, and time that grows with its bytes and
 // no faster.
-// Runs in every third slice: it moves a lot of data.
 
 import { describe, it } from "node:test";
 import assert from "node:assert/strict";

@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { spansOf } from "../../lib/capture/output/fields.ts";
 import type { Incident, Message } from "../../lib/capture/message.ts";
 import { errorName } from "../../lib/txn/opcodes.ts";
-import { sliceOf } from "../support/slice.ts";
 import { type Damage, damage, DAMAGES, pcapFile } from "./capture_build.ts";
 import {
   type Account,
@@ -173,7 +172,7 @@ for (const version of versions) {
 describe("damaged recordings", () => {
   const SEEDS = 10;
   /** 5 kinds of damage, 10 seeds, 2 versions: a hundred captures. */
-  for (const version of sliceOf([versions[0], versions[versions.length - 1]])) {
+  for (const version of [versions[0], versions[versions.length - 1]]) {
     const whole = framesOf(captureBytes(version));
     const base = decodeAll(pcapFile(whole));
     const placed = placesOf(base.messages);

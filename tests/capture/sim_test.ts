@@ -1,16 +1,14 @@
 // Each finding about a simulated ensemble is true, wherever the capture was made. One seed for each
 // fault; soak/capture_test.ts runs many.
-// Runs in every third slice: it simulates many ensembles.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { sliceOf } from "../support/slice.ts";
 import { falsehoodsOf } from "./sim_judge.ts";
 import { FAULTS } from "./sim_run.ts";
 
 const NAMES = Object.keys(FAULTS);
 /** The first rounds have ensembles of Java, of zkpeer, and of both. */
-for (const round of sliceOf([0, 1, 2])) {
+for (const round of [0, 1, 2]) {
   for (const [i, name] of NAMES.entries()) {
     const seed = round * NAMES.length + i;
     it(`the findings about ${name === "none" ? "a sound ensemble" : name} are true (seed ${seed})`, async () => {

@@ -1,6 +1,5 @@
 // `zkpeer observe --backup` beside an ensemble in the process of the test, and `zkpeer restore` from
 // what it wrote.
-// Runs in every third slice: it is long, and interop/backup_test.ts runs for every commit.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

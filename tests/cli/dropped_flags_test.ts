@@ -1,5 +1,4 @@
 // A later V8 may drop a flag. A copy of the code stands for that: it asks for flags that no V8 has.
-// Runs in every third slice: it starts Deno many times.
 
 import assert from "node:assert/strict";
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";

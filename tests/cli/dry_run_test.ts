@@ -1,6 +1,5 @@
 // What a rehearsal says of unknown keys, of Java's defaults, and of a zkpeer that runs.
 // tests/interop/swaps_test.ts compares it with real swaps.
-// Runs in every third slice: it is long, and interop/rehearsal_test.ts runs for every commit.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,6 +1,5 @@
 // `zkpeer ensemble` as a new user sees it: it prints where to connect, the members serve as one
 // ensemble, and nothing is left behind, however it ends.
-// Runs in some slices: it starts many ensembles as processes.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";

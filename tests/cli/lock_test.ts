@@ -1,5 +1,4 @@
 // `zkpeer lock` as a process, with real commands.
-// Runs in every third slice: it starts many processes.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

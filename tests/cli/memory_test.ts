@@ -1,5 +1,4 @@
 // Where the memory of `zkpeer serve` comes from, through the launcher that chooses V8's flags.
-// Runs in every third slice: it starts many processes.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";

@@ -1,6 +1,5 @@
 // `zkpeer observe` as a client of the members: it knows who has answered, and it gets through TLS
 // and SASL.
-// Runs in every third slice: it is long, and interop/observe_access_test.ts runs for every commit.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,6 +1,5 @@
 // `zkpeer observe` beside an ensemble in the process of the test: every transaction is printed once
 // and in order, also over the loss of the leader, and nothing is left behind.
-// Runs in every third slice: it is long, and interop/observe_test.ts runs for every commit.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,5 +1,4 @@
 // Our client with a real Java server: requests, errors, watches, a lost link, an ended session.
-// Runs in every third slice: it starts Java, and CI runs it on Node for each commit.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";

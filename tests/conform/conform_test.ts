@@ -21,7 +21,6 @@ import { connect, type EmbeddedServer, startEnsemble, startServer } from "../../
 import { runConform } from "../support/conform.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { type Fault, startFaulty } from "../support/planted_faults/faulty_server.ts";
-import { shareOf } from "../support/slice.ts";
 import { changes, changesHeader, failuresOf, FAULTS, PAGE, startCorrect } from "./faults.ts";
 import { ALL, type Correct, stopCorrect } from "./faults.ts";
 
@@ -458,7 +457,7 @@ describe("zkpeer conform finds a server that", () => {
   });
   after(() => stopCorrect(correct));
 
-  for (const [what, fault] of shareOf(FAULTS, 3)) {
+  for (const [what, fault] of FAULTS) {
     // Cases that wait are only run by faults.ts.
     const ids = (rows.get(what) ?? []).filter((id) => !WAITING.includes(id));
     if (ids.length === 0) continue;

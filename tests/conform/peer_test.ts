@@ -2,7 +2,6 @@
 // that only show after a while are in tests/interop/conform_peer_test.ts.
 //
 // Runs alone: the sessions of its cases expire on a busy machine.
-// Runs in every third slice: it is long, and interop/conform_peer_test.ts runs for every commit.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";

@@ -10,7 +10,6 @@ import { startServer } from "../../mod.ts";
 import { runConform } from "../support/conform.ts";
 import { startFaulty } from "../support/planted_faults/faulty_server.ts";
 import { lacking, refusing } from "../support/planted_faults/lacking.ts";
-import { sliceOf } from "../support/slice.ts";
 import { ALL } from "./faults.ts";
 import { asksOf, testLacking, WAYS } from "./without.ts";
 
@@ -116,9 +115,7 @@ describe("the cases", () => {
   });
 });
 
-// A quarter of the operations, each refused in one way. The soak tests try all in all ways.
-for (const quarter of sliceOf([0, 1, 2, 3])) {
-  for (const [at, operation] of Object.keys(PLAINEST).entries()) {
-    if (at % 4 === quarter) testLacking(operation, WAYS[at % WAYS.length], true);
-  }
+// Each operation is refused in one way. The soak tests try all in all ways.
+for (const [at, operation] of Object.keys(PLAINEST).entries()) {
+  testLacking(operation, WAYS[at % WAYS.length], true);
 }

@@ -1,6 +1,5 @@
 // An ensemble of ours gets TLS ports in its member lines while it runs, by the steps of
 // docs/operate/ensembles.md. new_releases_test.ts changes such lines beside Java 3.10.
-// Runs in every third slice: it starts several real programs for one feature.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

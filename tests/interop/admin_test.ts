@@ -1,6 +1,5 @@
 // Compares the AdminServer with Java's: the fields of each command in each role, and snapshots that
 // one side takes and the other restores, on standalone servers and on all members of an ensemble.
-// Runs in some slices: it starts several ensembles.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -14,6 +13,7 @@ import { HostNetwork } from "../../lib/host/network.ts";
 import { readSnapshot } from "../../lib/store/snapshot/reader.ts";
 import { TreeLoader } from "../../lib/tree/loader.ts";
 import { http, type HttpAnswer } from "../support/clients/http.ts";
+import { rows } from "../support/rows.ts";
 import {
   freePorts,
   javaUnavailable,
@@ -24,7 +24,6 @@ import {
 import type { TestServer } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
-import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 
 const skip = javaUnavailable() ?? false;
@@ -164,7 +163,7 @@ function digestIn(bytes: Uint8Array): bigint {
   }
 }
 
-for (const release of sliceOf(RECENT_RELEASES)) {
+for (const release of rows(RECENT_RELEASES, ["3.9.7"])) {
   describe(`a server alone, and Java ${release}`, { skip }, () => {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-admin-"));
     let ports: number[] = [];

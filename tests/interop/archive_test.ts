@@ -1,5 +1,4 @@
 // The archive in the place of Apache's: its scripts, its needs, and the rights of its server.
-// Runs in some slices: it builds the archive and starts many servers.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -23,6 +22,7 @@ import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { connect } from "../../mod.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { opensslStore, pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { rows } from "../support/rows.ts";
 import {
   apacheHome,
   bareRoot,
@@ -41,7 +41,6 @@ import {
   runJava,
 } from "../support/servers/java.ts";
 import { mountProblem } from "../support/servers/small_disk.ts";
-import { sliceOf } from "../support/slice.ts";
 import { prepareHomes, traitsOf, trial, whyNoTrials } from "../support/surroundings/trial.ts";
 import { eventually } from "../support/until.ts";
 
@@ -135,7 +134,7 @@ describe("the archive", { skip: debian.why ?? javaUnavailable() ?? false }, () =
   // soak/surroundings_test.ts runs all seeds.
   it("serves as Java does in seeded surroundings", { skip: whyNoTrials }, async (test) => {
     const homes = await prepareHomes(dir, home);
-    for (const seed of sliceOf([[22, 25], [24, 26]]).flat()) {
+    for (const seed of rows([[22, 25], [24, 26]], [22], ([first]) => first).flat()) {
       test.diagnostic(`seed ${seed}: ${traitsOf(seed).map(({ name }) => name).join("; ")}`);
       assert.ok(await trial(homes, seed), `Java does not serve with seed ${seed}`);
     }

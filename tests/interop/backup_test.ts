@@ -13,14 +13,14 @@ import { HostDisk } from "../../lib/host/disk.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { connect, part } from "../../mod.ts";
 import { clientOf, type Seen, seenBy, startJava } from "../support/data/data_dir.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable, prepare, RECENT_RELEASES } from "../support/servers/java.ts";
 import { ensemble } from "../support/servers/java_ensemble.ts";
 import { type Observer, startObserver } from "../support/servers/observer.ts";
 import { doneOnce, fourTimes, unbroken, until } from "../support/until.ts";
 import { runZkpeer } from "../support/servers/zkpeer_process.ts";
-import { sliceOf } from "../support/slice.ts";
 
-const RECENT = sliceOf(RECENT_RELEASES);
+const RECENT = rows(RECENT_RELEASES, ["3.9.7"]);
 const RELEASES = ["3.4.14", "3.6.4", ...RECENT];
 /** Servers of 3.4 may have no snapshot before their first restart. */
 const TRUST_EMPTY = "-Dzookeeper.snapshot.trust.empty=true";
@@ -64,7 +64,7 @@ function digestAt(dataDir: string, zxid: bigint): string {
   return digest;
 }
 
-for (const version of sliceOf([...RECENT, "3.4.14"])) {
+for (const version of rows([...RECENT, "3.4.14"], ["3.9.7"])) {
   const missing = [version, ...RELEASES].map((each) => javaUnavailable(each)).find(Boolean);
   const title = `restores a state in the middle of a load on Java ${version} as its servers had it`;
   it(title, { skip: missing ?? false }, async () => {

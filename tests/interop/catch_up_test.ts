@@ -6,16 +6,16 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
+import { rows } from "../support/rows.ts";
 import { founded, PASTS, shared } from "../support/safety/pasts.ts";
 import { Story, tell } from "../support/safety/safety.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { OURS } from "../support/servers/mixed_ensemble.ts";
-import { sliceOf } from "../support/slice.ts";
 
 const each = (...sids) =>
   sids.map((sid) => ({ sid, title: `server ${sid} has all writes and nothing else` }));
 
-for (const kind of sliceOf(["3.4.14", "3.6.4", "3.9.6", "3.10.0"])) {
+for (const kind of rows(["3.4.14", "3.6.4", "3.9.6", "3.10.0"], ["3.6.4"])) {
   const skip = javaUnavailable(kind) ?? false;
 
   describe(`after learners of ${kind} caught up from our log under writes`, { skip }, () => {

@@ -1,15 +1,14 @@
 // Chaos under load on mixed ensembles of three and five members, for half a minute each.
-// soak/chaos_test.ts runs longer. CHAOS_SEED=N repeats the faults of an earlier run.
+// soak/chaos_test.ts runs longer. CHAOS_SEED=N gives other faults.
 
 import { rmSync } from "node:fs";
-import { randomInt } from "node:crypto";
 import { describe, it } from "node:test";
 import { chaos, summaryOf } from "../support/chaos/chaos.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { OURS } from "../support/servers/mixed_ensemble.ts";
-import { sliceOf } from "../support/slice.ts";
 
-const SEED = Number(process.env.CHAOS_SEED ?? randomInt(1, 1_000_000));
+const SEED = Number(process.env.CHAOS_SEED ?? 1);
 const FOR_MS = 24_000;
 const ENSEMBLES = [
   [OURS, OURS, "3.9.6"],
@@ -20,9 +19,9 @@ const ENSEMBLES = [
 ];
 
 describe(`chaos with seed ${SEED}`, { skip: javaUnavailable() ?? false }, () => {
-  for (const [at, kinds] of sliceOf([...ENSEMBLES.entries()])) {
+  for (const [at, kinds] of rows([...ENSEMBLES.entries()], [0], ([at]) => at)) {
     it(`${kinds.join(", ")} keep every guarantee`, { timeout: 900_000 }, async (t) => {
-      const replay = `CHAOS_SEED=${SEED} deno task interop --only chaos --slice all`;
+      const replay = `CHAOS_SEED=${SEED} deno task interop --only chaos --all-rows`;
       const plan = { kinds, seed: SEED + at, forMs: FOR_MS, replay };
       const report = await chaos(plan, (line) => t.diagnostic(line));
       t.diagnostic(summaryOf(report));

@@ -1,5 +1,4 @@
 // Unmodified go-zookeeper, with Java's server and with ours.
-// Runs in some slices: it compiles a Go client.
 
 import { join } from "node:path";
 import { casesOf, compareClient } from "../support/clients/compare.ts";

@@ -1,6 +1,5 @@
 // The two clients on npm, unmodified: node-zookeeper-client, written in JavaScript, and zookeeper,
 // a binding that compiles the C client from its own sources. With Java's server and with ours.
-// Runs in some slices: it compiles the C client.
 
 import { join } from "node:path";
 import { casesOf, compareClient } from "../support/clients/compare.ts";

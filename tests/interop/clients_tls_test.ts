@@ -1,6 +1,5 @@
 // Clients over TLS in an ensemble of Java's servers and ours. Unmodified ones are known by their
 // certificates on every member. A server's certificate is renewed while clients write.
-// Runs only with --slice all: it compiles a Rust and a C client.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

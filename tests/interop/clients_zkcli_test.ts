@@ -3,8 +3,8 @@
 // Java's server and with ours.
 
 import { compareClient, SERVER_VERSION } from "../support/clients/compare.ts";
+import { rows } from "../support/rows.ts";
 import { javaTools, javaUnavailable, prepare } from "../support/servers/java.ts";
-import { sliceOf } from "../support/slice.ts";
 
 const acl = "digest:bob:PCGRUm8WFBmVOxjVyjYw7YBN8J8=:cdrwa"; // bob:2
 
@@ -224,7 +224,7 @@ function normalise(text: string): string {
   return [...rest.slice(0, end), "## events", ...events, ...rest.slice(end)].join("\n");
 }
 
-for (const release of sliceOf([SERVER_VERSION, "3.9.7", "3.10.0"])) {
+for (const release of rows([SERVER_VERSION, "3.9.7", "3.10.0"], [SERVER_VERSION])) {
   const why = javaUnavailable(release);
   const dist = why === null ? await prepare(release) : null;
 

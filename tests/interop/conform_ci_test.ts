@@ -1,6 +1,5 @@
 // Runs the shell commands of the CI jobs in docs/test/conformance_ci.md, and compares what they print
 // with the page. It leaves out the step that installs, and chooses a few cases to be quick.
-// Runs in some slices: it starts the command and Python many times.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

@@ -2,7 +2,6 @@
 // and nothing else.
 //
 // Runs alone: five libraries run at once, and their short timeouts fire on a busy machine.
-// Runs in some slices: it builds five libraries.
 
 import assert from "node:assert/strict";
 import { join } from "node:path";

@@ -6,10 +6,10 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 import { inMemberPlace } from "../support/planted_faults/conform_peer.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable, prepare, quickJvmArgs } from "../support/servers/java.ts";
 import { PLANTED } from "../support/planted_faults/member_faults.ts";
 import { isFound, isPassed, PEER_CASES } from "../support/planted_faults/member_trial.ts";
-import { newestAndSlice } from "../support/slice.ts";
 
 const SHORT_LIMIT_TICKS = 10;
 
@@ -23,7 +23,7 @@ const VERSIONS: readonly [version: string, only: readonly string[], least: numbe
 ];
 
 describe("zkpeer conform peer", () => {
-  for (const [version, only, least] of newestAndSlice(VERSIONS)) {
+  for (const [version, only, least] of rows(VERSIONS, ["3.10.0"], ([version]) => version)) {
     const skip = javaUnavailable(version) ?? false;
     it(`passes Java ${version} with --as ${version}`, { skip }, async () => {
       const dist = await prepare(version);

@@ -1,6 +1,5 @@
 // The reports in conformance.md and conformance_clients.md are real output.
 // Runs alone: the short timeouts of the client library fire on a busy machine.
-// Runs in some slices: it runs all cases of two modes.
 
 import process from "node:process";
 import { it } from "node:test";

@@ -1,6 +1,5 @@
 // `zkpeer conform` on real Java servers: the oldest and the newest release pass every case that
 // they should pass, an ensemble also those that need more than a port, and no node remains.
-// Runs in some slices: it is long, and the fast set runs the same cases on our server.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,5 +1,4 @@
 // The console in Chromium, used by keyboard, for an ensemble with a Java member.
-// Runs in every third slice: it starts several real programs for one feature.
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
@@ -8,6 +7,7 @@ import { after, before, describe, it } from "node:test";
 import { hex } from "../../lib/base/ids.ts";
 import { digestAcl, part } from "../../mod.ts";
 import { CHROMIUM, openBrowser } from "../support/clients/browser.ts";
+import { runsAllRows } from "../support/rows.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { addressesOf, startConsole, WITHOUT_FLUSHES } from "../support/status.ts";
@@ -15,8 +15,6 @@ import { eventually } from "../support/until.ts";
 
 const skip = CHROMIUM === undefined ? "no Chromium is installed" : javaUnavailable() ?? false;
 const MARKUP = "<img src=x onerror=alert(1)>";
-/** Only a soak run checks times, because CI runs other files beside this one. */
-const IS_TIMED = (process.env.ZKTEST_SLICE ?? "all") === "all";
 
 describe("the console in a browser", { skip }, () => {
   let mixed: MixedEnsemble;
@@ -106,7 +104,8 @@ describe("the console in a browser", { skip }, () => {
     await page.shows("#members", `member ${leader} down`);
     const tookMs = Math.round(performance.now() - began);
     console.log(`shown after ${tookMs} ms`);
-    if (IS_TIMED) assert.ok(tookMs < 3000);
+    // A slow machine must not fail a landing, so only the check of a release has this bound.
+    if (runsAllRows()) assert.ok(tookMs < 3000);
     await page.shows("#verdict", "degraded");
   });
 

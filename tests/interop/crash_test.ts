@@ -1,5 +1,4 @@
 // The crash test in full: fifty kills, a Java server on the same folder in every fifth round.
-// Runs only with --slice all: it restarts servers fifty times.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";

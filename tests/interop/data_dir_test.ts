@@ -1,13 +1,12 @@
 // Data directories that our store and each Java release use in turn, in both directions, with every
 // snapshot compression of the release.
-// Runs in some slices: it starts each Java release several times.
 
 import { describe, it } from "node:test";
+import { rows } from "../support/rows.ts";
 import { compareVersions, javaUnavailable, SUPPORTED_RELEASES } from "../support/servers/java.ts";
 import { javaToUs, usToJava } from "../support/data/data_dir_stories.ts";
-import { sliceOf } from "../support/slice.ts";
 
-for (const version of sliceOf(SUPPORTED_RELEASES)) {
+for (const version of rows(SUPPORTED_RELEASES, ["3.4.14", "3.10.0"])) {
   const skip = javaUnavailable(version) ?? false;
   const packings = compareVersions(version, "3.6.0") < 0
     ? [""] as const

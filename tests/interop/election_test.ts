@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { ServerState } from "../../lib/zab/election/election.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable, SUPPORTED_RELEASES } from "../support/servers/java.ts";
 import { ensemble } from "../support/servers/java_ensemble.ts";
 import { electionMember } from "../support/servers/zkpeer_election.ts";
-import { newestAndSlice } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 
 const skip = (await javaUnavailable()) ?? false;
@@ -24,7 +24,7 @@ function logs({ server }, pattern: RegExp) {
   return eventually(() => pattern.test(server.log()), state, { limitMs: LIMIT_MS });
 }
 
-for (const version of newestAndSlice(SUPPORTED_RELEASES)) {
+for (const version of rows(SUPPORTED_RELEASES, ["3.4.14", "3.10.0"])) {
   describe(`election with Java ${version}`, { skip }, () => {
     it("a member of ours that starts late joins the Java leader, whatever its sid", async () => {
       const dir = mkdtempSync(join(tmpdir(), "zkpeer-election-"));

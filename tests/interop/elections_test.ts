@@ -7,10 +7,10 @@ import { rmSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
 import { GREETING_V1 } from "../../lib/wire/election.ts";
 import { ElectionTaps } from "./election_tap.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { digestTrouble, equalTrees, logTrouble } from "../support/servers/trees.ts";
-import { sliceOf } from "../support/slice.ts";
 
 const ALL = [1, 2, 3, 4, 5];
 const OLD = "3.4.14";
@@ -117,7 +117,7 @@ const ENSEMBLES = [
   ["3.5.10", "3.6.4", OURS, "3.7.2", "3.8.6"],
   [OLD, OURS, "3.5.10", "3.9.6", OURS],
 ];
-for (const kinds of sliceOf(ENSEMBLES)) {
+for (const kinds of rows(ENSEMBLES, [ENSEMBLES[0]])) {
   const missing = kinds.filter((kind) => kind !== OURS)
     .map((kind) => javaUnavailable(kind)).find((why) => typeof why === "string");
   describe(`of ${kinds.join(", ")}`, { skip: missing ?? false }, () => stories(kinds));

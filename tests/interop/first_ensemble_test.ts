@@ -1,6 +1,5 @@
 // Follows docs/start/first_ensemble.md: its commands are read from the page, and run by a shell.
 // A folder, a loopback address and free ports stand for each machine.
-// Runs in some slices: it starts the scripts a dozen times.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";

@@ -1,6 +1,5 @@
 // While a member serves, no call on its event loop waits for its folders. A library that is preloaded
 // into the real processes notes every call with its thread, and can make all of them hang.
-// Runs in some slices: it is long, and peer/frozen_disk_test.ts has the same in the simulator.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -10,11 +9,11 @@ import { it } from "node:test";
 import { startChild } from "../../lib/launch/child.ts";
 import { ownPath } from "../../lib/launch/paths.ts";
 import { http } from "../support/clients/http.ts";
+import { rows } from "../support/rows.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { using } from "../support/servers/secured.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
-import { sliceOf } from "../support/slice.ts";
 import { eventually, within } from "../support/until.ts";
 
 const SETTINGS = {
@@ -74,7 +73,7 @@ function startGuest(mixed, runtime, env) {
   return { child, folder: folderOf(dir) };
 }
 
-for (const runtime of sliceOf(["deno", "node"])) {
+for (const runtime of rows(["deno", "node"], ["deno"])) {
   it(`no member on ${runtime} waits for its folders while it serves`, async (t) => {
     const env = {};
     const options = {

@@ -1,6 +1,5 @@
 // Follows docs/operate/ensembles.md: one server grows to three, safely and not. The commands are read
 // from the page and from the log, and run by a shell. A folder stands for each machine.
-// Runs in some slices: it starts the scripts dozens of times.
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
@@ -8,10 +7,10 @@ import { tmpdir } from "node:os";
 import process from "node:process";
 import { it } from "node:test";
 import { clientOf } from "../support/data/data_dir.ts";
+import { rows } from "../support/rows.ts";
 import { fourLetter, freePorts } from "../support/servers/java.ts";
 import { BIN, scriptEnv } from "../support/servers/plain_user.ts";
 import { runCommand } from "../support/servers/run_command.ts";
-import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 import { lineWith, Samples } from "../support/samples.ts";
 
@@ -83,7 +82,7 @@ async function withLoneServer({ isMember, hasLogDir }, work) {
 
 const SETUPS = [{ isMember: false, hasLogDir: false }, { isMember: true, hasLogDir: true }];
 
-for (const setup of sliceOf(SETUPS)) {
+for (const setup of rows(SETUPS, [SETUPS[0]])) {
   const who = setup.isMember ? "the only member" : "a standalone server";
 
   it(`${who} keeps its data by the page's steps, also if the new members elect first`, () =>

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { after, it } from "node:test";
-import { sliceOf } from "../support/slice.ts";
 import { GUARD_MUTANTS } from "../tools/guard_mutants.ts";
 import { sourcesOf } from "../tools/mutants.ts";
 import { ProjectCopy } from "../tools/project_copy.ts";
@@ -11,15 +10,13 @@ const LIMIT_MS = 120_000;
 const copy = new ProjectCopy();
 after(() => copy.remove());
 
-const mutants = sliceOf(GUARD_MUTANTS);
-
-for (const test of new Set(mutants.map(({ by }) => by))) {
+for (const test of new Set(GUARD_MUTANTS.map(({ by }) => by))) {
   it(`${test} passes in a copy without a bug`, async () => {
     assert.deepEqual((await copy.run(`${test}_test.ts`, LIMIT_MS)).failed, []);
   });
 }
 
-for (const mutant of mutants) {
+for (const mutant of GUARD_MUTANTS) {
   it(`${mutant.by} fails when ${mutant.name}`, async (t) => {
     const { failed, reasons } = await copy.run(`${mutant.by}_test.ts`, LIMIT_MS, sourcesOf(mutant));
     // A file that hangs or cannot be loaded gives no reason.

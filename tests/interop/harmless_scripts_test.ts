@@ -1,6 +1,5 @@
 // zkServer.sh ends no server that it cannot start again, and none that is not its own. Its probe
 // spares the server's memory.
-// Runs in some slices: it starts the scripts many times.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

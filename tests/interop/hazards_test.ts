@@ -2,7 +2,6 @@
 // with Java: to followers and observers of a Java leader, and to a leader of Java followers. Each
 // request must be refused and every member must continue. The same requests do halt or stall
 // ensembles of Java alone.
-// Runs in some slices: it sends hundreds of requests to several ensembles.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";

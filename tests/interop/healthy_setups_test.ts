@@ -1,17 +1,16 @@
 // A healthy ensemble with all that is unusual at once gets no alarm from `status`, and true alarms
 // still come. tests/soak/healthy_setups_test.ts draws many combinations, also with slow answers.
-// Runs in every third slice: it starts several real programs for one feature.
 
 import { it } from "node:test";
 import { drawSetup, trySetup } from "../support/healthy_setup.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { OURS } from "../support/servers/mixed_ensemble.ts";
-import { sliceOf } from "../support/slice.ts";
 
 const JAVA = "3.10.0";
 const skip = javaUnavailable(JAVA) ?? false;
 
-for (const isIpv6 of sliceOf([false, true])) {
+for (const isIpv6 of rows([false, true], [false])) {
   it(`status tells the truth about only TLS and certificates for a day, on IPv${isIpv6 ? 6 : 4}`, {
     skip,
   }, () =>

@@ -2,7 +2,6 @@
 // closed. No member starts an election, clients continue to write, and memory use stays the same.
 //
 // Runs alone: a flooded member needs a core to keep its heartbeats.
-// Runs only with --slice all: it needs the machine for two minutes.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";

@@ -1,6 +1,5 @@
 // The real entry point with the variables and volumes that Confluent and Bitnami document for their
 // images. Only the ports differ, because all containers share this machine's network.
-// Runs in some slices: it builds the archive and starts twenty containers.
 
 import assert from "node:assert/strict";
 import {

@@ -8,6 +8,7 @@ import { startEnsemble, startServer } from "../../mod.ts";
 import { inServer } from "../cli/server_folders.ts";
 import { clientOf } from "../support/data/data_dir.ts";
 import { startOutcome, stateOf } from "../support/data/rehearsals.ts";
+import { rows } from "../support/rows.ts";
 import { startChild } from "../support/servers/child.ts";
 import {
   asServer,
@@ -20,7 +21,6 @@ import {
 import { BIN, PLAIN_USER, plainUserProblem, scriptEnv } from "../support/servers/plain_user.ts";
 import { runCommand } from "../support/servers/run_command.ts";
 import { mountProblem } from "../support/servers/small_disk.ts";
-import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 
 const skip = javaUnavailable("3.9.5") ?? (plainUserProblem() || mountProblem());
@@ -156,7 +156,13 @@ const ROWS = [
   ["conf, from another container", `exec "$@" ${MAIN} java.cfg`, APART, /the server on port/],
 ];
 
-for (const [title, line, before, sign] of sliceOf(ROWS)) {
+for (
+  const [title, line, before, sign] of rows(
+    ROWS,
+    ["its zoo.cfg, for another user"],
+    ([title]) => title,
+  )
+) {
   it(
     `a server is found by ${title}, and a copy of its folder is free`,
     { skip },

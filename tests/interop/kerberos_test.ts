@@ -1,6 +1,5 @@
 // SASL with Kerberos: unmodified clients at our server, and members of both kinds with each other.
 // The key centre runs on loopback.
-// Runs in some slices: it starts a key centre and several ensembles.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -11,6 +10,7 @@ import { after, before, describe, it } from "node:test";
 import { connect } from "../../lib/wiring/connect.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { install, scripts } from "../support/clients/install.ts";
+import { rows } from "../support/rows.ts";
 import {
   javaTools,
   javaUnavailable,
@@ -22,9 +22,8 @@ import {
 import { type Kdc, kdcUnavailable, startKdc } from "../support/servers/kdc.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
-import { sliceOf } from "../support/slice.ts";
 
-const RELEASES = sliceOf(RECENT_RELEASES);
+const RELEASES = rows(RECENT_RELEASES, ["3.9.6"]);
 const skip = kdcUnavailable() ?? javaUnavailable() ?? false;
 const dir = mkdtempSync(join(tmpdir(), "zkpeer-kerberos-"));
 let kdc: Kdc;

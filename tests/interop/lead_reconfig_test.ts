@@ -2,7 +2,6 @@
 // kazoo and the C client request it to grow from 3 to 7 members and to shrink to 3. Then all
 // members restart, and finally the leader removes itself. The C client keeps its session all the
 // while, and always knows the servers of the moment.
-// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, execFile, spawn } from "node:child_process";

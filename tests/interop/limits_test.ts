@@ -1,6 +1,5 @@
 // The limits of one member must not stop the others: its disk, its packet limit, its locale.
 // Ensembles of real Java servers with some members of ours.
-// Runs in some slices: it is long.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

@@ -1,5 +1,4 @@
 // Follows docs/recover/lost_quorum.md: its commands are read from the page, and run by a shell.
-// Runs in some slices: it is long.
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";

@@ -2,7 +2,6 @@
 // journal, and with the mounts of the unit's sandbox. Each test has its own namespaces for network,
 // mounts and processes, so it changes nothing outside and may use any port. systemd itself does not
 // run, because it needs the machine's control groups.
-// Runs in some slices: it starts the scripts twenty times.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";

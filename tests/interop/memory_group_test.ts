@@ -1,5 +1,4 @@
 // Full servers from the archive in real memory groups, with their probes in the same groups.
-// Runs in some slices: it builds the archive and fills servers.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -12,11 +11,11 @@ import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { connect } from "../../mod.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { rows } from "../support/rows.ts";
 import { run, service, unpackedArchive } from "../support/servers/archive.ts";
 import { startChild } from "../support/servers/child.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { memoryGroup, memoryGroupProblem } from "../support/servers/memory_group.ts";
-import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 
 /** The budgets of release 1.0.0, in MiB. A lower one would refuse trees that it has served. */
@@ -72,7 +71,7 @@ describe("in a memory group", { skip: memoryGroupProblem() }, () => {
     }
   }
 
-  for (const [mib, kind] of sliceOf(ROWS)) {
+  for (const [mib, kind] of rows(ROWS, ["256 member"], (row) => row.join(" "))) {
     it(`a full server has room for two probes at once: ${mib} MiB, ${kind}`, () =>
       withServer(mib, kind, async ({ server, group, zk, probe }) => {
         assert.match(server.log(), new RegExp(`memoryMiB=${mib} budgetMiB=${BUDGETS[mib]}\\b`));

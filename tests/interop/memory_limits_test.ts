@@ -1,6 +1,5 @@
 // Ensembles with little memory: each limit refuses in clear words, and all members go on. V8 ends a
 // member that passes its heap, and the test reads the peak of its resident memory.
-// Runs only with --slice all: it fills several ensembles.
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";

@@ -1,7 +1,5 @@
-// A short mix of work in a small heap, beside Java. tests/soak/memory_mix_test.ts has the long ones.
-// Runs only with --slice all: it needs the machine for two minutes.
+// Mixes of two kinds of work in a small heap, beside Java. memory_mix_test.ts has the whole mixes.
 
 import { mixOf } from "../support/memory/mixes.ts";
-import { sliceOf } from "../support/slice.ts";
 
-for (const seed of sliceOf([1, 2, 3, 4])) mixOf(128, seed, { count: 2 });
+for (const seed of [1, 2, 3, 4]) mixOf(128, seed, { count: 2 });

@@ -1,6 +1,5 @@
 // The metrics of an ensemble of ours beside those of Java servers after the same work: the same
 // names, and the same metrics that count something. Differences are listed here, with reasons.
-// Runs in some slices: it is long.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";

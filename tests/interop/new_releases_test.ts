@@ -1,7 +1,6 @@
 // What Java 3.9.7 and 3.10 have added, on their servers and on ours: the limits of a multiRead, the
 // checks of quotas and of SASL identities, the counters of operations, and TLS ports in the lines
 // of members.
-// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -20,6 +19,7 @@ import { RawClient } from "../support/clients/raw_client.ts";
 import { Seeded } from "../support/generate.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { rows } from "../support/rows.ts";
 import { frameOf } from "../support/safety/hazards.ts";
 import {
   fourLetter,
@@ -31,7 +31,6 @@ import {
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { using } from "../support/servers/secured.ts";
 import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
-import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 
 const skip = javaUnavailable() ?? false;
@@ -59,7 +58,7 @@ async function on(kind, settings, work, flags = []) {
 }
 
 describe("readMany", { skip }, () => {
-  for (const release of sliceOf(["3.9.7", "3.10.0"])) {
+  for (const release of rows(["3.9.7", "3.10.0"], ["3.9.7"])) {
     it(`reads more parts and more bytes than Java ${release} gives at once`, () =>
       on(release, {}, async (zk) => {
         await zk.create("/small", "x");
@@ -103,7 +102,7 @@ describe("readMany", { skip }, () => {
   });
 });
 
-for (const release of sliceOf(["3.9.7", "3.10.0"])) {
+for (const release of rows(["3.9.7", "3.10.0"], ["3.10.0"])) {
   it(
     `a standalone server refuses the same texts of quotas as Java ${release}`,
     { skip },

@@ -1,11 +1,11 @@
 // Guests beside the elections of Java servers. tests/soak/guests_test.ts has ten times as many.
 
 import { it } from "node:test";
+import { rows } from "../support/rows.ts";
 import { joinDuringElections } from "../support/safety/guest_joins.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
-import { sliceOf } from "../support/slice.ts";
 
-for (const version of sliceOf(["3.4.14", "3.9.6", "3.10.0"])) {
+for (const version of rows(["3.4.14", "3.9.6", "3.10.0"], ["3.4.14"])) {
   const skip = javaUnavailable(version) ?? false;
   it(
     `20 guests with wrong lists do no harm to Java ${version}`,

@@ -1,6 +1,5 @@
 // `zkpeer observe` with Java ensembles whose members speak TLS with each other, or also ask for a
 // login. It gets the settings from the zoo.cfg of a member.
-// Runs in some slices: Java's members are slow to start with TLS.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -8,13 +8,13 @@ import { join } from "node:path";
 import { it } from "node:test";
 import { connect } from "../../mod.ts";
 import { startChild } from "../../lib/launch/child.ts";
+import { rows } from "../support/rows.ts";
 import { compareVersions, fourLetter, javaUnavailable } from "../support/servers/java.ts";
 import { ensemble, type Member } from "../support/servers/java_ensemble.ts";
 import { loggedAfter, startObserver } from "../support/servers/observer.ts";
 import { Folder } from "../support/safety/folders.ts";
 import { eventually, fourTimes, unbroken } from "../support/until.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
-import { sliceOf } from "../support/slice.ts";
 import { Samples } from "../support/samples.ts";
 
 /** Sessions that outlive the starts of servers on a busy machine. */
@@ -34,7 +34,7 @@ async function becomes(expected: string, ask: () => Promise<string | undefined>,
   await eventually(async () => await ask() === expected, what, { everyMs: 1 });
 }
 
-for (const version of sliceOf(["3.10.0", "3.9.6", "3.6.4", "3.4.14"])) {
+for (const version of rows(["3.10.0", "3.9.6", "3.6.4", "3.4.14"], ["3.9.6"])) {
   const title =
     `prints what an ensemble of Java ${version} logs, despite a lost leader, a TRUNC and restarts`;
   it(title, { skip: javaUnavailable(version) ?? false }, async () => {
@@ -99,7 +99,7 @@ for (const version of sliceOf(["3.10.0", "3.9.6", "3.6.4", "3.4.14"])) {
   });
 }
 
-for (const version of sliceOf(["3.8.6", "3.5.10"])) {
+for (const version of rows(["3.8.6", "3.5.10"], ["3.5.10"])) {
   const title = `finds the member of Java ${version} whose data was altered`;
   it(title, { skip: javaUnavailable(version) ?? false }, async () => {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-compare-java-"));

@@ -1,8 +1,8 @@
 // The clients of an observer notice nothing of a rolling restart. tests/soak has the long runs.
 
 import { testRollingRestarts } from "../support/clients/observer_clients.ts";
-import { sliceOf } from "../support/slice.ts";
+import { rows } from "../support/rows.ts";
 
-for (const kind of sliceOf(["listed", "guest"])) {
+for (const kind of rows(["listed", "guest"], ["guest"])) {
   testRollingRestarts({ kind, java: "3.9.5", rounds: 1, writes: true });
 }

@@ -1,6 +1,5 @@
 // Observers whose masters are followers: Java's observers and ours, at our followers and at
 // Java's. They see every write, even if they lose their master.
-// Runs in some slices: it starts several ensembles.
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";

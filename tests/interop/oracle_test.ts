@@ -1,6 +1,5 @@
 // Two voters with `oraclePath`, one a Java server and one ours. The survivor whose file says so
 // leads alone; the other one comes back and follows it.
-// Runs in every third slice: it starts several real programs for one feature.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

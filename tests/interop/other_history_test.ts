@@ -1,6 +1,5 @@
 // An ensemble of Java servers is made anew while a backup and --changes are down, and reaches a later
 // zxid of the same epoch. Its leader then offers both a DIFF. Afterwards the old state is restored.
-// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
@@ -12,12 +11,12 @@ import { HostDisk } from "../../lib/host/disk.ts";
 import { startChild } from "../../lib/launch/child.ts";
 import { readState } from "../../lib/wiring/saved_state.ts";
 import { connect } from "../../mod.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { ensemble } from "../support/servers/java_ensemble.ts";
 import { startObserver } from "../support/servers/observer.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 import { runZkpeer } from "../support/servers/zkpeer_process.ts";
-import { sliceOf } from "../support/slice.ts";
 import { eventually, fourTimes, unbroken, until } from "../support/until.ts";
 
 const disk = new HostDisk();
@@ -34,7 +33,7 @@ async function namesIn(path: string): Promise<string[]> {
 const OLD = ["a", "b", "c"];
 const NEW = ["p", "q", "r", "s", "t", "u"];
 
-for (const version of sliceOf(["3.4.14", "3.5.10", "3.9.6", "3.10.0"])) {
+for (const version of rows(["3.4.14", "3.5.10", "3.9.6", "3.10.0"], ["3.5.10"])) {
   const title = `observers do not continue into another history of Java ${version}`;
   it(title, { skip: javaUnavailable(version) ?? false }, async () => {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-other-history-"));

@@ -8,13 +8,13 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { connect } from "../../lib/wiring/client.ts";
 import { CALLS } from "../client/calls.ts";
+import { rows } from "../support/rows.ts";
 import { compareVersions, javaUnavailable, prepare, standalone } from "../support/servers/java.ts";
-import { sliceOf } from "../support/slice.ts";
 import { within } from "../support/until.ts";
 
 const jvmArgs = ["-Dzookeeper.extendedTypesEnabled=true", "-Dznode.container.checkIntervalMs=200"];
 
-for (const version of ["3.4.14", "3.6.4", ...sliceOf(["3.9.6", "3.9.7", "3.10.0"])]) {
+for (const version of ["3.4.14", "3.6.4", ...rows(["3.9.6", "3.9.7", "3.10.0"], ["3.9.7"])]) {
   describe(`our client with Java ${version}`, { skip: javaUnavailable() ?? false }, () => {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-client-"));
     const clients = [];

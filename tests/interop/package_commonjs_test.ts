@@ -1,5 +1,4 @@
 // The packed package in a CommonJS project: under Jest with its defaults, and compiled by tsc.
-// Runs in some slices: it packs the package, and installs Jest once.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";

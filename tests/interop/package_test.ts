@@ -1,6 +1,5 @@
 // The npm package as users get it: packed by `npm pack`, installed from a git address, linked from
 // a folder. Each is used in an empty folder with an empty home, as on a new machine.
-// Runs only with --slice all: it packs and installs the package three times.
 
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";

@@ -1,5 +1,4 @@
 // PEM trust stores of many forms: zkpeer trusts what Java trusts, and tells of each block that differs.
-// Runs in every third slice: it starts several real programs for one feature.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

@@ -1,5 +1,4 @@
 // The Prometheus endpoint of a leader, read by the reference parser.
-// Runs in every third slice: it starts several real programs for one feature.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

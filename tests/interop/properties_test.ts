@@ -6,6 +6,7 @@ import { dirname } from "node:path";
 import { it } from "node:test";
 import { NEWEST_KNOWN } from "../../lib/cli/serve/java_defaults.ts";
 import { KEYS } from "../../lib/config/keys_access.ts";
+import { rows } from "../support/rows.ts";
 import {
   compareVersions,
   javaUnavailable,
@@ -13,7 +14,6 @@ import {
   SUPPORTED_RELEASES,
 } from "../support/servers/java.ts";
 import { assertKnown, namesInJars } from "../support/servers/java_properties.ts";
-import { newestAndSlice } from "../support/slice.ts";
 
 const RELEASES = ["3.9.5", ...SUPPORTED_RELEASES];
 
@@ -21,7 +21,7 @@ it("the releases that a rehearsal takes for known are compared here", () => {
   assert.deepEqual(NEWEST_KNOWN.filter((release) => !RELEASES.includes(release)), []);
 });
 
-for (const release of newestAndSlice(RELEASES)) {
+for (const release of rows(RELEASES, ["3.7.2", "3.8.7", "3.10.0"])) {
   const skip = javaUnavailable(release) ?? false;
   it(`the table of keys has every setting of Java ${release}`, { skip }, async () => {
     const { classpath } = await prepare(release);

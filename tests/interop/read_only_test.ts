@@ -1,7 +1,6 @@
 // Read-only mode: a member without a quorum serves clients that agree to it, and they move to full
 // service when the quorum is back. The same story with Java's servers and with ours, told by
 // unmodified clients.
-// Runs in every third slice: it starts several real programs for one feature.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

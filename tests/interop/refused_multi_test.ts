@@ -9,10 +9,10 @@ import { LogReader } from "../../lib/store/log/reader.ts";
 import { filesOf, LOG } from "../../lib/store/names.ts";
 import { decodeTxn } from "../../lib/txn/txn.ts";
 import { ErrorCode, part } from "../../mod.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable, RECENT_RELEASES } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { using } from "../support/servers/secured.ts";
-import { sliceOf } from "../support/slice.ts";
 
 function* txnsIn(dir) {
   const disk = new HostDisk();
@@ -22,7 +22,7 @@ function* txnsIn(dir) {
   }
 }
 
-for (const release of sliceOf(["3.9.5", ...RECENT_RELEASES])) {
+for (const release of rows(["3.9.5", ...RECENT_RELEASES], ["3.9.5"])) {
   const skip = javaUnavailable(release) ?? false;
   it(`a refused multi in a DIFF of ${release} has the codes of its answer`, { skip }, async () => {
     await using(await MixedEnsemble.lay([OURS, release, release]), async (mixed) => {

@@ -8,12 +8,12 @@ import { setTimeout as wait } from "node:timers/promises";
 import { clientOf, startJava } from "../support/data/data_dir.ts";
 import { rehearseSeed } from "../support/data/rehearsals.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
+import { rows } from "../support/rows.ts";
 import { fourLetter, freePorts, javaUnavailable, prepare } from "../support/servers/java.ts";
 import { BIN, plainUserProblem, scriptEnv } from "../support/servers/plain_user.ts";
 import { runCommand } from "../support/servers/run_command.ts";
 import { mountProblem, onSmallDisk } from "../support/servers/small_disk.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
-import { sliceOf } from "../support/slice.ts";
 import { inServer } from "../cli/server_folders.ts";
 
 const skip = javaUnavailable("3.9.5") ??
@@ -186,7 +186,7 @@ it(
     ),
 );
 
-for (const first of sliceOf([0, 8, 16, 24])) {
+for (const first of rows([0, 8, 16, 24], [0])) {
   const title = `rehearsals of the seeds ${first} to ${first + 7} end as real starts do`;
   it(title, { skip: plainUserProblem() }, async () => {
     for (let seed = first; seed < first + 8; seed++) await rehearseSeed(seed);

@@ -9,13 +9,13 @@ import { hex } from "../../lib/base/ids.ts";
 import { clientsOf, factsOf } from "../../lib/remote/facts.ts";
 import { askMember } from "../../lib/remote/words.ts";
 import { connect, hostRemote } from "../../lib/wiring/connect.ts";
+import { rows } from "../support/rows.ts";
 import { freePorts, javaUnavailable, prepare, standalone } from "../support/servers/java.ts";
-import { sliceOf } from "../support/slice.ts";
 
 const host = "127.0.0.1";
 const PATIENT = 60_000;
 
-for (const release of sliceOf(["3.4.14", "3.5.10", "3.9.6", "3.10.0"])) {
+for (const release of rows(["3.4.14", "3.5.10", "3.9.6", "3.10.0"], ["3.5.10"])) {
   it(
     `Java ${release} tells its facts and its clients`,
     { skip: javaUnavailable() ?? false },

@@ -1,6 +1,5 @@
 // security.md tells operators to renew one member at a time, because `status` then shows a
 // certificate that the others refuse.
-// Runs in some slices: interop/self_test_test.ts always tests the renewal of all members at once.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

@@ -9,9 +9,9 @@ import { setTimeout as wait } from "node:timers/promises";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { soundness } from "../support/chaos/chaos.ts";
 import { furnish, LiveClient } from "../support/chaos/history_live.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
-import { sliceOf } from "../support/slice.ts";
 
 const LOAD = 3000;
 const CLIENTS = 5;
@@ -75,7 +75,7 @@ async function roll(version: string, say: (line: string) => void): Promise<strin
   }
 }
 
-for (const version of sliceOf(["3.10.0", "3.9.7", "3.9.6", "3.6.4"])) {
+for (const version of rows(["3.10.0", "3.9.7", "3.9.6", "3.6.4"], ["3.6.4", "3.10.0"])) {
   describe(`a loaded ensemble of ${version}`, { skip: javaUnavailable(version) ?? false }, () => {
     it("becomes ours and then Java's again, and no write is lost", {
       timeout: 900_000,

@@ -4,11 +4,11 @@
 
 import { describe } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { OURS } from "../support/servers/mixed_ensemble.ts";
 import { Story, tell } from "../support/safety/safety.ts";
 import { LOGGED, shared } from "../support/safety/pasts.ts";
-import { sliceOf } from "../support/slice.ts";
 
 const NO_LIMIT = ["-Dzookeeper.snapshotSizeFactor=0"];
 const SNAP_ALWAYS = { SERVER_JVMFLAGS: "-Dzookeeper.forceSnapshotSync=true" };
@@ -17,7 +17,7 @@ const ours = { kind: OURS, past: shared };
 const each = (...sids: number[]) =>
   sids.map((sid) => ({ sid, title: `server ${sid} has all writes and nothing else` }));
 
-for (const release of sliceOf(["3.6.4", "3.9.6", "3.10.0"])) { // a leader of 3.4 does not send from its disk
+for (const release of rows(["3.6.4", "3.9.6", "3.10.0"], ["3.9.6"])) { // a leader of 3.4 does not send from its disk
   const skip = javaUnavailable(release) ?? false;
 
   describe(

@@ -3,7 +3,6 @@
 // epoch is established. Then no member may have that write, however often it restarts.
 //
 // Runs alone: it starts twelve or more Java servers at once.
-// Runs in some slices: it needs the machine for a minute.
 
 import { describe } from "node:test";
 import process from "node:process";
@@ -11,10 +10,8 @@ import { javaUnavailable, RECENT_RELEASES } from "../support/servers/java.ts";
 import { OURS } from "../support/servers/mixed_ensemble.ts";
 import { type Part, Story, tell } from "../support/safety/safety.ts";
 import { founded, PASTS, shared } from "../support/safety/pasts.ts";
-import { sliceOf } from "../support/slice.ts";
 
-const RECENT = sliceOf(RECENT_RELEASES);
-const RELEASES = ["3.4.14", "3.6.4", ...RECENT];
+const RELEASES = ["3.4.14", "3.6.4", ...RECENT_RELEASES];
 const skip = RELEASES.map((release) => javaUnavailable(release)).find(Boolean) ?? false;
 /** The leader; a Java release shows what Java does in its place. */
 const LEADS = process.env.SAFETY_LEADER ?? OURS;
@@ -50,7 +47,7 @@ describe("an established leader leaves no lost write in", { skip }, () => {
   });
 });
 
-for (const kind of sliceOf(RELEASES)) {
+for (const kind of RELEASES) {
   describe(`the leader dies after it has cut the log of a member of ${kind}, and`, { skip }, () => {
     tell({
       lay: () =>

@@ -1,6 +1,5 @@
 // A server of the other kind continues on a member's data folder, after an ordinary failure that
 // the former server could handle. It must serve, and have the same data as all others.
-// Runs in some slices: it starts many ensembles.
 
 import assert from "node:assert/strict";
 import {
@@ -14,15 +13,15 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { describe } from "node:test";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable, RECENT_RELEASES } from "../support/servers/java.ts";
 import { OURS } from "../support/servers/mixed_ensemble.ts";
 import { Story, tell } from "../support/safety/safety.ts";
 import { shared } from "../support/safety/pasts.ts";
 import { mountProblem, onSmallDisk } from "../support/servers/small_disk.ts";
-import { sliceOf } from "../support/slice.ts";
 import { until } from "../support/until.ts";
 
-const RECENT = sliceOf(RECENT_RELEASES);
+const RECENT = rows(RECENT_RELEASES, ["3.9.7"]);
 const RELEASES = ["3.4.14", "3.6.4", ...RECENT];
 const skip = RELEASES.map((release) => javaUnavailable(release)).find(Boolean) ?? false;
 

@@ -1,6 +1,5 @@
 // SASL with DIGEST-MD5: unmodified clients at our server, our client at Java's, and members of both
 // kinds with each other.
-// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -11,6 +10,7 @@ import { after, before, describe, it } from "node:test";
 import { connect } from "../../lib/wiring/connect.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { install, scripts } from "../support/clients/install.ts";
+import { rows } from "../support/rows.ts";
 import {
   javaTools,
   javaUnavailable,
@@ -21,9 +21,8 @@ import {
 } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
-import { sliceOf } from "../support/slice.ts";
 
-const RELEASES = sliceOf(RECENT_RELEASES);
+const RELEASES = rows(RECENT_RELEASES, ["3.10.0"]);
 const skip = javaUnavailable() ?? false;
 const MODULE = "org.apache.zookeeper.server.auth.DigestLoginModule required";
 const settings = {

@@ -1,6 +1,5 @@
 // The self-test on real processes: certificates behind open links, a flush that hangs, and what a Java
 // member notices. tests/soak/self_test_test.ts has the other releases.
-// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

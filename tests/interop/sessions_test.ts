@@ -13,13 +13,13 @@ import type { Fault } from "../../lib/base/errors.ts";
 import { ZkClient } from "../../lib/client/client.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
+import { rows } from "../support/rows.ts";
 import { Door } from "../support/servers/doors.ts";
 import { javaUnavailable, SUPPORTED_RELEASES } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { type Overtaken, unexplained } from "../support/chaos/moved_sessions.ts";
 import { digestTrouble, equalTrees, logTrouble } from "../support/servers/trees.ts";
 import { unbroken } from "../support/until.ts";
-import { newestAndSlice } from "../support/slice.ts";
 
 /** The releases for which client.md 2.6 describes replies after a refused write. */
 const OUTPACED = ["3.4.14", "3.9.6"];
@@ -340,7 +340,7 @@ function stories(kinds: readonly string[]): void {
   });
 }
 
-for (const version of newestAndSlice(SUPPORTED_RELEASES)) {
+for (const version of rows(SUPPORTED_RELEASES, ["3.4.14", "3.10.0"])) {
   const skip = javaUnavailable(version) ?? false;
   describe(`${version} leads and we follow`, { skip }, () => stories([version, OURS, version]));
   describe(`we lead and ${version} follows`, { skip }, () => stories([OURS, version, OURS]));

@@ -1,14 +1,13 @@
 // A silent leader beside real Java servers (quorum.md 7.14). The times are bounds that tell an early
 // election from one after syncLimit, not measurements.
-// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { using } from "../support/servers/secured.ts";
-import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 
 const skip = javaUnavailable() ?? false;
@@ -30,7 +29,7 @@ const epochAt = async (mixed, sid) => {
   return (await zk.set("/", "").finally(() => zk.close())).mzxid >> 32n;
 };
 
-for (const java of sliceOf(["3.4.14", "3.5.10", "3.6.4", "3.9.5"])) {
+for (const java of rows(["3.4.14", "3.5.10", "3.6.4", "3.9.5"], ["3.9.5"])) {
   it(
     `a Java leader of ${java} keeps the sessions that the silent leader before it still serves`,
     { skip },

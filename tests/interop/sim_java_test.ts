@@ -1,6 +1,5 @@
 // The simulated Java member against real Java servers: both begin with the same bytes on disk, beside
 // two servers of ours, and must leave the same files, records and epochs behind.
-// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -14,9 +13,9 @@ import { prepareDisk, zxidsOf } from "../../lib/sim/script_disk.ts";
 import { Process, World } from "../../lib/sim/world.ts";
 import { LogReader } from "../../lib/store/log/reader.ts";
 import { filesOf, LOG, SNAPSHOT } from "../../lib/store/names.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
-import { sliceOf } from "../support/slice.ts";
 
 const RELEASES = { "3.4": "3.4.14", "3.6": "3.6.4", "3.9": "3.9.5" };
 
@@ -136,7 +135,7 @@ async function real(version, bytes, leads) {
   }
 }
 
-for (const [kind, version] of sliceOf(Object.entries(RELEASES))) {
+for (const [kind, version] of rows(Object.entries(RELEASES), ["3.6"], ([kind]) => kind)) {
   const skip = javaUnavailable(version) ?? false;
   describe(`the simulated Java ${kind} leaves the folder of a real ${version}`, { skip }, () => {
     for (const situation of SITUATIONS) {

@@ -1,14 +1,13 @@
 // The reconfig of the simulated Java member against real Java servers: the same story must give the
 // same answers, roles, epochs, files and znodes.
-// Runs in some slices: it starts Java servers again and again.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { inSimulator, onRealServers } from "../support/reconfig/stages.ts";
 import { promoteLaggingObserver, STORIES } from "../support/reconfig/stories.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { OURS } from "../support/servers/mixed_ensemble.ts";
-import { sliceOf } from "../support/slice.ts";
 
 const skip = javaUnavailable() ?? false;
 const ROWS = ["3.6.4", "3.9.5"].flatMap((java) =>
@@ -16,7 +15,7 @@ const ROWS = ["3.6.4", "3.9.5"].flatMap((java) =>
 );
 
 describe("the simulated Java member changes its membership as a real one", { skip }, () => {
-  for (const [java, leader, name] of sliceOf(ROWS)) {
+  for (const [java, leader, name] of rows(ROWS, [ROWS[0]])) {
     it(`${name} (${java}, led by ${leader})`, async () => {
       const kinds = [java, java, leader, java];
       const lines = kinds.map((kind) => kind.replace(/\.\d+$/, ""));
@@ -27,7 +26,7 @@ describe("the simulated Java member changes its membership as a real one", { ski
 });
 
 describe("an open reconfig that promotes a lagging Java observer", { skip }, () => {
-  for (const java of sliceOf(["3.5.10", "3.6.4", "3.9.5"])) {
+  for (const java of rows(["3.5.10", "3.6.4", "3.9.5"], ["3.5.10"])) {
     it(`loses no acknowledged write (${java})`, async () => {
       const children = await onRealServers([OURS, OURS, OURS, java], promoteLaggingObserver);
       assert.deepEqual(children, Array(2).fill("first,last,zookeeper"));

@@ -1,13 +1,12 @@
 // A bare quorum comes to serve although the snapshot for its Java voter outlasts initLimit.
-// Runs in every third slice: it starts several real programs for one feature.
 
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
-import { sliceOf } from "../support/slice.ts";
 
 const SETTINGS = { tickTime: "500", initLimit: "6", syncLimit: "5" };
 const MEGABYTES = 30;
@@ -28,7 +27,7 @@ function throttle(made, leader, learner) {
 }
 
 describe("a snapshot that outlasts initLimit", { skip: javaUnavailable() ?? false }, () => {
-  for (const java of sliceOf(["3.4.14", "3.6.4", "3.9.5"])) {
+  for (const java of rows(["3.4.14", "3.6.4", "3.9.5"], ["3.6.4"])) {
     it(`founds an epoch, while a second voter of ${java} waits for it`, async (t) => {
       let isSlow = false;
       const made = await MixedEnsemble.lay([java, java, OURS, OURS], {

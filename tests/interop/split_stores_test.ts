@@ -1,7 +1,6 @@
 // Members of Java 3.10 and ours with stores for each direction. A public authority has issued the
 // certificates with which they listen, and anybody can get one of it. A private authority has issued
 // those with which they dial.
-// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

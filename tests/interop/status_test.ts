@@ -1,5 +1,4 @@
 // `zkpeer status` names each fault of a real ensemble, and calls it healthy again afterwards.
-// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -9,11 +8,11 @@ import process from "node:process";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { startServer as embed } from "../../mod.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable, prepare, startServer } from "../support/servers/java.ts";
 import { MixedEnsemble } from "../support/servers/mixed_ensemble.ts";
 import { slowDiskLibrary } from "../support/servers/secured.ts";
 import { mountProblem, onSmallDisk } from "../support/servers/small_disk.ts";
-import { sliceOf } from "../support/slice.ts";
 import { addressesOf, becomes, runStatus, WITHOUT_FLUSHES } from "../support/status.ts";
 
 const skip = javaUnavailable() ?? false;
@@ -175,7 +174,7 @@ describe("status of three Java servers", { skip }, () => {
   });
 });
 
-for (const release of sliceOf(["3.4.14", "3.5.10", "3.9.7", "3.10.0"])) {
+for (const release of rows(["3.4.14", "3.5.10", "3.9.7", "3.10.0"], ["3.4.14"])) {
   it(`status needs only srvr from Java ${release}`, { skip }, async () => {
     const java = await MixedEnsemble.lay([release, release, release], {
       ownHosts: true,

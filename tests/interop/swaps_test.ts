@@ -1,17 +1,16 @@
 // Rehearsals beside healthy servers raise no alarm, and say exactly which ports a swap changes.
-// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { appendFileSync, rmSync } from "node:fs";
 import { it } from "node:test";
 import { runHere } from "../support/fakes/io.ts";
+import { rows } from "../support/rows.ts";
 import { Samples } from "../support/samples.ts";
 import { freePorts, javaUnavailable, prepare, startServer } from "../support/servers/java.ts";
 import { BIN, scriptEnv } from "../support/servers/plain_user.ts";
 import { runCommand } from "../support/servers/run_command.ts";
 import { APACHE_FLAGS, ipv6Problem, partOf, swapSeed, ZKPEER } from "../support/servers/swaps.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
-import { sliceOf } from "../support/slice.ts";
 
 const skip = javaUnavailable() ?? ipv6Problem();
 
@@ -31,7 +30,7 @@ const ROWS = [
   [ZKPEER, false, ["leader", "only TLS", "no admin", "frozen"]],
   [ZKPEER, true, []],
 ];
-for (const [seed, [old, drifts, traits]] of sliceOf([...ROWS.entries()])) {
+for (const [seed, [old, drifts, traits]] of rows([...ROWS.entries()], [0], ([seed]) => seed)) {
   const title = `a rehearsal beside ${old} (${traits.join(", ") || "plain"}) foretells a swap`;
   it(title + (drifts ? " to other addresses" : ""), { skip }, async () => {
     await swapSeed(seed, old, drifts, traits);

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
+import { rows } from "../support/rows.ts";
 import {
   fourLetter,
   javaTools,
@@ -15,7 +16,6 @@ import {
   runJava,
 } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
-import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 
 /** Reconfig exists since 3.5. 1 and 3 are Java servers, 3 is the leader; 2 and later 4 are ours. */
@@ -103,7 +103,7 @@ class Story {
   }
 }
 
-for (const version of sliceOf(VERSIONS)) {
+for (const version of rows(VERSIONS, ["3.5.10"])) {
   const skip = javaUnavailable(version) ?? javaUnavailable("3.9.6") ?? false;
   describe(`members of ours follow a reconfig of a ${version} leader`, { skip }, () => {
     let story: Story;

@@ -9,9 +9,9 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } fr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable, SUPPORTED_RELEASES } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
-import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 
 /** 1 and 3 keep running, 3 is the leader; 2 returns as a follower, 4 as an observer. */
@@ -201,7 +201,7 @@ function cells(stayers: string, joiners: string): void {
   });
 }
 
-for (const version of sliceOf(SUPPORTED_RELEASES)) {
+for (const version of rows(SUPPORTED_RELEASES, ["3.4.14", "3.10.0"])) {
   const skip = javaUnavailable(version) ?? false;
   describe(`we follow and observe a leader of ${version}, and get`, { skip }, () => {
     cells(version, OURS);

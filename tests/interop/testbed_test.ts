@@ -1,6 +1,5 @@
 // The examples of testing.md, run as they are printed there: each one starts `zkpeer testbed`
 // with a real client library and gives it orders.
-// Runs in some slices: it builds programs in several languages.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

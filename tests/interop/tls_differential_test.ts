@@ -1,5 +1,4 @@
 // Generated chains, stores and revocation answers: who gets into Java, and who gets into zkpeer.
-// Runs in some slices: it generates many keys.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -1,6 +1,5 @@
 // Certificates that a responder knows as revoked: a Java server and ours with `ssl.ocsp=true` accept
 // and refuse the same clients, whatever the responder and the revocation list say.
-// Runs in every third slice: it starts several real programs for one feature.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";

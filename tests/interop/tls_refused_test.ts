@@ -1,6 +1,5 @@
 // A member whose certificate is bad is refused by Java's servers and by ours. Our log names the
 // cause. The other members go on without an election.
-// Runs in some slices: Java's members are slow to start with TLS.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";

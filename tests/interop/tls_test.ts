@@ -2,7 +2,6 @@
 // operators have, clients with certificates, and the switch from plain to TLS under load.
 //
 // Runs first: it is long.
-// Runs in some slices: it swaps whole ensembles.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -12,11 +11,11 @@ import { describe, it } from "node:test";
 import { connect } from "../../lib/wiring/connect.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { issue } from "../support/pki/certificates.ts";
+import { rows } from "../support/rows.ts";
 import { javaTools, javaUnavailable, prepare, runJava } from "../support/servers/java.ts";
 import { ASCII_PASSWORD, opensslStore, pemStore, storesOf } from "../support/pki/key_stores.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { until } from "../support/until.ts";
-import { sliceOf } from "../support/slice.ts";
 
 const skip = javaUnavailable();
 const root = issue({ name: "Root", isCa: true, keyType: "rsa" });
@@ -56,11 +55,11 @@ async function withEnsemble(kinds, type, settings, use) {
 }
 
 describe("members over TLS", { skip }, () => {
-  const rows = [["3.10.0", "PKCS12"], ["3.9.7", "PEM"], ["3.9.6", "JKS"], ["3.8.6", "PKCS12"], [
+  const stores = [["3.10.0", "PKCS12"], ["3.9.7", "PEM"], ["3.9.6", "JKS"], ["3.8.6", "PKCS12"], [
     "3.5.10",
     "PEM",
   ]];
-  for (const [version, type] of sliceOf(rows)) {
+  for (const [version, type] of rows(stores, ["3.9.7"], ([version]) => version)) {
     it(`we lead and follow servers of ${version} with ${type} stores`, async () => {
       const settings = { sslQuorum: "true" };
       await withEnsemble([version, version, OURS], type, settings, async (made) => {

@@ -1,5 +1,4 @@
 // `zkpeer top` and the console's view of it in Chromium, for an ensemble with a Java member.
-// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";

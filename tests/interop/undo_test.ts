@@ -1,5 +1,4 @@
 // `restore --into` on ensembles of Java servers. tests/soak has the same story with more znodes.
-// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -9,12 +8,12 @@ import { it } from "node:test";
 import { connect, startServer } from "../../mod.ts";
 import { clientOf, seenBy, startJava } from "../support/data/data_dir.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable, prepare } from "../support/servers/java.ts";
-import { sliceOf } from "../support/slice.ts";
 import { fill, OWNER, PRIVATE, TOP } from "../undo/accident.ts";
 import { undoInJava } from "../undo/java_story.ts";
 
-for (const version of sliceOf(["3.4.14", "3.6.4", "3.9.5"])) {
+for (const version of rows(["3.4.14", "3.6.4", "3.9.5"], ["3.6.4"])) {
   const skip = javaUnavailable(version) ?? false;
   it(
     `a deleteall on Java ${version} is undone in spite of kills`,

@@ -1,6 +1,5 @@
 // Gives generated spellings of every key to the classes of Java 3.9.5 and to zkpeer, in zoo.cfg and
 // as flags. Where Java takes a value, zkpeer must start, take it alike, and warn of an odd one.
-// Runs in every third slice: it starts many servers.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
@@ -9,8 +8,8 @@ import { fileURLToPath } from "node:url";
 import { it } from "node:test";
 import { loadConfig } from "../../lib/config/config.ts";
 import { KEYS } from "../../lib/config/keys_access.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable, prepare, runJava } from "../support/servers/java.ts";
-import { sliceOf } from "../support/slice.ts";
 
 const WORDS = ["true", "false", "yes", "no", "on"].flatMap((word) => [
   word,
@@ -231,7 +230,7 @@ function faultOf(setting, answer) {
   return isPlain || isWarned ? null : `zkpeer takes ${taken} in silence`;
 }
 
-for (const turn of sliceOf([0, 1])) {
+for (const turn of rows([0, 1], [0])) {
   const title = `zkpeer takes each spelling of each key as Java does (turn ${turn})`;
   it(title, { skip: javaUnavailable() ?? false }, async (test) => {
     const cases = [...casesOf(turn)];

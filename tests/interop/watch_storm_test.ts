@@ -1,6 +1,5 @@
 // Thousands of watchers read a znode again after each of its changes. Every connection must get its
 // turn meanwhile, or live sessions expire. The test counts turns, so the machine's speed plays no part.
-// Runs in some slices: it keeps both cores busy.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

@@ -9,9 +9,9 @@ import process from "node:process";
 import { describe, it } from "node:test";
 import { promisify } from "node:util";
 import { connect, epochOf } from "../../mod.ts";
+import { rows } from "../support/rows.ts";
 import { javaUnavailable, SUPPORTED_RELEASES } from "../support/servers/java.ts";
 import { ensemble } from "../support/servers/java_ensemble.ts";
-import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 import { WHO_LEADS, withSources } from "../support/wire_page.ts";
 
@@ -20,7 +20,7 @@ const RUNTIME = "Deno" in globalThis
   ? ["run", "-qA", "--config", "deno.json"]
   : ["--import", "tsx"];
 
-for (const version of sliceOf(SUPPORTED_RELEASES)) {
+for (const version of rows(SUPPORTED_RELEASES, ["3.7.2", "3.8.7"])) {
   describe(`the program that asks who leads, with Java ${version}`, { skip }, () => {
     it("gets the leader from every member, and no election follows", async () => {
       const dir = mkdtempSync(join(tmpdir(), "zkpeer-who-leads-"));

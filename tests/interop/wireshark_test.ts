@@ -1,5 +1,4 @@
 // The generated dissector in a real tshark, held against our own decoder.
-// Runs in some slices: it starts tshark many times.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
@@ -24,8 +23,8 @@ import {
 import { bytesOf } from "../support/clients/hostile.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { issue } from "../support/pki/certificates.ts";
+import { rows } from "../support/rows.ts";
 import { freePorts } from "../support/servers/java.ts";
-import { newestAndSlice } from "../support/slice.ts";
 
 const CAPTURES = fileURLToPath(new URL("../../fixtures/captures/", import.meta.url));
 const skip = spawnSync("tshark", ["-v"]).status === 0 ? false : "no tshark on the PATH";
@@ -158,9 +157,9 @@ describe("the dissector for Wireshark", { skip }, () => {
   after(() => rmSync(dir, { recursive: true }));
 
   for (
-    const name of newestAndSlice(
-      readdirSync(CAPTURES).filter((name) => name.endsWith(".pcap.gz")).sort(),
-    )
+    const name of rows(readdirSync(CAPTURES).filter((name) => name.endsWith(".pcap.gz")).sort(), [
+      "3.9.6.pcap.gz",
+    ])
   ) {
     it(`agrees with the decoder on every message of ${name}`, () => {
       const count = assertAgrees(

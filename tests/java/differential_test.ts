@@ -1,6 +1,6 @@
 // Our server and Java's get the same requests and must give the same replies: requests that once
-// showed a difference, a short random trial, and a slice of the seeds that once failed.
-// interop/differential_test.ts and soak/differential_test.ts run long trials.
+// showed a difference, a short random trial, and the seeds that once failed.
+// soak/differential_test.ts runs long trials.
 
 import { strict as assert } from "node:assert";
 import { describe, it } from "node:test";
@@ -11,7 +11,6 @@ import { JAVA_VERSION } from "../support/differential/servers.ts";
 import type { Fields, Request, Step } from "../support/differential/steps.ts";
 import { attempt, planOf, trial } from "../support/differential/trial.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
-import { sliceOf } from "../support/slice.ts";
 import { keptSeeds } from "./seeds.ts";
 
 const skip = javaUnavailable(JAVA_VERSION) ?? false;
@@ -106,7 +105,7 @@ describe("differential test", () => {
     assert.ok(report.requests > QUICK_REQUESTS * 0.9 && report.txns > 0);
   });
 
-  for (const { seed, size, story } of sliceOf(keptSeeds("differential"))) {
+  for (const { seed, size, story } of keptSeeds("differential")) {
     it(`gives the same replies as Java to seed ${seed}: ${story}`, { skip }, async () => {
       assert.ok((await trial(seed, size)).requests > 0);
     });

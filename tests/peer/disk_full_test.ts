@@ -1,6 +1,5 @@
 // Disks that are full, fail or hold wrong files: the server stops acknowledging, reports the cause
 // and the place, exits with its own code, and loses no write that it acknowledged.
-// Runs in some slices: it starts many servers as processes.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,6 +1,5 @@
 // Two live mixed ensembles, short enough for every run of the tests: two of ours with one Java
 // server, and one of ours with two. The matrix of releases is in the interop tests.
-// Runs in every third slice: it is long, and interop/elections_test.ts runs for every commit.
 // Runs in its own process: it waits for real servers.
 
 import assert from "node:assert/strict";

@@ -4,14 +4,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { STOP_WITHIN } from "../../lib/peer/planned_stop.ts";
-import { shareOf } from "../support/slice.ts";
 import { held, HeldClients } from "./held_clients.ts";
 
 const IN_DOUBT = "stopping with writes in doubt: they may still be executed";
 const UNREAD = "stopping with replies that clients have not read: their writes may be in doubt";
 /** `zkpeer serve` lives this long after the stop, unless its clients close. */
 const LINGER_MS = 1000;
-const SEEDS = shareOf([1, 2, 3, 4, 5, 6, 7, 8], 4);
+const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8];
 
 /** Resolves to the time that the stop took, and its warnings. The process has ended by then. */
 async function stop(sim, node) {

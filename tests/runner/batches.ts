@@ -27,6 +27,8 @@ const SHARED_FOLDERS = [
 
 const OWN_PROCESS = /^\/\/ Runs in its own process: /m;
 
+export const setOf = (file: string): string => /^tests\/(interop|soak)\//.exec(file)?.[1] ?? "fast";
+
 export function batchesOf(files: readonly string[], sourceOf: (file: string) => string): Batch[] {
   const batches = new Map<string, Batch>();
   for (const file of files) {
@@ -41,7 +43,7 @@ export function batchesOf(files: readonly string[], sourceOf: (file: string) => 
 
 /** The files of tests/soak load the whole machine for a long time. */
 function turnOf(file: string, source: string): Turn {
-  if (file.startsWith("tests/soak/") || /^\/\/ Runs alone: /m.test(source)) return "alone";
+  if (setOf(file) === "soak" || /^\/\/ Runs alone: /m.test(source)) return "alone";
   return /^\/\/ Runs first: /m.test(source) ? "first" : "any";
 }
 

@@ -4,13 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
+import { rows } from "../support/rows.ts";
 import { ownRuntime } from "../support/servers/zkpeer.ts";
-import { shareOf, sliceOf } from "../support/slice.ts";
 import { until } from "../support/until.ts";
 import { batchesOf, entryOf } from "./batches.ts";
 import { runFile } from "./file_run.ts";
 import { runPool } from "./pool.ts";
-import { isSliced, restingFiles } from "./resting.ts";
 import { totalsOf } from "./results.ts";
 
 /** Runs one file, or several as a batch. */
@@ -140,34 +139,27 @@ for (const [idle, expected] of [[0, 2], [1, 4]]) {
   });
 }
 
-it("each commit gets one row of a matrix, and all rows get their turn", () => {
-  const rows = ["a", "b", "c", "d", "e"];
-  const slices = () => Array.from({ length: 40 }, (_, hash) => sliceOf(rows, String(hash)).join());
-  assert.deepEqual([...new Set(slices())].sort(), rows);
-  assert.deepEqual(slices(), slices());
-  assert.deepEqual(sliceOf(rows, "all"), rows);
-});
+describe("a matrix", () => {
+  const ALL = ["a", "b", "c"];
+  const setAllRows = (t, value) => {
+    const before = process.env.ZKTEST_ALL_ROWS ?? "";
+    t.after(() => process.env.ZKTEST_ALL_ROWS = before);
+    process.env.ZKTEST_ALL_ROWS = value;
+  };
 
-it("the shares of several commits cover every file", () => {
-  const shares = [..."0123456789"].map((hash) => shareOf([..."abcde"], 2, hash).join(""));
-  assert.deepEqual(new Set(shares), new Set(["ace", "bd"]));
-});
-
-it("a slice runs a third of the files with that mark, and soak runs them all", () => {
-  const files = [..."abcdef", "plain"];
-  const sourceOf = (file) => file === "plain" ? "" : "// Runs in every third slice: it is long.";
-  const runs = [..."0123456789"].map((hash) => {
-    const resting = restingFiles(files, sourceOf, hash);
-    return files.filter((file) => !resting.includes(file)).join();
+  it("runs the rows that its file names", (t) => {
+    setAllRows(t, "");
+    assert.deepEqual(rows(ALL, ["c", "a"]), ["a", "c"]);
+    assert.deepEqual(rows([...ALL.entries()], ["b"], ([, name]) => name), [[1, "b"]]);
   });
-  assert.deepEqual([...new Set(runs)].sort(), ["a,d,plain", "b,e,plain", "c,f,plain"]);
-  assert.deepEqual(restingFiles(files, sourceOf, "all"), []);
-  assert.deepEqual(files.filter((file) => !isSliced(sourceOf(file))), ["plain"]);
-});
 
-it("a file that is too long for any slice runs with --slice all, and in soak", () => {
-  const source = "// Runs only with --slice all: it is long.";
-  for (const hash of "0123456789") assert.deepEqual(restingFiles(["a"], () => source, hash), ["a"]);
-  assert.deepEqual(restingFiles(["a"], () => source, "all"), []);
-  assert.ok(isSliced(source));
+  it("runs every row with --all-rows", (t) => {
+    setAllRows(t, "1");
+    assert.deepEqual(rows(ALL, ["b"]), ALL);
+  });
+
+  it("refuses a name that no row has, and an empty list", () => {
+    assert.throws(() => rows(ALL, ["a", "d"]), /d is not among the rows: a; b; c/);
+    assert.throws(() => rows(ALL, []), /at least one row/);
+  });
 });

@@ -9,12 +9,11 @@ import { fileURLToPath } from "node:url";
 import { tryRun } from "../../lib/sim/shrink.ts";
 import { NO_STRAINS } from "../../lib/sim/strains.ts";
 import { denoPath } from "../support/servers/zkpeer.ts";
-import { shareOf } from "../support/slice.ts";
 import { readSeeds } from "./sim_seeds.ts";
 import { MUTANTS, sourcesOf } from "../tools/mutants.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
-const FIXED = shareOf([1, 3, 5, 7, 10, 12], 3);
+const FIXED = [1, 3, 5, 7, 10, 12];
 const STRAINED = [
   [14, { java: true }, "a snapshot outlasts initLimit"],
   [16, { java: true, reconfig: true }, "an open reconfig promotes a Java observer"],
@@ -39,7 +38,7 @@ describe("an ensemble under a seed", () => {
     });
   }
 
-  for (const { seed, what, ...options } of shareOf(readSeeds(), 3)) {
+  for (const { seed, what, ...options } of readSeeds()) {
     it(`keeps every guarantee where it once did not (seed ${seed}: ${what})`, () => {
       const result = tryRun({
         seed,

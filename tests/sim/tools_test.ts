@@ -1,6 +1,5 @@
 // The tools that show how much the simulator can find: deliberate bugs (tools/mutants.ts) and
 // code that never ran (tools/branches.ts). A few bugs are tried on their scenarios.
-// Runs in every third slice: it simulates many ensembles.
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";

@@ -1,6 +1,5 @@
 // Data directories that the newest Java release and our store use in turn. interop/data_dir_test.ts
 // tests all releases.
-// Runs in every third slice: it is long, and interop/java_folder_test.ts runs for every commit.
 
 import { test } from "node:test";
 import { javaUnavailable } from "../support/servers/java.ts";

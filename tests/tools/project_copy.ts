@@ -20,8 +20,8 @@ const COPIED = [
   "tsconfig.json",
 ];
 const LINKED = ["fixtures", "docs", "node_modules", ".cache"];
-/** A copy runs all rows, and starts its own sources: the built archive lacks the planted bug. */
-const env = { ZKTEST_SLICE: "all", ZKTEST_BUILT_HOME: "" };
+/** A copy starts its own sources: the built archive lacks the planted bug. */
+const env = { ZKTEST_BUILT_HOME: "" };
 
 export class ProjectCopy {
   readonly #dir = fs.mkdtempSync(join(tmpdir(), "zkpeer-copy-"));

@@ -1,5 +1,4 @@
 // Freed memory is used again: under seeded churn, gaps stay small and every moved byte stays right.
-// Runs in every third slice: it moves a lot of data.
 // Runs in its own process: after other files, its long paths take much longer to encode.
 
 import assert from "node:assert/strict";

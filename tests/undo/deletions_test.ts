@@ -10,7 +10,6 @@ import { hex } from "../../lib/base/ids.ts";
 import { connect, part, startServer } from "../../mod.ts";
 import { SeededRandom } from "../support/data/store_kit.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
-import { sliceOf } from "../support/slice.ts";
 import { eventually } from "../support/until.ts";
 import { undoWithGaps } from "./gap_seeds.ts";
 
@@ -168,7 +167,7 @@ for (let seed = 0; seed < 6; seed++) {
   });
 }
 
-for (const [first, last] of sliceOf([[1, 20], [21, 40], [41, 60]])) {
+for (const [first, last] of [[1, 20], [21, 40], [41, 60]]) {
   it(`exit code 0 means the whole subtree, wherever the gaps are (seeds ${first} to ${last})`, async () => {
     await using server = await startServer({ settings: SETTINGS });
     for (let seed = first; seed <= last; seed++) {

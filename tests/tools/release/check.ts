@@ -45,7 +45,7 @@ export function partsOf(root: string): Part[] {
     .filter((file) => file.endsWith("_test.ts")).sort();
   return [
     { name: "ok", command: task("ok") },
-    { name: "interop", command: task("interop", "--slice", "all") },
+    { name: "interop", command: task("interop", "--all-rows") },
     ...soak.map((file) => ({
       name: `soak/${file.replace("_test.ts", "")}`,
       command: task("soak", "--only", `tests/soak/${file}`),
