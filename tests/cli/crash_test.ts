@@ -1,4 +1,4 @@
-// A short crash test: a few kills of each kind. tests/interop/crash_test.ts runs more of them.
+// A short crash test: a few kills of each kind. tests/soak/crash_test.ts runs more of them.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,5 +1,5 @@
 // What the image's entry point decides and writes, in folders that the variables name.
-// interop/image_test.ts runs the whole entry point.
+// soak/image_test.ts runs the whole entry point.
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";

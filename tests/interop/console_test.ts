@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
-import process from "node:process";
 import { after, before, describe, it } from "node:test";
 import { hex } from "../../lib/base/ids.ts";
 import { digestAcl, part } from "../../mod.ts";

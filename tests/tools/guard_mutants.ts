@@ -8,7 +8,7 @@ type Row<Finder> = readonly [name: string, file: string, from: string, to: strin
 const rows = <Finder>(...all: Row<Finder>[]): (Mutant & { by: Finder })[] =>
   all.map(([name, file, from, to, by]) => ({ name, file, changes: [[from, to]], by }));
 
-/** tests/interop/guards_test.ts runs `tests/BY_test.ts` with each. */
+/** tests/soak/guards_test.ts runs `tests/BY_test.ts` with each. */
 export const GUARD_MUTANTS = rows<string>(
   // top.md, "What it needs"
   [

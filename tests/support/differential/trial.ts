@@ -86,7 +86,7 @@ async function explain(
     `seed ${seed} differs: ${difference.message}`,
     `after ${short.length} of ${steps.length} steps; the last ones:`,
     ...short.slice(-STEPS_SHOWN).map((step) => `  ${stepText(step)}`),
-    `to run it again: ZKPEER_SEED=${seed}:${requests} npx tsx --test tests/interop/differential_test.ts`,
+    `to run it again: ZKPEER_SEED=${seed}:${requests} npx tsx --test tests/soak/differential_test.ts`,
     `when it is fixed, add it to fixtures/seeds.txt: differential ${seed} ${requests} # what it was`,
   ].join("\n");
 }

@@ -2,7 +2,6 @@
 // log, snapshots, and a log that begins after a snapshot. Our leader syncs them before or after its
 // epoch is established. Then no member may have that write, however often it restarts.
 //
-// Runs alone: it starts twelve or more Java servers at once.
 
 import { describe } from "node:test";
 import process from "node:process";

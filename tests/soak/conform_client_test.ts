@@ -1,7 +1,6 @@
 // `zkpeer conform client` with real client libraries: it finds the faults that they are known for,
 // and nothing else.
 //
-// Runs alone: five libraries run at once, and their short timeouts fire on a busy machine.
 
 import assert from "node:assert/strict";
 import { join } from "node:path";

@@ -1,7 +1,6 @@
 // Broken or hostile connections at every port of a running ensemble: only these connections may be
 // closed. No member starts an election, clients continue to write, and memory use stays the same.
 //
-// Runs alone: a flooded member needs a core to keep its heartbeats.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
