@@ -5,7 +5,7 @@
 
 import { readdirSync, statSync } from "node:fs";
 import { totalmem } from "node:os";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { digestsOf } from "../../lib/remote/facts.ts";
 import { wholeSnapshots } from "../../lib/store/snapshot/reader.ts";
 import type { TestServer } from "../../tests/support/servers/java.ts";

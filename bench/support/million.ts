@@ -4,7 +4,7 @@
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { wholeSnapshots } from "../../lib/store/snapshot/reader.ts";
 import { inTurn, type Side, sideOf } from "./contest.ts";
 import { type Burst, burstOf, LoadConnection, noErrors, openSpread, type Target } from "./load.ts";

@@ -9,7 +9,7 @@ import { addressText, isAnyHost } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import { type DiskObstacle, Fault } from "../base/errors.ts";
 import type { Config } from "../config/config.ts";
-import { HostDisk } from "../host/disk.ts";
+import { HostDisk } from "../host/disk/disk.ts";
 import { wholePath } from "../host/whole_path.ts";
 import type { Millis } from "../ports.ts";
 import { readFacts } from "../remote/facts.ts";

@@ -1,7 +1,7 @@
 // The disk of a member of a testbed. A test can make it look full; nothing is written for that. The
 // server then does what it does on a disk that is really full (disks.md, "Disk space").
 
-import { HostDisk } from "../host/disk.ts";
+import { HostDisk } from "../host/disk/disk.ts";
 import type { Later, LaterName } from "../ports.ts";
 
 export class FillableDisk extends HostDisk {

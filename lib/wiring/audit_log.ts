@@ -2,8 +2,8 @@
 // the line format and size limit of Java's sample logging configuration.
 
 import type { Config } from "../config/config.ts";
-import type { FileCalls } from "../host/file_calls.ts";
-import { RollingFile } from "../host/rolling_file.ts";
+import type { FileCalls } from "../host/disk/file_calls.ts";
+import { RollingFile } from "../host/disk/rolling_file.ts";
 import { wholePath } from "../host/whole_path.ts";
 import type { Trace } from "../ports.ts";
 import type { AuditSink } from "../server/audit.ts";

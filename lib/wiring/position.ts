@@ -11,8 +11,8 @@ import { clearTimeout, setTimeout } from "node:timers";
 import { Fault } from "../base/errors.ts";
 import { hex, parseId } from "../base/ids.ts";
 import { type Bookmark, markAt } from "../feed/bookmark.ts";
-import { callsOffTheLoop } from "../host/file_thread.ts";
-import { promised, withFile } from "../host/later_calls.ts";
+import { callsOffTheLoop } from "../host/disk/file_thread.ts";
+import { promised, withFile } from "../host/disk/later_calls.ts";
 
 const ENDED = "ended";
 /** After a kill, the lines of this time may be printed again. */

@@ -5,7 +5,7 @@ import { basename } from "node:path";
 import { Fault } from "../base/errors.ts";
 import type { Config, HostPort } from "../config/config.ts";
 import { HostClock } from "../host/clock.ts";
-import { lockHolder } from "../host/folder_lock.ts";
+import { lockHolder } from "../host/disk/folder_lock.ts";
 import { type Listener, listeners, ownAddress } from "../host/listeners.ts";
 import { HostNetwork } from "../host/network.ts";
 import { openFilesOf, wordsOf } from "../host/processes.ts";

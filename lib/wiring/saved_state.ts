@@ -13,7 +13,7 @@ import { Fault, isFault } from "../base/errors.ts";
 import type { Epoch } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import { dataFoldersIn } from "../config/data_folders.ts";
-import { HostDisk } from "../host/disk.ts";
+import { HostDisk } from "../host/disk/disk.ts";
 import { wholePath } from "../host/whole_path.ts";
 import type { Disk, Trace } from "../ports.ts";
 import { versionDirs } from "../store/data_dirs.ts";

@@ -5,7 +5,7 @@ import { parseNameRules } from "../auth/kerberos_names.ts";
 import { checkAuthOptions } from "../auth/mod.ts";
 import { isFault } from "../base/errors.ts";
 import type { Complaint, Config } from "../config/config.ts";
-import { whyNotWritable } from "../host/rolling_file.ts";
+import { whyNotWritable } from "../host/disk/rolling_file.ts";
 import { authOptions } from "../peer/settings.ts";
 import { auditPath } from "./audit_log.ts";
 import { kerberosOf } from "./kerberos.ts";

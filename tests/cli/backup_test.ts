@@ -14,7 +14,7 @@ import { rangesIn } from "../../lib/backup/contents.ts";
 import { nodeIo } from "../../lib/cli/frame/io.ts";
 import { main } from "../../lib/cli/main.ts";
 import { parseTarget } from "../../lib/cli/frame/moment.ts";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { connect, type EmbeddedEnsemble, startEnsemble, startServer } from "../../mod.ts";
 import { listOf, startObserver } from "../support/servers/observer.ts";
 import { fourTimes, unbroken, until } from "../support/until.ts";

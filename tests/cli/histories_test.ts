@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { adler32 } from "../../lib/base/adler32.ts";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { LogReader } from "../../lib/store/log/reader.ts";
 import { decodeTxn, makeTxn } from "../../lib/txn/txn.ts";
 import { connect, part, startServer } from "../../mod.ts";

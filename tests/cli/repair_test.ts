@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { it } from "node:test";
-import { lockFolder } from "../../lib/host/folder_lock.ts";
+import { lockFolder } from "../../lib/host/disk/folder_lock.ts";
 import { closeStore, openStore } from "../support/data/data_dir.ts";
 import { Workload } from "../support/data/store_kit.ts";
 import { CHANGES, filesIn, inServer } from "./server_folders.ts";
 import { LogReader } from "../../lib/store/log/reader.ts";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 
 function recordsOf(path: string): { at: number; end: number }[] {
   const reader = new LogReader(new HostDisk(), path);

@@ -7,8 +7,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { HostDisk } from "../../lib/host/disk.ts";
-import { pooledCalls } from "../../lib/host/file_calls.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
+import { pooledCalls } from "../../lib/host/disk/file_calls.ts";
 
 const BYTE = Uint8Array.of(1);
 const FOLDER = "open(folder) fsync close";

@@ -5,7 +5,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { claimedFolder } from "../../lib/host/claimed_folder.ts";
+import { claimedFolder } from "../../lib/host/disk/claimed_folder.ts";
 
 describe("a claimed folder", () => {
   let dir = "";

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { it } from "node:test";
 import { Worker } from "node:worker_threads";
-import { FlushMailbox, SERVE_MAILBOX } from "../../lib/host/flush_mailbox.ts";
+import { FlushMailbox, SERVE_MAILBOX } from "../../lib/host/disk/flush_mailbox.ts";
 import { Seeded } from "../support/generate.ts";
 
 const [QUICK, FAILS, HANGS, HANGS_AND_FAILS, AT_THE_LIMIT] = [0, 1, 2, 3, 4];

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { Worker } from "node:worker_threads";
 import { isFault } from "../../lib/base/errors.ts";
-import { lockedBy, lockFolder } from "../../lib/host/folder_lock.ts";
+import { lockedBy, lockFolder } from "../../lib/host/disk/folder_lock.ts";
 
 const FILE = "zkpeer.lock";
 

@@ -3,9 +3,9 @@
 import { lookup } from "node:dns/promises";
 import { openSync } from "node:fs";
 import process from "node:process";
-import { callsOffTheLoop } from "../../lib/host/file_thread.ts";
-import { keepHandles } from "../../lib/host/handles.ts";
-import { promised } from "../../lib/host/later_calls.ts";
+import { callsOffTheLoop } from "../../lib/host/disk/file_thread.ts";
+import { keepHandles } from "../../lib/host/disk/handles.ts";
+import { promised } from "../../lib/host/disk/later_calls.ts";
 
 const pipe = process.argv[2];
 const threads = Number(process.env.UV_THREADPOOL_SIZE ?? 4);

@@ -4,8 +4,8 @@
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
 import process from "node:process";
-import { pooledCalls } from "../../lib/host/file_calls.ts";
-import { withHandleLater } from "../../lib/host/handles.ts";
+import { pooledCalls } from "../../lib/host/disk/file_calls.ts";
+import { withHandleLater } from "../../lib/host/disk/handles.ts";
 
 const taken: number[] = [];
 for (let isLeft = true; isLeft;) {

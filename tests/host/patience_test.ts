@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Patience } from "../../lib/host/patience.ts";
+import { Patience } from "../../lib/host/disk/patience.ts";
 
 /** Flushes follow one another for ten minutes. Returns the share of time that the loop waited. */
 function waitedShare(durationOf) {

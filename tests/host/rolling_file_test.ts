@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import { callsOffTheLoop } from "../../lib/host/file_thread.ts";
-import { RollingFile, whyNotWritable } from "../../lib/host/rolling_file.ts";
+import { callsOffTheLoop } from "../../lib/host/disk/file_thread.ts";
+import { RollingFile, whyNotWritable } from "../../lib/host/disk/rolling_file.ts";
 import { until } from "../support/until.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "zkpeer-rolling-"));

@@ -107,7 +107,7 @@ it("a process knows that it has too few file handles, and keeps none for the tes
   const script = join(dir, "handles.mts");
   writeFileSync(
     script,
-    `import { hasHandles } from ${JSON.stringify(ownPath("lib/host/handles.ts"))};
+    `import { hasHandles } from ${JSON.stringify(ownPath("lib/host/disk/handles.ts"))};
     console.log([hasHandles(16), hasHandles(200), hasHandles(16)].join());`,
   );
   const command = zkpeerCommand(ownRuntime, [], undefined, script);

@@ -5,8 +5,8 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { HostDisk } from "../../lib/host/disk.ts";
-import { untouchedDisk } from "../../lib/host/untouched_disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
+import { untouchedDisk } from "../../lib/host/disk/untouched_disk.ts";
 import { filesIn } from "../cli/server_folders.ts";
 
 const top = fs.mkdtempSync(join(tmpdir(), "zkpeer-untouched-"));

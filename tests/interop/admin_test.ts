@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { ZkClient, ZkError } from "../../lib/client/client.ts";
 import { HostClock } from "../../lib/host/clock.ts";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
 import { readSnapshot } from "../../lib/store/snapshot/reader.ts";
 import { TreeLoader } from "../../lib/tree/loader.ts";

@@ -9,7 +9,7 @@ import { it } from "node:test";
 import { rangesIn } from "../../lib/backup/contents.ts";
 import { LogReader } from "../../lib/store/log/reader.ts";
 import { filesOf, LOG, SNAPSHOT } from "../../lib/store/names.ts";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { connect, part } from "../../mod.ts";
 import { clientOf, type Seen, seenBy, startJava } from "../support/data/data_dir.ts";

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { ZkError } from "../../lib/client/client.ts";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { LogReader } from "../../lib/store/log/reader.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { javaUnavailable } from "../support/servers/java.ts";

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { historiesOf, readCovers } from "../../lib/backup/histories.ts";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { startChild } from "../../lib/launch/child.ts";
 import { readState } from "../../lib/wiring/saved_state.ts";
 import { connect } from "../../mod.ts";

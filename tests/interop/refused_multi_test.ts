@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { it } from "node:test";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { LogReader } from "../../lib/store/log/reader.ts";
 import { filesOf, LOG } from "../../lib/store/names.ts";
 import { decodeTxn } from "../../lib/txn/txn.ts";

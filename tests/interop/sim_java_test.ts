@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { Cluster } from "../../lib/sim/cluster.ts";
 import { SimDisk } from "../../lib/sim/disk.ts";
 import { CALM_WEATHER } from "../../lib/sim/network.ts";

@@ -20,7 +20,7 @@ import { snappyChunks, snappyHeader } from "../../lib/store/snapshot/snappy.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { Summary } from "../../lib/admin/metrics.ts";
 import { HostClock } from "../../lib/host/clock.ts";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { HostNetwork } from "../../lib/host/network.ts";
 import { HostRandom } from "../../lib/host/random.ts";
 import { Peer } from "../../lib/peer/peer.ts";

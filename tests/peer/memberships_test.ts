@@ -11,8 +11,8 @@ import { TOLERANT } from "../../lib/config/dynamic_config.ts";
 import { Memberships } from "../../lib/peer/memberships.ts";
 import { electionPlace, electorateOf, leaderRoleOptions } from "../../lib/peer/settings.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
-import { HostDisk } from "../../lib/host/disk.ts";
-import { callsOffTheLoop } from "../../lib/host/file_thread.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
+import { callsOffTheLoop } from "../../lib/host/disk/file_thread.ts";
 import { askLater, askNow } from "../../lib/store/asking.ts";
 
 const FILE = "/conf/zoo.cfg";

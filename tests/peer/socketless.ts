@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { HostClock } from "../../lib/host/clock.ts";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { HostRandom } from "../../lib/host/random.ts";
 import { LONE_AFTER } from "../../lib/peer/links/lone_client.ts";
 import { Peer } from "../../lib/peer/peer.ts";

@@ -10,7 +10,7 @@ import { describe, test } from "node:test";
 import { adler32, ADLER32_START } from "../../lib/base/adler32.ts";
 import { Fault, isFault } from "../../lib/base/errors.ts";
 import { Output } from "../../lib/codec/output.ts";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { writeACL, writeStatPersisted } from "../../lib/records/data.ts";
 import { gunzipSource } from "../../lib/store/snapshot/inflate.ts";
 import {

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { HostDisk } from "../../lib/host/disk.ts";
+import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { endOfData, firstNonZero, leadingZeros, unpaddedSize } from "../../lib/store/zeros.ts";
 
 describe("leading zeros", () => {

@@ -4,7 +4,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { isFault } from "../../lib/base/errors.ts";
-import { lockFolder } from "../../lib/host/folder_lock.ts";
+import { lockFolder } from "../../lib/host/disk/folder_lock.ts";
 import { cacheRoot } from "./servers/java_dist.ts";
 import { eventually } from "./until.ts";
 

@@ -55,7 +55,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   [["remote/outlooks.ts", "remote/outside.ts"], ["remote/out", "sim/verdict"]],
   // The dry run
   [
-    ["wiring/rehearsal.ts", "host/untouched_disk.ts"],
+    ["wiring/rehearsal.ts", "host/disk/untouched_disk.ts"],
     ["host/untouched_disk", "peer/misfits", "cli/dry_run_outcomes"],
   ],
   [
@@ -79,7 +79,9 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   // Sockets and files
   [["host/epoll/", "host/loop_work.ts"], ["host/chunks", "host/network", "cli/transport"]],
   [
-    ["flush_mailbox", "file_thread", "file_calls", "later_calls"].map((name) => `host/${name}.ts`),
+    ["flush_mailbox", "file_thread", "file_calls", "later_calls"].map((name) =>
+      `host/disk/${name}.ts`
+    ),
     ["host/flush_mailbox", "host/rolling_file", "host/disk"],
   ],
   [["host/memory_groups.ts"], ["host/memory_groups"]],

@@ -134,14 +134,14 @@ export const GUARD_MUTANTS = rows<string>(
   ],
   [
     "a rehearsal cuts the torn end of a log",
-    "host/untouched_disk.ts",
+    "host/disk/untouched_disk.ts",
     'change("cutting a file")',
     "(path, length) => real.truncate(path, length)",
     "cli/dry_run_outcomes",
   ],
   [
     "a rehearsal removes a file later",
-    "host/untouched_disk.ts",
+    "host/disk/untouched_disk.ts",
     "later: nothing",
     "later: (...call) => real.later(...call)",
     "host/untouched_disk",
@@ -190,14 +190,14 @@ export const GUARD_MUTANTS = rows<string>(
   ],
   [
     "a rehearsal passes with a folder that it may not write",
-    "host/untouched_disk.ts",
+    "host/disk/untouched_disk.ts",
     "checkWritable(nearest(dir));",
     "",
     "cli/dry_run_outcomes",
   ],
   [
     "a rehearsal passes with a folder that it may not make",
-    "host/untouched_disk.ts",
+    "host/disk/untouched_disk.ts",
     "checkWritable(dir);",
     "",
     "cli/dry_run_outcomes",
@@ -225,7 +225,7 @@ export const GUARD_MUTANTS = rows<string>(
   ],
   [
     "a rehearsal passes with an epoch that cannot be stored",
-    "host/untouched_disk.ts",
+    "host/disk/untouched_disk.ts",
     "entryAt(path)?.isDirectory() !== true",
     "true",
     "cli/dry_run_outcomes",
@@ -545,7 +545,7 @@ export const GUARD_MUTANTS = rows<string>(
   // disks.md, "A disk that hangs"
   [
     "a flush that takes too long counts as done",
-    "host/flush_mailbox.ts",
+    "host/disk/flush_mailbox.ts",
     "ASKED, GIVEN_UP) === DONE",
     "ASKED, GIVEN_UP) !== GIVEN_UP",
     "host/flush_mailbox",

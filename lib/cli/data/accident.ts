@@ -8,7 +8,7 @@ import { type Cut, headOf, type Run } from "../../backup/runs.ts";
 import type { Lookup, State } from "../../backup/state.ts";
 import { hex } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
-import { HostDisk } from "../../host/disk.ts";
+import { HostDisk } from "../../host/disk/disk.ts";
 import type { ReadingDisk } from "../../store/reading_disk.ts";
 import { replacedFiles } from "../../store/set_aside.ts";
 import { countText, znodesText } from "../../text/amounts.ts";

@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { adler32, ADLER32_START } from "../../base/adler32.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
-import { HostDisk } from "../../host/disk.ts";
+import { HostDisk } from "../../host/disk/disk.ts";
 import { diskFault } from "../../host/system_errors.ts";
 import { wholePath } from "../../host/whole_path.ts";
 import { type LogEnd, LogReader, RECORD_END, RECORD_HEAD_SIZE } from "../../store/log/reader.ts";

@@ -12,7 +12,7 @@ import { globToRegExp } from "../../capture/output/filter.ts";
 import { wholePath } from "../../host/whole_path.ts";
 import { readable, readableJson } from "../../text/safe.ts";
 import type { Json } from "../../codec/json.ts";
-import { HostDisk } from "../../host/disk.ts";
+import { HostDisk } from "../../host/disk/disk.ts";
 import { noteStrays } from "../../store/copies.ts";
 import { LogReader } from "../../store/log/reader.ts";
 import { filesOf, join, TEMPORARY } from "../../store/names.ts";

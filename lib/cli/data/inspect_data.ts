@@ -4,7 +4,7 @@
 import { dirsOf, isBackup } from "../../backup/histories.ts";
 import { damageIn, offlineTreeOptions } from "../../backup/rebuild.ts";
 import { hex } from "../../base/ids.ts";
-import { HostDisk } from "../../host/disk.ts";
+import { HostDisk } from "../../host/disk/disk.ts";
 import type { Repair } from "../../store/mend.ts";
 import { type Survey, survey } from "../../store/survey.ts";
 import { readable, readableJson } from "../../text/safe.ts";

@@ -4,7 +4,7 @@
 import { noteMissingLogs } from "../../backup/contents.ts";
 import { dirsOf } from "../../backup/histories.ts";
 import { isFault } from "../../base/errors.ts";
-import { HostDisk } from "../../host/disk.ts";
+import { HostDisk } from "../../host/disk/disk.ts";
 import type { Disk, Trace } from "../../ports.ts";
 import type { DataFile } from "../../store/names.ts";
 import { planPurgeBefore, SNAPSHOTS_MIN } from "../../store/retention.ts";

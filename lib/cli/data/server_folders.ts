@@ -9,8 +9,8 @@ import {
   type HistoryFolder,
   isBackup,
 } from "../../backup/histories.ts";
-import { HostDisk } from "../../host/disk.ts";
-import { warningForRoot } from "../../host/ownership.ts";
+import { HostDisk } from "../../host/disk/disk.ts";
+import { warningForRoot } from "../../host/disk/ownership.ts";
 import { isSameFile } from "../../host/whole_path.ts";
 import type { DataDirs } from "../../store/data_dirs.ts";
 import type { ReadingDisk } from "../../store/reading_disk.ts";

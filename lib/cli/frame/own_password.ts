@@ -6,7 +6,7 @@ import * as fs from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { Fault } from "../../base/errors.ts";
-import { HostDisk } from "../../host/disk.ts";
+import { HostDisk } from "../../host/disk/disk.ts";
 import type { CliIo } from "./io.ts";
 
 /** A dry run creates no file. Fault CONFIG. */

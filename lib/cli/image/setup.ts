@@ -17,7 +17,7 @@ import { Report } from "../../config/entries.ts";
 import type { Asked, Env } from "../../config/images/asked.ts";
 import { DEFAULTS, judgeUnknown, readVariables } from "../../config/images/variables.ts";
 import { isSecret } from "../../config/secrets.ts";
-import { HostDisk } from "../../host/disk.ts";
+import { HostDisk } from "../../host/disk/disk.ts";
 import { textOrNull } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
 import {

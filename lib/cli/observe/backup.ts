@@ -8,14 +8,14 @@ import { resumeSteps, type Resumption } from "../../backup/resume.ts";
 import type { Fault } from "../../base/errors.ts";
 import { epochOf, type Zxid } from "../../base/ids.ts";
 import { sourceOf } from "../../feed/peer_source.ts";
-import { HostDisk } from "../../host/disk.ts";
+import { HostDisk } from "../../host/disk/disk.ts";
 import { exitCodeOf } from "../../host/process.ts";
 import type { Peer } from "../../peer/peer.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { refuseJavaServerIn } from "../../wiring/java_servers.ts";
 import { finished, written } from "../../wiring/saved_state.ts";
 import type { View, ViewContext } from "./observation.ts";
-import { type ClaimedFolder, claimedFolder } from "../../host/claimed_folder.ts";
+import { type ClaimedFolder, claimedFolder } from "../../host/disk/claimed_folder.ts";
 
 /** Writes the backup, besides what another view shows. */
 export class BackupView implements View {

@@ -2,7 +2,7 @@
 
 import process from "node:process";
 import { stripVTControlCharacters } from "node:util";
-import { RollingFile } from "../../host/rolling_file.ts";
+import { RollingFile } from "../../host/disk/rolling_file.ts";
 import { wholePath } from "../../host/whole_path.ts";
 import type { Level } from "../../ports.ts";
 import type { CliIo } from "../frame/io.ts";

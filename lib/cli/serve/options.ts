@@ -10,7 +10,7 @@ import {
   standaloneArguments,
   WITHOUT_FILE,
 } from "../../config/config.ts";
-import { untouchedDisk } from "../../host/untouched_disk.ts";
+import { untouchedDisk } from "../../host/disk/untouched_disk.ts";
 import { wholePath } from "../../host/whole_path.ts";
 import {
   clientOfFile,

@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import type { Fault } from "../../base/errors.ts";
 import { boundHost } from "../../host/any_host.ts";
 import { releaseMemory, tuneEngine } from "../../host/engine.ts";
-import { lockedBy } from "../../host/folder_lock.ts";
+import { lockedBy } from "../../host/disk/folder_lock.ts";
 import { GarbageWatch } from "../../host/garbage.ts";
 import { probePort } from "../../host/network.ts";
 import {

@@ -8,7 +8,7 @@ import type { Fault } from "../../base/errors.ts";
 import type { Address, Closable, Link, ListenOptions, Millis } from "../../ports.ts";
 import { ALL_IPV4 } from "../any_host.ts";
 import { HANDLES_MIN, LOOK_EVERY, lookForShortage } from "../deaf_listeners.ts";
-import { hasHandles } from "../handles.ts";
+import { hasHandles } from "../disk/handles.ts";
 import { soon } from "../loop_work.ts";
 import { LINGER } from "../socket_link.ts";
 import { type Attempt, LONGEST_BACKLOG, type Transport } from "../sockets.ts";

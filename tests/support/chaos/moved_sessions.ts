@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import { Input } from "../../../lib/codec/input.ts";
 import type { SessionId } from "../../../lib/base/ids.ts";
-import { HostDisk } from "../../../lib/host/disk.ts";
+import { HostDisk } from "../../../lib/host/disk/disk.ts";
 import { readTxnHeader } from "../../../lib/records/txn.ts";
 import { LogReader } from "../../../lib/store/log/reader.ts";
 import { filesOf, LOG } from "../../../lib/store/names.ts";

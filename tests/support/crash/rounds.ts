@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { OPEN_ACL, ZkClient } from "../../../lib/client/client.ts";
 import { HostClock } from "../../../lib/host/clock.ts";
-import { HostDisk } from "../../../lib/host/disk.ts";
+import { HostDisk } from "../../../lib/host/disk/disk.ts";
 import { HostNetwork } from "../../../lib/host/network.ts";
 import { HostRandom } from "../../../lib/host/random.ts";
 import { Store } from "../../../lib/store/store.ts";

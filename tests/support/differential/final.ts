@@ -5,7 +5,7 @@
 import { Buffer } from "node:buffer";
 import { join } from "node:path";
 import { Input } from "../../../lib/codec/input.ts";
-import { HostDisk } from "../../../lib/host/disk.ts";
+import { HostDisk } from "../../../lib/host/disk/disk.ts";
 import { readGetChildren2Response } from "../../../lib/records/client.ts";
 import { LogReader } from "../../../lib/store/log/reader.ts";
 import { filesOf, LOG } from "../../../lib/store/names.ts";

@@ -7,7 +7,7 @@ import type { Fault } from "../../../lib/base/errors.ts";
 import { type Epoch, epochOf, hex, type Zxid, zxidOf } from "../../../lib/base/ids.ts";
 import { Output } from "../../../lib/codec/output.ts";
 import { HostClock } from "../../../lib/host/clock.ts";
-import { HostDisk } from "../../../lib/host/disk.ts";
+import { HostDisk } from "../../../lib/host/disk/disk.ts";
 import { HostNetwork } from "../../../lib/host/network.ts";
 import { HostRandom } from "../../../lib/host/random.ts";
 import { loadConfig } from "../../../lib/config/config.ts";

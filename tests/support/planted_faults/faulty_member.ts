@@ -13,7 +13,7 @@ import { ensembleOf } from "../../../lib/conform/peer/ensemble.ts";
 import { greetingBytes } from "../../../lib/conform/peer/seat.ts";
 import type { PeerRunOptions } from "../../../lib/conform/peer/run.ts";
 import { HostClock } from "../../../lib/host/clock.ts";
-import { HostDisk } from "../../../lib/host/disk.ts";
+import { HostDisk } from "../../../lib/host/disk/disk.ts";
 import { HostNetwork } from "../../../lib/host/network.ts";
 import { HostRandom } from "../../../lib/host/random.ts";
 import { Peer } from "../../../lib/peer/peer.ts";

@@ -3,7 +3,7 @@
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { HostDisk } from "../../../lib/host/disk.ts";
+import { HostDisk } from "../../../lib/host/disk/disk.ts";
 import { memberLine } from "../../../lib/sim/cluster.ts";
 import { SimDisk } from "../../../lib/sim/disk.ts";
 import { SimClients } from "../../client/sim_clients.ts";

@@ -2,10 +2,10 @@
 // and fails with the same fault, but the event loop does not wait for it.
 
 import { dirname } from "node:path";
-import type { DiskObstacle } from "../base/errors.ts";
+import type { DiskObstacle } from "../../base/errors.ts";
 import type { Calls, FileCalls, FileFacts, FileSystemFacts } from "./file_calls.ts";
 import { withHandleLater } from "./handles.ts";
-import { diskFault, obstacleOf, systemCode } from "./system_errors.ts";
+import { diskFault, obstacleOf, systemCode } from "../system_errors.ts";
 
 /** The name of the file that shows whether a folder takes new files. */
 export const PROBE = ".zkpeer-probe";

@@ -3,7 +3,7 @@
 // the loop for only a hundredth of the time. Even a fast device is slow now and then, so a few slow
 // flushes are forgiven.
 
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../../ports.ts";
 
 /** The loop never waits for a flush of more bytes. The writes of 200 waiting sessions fit. */
 export const SHORT_FLUSH = 32 << 10;

@@ -9,7 +9,7 @@
 //   ASKED --loop: too late, or thread: it has failed--> GIVEN_UP    the thread answers and leaves
 //   DONE --loop: another call is coming--> LEAVE                    the thread leaves
 
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../../ports.ts";
 import { SHORT_FLUSH } from "./patience.ts";
 
 const [DONE, ASKED, GIVEN_UP, LEAVE] = [0, 1, 2, 3];

@@ -5,11 +5,11 @@ import { closeSync, fstatSync, openSync, renameSync, statSync, writeSync } from 
 import { dirname } from "node:path";
 import process from "node:process";
 import { setImmediate } from "node:timers";
-import { Rarely } from "../base/rarely.ts";
+import { Rarely } from "../../base/rarely.ts";
 import type { FileCalls } from "./file_calls.ts";
 import { promised, withFile } from "./later_calls.ts";
 import { checkWritable } from "./ownership.ts";
-import { diskFault, systemCode } from "./system_errors.ts";
+import { diskFault, systemCode } from "../system_errors.ts";
 
 /** So many characters may wait for a disk that hangs. Further lines are lost. */
 const WAITING_MAX = 8 << 20;

@@ -3,11 +3,11 @@
 
 import { existsSync, lstatSync, statfsSync, type Stats } from "node:fs";
 import { dirname } from "node:path";
-import { Fault } from "../base/errors.ts";
-import type { Disk } from "../ports.ts";
+import { Fault } from "../../base/errors.ts";
+import type { Disk } from "../../ports.ts";
 import { HostDisk } from "./disk.ts";
 import { checkWritable } from "./ownership.ts";
-import { diskFault } from "./system_errors.ts";
+import { diskFault } from "../system_errors.ts";
 
 export function untouchedDisk(): Disk {
   const real = new HostDisk();

@@ -5,10 +5,10 @@
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
 import process from "node:process";
-import { Fault, isFault } from "../base/errors.ts";
+import { Fault, isFault } from "../../base/errors.ts";
 import { lockFile } from "./file_lock.ts";
-import { isAlive } from "./process.ts";
-import { diskFault } from "./system_errors.ts";
+import { isAlive } from "../process.ts";
+import { diskFault } from "../system_errors.ts";
 
 /** The files have the data of all znodes, whatever their access lists say. */
 const PRIVATE = 0o700;

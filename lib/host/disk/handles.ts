@@ -6,7 +6,7 @@ import * as fs from "node:fs";
 import { devNull } from "node:os";
 import { setImmediate, setTimeout } from "node:timers";
 import { type Calls, type Ended, type FileCalls, pooledCalls } from "./file_calls.ts";
-import { systemCode } from "./system_errors.ts";
+import { systemCode } from "../system_errors.ts";
 
 /** Enough for a new log, the previous log, a snapshot and their folders, with some to spare. */
 const KEPT = 8;

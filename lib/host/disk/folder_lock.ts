@@ -12,12 +12,12 @@ import * as fs from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
-import { Fault, isFault } from "../base/errors.ts";
-import type { Closable } from "../ports.ts";
+import { Fault, isFault } from "../../base/errors.ts";
+import type { Closable } from "../../ports.ts";
 import { lockFile } from "./file_lock.ts";
-import { procLink, procStat, procText } from "./proc.ts";
-import { isAlive } from "./process.ts";
-import { diskFault } from "./system_errors.ts";
+import { procLink, procStat, procText } from "../proc.ts";
+import { isAlive } from "../process.ts";
+import { diskFault } from "../system_errors.ts";
 
 const NAME = "zkpeer.lock";
 

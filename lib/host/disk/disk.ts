@@ -7,15 +7,15 @@
 
 import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
-import { type DiskObstacle, Fault } from "../base/errors.ts";
-import type { Disk, Done, Later, LaterName } from "../ports.ts";
+import { type DiskObstacle, Fault } from "../../base/errors.ts";
+import type { Disk, Done, Later, LaterName } from "../../ports.ts";
 import { type FileCalls, type FileSystemFacts, pooledCalls } from "./file_calls.ts";
 import { FileQueue } from "./file_queue.ts";
 import { FlushWaiter } from "./flush_waiter.ts";
 import { keepHandles, withSpare } from "./handles.ts";
 import { LaterCalls, modeLike, PROBE } from "./later_calls.ts";
-import { diskFault, obstacleOf, systemCode } from "./system_errors.ts";
-import { runTool } from "./tools.ts";
+import { diskFault, obstacleOf, systemCode } from "../system_errors.ts";
+import { runTool } from "../tools.ts";
 
 /** Bytes per read and write when a part of a file is rewritten. */
 const REWRITE_PIECE = 1 << 20;

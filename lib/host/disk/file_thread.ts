@@ -9,7 +9,7 @@ import process from "node:process";
 import { Worker } from "node:worker_threads";
 import { type Calls, type Ended, type FileCalls, pooledCalls } from "./file_calls.ts";
 import { FlushMailbox, MAILBOX_WAIT, SERVE_MAILBOX } from "./flush_mailbox.ts";
-import { loopWork } from "./loop_work.ts";
+import { loopWork } from "../loop_work.ts";
 import { SHORT_FLUSH } from "./patience.ts";
 
 /**

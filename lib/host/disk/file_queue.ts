@@ -8,15 +8,15 @@
 
 import * as fs from "node:fs";
 import { dirname } from "node:path";
-import { Deque } from "../base/deque.ts";
-import type { Fault } from "../base/errors.ts";
-import type { Done } from "../ports.ts";
+import { Deque } from "../../base/deque.ts";
+import type { Fault } from "../../base/errors.ts";
+import type { Done } from "../../ports.ts";
 import type { FileCalls } from "./file_calls.ts";
 import type { FlushWaiter } from "./flush_waiter.ts";
 import { withHandleLater } from "./handles.ts";
-import { soon } from "./loop_work.ts";
+import { soon } from "../loop_work.ts";
 import { SHORT_FLUSH } from "./patience.ts";
-import { diskFault, systemCode } from "./system_errors.ts";
+import { diskFault, systemCode } from "../system_errors.ts";
 
 /**
  * A longer write goes through the thread pool, and its flush can only start in a later turn. A

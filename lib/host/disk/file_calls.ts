@@ -3,8 +3,8 @@
 
 import * as fs from "node:fs";
 import process from "node:process";
-import { Deque } from "../base/deque.ts";
-import { loopWork } from "./loop_work.ts";
+import { Deque } from "../../base/deque.ts";
+import { loopWork } from "../loop_work.ts";
 
 export interface FileFacts {
   readonly size: number;
