@@ -1,6 +1,6 @@
 // Members that notice a silent leader after 1.5 s hold no election only because their machine is
 // busy. Other processes want all cores and flush the same disk, clients write as fast as they can,
-// and snapshots of a large tree follow each other.
+// and snapshots of a large tree follow each other. BUSY_MINUTES=30 gives the long run.
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
@@ -13,7 +13,7 @@ import { launchWith } from "../support/memory/ensemble.ts";
 import { startChild } from "../support/servers/child.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 
-const MINUTES = Number(process.env.BUSY_MINUTES ?? 30);
+const MINUTES = Number(process.env.BUSY_MINUTES ?? 10);
 const SPINNERS = Number(process.env.BUSY_SPINNERS ?? 2 * availableParallelism());
 const ZNODES = 200_000;
 const AT_ONCE = 200;

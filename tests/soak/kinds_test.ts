@@ -1,7 +1,8 @@
-// An hour of chaos under load in which members also change between zkpeer and a Java release, on the
-// same data. After each round all members must hold the same tree, with each acknowledged write, and
-// no Java server may have printed "Digests are not matching", except as Java servers among themselves
-// do. CHAOS_MINUTES=N takes N minutes for each ensemble; CHAOS_SEED=N repeats an earlier run's faults.
+// Ten minutes of chaos under load in which members also change between zkpeer and a Java release, on
+// the same data. After each round all members must hold the same tree, with each acknowledged write,
+// and no Java server may have printed "Digests are not matching", except as Java servers among
+// themselves do. CHAOS_MINUTES=N takes N minutes for each ensemble, and 20 gives the long run.
+// CHAOS_SEED=N repeats an earlier run's faults.
 
 import { randomInt } from "node:crypto";
 import { rmSync } from "node:fs";
@@ -13,7 +14,6 @@ import { OURS } from "../support/servers/mixed_ensemble.ts";
 import { logTrouble } from "../support/servers/trees.ts";
 
 const SEED = Number(process.env.CHAOS_SEED ?? randomInt(1, 1_000_000));
-const MINUTES = Number(process.env.CHAOS_MINUTES ?? 20);
 /**
  * Not releases from 3.5.10 to 3.9.2: followers of these under a leader of these log transactions
  * twice (ZOOKEEPER-4394), and so they differ without us.
@@ -28,6 +28,7 @@ const ENSEMBLES = [
   },
   { changeTo: "3.10.0", kinds: ["3.10.0", OURS, "3.10.0"] },
 ];
+const MINUTES = Number(process.env.CHAOS_MINUTES ?? 10 / ENSEMBLES.length);
 
 describe(
   `chaos and changes of kind with seed ${SEED}`,

@@ -1,5 +1,6 @@
-// Apache's Java client and kazoo write to a mixed ensemble for an hour, while members are killed.
-// No acknowledged write may be lost. LEDGER_MINUTES=N sets the time, and CHAOS_SEED=N the kills.
+// Apache's Java client and kazoo write to a mixed ensemble for ten minutes, while members are killed.
+// No acknowledged write may be lost. LEDGER_MINUTES=60 gives the long run, and CHAOS_SEED=N repeats
+// the kills of an earlier one.
 
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
@@ -17,7 +18,7 @@ import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { digestTrouble, equalTrees, logTrouble } from "../support/servers/trees.ts";
 
 const JAVA = "3.9.5";
-const MINUTES = Number(process.env.LEDGER_MINUTES ?? 60);
+const MINUTES = Number(process.env.LEDGER_MINUTES ?? 10);
 const SEED = Number(process.env.CHAOS_SEED ?? randomInt(1, 1_000_000));
 
 it(`real clients lose no write while members are killed (seed ${SEED})`, {

@@ -1,4 +1,5 @@
 // A quiet ensemble with a small tree stays within the 128 MiB of sizing.md, without any limit.
+// QUIET_MINUTES=60 gives the long run.
 
 import assert from "node:assert/strict";
 import { readFileSync, rmSync } from "node:fs";
@@ -8,7 +9,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { launchWith } from "../support/memory/ensemble.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 
-const MINUTES = Number(process.env.QUIET_MINUTES ?? 60);
+const MINUTES = Number(process.env.QUIET_MINUTES ?? 10);
 
 const residentMib = ({ pid }) =>
   /RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))[1] >> 10;

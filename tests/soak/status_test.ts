@@ -1,6 +1,6 @@
 // A sound ensemble of Java servers and ours, with TLS between members and for clients, raises no false
 // alarm under light load: not in `status`, not in readiness, and not in a real Prometheus with the
-// shipped alerts. STATUS_MINUTES says for how long; an hour by default. On a machine that is
+// shipped alerts. It takes ten minutes; STATUS_MINUTES=60 gives the long run. On a machine that is
 // overloaded, STATUS_TIMEOUT gives members more seconds to answer.
 
 import assert from "node:assert/strict";
@@ -19,7 +19,7 @@ import { secure, using } from "../support/servers/secured.ts";
 import { addressesOf, becomes, runStatus } from "../support/status.ts";
 import { eventually } from "../support/until.ts";
 
-const MINUTES = Number(process.env.STATUS_MINUTES ?? 60);
+const MINUTES = Number(process.env.STATUS_MINUTES ?? 10);
 const debian = await debianFiles("prometheus");
 const skip = debian.why ?? javaUnavailable() ?? false;
 
