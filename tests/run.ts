@@ -26,13 +26,14 @@ const USAGE = `usage: tests/run.ts [options]
   --except TEXT            leaves such files out; may be repeated
   --all-rows               also runs the rows of long matrices that their files do not name
   --jobs N                 runs N files at a time; by default the load decides
-  --sum                    runs nothing, and sums up the results in .cache/test-logs`;
+  --sum                    runs nothing, and prints the slowest files and totals of .cache/test-logs`;
 
 const LOGS = join(".cache", "test-logs");
 /** The sets, each with the time after which one of its files counts as hanging. */
 const LIMIT_MINUTES: Readonly<Record<string, number>> = { fast: 10, interop: 20, soak: 360 };
 const ALL_ROWS_MINUTES = 60;
 const LOG_LINES_SHOWN = 80;
+const SLOWEST_SHOWN = 10;
 /** Maven only downloads jars here. Java's optimizing compiler would double its processor time. */
 const QUICK_MAVEN = "-XX:TieredStopAtLevel=1";
 
@@ -43,6 +44,7 @@ async function main(): Promise<void> {
   const options = readOptions();
   if (options.help) return console.log(USAGE);
   const results = options.sum ? savedResults() : await runSet(options);
+  if (options.sum) showSlowest(results);
   console.log();
   for (const kind of ["skipped", "failed"] as const) {
     for (const result of results) {
@@ -163,6 +165,14 @@ function show({ name, files }: Batch, result: FileResult): void {
   for (const title of failed) console.log(`FAILED: ${title}`);
   const lines = fs.readFileSync(log, "utf8").trimEnd().split("\n").slice(-LOG_LINES_SHOWN);
   console.log([`the end of ${log}:`, ...lines].join("\n  | "));
+}
+
+function showSlowest(results: readonly FileResult[]): void {
+  const slowest = results.toSorted((a, b) => b.wallSeconds - a.wallSeconds).slice(0, SLOWEST_SHOWN);
+  console.log("  wall    CPU  the slowest files, or folders that share a process");
+  for (const { wallSeconds, processorSeconds, file, log } of slowest) {
+    console.log(`${seconds(wallSeconds)} ${seconds(processorSeconds)}  ${file} (${log})`);
+  }
 }
 
 function savedResults(): FileResult[] {
