@@ -1,29 +1,43 @@
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import process from "node:process";
-import { after, describe, it } from "node:test";
-import { check } from "./check.ts";
+import { after, before, describe, it } from "node:test";
+import { fileURLToPath } from "node:url";
+import { lacking } from "../../support/programs.ts";
+import { check, type Part, partsOf } from "./check.ts";
 import { ExitCode, run } from "./checkout.ts";
+import { RESULTS_FILE } from "./results.ts";
 
-const place = fs.mkdtempSync(join(tmpdir(), "zkpeer-check-"));
+let place: string;
 
-/** A repository whose parts are shell scripts. `ran` lists the parts that a check has started. */
+const GIT = "git -c user.name=a -c user.email=a@b -c commit.gpgsign=false";
+
+/** A repository whose parts are shell scripts. */
 function project(scripts: Record<string, string>) {
-  const folder = fs.mkdtempSync(join(place, "project-"));
-  const root = join(folder, "checkout");
-  const git = (line: string) =>
-    run(root, ["git", "-c", "user.name=a", "-c", "user.email=a@b", ...line.split(" ")]);
-  const commit = () => git("commit --allow-empty --no-gpg-sign -m a");
-  fs.mkdirSync(root);
-  fs.writeFileSync(join(root, "file"), "a\n");
-  fs.utimesSync(join(root, "file"), 0, 0);
-  git("init");
-  git("add file");
-  commit();
-  const parts = Object.entries(scripts)
-    .map(([name, script]) => ({ name, command: ["sh", "-c", script] }));
+  const root = join(fs.mkdtempSync(join(place, "project-")), "checkout");
+  const files = {
+    file: "a\n",
+    "lib/code": "a\n",
+    "deno.json": '{ "version": "1" }',
+    [RESULTS_FILE]: "",
+  };
+  for (const [name, text] of Object.entries(files)) {
+    fs.mkdirSync(dirname(join(root, name)), { recursive: true });
+    fs.writeFileSync(join(root, name), text);
+    fs.utimesSync(join(root, name), 0, 0);
+  }
+  run(root, ["sh", "-c", `git init && git add . && ${GIT} commit -m a`]);
+  return checkoutAt(
+    root,
+    Object.entries(scripts).map(([name, script]) => ({ name, command: ["sh", "-c", script] })),
+  );
+}
+
+/** `ran` lists the parts that a check has started. */
+function checkoutAt(root: string, parts: Part[]) {
+  const folder = `${root}-logs`;
   const go = (options = {}) => {
     const lines: string[] = [];
     const print = (line: string) => void lines.push(line);
@@ -31,10 +45,28 @@ function project(scripts: Record<string, string>) {
     const ran = lines.flatMap((line) => /^running (\S+)/.exec(line)?.[1] ?? []);
     return { code, ran, text: lines.join("\n") };
   };
-  return { root, commit, go };
+  /** Changes one file, and commits it with the results. */
+  const commit = (file: string, text: string) => {
+    fs.writeFileSync(join(root, file), text);
+    run(root, ["sh", "-c", `${GIT} commit -am a`]);
+  };
+  const clone = () => {
+    run(root, ["git", "clone", "--depth=1", `file://${root}`, `${root}-clone`]);
+    return checkoutAt(`${root}-clone`, parts);
+  };
+  return { root, folder, go, commit, clone };
 }
 
-describe("the check of a release", () => {
+it("the check of a release has one part for each file of interop and soak", () => {
+  const parts = partsOf(fileURLToPath(new URL("../../..", import.meta.url)));
+  const wordsOf = (name: string) =>
+    parts.find((part) => part.name === name).command.slice(2).join(" ");
+  assert.equal(wordsOf("interop/tls"), "interop --only tests/interop/tls_test.ts --all-rows");
+  assert.equal(wordsOf("soak/ledger"), "soak --only tests/soak/ledger_test.ts");
+});
+
+describe("the check of a release", { skip: lacking("git") }, () => {
+  before(() => void (place = fs.mkdtempSync(join(tmpdir(), "zkpeer-check-"))));
   after(() => fs.rmSync(place, { recursive: true, force: true }));
 
   it("continues where it stopped, and ends with 0 only when every part has passed", () => {
@@ -49,22 +81,67 @@ describe("the check of a release", () => {
   });
 
   it("goes on after a failure, repeats that part, and still names the failure", () => {
-    const { go } = project({ one: "test -e ../mark || { touch ../mark; false; }", two: "true" });
+    const { go, folder } = project({
+      one: "test -e ../mark || { touch ../mark; false; }",
+      two: "true",
+    });
     const first = go();
     assert.deepEqual([first.code, first.ran], [ExitCode.failed, ["one", "two"]]);
     const second = go();
     assert.deepEqual([second.code, second.ran], [ExitCode.passed, ["one"]]);
-    assert.match(second.text, /^one +passed.*it FAILED before, see \S+1-one.log$/m);
+    assert.match(second.text, /^one +passed.*it FAILED once before$/m);
+    assert.deepEqual(fs.readdirSync(folder).sort(), ["one-1.log", "one-2.log", "two-1.log"]);
   });
 
-  it("shows the result of another commit, and does not count it", () => {
+  it("goes on in a fresh clone after an interruption and a further commit", () => {
+    const { go, commit, clone } = project({ one: "true", two: "true", three: "true" });
+    const print = (line: string) => assert.doesNotMatch(line, /^running two/, "interrupted");
+    assert.throws(() => go({ print }), /interrupted/);
+    assert.match(go({ isReport: true }).text, /^commit \S+results.jsonl to keep these results$/m);
+    commit("file", "b\n");
+    const { code, ran, text } = clone().go();
+    assert.deepEqual([code, ran], [ExitCode.passed, ["two", "three"]]);
+    assert.match(text, /3 of 3 parts passed.*; 0 ran before the last change of lib/);
+  });
+
+  it("names the parts that ran before the last change of lib, and repeats them on demand", () => {
+    const { go, commit, root } = project({ one: "true", two: "true" });
+    go();
+    commit("lib/code", "b\n");
+    const { code, ran, text } = go({ only: ["two"] });
+    assert.deepEqual([code, ran], [ExitCode.passed, ["two"]]);
+    assert.match(
+      text,
+      /^one +passed .*; it ran before the last change of lib\ntwo +passed [^;]*$/m,
+    );
+    assert.match(text, /; 1 ran before the last change of lib/);
+    const lines = fs.readFileSync(join(root, RESULTS_FILE), "utf8").trim().split("\n");
+    assert.deepEqual(lines.map((line) => JSON.parse(line).name), ["one", "two"]);
+  });
+
+  it("counts a failure of a part that has passed before", () => {
+    const { go, commit } = project({ one: "grep a file" });
+    assert.equal(go().code, ExitCode.passed);
+    commit("file", "b\n");
+    assert.equal(go({ only: ["one"] }).code, ExitCode.failed);
+    assert.equal(go({ isReport: true }).code, ExitCode.failed);
+  });
+
+  it("shows the result of another version, and does not count it", () => {
     const { go, commit } = project({ one: "true" });
     go();
-    commit();
+    commit("deno.json", '{ "version": "2" }');
     const { code, text } = go({ isReport: true });
     assert.equal(code, ExitCode.incomplete);
-    assert.match(text, /^one +NOT RUN on this commit; passed on /m);
+    assert.match(text, /^one +NOT RUN for this version; 1 passed on /m);
     assert.deepEqual(go().ran, ["one"]);
+  });
+
+  it("counts a part during which the results were committed, but no other file", () => {
+    const results = project({ one: "true", two: `${GIT} commit -am results` });
+    assert.equal(results.go().code, ExitCode.passed);
+    const other = project({ one: `echo b >file; ${GIT} commit -am file` });
+    assert.throws(other.go, /the checkout changed while one ran/);
   });
 
   it("refuses a checkout with a changed or a new file, also after all has passed", () => {

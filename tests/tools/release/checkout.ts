@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { lstatSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
+import { RESULTS_FILE } from "./results.ts";
 
 export const ExitCode = { passed: 0, failed: 1, refused: 2, incomplete: 3 } as const;
 export type ExitCode = typeof ExitCode[keyof typeof ExitCode];
@@ -23,13 +24,20 @@ export function run(
 
 export const commitOf = (root: string): string => run(root, ["git", "rev-parse", "HEAD"]);
 
+/** The check writes its results into the checkout, and they may be committed while it runs. */
+const ALL_BUT_RESULTS = ["--", `:!${RESULTS_FILE}`];
+
 /** One line for each file that differs from the commit, or that is new. */
 export const changesOf = (root: string): string =>
-  run(root, ["git", "status", "--porcelain", "--untracked-files=normal"]);
+  run(root, ["git", "status", "--porcelain", "--untracked-files=normal", ...ALL_BUT_RESULTS]);
 
-/** Differs after any change of the checkout, also after an edit that was taken back. */
+/** Differs after any change of a file, also after an edit that was committed or taken back. */
 export function stateOf(root: string): string {
-  const times = run(root, ["git", "ls-files", "-z"]).split("\0").filter((file) => file !== "")
-    .map((file) => lstatSync(join(root, file), { throwIfNoEntry: false })?.mtimeMs);
-  return JSON.stringify([commitOf(root), changesOf(root), times]);
+  const files = run(root, ["git", "ls-files", "-z", ...ALL_BUT_RESULTS]).split("\0").filter(
+    Boolean,
+  );
+  const times = files.map((file) =>
+    lstatSync(join(root, file), { throwIfNoEntry: false })?.mtimeMs
+  );
+  return JSON.stringify([changesOf(root), files, times]);
 }

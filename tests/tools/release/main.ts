@@ -9,13 +9,16 @@ import { parseArgs } from "node:util";
 import { build } from "./build.ts";
 import { check, partsOf } from "./check.ts";
 import { changesOf, commitOf, ExitCode, Refusal } from "./checkout.ts";
+import { RESULTS_FILE } from "./results.ts";
 import { tryAll } from "./trial.ts";
 
 const USAGE = `usage: deno task release [options]
 Builds the npm package and the archives from the last commit. Installs each, and lets it serve.
-  --out FOLDER  where files and results go; by default .cache/release
-  --check       builds nothing, and runs all tests that have not yet passed on this commit
-  --only TEXT   with --check, runs only parts whose name contains the text; may be repeated
+  --out FOLDER  where files and logs go; by default .cache/release
+  --check       builds nothing, and runs all tests that have not yet passed for this version.
+                The results go to ${RESULTS_FILE}, which is to be committed
+  --only TEXT   with --check, runs the parts whose name contains the text, even if they have
+                passed; may be repeated
   --report      with --check, runs nothing and prints the results
 Exit code: 0 everything has run and passed, 1 something failed, 2 refused, 3 something has not run`;
 
