@@ -3,7 +3,8 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { startChild } from "../../lib/launch/child.ts";
@@ -76,25 +77,29 @@ function startGuest(mixed, runtime, env) {
 for (const runtime of rows(["deno", "node"], ["deno"])) {
   it(`no member on ${runtime} waits for its folders while it serves`, async (t) => {
     const env = {};
+    const dir = mkdtempSync(join(tmpdir(), "zkpeer-frozen-"));
+    const adminPorts = await freePorts(5);
+    const members = [1, 2, 3, 4].map((sid) => ({
+      version: OURS,
+      settings: {
+        "admin.serverPort": `${adminPorts[sid]}`,
+        "auditlog.file": join(dir, `s${sid}`, "audit"),
+      },
+    }));
     const options = {
+      dir,
       env,
       settings: SETTINGS,
       observers: [4],
       launch: { runtime },
       keepsCfg: true,
     };
-    await using(await MixedEnsemble.lay([OURS, OURS, OURS, OURS], options), async (mixed) => {
+    await using(await MixedEnsemble.lay(members, options), async (mixed) => {
       env.FROZEN_ROOT = mixed.dir;
       env.LD_PRELOAD = join(mixed.dir, "frozen_disk.so");
       const source = ownPath("tests/support/servers/frozen_disk.c");
       execFileSync("gcc", ["-shared", "-fPIC", "-o", env.LD_PRELOAD, source]);
-      const adminPorts = await freePorts(5);
-      for (const { sid, dir } of mixed.seats) {
-        const audit = join(dir, "audit");
-        mixed.configure({ "admin.serverPort": `${adminPorts[sid]}`, "auditlog.file": audit });
-        await mixed.start(sid);
-      }
-      await mixed.serving();
+      await mixed.startAll();
       const guest = startGuest(mixed, runtime, env);
       t.after(() => guest.child.kill("SIGKILL"));
       await eventually(() => /joined server/.test(guest.child.log()), guest.child.log);

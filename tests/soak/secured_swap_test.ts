@@ -12,7 +12,7 @@ import { connect } from "../../lib/wiring/connect.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { freePorts, javaUnavailable } from "../support/servers/java.ts";
-import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { loopback, MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { doneOnce, unbroken, until } from "../support/until.ts";
 
 const MODULE = "org.apache.zookeeper.server.auth.DigestLoginModule required";
@@ -27,8 +27,13 @@ const THINK_MS = 50;
 /** The files and settings of a secured ensemble. No member runs yet. */
 async function laySite(release: string) {
   const [jvmArgs, env] = [[], {}];
-  const made = await MixedEnsemble.lay([release, release, release], { jvmArgs, env });
-  const { host } = made.seat(1);
+  const host = await loopback();
+  const ports = await freePorts(3, host);
+  const members = ports.map((port) => ({
+    version: release,
+    settings: { secureClientPort: `${port}` },
+  }));
+  const made = await MixedEnsemble.lay(members, { host, jvmArgs, env });
   const root = issue({ name: "Root", isCa: true });
   const trustStore = pemTrust(join(made.dir, "ca.pem"), root);
   const storesOf = (name: string, issuer = root) => {
@@ -57,17 +62,12 @@ async function laySite(release: string) {
     "quorum.auth.learnerRequireSasl": "true",
     "quorum.auth.serverRequireSasl": "true",
   });
-  const ports = await freePorts(3, host);
   return {
     made,
     tls: storesOf("ann"),
     foreignTls: storesOf("eve", issue({ name: "Root", isCa: true })),
     secure: (sid: number) => `${host}:${ports[sid - 1]}`,
     plain: (sid: number) => `${host}:${made.seat(sid).clientPort}`,
-    become(sid: number, kind: string) {
-      made.configure({ secureClientPort: String(ports[sid - 1]) });
-      return made.become(sid, kind);
-    },
   };
 }
 
@@ -124,7 +124,7 @@ for (const release of ["3.9.6", "3.10.0"]) {
         for (const sid of made.sids) await checkMember(site, sid, [...written]);
       };
       try {
-        for (const sid of made.sids) await site.become(sid, release);
+        for (const sid of made.sids) await made.become(sid, release);
         await made.serving();
         const writers = Array.from(
           { length: WRITERS },
@@ -134,7 +134,7 @@ for (const release of ["3.9.6", "3.10.0"]) {
         for (const kind of [OURS, release]) {
           const leader = await made.leader();
           for (const sid of [...made.sids.filter((one) => one !== leader), leader]) {
-            await site.become(sid, kind);
+            await made.become(sid, kind);
             await checkAll();
           }
         }
