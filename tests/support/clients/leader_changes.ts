@@ -34,6 +34,17 @@ async function withMembers(kinds, story) {
   });
 }
 
+/**
+ * Waits until the others could take over, as `step-down` demands. A former leader needs time to
+ * rejoin, and a member that has just restarted serves before it has caught up with the writers.
+ */
+async function awaitSuccessors(mixed) {
+  await mixed.serving();
+  const mayStop = async () =>
+    runStatus(addressesOf(mixed), "--may-stop", `${await mixed.leader()}`);
+  await eventually(async () => (await mayStop()).code === 0, "a yes of --may-stop");
+}
+
 export function testStepDowns(count) {
   it(
     `Curator, kazoo and zkpeer lock hold through ${count} step-downs under load`,
@@ -58,6 +69,7 @@ export function testStepDowns(count) {
           await using writers = await startWriters(mixed, mixed.sids);
           const before = states();
           for (let i = 0; i < count; i++) {
+            await awaitSuccessors(mixed);
             const to = await mixed.leader() % 3 + 1;
             const { code, err } = await stepDown(...i % 2 === 0 ? ["--to", `${to}`] : []);
             assert.equal(code, 0, err);
@@ -95,9 +107,7 @@ export function testBesideJava(java, rounds) {
         for (let round = 0; round < rounds; round++) {
           while (await mixed.leader() !== 2) await killLeader();
           const to = round % 2 === 0 ? 1 : 3;
-          // A member that has just restarted serves before it has caught up with the writers.
-          const mayStop = () => runStatus(addressesOf(mixed), "--may-stop", "2");
-          await eventually(async () => (await mayStop()).code === 0, "a yes of --may-stop");
+          await awaitSuccessors(mixed);
           const { code, err } = await stepDown("--to", `${to}`);
           assert.deepEqual([code, await mixed.leader()], [0, to], err);
           await writers.allWrite();
