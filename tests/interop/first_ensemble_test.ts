@@ -12,6 +12,7 @@ import { Samples } from "../support/samples.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { BIN, scriptEnv } from "../support/servers/plain_user.ts";
 import { runCommand } from "../support/servers/run_command.ts";
+import { WITHOUT_FLUSHES } from "../support/status.ts";
 import { eventually } from "../support/until.ts";
 
 const PAGE = readFileSync(new URL("../../docs/start/first_ensemble.md", import.meta.url), "utf8");
@@ -42,7 +43,11 @@ it("the page's commands start a healthy ensemble that takes a write", async () =
       ...scriptEnv(),
       id: `${id}`,
       ZOO_LOG_DIR: `${dir}/${id}/logs`,
-      SERVER_JVMFLAGS: `${admin}Address=127.0.0.${id} ${admin}Port=${ports[id][3]}`,
+      SERVER_JVMFLAGS: [
+        `${admin}Address=127.0.0.${id}`,
+        `${admin}Port=${ports[id][3]}`,
+        `-Dzookeeper.forceSync=${WITHOUT_FLUSHES.forceSync}`,
+      ].join(" "),
     };
     return runCommand(["bash", "-ec", local], { env });
   };

@@ -60,6 +60,7 @@ export async function findableEnsemble(settings: readonly string[]) {
       "initLimit=20",
       "syncLimit=20",
       "admin.enableServer=false",
+      `forceSync=${WITHOUT_FLUSHES.forceSync}`,
       ...lines,
       ...settings,
       ...more,

@@ -1,6 +1,7 @@
 // Preloaded into a server, this makes its disk slow. While the data directory has a file `slow`, each
 // flush takes 300 ms longer. While it has `stuck`, the flush that ends a sync does not return.
-// While it has `hung`, no flush returns.
+// While it has `hung`, no flush returns. No flush of its logs and snapshots reaches the real disk,
+// which other tests may keep busy.
 
 #define _GNU_SOURCE
 #include <stdio.h>
@@ -23,6 +24,7 @@ static int flush(long call, int file) {
     if (has(path, "slow")) usleep(300000);
     while (has(path, "hung")) usleep(50000);
     while (strstr(rest, "currentEpoch") && has(path, "stuck")) usleep(50000);
+    return 0;
   }
   return syscall(call, file);
 }
