@@ -16,6 +16,7 @@ import { withEachDamage } from "../support/pki/damaged_link.ts";
 import { startChild } from "../support/servers/child.ts";
 import { fourLetter, freePorts } from "../support/servers/java.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { lacking } from "../support/programs.ts";
 import { until } from "../support/until.ts";
 import { standaloneZkpeer, zkpeerCommand } from "../support/servers/zkpeer.ts";
 
@@ -94,6 +95,8 @@ it("the AdminServer speaks HTTP and HTTPS with client certificates on one port",
   assert.match(await (await fetch(`http://${HOST}:${ports[3]}/commands/ruok`)).text(), /"ruok"/);
 });
 
+const skip = lacking("openssl");
+
 /** Offers an old version and weak suites, and then calls over links that damage the bytes. */
 async function failHandshakes(port: number): Promise<void> {
   for (const [version, suites] of [["-tls1_1", "ALL"], ["-tls1_2", "kRSA:aNULL:eNULL"]]) {
@@ -108,7 +111,7 @@ async function failHandshakes(port: number): Promise<void> {
   );
 }
 
-it("a server goes on after handshakes that fail, on each of its TLS ports", async () => {
+it("a server goes on after handshakes that fail, on each of its TLS ports", { skip }, async () => {
   for (const port of [ports[0], ports[1], ports[3]]) await failHandshakes(port);
   assert.equal(server.exit(), null, server.log());
   assert.match(await page(ports[3], "/commands/ruok", identity), /"ruok"/);
@@ -120,25 +123,29 @@ describe("tap with TLS on both sides", () => {
     return join(dir, name);
   };
 
-  it("shows the messages of client and server, also after handshakes that fail", async () => {
-    const [cert, key] = [file("cert.pem", own.pem), file("key.pem", own.keyPem)];
-    const log = join(dir, "tap.log");
-    const tap = startChild([
-      ...zkpeerCommand(),
-      "tap",
-      ...["--listen", String(ports[2]), "--to", `tls://${HOST}:${ports[0]}`],
-      ...["--tls-cert", cert, "--tls-key", key, "--tls-ca", stores.ca],
-    ], { logFile: log });
-    try {
-      await until(() => tap.log().includes("tapping"), "the tap listens");
-      await failHandshakes(ports[2]);
-      await using zk = connect(`${HOST}:${ports[2]}`, { tls: { trustStore: stores.ca } });
-      await zk.create("/tapped", null);
-      await until(() => tap.log().includes("/tapped"), "the tap shows the request");
-    } finally {
-      await tap.stop();
-    }
-  });
+  it(
+    "shows the messages of client and server, also after handshakes that fail",
+    { skip },
+    async () => {
+      const [cert, key] = [file("cert.pem", own.pem), file("key.pem", own.keyPem)];
+      const log = join(dir, "tap.log");
+      const tap = startChild([
+        ...zkpeerCommand(),
+        "tap",
+        ...["--listen", String(ports[2]), "--to", `tls://${HOST}:${ports[0]}`],
+        ...["--tls-cert", cert, "--tls-key", key, "--tls-ca", stores.ca],
+      ], { logFile: log });
+      try {
+        await until(() => tap.log().includes("tapping"), "the tap listens");
+        await failHandshakes(ports[2]);
+        await using zk = connect(`${HOST}:${ports[2]}`, { tls: { trustStore: stores.ca } });
+        await zk.create("/tapped", null);
+        await until(() => tap.log().includes("/tapped"), "the tap shows the request");
+      } finally {
+        await tap.stop();
+      }
+    },
+  );
 
   it("needs both certificate and key", async () => {
     const log = join(dir, "refused.log");

@@ -6,7 +6,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after, it } from "node:test";
 import { CredentialFiles, isDeno } from "../../lib/host/credentials.ts";
+import { lacking } from "../support/programs.ts";
 
+const skip = lacking("openssl");
 const dir = mkdtempSync(`${tmpdir()}/zkpeer-credentials-`);
 after(() => rmSync(dir, { recursive: true }));
 
@@ -30,17 +32,21 @@ function load(keyStore, trustStore = null, isMember = true) {
 const SECP256K1 = "ec -pkeyopt ec_paramgen_curve:secp256k1";
 
 for (const [kind, words = kind] of [["ed448"], ["rsa-pss"], ["secp256k1", SECP256K1]]) {
-  it(`Deno refuses an ${kind} key at the start, and keeps the old key at a renewal`, () => {
-    const { files } = load(storeOf("own", "ed25519"));
-    const { context } = files.current("server");
-    const renewed = storeOf("own", words);
-    assert.equal(files.whyNotLoaded() !== null, isDeno);
-    assert.equal(files.current("server").context === context, isDeno);
-    if (isDeno) assert.throws(() => load(renewed), RegExp(`cannot use \\w+ ${kind} key`));
-  });
+  it(
+    `Deno refuses an ${kind} key at the start, and keeps the old key at a renewal`,
+    { skip },
+    () => {
+      const { files } = load(storeOf("own", "ed25519"));
+      const { context } = files.current("server");
+      const renewed = storeOf("own", words);
+      assert.equal(files.whyNotLoaded() !== null, isDeno);
+      assert.equal(files.current("server").context === context, isDeno);
+      if (isDeno) assert.throws(() => load(renewed), RegExp(`cannot use \\w+ ${kind} key`));
+    },
+  );
 }
 
-it("a member warns if it would refuse the signature of its own certificate", () => {
+it("a member warns if it would refuse the signature of its own certificate", { skip }, () => {
   const ca = storeOf("ca", "ec -pkeyopt ec_paramgen_curve:P-521");
   const warnings = (hash, trusted) => {
     const own = storeOf("own", `ed25519 -${hash}`, ca);
@@ -54,23 +60,27 @@ it("a member warns if it would refuse the signature of its own certificate", () 
   assert.equal(warnings("sha256", { ...ca, parts: [ca.path, `${dir}/own.crt`] }), "");
 });
 
-it("a server warns of its own certificate if others must refuse its purpose or its key", () => {
-  const warnings = (usage, isMember) => {
-    const own = storeOf("own", `ed25519 -addext extendedKeyUsage=${usage}`);
-    return load(own, null, isMember).notes.map((note) => /^warn: .* as a (\w+)$/.exec(note)[1]);
-  };
-  assert.deepEqual(warnings("serverAuth", false), []);
-  assert.deepEqual(warnings("serverAuth", true), ["client"]);
-  assert.deepEqual(warnings("clientAuth", false), ["server"]);
-  assert.deepEqual(warnings("clientAuth", true), ["server"]);
-  assert.deepEqual(warnings("serverAuth,clientAuth", true), []);
-  for (const curve of ["P-256", "P-384", "P-521"]) {
-    assert.deepEqual(load(storeOf("own", `ec -pkeyopt ec_paramgen_curve:${curve}`)).notes, []);
-  }
-  if (!isDeno) assert.match(load(storeOf("own", SECP256K1)).notes.join(), /^warn: .*curve P-256/);
-});
+it(
+  "a server warns of its own certificate if others must refuse its purpose or its key",
+  { skip },
+  () => {
+    const warnings = (usage, isMember) => {
+      const own = storeOf("own", `ed25519 -addext extendedKeyUsage=${usage}`);
+      return load(own, null, isMember).notes.map((note) => /^warn: .* as a (\w+)$/.exec(note)[1]);
+    };
+    assert.deepEqual(warnings("serverAuth", false), []);
+    assert.deepEqual(warnings("serverAuth", true), ["client"]);
+    assert.deepEqual(warnings("clientAuth", false), ["server"]);
+    assert.deepEqual(warnings("clientAuth", true), ["server"]);
+    assert.deepEqual(warnings("serverAuth,clientAuth", true), []);
+    for (const curve of ["P-256", "P-384", "P-521"]) {
+      assert.deepEqual(load(storeOf("own", `ec -pkeyopt ec_paramgen_curve:${curve}`)).notes, []);
+    }
+    if (!isDeno) assert.match(load(storeOf("own", SECP256K1)).notes.join(), /^warn: .*curve P-256/);
+  },
+);
 
-it("each block of a PEM store that has no effect gets a warning", () => {
+it("each block of a PEM store that has no effect gets a warning", { skip }, () => {
   const ca = storeOf("ca", "ed25519");
   const [own, other] = [storeOf("own", "ed25519", ca), storeOf("other", "ed25519")];
   const trust = { ...ca, parts: [ca.path] };
@@ -88,7 +98,7 @@ it("each block of a PEM store that has no effect gets a warning", () => {
   }
 });
 
-it("a PEM store that ends inside a certificate is used, with a warning", () => {
+it("a PEM store that ends inside a certificate is used, with a warning", { skip }, () => {
   const ca = storeOf("ca", "ed25519");
   const own = storeOf("own", "ed25519", ca);
   const [text, cut] = [readFileSync(ca.path, "latin1"), `${dir}/cut.crt`];

@@ -13,6 +13,7 @@ import { HostHttp } from "../../lib/host/http.ts";
 import { hasIpv6 } from "../../lib/host/listeners.ts";
 import { probePort } from "../../lib/host/network.ts";
 import { networkContract } from "../support/contracts/network.ts";
+import { lacking } from "../support/programs.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 import { TRANSPORTS } from "../support/transports.ts";
 import { until, within } from "../support/until.ts";
@@ -100,7 +101,9 @@ function listeners(transport, newNetwork) {
     assert.equal(await new Promise((done) => probePort(bound, done)), null);
   });
 
-  it("connections that were reset before they were accepted do not trouble it", async (t) => {
+  it("connections that were reset before they were accepted do not trouble it", {
+    skip: lacking("python3"),
+  }, async (t) => {
     const troubled = (fault) => assert.fail(fault.message);
     const { bound } = await listen(t, { host: HOST, port: 0 }, echo, { troubled });
     const script = `import socket, struct

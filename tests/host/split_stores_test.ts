@@ -15,6 +15,7 @@ import { startComplaints } from "../../lib/wiring/start_check.ts";
 import { serverSecurity } from "../../lib/wiring/tls_settings.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { opensslStore, pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { lacking } from "../support/programs.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "zkpeer-split-stores-"));
 after(() => rmSync(dir, { recursive: true }));
@@ -131,7 +132,9 @@ describe("client.keyStore", () => {
     assert.equal(await nameSeen(securityOf().members, guest.members), "CN=dialler");
   });
 
-  it("has a type and a password of its own, and its password file wins", async () => {
+  it("has a type and a password of its own, and its password file wins", {
+    skip: lacking("openssl"),
+  }, async () => {
     const passwordPath = fresh("txt");
     writeFileSync(passwordPath, "right\n");
     const store = opensslStore(fresh("store"), keysOf("sealed", closed), "right");

@@ -1,6 +1,6 @@
 // TLS as the host offers it, on real sockets: what gets in, what is refused and why, and what the
 // refusal costs others.
-// Runs first: it waits for timeouts, and would be the last to end in CI's runs on Node.
+// Runs first: it waits for timeouts, and would be the last to end in a run of a few files.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -30,6 +30,7 @@ import { withEachDamage } from "../support/pki/damaged_link.ts";
 import { ASCII_PASSWORD, pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { looseCertificates, looseForms } from "../support/pki/loose_forms.ts";
 import { PROTOCOLS, TlsProbe } from "../support/pki/tls_probe.ts";
+import { lacking } from "../support/programs.ts";
 import { until, within } from "../support/until.ts";
 
 const HOST = "127.0.0.1";
@@ -475,7 +476,7 @@ async function openssl(port, args, input = "hi\n") {
 }
 
 // SECURITY.md has the list.
-describe("what is left to the runtime", () => {
+describe("what is left to the runtime", { skip: lacking("java", "openssl") }, () => {
   const SERVED = /3 of CN=openssl/;
   const shownBy = (own, protocol = "TLSv1.3", signer = own) => ({
     protocol,
@@ -673,6 +674,16 @@ describe("a port that takes TLS", () => {
       assert.equal(begun, 0);
       assert.equal(await ask(caller(), port), "3 of CN=client");
       assert.equal(begun, 1);
+    });
+  });
+
+  it("closes a connection whose handshake never ends", async () => {
+    const own = side();
+    await listening(own, async (port) => {
+      const half = connectTcp(port, HOST).on("error", () => {}).resume();
+      half.write(Uint8Array.of(0x16, 3, 1, 2));
+      await until(() => half.destroyed, "the end of the connection").finally(() => half.destroy());
+      assert.match(own.notes.join(), /the TLS handshake took too long/);
     });
   });
 

@@ -9,6 +9,7 @@ import { ocspQuestion } from "../../lib/tls/ocsp.ts";
 import { parseRevocationList } from "../../lib/tls/revocation.ts";
 import { extension, issue, revoke, tlv } from "../support/pki/certificates.ts";
 import { OcspResponder } from "../support/pki/ocsp_responder.ts";
+import { lacking } from "../support/programs.ts";
 
 const HOUR = 3_600_000;
 const root = issue({ name: "Root", isCa: true });
@@ -40,7 +41,7 @@ async function decide(shown, { now = Date.now(), lists = new Map(), ...state } =
   }
 }
 
-describe("a responder", () => {
+describe("a responder", { skip: lacking("openssl") }, () => {
   it("tells whether a certificate is revoked, for every kind of key", async () => {
     for (const keyType of ["ec", "rsa"]) {
       const own = issue({ issuer: root, keyType, ocspUrl: responder.url });

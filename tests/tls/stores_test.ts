@@ -25,6 +25,7 @@ import {
   pemTrust,
   UTF8_PASSWORD,
 } from "../support/pki/key_stores.ts";
+import { lacking } from "../support/programs.ts";
 
 let dir = "";
 const at = (name) => join(dir, name);
@@ -59,8 +60,11 @@ const TRUST_STORES = [
   ["trust.jks", "JKS", ASCII_PASSWORD],
 ];
 
+const skip = lacking("openssl", "keytool");
+
 before(() => {
   dir = mkdtempSync(join(tmpdir(), "zkpeer-stores-"));
+  if (skip) return;
   const pem = pemStore(at("own.pem"), own, root, middle);
   const openssl = (...args) => execFileSync("openssl", args, { stdio: "pipe" });
   openssl(
@@ -111,7 +115,7 @@ before(() => {
 
 after(() => rmSync(dir, { recursive: true, force: true }));
 
-describe("key stores", () => {
+describe("key stores", { skip }, () => {
   for (const [file, type, password] of KEY_STORES) {
     it(`${file} read as ${type} has the key and its chain in order`, () => {
       const [{ key, chain }, ...others] = readKeyStore(bytes(file), type, password);
@@ -206,7 +210,7 @@ describe("key stores", () => {
   });
 });
 
-describe("trust stores", () => {
+describe("trust stores", { skip }, () => {
   for (const [file, type, password] of TRUST_STORES) {
     it(`${file} has its anchor`, () => {
       const anchors = readTrustStore(bytes(file), type, password);
@@ -246,7 +250,7 @@ describe("store types", () => {
   });
 });
 
-describe("damaged stores", () => {
+describe("damaged stores", { skip }, () => {
   it("are reported as a fault, without much work", () => {
     let seed = 14;
     const below = (n) => {

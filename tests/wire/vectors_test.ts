@@ -21,11 +21,12 @@ import {
   quorumCodec,
   txn,
 } from "../../mod.ts";
+import { lacking } from "../support/programs.ts";
 import { SUPPORTED_RELEASES } from "../support/servers/java_dist.ts";
 import { blocksOf, PAGE, readVectors, VECTORS } from "../support/wire_page.ts";
 
 const { vectors, releases } = readVectors();
-const skip = spawnSync("python3", ["--version"]).status !== 0 && "python3 is not installed";
+const skip = lacking("python3");
 const NO_BYTES = new Uint8Array(0);
 const bytesOf = (hex) => new Uint8Array(Buffer.from(hex, "hex"));
 
