@@ -38,7 +38,8 @@ export function tlsAbove(socket: Socket, start: (below: Socket) => TLSSocket): T
   // Deno starts a server's TLS in the next tick, and no byte may come before that. If the start
   // finds a hello that it must refuse, it throws where nobody can catch it, and the process ends.
   process.nextTick(() => {
-    socket.on("data", (chunk) => feed.push(chunk));
+    // Deno would keep all bytes that come after the end of TLS. Node drops them too.
+    socket.on("data", (chunk) => secure.readableEnded || feed.push(chunk));
     secure.on("pause", follow).on("resume", follow);
     resumeReading(socket);
   });
