@@ -32,6 +32,37 @@ describe("the grace of sessions", () => {
     assert.deepEqual([...counts, grace.report(ONE, 1499).length], [1, 0, 0, 1]);
   });
 
+  it("lasts for syncLimit from the latest time that the voter has left a leader", () => {
+    const grace = begunAt(500);
+    assert.equal(grace.until, 10_500);
+    grace.begin(3000);
+    assert.equal(grace.until, 13_000);
+  });
+
+  it("reports for half a tick after its end, and no longer", () => {
+    assert.deepEqual([10_999, 11_000].map((now) => begunAt(0).report(ONE, now).length), [1, 0]);
+  });
+
+  it("repeats its report after a quarter of a tick", () => {
+    const grace = begunAt(0);
+    const counts = [1000, 1499, 1500, 1999, 2000].map((now) => grace.report(ONE, now).length);
+    assert.deepEqual(counts, [1, 0, 1, 0, 1]);
+  });
+
+  it("rounds a timeout up to whole milliseconds, and keeps it within an int", () => {
+    const sessions = new Map([[7n, 4000], [8n, 0x7fffffff - 5]]);
+    assert.deepEqual(begunAt(0).report(sessions, 0.75), [[7n, 14_000], [8n, 0x7fffffff]]);
+  });
+
+  it("finishes a pass after its end, but begins it again for a new leader", () => {
+    const sessions = new Map(Array.from({ length: REPORTED_MAX + 1 }, (_, i) => [BigInt(i), 4000]));
+    const [late, joined] = [begunAt(0), begunAt(0)];
+    for (const grace of [late, joined]) grace.report(sessions, 1000);
+    assert.deepEqual(late.report(sessions, 20_000), [[BigInt(REPORTED_MAX), 4000]]);
+    joined.joined();
+    assert.deepEqual(joined.report(sessions, 1001)[0], [0n, 12_999]);
+  });
+
   it("spreads many sessions over packets that a Java leader accepts", () => {
     const sessions = new Map(Array.from({ length: 100_000 }, (_, i) => [BigInt(i), 4000]));
     const grace = begunAt(0);

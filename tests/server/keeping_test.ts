@@ -1,10 +1,13 @@
 // Rare states of a connection at the end of a role. tests/peer/keeping_test.ts has whole ensembles.
 
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
+import { rivalledBy } from "../../lib/server/keeping.ts";
 import { expiryRequest, LOCAL } from "../../lib/server/request.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
 import { decodeTxn } from "../../lib/txn/txn.ts";
+import { closePart, createPart, openPart, txnOf } from "../support/data/tree_txns.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
 import { FakeServer } from "../support/fakes/server.ts";
 import { createBody, frameOf } from "../support/safety/hazards.ts";
@@ -163,6 +166,11 @@ describe("a connection at the end of a role", () => {
     ["nothing", [], []],
     ["pings", [PING, PING], []],
     ["a write behind a ping", [PING, WRITE], ["unsafe_request"]],
+    ["a ping without its last byte", [PING.subarray(0, -1)], ["unsafe_request"]],
+    ["a frame too short for an op", [Uint8Array.of(0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0)], [
+      "unsafe_request",
+    ]],
+    ["more pings than are read", [Buffer.concat(Array(100_000).fill(PING))], ["unsafe_request"]],
     ["the beginning of a request", [PING.subarray(0, 6)], ["unsafe_request"]],
   ];
   for (const [what, frames, closed] of UNREAD) {
@@ -189,4 +197,158 @@ describe("a connection at the end of a role", () => {
     assert.deepEqual(changeRole(learner, { meanwhile }), { closed: [], forwarded: [] });
     assert.equal(client.take().length, 26 + 20);
   });
+});
+
+/** The last txn of the leader reaches the learner, which may be between two roles. */
+const commitLast = (learner) =>
+  learner.server.committed(decodeTxn(learner.leader.log.at(-1).bytes.slice()));
+const sync = (client) => client.ask(OpCode.sync, (out) => out.ustring("/"));
+
+describe("a hold", () => {
+  it("ends at its own limit, or a quarter of the timeout after the leader was last heard", () => {
+    for (const [agoMs, maxMs, leftMs] of [[0, 300, 300], [2000, 5000, 500], [2499, 5000, 1]]) {
+      const learner = new FakeLearner();
+      learner.connect();
+      learner.mono += 3000;
+      learner.server.hold(learner.mono - agoMs, maxMs);
+      assert.equal(learner.server.deadline - learner.mono, leftMs);
+    }
+  });
+
+  it("closes a client at once whose time is over, also if its request is newer", () => {
+    const learner = new FakeLearner();
+    const client = learner.connect();
+    create(client);
+    learner.server.hold(learner.mono - 2500, 5000);
+    assert.deepEqual([client.isClosed, learner.server.deadline], [true, null]);
+    assert.deepEqual([...learner.server.abandon("not_serving").closed], [["timeout", 1]]);
+  });
+
+  it("goes on only in the next epoch", () => {
+    const learner = new FakeLearner();
+    learner.server.hold(learner.mono, 5000);
+    const refusals = [0n, 2n, 1n].map((epoch) =>
+      learner.server.changeRole(epoch, { role: "follower" }, null)
+    );
+    assert.deepEqual(refusals, ["same_epoch", "skipped_epoch", null]);
+  });
+
+  it("counts each client once, with the first reason for which it was closed", () => {
+    const learner = new FakeLearner();
+    const [gone, earlier] = [1, 2, 3, 4].map(() => learner.connect());
+    earlier.close();
+    learner.server.hold(learner.mono, 5000);
+    gone.close();
+    const { kept, closed } = learner.server.abandon("tree_replaced");
+    assert.deepEqual([kept, Object.fromEntries(closed)], [0, { tree_replaced: 2, client_left: 1 }]);
+  });
+
+  it("counts the clients that it has kept, also those with a local session", () => {
+    const learner = new FakeLearner("follower", {}, true);
+    const clients = [1, 2, 3].map(() => learner.connect());
+    const { session } = clients[1].conn;
+    learner.server.hold(learner.mono, 5000);
+    clients[0].close();
+    learner.server.changeRole(1n, { role: "follower" }, null);
+    const { kept, closed } = learner.server.release();
+    assert.deepEqual([kept, [...closed]], [2, [["client_left", 1]]]);
+    assert.ok(
+      session !== null && clients[1].conn.session === session,
+      "its pings must still count",
+    );
+  });
+
+  it("lets a new leader count the pings of its kept clients", () => {
+    const learner = new FakeLearner();
+    const { conn, sessionId } = learner.connect();
+    const { tracker } = learner.leader;
+    learner.server.hold(learner.mono, 5000);
+    learner.server.changeRole(1n, { role: "leader" }, tracker);
+    learner.server.release();
+    assert.ok(conn.session !== null && conn.session === tracker.get(sessionId));
+  });
+
+  it("closes a client whose session has written through another server before", () => {
+    const learner = new FakeLearner();
+    const moved = learner.leader.dial();
+    moved.connect(10_000, { id: learner.connect().sessionId });
+    create(moved);
+    learner.deliver();
+    learner.server.hold(learner.mono, 5000);
+    assert.equal(learner.server.deadline, null);
+    assert.deepEqual([...learner.server.abandon("timeout").closed], [["session_moved", 1]]);
+  });
+
+  it("closes a client whose events would take more than 16 MiB, and sends it none", () => {
+    const learner = new FakeLearner();
+    const [watcher, idle] = [learner.connect(), learner.connect()];
+    watcher.call(OpCode.addWatch, (out) => {
+      out.ustring("/");
+      out.int(1);
+    });
+    const meanwhile = () => {
+      for (let i = 1; i <= 17; i++) {
+        assert.equal(watcher.isClosed, false, `before event ${i}`);
+        const path = `/${i}`.padEnd(1_000_000, "x");
+        learner.server.committed(txnOf(createPart(path), { zxid: 10n + BigInt(i) }));
+      }
+    };
+    assert.deepEqual(changeRole(learner, { meanwhile }).closed, ["too_much_output"]);
+    assert.deepEqual([watcher.isClosed, watcher.take().length, idle.isClosed], [true, 0, false]);
+  });
+
+  it("answers a sync before a write that commits, and sends a later sync again", () => {
+    const learner = new FakeLearner();
+    const client = learner.connect();
+    sync(client);
+    client.ask(OpCode.create, (out) => out.raw(createBody("/a")));
+    sync(client);
+    learner.leader.standalone.submit({ ...learner.sent[1].request, owner: learner.owner });
+    const syncs = [];
+    const { forwarded } = changeRole(learner, {
+      meanwhile: () => commitLast(learner),
+      sync: ({ cxid }) => syncs.push(cxid),
+    });
+    const answered = client.replies().map(({ header }) => header.xid);
+    assert.deepEqual([answered, syncs, forwarded], [[1, 2], [3], []]);
+  });
+
+  it("counts a write as unanswered only if its reply was dropped", () => {
+    for (
+      const [leaves, unanswered] of [["never", 0], ["before its txn", 0], ["after its txn", 1]]
+    ) {
+      const learner = new FakeLearner();
+      const client = learner.connect();
+      create(client);
+      learner.hear();
+      const meanwhile = () => {
+        if (leaves === "before its txn") learner.server.ended(client.conn);
+        commitLast(learner);
+        if (leaves === "after its txn") learner.server.ended(client.conn);
+      };
+      changeRole(learner, { meanwhile });
+      assert.equal(client.conn.withheldWrites, unanswered, `the client leaves ${leaves}`);
+    }
+  });
+
+  it("at an observer of a follower closes a client with an open write, but not with a sync", () => {
+    for (const [ask, closed] of [[create, ["unsafe_request"]], [sync, []]]) {
+      const learner = new FakeLearner("observer");
+      ask(learner.connect());
+      assert.deepEqual(changeRole(learner, { sharesOwner: true, sync() {} }).closed, closed);
+    }
+  });
+});
+
+it("only a write that was executed shows that a session uses another server", () => {
+  const rivalOf = (part, err = 0) =>
+    rivalledBy(txnOf(part, { zxid: 1n, session: 7n }), { err, parts: null });
+  const write = createPart("/a");
+  assert.deepEqual([rivalOf(write), rivalOf(write, ErrorCode.NODEEXISTS)], [7n, 7n]);
+  const others = [
+    rivalOf(openPart(4000)),
+    rivalOf(closePart([])),
+    rivalOf(write, ErrorCode.SESSIONMOVED),
+  ];
+  assert.deepEqual(others, [null, null, null]);
 });
