@@ -12,13 +12,13 @@ const HERE = dirname(fileURLToPath(import.meta.url));
 function names(): string[] {
   return readdirSync(HERE)
     .filter((file) => file.endsWith(".ts") && file !== "main.ts")
-    .map((file) => file.replace(/\.ts$/, ""))
+    .map((file) => file.replace(/\.ts$/, "").replaceAll("_", "-"))
     .sort();
 }
 
 function main(args: readonly string[]): void {
   const [name, ...rest] = args;
-  const file = join(HERE, `${name}.ts`);
+  const file = join(HERE, `${name?.replaceAll("-", "_")}.ts`);
   if (name === undefined || name.startsWith("-") || !existsSync(file)) {
     const usage = "usage: deno task bench NAME [options]";
     console.error(`${usage}\n\n  ${names().join("\n  ")}\n\nNAME --help explains one of them.`);
@@ -26,6 +26,10 @@ function main(args: readonly string[]): void {
   }
   const runner = "Deno" in globalThis ? ["run", "-A", file] : ["--import", "tsx", file];
   const child = spawn(process.execPath, [...runner, ...rest], { stdio: "inherit" });
+  // A benchmark may have to clean up, and the prompt should come back only after that.
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+    process.on(signal, () => child.kill(signal));
+  }
   child.on("exit", (code) => process.exit(code ?? 1));
 }
 
