@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Connection } from "../../lib/client/connection.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
 import { Dialogue, frame, outcomeOf, scripted } from "./dialogue.ts";
 
 function statesOf(zk) {
@@ -103,6 +103,112 @@ describe("a client", () => {
   });
 });
 
+describe("a call whose link breaks before each reply", () => {
+  const READS = {
+    exists: (zk) => zk.exists("/a"),
+    children: (zk) => zk.children("/a"),
+    childrenWithStat: (zk) => zk.childrenWithStat("/a"),
+    getAcl: (zk) => zk.getAcl("/a"),
+    ephemerals: (zk) => zk.ephemerals(),
+    readMany: (zk) => zk.readMany([{ get: "/a" }]),
+    whoAmI: (zk) => zk.whoAmI(),
+  };
+  const WRITES = {
+    create: (zk) => zk.create("/a", ""),
+    set: (zk) => zk.set("/a", ""),
+    delete: (zk) => zk.delete("/a"),
+  };
+  for (
+    const [what, calls, retryReads, times] of [
+      ["five times if it reads, with retryReads", READS, true, 5],
+      ["once if it reads, without retryReads", READS, undefined, 1],
+      ["once if it writes, also with retryReads", WRITES, true, 1],
+    ]
+  ) {
+    it(
+      `is sent ${what}`,
+      scripted(async (talk, zk) => {
+        for (const [name, call] of Object.entries(calls)) {
+          const outcome = outcomeOf(call(zk));
+          let sent = 0;
+          for (await talk.pass(0); talk.asked.length > 0; await talk.pass(50)) {
+            sent += 1;
+            talk.hangUp();
+          }
+          assert.deepEqual([name, sent, outcome.now], [name, times, "CONNECTIONLOSS"]);
+        }
+      }, { retryReads }),
+    );
+  }
+});
+
+describe("a call that waits for a link", () => {
+  it(
+    "is never sent after its signal has aborted",
+    scripted(async (talk, zk) => {
+      const stop = new AbortController();
+      talk.hangUp();
+      const call = outcomeOf(zk.delete("/a", { signal: stop.signal }));
+      await talk.pass(0);
+      stop.abort("stopped");
+      await talk.play("+ 50");
+      assert.deepEqual([call.now, zk.state], ["stopped", "connected"]);
+    }),
+  );
+
+  it("is sent before one that a listener makes at the end of the handshake", async () => {
+    const call = (path) => talk.zk.call(OpCode.sync, path, (out) => out.ustring(path), () => {});
+    const onState = (step) => step === "connected" && call("/second");
+    const talk = new Dialogue({ Client: Connection, onState });
+    await talk.ends(call("/first"), "sync /first; sync /second");
+  });
+});
+
+describe("the state of a client", () => {
+  it(
+    "is lost one timeout after the last packet, and only once if the session has expired",
+    scripted(async (talk, zk) => {
+      const states = statesOf(zk);
+      talk.greet = () => null;
+      await talk.play("+ 900");
+      talk.hangUp();
+      await talk.play("+ 2099");
+      assert.deepEqual(states, ["suspended"]);
+      await talk.play("+ 1");
+      assert.deepEqual(states, ["suspended", "lost"]);
+      talk.greet = () => ({ timeOut: 0 });
+      await talk.play("+ 1000");
+      assert.deepEqual(states, ["suspended", "lost", "closed"]);
+    }, { timeoutMs: 3000 }),
+  );
+
+  it("stays closed if a listener closes it at the end of the handshake", async () => {
+    const talk = new Dialogue({ onState: (step) => step === "connected" && talk.zk.close() });
+    const states = statesOf(talk.zk);
+    await talk.play();
+    assert.deepEqual(states, ["closed"]);
+  });
+
+  for (
+    const [how, end, script, code] of [
+      ["its user closes it", (conn) => conn.close(), "", undefined],
+      ["its user abandons it", (conn) => conn.abandon(), "", undefined],
+      ["its session expires", () => {}, "! expired", ErrorCode.SESSIONEXPIRED],
+    ]
+  ) {
+    it(`has ${code ? "a" : "no"} failure when ${how}, and ends the signal of its first link`, async () => {
+      const talk = new Dialogue({ Client: Connection });
+      const { linkEnded } = talk.zk;
+      await talk.play();
+      assert.equal(linkEnded.aborted, false);
+      end(talk.zk);
+      await talk.play(script);
+      const reason = script === "" ? ErrorCode.SESSIONEXPIRED : ErrorCode.CONNECTIONLOSS;
+      assert.deepEqual([talk.zk.failure?.code, linkEnded.reason?.code], [code, reason]);
+    });
+  }
+});
+
 describe("a client leaves no link and no timer, and fails later calls,", () => {
   const CLOSED = /SESSIONEXPIRED: the client is closed \(sync \/\)$/;
   const closeAt = (wanted) => (zk) => zk.onStateChange((state) => state === wanted && zk.close());
@@ -192,6 +298,52 @@ describe("a session that has seen zxid 5 and is turned away", () => {
       }, { hosts: Object.keys(answers), timeoutMs: 3000, renewSession }),
     );
   }
+});
+
+describe("a session that is lost a second time", () => {
+  /** The servers turn the session away for `ms`, and answer probes with these zxids. */
+  async function lose(talk, zxids, ms) {
+    const probes = [];
+    talk.greet = (_, request) => ({ hangsUp: request?.sessionId === 7n });
+    talk.answer = (_, host) => probes.push(host) && `zxid=${zxids[host]}`;
+    await talk.play(`! lost; + ${ms}`);
+    const seen = { state: talk.zk.state, probes: new Set(probes).size };
+    talk.greet = () => ({});
+    await talk.play("+ 1000");
+    await talk.ends(talk.zk.sync());
+    return seen;
+  }
+  const twice = (story) =>
+    scripted(async (talk, zk) => {
+      await talk.ends(zk.sync(), "sync / → zxid=5");
+      assert.deepEqual(await lose(talk, { a: 4, b: 5 }, 7000), { state: "lost", probes: 2 });
+      await story(talk);
+    }, { hosts: ["a", "b"], timeoutMs: 3000 });
+
+  it(
+    "gives each server a try again before it probes",
+    twice(async (talk) => {
+      assert.deepEqual(await lose(talk, { a: 5, b: 5 }, 4000), { state: "lost", probes: 0 });
+    }),
+  );
+
+  it(
+    "has forgotten which server was behind the first time",
+    twice(async (talk) => {
+      assert.deepEqual(await lose(talk, { a: 5, b: 4 }, 7000), { state: "lost", probes: 2 });
+    }),
+  );
+});
+
+it("a session that a read-only server has opened is not given up for another such one", async () => {
+  const talk = new Dialogue({ readOnly: true, renewSession: true, timeoutMs: 3000 });
+  talk.greet = () => ({ readOnly: true });
+  await talk.ends(talk.zk.sync(), "sync / → zxid=5");
+  // Only a probe comes without a zxid.
+  talk.greet = (_, request) => ({ readOnly: true, hangsUp: request?.lastZxidSeen === 5n });
+  talk.answer = () => "NOTREADONLY zxid=5";
+  await talk.play("! lost; + 7000");
+  assert.deepEqual([talk.zk.state, talk.zk.session.id], ["lost", 7n]);
 });
 
 describe("a client on a read-only server", () => {

@@ -99,9 +99,11 @@ if (isDeno) {
       });
     }
 
-    it("passes an error of TCP up to TLS", async () => {
-      const { errors } = await after(({ socket }) => socket.destroy(new Error("broken")));
-      assert.deepEqual(errors, ["broken"]);
+    it("passes an error of TCP, and one of its own, up to TLS", async () => {
+      for (const part of ["socket", "below"]) {
+        const { errors } = await after((stack) => stack[part].emit("error", new Error(part)));
+        assert.deepEqual(errors, [part]);
+      }
     });
   });
 }

@@ -14,6 +14,11 @@ import { createBody, frameOf } from "../support/safety/hazards.ts";
 
 const create = (client, op = OpCode.create) => client.raw(frameOf(7, op, createBody("/a")));
 
+/** The last txn of the leader reaches the learner, which may be between two roles. */
+const commitLast = (learner) =>
+  learner.server.committed(decodeTxn(learner.leader.log.at(-1).bytes.slice()));
+const sync = (client) => client.ask(OpCode.sync, (out) => out.ustring("/"));
+
 /** Ends the role, and begins one in the next epoch. Returns the reasons for closed connections. */
 function changeRole(home, { meanwhile = () => {}, ...leader } = {}) {
   const { server } = home;
@@ -45,6 +50,14 @@ describe("a connection at the end of a role", () => {
     client.connect(10_000);
     assert.deepEqual(changeRole(learner), { closed: ["handshake"], forwarded: [] });
     assert.deepEqual([client.isClosed, learner.server.inspection.outstanding], [true, 0]);
+  });
+
+  it("is closed while the leader is asked about its session", () => {
+    const learner = new FakeLearner();
+    const { sessionId } = learner.leader.connect();
+    learner.deliver();
+    learner.dial().connect(10_000, { id: sessionId });
+    assert.deepEqual(changeRole(learner).closed, ["handshake"]);
   });
 
   it("is closed while its local session becomes a global one", () => {
@@ -88,6 +101,28 @@ describe("a connection at the end of a role", () => {
     create(learner.connect());
     assert.deepEqual(changeRole(learner).forwarded, [OpCode.create]);
     assert.deepEqual(changeRole(learner), { closed: ["skipped_epoch"], forwarded: [] });
+  });
+
+  it("is closed if its write was sent during the election before, but not if after that", () => {
+    const [during, after] = [new FakeLearner(), new FakeLearner()];
+    const [early, late] = [during.connect(), after.connect()];
+    const write = frameOf(7, OpCode.create, createBody("/a"));
+    changeRole(during, { meanwhile: () => during.server.bytes(early.conn, write) });
+    changeRole(after);
+    after.mono += 1;
+    create(late);
+    for (const { server, mono } of [during, after]) server.hold(mono, 5000);
+    assert.deepEqual([early.isClosed, late.isClosed], [true, false]);
+  });
+
+  it("is closed as moved if the leader has refused its write for that reason", () => {
+    const learner = new FakeLearner();
+    const client = learner.connect();
+    create(client);
+    learner.leader.tracker.setOwner(client.sessionId, { name: "another learner" });
+    learner.hear();
+    const meanwhile = () => commitLast(learner);
+    assert.deepEqual(changeRole(learner, { meanwhile }).closed, ["session_moved"]);
   });
 
   it("is closed without being counted if it has sent nothing", () => {
@@ -198,11 +233,6 @@ describe("a connection at the end of a role", () => {
     assert.equal(client.take().length, 26 + 20);
   });
 });
-
-/** The last txn of the leader reaches the learner, which may be between two roles. */
-const commitLast = (learner) =>
-  learner.server.committed(decodeTxn(learner.leader.log.at(-1).bytes.slice()));
-const sync = (client) => client.ask(OpCode.sync, (out) => out.ustring("/"));
 
 describe("a hold", () => {
   it("ends at its own limit, or a quarter of the timeout after the leader was last heard", () => {
