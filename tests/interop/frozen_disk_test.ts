@@ -125,6 +125,10 @@ for (const runtime of rows(["deno", "node"], ["deno"])) {
       };
       const logOf = (sid) => mixed.server(sid).log();
       const says = (sid, text) => eventually(() => text.test(logOf(sid)), () => logOf(sid));
+      const guestShows = async (path) => {
+        await clients[0].create(path);
+        await eventually(() => guest.child.log().includes(path), `the guest shows ${path}`);
+      };
       /** Member `other` misses more than the leader has in memory, and then gets it all. */
       const rejoin = async (by) => {
         await mixed.kill(other);
@@ -175,15 +179,18 @@ for (const runtime of rows(["deno", "node"], ["deno"])) {
 
       // The same with folders that are frozen. The other two voters commit.
       for (const frozen of [[follower], [leader, 4]]) {
-        const all = [guest.folder, ...frozen.map((sid) => folders.get(sid))];
+        const all = frozen.map((sid) => folders.get(sid));
         for (const folder of all) folder.freeze(true);
         await write(450);
         const snapshots = frozen.map((sid) => page(sid, "/commands/snapshot"));
         for (const sid of frozen) await askAll(sid);
         await write(450);
-        await clients[0].create(`/frozen-${frozen[0]}`);
-        await eventually(() => guest.child.log().includes(`/frozen-${frozen[0]}`));
-        for (const folder of all) folder.freeze(false);
+        // A guest leaves when its disk is 10 s behind, so it is frozen only for two writes.
+        await guestShows(`/before-${frozen[0]}`);
+        guest.folder.freeze(true);
+        await guestShows(`/frozen-${frozen[0]}`);
+        await guestShows(`/still-frozen-${frozen[0]}`);
+        for (const folder of [guest.folder, ...all]) folder.freeze(false);
         for (const { status } of await Promise.all(snapshots)) assert.equal(status, 200);
       }
 

@@ -102,8 +102,9 @@ WRAP(ssize_t, writev, (int h, const struct iovec *v, int n), (h, v, n), onHandle
 WRAP(ssize_t, pwrite64, (int h, const void *b, size_t n, off64_t at), (h, b, n, at),
      onHandle("write", h))
 WRAP(off64_t, lseek64, (int h, off64_t at, int from), (h, at, from), onHandle("seek", h))
-WRAP(int, fsync, (int h), (h), onHandle("flush", h))
-WRAP(int, fdatasync, (int h), (h), onHandle("flush", h))
+// No flush reaches the real disk, which other tests may keep busy.
+int fsync(int h) { onHandle("flush", h); return 0; }
+int fdatasync(int h) { onHandle("flush", h); return 0; }
 WRAP(int, ftruncate64, (int h, off64_t n), (h, n), onHandle("truncate", h))
 WRAP(int, rename, (const char *p, const char *to), (p, to), onPath("rename", p))
 WRAP(int, unlink, (const char *p), (p), onPath("unlink", p))
