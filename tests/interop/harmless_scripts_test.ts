@@ -67,6 +67,7 @@ describe("zkServer.sh without --config", () => {
     assert.equal((await script("start")).code, 0);
     const pid = pidOf(pidFile);
     try {
+      await eventually(() => serves(port));
       for (const [lines, env, why] of FAULTS) {
         fs.writeFileSync(`${conf}/zoo.cfg`, good + lines);
         const { code, stdout, stderr } = await script("restart", env);
@@ -82,12 +83,16 @@ describe("zkServer.sh without --config", () => {
       assert.match(fs.readFileSync(`${dir}/logs/${out}`, "utf8"), /listening for clients/);
       // The old server still has the port and the folder's lock. A warning is no reason either.
       fs.writeFileSync(`${conf}/zoo.cfg`, `${good}unknownKey=1\n`);
-      assert.deepEqual(await script("restart"), {
+      const restart = await script("restart");
+      // On a busy machine, a start may outlast the script's wait.
+      const stderr = restart.stderr.replace(/^The server has opened no port yet.*\n/m, "");
+      assert.deepEqual({ ...restart, stderr }, {
         code: 0,
         stdout: "Stopping zookeeper ... STOPPED\nStarting zookeeper ... STARTED\n",
         stderr: `Using config: ${dir}/bin/../conf/zoo.cfg\n`,
       });
       assert.notEqual(pidOf(pidFile), pid);
+      await eventually(() => serves(port));
     } finally {
       fs.writeFileSync(`${conf}/zoo.cfg`, good);
       await script("stop");
