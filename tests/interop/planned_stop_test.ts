@@ -58,13 +58,14 @@ it("beside a Java leader", { skip }, async (t) => {
     trustStore: pemTrust(join(dir, "root.pem"), root),
   };
   const settings = {
+    maxClientHoldTime: "60000", // on a busy machine, an election may outlast the default
     secureClientPort: `${securePort}`,
     secureClientPortAddress: host,
     "ssl.keyStore.location": tls.keyStore,
     "ssl.trustStore.location": tls.trustStore,
   };
   const members = [{ version: OURS, settings }, JAVA, JAVA];
-  await using(await MixedEnsemble.lay(members, { dir, host }), async (mixed) => {
+  await using(await MixedEnsemble.lay(members, { dir, host, doors: true }), async (mixed) => {
     await mixed.start(2, 3);
     await mixed.serving([2, 3]);
     await mixed.start(1);
@@ -98,15 +99,18 @@ it("beside a Java leader", { skip }, async (t) => {
       await mixed.serving();
       const leader = await mixed.leader();
       const other = 5 - leader;
-      mixed.pause(other);
+      // A paused member would say afterwards that it still follows, and that ends a hold.
+      mixed.cut(1, other);
+      mixed.cut(other, 1);
       await mixed.kill(leader);
-      const isLooking = async () => (await mixed.word(1, "srvr")).includes("not currently serving");
-      await eventually(isLooking, "an election");
+      const isLooking = async (sid) =>
+        (await mixed.word(sid, "srvr")).includes("not currently serving");
+      for (const sid of [1, other]) await eventually(() => isLooking(sid), "an election");
       const client = await RawClient.open(clientPort, host);
       const request = { lastZxidSeen: 0n, timeOut: 60_000, sessionId: 0n, passwd: null };
       const welcome = client.login(request, false);
-      assert.ok(await isLooking());
-      mixed.resume(other);
+      assert.ok(await isLooking(1));
+      mixed.heal();
       assert.equal((await welcome)?.timeOut, 60_000);
       client.destroy();
     });
