@@ -1,5 +1,6 @@
 // The npm package as users get it: packed by `npm pack`, installed from a git address, linked from
 // a folder. Each is used in an empty folder with an empty home, as on a new machine.
+// Runs first: it is long.
 
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
@@ -19,6 +20,7 @@ import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { connect, startEnsemble, startServer, textOf } from "../../mod.ts";
+import { rows } from "../support/rows.ts";
 import { startChild } from "../support/servers/child.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { denoPath } from "../support/servers/zkpeer.ts";
@@ -54,6 +56,9 @@ const STRICT = {
   },
   files: ["program.ts"],
 };
+
+/** The ways to get the package. Each takes an installation or a build of its own. */
+const WAYS = rows(["packed", "sources", "git", "link"], ["packed"]);
 
 describe("the npm package", () => {
   let place = "";
@@ -232,42 +237,48 @@ describe("the npm package", () => {
     return clone;
   }
 
-  it("as the sources of a clone: works through tsx in a program outside it", () => {
-    const clone = cloneAs("sources");
-    run(clone, "npm", "install", "--no-audit", "--no-fund");
-    const byPath = importLine.replace(/"zkpeer.*"/, '"./sources/mod.ts"');
-    writeFileSync(join(place, "program.mts"), PROGRAM.replace(importLine, byPath));
-    const tsx = join(clone, "node_modules", ".bin", "tsx");
-    assert.equal(run(place, tsx, "program.mts"), "world\n3\n");
-  });
-
-  it("from a git address: serves, and works in plain and in strict programs", async () => {
-    const clone = cloneAs("clone");
-    const git = ["git", "-c", "user.name=test", "-c", "user.email=test@localhost"];
-    run(clone, "git", "init", "--quiet");
-    run(clone, "git", "add", ".");
-    run(clone, ...git, "commit", "--quiet", "-m", "as it is");
-    const folder = projectWith("from-git", `git+file://${clone}`);
-    await serves(folder);
-    usedBy(folder);
-  });
-
-  it("linked from a checkout: works in programs, also by path on Deno", () => {
-    const folder = projectWith("linked", root);
-    usedBy(folder);
-    const deno = "Deno" in globalThis ? [process.execPath] : ["npx", "-y", "deno@2"];
-    const byPath = importLine.replace(/"zkpeer.*"/, JSON.stringify(join(root, "dist", "mod.js")));
-    const elsewhere = join(place, "deno");
-    mkdirSync(elsewhere);
-    writeFileSync(join(elsewhere, "program.js"), PROGRAM.replace(importLine, byPath));
-    assert.equal(run(elsewhere, ...deno, "run", "-A", "program.js"), "world\n3\n");
-    const words = ["install", "--global", "-A", "--root", elsewhere, "--name", "zkpeer"];
-    run(elsewhere, ...deno, ...words, join(root, "dist", "lib", "cli", "main.js"));
-    const PATH = `${dirname(deno[0])}:${env.PATH}`;
-    const said = execFileSync(join(elsewhere, "bin", "zkpeer"), ["version"], {
-      env: { ...env, PATH },
-      encoding: "utf8",
+  if (WAYS.includes("sources")) {
+    it("as the sources of a clone: works through tsx in a program outside it", () => {
+      const clone = cloneAs("sources");
+      run(clone, "npm", "install", "--no-audit", "--no-fund");
+      const byPath = importLine.replace(/"zkpeer.*"/, '"./sources/mod.ts"');
+      writeFileSync(join(place, "program.mts"), PROGRAM.replace(importLine, byPath));
+      const tsx = join(clone, "node_modules", ".bin", "tsx");
+      assert.equal(run(place, tsx, "program.mts"), "world\n3\n");
     });
-    assert.match(said, /^zkpeer \d/);
-  });
+  }
+
+  if (WAYS.includes("git")) {
+    it("from a git address: serves, and works in plain and in strict programs", async () => {
+      const clone = cloneAs("clone");
+      const git = ["git", "-c", "user.name=test", "-c", "user.email=test@localhost"];
+      run(clone, "git", "init", "--quiet");
+      run(clone, "git", "add", ".");
+      run(clone, ...git, "commit", "--quiet", "-m", "as it is");
+      const folder = projectWith("from-git", `git+file://${clone}`);
+      await serves(folder);
+      usedBy(folder);
+    });
+  }
+
+  if (WAYS.includes("link")) {
+    it("linked from a checkout: works in programs, also by path on Deno", () => {
+      const folder = projectWith("linked", root);
+      usedBy(folder);
+      const deno = "Deno" in globalThis ? [process.execPath] : ["npx", "-y", "deno@2"];
+      const byPath = importLine.replace(/"zkpeer.*"/, JSON.stringify(join(root, "dist", "mod.js")));
+      const elsewhere = join(place, "deno");
+      mkdirSync(elsewhere);
+      writeFileSync(join(elsewhere, "program.js"), PROGRAM.replace(importLine, byPath));
+      assert.equal(run(elsewhere, ...deno, "run", "-A", "program.js"), "world\n3\n");
+      const words = ["install", "--global", "-A", "--root", elsewhere, "--name", "zkpeer"];
+      run(elsewhere, ...deno, ...words, join(root, "dist", "lib", "cli", "main.js"));
+      const PATH = `${dirname(deno[0])}:${env.PATH}`;
+      const said = execFileSync(join(elsewhere, "bin", "zkpeer"), ["version"], {
+        env: { ...env, PATH },
+        encoding: "utf8",
+      });
+      assert.match(said, /^zkpeer \d/);
+    });
+  }
 });
