@@ -5,5 +5,6 @@
 import { rows } from "../support/rows.ts";
 import { everyByteOn, MAIN_LINES } from "../support/runtimes/every_byte.ts";
 
-const lines = ["deno@2", ...rows(MAIN_LINES.filter((line) => line !== "deno@2"), ["node@20"])];
-for (const line of lines) everyByteOn(line, { all: line === "deno@2" });
+for (const line of rows(MAIN_LINES, ["deno@2.3", "deno@2"])) {
+  everyByteOn(line, { all: line === "deno@2" });
+}
