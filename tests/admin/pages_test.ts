@@ -1,5 +1,5 @@
 // The AdminServer's pages as text: commands and aliases, layout, permissions, limits.
-// peer/admin_test.ts tests a real server over HTTP, interop/admin_test.ts compares it with Java's.
+// peer/admin_test.ts tests a real server over HTTP, soak/admin_test.ts compares it with Java's.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

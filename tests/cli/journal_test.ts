@@ -1,5 +1,5 @@
 // Lines get a priority only on the stream that JOURNAL_STREAM names. A file stands for the journal's
-// socket here; tests/interop/machine_test.ts asks the real journal.
+// socket here; tests/soak/machine_test.ts asks the real journal.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

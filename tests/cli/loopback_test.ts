@@ -1,5 +1,5 @@
 // A member that listens where the others cannot reach it gets a warning, and no other member does.
-// tests/interop/machine_test.ts tries it with a real /etc/hosts.
+// tests/soak/machine_test.ts tries it with a real /etc/hosts.
 
 import assert from "node:assert/strict";
 import { isIP } from "node:net";

@@ -1,4 +1,4 @@
-// The limits of control groups, on generated systems. interop/memory_group_test.ts uses real ones.
+// The limits of control groups, on generated systems. soak/memory_group_test.ts uses real ones.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

@@ -1,5 +1,5 @@
 // The AdminServer over HTTP: streamed snapshots, and restores while clients are connected, with
-// their effect on sessions, watches, zxids and files. interop/admin_test.ts compares it with
+// their effect on sessions, watches, zxids and files. soak/admin_test.ts compares it with
 // Java's.
 
 import assert from "node:assert/strict";

@@ -1,6 +1,6 @@
 // Requests that would halt or stall Java servers are refused: a learner does not forward them, and
 // a leader creates no transaction for them. The same requests go to live ensembles with Java
-// servers in interop/hazards_test.ts; HAZARDS.md says which test covers which hazard of the
+// servers in soak/hazards_test.ts; HAZARDS.md says which test covers which hazard of the
 // protocol.
 
 import assert from "node:assert/strict";

@@ -11,7 +11,6 @@ import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { connect } from "../../mod.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
-import { rows } from "../support/rows.ts";
 import { run, service, unpackedArchive } from "../support/servers/archive.ts";
 import { startChild } from "../support/servers/child.ts";
 import { freePorts } from "../support/servers/java.ts";
@@ -71,7 +70,7 @@ describe("in a memory group", { skip: memoryGroupProblem() }, () => {
     }
   }
 
-  for (const [mib, kind] of rows(ROWS, ["256 member"], (row) => row.join(" "))) {
+  for (const [mib, kind] of ROWS) {
     it(`a full server has room for two probes at once: ${mib} MiB, ${kind}`, () =>
       withServer(mib, kind, async ({ server, group, zk, probe }) => {
         assert.match(server.log(), new RegExp(`memoryMiB=${mib} budgetMiB=${BUDGETS[mib]}\\b`));

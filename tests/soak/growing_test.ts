@@ -7,7 +7,6 @@ import { tmpdir } from "node:os";
 import process from "node:process";
 import { it } from "node:test";
 import { clientOf } from "../support/data/data_dir.ts";
-import { rows } from "../support/rows.ts";
 import { fourLetter, freePorts } from "../support/servers/java.ts";
 import { BIN, scriptEnv } from "../support/servers/plain_user.ts";
 import { runCommand } from "../support/servers/run_command.ts";
@@ -82,7 +81,7 @@ async function withLoneServer({ isMember, hasLogDir }, work) {
 
 const SETUPS = [{ isMember: false, hasLogDir: false }, { isMember: true, hasLogDir: true }];
 
-for (const setup of rows(SETUPS, [SETUPS[0]])) {
+for (const setup of SETUPS) {
   const who = setup.isMember ? "the only member" : "a standalone server";
 
   it(`${who} keeps its data by the page's steps, also if the new members elect first`, () =>

@@ -5,7 +5,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { inSimulator, onRealServers } from "../support/reconfig/stages.ts";
 import { promoteLaggingObserver, STORIES } from "../support/reconfig/stories.ts";
-import { rows } from "../support/rows.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { OURS } from "../support/servers/mixed_ensemble.ts";
 
@@ -15,7 +14,7 @@ const ROWS = ["3.6.4", "3.9.5"].flatMap((java) =>
 );
 
 describe("the simulated Java member changes its membership as a real one", { skip }, () => {
-  for (const [java, leader, name] of rows(ROWS, [ROWS[0]])) {
+  for (const [java, leader, name] of ROWS) {
     it(`${name} (${java}, led by ${leader})`, async () => {
       const kinds = [java, java, leader, java];
       const lines = kinds.map((kind) => kind.replace(/\.\d+$/, ""));
@@ -26,7 +25,7 @@ describe("the simulated Java member changes its membership as a real one", { ski
 });
 
 describe("an open reconfig that promotes a lagging Java observer", { skip }, () => {
-  for (const java of rows(["3.5.10", "3.6.4", "3.9.5"], ["3.5.10"])) {
+  for (const java of ["3.5.10", "3.6.4", "3.9.5"]) {
     it(`loses no acknowledged write (${java})`, async () => {
       const children = await onRealServers([OURS, OURS, OURS, java], promoteLaggingObserver);
       assert.deepEqual(children, Array(2).fill("first,last,zookeeper"));

@@ -13,7 +13,6 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { describe } from "node:test";
-import { rows } from "../support/rows.ts";
 import { javaUnavailable, RECENT_RELEASES } from "../support/servers/java.ts";
 import { OURS } from "../support/servers/mixed_ensemble.ts";
 import { Story, tell } from "../support/safety/safety.ts";
@@ -21,8 +20,7 @@ import { shared } from "../support/safety/pasts.ts";
 import { mountProblem, onSmallDisk } from "../support/servers/small_disk.ts";
 import { until } from "../support/until.ts";
 
-const RECENT = rows(RECENT_RELEASES, ["3.9.7"]);
-const RELEASES = ["3.4.14", "3.6.4", ...RECENT];
+const RELEASES = ["3.4.14", "3.6.4", ...RECENT_RELEASES];
 const skip = RELEASES.map((release) => javaUnavailable(release)).find(Boolean) ?? false;
 
 /** What all have: a write of one epoch, and one of the next. */
@@ -43,7 +41,7 @@ const FOLDERS = [
   { title: "with half a snapshot of a write that was truncated", past: strays(0.5) },
 ];
 
-for (const leading of [...RECENT, OURS]) {
+for (const leading of [...RECENT_RELEASES, OURS]) {
   describe(`zkpeer continues on a folder of Java's under a leader of ${leading}`, { skip }, () => {
     const stayers = [1, 2, 3].map(() => ({ kind: leading, past: later }));
     const takers = FOLDERS.flatMap((folder) =>

@@ -13,7 +13,6 @@ import { HostNetwork } from "../../lib/host/network.ts";
 import { readSnapshot } from "../../lib/store/snapshot/reader.ts";
 import { TreeLoader } from "../../lib/tree/loader.ts";
 import { http, type HttpAnswer } from "../support/clients/http.ts";
-import { rows } from "../support/rows.ts";
 import {
   freePorts,
   javaUnavailable,
@@ -163,7 +162,7 @@ function digestIn(bytes: Uint8Array): bigint {
   }
 }
 
-for (const release of rows(RECENT_RELEASES, ["3.9.7"])) {
+for (const release of RECENT_RELEASES) {
   describe(`a server alone, and Java ${release}`, { skip }, () => {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-admin-"));
     let ports: number[] = [];
