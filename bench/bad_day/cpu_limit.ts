@@ -39,6 +39,13 @@ export class CpuLimit {
     return ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', this.#folder, ...command];
   }
 
+  /** How often its processes had to wait for the next period, since they started. */
+  get timesThrottled(): number {
+    return Number(
+      /^nr_throttled (\d+)/m.exec(readFileSync(`${this.#folder}/cpu.stat`, "utf8"))?.[1],
+    );
+  }
+
   /** Its processes must have been killed. */
   async remove(): Promise<void> {
     const isEmpty = (): boolean => readFileSync(`${this.#folder}/cgroup.procs`, "utf8") === "";

@@ -13,7 +13,8 @@ import { type Folder, type Sid, SIDS, type Stage, type Trouble } from "./trouble
 
 /** The default of Kafka. */
 const SESSION_MS = 18_000;
-const WRITE_EVERY_MS = 100;
+/** With more writes, the ensembles that run side by side would keep two cores busy. */
+const WRITE_EVERY_MS = 200;
 /** After the last start, so that the compilers have done their first work. */
 const SETTLE_MS = 5000;
 /** How much longer than planned a trial waits for the lock and for writes. */
@@ -62,6 +63,7 @@ export class Trial implements Stage {
       this.#events().every(({ what }) => what === "ready" || what === "wrote");
     if (!isCalm) throw new Error("the ensemble was disturbed before its trouble");
     const epoch = this.#epoch();
+    const throttledBefore = this.#timesThrottled();
     this.#beganAt = Date.now();
     this.#processes.kill(found(this.#clients, "holder"));
     await this.#trouble.strike(this);
@@ -74,6 +76,11 @@ export class Trial implements Stage {
     }
     const span = { from: this.#beganAt, to: Date.now() };
     const figures = figuresOf(this.#events(), span, this.#epoch() - epoch);
+    if (this.#limits.length > 0) {
+      console.error(
+        `  the limit stopped a member ${this.#timesThrottled() - throttledBefore} times`,
+      );
+    }
     await this.#processes.end();
     return figures;
   }
@@ -204,6 +211,10 @@ export class Trial implements Stage {
     this.leader = leaders[0];
     this.follower = this.leader === 1 ? 2 : 1;
     return inMode("follower").length === 2;
+  }
+
+  #timesThrottled(): number {
+    return this.#limits.reduce((sum, { timesThrottled }) => sum + timesThrottled, 0);
   }
 
   /** The newest epoch that any member has established. */
