@@ -12,7 +12,7 @@ import { Fault } from "../base/errors.ts";
 import { hex, parseId } from "../base/ids.ts";
 import { type Bookmark, markAt } from "../feed/bookmark.ts";
 import { callsOffTheLoop } from "../host/disk/file_thread.ts";
-import { promised, withFile } from "../host/disk/later_calls.ts";
+import { call, runLater, withFile } from "../host/disk/steps.ts";
 
 const ENDED = "ended";
 /** After a kill, the lines of this time may be printed again. */
@@ -77,13 +77,18 @@ export class Position {
     if (this.#mark === null) return;
     if (this.#saving !== null) return this.reach(this.#mark);
     const saving = this.#saving = { isOvertaken: false };
-    const call = promised(callsOffTheLoop());
+    const calls = callsOffTheLoop();
     try {
       for (const [path, line] of this.#linesOf(this.#mark)) {
         const bytes = new TextEncoder().encode(`${line}\n`);
-        await withFile(call, this.#draftPath, "w", (file) => call("write", file, bytes, 0, false));
+        const draft = withFile(
+          this.#draftPath,
+          "w",
+          (file) => call("write", file, bytes, 0, false),
+        );
+        await runLater(draft, calls);
         if (saving.isOvertaken) break;
-        await call("rename", this.#draftPath, path);
+        await runLater(call("rename", this.#draftPath, path), calls);
       }
     } catch (error) {
       if (!saving.isOvertaken) throw error;

@@ -79,10 +79,10 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   // Sockets and files
   [["host/epoll/", "host/loop_work.ts"], ["host/chunks", "host/network", "cli/transport"]],
   [
-    ["flush_mailbox", "file_thread", "file_calls", "later_calls"].map((name) =>
-      `host/disk/${name}.ts`
-    ),
-    ["host/flush_mailbox", "host/rolling_file", "host/disk"],
+    ["flush_mailbox", "file_thread", "file_calls", "file_queue", "operations", "steps"].map((
+      name,
+    ) => `host/disk/${name}.ts`),
+    ["host/call_order", "host/flush_mailbox", "host/rolling_file", "host/disk"],
   ],
   [["host/memory_groups.ts"], ["host/memory_groups"]],
   [["store/read_ahead.ts"], ["store/read_ahead", "peer/frozen_disk"]],

@@ -18,7 +18,7 @@ import { parse, Refusal } from "../frame/options.ts";
 import { configOf, SERVE } from "./options.ts";
 
 const ALL = ["--allow-all"];
-/** For proc.ts, launcher.ts and disk/disk.ts in lib/host. None of these programs writes a file. */
+/** For proc.ts, launcher.ts and disk/operations.ts in lib/host. None of them writes a file. */
 const TOOLS = `--allow-run=${["cat", "df", "ls", "readlink", "tail", "test"].map(toolPath)}`;
 const READING = ["--allow-read", "--allow-env", "--allow-sys", TOOLS];
 /** Deno opens these only with all permissions. */

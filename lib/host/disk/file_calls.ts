@@ -1,5 +1,5 @@
-// The calls of the system on files that the event loop does not wait for, and the usual way to make
-// them: in the runtime's thread pool. file_thread.ts has another way, which Deno needs.
+// The calls of the system on files, and two ways to make them: at once, or in the runtime's thread
+// pool. file_thread.ts has a third way, which Deno needs.
 
 import * as fs from "node:fs";
 import process from "node:process";
@@ -28,14 +28,15 @@ export interface Calls {
   close(handle: number): void;
   /** Writes all the bytes. With `flushes`, they are durable at the end. `at` is null to append. */
   write(handle: number, bytes: Uint8Array, at: number | null, flushes: boolean): void;
-  /** May return fewer bytes; none at the end of the file. */
-  read(handle: number, from: number, length: number): Uint8Array;
+  /** May return fewer bytes; none at the end of the file. It may put them into `spare`. */
+  read(handle: number, from: number, length: number, spare?: Uint8Array): Uint8Array;
   ftruncate(handle: number, length: number): void;
   fdatasync(handle: number): void;
   fsync(handle: number): void;
   rename(path: string, to: string): void;
   rm(path: string, options: { force: true }): void;
   stat(path: string): FileFacts;
+  fstat(handle: number): FileFacts;
   statfs(path: string): FileSystemFacts;
   readdir(dir: string): string[];
   chmod(path: string, mode: number): void;
@@ -50,6 +51,32 @@ export type FileCalls = <Name extends keyof Calls>(
   args: Parameters<Calls[Name]>,
   ended: Ended<ReturnType<Calls[Name]>>,
 ) => void;
+
+export const callsNow: Calls = {
+  open: (path, flags, mode) => fs.openSync(path, flags, mode),
+  close: (handle) => fs.closeSync(handle),
+  write(handle, bytes, at, flushes) {
+    for (let put = 0; put < bytes.length;) {
+      put += fs.writeSync(handle, bytes, put, bytes.length - put, at === null ? null : at + put);
+    }
+    if (flushes) fs.fdatasyncSync(handle);
+  },
+  read(handle, from, length, spare) {
+    const bytes = spare ?? new Uint8Array(length);
+    return bytes.subarray(0, length === 0 ? 0 : fs.readSync(handle, bytes, 0, length, from));
+  },
+  ftruncate: (handle, length) => fs.ftruncateSync(handle, length),
+  fdatasync: (handle) => fs.fdatasyncSync(handle),
+  fsync: (handle) => fs.fsyncSync(handle),
+  rename: (path, to) => fs.renameSync(path, to),
+  rm: (path, options) => fs.rmSync(path, options),
+  stat: (path) => fs.statSync(path),
+  fstat: (handle) => fs.fstatSync(handle),
+  statfs: (path) => fs.statfsSync(path),
+  readdir: (dir) => fs.readdirSync(dir),
+  chmod: (path, mode) => fs.chmodSync(path, mode),
+  chown: (path, uid, gid) => fs.chownSync(path, uid, gid),
+};
 
 const isDeno = process.versions.deno !== undefined;
 
@@ -77,7 +104,7 @@ export const pooledCalls: FileCalls = (name, args, ended) => {
     waiting.shift()?.();
     ended(error ?? null, result);
   };
-  Reflect.apply(call, undefined, [...args, over]);
+  Reflect.apply(call, undefined, [...(name === "read" ? args.slice(0, 3) : args), over]);
 };
 
 function write(

@@ -6,7 +6,6 @@
 // a flush follows, which only goes to the system's cache, and the flush of a few bytes
 // (flush_waiter.ts).
 
-import * as fs from "node:fs";
 import { dirname } from "node:path";
 import { Deque } from "../../base/deque.ts";
 import type { Fault } from "../../base/errors.ts";
@@ -15,7 +14,9 @@ import type { FileCalls } from "./file_calls.ts";
 import type { FlushWaiter } from "./flush_waiter.ts";
 import { withHandleLater } from "./handles.ts";
 import { soon } from "../loop_work.ts";
+import { flushFolder } from "./operations.ts";
 import { SHORT_FLUSH } from "./patience.ts";
+import { runThen } from "./steps.ts";
 import { diskFault, systemCode } from "../system_errors.ts";
 
 /**
@@ -60,14 +61,14 @@ export class FileQueue {
   }
 
   write(at: number, bytes: Uint8Array, done: Done | undefined): void {
-    const mayWait = this.#waiter !== null && done === undefined && bytes.length <= SHORT_WRITE;
+    const waiter = done === undefined && bytes.length <= SHORT_WRITE ? this.#waiter : null;
     const use = (handle: number): void => {
       this.#isDirty = true;
       this.#unflushed += bytes.length;
-      if (mayWait) writeNow(handle, bytes, at, this.#over);
-      else this.#writeLater(handle, bytes, at);
+      if (waiter === null) this.#writeLater(handle, bytes, at);
+      else this.#over(waiter.write(handle, bytes, at), "writing");
     };
-    if (mayWait || done !== undefined) return this.#submit({ use, done });
+    if (waiter !== null || done !== undefined) return this.#submit({ use, done });
     // The next call starts this one. It is usually a flush, and the two then share a trip.
     this.#waiting.push({ use, done });
     queueMicrotask(this.#startLeft);
@@ -227,27 +228,6 @@ function endSoon(over: Over): void {
   soon(() => over(null, ""));
 }
 
-function writeNow(handle: number, bytes: Uint8Array, at: number, over: Over): void {
-  try {
-    for (let put = 0; put < bytes.length;) {
-      put += fs.writeSync(handle, bytes, put, bytes.length - put, at + put);
-    }
-  } catch (error) {
-    return over(error, "writing");
-  }
-  over(null, "");
-}
-
 function flushFolderLater(calls: FileCalls, dir: string, over: Over): void {
-  withHandleLater(calls, "open", [dir, "r"], (error, handle) => {
-    if (error !== null) return over(error, "opening the folder");
-    calls("fsync", [handle], (flushError) => {
-      withHandleLater(
-        calls,
-        "close",
-        [handle],
-        (error) => over(flushError ?? error, "flushing the folder"),
-      );
-    });
-  });
+  runThen(flushFolder(dir), calls, (error) => over(error ?? null, "flushing the folder"));
 }

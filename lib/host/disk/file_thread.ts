@@ -55,6 +55,10 @@ const own = {
     const { size, uid, gid, mode } = fs.statSync(path);
     ended(null, { size, uid, gid, mode });
   },
+  fstat(handle, ended) {
+    const { size, uid, gid, mode } = fs.fstatSync(handle);
+    ended(null, { size, uid, gid, mode });
+  },
   statfs(path, ended) {
     const { bsize, frsize, blocks, bavail, files, ffree } = fs.statfsSync(path);
     ended(null, { bsize, frsize, blocks, bavail, files, ffree });
@@ -123,7 +127,7 @@ class FileThread {
   readonly call: FileCalls = (name, args, ended) => {
     if (name === "write") {
       this.#write(...args as Parameters<Calls["write"]>, ended as Ended<unknown>);
-    } else this.#post(name, args, ended as Ended<unknown>);
+    } else this.#post(name, name === "read" ? args.slice(0, 3) : args, ended as Ended<unknown>);
   };
 
   #write(

@@ -5,7 +5,7 @@
 import * as fs from "node:fs";
 import { devNull } from "node:os";
 import { setImmediate, setTimeout } from "node:timers";
-import { type Calls, type Ended, type FileCalls, pooledCalls } from "./file_calls.ts";
+import { type Calls, callsNow, type Ended, type FileCalls, pooledCalls } from "./file_calls.ts";
 import { systemCode } from "../system_errors.ts";
 
 /** Enough for a new log, the previous log, a snapshot and their folders, with some to spare. */
@@ -102,7 +102,7 @@ const callsOnTheLoop: FileCalls = (name, args, ended) => {
   let error: unknown = null;
   let result: Parameters<typeof ended>[1];
   try {
-    result = Reflect.apply(Reflect.get(fs, `${name}Sync`), undefined, args);
+    result = Reflect.apply(callsNow[name], callsNow, args);
   } catch (thrown) {
     error = thrown;
   }

@@ -1,15 +1,16 @@
 // A text file that grows line by line. A full file is renamed to number 1, the numbers of older
 // ones go up by one, and the oldest is removed. Another program may rename the file at any time.
 
-import { closeSync, fstatSync, openSync, renameSync, statSync, writeSync } from "node:fs";
+import { statSync } from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";
 import { setImmediate } from "node:timers";
 import { Rarely } from "../../base/rarely.ts";
 import type { FileCalls } from "./file_calls.ts";
-import { promised, withFile } from "./later_calls.ts";
+import { unlessMissing } from "./operations.ts";
 import { checkWritable } from "./ownership.ts";
-import { diskFault, systemCode } from "../system_errors.ts";
+import { call, type FileSteps, runLater, runNow, withFile } from "./steps.ts";
+import { diskFault } from "../system_errors.ts";
 
 /** So many characters may wait for a disk that hangs. Further lines are lost. */
 const WAITING_MAX = 8 << 20;
@@ -52,44 +53,34 @@ export class RollingFile {
 
   /** Writes the waiting lines now. */
   readonly flush = (): void => {
-    if (this.#lines.length === 0) return;
-    const text = this.#take();
-    try {
-      const file = openSync(this.#path, "a");
-      let isFull = false;
-      try {
-        writeSync(file, text);
-        isFull = fstatSync(file).size >= this.#options.bytesMax;
-      } finally {
-        closeSync(file);
-      }
-      if (isFull) this.#roll();
-    } catch (error) {
-      this.#lose(diskFault(error, "writing", this.#path).message);
-    }
+    if (this.#lines.length > 0) runNow(this.#write());
   };
 
   async #writeLater(calls: FileCalls): Promise<void> {
-    const call = promised(calls);
     this.#isWriting = true;
     unfinished.add(this);
     if (!process.listeners("exit").includes(flushAll)) process.on("exit", flushAll);
-    do {
-      try {
-        const size = await withFile(call, this.#path, "a", async (handle) => {
-          await call("write", handle, new TextEncoder().encode(this.#take()), null, false);
-          return (await call("stat", this.#path).catch(() => null))?.size ?? 0;
-        });
-        for (const [older, to] of size >= this.#options.bytesMax ? this.#renames() : []) {
-          await call("rename", older, to).catch(unlessMissing);
-        }
-      } catch (error) {
-        this.#take();
-        this.#lose(diskFault(error, "writing", this.#path).message);
-      }
-    } while (this.#lines.length > 0);
+    do await runLater(this.#write(), calls); while (this.#lines.length > 0);
     unfinished.delete(this);
     this.#isWriting = false;
+  }
+
+  *#write(): FileSteps<void> {
+    try {
+      const size = yield* withFile(this.#path, "a", (handle) => this.#append(handle));
+      if (size < this.#options.bytesMax) return;
+      // There may be fewer older files so far.
+      for (const [older, to] of this.#renames()) yield* unlessMissing(call("rename", older, to));
+    } catch (error) {
+      this.#take();
+      this.#lose(diskFault(error, "writing", this.#path).message);
+    }
+  }
+
+  /** Returns the new size of the file. */
+  *#append(handle: number): FileSteps<number> {
+    yield* call("write", handle, new TextEncoder().encode(this.#take()), null, false);
+    return (yield* call("fstat", handle)).size;
   }
 
   #take(): string {
@@ -102,16 +93,6 @@ export class RollingFile {
     if (times > 0) this.#options.lost(why, times);
   }
 
-  #roll(): void {
-    for (const [older, to] of this.#renames()) {
-      try {
-        renameSync(older, to);
-      } catch (error) {
-        unlessMissing(error);
-      }
-    }
-  }
-
   *#renames(): Iterable<readonly [from: string, to: string]> {
     for (let number = this.#options.kept; number > 0; number--) {
       yield [number === 1 ? this.#path : `${this.#path}.${number - 1}`, `${this.#path}.${number}`];
@@ -122,11 +103,6 @@ export class RollingFile {
 /** The files whose lines wait for another thread. The process writes them itself when it exits. */
 const unfinished = new Set<RollingFile>();
 const flushAll = (): void => unfinished.forEach((file) => file.flush());
-
-/** There may be fewer older files so far. */
-function unlessMissing(error: unknown): void {
-  if (systemCode(error) !== "ENOENT") throw error;
-}
 
 /** Why lines cannot be added to this file, or null. Changes nothing. */
 export function whyNotWritable(path: string): string | null {
