@@ -5,7 +5,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { it } from "node:test";
 import { Worker } from "node:worker_threads";
-import { FlushMailbox, SERVE_MAILBOX } from "../../lib/host/disk/flush_mailbox.ts";
+import { FlushMailbox, MAILBOX_LAYOUT } from "../../lib/host/disk/flush_mailbox.ts";
+import { serveMailbox } from "../../lib/host/disk/thread_program.ts";
 import { Seeded } from "../support/generate.ts";
 
 const [QUICK, FAILS, HANGS, HANGS_AND_FAILS, AT_THE_LIMIT] = [0, 1, 2, 3, 4];
@@ -13,21 +14,21 @@ const [QUICK, FAILS, HANGS, HANGS_AND_FAILS, AT_THE_LIMIT] = [0, 1, 2, 3, 4];
 /** The first byte of a write says what its flush does. `disk` has what is durable, and a gate. */
 const THREAD = `
 import { parentPort } from "node:worker_threads";
-let disk, written;
-const writeAll = (handle, bytes, at) => written = [bytes[0], handle + at + bytes.length];
-const fs = {
-  fdatasyncSync() {
-    const [kind, sum] = written;
+let disk;
+const calls = {
+  write(handle, bytes, at, flushes) {
+    if (!flushes) return;
+    const [kind, sum] = [bytes[0], handle + at + bytes.length];
     if (kind === ${AT_THE_LIMIT}) Atomics.wait(disk, 1, 0, 1.9);
     if (kind === ${HANGS} || kind === ${HANGS_AND_FAILS}) Atomics.wait(disk, 1, 0);
     if (kind === ${FAILS} || kind === ${HANGS_AND_FAILS}) throw new Error("failed");
     Atomics.store(disk, 0, sum);
   },
 };
-const answerOf = (id) => (error) => parentPort.postMessage([id, error?.message ?? null]);
-${SERVE_MAILBOX}
+const answer = (id, error) => parentPort.postMessage([id, error?.message ?? null]);
+const layout = ${JSON.stringify(MAILBOX_LAYOUT)};
 parentPort.on("message", ([name, memory]) => {
-  if (name === "mailbox") return serveMailbox(memory);
+  if (name === "mailbox") return (${serveMailbox})(memory, layout, calls, answer);
   disk = new Int32Array(memory);
   parentPort.postMessage("here");
 });

@@ -79,7 +79,15 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   // Sockets and files
   [["host/epoll/", "host/loop_work.ts"], ["host/chunks", "host/network", "cli/transport"]],
   [
-    ["flush_mailbox", "file_thread", "file_calls", "file_queue", "operations", "steps"].map((
+    [
+      "flush_mailbox",
+      "file_thread",
+      "file_calls",
+      "file_queue",
+      "operations",
+      "steps",
+      "thread_program",
+    ].map((
       name,
     ) => `host/disk/${name}.ts`),
     ["host/call_order", "host/flush_mailbox", "host/rolling_file", "host/disk"],

@@ -10,8 +10,6 @@ export const HARMLESS: Readonly<Record<string, string>> = {
     "Watches.until only negates the result",
   "conform/applications/findings.ts: lacks === undefined → false":
     "in findingsOf: no application needs the operation `undefined`, so gathered drops that finding",
-  "host/disk/file_thread.ts: performance.now() - begun < MAILBOX_WAIT → performance.now() - begun <= MAILBOX_WAIT":
-    "after a flush of exactly that length, the next one takes the other way to the same thread",
   "undo/writer.ts: saved.parent?.isAbove → saved.parent.isAbove":
     "only the root has no parent, and no plan creates it",
   'zab/election/silence.ts: event.type === "notified" → true':

@@ -5,6 +5,7 @@ import * as fs from "node:fs";
 import process from "node:process";
 import { Deque } from "../../base/deque.ts";
 import { loopWork } from "../loop_work.ts";
+import { waitingCalls } from "./thread_program.ts";
 
 export interface FileFacts {
   readonly size: number;
@@ -52,31 +53,7 @@ export type FileCalls = <Name extends keyof Calls>(
   ended: Ended<ReturnType<Calls[Name]>>,
 ) => void;
 
-export const callsNow: Calls = {
-  open: (path, flags, mode) => fs.openSync(path, flags, mode),
-  close: (handle) => fs.closeSync(handle),
-  write(handle, bytes, at, flushes) {
-    for (let put = 0; put < bytes.length;) {
-      put += fs.writeSync(handle, bytes, put, bytes.length - put, at === null ? null : at + put);
-    }
-    if (flushes) fs.fdatasyncSync(handle);
-  },
-  read(handle, from, length, spare) {
-    const bytes = spare ?? new Uint8Array(length);
-    return bytes.subarray(0, length === 0 ? 0 : fs.readSync(handle, bytes, 0, length, from));
-  },
-  ftruncate: (handle, length) => fs.ftruncateSync(handle, length),
-  fdatasync: (handle) => fs.fdatasyncSync(handle),
-  fsync: (handle) => fs.fsyncSync(handle),
-  rename: (path, to) => fs.renameSync(path, to),
-  rm: (path, options) => fs.rmSync(path, options),
-  stat: (path) => fs.statSync(path),
-  fstat: (handle) => fs.fstatSync(handle),
-  statfs: (path) => fs.statfsSync(path),
-  readdir: (dir) => fs.readdirSync(dir),
-  chmod: (path, mode) => fs.chmodSync(path, mode),
-  chown: (path, uid, gid) => fs.chownSync(path, uid, gid),
-};
+export const callsNow: Calls = waitingCalls(fs);
 
 const isDeno = process.versions.deno !== undefined;
 

@@ -15,7 +15,6 @@ import type { FlushWaiter } from "./flush_waiter.ts";
 import { withHandleLater } from "./handles.ts";
 import { soon } from "../loop_work.ts";
 import { flushFolder } from "./operations.ts";
-import { SHORT_FLUSH } from "./patience.ts";
 import { runThen } from "./steps.ts";
 import { diskFault, systemCode } from "../system_errors.ts";
 
@@ -200,8 +199,8 @@ export class FileQueue {
   }
 
   readonly #flushAndEnd = (handle: number): void => {
-    const isShort = !this.#isNew && this.#unflushed <= SHORT_FLUSH;
-    this.#flush(handle, isShort ? this.#waiter : null, this.#over);
+    const mayWait = !this.#isNew && this.#waiter?.mayWait(this.#unflushed) === true;
+    this.#flush(handle, mayWait ? this.#waiter : null, this.#over);
   };
 
   /** Makes the data and the name durable. Without a `waiter`, a thread always does that. */
@@ -213,7 +212,7 @@ export class FileQueue {
       if (error === null && this.#isNew) this.#flushName(over);
       else over(error, "flushing");
     };
-    if (waiter?.mayWait() === true) waiter.flush(handle, flushed);
+    if (waiter !== null) waiter.flush(handle, flushed);
     else this.#calls("fdatasync", [handle], flushed);
   }
 

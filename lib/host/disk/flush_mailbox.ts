@@ -9,43 +9,22 @@
 //   ASKED --loop: too late, or thread: it has failed--> GIVEN_UP    the thread answers and leaves
 //   DONE --loop: another call is coming--> LEAVE                    the thread leaves
 
-import type { Millis } from "../../ports.ts";
-import { SHORT_FLUSH } from "./patience.ts";
+import { MEMBER, SHORT_FLUSH } from "./patience.ts";
 
-const [DONE, ASKED, GIVEN_UP, LEAVE] = [0, 1, 2, 3];
-/** The longest time that the loop waits. */
-export const MAILBOX_WAIT: Millis = 2;
-/** After the state come four numbers of the call, and then its bytes. */
-const [CALL_AT, BYTES_AT] = [8, 40];
+/** The states, and the offsets of what follows the state: four numbers of the call, and its bytes. */
+export const MAILBOX_LAYOUT = {
+  DONE: 0,
+  ASKED: 1,
+  GIVEN_UP: 2,
+  LEAVE: 3,
+  CALL_AT: 8,
+  BYTES_AT: 40,
+};
+export type MailboxLayout = Readonly<typeof MAILBOX_LAYOUT>;
 
-/**
- * A part of the thread's program, which has `writeAll` and `answerOf`. While this function runs,
- * the thread reads no messages.
- */
-export const SERVE_MAILBOX = `
-function serveMailbox(memory) {
-  const state = new Int32Array(memory, 0, 1);
-  const call = new Float64Array(memory, ${CALL_AT}, 4);
-  for (;;) {
-    while (Atomics.load(state, 0) === ${DONE}) Atomics.wait(state, 0, ${DONE});
-    if (Atomics.load(state, 0) === ${LEAVE}) return;
-    const [id, handle, at, length] = call;
-    let failure = null;
-    try {
-      writeAll(handle, new Uint8Array(memory, ${BYTES_AT}, length).slice(), at);
-      fs.fdatasyncSync(handle);
-    } catch (error) {
-      failure = error;
-    }
-    const next = failure === null ? ${DONE} : ${GIVEN_UP};
-    const before = Atomics.compareExchange(state, 0, ${ASKED}, next);
-    Atomics.notify(state, 0);
-    if (before !== ${ASKED} || failure !== null) return answerOf(id)(failure);
-  }
-}
-`;
+const { DONE, ASKED, GIVEN_UP, LEAVE, CALL_AT, BYTES_AT } = MAILBOX_LAYOUT;
 
-/** The loop's side. */
+/** The loop's side. thread_program.ts has the other. */
 export class FlushMailbox {
   readonly #memory = new SharedArrayBuffer(BYTES_AT + SHORT_FLUSH);
   readonly #state = new Int32Array(this.#memory, 0, 1);
@@ -70,7 +49,7 @@ export class FlushMailbox {
     Atomics.store(state, 0, ASKED);
     if (this.#isServed) Atomics.notify(state, 0);
     else this.#callThread(this.#memory);
-    Atomics.wait(state, 0, ASKED, MAILBOX_WAIT);
+    Atomics.wait(state, 0, ASKED, MEMBER.slowMs);
     return this.#isServed = Atomics.compareExchange(state, 0, ASKED, GIVEN_UP) === DONE;
   }
 

@@ -2,13 +2,11 @@
 // the device is fast enough for that.
 
 import type { Calls } from "./file_calls.ts";
-import { Patience } from "./patience.ts";
+import { Patience, STANDALONE } from "./patience.ts";
 
 export class FlushWaiter {
   readonly #calls: Calls;
-  readonly #patience = new Patience();
-  /** A flush that follows at once is not waited for, or a chain of them would block the loop. */
-  #hasJustWaited = false;
+  readonly #patience = new Patience(STANDALONE);
 
   constructor(calls: Calls) {
     this.#calls = calls;
@@ -24,8 +22,8 @@ export class FlushWaiter {
     }
   }
 
-  mayWait(): boolean {
-    return !this.#hasJustWaited && this.#patience.mayWait(performance.now());
+  mayWait(bytes: number): boolean {
+    return this.#patience.mayWait(bytes, performance.now());
   }
 
   /** Like `fs.fdatasync`: `done` is called after this call has returned. */
@@ -37,11 +35,7 @@ export class FlushWaiter {
     } catch (error) {
       failure = error;
     }
-    this.#patience.waited(begun, performance.now());
-    queueMicrotask(() => {
-      this.#hasJustWaited = true;
-      done(failure);
-      this.#hasJustWaited = false;
-    });
+    this.#patience.flushed(begun, performance.now());
+    this.#patience.afterWait(() => done(failure));
   }
 }

@@ -1,0 +1,124 @@
+// What runs in a thread for files (file_thread.ts). The thread gets these functions as text, so that
+// no build has to ship a second entry point. So this file imports only types, and no function may
+// name another: each gets what it needs as an argument.
+
+import type * as NodeFs from "node:fs";
+import type { MessagePort } from "node:worker_threads";
+import type { Calls } from "./file_calls.ts";
+import type { MailboxLayout } from "./flush_mailbox.ts";
+
+/** `isQuick`: the disk has been fast, so the thread may wait for the flush of this write. */
+export type Request = readonly [
+  id: number,
+  name: keyof Calls | "mailbox",
+  args: readonly unknown[],
+  isQuick?: boolean,
+];
+
+/** A bare id: the call has succeeded, and has no result. */
+export type Answer = number | readonly [id: number, error: unknown, result?: unknown];
+
+/** The calls for whoever waits for them: a thread, or the event loop. */
+export function waitingCalls(fs: typeof NodeFs): Calls {
+  return {
+    open: fs.openSync,
+    close: fs.closeSync,
+    write(handle, bytes, at, flushes) {
+      for (let put = 0; put < bytes.length;) {
+        put += fs.writeSync(handle, bytes, put, bytes.length - put, at === null ? null : at + put);
+      }
+      if (flushes) fs.fdatasyncSync(handle);
+    },
+    read(handle, from, length, spare) {
+      const bytes = spare ?? new Uint8Array(length);
+      return bytes.subarray(0, length === 0 ? 0 : fs.readSync(handle, bytes, 0, length, from));
+    },
+    ftruncate: fs.ftruncateSync,
+    fdatasync: fs.fdatasyncSync,
+    fsync: fs.fsyncSync,
+    rename: fs.renameSync,
+    rm: fs.rmSync,
+    // A message takes only plain objects.
+    stat(path) {
+      const { size, uid, gid, mode } = fs.statSync(path);
+      return { size, uid, gid, mode };
+    },
+    fstat(handle) {
+      const { size, uid, gid, mode } = fs.fstatSync(handle);
+      return { size, uid, gid, mode };
+    },
+    statfs(path) {
+      const facts: ReturnType<Calls["statfs"]> = fs.statfsSync(path);
+      const { bsize, frsize, blocks, bavail, files, ffree } = facts;
+      return { bsize, frsize, blocks, bavail, files, ffree };
+    },
+    readdir: fs.readdirSync,
+    chmod: fs.chmodSync,
+    chown: fs.chownSync,
+  };
+}
+
+/**
+ * The thread waits for the calls that the system's cache usually answers. On a fast disk it also
+ * waits for the flush after a write, which saves a second trip. All other calls go on to the pool,
+ * so that they do not delay a log in the same folder.
+ */
+export function serveRequests(
+  port: MessagePort,
+  fs: typeof NodeFs,
+  calls: Calls,
+  mailbox: typeof serveMailbox,
+  layout: MailboxLayout,
+): void {
+  const answer = (id: number, error: unknown, result?: unknown): void => {
+    if (error) {
+      const { code, message, syscall } = error as NodeJS.ErrnoException;
+      port.postMessage([id, { code, message, syscall }]);
+    } else if (result instanceof Uint8Array) {
+      const isWhole = result.length === result.buffer.byteLength;
+      const memory = (isWhole ? result : result.slice()).buffer as ArrayBuffer;
+      port.postMessage([id, null, memory], [memory]);
+    } else port.postMessage(result === undefined ? id : [id, null, result]);
+  };
+  port.on("message", ([id, name, args, isQuick = false]: Request) => {
+    if (name === "mailbox") return mailbox(args[0] as SharedArrayBuffer, layout, calls, answer);
+    const ended = (error: unknown, result?: unknown): void => answer(id, error, result);
+    try {
+      if (name === "write") {
+        const [handle, memory, at, flushes] = args as [number, ArrayBuffer, number | null, boolean];
+        calls.write(handle, new Uint8Array(memory), at, flushes && isQuick);
+        if (flushes && !isQuick) fs.fdatasync(handle, ended);
+        else ended(null);
+      } else if (name === "read" || name === "stat" || name === "fstat" || name === "statfs") {
+        ended(null, Reflect.apply(calls[name], calls, args));
+      } else Reflect.apply(fs[name], fs, [...args, ended]);
+    } catch (error) {
+      ended(error);
+    }
+  });
+}
+
+/** The thread's side of flush_mailbox.ts. While this function runs, the thread reads no messages. */
+export function serveMailbox(
+  memory: SharedArrayBuffer,
+  { DONE, ASKED, GIVEN_UP, LEAVE, CALL_AT, BYTES_AT }: MailboxLayout,
+  calls: Pick<Calls, "write">,
+  answer: (id: number, error: unknown) => void,
+): void {
+  const state = new Int32Array(memory, 0, 1);
+  const call = new Float64Array(memory, CALL_AT, 4);
+  for (;;) {
+    while (Atomics.load(state, 0) === DONE) Atomics.wait(state, 0, DONE);
+    if (Atomics.load(state, 0) === LEAVE) return;
+    const [id, handle, at, length] = call;
+    let failure: unknown = null;
+    try {
+      calls.write(handle, new Uint8Array(memory, BYTES_AT, length).slice(), at, true);
+    } catch (error) {
+      failure = error;
+    }
+    const before = Atomics.compareExchange(state, 0, ASKED, failure === null ? DONE : GIVEN_UP);
+    Atomics.notify(state, 0);
+    if (before !== ASKED || failure !== null) return answer(id, failure);
+  }
+}
