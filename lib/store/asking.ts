@@ -1,5 +1,6 @@
 // How a server that serves asks its disk. A member of an ensemble never waits for the answer,
-// because the others wait for its heartbeats. A standalone server waits, and gets the answer at once.
+// because the others wait for its heartbeats. A standalone server with one folder waits, and gets
+// the answer at once. With two folders it does not, so that its log goes on while the other hangs.
 
 import { type Fault, isFault } from "../base/errors.ts";
 import type { Disk, LaterName } from "../ports.ts";
@@ -46,6 +47,10 @@ export class Question<Subject = void> {
 
   constructor(put: (subject: Subject, answered: () => void) => void) {
     this.#put = put;
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
   }
 
   /** Puts the question now, or after the open one. Of the callbacks that wait, the last is kept. */

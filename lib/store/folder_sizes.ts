@@ -1,5 +1,5 @@
 // How many bytes the snapshots and the logs have, for `dirs` and `conf`. Those answer at once, so a
-// member of an ensemble shows what its disk has told last.
+// server that does not wait for its disk shows what that has told last.
 
 import { isFault } from "../base/errors.ts";
 import { type Ask, Question, sizeOfAll } from "./asking.ts";

@@ -2,7 +2,7 @@
 // finish what has begun. Java notices a full disk only when a write fails, and cannot recover from
 // that.
 //
-// A member of an ensemble does not wait for its disk, so it works with the latest answers.
+// A server that does not wait for its disk (asking.ts) works with the latest answers.
 
 import { type DiskObstacle, Fault, isFault } from "../base/errors.ts";
 import type { Disk, Millis } from "../ports.ts";
@@ -21,6 +21,7 @@ export class SpaceWatch {
   readonly #disk: Disk;
   readonly #ask: Ask;
   readonly #freeQuestion = new Question<DataDirs>((dirs, done) => this.#askFree(dirs, done));
+  readonly #logsQuestion = new Question<DataDirs>((dirs, done) => this.#askLogs(dirs, done));
   readonly #obstacleQuestion = new Question<DataDirs>((dirs, done) =>
     this.#askFree(dirs, () => this.#askObstacle(dirs, done))
   );
@@ -53,7 +54,9 @@ export class SpaceWatch {
   tick(now: Millis, dirs: DataDirs, changed: (isLow: boolean, free: number) => void): void {
     if (now < this.#next) return;
     this.#next = now + (this.#isLow ? EVERY_WHILE_LOW : EVERY);
-    this.#freeQuestion.renew(dirs, () => {
+    // While the folder of the snapshots hangs, the log goes on, and may fill its own disk.
+    const isHeldUp = this.#freeQuestion.isOpen && dirs.snapshots !== dirs.logs;
+    (isHeldUp ? this.#logsQuestion : this.#freeQuestion).renew(dirs, () => {
       const free = this.#least;
       const isLow = this.#isLow ? free < this.relief : free < this.reserve;
       if (isLow === this.#isLow) return;
@@ -109,6 +112,13 @@ export class SpaceWatch {
       };
       if (dirs.snapshots === dirs.logs) told(logs);
       else freeIn(dirs.snapshots, told);
+    });
+  }
+
+  #askLogs(dirs: DataDirs, done: () => void): void {
+    this.#ask("free", [dirs.logs], (logs) => {
+      if (typeof logs === "number" && this.#free !== null) this.#free = { ...this.#free, logs };
+      done();
     });
   }
 

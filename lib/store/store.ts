@@ -16,7 +16,7 @@ import type { Done, Millis } from "../ports.ts";
 import type { Tree, TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import { type Ask, askLater, askNow } from "./asking.ts";
-import { type DataDirs, initializeFiles, openDataDirs } from "./data_dirs.ts";
+import { type DataDirs, initializeFiles, openDataDirs, versionDirs } from "./data_dirs.ts";
 import { DiskLog } from "./log/disk_log.ts";
 import { EpochFiles, type EpochName, type Epochs } from "./epochs.ts";
 import { type DirSizes, FolderSizes } from "./folder_sizes.ts";
@@ -113,6 +113,8 @@ export class Store {
   readonly #ports: StorePorts;
   readonly #options: StoreOptions;
   readonly #handler: StoreHandler;
+  /** Whether {@link ask} waits for its answers. */
+  readonly #mayWait: boolean;
   readonly #schedule: SnapshotSchedule;
   readonly #space: SpaceWatch;
   readonly #snapshots: Snapshots;
@@ -134,7 +136,9 @@ export class Store {
     this.#options = options;
     this.#handler = handler;
     this.#schedule = new SnapshotSchedule(ports.random, options);
-    this.ask = options.mode === "quorum" ? askLater(ports.disk) : askNow(ports.disk);
+    const { snapshots, logs } = versionDirs(options.dataDir, options.dataLogDir);
+    this.#mayWait = options.mode !== "quorum" && snapshots === logs;
+    this.ask = this.#mayWait ? askNow(ports.disk) : askLater(ports.disk);
     const reserve = 1024 * (options.diskReserveKb ?? RESERVE_KB);
     this.#space = new SpaceWatch(ports.disk, reserve, this.ask);
     this.#snapshots = new Snapshots(ports, options);
@@ -178,7 +182,7 @@ export class Store {
     const { lastZxid } = recovered;
     const epochs = new EpochFiles(disk, dirs.snapshots, note);
     const sizes = new FolderSizes(this.ask, dirs);
-    if (this.#options.mode === "quorum") sizes.measure(askNow(disk));
+    if (!this.#mayWait) sizes.measure(askNow(disk));
     this.#sizesDue = clock.now().mono + SIZES_EVERY;
     this.#opened = { dirs, epochs, lastZxid, sizes, commit: this.#commitFrom(dirs, lastZxid) };
     this.#snapshots.tree = recovered.tree;
@@ -254,7 +258,7 @@ export class Store {
     return this.#space.isLow;
   }
 
-  /** Asks the system; a member gets the previous answer. Null when unknown. */
+  /** Asks the system; a server that may not wait gets the previous answer. Null when unknown. */
   freeBytes(): number | null {
     const free = this.#space.free(this.dirs);
     return free === Infinity ? null : free;
@@ -500,7 +504,7 @@ export class Store {
     });
   }
 
-  /** Measures the files in both folders; a member gets the previous answer. */
+  /** Measures the files in both folders; a server that may not wait gets the previous answer. */
   dirSizes(): DirSizes {
     const { sizes } = this.#open();
     sizes.renew();
@@ -571,10 +575,10 @@ export class Store {
     this.#keepSizes();
   }
 
-  /** A member measures its folders before anybody asks, since it will not wait then. */
+  /** A server that may not wait for its folders measures them before anybody asks. */
   #keepSizes(): void {
     this.#sizesDue = this.#ports.clock.now().mono + SIZES_EVERY;
-    if (this.#options.mode === "quorum") this.#opened?.sizes.renew();
+    if (!this.#mayWait) this.#opened?.sizes.renew();
   }
 
   #snapshotIsDue(commit: GroupCommit): void {

@@ -2,7 +2,7 @@
 // the line format and size limit of Java's sample logging configuration.
 
 import type { Config } from "../config/config.ts";
-import type { FileCalls } from "../host/disk/file_calls.ts";
+import { callsOffTheLoop } from "../host/disk/file_thread.ts";
 import { RollingFile } from "../host/disk/rolling_file.ts";
 import { wholePath } from "../host/whole_path.ts";
 import type { Trace } from "../ports.ts";
@@ -17,18 +17,17 @@ export function auditPath({ auditEnabled, auditFile, logDir }: Config): string |
   return auditEnabled && auditFile !== null ? wholePath(logDir || ".", auditFile) : null;
 }
 
-/** Undefined: the lines go to the log. Without `calls`, the event loop waits for the file. */
+/** Undefined: the lines go to the log. */
 export function auditSink(
   config: Config,
   note: Trace["note"],
-  calls?: FileCalls,
 ): AuditSink | undefined {
   const path = auditPath(config);
   if (path === null) return undefined;
   const file = new RollingFile(path, {
     bytesMax: BYTES_MAX,
     kept: KEPT,
-    calls,
+    calls: callsOffTheLoop("audit log"),
     lost: (why, times) => note("error", "audit", "audit lines are lost", { why, times }),
   });
   return (line, isFailure) => {

@@ -18,7 +18,8 @@ import { checkSystem } from "../host/runtime.ts";
 import type { SocketSecurity } from "../host/security.ts";
 import type { TlsCounts } from "../peer/operators/operator.ts";
 import type { PeerPorts } from "../peer/peer.ts";
-import type { Http, Network, Trace } from "../ports.ts";
+import type { Disk, Http, Network, Trace } from "../ports.ts";
+import { versionDirs } from "../store/data_dirs.ts";
 import { auditSink } from "./audit_log.ts";
 import { kerberosOf } from "./kerberos.ts";
 import { serverSecurity } from "./tls_settings.ts";
@@ -43,6 +44,15 @@ function madeOnUse(make: () => Network): Network {
   };
 }
 
+/** A standalone server may wait for the folder of its log. No server waits for another folder. */
+function diskOf({ mode, dataDir, dataLogDir }: Config): Disk {
+  const { snapshots, logs } = versionDirs(dataDir, dataLogDir);
+  return new HostDisk({
+    ...mode === "standalone" ? { mayWait: true } : { calls: callsOffTheLoop("log") },
+    apart: snapshots === logs ? undefined : { dir: snapshots, calls: callsOffTheLoop("snapshots") },
+  });
+}
+
 /**
  * Every server needs its own ports. Links without TLS use `plain`, which is node:net by default.
  * Throws Fault "CONFIG" when TLS cannot be set up.
@@ -64,7 +74,6 @@ export function hostPorts(
     exceeded: sum("exceeded"),
     plainAdmin: admin?.counts.plain ?? 0,
   });
-  const calls = config.mode === "standalone" ? undefined : callsOffTheLoop();
   const anyHosts = anyHostsOf(config.listensOnIpv4Only);
   const networkOf = (security: SocketSecurity | null): Network => {
     const network = security === null ? plain : new HostNetwork(security);
@@ -91,7 +100,7 @@ export function hostPorts(
     network: networkOf(members),
     clientNetwork: networkOf(clients),
     secureNetwork: madeOnUse(() => networkOf(secureClients ??= security.addSecureClients())),
-    disk: new HostDisk({ mayWait: calls === undefined, calls }),
+    disk: diskOf(config),
     lockFolder,
     certificates,
     hasHandles,
@@ -111,6 +120,6 @@ export function hostPorts(
     facts: { environment, gauges: processGauges, processFamilies, fileTime, tlsCounts },
     note,
     kerberos: kerberosOf(config),
-    audit: auditSink(config, note, calls),
+    audit: auditSink(config, note),
   };
 }

@@ -10,9 +10,10 @@ import process from "node:process";
 import { describe, it } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
-import { callsNow, pooledCalls } from "../../lib/host/disk/file_calls.ts";
+import { callsNow } from "../../lib/host/disk/file_calls.ts";
 import { callsOffTheLoop } from "../../lib/host/disk/file_thread.ts";
 import { SHORT_FLUSH } from "../../lib/host/disk/patience.ts";
+import { pooledCalls } from "../../lib/host/disk/pool.ts";
 import { call, runLater, runNow } from "../../lib/host/disk/steps.ts";
 
 const BYTE = Uint8Array.of(1);
@@ -23,7 +24,7 @@ const FOLDER = "open(folder) fsync close";
  * for has a `!`, and a write that brings its flush has a `+`. Flushes take no time. `refuse` gives the
  * next call of a name an error.
  */
-function recorded(t, mayWait) {
+function recorded(t, mayWait, isApart = false) {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-order-"));
   const [old, fresh] = [join(dir, "old"), join(dir, "new")];
   writeFileSync(old, "old");
@@ -47,7 +48,7 @@ function recorded(t, mayWait) {
     turn().then(() => ended(...outcome));
   };
   const now = new Proxy({}, { get: (_, name) => (...args) => make("!", name, args) });
-  const disk = new HostDisk({ mayWait, calls, now });
+  const disk = new HostDisk({ mayWait, now, ...isApart ? { apart: { dir, calls } } : { calls } });
   t.after(() => {
     for (const path of [old, fresh]) disk.release(path);
     rmSync(dir, { recursive: true });
@@ -218,14 +219,20 @@ const ASYNCHRONOUS = [
   ["a discarded file needs no flush", [(at, done) => at.disk.discard(at.old, done)], "rm"],
 ];
 
-for (const [server, mayWait] of [["member", false], ["standalone server", true]]) {
-  describe(`on the disk of a ${server}`, () => {
+const PLACES = [
+  ["on the disk of a member", false, false],
+  ["on the disk of a standalone server", true, false],
+  ["in a folder that a standalone server must not wait for", true, true],
+];
+
+for (const [place, mayWait, isApart] of PLACES) {
+  describe(place, () => {
     for (const [name, acts, ofMember, ofStandalone = ofMember] of ASYNCHRONOUS) {
       it(name, async (t) => {
-        const at = recorded(t, mayWait);
+        const at = recorded(t, mayWait, isApart);
         let order;
         for (const act of acts) order = await at.orderOf((done) => act(at, done));
-        assert.equal(order, mayWait ? ofStandalone : ofMember);
+        assert.equal(order, mayWait && !isApart ? ofStandalone : ofMember);
       });
     }
   });
@@ -252,7 +259,7 @@ describe("a change is durable when its call ends", () => {
 
   for (const [name, argsOf, order] of CHANGES.slice(0, 2)) {
     it(`${name}, without a wait`, async (t) => {
-      const at = recorded(t, true);
+      const at = recorded(t, true, true);
       assert.equal(await at.orderOf((done) => at.disk.later(name, argsOf(at), done)), order);
     });
   }

@@ -4,7 +4,7 @@
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
 import process from "node:process";
-import { pooledCalls } from "../../lib/host/disk/file_calls.ts";
+import { pooledCalls } from "../../lib/host/disk/pool.ts";
 import { withHandleLater } from "../../lib/host/disk/handles.ts";
 
 const taken: number[] = [];

@@ -16,13 +16,14 @@ after(() => rmSync(dir, { recursive: true, force: true }));
 const never = (why: string) => assert.fail(why);
 
 describe("a rolling file", () => {
-  it("keeps the newest lines, in a limited number of older files", async () => {
+  it("keeps the newest lines, in a limited number of older files", () => {
     const folder = join(dir, "full");
     mkdirSync(folder);
-    const file = new RollingFile(join(folder, "a"), { bytesMax: 4, kept: 2, lost: never });
+    const calls = () => {}; // no answer comes before the exit
+    const file = new RollingFile(join(folder, "a"), { bytesMax: 4, kept: 2, lost: never, calls });
     for (const line of ["one", "two", "three", "4", "5", "6"]) {
       file.add(line);
-      await turn();
+      file.flush();
     }
     const texts = readdirSync(folder).sort().map((name) =>
       readFileSync(join(folder, name), "utf8")
@@ -66,7 +67,13 @@ describe("a rolling file", () => {
   it("reports once that lines are lost", async () => {
     const lost: string[] = [];
     const path = join(dir, "none", "a");
-    const file = new RollingFile(path, { bytesMax: 4, kept: 2, lost: (why) => lost.push(why) });
+    const calls = (_name, _args, ended) => ended({ code: "ENOENT" });
+    const file = new RollingFile(path, {
+      bytesMax: 4,
+      kept: 2,
+      lost: (why) => lost.push(why),
+      calls,
+    });
     for (const line of ["one", "two"]) {
       file.add(line);
       await turn();

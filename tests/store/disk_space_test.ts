@@ -111,6 +111,36 @@ describe("the space watch", () => {
     assert.deepEqual(heard, [true, false]);
   });
 
+  it("notices a low disk of the log while the folder of the snapshots hangs", () => {
+    const disk = new MemoryDisk();
+    const asked = [];
+    const watch = new SpaceWatch(disk, 1000, (_name, [dir], done) => {
+      asked.push(dir);
+      if (dir === dirs.logs) done(disk.freeBytes);
+    });
+    const heard = [];
+    for (const [now, free] of [[0, 2000], [1000, 2000], [2000, 0], [3000, 2000]]) {
+      disk.freeBytes = free;
+      watch.tick(now, dirs, (isLow) => void heard.push(isLow));
+    }
+    assert.deepEqual([heard, asked], [[true, false], ["/l", "/s", "/l", "/l"]]);
+  });
+
+  it("of a standalone server with two folders does not wait for them", (t) => {
+    const { store, disk } = open(newDisk(), { mode: "standalone", dataLogDir: "/log" });
+    store.tick(0); // the first look is a part of the start
+    disk.run();
+    const looks = ["free", "list", "size", "obstacle"].map((name) => t.mock.method(disk, name));
+    const counts = () => looks.map(({ mock }) => Math.min(1, mock.callCount()));
+    store.tick(60_000);
+    store.freeBytes();
+    store.dirSizes();
+    store.lookForObstacle(() => {});
+    assert.deepEqual(counts(), [0, 0, 0, 0]);
+    disk.run();
+    assert.deepEqual(counts(), [1, 1, 1, 1]);
+  });
+
   it("keeps the reserve in addition to the space for a snapshot", () => {
     const disk = new MemoryDisk();
     const watch = new SpaceWatch(disk, 1000);

@@ -1,7 +1,7 @@
 // Copies the log of a server to a file, with the limits of Java's sample logging configuration.
 
-import process from "node:process";
 import { stripVTControlCharacters } from "node:util";
+import { callsOffTheLoop } from "../../host/disk/file_thread.ts";
 import { RollingFile } from "../../host/disk/rolling_file.ts";
 import { wholePath } from "../../host/whole_path.ts";
 import type { Level } from "../../ports.ts";
@@ -15,9 +15,9 @@ export function withLogFile(io: CliIo, path: string | null): CliIo {
   const file = new RollingFile(wholePath(io.cwd, path), {
     bytesMax: BYTES_MAX,
     kept: KEPT,
+    calls: callsOffTheLoop("log file"),
     lost: (why) => io.stderr.write(`zkpeer serve: the log file misses lines: ${why}\n`),
   });
-  process.once("exit", () => file.flush()); // The last line says why a server has failed.
   const write = (line: string, level?: Level): void => {
     io.stderr.write(line, level);
     file.add(stripVTControlCharacters(line).trimEnd());

@@ -6,11 +6,12 @@ import { dirname, resolve } from "node:path";
 import type { DiskObstacle } from "../../base/errors.ts";
 import type { Disk, Done, Later, LaterName } from "../../ports.ts";
 import { systemCode } from "../system_errors.ts";
-import { type Calls, callsNow, type FileCalls, pooledCalls } from "./file_calls.ts";
+import { type Calls, callsNow, type FileCalls } from "./file_calls.ts";
 import { FileQueue } from "./file_queue.ts";
 import { FlushWaiter } from "./flush_waiter.ts";
 import { keepHandles } from "./handles.ts";
 import { attempt, createProbe, flushFolder, Operations } from "./operations.ts";
+import { pooledCalls } from "./pool.ts";
 import { call, type FileSteps, runNow, runThen, withFile } from "./steps.ts";
 
 /** Bytes per read and write when a part of a file is rewritten. */
@@ -24,6 +25,8 @@ export interface HostDiskOptions {
   readonly mayWait?: boolean;
   /** Makes the asynchronous calls. */
   readonly calls?: FileCalls;
+  /** A folder that may hang by itself. Its asynchronous calls never make the event loop wait. */
+  readonly apart?: { readonly dir: string; readonly calls: FileCalls };
   /** Makes the calls that the event loop waits for. */
   readonly now?: Calls;
 }
@@ -33,12 +36,16 @@ export class HostDisk implements Disk {
   readonly #operations = new Operations();
   readonly #waiter: FlushWaiter | null;
   readonly #calls: FileCalls;
+  readonly #apart: HostDiskOptions["apart"];
   readonly #now: Calls;
 
-  constructor({ mayWait = false, calls = pooledCalls, now = callsNow }: HostDiskOptions = {}) {
+  constructor(
+    { mayWait = false, calls = pooledCalls, apart, now = callsNow }: HostDiskOptions = {},
+  ) {
     keepHandles();
     this.#waiter = mayWait ? new FlushWaiter(now) : null;
     this.#calls = calls;
+    this.#apart = apart;
     this.#now = now;
   }
 
@@ -130,11 +137,16 @@ export class HostDisk implements Disk {
 
   later<Name extends LaterName>(...[name, args, done]: Later<Name>): void {
     const steps: FileSteps<unknown> = Reflect.apply(this.#operations[name], this.#operations, args);
-    runThen(steps, this.#calls, done as (outcome: unknown) => void);
+    runThen(steps, this.#callsApart(args[0]) ?? this.#calls, done as (outcome: unknown) => void);
   }
 
   #run<T>(steps: FileSteps<T>): T {
     return runNow(steps, this.#now);
+  }
+
+  #callsApart(path: string): FileCalls | null {
+    const apart = this.#apart;
+    return apart !== undefined && `${path}/`.startsWith(`${apart.dir}/`) ? apart.calls : null;
   }
 
   #queueOf(path: string): FileQueue {
@@ -142,7 +154,14 @@ export class HostDisk implements Disk {
   }
 
   #newQueue(path: string): FileQueue {
-    const queue = new FileQueue(path, this.#calls, this.#waiter, () => this.#queues.delete(path));
+    const apart = this.#callsApart(path);
+    const waiter = apart === null ? this.#waiter : null;
+    const queue = new FileQueue(
+      path,
+      apart ?? this.#calls,
+      waiter,
+      () => this.#queues.delete(path),
+    );
     this.#queues.set(path, queue);
     return queue;
   }

@@ -1,16 +1,18 @@
-// Makes calls on files in a worker thread, for a member of an ensemble on Deno. Deno's thread pool
-// is not enough there: `fs.write` runs on the event loop, and so does `close`, which also ends every
-// other call on an open file. A network file system can hang in both (Deno 2.9).
+// Makes calls on files in worker threads, on Deno. Its thread pool is not enough: `fs.write` runs on
+// the event loop, and so does `close`, which also ends every other call on an open file. A network
+// file system can hang in both (Deno 2.9). So each driver that is used has a thread, which takes
+// about 10 MiB, and serves the whole process.
 //
-// A handle is valid only in the thread that has opened it. One thread serves the whole process.
+// A handle is valid only in the thread that has opened it.
 // Bytes travel as an ArrayBuffer: a message with a Uint8Array costs Deno 0.2 µs for each byte.
 
 import process from "node:process";
 import { Worker } from "node:worker_threads";
 import { loopWork } from "../loop_work.ts";
-import { type Calls, type Ended, type FileCalls, pooledCalls } from "./file_calls.ts";
+import type { Calls, Driver, Ended, FileCalls } from "./file_calls.ts";
 import { FlushMailbox, MAILBOX_LAYOUT } from "./flush_mailbox.ts";
 import { MEMBER, Patience } from "./patience.ts";
+import { pooledCallsOf } from "./pool.ts";
 import {
   type Answer,
   type Request,
@@ -26,12 +28,15 @@ const program = (): string => `
   (${serveRequests})(parentPort, fs, calls, ${serveMailbox}, ${JSON.stringify(MAILBOX_LAYOUT)});
 `;
 
-let thread: FileCalls | null = null;
+const threads = new Map<Driver, FileCalls>();
 
 /** Calls of which none holds the event loop for more than 2 ms, whatever the disk does. */
-export function callsOffTheLoop(): FileCalls {
-  if (process.versions.deno === undefined) return pooledCalls;
-  return thread ??= canStartThread() ? new FileThread().call : pooledCalls;
+export function callsOffTheLoop(driver: Driver = "log"): FileCalls {
+  if (process.versions.deno === undefined) return pooledCallsOf(driver);
+  const calls = threads.get(driver) ??
+    (canStartThread() ? new FileThread().call : pooledCallsOf(driver));
+  threads.set(driver, calls);
+  return calls;
 }
 
 /** Deno's worker fails at its start if the working folder is deleted, or its name is not UTF-8. */

@@ -5,7 +5,8 @@
 import * as fs from "node:fs";
 import { devNull } from "node:os";
 import { setImmediate, setTimeout } from "node:timers";
-import { type Calls, callsNow, type Ended, type FileCalls, pooledCalls } from "./file_calls.ts";
+import { type Calls, callsNow, type Ended, type FileCalls } from "./file_calls.ts";
+import { isPooled } from "./pool.ts";
 import { systemCode } from "../system_errors.ts";
 
 /** Enough for a new log, the previous log, a snapshot and their folders, with some to spare. */
@@ -78,7 +79,7 @@ export function withHandleLater<Name extends keyof Calls>(
   ended: Ended<ReturnType<Calls[Name]>>,
 ): void {
   // Deno's worker has handles of its own. On Deno, listeners stop accepting during a shortage.
-  const mayWait = calls === pooledCalls && ["open", "readdir", "close"].includes(name);
+  const mayWait = isPooled(calls) && ["open", "readdir", "close"].includes(name);
   const until = performance.now() + WAIT_MS;
   const attempt = (): void => {
     const isShort = kept.length < KEPT || performance.now() < shortAt + WAIT_MS;

@@ -4,7 +4,6 @@
 import { statSync } from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";
-import { setImmediate } from "node:timers";
 import { Rarely } from "../../base/rarely.ts";
 import type { FileCalls } from "./file_calls.ts";
 import { unlessMissing } from "./operations.ts";
@@ -16,8 +15,7 @@ import { diskFault } from "../system_errors.ts";
 const WAITING_MAX = 8 << 20;
 
 export interface RollingOptions {
-  /** Without them, the event loop waits for the disk. */
-  readonly calls?: FileCalls;
+  readonly calls: FileCalls;
   readonly bytesMax: number;
   /** How many older files are kept. */
   readonly kept: number;
@@ -40,21 +38,18 @@ export class RollingFile {
     this.#options = options;
   }
 
-  /** All lines of one turn are written together, at its end. */
+  /** Never waits for the disk. Lines that come during a write share the next one. */
   add(line: string): void {
-    const { calls } = this.#options;
-    if (calls === undefined) {
-      if (this.#lines.length === 0) setImmediate(this.flush);
-    } else if (!this.#isWriting) this.#writeLater(calls);
-    else if (this.#waiting > WAITING_MAX) return this.#lose("too many lines wait for the disk");
+    if (this.#waiting > WAITING_MAX) return this.#lose("too many lines wait for the disk");
     this.#lines.push(line);
     this.#waiting += line.length;
+    if (!this.#isWriting) this.#writeLater(this.#options.calls);
   }
 
   /** Writes the waiting lines now. */
-  readonly flush = (): void => {
+  flush(): void {
     if (this.#lines.length > 0) runNow(this.#write());
-  };
+  }
 
   async #writeLater(calls: FileCalls): Promise<void> {
     this.#isWriting = true;
