@@ -550,6 +550,20 @@ export const GUARD_MUTANTS = rows<string>(
     "ASKED, GIVEN_UP) !== GIVEN_UP",
     "host/flush_mailbox",
   ],
+  [
+    "the first write of a log is acknowledged before its name is durable",
+    "host/disk/file_queue.ts",
+    "done === undefined && !this.#isNew &&",
+    "done === undefined &&",
+    "host/call_order",
+  ],
+  [
+    "the log waits for the folder of the snapshots",
+    "wiring/host_ports.ts",
+    'callsOffTheLoop("snapshots")',
+    'callsOffTheLoop("log")',
+    "host/drivers",
+  ],
   // leader_changes.md, "A silent leader"
   [
     "a voter that is alone in its suspicion leaves its leader",
