@@ -280,8 +280,8 @@ export interface CertificateEnd {
 /** The certificates that this server shows. */
 export interface Certificates {
   ends(): readonly CertificateEnd[];
-  /** Loads changed stores where that is allowed. Returns why a store is not loaded, or null. */
-  lookAtFiles(): string | null;
+  /** Loads changed stores where that is allowed. `done` gets why one is not loaded, or null. */
+  lookAtFiles(done: (why: string | null) => void): void;
   /** Why other members must refuse the certificate with which we dial them, or null. */
   whyUnfit(): string | null;
 }

@@ -26,6 +26,9 @@ import {
   withIssuers,
 } from "../tls/stores.ts";
 import { formProblem, STRICT_FORM_HINT } from "../tls/strict_form.ts";
+import type { FileFacts } from "./disk/file_calls.ts";
+import { pooledCallsOf } from "./disk/pool.ts";
+import { call, runLater } from "./disk/steps.ts";
 import { diskFault } from "./system_errors.ts";
 import { wholePath } from "./whole_path.ts";
 
@@ -96,6 +99,11 @@ const UNUSABLE = "cannot be used as they are now, so the next start would fail";
 /** Node's own default has RSA key exchange too. Deno has only suites with forward secrecy. */
 const FORWARD_SECRET = "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES:!AESCCM";
 
+/** Changes when the file does. */
+const markOf = ({ ino, size, mtimeMs }: FileFacts): string => `${ino} ${size} ${mtimeMs}`;
+/** Loading the file reports why it is missing. */
+const NO_FILE = "none";
+
 export const isDeno = "deno" in process.versions;
 
 export class CredentialFiles {
@@ -157,15 +165,24 @@ export class CredentialFiles {
   }
 
   /** Reloads changed stores if that is allowed. Null: the files have what is in use. */
-  whyNotLoaded(): string | null {
+  whyNotLoaded(seen: string = this.#fingerprint()): string | null {
     if (this.#options.reloads) {
-      this.#look();
+      this.#look(seen);
       return this.#lastProblem === "" ? null : UNUSABLE;
     }
-    const seen = this.#fingerprint();
     if (seen !== this.#seen || this.#difference === UNUSABLE) this.#difference = this.#compare();
     this.#seen = seen;
     return this.#difference;
+  }
+
+  /** The same for a server that serves. It waits for the files only if they must be read again. */
+  async whyNotLoadedLater(): Promise<string | null> {
+    // On Deno too, `stat` runs in the pool, so it needs no thread of its own.
+    const calls = pooledCallsOf("key stores");
+    const marks = this.#paths().map((path) =>
+      runLater(call("stat", wholePath(".", path)), calls).then(markOf, () => NO_FILE)
+    );
+    return this.whyNotLoaded((await Promise.all(marks)).join());
   }
 
   #compare(): string | null {
@@ -189,8 +206,7 @@ export class CredentialFiles {
     return { server, client: isSplit ? read(this.#stores.client) : server };
   }
 
-  #look(): void {
-    const seen = this.#fingerprint();
+  #look(seen: string = this.#fingerprint()): void {
     if (seen === this.#seen && this.#lastProblem === "") return;
     try {
       this.#current = this.#load();
@@ -225,10 +241,9 @@ export class CredentialFiles {
   #fingerprint(): string {
     return this.#paths().map((path) => {
       try {
-        const { ino, size, mtimeMs } = statSync(wholePath(".", path));
-        return `${ino} ${size} ${mtimeMs}`;
+        return markOf(statSync(wholePath(".", path)));
       } catch {
-        return "none"; // loading the file reports why
+        return NO_FILE;
       }
     }).join();
   }

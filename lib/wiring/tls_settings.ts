@@ -158,11 +158,14 @@ function certificatesOf(
       const why = dialling?.whyUnfitToDial ?? null;
       return why && `other members refuse the certificate with which it dials them: ${why}`;
     },
-    lookAtFiles: () =>
-      uses().flatMap(([use, files]) => {
-        const why = files?.whyNotLoaded() ?? null;
-        return why === null ? [] : `its stores for ${use} ${why}`;
-      }).at(0) ?? null,
+    lookAtFiles: async (done) => {
+      let first: string | null = null;
+      for (const [use, files] of uses()) {
+        const why = await files?.whyNotLoadedLater() ?? null;
+        if (why !== null) first ??= `its stores for ${use} ${why}`;
+      }
+      done(first);
+    },
   };
 }
 

@@ -53,6 +53,16 @@ it("a store that may be reloaded is loaded without a connection", () => {
   assert.deepEqual([files.whyNotLoaded(), daysLeft(files)], [null, 400]);
 });
 
+it("a look at the stores that does not wait for them finds the same", async () => {
+  renew(10);
+  const files = load(false);
+  assert.equal(await files.whyNotLoadedLater(), null);
+  renew(400);
+  assert.match(await files.whyNotLoadedLater(), /the old ones are still in use/);
+  rmSync(path);
+  assert.match(await files.whyNotLoadedLater(), /the next start would fail/);
+});
+
 it("a certificate ends with its issuer", () => {
   const issuer = issue({ name: "Middle", issuer: root, isCa: true, days: [-1, 5] });
   pemStore(path, issue({ issuer, days: [-1, 400] }), issuer);

@@ -179,7 +179,10 @@ describe("the stores of one direction", () => {
         const settings = { ...stores("ssl.quorum"), sslQuorumReloadCertFiles: reloads };
         const { members, certificates } = securityOf(settings);
         renew(settings[`ssl.quorum.${store}.location`]);
-        assert.match(certificates.lookAtFiles() ?? "", reloads ? /^$/ : /have changed/);
+        assert.match(
+          await new Promise(certificates.lookAtFiles) ?? "",
+          reloads ? /^$/ : /have changed/,
+        );
         assert.equal(await nameSeen(members, members), reloads ? name : "CN=dialler");
       }
     });

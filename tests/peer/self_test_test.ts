@@ -34,7 +34,12 @@ function server({ syncMs = 4000, logs = "/logs", faults = {}, ...ports } = {}) {
 
 const codeOf = ({ code }) => code;
 const certificates = (more) => ({
-  certificates: { ends: () => [], lookAtFiles: () => null, whyUnfit: () => null, ...more },
+  certificates: {
+    ends: () => [],
+    lookAtFiles: (done) => done(null),
+    whyUnfit: () => null,
+    ...more,
+  },
 });
 
 describe("the outlook of a server", () => {
@@ -49,7 +54,11 @@ describe("the outlook of a server", () => {
     }, "disk-unwritable"],
     ["the test of the disk hangs", { faults: { "/logs": "hangs" } }, "disk-hangs"],
     ["15 handles are left", { hasHandles: (count) => count <= 15 }, "few-handles"],
-    ["a store is not loaded", certificates({ lookAtFiles: () => "x" }), "certificate-not-loaded"],
+    [
+      "a store is not loaded",
+      certificates({ lookAtFiles: (done) => done("x") }),
+      "certificate-not-loaded",
+    ],
     ["its certificate is unfit", certificates({ whyUnfit: () => "x" }), "certificate-unfit"],
     ["its certificate has expired", certificates({ ends: () => [ended] }), "certificate-expired"],
   ];

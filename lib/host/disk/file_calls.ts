@@ -9,6 +9,8 @@ export interface FileFacts {
   readonly uid: number;
   readonly gid: number;
   readonly mode: number;
+  readonly ino: number;
+  readonly mtimeMs: number;
 }
 
 export interface FileSystemFacts {
@@ -55,6 +57,6 @@ export type FileCalls = <Name extends keyof Calls>(
  * only its own. The log's driver also serves the rest of its folder, and the files of a reconfig,
  * for which the log waits anyway.
  */
-export type Driver = "log" | "snapshots" | "audit log" | "log file";
+export type Driver = "log" | "snapshots" | "audit log" | "log file" | "key stores";
 
 export const callsNow: Calls = waitingCalls(fs);

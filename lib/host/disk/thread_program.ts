@@ -40,12 +40,12 @@ export function waitingCalls(fs: typeof NodeFs): Calls {
     rm: fs.rmSync,
     // A message takes only plain objects.
     stat(path) {
-      const { size, uid, gid, mode } = fs.statSync(path);
-      return { size, uid, gid, mode };
+      const { size, uid, gid, mode, ino, mtimeMs } = fs.statSync(path);
+      return { size, uid, gid, mode, ino, mtimeMs };
     },
     fstat(handle) {
-      const { size, uid, gid, mode } = fs.fstatSync(handle);
-      return { size, uid, gid, mode };
+      const { size, uid, gid, mode, ino, mtimeMs } = fs.fstatSync(handle);
+      return { size, uid, gid, mode, ino, mtimeMs };
     },
     statfs(path) {
       const facts: ReturnType<Calls["statfs"]> = fs.statfsSync(path);

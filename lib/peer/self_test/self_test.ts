@@ -74,7 +74,7 @@ export class SelfTest {
         "few-handles",
         () => hasHandles(HANDLES_NEEDED) ? null : `it cannot open ${HANDLES_NEEDED} more files`,
       ),
-      certificates && instantTest("certificate-not-loaded", () => certificates.lookAtFiles()),
+      certificates && testOf("certificate-not-loaded", (done) => certificates.lookAtFiles(done)),
       certificates && instantTest("certificate-unfit", () => certificates.whyUnfit()),
     ];
     this.#own = tests.flatMap((test) => test ? new Routine(ports.newClock(), test) : []);
@@ -197,10 +197,12 @@ export class SelfTest {
 }
 
 function instantTest(code: Flaw["code"], problem: () => string | null): Test {
+  return testOf(code, (done) => done(problem()));
+}
+
+function testOf(code: Flaw["code"], look: (done: (why: string | null) => void) => void): Test {
   const about = { code, other: null };
-  const run: Test["run"] = (done) => {
-    const why = problem();
-    done({ flaw: why === null ? null : { ...about, why } });
-  };
+  const run: Test["run"] = (done) =>
+    look((why) => done({ flaw: why === null ? null : { ...about, why } }));
   return { about, run };
 }
