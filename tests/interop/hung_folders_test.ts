@@ -65,7 +65,7 @@ describe("the log waits for no other folder", () => {
             await zk.create("/last");
             for (const word of ["mntr", "dirs", "conf"]) {
               assert.notEqual(
-                await fourLetter(server.clientHost, server.clientPort, word, 60_000),
+                await fourLetter(server.clientPort, word),
                 "",
               );
             }

@@ -1,8 +1,5 @@
-// The calls of the system on files. `callsNow` makes them at once. pool.ts and file_thread.ts make
-// them without the event loop waiting.
-
-import * as fs from "node:fs";
-import { waitingCalls } from "./thread_program.ts";
+// The calls of the system on files, as types. calls_now.ts makes them at once. pool.ts and
+// file_thread.ts make them while the event loop goes on.
 
 export interface FileFacts {
   readonly size: number;
@@ -53,10 +50,8 @@ export type FileCalls = <Name extends keyof Calls>(
 ) => void;
 
 /**
- * Files that may be on different file systems have different drivers, and a call that hangs holds up
- * only its own. The log's driver also serves the rest of its folder, and the files of a reconfig,
- * for which the log waits anyway.
+ * Files that may be on different file systems have different drivers, and a call that hangs holds
+ * up only its own. The log's driver also serves the rest of its folder, and the files of a
+ * reconfig, for which the log waits anyway.
  */
 export type Driver = "log" | "snapshots" | "audit log" | "log file" | "key stores";
-
-export const callsNow: Calls = waitingCalls(fs);

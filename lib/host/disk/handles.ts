@@ -5,7 +5,8 @@
 import * as fs from "node:fs";
 import { devNull } from "node:os";
 import { setImmediate, setTimeout } from "node:timers";
-import { type Calls, callsNow, type Ended, type FileCalls } from "./file_calls.ts";
+import { callsNow } from "./calls_now.ts";
+import type { Calls, Ended, FileCalls } from "./file_calls.ts";
 import { isPooled } from "./pool.ts";
 import { systemCode } from "../system_errors.ts";
 

@@ -1,7 +1,8 @@
 // Work on files, written once as a generator of the system's calls, and the two ways to run it: at
 // once, or without making the event loop wait.
 
-import { type Calls, callsNow, type FileCalls } from "./file_calls.ts";
+import { callsNow } from "./calls_now.ts";
+import type { Calls, FileCalls } from "./file_calls.ts";
 import { keepHandles, withHandleLater, withSpare } from "./handles.ts";
 
 type Step = readonly [name: keyof Calls, args: Parameters<Calls[keyof Calls]>];
