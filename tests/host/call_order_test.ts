@@ -15,6 +15,7 @@ import { callsOffTheLoop } from "../../lib/host/disk/file_thread.ts";
 import { SHORT_FLUSH } from "../../lib/host/disk/patience.ts";
 import { pooledCalls } from "../../lib/host/disk/pool.ts";
 import { call, runLater, runNow } from "../../lib/host/disk/steps.ts";
+import { serveRequests } from "../../lib/host/disk/thread_program.ts";
 
 const BYTE = Uint8Array.of(1);
 const FOLDER = "open(folder) fsync close";
@@ -271,6 +272,32 @@ describe("a change is durable when its call ends", () => {
     const order = `open open fsync close rename ${FOLDER} open ftruncate fsync close`;
     assert.equal(at.order().replaceAll("!", ""), order);
   });
+});
+
+describe("a thread for files answers a write", () => {
+  const ROWS = [
+    ["after its own flush on a fast disk", true, true, "write+fdatasync answer"],
+    ["after a flush in the pool on a slow disk", true, false, "write fdatasync(pool) answer"],
+    ["without a flush if none is asked for", false, true, "write answer"],
+  ];
+  for (const [name, flushes, isQuick, order] of ROWS) {
+    it(name, async () => {
+      const seen = [];
+      const port = {
+        on: (_, asked) => asked([1, "write", [7, BYTE.buffer, 0, flushes], isQuick]),
+        postMessage: () => seen.push("answer"),
+      };
+      const calls = { write: (...args) => seen.push(args[3] ? "write+fdatasync" : "write") };
+      const fdatasync = (_, ended) =>
+        queueMicrotask(() => {
+          seen.push("fdatasync(pool)");
+          ended(null);
+        });
+      serveRequests(port, { fdatasync }, calls);
+      await turn();
+      assert.equal(seen.join(" "), order);
+    });
+  }
 });
 
 // Linux refuses to flush the null device, so the error shows that the call has reached the system.
