@@ -81,7 +81,10 @@ describe("the log waits for no other folder", () => {
 
           for (const folder of [data, audit, lines]) rmSync(`${folder}.frozen`);
           await eventually(() => areWritten().every(Boolean), "the lines that have waited");
-          await eventually(() => /snapshot taken/.test(server.log().split(skipped).at(-1)));
+          await eventually(async () => {
+            await zk.set("/a", "x");
+            return /^thread write .*snapshot/m.test(textOf(`${data}.calls`));
+          }, "a snapshot");
           for (const folder of [data, audit, lines]) {
             assert.match(textOf(`${folder}.calls`), /^thread write /m);
             assert.doesNotMatch(textOf(`${folder}.calls`), /^loop /m);
