@@ -102,7 +102,7 @@ describe("a leader that establishes its epoch leaves no lost write in", { skip }
 describe("a leader that establishes its epoch with one other voter leaves no lost write in", {
   skip,
 }, () => {
-  const voter = { ...PASTS[1], kind: RECENT[0] };
+  const voter = { ...PASTS[1], kind: RECENT_RELEASES[0] };
   tell({
     lay: () => Story.lay([voter, { kind: OURS }, { kind: LEADS, past: founded }], ["/a"]),
     run: async (story) => {
