@@ -274,28 +274,29 @@ describe("a change is durable when its call ends", () => {
   });
 });
 
-describe("a thread for files answers a write", () => {
+describe("a thread for files answers two writes", () => {
   const ROWS = [
-    ["after its own flush on a fast disk", true, true, "write+fdatasync answer"],
-    ["after a flush in the pool on a slow disk", true, false, "write fdatasync(pool) answer"],
-    ["without a flush if none is asked for", false, true, "write answer"],
+    ["after its own flushes on a fast disk", true, Infinity, "fdatasync answer write fdatasync"],
+    ["with the pool after a slow flush", true, -1, "fdatasync answer write fdatasync(pool)"],
+    ["without a flush if none is asked for", false, Infinity, "answer write"],
   ];
-  for (const [name, flushes, isQuick, order] of ROWS) {
+  for (const [name, flushes, slowMs, between] of ROWS) {
     it(name, async () => {
       const seen = [];
       const port = {
-        on: (_, asked) => asked([1, "write", [7, BYTE.buffer, 0, flushes], isQuick]),
+        on: (_, asked) =>
+          [1, 2].forEach((id) => asked([id, "write", [7, BYTE.buffer, 0, flushes]])),
         postMessage: () => seen.push("answer"),
       };
-      const calls = { write: (...args) => seen.push(args[3] ? "write+fdatasync" : "write") };
+      const calls = { write: () => seen.push("write"), fdatasync: () => seen.push("fdatasync") };
       const fdatasync = (_, ended) =>
         queueMicrotask(() => {
           seen.push("fdatasync(pool)");
           ended(null);
         });
-      serveRequests(port, { fdatasync }, calls);
+      serveRequests(port, { fdatasync }, calls, null, null, slowMs);
       await turn();
-      assert.equal(seen.join(" "), order);
+      assert.equal(seen.join(" "), `write ${between} answer`);
     });
   }
 });

@@ -11,7 +11,7 @@ import { Worker } from "node:worker_threads";
 import { loopWork } from "../loop_work.ts";
 import type { Calls, Driver, Ended, FileCalls } from "./file_calls.ts";
 import { FlushMailbox, MAILBOX_LAYOUT } from "./flush_mailbox.ts";
-import { MEMBER, Patience } from "./patience.ts";
+import { MEMBER, Patience, STANDALONE } from "./patience.ts";
 import { pooledCallsOf } from "./pool.ts";
 import {
   type Answer,
@@ -21,11 +21,13 @@ import {
   waitingCalls,
 } from "./thread_program.ts";
 
+/** A thread that makes a flush cannot give up, so it has the limit of a standalone server. */
 const program = (): string => `
   import * as fs from "node:fs";
   import { parentPort } from "node:worker_threads";
   const calls = (${waitingCalls})(fs);
-  (${serveRequests})(parentPort, fs, calls, ${serveMailbox}, ${JSON.stringify(MAILBOX_LAYOUT)});
+  const layout = ${JSON.stringify(MAILBOX_LAYOUT)};
+  (${serveRequests})(parentPort, fs, calls, ${serveMailbox}, layout, ${STANDALONE.slowMs});
 `;
 
 const threads = new Map<Driver, FileCalls>();
@@ -95,8 +97,7 @@ class FileThread {
   #post(name: keyof Calls, args: unknown[], ended: Ended<unknown>, moved?: ArrayBuffer[]): void {
     this.#mailbox.dismissThread();
     this.#expect(++this.#lastId, ended);
-    const isQuick = this.#patience.isDiskFast(performance.now());
-    this.#worker.postMessage([this.#lastId, name, args, isQuick] satisfies Request, moved);
+    this.#worker.postMessage([this.#lastId, name, args] satisfies Request, moved);
   }
 
   #expect(id: number, ended: Ended<unknown>): void {

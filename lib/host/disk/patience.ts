@@ -39,13 +39,13 @@ export class Patience {
     this.#settings = settings;
   }
 
-  isDiskFast(now: Millis): boolean {
+  #isDiskFast(now: Millis): boolean {
     const { forgetting, forgivenMs } = this.#settings;
     return this.#clearAt - now <= (typeof forgetting === "number" ? forgetting * forgivenMs : 0);
   }
 
   mayWait(bytes: number, now: Millis): boolean {
-    return bytes <= SHORT_FLUSH && !this.#hasJustWaited && this.isDiskFast(now);
+    return bytes <= SHORT_FLUSH && !this.#hasJustWaited && this.#isDiskFast(now);
   }
 
   flushed(begun: Millis, ended: Millis): void {

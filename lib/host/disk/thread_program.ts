@@ -7,12 +7,10 @@ import type { MessagePort } from "node:worker_threads";
 import type { Calls } from "./file_calls.ts";
 import type { MailboxLayout } from "./flush_mailbox.ts";
 
-/** `isQuick`: the disk has been fast, so the thread may wait for the flush of this write. */
 export type Request = readonly [
   id: number,
   name: keyof Calls | "mailbox",
   args: readonly unknown[],
-  isQuick?: boolean,
 ];
 
 /** A bare id: the call has succeeded, and has no result. */
@@ -59,9 +57,9 @@ export function waitingCalls(fs: typeof NodeFs): Calls {
 }
 
 /**
- * The thread waits for the calls that the system's cache usually answers. On a fast disk it also
- * waits for the flush after a write, which saves a second trip. All other calls go on to the pool,
- * so that they do not delay a log in the same folder.
+ * The thread waits for the calls that the system's cache usually answers. It also waits for the
+ * flush after a write, which saves a second trip, unless the last one took more than `slowMs`. All
+ * other calls go on to the pool, so that they do not delay a log in the same folder.
  */
 export function serveRequests(
   port: MessagePort,
@@ -69,7 +67,9 @@ export function serveRequests(
   calls: Calls,
   mailbox: typeof serveMailbox,
   layout: MailboxLayout,
+  slowMs: number,
 ): void {
+  let isSlow = false;
   const answer = (id: number, error: unknown, result?: unknown): void => {
     if (error) {
       const { code, message, syscall } = error as NodeJS.ErrnoException;
@@ -80,15 +80,22 @@ export function serveRequests(
       port.postMessage([id, null, memory], [memory]);
     } else port.postMessage(result === undefined ? id : [id, null, result]);
   };
-  port.on("message", ([id, name, args, isQuick = false]: Request) => {
+  port.on("message", ([id, name, args]: Request) => {
     if (name === "mailbox") return mailbox(args[0] as SharedArrayBuffer, layout, calls, answer);
     const ended = (error: unknown, result?: unknown): void => answer(id, error, result);
     try {
       if (name === "write") {
         const [handle, memory, at, flushes] = args as [number, ArrayBuffer, number | null, boolean];
-        calls.write(handle, new Uint8Array(memory), at, flushes && isQuick);
-        if (flushes && !isQuick) fs.fdatasync(handle, ended);
-        else ended(null);
+        calls.write(handle, new Uint8Array(memory), at, false);
+        if (!flushes) return ended(null);
+        const begun = performance.now();
+        const flushed = (error: unknown): void => {
+          isSlow = performance.now() - begun > slowMs;
+          ended(error);
+        };
+        if (isSlow) return fs.fdatasync(handle, flushed);
+        calls.fdatasync(handle);
+        flushed(null);
       } else if (name === "read" || name === "stat" || name === "fstat" || name === "statfs") {
         ended(null, Reflect.apply(calls[name], calls, args));
       } else Reflect.apply(fs[name], fs, [...args, ended]);
