@@ -27,6 +27,8 @@ export const OTHER_LINES = [
 ];
 
 const HOST = "127.0.0.1";
+/** Only ends a hang. The writes of one test can take over a minute on a busy machine. */
+const HANG_MS = 240_000;
 const hasTls = (line) => !/^deno@2\.[3-8]$/.test(line);
 
 async function launchOf(line) {
@@ -109,7 +111,7 @@ function declare(line, usesTls, epoll = true) {
 
   async function at(port, work, options = tls.judge) {
     const client = await PlainClient.open({ host: HOST, port }, options);
-    await within(work(client), 60_000, () => "all replies").finally(() => client.socket.destroy());
+    await within(work(client), HANG_MS, () => "all replies").finally(() => client.socket.destroy());
   }
 
   function run(script, ...args) {
@@ -126,7 +128,12 @@ function declare(line, usesTls, epoll = true) {
     launch = await launchOf(line);
     tls = usesTls ? secured(dir) : { settings: {}, judge: {}, library: {} };
     // A member stalls for as long as a client works, which takes 20 s on a busy machine.
-    const settings = { ...tls.settings, syncLimit: "240", epoll: `${epoll}` };
+    const settings = {
+      ...tls.settings,
+      syncLimit: "240",
+      maxLeaderSilence: "0",
+      epoll: `${epoll}`,
+    };
     made = await MixedEnsemble.lay([OURS, OURS, OURS], { dir, host: HOST, launch, settings });
     await made.start(1, 2);
     await made.serving([1, 2]);
