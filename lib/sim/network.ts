@@ -42,6 +42,9 @@ const SYSTEM_BYTES = 64 << 10;
 /** A slow link delivers this much at a time. */
 const SLOW_PIECE_BYTES = 8 << 10;
 const FIRST_PORT = 20_000;
+/** When TCP first repeats lost data, and a lost SYN. Each further wait is twice as long. */
+const FIRST_REPEAT = { data: 200, syn: 1000 } as const;
+const REPEAT_MAX: Millis = 120_000;
 
 interface Listener {
   readonly proc: Process;
@@ -70,7 +73,14 @@ export class SimInternet {
   weather: WeatherOptions;
   /** Receives all bytes when they are written, before they are sent. */
   tap: ((link: SimLink, bytes: Uint8Array) => void) | null = null;
+  /** Bytes have reached the machine of this end. Its process may read them much later. */
+  arrived: ((end: SimLink) => void) | null = null;
   sniffer: Sniffer | null = null;
+  /**
+   * After a cut, bytes and dials wait for TCP's next try, which comes 0.2, 0.6, 1.4, 3 … s after
+   * the first loss of data, and 1, 3, 7 … s after that of a SYN. False: they go on at once.
+   */
+  backsOff = false;
   /** How fast the writes of one end travel. */
   bytesPerMs: (link: SimLink) => number = () => Infinity;
   readonly #random: SimRandom;
@@ -247,6 +257,7 @@ export class SimInternet {
       within,
       () => over(new Fault("TIMEOUT", `no answer in ${within} ms`, { where })),
     );
+    let repeatMs: Millis = FIRST_REPEAT.syn;
     const attempt = (): void => {
       if (isOver || !proc.isAlive) return;
       const block = this.#separated.has(`${fromHost}>${host}`)
@@ -254,7 +265,8 @@ export class SimInternet {
         : this.#blocks.get(`${fromHost}>${host}:${to.port}`);
       if (block === "drop" || this.isCut(fromHost, host) || this.isCut(host, fromHost)) {
         this.sniffer?.tried(attempt, fromHost, { host, port: to.port }, "dropped");
-        this.world.after(50, attempt);
+        this.world.after(this.backsOff ? repeatMs : 50, attempt);
+        if (this.backsOff) repeatMs *= 2;
         return;
       }
       const listener = this.#listeners.get(`${host}:${to.port}`) ??
@@ -346,6 +358,8 @@ export class SimLink implements Link {
   readonly #arrived: Parcel[] = [];
   /** Written by this end, and waiting until a cut is repaired. */
   readonly #stuck: Parcel[] = [];
+  /** Those wait for TCP's next try. */
+  #isBackingOff = false;
   /** Written by this end, and waiting for their turn on a slow link. */
   readonly #paced: Parcel[] = [];
   #lastArrival: Millis = 0;
@@ -506,9 +520,7 @@ export class SimLink implements Link {
   }
 
   healed(from: string, to: string): void {
-    if (this.local.host === from && this.remote.host === to) {
-      for (const parcel of this.#stuck.splice(0)) this.#send(parcel);
-    }
+    if (this.local.host === from && this.remote.host === to && !this.#isBackingOff) this.#resend();
     if (this.remote.host === from && this.local.host === to && this.#pendingReset !== null) {
       const why = this.#pendingReset;
       this.#pendingReset = null;
@@ -526,20 +538,39 @@ export class SimLink implements Link {
   #send(parcel: Parcel): void {
     const { world } = this.#internet;
     if (this.#stuck.length > 0 || this.#internet.isDirectionCut(this.#direction)) {
-      this.#stuck.push(parcel);
-      return;
+      return this.#lose(parcel);
     }
     const due = Math.max(this.#lastArrival, world.now + this.#internet.latency());
     this.#lastArrival = due;
     world.at(due, () => {
-      if (this.#internet.isDirectionCut(this.#direction)) {
+      if (this.#isBackingOff || this.#internet.isDirectionCut(this.#direction)) {
         // Cut off while it was being sent: it waits before everything that was sent later.
-        this.#stuck.push(parcel);
+        this.#lose(parcel);
         this.#stuck.sort((a, b) => a.index - b.index);
         return;
       }
       this.other.#arrive(parcel);
     });
+  }
+
+  #lose(parcel: Parcel): void {
+    this.#stuck.push(parcel);
+    if (this.#internet.backsOff && !this.#isBackingOff) this.#backOff(FIRST_REPEAT.data);
+  }
+
+  #backOff(ms: Millis): void {
+    this.#isBackingOff = true;
+    this.#internet.world.after(ms, () => {
+      if (this.#internet.isDirectionCut(this.#direction)) {
+        return this.#backOff(Math.min(2 * ms, REPEAT_MAX));
+      }
+      this.#isBackingOff = false;
+      this.#resend();
+    });
+  }
+
+  #resend(): void {
+    for (const parcel of this.#stuck.splice(0)) this.#send(parcel);
   }
 
   #arrive(parcel: Parcel): void {
@@ -548,6 +579,7 @@ export class SimLink implements Link {
       return;
     }
     this.#arrived.push(parcel);
+    if (parcel.bytes !== null) this.#internet.arrived?.(this);
     this.proc.run(this.#handOver);
   }
 
