@@ -5,7 +5,8 @@
 // An event for thousands of connections leaves over several turns, so that other clients are served
 // meanwhile. It still precedes every later reply of its connection, because both share one buffer.
 // A turn that writes many megabytes sends them as it goes, so that a few buffers serve all clients.
-// Between two roles, nothing is sent (keeping.ts).
+// Between two roles, nothing is sent (keeping.ts). Nor is anything sent while the member has no lease,
+// because any reply would tell its client that it still has its locks.
 
 import type { AuthOptions } from "../auth/mod.ts";
 import { assert } from "../base/assert.ts";
@@ -33,7 +34,7 @@ const COPIED_MAX = 8 * 1024;
 const NOTIFIED_AT_ONCE = 500;
 /** After this many bytes in one turn, long buffers are sent before its end. */
 const TURN_BYTES = 4 * 1024 * 1024;
-/** Bytes that may wait between two roles. Each connection that gets more is closed. */
+/** Bytes that may wait between two roles, or for a lease. Each connection that gets more is closed. */
 const WITHHELD_MAX = 16 * 1024 * 1024;
 
 export interface OutboxDeps {
@@ -47,6 +48,10 @@ export interface OutboxDeps {
   };
   /** Monotonic time of the turn. */
   readonly mono: Millis;
+  /** False: the member's lease has ended. */
+  mayAnswer(): boolean;
+  /** Forgets the connection, and calls {@link Outbox.close}. */
+  close(conn: Connection): void;
 }
 
 export class Outbox implements ConnectionOutput {
@@ -55,7 +60,7 @@ export class Outbox implements ConnectionOutput {
   readonly #stats: ServerStats;
   readonly #flow: FlowControl;
   readonly #accounting: OutboxDeps["accounting"];
-  readonly #turn: { readonly mono: Millis };
+  readonly #turn: Pick<OutboxDeps, "mono" | "mayAnswer" | "close">;
   readonly #watchBytes: Tally;
   readonly #responseBytes: Tally;
   readonly #opCounts: OpCounts;
@@ -85,7 +90,7 @@ export class Outbox implements ConnectionOutput {
 
   /** Some events wait only for the next turn. */
   get isTurnDue(): boolean {
-    return this.#notified.size > 0;
+    return this.#notified.size > 0 && this.#turn.mayAnswer();
   }
 
   lend(conn: Connection): Output {
@@ -153,7 +158,7 @@ export class Outbox implements ConnectionOutput {
 
   /** Sends what is due, and then nothing until {@link release}. */
   withhold(overflow: (conn: Connection) => void): void {
-    this.flush();
+    this.flushLast();
     this.#overflow = overflow;
   }
 
@@ -170,7 +175,18 @@ export class Outbox implements ConnectionOutput {
     conn.client.close();
   }
 
+  /** Without a lease, all waits: the next packet of a member may renew it. */
   flush(): void {
+    const isIdle = this.#dirty.size + this.#notified.size === 0;
+    if (isIdle || this.#turn.mayAnswer()) this.#flush(true);
+  }
+
+  /** At the end of a role. Without a lease, the connections that have replies are closed. */
+  flushLast(): void {
+    this.#flush(this.#turn.mayAnswer());
+  }
+
+  #flush(mayAnswer: boolean): void {
     assert(this.#overflow === null, "nothing is sent between two roles");
     const dirty = this.#dirty;
     this.#turnBytes = 0;
@@ -180,11 +196,12 @@ export class Outbox implements ConnectionOutput {
       if (conn.out !== null) this.#makeDue(conn);
     }
     for (let conn = dirty.shift(); conn !== undefined; conn = dirty.shift()) {
+      if (!mayAnswer) this.#turn.close(conn);
       const { out } = conn;
       conn.isDue = false;
       if (out !== null) {
         conn.out = null;
-        if (conn.state !== "closed" && out.size > 0) this.#send(conn, out);
+        if (mayAnswer && conn.state !== "closed" && out.size > 0) this.#send(conn, out);
         this.#keep(out);
       }
       if (conn.state === "closing") conn.client.close();
@@ -195,6 +212,10 @@ export class Outbox implements ConnectionOutput {
   #sendEarly(current: Connection): void {
     if (this.#overflow !== null) {
       if (this.#turnBytes > WITHHELD_MAX) this.#overflow(current);
+      return;
+    }
+    if (!this.#turn.mayAnswer()) {
+      if (this.#turnBytes > WITHHELD_MAX) this.#turn.close(current);
       return;
     }
     this.#turnBytes = 0;

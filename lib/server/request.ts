@@ -49,6 +49,11 @@ export interface Backend {
    */
   readonly sharesOwner?: boolean;
   /**
+   * Members: false when the others may have gone on without this one (quorum.md 7.15). No client
+   * is answered then. The role ends soon, unless a packet renews the lease.
+   */
+  holdsLease?(now: number): boolean;
+  /**
    * Takes a request that needs a txn. It comes back through `Server.committed` in zxid order; until
    * then the client's later requests wait. Order of calls is order of proposal. A caller that has
    * read the clock passes `now`.

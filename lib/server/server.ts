@@ -319,7 +319,7 @@ export class Server {
   stop(): void {
     this.#isStopped = true;
     for (const conn of this.#state.connections) this.#state.close(conn);
-    this.#state.outbox.flush();
+    this.#state.outbox.flushLast();
   }
 
   // ---- between two roles --------------------------------------------------------------------------

@@ -145,6 +145,11 @@ export class ServerState {
     return Math.max(0, this.#now().mono - this.mono);
   }
 
+  /** Reads the clock anew, because the process may have been stalled within this turn. */
+  mayAnswer(): boolean {
+    return this.backend.holdsLease?.(this.#now().mono) ?? true;
+  }
+
   /** Closes a connection after its replies are sent, and forgets it at once. */
   close(conn: Connection): void {
     if (!conn.isOpen) return;

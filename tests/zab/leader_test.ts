@@ -1012,9 +1012,9 @@ describe("a leader's timeouts", () => {
     harness.hear(2, ACK(zx(6, 0)));
     run(harness, 650);
     assert.equal(harness.hear(3, ACK(zx(6, 0)))[0], "established 6");
-    run(harness, 1150, () => void harness.hear(3, PONG));
+    run(harness, 1100, () => void harness.hear(3, PONG));
     assert.equal(harness.leader.phase, "serving");
-    run(harness, 1250, () => void harness.hear(3, PONG));
+    run(harness, 1150, () => void harness.hear(3, PONG));
     assert.equal(harness.leader.phase, "over", "link 2 was silent for syncLimit");
   });
 
@@ -1041,7 +1041,7 @@ describe("a leader's timeouts", () => {
 
   it("a stall of the leader's own process closes no links", () => {
     const harness = serving();
-    harness.now = 560; // syncLimit is over after 500 ms
+    harness.now = 549; // the first beat was due after 50 ms, and syncLimit is 500 ms
     harness.step({ type: "time" });
     assert.equal(harness.leader.phase, "serving");
     harness.hear(2, PONG);
@@ -1049,6 +1049,27 @@ describe("a leader's timeouts", () => {
     assert.equal(harness.leader.phase, "serving");
     run(harness, 61_000);
     assert.equal(harness.leader.phase, "over");
+  });
+
+  it("stalls in fits do not prolong the lease of a leader that hears nothing", () => {
+    const harness = serving();
+    for (harness.now of [160, 320, 480]) harness.step({ type: "time" });
+    assert.deepEqual([499, 500].map((now) => harness.leader.holdsLease(now)), [true, false]);
+    harness.now = 640;
+    assert.match(harness.step({ type: "time" }).at(-1), /^resign .*this process was stalled/);
+  });
+
+  it("after a stall, only the answer to a new PING renews the lease, from the time of that PING", () => {
+    const harness = serving();
+    run(harness, 50);
+    harness.now = 300;
+    harness.step({ type: "time" });
+    harness.hear(2, PONG);
+    assert.equal(harness.leader.holdsLease(600), false, "that was the PING before the stall");
+    harness.now = 450;
+    harness.step({ type: "time" });
+    harness.hear(2, PONG);
+    assert.deepEqual([799, 800].map((now) => harness.leader.holdsLease(now)), [true, false]);
   });
 
   it("after a stall of more than syncLimit and a tick, old packets do not make a quorum", () => {

@@ -511,6 +511,17 @@ describe("an observer", () => {
 });
 
 describe("a learner's timeout", () => {
+  /** Wakes the learner whenever it asks for it, and returns its effects. */
+  function run(harness, until) {
+    const lines = [];
+    while ((harness.learner.deadline ?? Infinity) <= until) {
+      harness.now = harness.learner.deadline;
+      lines.push(...harness.step({ type: "time" }));
+    }
+    harness.now = until;
+    return lines;
+  }
+
   it("is initLimit before NEWLEADER and syncLimit afterwards (H-L16)", () => {
     const harness = accepted();
     assert.equal(harness.learner.deadline, 1000);
@@ -520,10 +531,11 @@ describe("a learner's timeout", () => {
       /^leave the leader was silent for 1000 ms/,
     );
     const level = serving();
-    assert.equal(level.learner.deadline, 500);
-    level.now = 400;
+    assert.equal(level.learner.leaseEnd, 500);
+    run(level, 400);
     level.hear(PING);
-    assert.equal(level.learner.deadline, 900);
+    assert.deepEqual(run(level, 899), []);
+    assert.match(run(level, 900)[0], /^leave the leader was silent for 500 ms/);
   });
 
   it("does not run while the learner's own disk is writing", () => {
@@ -532,11 +544,28 @@ describe("a learner's timeout", () => {
     assert.equal(harness.learner.deadline, null);
     harness.now = 90_000;
     harness.settle();
-    assert.equal(harness.learner.deadline, 90_500);
+    assert.equal(harness.learner.leaseEnd, 90_500);
   });
 
-  it("is extended once, by one tick, after the learner's own process stalled", () => {
+  it("ends a serving learner at once after a stall of syncLimit, whatever waits in its socket", () => {
     const harness = serving();
+    harness.now = 550;
+    harness.hear(PING);
+    assert.match(harness.step({ type: "time" })[0], /^leave this process was stalled/);
+  });
+
+  it("counts from the stall, until the leader answers a question that was sent after it", () => {
+    const harness = serving();
+    harness.now = 400;
+    assert.deepEqual(harness.step({ type: "time" }), ["probe"]);
+    harness.hear(PING);
+    assert.equal(harness.learner.leaseEnd, 550);
+    harness.learner.answered(400);
+    assert.equal(harness.learner.leaseEnd, 900);
+  });
+
+  it("is extended once, by one tick, after the learner's own process stalled in its sync", () => {
+    const harness = accepted();
     harness.now = 20_000;
     assert.deepEqual(harness.step({ type: "time" }), []);
     assert.equal(harness.learner.deadline, 20_100);

@@ -413,6 +413,7 @@ export class Guest implements LearnerContext, Succession {
     const options = this.#optionsFor(leader, address);
     const role = new LearnerRole(this.#context, this, options, {
       link,
+      behindAt: () => pace.deadline,
       probeAnswered: () => pace.answered(),
       pinged: (now) => this.#checkTick(leaderTick.pinged(now)),
     });

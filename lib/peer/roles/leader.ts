@@ -316,6 +316,10 @@ export class LeaderRole implements Role, Backend {
 
   // ---- what our own clients ask (Backend) -------------------------------------------------------
 
+  holdsLease(now: Millis): boolean {
+    return this.#leader.holdsLease(now);
+  }
+
   submit(request: Request): void {
     this.#ordering.submit(request);
     this.#context.busy();

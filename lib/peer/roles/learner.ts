@@ -64,6 +64,8 @@ export interface LearnerRoleOptions {
 /** A guest connects to the leader by itself, and measures its lag (guest/pace.ts). */
 export interface GuestLink {
   readonly link: Link;
+  /** It lags too much from then on, whatever its own syncLimit is. */
+  behindAt(): Millis;
   probeAnswered(): void;
   pinged(now: Millis): void;
 }
@@ -229,7 +231,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
 
   /** `reportedAt`: see {@link Receipts}. */
   #probe(reportedAt: Millis | null, timeoutMs: Millis): void {
-    this.#receipts.asked(reportedAt);
+    this.#receipts.asked({ askedAt: this.#now().mono, reportedAt });
     this.revalidate(PROBE_SESSION, timeoutMs);
   }
 
@@ -254,12 +256,16 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     this.#wire?.destroy();
     this.observers?.stop(why);
     this.observers = null;
-    this.#context.holdClients(Math.min(this.#heardAt.mono, this.#receipts.missingSince));
+    this.#context.holdClients(Math.min(this.#learner.provedAt, this.#receipts.missingSince));
     this.#server = null;
     if (!this.#isReplacing) this.#cleanUp();
   }
 
   // ---- what the server asks (Backend) -----------------------------------------------------------
+
+  holdsLease(now: Millis): boolean {
+    return now < this.#learner.leaseEnd && now < (this.#guest?.behindAt() ?? Infinity);
+  }
 
   submit(request: Request): void {
     this.#forward(request, null);
@@ -377,16 +383,10 @@ export class LearnerRole implements Role, Backend, LeaderLink {
         const observer = this.#syncs.shift() ?? null;
         return observer === null ? this.#server?.synced() : this.observers?.synced(observer);
       }
-      case "revalidated": {
-        const { sessionId, valid } = effect;
-        if (sessionId === PROBE_SESSION && this.#receipts.answered()) {
-          this.isReplaceable ||= valid;
-          return;
-        }
-        if (sessionId === PROBE_SESSION && this.#guest !== null) return this.#guest.probeAnswered();
-        if (this.observers?.revalidated(sessionId, valid) === true) return;
-        return this.#server?.revalidated(sessionId, valid);
-      }
+      case "probe":
+        return this.#probe(Infinity, 0);
+      case "revalidated":
+        return this.#revalidated(effect.sessionId, effect.valid);
       case "save":
         if (effect.file === "current" && this.#isMisled()) {
           replica.needsSnapshot = true;
@@ -422,6 +422,17 @@ export class LearnerRole implements Role, Backend, LeaderLink {
       default:
         return unreachable(effect);
     }
+  }
+
+  #revalidated(sessionId: SessionId, valid: boolean): void {
+    const question = sessionId === PROBE_SESSION ? this.#receipts.answered() : null;
+    if (question !== null) {
+      this.#learner.answered(question.askedAt);
+      if (question.reportedAt !== null) return void (this.isReplaceable ||= valid);
+      if (this.#guest !== null) return this.#guest.probeAnswered();
+    }
+    if (this.observers?.revalidated(sessionId, valid) === true) return;
+    this.#server?.revalidated(sessionId, valid);
   }
 
   #announce(epoch: Epoch): void {
@@ -509,8 +520,8 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     this.observers = new ObserverPort(this.#context, observers(), epoch, {
       request: (link, request) => this.#forward(request, link),
       revalidate: (sessionId, timeoutMs) => {
-        if (sessionId === PROBE_SESSION) this.#receipts.asked(null);
-        this.revalidate(sessionId, timeoutMs);
+        if (sessionId === PROBE_SESSION) this.#probe(null, timeoutMs);
+        else this.revalidate(sessionId, timeoutMs);
       },
     });
   }

@@ -5,25 +5,30 @@
 import { Deque } from "../../base/deque.ts";
 import type { Millis } from "../../ports.ts";
 
-export class Receipts {
+export interface Question {
+  readonly askedAt: Millis;
   /**
-   * When the report before each open question was sent. Infinity: the question follows no report.
-   * Null: its answer is for an observer of ours, or for a guest that measures its lag.
+   * When the report before it was sent. Infinity: it follows no report. Null: its answer is for an
+   * observer of ours, or for a guest that measures its lag.
    */
-  readonly #open = new Deque<Millis | null>();
+  readonly reportedAt: Millis | null;
+}
 
-  asked(at: Millis | null): void {
-    this.#open.push(at);
+export class Receipts {
+  readonly #open = new Deque<Question>();
+
+  asked(question: Question): void {
+    this.#open.push(question);
   }
 
-  /** Answers come in the order of the questions. False: this one is not for us. */
-  answered(): boolean {
-    return typeof this.#open.shift() === "number";
+  /** Answers come in the order of the questions. Null: none was open. */
+  answered(): Question | null {
+    return this.#open.shift() ?? null;
   }
 
   /** When the first report was sent that may not have arrived; Infinity if all have. */
   get missingSince(): Millis {
-    for (const at of this.#open) if (at !== null && at < Infinity) return at;
+    for (const { reportedAt: at } of this.#open) if (at !== null && at < Infinity) return at;
     return Infinity;
   }
 }

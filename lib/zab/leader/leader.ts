@@ -7,6 +7,7 @@
 // Must agree with Java's Leader of 3.9.5. serving/learners.ts talks to each learner.
 
 import { assert } from "../../base/assert.ts";
+import { earlier } from "../../base/earlier.ts";
 import { Fault } from "../../base/errors.ts";
 import { type Epoch, epochOf, hex, type Sid, type Zxid, zxidOf } from "../../base/ids.ts";
 import type { Instant, Millis } from "../../ports.ts";
@@ -23,7 +24,7 @@ import { LeaderTraffic } from "./traffic.ts";
 import { Outsiders } from "./outsiders.ts";
 import { UnfinishedCuts } from "./unfinished_cuts.ts";
 import type { LinkId } from "../election/mesh.ts";
-import { type Membership, QuorumRule } from "../quorums.ts";
+import { type Membership, ORACLE_VOTERS_MAX, QuorumRule } from "../quorums.ts";
 
 export type LeaderPhase =
   | "gathering"
@@ -36,6 +37,7 @@ export type LeaderPhase =
 
 /** How long a voter that cannot follow this leader has to wait for another election. */
 const OUTSIDE_TICKS = 2;
+const NO_QUORUM = "not enough followers are in time to make a quorum";
 
 export class Leader {
   readonly #state: LeaderState;
@@ -44,6 +46,8 @@ export class Leader {
   #phase: Exclude<LeaderPhase, "over"> = "gathering";
   #phaseSince: Millis = 0;
   #isFullTick = true;
+  /** Until then, no quorum can have given up this leader by Java's rules; null before it serves. */
+  #leaseEnd: Millis | null = null;
   #durable: Zxid;
   readonly #newLeaderAcks = new Set<Sid>();
   readonly #outsiders: Outsiders;
@@ -94,7 +98,14 @@ export class Leader {
   }
 
   get deadline(): Millis | null {
-    return this.#state.isOver ? null : this.learners.deadline;
+    const { isOver, beat } = this.#state;
+    if (isOver) return null;
+    return beat.isAfterStall ? beat.deadline : earlier(beat.deadline, this.#leaseEnd);
+  }
+
+  /** Whether clients may be answered: a quorum was heard within syncLimit (quorum.md 7.15). */
+  holdsLease(now: Millis): boolean {
+    return this.#leaseEnd === null || now < this.#leaseEnd || now < this.#renewLease(now);
   }
 
   /** Proposals: the outstanding ones, the last zxid, and waiting syncs. */
@@ -136,13 +147,38 @@ export class Leader {
 
   /** The latest time at which a quorum had answered; null when too few follow. */
   get quorumHeardAt(): Millis | null {
-    const { followers, now, quorums, options } = this.#state;
+    const { followers, now, syncMs } = this.#state;
+    const until = this.#quorumUntil(followers.map((l) => [l.sid, l.syncedUntil]));
+    return until === -Infinity ? null : Math.min(now, until - syncMs);
+  }
+
+  /** Until when these learners, each with its own time, are a quorum with this server. */
+  #quorumUntil(learners: [Sid, Millis][]): Millis {
+    const { quorums, options } = this.#state;
     const sids = new Set([options.sid]);
-    if (quorums.holds(sids)) return now;
-    for (const { sid, heardAt } of [...followers].sort((a, b) => b.heardAt - a.heardAt)) {
-      if (quorums.holds(sids.add(sid))) return heardAt;
+    if (quorums.holds(sids)) return Infinity;
+    for (const [sid, until] of learners.sort(([, a], [, b]) => b - a)) {
+      if (quorums.holds(sids.add(sid))) return until;
     }
-    return null;
+    return -Infinity;
+  }
+
+  /** Returns the new end. What a follower has proved still holds when its link is gone. */
+  #renewLease(now: Millis): Millis {
+    const { links, beat, syncMs } = this.#state;
+    // A follower counts through its sync, but must not prolong the lease beyond that.
+    const untilOf = ({ isServing, syncedUntil }: LearnerLink): Millis =>
+      isServing ? syncedUntil : Math.min(syncedUntil, beat.arrivalOf(now) + syncMs);
+    const followers = [...links.values()].filter(({ isObserver }) => !isObserver);
+    const until = this.#quorumUntil(followers.map((l) => [l.sid, untilOf(l)]));
+    const end = until <= now && this.#isFavoured ? now + syncMs : Math.min(until, now + syncMs);
+    return this.#leaseEnd = Math.max(this.#leaseEnd ?? end, end);
+  }
+
+  /** The oracle favours this voter, so the other one cannot lead. */
+  get #isFavoured(): boolean {
+    const { quorums, options: { mayStandAlone } } = this.#state;
+    return quorums.voters.size <= ORACLE_VOTERS_MAX && mayStandAlone?.() === true;
   }
 
   /** Why the followers, or this one of them, could not take over; null: they could. */
@@ -299,6 +335,7 @@ export class Leader {
     this.#enter("serving");
     this.#state.effects.push({ type: "established", epoch: this.#state.epoch });
     for (const learner of this.#state.at("acked")) this.learners.serve(learner);
+    this.#leaseEnd = this.#state.provesUntil;
     this.#activate();
     for (const learner of this.#state.at("waiting")) this.#offer(learner);
   }
@@ -442,15 +479,25 @@ export class Leader {
   // ---- time (quorum.md 7.6) ---------------------------------------------------------------------
 
   #beat(): void {
-    const lateMs = this.#state.now - (this.learners.deadline ?? Infinity);
-    if (!this.learners.beats()) return;
-    // After a stall, the quorum is checked before a client is told that its session still exists.
-    this.#isFullTick = !this.#isFullTick || lateMs > this.#state.options.tickMs / 2;
+    const { now, beat, syncMs, options } = this.#state;
+    const isStall = now - (beat.deadline ?? now) > options.tickMs / 2;
+    const isBeat = this.learners.beats();
+    const hasLease = this.#leaseEnd === null || now < this.#renewLease(now);
+    const mayRenew = beat.mayRenew(syncMs, now);
+    if (!hasLease && !mayRenew) {
+      const cause = beat.isAfterStall ? "; this process was stalled" : "";
+      return this.#state.resign(NO_QUORUM + cause);
+    }
+    if (!isBeat) return;
+    this.#isFullTick = !this.#isFullTick || isStall;
     this.learners.dropSlow();
     this.#checkPhase();
     if (this.#state.isOver) return;
-    if (this.#phase === "serving" && this.#isFullTick && !this.#hasQuorum()) {
-      return this.#state.resign("not enough followers are in time to make a quorum");
+    if (
+      this.#phase === "serving" && this.#isFullTick && !mayRenew && !this.#hasQuorum() &&
+      !this.#isFavoured
+    ) {
+      return this.#state.resign(NO_QUORUM);
     }
     // Without its follower, a leader with an oracle commits what that did not acknowledge.
     if (this.#state.options.mayStandAlone !== null) this.#traffic.commitReady();

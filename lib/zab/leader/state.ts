@@ -7,6 +7,7 @@ import type { Millis } from "../../ports.ts";
 import type { QuorumPacket } from "../../records/quorum.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { informPacket } from "../../wire/packets.ts";
+import { Beat } from "../beat.ts";
 import { Changeover } from "../changeover.ts";
 import { LeaderEffects } from "./effects.ts";
 import type { LeaderOptions } from "./events.ts";
@@ -24,6 +25,7 @@ export class LeaderState {
   followers: readonly LearnerLink[] = [];
   observers: LearnerLink[] = [];
   readonly effects = new LeaderEffects();
+  readonly beat: Beat;
   now: Millis = 0;
   isOver = false;
   /** The epoch that learners are offered; −1 until it is chosen. */
@@ -33,6 +35,7 @@ export class LeaderState {
 
   constructor(options: LeaderOptions) {
     this.options = options;
+    this.beat = new Beat(options.tickMs);
     this.earlierSyncs = options.earlierSyncs ?? new EarlierSyncs();
     const { acceptedEpoch, epochFloor } = options;
     this.promised = acceptedEpoch > epochFloor ? acceptedEpoch : epochFloor;
@@ -54,6 +57,11 @@ export class LeaderState {
 
   get syncMs(): Millis {
     return this.options.syncLimit * this.options.tickMs;
+  }
+
+  /** Until when a packet that is read now lets its sender count for a quorum. */
+  get provesUntil(): Millis {
+    return this.beat.arrivalOf(this.now) + this.syncMs;
   }
 
   at(stage: LinkStage): LearnerLink[] {

@@ -108,6 +108,8 @@ export type LearnerEffect =
   | { readonly type: "revalidated"; readonly sessionId: SessionId; readonly valid: boolean }
   /** Answers the oldest unanswered sync. */
   | { readonly type: "synced" }
+  /** Ask the leader something, and call `Learner.answered` when it has answered. */
+  | { readonly type: "probe" }
   /** A warning for the log; the link stays open. */
   | { readonly type: "warn"; readonly text: string }
   /**

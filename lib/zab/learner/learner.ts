@@ -9,6 +9,7 @@
 // (ZOOKEEPER-3911, 4643, 4646, 4685, 4785, 4823).
 
 import { assert, unreachable } from "../../base/assert.ts";
+import { earlier } from "../../base/earlier.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { counterOf, type Epoch, epochOf, hex, type Zxid, zxidOf } from "../../base/ids.ts";
 import { decodeText, Input } from "../../codec/input.ts";
@@ -17,6 +18,7 @@ import { type QuorumPacket, readActivation, readLeaderInfo } from "../../records
 import { packetName, PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { CUTS_EXACTLY, STORES_FIRST } from "../../wire/payloads.ts";
+import { Beat } from "../beat.ts";
 import type { SyncMode } from "../serving/catch_up.ts";
 import { judgeEpoch } from "../leader/discovery.ts";
 import type { LearnerEffect, LearnerEvent, LearnerOptions } from "./events.ts";
@@ -60,8 +62,11 @@ export class Learner {
   #phase: LearnerPhase = "idle";
   readonly #effects = new LearnerEffects();
   #heardAt: Millis = 0;
-  /** The leader seemed silent once because this process was stalled. */
+  /** During the sync, the leader seemed silent once because this process was stalled. */
   #isForgiven = false;
+  /** Runs from the ACK of NEWLEADER on. */
+  readonly #beat: Beat;
+  #provedAt: Millis = -Infinity;
   /** The leader's epoch, from LEADERINFO. */
   #epoch: Epoch = -1n;
   #durable: Zxid;
@@ -92,6 +97,7 @@ export class Learner {
   constructor(options: LearnerOptions, durable: Zxid = options.lastZxid) {
     assert(options.logs || options.isObserver, "a follower logs");
     this.#options = options;
+    this.#beat = new Beat(options.tickMs);
     this.#history = new LearnerHistory(options.lastZxid);
     this.#traffic = new LearnerTraffic(options, this.#history, this.#effects);
     this.#durable = durable;
@@ -129,8 +135,20 @@ export class Learner {
 
   /** When `time` must be stepped next. The leader must have sent something by then. */
   get deadline(): Millis | null {
+    const beat = this.#beat;
+    if (this.#isLevel) return earlier(beat.deadline, beat.isAfterStall ? null : this.leaseEnd);
     const { silentSince } = this;
-    return silentSince === null ? null : silentSince + this.#patience();
+    return silentSince === null ? null : silentSince + this.#initMs;
+  }
+
+  /** The leader was still there at this time. After a stall, that is before we last heard it. */
+  get provedAt(): Millis {
+    return this.#provedAt;
+  }
+
+  /** No client may be answered from then on, however this process was stalled (quorum.md 7.15). */
+  get leaseEnd(): Millis {
+    return this.#provedAt + this.#syncMs;
   }
 
   /** Since when this learner has waited for the leader; null when it does not wait. */
@@ -142,6 +160,12 @@ export class Learner {
   heard(now: Instant): void {
     this.#heardAt = now.mono;
     this.#isForgiven = false;
+    this.#provedAt = Math.max(this.#provedAt, this.#beat.arrivalOf(now.mono));
+  }
+
+  /** The leader has answered a question that was sent at this time. */
+  answered(askedAt: Millis): void {
+    this.#provedAt = Math.max(this.#provedAt, askedAt);
   }
 
   step(event: LearnerEvent, now: Instant): readonly LearnerEffect[] {
@@ -194,23 +218,35 @@ export class Learner {
       case "revalidate":
         return this.#traffic.revalidate(event);
       case "time":
-        return this.#time(now);
+        return this.#isLevel ? this.#checkLease(now.mono) : this.#checkSync(now);
       default:
         return unreachable(event);
     }
   }
 
-  #time(now: Instant): void {
+  #checkLease(now: Millis): void {
+    const lostMs = this.#beat.ring(now) ?? 0;
+    if (now >= this.leaseEnd && !this.#beat.mayRenew(this.#syncMs, now)) {
+      const why = this.#beat.isAfterStall
+        ? "this process was stalled, and has had no sign of the leader"
+        : "the leader was silent";
+      return this.#leave(`${why} for ${this.#syncMs} ms`);
+    }
+    if (lostMs > 0 && this.#phase === "serving") this.#effects.push({ type: "probe" });
+  }
+
+  /** No client is served yet, so a stall may be forgiven. */
+  #checkSync(now: Instant): void {
     const { deadline } = this;
     if (deadline === null || now.mono < deadline) return;
     const { tickMs } = this.#options;
     if (now.mono > deadline + tickMs && !this.#isForgiven) {
       // This process was late itself, so packets of the leader may be waiting to be read.
       this.#isForgiven = true;
-      this.#heardAt = now.mono - this.#patience() + tickMs;
+      this.#heardAt = now.mono - this.#initMs + tickMs;
       return;
     }
-    this.#leave(`the leader was silent for ${this.#patience()} ms`);
+    this.#leave(`the leader was silent for ${this.#initMs} ms`);
   }
 
   // ---- handshake (quorum.md 5.3, 5.4) -----------------------------------------------------------
@@ -312,6 +348,7 @@ export class Learner {
     }
     assert(this.#phase === "storing" && this.#isEpochStored, "currentEpoch is saved once");
     this.#phase = "acked";
+    this.#beat.start(this.#heardAt);
     this.#send(bare(PacketType.ACK, zxidOf(this.#epoch, 0n)));
   }
 
@@ -542,10 +579,16 @@ export class Learner {
   // ---- ends
   // -----------------------------------------------------------------------------------------
 
-  #patience(): Millis {
-    const { tickMs, initLimit, syncLimit } = this.#options;
-    const isLevel = this.#phase === "acked" || this.#phase === "serving";
-    return tickMs * (isLevel ? syncLimit : initLimit);
+  get #isLevel(): boolean {
+    return this.#phase === "acked" || this.#phase === "serving";
+  }
+
+  get #initMs(): Millis {
+    return this.#options.tickMs * this.#options.initLimit;
+  }
+
+  get #syncMs(): Millis {
+    return this.#options.tickMs * this.#options.syncLimit;
   }
 
   #send(packet: QuorumPacket): void {

@@ -58,7 +58,6 @@ export interface LearnersOwner {
 export class Learners {
   readonly #state: LeaderState;
   readonly #owner: LearnersOwner;
-  #nextBeat: Millis | null = null;
 
   constructor(state: LeaderState, owner: LearnersOwner) {
     this.#state = state;
@@ -71,8 +70,8 @@ export class Learners {
     switch (event.type) {
       case "linked": {
         const { link, remote } = event;
-        const { now, initMs, syncMs } = state;
-        state.links.set(link, new LearnerLink(link, remote, now, now + (initMs + syncMs)));
+        const { now, initMs, provesUntil } = state;
+        state.links.set(link, new LearnerLink(link, remote, now, provesUntil + initMs));
         return;
       }
       case "unlinked":
@@ -139,7 +138,7 @@ export class Learners {
   readonly #acks = (learner: LearnerLink, run: ZxidRun): void => {
     learner.heardAt = this.#state.now;
     if (learner.isServing) {
-      learner.countsUntil(this.#state.now + this.#state.syncMs);
+      learner.countsUntil(this.#state.provesUntil);
       return this.#owner.acked(learner, run.first, lastOf(run));
     }
     for (let i = 0, zxid = run.first; i < run.count; i++, zxid++) {
@@ -153,8 +152,8 @@ export class Learners {
   }
 
   #servedPacket(learner: LearnerLink, packet: QuorumPacket): void {
-    const { effects, now, syncMs } = this.#state;
-    learner.countsUntil(now + syncMs);
+    const { effects, provesUntil } = this.#state;
+    learner.countsUntil(provesUntil);
     switch (packet.type) {
       case PacketType.ACK:
         return this.#owner.acked(learner, packet.zxid, packet.zxid);
@@ -164,7 +163,7 @@ export class Learners {
         learner.isDiskLow = saysDiskLow(packet);
         learner.isMemoryLow = saysMemoryLow(packet);
         this.#owner.ponged(learner);
-        return learner.countsUntil(now + syncMs); // this may be the answer that it owed
+        return learner.answeredPing();
       }
       case PacketType.REVALIDATE:
         return effects.push(revalidationOf(learner.link, packet));
@@ -286,7 +285,7 @@ export class Learners {
     const { syncMode } = learner.plan;
     if (syncMode !== "trunc" && !this.#sendBacklog(learner, syncMode)) return;
     learner.stage = "newLeader";
-    learner.heardAt = this.#state.now;
+    learner.heardAt = learner.newLeaderSentAt = this.#state.now;
     this.#state.send(
       learner.link,
       newLeaderPacket(this.#state.epoch, this.#state.changeover.configText),
@@ -328,7 +327,8 @@ export class Learners {
       if (plan.covers) this.#state.effects.push({ type: "covered", link });
     }
     learner.plan = null;
-    learner.syncedUntil = this.#state.now + this.#state.syncMs;
+    const { provesUntil, syncMs } = this.#state;
+    learner.syncedUntil = Math.max(provesUntil, learner.newLeaderSentAt + syncMs);
     this.#owner.synced(learner);
   }
 
@@ -337,8 +337,7 @@ export class Learners {
     learner.stage = "serving";
     learner.heardAt = this.#state.now;
     // After its ACK of NEWLEADER it may have waited long for others (quorum.md 7.6).
-    const { now, syncMs } = this.#state;
-    learner.syncedUntil = Math.max(learner.syncedUntil, now + syncMs);
+    learner.countsUntil(this.#state.provesUntil);
     this.#state.send(learner.link, bare(PacketType.UPTODATE, -1n));
     this.#join(learner);
   }
@@ -380,26 +379,24 @@ export class Learners {
 
   /** When the next half of a tick is over; null before {@link start}. */
   get deadline(): Millis | null {
-    return this.#nextBeat;
+    return this.#state.beat.deadline;
   }
 
   start(now: Millis): void {
-    this.#nextBeat = now + this.#state.options.tickMs / 2;
+    this.#state.beat.start(now);
   }
 
-  /** True once in each half of a tick. A stall of this process does not count against learners. */
+  /** True once in each half of a tick. A stall of this process costs no learner its link. */
   beats(): boolean {
-    const { now, options, links, syncMs } = this.#state;
-    if (this.#nextBeat === null || now < this.#nextBeat) return false;
-    const half = options.tickMs / 2;
-    const lost = now - this.#nextBeat;
-    if (lost > half) {
+    const { now, beat, links, syncMs } = this.#state;
+    const lostMs = beat.ring(now);
+    if (lostMs === null) return false;
+    if (lostMs > 0) {
       for (const learner of links.values()) {
-        learner.forgive(lost);
-        learner.doubt(this.#nextBeat + syncMs + options.tickMs);
+        learner.forgive(lostMs);
+        learner.doubt(now, now + syncMs);
       }
     }
-    this.#nextBeat = lost > half ? now + half : this.#nextBeat + half;
     return true;
   }
 

@@ -45,8 +45,9 @@ export class LearnerLink {
   /** Its ACK of NEWLEADER counts, but would not mean that a DIFF is on its disk. */
   mayDropDiff = false;
   syncBeganAt: Millis = 0;
+  newLeaderSentAt: Millis = 0;
   heardAt: Millis;
-  /** Counts as synced until then (quorum.md 7.6). */
+  /** Counts as synced until then (quorum.md 7.6). No stall of this process moves it (7.15). */
   syncedUntil: Millis;
   plan: CatchUpPlan | null = null;
   /** Its newest snapshot is not ours: what it had before comes back at its next start. */
@@ -58,8 +59,8 @@ export class LearnerLink {
   /** PINGs sent while it was served, and its answers. It answers each of them, in order. */
   pinged = 0;
   ponged = 0;
-  /** The number of the first PING after the last stall of this process. */
-  #firstFreshPing = 0;
+  /** The first PING after each recent stall of this process, and what its answer proves. */
+  #afterStalls: { readonly ping: number; readonly until: Millis }[] = [];
   /** What it last reported about its disk and memory. Java's followers report nothing. */
   isDiskLow = false;
   isMemoryLow = false;
@@ -138,25 +139,31 @@ export class LearnerLink {
 
   /** It has sent a packet while it is served. */
   countsUntil(time: Millis): void {
-    if (this.ponged >= this.#firstFreshPing) this.syncedUntil = time;
+    if (time > this.syncedUntil) this.syncedUntil = time;
   }
 
   /**
-   * This process was stalled, and the followers may have elected another leader meanwhile. Packets
-   * that have waited in the socket prove nothing, so a follower counts for a quorum only until
-   * `latest`, unless it answers a new PING.
+   * This process was stalled, and the followers may have elected another leader meanwhile. Only the
+   * answer to the next PING shows that this learner is still there now. It then counts `until`.
    */
-  doubt(latest: Millis): void {
-    if (!this.isServing || this.isObserver) return;
-    this.syncedUntil = Math.min(this.syncedUntil, latest);
-    this.#firstFreshPing = this.pinged + 1;
+  doubt(now: Millis, until: Millis): void {
+    if (!this.isServing) return;
+    const useful = this.#afterStalls.filter((earlier) => earlier.until > now);
+    this.#afterStalls = [...useful, { ping: this.pinged + 1, until }];
   }
 
-  /** This process was stalled for `lost` ms, which must not count against the learner. */
+  /** Call this when `ponged` has grown. */
+  answeredPing(): void {
+    while (this.#afterStalls.length > 0 && this.#afterStalls[0].ping <= this.ponged) {
+      this.countsUntil(this.#afterStalls[0].until);
+      this.#afterStalls.shift();
+    }
+  }
+
+  /** This process was stalled for `lost` ms, which must not cost the learner its link. */
   forgive(lost: Millis): void {
     this.heardAt += lost;
     this.syncBeganAt += lost;
-    this.syncedUntil += lost;
     this.#owedSince += lost;
     this.#newestSince += lost;
   }
