@@ -32,7 +32,8 @@ it("observing.md shows a status line and a change", async () => {
 
   const parts = [part.set("/a", "1"), part.set("/a", "2"), part.create("/b", "")];
   const status = await printed(["--every", "1"], () => zk.multi(parts), "writes/s");
-  page.sample("joined server").assertShows(status, {
+  // A second may pass before the write, and another one before the observer stops.
+  page.sample("joined server").assertShows(status.replaceAll(/^.* no writes\n?/gm, ""), {
     varying: [/\d \(\S+\)|\d{19}/g, /\d+\.\d\b/g],
   });
 });
