@@ -16,7 +16,6 @@ import type { Tree } from "../tree/tree.ts";
 import type { SyncMode } from "../zab/serving/catch_up.ts";
 import type { MembershipChange } from "../zab/changeover.ts";
 import { ServerState, type Vote } from "../zab/election/election.ts";
-import { LateAnswers } from "../zab/election/late_answers.ts";
 import type { EpochFile } from "../zab/leader/events.ts";
 import { type MayStandAlone, Quorums } from "../zab/quorums.ts";
 import type { Config, Membership } from "../config/config.ts";
@@ -28,6 +27,7 @@ import { QuorumPort } from "./quorum_port.ts";
 import { ElectionService } from "./links/election.ts";
 import type { MemberSasl } from "./links/member_sasl.ts";
 import { configIn, Memberships } from "./memberships.ts";
+import { NeedlessElections } from "./needless_election.ts";
 import { ReadOnlyMode } from "./read_only.ts";
 import { LeaderRole } from "./roles/leader.ts";
 import { LearnerRole, type LearnerRoleOptions } from "./roles/learner.ts";
@@ -35,6 +35,7 @@ import type { ObserverPort } from "./roles/observer_port.ts";
 import type { MemberContext, Role, RoleContext } from "./roles/role.ts";
 import type { Test } from "./self_test/routine.ts";
 import type { SelfTest, TestedMember } from "./self_test/self_test.ts";
+import { standingLine } from "./self_test/standing.ts";
 import { whyStay } from "./self_test/stepping_down.ts";
 import { SessionGrace } from "./session_grace.ts";
 import { SilenceWatch } from "./silence_watch.ts";
@@ -103,7 +104,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   readonly #room: DiskRoom;
   readonly #port: QuorumPort;
   readonly #tests: SelfTest;
-  readonly #knockPorts: Omit<KnockPorts, "newClock">;
+  readonly #knockPorts: KnockPorts;
   /** The current election began while the disk hung. */
   #isAsideForDisk = false;
   /** This member has stepped down, and no election has ended since. */
@@ -124,7 +125,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   #designated: Designation | null = null;
   /** Exists while this member has a learner's role, unless `maxLeaderSilence` is 0. */
   #silence: SilenceWatch | null = null;
-  readonly #lateAnswers = new LateAnswers();
+  readonly #needless: NeedlessElections;
   /** The leader that this member has left for its silence, until the next election has begun. */
   #silentLeader: Sid | null = null;
   #roleBegan: Millis = 0;
@@ -161,7 +162,9 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     this.stepDown = new StepDown(this, context.newClock());
     this.grace = new SessionGrace(config.tickTimeMs, config.syncLimitTicks);
     this.#tests = ports.tests;
-    this.#knockPorts = { network, sasl };
+    this.#knockPorts = { network, sasl, newClock: () => context.newClock() };
+    this.#needless = new NeedlessElections(note);
+    const startedAt = this.#clock.now().mono;
     this.#room = new DiskRoom(context.replica.store, note);
     this.#port = new QuorumPort(network, context.newClock(), note);
     this.#readOnly = config.readOnlyModeEnabled
@@ -189,14 +192,20 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
         voterLooks: (sid, isCandidate) => this.leaderRole?.voterLooks(sid, isCandidate),
         newerConfig: (text) => this.#gossiped(text),
         notified: (from, notification) => this.#silence?.notified(from, notification),
-        heardLooking: (sid) => this.#tests.voters.get(sid)?.looks(),
+        heardLooking: (sid) => {
+          const tests = this.#tests.voters.get(sid);
+          tests?.looks();
+          if (this.#needless.awaits(sid)) tests?.renew();
+        },
         heardSettled: (leader, epoch) => {
           const isOldReign = leader === this.#served?.leader && epoch === this.#served.peerEpoch;
           if (isOldReign && this.current.role === null) context.replica.hold?.othersFollowOn();
         },
         knocked: (isConsulted) => {
           if (isConsulted) this.#tests.renew(0);
-          return outlookLine(this.#tests.outlook);
+          const now = this.#clock.now().mono;
+          const standing = { uptimeMs: now - startedAt, patientMs: this.#needless.patientMs(now) };
+          return outlookLine(this.#tests.outlook) + standingLine(standing);
         },
         fatal: (fault) => context.fatal(fault, ExitCode.electionPort),
       },
@@ -258,6 +267,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
       quorum: () =>
         (this.leader ?? sid) === sid ? [] : quorumAddresses(this.#members.naming(sid), sid),
       connectTimeoutMs: this.#config.electionConnectTimeoutMs,
+      answered: (standing) => this.#needless.answered(sid, standing, this.#clock.now().mono),
     });
   }
 
@@ -483,13 +493,18 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
       election: this.#election,
       tests: this.#tests,
       electorate: () => this.#electorate(),
+      isPatient: () => this.#needless.patientMs(this.#clock.now().mono) > 0,
+      knockPorts: this.#knockPorts,
+      electionAddresses: (sid) => this.#electionAddresses(sid),
       leave: (why) => {
+        const now = this.#clock.now().mono;
         this.#silence?.stop();
         this.#silentLeader = leader;
-        if (!options.isObserver) this.grace.begin(this.#clock.now().mono);
+        if (!options.isObserver) this.grace.begin(now);
+        if (role.isReplaceable) this.#needless.left(leader, role.silentSince ?? now);
         role.stop(why);
       },
-    }, { leader, silenceMs, tickMs, lateAnswers: this.#lateAnswers });
+    }, { leader, silenceMs, tickMs });
     return role;
   }
 

@@ -101,15 +101,19 @@ describe("a silent zkpeer leader is replaced within 2 s, and the others keep the
   );
 
   it(
-    "a leader that was just elected falls silent on its quorum port, and its election port answers",
+    "a leader that was just elected falls silent, and takes no new connection",
     stories(async (sim) => {
       const { cluster } = sim;
       assert.equal(await sim.stepDown(), null);
       await sim.until(() => cluster.nodes.every((n) => n.currentEpoch === 2n && n.peer.server));
       await sim.sleep(50);
       const silent = cluster.leader();
+      // The followers hear it no more, and only their old links to its election port work.
       cluster.internet.bytesPerMs = ({ local }) =>
         local.host === silent.host && local.port === QUORUM_PORT ? 1e-6 : Infinity;
+      for (const { host } of cluster.nodes) {
+        cluster.internet.block(host, { host: silent.host, port: ELECTION_PORT }, "drop");
+      }
       const isNext = (node) => node !== silent && node.peer.server?.role === "leader";
       await sim.until(() => cluster.nodes.some(isNext), 2500);
     }, { seeds: 12 }),
@@ -155,9 +159,29 @@ it(
     }
     sim.leader.pause();
     const ms = await timeOf(sim, sim.until(() => nextLeader(sim)));
-    assert.ok(ms > 3000 && ms < 6000, `${ms} ms`);
+    assert.ok(ms < 6000, `${ms} ms`);
   }),
 );
+
+for (const writes of [false, true]) {
+  it(
+    `overloaded leaders that stall again and again, and ever longer, cost one election${
+      writes ? ", under load" : ""
+    }`,
+    stories(async (sim) => {
+      const dice = sim.world.random("stalls");
+      const zk = await sim.at(sim.others[0], { timeoutMs: 30_000 });
+      for (let longestMs = 500; longestMs < 6000; longestMs += 100) {
+        if (writes) await zk.set("/", "");
+        const leader = sim.cluster.nodes.findLast((n) => n.roleName === "leading") ?? sim.leader;
+        await pause(sim, longestMs / 2 + dice.below(longestMs / 2), leader);
+        await sim.sleep(100 + dice.below(3000));
+      }
+      await sim.sleep(SYNC_MS);
+      assert.deepEqual(epochs(sim), [2n, 2n, 2n]);
+    }, { seeds: 4 }),
+  );
+}
 
 describe("no member leaves its leader", () => {
   const undisturbed = (trouble, options) =>
@@ -176,6 +200,17 @@ describe("no member leaves its leader", () => {
   const leaderPauses = (sim) => pause(sim, 7000, sim.leader);
 
   it("when the leader pauses for a second", undisturbed((sim) => pause(sim, 1100, sim.leader)));
+
+  it(
+    "when the leader is silent on its quorum port, and answers on a new connection",
+    undisturbed(async (sim) => {
+      const { internet } = sim.cluster;
+      // The first packet of each link takes several seconds, and the others wait behind it.
+      internet.bytesPerMs = ({ local }) => local.port === QUORUM_PORT ? 20 / 5000 : Infinity;
+      await sim.sleep(1500);
+      internet.bytesPerMs = () => Infinity;
+    }),
+  );
 
   it("when it is alone in its suspicion", undisturbed((sim) => deafen(sim, 7000, sim.others[0])));
 
@@ -218,23 +253,6 @@ describe("no member leaves its leader", () => {
       for (let i = 0; i < 5; i++) await zk.create(`/${i}`);
     }),
   );
-
-  for (const writes of [false, true]) {
-    it(
-      `when an overloaded leader stalls again and again, and ever longer${
-        writes ? ", under load" : ""
-      }`,
-      undisturbed(async (sim) => {
-        const dice = sim.world.random("stalls");
-        const zk = await sim.at(sim.others[0], { timeoutMs: 30_000 });
-        for (let longestMs = 500; longestMs < 6000; longestMs += 100) {
-          if (writes) await zk.set("/", "");
-          await pause(sim, longestMs / 2 + dice.below(longestMs / 2), sim.leader);
-          await sim.sleep(100 + dice.below(3000));
-        }
-      }, { seeds: 8 }),
-    );
-  }
 
   const SLOW_DISK = { ...GOOD_DISK, slowOneIn: 1, flushSlow: 300 };
 

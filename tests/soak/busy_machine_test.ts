@@ -1,4 +1,4 @@
-// Members that notice a silent leader after 1.5 s hold no election only because their machine is
+// Members that notice a silent leader after 3 s hold no election only because their machine is
 // busy. Other processes want all cores and flush the same disk, clients write as fast as they can,
 // and snapshots of a large tree follow each other. BUSY_MINUTES=30 gives the long run.
 

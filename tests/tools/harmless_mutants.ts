@@ -12,6 +12,4 @@ export const HARMLESS: Readonly<Record<string, string>> = {
     "in findingsOf: no application needs the operation `undefined`, so gathered drops that finding",
   "undo/writer.ts: saved.parent?.isAbove → saved.parent.isAbove":
     "only the root has no parent, and no plan creates it",
-  'zab/election/silence.ts: event.type === "notified" → true':
-    "the only other event has no sender, and #remember ignores a sender that is not a voter",
 };

@@ -15,6 +15,7 @@ import type { Address, Clock, Closable, Link, Millis, Network } from "../../port
 import { CONSULTING_SID, NAMELESS_SID, writeInitialMessage } from "../../wire/election.ts";
 import { ByteQueue } from "../../wire/frames.ts";
 import { authenticate, type MemberSasl } from "../links/member_sasl.ts";
+import { type Standing, standingIn } from "./standing.ts";
 
 /** After this time without an answer, we close our side. */
 const ANSWER: Millis = 500;
@@ -37,6 +38,7 @@ export interface Knocked {
   /** The other member has seen the connection, and may have logged it. */
   readonly isSeen: boolean;
   readonly outlook: Outlook | null;
+  readonly standing: Standing | null;
   readonly certificateLives: readonly CertificateLife[];
 }
 
@@ -47,7 +49,7 @@ export type Knock = (
   done: (result: Knocked) => void,
 ) => Closable;
 
-const UNSEEN = { isSeen: false, outlook: null, certificateLives: [] } as const;
+const UNSEEN = { isSeen: false, outlook: null, standing: null, certificateLives: [] } as const;
 
 export const knockAtElectionPort: Knock = (ports, to, within, done) => {
   let step = ports.network.dial(to, within, (link) => {
@@ -55,8 +57,16 @@ export const knockAtElectionPort: Knock = (ports, to, within, done) => {
       // The certificate of a server is judged after it has accepted the connection.
       return done({ ...UNSEEN, fault: link, isSeen: link.detail.isHandshake === true });
     }
-    const over = (fault: Fault | null, outlook: Outlook | null): void =>
-      done({ fault, isSeen: true, outlook, certificateLives: link.certificateLives ?? [] });
+    const over = (fault: Fault | null, answer: string): void => {
+      const outlook = outlookIn(answer);
+      done({
+        fault: outlook === null ? fault : null,
+        isSeen: true,
+        outlook,
+        standing: standingIn(answer),
+        certificateLives: link.certificateLives ?? [],
+      });
+    };
     const out = new Output();
     const sid = ports.consults === true ? CONSULTING_SID : NAMELESS_SID;
     writeInitialMessage(out, { sid, version: 0n, addresses: [] });
@@ -67,7 +77,7 @@ export const knockAtElectionPort: Knock = (ports, to, within, done) => {
     step = exchange === null
       ? awaitClose(link, clock, within, over)
       : authenticate(link, queue, exchange, clock, within, (passed) => {
-        if (passed instanceof Fault) over(passed, null);
+        if (passed instanceof Fault) over(passed, "");
         else step = awaitClose(passed, clock, within, over);
       });
   });
@@ -79,7 +89,7 @@ function awaitClose(
   link: Link,
   clock: Clock,
   within: Millis,
-  done: (fault: Fault | null, outlook: Outlook | null) => void,
+  done: (fault: Fault | null, answer: string) => void,
 ): Closable {
   const chunks: Uint8Array[] = [];
   let size = 0;
@@ -89,8 +99,7 @@ function awaitClose(
   };
   const end = (fault: Fault | null): void => {
     close();
-    const outlook = outlookIn(new TextDecoder().decode(concat(chunks).subarray(TEXT_AT)));
-    done(outlook === null ? fault : null, outlook);
+    done(fault, new TextDecoder().decode(concat(chunks).subarray(TEXT_AT)));
   };
   link.attach({
     bytes: (chunk) => {

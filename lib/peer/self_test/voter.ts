@@ -7,6 +7,7 @@ import type { Sid } from "../../base/ids.ts";
 import type { Address, Clock, Instant, Millis } from "../../ports.ts";
 import { knockAtAny, knockAtElectionPort, knockAtQuorumPort, type KnockPorts } from "./knock.ts";
 import { EVERY, Routine, type Test } from "./routine.ts";
+import type { Standing } from "./standing.ts";
 
 /** The pause after a test that the other member has logged. */
 const REST: Millis = 300_000;
@@ -19,6 +20,8 @@ export interface VoterPlace {
   /** Empty while it leads: a Java leader would log errors, and its port is in use anyway. */
   quorum(): readonly Address[];
   readonly connectTimeoutMs: Millis;
+  /** It has answered a test. */
+  answered(standing: Standing): void;
 }
 
 export class VoterTests {
@@ -38,6 +41,8 @@ export class VoterTests {
   /** The next test asks it to repeat its own. */
   #consults = false;
   #consultedAt: Millis = -Infinity;
+  /** How long its last two answers took. */
+  #answerTimes: readonly Millis[] = [];
 
   constructor(sid: Sid, ports: KnockPorts, place: VoterPlace) {
     this.#sid = sid;
@@ -46,6 +51,11 @@ export class VoterTests {
     this.#place = place;
     this.routines = [this.#electionTest(), this.#quorumTest()]
       .map((test) => new Routine(ports.newClock(), test));
+  }
+
+  /** How long it usually takes to answer on a new connection; 0 before its first answer. */
+  get answerMs(): Millis {
+    return this.#answerTimes.length === 0 ? 0 : Math.min(...this.#answerTimes);
   }
 
   /** Only its quorum port is out of reach. If both ports were, it may have come back since. */
@@ -65,6 +75,11 @@ export class VoterTests {
     this.#answers = false;
     this.#certificateLives = [];
     for (const routine of this.routines) routine.outdate();
+  }
+
+  /** Tests its election port again, at once. */
+  renew(): void {
+    this.routines[0].renew(this.#clock.now().mono);
   }
 
   /** Gets an outlook without doubts, for which it has repeated its tests after `since`. */
@@ -88,8 +103,12 @@ export class VoterTests {
       this.#consults = false;
       const began = this.#clock.now().mono;
       return knockAtAny(knockAtElectionPort, ports, to, within, (result) => {
-        const { fault, isSeen, outlook } = result;
+        const { fault, isSeen, outlook, standing } = result;
         this.outlook = outlook;
+        if (outlook !== null) {
+          this.#answerTimes = [...this.#answerTimes.slice(-1), this.#clock.now().mono - began];
+        }
+        if (standing !== null) this.#place.answered(standing);
         if (ports.consults && outlook !== null) this.#consultedAt = began;
         this.isMute = fault === null && outlook === null;
         this.#answers ||= outlook !== null;

@@ -1,25 +1,24 @@
 // Decides when a learner leaves a silent leader before syncLimit (quorum.md 7.14). Java has no such
 // rule. A learner never decides alone: it asks the voters, and leaves for one of two answers.
 //
-//   hearing --the leader is silent--> asking --a quorum hears nothing either--> left
+//   hearing --the leader is silent--> asking --a quorum would replace it------> left
 //      ^                                |  `---a quorum has a newer leader----> left
 //      `-------it is heard again--------'
 //
+// A voter would replace only a leader that was absent from its last roll call (roll_call.ts).
 // election.ts writes the questions, and peer/silence_watch.ts runs this machine.
 
 import type { Epoch, Sid } from "../../base/ids.ts";
 import type { Instant, Millis } from "../../ports.ts";
 import type { Notification } from "../../records/election.ts";
 import { type Electorate, isQuestion, NOBODY, ServerState } from "./election.ts";
-import type { LateAnswers } from "./late_answers.ts";
+import { type Attendance, RollCall } from "./roll_call.ts";
 
 export interface SilenceOptions {
   readonly leader: Sid;
   /** `maxLeaderSilence`, above 0. */
   readonly silenceMs: Millis;
   readonly tickMs: Millis;
-  /** Outlives this role: a machine stays busy when the leader changes. */
-  readonly lateAnswers: LateAnswers;
 }
 
 /** What the learner knows about its link at the time of an event. */
@@ -34,27 +33,41 @@ export interface LeaderLink {
 
 /** What this voter knows about the election that would follow. */
 export interface Prospects {
-  /** How long it would take on this server's disk; Infinity if this server could not take part. */
+  /** How long it would take on this server's disk; Infinity if this server would not take part. */
   readonly electionMs: Millis;
   /** False: that voter might win, but this server could not connect to it. */
   canFollow(sid: Sid): boolean;
+  /** How long that voter usually takes to answer a call; 0 if that is not known. */
+  answerMs(sid: Sid): Millis;
+  /** That voter seems to be a Java server, which logs each call and never suspects a leader. */
+  isJava(sid: Sid): boolean;
 }
 
 export type SilenceEvent =
   | { readonly type: "time" }
+  /** A voter has answered a `call` since the last `hangUp`. */
+  | { readonly type: "answered"; readonly from: Sid }
   | { readonly type: "notified"; readonly from: Sid; readonly notification: Notification };
 
 export type SilenceEffect =
   /** Send the leader something that it must answer. */
   | { readonly type: "probe" }
+  /** Give up the calls that are under way. */
+  | { readonly type: "hangUp" }
+  /** Ask each of these voters for a sign of life, over a new connection. */
+  | { readonly type: "call"; readonly to: readonly Sid[] }
   /** `epoch` is that of the silent leader if this server would replace it, else {@link NOBODY}. */
   | { readonly type: "ask"; readonly to: readonly Sid[]; readonly epoch: Epoch }
   /** The leader is not suspected any more. */
   | { readonly type: "withdraw" }
   | { readonly type: "leave"; readonly why: string };
 
-/** The link is looked at so many times in `silenceMs`. A quiet link is probed after the first. */
+/**
+ * The link is looked at so many times in `silenceMs`, or more often. A quiet link is probed after the
+ * first look, and the roll call begins two looks before the end.
+ */
 const LOOKS = 5;
+const LOOK_MAX: Millis = 250;
 /**
  * A Java voter ends its election only after 200 ms without a message of any voter, so voters must
  * ask much less often than that (quorum.md 3.2 step 6.6).
@@ -85,8 +98,10 @@ export class Silence {
   /** This process has run without a pause since then. Earlier silence may be its own fault. */
   #awakeSince: Millis;
   #probedAt: Millis = -Infinity;
-  /** The silence that the last look found. */
-  #seen: { readonly since: Millis | null; readonly ms: Millis } = { since: null, ms: 0 };
+  #call: RollCall | null = null;
+  #calledAt: Millis = -Infinity;
+  /** The result of the last roll call in this silence. */
+  #attendance: Attendance = "unknown";
   /** When the voters were last asked; null while the leader is not suspected. */
   #askedAt: Millis | null = null;
   /** The last question said that this server would replace the leader. */
@@ -113,10 +128,19 @@ export class Silence {
 
   step(event: SilenceEvent, { mono: now }: Instant): readonly SilenceEffect[] {
     if (event.type === "notified") this.#remember(event.from, event.notification, now);
-    if (now - this.#due > this.#lookMs) this.#awakeSince = now;
-    this.#noteLateAnswer(now);
+    if (event.type === "answered") this.#call?.answered(event.from, now);
+    if (now - this.#due > this.#options.silenceMs / LOOKS) this.#awakeSince = now;
     const silentSince = Math.max(this.#link.silentSince ?? now, this.#awakeSince);
-    if (now < silentSince + this.#patienceMs) return this.#wait(silentSince, now);
+    const calls = this.#callRoll(silentSince, now);
+    const effects = now < silentSince + this.#patienceMs
+      ? this.#wait(silentSince, now)
+      : this.#suspect(silentSince, now);
+    const callAt = this.#call?.deadline ?? this.#nextCallAt(silentSince);
+    if (callAt > now) this.#due = Math.min(this.#due, callAt);
+    return [...calls, ...effects];
+  }
+
+  #suspect(silentSince: Millis, now: Millis): SilenceEffect[] {
     // Even a voter that leaves at once must ask: its question tells the others of its suspicion.
     const effects = this.#ask(now - silentSince, now);
     const why = this.#whyLeave(silentSince, now);
@@ -124,7 +148,12 @@ export class Silence {
   }
 
   get #lookMs(): Millis {
-    return this.#options.silenceMs / LOOKS;
+    return Math.min(this.#options.silenceMs / LOOKS, LOOK_MAX);
+  }
+
+  /** A roll call takes at least this long to find the leader absent. */
+  get #callMs(): Millis {
+    return 2 * this.#lookMs;
   }
 
   /** A leader that is not probed sends a PING only every half tick. */
@@ -133,15 +162,49 @@ export class Silence {
     return this.#link.isReplaceable ? silenceMs : Math.max(silenceMs, tickMs);
   }
 
-  /** An answer is late if the look after its probe did not find it. */
-  #noteLateAnswer(now: Millis): void {
-    const { silentSince: since, isReplaceable, epoch } = this.#link;
-    const { ms } = this.#seen;
-    if (since !== this.#seen.since && ms >= 2 * this.#lookMs) {
-      this.#options.lateAnswers.add(ms, now);
+  #nextCallAt(silentSince: Millis): Millis {
+    const firstAt = silentSince + this.#options.silenceMs - this.#callMs;
+    return this.#calledAt < silentSince ? firstAt : this.#calledAt + ASK_EVERY;
+  }
+
+  /** Ends the roll call that is under way, or begins the next one. */
+  #callRoll(silentSince: Millis, now: Millis): SilenceEffect[] {
+    if (this.#calledAt <= silentSince) {
+      this.#call = null;
+      this.#calledAt = -Infinity;
+      this.#attendance = "unknown";
     }
-    const isProbed = since !== null && isReplaceable && epoch !== null;
-    this.#seen = { since, ms: isProbed ? now - since : 0 };
+    if (this.#call !== null) {
+      const result = this.#call.look(now);
+      if (result === "wait") return [];
+      if (result === "call again") return [{ type: "call", to: [this.#options.leader] }];
+      this.#attendance = result;
+      this.#call = null;
+    }
+    if (now < this.#nextCallAt(silentSince)) return [];
+    return this.#mayReplace(now - silentSince + this.#callMs) ? this.#beginCall(now) : [];
+  }
+
+  #beginCall(now: Millis): SilenceEffect[] {
+    const { leader } = this.#options;
+    const { sid, voters, isQuorum } = this.#electorate();
+    const isEnough = (others: Iterable<Sid>): boolean => isQuorum(new Set([sid, ...others]));
+    const lacks = (voter: Sid): boolean =>
+      (this.#said.get(voter)?.lacksFrom ?? Infinity) < Infinity;
+    const others = [...voters].filter((voter) =>
+      voter !== sid && voter !== leader && (!this.#prospects.isJava(voter) || lacks(voter))
+    );
+    if (!isEnough(others)) return [];
+    const answerMs = Math.max(this.#lookMs, this.#prospects.answerMs(leader));
+    this.#call = new RollCall({ leader, answerMs, isEnough }, now);
+    this.#calledAt = now;
+    return [{ type: "hangUp" }, { type: "call", to: [...others, leader] }];
+  }
+
+  /** The leader may still come back. To wait is cheaper until it has cost as much as an election. */
+  #mayReplace(silentMs: Millis): boolean {
+    return this.#link.isReplaceable && this.#electorate().isVoter &&
+      silentMs >= this.#prospects.electionMs;
   }
 
   #wait(silentSince: Millis, now: Millis): SilenceEffect[] {
@@ -161,9 +224,7 @@ export class Silence {
     const { sid, voters } = this.#electorate();
     const { epoch, isReplaceable } = this.#link;
     const every = isReplaceable && !voters.has(sid) ? OBSERVER_ASKS_EVERY : ASK_EVERY;
-    // The leader may still come back. To wait is cheaper until it has cost as much as an election.
-    const wouldReplace = isReplaceable && silentMs >= this.#prospects.electionMs &&
-      silentMs >= this.#options.lateAnswers.usualMs(now);
+    const wouldReplace = this.#attendance === "absent" && this.#mayReplace(silentMs);
     const isDue = this.#askedAt === null || now >= this.#askedAt + every ||
       wouldReplace !== this.#wouldReplace;
     this.#wouldReplace = wouldReplace;
@@ -203,8 +264,8 @@ export class Silence {
     const silent = `the leader was silent for ${Math.round(now - silentSince)} ms`;
     const newer = this.#newerLeader(said);
     if (newer !== null) return `${silent}, and a quorum follows server ${newer}`;
-    const { sid, isVoter, isQuorum } = this.#electorate();
-    if (!isVoter || !this.#wouldReplace) return null;
+    if (!this.#wouldReplace) return null;
+    const { sid, isQuorum } = this.#electorate();
     const others = said.filter(([from, { at, lacksFrom }]) =>
       at >= lacksFrom && from !== this.#options.leader && this.#prospects.canFollow(from)
     ).map(([from]) => from);
