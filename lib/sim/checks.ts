@@ -27,6 +27,7 @@ import {
 } from "./cluster.ts";
 import { type ConfigFiles, quorumOf } from "./config_files.ts";
 import type { SimFile } from "./file.ts";
+import { LeaseCheck } from "./lease_check.ts";
 import type { SimLink } from "./network.ts";
 import type { Process, World } from "./world.ts";
 
@@ -74,6 +75,7 @@ export class Checks implements ClusterObserver {
   /** Where a tree began to differ during a sync at whose end it was right. */
   readonly #mended = new Map<Node, Zxid>();
   #cluster: Cluster | null = null;
+  #leases: LeaseCheck | null = null;
   /** What a leader committed last, and with which membership. */
   readonly #reigns = new Map<Node, { readonly membership: Membership; readonly zxid: Zxid }>();
   readonly #knownMemberships = new WeakSet<Membership>();
@@ -168,6 +170,7 @@ export class Checks implements ClusterObserver {
   /** Begins to listen to what members say to each other. */
   watch(cluster: Cluster): void {
     this.#cluster = cluster;
+    this.#leases = new LeaseCheck(cluster, (end) => this.#greeted.has(end));
     cluster.internet.tap = (link, bytes) => {
       if (isLearnerPort(link.remote.port)) this.#said(link, bytes);
       else if (isLearnerPort(link.local.port)) this.#offers(link, bytes);
@@ -344,9 +347,13 @@ export class Checks implements ClusterObserver {
 
   /** Even the answer to a ping would tell a client that its session is safe. */
   #answers(link: SimLink): void {
-    const { name, peer } = this.#nodeOf(link.proc) ?? {};
-    if (!(peer instanceof Peer) || peer.hold.server === null) return;
-    this.violation(`${name} has no leader, and sends something to a client`);
+    const node = this.#nodeOf(link.proc);
+    if (node === null || !(node.peer instanceof Peer)) return;
+    if (node.peer.hold.server !== null) {
+      this.violation(`${node.name} has no leader, and sends something to a client`);
+    } else if (this.#leases?.mayAnswer(node, node.peer) === false) {
+      this.violation(`${node.name} answers a client after its lease has ended`);
+    }
   }
 
   /** The first packet of a leader offers an epoch. */

@@ -71,6 +71,8 @@ export const CLIENT_NETWORK = "10.0.1.";
 export const CLIENT_PORT = 2181;
 export const ELECTION_PORT = 3888;
 export const QUORUM_PORT = 2888;
+/** Where a reconfig may move it. */
+export const MOVED_QUORUM_PORT = 2889;
 /** The `observerMasterPort` of ensembles that have one. */
 export const OBSERVER_PORT = 2191;
 const ORACLE = "/data/oracle";

@@ -31,10 +31,21 @@ export class Lock {
 
   /** The client that trusts the lock now. */
   get holder(): SimClient | null {
-    for (const [client, session] of this.#holders) {
-      if (client.session === session && client.isConnected) return client;
-    }
-    return null;
+    return this.#trusting[0] ?? null;
+  }
+
+  get #trusting(): SimClient[] {
+    return [...this.#holders]
+      .filter(([client, session]) => client.session === session && client.isConnected)
+      .map(([client]) => client);
+  }
+
+  /** False, and a violation, if two clients trust it. One that reconnects trusts it again. */
+  isSound(): boolean {
+    const [first, second] = this.#trusting;
+    if (second === undefined) return true;
+    this.#violation(`clients ${first.number} and ${second.number} both hold the lock`);
+    return false;
   }
 
   competes(client: SimClient): boolean {
@@ -59,12 +70,9 @@ export class Lock {
   }
 
   #hold(client: SimClient): void {
-    const other = this.holder;
-    if (other !== null) {
-      this.#violation(`clients ${other.number} and ${client.number} both hold the lock`);
-    }
     this.#world.count("lock taken");
     this.#holders.set(client, client.session);
+    this.isSound();
     this.#releaseLater(client, client.session);
   }
 

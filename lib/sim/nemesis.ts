@@ -5,6 +5,7 @@
 import { filesOf, LOG, SNAPSHOT } from "../store/names.ts";
 import { GOOD_DISK, SimDisk } from "./disk.ts";
 import type { Cluster, Node } from "./cluster.ts";
+import { runInFits } from "./fits.ts";
 import type { WeatherOptions } from "./network.ts";
 import { Process, type SimRandom } from "./world.ts";
 
@@ -107,6 +108,8 @@ export const weatherOf = (profile: Profile): WeatherOptions => ROWS[profile].wea
 export interface NemesisOptions {
   readonly profile: Profile;
   readonly tickMs: number;
+  /** Half of the pauses are stalls in fits. */
+  readonly hasFits?: boolean;
   /** Faults to omit, by number. */
   readonly skip: Pick<ReadonlySet<number>, "has">;
 }
@@ -116,7 +119,9 @@ export class Nemesis {
   readonly #random: SimRandom;
   readonly #row: ProfileRow;
   readonly #options: NemesisOptions;
-  isStopped = false;
+  #isStopped = false;
+  /** Each ends the fits of a process. */
+  readonly #fitEnds: (() => void)[] = [];
   /** Number of faults so far. */
   count = 0;
 
@@ -130,7 +135,7 @@ export class Nemesis {
   start(): void {
     const wait = this.#random.below(2 * this.#row.every * this.#options.tickMs);
     this.#cluster.world.after(wait, () => {
-      if (this.isStopped) return;
+      if (this.#isStopped) return;
       const kind = this.#pick();
       const node = this.#random.pick(this.#cluster.nodes);
       const dice = { other: this.#random.below(1 << 20), last: this.#random.below(1 << 20) };
@@ -138,6 +143,12 @@ export class Nemesis {
       if (!this.#options.skip.has(number)) this.#strike(kind, node, dice);
       this.start();
     });
+  }
+
+  /** Causes no more faults. Those that have begun stay, except for fits. */
+  stop(): void {
+    this.#isStopped = true;
+    for (const end of this.#fitEnds) end();
   }
 
   #pick(): Kind {
@@ -158,7 +169,7 @@ export class Nemesis {
     const other = others[dice.other % Math.max(1, others.length)] ?? node;
     const later = (ticks: number, undo: () => void): void => {
       const wait = 2 * ticks * this.#options.tickMs * dice.last / (1 << 20);
-      world.after(wait, () => this.isStopped || undo());
+      world.after(wait, () => this.#isStopped || undo());
     };
     const start = (each: Node) => (): void => void (each.isUp || each.start());
     world.count(`fault: ${kind}`);
@@ -186,6 +197,9 @@ export class Nemesis {
         for (const each of nodes) later(3, start(each));
         return;
       case "pause":
+        if (this.#options.hasFits === true && dice.other % 2 === 0) {
+          return later(20, this.#runInFits(node, dice.other >> 1));
+        }
         node.pause();
         return later(10, () => node.resume());
       case "cutOne":
@@ -222,6 +236,16 @@ export class Nemesis {
         internet.healAll();
         return;
     }
+  }
+
+  /** Stalls of half a tick to four ticks. Returns their end. */
+  #runInFits({ proc }: Node, dice: number): () => void {
+    if (proc === null) return () => {};
+    const { tickMs } = this.#options;
+    const runMs = [1, tickMs / 20, tickMs / 4][dice % 3];
+    const end = runInFits(proc, { stallMs: tickMs * (1 + (dice >> 2) % 8) / 2, runMs });
+    this.#fitEnds.push(end);
+    return end;
   }
 
   #revive(node: Node): void {

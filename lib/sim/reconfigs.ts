@@ -6,7 +6,7 @@ import type { Sid, Zxid } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
 import type { ReconfigAsked } from "../server/request.ts";
 import { errorName } from "../txn/opcodes.ts";
-import { type Cluster, memberLine, type Node, QUORUM_PORT } from "./cluster.ts";
+import { type Cluster, memberLine, MOVED_QUORUM_PORT, type Node, QUORUM_PORT } from "./cluster.ts";
 import type { SimClient } from "./workload.ts";
 import type { SimRandom, World } from "./world.ts";
 
@@ -157,7 +157,7 @@ export class Reconfigs {
         return as(leader, true);
       case "the leader moves": {
         const port = members.get(leader.sid)?.addresses[0].quorumPort;
-        return as(leader, false, port === QUORUM_PORT ? QUORUM_PORT + 1 : QUORUM_PORT);
+        return as(leader, false, port === QUORUM_PORT ? MOVED_QUORUM_PORT : QUORUM_PORT);
       }
       case "another list": {
         const chosen = cluster.nodes.filter(({ sid }) => (dice >> Number(sid)) % 2 === 0);

@@ -15,11 +15,13 @@ import { changeable, Reconfigs } from "./reconfigs.ts";
 import { BALLAST_BYTES, drawShape, type Shape } from "./shape.ts";
 import type { Operation } from "./operation.ts";
 import { endNodes, valueAt } from "./script_end.ts";
-import { SilentLeader } from "./silent_leader.ts";
+import { OUTAGE_TICK_MIN, shortOutages } from "./short_outages.ts";
+import { SHORT_SESSION_TICKS, SilentLeader } from "./silent_leader.ts";
 import {
   copyMs,
   drawStrains,
   leaveBareQuorum,
+  silenceMs,
   slowCopies,
   strained,
   type Strains,
@@ -84,8 +86,6 @@ export interface RunResult {
 const PROGRESS_MS = 120_000;
 /** A bare quorum has this many times initLimit, and the time for two copies of the tree. */
 const BARE_QUORUM_LIMITS = 6;
-/** After an early election, such a session could expire while the old leader still serves it. */
-const SHORT_SESSION_TICKS = 3;
 
 export function runSeed(options: RunOptions): RunResult {
   const world = new World(options.seed);
@@ -176,6 +176,22 @@ class Run {
     if (!this.#bareQuorumCommits()) return;
     this.#quiet();
     if (this.#checks.violations.length === 0) guests?.finish((...wait) => this.#within(...wait));
+    if (this.#checks.violations.length === 0 && this.#strains.hasOutages) this.#bearOutages();
+  }
+
+  #bearOutages(): void {
+    const { tickMs } = this.#shape;
+    if (tickMs < OUTAGE_TICK_MIN) return;
+    const violation = (what: string): void => this.#checks.violation(what);
+    const story = shortOutages(this.#cluster, this.clients[0], tickMs, violation);
+    let isOver = false;
+    const goOn = (): void => {
+      const next = story.next();
+      if (next.done === true) isOver = true;
+      else this.#world.after(next.value, goOn);
+    };
+    goOn();
+    this.#within(PROGRESS_MS, () => isOver, "the short outages");
   }
 
   /** Runs with checks at each step until `claim` is true. A timeout is a violation. */
@@ -276,7 +292,11 @@ class Run {
     const busy = this.clients.filter(({ isStopped }) => !isStopped);
     const lock = new Lock(this.#world, timeoutMs, violation);
     const silent = this.#silent = isGentle && this.#strains.replacesSilent
-      ? new SilentLeader(this.#cluster, this.clients, lock, tickMs, violation)
+      ? new SilentLeader(this.#cluster, this.clients, lock, {
+        tickMs,
+        silenceMs: silenceMs(this.#strains),
+        violation,
+      })
       : null;
     const options = { tickMs, timeoutMs, isGentle, silent, skip, violation };
     const changes = new LeaderChanges(this.#cluster, busy, options);
@@ -301,7 +321,10 @@ class Run {
         this.#silent?.isUnderWay === true || this.#options.skip?.has(fault) === true,
     };
     const { profile, tickMs } = this.#shape;
-    const nemesis = new Nemesis(this.#cluster, { profile, tickMs, skip });
+    const { isRough } = this.#strains;
+    // The gentle stories expect that a member is back as soon as its links are.
+    this.#cluster.internet.backsOff = isRough && !this.#isGentle;
+    const nemesis = new Nemesis(this.#cluster, { profile, tickMs, hasFits: isRough, skip });
     nemesis.start();
     const swaps = this.#options.java === true ? new Swaps(this.#cluster, tickMs, skip) : null;
     swaps?.start();
@@ -313,7 +336,7 @@ class Run {
     while (this.#world.now < end && this.#checks.violations.length === 0) {
       if (!this.#step()) break;
     }
-    nemesis.isStopped = true;
+    nemesis.stop();
     stopChanges?.();
     if (swaps !== null) swaps.isStopped = true;
     this.swaps = swaps?.count ?? 0;

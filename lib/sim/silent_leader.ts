@@ -1,18 +1,28 @@
 // The trap of an early election (quorum.md 7.14). The leader is cut off without a reset, together
 // with some followers and their clients. One of those clients holds the lock, and its pings are
 // answered until syncLimit. Meanwhile the others elect a leader, and another client wants the lock.
+// The old leader may run only in fits, which must not make it answer for longer (quorum.md 7.15).
 
 import { Peer } from "../peer/peer.ts";
 import type { Millis } from "../ports.ts";
 import { type Cluster, type Node, SYNC_LIMIT } from "./cluster.ts";
+import { runInFits } from "./fits.ts";
 import type { Lock } from "./lock.ts";
 import { type Story, until } from "./story.ts";
 import type { SimClient } from "./workload.ts";
 import type { SimRandom } from "./world.ts";
 
-export const SILENCE_MS: Millis = 1500;
+/** After an early election, such a session could expire while the old leader still serves it. */
+export const SHORT_SESSION_TICKS = 3;
 /** For the election and the syncs, on links that are sometimes slow. */
-const REPLACED_WITHIN: Millis = SILENCE_MS + 3000;
+const ELECTED_WITHIN: Millis = 3000;
+
+export interface SilentLeaderOptions {
+  readonly tickMs: Millis;
+  /** `maxLeaderSilence`. */
+  readonly silenceMs: Millis;
+  violation(what: string): void;
+}
 
 export class SilentLeader {
   /**
@@ -20,23 +30,25 @@ export class SilentLeader {
    * clients could hold the lock, as with Java servers.
    */
   isUnderWay = false;
+  #hasCutOff = false;
   readonly #cluster: Cluster;
   readonly #clients: readonly SimClient[];
   readonly #lock: Lock;
   readonly #tickMs: Millis;
+  readonly #silenceMs: Millis;
   readonly #violation: (what: string) => void;
 
   constructor(
     cluster: Cluster,
     clients: readonly SimClient[],
     lock: Lock,
-    tickMs: Millis,
-    violation: (what: string) => void,
+    { tickMs, silenceMs, violation }: SilentLeaderOptions,
   ) {
     this.#cluster = cluster;
     this.#clients = clients;
     this.#lock = lock;
     this.#tickMs = tickMs;
+    this.#silenceMs = silenceMs;
     this.#violation = violation;
   }
 
@@ -75,22 +87,41 @@ export class SilentLeader {
     const next = (): Node | undefined => others.find(({ peer }) => peer?.server?.role === "leader");
     // Of two voters with an oracle, the follower is alone in its suspicion, so it waits for syncLimit.
     const isEarly = leader.peer instanceof Peer && this.#cluster.voters.length > 2 &&
-      this.#isQuorum((node) => !behind.has(node) && node.peer instanceof Peer);
-    const end = world.now + (SYNC_LIMIT + 2) * this.#tickMs;
+      this.#isQuorum((node) => !behind.has(node) && node.peer instanceof Peer) &&
+      // After a needless election, the voters wait for syncLimit.
+      !this.#hasCutOff;
+    this.#hasCutOff = true;
+    const endFits = leader.peer instanceof Peer && dice.oneIn(2)
+      ? yield* this.#beginFits(leader, dice)
+      : null;
+    const limitMs = this.#silenceMs + ELECTED_WITHIN;
+    // The lock is free by then.
+    const end = world.now + this.#silenceMs + (SYNC_LIMIT + SHORT_SESSION_TICKS + 2) * this.#tickMs;
     const heal = this.#part(behind, others);
     // A member that restarts knows nothing of the early election, and may be the next leader.
     const restarted = dice.pick(["nobody", "a voter", "the new leader"]);
     if (restarted === "a voter") this.#restart(dice.pick(others));
-    yield* until(() => next() !== undefined, REPLACED_WITHIN);
+    yield* until(() => next() !== undefined, limitMs);
     if (next() !== undefined) world.count("silent leader: replaced");
     else if (isEarly && restarted !== "a voter" && this.#cluster.files === null) {
-      this.#violation(`${leader.name} was silent, and not replaced within ${REPLACED_WITHIN} ms`);
+      this.#violation(`${leader.name} was silent, and not replaced within ${limitMs} ms`);
     }
     yield dice.below(this.#tickMs);
     if (restarted === "the new leader") this.#restart(next());
-    yield Math.max(0, end - world.now);
+    yield* until(() => !this.#lock.isSound(), end - world.now);
+    endFits?.();
     heal();
     yield* until(() => this.#isCalm(), 10 * this.#tickMs);
+  }
+
+  /** Packets of the followers may wait in its sockets when the cut comes. Returns the end. */
+  *#beginFits({ proc }: Node, dice: SimRandom): Story<(() => void) | null> {
+    if (proc === null) return null;
+    this.#cluster.world.count("silent leader: in fits");
+    const stallMs = this.#tickMs * dice.pick([0.8, 1.2, 1.6]);
+    const end = runInFits(proc, { stallMs, runMs: this.#tickMs / 10 });
+    yield dice.below(stallMs);
+    return end;
   }
 
   #restart(node: Node | undefined): void {

@@ -1,9 +1,10 @@
 // Conditions that test progress: a tree whose copy outlasts initLimit, little memory, links that
 // break in their handshake, a bare quorum, a reconfig that stays open, clients that wait for a new
-// leader, and early elections. They have their own stream of random numbers, so a run without them
-// does not change.
+// leader, early elections, stalls in fits, and short outages. They have their own stream of random
+// numbers, so a run without them does not change.
 
 import { MIB } from "../base/memory.ts";
+import { LEADER_SILENCE_MS } from "../config/keys_system.ts";
 import type { Millis } from "../ports.ts";
 import {
   type Cluster,
@@ -14,7 +15,6 @@ import {
 } from "./cluster.ts";
 import type { SimLink } from "./network.ts";
 import { BALLAST_BYTES, type Shape } from "./shape.ts";
-import { SILENCE_MS } from "./silent_leader.ts";
 import type { SimRandom } from "./world.ts";
 
 export interface Strains {
@@ -30,6 +30,10 @@ export interface Strains {
   readonly keepsClients: boolean;
   /** Zkpeers replace a silent zkpeer leader before syncLimit. */
   readonly replacesSilent: boolean;
+  /** Half of the pauses are stalls in fits, and links recover from a cut as TCP does. */
+  readonly isRough: boolean;
+  /** `maxLeaderSilence` has its default, if it is on, and the run ends with short outages. */
+  readonly hasOutages: boolean;
 }
 
 export const NO_STRAINS: Strains = {
@@ -39,6 +43,8 @@ export const NO_STRAINS: Strains = {
   promotesLaggard: false,
   keepsClients: false,
   replacesSilent: false,
+  isRough: false,
+  hasOutages: false,
 };
 
 /** With these, a link that is slow for the tree is still faster than the clients' writes. */
@@ -52,17 +58,29 @@ export function drawStrains(dice: SimRandom): Strains {
   const isQuorumBare = copyLimits !== null || dice.oneIn(2);
   const promotesLaggard = dice.oneIn(2);
   const [keepsClients, replacesSilent] = [!dice.oneIn(4), !dice.oneIn(3)];
-  return { copyLimits, memory, isQuorumBare, promotesLaggard, keepsClients, replacesSilent };
+  const [isRough, hasOutages] = [dice.oneIn(2), dice.oneIn(2)];
+  return {
+    copyLimits,
+    memory,
+    isQuorumBare,
+    promotesLaggard,
+    keepsClients,
+    replacesSilent,
+    isRough,
+    hasOutages,
+  };
 }
 
-export function strained(
-  shape: Shape,
-  { copyLimits, keepsClients, replacesSilent }: Strains,
-): Shape {
+/** The `maxLeaderSilence` of a run. The short one is below syncLimit with every tickTime. */
+export const silenceMs = ({ replacesSilent, hasOutages }: Strains): Millis =>
+  !replacesSilent ? 0 : hasOutages ? LEADER_SILENCE_MS : 1500;
+
+export function strained(shape: Shape, strains: Strains): Shape {
+  const { copyLimits, keepsClients } = strains;
   const settings = {
     ...shape.settings,
     maxClientHoldTime: keepsClients ? "5000" : "0",
-    maxLeaderSilence: String(replacesSilent ? SILENCE_MS : 0),
+    maxLeaderSilence: String(silenceMs(strains)),
   };
   if (copyLimits === null) return { ...shape, settings };
   return { ...shape, ...SLOW_COPY, settings: { ...settings, tickTime: String(SLOW_COPY.tickMs) } };

@@ -53,7 +53,8 @@ class RecipeRun {
       this.#repeat(() => this.#write(clients[1])),
       this.#repeat(() => this.#harm(this.random.pick(clients))),
       sim.sleep(FAULTS_MS).then(async () => {
-        nemesis.isStopped = this.isOver = true;
+        nemesis.stop();
+        this.isOver = true;
         sim.cluster.heal();
         await sim.sleep(2000); // a flush that has failed may still end its server
         sim.cluster.heal();

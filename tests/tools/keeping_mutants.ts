@@ -33,11 +33,7 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
         "    if (server === null) this.hold?.server?.flushTurn();",
       ],
       ["assert(this.#overflow === null,", "assert(true,", "server/outbox.ts"],
-      [
-        "peer.hold.server === null) return;\n    this.violation(",
-        "true) return;\n    this.violation(",
-        "sim/checks.ts",
-      ],
+      ["if (node.peer.hold.server !== null) {", "if (false) {", "sim/checks.ts"],
     ],
   },
   {

@@ -360,7 +360,10 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "a deposed leader never notices",
     file: "zab/leader/leader.ts",
-    changes: [["this.#isFullTick && !this.#hasQuorum()", "this.#isFullTick && false"]],
+    changes: [
+      ["if (!hasLease && !mayRenew)", "if (false)"],
+      ["!mayRenew && !this.#hasQuorum()", "false"],
+    ],
   },
   {
     name: "a new leader does not take over sessions",

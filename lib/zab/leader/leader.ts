@@ -493,15 +493,13 @@ export class Leader {
     this.learners.dropSlow();
     this.#checkPhase();
     if (this.#state.isOver) return;
-    if (
-      this.#phase === "serving" && this.#isFullTick && !mayRenew && !this.#hasQuorum() &&
-      !this.#isFavoured
-    ) {
+    const isChecked = this.#phase === "serving" && this.#isFullTick;
+    if (isChecked && !mayRenew && !this.#hasQuorum() && !this.#isFavoured) {
       return this.#state.resign(NO_QUORUM);
     }
     // Without its follower, a leader with an oracle commits what that did not acknowledge.
     if (this.#state.options.mayStandAlone !== null) this.#traffic.commitReady();
-    if (this.#phase === "serving" && this.#isFullTick) this.#cover();
+    if (isChecked) this.#cover();
     this.learners.ping(this.#traffic.lastProposed);
   }
 

@@ -47,7 +47,7 @@ export class LearnerLink {
   syncBeganAt: Millis = 0;
   newLeaderSentAt: Millis = 0;
   heardAt: Millis;
-  /** Counts as synced until then (quorum.md 7.6). No stall of this process moves it (7.15). */
+  /** Counts as synced until then (quorum.md 7.6). No stall of this process moves it. */
   syncedUntil: Millis;
   plan: CatchUpPlan | null = null;
   /** Its newest snapshot is not ours: what it had before comes back at its next start. */

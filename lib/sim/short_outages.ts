@@ -1,0 +1,63 @@
+// Troubles that are over within two seconds: the links between members drop everything, or a process
+// is paused. A Java ensemble does not notice them, so no member may leave its role (quorum.md 7.14).
+
+import type { Millis } from "../ports.ts";
+import { type Cluster, type Node, SYNC_LIMIT } from "./cluster.ts";
+import type { Story } from "./story.ts";
+import type { SimClient } from "./workload.ts";
+import type { SimRandom } from "./world.ts";
+
+export const SHORT_OUTAGE_MS: Millis = 2000;
+/** With shorter ticks, syncLimit is over before TCP has recovered from such an outage. */
+export const OUTAGE_TICK_MIN: Millis = 1000;
+const OUTAGES = 3;
+/** TCP's next try after such an outage has come by then. */
+const RECOVERED_AFTER: Millis = 1500;
+
+/** Needs an ensemble in which every member serves. */
+export function* shortOutages(
+  cluster: Cluster,
+  writer: SimClient,
+  tickMs: Millis,
+  violation: (what: string) => void,
+): Story {
+  const { world, internet, nodes } = cluster;
+  const dice = world.random("short outages");
+  const servers = nodes.map(({ peer }) => peer?.server);
+  const epochs = nodes.map(({ currentEpoch }) => currentEpoch);
+  const leader = cluster.leader();
+  if (leader === null) return;
+  internet.backsOff = true;
+  for (let i = 0; i < OUTAGES; i++) {
+    yield dice.below(tickMs);
+    const repair = strike(cluster, leader, dice);
+    world.count("a short outage");
+    // A write that fails is proposed like any other.
+    if (dice.oneIn(2) && writer.isConnected) writer.delete("/absent");
+    yield dice.oneIn(2) ? SHORT_OUTAGE_MS : dice.below(SHORT_OUTAGE_MS);
+    repair();
+    yield RECOVERED_AFTER;
+  }
+  yield SYNC_LIMIT * tickMs;
+  nodes.forEach(({ name, peer, currentEpoch }, i) => {
+    if (peer?.server === servers[i] && currentEpoch === epochs[i]) return;
+    violation(`${name} has left its role for outages of at most ${SHORT_OUTAGE_MS} ms`);
+  });
+}
+
+/** Returns the repair. */
+function strike({ internet, nodes }: Cluster, leader: Node, dice: SimRandom): () => void {
+  const node = dice.oneIn(4) ? dice.pick(nodes) : leader;
+  const kind = dice.pick(["all links", "its links", "pause"]);
+  if (kind === "pause") {
+    node.pause();
+    return () => node.resume();
+  }
+  for (const { host } of kind === "all links" ? nodes : [node]) {
+    for (const other of nodes) {
+      internet.cut(host, other.host);
+      internet.cut(other.host, host);
+    }
+  }
+  return () => internet.healAll();
+}
