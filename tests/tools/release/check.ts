@@ -6,8 +6,17 @@ import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { changesOf, commitOf, ExitCode, Refusal, run, stateOf } from "./checkout.ts";
-import { readResults, type Result, RESULTS_FILE, writeResults } from "./results.ts";
+import {
+  changesOf,
+  commitOf,
+  ExitCode,
+  productOf,
+  Refusal,
+  RESULTS_FILE,
+  run,
+  stateOf,
+} from "./checkout.ts";
+import { readResults, type Result, writeResult } from "./results.ts";
 
 export interface Part {
   readonly name: string;
@@ -28,11 +37,11 @@ export interface Check {
 
 type Outcome = Pick<Result, "hasPassed" | "seconds" | "totals">;
 
-const OLDER_LIB = "before the last change of lib";
+const OLDER_PRODUCT = "before the last change of the product";
 
 /** With these variables, tests do less, try another build, or rewrite what they expect. */
 const TUNING =
-  /^(UPDATE|JAVA_ERRORS|SAFETY_LEADER|STATUS_TIMEOUT|ZK(TEST|PEER)_.*|.*_(SEEDS?|MINUTES|RUNS|SPINNERS))$/;
+  /^(UPDATE|JAVA_ERRORS|SAFETY_LEADER|STATUS_TIMEOUT|ZK(TEST|PEER)_.*|(.*_)?(SEEDS?|MINUTES|RUNS|SPINNERS))$/;
 
 export function partsOf(root: string): Part[] {
   const task = (...words: string[]): string[] => [process.execPath, "task", ...words];
@@ -60,8 +69,8 @@ export function check(plan: Check): ExitCode {
   if (changes !== "") throw new Refusal(`commit or remove these changes first:\n${changes}`);
 
   const { version } = JSON.parse(fs.readFileSync(join(root, "deno.json"), "utf8"));
-  const [commit, lib] = [commitOf(root), run(root, ["git", "rev-parse", "HEAD:lib"])];
-  const results = readResults(root);
+  const [commit, product] = [commitOf(root), productOf(root)];
+  let results = readResults(root);
   const counted = (name: string): Result | undefined =>
     results.get(name)?.version === version ? results.get(name) : undefined;
   const isDue = ({ name }: Part): boolean =>
@@ -73,26 +82,35 @@ export function check(plan: Check): ExitCode {
     const log = join(folder, `${name.replaceAll("/", "-")}-${failedBefore + 1}.log`);
     print(`running ${name} (${log})`);
     fs.mkdirSync(folder, { recursive: true });
+    const record = (outcome: Outcome): void => {
+      const failures = failedBefore + (outcome.hasPassed === false ? 1 : 0);
+      const result = { name, version, commit, product, ...outcome, failures };
+      writeResult(root, result, parts.map((each) => each.name));
+    };
+    // If this run does not count, an earlier pass must not count in its place.
+    record({ hasPassed: null, seconds: 0, totals: "" });
     const outcome = runPart(part, root, log);
     if (stateOf(root) !== state) {
       throw new Refusal(`the checkout changed while ${name} ran, so that run does not count`);
     }
-    const failures = failedBefore + (outcome.hasPassed ? 0 : 1);
-    results.set(name, { name, version, commit, lib, ...outcome, failures });
-    writeResults(root, parts.flatMap(({ name }) => results.get(name) ?? []));
+    record(outcome);
     print(`  ${outcome.hasPassed ? "passed" : "FAILED"} in ${duration(outcome.seconds)}`);
   }
 
+  results = readResults(root);
   for (const { name } of parts) {
-    print(`${name.padEnd(31)} ${rowOf(results.get(name), version, lib)}`);
+    print(`${name.padEnd(31)} ${rowOf(results.get(name), version, product)}`);
   }
-  const own = parts.flatMap(({ name }) => counted(name) ?? []);
+  const own = parts.flatMap(({ name }) => counted(name) ?? [])
+    .filter(({ hasPassed }) => hasPassed !== null);
   const passed = own.filter(({ hasPassed }) => hasPassed).length;
   const seconds = own.reduce((sum, result) => sum + result.seconds, 0);
   print(
     `version ${version}: ${passed} of ${parts.length} parts passed, ` +
       `${own.length - passed} failed, ${parts.length - own.length} not run; ` +
-      `${own.filter((result) => result.lib !== lib).length} ran ${OLDER_LIB}; ${duration(seconds)}`,
+      `${own.filter((result) => result.product !== product).length} ran ${OLDER_PRODUCT}; ${
+        duration(seconds)
+      }`,
   );
   if (run(root, ["git", "status", "--porcelain", RESULTS_FILE]) !== "") {
     print(`commit ${RESULTS_FILE} to keep these results`);
@@ -118,9 +136,10 @@ function runPart({ command }: Part, cwd: string, log: string): Outcome {
   return { hasPassed: status === 0, seconds, totals };
 }
 
-function rowOf(result: Result | undefined, version: string, lib: string): string {
+function rowOf(result: Result | undefined, version: string, product: string): string {
   if (result === undefined) return "NOT RUN";
   const { hasPassed, commit, seconds, totals, failures } = result;
+  if (hasPassed === null) return "NOT RUN to its end";
   const what = `${hasPassed ? "passed" : "FAILED"} on ${commit.slice(0, 8)} in ${
     duration(seconds)
   }`;
@@ -130,7 +149,7 @@ function rowOf(result: Result | undefined, version: string, lib: string): string
     what,
     totals,
     earlier > 0 && `it FAILED ${earlier === 1 ? "once" : `${earlier} times`} before`,
-    result.lib !== lib && `it ran ${OLDER_LIB}`,
+    result.product !== product && `it ran ${OLDER_PRODUCT}`,
   ].filter(Boolean).join("; ");
 }
 

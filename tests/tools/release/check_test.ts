@@ -7,8 +7,7 @@ import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { lacking } from "../../support/programs.ts";
 import { check, type Part, partsOf } from "./check.ts";
-import { ExitCode, run } from "./checkout.ts";
-import { RESULTS_FILE } from "./results.ts";
+import { ExitCode, RESULTS_FILE, run } from "./checkout.ts";
 
 let place: string;
 
@@ -20,6 +19,7 @@ function project(scripts: Record<string, string>) {
   const files = {
     file: "a\n",
     "lib/code": "a\n",
+    "mod.ts": "a\n",
     "deno.json": '{ "version": "1" }',
     [RESULTS_FILE]: "",
   };
@@ -101,10 +101,10 @@ describe("the check of a release", { skip: lacking("git") }, () => {
     commit("file", "b\n");
     const { code, ran, text } = clone().go();
     assert.deepEqual([code, ran], [ExitCode.passed, ["two", "three"]]);
-    assert.match(text, /3 of 3 parts passed.*; 0 ran before the last change of lib/);
+    assert.match(text, /3 of 3 parts passed.*; 0 ran before the last change of the product/);
   });
 
-  it("names the parts that ran before the last change of lib, and repeats them on demand", () => {
+  it("names the parts that ran before the last change of the product, and repeats them on demand", () => {
     const { go, commit, root } = project({ one: "true", two: "true" });
     go();
     commit("lib/code", "b\n");
@@ -112,9 +112,9 @@ describe("the check of a release", { skip: lacking("git") }, () => {
     assert.deepEqual([code, ran], [ExitCode.passed, ["two"]]);
     assert.match(
       text,
-      /^one +passed .*; it ran before the last change of lib\ntwo +passed [^;]*$/m,
+      /^one +passed .*; it ran before the last change of the product\ntwo +passed [^;]*$/m,
     );
-    assert.match(text, /; 1 ran before the last change of lib/);
+    assert.match(text, /; 1 ran before the last change of the product/);
     const lines = fs.readFileSync(join(root, RESULTS_FILE), "utf8").trim().split("\n");
     assert.deepEqual(lines.map((line) => JSON.parse(line).name), ["one", "two"]);
   });
@@ -159,9 +159,48 @@ describe("the check of a release", { skip: lacking("git") }, () => {
     assert.equal(go({ isReport: true }).code, ExitCode.incomplete);
   });
 
+  it("counts a change of mod.ts as one of the product", () => {
+    const { go, commit } = project({ one: "true" });
+    go();
+    commit("mod.ts", "b\n");
+    assert.match(go().text, /; 1 ran before the last change of the product/);
+  });
+
+  it("forgets the pass of a part whose repetition did not count", () => {
+    const { go, root } = project({ one: "test ! -e ../mark || { touch core; false; }" });
+    assert.equal(go().code, ExitCode.passed);
+    fs.writeFileSync(join(root, "../mark"), "");
+    assert.throws(() => go({ only: ["one"] }), /the checkout changed/);
+    fs.rmSync(join(root, "core"));
+    const { code, text } = go({ isReport: true });
+    assert.equal(code, ExitCode.incomplete);
+    assert.match(text, /^one +NOT RUN to its end$/m);
+  });
+
+  it("keeps a failure that another check has recorded meanwhile", () => {
+    const fail = `sed -i.old '1s/"hasPassed":true/"hasPassed":false/' ${RESULTS_FILE}`;
+    const { go } = project({ one: "true", two: `${fail} && rm ${RESULTS_FILE}.old` });
+    assert.equal(go().code, ExitCode.failed);
+  });
+
+  it("refuses results that a merge or an edit has spoiled", () => {
+    const { go, root } = project({ one: "true" });
+    go();
+    const line = fs.readFileSync(join(root, RESULTS_FILE), "utf8");
+    const SPOILED = [
+      [line + line, /line 2 of \S+ is a second result of one/],
+      [`<<<<<<< HEAD\n${line}`, /line 1 of \S+ is not a result/],
+      [line.replace("true", '"false"'), /line 1 of \S+ is not a result/],
+    ];
+    for (const [text, refusal] of SPOILED) {
+      fs.writeFileSync(join(root, RESULTS_FILE), text);
+      assert.throws(go, refusal);
+    }
+  });
+
   it("lets no test be skipped or shortened", () => {
-    process.env.MUTANT_SEEDS = "1";
-    const { go } = project({ one: 'test "$CI,$MUTANT_SEEDS" = true,' });
+    process.env.MUTANT_SEEDS = process.env.SEEDS = "1";
+    const { go } = project({ one: 'test "$CI,$MUTANT_SEEDS$SEEDS" = true,' });
     assert.equal(go().code, ExitCode.passed);
   });
 });

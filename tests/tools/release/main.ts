@@ -8,8 +8,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { build } from "./build.ts";
 import { check, partsOf } from "./check.ts";
-import { changesOf, commitOf, ExitCode, Refusal } from "./checkout.ts";
-import { RESULTS_FILE } from "./results.ts";
+import { changesOf, commitOf, ExitCode, Refusal, RESULTS_FILE } from "./checkout.ts";
 import { tryAll } from "./trial.ts";
 
 const USAGE = `usage: deno task release [options]

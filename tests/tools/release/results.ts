@@ -3,29 +3,48 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import * as z from "zod/mini";
+import { readJson } from "../../../lib/text/json.ts";
+import { Refusal, RESULTS_FILE } from "./checkout.ts";
 
-export const RESULTS_FILE = "tests/tools/release/results.jsonl";
-
-export interface Result {
-  readonly name: string;
-  readonly version: string;
-  readonly commit: string;
-  /** Git's hash of the folder lib. Unlike the commit, it outlasts a rebase and a shallow clone. */
-  readonly lib: string;
-  readonly hasPassed: boolean;
+const RESULT = z.object({
+  name: z.string(),
+  version: z.string(),
+  commit: z.string(),
+  /** A hash of the product's files. Unlike the commit, it outlasts a rebase and a shallow clone. */
+  product: z.string(),
+  /** Null: the part has begun, and has not ended on an unchanged checkout. */
+  hasPassed: z.nullable(z.boolean()),
   /** How often the part has failed for this version, with this run. */
-  readonly failures: number;
-  readonly seconds: number;
+  failures: z.number(),
+  seconds: z.number(),
   /** The last totals that the tests have printed, if any. */
-  readonly totals: string;
-}
+  totals: z.string(),
+});
+
+export type Result = z.infer<typeof RESULT>;
 
 export function readResults(root: string): Map<string, Result> {
-  const lines = readFileSync(join(root, RESULTS_FILE), "utf8").split("\n").filter(Boolean);
-  return new Map(lines.map((line): Result => JSON.parse(line)).map((each) => [each.name, each]));
+  const results = new Map<string, Result>();
+  for (const [at, line] of readFileSync(join(root, RESULTS_FILE), "utf8").split("\n").entries()) {
+    if (line.trim() === "") continue;
+    const result = readJson(RESULT, line);
+    if (result !== undefined && !results.has(result.name)) {
+      results.set(result.name, result);
+      continue;
+    }
+    const what = result === undefined ? "is not a result" : `is a second result of ${result.name}`;
+    throw new Refusal(
+      `line ${at + 1} of ${RESULTS_FILE} ${what}; remove the lines of that part, and it runs again`,
+    );
+  }
+  return results;
 }
 
-export function writeResults(root: string, results: readonly Result[]): void {
-  const lines = results.map((result) => `${JSON.stringify(result)}\n`);
+/** Reads the file again, because another check may have written to it. `names` gives the order. */
+export function writeResult(root: string, result: Result, names: readonly string[]): void {
+  const results = readResults(root).set(result.name, result);
+  const lines = names.flatMap((name) => results.get(name) ?? [])
+    .map((each) => `${JSON.stringify(each)}\n`);
   writeFileSync(join(root, RESULTS_FILE), lines.join(""));
 }
