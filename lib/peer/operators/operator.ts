@@ -140,8 +140,10 @@ export class Operator {
   }
 
   flushed({ txns, millis }: FlushInfo): void {
-    if (millis > this.#shown.config.fsyncWarningThresholdMs) this.#slowFlushes += 1;
-    this.#fsyncTime.add(millis);
+    const { forceSync, fsyncWarningThresholdMs } = this.#shown.config;
+    // Without a flush, the time says little about the disk. Java does not count it either.
+    if (forceSync) this.#fsyncTime.add(millis);
+    if (forceSync && millis > fsyncWarningThresholdMs) this.#slowFlushes += 1;
     this.#batchSize.add(txns);
     this.#queuedForLog.add(txns);
     this.#flushTime.add(millis);

@@ -224,7 +224,7 @@ export class GroupCommit {
   };
 
   #warnIfSlow(millis: Millis): void {
-    if (millis <= this.#options.fsyncWarningThresholdMs) return;
+    if (!this.#options.forceSync || millis <= this.#options.fsyncWarningThresholdMs) return;
     const text = `fsync-ing the write ahead log took ${Math.round(millis)}ms`;
     this.#ports.note("warn", "store", text, {
       millis: Math.round(millis),
