@@ -308,6 +308,7 @@ class Run {
     }
     return () => {
       changes.isStopped = lock.isStopped = true;
+      silent?.endFits();
       this.leaderChanges = changes.count;
     };
   }

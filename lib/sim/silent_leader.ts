@@ -31,6 +31,7 @@ export class SilentLeader {
    */
   isUnderWay = false;
   #hasCutOff = false;
+  #endFits: (() => void) | null = null;
   readonly #cluster: Cluster;
   readonly #clients: readonly SimClient[];
   readonly #lock: Lock;
@@ -63,6 +64,12 @@ export class SilentLeader {
     this.isUnderWay = this.#lock.isKept = false;
   }
 
+  /** The faults of a run may end in the middle of the story, and no repair ends the fits. */
+  endFits(): void {
+    this.#endFits?.();
+    this.#endFits = null;
+  }
+
   #isCalm(): boolean {
     const { nodes } = this.#cluster;
     const leader = this.#cluster.leader();
@@ -91,9 +98,7 @@ export class SilentLeader {
       // After a needless election, the voters wait for syncLimit.
       !this.#hasCutOff;
     this.#hasCutOff = true;
-    const endFits = leader.peer instanceof Peer && dice.oneIn(2)
-      ? yield* this.#beginFits(leader, dice)
-      : null;
+    if (leader.peer instanceof Peer && dice.oneIn(2)) yield* this.#beginFits(leader, dice);
     const limitMs = this.#silenceMs + ELECTED_WITHIN;
     // The lock is free by then.
     const end = world.now + this.#silenceMs + (SYNC_LIMIT + SHORT_SESSION_TICKS + 2) * this.#tickMs;
@@ -109,19 +114,18 @@ export class SilentLeader {
     yield dice.below(this.#tickMs);
     if (restarted === "the new leader") this.#restart(next());
     yield* until(() => !this.#lock.isSound(), end - world.now);
-    endFits?.();
+    this.endFits();
     heal();
     yield* until(() => this.#isCalm(), 10 * this.#tickMs);
   }
 
-  /** Packets of the followers may wait in its sockets when the cut comes. Returns the end. */
-  *#beginFits({ proc }: Node, dice: SimRandom): Story<(() => void) | null> {
-    if (proc === null) return null;
+  /** Packets of the followers may wait in its sockets when the cut comes. */
+  *#beginFits({ proc }: Node, dice: SimRandom): Story {
+    if (proc === null) return;
     this.#cluster.world.count("silent leader: in fits");
     const stallMs = this.#tickMs * dice.pick([0.8, 1.2, 1.6]);
-    const end = runInFits(proc, { stallMs, runMs: this.#tickMs / 10 });
+    this.#endFits = runInFits(proc, { stallMs, runMs: this.#tickMs / 10 });
     yield dice.below(stallMs);
-    return end;
   }
 
   #restart(node: Node | undefined): void {
