@@ -3,32 +3,42 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import * as z from "zod/mini";
-import { readJson } from "../../../lib/text/json.ts";
 import { Refusal, RESULTS_FILE } from "./checkout.ts";
 
-const RESULT = z.object({
-  name: z.string(),
-  version: z.string(),
-  commit: z.string(),
+export interface Result {
+  readonly name: string;
+  readonly version: string;
+  readonly commit: string;
   /** A hash of the product's files. Unlike the commit, it outlasts a rebase and a shallow clone. */
-  product: z.string(),
+  readonly product: string;
   /** Null: the part has begun, and has not ended on an unchanged checkout. */
-  hasPassed: z.nullable(z.boolean()),
+  readonly hasPassed: boolean | null;
   /** How often the part has failed for this version, with this run. */
-  failures: z.number(),
-  seconds: z.number(),
+  readonly failures: number;
+  readonly seconds: number;
   /** The last totals that the tests have printed, if any. */
-  totals: z.string(),
-});
+  readonly totals: string;
+}
 
-export type Result = z.infer<typeof RESULT>;
+/** Undefined for a line that a merge or an edit has spoiled. */
+function resultIn(line: string): Result | undefined {
+  try {
+    const result = JSON.parse(line);
+    const { name, version, commit, product, totals, failures, seconds, hasPassed } = result ?? {};
+    const isSound = [name, version, commit, product, totals].every((s) => typeof s === "string") &&
+      [failures, seconds].every(Number.isFinite) && [true, false, null].includes(hasPassed);
+    return isSound ? result : undefined;
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
 
 export function readResults(root: string): Map<string, Result> {
   const results = new Map<string, Result>();
   for (const [at, line] of readFileSync(join(root, RESULTS_FILE), "utf8").split("\n").entries()) {
     if (line.trim() === "") continue;
-    const result = readJson(RESULT, line);
+    const result = resultIn(line);
     if (result !== undefined && !results.has(result.name)) {
       results.set(result.name, result);
       continue;
