@@ -85,6 +85,8 @@ export class SilenceWatch {
     switch (effect.type) {
       case "probe":
         return this.#role.probe();
+      case "testDisk":
+        return this.#member.tests.renewDisk(effect.since);
       case "hangUp":
         return this.#hangUp();
       case "call":
@@ -129,10 +131,11 @@ function prospectsOf(store: Store, member: WatchingMember): Prospects {
   const { tests } = member;
   return {
     get electionMs() {
-      const isUnfit = tests.outlook.flaws.some(isDisabling);
+      const isUnfit = tests.isDiskInDoubt || tests.outlook.flaws.some(isDisabling);
       return isUnfit || member.isPatient() ? Infinity : FLUSHES_OF_AN_ELECTION * store.flushMs;
     },
     canFollow: (sid) => tests.voters.get(sid)?.isQuorumPortBlocked !== true,
+    canCall: (sid) => tests.voters.get(sid)?.isElectionPortBlocked !== true,
     answerMs: (sid) => tests.voters.get(sid)?.answerMs ?? 0,
     isJava: (sid) => tests.voters.get(sid)?.isMute === true,
   };

@@ -5,6 +5,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LEADER_SILENCE_MS } from "../../lib/config/keys_system.ts";
 import { PATIENT_FOR } from "../../lib/peer/needless_election.ts";
+import { ELECTION_PORT } from "../../lib/sim/cluster.ts";
+import { GOOD_DISK } from "../../lib/sim/disk.ts";
 import { CALM_WEATHER } from "../../lib/sim/network.ts";
 import { HeldClients } from "./held_clients.ts";
 
@@ -103,6 +105,34 @@ it(
       await sim.sleep(SYNC_MS);
     }
     assert.equal(epochOf(sim), 1);
+  }),
+);
+
+it(
+  "a short outage causes no election if a firewall drops new connections to the leader's election port",
+  stories(async (sim) => {
+    const port = { host: sim.leader.host, port: ELECTION_PORT };
+    const block = () =>
+      sim.others.forEach(({ host }) => sim.cluster.internet.block(host, port, "drop"));
+    block();
+    await sim.sleep(25_000);
+    for (let i = 0; i < 4; i++) {
+      await outage(sim, 2000, sim.cluster.nodes);
+      block();
+      await sim.sleep(5000);
+    }
+    assert.equal(epochOf(sim), 1);
+  }),
+);
+
+it(
+  "a voter whose disk has just begun to hang does not leave a paused leader, since it could not elect",
+  stories(async (sim) => {
+    const { server } = sim.others[0].peer;
+    sim.others[0].health = { ...GOOD_DISK, slowOneIn: 1, flushSlow: 60_000 };
+    await pause(sim, 4000, sim.leader);
+    await sim.sleep(1000);
+    assert.ok(sim.others[0].peer.server === server, "it has left its leader");
   }),
 );
 

@@ -8,7 +8,13 @@ import { Silence } from "../../lib/zab/election/silence.ts";
 import { at } from "../support/fakes/zab.ts";
 
 const AGREED = { epoch: 5n, isReplaceable: true };
-const SOUND = { electionMs: 0, canFollow: () => true, answerMs: () => 0, isJava: () => false };
+const SOUND = {
+  electionMs: 0,
+  canFollow: () => true,
+  canCall: () => true,
+  answerMs: () => 0,
+  isJava: () => false,
+};
 
 /** A learner whose leader 3 is silent from the time 0 on. */
 class Watch {
@@ -197,6 +203,14 @@ describe("after a roll call, a voter would replace its leader", () => {
     const watch = new Watch().until(1900);
     watch.answers.set(3n, 1);
     assert.deepEqual(watch.until(2400).questions.at(-1), [2001, [2n, 3n], NOBODY]);
+  });
+
+  it("not if calls failed already before the silence, but if they fail only since", () => {
+    const before = new Watch({ prospects: { canCall: () => false } }).until(9000);
+    assert.deepEqual([before.calls, before.wouldReplaceAt], [[], null]);
+    const since = new Watch().until(251);
+    since.prospects.canCall = () => false;
+    assert.equal(since.until(9000).wouldReplaceAt, 1500);
   });
 
   it("only when the silence has cost as much as an election would", () => {

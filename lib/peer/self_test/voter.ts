@@ -58,6 +58,12 @@ export class VoterTests {
     return this.#answerTimes.length === 0 ? 0 : Math.min(...this.#answerTimes);
   }
 
+  /** Its election port takes no new connection, and it has not started again since that was found. */
+  get isElectionPortBlocked(): boolean {
+    const [election] = this.routines;
+    return election.flaw !== null && election.isCurrent;
+  }
+
   /** Only its quorum port is out of reach. If both ports were, it may have come back since. */
   get isQuorumPortBlocked(): boolean {
     const [election, quorum] = this.routines;

@@ -37,6 +37,8 @@ export interface Prospects {
   readonly electionMs: Millis;
   /** False: that voter might win, but this server could not connect to it. */
   canFollow(sid: Sid): boolean;
+  /** False: new connections to that voter's election port are known to fail. */
+  canCall(sid: Sid): boolean;
   /** How long that voter usually takes to answer a call; 0 if that is not known. */
   answerMs(sid: Sid): Millis;
   /** That voter seems to be a Java server, which logs each call and never suspects a leader. */
@@ -52,6 +54,8 @@ export type SilenceEvent =
 export type SilenceEffect =
   /** Send the leader something that it must answer. */
   | { readonly type: "probe" }
+  /** Find out whether the epoch files could be written, unless that is known from `since` or later. */
+  | { readonly type: "testDisk"; readonly since: Millis }
   /** Give up the calls that are under way. */
   | { readonly type: "hangUp" }
   /** Ask each of these voters for a sign of life, over a new connection. */
@@ -100,6 +104,8 @@ export class Silence {
   #probedAt: Millis = -Infinity;
   #call: RollCall | null = null;
   #calledAt: Millis = -Infinity;
+  /** False: calls failed already while the leader was heard, so they prove nothing. */
+  #isCallable = true;
   /** The result of the last roll call in this silence. */
   #attendance: Attendance = "unknown";
   /** When the voters were last asked; null while the leader is not suspected. */
@@ -131,6 +137,9 @@ export class Silence {
     if (event.type === "answered") this.#call?.answered(event.from, now);
     if (now - this.#due > this.#options.silenceMs / LOOKS) this.#awakeSince = now;
     const silentSince = Math.max(this.#link.silentSince ?? now, this.#awakeSince);
+    if (now - silentSince <= this.#lookMs) {
+      this.#isCallable = this.#prospects.canCall(this.#options.leader);
+    }
     const calls = this.#callRoll(silentSince, now);
     const effects = now < silentSince + this.#patienceMs
       ? this.#wait(silentSince, now)
@@ -181,11 +190,12 @@ export class Silence {
       this.#attendance = result;
       this.#call = null;
     }
-    if (now < this.#nextCallAt(silentSince)) return [];
-    return this.#mayReplace(now - silentSince + this.#callMs) ? this.#beginCall(now) : [];
+    if (now < this.#nextCallAt(silentSince) || !this.#isCallable) return [];
+    const isWorthIt = this.#mayReplace(now - silentSince + this.#callMs);
+    return isWorthIt ? this.#beginCall(silentSince, now) : [];
   }
 
-  #beginCall(now: Millis): SilenceEffect[] {
+  #beginCall(silentSince: Millis, now: Millis): SilenceEffect[] {
     const { leader } = this.#options;
     const { sid, voters, isQuorum } = this.#electorate();
     const isEnough = (others: Iterable<Sid>): boolean => isQuorum(new Set([sid, ...others]));
@@ -198,7 +208,11 @@ export class Silence {
     const answerMs = Math.max(this.#lookMs, this.#prospects.answerMs(leader));
     this.#call = new RollCall({ leader, answerMs, isEnough }, now);
     this.#calledAt = now;
-    return [{ type: "hangUp" }, { type: "call", to: [...others, leader] }];
+    return [
+      { type: "testDisk", since: silentSince },
+      { type: "hangUp" },
+      { type: "call", to: [...others, leader] },
+    ];
   }
 
   /** The leader may still come back. To wait is cheaper until it has cost as much as an election. */
