@@ -183,6 +183,8 @@ class Run {
     const { tickMs } = this.#shape;
     if (tickMs < OUTAGE_TICK_MIN) return;
     const violation = (what: string): void => this.#checks.violation(what);
+    // A paused member answers nobody.
+    for (const client of this.clients) client.expectsAnswers = false;
     const story = shortOutages(this.#cluster, this.clients[0], tickMs, violation);
     let isOver = false;
     const goOn = (): void => {
