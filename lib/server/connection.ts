@@ -69,8 +69,8 @@ export interface ConnectionOutput {
   lend(conn: Connection): Output;
   /** The same for a watch event, which may leave in a later turn. */
   lendForEvent(conn: Connection): Output;
-  /** A watch event of `size` bytes was written. */
-  eventWritten(conn: Connection, path: string, size: number): void;
+  /** A watch event of `size` bytes was written to `out`. */
+  eventWritten(conn: Connection, out: Output, path: string, size: number): void;
 }
 
 export class Connection implements Watcher, Expiring, RecentUse {
@@ -110,6 +110,9 @@ export class Connection implements Watcher, Expiring, RecentUse {
   /** The shared parts of those replies, and the sum of their lengths. Set by outbox.ts. */
   splices: Splice[] | null = null;
   splicedBytes = 0;
+  /** Where the part of `out` begins that may still be shared, and the round of its last event. */
+  cutAt = 0;
+  eventRound = -1;
   /** They leave at the end of this turn. Set by outbox.ts. */
   isDue = false;
   /** The socket is not read: the session is being decided, or flow.ts holds it. */
@@ -162,6 +165,11 @@ export class Connection implements Watcher, Expiring, RecentUse {
   /** None of its requests is handled for now. */
   get isPaused(): boolean {
     return this.waitsFor !== null || this.isThrottled;
+  }
+
+  /** It waits for clients to take their replies, and not for this server. */
+  get mayWaitLong(): boolean {
+    return this.waitsFor === "memory" || this.waitsFor === "socket";
   }
 
   /** The first request in line waits for no other server. */
@@ -218,7 +226,7 @@ export class Connection implements Watcher, Expiring, RecentUse {
     out.int(EVENT_STATE);
     out.ustring(path);
     out.patchLength(at);
-    this.#output.eventWritten(this, path, out.size - at);
+    this.#output.eventWritten(this, out, path, out.size - at);
   }
 
   canRead(acl: readonly ACL[] | null): boolean {

@@ -27,8 +27,8 @@ const UNREAD_MAX = 4 * 1024 * 1024;
 const PILED_MAX = 64 * 1024 * 1024;
 /** The work that reads may cause for one client at once, when a write of its own cannot wait. */
 const WORK_BEFORE_WRITE_MAX: Micros = 250_000;
-/** A client that waits for memory is read up to this many bytes, to learn whether it still pings. */
-const LISTENED_MAX = 16 * 1024;
+/** A client that may wait long is read up to this many bytes, to learn whether it pings or leaves. */
+export const LISTENED_MAX = 16 * 1024;
 /** While memory is short, we look this often for clients that do not read. */
 const LOOK_EVERY: Millis = 250;
 
@@ -146,11 +146,11 @@ export class FlowControl {
   }
 
   /**
-   * A paused connection has sent a request that must wait. A wait for memory can outlast a session,
-   * and must not keep the locks of a dead client. So such a client is still read a little.
+   * A paused connection has sent a request that must wait. A wait for memory or for a slow link can
+   * outlast a session, and only pings tell a live client from a dead one. So it is still read a little.
    */
   stopReading(conn: Connection): void {
-    const listens = conn.waitsFor === "memory" && !conn.isThrottled && !conn.hasLeft;
+    const listens = conn.mayWaitLong && !conn.isThrottled && !conn.hasLeft;
     conn.hold(!listens || conn.frames.queue.size > LISTENED_MAX);
   }
 
@@ -305,7 +305,7 @@ export class FlowControl {
     if (!conn.isOpen) return;
     this.#needingMemory.delete(conn);
     this.#pause(conn, "socket");
-    conn.hold(true);
+    this.stopReading(conn);
   }
 
   #pause(conn: Connection, waitsFor: Connection["waitsFor"]): void {

@@ -17,6 +17,7 @@ import { readAuthPacket } from "../records/client.ts";
 import { ErrorCode, OpCode, opName } from "../txn/opcodes.ts";
 import type { Connection, Waiting } from "./connection.ts";
 import { Cost, costOfBytes, costOfRequest, type Micros } from "./costs.ts";
+import { LISTENED_MAX } from "./flow.ts";
 import { eagerRefusal } from "./eager_acl.ts";
 import { forwardRefusal, isUnknownBefore35 } from "./forwarding.ts";
 import type { Handshake } from "./handshake.ts";
@@ -35,8 +36,6 @@ const HEADER_SIZE = 8;
 const OP_AT = 8;
 /** Length, xid, zxid and error code. */
 const EMPTY_REPLY_SIZE = 20;
-/** A kept connection is read up to this many bytes, so that we see it when its client leaves. */
-const KEPT_BYTES_MAX = 16 * 1024;
 
 export class Intake {
   readonly #state: ServerState;
@@ -104,13 +103,13 @@ export class Intake {
     this.#bytesReceived.add(chunk.length);
     this.#notIdle(conn);
     if (this.#state.isParting) return this.#drop(conn);
-    if (conn.waitsFor === "memory") this.#touch(conn);
+    if (conn.mayWaitLong) this.#touch(conn);
     if (conn.state === "open" && conn.frames.queue.size === 0) {
       return this.#readChunk(conn, chunk);
     }
     conn.frames.push(chunk);
     if (conn.state !== "kept") this.readOn(conn);
-    else if (conn.frames.queue.size > KEPT_BYTES_MAX) conn.hold(true);
+    else if (conn.frames.queue.size > LISTENED_MAX) conn.hold(true);
   }
 
   /**
@@ -191,15 +190,11 @@ export class Intake {
     else flow.stopReading(conn);
   }
 
-  /**
-   * Whether the next request is handled now. If not, the socket is held: it is read until a paused
-   * connection has a request that it cannot take, so that a herd costs no calls to hold it.
-   */
+  /** Whether the next request is handled now. */
   #takes(conn: Connection, cost: Micros): boolean {
     const { flow } = this.#state;
     const takes = !conn.isThrottled && flow.hasTime(conn, cost);
     if (takes) flow.charge(conn, cost);
-    else flow.stopReading(conn);
     return takes;
   }
 
@@ -218,7 +213,9 @@ export class Intake {
       const length = 4 + frames.queue.intAt(0);
       const op = length < OP_AT + 4 ? 0 : frames.queue.intAt(OP_AT);
       const cost = conn.state === "fresh" ? Cost.session : costOfRequest(op, length);
-      return this.#takes(conn, cost) ? frames.next() : null;
+      if (this.#takes(conn, cost)) return frames.next();
+      this.#state.flow.stopReading(conn);
+      return null;
     } catch (fault) {
       this.#badLength(conn, fault);
       return null;

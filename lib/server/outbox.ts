@@ -1,6 +1,6 @@
 // Replies that are being sent. They are written into one buffer per connection during a turn, and
-// sent with one write per connection at its end. Long data and long lists are not copied into that
-// buffer: they are shared, and go out between its parts. This file also counts the replies.
+// sent with one write per connection at its end. Long data, long lists and long runs of events are
+// not in that buffer: they are shared, and go out between its parts. This file also counts replies.
 //
 // An event for thousands of connections leaves over several turns, so that other clients are served
 // meanwhile. It still precedes every later reply of its connection, because both share one buffer.
@@ -17,12 +17,13 @@ import type { Millis } from "../ports.ts";
 import type { Tree } from "../tree/tree.ts";
 import { OpCode } from "../txn/opcodes.ts";
 import type { Connection, ConnectionOutput, Splice } from "./connection.ts";
-import { Cost } from "./costs.ts";
+import { Cost, costOfBytes } from "./costs.ts";
 import type { FlowControl } from "./flow.ts";
 import { OpCounts } from "./op_counts.ts";
+import { SharedEvents } from "./shared_events.ts";
 import type { Meters, ServerStats, Tally } from "./stats.ts";
 import type { Turns } from "./turns.ts";
-import type { Unsent } from "./unsent.ts";
+import { COPIED_MAX, type Unsent } from "./unsent.ts";
 
 /** A buffer starts small, because one write may send an event to thousands of connections. */
 const BUFFER_START = 512;
@@ -32,9 +33,10 @@ const LENGTH_SIZE = 4;
 const POOL_MAX = 16 * 1024 * 1024;
 const BUFFER_MAX = 2 * 1024 * 1024;
 
-const COPIED_MAX = 8 * 1024;
 /** After this many bytes in one turn, long buffers are sent before its end. */
 const TURN_BYTES = 4 * 1024 * 1024;
+/** A buffer of events up to this size is not sent early, because most of it may yet be shared. */
+const SHARED_SOON = 32 * 1024;
 /** Bytes that may wait between two roles, or for a lease. Each connection that gets more is closed. */
 const WITHHELD_MAX = 16 * 1024 * 1024;
 
@@ -80,6 +82,7 @@ export class Outbox implements ConnectionOutput {
   /** Written since buffers were last sent. */
   #turnBytes = 0;
   readonly #blocks = new Blocks();
+  readonly #sharedEvents = new SharedEvents();
   /** Not null while nothing may be sent. It closes a connection whose bytes do not fit. */
   #overflow: ((conn: Connection) => void) | null = null;
 
@@ -115,11 +118,12 @@ export class Outbox implements ConnectionOutput {
     return conn.out = this.#takeBuffer();
   }
 
-  /** The reply that was just written has these shared parts. */
+  /** What was just written has these shared parts. */
   splice(conn: Connection, splices: readonly Splice[]): void {
     for (const splice of splices) {
       (conn.splices ??= []).push(splice);
       conn.splicedBytes += splice.bytes.length;
+      conn.cutAt = splice.at;
       this.#turnBytes -= splice.bytes.length;
       this.#unsent.pin(splice.bytes.buffer);
     }
@@ -140,13 +144,20 @@ export class Outbox implements ConnectionOutput {
     this.reply(conn, xid, this.#tree.lastZxid, err);
   }
 
-  eventWritten(conn: Connection, path: string, size: number): void {
+  eventWritten(conn: Connection, out: Output, path: string, size: number): void {
     this.countSent(conn);
     this.#accounting.note(conn, OpCode.notification, path, 0, size - LENGTH_SIZE);
     this.#stats.responses.add(size - LENGTH_SIZE);
     this.#watchBytes.add(size - LENGTH_SIZE);
     this.#flow.eventWritten(conn, size);
-    if ((this.#turnBytes += size) > TURN_BYTES) this.#sendEarly(conn);
+    this.#turnBytes += size;
+    const shared = this.#sharedEvents.written(conn, out, path, size);
+    if (shared !== null) {
+      this.splice(conn, [shared]);
+      // The run may have begun before the count did.
+      this.#turnBytes = Math.max(0, this.#turnBytes);
+    }
+    if (this.#turnBytes > TURN_BYTES) this.#sendEarly(conn, SHARED_SOON);
   }
 
   countSent(conn: Connection): void {
@@ -160,7 +171,7 @@ export class Outbox implements ConnectionOutput {
     this.#stats.responses.add(size - LENGTH_SIZE);
     this.#responseBytes.add(size - LENGTH_SIZE);
     this.done(conn, name, xid, waited);
-    if ((this.#turnBytes += size) > TURN_BYTES) this.#sendEarly(conn);
+    if ((this.#turnBytes += size) > TURN_BYTES) this.#sendEarly(conn, COPIED_MAX);
   }
 
   /** Counts a request that was answered with something other than a reply. */
@@ -209,6 +220,7 @@ export class Outbox implements ConnectionOutput {
     assert(this.#overflow === null, "nothing is sent between two roles");
     const dirty = this.#dirty;
     this.#turnBytes = 0;
+    this.#sharedEvents.forget();
     for (let conn = dirty.shift(); conn !== undefined; conn = dirty.shift()) {
       if (!mayAnswer) this.#turn.close(conn);
       conn.isDue = false;
@@ -219,11 +231,16 @@ export class Outbox implements ConnectionOutput {
 
   readonly #sendEvents = (): void => {
     const conn = this.#notified.shift();
-    if (conn !== undefined && conn.out !== null) this.#makeDue(conn);
+    if (conn === undefined || conn.out === null) return;
+    this.#turns.spend(costOfBytes(conn.unflushed));
+    this.#makeDue(conn);
   };
 
-  /** Leaves out the connection that is being answered, and those that flow.ts makes wait. */
-  #sendEarly(current: Connection): void {
+  /**
+   * Sends the buffers above `keptMax` bytes. It leaves out the connection that is being answered,
+   * and those that flow.ts makes wait.
+   */
+  #sendEarly(current: Connection, keptMax: number): void {
     if (this.#overflow !== null) {
       if (this.#turnBytes > WITHHELD_MAX) this.#overflow(current);
       return;
@@ -235,7 +252,7 @@ export class Outbox implements ConnectionOutput {
     this.#turnBytes = 0;
     for (const conn of [...this.#dirty, ...this.#notified]) {
       const { out } = conn;
-      if (out === null || out.size <= COPIED_MAX || conn === current) continue;
+      if (out === null || out.size <= keptMax || conn === current) continue;
       if (conn.state !== "open" || conn.isPaused || conn.client.queued > 0) continue;
       this.#empty(conn, true);
     }
@@ -246,8 +263,8 @@ export class Outbox implements ConnectionOutput {
     const { out, splices } = conn;
     if (out === null) return;
     conn.out = conn.splices = null;
-    conn.splicedBytes = 0;
-    const isSent = sends && out.size > 0;
+    conn.splicedBytes = conn.cutAt = 0;
+    const isSent = sends && (out.size > 0 || splices !== null);
     const hasRoom = isSent &&
       (splices === null ? this.#send(conn, out) : this.#sendSpliced(conn, out, splices));
     if (splices !== null) { for (const { bytes } of splices) this.#unsent.unpin(bytes.buffer); }
@@ -270,9 +287,10 @@ export class Outbox implements ConnectionOutput {
   #sendSpliced(conn: Connection, out: Output, splices: readonly Splice[]): boolean {
     let from = 0;
     let hasRoom = true;
+    let left = splices.length;
     for (const { at, bytes } of splices) {
-      this.#hand(conn, this.#blocks.copy(out.bytes.subarray(from, at)), true);
-      hasRoom = this.#hand(conn, bytes, at < out.size);
+      if (at > from) this.#hand(conn, this.#blocks.copy(out.bytes.subarray(from, at)), true);
+      hasRoom = this.#hand(conn, bytes, --left > 0 || at < out.size);
       from = at;
     }
     if (from === out.size) return hasRoom;

@@ -19,19 +19,19 @@ import type { Connection } from "./connection.ts";
 export const SMALL_REPLY = 2 * 1024;
 export const LARGE_REPLY = 32 * 1024;
 /** A link copies shorter pieces. A longer one keeps all the memory that it is a part of. */
-const COPIED_MAX = 8 * 1024;
+export const COPIED_MAX = 8 * 1024;
 /** What TLS keeps of the piece that it is sending, in plain and encrypted. */
 const TLS_BYTES = 128 * 1024;
 /** A client does not read if it has taken fewer than these bytes in this time. */
 const PROGRESS_BYTES = 64 * 1024;
 const STALL: Millis = 3000;
 /**
- * While all sockets together take this much, the network or this server may be what is slow. A
- * client then has the longer time.
+ * While all clients together make that progress, the network may be what is slow. The system then
+ * takes a socket's bytes in bursts, many seconds apart. So each client has this longer time.
  */
-const FLOWING_BYTES_PER_MS = 1000;
 const LONG_STALL: Millis = 30_000;
-const MEASURED_FOR: Millis = 1000;
+/** A longer time between two looks means that memory was not short, or that this process stalled. */
+const LOOK_GAP: Millis = 1000;
 
 export interface UnsentDeps {
   readonly limits: { readonly unsentBytes: number };
@@ -75,10 +75,14 @@ export class Unsent {
   readonly #users = new Map<ArrayBufferLike, number>();
   /** One reply may be longer than the limit. It must not keep all others waiting. */
   #longest: ArrayBufferLike | null = null;
-  /** What all sockets have taken since the first time, and when {@link surplus} was last asked. */
-  #flow = { since: -Infinity, bytes: 0, askedAt: -Infinity };
-  /** After how long a client counts as not reading. */
-  #patience: Millis = Infinity;
+  /** The part of `bytes` that is set aside for TLS. Only a link with a full socket really needs it. */
+  #fixedBytes = 0;
+  /** When all clients with large replies together last made progress, and what they took since. */
+  #progressAt: Millis = -Infinity;
+  #takenSince = 0;
+  /** Since when {@link surplus} has been asked without a gap, and when it last was. */
+  #lookingSince: Millis = -Infinity;
+  #lookedAt: Millis = -Infinity;
 
   constructor(state: UnsentDeps) {
     this.#state = state;
@@ -98,7 +102,7 @@ export class Unsent {
   }
 
   get isOverfull(): boolean {
-    return this.#exceeds(2);
+    return this.#exceeds(2, -this.#fixedBytes);
   }
 
   /** Whether a reply may be written that needs this much memory. */
@@ -163,6 +167,7 @@ export class Unsent {
     this.#freeUpTo(backlog, Infinity);
     this.#backlogs.delete(conn);
     this.bytes -= backlog.fixed;
+    this.#fixedBytes -= backlog.fixed;
   }
 
   /**
@@ -171,10 +176,7 @@ export class Unsent {
    */
   *surplus(): Iterable<Connection> {
     for (const [conn, backlog] of this.#backlogs) this.#settle(conn, backlog);
-    this.#measureFlow();
-    const longAgo = this.#state.mono - this.#patience;
-    const stalled = [...this.#backlogs].filter(([, { progressAt }]) => progressAt <= longAgo)
-      .sort(([, a], [, b]) => a.progressAt - b.progressAt);
+    const stalled = this.#stalledFor(this.#patience());
     for (const [conn] of stalled.slice(0, this.#beyondHalf(stalled.map(([, one]) => one)))) {
       yield conn;
     }
@@ -182,19 +184,22 @@ export class Unsent {
     const lag = ([{ client }, { progressAt }]: [Connection, Backlog]): number =>
       client.queued * (1 + this.#state.mono - progressAt);
     for (const [conn] of [...this.#backlogs].sort((a, b) => lag(b) - lag(a))) {
-      if (this.#exceeds(3 / 2)) yield conn;
+      if (this.#exceeds(3 / 2, -this.#fixedBytes)) yield conn;
     }
   }
 
-  /** After a gap, as in a stall of this process, nobody is blamed until it has measured anew. */
-  #measureFlow(): void {
+  #stalledFor(ms: Millis): [Connection, Backlog][] {
+    return [...this.#backlogs].filter(([, { progressAt }]) => progressAt <= this.#state.mono - ms)
+      .sort(([, a], [, b]) => a.progressAt - b.progressAt);
+  }
+
+  /** After how long a client counts as not reading. After a gap, all get a moment to show it. */
+  #patience(): Millis {
     const { mono } = this.#state;
-    const { since, bytes, askedAt } = this.#flow;
-    this.#flow.askedAt = mono;
-    if (mono - askedAt > MEASURED_FOR) this.#patience = Infinity;
-    else if (mono - since < MEASURED_FOR) return;
-    else this.#patience = bytes / (mono - since) < FLOWING_BYTES_PER_MS ? STALL : LONG_STALL;
-    this.#flow = { since: mono, bytes: 0, askedAt: mono };
+    if (mono - this.#lookedAt > LOOK_GAP) this.#lookingSince = mono;
+    this.#lookedAt = mono;
+    if (mono - this.#lookingSince < LOOK_GAP) return Infinity;
+    return mono - this.#progressAt < STALL ? LONG_STALL : STALL;
   }
 
   /** How many of the first backlogs must go, so that the others keep half of the limit at most. */
@@ -233,17 +238,24 @@ export class Unsent {
     };
     this.#backlogs.set(conn, backlog);
     this.bytes += backlog.fixed;
+    this.#fixedBytes += backlog.fixed;
     return backlog;
   }
 
   #settle(conn: Connection, backlog: Backlog): void {
     const taken = backlog.handed - conn.client.queued;
-    this.#flow.bytes += taken - backlog.taken;
+    if (backlog.handed > LARGE_REPLY) this.#tookOfLarge(taken - backlog.taken);
     backlog.taken = taken;
     this.#freeUpTo(backlog, taken);
     if (taken - backlog.progress < PROGRESS_BYTES) return;
     backlog.progress = taken;
     backlog.progressAt = this.#state.mono;
+  }
+
+  #tookOfLarge(bytes: number): void {
+    if ((this.#takenSince += bytes) < PROGRESS_BYTES) return;
+    this.#takenSince = 0;
+    this.#progressAt = this.#state.mono;
   }
 
   #freeUpTo({ pieces }: Backlog, taken: number): void {

@@ -22,13 +22,19 @@ function heldUntilEnd(world, turn) {
   return held;
 }
 
-function crowded(count) {
+/** With `countsSharedOnce`, an array that several clients get counts only for the first. */
+function crowded(count, countsSharedOnce = false) {
+  const counted = new Set();
   const world = new FakeServer({ instant: true });
   world.clients = Array.from({ length: count }, () => {
     const client = world.connect();
     const send = client.send.bind(client);
     client.got = 0;
-    client.send = (bytes) => (client.got += bytes.length, send(bytes));
+    client.send = (bytes) => {
+      if (!counted.has(bytes)) client.got += bytes.length;
+      if (countsSharedOnce) counted.add(bytes);
+      return send(bytes);
+    };
     return client;
   });
   return world;
@@ -50,7 +56,7 @@ describe("a turn with many megabytes", () => {
   });
 
   it("of events keeps only a few of them, and each client gets all in order", () => {
-    const world = crowded(20);
+    const world = crowded(20, true);
     const owner = world.connect();
     const paths = Array.from({ length: 1000 }, (_, i) => `/${i}`.padEnd(1000, "e"));
     for (const path of paths) owner.create(path, "", 1);
@@ -64,5 +70,19 @@ describe("a turn with many megabytes", () => {
     );
     assert.deepEqual(first.match(/\/\d+e+/g).sort(), paths.sort());
     for (const text of others) assert.ok(text === first);
+  });
+
+  it("of events that differ for each client keeps only a few of them", () => {
+    const world = crowded(20);
+    const owner = world.connect();
+    world.clients.forEach((client, i) => {
+      const parent = `/${i}`.padEnd(10_000, "e");
+      owner.create(parent);
+      for (let child = 0; child < 60; child++) owner.create(`${parent}/${child}`, "", 1);
+      client.call(OpCode.addWatch, (out) => (out.ustring(parent), out.int(RECURSIVE)));
+    });
+    const held = heldUntilEnd(world, () => owner.call(OpCode.closeSession, () => {}));
+    assert.ok(held < 6 * MIB, `${held}`);
+    assert.ok(world.clients.every(({ got }) => got > 600_000));
   });
 });

@@ -258,14 +258,15 @@ describe("a connection", () => {
     const client = new FakeServer().connect();
     client.queued = 5 << 20;
     client.raw(FakeClient.frame(1, OpCode.exists, writePath("/")));
+    assert.equal(client.isHeld, false, "its pings are still heard");
+    client.raw(FakeClient.frame(2, OpCode.exists, writePath(`/${"x".repeat(20_000)}`)));
     assert.equal(client.isHeld, true);
-    client.raw(FakeClient.frame(2, OpCode.exists, writePath("/")));
     assert.deepEqual(headers(client), ["1 0"]);
     client.queued = 0;
     if (client.conn !== null) client.home.server.drained(client.conn);
     client.home.server.flushTurn();
     assert.equal(client.isHeld, false);
-    assert.deepEqual(headers(client), ["2 0"]);
+    assert.deepEqual(headers(client), [`2 ${E.NONODE}`]);
   });
 
   it("gets large results in portions, each after the previous one was sent", () => {
@@ -282,7 +283,7 @@ describe("a connection", () => {
       endTurn(client.home);
       assert.equal(client.take().length, 0, "nothing has left");
       client.queued = 0;
-      if (client.conn !== null && client.isHeld) client.home.server.drained(client.conn);
+      if (client.conn !== null) client.home.server.drained(client.conn);
       endTurn(client.home);
     }
     assert.equal(client.isHeld, false);

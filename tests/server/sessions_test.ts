@@ -52,7 +52,7 @@ describe("a client that reads its replies slowly", () => {
     const server = new FakeServer();
     const client = server.connect(4 * TICK);
     client.queued = 20 << 20;
-    client.raw(ask);
+    for (let i = 0; i < 1000; i++) client.raw(ask);
     assert.equal(client.isHeld, true);
     for (let second = 0; second < 60; second += 2) {
       client.queued -= 100_000;
@@ -63,6 +63,17 @@ describe("a client that reads its replies slowly", () => {
     server.pass(6 * TICK); // it reads nothing any more
     assert.equal(server.tree.sessions.has(client.sessionId), false);
     assert.equal(client.isClosed, true);
+  });
+
+  it("keeps its session while it pings, although its socket shows no progress", () => {
+    const server = new FakeServer();
+    const client = server.connect(4 * TICK);
+    client.queued = 20 << 20;
+    for (let ticks = 0; ticks < 20; ticks++) {
+      if (!client.isHeld) client.raw(FakeClient.frame(-2, OpCode.ping, () => {}));
+      server.pass(TICK);
+    }
+    assert.equal(server.tree.sessions.has(client.sessionId), true);
   });
 
   it("loses its session if it reads none", () => {

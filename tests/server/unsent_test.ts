@@ -128,6 +128,18 @@ describe("a herd of slow readers", () => {
     assert.deepEqual([answered(all), closed(all)], [200, 0]);
   });
 
+  it("on a slow link loses no client and no session, although each socket takes bytes rarely", () => {
+    const { world, all, fill } = stage(20, { timeoutMs: 4000 });
+    fill();
+    all.forEach((one, i) => one.says(getFrame(`/${i}`)));
+    for (let second = 0; second < 60; second++) {
+      run(world, [], all, 1000, 0);
+      const sending = all.filter(({ client }) => client.queued > 0);
+      sending[second % sending.length]?.take(160_000);
+    }
+    assert.deepEqual([answered(all), closed(all)], [20, 0]);
+  });
+
   it("loses no client for a stall of the server itself", () => {
     const { world, all, fill } = stage(40);
     fill();
