@@ -14,7 +14,7 @@
 
 import type { Millis } from "../ports.ts";
 import type { Connection } from "./connection.ts";
-import { Cost, type Micros } from "./costs.ts";
+import { Cost, costOfBytes, type Micros } from "./costs.ts";
 import { recentUse } from "./heavy_clients.ts";
 import type { Meters, Tally } from "./stats.ts";
 import type { RequestThrottle } from "./throttle.ts";
@@ -27,8 +27,10 @@ const UNREAD_MAX = 4 * 1024 * 1024;
 const PILED_MAX = 64 * 1024 * 1024;
 /** The work that reads may cause for one client at once, when a write of its own cannot wait. */
 const WORK_BEFORE_WRITE_MAX: Micros = 250_000;
-/** A client that may wait long is read up to this many bytes, to learn whether it pings or leaves. */
+/** A client that waits is read up to this many bytes, to learn whether it pings or leaves. */
 export const LISTENED_MAX = 16 * 1024;
+/** A longer chunk probably has many requests. */
+const PIPELINED_BYTES = 1024;
 /** While memory is short, we look this often for clients that do not read. */
 const LOOK_EVERY: Millis = 250;
 
@@ -119,6 +121,16 @@ export class FlowControl {
     return true;
   }
 
+  /**
+   * A chunk has arrived. A heavy client that has only a little credit waits for its step at once,
+   * because the first few replies of its pipeline would cost a write to the socket of their own.
+   */
+  received(conn: Connection, bytes: number): void {
+    this.charge(conn, Cost.socket + costOfBytes(bytes));
+    const { little, turn } = this.#turns.allowances;
+    if (bytes > PIPELINED_BYTES && conn.credit <= little && conn.used > turn) conn.credit = 0;
+  }
+
   /** Work was done for this client. */
   charge(conn: Connection, cost: Micros): void {
     const turns = this.#turns;
@@ -133,9 +145,8 @@ export class FlowControl {
   /** A request was answered. Short requests may have long answers. */
   answered(conn: Connection): void {
     const { unflushed } = conn;
-    if (unflushed > LARGE_REPLY && (unflushed > UNREAD_MAX || this.#unsent.isTight)) {
-      this.#fallBehind(conn);
-    }
+    if (unflushed <= LARGE_REPLY) return;
+    if (unflushed + conn.client.queued > UNREAD_MAX || this.#unsent.isTight) this.#fallBehind(conn);
   }
 
   /** A read of this cost waits behind a write. A later write would force its answer. */
@@ -148,9 +159,10 @@ export class FlowControl {
   /**
    * A paused connection has sent a request that must wait. A wait for memory or for a slow link can
    * outlast a session, and only pings tell a live client from a dead one. So it is still read a little.
+   * In a short wait for a turn, that saves the two system calls that stop and start the reading.
    */
   stopReading(conn: Connection): void {
-    const listens = conn.mayWaitLong && !conn.isThrottled && !conn.hasLeft;
+    const listens = conn.state === "open" && !conn.isThrottled && !conn.hasLeft;
     conn.hold(!listens || conn.frames.queue.size > LISTENED_MAX);
   }
 

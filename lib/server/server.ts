@@ -160,7 +160,7 @@ export class Server {
   /** Bytes from the client; the chunk is the server's to keep. */
   bytes(conn: Connection, chunk: Uint8Array): void {
     this.#state.readClock();
-    this.#state.flow.charge(conn, Cost.socket + costOfBytes(chunk.length));
+    this.#state.flow.received(conn, chunk.length);
     if (conn.isOpen) this.#intake.bytes(conn, chunk);
   }
 

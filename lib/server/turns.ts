@@ -29,7 +29,7 @@ export interface Allowances {
 }
 
 /** A longer turn shares its flush among more writes. A shorter step lets others in sooner. */
-export const ALLOWANCES: Allowances = { turn: 5000, step: 400, little: 40 };
+export const ALLOWANCES: Allowances = { turn: 5000, step: 600, little: 40 };
 
 /** A slice has room for a step of each waiting client, up to this number. */
 const STEPS_MAX = 4;

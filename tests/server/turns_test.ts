@@ -203,7 +203,7 @@ describe("a client that waits for its turn", () => {
     it(`goes on in the next role${turnsMeanwhile ? ", also if its turn came between both" : ""}`, () => {
       const learner = new FakeLearner();
       learner.leader.connect().raw(createFrame("/large", 900_000));
-      const all = readers(learner, 10);
+      const all = readers(learner, 20);
       learner.turns.isAutomatic = false;
       all.forEach((one) => one.says(joined([getFrame("/large", 1), getFrame("/", 2)])));
       learner.server.hold(learner.mono, 5000);
@@ -212,10 +212,10 @@ describe("a client that waits for its turn", () => {
       if (turnsMeanwhile) learner.turns.settle();
       learner.turns.flushes = true;
       assert.equal(learner.server.changeRole(1n, { role: "follower" }, null), null);
-      assert.deepEqual([before < 10, sumOf(all), learner.server.release().kept], [
+      assert.deepEqual([before < 20, sumOf(all), learner.server.release().kept], [
         true,
         before,
-        10,
+        20,
       ]);
       learner.server.flushTurn();
       learner.turns.settle();
@@ -257,9 +257,9 @@ describe("the lanes", () => {
 
   it("run a task at once only in a young turn in which nothing waits", () => {
     const { turns, task, order } = lanes();
-    for (const name of "abc") turns.run("handshakes", task(name, 2000));
+    for (const name of "abc") turns.run("handshakes", task(name, 5 * ALLOWANCES.step));
     turns.renew();
-    turns.run("handshakes", task("d", 2000));
+    turns.run("handshakes", task("d", 5 * ALLOWANCES.step));
     assert.equal(order(), "a");
     turns.settle();
     assert.equal(order(), "b|c|d|");

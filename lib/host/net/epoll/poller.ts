@@ -29,7 +29,7 @@ const WAITS_MAX = 4;
 /** The most that one socket gives at a time. */
 const READ_BYTES = 128 * 1024;
 /** The same for a client of a crowded server, whose requests may have to wait in memory. */
-const CROWDED_READ_BYTES = 32 * 1024;
+const CROWDED_READ_BYTES = 64 * 1024;
 /**
  * Short chunks share blocks, because an array with memory of its own is expensive. A chunk that is
  * kept also keeps its block, so blocks are small.
