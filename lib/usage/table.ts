@@ -33,8 +33,9 @@ export function rateText(rate: number): string {
   return rate < 1000 ? rate.toFixed(1) : String(Math.round(rate));
 }
 
-/** Fits a number into its column. Larger numbers are shortened. */
+/** Fits a number into its column. Larger numbers are shortened, and NaN is unknown. */
 export function cellText(value: number, head: string): string {
+  if (Number.isNaN(value)) return "-";
   const text = /(\/s|%|^ms)$/.test(head)
     ? rateText(value)
     : head.startsWith("+") && value > 0

@@ -1,0 +1,28 @@
+// What a queue, a lock and a long list are. The server, `observe` and the decoder all ask here.
+
+/** The default of `jute.maxbuffer`. Nobody but a client knows what it has set. */
+export const CLIENT_LIMIT = 0xfffff;
+/** From this size on, a list of children or the data of a znode nears the limit. */
+export const NEAR_BYTES = Math.ceil(0.7 * CLIENT_LIMIT);
+
+/** A list has an int for its length, and one before each name. */
+export const listBytes = (children: number, nameBytes: number): number =>
+  4 + 4 * children + nameBytes;
+
+export const SEQUENCE_DIGITS = 10;
+const NUMBERED = /\d{10}$/;
+/** Readers share their lock, and a `block` is none. */
+const EXCLUSIVE = /(?<!_r|read-?|b)lock/i;
+
+/**
+ * The place in line of an ephemeral znode with this name or path: the lowest is first. Null: it is
+ * not sequential, and so stands in no queue.
+ */
+export function sequenceOf(name: string): number | null {
+  const end = name.slice(-SEQUENCE_DIGITS);
+  return NUMBERED.test(end) ? Number(end) : null;
+}
+
+/** Whether an ephemeral znode with this name or path contends for an exclusive lock. */
+export const isLockNode = (name: string): boolean =>
+  sequenceOf(name) !== null && EXCLUSIVE.test(name.slice(name.lastIndexOf("/") + 1));

@@ -1,0 +1,95 @@
+// The state of a tree at one moment, as plain data. This is the field `state` of the page `usage`
+// and of `zkpeer top --json`.
+
+import type { Who } from "./look.ts";
+
+/** A steady rise that goes on until now (rule.ts). */
+export interface Rise {
+  readonly gain: number;
+  readonly seconds: number;
+}
+
+export interface StateRow extends Who {
+  readonly path: string;
+  /** By how much its size has changed in the report's `growthSeconds`. */
+  readonly growth: number;
+  /** Null: the row does not keep growing. */
+  readonly rise: Rise | null;
+}
+
+/** Its size is `waiting`. */
+export interface QueueRow extends StateRow {
+  readonly first: string;
+  readonly waiting: number;
+  /** The ages of the first and the second in line. Null: unknown, or there is none. */
+  readonly ageSeconds: number | null;
+  readonly waitSeconds: number | null;
+}
+
+export interface OwnerRow extends StateRow {
+  readonly ephemerals: number;
+}
+
+/** Its size is `znodes`. Its rise counts only persistent ones. */
+export interface SubtreeRow extends StateRow {
+  readonly znodes: number;
+  readonly bytes: number;
+}
+
+export interface DataRow extends StateRow {
+  readonly bytes: number;
+}
+
+export interface ListRow extends DataRow {
+  readonly children: number;
+}
+
+export const STATE_TABLES = ["queues", "owners", "subtrees", "data", "lists"] as const;
+export type StateTable = typeof STATE_TABLES[number];
+
+/**
+ * Each list has the largest row first.
+ * @internal
+ */
+export interface StateReport {
+  /** How long ago the newest look was taken. */
+  readonly ageSeconds: number;
+  /** The time that all looks cover, and the time that `growth` covers. */
+  readonly seconds: number;
+  readonly growthSeconds: number;
+  /** False: there are too few looks to tell whether a row keeps growing. */
+  readonly knowsRises: boolean;
+  /** How many rows each table has, with those that were left out. */
+  readonly counts: Readonly<Record<StateTable, number>>;
+  readonly queues: readonly QueueRow[];
+  readonly owners: readonly OwnerRow[];
+  readonly subtrees: readonly SubtreeRow[];
+  readonly data: readonly DataRow[];
+  readonly lists: readonly ListRow[];
+}
+
+/** Fills in the clients that the report lacks. */
+export function withClients(
+  report: StateReport,
+  clientOf: (session: string) => string | null | undefined,
+): StateReport {
+  const named = <T extends StateRow>(rows: readonly T[]): T[] =>
+    rows.map((row) => {
+      const client = row.client === null && row.session !== null ? clientOf(row.session) : null;
+      return client ? { ...row, client } : row;
+    });
+  return {
+    ...report,
+    queues: named(report.queues),
+    owners: named(report.owners),
+    subtrees: named(report.subtrees),
+    data: named(report.data),
+    lists: named(report.lists),
+  };
+}
+
+export const rowsOf = (report: StateReport): StateRow[] =>
+  STATE_TABLES.flatMap((table): readonly StateRow[] => report[table]);
+
+export const isBelow = (path: string, top: string): boolean =>
+  path.length > top.length && (top === "/" || (path[top.length] === "/" && path.startsWith(top)));
