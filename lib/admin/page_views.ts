@@ -5,7 +5,7 @@ import type { DiskObstacle } from "../base/errors.ts";
 import type { SessionId, Sid, Zxid } from "../base/ids.ts";
 import type { Address } from "../ports.ts";
 import type { ACL } from "../records/data.ts";
-import type { UsageReport } from "../usage/report.ts";
+import type { UsagePage } from "../usage/report.ts";
 import type { AdminView, ServingView } from "./four_letter.ts";
 import type { Flaw } from "./outlook.ts";
 
@@ -23,7 +23,7 @@ export interface ServingPages extends ServingView {
   readonly nonMtlsRemote: number;
   readonly nonMtlsLocal: number;
   /** Who did what in the last so many ms; null if the account is turned off. */
-  usage(lastMs: number): UsageReport | null;
+  usage(lastMs: number): UsagePage | null;
   /** Resets latencies, packet counts and response sizes. */
   resetCounts(): void;
 }

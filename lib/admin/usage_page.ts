@@ -2,7 +2,7 @@
 
 import * as z from "zod/mini";
 import { readJson } from "../text/json.ts";
-import type { UsageReport } from "../usage/report.ts";
+import type { UsagePage } from "../usage/report.ts";
 
 const COUNT = z.number().check(z.gte(0));
 const COUNTS = {
@@ -20,6 +20,28 @@ const COUNTS = {
   created: COUNT,
 };
 const [client, path, op] = [z.string(), z.string(), z.string()];
+const ROW = {
+  path,
+  session: z.nullable(z.string()),
+  client: z.nullable(client),
+  growth: z.number(),
+  rise: z.nullable(z.object({ gain: COUNT, seconds: COUNT })),
+};
+const AGE = z.nullable(COUNT);
+const STATE = z.object({
+  ageSeconds: COUNT,
+  seconds: COUNT,
+  growthSeconds: COUNT,
+  knowsRises: z.boolean(),
+  counts: z.object({ queues: COUNT, owners: COUNT, subtrees: COUNT, data: COUNT, lists: COUNT }),
+  queues: z.array(
+    z.object({ ...ROW, first: z.string(), waiting: COUNT, ageSeconds: AGE, waitSeconds: AGE }),
+  ),
+  owners: z.array(z.object({ ...ROW, ephemerals: COUNT })),
+  subtrees: z.array(z.object({ ...ROW, znodes: COUNT, bytes: COUNT })),
+  data: z.array(z.object({ ...ROW, bytes: COUNT })),
+  lists: z.array(z.object({ ...ROW, children: COUNT, bytes: COUNT })),
+});
 const REPORT = z.object({
   seconds: COUNT,
   sampling: COUNT,
@@ -37,9 +59,10 @@ const REPORT = z.object({
     sessionJump: COUNT,
     watchJump: COUNT,
   })),
+  state: z.optional(z.nullable(STATE)),
 });
 const REFUSAL = z.object({ error: z.string() });
 
 /** The report, or the server's reason why it gives none. */
-export const readUsagePage = (body: string): UsageReport | string =>
+export const readUsagePage = (body: string): UsagePage | string =>
   readJson(REPORT, body) ?? readJson(REFUSAL, body)?.error ?? "its answer is not a page of usage";

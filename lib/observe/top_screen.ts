@@ -5,9 +5,12 @@ import { sizeText } from "../text/amounts.ts";
 import { readable } from "../text/safe.ts";
 import type { Entry } from "../usage/ledger.ts";
 import type { Frame } from "../usage/screen.ts";
+import { FIRST_LOOK, stateLines } from "../usage/state/lines.ts";
+import { type StateReport, withClients } from "../usage/state/report.ts";
+import { largeTable, ownersTable, queuesTable } from "../usage/state/tables.ts";
+import { bySubtree } from "../usage/subtrees.ts";
 import { cellText, rateText, type Row } from "../usage/table.ts";
 import { type Activity, WINDOW_SECONDS } from "./activity.ts";
-import type { Subtree } from "./subtrees.ts";
 
 /** The numbers at one moment. */
 export interface EnsembleFacts {
@@ -25,19 +28,23 @@ export interface EnsembleFacts {
 
 export interface ObservedFrame extends Frame {
   readonly facts: EnsembleFacts;
+  /** The last lines of the summary: findings, or what was looked at. */
+  readonly findings: readonly string[];
 }
 
 /** `addressOf`: the client's address by session, if a member reports it. */
 export function frameOf(
   facts: EnsembleFacts,
   activity: Activity,
-  subtrees: readonly Subtree[],
+  report: StateReport | null,
   addressOf: (session: string) => string | undefined,
 ): ObservedFrame {
   const seconds = Math.max(1, Math.min(WINDOW_SECONDS, facts.seconds));
   const { sessions, paths, kinds, ephemerals, sessionEvents } = activity.read();
   const allCost = kinds.reduce((sum, { recent }) => sum + recent.cost, 0);
-  const rowOf = ({ name, recent, totalWrites }: Entry): Row => ({
+  const rowOf = (
+    { name, recent, totalWrites }: Pick<Entry, "name" | "recent" | "totalWrites">,
+  ): Row => ({
     numbers: [recent.writes / seconds, totalWrites, 100 * recent.cost / allCost],
     name: readable(name),
     note: "",
@@ -45,12 +52,25 @@ export function frameOf(
   const byCost = { numbers: ["writes/s", "total", "cost%"], sort: 2 };
   const count = (event: string): number =>
     sessionEvents.find(({ name }) => name === event)?.recent.writes ?? 0;
-  const byWrites = kinds.map(rowOf).sort((a, b) => b.numbers[0] - a.numbers[0]);
+  const byWrites = kinds.filter(({ recent }) => recent.writes > 0).map(rowOf).sort((a, b) =>
+    b.numbers[0] - a.numbers[0]
+  );
   const writes = byWrites.reduce((sum, { numbers }) => sum + numbers[0], 0);
   const parts = byWrites.map(({ name, numbers }) => `${name} ${rateText(numbers[0])}`);
   const leader = facts.leader === null ? "looking for a leader" : `${facts.leader} leads`;
+  const subtrees = bySubtree(
+    paths.map(({ name, recent, totalWrites }) => ({ ...recent, path: name, totalWrites })),
+  );
+  const pathRows = subtrees.map(({ path, counts, rows }) => {
+    const totalWrites = rows.reduce((sum, row) => sum + row.totalWrites, 0);
+    return rowOf({ name: path, recent: counts, totalWrites });
+  });
+  const state = report && withClients(report, addressOf);
+  const belowRoot = state?.subtrees.filter(({ path }) => path !== "/") ?? [];
+  const findings = state === null ? [FIRST_LOOK] : stateLines(state);
   return {
     facts,
+    findings,
     title: `${leader}  zxid ${hex(facts.zxid)}`,
     time: facts.time,
     summary: [
@@ -58,6 +78,7 @@ export function frameOf(
       `${facts.sessions} sessions (${count("opened")} opened, ${count("closed")} closed, ` +
       `${count("expired")} expired in ${seconds} s), ${facts.znodes} znodes, ` +
       sizeText(facts.bytes),
+      ...findings,
     ],
     tables: [
       {
@@ -71,7 +92,7 @@ export function frameOf(
           note: readable(entry.note),
         })),
       },
-      { title: "paths", ...byCost, name: "path", note: "", rows: paths.map(rowOf) },
+      { title: "paths", ...byCost, name: "path", note: "", rows: pathRows },
       { title: "kinds", ...byCost, name: "kind", note: "", rows: kinds.map(rowOf) },
       {
         title: "subtrees",
@@ -79,7 +100,7 @@ export function frameOf(
         sort: 0,
         name: "path",
         note: "",
-        rows: subtrees.map(({ path, znodes, bytes, growth }) => ({
+        rows: belowRoot.map(({ path, znodes, bytes, growth }) => ({
           numbers: [znodes, Math.ceil(bytes / 1024), growth],
           name: readable(path),
           note: "",
@@ -97,12 +118,14 @@ export function frameOf(
           note: "",
         })),
       },
+      ...state === null ? [] : [queuesTable(state), ownersTable(state), largeTable(state)],
     ],
   };
 }
 
 /** The busiest rows of all tables as plain lines, for output that is not a terminal. */
-export function plainLines({ facts, summary, tables }: ObservedFrame, rowsMax: number): string[] {
+export function plainLines(frame: ObservedFrame, rowsMax: number): string[] {
+  const { facts, summary, findings, tables } = frame;
   const rows = tables.filter(({ title }) => title !== "kinds").flatMap((table) =>
     table.rows.slice(0, rowsMax).map(({ numbers, name, note }) => {
       const parts = numbers.map((value, i) =>
@@ -111,5 +134,7 @@ export function plainLines({ facts, summary, tables }: ObservedFrame, rowsMax: n
       return `${facts.time} ${table.title}: ${name}  ${parts.join(", ")}${note && `  ${note}`}`;
     })
   );
-  return [`${facts.time} zxid ${hex(facts.zxid)}  ${summary.join("; ")}`, ...rows];
+  const totals = summary.slice(0, summary.length - findings.length).join("; ");
+  const heads = [`zxid ${hex(facts.zxid)}  ${totals}`, ...findings];
+  return [...heads.map((line) => `${facts.time} ${line}`), ...rows];
 }

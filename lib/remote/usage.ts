@@ -9,7 +9,8 @@ import { readUsagePage } from "../admin/usage_page.ts";
 import { addressText, parseAddress } from "../base/address.ts";
 import type { Address, Millis, Network } from "../ports.ts";
 import type { EnsembleUsage, HostConnections, UsageMember } from "../usage/ensemble.ts";
-import { sumOfReports, type UsageReport } from "../usage/report.ts";
+import { sumOfReports, type UsagePage } from "../usage/report.ts";
+import { joinedState } from "../usage/state/members.ts";
 import { adminLogin } from "./admin_login.ts";
 import { type ConnectedSession, sessionsOf } from "./facts.ts";
 import { outlookRequest } from "./outlooks.ts";
@@ -31,7 +32,7 @@ export interface Caller {
 type ServingMember = SeenMember & { readonly probe: Probe };
 
 interface Told extends UsageMember {
-  readonly report: UsageReport | null;
+  readonly report: UsagePage | null;
   readonly connections: readonly HostConnections[];
 }
 
@@ -77,6 +78,12 @@ export class UsageReader {
     }));
     return {
       ...sumOfReports(told.flatMap(({ report }) => report ?? [])),
+      state: joinedState(
+        told.flatMap(({ report }) => report?.state ?? []),
+        serving.flatMap(({ probe }) => this.#samples.get(probe)?.sessions ?? []).map((
+          { id, client },
+        ) => [id, hostOf(client)] as const),
+      ),
       members: told.map(({ report: _, connections: __, ...member }) => member),
       unlistedObservers: alone === undefined ? unlistedAmong(serving, all.length) : 0,
       connections: told.flatMap(({ connections }) => connections)
@@ -89,7 +96,9 @@ export class UsageReader {
     const isJava = facts.state === "serving" && !facts.isZkpeer;
     const report = isJava ? null : await this.#account(seen, caller, seconds);
     if (report !== null && typeof report !== "string") {
-      return { ...NOTHING, member, source: "account", report };
+      const { state } = report;
+      const lacksState = state === undefined ? "too old" : state === null ? "first look" : null;
+      return { ...NOTHING, member, source: "account", lacksState, report };
     }
     const connections = await this.#connections(probe, member);
     if (typeof connections === "string") {
@@ -103,7 +112,7 @@ export class UsageReader {
     const why = typeof wchs === "string" ? "its answer to wchs has no count" : wchs.why;
     const trouble = report ?? (count === null ? `it does not tell its watches: ${why}` : null);
     const source = "connections";
-    return { member, source, isJava, trouble, dataWatches, report: null, connections };
+    return { ...NOTHING, member, source, isJava, trouble, dataWatches, connections };
   }
 
   /** Or why there is none. */
@@ -111,7 +120,7 @@ export class UsageReader {
     seen: ServingMember,
     caller: Caller,
     seconds: number,
-  ): Promise<UsageReport | string> {
+  ): Promise<UsagePage | string> {
     const found = await this.#findAdmin(seen);
     if (typeof found === "string") return found;
     const { admin, network } = found;
@@ -193,16 +202,20 @@ const NOTHING = {
   isJava: false,
   trouble: null,
   dataWatches: null,
+  lacksState: null,
   report: null,
   connections: [],
 } as const;
+
+/** Java writes an IPv6 address with or without brackets. */
+const hostOf = (client: string): string =>
+  parseAddress(client)?.host ?? client.replace(/:\d+$/, "");
 
 function hostsOf(member: string, before: Sample, after: Sample): HostConnections[] {
   const earlier = new Map(before.sessions.map(({ client, received }) => [client, received]));
   const seconds = Math.max(1, after.at - before.at) / 1000;
   const sessions = after.sessions.map(({ client, received, lastOp }) => ({
-    // Java writes an IPv6 address with or without brackets.
-    host: parseAddress(client)?.host ?? client.replace(/:\d+$/, ""),
+    host: hostOf(client),
     rate: Math.max(0, received - (earlier.get(client) ?? 0)) / seconds || 0,
     lastOp,
   })).sort((a, b) => b.rate - a.rate);

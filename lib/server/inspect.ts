@@ -5,7 +5,7 @@ import type { ConnectionLine } from "../base/connection_line.ts";
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { ACL } from "../records/data.ts";
 import { ROOT } from "../tree/nodes.ts";
-import type { UsageReport } from "../usage/report.ts";
+import type { UsagePage } from "../usage/report.ts";
 import { Connection } from "./connection.ts";
 import type { TrackedSession } from "./sessions.ts";
 import type { ServerState } from "./state.ts";
@@ -136,8 +136,9 @@ export class Inspection {
     return { connections: watcherCount, paths: pathCount, total: size };
   }
 
-  usage(lastMs: number): UsageReport | null {
-    return this.#state.accounting.report(lastMs);
+  usage(lastMs: number): UsagePage | null {
+    const report = this.#state.accounting.report(lastMs);
+    return report && { ...report, state: this.#state.surveys.report() };
   }
 
   rootAcl(): readonly ACL[] | null {

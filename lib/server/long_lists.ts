@@ -9,11 +9,9 @@ import { parentOf } from "../tree/paths.ts";
 import type { Tree, Znode } from "../tree/tree.ts";
 import type { TxnBody } from "../txn/txn.ts";
 import { shortPath } from "../usage/names.ts";
+import { CLIENT_LIMIT, NEAR_BYTES } from "../usage/state/definitions.ts";
 import type { Connection } from "./connection.ts";
 
-/** The default of `jute.maxbuffer`. A server cannot know what its clients have set. */
-const CLIENT_LIMIT = 0xfffff;
-const NEAR_BYTES = 0.8 * CLIENT_LIMIT;
 /** One of this many creates below a znode makes us look at it. */
 const CREATES_PER_LOOK = 64;
 /** To measure a list takes some milliseconds. */

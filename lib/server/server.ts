@@ -226,6 +226,7 @@ export class Server {
     }
     countWrite(this.#namespaces, txn.body);
     state.longLists.committed(txn.body);
+    state.surveys.committed(txn, applied, write);
     if (write !== null) this.#finish(write, applied);
     else if (state.bySession.size > 0) this.#noteRival(rivalledBy(txn, applied));
     if (header.type === OpCode.closeSession) this.#closeSession(header.clientId);
@@ -262,6 +263,7 @@ export class Server {
     this.#expiry.run();
     state.sharedLists.dropUnused();
     state.accounting.tick();
+    state.surveys.tick();
     if (state.mono >= this.#nextSweep) {
       this.#nextSweep = state.mono + SWEEP_EVERY;
       state.tree.watches.sweep();
@@ -281,10 +283,11 @@ export class Server {
   /** Monotonic ms when {@link tick} is due; null when never. */
   get deadline(): number | null {
     if (this.#keeping !== null) return this.#keeping.deadline;
-    const { flow, mono, sharedLists, tree } = this.#state;
+    const { flow, mono, sharedLists, surveys, tree } = this.#state;
     const sweep = tree.watches.needsSweep ? Math.max(mono, this.#nextSweep) : null;
     const memory = earlier(earlier(flow.deadline, sharedLists.deadline), sweep);
-    return earlier(earlier(this.#expiry.deadline, this.#reaper?.deadline), memory);
+    const removals = earlier(this.#expiry.deadline, this.#reaper?.deadline);
+    return earlier(earlier(removals, memory), surveys.deadline);
   }
 
   /** Learners: sessions used since the last call, with timeouts, for the answer to a PING. */
@@ -327,6 +330,7 @@ export class Server {
   /** Closes every client connection and accepts no more. */
   stop(): void {
     this.#isStopped = true;
+    this.#state.surveys.stop();
     for (const conn of this.#state.connections) this.#state.close(conn);
     this.#state.outbox.flushLast();
   }
@@ -371,6 +375,7 @@ export class Server {
 
   /** Closes the clients that wait. This server is not used again. */
   abandon(reason: CloseReason): HoldResult {
+    this.#state.surveys.stop();
     return this.#held.closeAll(reason);
   }
 

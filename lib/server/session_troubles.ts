@@ -8,6 +8,7 @@ import type { Millis, Trace } from "../ports.ts";
 import { parentOf } from "../tree/paths.ts";
 import type { Tree } from "../tree/tree.ts";
 import { shortPath } from "../usage/names.ts";
+import { isLockNode, SEQUENCE_DIGITS } from "../usage/state/definitions.ts";
 import type { Accounting } from "./accounting.ts";
 import type { Connection } from "./connection.ts";
 
@@ -19,9 +20,6 @@ const INTERVAL: Millis = 60_000;
 const LINES_MAX = 10;
 const PATHS_SHOWN = 3;
 
-/** How Curator, kazoo and go-zookeeper name the znodes of an exclusive lock. */
-const LOCK_NODE = /[/_-]lock[_-]*\d{10}$/;
-const SEQUENCE_DIGITS = 10;
 /** To find the holder means to read all children, so a busy or crowded lock is not always read. */
 const LOOK_EVERY: Millis = 1000;
 const WAITERS_MAX = 1000;
@@ -67,7 +65,7 @@ export class SessionTroubles {
   /** A session is about to end. Only a server that has had its client knows the host. */
   ending(session: SessionId, hasExpired: boolean): void {
     const { tree, mono, note } = this.#state;
-    const client = hasExpired ? this.#clientOf(session) : undefined;
+    const client = hasExpired ? this.clientOf(session) : undefined;
     this.#left.delete(session);
     if (client === undefined) return;
     const nodes = tree.ephemeralNodesOf(session);
@@ -86,7 +84,7 @@ export class SessionTroubles {
 
   /** A client of this server is about to delete a znode. */
   deleting(session: SessionId, path: string): void {
-    if (!LOCK_NODE.test(path)) return;
+    if (!isLockNode(path)) return;
     const { tree, mono, wall, note } = this.#state;
     const lock = parentOf(path) ?? "";
     const last = this.#locks.get(shortPath(lock));
@@ -98,7 +96,7 @@ export class SessionTroubles {
     let first = path;
     tree.forEachChild(parent, (name) => {
       const isEarlier = name.slice(-SEQUENCE_DIGITS) < first.slice(-SEQUENCE_DIGITS);
-      if (isEarlier && LOCK_NODE.test(`/${name}`)) first = `${lock}/${name}`;
+      if (isEarlier && isLockNode(name)) first = `${lock}/${name}`;
     });
     const holder = shortPath(first);
     const gaveUp = first === path ? 0 : 1 + (last?.holder === holder ? last.gaveUp : 0);
@@ -108,7 +106,7 @@ export class SessionTroubles {
     if (node === undefined) return;
     const age = wall - numberOf(tree.persisted(node).ctime);
     if (age < AGE_MIN || !this.#lines.allows(shortPath(lock), mono)) return;
-    const client = this.#clientOf(tree.ownerOf(node));
+    const client = this.clientOf(tree.ownerOf(node));
     note("warn", "server", "waiters give up on a lock while its holder stays", {
       holder,
       session: hex(tree.ownerOf(node)),
@@ -117,7 +115,7 @@ export class SessionTroubles {
     });
   }
 
-  #clientOf(session: SessionId): string | undefined {
+  clientOf(session: SessionId): string | undefined {
     const conn = this.#state.bySession.get(session);
     return conn === undefined ? this.#left.get(session) : this.#state.accounting.nameOf(conn);
   }

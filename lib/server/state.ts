@@ -28,6 +28,7 @@ import { SessionTroubles } from "./session_troubles.ts";
 import { SharedLists } from "./shared_lists.ts";
 import { SlowRequests } from "./slow_requests.ts";
 import { type Meters, ServerStats } from "./stats.ts";
+import { Surveys } from "./surveys.ts";
 import { ConnectThrottle, RequestThrottle } from "./throttle.ts";
 import type { Turns } from "./turns.ts";
 import { Unsent } from "./unsent.ts";
@@ -96,6 +97,7 @@ export class ServerState {
   readonly accounting: Accounting;
   readonly longLists: LongLists;
   readonly troubles: SessionTroubles;
+  readonly surveys: Surveys;
   /**
    * The clock of this turn. Only {@link readClock} sets it. These are plain fields, because each
    * request reads them.
@@ -136,6 +138,7 @@ export class ServerState {
     this.accounting = new Accounting(this);
     this.longLists = new LongLists(this);
     this.troubles = new SessionTroubles(this);
+    this.surveys = new Surveys(this);
     this.flow = new FlowControl(this, handler);
     this.outbox = new Outbox(this);
   }

@@ -17,6 +17,11 @@ export class NodeRing {
     return this.#size;
   }
 
+  /** 0 in an empty ring. */
+  get last(): Znode {
+    return this.#records.beforeInRing(this.#first);
+  }
+
   add(node: Znode): void {
     const records = this.#records;
     if (this.#size === 0) this.#first = node;

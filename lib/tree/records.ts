@@ -329,6 +329,12 @@ export class Records {
     return statView.getBigInt64(At.czxid) > zxid;
   }
 
+  /** The lower half of its ctime, signed. */
+  ctimeLow(node: Znode): number {
+    statWords[(At.ctime >> 2) + 1] = this.word(node, Own.ctime);
+    return statView.getInt32(At.ctime + 4);
+  }
+
   /** Sets the fields that change with the data. */
   setModified(node: Znode, mzxid: bigint, mtime: bigint, version: number): void {
     const rest = this.#rest(node) || this.#replaceRest(node, Flag.short);

@@ -9,7 +9,7 @@ import type { Output } from "../codec/output.ts";
 import type { ACL, StatPersisted } from "../records/data.ts";
 import type { AclStore } from "./acl_store.ts";
 import type { NodeRing } from "./node_ring.ts";
-import type { NodeStore } from "./node_store.ts";
+import type { DumpListener, NodeStore } from "./node_store.ts";
 import { At, type Nodes, ROOT, type Znode } from "./nodes.ts";
 import { type NodeKind, ttlOf } from "./owner.ts";
 
@@ -18,6 +18,26 @@ const OPEN: readonly ACL[] = [{ perms: 31, id: { scheme: "world", id: "anyone" }
 const MANY_CHILDREN = 10_000;
 /** One long name says little about the others. */
 const GUESSED_NAME_MAX = 128;
+
+/**
+ * What a walk in slices may read of the znodes.
+ * @internal
+ */
+export type NodeLinks = Pick<
+  Nodes,
+  | "first"
+  | "next"
+  | "parent"
+  | "childCount"
+  | "kind"
+  | "long"
+  | "ctimeLow"
+  | "dataLength"
+  | "name"
+  | "nameStart"
+  | "nameLength"
+  | "cellBytes"
+>;
 
 export class TreeView {
   protected readonly store: NodeStore;
@@ -266,6 +286,21 @@ export class TreeView {
         depth -= 1;
       }
     }
+  }
+
+  /** For a walk in slices: `listener` hears of each removal, until {@link unfollow}. */
+  follow(listener: DumpListener): NodeLinks {
+    this.store.dumps.add(listener);
+    return this.store.nodes;
+  }
+
+  unfollow(listener: DumpListener): void {
+    this.store.dumps.delete(listener);
+  }
+
+  /** 0 if it has none. Those from a snapshot are in the snapshot's order. */
+  newestEphemeralOf(session: SessionId): Znode {
+    return this.store.ephemerals.get(session)?.last ?? 0;
   }
 
   ephemeralsOf(session: SessionId): string[] {

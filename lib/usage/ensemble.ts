@@ -5,6 +5,10 @@ import { countText, numberText } from "../text/amounts.ts";
 import { readable } from "../text/safe.ts";
 import { wrapped } from "../text/table.ts";
 import type { UsageReport } from "./report.ts";
+import { FIRST_LOOK, stateLines } from "./state/lines.ts";
+import type { StateReport } from "./state/report.ts";
+import { stateTables } from "./state/tables.ts";
+import { growthLine, herdLine } from "./suspects.ts";
 import { type Table, tableLines } from "./table.ts";
 import { usageSummary, usageTables } from "./tables.ts";
 
@@ -18,6 +22,8 @@ export interface UsageMember {
   readonly trouble: string | null;
   /** From `wchs`, which counts no watches on children. */
   readonly dataWatches: number | null;
+  /** Why its account came without the state of the tree; else null. */
+  readonly lacksState: "too old" | "first look" | null;
 }
 
 /** The sessions of one host on one member, from `cons`. */
@@ -32,6 +38,8 @@ export interface HostConnections {
 }
 
 export interface EnsembleUsage extends UsageReport {
+  /** Null: no member has told it. */
+  readonly state: StateReport | null;
   readonly members: readonly UsageMember[];
   /** So many more observers follow than were found, and their clients are missing. Null: unknown. */
   readonly unlistedObservers: number | null;
@@ -49,15 +57,17 @@ export function summaryOf(usage: EnsembleUsage): string[] {
   const watches = usage.members.flatMap(({ member, dataWatches }) =>
     dataWatches === null ? [] : `${numberText(dataWatches)} on member ${readable(member)}`
   );
-  const accounts = counted(usage).length;
+  const hasSuspects = growthLine(usage).length + herdLine(usage).length > 0;
   return [
-    ...accounts > 0 ? usageSummary(usage, accounts === usage.members.length) : [],
+    ...counted(usage).length > 0 ? usageSummary(usage) : [],
+    ...usage.state === null ? [] : stateLines(usage.state, hasSuspects),
     ...watches.length > 0 ? [`data watches: ${watches.join(", ")}`] : [],
   ];
 }
 
 /** Sentences about what the tables lack. */
-export function gapsOf({ members, unlistedObservers }: EnsembleUsage): string[] {
+export function gapsOf(usage: EnsembleUsage): string[] {
+  const { members, unlistedObservers } = usage;
   const java = members.filter(({ isJava }) => isJava).map(({ member }) => member);
   const who = java.length === 1 ? `member ${java[0]} runs` : `members ${java.join(", ")} run`;
   const ofJava = `${who} Java, which tells no paths, sizes or costs: see the table connections. ` +
@@ -65,8 +75,20 @@ export function gapsOf({ members, unlistedObservers }: EnsembleUsage): string[] 
   return [
     ...members.flatMap(({ member, trouble }) => trouble ? `member ${member}: ${trouble}` : []),
     ...java.length > 0 ? [ofJava] : [],
+    ...stateGaps(usage),
     ...unlistedWords(unlistedObservers),
   ].map(readable);
+}
+
+function stateGaps({ members, state }: EnsembleUsage): string[] {
+  const gaps = members.flatMap(({ member, lacksState }) => {
+    if (!lacksState) return [];
+    const why = lacksState === "too old" ? "its zkpeer is too old to look at the tree" : FIRST_LOOK;
+    return `member ${member}: ${why}${state === null ? "" : ", so its sessions may lack a host"}`;
+  });
+  const unseen =
+    "not looked at: queues, ephemerals, subtrees and large znodes; zkpeer observe --top shows them";
+  return state === null ? [...gaps, unseen] : gaps;
 }
 
 function unlistedWords(count: number | null): string[] {
@@ -94,7 +116,8 @@ export function tablesOf(usage: EnsembleUsage): Table[] {
   };
   if (counted(usage).length === 0) return [connections];
   const hasOthers = usage.members.some(({ source }) => source === "connections");
-  return [...usageTables(usage), ...hasOthers ? [connections] : []];
+  const ofState = usage.state === null ? [] : stateTables(usage.state);
+  return [...usageTables(usage), ...hasOthers ? [connections] : [], ...ofState];
 }
 
 export const gapLines = (usage: EnsembleUsage, width: number): string[] =>

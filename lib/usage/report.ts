@@ -3,6 +3,7 @@
 
 import { addCounts, type Counts, noCounts } from "./counts.ts";
 import { type Action, actionName } from "./names.ts";
+import type { StateReport } from "./state/report.ts";
 
 /** How far back the report of a server can reach. */
 export const SECONDS_KEPT = 60;
@@ -46,6 +47,12 @@ export interface UsageReport {
   readonly actions: readonly ActionRow[];
   /** In the order of {@link byGrowth}. Empty without a census. */
   readonly holders: readonly Holder[];
+}
+
+/** What one server tells. */
+export interface UsagePage extends UsageReport {
+  /** Null: its first look at the tree is not complete. Absent: it runs 1.1.0. */
+  readonly state?: StateReport | null;
 }
 
 /** A session needs about as much memory as this many watches. */

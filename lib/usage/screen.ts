@@ -2,6 +2,7 @@
 // During a pause the screen keeps its frame, while counting continues.
 
 import { fitted, readable, widthOf } from "../text/safe.ts";
+import { wrapped } from "../text/table.ts";
 import { cellText, NUMBER_COLUMNS, type Row, type Table } from "./table.ts";
 
 /** What the screen shows at one moment. All its text is safe to print. */
@@ -11,7 +12,7 @@ export interface Frame {
   readonly time: string;
   /** Lines about all clients together. */
   readonly summary: readonly string[];
-  /** At most nine. */
+  /** At most ten. The key of the tenth is 0. */
   readonly tables: readonly Table[];
 }
 
@@ -23,7 +24,7 @@ const OTHER_LINES = 5;
 export class TopScreen {
   #table = 0;
   /** How often `s` was pressed in each table. */
-  readonly #sorts: number[] = new Array(9).fill(0);
+  readonly #sorts: number[] = new Array(10).fill(0);
   #filter = "";
   #isTyping = false;
   #paused: Frame | null = null;
@@ -44,8 +45,9 @@ export class TopScreen {
       this.#type(key);
       return false;
     }
-    if (key >= "1" && key <= "9") {
-      if (Number(key) <= frame().tables.length) this.#table = Number(key) - 1;
+    if (key >= "0" && key <= "9") {
+      const index = (Number(key) + 9) % 10;
+      if (index < frame().tables.length) this.#table = index;
     } else if (key === "\t") this.#turn(1, frame());
     else if (key === "s") this.#sorts[this.#table] += 1;
     else if (key === "/") this.#isTyping = true;
@@ -73,10 +75,10 @@ export class TopScreen {
     if (this.#table >= frame.tables.length) this.#table = 0;
     const table = frame.tables[this.#table];
     const state = this.#paused === null ? frame.time : `paused at ${frame.time}`;
-    const tabs = frame.tables.map(({ title }, i) =>
-      i === this.#table ? `[${i + 1} ${title}]` : ` ${i + 1} ${title} `
-    ).join("");
-    const room = Math.max(0, height - OTHER_LINES - frame.summary.length);
+    // A finding ends with its host, so it must not be cut while there is room.
+    const whole = frame.summary.flatMap((line) => wrapped(line, width));
+    const summary = whole.length <= height / 2 ? whole : frame.summary;
+    const room = Math.max(0, height - OTHER_LINES - summary.length);
     const rows = this.#rowsOf(table).slice(0, room);
     const widths = {
       all: width,
@@ -87,7 +89,8 @@ export class TopScreen {
       body.push(this.#filter === "" ? "nothing yet" : `nothing contains ${readable(this.#filter)}`);
     }
     while (body.length < room) body.push("");
-    const choice = frame.tables.length > 1 ? `1-${frame.tables.length} table  ` : "";
+    const count = frame.tables.length;
+    const choice = count > 9 ? "0-9 table  " : count > 1 ? `1-${count} table  ` : "";
     const keys = `${choice}s sort  / filter  space pause  q quit`;
     const filter = `filter: ${readable(this.#filter)}`;
     const last = this.#isTyping
@@ -97,8 +100,8 @@ export class TopScreen {
       : keys;
     return [
       `${frame.title}  ${state}`,
-      ...frame.summary,
-      tabs,
+      ...summary,
+      tabsText(frame.tables, this.#table, width),
       headText(table, this.#sortOf(table), widths),
       ...body.slice(0, room),
       message === "" ? "" : readable(message),
@@ -119,6 +122,17 @@ export class TopScreen {
       .filter(({ name, note }) => `${name} ${note}`.toLowerCase().includes(filter))
       .sort((a, b) => by < 0 ? 0 : b.numbers[by] - a.numbers[by]);
   }
+}
+
+/** In a narrow window, the titles of the other tables are shortened. */
+function tabsText(tables: readonly Table[], chosen: number, width: number): string {
+  const text = (letters: number, gap: string): string =>
+    tables.map(({ title }, i) => {
+      const key = (i + 1) % 10;
+      return i === chosen ? `[${key} ${title}]` : `${gap}${key} ${title.slice(0, letters)}${gap}`;
+    }).join(gap === "" ? " " : "");
+  const forms = [text(Infinity, " "), ...[Infinity, 8, 6, 5, 4].map((most) => text(most, ""))];
+  return forms.find(({ length }) => length <= width) ?? text(3, "");
 }
 
 function cutRight(line: string, width: number): string {

@@ -4,10 +4,10 @@
 import { numberText } from "../text/amounts.ts";
 import { readable } from "../text/safe.ts";
 import { isRest } from "./names.ts";
-import { type ActionRow, samplingError, type UsageReport } from "./report.ts";
+import type { ActionRow, UsageReport } from "./report.ts";
 
 /** Growth from which a client is named. A fifth of it must lie outside its greatest jump. */
-const NOTABLE = { sessions: 10, watches: 100, znodes: 100 };
+const NOTABLE = { sessions: 10, watches: 100 };
 /** A herd has at least so many events, so many for each change, and this share of all cost. */
 const HERD = { events: 30, changes: 5, eventsPerChange: 3, share: 1 / 3 };
 
@@ -57,34 +57,7 @@ export function herdLine({ all, actions }: UsageReport): string[] {
   return [];
 }
 
-/** Who creates persistent znodes that nobody deletes. In a queue, another client deletes them. */
-export function pileLine({ actions, sampling }: UsageReport): string[] {
-  const creates = actions.filter(({ created }) => created > 0);
-  for (const [parent, created] of sums(creates, parentOf, ({ created }) => created)) {
-    if (created < NOTABLE.znodes) break;
-    const own = creates.filter((row) => parentOf(row) === parent);
-    const isDeep = own.some(({ path }) => isRest(path));
-    // A row for a subtree may have deletes of any znode in it.
-    const deletes = actions.filter((row) =>
-      row.op === "delete" && (parentOf(row) === parent ||
-        (isRest(row.path) && isBelow(parent, parentOf(row))) ||
-        (isDeep && isBelow(row.path, parent)))
-    );
-    const deleted = total(deletes, succeeded);
-    const least = Math.max(NOTABLE.znodes, deleted, samplingError(created + deleted, sampling));
-    const [[client, count]] = sums(own, ({ client }) => client, ({ created }) => created);
-    if (count - deleted < least) continue;
-    return [
-      `more znodes: ${readable(client)} created ${numberText(count)} below ${readable(parent)}, ` +
-      `and all clients deleted ${numberText(deleted)} there`,
-    ];
-  }
-  return [];
-}
-
 const parentOf = ({ path }: ActionRow): string => path.slice(0, path.lastIndexOf("/")) || "/";
-
-const isBelow = (path: string, top: string): boolean => top === "/" || path.startsWith(`${top}/`);
 
 const succeeded = ({ writes, errors }: ActionRow): number => writes - errors;
 

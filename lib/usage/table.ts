@@ -35,7 +35,7 @@ export function rateText(rate: number): string {
 
 /** Fits a number into its column. Larger numbers are shortened, and NaN is unknown. */
 export function cellText(value: number, head: string): string {
-  if (Number.isNaN(value)) return "-";
+  if (!Number.isFinite(value)) return "-"; // JSON makes null of NaN
   const text = /(\/s|%|^ms)$/.test(head)
     ? rateText(value)
     : head.startsWith("+") && value > 0

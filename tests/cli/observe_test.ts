@@ -157,6 +157,11 @@ describe("zkpeer observe", () => {
 
   it("shows with --top who writes where, with addresses that the members report", () =>
     beside(async (ensemble, dir) => {
+      await using early = connect(ensemble.members[0].connectString);
+      await early.create("/q");
+      for (const _ of "abc") {
+        await early.create("/q/lock-", "", { ephemeral: true, sequential: true });
+      }
       const ask = ensemble.connectString;
       const observer = await startObserver(
         dir,
@@ -177,6 +182,12 @@ describe("zkpeer observe", () => {
         clearInterval(writes);
       }
       assert.match(observer.child.log(), /paths: \/app {2}writes\/s/);
+      await early.set("/q", new Uint8Array(900_000));
+      const state = [
+        /queues: \/q {2}waiting 2, .* 127\.0\.0\.1:\d+ lock-0{10}$/m,
+        /large znode: \/q has .* written by 127\.0\.0\.1/,
+      ];
+      await until(() => state.every((line) => line.test(observer.child.log())), "the state");
       await zk.close();
       assert.equal((await observer.child.stop()).code, 0);
     }, () => ["4lw.commands.whitelist=*"]));

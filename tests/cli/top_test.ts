@@ -43,6 +43,10 @@ describe("top of three members on one host", () => {
       await zk.sync("/");
       for (let i = 0; i < 20; i++) await zk.get("/private");
     }
+    await clients[0].create("/q");
+    for (const zk of clients) {
+      await zk.create("/q/lock-", "", { ephemeral: true, sequential: true });
+    }
     await clients[0].setAcl("/", [digestAcl("ann", "pw")]);
     for (const zk of clients) await zk.sync("/");
   });
@@ -60,6 +64,20 @@ describe("top of three members on one host", () => {
     ]);
     assert.deepEqual(clients.map(({ client }) => client).sort(), ["127.0.0.1", "ann@127.0.0.1"]);
     assert.doesNotMatch(out, /diary/);
+  });
+
+  it("shows the state once, with the hosts that each member knows", async () => {
+    const { queues, owners } = JSON.parse((await top("--auth", "ann:pw", "--json")).out).state;
+    assert.deepEqual(queues.map((row) => [row.path, row.waiting, row.client]), [[
+      "/q",
+      2,
+      "ann@127.0.0.1",
+    ]]);
+    assert.deepEqual(owners.map(({ client }) => client), [
+      "ann@127.0.0.1",
+      "127.0.0.1",
+      "127.0.0.1",
+    ]);
   });
 
   it("prints tables when its output is not a terminal", async () => {

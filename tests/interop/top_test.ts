@@ -37,6 +37,7 @@ describe("top of a mixed ensemble", { skip: javaUnavailable() ?? false }, () => 
       await lister.transaction(Array.from({ length: 2000 }, (_, i) => part.create(name(i))));
     }
     await onJava.create("/small");
+    await onJava.create("/small/lock-", "", { ephemeral: true, sequential: true });
     await onJava.exists("/small", { watch: true });
     await lister.setAcl("/", [digestAcl("ann", "pw")]);
     await reader.sync("/");
@@ -95,6 +96,8 @@ describe("top of a mixed ensemble", { skip: javaUnavailable() ?? false }, () => 
       await page.shows("#top-tables [aria-label=paths] tr:nth-of-type(2)", LARGE);
       await page.shows("#top-tables [aria-label=connections]", "member 1");
       await page.shows("#top-gaps", "member 1 runs Java");
+      await page.shows("#top-summary", `long list: ${LARGE} has 8,000 children`);
+      await page.shows("#top-tables [aria-label=queues]", "127.0.0.1 lock-0000000000");
       assert.equal(await page.run("document.images.length"), 0);
       await page.emulate(400, 800, "dark");
       await eventually(() => page.run("document.documentElement.scrollWidth <= 400"));

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Activity, WINDOW_SECONDS } from "../../lib/observe/activity.ts";
 import { fitted, readable, widthOf } from "../../lib/text/safe.ts";
-import { Subtrees } from "../../lib/observe/subtrees.ts";
+import { TreeState } from "../../lib/usage/state/tree_state.ts";
 import { frameOf, plainLines } from "../../lib/observe/top_screen.ts";
 import { noCounts } from "../../lib/usage/counts.ts";
 import { Ledger } from "../../lib/usage/ledger.ts";
@@ -27,6 +27,9 @@ const facts = {
   time: "12:30:11",
   seconds: 60,
 };
+
+const at = (mono: number) => ({ mono, wall: mono });
+const STATE = new TreeState(new Tree(treeOptions()), 10, at(0)).report(at(60_000));
 
 const txn = (session: bigint, type: number, body: TxnBody, cxid = 1) =>
   makeTxn({ clientId: session, cxid, zxid: 1n, time: 0n, type }, body, null);
@@ -60,7 +63,7 @@ function busy() {
 const addressOf = (id: string) => id === "0x11" ? "10.0.0.1:40000" : undefined;
 
 describe("the table of --top", () => {
-  const frame = () => frameOf(facts, busy(), [], addressOf);
+  const frame = () => frameOf(facts, busy(), STATE, addressOf);
 
   it("folds sequential names into one row", () => {
     const activity = new Activity();
@@ -71,7 +74,7 @@ describe("the table of --top", () => {
       );
     }
     activity.committed(set(1n, "/brokers/1001"));
-    const lines = plainLines(frameOf(facts, activity, [], addressOf), 10);
+    const lines = plainLines(frameOf(facts, activity, STATE, addressOf), 10);
     assert.deepEqual(lines.flatMap((line) => /paths: (\S+)/.exec(line)?.[1] ?? []).sort(), [
       "/brokers/1001",
       "/jobs/job-*/state",
@@ -83,20 +86,22 @@ describe("the table of --top", () => {
     const screen = new TopScreen();
     const text = screen.lines(frame(), 80, 24);
     assert.deepEqual(
-      text.slice(0, 6),
+      text.slice(0, 8),
       [
         "server 3 leads  zxid 0x100000103  12:30:11",
         "2.8 writes/s: setData 2.0, create 0.5, closeSession 0.2, createSession 0.1",
         "2 sessions (1 opened, 1 closed, 1 expired in 10 s), 12 znodes, 4.9 KiB",
-        "[1 sessions] 2 paths  3 kinds  4 subtrees  5 ephemerals ",
+        "no findings in 0 queues, the ephemerals of 0 sessions, 2 subtrees and the sizes",
+        "of znodes; growth over 60 s",
+        "[1 sessions] 2 paths 3 kinds 4 subtrees 5 ephemerals 6 queues 7 owners 8 large",
         " writes/s    total   cost%↓  client          last path",
         "      2.0       20     62.5  10.0.0.1:40000  /app/config",
       ],
     );
     screen.keys("2", frame);
-    assert.match(screen.lines(frame(), 80, 24)[5], /^ +2\.0 +20 +62\.5 {2}\/app\/config$/);
+    assert.match(screen.lines(frame(), 80, 24)[7], /^ +2\.0 +20 +62\.5 {2}\/app\/config$/);
     screen.keys("5", frame);
-    assert.match(screen.lines(frame(), 80, 24)[5], /^ +0\.5 +5 {2}\/locks$/);
+    assert.match(screen.lines(frame(), 80, 24)[7], /^ +0\.5 +5 {2}\/locks$/);
   });
 
   it("looks as the manual shows it", () => {
@@ -116,7 +121,7 @@ describe("the table of --top", () => {
       body: { kind: "setData", record: large },
     }];
     activity.committed(txn(0x66n, OpCode.multi, { kind: "multi", parts } as TxnBody));
-    const { summary, tables: [sessions, paths] } = frameOf(facts, activity, [], addressOf);
+    const { summary, tables: [sessions, paths] } = frameOf(facts, activity, STATE, addressOf);
     assert.match(summary[0], /^3\.1 writes\/s: setData 2\.1, create 0\.5, .*delete 0\.2/);
     assert.doesNotMatch(summary[0], /multi/);
     assert.deepEqual([sessions.rows[0].name, sessions.rows[0].numbers[1]], ["0x66", 3]);
@@ -127,9 +132,9 @@ describe("the table of --top", () => {
     const activity = busy();
     const evil = `/${"wide漢字\u0301".repeat(30)}\x1b[2J\n\u202e\u{1f600}end`;
     activity.committed(set(0x55n, evil));
-    const full = frameOf(facts, activity, [], addressOf);
+    const full = frameOf(facts, activity, STATE, addressOf);
     for (const [width, height] of [[80, 24], [60, 24], [40, 10], [200, 60], [20, 5], [1, 1]]) {
-      for (const key of "12345") {
+      for (const key of "12345678") {
         const screen = new TopScreen();
         screen.keys(key, () => full);
         const lines = screen.lines(full, width, height, "a log line\n".repeat(20));
@@ -150,10 +155,10 @@ describe("the table of --top", () => {
     for (let i = 0; i < WINDOW_SECONDS; i++) activity.turn();
     activity.committed(set(1n, "/old"));
     for (let i = 0; i < 2; i++) activity.committed(set(1n, "/new"));
-    const now = () => frameOf(facts, activity, [], addressOf);
+    const now = () => frameOf(facts, activity, STATE, addressOf);
     const screen = new TopScreen();
     const paths = () =>
-      screen.lines(now(), 80, 24).slice(5, -2).filter((l) => l !== "").map((l) => l.split(/ +/)[4]);
+      screen.lines(now(), 80, 24).slice(7, -2).filter((l) => l !== "").map((l) => l.split(/ +/)[4]);
     screen.keys("2", now);
     assert.deepEqual(paths(), ["/new", "/old"]);
     screen.keys("ss", now); // by the total
@@ -173,13 +178,25 @@ describe("the table of --top", () => {
     assert.equal(screen.keys("\x03", now), true);
   });
 
+  it("reaches a tenth table with 0, and keeps all tabs in the window", () => {
+    const { tables, ...rest } = frame();
+    const ten = { ...rest, tables: [...tables, tables[0], tables[1]] };
+    const screen = new TopScreen();
+    screen.keys("0", () => ten);
+    assert.match(screen.lines(ten, 80, 24)[5], /^1 sess.* \[0 paths\]$/);
+  });
+
   it("becomes plain lines without a terminal", () => {
     assert.deepEqual(plainLines(frame(), 1), [
       "12:30:11 zxid 0x100000103  2.8 writes/s: setData 2.0, create 0.5, closeSession 0.2, " +
       "createSession 0.1; 2 sessions (1 opened, 1 closed, 1 expired in 10 s), 12 znodes, 4.9 KiB",
+      "12:30:11 no findings in 0 queues, the ephemerals of 0 sessions, 2 subtrees and the sizes " +
+      "of znodes; growth over 60 s",
       "12:30:11 sessions: 10.0.0.1:40000  writes/s 2.0, total 20, cost% 62.5  /app/config",
       "12:30:11 paths: /app/config  writes/s 2.0, total 20, cost% 62.5",
+      "12:30:11 subtrees: /zookeeper  znodes 3, KiB 0, +/min 0",
       "12:30:11 ephemerals: /locks  new/s 0.5, total 5",
+      "12:30:11 large: /zookeeper  limit% <0.1, KiB 1, children 2  list",
     ]);
   });
 });
@@ -215,15 +232,15 @@ it("subtrees are sorted by size and show their growth", () => {
     tree.apply(makeTxn({ clientId: 1n, cxid: 1, zxid: ++zxid, time: 0n, type }, body, null), false);
   };
   for (const path of ["/a", "/a/b", "/c", "/c/1", "/c/2", "/c/2/3", "/leaf"]) add(path);
-  const subtrees = new Subtrees();
-  const rows = () =>
-    subtrees.largest.filter(({ path }) => !path.startsWith("/zookeeper"))
-      .map(({ path, znodes, growth }) => [path, znodes, growth]);
-  subtrees.look(tree, 0);
-  assert.deepEqual(rows(), [["/c", 4, 0], ["/a", 2, 0], ["/c/2", 2, 0]]);
+  const state = new TreeState(tree, 10, at(0));
+  const rows = (now) =>
+    frameOf(facts, busy(), state.report(at(now)), addressOf).tables[3].rows
+      .filter(({ name }) => name !== "/zookeeper").map((
+        { name, numbers },
+      ) => [name, numbers[0], numbers[2]]);
+  assert.deepEqual(rows(0), [["/c", 4, 0], ["/a", 2, 0], ["/c/2", 2, 0]]);
   for (let i = 0; i < 3; i++) add(`/a/more-${i}`);
-  subtrees.look(tree, 30_000);
-  assert.deepEqual(rows(), [["/a", 5, 3], ["/c", 4, 0], ["/c/2", 2, 0]]);
-  subtrees.look(tree, 100_000); // what grew is older than a minute now
-  assert.deepEqual(rows()[0], ["/a", 5, 0]);
+  assert.deepEqual(rows(30_000), [["/a", 5, 3], ["/c", 4, 0], ["/c/2", 2, 0]]);
+  // What grew is older than a minute now.
+  assert.deepEqual(rows(100_000)[0], ["/a", 5, 0]);
 });

@@ -128,14 +128,14 @@ describe("the warning about a long list of children", () => {
     const server = new FakeServer();
     const client = server.connect();
     client.create("/queue");
-    grow(client, 4100);
+    grow(client, 3600);
     client.read(OpCode.getChildren, "/queue");
     assert.deepEqual(server.notes, []);
-    grow(client, 200);
+    grow(client, 700);
     client.read(OpCode.getChildren, "/queue");
     grow(client, 943);
     assert.deepEqual(lines(server), [
-      "a list of children nears the 1 MiB that Java clients accept: path=/queue children=4224 bytes=844804",
+      "a list of children nears the 1 MiB that Java clients accept: path=/queue children=3712 bytes=742404",
       "a list of children exceeds the 1 MiB that Java clients accept: path=/queue children=5243 " +
       "bytes=1048600",
     ]);

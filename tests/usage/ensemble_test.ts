@@ -16,6 +16,7 @@ const MEMBERS = {
 const usageOf = (letters) => ({
   ...sumOfReports([]),
   members: [...letters].map((letter, at) => ({ member: `${at + 1}`, ...MEMBERS[letter] })),
+  state: null,
   unlistedObservers: 0,
   connections: [],
 });
@@ -31,7 +32,7 @@ describe("the usage of an ensemble", () => {
     const usage = usageOf("ZJd");
     assert.equal(titleOf(usage), "accounts of 1 of 3 members");
     assert.deepEqual(summaryOf(usage), [
-      ...usageSummary(usage, false),
+      ...usageSummary(usage),
       "data watches: 7 on member 2",
     ]);
   });
@@ -42,8 +43,24 @@ describe("the usage of an ensemble", () => {
     assert.deepEqual(titlesOf("ZZJ"), [...titlesOf("ZZZ"), "connections"]);
   });
 
+  it("says what it could not look at, if members tell no state", () => {
+    const members = ["too old", "first look"].map((lacksState, at) => ({
+      ...MEMBERS.Z,
+      member: `${at + 1}`,
+      lacksState,
+    }));
+    const usage = { ...usageOf(""), members };
+    assert.doesNotMatch(summaryOf(usage).join(), /no findings/);
+    assert.match(
+      gapsOf(usage).join("\n"),
+      /^member 1: .* too old .*\nmember 2: the first look .*\nnot looked at: queues/,
+    );
+    assert.match(gapsOf({ ...usage, state: {} })[0], /so its sessions may lack a host$/);
+  });
+
   it("names the members that are missing, and those that run Java", () => {
-    const gaps = (letters) => gapsOf(usageOf(letters)).map((gap) => gap.split(", which")[0]);
+    const gaps = (letters) =>
+      gapsOf({ ...usageOf(letters), state: {} }).map((gap) => gap.split(", which")[0]);
     assert.deepEqual(gaps("ZZZ"), []);
     assert.deepEqual(gaps("ZJd"), ["member 3: it is down", "member 2 runs Java"]);
     assert.deepEqual(gaps("JZJ"), ["members 1, 3 run Java"]);

@@ -1,11 +1,10 @@
 // `zkpeer observe --top`: who writes what, as an interactive table in a terminal, or as plain lines
 // in any other output.
 
-import { clearInterval, setInterval } from "node:timers";
+import { clearInterval, clearTimeout, setInterval, setTimeout } from "node:timers";
 import { addressText } from "../../base/address.ts";
 import { hex } from "../../base/ids.ts";
 import { Activity } from "../../observe/activity.ts";
-import { Subtrees } from "../../observe/subtrees.ts";
 import {
   type EnsembleFacts,
   frameOf,
@@ -17,18 +16,24 @@ import type { Txn } from "../../txn/txn.ts";
 import type { Members } from "../../observe/members.ts";
 import { clientsOf } from "../../remote/facts.ts";
 import { askMember } from "../../remote/words.ts";
+import type { Instant } from "../../ports.ts";
+import type { StateReport } from "../../usage/state/report.ts";
+import { SLICE_WORK, TreeState } from "../../usage/state/tree_state.ts";
 import type { CliIo } from "../frame/io.ts";
 import { TableScreen } from "../frame/table_screen.ts";
 import type { View, ViewContext } from "./observation.ts";
 
 const SECOND_MS = 1000;
-/** Measuring the subtrees reads the whole tree. It may use at most this share of the time. */
-const LOOK_SHARE = 0.02;
-const LOOK_LEAST_MS = 2000;
+/** Rows of each table of state. */
+const STATE_ROWS = 1000;
+/** No client waits for an observer, so its slices are longer than a server's. */
+const STEP_WORK = 20 * SLICE_WORK;
 /** How often members are asked for clients that have not written yet. */
 const ASK_MS = 10_000;
 /** Plain lines of each table. */
 const PLAIN_ROWS = 5;
+
+const instant = (): Instant => ({ mono: performance.now(), wall: Date.now() });
 
 export interface TopOptions {
   readonly members: Members;
@@ -78,7 +83,9 @@ export class TopView implements View {
   readonly #context: ViewContext;
   readonly #options: TopOptions;
   readonly #activity = new Activity();
-  readonly #subtrees = new Subtrees();
+  #state: TreeState | null = null;
+  #report: StateReport | null = null;
+  #nextSlice: ReturnType<typeof setTimeout> | undefined;
   /** Null for plain lines. */
   readonly #screen: TableScreen | null;
   readonly #timer: ReturnType<typeof setInterval>;
@@ -87,7 +94,6 @@ export class TopView implements View {
   #isDue = false;
   #peer: Peer | null = null;
   #isJoined = false;
-  #nextLook = 0;
   /** The last answer of each member: the addresses of its clients by session. */
   readonly #clients = new Map<string, ReadonlyMap<string, string>>();
   /** Members that have not answered yet. */
@@ -112,6 +118,13 @@ export class TopView implements View {
   joined(peer: Peer): void {
     this.#peer = peer;
     this.#isJoined = true;
+    const { tree } = peer;
+    // A sync by snapshot replaces the tree.
+    if (tree !== this.#state?.tree) {
+      this.#state?.stop();
+      this.#state = tree && new TreeState(tree, STATE_ROWS, instant());
+    }
+    this.#report = this.#state?.report(instant()) ?? null;
     this.#hasStranger = true;
     this.#paintSoon();
   }
@@ -123,11 +136,15 @@ export class TopView implements View {
   committed(txn: Txn): void {
     if (!this.#isJoined) return;
     this.#activity.committed(txn);
-    if (this.#addressOf(hex(txn.header.clientId)) === undefined) this.#hasStranger = true;
+    const client = this.#addressOf(hex(txn.header.clientId)) ?? null;
+    this.#state?.committed(txn, null, client, performance.now());
+    if (client === null) this.#hasStranger = true;
   }
 
   finish(): Promise<void> {
     clearInterval(this.#timer);
+    clearTimeout(this.#nextSlice);
+    this.#state?.stop();
     this.#screen?.close();
     return Promise.resolve();
   }
@@ -137,11 +154,11 @@ export class TopView implements View {
   #second(): void {
     this.#seconds += 1;
     const now = performance.now();
-    const tree = this.#peer?.tree;
-    if (tree && this.#isJoined && now >= this.#nextLook) {
-      this.#subtrees.look(tree, now);
-      const took = performance.now() - now;
-      this.#nextLook = now + Math.max(LOOK_LEAST_MS, took / LOOK_SHARE);
+    if (this.#isJoined) {
+      this.#survey();
+      this.#report = this.#state?.report(instant()) ?? null;
+    } else if (this.#report !== null) {
+      this.#report = { ...this.#report, ageSeconds: this.#report.ageSeconds + 1 };
     }
     if (this.#hasStranger || now - this.#askedAt > ASK_MS) this.#ask(now);
     if (this.#screen !== null) this.#screen.paint();
@@ -150,6 +167,16 @@ export class TopView implements View {
       this.#context.io.stdout.write(`${lines.join("\n")}\n`);
     }
     this.#activity.turn();
+  }
+
+  /** Does the slice that is due, and waits for the next. */
+  #survey(): void {
+    const state = this.#state;
+    clearTimeout(this.#nextSlice);
+    if (state === null || !this.#isJoined) return;
+    if (performance.now() >= (state.deadline ?? Infinity)) state.step(instant(), STEP_WORK);
+    const wait = (state.deadline ?? Infinity) - performance.now();
+    if (wait < SECOND_MS) this.#nextSlice = setTimeout(() => this.#survey(), Math.max(1, wait));
   }
 
   /** Asks the members for the addresses of their clients. */
@@ -192,7 +219,7 @@ export class TopView implements View {
       time: new Date().toTimeString().slice(0, 8),
       seconds: Math.floor((performance.now() - this.#began) / SECOND_MS),
     };
-    return frameOf(facts, this.#activity, this.#subtrees.largest, (id) => this.#addressOf(id));
+    return frameOf(facts, this.#activity, this.#report, (id) => this.#addressOf(id));
   }
 
   #paintSoon(): void {

@@ -23,6 +23,18 @@ export function sequenceOf(name: string): number | null {
   return NUMBERED.test(end) ? Number(end) : null;
 }
 
+/** The same for the name `bytes[start..end)`. */
+export function sequenceIn(bytes: Uint8Array, start: number, end: number): number | null {
+  if (end - start < SEQUENCE_DIGITS) return null;
+  let sequence = 0;
+  for (let at = end - SEQUENCE_DIGITS; at < end; at++) {
+    const digit = bytes[at] - 0x30;
+    if (digit < 0 || digit > 9) return null;
+    sequence = 10 * sequence + digit;
+  }
+  return sequence;
+}
+
 /** Whether an ephemeral znode with this name or path contends for an exclusive lock. */
 export const isLockNode = (name: string): boolean =>
   sequenceOf(name) !== null && EXCLUSIVE.test(name.slice(name.lastIndexOf("/") + 1));

@@ -35,8 +35,8 @@ export const limitPercent = (bytes: number): number => 100 * bytes / CLIENT_LIMI
 export function stateFindings(report: StateReport): StateFinding[] {
   const leaks = rising(report.owners);
   // A session that leaks sequential ephemerals only waits behind itself.
-  const queues = rising(report.queues).filter(({ path, session }) =>
-    !leaks.some((leak) => leak.path === path && leak.session === session)
+  const queues = rising(report.queues).filter(({ path, session, client }) =>
+    !leaks.some((leak) => leak.path === path && leak.session === session && leak.client === client)
   );
   const owners = leaks.filter(({ path }) => !queues.some((queue) => queue.path === path));
   const data = report.data.filter(({ bytes, rise }) => nearsLimit(bytes) || rise !== null);

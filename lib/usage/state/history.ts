@@ -196,7 +196,7 @@ class TableHistory<T extends Seen> {
       if (then !== null && hasMoved?.(row, then)) break;
       const level = then === null ? 0 : levelOf?.(then) ?? this.#sizeOf(then);
       levels.push({ at: times[i], level, then });
-      if (then === null) break;
+      if (then === null && hasMoved !== undefined) break;
     }
     const past = levels.reverse();
     return riseOf(past, (start) => notable(row, past[start].then));

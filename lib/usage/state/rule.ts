@@ -22,21 +22,26 @@ export const NOTABLE = {
   /** They store nothing, as the parents that locks leave behind. */
   emptyZnodes: 50,
   znodes: 200,
+  /** With {@link HEAVY_BYTES} each, on average. */
+  heavyZnodes: 20,
   /** Somebody deletes there, and may catch up. */
   consumedZnodes: 1000,
   /** A database inserts with multis, and trims its history only when that is long. */
   batchedZnodes: 20_000,
 } as const;
 
+const HEAVY_BYTES = 64 << 10;
+
 export const notableWaiters = ({ first }: SeenQueue): number =>
   isLockNode(first) ? NOTABLE.lockWaiters : NOTABLE.otherWaiters;
 
 /** `then`: the row when the rise began; null if there was none. */
 export function notableZnodes(now: SeenSubtree, then: SeenSubtree | null): number {
-  const gained = (count: "persistent" | "empty" | "removed"): number =>
+  const gained = (count: "persistent" | "empty" | "removed" | "bytes"): number =>
     now[count] - (then?.[count] ?? 0);
   if (now.isBatched) return NOTABLE.batchedZnodes;
   if (gained("removed") > gained("persistent") / 10) return NOTABLE.consumedZnodes;
+  if (gained("bytes") >= HEAVY_BYTES * gained("persistent")) return NOTABLE.heavyZnodes;
   return gained("empty") >= 0.9 * gained("persistent") ? NOTABLE.emptyZnodes : NOTABLE.znodes;
 }
 
@@ -56,16 +61,28 @@ export function riseOf(
   notableFrom: (start: number) => number,
 ): Rise | null {
   const last = levels[levels.length - 1];
+  // What has fallen before may fall again, as a pile does that a job clears every minute.
+  const usualSwing = 2 * deepestFall(levels);
   for (let start = 0; start + RISE_PARTS < levels.length; start++) {
     const [gain, ms] = [last.level - levels[start].level, last.at - levels[start].at];
     if (ms < RISE_MS_MIN) break;
     if (levels[start + 1].level <= levels[start].level || gain < notableFrom(start)) continue;
+    if (gain <= usualSwing) continue;
     const rise = levels.slice(start);
     if (isSteady(rise, gain, ms) && goesOn(rise, ms / gain)) {
       return { gain, seconds: Math.round(ms / 1000) };
     }
   }
   return null;
+}
+
+function deepestFall(levels: readonly Level[]): number {
+  let [top, fall] = [-Infinity, 0];
+  for (const { level } of levels) {
+    top = Math.max(top, level);
+    fall = Math.max(fall, top - level);
+  }
+  return fall;
 }
 
 function isSteady(rise: readonly Level[], gain: number, ms: number): boolean {
@@ -84,12 +101,15 @@ function isSteady(rise: readonly Level[], gain: number, ms: number): boolean {
 /** A job that leaks once a minute has paused for that long before. */
 function goesOn(rise: readonly Level[], gapMs: number): boolean {
   let [top, pauseMs, allowedMs] = [rise[0], 0, Math.max(ENDED.ms, ENDED.gaps * gapMs)];
+  // The looks could not have shown a pause that is shorter than their distance.
+  let unseenMs = 0;
   for (const one of rise) {
     if (one.level > top.level) {
       if (pauseMs > 0) allowedMs = Math.max(allowedMs, one.at - top.at);
+      unseenMs = one.at - top.at;
       top = one;
     }
     pauseMs = one.at - top.at;
   }
-  return pauseMs <= allowedMs;
+  return pauseMs <= allowedMs || pauseMs < unseenMs;
 }

@@ -36,7 +36,7 @@ export const ownersTable = ({ owners }: StateReport): Table => ({
   sort: -1,
   rows: growingFirst(owners).map((row) => ({
     numbers: [row.ephemerals, row.growth],
-    name: readable(`${row.client ?? ""} ${row.session}`.trimStart()),
+    name: readable(`${row.client ?? ""} ${row.session ?? ""}`.trim()),
     note: readable(row.path),
   })),
 });

@@ -32,7 +32,7 @@ export async function showTop(): Promise<void> {
   const { summary, gaps, tables } = typeof answer === "string"
     ? { summary: [], gaps: [readable(answer)], tables: [] }
     : answer;
-  update(byId("top-summary"), summary.join("; "));
+  update(byId("top-summary"), ...summary.flatMap((line) => [line, tag("br", {})]));
   update(byId("top-gaps"), ...gaps.map((gap) => tag("li", {}, gap)));
   update(byId("top-tables"), ...tables.filter(({ rows }) => rows.length > 0).map(panelOf));
 }
