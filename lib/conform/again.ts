@@ -1,8 +1,9 @@
 // Gives a second try to cases that timed out or could not be set up. Other cases or a busy machine
 // may have been the cause, so the second tries run one at a time.
 
-import { hasTimedOut } from "./causes.ts";
-import type { Outcome } from "./outcome.ts";
+import { ErrorCode } from "../txn/opcodes.ts";
+import { isUnrun, type Outcome } from "./outcome.ts";
+import { areAlike, errorsIn, hasTimedOut, type Wrong } from "./wrong.ts";
 
 /** Ends the name of a case's node at the second try. */
 export const AGAIN = "-again";
@@ -11,12 +12,12 @@ export const AGAIN = "-again";
  * Java's leader checks the old access list until it has applied a setACL, which a learner may have
  * answered already.
  */
-const mayHaveOldAcl = ({ result, wrong }: Outcome): boolean =>
-  result === "failed" && wrong.some((sentence) => sentence.includes("(NOAUTH)"));
+const mayHaveOldAcl = ({ end, wrong }: Outcome): boolean =>
+  end === "failed" && errorsIn(wrong).includes(ErrorCode.NOAUTH);
 
 export const deservesRetry = (outcome: Outcome): boolean =>
   outcome.hasCrashed !== true &&
-  (outcome.isUnrun === true || hasTimedOut(outcome) || mayHaveOldAcl(outcome));
+  (isUnrun(outcome) || hasTimedOut(outcome.wrong) || mayHaveOldAcl(outcome));
 
 export class Retries {
   /** The second try whose set-up failed. Further set-ups would fail in the same way. */
@@ -24,15 +25,15 @@ export class Retries {
 
   /** The outcome that counts. `run` carries out the case again. */
   async of(first: Outcome, run: () => Promise<Outcome>): Promise<Outcome> {
-    if (this.#unrun !== null && (first.isUnrun === true || hasTimedOut(this.#unrun))) return first;
+    if (this.#unrun !== null && (isUnrun(first) || hasTimedOut(this.#unrun.wrong))) return first;
     const second = await run();
-    if (second.isUnrun === true) {
+    if (isUnrun(second)) {
       this.#unrun = second;
       return first;
     }
-    const isOther = second.result === "failed" &&
-      second.wrong[0].replaceAll(AGAIN, "") !== first.wrong[0];
-    const more = isOther ? [`at the first try: ${first.wrong[0]}`] : [];
+    const isOther = second.end === "failed" &&
+      !areAlike([second.wrong[0]], [first.wrong[0]], (value) => value.replaceAll(AGAIN, ""));
+    const more: Wrong[] = isOther ? [{ kind: "first try", inner: first.wrong[0] }] : [];
     return { ...second, wrong: [...second.wrong, ...more], isSecondTry: true };
   }
 }

@@ -1,8 +1,8 @@
 // A badge for a README: an SVG image that says how many must cases passed.
 
 import { escaped } from "../web/page.ts";
+import { isUnrun, type Outcome } from "./outcome.ts";
 import { levelCount } from "./report.ts";
-import type { Outcome } from "./run.ts";
 
 const HEIGHT = 20;
 /** The width of a letter of Verdana in 11 pixels, about. */
@@ -12,7 +12,7 @@ const [GREEN, RED] = ["#2a7d3f", "#b02a37"];
 
 export function badgeOf(outcomes: readonly Outcome[], release: string, hasPassed: boolean): string {
   const left = `ZooKeeper ${release.split(".").slice(0, 2).join(".")}`;
-  const unrun = outcomes.filter(({ isUnrun }) => isUnrun === true).length;
+  const unrun = outcomes.filter(isUnrun).length;
   const right = (levelCount(outcomes, "must") || "not tested") +
     (unrun === 0 ? "" : `, ${unrun} not run`);
   const [leftWidth, rightWidth] = [left, right].map((text) =>

@@ -11,6 +11,7 @@ import type { Conversation, Stop } from "./conversation.ts";
 import type { Ground } from "./ground.ts";
 import { type Operation, operationsOf } from "./operations.ts";
 import type { Outcome } from "./outcome.ts";
+import type { Wrong } from "./wrong.ts";
 
 const { NOAUTH, NOWATCHER } = ErrorCode;
 const [DATA_WATCH, PERSISTENT, RECURSIVE] = [2, 0, 1];
@@ -62,9 +63,7 @@ export const PLAINEST: { readonly [operation in Operation]?: readonly Ask[] } = 
 
 /** For a comparison of two runs, in which the answers to the set-up count like all others. */
 export const asFailure = (outcome: Outcome): Outcome =>
-  outcome.isUnjudged === true
-    ? { ...outcome, result: "failed", isUnrun: undefined, isUnjudged: undefined }
-    : outcome;
+  outcome.end === "not judged" ? { ...outcome, end: "failed" } : outcome;
 
 export class Blame {
   readonly #talk: (node: string) => Conversation;
@@ -82,13 +81,13 @@ export class Blame {
   async of(found: Outcome, stop: Stop): Promise<Outcome> {
     const lacks = await this.#lackedIn(stop);
     const outcome = lacks === null ? found : { ...found, lacks };
-    if (outcome.result !== "failed") return outcome;
+    if (outcome.end !== "failed") return outcome;
     if (lacks === null ? !stop.isSetUp : outcome.case.about?.includes(lacks)) return outcome;
-    const why = lacks === null
-      ? `its set-up fails at ${outcome.lastAsked}: ${outcome.wrong[0]}`
-      : `the server lacks ${lacks}`;
-    const wrong = [`not judged, because ${why}`, ...outcome.wrong.slice(lacks === null ? 1 : 0)];
-    return { ...outcome, result: "skipped", isUnrun: true, isUnjudged: true, wrong };
+    const [inner, ...others] = outcome.wrong;
+    const wrong: Wrong[] = lacks === null
+      ? [{ kind: "set-up", op: outcome.lastAsked, inner }, ...others]
+      : [{ kind: "lacks", operation: lacks }, ...outcome.wrong];
+    return { ...outcome, end: "not judged", wrong };
   }
 
   async #lackedIn({ request, refusal }: Stop): Promise<Operation | null> {

@@ -1,8 +1,11 @@
 // Groups failures by their cause, worst first, so that a report can open with the few things to
-// repair. The cause is read from the first sentence of a failure and from its last request.
+// repair. The cause follows from the first thing that was wrong, and from the last request.
 
-import type { Outcome } from "./outcome.ts";
-import { isTested, type Rules, verdictOf } from "./verdict.ts";
+import { ErrorCode, errorName } from "../txn/opcodes.ts";
+import { isTested, isUnrun, type Outcome } from "./outcome.ts";
+import { sentenceOf } from "./sentences.ts";
+import { type Rules, verdictOf } from "./verdict.ts";
+import { coreOf, withMasked, type Wrong } from "./wrong.ts";
 
 export interface Cause {
   /** With the number of cases: `lacks addWatch: 14 cases`. */
@@ -13,65 +16,75 @@ export interface Cause {
   readonly outcomes: readonly Outcome[];
 }
 
-/** True when the case waited in vain, which a busy machine can cause as well. */
-export const hasTimedOut = ({ result, wrong }: Pick<Outcome, "result" | "wrong">): boolean =>
-  result !== "passed" && wrong.some((sentence) => / within [\d.]+ m?s\b/.test(sentence));
-
 /** Why a case without a reason was skipped. */
 export const NOT_YET = "that release does not do it yet";
-const CRASHES = "crashes";
+/** A lower rank is worse. */
+const Rank = { crash: 0, untested: 1, failure: 2, unjudged: 3 } as const;
+const STAYS_OPEN = "does not close a connection that Java closes";
 
-/** The first row that fits a sentence names its cause. `$op` is the last request. */
-const SIGNS: readonly (readonly [sign: RegExp, cause: string])[] = [
-  [/^header\.err is -6 /, "lacks $op"],
-  [/^a part of the multi gets error -6 /, "lacks $op"],
-  [/^nothing (?:but .* )?came .*; Java answers/, "does not answer $op"],
-  [/^the server closed the connection;/, "closes the connection at $op"],
-  [/^(\w{4}) is not answered/, "does not answer four-letter words"],
-  [
-    /^(?:nothing(?: but .*)?|a frame) came.*; Java closes/,
-    "does not close a connection that Java closes",
-  ],
-  [/^\d+ watch events came|^event \d+\./, "sends other watch events"],
-  [/^header\.err is 0 /, "accepts $op where Java refuses it"],
-  [/^header\.err is \S+ \((\w+)\)/, "answers $op with $1"],
-  [/^the answer to \w{4} does not match/, "answers four-letter words with other texts"],
-  [/^([\w.[\]]+) (?:is|has|lacks|contains) /, "gets $1 wrong"],
-  [/^(the [\w ]+?) is .*; Java sends /, "gets $1 wrong"],
-];
-
-/** The cause of one failure. A lower rank is worse. */
 function causeOf(outcome: Outcome): readonly [rank: number, name: string] {
-  const { wrong, lacks, lastAsked = "a request" } = outcome;
-  const [first = ""] = wrong;
+  const { wrong: [first], lacks, lastAsked = "a request" } = outcome;
   if (outcome.hasCrashed === true) {
-    const doubt = / or became unreachable /.test(first) ? " or becomes unreachable" : "";
-    return [0, `${CRASHES}${doubt} in${/ or another one /.test(first) ? " one of" : ""}`];
+    const { isProven = true, isAlone = true } = first.kind === "crash" ? first : {};
+    const doubt = isProven ? "" : " or becomes unreachable";
+    return [Rank.crash, `crashes${doubt} in${isAlone ? "" : " one of"}`];
   }
-  if (!isTested(outcome)) return [1, `skipped now, because ${first || NOT_YET}`];
-  if (outcome.isUnjudged === true) return [3, shortened(first)];
-  if (outcome.isUnrun === true) return [1, `not run, because ${shortened(first)}`];
-  for (const [sign, cause] of SIGNS) {
-    const found = sign.exec(first);
-    if (found === null) continue;
-    const name = cause.replace("$op", lacks ?? lastAsked).replace("$1", found[1] ?? "");
-    return [2, name.replace(/\[\d+\]/g, "")];
+  if (!isTested(outcome)) {
+    const why = first === undefined ? NOT_YET : sentenceOf(first);
+    return [Rank.untested, `skipped now, because ${why}`];
   }
-  return [2, shortened(first)];
+  if (outcome.end === "not judged") return [Rank.unjudged, shortened(first)];
+  if (isUnrun(outcome)) return [Rank.untested, `not run, because ${shortened(first)}`];
+  return [Rank.failure, sharedCause(coreOf(first), lacks ?? lastAsked) ?? shortened(first)];
+}
+
+/** The cause that failures of this kind share at the request `op`; null: each is its own. */
+function sharedCause(wrong: Wrong, op: string): string | null {
+  if (wrong.kind === "value" && wrong.field === "header.err" && typeof wrong.got === "number") {
+    if (wrong.got === ErrorCode.UNIMPLEMENTED) return `lacks ${op}`;
+    if (wrong.got === ErrorCode.OK) return `accepts ${op} where Java refuses it`;
+    const isNamed = Object.values<number>(ErrorCode).includes(wrong.got);
+    if (isNamed) return `answers ${op} with ${errorName(wrong.got)}`;
+  }
+  if ("field" in wrong) return `gets ${wrong.field.replace(/\[\d+\]/g, "")} wrong`;
+  switch (wrong.kind) {
+    case "failed part":
+      return wrong.error === ErrorCode.UNIMPLEMENTED ? `lacks ${op}` : null;
+    case "timeout":
+      if (wrong.awaited.what === "packet") return null;
+      return wrong.awaited.what === "close" ? STAYS_OPEN : `does not answer ${op}`;
+    case "frame before close":
+      return STAYS_OPEN;
+    case "closed":
+      return `closes the connection at ${op}`;
+    case "word unanswered":
+      return "does not answer four-letter words";
+    case "word differs":
+      return "answers four-letter words with other texts";
+    case "event":
+    case "event count":
+      return "sends other watch events";
+    case "rule":
+      return wrong.subject === undefined ? null : `gets ${wrong.subject} wrong`;
+    default:
+      return null;
+  }
 }
 
 /** Each new difference of a proxy is a cause of its own, with the messages up to it. */
 function partsOf(outcome: Outcome, rules: Rules): [rank: number, name: string, part: Outcome][] {
   if (outcome.differences === undefined) return [[...causeOf(outcome), outcome]];
-  return outcome.differences.flatMap(({ kind, rank, sentence, at }) => {
-    const part = { ...outcome, wrong: [sentence], said: outcome.said.slice(0, at + 1) };
-    return verdictOf(part, rules) === "known" ? [] : [[2 + rank, kind ?? causeOf(part)[1], part]];
+  return outcome.differences.flatMap(({ kind, rank, wrong, at }) => {
+    const part = { ...outcome, wrong: [wrong], said: outcome.said.slice(0, at + 1) };
+    return verdictOf(part, rules) === "known"
+      ? []
+      : [[Rank.failure + rank, kind ?? causeOf(part)[1], part]];
   });
 }
 
 /** Without what Java does, and without the nodes of the run. */
-const shortened = (sentence: string): string =>
-  sentence.split("; Java")[0].replace(/\/zkpeer-conform-[\w/-]+/g, "…");
+const shortened = (wrong: Wrong): string =>
+  sentenceOf(withMasked(wrong, (value) => value.replace(/\/zkpeer-conform-[\w/-]+/g, "…")), true);
 
 /** The causes of all failures that are not known, and of the cases that did not run. */
 export function causesOf(outcomes: readonly Outcome[], rules: Rules): Cause[] {
@@ -91,9 +104,9 @@ export function causesOf(outcomes: readonly Outcome[], rules: Rules): Cause[] {
     .sort(([, a], [, b]) =>
       a.rank - b.rank || b.counting - a.counting || b.outcomes.length - a.outcomes.length
     )
-    .map(([name, { counting, outcomes }]) => {
+    .map(([name, { rank, counting, outcomes }]) => {
       const cases = `${outcomes.length} ${outcomes.length === 1 ? "case" : "cases"}`;
-      const text = name.startsWith(CRASHES) ? `${name} ${cases}` : `${name}: ${cases}`;
+      const text = rank === Rank.crash ? `${name} ${cases}` : `${name}: ${cases}`;
       return { text, counts: counting > 0, outcomes };
     });
 }

@@ -16,7 +16,7 @@ const agrees = (outcome: Outcome, rules: Rules): boolean =>
   ["passed", "known"].includes(verdictOf(outcome, rules));
 
 const newFailures = (all: readonly Outcome[], rules: Rules): Outcome[] =>
-  all.filter((outcome) => outcome.result !== "passed" && counts(outcome, rules));
+  all.filter((outcome) => outcome.end !== "passed" && counts(outcome, rules));
 
 const mayBeChance = (all: readonly Outcome[], rules: Rules): boolean =>
   rules.known.has(all[0].case.id) && counts(all[0], rules) &&

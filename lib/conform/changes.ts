@@ -3,9 +3,9 @@
 
 import { countText } from "../text/amounts.ts";
 import { isFlaky, type Known, newSymptoms } from "./expect.ts";
-import type { Outcome } from "./outcome.ts";
+import { isTested, type Outcome } from "./outcome.ts";
 import { idList } from "./report.ts";
-import { isDropped, isTested, type Rules, verdictOf } from "./verdict.ts";
+import { isDropped, type Rules, verdictOf } from "./verdict.ts";
 
 /** How many symptoms of a case are shown. */
 const SYMPTOMS_MAX = 3;
@@ -74,7 +74,7 @@ export function editsOf(
     ...about("kept, but not tested", ids.filter((id) => !tries.has(id))),
     ...about(
       "kept as flaky, but passed each time",
-      flaky.filter((id) => tries.get(id)?.every(({ result }) => result === "passed")),
+      flaky.filter((id) => tries.get(id)?.every(({ end }) => end === "passed")),
     ),
   ];
 }

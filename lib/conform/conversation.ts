@@ -9,7 +9,7 @@ import { fromHex } from "../base/hex_bytes.ts";
 import { isJsonObject, type Json } from "../codec/json.ts";
 import type { Address, Millis } from "../ports.ts";
 import { pause } from "../remote/remote.ts";
-import { ErrorCode, errorName, OpCode, opName, Xid } from "../txn/opcodes.ts";
+import { ErrorCode, OpCode, opName, Xid } from "../txn/opcodes.ts";
 import {
   above,
   type Answer,
@@ -37,8 +37,9 @@ import {
 } from "./message.ts";
 import { operationsOf } from "./operations.ts";
 import type { Said } from "./said.ts";
-import { mark, nothingBut } from "./transcript.ts";
+import { listed, mark } from "./transcript.ts";
 import { choose, differences, lookUp, type Scope } from "./value.ts";
+import { type Awaited, reason, type Wrong } from "./wrong.ts";
 
 export type { Said };
 
@@ -64,7 +65,7 @@ export interface ConversationOptions {
   readonly second?: Address;
   readonly minority?: Address;
   readonly superUser?: string;
-  readonly restart?: () => Promise<string | null>;
+  readonly restart?: () => Promise<Wrong | null>;
   /** Called when the tested server has answered a connect request. */
   readonly connected?: () => void;
 }
@@ -113,11 +114,8 @@ const LAG_MS = 2_000;
 const READS: ReadonlySet<number> = new Set([
   ...[OpCode.exists, OpCode.getData, OpCode.getACL, OpCode.getChildren, OpCode.getChildren2],
 ]);
-/** How many events a sentence lists. */
-const EVENTS_SHOWN = 6;
 const NO_SESSION = "0x0";
 const RULE_BROKEN: Stop = { isSetUp: false, request: null, refusal: null };
-const EVENT_NAMES = ["", "created", "deleted", "data changed", "children changed"];
 
 export class Conversation {
   readonly said: Said[] = [];
@@ -150,7 +148,7 @@ export class Conversation {
   }
 
   /** Carries out the steps up to the first that goes wrong. Returns what was wrong with it. */
-  async run(steps: readonly Step[]): Promise<string[]> {
+  async run(steps: readonly Step[]): Promise<Wrong[]> {
     for (const step of steps) {
       try {
         this.stop = RULE_BROKEN;
@@ -161,7 +159,7 @@ export class Conversation {
       } catch (error) {
         if (!isFault(error)) throw error;
         if (this.#links === 0) this.isSetUp = false;
-        return [error.message]; // no connection
+        return [reason(error.message)]; // no connection
       }
     }
     return [];
@@ -201,7 +199,7 @@ export class Conversation {
     return { node, owner, release, superUser: text(superUser), now, answers: this.#answers };
   }
 
-  async #step(step: Step): Promise<string[]> {
+  async #step(step: Step): Promise<Wrong[]> {
     switch (step.kind) {
       case "connect":
         return await this.#connect(step);
@@ -245,7 +243,7 @@ export class Conversation {
   }
 
   /** A step on a connection. One that is not open yet gets a new session first. */
-  async #stepOf(step: StepOnSession): Promise<string[]> {
+  async #stepOf(step: StepOnSession): Promise<Wrong[]> {
     const name = nameIn(step);
     if (!this.#parties.has(name)) {
       const isFirst = this.#links === 0;
@@ -253,7 +251,7 @@ export class Conversation {
       const role = isServed ? "served" : "setUp";
       const wrong = await this.#connect(connect(name, {}, { timeOut: above(0) }, { role }));
       this.isSetUp = wrong.length === 0 || !isFirst;
-      if (!this.isSetUp) return wrong.map((sentence) => `there is no session: ${sentence}`);
+      if (!this.isSetUp) return wrong.map((inner) => ({ kind: "no session", inner }));
       if (wrong.length > 0) return wrong;
       this.stop = RULE_BROKEN;
     }
@@ -322,7 +320,7 @@ export class Conversation {
     this.said.push({ on, what, message, at, link });
   }
 
-  async #word({ word, after, isShut, says, unfit, at }: Word): Promise<string[]> {
+  async #word({ word, after, isShut, says, unfit, at }: Word): Promise<Wrong[]> {
     const { ports, patienceMs } = this.#options;
     const party = { name: "word", link: this.#links++ };
     this.#say(party, "sent", letters(word + after));
@@ -332,11 +330,11 @@ export class Conversation {
     if (new RegExp(unfit[0], "m").test(answer)) this.unfit = unfit[1];
     if (this.unfit !== null || new RegExp(says, "m").test(answer)) return [];
     return answer === ""
-      ? [`${word} is not answered; Java answers it`]
-      : [`the answer to ${word} does not match ${says}; Java's does`];
+      ? [{ kind: "word unanswered", word }]
+      : [{ kind: "word differs", word, pattern: says }];
   }
 
-  async #connect(step: Connect): Promise<string[]> {
+  async #connect(step: Connect): Promise<Wrong[]> {
     const clock = this.#options.ports.newClock();
     const deadline = clock.now().mono + this.#options.patienceMs;
     for (;;) {
@@ -352,7 +350,7 @@ export class Conversation {
     }
   }
 
-  async #connectOnce(step: Connect): Promise<string[]> {
+  async #connectOnce(step: Connect): Promise<Wrong[]> {
     if (!step.isDialled) {
       this.#parties.get(step.on)?.connection.cut();
       this.#parties.delete(step.on);
@@ -375,7 +373,7 @@ export class Conversation {
     if (wanted === "closed") return await this.#closed(party);
     const frame = await party.connection.next(this.#options.patienceMs);
     if (typeof frame === "string") {
-      const wrong = this.#nothing(party, frame, "a connect response");
+      const wrong = this.#nothing(party, frame, { what: "connect response" });
       return frame === "closed" && step.mayClose ? [] : [wrong];
     }
     const answer = shownOf({ of: "connectResponse" }, framed(frame));
@@ -390,15 +388,13 @@ export class Conversation {
       party.session = sessionId;
       this.#sessions.set(sessionId, passwd);
     }
-    const wrong = [
-      ...(rest === undefined ? [] : ["there are bytes after the connect response"]),
-      ...differences(fields, wanted, this.#scope, ""),
-    ];
+    const wrong = differences(fields, wanted, this.#scope, "");
+    if (rest !== undefined) wrong.unshift({ kind: "extra bytes", after: "connect response" });
     if (wrong.length > 0 || asks.length === 0) return wrong;
     return await this.#replies(party, asks);
   }
 
-  async #ask(party: Party, asks: readonly Ask[]): Promise<string[]> {
+  async #ask(party: Party, asks: readonly Ask[]): Promise<Wrong[]> {
     const written = asks.map((one) => this.#written(party, one));
     for (const { message } of written) {
       this.#say(party, "sent", message);
@@ -418,7 +414,7 @@ export class Conversation {
    * one sees the writes of the other at once. So a wrong read is repeated while its zxid is behind.
    * Cases that choose the member themselves are about this lag, and get no second read.
    */
-  async #askCaughtUp(party: Party, step: Ask): Promise<string[]> {
+  async #askCaughtUp(party: Party, step: Ask): Promise<Wrong[]> {
     const clock = this.#options.ports.newClock();
     const deadline = clock.now().mono + Math.min(LAG_MS, this.#options.patienceMs);
     const [{ xid, zxid: own }, before] = [party, this.said.length];
@@ -448,7 +444,7 @@ export class Conversation {
     return { step, xid, bytes, message };
   }
 
-  async #replies(party: Party, written: readonly Written[]): Promise<string[]> {
+  async #replies(party: Party, written: readonly Written[]): Promise<Wrong[]> {
     const left = [...written];
     const isMixed = written.some(({ step }) => step.isEarly === true);
     while (left.length > 0) {
@@ -459,7 +455,7 @@ export class Conversation {
       const frame = await this.#reply(party, left, isMixed);
       if (typeof frame === "string") {
         this.#stopsAt(first.step, "unanswered");
-        const wrong = this.#nothing(party, frame, describe(choose(first.step.answer, this.#scope)));
+        const wrong = this.#nothing(party, frame, replyOf(choose(first.step.answer, this.#scope)));
         return frame === "closed" && first.step.also?.includes(frame) === true ? [] : [wrong];
       }
       const at = isMixed ? indexOf(frame, left) : 0;
@@ -480,7 +476,7 @@ export class Conversation {
     this.stop = { isSetUp: role === "setUp", request, refusal };
   }
 
-  #compare(party: Party, step: Ask, xid: number, wanted: Answer, reply: Shown): string[] {
+  #compare(party: Party, step: Ask, xid: number, wanted: Answer, reply: Shown): Wrong[] {
     const { fields, header, rest } = read(reply);
     const answer = { header, ...fields };
     this.#answers.set("this", answer);
@@ -502,19 +498,19 @@ export class Conversation {
     const wrong = differences(header, expected, scope, "header");
     if (wrong.length > 0) return wrong;
     if (ofPart !== 0 && JSON.stringify(wanted) === "{}") {
-      return [`a part of the multi gets ${describe(ofPart)}; Java carries out all parts`];
+      return [{ kind: "failed part", error: ofPart }];
     }
     if (wanted === null || typeof wanted === "number") {
       const names = Object.keys(fields);
       if (names.length > 0 || rest !== undefined) {
-        return [`a body follows the header; Java sends none`];
+        return [{ kind: "extra bytes", after: "header" }];
       }
     } else {
-      if (rest !== undefined) wrong.push("there are bytes after the body; Java sends none");
+      if (rest !== undefined) wrong.push({ kind: "extra bytes", after: "body" });
       wrong.push(...differences(fields, wanted, scope, ""));
     }
     if (step.events !== undefined) {
-      wrong.push(...this.#compareEvents(party, step.events, " before the reply"));
+      wrong.push(...this.#compareEvents(party, step.events, "reply"));
     }
     return wrong;
   }
@@ -546,7 +542,7 @@ export class Conversation {
     party: Party,
     wanted: readonly WatchEvent[],
     isUnordered: boolean,
-  ): Promise<string[]> {
+  ): Promise<Wrong[]> {
     const { patienceMs, node } = this.#options;
     for (const step of [served(ping, { xid: Xid.ping }), served(exists("/"))]) {
       const wrong = await this.#bringOut(party, step);
@@ -555,14 +551,14 @@ export class Conversation {
     while (party.events.length < wanted.length) {
       const frame = await party.connection.next(patienceMs);
       if (frame === "silent") {
-        return this.#compareEvents(party, wanted, ` within ${patienceMs / 1000} s`);
+        return this.#compareEvents(party, wanted, patienceMs);
       }
-      if (typeof frame === "string") return [this.#nothing(party, frame, "a watch event")];
+      if (typeof frame === "string") return [this.#nothing(party, frame, { what: "watch event" })];
       const shown = shownOf({ of: "reply", op: null }, framed(frame));
       this.#say(party, "came", shown);
       if (!isEvent(shown.bytes)) {
         this.#judged = [shown];
-        return ["a reply came without a request; Java sends a watch event"];
+        return [{ kind: "unasked reply" }];
       }
       party.events.push(shown);
     }
@@ -571,11 +567,11 @@ export class Conversation {
     const placeOf = (event: Shown): number =>
       wanted.findIndex(([, path]) => path.replace("$", node) === read(event).fields.path);
     if (isUnordered) party.events.sort((left, right) => placeOf(left) - placeOf(right));
-    return this.#compareEvents(party, wanted, "");
+    return this.#compareEvents(party, wanted, "end");
   }
 
   /** A wrong reply says nothing about events. A connection that is lost has lost them too. */
-  async #bringOut(party: Party, step: Ask): Promise<string[]> {
+  async #bringOut(party: Party, step: Ask): Promise<Wrong[]> {
     const wrong = await this.#ask(party, [step]);
     if (wrong.length === 0) this.#judged = [];
     const isSetUp = this.stop.refusal !== "unanswered";
@@ -583,7 +579,11 @@ export class Conversation {
     return wrong;
   }
 
-  #compareEvents(party: Party, wanted: readonly WatchEvent[], when: string): string[] {
+  #compareEvents(
+    party: Party,
+    wanted: readonly WatchEvent[],
+    until: Millis | "reply" | "end",
+  ): Wrong[] {
     const came = party.events.map((event) => read(event));
     this.#judged = [...party.watching, ...party.events, ...this.#judged];
     party.events = [];
@@ -591,66 +591,54 @@ export class Conversation {
       const event = came[i];
       if (event === undefined) return [];
       const header: Value = zxid === undefined ? { err: 0 } : { err: 0, zxid };
-      const name = `event ${i + 1}`;
       return [
-        ...differences(event.fields, { type, state: 3, path }, this.#scope, name),
-        ...differences(event.header, header, this.#scope, `${name}.header`),
-      ];
+        ...differences(event.fields, { type, state: 3, path }, this.#scope, ""),
+        ...differences(event.header, header, this.#scope, "header"),
+      ].map((inner): Wrong => ({ kind: "event", number: i + 1, inner }));
     });
     if (came.length === wanted.length) return wrong;
-    const list = wanted.slice(0, EVENTS_SHOWN).map(([type, path]) =>
-      `${type} (${EVENT_NAMES[type]}) ${path.replace("$", this.#options.node)}`
-    );
-    if (wanted.length > EVENTS_SHOWN) list.push("…");
-    const events = list.length === 0 ? "none" : `${wanted.length}: ${list.join(", ")}`;
-    return [`${came.length} watch events came${when}; Java sends ${events}`, ...wrong];
+    const { node } = this.#options;
+    const events = wanted.map(([type, path]) => [type, path.replace("$", node)] as const);
+    return [{ kind: "event count", count: came.length, wanted: events, until }, ...wrong];
   }
 
-  async #closed(party: Party): Promise<string[]> {
+  async #closed(party: Party): Promise<Wrong[]> {
     const frame = await party.connection.next(this.#options.patienceMs);
     if (frame === "closed") {
       this.#say(party, "closed", null);
       return [];
     }
-    if (typeof frame === "string") return [this.#nothing(party, frame, "closed")];
+    if (typeof frame === "string") return [this.#nothing(party, frame, { what: "close" })];
     const message = shownOf({ of: "reply", op: null }, framed(frame));
     this.#say(party, "came", message);
     this.#judged = [...this.#judged, message];
-    return ["a frame came; Java closes the connection without it"];
+    return [{ kind: "frame before close" }];
   }
 
-  #nothing(party: Party, what: Nothing, wanted: string): string {
+  #nothing(party: Party, what: Nothing, awaited: Awaited): Wrong {
     this.#say(party, what, null);
-    const java = wanted === "closed" ? "Java closes the connection" : `Java answers with ${wanted}`;
-    switch (what) {
-      case "closed":
-        return `the server closed the connection; ${java}`;
-      case "silent": {
-        const but = nothingBut([
-          [party.events.length, "watch event"],
-          [party.connection.partial, "byte of a frame", "bytes of a frame"],
-        ]);
-        return `${but} came within ${this.#options.patienceMs / 1000} s; ${java}`;
-      }
-      case "garbage":
-        return `bytes came that are not a frame; ${java}`;
-    }
+    if (what !== "silent") return { kind: what, awaited };
+    const others = listed([
+      [party.events.length, "watch event"],
+      [party.connection.partial, "byte of a frame", "bytes of a frame"],
+    ]);
+    return { kind: "timeout", ms: this.#options.patienceMs, others, awaited };
   }
 
-  async #until(party: Party, step: Ask, within: Millis): Promise<string[]> {
+  async #until(party: Party, step: Ask, within: Millis): Promise<Wrong[]> {
     const clock = this.#options.ports.newClock();
     const deadline = clock.now().mono + within;
     const before = this.said.length;
     for (;;) {
       const wrong = await this.#ask(party, [step]);
       if (wrong.length === 0 || party.connection.isClosed) return wrong;
-      if (clock.now().mono > deadline) return [`${wrong[0]} within ${within / 1000} s`];
+      if (clock.now().mono > deadline) return [{ kind: "lasting", inner: wrong[0], ms: within }];
       this.said.length = before; // the last answer is enough for a report
       await this.#pause(AGAIN_MS);
     }
   }
 
-  async #surplus(most: number): Promise<string[]> {
+  async #surplus(most: number): Promise<Wrong[]> {
     const connections: RawConnection[] = [];
     try {
       while (connections.length < most) {
@@ -660,7 +648,7 @@ export class Conversation {
         if (last < 0 && isOver) return [];
         if (last < 0) continue;
         const isFirst = connections.slice(last).every(({ isClosed }) => isClosed);
-        return isFirst ? [] : ["a connection within the limit was closed; Java closes the others"];
+        return isFirst ? [] : [{ kind: "closed within limit" }];
       }
       this.unfit = `the server accepts ${most} connections from one address`;
       return [];
@@ -741,5 +729,7 @@ interface Written {
   readonly message: Shown;
 }
 
-const describe = (answer: Answer): string =>
-  typeof answer === "number" ? `error ${answer} (${errorName(answer)})` : "error 0 (OK)";
+const replyOf = (answer: Answer): Awaited => ({
+  what: "reply",
+  error: typeof answer === "number" ? answer : ErrorCode.OK,
+});

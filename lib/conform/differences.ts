@@ -6,28 +6,36 @@ import { isJsonObject, type Json } from "../codec/json.ts";
 import { errorName } from "../txn/opcodes.ts";
 import { type Answers, answersIn, type Exchange, type Heard } from "./answers.ts";
 import type { Difference, Outcome } from "./outcome.ts";
-import { isAside } from "./symptoms.ts";
+import { coreOf, isAside, isErrorField, withInner, type Wrong } from "./wrong.ts";
 
 /** How much harm a kind of difference does to clients, worst first. */
 const RANKS = ["connection", "replies", "error", "events", "field", "word", "flag"] as const;
 type Rank = typeof RANKS[number];
 
 interface Found extends Difference {
-  /** Whether a sentence of the case's own failure says the same in other words. */
-  readonly explains: (sentence: string) => boolean;
+  /** Whether the case has found the same by its own rule. */
+  readonly explains: (wrong: Wrong) => boolean;
 }
 
 const VALUE_MAX = 200;
 const EVERYTHING = (): boolean => true;
-const isAboutEvents = (sentence: string): boolean => /watch events came|^event \d/.test(sentence);
+const isAboutEvents = (wrong: Wrong): boolean =>
+  withInner([wrong]).some(({ kind }) => kind === "event" || kind === "event count");
+
+const differs = (place: string, through: string, past: string): Wrong => ({
+  kind: "difference",
+  place,
+  through,
+  past,
+});
 
 const found = (
   rank: Rank,
   kind: string,
-  sentence: string,
+  wrong: Wrong,
   at: number,
   explains: Found["explains"] = EVERYTHING,
-): Found => ({ rank: RANKS.indexOf(rank), kind, sentence, at, explains });
+): Found => ({ rank: RANKS.indexOf(rank), kind, wrong, at, explains });
 
 /**
  * Each kind of difference once, worst first. `past` and `again` are two runs without the proxy:
@@ -36,18 +44,19 @@ const found = (
 export function differencesOf(through: Outcome, past: Outcome, again: Outcome): Difference[] {
   const all = through.case.varies === true ? [] : compared(through, past, again);
   // Ids and times are not compared, nor whether an event comes before a reply. The case checks those.
-  const isRight = past.result === "passed" && again.result === "passed";
+  const isRight = past.end === "passed" && again.end === "passed";
   const broken = (isRight ? through.wrong : [])
-    .filter((sentence) => !isAside(sentence) && !all.some(({ explains }) => explains(sentence)))
-    .map((sentence) => ({
+    .filter((wrong) => !isAside(wrong) && !all.some(({ explains }) => explains(wrong)))
+    .map((wrong) => ({
       rank: RANKS.indexOf("field"),
       kind: null,
-      sentence,
+      wrong,
       at: through.said.length - 1,
     }));
   const kinds = new Map<string, Difference>();
   for (const one of [...all, ...broken].sort((a, b) => a.rank - b.rank || a.at - b.at)) {
-    if (!kinds.has(one.kind ?? one.sentence)) kinds.set(one.kind ?? one.sentence, one);
+    const key = one.kind ?? JSON.stringify(one.wrong);
+    if (!kinds.has(key)) kinds.set(key, one);
   }
   return [...kinds.values()];
 }
@@ -73,7 +82,7 @@ function ofExchange(through: Exchange, past?: Exchange, again?: Exchange): Found
     ? [found(
       "replies",
       "drops or reorders replies",
-      `${place}: it comes before the reply to an earlier request through the proxy, not past it`,
+      { kind: "early reply", place },
       at,
     )]
     : [];
@@ -82,18 +91,18 @@ function ofExchange(through: Exchange, past?: Exchange, again?: Exchange): Found
     return [...order, ...ofFields(place, answer, right, rightAgain)];
   }
   if (json === right || json === rightAgain) return order;
-  const sentence = `${place}: ${summary(json)} through the proxy, ${summary(right)} past it`;
-  if (place.startsWith("word,")) {
+  const wrong = differs(place, summary(json), summary(right));
+  if (answer.on === "word") {
     if (right !== rightAgain && json !== "silent") return [];
     const kind = json === "silent" ? "does not answer" : "changes the answers to";
-    return [found("word", `${kind} four-letter words`, sentence, at)];
+    return [found("word", `${kind} four-letter words`, wrong, at)];
   }
   const kind = json === "closed"
     ? `closes the connection at ${name}`
     : right === "closed"
     ? KEEPS_OPEN
     : `does not answer ${name} as the server does`;
-  return [...order, found("connection", kind, sentence, at)];
+  return [...order, found("connection", kind, wrong, at)];
 }
 
 const KEEPS_OPEN = "does not close a connection that the server closes";
@@ -110,32 +119,37 @@ function summary(json: Json): string {
 
 type Change = readonly [field: string, through: Json | undefined, past: Json | undefined];
 
-function ofFields(place: string, { at, json }: Heard, past: Json, again: Json): Found[] {
+function ofFields(
+  place: string,
+  { at, json }: Heard,
+  past: Json,
+  again: Json,
+  isEvent = false,
+): Found[] {
   const changes = changesOf(json, past, again, "");
   // With another xid or error it is another reply, whose body cannot be compared.
   const header = changes.find(([field]) => field === "header.xid" || field === "header.err");
   return (header === undefined ? changes : [header]).map(([field, here, there]) => {
     const [left, right] = [shown(here, field, there), shown(there, field, here)];
-    const sentence = `${place}: ${field} is ${left} through the proxy, ${right} past it`;
-    if (field === "header.xid") return found("replies", "changes header.xid", sentence, at);
-    if (isError(field) && typeof here === "number" && typeof there === "number") {
+    const wrong = differs(place, `${field} is ${left}`, right);
+    if (field === "header.xid") return found("replies", "changes header.xid", wrong, at);
+    if (isErrorField(field) && typeof here === "number" && typeof there === "number") {
       const kind = `changes the error ${errorName(there)} to ${errorName(here)}`;
-      return found("error", kind, sentence, at);
+      return found("error", kind, wrong, at);
     }
     const verb = here === undefined ? "leaves out" : there === undefined ? "adds" : "changes";
     const name = field.replace(/^parts\[\d+\]\.|\[\d+\]/g, "");
-    if (place.endsWith("watch event")) {
-      return found("events", `${verb} ${name} of watch events`, sentence, at, isAboutEvents);
+    if (isEvent) {
+      return found("events", `${verb} ${name} of watch events`, wrong, at, isAboutEvents);
     }
-    const explains = (other: string): boolean => {
-      const [named] = other.split(" ");
-      if (field === "rest") return /bytes after|a body follows/.test(other);
-      return named.startsWith(field) || field.startsWith(`${named}.`) ||
-        field.startsWith(`${named}[`);
+    const explains = (other: Wrong): boolean => {
+      if (field === "rest") return withInner([other]).some(({ kind }) => kind === "extra bytes");
+      const core = coreOf(other);
+      return "field" in core && (isPartOf(core.field, field) || isPartOf(field, core.field));
     };
     // Clients accept a connect response without the flag, since servers before 3.4 send none.
     const rank = field === "readOnly" && here === undefined ? "flag" : "field";
-    return found(rank, `${verb} ${name}`, sentence, at, explains);
+    return found(rank, `${verb} ${name}`, wrong, at, explains);
   });
 }
 
@@ -169,12 +183,13 @@ function changesOf(
 const areRecords = (json: Json | undefined): json is Json[] =>
   Array.isArray(json) && json.every((item) => isJsonObject(item));
 
-const isError = (field: string): boolean => /(^|\.)err$/.test(field);
+const isPartOf = (field: string, whole: string): boolean =>
+  field === whole || field.startsWith(`${whole}.`) || field.startsWith(`${whole}[`);
 
 /** Of a long list, only the items that `other` lacks. */
 function shown(json: Json | undefined, field: string, other?: Json): string {
   if (json === undefined) return "missing";
-  if (typeof json === "number" && isError(field)) return `${json} (${errorName(json)})`;
+  if (typeof json === "number" && isErrorField(field)) return `${json} (${errorName(json)})`;
   const text = JSON.stringify(json);
   if (text.length <= VALUE_MAX) return text;
   if (!Array.isArray(json) || !Array.isArray(other)) return `${text.slice(0, VALUE_MAX)}…`;
@@ -191,47 +206,54 @@ function ofUnasked(through: Outcome, here: Answers, there: Answers): Found[] {
     [...one.exchanges].find(([key]) => !other.exchanges.has(key))?.[1].at ?? Infinity
   );
   const last = through.said.length - 1;
-  const isWhole = through.result === "passed";
+  const isWhole = through.end === "passed";
   const differences: Found[] = [];
   for (const [key, { on, at, json }] of here.extras) {
     const right = there.extras.get(key)?.json;
     if (at > hereEnd || JSON.stringify(json) === JSON.stringify(right)) continue;
-    const sentence = `${on}, without a request: ${summary(json)} through the proxy, ${
-      summary(right ?? "silent")
-    } past it`;
+    const wrong = differs(`${on}, without a request`, summary(json), summary(right ?? "silent"));
     const kind = json === "closed" ? "closes a connection without a request" : KEEPS_OPEN;
-    if (isJsonObject(json)) differences.push(found("replies", "adds replies", sentence, at));
+    if (isJsonObject(json)) differences.push(found("replies", "adds replies", wrong, at));
     else if (json !== "silent" || right !== undefined) {
-      differences.push(found("connection", kind, sentence, at));
+      differences.push(found("connection", kind, wrong, at));
     }
   }
   for (const [key, { on, at, json }] of there.extras) {
     if (!isWhole || at > thereEnd || here.extras.has(key) || json === "silent") continue;
-    const sentence = `${on}, without a request: nothing through the proxy, ${
-      summary(json)
-    } past it`;
-    differences.push(found("replies", "drops what comes without a request", sentence, last));
+    const wrong = differs(`${on}, without a request`, "nothing", summary(json));
+    differences.push(found("replies", "drops what comes without a request", wrong, last));
   }
   const { pairs, added, dropped } = paired(here.events, there.events);
-  const ofEvents = (kind: string, { on, json }: Heard, how: string, at: number): number =>
+  const ofEvents = (
+    kind: string,
+    { on, json }: Heard,
+    how: "late event" | "added event" | "lost event",
+    at: number,
+  ): number =>
     differences.push(
-      found("events", kind, `${on}, watch event ${nameOf(json)}: ${how}`, at, isAboutEvents),
+      found(
+        "events",
+        kind,
+        { kind: how, place: `${on}, watch event ${nameOf(json)}` },
+        at,
+        isAboutEvents,
+      ),
     );
   const latest = new Map<string, number>();
   for (const [one, other] of pairs) {
-    differences.push(...ofFields(`${one.on}, watch event`, one, other.json, other.json));
+    differences.push(...ofFields(`${one.on}, watch event`, one, other.json, other.json, true));
     if (other.at < (latest.get(one.on) ?? 0)) {
-      ofEvents("reorders watch events", one, "later through the proxy than past it", one.at);
+      ofEvents("reorders watch events", one, "late event", one.at);
     }
     latest.set(one.on, other.at);
   }
   for (const one of added.filter(({ at }) => at < hereEnd)) {
-    ofEvents("adds watch events", one, "it comes through the proxy, not past it", one.at);
+    ofEvents("adds watch events", one, "added event", one.at);
   }
   // A case that ended for another reason has not waited for its events.
   const hasWaited = isWhole || through.wrong.some(isAboutEvents);
   for (const one of dropped.filter(({ at }) => hasWaited && at < thereEnd)) {
-    ofEvents("drops or delays watch events", one, "it comes past the proxy, not through it", last);
+    ofEvents("drops or delays watch events", one, "lost event", last);
   }
   return differences;
 }

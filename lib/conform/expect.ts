@@ -8,7 +8,7 @@
 import { Fault } from "../base/errors.ts";
 import type { CaseFacts, GroupOf } from "./case.ts";
 import type { Outcome } from "./outcome.ts";
-import { CRASH, fits, masked, patternsOf, shapeOf, symptomsOf } from "./symptoms.ts";
+import { CRASH, fits, patternsOf, repeatsFailure, shapeOf, symptomsOf } from "./symptoms.ts";
 import { testedIn } from "./tested.ts";
 
 export type Mode = "server" | "client" | "peer" | "proxy";
@@ -114,7 +114,7 @@ export function rewritten(
 
 /** The entries of a case after its tries. A few passes do not prove that a flaky case is mended. */
 function entriesAfter(tries: readonly Outcome[], old: readonly Entry[]): readonly Entry[] {
-  const failures = tries.filter(({ result }) => result !== "passed");
+  const failures = tries.filter(({ end }) => end !== "passed");
   if (failures.length === 0) return isFlaky(old) ? old : [];
   const ways = failures.map((one) => [...new Set(symptomsOf(one).map(shapeOf))].sort().join("\n"));
   const varies = failures.length < tries.length || new Set(ways).size > 1;
@@ -125,11 +125,8 @@ function entriesAfter(tries: readonly Outcome[], old: readonly Entry[]): readonl
   );
   const added = patternsOf(seen.filter((symptom) => !kept.some((one) => accepts(one, symptom))))
     .map((pattern) => ({ id: tries[0].case.id, pattern, note: "" }));
-  // 1.0.0 wrote the failure itself as the note.
-  const isOwnNote = (note: string): boolean =>
-    !failures.some(({ wrong }) => masked(note).includes(masked(wrong[0])));
   const notes = old.filter((entry) => !kept.includes(entry)).map(({ note }) => note)
-    .filter(isOwnNote);
+    .filter((note) => !failures.some((failure) => repeatsFailure(note, failure)));
   return [...kept, ...added].map((entry, at) => {
     const all = [entry.note, ...at === 0 ? notes : []].filter((note) => note !== "");
     return { ...entry, mark, note: all.join("; ") };

@@ -4,10 +4,11 @@ import { isJsonObject, type Json } from "../codec/json.ts";
 import { ErrorCode, Xid } from "../txn/opcodes.ts";
 import { ask, auth, create, getChildren, multi, ok, remove } from "./case.ts";
 import type { Conversation, Said, Stop } from "./conversation.ts";
+import type { Wrong } from "./wrong.ts";
 
 /** What went wrong with a node. */
 export interface Trouble {
-  readonly wrong: readonly string[];
+  readonly wrong: readonly Wrong[];
   readonly said: readonly Said[];
   readonly stop: Stop;
 }
@@ -58,7 +59,7 @@ export class Ground {
     return wrong.length === 0 || errorOf(conversation, "created") === ErrorCode.NODEEXISTS
       ? null
       : {
-        wrong: wrong.map((sentence) => `there is no node for this case: ${sentence}`),
+        wrong: wrong.map((inner) => ({ kind: "no node", inner })),
         said,
         stop,
       };

@@ -11,12 +11,12 @@ import { excuseOf, needsRepeat } from "./chance.ts";
 import { about, changesOf, editsOf } from "./changes.ts";
 import { type ExpectFile, knownIn, type Mode, readExpect, rewritten, testedOf } from "./expect.ts";
 import { likeText } from "./like.ts";
-import type { Outcome } from "./outcome.ts";
+import { isJudged, isTested, isUnrun, type Outcome } from "./outcome.ts";
 import { pageOf } from "./page.ts";
 import { jsonLine, junitReport, textReport } from "./report.ts";
 import type { CaseResult, ConformResults, JudgeOptions } from "./results.ts";
 import { testedLines } from "./tested.ts";
-import { counts, hasPassed, isTested, PLAIN_RULES, type Rules, verdictOf } from "./verdict.ts";
+import { counts, hasPassed, PLAIN_RULES, type Rules, verdictOf } from "./verdict.ts";
 
 export const REPEATS = 10;
 /** A case that always takes longer, or that crashes the program, gets a fifth of the repeats. */
@@ -209,12 +209,12 @@ class Tries<C extends CaseFacts> {
       this.byId.set(outcome.case.id, [...this.byId.get(outcome.case.id) ?? [], outcome]);
     }
     for (const outcome of outcomes) {
-      if (!isTested(outcome) && outcome.isLeftOut !== true) this.skipped.add(outcome.case.id);
+      if (outcome.end === "does not apply") this.skipped.add(outcome.case.id);
     }
     const missing = count - outcomes.length;
     if (missing > 0 || this.#options.signal?.aborted === true) {
       this.trouble = `the test was stopped${missing > 0 ? `; ${missing} cases were not run` : ""}`;
-    } else if (outcomes.some(({ isGone }) => isGone)) {
+    } else if (outcomes.some(({ end }) => end === "gone")) {
       this.trouble = "the server was gone for some cases";
     } else if (isGone) {
       this.trouble = "the server was gone at the end";
@@ -225,7 +225,7 @@ class Tries<C extends CaseFacts> {
   #whyNotSetUp({ outcomes }: Round): string | null {
     const { length } = outcomes.filter((outcome) =>
       verdictOf(outcome, this.#plain) === "unrun" &&
-      (outcome.isUnjudged !== true || outcome.lacks === undefined)
+      (outcome.end !== "not judged" || outcome.lacks === undefined)
     );
     const isMost = 2 * length > this.#testedCount;
     return isMost ? `${length} of ${this.#testedCount} cases could not be set up` : null;
@@ -235,10 +235,10 @@ class Tries<C extends CaseFacts> {
 /** No file of known failures may turn such a run green. */
 function whyUntested(outcomes: readonly Outcome[]): string | null {
   if (!outcomes.some(isTested)) return "nothing was tested, because all cases were skipped";
-  if (outcomes.every(({ result }) => result === "skipped")) return "no case could be set up";
+  if (!outcomes.some(isJudged)) return "no case could be set up";
   // An open port without a server behind it, as that of a container, passes or fails a few cases.
   const hasSession = outcomes.some(({ said }) =>
     said.some(({ message }) => message?.layout.of === "connectResponse")
   );
-  return outcomes.some(({ isUnrun }) => isUnrun) && !hasSession ? "no case got a session" : null;
+  return outcomes.some(isUnrun) && !hasSession ? "no case got a session" : null;
 }

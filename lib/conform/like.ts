@@ -2,13 +2,14 @@
 // run's own nodes always differ and are left out.
 
 import type { Palette } from "../text/palette.ts";
+import { read, type Shown, xidOf } from "./message.ts";
 import { messageText } from "./report.ts";
 import type { Outcome } from "./run.ts";
 
 /** Fields whose values belong to one server or one run. */
 const OWN = /([.\w\[\]]*(?:zxid|time|sessionId|passwd|timeOut|stamp))=\S+/gi;
 
-const XID = /header\.xid=(-?\d+)/;
+const asksForRoot = (sent: Shown): boolean => ["", "/"].includes(String(read(sent).fields.path));
 
 /**
  * What came, a line for each message. The root belongs to all users of a server, so of its Stat
@@ -21,8 +22,8 @@ function answersOf({ said }: Outcome): string[] {
   const sorted = said.toSorted((left, right) => left.on.localeCompare(right.on));
   for (const { on, what, message } of sorted) {
     const text = message === null ? "" : messageText(message);
-    const request = `${on} ${XID.exec(text)?.[1]}`;
-    if (what === "sent" && / path="\/?"/.test(text)) ofRoot.add(request);
+    const request = `${on} ${message && xidOf(message)}`;
+    if (message?.layout.of === "request" && asksForRoot(message)) ofRoot.add(request);
     if (what === "sent" || on === "word") continue;
     const shown = ofRoot.has(request) ? text.replace(/ stat\..*/, "") : text;
     lines.push(`${on} ${what} ${withoutOwn(shown)}`.trimEnd());
@@ -41,7 +42,7 @@ const withoutOwn = (text: string): string =>
  * there is none. Texts of four-letter words are not compared.
  */
 export function differenceOf(outcome: Outcome, reference: Outcome | undefined): string | null {
-  if (outcome.result !== "passed" || reference?.result !== "passed") return null;
+  if (outcome.end !== "passed" || reference?.end !== "passed") return null;
   if (outcome.case.varies === true) return null;
   const [here, there] = [answersOf(outcome), answersOf(reference)];
   const at = here.findIndex((line, i) => line !== there[i]);
@@ -59,8 +60,8 @@ export function likeText(
     const text = differenceOf(outcome, reference.get(outcome.case.id));
     return text === null ? [] : [`\n${palette.yellow(outcome.case.id)}\n  ${text}\n`];
   });
-  const better = outcomes.filter(({ result, case: { id } }) =>
-    result === "passed" && reference.get(id)?.result === "failed"
+  const better = outcomes.filter(({ end, case: { id } }) =>
+    end === "passed" && reference.get(id)?.end === "failed"
   );
   const names = better.map((outcome) => outcome.case.id).join(" ");
   return (different.length === 0 ? "" : "\nanswers that differ in cases that both pass:\n") +

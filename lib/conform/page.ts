@@ -8,6 +8,7 @@ import type { CaseFacts, GroupOf } from "./case.ts";
 import { causesOf, NOT_YET } from "./causes.ts";
 import { failureText, levelCount, reference } from "./report.ts";
 import type { Outcome } from "./run.ts";
+import { sentencesOf } from "./sentences.ts";
 import { type Rules, type Verdict, verdictOf } from "./verdict.ts";
 
 const WORDS: { readonly [verdict in Verdict]: string } = {
@@ -88,7 +89,7 @@ function article(outcome: Outcome, verdict: Verdict, hasId = true): string {
   const { case: one, wrong } = outcome;
   const id = hasId ? ` id="${escaped(one.id)}"` : "";
   const head = `<article${id}><b>${escaped(one.id)}</b> ${escaped(one.title)}`;
-  const why = wrong.map((sentence) => `<br>${escaped(sentence)}`).join("");
+  const why = sentencesOf(outcome).map((sentence) => `<br>${escaped(sentence)}`).join("");
   if (verdict === "skipped") {
     return `${head}<br>skipped${wrong.length === 0 ? `: ${NOT_YET}` : why}</article>`;
   }

@@ -8,6 +8,7 @@ import { asFailure } from "./blame.ts";
 import type { Case } from "./case.ts";
 import { causesOf } from "./causes.ts";
 import { differencesOf } from "./differences.ts";
+import { isJudged, isUnrun } from "./outcome.ts";
 import { causesText, detailsText } from "./report.ts";
 import { type Outcome, runCases, type RunOptions } from "./run.ts";
 import { type Rules, verdictOf } from "./verdict.ts";
@@ -47,12 +48,12 @@ export async function compareProxy(
     if (other !== undefined) outcomes.set(id, compared(outcome, other, other));
   }
   const doubtful = cases.filter(({ id }) =>
-    outcomes.get(id)?.result === "failed" && through.get(id)?.hasCrashed !== true
+    outcomes.get(id)?.end === "failed" && through.get(id)?.hasCrashed !== true
   );
   if (doubtful.length > 0) {
     for (const [id, again] of await run(doubtful, { ...direct, ended: undefined })) {
       const [outcome, other] = [through.get(id), past.get(id)];
-      if (outcome === undefined || other === undefined || again.result === "skipped") continue;
+      if (outcome === undefined || other === undefined || !isJudged(again)) continue;
       outcomes.set(id, compared(outcome, other, again));
     }
   }
@@ -61,17 +62,17 @@ export async function compareProxy(
 
 /** `past` and `again` are two runs without the proxy. */
 function compared(through: Outcome, past: Outcome, again: Outcome): Outcome {
-  if (through.hasCrashed === true || through.isUnrun === true) return through;
-  if (past.isUnrun === true) {
-    return { ...past, wrong: past.wrong.map((sentence) => `without the proxy, ${sentence}`) };
+  if (through.hasCrashed === true || isUnrun(through)) return through;
+  if (isUnrun(past)) {
+    return { ...past, wrong: past.wrong.map((inner) => ({ kind: "without proxy", inner })) };
   }
   // A case that restarts the proxy cannot run without it, so its own rule decides.
-  if (past.result === "skipped" && (through.result === "skipped" || past.said.length === 0)) {
+  if (!isJudged(past) && (!isJudged(through) || past.said.length === 0)) {
     return through;
   }
   const differences = differencesOf(through, past, again);
-  const wrong = differences.map(({ sentence }) => sentence);
-  return { ...through, wrong, differences, result: wrong.length === 0 ? "passed" : "failed" };
+  const wrong = differences.map(({ wrong }) => wrong);
+  return { ...through, wrong, differences, end: wrong.length === 0 ? "passed" : "failed" };
 }
 
 /** Each kind of difference with the messages of one case, then the total. */
@@ -83,8 +84,8 @@ export function proxyReport(outcomes: readonly Outcome[], rules: Rules, palette:
       : { ...cause, outcomes: cause.outcomes.slice(0, 1) }
   );
   const details = detailsText(firsts, palette).slice(1);
-  const ran = outcomes.filter(({ result }) => result !== "skipped");
-  const same = ran.filter(({ result }) => result === "passed").length;
+  const ran = outcomes.filter(isJudged);
+  const same = ran.filter(({ end }) => end === "passed").length;
   const more = ([["unrun", "not run"], ["known", "known to differ"]] as const).map(
     ([verdict, words]) => {
       const count = outcomes.filter((outcome) => verdictOf(outcome, rules) === verdict).length;

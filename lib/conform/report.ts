@@ -13,7 +13,8 @@ import type { CaseFacts, GroupOf, Level } from "./case.ts";
 import { type Cause, causesOf, NOT_YET } from "./causes.ts";
 import type { Said } from "./conversation.ts";
 import { nameOf, read, type Shown } from "./message.ts";
-import type { Outcome } from "./run.ts";
+import { isJudged, isUnrun, type Outcome, resultOf } from "./outcome.ts";
+import { sentencesOf } from "./sentences.ts";
 import { transcriptOf } from "./transcript.ts";
 import { isDropped, PLAIN_RULES, type Rules, type Verdict, verdictOf } from "./verdict.ts";
 import { readable } from "../text/safe.ts";
@@ -35,8 +36,8 @@ const isOf = (group: Group) => (outcome: Outcome): boolean => group.cases.includ
 
 /** How many cases of a level ran and passed: `must 112/113`; empty when none ran. */
 export function levelCount(outcomes: readonly Outcome[], level: Level): string {
-  const ran = outcomes.filter((one) => one.case.level === level && one.result !== "skipped");
-  const passed = ran.filter(({ result }) => result === "passed").length;
+  const ran = outcomes.filter((one) => one.case.level === level && isJudged(one));
+  const passed = ran.filter(({ end }) => end === "passed").length;
   return ran.length === 0 ? "" : `${level} ${passed}/${ran.length}`;
 }
 
@@ -63,7 +64,7 @@ export function textReport(
   const skipped = counted(are("skipped"), whySkipped)
     .map(([why, count]) => `${count} skipped, because ${why}`);
   const unrun = are("unrun").length;
-  const again = outcomes.filter((one) => one.isSecondTry === true && one.result === "passed");
+  const again = outcomes.filter((one) => one.isSecondTry === true && one.end === "passed");
   const known = are("known").length;
   const alike = are("alike").length;
   const total = [
@@ -97,9 +98,9 @@ export const causesText = (causes: readonly Cause[], palette: Palette): string =
 export const detailsText = (causes: readonly Cause[], palette: Palette): string =>
   causes.map(({ outcomes }) => {
     const first = outcomes.find(({ said }) => said.length > 0);
-    const others = outcomes.filter((one) => one !== first && one.result === "failed")
+    const others = outcomes.filter((one) => one !== first && one.end === "failed")
       .map(({ case: { id, level, title }, wrong }) =>
-        `${id} (${level}): ${title}\n  ${readable(wrong.slice(0, 2).join("; "))}\n`
+        `${id} (${level}): ${title}\n  ${readable(sentencesOf({ wrong }).slice(0, 2).join("; "))}\n`
       );
     return [first === undefined ? "" : failureText(first, palette), others.join("")]
       .map((text) => text === "" ? "" : `\n${text}`).join("");
@@ -109,7 +110,7 @@ export const detailsText = (causes: readonly Cause[], palette: Palette): string 
 function counted(outcomes: readonly Outcome[], otherwise = ""): [why: string, count: number][] {
   const counts = new Map<string, number>();
   for (const { wrong } of outcomes) {
-    const why = wrong.length === 0 ? otherwise : readable(wrong.join("; "));
+    const why = wrong.length === 0 ? otherwise : readable(sentencesOf({ wrong }).join("; "));
     counts.set(why, (counts.get(why) ?? 0) + 1);
   }
   return Array.from(counts);
@@ -121,8 +122,8 @@ function groupLine(
   palette: Palette,
   rules: Rules,
 ): string {
-  const ran = outcomes.filter(({ result }) => result !== "skipped");
-  const passed = ran.filter(({ result }) => result === "passed").length;
+  const ran = outcomes.filter(isJudged);
+  const passed = ran.filter(({ end }) => end === "passed").length;
   const ids = (verdict: Verdict, paint: (id: string) => string): string[] =>
     outcomes.filter((outcome) => verdictOf(outcome, rules) === verdict)
       .map((outcome) => paint(outcome.case.id));
@@ -144,10 +145,11 @@ function groupLine(
 
 /** What went wrong in a case, with the messages that matter byte by byte. */
 export function failureText(outcome: Outcome, palette: Palette): string {
-  const { case: one, wrong, said, isUnrun } = outcome;
+  const { case: one, said } = outcome;
+  const wrong = sentencesOf(outcome);
   const paint = one.level === "must" ? palette.red : palette.yellow;
   return [
-    `${paint(one.id)} (${isUnrun === true ? "not run" : one.level}): ${palette.bold(one.title)}\n`,
+    `${paint(one.id)} (${isUnrun(outcome) ? "not run" : one.level}): ${palette.bold(one.title)}\n`,
     ...wrong.slice(0, SENTENCES_MAX).map((sentence) => `  ${paint(readable(sentence))}\n`),
     ...(wrong.length > SENTENCES_MAX ? [`  … ${wrong.length - SENTENCES_MAX} more\n`] : []),
     ...(one.java === undefined ? [] : [`  Java's newest release fails too: it ${one.java}\n`]),
@@ -229,22 +231,23 @@ export function jsonLine(
   release: string,
   more: { [field: string]: Json } = {},
 ): string {
-  const { case: one, result, wrong, said, ms } = outcome;
+  const { case: one, end, said, ms } = outcome;
+  const wrong = sentencesOf(outcome);
   const line: Json = {
     id: one.id,
     level: one.level,
-    result,
+    result: resultOf(outcome),
     title: one.title,
     see: reference(one),
     release,
     ms: Math.round(ms),
-    ...(outcome.isUnrun === true ? { notRun: true } : {}),
+    ...(isUnrun(outcome) ? { notRun: true } : {}),
     ...(outcome.isSecondTry === true ? { secondTry: true } : {}),
     ...more,
   };
-  if (result === "skipped") return JSON.stringify({ ...line, why: wrong.join("; ") });
-  if (result === "passed") return JSON.stringify(line);
-  return JSON.stringify({ ...line, wrong: [...wrong], said: said.map(saidJson) });
+  if (!isJudged(outcome)) return JSON.stringify({ ...line, why: wrong.join("; ") });
+  if (end === "passed") return JSON.stringify(line);
+  return JSON.stringify({ ...line, wrong, said: said.map(saidJson) });
 }
 
 const saidJson = ({ on, what, message, text }: Said): Json =>
@@ -293,7 +296,8 @@ function junitTag(verdict: Verdict): "failure" | "error" | "skipped" | null {
 }
 
 function junitCase(outcome: Outcome, rules: Rules): string {
-  const { case: one, result, wrong, ms } = outcome;
+  const { case: one, end, ms } = outcome;
+  const wrong = sentencesOf(outcome);
   const name = escaped(`${one.id} ${one.title}`);
   const head = `    <testcase classname="conform.${one.id.split("/")[0]}" name="${name}"` +
     ` time="${(ms / 1000).toFixed(3)}"`;
@@ -308,6 +312,6 @@ function junitCase(outcome: Outcome, rules: Rules): string {
     ? [`known: ${rules.known.get(one.id)?.[0].note || "in the list of known failures"}`, ...wrong]
     : wrong;
   const message = escaped(readable(reasons.join("; ")));
-  const text = result === "failed" ? escaped(failureText(outcome, UNPAINTED)) : "";
+  const text = end === "failed" ? escaped(failureText(outcome, UNPAINTED)) : "";
   return `${head}>\n      <${tag} message="${message}">${text}</${tag}>\n    </testcase>\n`;
 }

@@ -17,8 +17,9 @@ import { Conversation, type ConversationOptions, type Said } from "./conversatio
 import { Blame } from "./blame.ts";
 import { Ground } from "./ground.ts";
 import { Liveness } from "./liveness.ts";
-import type { Outcome } from "./outcome.ts";
+import { type End, isTested, isUnrun, type Outcome } from "./outcome.ts";
 import { isSince } from "./release.ts";
+import { reason, type Wrong } from "./wrong.ts";
 
 export interface ConformPorts extends ConnectionPorts {
   readonly random: Random;
@@ -115,12 +116,12 @@ const unmetNeeds = (one: Case, means: Means): Need[] =>
   (one.needs ?? []).filter((need) => !isMet(need, means));
 
 /** Why the case cannot run; null: it can. */
-function whySkipped(one: Case, options: RunOptions): string[] | null {
+function whySkipped(one: Case, options: RunOptions): Wrong[] | null {
   if (!isSince(options.release, one.since ?? "3.0")) return [];
   const missing = unmetNeeds(one, options);
   return missing.length === 0
     ? null
-    : [`they need ${missing.map((need) => NEEDS[need]).join(" and ")}`];
+    : [{ kind: "needs", options: missing.map((need) => NEEDS[need]) }];
 }
 
 /** These cases disturb others that run at the same time. */
@@ -145,7 +146,7 @@ class Run {
   readonly #late: Suspect[] = [];
   readonly #retries = new Retries();
   /** Why no case can run any more. */
-  #end: string | null = null;
+  #end: Wrong | null = null;
 
   constructor(cases: readonly Case[], options: RunOptions) {
     this.#cases = cases;
@@ -220,8 +221,7 @@ class Run {
         await this.#settle(at, await this.#runAlone(at, "-alone"));
         continue;
       }
-      const others = suspects.length === 1 ? "" : ", or another one that ran at the same time";
-      this.#keep(at, this.#crashed(outcome, others));
+      this.#keep(at, this.#crashed(outcome, suspects.length === 1));
     }
   }
 
@@ -234,12 +234,11 @@ class Run {
   }
 
   /** A port that refuses connections proves an end only if a restart has opened it again. */
-  #crashed(outcome: Outcome, more = ""): Outcome {
-    const what = this.#end === null ? "ended" : "ended or became unreachable";
+  #crashed(outcome: Outcome, isAlone = true): Outcome {
     return {
       ...outcome,
-      result: outcome.isUnrun === true ? "skipped" : "failed",
-      wrong: [`the server ${what} during this case${more}`, ...outcome.wrong],
+      end: isUnrun(outcome) ? outcome.end : "failed",
+      wrong: [{ kind: "crash", isProven: this.#end === null, isAlone }, ...outcome.wrong],
       hasCrashed: true,
     };
   }
@@ -248,7 +247,7 @@ class Run {
   async #settle(at: number, first: Outcome): Promise<void> {
     if (!deservesRetry(first) || this.#isStopped) return this.#keep(at, first);
     const again = (): Promise<Outcome> => {
-      if (first.isUnrun === true && this.#end === null) this.#ground.renew();
+      if (isUnrun(first) && this.#end === null) this.#ground.renew();
       return this.#runAlone(at, AGAIN);
     };
     this.#keep(at, await this.#retries.of(first, again));
@@ -262,27 +261,25 @@ class Run {
   async #run(at: number, suffix: string): Promise<Outcome> {
     const one = this.#cases[at];
     const began = this.#clock.now().mono;
-    const ended = (result: Outcome["result"], wrong: readonly string[], said: readonly Said[]) => ({
+    const ended = (end: End, wrong: readonly Wrong[], said: readonly Said[]): Outcome => ({
       case: one,
-      result,
+      end,
       wrong,
       said,
       ms: this.#clock.now().mono - began,
     });
     const skipped = whySkipped(one, this.#options);
     if (skipped !== null) {
-      const isLeftOut = unmetNeeds(one, this.#options).length > 0 || undefined;
-      return { ...ended("skipped", skipped, []), isLeftOut };
+      const isLeftOut = unmetNeeds(one, this.#options).length > 0;
+      return ended(isLeftOut ? "left out" : "does not apply", skipped, []);
     }
-    const unrun = (wrong: readonly string[], said: readonly Said[]): Outcome => ({
-      ...ended("skipped", wrong, said),
-      isUnrun: true,
-    });
-    if (this.#end !== null) return { ...unrun([this.#end], []), isGone: true };
+    if (this.#end !== null) return ended("gone", [this.#end], []);
     const node = `${this.#ground.root}/${one.id.replace("/", "-")}${suffix}`;
     const usesNode = JSON.stringify(one.steps).includes("$");
     const before = usesNode ? await this.#ground.prepare(node) : null;
-    if (before !== null) return await this.#blame.of(unrun(before.wrong, before.said), before.stop);
+    if (before !== null) {
+      return await this.#blame.of(ended("set-up failed", before.wrong, before.said), before.stop);
+    }
     const conversation = this.#talk(node);
     const wrong = await conversation.run(one.steps);
     const said = [...conversation.said];
@@ -293,9 +290,11 @@ class Run {
       await this.#ground.clear(`/zookeeper/quota${this.#ground.root}`);
     }
     const { unfit } = conversation;
-    if (unfit !== null) return await this.#blame.of(ended("skipped", [unfit], said), stop);
+    if (unfit !== null) {
+      return await this.#blame.of(ended("does not apply", [reason(unfit)], said), stop);
+    }
     if (wrong.length === 0) return ended("passed", wrong, said);
-    if (!isSetUp) return unrun(wrong, said);
+    if (!isSetUp) return ended("set-up failed", wrong, said);
     return await this.#blame.of({ ...ended("failed", wrong, said), lastAsked }, stop);
   }
 
@@ -319,16 +318,16 @@ class Run {
   }
 
   /** A case without a closed connection needs no look. */
-  async #hasEnded({ result, said, isUnrun }: Outcome): Promise<boolean> {
-    const isQuiet = !said.some(({ what }) => what === "closed" || what === "cut");
-    if (result === "skipped" && isUnrun !== true || result === "passed" && isQuiet) return false;
+  async #hasEnded(outcome: Outcome): Promise<boolean> {
+    const isQuiet = !outcome.said.some(({ what }) => what === "closed" || what === "cut");
+    if (!isTested(outcome) || outcome.end === "passed" && isQuiet) return false;
     return await this.#liveness.isDown();
   }
 
   async #startAgain(): Promise<void> {
     const { restart } = this.#options;
     if (restart === undefined) {
-      this.#end = "the server is gone; with --restart COMMAND the test starts it and goes on";
+      this.#end = { kind: "gone" };
       return;
     }
     const trouble = await this.#restart(restart);
@@ -337,9 +336,9 @@ class Run {
   }
 
   /** Returns once the server gives sessions, or what went wrong. */
-  async #restart(restart: () => Promise<string | null>): Promise<string | null> {
+  async #restart(restart: () => Promise<string | null>): Promise<Wrong | null> {
     const trouble = await restart();
-    if (trouble !== null) return trouble;
+    if (trouble !== null) return reason(trouble);
     const until = this.#clock.now().mono + START_MS;
     while (this.#clock.now().mono < until && !this.#isStopped) {
       const conversation = this.#talk("/");
@@ -348,6 +347,6 @@ class Run {
       if (wrong.length === 0) return null;
       await pause(this.#options.ports, START_PAUSE_MS);
     }
-    return `the server gave no session within ${START_MS / 1000} s of its restart`;
+    return { kind: "slow restart", ms: START_MS };
   }
 }

@@ -1,11 +1,13 @@
 // Tells one failure of a case from another. A symptom is a sentence of a failure without what
 // changes from run to run, such as ids, times and the names of the run's own nodes. `*` stands for
-// any text.
+// any text. Only this file matches sentences, and only for the file of known failures.
 
 import { readable } from "../text/safe.ts";
 import { opName } from "../txn/opcodes.ts";
 import { opOf } from "./message.ts";
-import type { Outcome } from "./outcome.ts";
+import { isUnrun, type Outcome } from "./outcome.ts";
+import { sentenceOf } from "./sentences.ts";
+import { isAside } from "./wrong.ts";
 
 /** The one symptom of a crash. What the kit sees of a dying program depends on the moment. */
 export const CRASH = "the tested program crashes";
@@ -13,10 +15,6 @@ export const CRASH = "the tested program crashes";
 const [SYMPTOM_MAX, VALUE_MAX] = [300, 60];
 /** A text in quotes, a number or a `*`. The `#2` of a request is none, nor the name of an error. */
 const VALUE = /"(?:[^"\\]|\\.)*"|(?<![\w#])-?\d+\b|\*/g;
-
-/** Sentences that only say how a try went, and that the same failure may come without. */
-export const isAside = (sentence: string): boolean =>
-  /^(at the first try: |that did not change within )/.test(sentence);
 
 const MASKS: readonly (readonly [varying: RegExp, lasting: string])[] = [
   [/\/zkpeer-conform(-\w+)?(\/[a-z]+-\d+(-again|-alone)?)?/g, "…"],
@@ -41,12 +39,13 @@ export function masked(sentence: string): string {
 export function symptomsOf(outcome: Outcome): string[] {
   if (outcome.hasCrashed === true) return [CRASH];
   const place = placeOf(outcome);
-  return outcome.wrong.filter((one) => !isAside(one)).map((one) => place + masked(one));
+  return outcome.wrong.filter((one) => !isAside(one)).map((one) => place + masked(sentenceOf(one)));
 }
 
 /** `create #2: ` for a case that failed at its second create: the first may fail in the same words. */
-function placeOf({ isUnrun, lastAsked, said, differences }: Outcome): string {
-  if (isUnrun === true) return "not run: ";
+function placeOf(outcome: Outcome): string {
+  const { lastAsked, said, differences } = outcome;
+  if (isUnrun(outcome)) return "not run: ";
   if (lastAsked === undefined || differences !== undefined) return "";
   const asked = said.filter(({ message }) =>
     message?.layout.of === "request" && opName(opOf(message)) === lastAsked
@@ -68,6 +67,10 @@ export function fits(pattern: string, symptom: string): boolean {
   }
   return symptom.slice(at).endsWith(tail);
 }
+
+/** 1.0.0 wrote the failure itself as the note of a line. */
+export const repeatsFailure = (note: string, { wrong }: Outcome): boolean =>
+  masked(note).includes(masked(sentenceOf(wrong[0])));
 
 /** A symptom without its values. Two symptoms of one shape are the same failure. */
 export const shapeOf = (symptom: string): string => symptom.replace(VALUE, "*");

@@ -100,10 +100,6 @@ export const listed = (counts: readonly Count[]): string =>
   counts.filter(([count]) => count > 0)
     .map(([count, one, many = `${one}s`]) => `${count} ${count === 1 ? one : many}`).join(" and ");
 
-/** `nothing`, or `nothing but 2 PINGs`. */
-export const nothingBut = (counts: readonly Count[]): string =>
-  listed(counts) === "" ? "nothing" : `nothing but ${listed(counts)}`;
-
 /** Follows `no such notification came`. */
 export const onlyOthers = ({ length }: readonly unknown[]): string =>
   length === 0 ? "" : ", only others";

@@ -6,9 +6,10 @@ import { Buffer } from "node:buffer";
 import { hex, parseId } from "../base/ids.ts";
 import type { Json } from "../codec/json.ts";
 import type { Millis } from "../ports.ts";
-import { errorName } from "../txn/opcodes.ts";
 import type { Rule, Value } from "./case.ts";
 import { isSince } from "./release.ts";
+import { shown } from "./sentences.ts";
+import type { Wrong } from "./wrong.ts";
 
 /** What the values of a case refer to. */
 export interface Scope {
@@ -56,14 +57,14 @@ const textOf = (text: string, { node, owner, superUser = "" }: Scope): string =>
     .replace("$root", () => node.slice(0, node.lastIndexOf("/"))).replace("$", () => node);
 
 /**
- * How `json` differs from `wanted`, as sentences; empty when it does not. `name` is the field's.
+ * How `json` differs from `wanted`; empty when it does not. `name` is the field's.
  */
 export function differences(
   json: Json | undefined,
   wanted: Value,
   scope: Scope,
   name: string,
-): string[] {
+): Wrong[] {
   const value = choose(wanted, scope);
   if (isRule(value)) return broken(json, value, scope, name);
   if (value !== null && typeof value === "object") {
@@ -76,7 +77,7 @@ export function differences(
     );
   }
   const plain = typeof value === "string" ? textOf(value, scope) : value;
-  return plain === json ? [] : [says(name, json, shown(name, plain))];
+  return plain === json ? [] : [says(name, json, shown(name, plain), [plain])];
 }
 
 function listDifferences(
@@ -84,16 +85,16 @@ function listDifferences(
   wanted: readonly Value[],
   scope: Scope,
   name: string,
-): string[] {
+): Wrong[] {
   if (!isList(json ?? null)) return [says(name, json, `a list of ${wanted.length}`)];
   const items = json as readonly Json[];
   if (items.length !== wanted.length) {
-    return [`${name} has ${items.length} entries; Java sends ${wanted.length}`];
+    return [{ kind: "length", field: name, count: items.length, wanted: wanted.length }];
   }
   return wanted.flatMap((item, i) => differences(items[i], item, scope, `${name}[${i}]`));
 }
 
-function broken(json: Json | undefined, rule: Rule, scope: Scope, name: string): string[] {
+function broken(json: Json | undefined, rule: Rule, scope: Scope, name: string): Wrong[] {
   switch (rule.rule) {
     case "same": {
       const wanted = lookUp(rule.as, scope, rule.plus);
@@ -113,7 +114,9 @@ function broken(json: Json | undefined, rule: Rule, scope: Scope, name: string):
     }
     case "oneOf": {
       const wanted = rule.values.map((value) => shown(name, value)).join(" or ");
-      return rule.values.some((value) => value === json) ? [] : [says(name, json, wanted)];
+      return rule.values.some((value) => value === json)
+        ? []
+        : [says(name, json, wanted, rule.values)];
     }
     case "not":
       return json !== undefined && json !== rule.value ? [] : [says(name, json, "another one")];
@@ -126,19 +129,23 @@ function broken(json: Json | undefined, rule: Rule, scope: Scope, name: string):
         return at < 0;
       });
       return [
-        ...missing.map((item) => `${name} lacks ${shown(name, fill(item, scope))}; Java sends it`),
-        ...left.map((one) => `${name} contains ${shown(name, one)}; Java does not send it`),
+        ...missing.map((item): Wrong => ({
+          kind: "missing item",
+          field: name,
+          item: fill(item, scope),
+        })),
+        ...left.map((item): Wrong => ({ kind: "extra item", field: name, item })),
       ];
     }
     case "having": {
       const has = isList(json ?? null) && (json as readonly Json[]).includes(rule.item);
-      return has ? [] : [`${name} lacks ${shown(name, rule.item)}; Java sends it`];
+      return has ? [] : [{ kind: "missing item", field: name, item: rule.item }];
     }
     case "distinct": {
       const count = isList(json ?? null) ? new Set(json as readonly Json[]).size : 0;
       return count === rule.count && (json as readonly Json[]).length === count
         ? []
-        : [`${name} has ${count} different entries; Java sends ${rule.count}`];
+        : [{ kind: "distinct", field: name, count, wanted: rule.count }];
     }
     case "bytes": {
       const length = typeof json === "string" ? Buffer.from(json, "base64").length : -1;
@@ -169,10 +176,10 @@ function broken(json: Json | undefined, rule: Rule, scope: Scope, name: string):
     case "says": {
       const text = typeof json === "string" ? Buffer.from(json, "base64").toString("latin1") : "";
       const isRight = new RegExp(rule.pattern, "m").test(text);
-      return isRight ? [] : [`${name} is ${JSON.stringify(text)}; Java's matches ${rule.pattern}`];
+      return isRight ? [] : [{ kind: "text", field: name, text, pattern: rule.pattern }];
     }
     case "absent":
-      return json === undefined ? [] : [`${name} is there; Java does not send it`];
+      return json === undefined ? [] : [{ kind: "extra field", field: name }];
     case "since":
       return differences(json, choose(rule, scope), scope, name);
   }
@@ -201,17 +208,9 @@ const relation = (as: string, plus: number): string => {
   return plus === 0 ? `the same as ${field}` : `${field} ${plus < 0 ? "-" : "+"} ${Math.abs(plus)}`;
 };
 
-const says = (name: string, json: Json | undefined, wanted: string): string =>
-  `${name} is ${shown(name, json)}; Java sends ${wanted}`;
-
-/** A value as people read it: an error with its name. */
-function shown(name: string, json: Json | undefined): string {
-  if (json === undefined) return "missing";
-  const isError = typeof json === "number" && /(^|\.)err$/.test(name);
-  if (isError) return `${json} (${errorName(json)})`;
-  if (typeof json === "string" && /(^|\.)passwd$/.test(name)) {
-    const secret = Buffer.from(json, "base64");
-    return `${secret.toString("hex")} (${secret.length} bytes)`;
-  }
-  return typeof json === "string" && json.startsWith("0x") ? json : JSON.stringify(json);
-}
+const says = (
+  field: string,
+  got: Json | undefined,
+  wanted: string,
+  right: readonly Json[] = [],
+): Wrong => ({ kind: "value", field, got, wanted, right });

@@ -2,7 +2,8 @@
 // and a reference server count.
 
 import { isFlaky, type Known, newSymptoms } from "./expect.ts";
-import type { Outcome } from "./outcome.ts";
+import { isTested, isUnrun, type Outcome } from "./outcome.ts";
+import { areAlike } from "./wrong.ts";
 
 export interface Rules {
   /** Failures of `should` cases count too. */
@@ -42,35 +43,31 @@ export type Verdict =
 
 export function verdictOf(outcome: Outcome, rules: Rules): Verdict {
   const { id, level } = outcome.case;
-  if (outcome.isGone === true) return "unrun";
+  if (outcome.end === "gone") return "unrun";
   if (!isTested(outcome)) return isDropped(outcome, rules) ? "unrun" : "skipped";
   const entries = rules.known.get(id);
   const isExcused = rules.excused.has(id);
-  if (outcome.result === "passed") {
+  if (outcome.end === "passed") {
     return entries === undefined || isFlaky(entries) || isExcused ? "passed" : "fixed";
   }
   if (entries !== undefined && (isExcused || newSymptoms(outcome, entries).length === 0)) {
     return "known";
   }
-  if (outcome.isUnjudged === true && outcome.hasCrashed !== true) {
+  if (outcome.end === "not judged" && outcome.hasCrashed !== true) {
     // It counts only where a failure of the case would.
     if (isAlike(outcome, rules.reference?.get(id))) return "alike";
     if (level === "should" && !rules.isStrict) return "skipped";
   }
-  if (outcome.isUnrun === true) return "unrun";
+  if (isUnrun(outcome)) return "unrun";
   if (isAlike(outcome, rules.reference?.get(id))) return "alike";
   // Whatever the level of the case, no client may end a server.
   const endsServer = outcome.hasCrashed === true && !id.startsWith("client/");
   return level === "must" || rules.isStrict || endsServer ? "failed" : "told";
 }
 
-/** False for a case that does not apply. */
-export const isTested = ({ result, isUnrun }: Outcome): boolean =>
-  result !== "skipped" || isUnrun === true;
-
 /** The case was tested when the list was written, and the tested program makes it skipped now. */
 export const isDropped = (outcome: Outcome, rules: Rules): boolean =>
-  !isTested(outcome) && outcome.isLeftOut !== true && rules.tested.has(outcome.case.id);
+  outcome.end === "does not apply" && rules.tested.has(outcome.case.id);
 
 /** True when the outcome makes the exit code 1. */
 export const counts = (outcome: Outcome, rules: Rules): boolean =>
@@ -80,9 +77,9 @@ export const hasPassed = (outcomes: readonly Outcome[], rules: Rules): boolean =
   !outcomes.some((outcome) => counts(outcome, rules));
 
 /** Names of nodes and ids differ between two runs. */
-const withoutNames = ({ wrong }: Outcome): string =>
-  wrong.join("\n").replace(/\/zkpeer-conform-\w+/g, "").replace(/0x[0-9a-f]+/g, "0x");
+const withoutNames = (value: string): string =>
+  value.replace(/\/zkpeer-conform-\w+/g, "").replace(/0x[0-9a-f]+/g, "0x");
 
 const isAlike = (outcome: Outcome, reference: Outcome | undefined): boolean =>
-  (reference?.result === "failed" || reference?.isUnjudged === true) &&
-  withoutNames(reference) === withoutNames(outcome);
+  (reference?.end === "failed" || reference?.end === "not judged") &&
+  areAlike(reference.wrong, outcome.wrong, withoutNames);

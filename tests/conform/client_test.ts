@@ -12,8 +12,10 @@ import type { StartProgram } from "../../lib/conform/client/program.ts";
 import { ownClient } from "../../lib/conform/client/programs/zkpeer.ts";
 import { runClientCases } from "../../lib/conform/client/run.ts";
 import { askWord } from "../../lib/conform/connection.ts";
+import { resultOf } from "../../lib/conform/outcome.ts";
 import { failureText } from "../../lib/conform/report.ts";
 import type { Outcome } from "../../lib/conform/run.ts";
+import { sentencesOf } from "../../lib/conform/sentences.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
 import { UNPAINTED } from "../../lib/text/palette.ts";
@@ -49,21 +51,21 @@ describe("zkpeer conform client", () => {
   });
 
   it("passes our own client in every must case", async () => {
-    const failed = (await correct).filter((one) => one.result !== "passed");
+    const failed = (await correct).filter((one) => one.end !== "passed");
     const must = failed.filter((one) => one.case.level === "must");
-    assert.deepEqual(must.map((one) => [one.case.id, ...one.wrong]), []);
+    assert.deepEqual(must.map((one) => [one.case.id, ...sentencesOf(one)]), []);
   });
 
   it("passes our own client in the cases about a root path and about recovery", async () => {
     const outcomes = (await correct).filter((one) => /\/(23|28|29|30)$/.test(one.case.id));
-    assert.deepEqual(outcomes.map(({ result }) => result), Array(4).fill("passed"));
+    assert.deepEqual(outcomes.map(({ end }) => end), Array(4).fill("passed"));
   });
 
   for (const [what, number, says] of CLIENT_FAULTS) {
     it(`finds a client that ${what}`, async () => {
       const [outcome] = await faulty.get(number) ?? [];
-      assert.equal(outcome.result, "failed");
-      assert.match(outcome.wrong.join("\n"), says);
+      assert.equal(outcome.end, "failed");
+      assert.match(sentencesOf(outcome).join("\n"), says);
     });
   }
 
@@ -84,7 +86,7 @@ describe("zkpeer conform client", () => {
 describe("zkpeer conform client accepts a client that", () => {
   const results = async (start: StartProgram, ...numbers: number[]) =>
     (await run(start, numbers.map((n) => `client/${n}`), 5_000))
-      .map(({ result, wrong }) => [result, ...wrong].join(": "));
+      .map((one) => [resultOf(one), ...sentencesOf(one)].join(": "));
 
   it("asks for the release before it connects", async () => {
     const start: StartProgram = (servers, timeoutMs, handler) => {
@@ -132,8 +134,8 @@ describe("zkpeer conform client accepts a client that", () => {
       const program = own(...args);
       return ++starts === 1 ? { ...program, tell() {} } : program;
     };
-    const [{ result, isSecondTry }] = await run(start, ["client/1"], 2_000);
-    assert.deepEqual([result, isSecondTry], ["passed", true]);
+    const [{ end, isSecondTry }] = await run(start, ["client/1"], 2_000);
+    assert.deepEqual([end, isSecondTry], ["passed", true]);
   });
 });
 

@@ -12,6 +12,7 @@ import { choose } from "../../lib/conform/groups.ts";
 import { runCases } from "../../lib/conform/run.ts";
 import { isSince } from "../../lib/conform/release.ts";
 import { Output } from "../../lib/codec/output.ts";
+import { sentencesOf } from "../../lib/conform/sentences.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
 import { HostRandom } from "../../lib/host/random.ts";
@@ -88,7 +89,7 @@ describe("zkpeer conform server", () => {
       const address = { host: "127.0.0.1", port };
       const options = { ports: PORTS, address, release: "3.9.6", patienceMs: 60_000, restart };
       const { outcomes } = await runCases(choose(["session/11"]), options);
-      assert.deepEqual(outcomes.map(({ result, wrong }) => [result, wrong]), [["passed", []]]);
+      assert.deepEqual(outcomes.map(({ end, wrong }) => [end, wrong]), [["passed", []]]);
     } finally {
       await restarted.stop();
       rmSync(dataDir, { recursive: true });
@@ -339,9 +340,9 @@ describe("a server that ends", () => {
       const cases = choose(["create", "acl/10", "delete"]);
       const options = { ports: PORTS, address, release, patienceMs: 60_000, restart };
       const { outcomes, left } = await runCases(cases, options);
-      const failed = outcomes.filter(({ result }) => result === "failed");
+      const failed = outcomes.filter(({ end }) => end === "failed");
       assert.deepEqual(failed.map((outcome) => outcome.case.id), ["acl/10"]);
-      assert.equal(failed[0].wrong[0], "the server ended during this case");
+      assert.equal(sentencesOf(failed[0])[0], "the server ended during this case");
       assert.equal(outcomes.length, cases.length);
       assert.equal(left, null);
       assert.ok(starts >= 2, `${starts} starts`);

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import * as step from "../../lib/conform/case.ts";
 import { compareProxy } from "../../lib/conform/proxy.ts";
+import { sentenceOf } from "../../lib/conform/sentences.ts";
 import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
 import { hostRemote } from "../../lib/wiring/connect.ts";
 import { startServer } from "../../mod.ts";
@@ -34,7 +35,7 @@ async function kindsOf(fault, steps) {
       { ...options, address: at(proxy.port) },
       at(server.port),
     );
-    return differences.map(({ kind, sentence }) => kind ?? sentence);
+    return differences.map(({ kind, wrong }) => kind ?? sentenceOf(wrong));
   } finally {
     await proxy.stop();
   }

@@ -15,6 +15,7 @@ import { GROUPS } from "../../lib/conform/groups.ts";
 import { fits, masked, patternsOf } from "../../lib/conform/symptoms.ts";
 import { testedLines } from "../../lib/conform/tested.ts";
 import { Fault } from "../../lib/base/errors.ts";
+import { reason } from "../../lib/conform/wrong.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { conformServer } from "../../lib/wiring/conform.ts";
 import { runSuite } from "../../lib/wiring/conform_files.ts";
@@ -43,13 +44,13 @@ after(async () => {
 });
 
 const OUTCOMES = {
-  ".": { result: "passed", wrong: [] },
-  "-": { result: "skipped", wrong: [] },
-  "X": { result: "failed", wrong: ["the server ended"], hasCrashed: true },
-  "?": { result: "skipped", wrong: ["no node"], isUnrun: true },
-  "G": { result: "skipped", wrong: ["gone"], isUnrun: true, isGone: true },
-  "2": { result: "failed", wrong: ["a is wrong", "b is wrong"] },
-  "S": { result: "failed", wrong: ["a is wrong"], ms: 5_000 },
+  ".": { end: "passed", wrong: [] },
+  "-": { end: "does not apply", wrong: [] },
+  "X": { end: "failed", wrong: [reason("the server ended")], hasCrashed: true },
+  "?": { end: "set-up failed", wrong: [reason("no node")] },
+  "G": { end: "gone", wrong: [reason("gone")] },
+  "2": { end: "failed", wrong: [reason("a is wrong"), reason("b is wrong")] },
+  "S": { end: "failed", wrong: [reason("a is wrong")], ms: 5_000 },
 };
 const SESSION = [{ on: "a", what: "came", message: { layout: { of: "connectResponse" } } }];
 
@@ -64,7 +65,7 @@ async function scripted(script, options) {
       const isMeant = one.id === "create/1";
       const sign = isMeant ? script[Math.min(tries++, script.length - 1)] : ".";
       if (sign === "!") throw new Fault("LINK", "connection refused");
-      const outcome = OUTCOMES[sign] ?? { result: "failed", wrong: [`${sign} is wrong`] };
+      const outcome = OUTCOMES[sign] ?? { end: "failed", wrong: [reason(`${sign} is wrong`)] };
       return { case: one, said: isMeant ? [] : SESSION, ms: 1, ...outcome };
     });
     return Promise.resolve({ outcomes, release: "3.9.6" });

@@ -14,6 +14,7 @@ import { digestIdOf } from "../../lib/auth/mod.ts";
 import type { Case } from "../../lib/conform/case.ts";
 import { choose } from "../../lib/conform/groups.ts";
 import { type Means, type Outcome, runCases } from "../../lib/conform/run.ts";
+import { sentencesOf } from "../../lib/conform/sentences.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
 import { HostRandom } from "../../lib/host/random.ts";
@@ -714,7 +715,7 @@ export async function failuresOf(
     ),
   );
   // A case that has no node proves nothing.
-  return failed.flat().filter(({ wrong }) => !wrong[0].startsWith("no node"));
+  return failed.flat().filter(({ wrong }) => wrong[0].kind !== "no node");
 }
 
 async function failures(
@@ -743,7 +744,7 @@ async function failures(
       ...(second === undefined ? {} : { second }),
       ...(minority === undefined ? {} : { minority }),
     });
-    return outcomes.filter(({ result }) => result === "failed");
+    return outcomes.filter(({ end }) => end === "failed");
   } finally {
     await Promise.all(faulty.map((one) => one.stop()));
   }
@@ -790,7 +791,10 @@ async function write(isWhole: boolean): Promise<void> {
     const own = by.filter((outcome) => !taken.has(outcome.case.id));
     for (const outcome of own) taken.add(outcome.case.id);
     const [ids = "", says = ""] = rows.get(what) ?? [];
-    const first = own[0]?.wrong[0].replace(OWN, "…").slice(0, 110).replaceAll("|", "\\|").trim();
+    const first = own.flatMap(sentencesOf)[0]?.replace(OWN, "…").slice(0, 110).replaceAll(
+      "|",
+      "\\|",
+    ).trim();
     const more = own.map((outcome) => outcome.case.id).join(" ");
     rows.set(what, [`${ids} ${more}`.trim(), says === "" ? first ?? "" : says]);
   }

@@ -6,12 +6,13 @@ import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
 import { readExpect } from "../../lib/conform/expect.ts";
 import { judge } from "../../lib/conform/judge.ts";
+import { reason } from "../../lib/conform/wrong.ts";
 
 const SESSION = [{ message: { layout: { of: "connectResponse" } } }];
-const PASSES = { result: "passed" };
-const FAILS = { result: "failed", wrong: ["it is wrong"] };
-const SKIPPED = { result: "skipped", wrong: ["it does not apply"] };
-const UNRUN = { result: "skipped", wrong: ["its set-up failed"], isUnrun: true };
+const PASSES = { end: "passed" };
+const FAILS = { end: "failed", wrong: [reason("it is wrong")] };
+const SKIPPED = { end: "does not apply", wrong: [reason("it does not apply")] };
+const UNRUN = { end: "set-up failed", wrong: [reason("its set-up failed")] };
 const WITH_SESSION = { ...PASSES, said: SESSION };
 const WRITE = { writes: true };
 
@@ -82,7 +83,7 @@ describe("a run that writes the known failures", () => {
 
   it("names as tested no case that was skipped in any try, unless the user left it out", async () => {
     const sometimes = (round) => round === 2 ? SKIPPED : PASSES;
-    const rows = [PASSES, SKIPPED, sometimes, { ...SKIPPED, isLeftOut: true }, SKIPPED];
+    const rows = [PASSES, SKIPPED, sometimes, { ...SKIPPED, end: "left out" }, SKIPPED];
     const { written, notes } = await judged(rows, { ...WRITE, known: "# Tested cases: a/2-4" });
     assert.match(written, /^# Tested cases: a\/1,4$/m);
     assert.equal(notes.at(-1), "no longer tested: 2 cases (a/2 a/3)");
@@ -93,7 +94,7 @@ describe("a run that writes the known failures", () => {
       ["the server was gone at the end", () => ({ isGone: true })],
       [
         "the server was gone for some cases",
-        (all) => ({ outcomes: [all[0], { ...all[1], ...UNRUN, isGone: true }] }),
+        (all) => ({ outcomes: [all[0], { ...all[1], ...UNRUN, end: "gone" }] }),
       ],
       ["the test was stopped; 1 cases were not run", (all) => ({ outcomes: all.slice(1) })],
       [
@@ -122,7 +123,7 @@ describe("a run that writes the known failures", () => {
 });
 
 describe("a run whose failures are all listed", () => {
-  const LACKS = { ...UNRUN, isUnjudged: true, lacks: "multi" };
+  const LACKS = { ...UNRUN, end: "not judged", lacks: "multi" };
   for (
     const [when, rows, trouble] of [
       ["half of its cases are not set up", [WITH_SESSION, UNRUN], null],
@@ -134,7 +135,7 @@ describe("a run whose failures are all listed", () => {
       ["most only use a missing operation", [WITH_SESSION, LACKS, LACKS], null],
       [
         "most fail in a step of their set-up",
-        [WITH_SESSION, { ...LACKS, lacks: undefined }, { ...LACKS, isUnjudged: undefined }],
+        [WITH_SESSION, { ...LACKS, lacks: undefined }, { ...LACKS, end: "set-up failed" }],
         "2 of 3 cases could not be set up",
       ],
       ["all are skipped", [SKIPPED, SKIPPED], "nothing was tested, because all cases were skipped"],
@@ -148,7 +149,7 @@ describe("a run whose failures are all listed", () => {
     ]
   ) {
     it(`${trouble === null ? "passes" : "does not pass"} if ${when}`, async () => {
-      const known = rows.flatMap(({ result }, i) => result === "passed" ? [] : `a/${i + 1}`).join(
+      const known = rows.flatMap(({ end }, i) => end === "passed" ? [] : `a/${i + 1}`).join(
         "\n",
       );
       const results = await judged(rows, { known });

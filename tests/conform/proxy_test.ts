@@ -112,7 +112,7 @@ describe("zkpeer conform proxy", () => {
         ...options.address,
         port: server.port,
       });
-      assert.deepEqual(outcomes.map(({ result, hasCrashed }) => [result, hasCrashed]), [
+      assert.deepEqual(outcomes.map(({ end, hasCrashed }) => [end, hasCrashed]), [
         ["passed", undefined],
         ["passed", undefined],
         ["failed", true],

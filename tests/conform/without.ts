@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { operationsOf } from "../../lib/conform/operations.ts";
 import { runCases } from "../../lib/conform/run.ts";
+import { sentenceOf } from "../../lib/conform/sentences.ts";
 import { ErrorCode, errorName } from "../../lib/txn/opcodes.ts";
 import { hostRemote } from "../../lib/wiring/connect.ts";
 import { startServer } from "../../mod.ts";
@@ -42,12 +43,12 @@ export function testLacking(operation, way, isQuick) {
       ? ALL.filter(({ steps }) => JSON.stringify(steps).length < QUICK_MAX)
       : ALL;
     const outcomes = await outcomesWithout(server.port, operation, way, cases);
-    const failed = outcomes.filter(({ result }) => result === "failed");
+    const failed = outcomes.filter(({ end }) => end === "failed");
     const unjust = failed.filter((one) => !one.case.about?.includes(operation));
-    assert.deepEqual(unjust.map((one) => `${one.case.id}: ${one.wrong[0]}`), []);
+    assert.deepEqual(unjust.map((one) => `${one.case.id}: ${sentenceOf(one.wrong[0])}`), []);
     assert.deepEqual([...new Set(outcomes.flatMap(({ lacks }) => lacks ?? []))], [operation]);
-    for (const { wrong } of outcomes.filter(({ isUnjudged }) => isUnjudged)) {
-      assert.equal(wrong[0], `not judged, because the server lacks ${operation}`);
+    for (const { wrong } of outcomes.filter(({ end }) => end === "not judged")) {
+      assert.equal(sentenceOf(wrong[0]), `not judged, because the server lacks ${operation}`);
     }
     // Without create no case has a node. TTL nodes may be switched off.
     const isExcused = operation === "create" || operation === "createTTL" && way === WAYS[0];

@@ -18,7 +18,7 @@ it("Java carries out the plainest request of each operation", {
     const options = { ports: hostRemote(), address, release: JAVA, patienceMs: 60_000 };
     const { outcomes } = await runCases(cases, options);
     assert.deepEqual(
-      outcomes.map(({ wrong, result }) => wrong[0] ?? result),
+      outcomes.map(({ wrong, end }) => wrong[0] ?? end),
       cases.map(() => "passed"),
     );
   }));

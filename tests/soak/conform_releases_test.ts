@@ -10,6 +10,7 @@ import { digestIdOf } from "../../lib/auth/mod.ts";
 import { choose } from "../../lib/conform/groups.ts";
 import { failureText } from "../../lib/conform/report.ts";
 import { type Outcome, runCases } from "../../lib/conform/run.ts";
+import { sentencesOf } from "../../lib/conform/sentences.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
 import { HostRandom } from "../../lib/host/random.ts";
@@ -208,7 +209,7 @@ describe("zkpeer conform server", () => {
           const address = { host: "127.0.0.1", port: java.clientPort };
           const options = { ...COMMON, release: version, address, mayHarm: true };
           const { outcomes } = await runCases(choose(["errors/8", "errors/12"]), options);
-          assert.deepEqual(outcomes.map(({ result }) => result), ["passed", "failed"]);
+          assert.deepEqual(outcomes.map(({ end }) => end), ["passed", "failed"]);
         } finally {
           await java.stop();
         }
@@ -234,7 +235,7 @@ describe("zkpeer conform server", () => {
             return null;
           },
         });
-        assert.deepEqual(outcomes.map(({ result }) => result), cases.map(() => "failed"));
+        assert.deepEqual(outcomes.map(({ end }) => end), cases.map(() => "failed"));
         assert.match(
           failureText(outcomes[0], UNPAINTED),
           /^ {2}Java's newest release fails too: it ends$/m,
@@ -263,8 +264,8 @@ const addressOf = ({ host, clientPort }: { host: string; clientPort: number }) =
 
 /** The cases that did not pass, each with the reason. */
 const unfit = (outcomes: readonly Outcome[]): string[] =>
-  outcomes.filter(({ result }) => result !== "passed")
-    .map((outcome) => `${outcome.case.id}: ${outcome.wrong.join("; ")}`).sort();
+  outcomes.filter(({ end }) => end !== "passed")
+    .map((outcome) => `${outcome.case.id}: ${sentencesOf(outcome).join("; ")}`).sort();
 
 async function inFolder(work: (dir: string) => Promise<void>): Promise<void> {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-conform-"));

@@ -15,6 +15,8 @@ import { ownClient } from "../../conform/client/programs/zkpeer.ts";
 import { runClientCases } from "../../conform/client/run.ts";
 import { chooseFrom } from "../../conform/groups.ts";
 import type { Ended, Round } from "../../conform/judge.ts";
+import { isUnrun } from "../../conform/outcome.ts";
+import { sentencesOf } from "../../conform/sentences.ts";
 import { columns } from "../../text/table.ts";
 import { runSuite } from "../../wiring/conform_files.ts";
 import { hostRemote } from "../../wiring/connect.ts";
@@ -96,11 +98,13 @@ or a known failure that passes now, 2 wrong arguments, or the program does not c
             const { id } = outcome.case;
             if (outcome.said.length > 0) connected.add(id);
             else if (connected.has(id) && outcome.hasCrashed === true) {
-              broken = `the program no longer connects in ${id}: ${outcome.wrong.join("; ")}`;
+              broken = `the program no longer connects in ${id}: ${
+                sentencesOf(outcome).join("; ")
+              }`;
             } else if (
-              connected.size === 0 && (outcome.result === "failed" || outcome.isUnrun === true)
+              connected.size === 0 && (outcome.end === "failed" || isUnrun(outcome))
             ) {
-              broken = outcome.wrong.join("; "); // and so would all others
+              broken = sentencesOf(outcome).join("; "); // and so would all others
               return;
             }
             ended?.(outcome, ZOOKEEPER_VERSION);
@@ -108,7 +112,9 @@ or a known failure that passes now, 2 wrong arguments, or the program does not c
         });
         // 127 skips a case, but it is also the shell's code for a missing command.
         if (connected.size === 0 && !io.signal.aborted) {
-          broken ??= `the program did not connect in any case: ${outcomes[0].wrong.join("; ")}`;
+          broken ??= `the program did not connect in any case: ${
+            sentencesOf(outcomes[0]).join("; ")
+          }`;
         }
         if (broken !== null) {
           throw new Fault(

@@ -1,7 +1,7 @@
 // Says every few seconds how far a test is. It writes whole lines to standard error, so that they
 // also show in a file and in the log of a CI server.
 
-import type { Outcome } from "../../conform/run.ts";
+import type { CaseResult } from "../../conform/results.ts";
 import type { CliIo } from "../frame/io.ts";
 
 const EVERY_MS = 5_000;
@@ -20,7 +20,7 @@ export class Progress implements Disposable {
     }, everyMs);
   }
 
-  add({ result }: Pick<Outcome, "result">): void {
+  add({ result }: Pick<CaseResult, "result">): void {
     this.#ended++;
     if (result === "failed") this.#failed++;
   }

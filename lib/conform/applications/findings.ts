@@ -18,7 +18,7 @@ export interface Finding {
 /** Those that break come first. An application that breaks is in no finding of the other kind. */
 export function findingsOf(outcomes: readonly Outcome[]): Finding[] {
   // The cases that are about an operation show best that it is missing.
-  const failed = outcomes.filter(({ result }) => result === "failed");
+  const failed = outcomes.filter(({ end }) => end === "failed");
   const all = new Set([...failed, ...outcomes]);
   const breaks = gathered(
     "breaks",

@@ -17,7 +17,9 @@ export interface RunClientOptions extends TrialOptions {
 
 /** The client reports a lost connection where none was due. It may have timed out itself. */
 const hasLostConnection = ({ wrong }: Outcome): boolean =>
-  wrong.some((sentence) => sentence.includes(`is {"error":${ErrorCode.CONNECTIONLOSS}}`));
+  wrong.some((one) =>
+    one.kind === "program's answer" && one.answer.error === ErrorCode.CONNECTIONLOSS
+  );
 
 /** The outcomes in the order of the cases; fewer when it was stopped. */
 export async function runClientCases(

@@ -10,8 +10,10 @@ import type { Value } from "../case.ts";
 import type { ConnectionPorts } from "../connection.ts";
 import type { Said } from "../conversation.ts";
 import type { Outcome } from "../run.ts";
+import { LINE_MAX } from "../sentences.ts";
 import { mark } from "../transcript.ts";
 import { differences, type Scope } from "../value.ts";
+import { brokenRule, reason, type Wrong } from "../wrong.ts";
 import { type Act, type ClientCase, type ClientStep, DATA, session, START } from "./case.ts";
 import { missing, nameOf } from "./missing.ts";
 import { fits, type Line, type Program, readLine, type StartProgram, UNABLE } from "./program.ts";
@@ -34,8 +36,6 @@ const START_FACTOR = 3;
 const RETRY_MS = 200;
 /** Lines that no step has looked at. */
 const LINES_MAX = 10_000;
-/** The longest line of a program that a report shows. */
-const LINE_MAX = 200;
 
 /** Thrown when the program cannot do what the case needs. */
 class Unable extends Error {}
@@ -88,21 +88,23 @@ export class Trial {
         const found = { wrong, said: this.#server.deeds.length === 0 ? [] : said, ...this.#crash };
         // An ordinary first session is only the set-up of a case.
         return step === session[at] && steps[0] === session[0]
-          ? { ...found, result: "skipped", isUnrun: true }
-          : { ...found, result: "failed" };
+          ? { ...found, end: "set-up failed" }
+          : { ...found, end: "failed" };
       }
-      const crash = this.#end === null || this.#end.code === 0
+      const crash: Wrong[] = this.#end === null || this.#end.code === 0
         ? []
-        : [`the program has ended, ${this.#end.why}`];
+        : [{ kind: "program ended", missing: null, why: this.#end.why }];
       return {
-        result: crash.length === 0 ? "passed" : "failed",
+        end: crash.length === 0 ? "passed" : "failed",
         wrong: crash,
         said,
         ...this.#crash,
       };
     } catch (error) {
-      if (error instanceof Unable) return { result: "skipped", wrong: [error.message], said: [] };
-      if (isFault(error)) return { result: "skipped", wrong: [error.message], said, isUnrun: true };
+      if (error instanceof Unable) {
+        return { end: "does not apply", wrong: [reason(error.message)], said: [] };
+      }
+      if (isFault(error)) return { end: "set-up failed", wrong: [reason(error.message)], said };
       throw error;
     } finally {
       this.#program?.stop();
@@ -158,7 +160,7 @@ export class Trial {
     return entry;
   }
 
-  async #step(step: ClientStep): Promise<string[]> {
+  async #step(step: ClientStep): Promise<Wrong[]> {
     const server = this.#server;
     switch (step.kind) {
       case "serve":
@@ -181,7 +183,7 @@ export class Trial {
         return await this.#leaves(step.withinMs);
       case "stays":
         await this.#until(() => server.isConnected ? null : true, step.ms);
-        return server.isConnected ? [] : ["the client closed the connection at once"];
+        return server.isConnected ? [] : [brokenRule("the client closed the connection at once")];
       case "pause":
         await this.#until(() => null, step.ms);
         return [];
@@ -223,7 +225,7 @@ export class Trial {
     }, ms);
   }
 
-  async #answered(command: string, wanted: readonly Json[]): Promise<string[]> {
+  async #answered(command: string, wanted: readonly Json[]): Promise<Wrong[]> {
     const to = this.#commands.get(command) ?? 0;
     const answer = await this.#line((line) => line.to === to);
     const short = command.slice(0, LINE_MAX);
@@ -234,11 +236,10 @@ export class Trial {
     if (answer === null) return [this.#nothing(`the program does not answer "${short}"`)];
     mark([this.#entries.get(answer)]);
     const { to: _, ...rest } = answer;
-    const right = wanted.map((one) => JSON.stringify(one).slice(0, LINE_MAX)).join(" or ");
-    return [`the answer to "${short}" is ${JSON.stringify(rest).slice(0, LINE_MAX)}, not ${right}`];
+    return [{ kind: "program's answer", command: short, answer: rest, right: wanted }];
   }
 
-  async #reported(wanted: readonly Json[]): Promise<string[]> {
+  async #reported(wanted: readonly Json[]): Promise<Wrong[]> {
     const isMeant = (line: Line): boolean => wanted.some((one) => fits(line, one));
     if (await this.#line(isMeant) !== null) return [];
     const earlier = this.#takenLines.filter(isMeant);
@@ -250,10 +251,10 @@ export class Trial {
   }
 
   /** Requests may fail until the client has connected again. */
-  async #recovers(): Promise<string[]> {
+  async #recovers(): Promise<Wrong[]> {
     const deadline = this.#clock.now().mono + this.#patienceMs;
     const command = "get /works";
-    let wrong: string[];
+    let wrong: Wrong[];
     do {
       this.#tell(command);
       wrong = await this.#answered(command, [{ data: DATA }]);
@@ -277,24 +278,26 @@ export class Trial {
     }, ms);
   }
 
-  async #does(step: Extract<ClientStep, { readonly kind: "does" }>): Promise<string[]> {
+  async #does(step: Extract<ClientStep, { readonly kind: "does" }>): Promise<Wrong[]> {
     // Some clients notice a lost connection only when a ping stays unanswered.
     const ms = step.withinMs ?? (step.acts.includes("connect") ? this.#startMs : this.#patienceMs);
     const deed = await this.#deed(step.acts, ms);
     if (deed === null) return this.#missing(step.acts, ms);
     if (step.as !== undefined) this.#answers.set(step.as, deed.fields);
-    const wrong = deed.wrong !== null ? [deed.wrong] : this.#compare(deed.fields, step.wanted);
+    const wrong = deed.wrong !== null
+      ? [brokenRule(deed.wrong)]
+      : this.#compare(deed.fields, step.wanted);
     if (wrong.length > 0) mark([deed.entry]);
     return wrong;
   }
 
-  #missing(acts: readonly Act[], ms: Millis): string[] {
+  #missing(acts: readonly Act[], ms: Millis): Wrong[] {
     const { sentence, instead, about } = missing(acts, this.#server.deeds, this.#takenDeeds);
     mark(about.map(({ entry }) => entry));
-    return [this.#nothing(sentence, ms), ...instead];
+    return [this.#nothing(sentence, ms), ...instead.map((seen) => brokenRule(seen))];
   }
 
-  #compare(fields: Json, wanted: readonly Value[]): string[] {
+  #compare(fields: Json, wanted: readonly Value[]): Wrong[] {
     this.#answers.set("server", this.#server.facts);
     const { release } = this.#options;
     const scope: Scope = { node: "$", owner: "$owner", release, answers: this.#answers };
@@ -302,7 +305,7 @@ export class Trial {
     return wrong.some((list) => list.length === 0) ? [] : wrong[0] ?? [];
   }
 
-  async #atMost(step: Extract<ClientStep, { readonly kind: "atMost" }>): Promise<string[]> {
+  async #atMost(step: Extract<ClientStep, { readonly kind: "atMost" }>): Promise<Wrong[]> {
     const { act, times, ms, wanted } = step;
     const until = this.#clock.now().mono + ms;
     const came: Deed[] = [];
@@ -319,11 +322,11 @@ export class Trial {
     mark(came.map(({ entry }) => entry));
     const most = times === 0 ? "none" : `at most ${times}`;
     const after = ms === 0 ? "" : ` in ${ms / 1000} s`;
-    return [`${nameOf(act)}: ${came.length} came${after}; ${most} may come`];
+    return [brokenRule(`${nameOf(act)}: ${came.length} came${after}; ${most} may come`)];
   }
 
   /** The next connection may be noticed first, so what came before is looked at again. */
-  async #leaves(ms: Millis): Promise<string[]> {
+  async #leaves(ms: Millis): Promise<Wrong[]> {
     const seen = this.#seen;
     const deed = await this.#deed(["leave"], ms);
     this.#seen = seen;
@@ -331,7 +334,7 @@ export class Trial {
   }
 
   /** Starts one client after another, and looks at the server that each dials first. */
-  async #differ(starts: number): Promise<string[]> {
+  async #differ(starts: number): Promise<Wrong[]> {
     const first = new Set<number>();
     for (let count = 0; count < starts; count++) {
       if (count > 0) {
@@ -345,7 +348,11 @@ export class Trial {
       this.#seen = this.#server.deeds.length;
     }
     return [
-      `all ${starts} clients dialled server ${[...first][0] + 1} of ${this.#servers.length} first`,
+      brokenRule(
+        `all ${starts} clients dialled server ${
+          [...first][0] + 1
+        } of ${this.#servers.length} first`,
+      ),
     ];
   }
 
@@ -358,10 +365,10 @@ export class Trial {
   }
 
   /** Why something is missing: the program has ended, or the time is over. */
-  #nothing(what: string, ms = this.#patienceMs): string {
+  #nothing(missing: string, ms = this.#patienceMs): Wrong {
     return this.#end === null
-      ? `${what} within ${ms / 1000} s`
-      : `${what}: the program has ended, ${this.#end.why}`;
+      ? { kind: "program late", missing, ms }
+      : { kind: "program ended", missing, why: this.#end.why };
   }
 
   /** Asks `look` after every event until it finds something. Null: the time is over. */

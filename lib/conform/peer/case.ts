@@ -6,7 +6,7 @@ import type { CaseFacts, GroupOf } from "../case.ts";
 import type { Stage } from "./stage.ts";
 
 export interface PeerCase extends CaseFacts {
-  /** Throws Wrong (wrong.ts) when the server does not behave as Java does. */
+  /** Throws Failure (wrong.ts) when the server does not behave as Java does. */
   readonly play: (stage: Stage) => Promise<void>;
   /** The case waits until a limit of the configuration is over. */
   readonly isSlow?: true;

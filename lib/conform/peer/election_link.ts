@@ -10,7 +10,7 @@ import { framed } from "../message.ts";
 import { onlyOthers } from "../transcript.ts";
 import type { Bell } from "./bell.ts";
 import type { SaidLog } from "./log.ts";
-import { Wrong } from "./wrong.ts";
+import { broken, Failure } from "./wrong.ts";
 
 /** Longest notification of any release (quorum.md 1.6). */
 const FRAME_MAX = 1 << 20;
@@ -71,7 +71,7 @@ export class ElectionLink {
     const isClosed = await this.#seat.bell.until(() => this.isClosed ? true : null, within);
     if (isClosed !== null) return;
     this.#seat.log.happened(this.name, "silent");
-    throw new Wrong("the connection stays open; Java closes it");
+    throw broken("the connection stays open", "Java closes it");
   }
 
   /** The first notification on this connection that `isMeant` accepts. */
@@ -79,11 +79,11 @@ export class ElectionLink {
     const look = (): Vote | "closed" | null =>
       this.votes.find(isMeant) ?? (this.isClosed ? "closed" : null);
     const vote = await this.#seat.bell.until(look, within);
-    if (vote === "closed") throw new Wrong("the server closed the connection; Java answers");
+    if (vote === "closed") throw new Failure({ kind: "closed", awaited: { what: "vote" } });
     this.#seat.log.judge(vote === null ? this.votes : [vote]);
     if (vote !== null) return vote;
     this.#seat.log.happened(this.name, "silent");
-    throw new Wrong(`no such answer came${onlyOthers(this.votes)}; Java answers`);
+    throw broken(`no such answer came${onlyOthers(this.votes)}`, "Java answers");
   }
 
   cut(): void {

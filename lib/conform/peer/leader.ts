@@ -19,7 +19,7 @@ import {
   revalidatedPacket,
 } from "../../wire/packets.ts";
 import { type Payload, readPayload, writeBare, writeTxnPacket } from "../../wire/payloads.ts";
-import { same, Wrong } from "./wrong.ts";
+import { broken, same } from "./wrong.ts";
 import type { PacketLink } from "./packet_link.ts";
 
 const OPEN_ACL = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
@@ -94,7 +94,9 @@ export class Leader {
   async epochAck(): Promise<Pick<Follower, "lastZxid" | "reported">> {
     const ack = await this.link.expect(PacketType.ACKEPOCH);
     const payload = readPayload(ack, "learner");
-    if (payload.kind !== "ackEpoch") throw new Wrong("ACKEPOCH has no epoch; Java sends one");
+    if (payload.kind !== "ackEpoch") {
+      throw broken("ACKEPOCH has no epoch", "Java sends one", "ACKEPOCH");
+    }
     return { lastZxid: ack.zxid, reported: payload.currentEpoch };
   }
 

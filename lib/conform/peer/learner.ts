@@ -117,7 +117,8 @@ export class Learner {
         same("the zxid of NEWLEADER", packet.zxid, zxidOf(this.epoch, 0n));
         check(
           committed.every((zxid, i) => zxid === proposed[i]),
-          "a COMMIT came that is not for the oldest proposal; Java commits in order",
+          "a COMMIT came that is not for the oldest proposal",
+          "Java commits in order",
         );
         return { way, zxid: first.zxid, snapshot, proposed, committed, newLeader: packet };
       }

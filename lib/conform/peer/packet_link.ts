@@ -9,8 +9,10 @@ import { type QuorumPacket, writeQuorumPacket } from "../../records/quorum.ts";
 import { packetName, PacketType } from "../../txn/opcodes.ts";
 import { PacketReader } from "../../wire/learner.ts";
 import type { Side } from "../../wire/payloads.ts";
+import { javaDoes } from "../sentences.ts";
+import type { Awaited, Wrong } from "../wrong.ts";
 import type { Bell } from "./bell.ts";
-import { Wrong } from "./wrong.ts";
+import { broken, Failure } from "./wrong.ts";
 import type { SaidLog } from "./log.ts";
 
 /** What a SNAP contained. */
@@ -88,27 +90,27 @@ export class PacketLink {
 
   /** The next packet, which must have one of these types. */
   async expect(...types: readonly PacketType[]): Promise<QuorumPacket> {
-    const wanted = `Java sends ${types.map(packetName).join(" or ")}`;
+    const awaited: Awaited = { what: "packet", types };
     const packet = await this.#next(this.#parts.patienceMs);
-    if (packet === null) throw new Wrong(`${this.#why()}; ${wanted}`);
+    if (packet === null) throw new Failure(this.#why(awaited));
     if (types.some((type) => type === packet.type)) return packet;
-    throw new Wrong(`${packetName(packet.type)} came; ${wanted}`);
+    throw broken(`${packetName(packet.type)} came`, javaDoes(awaited));
   }
 
   /** The server must close the connection without another packet. */
   async closes(within = this.#parts.patienceMs): Promise<void> {
     const packet = await this.#next(within);
     if (packet !== null) {
-      throw new Wrong(`${packetName(packet.type)} came; Java closes the connection`);
+      throw broken(`${packetName(packet.type)} came`, "Java closes the connection");
     }
     if (this.isClosed) return;
-    throw new Wrong(`${this.#why(within)}; Java closes the connection`);
+    throw new Failure(this.#why({ what: "close" }, within));
   }
 
   /** No packet may come for a moment. `why` says why Java sends none. */
   async isQuiet(why: string): Promise<void> {
     const packet = await this.#next(this.#parts.quietMs);
-    if (packet !== null) throw new Wrong(`${packetName(packet.type)} came; Java sends none ${why}`);
+    if (packet !== null) throw broken(`${packetName(packet.type)} came`, `Java sends none ${why}`);
   }
 
   /** The whole snapshot after a SNAP packet. */
@@ -117,7 +119,7 @@ export class PacketLink {
     const look = (): Snapshot | "closed" | null =>
       this.snapshot ?? (this.isClosed ? "closed" : null);
     const found = await bell.until(look, patienceMs);
-    if (found === null || found === "closed") throw new Wrong("the snapshot does not end");
+    if (found === null || found === "closed") throw broken("the snapshot does not end");
     return found;
   }
 
@@ -138,12 +140,12 @@ export class PacketLink {
     this.#parts.bell.ring();
   }
 
-  #why(within = this.#parts.patienceMs): string {
-    if (this.isClosed) return "the server closed the connection";
+  #why(awaited: Awaited, within = this.#parts.patienceMs): Wrong {
+    if (this.isClosed) return { kind: "closed", awaited };
     this.#parts.log.happened(this.name, "silent");
     // Their number differs from run to run, so it would keep equal failures apart.
     const others = Array.from(this.#meanwhile).sort().join(" and ");
-    return `nothing${others === "" ? "" : ` but ${others}`} came within ${within / 1000} s`;
+    return { kind: "timeout", ms: within, others, awaited };
   }
 
   async #next(within: Millis): Promise<QuorumPacket | null> {

@@ -3,15 +3,17 @@
 // case that times out or is disturbed gets a second try there.
 
 import { isFault } from "../../base/errors.ts";
+import { jsonOf } from "../../capture/output/fields.ts";
+import { isJsonObject, type Json } from "../../codec/json.ts";
 import { OpCode } from "../../txn/opcodes.ts";
 import { deservesRetry, Retries } from "../again.ts";
-import { hasTimedOut } from "../causes.ts";
+import type { Shown } from "../message.ts";
+import type { Outcome } from "../outcome.ts";
 import { isSince } from "../release.ts";
-import { messageText } from "../report.ts";
-import type { Outcome } from "../run.ts";
+import { hasTimedOut, reason } from "../wrong.ts";
 import type { PeerCase } from "./case.ts";
 import { Stage, type StageParts } from "./stage.ts";
-import { NoStart, Unfit, Wrong } from "./wrong.ts";
+import { Failure, NoStart, Unfit } from "./wrong.ts";
 
 export interface PeerRunOptions extends StageParts {
   /** The release of Java to compare with; null: the one that the server reports, else the newest. */
@@ -46,10 +48,10 @@ export async function runPeerCases(
     try {
       await one.play(stage);
       await stage.tidy();
-      return { result: "passed", wrong: [], said: [] };
+      return { end: "passed", wrong: [], said: [] };
     } catch (error) {
       const failed = await failure(stage, error);
-      if (failed.isUnrun === true) failedStarts.push(failed);
+      if (failed.end === "gone") failedStarts.push(failed);
       return failed;
     }
   };
@@ -64,7 +66,7 @@ export async function runPeerCases(
         const began = clock.now().mono;
         const result = isSince(release, one.since ?? "3.0")
           ? await play(one)
-          : { result: "skipped" as const, wrong: [], said: [] };
+          : { end: "does not apply" as const, wrong: [], said: [] };
         return { case: one, ...result, ms: clock.now().mono - began };
       };
       const first = await run();
@@ -79,11 +81,15 @@ export async function runPeerCases(
 }
 
 /** A session of an earlier case has expired, so a write came that this case did not expect. */
-const isDisturbed = ({ result, said }: Outcome): boolean =>
-  result === "failed" &&
-  said.some(({ message }) =>
-    message !== null && messageText(message).includes(` data.header.type=${OpCode.closeSession}`)
-  );
+const isDisturbed = ({ end, said }: Outcome): boolean =>
+  end === "failed" &&
+  said.some(({ message }) => message !== null && closesSession(message));
+
+function closesSession(message: Shown): boolean {
+  const fieldOf = (json: Json, name: string): Json => isJsonObject(json) ? json[name] : null;
+  return ["data", "header", "type"].reduce(fieldOf, jsonOf(message)) ===
+    OpCode.closeSession;
+}
 
 /** What a server reports that can lead. What is wrong with another one is for the cases to say. */
 async function reported(stage: Stage): Promise<string | null> {
@@ -99,20 +105,20 @@ async function reported(stage: Stage): Promise<string | null> {
 async function failure(stage: Stage, error: unknown): Promise<Played> {
   if (error instanceof Unfit) {
     await stage.stop();
-    return { result: "skipped", wrong: [error.message], said: [] };
+    return { end: "does not apply", wrong: [reason(error.message)], said: [] };
   }
-  if (!(error instanceof Wrong) && !isFault(error)) throw error;
+  if (!(error instanceof Failure) && !isFault(error)) throw error;
   const { ended } = stage;
-  const end = ended === null || error instanceof NoStart ? [] : [`the server ${ended}`];
+  const end = ended === null || error instanceof NoStart ? [] : [reason(`the server ${ended}`)];
   const said = stage.log.entries;
   const { inVainMs } = stage.bell;
-  const wrong = [error.message, ...end];
-  if (inVainMs >= stage.patienceMs && !hasTimedOut({ result: "failed", wrong })) {
-    wrong.push(`that did not change within ${inVainMs / 1000} s`);
+  const wrong = [error instanceof Failure ? error.wrong : reason(error.message), ...end];
+  if (inVainMs >= stage.patienceMs && !hasTimedOut(wrong)) {
+    wrong.push({ kind: "unchanged", ms: inVainMs });
   }
   await stage.stop();
   if (error instanceof NoStart && error.isFresh) {
-    return { result: "skipped", wrong, said, isUnrun: true, isGone: true };
+    return { end: "gone", wrong, said };
   }
-  return { result: "failed", wrong, said, ...(ended === null ? {} : { hasCrashed: true }) };
+  return { end: "failed", wrong, said, ...(ended === null ? {} : { hasCrashed: true }) };
 }

@@ -16,7 +16,7 @@ import {
 } from "../../wire/election.ts";
 import { type ConnectionPorts, dial } from "../connection.ts";
 import type { Bell } from "./bell.ts";
-import { Wrong } from "./wrong.ts";
+import { broken } from "./wrong.ts";
 import { ElectionLink, type Vote } from "./election_link.ts";
 import type { SaidLog } from "./log.ts";
 import { PacketLink } from "./packet_link.ts";
@@ -132,7 +132,7 @@ export class Seat {
     const live = (): ElectionLink | null => this.link?.isClosed === false ? this.link : null;
     const link = await bell.until(live, patienceMs);
     if (link === null) {
-      throw new Wrong(`no connection to the election port; Java dials member ${this.sid} back`);
+      throw broken(`no connection to the election port`, `Java dials member ${this.sid} back`);
     }
     return link;
   }
@@ -155,7 +155,7 @@ export class Seat {
       link.write(greeting);
     } catch (error) {
       if (!isFault(error)) throw error;
-      throw new Wrong(`no connection to the election port: ${error.message}`);
+      throw broken(`no connection to the election port: ${error.message}`);
     } finally {
       this.#isDialling = false;
     }

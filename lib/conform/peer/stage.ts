@@ -21,7 +21,7 @@ import { Learner, type Synced } from "./learner.ts";
 import { SaidLog } from "./log.ts";
 import type { PacketLink } from "./packet_link.ts";
 import { Seat } from "./seat.ts";
-import { check, ForeignData, NoStart, Wrong } from "./wrong.ts";
+import { broken, check, Failure, ForeignData, NoStart } from "./wrong.ts";
 
 /** The program under test. */
 export interface Subject {
@@ -78,8 +78,8 @@ export interface Reign {
 }
 
 /** Rejects with what is not about the server. */
-function wrongOf(error: unknown): Wrong {
-  if (error instanceof Wrong) return error;
+function failureOf(error: unknown): Failure {
+  if (error instanceof Failure) return error;
   throw error;
 }
 
@@ -298,7 +298,7 @@ export class Stage {
       if (isFresh) this.#refuseForeignData();
       if (own !== null) return own;
       if (clock.now().mono > deadline) {
-        throw new Wrong(`no vote for itself in round ${round}; Java takes a newer round over`);
+        throw broken(`no vote for itself in round ${round}`, "Java takes a newer round over");
       }
     }
   }
@@ -318,7 +318,7 @@ export class Stage {
     const vote = await this.bell.until(() => seat.votes.find(isMeant) ?? null, this.patienceMs);
     this.log.judge(vote === null ? seat.votes : [vote]);
     if (vote !== null) return vote;
-    throw new Wrong(`no such notification came${onlyOthers(seat.votes)}; Java sends ${wanted}`);
+    throw broken(`no such notification came${onlyOthers(seat.votes)}`, `Java sends ${wanted}`);
   }
 
   /** A further connection to the election port, with this greeting. */
@@ -359,9 +359,9 @@ export class Stage {
       } catch (error) {
         if (!isFault(error)) throw error;
         if (clock.now().mono > deadline) {
-          throw new Wrong(
-            `nobody listens on the quorum port ${addressText(quorum)}; Java leads when a ` +
-              "majority votes for it",
+          throw broken(
+            `nobody listens on the quorum port ${addressText(quorum)}`,
+            "Java leads when a majority votes for it",
           );
         }
         await this.bell.pause(DIAL_AGAIN_MS);
@@ -374,8 +374,8 @@ export class Stage {
     if (this.#reign?.follower.link.isClosed === false) return this.#reign;
     await this.elects();
     let follower = await this.learner(this.higher.name);
-    let synced = await this.#establish(follower).catch(wrongOf);
-    if (synced instanceof Wrong) {
+    let synced = await this.#establish(follower).catch(failureOf);
+    if (synced instanceof Failure) {
       // On a busy machine, a new leader may find that a limit is over. Java then begins anew.
       await this.elects();
       follower = await this.learner(this.higher.name);
@@ -395,7 +395,7 @@ export class Stage {
     const [last] = await this.writes(1);
     const look = (): true | null => follower.committed >= last ? true : null;
     const isDone = await this.bell.until(look, this.patienceMs);
-    check(isDone !== null, `the follower gets no COMMIT of ${hex(last)}; Java sends it`);
+    check(isDone !== null, `the follower gets no COMMIT of ${hex(last)}`, "Java sends it");
     follower.isWorking = false;
     return { follower, client: await this.client() };
   }
@@ -419,7 +419,7 @@ export class Stage {
       this.#links.push(follower.link);
       await this.#establish(follower);
     } catch (error) {
-      if (!(error instanceof Wrong) && !isFault(error)) throw error; // it leads no more
+      if (!(error instanceof Failure) && !isFault(error)) throw error; // it leads no more
     }
   }
 
@@ -457,8 +457,9 @@ export class Stage {
     }
     const link = await this.bell.until(() => this.higher.learners.shift() ?? null, this.roleMs);
     if (link === null) {
-      throw new Wrong(
-        "no connection to the quorum port of the member that a majority has elected; Java follows it",
+      throw broken(
+        "no connection to the quorum port of the member that a majority has elected",
+        "Java follows it",
       );
     }
     this.#settle();
@@ -499,7 +500,7 @@ export class Stage {
       const wrong = await client.run([{ kind: "events", on: "a", events: [] }]);
       if (wrong.length === 0) return this.#client = client;
       // A server that has just got its role may still refuse clients.
-      if (clock.now().mono > deadline) throw new Wrong(`a client gets no session: ${wrong[0]}`);
+      if (clock.now().mono > deadline) throw new Failure({ kind: "no client", inner: wrong[0] });
       client = this.conversation();
       await this.bell.pause(DIAL_AGAIN_MS);
     }
@@ -511,7 +512,7 @@ export class Stage {
     const clock = this.ports.newClock();
     const deadline = clock.now().mono + this.patienceMs;
     while ((await client.run([ok(exists(path))])).length > 0) {
-      check(clock.now().mono < deadline, `a client does not see ${path}; Java shows it`);
+      check(clock.now().mono < deadline, `a client does not see ${path}`, "Java shows it");
       await this.bell.pause(DIAL_AGAIN_MS);
     }
   }
@@ -528,8 +529,8 @@ export class Stage {
   /** Runs steps of a client, and fails the case if one of them goes wrong. */
   async asks(client: Conversation, steps: Parameters<Conversation["run"]>[0]): Promise<void> {
     const before = client.said.length;
-    const wrong = await client.run(steps);
+    const [inner, ...more] = await client.run(steps);
     for (const entry of client.said.slice(before)) this.log.add({ ...entry, on: "client" });
-    check(wrong.length === 0, wrong.join("; "));
+    if (inner !== undefined) throw new Failure({ kind: "several", inner, more });
   }
 }

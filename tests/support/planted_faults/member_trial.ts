@@ -4,6 +4,7 @@ import type { PeerCase } from "../../../lib/conform/peer/case.ts";
 import { PEER_GROUPS } from "../../../lib/conform/peer/groups.ts";
 import { runPeerCases } from "../../../lib/conform/peer/run.ts";
 import type { Outcome } from "../../../lib/conform/run.ts";
+import { sentencesOf } from "../../../lib/conform/sentences.ts";
 import { faultyMember, type MemberFault } from "./faulty_member.ts";
 import type { Manner, Planted } from "./member_faults.ts";
 
@@ -33,14 +34,14 @@ async function trial(
 /** What is wrong with our own server; empty when it passes these cases. */
 export async function isPassed(cases: readonly PeerCase[], limitTicks = 100): Promise<string[]> {
   const outcomes = await trial(cases, {}, { patienceMs: 20_000, quietMs: 50, limitTicks });
-  return outcomes.filter(({ result }) => result !== "passed")
-    .map((one) => `${one.case.id}: ${one.wrong.join("; ")}`);
+  return outcomes.filter(({ end }) => end !== "passed")
+    .map((one) => `${one.case.id}: ${sentencesOf(one).join("; ")}`);
 }
 
 /** Null when the case that a fault is planted for fails, and says what is wrong. */
 export async function isFound({ id, says, manner, fault }: Planted): Promise<string | null> {
   const cases = PEER_CASES.filter((one) => one.id === id);
-  const [{ result, wrong }] = await trial(cases, fault, TIMES[manner]);
-  const text = wrong.join("; ");
-  return result === "failed" && says.test(text) ? null : `${result}: ${text}`;
+  const [{ end, wrong }] = await trial(cases, fault, TIMES[manner]);
+  const text = sentencesOf({ wrong }).join("; ");
+  return end === "failed" && says.test(text) ? null : `${end}: ${text}`;
 }

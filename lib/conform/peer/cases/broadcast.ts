@@ -222,7 +222,7 @@ export const BROADCAST: PeerGroup = {
         await follower.link.leave();
         await stage.bell.pause(2 * stage.ensemble.tickMs);
         const wrong = await client.run([ok(exists("/"))]);
-        check(wrong.length > 0, "a client is still served; Java closes its connection");
+        check(wrong.length > 0, "a client is still served", "Java closes its connection");
         await stage.looks();
       },
     },
@@ -235,7 +235,7 @@ export const BROADCAST: PeerGroup = {
         const learner = await inStep(stage);
         const look = (): true | null => learner.pings.length >= 3 ? true : null;
         const isHeard = await stage.bell.until(look, stage.patienceMs + 3 * stage.ensemble.tickMs);
-        check(isHeard !== null, `${learner.pings.length} PINGs came; Java sends two in a tick`);
+        check(isHeard !== null, `${learner.pings.length} PINGs came`, "Java sends two in a tick");
       },
     },
     {
@@ -249,9 +249,12 @@ export const BROADCAST: PeerGroup = {
         for (const [id, isValid] of [[SESSION, true], [SESSION + 1n, false]] as const) {
           learner.revalidates(id);
           const reply = readPayload(await learner.link.expect(PacketType.REVALIDATE), "leader");
-          if (reply.kind !== "revalidated") return check(false, "REVALIDATE has no answer");
+          if (reply.kind !== "revalidated") {
+            return check(false, "REVALIDATE has no answer", undefined, "REVALIDATE");
+          }
           same("the session", reply.reply.sessionId, id);
-          same("whether it lives", `${reply.reply.valid}`, `${isValid}`);
+          const { valid } = reply.reply;
+          check(valid === isValid, `whether it lives is ${valid}`, `Java sends ${isValid}`);
         }
       },
     },
@@ -292,7 +295,8 @@ export const BROADCAST: PeerGroup = {
         const informed = await observer.link.expect(PacketType.INFORM);
         check(
           `${informed.data}` === `${proposed.data}`,
-          "the INFORM has other bytes than the PROPOSAL; Java sends the same",
+          "the INFORM has other bytes than the PROPOSAL",
+          "Java sends the same",
         );
       },
     },
@@ -374,8 +378,13 @@ export const BROADCAST: PeerGroup = {
         const pong = await stage.bell.until(look, stage.patienceMs);
         stage.log.judge(pong === null ? leader.pongs : [pong]);
         const only = onlyOthers(leader.pongs);
-        check(pong !== null, `no PING with that zxid came back${only}; Java sends it`);
-        check(pong?.data !== null, "the list of sessions is null; Java sends an empty one");
+        check(pong !== null, `no PING with that zxid came back${only}`, "Java sends it");
+        check(
+          pong?.data !== null,
+          "the list of sessions is null",
+          "Java sends an empty one",
+          "the list of sessions",
+        );
       },
     },
     {
@@ -389,21 +398,22 @@ export const BROADCAST: PeerGroup = {
         const path = stage.newPath();
         await stage.asks(client, [ok(create(path), { xid: 4711 })]);
         const request = leader.requests.at(-1);
-        if (request === undefined) return check(false, "no REQUEST came; Java sends one");
+        if (request === undefined) return check(false, "no REQUEST came", "Java sends one");
         const { header, body } = readForwarded(request.data);
         same("the xid", header.cxid, 4711);
         same("the operation", header.type, OpCode.create);
         check(
           `${body}` === `${createBody(path)}`,
-          "the REQUEST has another record than its client sent; Java sends that one",
+          "the REQUEST has another record than its client sent",
+          "Java sends that one",
         );
         const opened = leader.requests.map(({ data }) => readForwarded(data).header)
           .some(({ type, sessionId }) =>
             type === OpCode.createSession && sessionId === header.sessionId
           );
-        check(opened, "the REQUEST has another session than its client's; Java sends that one");
+        check(opened, "the REQUEST has another session than its client's", "Java sends that one");
         const schemes = request.authinfo?.map(({ scheme }) => scheme) ?? [];
-        check(schemes.includes("ip"), "the REQUEST lacks the client's address; Java sends it");
+        check(schemes.includes("ip"), "the REQUEST lacks the client's address", "Java sends it");
       },
     },
     {

@@ -145,7 +145,12 @@ export const DISCOVERY: PeerGroup = {
       async play(stage) {
         const leader = await stage.follows();
         const { reported } = await leader.greets();
-        check(reported >= 0, "ACKEPOCH has the epoch -1; Java sends the current epoch");
+        check(
+          reported >= 0,
+          "ACKEPOCH has the epoch -1",
+          "Java sends the current epoch",
+          "ACKEPOCH",
+        );
         await stage.restart();
         const accepted = await (await stage.follows()).hello();
         same("the accepted epoch after a restart", accepted, leader.epoch);

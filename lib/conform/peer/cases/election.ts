@@ -60,11 +60,11 @@ export const ELECTION: PeerGroup = {
         await stage.looks();
         await stage.lower.connected();
         const sent = stage.lower.greetings.at(-1);
-        check(sent !== undefined, "it has not dialled the member with the lower id; Java does");
+        check(sent !== undefined, "it has not dialled the member with the lower id", "Java does");
         if (sent === undefined) return;
         same("the version", sent.version, GREETING_V1);
         same("the address", sent.addresses.map(addressText).join(), addressText(server.election));
-        check(sent.isWhole, "the greeting came in several segments; Java sends one");
+        check(sent.isWhole, "the greeting came in several segments", "Java sends one");
       },
     },
     {
@@ -73,7 +73,7 @@ export const ELECTION: PeerGroup = {
       title: "a member with a lower id that dials is dialled back on a new connection",
       see: "quorum.md 1.3",
       async play(stage) {
-        await isDialledBack(stage, ownGreeting(stage.lower), "it does not dial back; Java does");
+        await isDialledBack(stage, ownGreeting(stage.lower), "it does not dial back");
       },
     },
     {
@@ -185,7 +185,7 @@ export const ELECTION: PeerGroup = {
         await isDialledBack(
           stage,
           greetingBytes(stage.lower.sid, nowhere),
-          "it does not dial the configured address; Java does",
+          "it does not dial the configured address",
         );
       },
     },
@@ -212,13 +212,18 @@ export const ELECTION: PeerGroup = {
       see: "quorum.md 2.1",
       async play(stage) {
         const vote = await stage.looks();
-        same("its length without the configuration", vote.form, 44);
+        check(
+          vote.form === 44,
+          `its length without the configuration is ${vote.form}`,
+          "Java sends 44",
+        );
         same("the version", vote.version, 2);
         same("the state", vote.state, State.looking);
         same("the leader", vote.leader, stage.ensemble.server.sid);
         check(
           /^server\.\d+=/m.test(vote.config ?? "") && /^version=/m.test(vote.config ?? ""),
-          "the configuration lacks server.N or version lines; Java sends them",
+          "the configuration lacks server.N or version lines",
+          "Java sends them",
         );
       },
     },
@@ -308,7 +313,7 @@ export const ELECTION: PeerGroup = {
         const only = stage.higher.votes.length === 0
           ? ""
           : ", only the votes that every member gets";
-        check(isAnswered !== null, `no answer came${only}; Java sends its vote`);
+        check(isAnswered !== null, `no answer came${only}`, "Java sends its vote");
         const vote = stage.higher.votes[0];
         same("the round", vote.electionEpoch, electionEpoch);
         same("the leader", vote.leader, stage.ensemble.server.sid);
@@ -457,18 +462,18 @@ async function isNotTakenOver(stage: Stage, round: bigint, whose: string): Promi
   const look = (): true | null =>
     stage.higher.votes.some(({ electionEpoch }) => electionEpoch === round) ? true : null;
   const isTaken = await stage.bell.until(look, stage.quietMs);
-  check(isTaken === null, `it takes over a round ${whose}; Java ignores it`);
+  check(isTaken === null, `it takes over a round ${whose}`, "Java ignores it");
 }
 
 /** The member with the lower id dials with this greeting. */
-async function isDialledBack(stage: Stage, greeting: Uint8Array, wrong: string): Promise<void> {
+async function isDialledBack(stage: Stage, greeting: Uint8Array, seen: string): Promise<void> {
   await stage.looks();
   await stage.lower.connected();
   const before = stage.lower.greetings.length;
   const link = await stage.electionLink(stage.lower.name, greeting);
   await link.closes(stage.patienceMs);
   const look = (): true | null => stage.lower.greetings.length > before ? true : null;
-  check(await stage.bell.until(look, stage.patienceMs) !== null, wrong);
+  check(await stage.bell.until(look, stage.patienceMs) !== null, seen, "Java does");
 }
 
 async function isTold(

@@ -20,7 +20,8 @@ async function joins(stage: Stage, lastZxid: Zxid): Promise<{ learner: Learner; 
 const way = (synced: Synced, ...wanted: readonly Synced["way"][]): void =>
   check(
     wanted.includes(synced.way),
-    `${packetName(synced.way)} came; Java sends ${wanted.map(packetName).join(" or ")}`,
+    `${packetName(synced.way)} came`,
+    `Java sends ${wanted.map(packetName).join(" or ")}`,
   );
 
 const texts = (zxids: readonly Zxid[]): string =>
@@ -153,12 +154,16 @@ export const SYNC: PeerGroup = {
         const { paths } = await learner.link.wholeSnapshot();
         same("the first node", paths[0], "");
         for (const node of [path, `${path}/child`]) {
-          check(paths.includes(node), `the snapshot lacks ${node}; Java sends every node`);
+          check(paths.includes(node), `the snapshot lacks ${node}`, "Java sends every node");
         }
         const orphan = paths.find((node, i) =>
           node !== "" && !paths.slice(0, i).includes(node.slice(0, node.lastIndexOf("/")))
         );
-        check(orphan === undefined, `${orphan} comes before its parent; Java sends parents first`);
+        check(
+          orphan === undefined,
+          `${orphan} comes before its parent`,
+          "Java sends parents first",
+        );
       },
     },
     {
@@ -189,7 +194,12 @@ export const SYNC: PeerGroup = {
         await stage.leads();
         const { synced } = await joins(stage, (await stage.writes(1))[0]);
         const text = new TextDecoder().decode(synced.newLeader.data ?? new Uint8Array(0));
-        check(/^server\.\d+=/m.test(text), "NEWLEADER has no server.N line; Java sends the lines");
+        check(
+          /^server\.\d+=/m.test(text),
+          "NEWLEADER has no server.N line",
+          "Java sends the lines",
+          "NEWLEADER",
+        );
       },
     },
     {
@@ -338,7 +348,11 @@ export const SYNC: PeerGroup = {
         await leader.newLeader();
         const early = stage.conversation(stage.quietMs);
         const refused = await early.run([ok(exists("/"))]);
-        check(refused.length > 0, "a client is served before UPTODATE; Java serves it afterwards");
+        check(
+          refused.length > 0,
+          "a client is served before UPTODATE",
+          "Java serves it afterwards",
+        );
         await leader.upToDate();
         leader.keepAlive(stage.ensemble.tickMs);
         await stage.client();
@@ -389,7 +403,8 @@ export const SYNC: PeerGroup = {
         const { lastZxid } = await (await stage.follows()).greets();
         check(
           lastZxid === zxid || lastZxid === 0n,
-          `its last zxid is 0x${lastZxid.toString(16)}; Java reports the one before the snapshot`,
+          `its last zxid is 0x${lastZxid.toString(16)}`,
+          "Java reports the one before the snapshot",
         );
       },
     },
@@ -427,7 +442,8 @@ export const SYNC: PeerGroup = {
         const again = await next.greets();
         check(
           again.lastZxid <= lastZxid,
-          "it reports the last zxid of the refused snapshot; Java drops it",
+          "it reports the last zxid of the refused snapshot",
+          "Java drops it",
         );
       },
     },
