@@ -7,8 +7,8 @@
 //   usageLines(account.report(now), 5);      // tables.ts; the report itself is the JSON form
 
 import type { Millis } from "../ports.ts";
-import { errorName, isWrite, OpCode, opName } from "../txn/opcodes.ts";
-import { addCounts, costOf, type Counts, noCounts } from "./counts.ts";
+import { errorName, OpCode, opName } from "../txn/opcodes.ts";
+import { addCounts, costOf, type Counts, isChange, noCounts } from "./counts.ts";
 import { Ledger } from "./ledger.ts";
 import {
   actionName,
@@ -254,7 +254,7 @@ function countsOf(use: Use, times: number): Counts {
   const { op, err, requestBytes, replyBytes } = use;
   const bytes = requestBytes + replyBytes;
   const isEvent = op === OpCode.notification;
-  const writes = isWrite(op) ? times : 0;
+  const writes = isChange(op) ? times : 0;
   return {
     cost: costOf(op, bytes) * times,
     reads: isEvent ? 0 : times - writes,

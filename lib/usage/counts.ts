@@ -58,6 +58,9 @@ export function addCounts(sum: Counts, more: Readonly<Counts>): Counts {
   return sum;
 }
 
+/** Whether it counts as a write. A `check` is a part of a txn, but it only reads a version. */
+export const isChange = (op: number): boolean => isWrite(op) && op !== OpCode.check;
+
 /** Every member logs and applies a write. A session also needs a connection. */
 export const WRITE_COST = 10;
 const SESSION_COST = 50;
@@ -68,7 +71,7 @@ const SESSION_COST = 50;
  */
 export function costOf(op: number, bytes: number): number {
   if (isListing(op)) return 1 + (bytes >>> 7);
-  if (!isWrite(op)) return 1 + (bytes >>> 10);
+  if (!isChange(op)) return 1 + (bytes >>> 10);
   return (op === OpCode.createSession ? SESSION_COST : WRITE_COST) + (bytes >>> 8);
 }
 

@@ -3,8 +3,10 @@
 import { countText, numberText, sizeText } from "../text/amounts.ts";
 import { readable } from "../text/safe.ts";
 import type { Counts } from "./counts.ts";
-import type { ActionRow, UsageReport } from "./report.ts";
-import { growthLine, herdLine, pileLine } from "./suspects.ts";
+import { widerPath } from "./names.ts";
+import type { ActionRow, PathRow, UsageReport } from "./report.ts";
+import { bySubtree, type SubtreeRow } from "./subtrees.ts";
+import { growthLine, herdLine } from "./suspects.ts";
 import { rateText, type Table, tableLines } from "./table.ts";
 
 /** The tables clients, paths, requests, errors and sessions. */
@@ -20,7 +22,8 @@ export function usageTables(report: UsageReport): Table[] {
   ];
   const loadHeads = ["cost%", "reads/s", "writes/s", "KiB/s"];
   const byClient = firstOfEach(actions, ({ client }) => client);
-  const byPath = firstOfEach(actions, ({ path }) => path);
+  const subtrees = bySubtree(report.paths);
+  const byPath = costliestClients(subtrees, actions);
   return [{
     title: "clients",
     numbers: loadHeads,
@@ -38,10 +41,10 @@ export function usageTables(report: UsageReport): Table[] {
     name: "path",
     note: "costliest client",
     sort: 0,
-    rows: report.paths.map((row) => ({
-      numbers: load(row),
+    rows: subtrees.map((row) => ({
+      numbers: load(row.counts),
       name: readable(row.path),
-      note: readable(byPath.get(row.path)?.client ?? ""),
+      note: readable(byPath.get(row.path) ?? ""),
     })),
   }, {
     title: "requests",
@@ -72,6 +75,27 @@ export function usageTables(report: UsageReport): Table[] {
   }, sessionsTable(report)];
 }
 
+/** By the name of a row. Paths and actions may have been folded to different depths. */
+function costliestClients(
+  subtrees: readonly SubtreeRow<PathRow>[],
+  actions: readonly ActionRow[],
+): Map<string, string> {
+  const costs = subtrees.map(() => new Map<string, number>());
+  const byPath = new Map(
+    subtrees.flatMap((one, i) => [one, ...one.rows].map(({ path }) => [path, costs[i]] as const)),
+  );
+  for (const { client, path, cost } of actions.filter(({ path }) => path !== "")) {
+    let name = path;
+    while (!byPath.has(name) && widerPath(name) !== name) name = widerPath(name);
+    const sums = byPath.get(name);
+    sums?.set(client, (sums.get(client) ?? 0) + cost);
+  }
+  return new Map(subtrees.map(({ path }, i) => {
+    const [client] = [...costs[i]].reduce((a, b) => b[1] > a[1] ? b : a, ["", 0]);
+    return [path, client];
+  }));
+}
+
 function sessionsTable({ holders, actions }: UsageReport): Table {
   const watching = actions.filter(({ watchesSet }) => watchesSet > 0)
     .sort((a, b) => b.watchesSet - a.watchesSet);
@@ -90,11 +114,8 @@ function sessionsTable({ holders, actions }: UsageReport): Table {
   };
 }
 
-/**
- * Two lines about all clients together, and those that name a suspect. `hasAllWrites`: no member is
- * missing, whose clients might delete what others create.
- */
-export function usageSummary(report: UsageReport, hasAllWrites = true): string[] {
+/** Two lines about all clients together, and those that name a suspect. */
+export function usageSummary(report: UsageReport): string[] {
   const { all, sampling } = report;
   const seconds = secondsOf(report);
   const rate = (count: number, what: string): string => `${rateText(count / seconds)} ${what}/s`;
@@ -112,7 +133,6 @@ export function usageSummary(report: UsageReport, hasAllWrites = true): string[]
     `in ${Math.round(seconds)} s: ${sessions}${counting}`,
     ...growthLine(report),
     ...herdLine(report),
-    ...hasAllWrites ? pileLine(report) : [],
   ];
 }
 

@@ -71,7 +71,7 @@ describe("an account", () => {
     ], 0);
     assert.deepEqual(
       account.report(0).actions.map(({ op, path, writes, error }) => [op, path, writes, error]),
-      [["check", "/lock", 1, null], ["delete", "/t", 1, "NOTEMPTY"]],
+      [["delete", "/t", 1, "NOTEMPTY"], ["check", "/lock", 0, null]],
     );
   });
 
@@ -86,7 +86,7 @@ describe("an account", () => {
       account.addParts(use("a", "", { op: OpCode.multi, requestBytes: 123_456 }), parts, 0);
       assert.ok(account.actions.size <= 40, `${account.actions.size} rows`);
       const { all, actions, slack } = account.report(0);
-      assert.deepEqual([all.writes, all.errors, all.bytes], [5000, 1, 123_556]);
+      assert.deepEqual([all.reads, all.writes, all.errors, all.bytes], [2500, 2500, 1, 123_556]);
       assert.equal(actions.find(({ errors }) => errors > 0)?.path, pathOf(4000));
       assert.equal(actions[0].path, pathOf(0).startsWith("/d/") ? "/d/**" : "/**");
       assert.ok(slack >= 80);
@@ -247,22 +247,6 @@ describe("the summary of an account", () => {
       "herd: flapper changed /s 40 times; the events and the reads after them are 92 % of the cost",
     ]);
     assert.deepEqual(after(40, herd(100)), []);
-  });
-
-  it("names who leaves persistent znodes behind, but no lock, queue or registration", () => {
-    const lock = (at) => [create("a", `${at}/lock-`, false), remove("a", `${at}/lock-0000000001`)];
-    assert.deepEqual(
-      after(212, (i) => [create("a", `/x/${1e10 + i}`, true), ...lock(`/x/${1e10 + i}`)]),
-      [
-        "more znodes: a created 212 below /x, and all clients deleted 0 there",
-      ],
-    );
-    assert.deepEqual(after(900, () => lock("/x")), []);
-    assert.deepEqual(
-      after(900, (i) => [create("a", `/q/i${i}`, true), remove("b", `/q/i${i}`)]),
-      [],
-    );
-    assert.deepEqual(after(900, (i) => [create("a", `/hosts/h${i}`, false)]), []);
   });
 
   it("names growth only if it goes on", () => {
