@@ -91,6 +91,7 @@ export class Decoder implements TcpSink {
   #lost = 0;
   #unreadable = 0;
   #unknown = 0;
+  #unrecognised = 0;
   #leftOver = 0;
   #encrypted = 0;
   #quorumLinks = 0;
@@ -187,7 +188,8 @@ export class Decoder implements TcpSink {
     this.#copies.release();
     this.#tcp.end();
     while (this.#closed.length > 0) this.#decideOldest();
-    this.#findings = this.correlator.end(this.#now);
+    const originMs = this.origin === null ? null : Number(this.origin / 1_000_000n);
+    this.#findings = this.correlator.end(this.#now, originMs);
     for (const finding of this.#findings) this.state.tell(finding);
   }
 
@@ -209,6 +211,7 @@ export class Decoder implements TcpSink {
       lost,
       unreadable,
       unknown: this.#unknown,
+      unrecognised: this.#unrecognised,
       skipped: this.#skipped,
       leftOver: this.#leftOver,
       encrypted: this.#encrypted,
@@ -217,6 +220,7 @@ export class Decoder implements TcpSink {
       isStandalone: this.correlator.isStandalone,
       clientConnections: this.#clientConnections,
       isPartial: this.#leftOver > 0,
+      ...this.correlator.treeFacts,
       findings: this.#findings,
     };
   }
@@ -299,8 +303,15 @@ export class Decoder implements TcpSink {
     this.#over(conn, why, time);
   }
 
+  #countUnknown({ bytes, flow }: Connection): void {
+    this.#unknown += bytes;
+    const hints = flow.ports.map((port) => this.#ports.get(port));
+    const isOurs = hints.includes("client") || hints.includes("quorum");
+    if (isOurs && flow.opener === null) this.#unrecognised += bytes;
+  }
+
   #over(conn: Connection, why: CloseReason, time: number): void {
-    if (conn.protocol === "unknown") this.#unknown += conn.bytes;
+    if (conn.protocol === "unknown") this.#countUnknown(conn);
     if (conn.protocol === "tls") this.#encrypted += conn.bytes;
     if (conn.protocol === "quorum") this.#quorumLinks += 1;
     if (conn.protocol === "client") this.#clientConnections += 1;

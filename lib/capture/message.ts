@@ -4,6 +4,7 @@
 // output/json.ts writes their JSON.
 
 import type { SessionId, Sid, Zxid } from "../base/ids.ts";
+import type { StateReport } from "../usage/state/report.ts";
 import type { Skipped } from "./packets/link.ts";
 
 /** `words` are four-letter words, `http` is the AdminServer's. */
@@ -439,6 +440,8 @@ export interface Finding extends IncidentBase {
     | "deleted in use"
     | "vanished registration"
     | "stuck lock"
+    | "ephemeral leak"
+    | "large znode"
     | "large listing"
     | "flapping registration"
     | "growing znode";
@@ -511,6 +514,8 @@ export interface CaptureFacts {
   readonly unreadable: number;
   /** Payload bytes of other protocols. */
   readonly unknown: number;
+  /** Those of them on a client or quorum port, in connections whose beginning was not captured. */
+  readonly unrecognised?: number;
   /** Packets that were passed over, by reason. */
   readonly skipped: ReadonlyMap<Skipped, number>;
   /** Bytes of an unfinished last record of the file. */
@@ -527,6 +532,10 @@ export interface CaptureFacts {
   readonly clientConnections: number;
   /** A file ends within a packet, or could not be read. */
   readonly isPartial: boolean;
+  /** Queues, what piles up and what is large. Null until the end, and if no znode was seen. */
+  readonly state?: StateReport | null;
+  /** The capture names more znodes than the decoder keeps. */
+  readonly isStatePartial?: boolean;
   /** Worst first; empty until the capture has ended. */
   readonly findings: readonly Finding[];
 }

@@ -41,6 +41,8 @@ export interface Exchange {
   /** The request asks for a watch, or for an ephemeral znode. */
   isWatch: boolean;
   isEphemeral: boolean;
+  /** Of a create. */
+  dataBytes?: number;
   /** Of a multi; null for other requests. */
   parts: readonly Part[] | null;
   /** The place of the part that has the error; -1 if no part has it. */
@@ -152,11 +154,6 @@ export class CaptureState {
   /** Incidents also go here. They are few, so that a counter without a listener can take them. */
   onIncident(take: (incident: Incident) => void): void {
     this.#onIncident = take;
-  }
-
-  /** @deprecated Use {@link onIncident}. */
-  onStory(take: (incident: Incident) => void): void {
-    this.onIncident(take);
   }
 
   /** Bytes that were not captured, or that belong to no message that could be read. */

@@ -9,6 +9,9 @@ export interface ReportData {
   readonly findings: readonly FindingRow[];
   /** A sentence after the findings, or in their place. */
   readonly verdict: string;
+  /** A sentence before the findings, if a part of the capture could not be read. */
+  readonly loss: string;
+  readonly tables: readonly BarTable[];
   /** How many messages were left out, and a sentence about all that was. */
   readonly left: number;
   readonly more: string;
@@ -28,6 +31,25 @@ export interface FindingRow {
   /** Its messages, for the command line and for the page. */
   readonly filter: string;
   readonly shows: { readonly from: number; readonly to: number; readonly find: string };
+}
+
+export interface BarTable {
+  readonly title: string;
+  /** That of name and note, then one for each cell. */
+  readonly heads: readonly string[];
+  readonly rows: readonly BarRow[];
+}
+
+export interface BarRow {
+  readonly name: string;
+  readonly note: string;
+  readonly cells: readonly string[];
+  /** The length of its bar, from 0 to 1. */
+  readonly share: number;
+  /** The words that find its messages. */
+  readonly find: string;
+  /** It keeps growing, or nears a limit. */
+  readonly isNamed: boolean;
 }
 
 /** A column of the sequence diagram. Its heading has two short lines. */

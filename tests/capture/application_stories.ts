@@ -207,8 +207,8 @@ export const TROUBLES = {
     },
   },
   "locks that leave their parents behind": {
-    first: /^growing znode: the children of \/locks only grow: 10.0.2.1 created 80 /,
-    elsewhere: /^growing znode: the children of \/locks only grow: session 0x/,
+    first: /^growing znode: \/locks has 81 znodes \(\+80 in .* created by 10.0.2.1$/,
+    elsewhere: /^growing znode: \/locks has 81 znodes .* created by session 0x/,
     run: ({ every, culprit }) =>
       every(250, async (i) => {
         await culprit.create(`/locks/job${i}`);
@@ -261,10 +261,28 @@ export const TROUBLES = {
     zk.create("/standby", "", EPHEMERAL)
   ),
   "a slow growth of children that pauses for four of its gaps at the end of the capture": {
-    first: /^growing znode: the children of \/services only grow: 10.0.2.1 created 57 /,
+    first: /^growing znode: \/services has 58 znodes \(\+57 in .* created by 10.0.2.1$/,
     async run({ every, culprit }) {
       await every(333, (i) => i < 57 ? culprit.create(`/services/s${i}`) : culprit.exists("/"));
     },
+  },
+  "a forgotten lock, whose waiters never give up": {
+    first: /^stuck lock: 10 wait at \/locks .* behind 10.0.2.1, /,
+    elsewhere: /^stuck lock: 9 wait at \/locks /,
+    guessElsewhere: /an older znode may be the first$/,
+    setUp: ({ culprit }) => culprit.create("/locks/lock-", CULPRIT, QUEUED),
+    run: (stage) =>
+      stage.every(2000, () => void waitFor(stage.other, stage, "/locks/lock-", 10 * LENGTH_MS)),
+  },
+  "an ephemeral znode for each task": {
+    first: /^ephemeral leak: 10.0.2.1 has 100 ephemerals .* below \/services$/,
+    elsewhere: /^ephemeral leak: session 0x\w+ has 100 ephemerals/,
+    run: ({ every, culprit }) => every(200, () => culprit.create("/services/t-", "", QUEUED)),
+  },
+  "a large znode that is written again and again": {
+    first: /^large znode: \/config has .* 85 % of the clients' limit, written by 10.0.2.1$/,
+    elsewhere: /^large znode: \/config .* written by session 0x/,
+    run: ({ every, culprit }) => every(10_000, () => culprit.set("/config", "x".repeat(900_000))),
   },
 };
 
@@ -431,6 +449,43 @@ export const ORDINARY = {
         await culprit.create(`/services/s${i}`);
         if (i % 4 === 0) await other.delete(`/services/s${i / 4}`);
       }),
+  },
+  "a database that inserts at a steady rate": {
+    run: ({ every, culprit }) =>
+      every(250, (i) =>
+        culprit.multi([
+          part.create("/services/log-", "entry", { sequential: true }),
+          part.create(`/config/part${i}`),
+        ])),
+  },
+  "an election whose standbys join and then wait": {
+    run: (stage) =>
+      stage.every(400, (i) => {
+        if (i < 12) waitFor(stage.open(`10.0.3.${i + 1}`), stage, "/locks/latch-", 10 * LENGTH_MS);
+      }),
+  },
+  "a queue of waiters that grows while its lock changes hands": {
+    run({ every, open }) {
+      const [workers, line] = [numbered(4, (i) => open(`10.0.3.${i + 1}`)), []];
+      return every(500, async (i) => {
+        line.push(await workers[i % 4].create("/locks/lock-", "", QUEUED));
+        if (i % 4 === 3) await workers[0].delete(line.shift());
+      });
+    },
+  },
+  "a consumer that keeps pace, and works on items from before the capture": {
+    setUp: ({ other }) => createAll(other, numbered(80, (i) => `/services/s${i}`)),
+    run: ({ every, culprit, other }) =>
+      every(
+        250,
+        (i) =>
+          Promise.all([culprit.create(`/services/s${80 + i}`), other.delete(`/services/s${i}`)]),
+      ),
+  },
+  "a slow reader of ephemerals from before the capture": {
+    setUp: ({ other }) => Promise.all(numbered(80, () => other.create("/locks/lock-", "", QUEUED))),
+    run: ({ every, culprit }) =>
+      every(250, (i) => culprit.get(`/locks/lock-${String(i).padStart(10, "0")}`)),
   },
 };
 

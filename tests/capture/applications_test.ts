@@ -20,6 +20,9 @@ describe("the first finding names the host and the znode", () => {
       assert.match(atFollower[0] ?? "", story.first);
       if (story.guess) assert.match(decodeAll(captures[0]).facts.findings[0].guess, story.guess);
       if (story.elsewhere) assert.match(atLeader[0] ?? "", story.elsewhere);
+      if (story.guessElsewhere) {
+        assert.match(decodeAll(captures[1]).facts.findings[0].guess, story.guessElsewhere);
+      }
     });
   }
 });
@@ -34,18 +37,23 @@ describe("ordinary work has no finding", () => {
 
 it("the samples of the manual are what its commands print", async () => {
   const page = readFileSync(new URL("../../docs/debug/applications.md", import.meta.url), "utf8");
-  const name = "a subtree that one multi deletes under its readers";
-  const [capture] = await capturesOf(TROUBLES[name], Object.keys(TROUBLES).indexOf(name));
+  const names = [
+    "a subtree that one multi deletes under its readers",
+    "a forgotten lock, whose waiters never give up",
+  ];
   const folder = mkdtempSync(join(tmpdir(), "zkpeer-applications-"));
   const file = join(folder, "sick.pcap");
-  writeFileSync(file, capture);
   let printed = "";
-  for (const [, words] of page.matchAll(/^zkpeer (decode .*) sick\.pcap$/gm)) {
-    printed += (await runHere([...words.replaceAll("'", "").split(" "), file])).out;
+  for (const name of names) {
+    const [capture] = await capturesOf(TROUBLES[name], Object.keys(TROUBLES).indexOf(name));
+    writeFileSync(file, capture);
+    for (const [, words] of page.matchAll(/^zkpeer (decode .*) sick\.pcap$/gm)) {
+      printed += (await runHere([...words.replaceAll("'", "").split(" "), file])).out;
+    }
   }
   rmSync(folder, { recursive: true });
   const samples = [...page.matchAll(/^```text\n([^`]*)```/gm)].map(([, sample]) => sample);
-  assert.equal(samples.length, 3);
+  assert.equal(samples.length, 4);
   for (const sample of samples) {
     assert.ok(printed.includes(sample), `${sample}\nnot in\n${printed}`);
   }

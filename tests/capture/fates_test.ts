@@ -336,8 +336,42 @@ describe("a multi that is too large", () => {
   });
 });
 
+it("a loop of connections is no finding beside the error that closes them", () => {
+  const FATAL = ["UNIMPLEMENTED", "SESSIONCLOSEDREQUIRESASLAUTH", "AUTHFAILED"];
+  for (const error of [...FATAL, "NOAUTH"]) {
+    for (const [resumes, hosts, count] of [[true, 1, 8], [true, 20, 6], [false, 2, 31]]) {
+      const loop = (from, code) =>
+        many(count, (i) => {
+          const id = welcome(1, 0, resumes ? from : 40 * from + i);
+          return talk({ at: 2 + i, from }).send(0, resumes ? resume(id) : HELLO).send(1, id)
+            .send(0, watch(1, "/a")).send(1, reply(1, code)).reset(1);
+        });
+      const talks = [...many(hosts, (i) => loop(i + 2, ErrorCode[error])), loop(1, 0)].flat();
+      const looping = findingsOf(...talks).filter(({ what }) => what === "reconnect loop");
+      assert.equal(looping.length, FATAL.includes(error) ? 1 : hosts + 1, `${error} ${hosts}`);
+    }
+  }
+});
+
+it("a session that reads most is a finding only if it neither writes nor watches", () => {
+  const read = (one) => {
+    for (let xid = 2; xid < 1100; xid++) {
+      one.send(0, watch(xid, `/app/catalog/${xid % 7}/${xid}`).with(-1, 0), false);
+      one.send(1, reply(xid, ErrorCode.NONODE), false);
+    }
+    return one;
+  };
+  assert.match(findingsOf(read(session()))[0].text, /reads most: .* subtree \/app\/catalog$/);
+  const purposes = [
+    session().send(0, create(1, "/a", 0)).send(1, reply(1, 0, 1, sized(text("/a")))),
+    session().send(0, watch(1, "/a")).send(1, reply(1, ErrorCode.NONODE)),
+    session().send(1, reply(-1, 0, 1, b32(3), b32(3), sized(text("/a")))),
+  ];
+  assert.deepEqual(purposes.map((one) => of(read(one))), [[], [], []]);
+});
+
 it("only a member of an ensemble is said to lack quorum traffic", async () => {
-  assert.match(await summaryOf(ping(session(), 0)), /^no findings: .* healthy\n.* standalone/);
+  assert.match(await summaryOf(ping(session(), 0)), /^no findings\n.* standalone/);
   assert.match(await summaryOf(ping(session(), 1)), /^no findings, but .* no quorum traffic/);
 });
 

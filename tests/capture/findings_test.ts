@@ -197,7 +197,7 @@ describe("a sick Java ensemble", () => {
 describe("a healthy Java ensemble", () => {
   it("gets no finding, and its new observer is no election", async () => {
     const summary = await decode("healthy", "-f", "summary");
-    assert.match(summary, /^no findings: the captured traffic looks healthy\nIt has \d+ conn/);
+    assert.match(summary, /^no findings\nThe capture has \d+ conn/);
     assert.match(summary, /observer server.4 synchronised/);
     assert.doesNotMatch(summary, /election round/);
   });

@@ -1,4 +1,4 @@
-// What the HTML report keeps of a capture that is too long for it, and its failed connections.
+// What the HTML report keeps of a capture that is too long for it, its failed connections and tables.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -9,8 +9,10 @@ import { Report } from "../../lib/capture/output/report.ts";
 import { Selection } from "../../lib/capture/output/selection.ts";
 import { CHROMIUM, openBrowser } from "../support/clients/browser.ts";
 import { runHere } from "../support/fakes/io.ts";
+import { capturesOf } from "./application_stories.ts";
 import { decodeAll } from "./capture_damage.ts";
 
+const skip = CHROMIUM === undefined && "no Chromium is installed";
 const FILE = fileURLToPath(
   new URL("../../fixtures/captures/sick/killed_leader.pcap.gz", import.meta.url),
 );
@@ -82,7 +84,6 @@ describe("failed connections", () => {
     assert.match(data.more, /500 failed connections are in this report, \d+ more/);
   });
 
-  const skip = CHROMIUM === undefined && "no Chromium is installed";
   it("are among the errors of the page", { skip }, async () => {
     const folder = mkdtempSync(`${tmpdir()}/zkpeer-report-`);
     writeFileSync(`${folder}/report.html`, html);
@@ -98,3 +99,29 @@ describe("failed connections", () => {
     }
   });
 });
+
+it(
+  "the page has the tables with bars, shows a path as text, and finds its messages",
+  { skip },
+  async () => {
+    const path = "/<img src=x onerror=alert(1)>";
+    const [capture] = await capturesOf({
+      run: ({ culprit }) => culprit.create(path, "x".repeat(800_000)),
+    }, 1);
+    const folder = mkdtempSync(`${tmpdir()}/zkpeer-report-`);
+    writeFileSync(`${folder}/large.pcap`, capture);
+    const { out } = await runHere(["decode", "-f", "html", `${folder}/large.pcap`]);
+    writeFileSync(`${folder}/report.html`, out);
+    const page = await openBrowser(`file://${folder}/report.html`);
+    try {
+      await page.shows("#tables", "load by path");
+      await page.shows('.named:has(i[style^="width:76."])', path);
+      await page.enter(".named button");
+      await page.shows("#count", "4 of ");
+      assert.deepEqual(page.events("Runtime.exceptionThrown"), []);
+    } finally {
+      await page.close();
+      rmSync(folder, { recursive: true });
+    }
+  },
+);

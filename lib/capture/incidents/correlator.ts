@@ -5,7 +5,7 @@ import type { SessionId, Sid, Zxid } from "../../base/ids.ts";
 import type { Notification } from "../../records/election.ts";
 import { isQuestion, ServerState } from "../../zab/election/election.ts";
 import type { Connection } from "../connection.ts";
-import type { Finding, Protocol } from "../message.ts";
+import type { CaptureFacts, Finding, Protocol } from "../message.ts";
 import type { Piece, Side } from "../packets/piece.ts";
 import type {
   ClientConnection,
@@ -58,6 +58,7 @@ export class Correlator implements ConversationHandler {
   tick(time: number): void {
     if (time < this.#nextTick) return;
     this.#nextTick = time + TICK_NS;
+    this.#findings.applications.tree.tick(time);
     this.#writes.tick(time);
     this.#elections.tick(time);
   }
@@ -67,10 +68,15 @@ export class Correlator implements ConversationHandler {
     return this.#findings.over(conn, now);
   }
 
-  end(time: number): Finding[] {
+  end(time: number, originMs: number | null = null): Finding[] {
     this.#writes.end();
     this.#elections.end(time);
-    return this.#findings.end(time);
+    return this.#findings.end(time, originMs);
+  }
+
+  get treeFacts(): Pick<CaptureFacts, "state" | "isStatePartial"> {
+    const { state, tree } = this.#findings.applications;
+    return { state, isStatePartial: tree.picture.hasOverflowed || this.#state.paths.isFull };
   }
 
   get isStandalone(): boolean {

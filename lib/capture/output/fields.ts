@@ -25,9 +25,16 @@ import { ForwardedHeaderShape, readQuorumPacket } from "../../records/quorum.ts"
 import { TxnHeaderShape } from "../../records/txn.ts";
 import { PacketType } from "../../txn/opcodes.ts";
 import { requestCodec, responseCodec } from "../../wire/bodies.ts";
-import { readInitialMessage } from "../../wire/election.ts";
-import { authLayout, framed, initialMessageLayout, textLayout } from "../../wire/layout.ts";
+import { readInitialMessage, readNotification } from "../../wire/election.ts";
+import {
+  authLayout,
+  framed,
+  initialMessageLayout,
+  packetLayout,
+  textLayout,
+} from "../../wire/layout.ts";
 import * as wire from "../../wire/message.ts";
+import { readPayload } from "../../wire/payloads.ts";
 import { i32 } from "../packets/bytes.ts";
 import type { Layout, Message, SnapshotPartName } from "../message.ts";
 
@@ -98,9 +105,9 @@ function fieldsOf(layout: Layout, bytes: Uint8Array): Fields {
       return typeof greeting === "number" ? RAW : initialMessageLayout(greeting);
     }
     case "notification":
-      return wire.layoutOf(wire.decodeNotification(frame));
+      return wire.layoutOf({ kind: "notification", ...readNotification(frame) });
     case "packet":
-      return wire.layoutOf(wire.decodePacket(readQuorumPacket(new Input(bytes)), layout.from));
+      return packetLayout(readPayload(readQuorumPacket(new Input(bytes)), layout.from));
     case "auth":
       return authLayout;
     case "snapshot":

@@ -3,6 +3,7 @@
 import type { Palette } from "../../text/palette.ts";
 import { readable } from "../../text/safe.ts";
 import { wrapped } from "../../text/table.ts";
+import { lookedAtText } from "../../usage/state/findings.ts";
 import { RISE_MIN_NS } from "../incidents/applications/growth.ts";
 import { counted, grouped } from "../incidents/findings/finding.ts";
 import type { CaptureFacts, Finding } from "../message.ts";
@@ -27,41 +28,64 @@ export function headlines(facts: CaptureFacts): [shown: Finding[], rest: string]
   return [[], [verdictOf(facts), ...facts.messages === 0 ? [] : judgedOf(facts)].join("\n")];
 }
 
+/** All that could not be read, as one clause; empty if nothing was lost. */
+export function lossOf(facts: CaptureFacts): string {
+  const { encrypted, lost, isPartial, skipped } = facts;
+  const unreadable = facts.unreadable + (facts.unrecognised ?? 0);
+  return [
+    isPartial && "only a part of the capture could be read",
+    encrypted > 0 && "connections with TLS could not be read",
+    UNREAD.some((why) => skipped.has(why)) && `packets were passed over: ${skippedText(skipped)}`,
+    lost > 0 && `the capture lacks ${counted(lost, "byte")}`,
+    unreadable > 0 && `${counted(unreadable, "byte")} could not be read as messages`,
+    facts.isStatePartial && "the capture names more znodes than the tables of state can follow",
+  ].filter(Boolean).join("; ");
+}
+
+/** Stands above the findings. Without findings, the verdict says this. */
+export function lossLine(facts: CaptureFacts): string {
+  const loss = lossOf(facts);
+  return loss === "" || facts.findings.length === 0 ? "" : `Some findings may be missing: ${loss}.`;
+}
+
 function verdictOf(facts: CaptureFacts): string {
-  const { messages, encrypted, lost, hasQuorum, isPartial, skipped } = facts;
-  if (isPartial) return "no findings, but only a part of the capture could be read";
-  if (messages === 0) return "no findings: the capture has no ZooKeeper messages";
-  if (encrypted > 0) return "no findings, but connections with TLS could not be read";
-  if (UNREAD.some((why) => skipped.has(why))) {
-    return `no findings, but packets were passed over: ${skippedText(skipped)}`;
+  const { messages, hasQuorum, isPartial } = facts;
+  const loss = lossOf(facts);
+  if (messages === 0 && !isPartial) {
+    return `no findings: the capture has no ZooKeeper messages${loss && `; ${loss}`}`;
   }
-  if (lost > 0) return `no findings, but the capture lacks ${lost} bytes`;
+  if (loss !== "") return `no findings, but ${loss}`;
   if (!hasQuorum && facts.isStandalone) {
-    return "no findings: the captured traffic looks healthy\nIts zxids are those of a standalone server.";
+    return "no findings\nThe capture has the zxids of a standalone server.";
   }
   if (!hasQuorum) {
     return "no findings, but the capture has no quorum traffic, which shows expiries and slow members";
   }
   const links = `${counted(facts.quorumLinks, "connection")} between members`;
-  return "no findings: the captured traffic looks healthy\n" +
-    `It has ${links} on the quorum port. A member that is down sends nothing.`;
+  return "no findings\n" +
+    `The capture has ${links} on the quorum port. A member that is down sends nothing.`;
 }
 
 /** What the rules have looked at, so that nobody takes their silence for more. */
 function judgedOf(facts: CaptureFacts): string[] {
-  const { connections, clientConnections, end, hasQuorum, isStandalone } = facts;
-  const all = `Judged: how ${counted(connections, "connection")} began, delivered and ended.`;
-  if (clientConnections === 0) return [`${all} No requests of clients could be read.`];
-  const leaks = end >= RISE_MIN_NS ? "growing sessions and watches, " : "";
-  const growing = leaks !== "" && (hasQuorum || isStandalone) ? "growing znodes, " : "";
-  return wrapped(
-    `${all} On ${clientConnections} of clients: errors, slow replies, ${leaks}${growing}` +
-      "polling loops, large listings, stuck locks, vanished and flapping registrations, and " +
-      "deletes of znodes in use. Not judged: " +
-      `${leaks === "" ? `leaks, which need ${RISE_MIN_NS / 1e9} s to show, ` : ""}the data of ` +
-      "znodes, and the reads of clients at other servers.",
-    WIDTH,
-  );
+  const { connections, clientConnections, end, hasQuorum, isStandalone, state } = facts;
+  const isLong = end >= RISE_MIN_NS;
+  const unjudged = [
+    !isLong && `leaks, which need ${RISE_MIN_NS / 1e9} s to show`,
+    isLong && !hasQuorum && !isStandalone && "growing subtrees",
+    "the data in znodes, znodes that nobody used, and the reads of clients at other servers",
+  ];
+  const sentences = [
+    `Judged: how ${counted(connections, "connection")} began, delivered and ended.`,
+    clientConnections === 0
+      ? "No requests of clients could be read."
+      : `On ${clientConnections} of clients: errors, slow replies, ` +
+        `${isLong ? "growing sessions and watches, " : ""}polling loops, waiters that give up, ` +
+        "vanished and flapping registrations, and deletes of znodes in use.",
+    state && `In the tree: ${lookedAtText(state)}.`,
+    clientConnections > 0 && `Not judged: ${unjudged.filter(Boolean).join(", ")}.`,
+  ];
+  return wrapped(sentences.filter(Boolean).join(" "), WIDTH);
 }
 
 /** The filter as it is typed into a shell. */
@@ -85,5 +109,7 @@ export function findingsText(facts: CaptureFacts, palette: Palette): string {
     `${paragraph(incidentWords(finding))}\n` +
     `${INDENT}${palette.dim(`see ${filterText(finding)}`)}\n`
   );
+  const loss = lossLine(facts);
+  if (loss !== "") lines.unshift(`  ${wrapped(loss, WIDTH - 2).join("\n  ")}\n`);
   return `${palette.bold("findings, worst first")}\n${lines.join("")}${rest && `  ${rest}\n`}`;
 }

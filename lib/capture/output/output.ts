@@ -17,6 +17,8 @@ export interface Output {
   begin?(state: CaptureState): void;
   /** Counts messages; {@link show} then gets incidents only, which is several times faster. */
   readonly counter?: Counter;
+  /** {@link show} gets the messages although there is a counter. */
+  readonly wantsMessages?: boolean;
   /** Whether the result itself contains the losses. */
   readonly hasLosses?: boolean;
   /** Programs read the result, so it keeps secrets unless the user asks to hide them. */

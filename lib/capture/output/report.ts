@@ -5,6 +5,7 @@ import { Buffer } from "node:buffer";
 import { hex } from "../../base/ids.ts";
 import { spanJson } from "../../codec/dissect.ts";
 import { errorName } from "../../txn/opcodes.ts";
+import type { UsageReport } from "../../usage/report.ts";
 import { REPORT_CSS, REPORT_HTML, REPORT_JS } from "../../web/built.ts";
 import { htmlPage } from "../../web/page.ts";
 import type { FindingRow, IncidentRow, MessageRow, ReportData } from "../../web/report_data.ts";
@@ -20,25 +21,31 @@ import type {
   WriteIncident,
 } from "../message.ts";
 import { skippedText } from "../packets/link.ts";
+import { barTables } from "./bar_tables.ts";
 import { spansOf } from "./fields.ts";
-import { filterText, headlines } from "./findings.ts";
+import { filterText, headlines, lossLine } from "./findings.ts";
 import { isoTime } from "./json.ts";
 import type { Output, OutputContext } from "./output.ts";
 import { lanesOf } from "./lanes.ts";
 import { Selection, type Spot } from "./selection.ts";
 import { isRare, Signs, spotsOf } from "./spots.ts";
+import { Summary } from "./summary.ts";
 import { byteCount, duration, incidentWords, partsText } from "./text.ts";
 import { readable } from "../../text/safe.ts";
 
 export function reportOutput(context: OutputContext): Output {
   const report = new Report(context.limit, context.foreseen);
+  const summary = new Summary(context.wanted);
   return {
     hasLosses: true,
+    counter: summary,
+    wantsMessages: true,
+    begin: ({ paths }) => summary.usePaths(paths),
     show(decoded) {
       report.add(decoded);
       return "";
     },
-    end: (facts, { members }) => report.page(facts, members),
+    end: (facts, { members }) => report.page(facts, members, summary.usage(facts.end)),
   };
 }
 
@@ -127,8 +134,8 @@ export class Report {
     return sentences.join(" ");
   }
 
-  /** The page. */
-  page(facts: CaptureFacts, members?: Members): string {
+  /** The page. With `usage` from a `Summary`, it also shows the load. */
+  page(facts: CaptureFacts, members?: Members, usage: UsageReport | null = null): string {
     const [findings, verdict] = headlines(facts);
     const spots = spotsOf(findings);
     this.#messages.narrow(this.#limit, spots);
@@ -148,6 +155,8 @@ export class Report {
       facts: factRows(facts, fates),
       findings: findings.map(findingRow),
       verdict,
+      loss: lossLine(facts),
+      tables: barTables(facts, usage),
       left: this.#messages.left,
       more: this.#more(),
       gaps: this.#messages.gaps(end).map(([from, to]) => [ms(from), ms(to)]),

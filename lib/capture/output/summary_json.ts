@@ -1,7 +1,7 @@
-// `--format summary-json`: the findings and the account of usage as one object, for programs.
+// `--format summary-json`: the findings, the state and the account of usage as one object.
 
 import { readableJson } from "../../text/safe.ts";
-import { headlines } from "./findings.ts";
+import { headlines, lossOf } from "./findings.ts";
 import { isoTime, toJsonl } from "./json.ts";
 import type { Output, OutputContext } from "./output.ts";
 import { Summary } from "./summary.ts";
@@ -18,8 +18,10 @@ export function summaryJsonOutput(context: OutputContext): Output {
       return readableJson({
         from: isoTime(origin),
         seconds: Math.round(end) / 1e9,
+        loss: lossOf(facts) || null,
         findings: findings.map((finding) => toJsonl(finding, origin)),
         ...findings.length === 0 ? { verdict: headlines(facts)[1] } : {},
+        state: facts.state ?? null,
         usage: summary.usage(end),
       }) + "\n";
     },

@@ -3,6 +3,7 @@
 import { hex } from "../../base/ids.ts";
 import type { Palette } from "../../text/palette.ts";
 import { errorName, packetName } from "../../txn/opcodes.ts";
+import { tableLines } from "../../usage/table.ts";
 import { usageLines } from "../../usage/tables.ts";
 import type { Members } from "../members.ts";
 import type { CaptureFacts } from "../message.ts";
@@ -13,6 +14,7 @@ import { findingsText } from "./findings.ts";
 import { Histogram } from "./histogram.ts";
 import { isoTime } from "./json.ts";
 import type { Output, OutputContext } from "./output.ts";
+import { shownTables, STATE_TITLE } from "./state_tables.ts";
 import { countedName, slotName, Summary } from "./summary.ts";
 import { byteCount, duration, incidentWords } from "./text.ts";
 import { readable } from "../../text/safe.ts";
@@ -51,6 +53,7 @@ export function summaryText(
   const sections: [string, string][] = [
     ["capture", captureSection(facts, summary)],
     ["who does what, by cost", usageSection(summary, facts)],
+    [STATE_TITLE, stateSection(facts)],
     ["connections", connectionsSection(summary)],
     ["connections that went wrong", fatesSection(summary)],
     ["requests by op", opsSection(summary)],
@@ -110,6 +113,11 @@ function usageSection(summary: Summary, facts: CaptureFacts): string {
   if (report === null || report.clients.length === 0) return "";
   return usageLines(report, USAGE_ROWS_MAX).map((line) => `  ${line}`.trimEnd() + "\n").join("");
 }
+
+const stateSection = (facts: CaptureFacts): string =>
+  shownTables(facts.state ?? null).map((one) =>
+    [`${one.title}:`, ...tableLines(one, USAGE_ROWS_MAX)].map((line) => `  ${line}\n`).join("")
+  ).join("\n");
 
 function connectionsSection(summary: Summary): string {
   const rows: Row[] = [["protocol", "connections", "messages", "bytes"]];

@@ -66,7 +66,12 @@ export class CapturedUsage {
     if (parts === null) return this.#account.add(use, now, times);
     const { failedPart } = exchange;
     const errorOf = (i: number): number => failedPart < 0 || i === failedPart ? err : 0;
-    const used = parts.map(({ op, path }, i) => ({ op, path, err: errorOf(i) }));
+    const used = parts.map(({ op, path, dataBytes }, i) => ({
+      op,
+      path,
+      dataBytes,
+      err: errorOf(i),
+    }));
     this.#account.addParts(use, used, now, times);
   }
 

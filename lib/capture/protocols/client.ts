@@ -22,6 +22,7 @@ import {
   isConnectResponse,
   isCutConnect,
   isFatal,
+  isReadOfAZnode,
   loginOf,
   mayBeConnectRequest,
   PATHLESS,
@@ -30,7 +31,15 @@ import {
 } from "./client_messages.ts";
 import { FramedConversation } from "./conversation.ts";
 import { type ClientConnection, type ConversationHandler, RUN_NS, SLOW_NS } from "./handler.ts";
-import { bulkOf, failedPart, isEphemeralMode, isMulti, requestParts } from "./parts.ts";
+import {
+  bulkOf,
+  dataBytesAt,
+  failedPart,
+  isCreate,
+  isEphemeralMode,
+  isMulti,
+  requestParts,
+} from "./parts.ts";
 import { type Asked, PendingRequests, Trait, TRAIT_BITS } from "./pending.ts";
 import type { Opening, ProtocolDefinition, Sign } from "./protocol.ts";
 import { Repeats } from "./repeats.ts";
@@ -63,9 +72,6 @@ const PENDING_MULTIS_MAX = 1024;
 const CONNECT_RESPONSE_WITH_FLAG = 41;
 /** The highest number of a sequential name, and the first one after its overflow. */
 const LAST_NUMBERS = /214748364[78]$/;
-const isReadOfAZnode = (op: number): boolean =>
-  op === OpCode.getData || op === OpCode.exists || op === OpCode.getChildren ||
-  op === OpCode.getChildren2;
 
 export class ClientConversation extends FramedConversation implements ClientConnection {
   readonly protocol: Protocol = "client";
@@ -100,6 +106,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
     replyBytes: 0,
     isWatch: false,
     isEphemeral: false,
+    dataBytes: 0,
     parts: null,
     failedPart: -1,
   };
@@ -330,7 +337,9 @@ export class ClientConversation extends FramedConversation implements ClientConn
       asked = askedBy(message, op);
     }
     const kept = this.pending.size < PENDING_MULTIS_MAX ? parts : null;
-    const details = asked === null && kept === null ? null : { asked, parts: kept };
+    const dataBytes = isCreate(op) ? dataBytesAt(bytes, body, end) : 0;
+    const isPlain = asked === null && kept === null && dataBytes === 0;
+    const details = isPlain ? null : { asked, parts: kept, dataBytes };
     const dropped = this.pending.push(xid, op, path, time, details, traits);
     if (dropped >= 0) this.state.counter?.unanswered(this.conn, dropped);
     if (op !== OpCode.closeSession) return;
@@ -387,6 +396,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
       exchange.replyBytes = piece.size - 4;
       exchange.isWatch = (traits & Trait.watch) !== 0;
       exchange.isEphemeral = (traits & Trait.ephemeral) !== 0;
+      exchange.dataBytes = details?.dataBytes ?? 0;
       exchange.parts = details?.parts ?? null;
       exchange.failedPart = error === code
         ? -1
@@ -463,9 +473,9 @@ export class ClientConversation extends FramedConversation implements ClientConn
     if (isFatal(i32(bytes, start + 16))) this.tally.fatalTime = time;
     this.tally.result(op, error);
     if (error !== 0) this.#handler.failed(this, op, error, path, time);
-    const isCreate = error === 0 && (op === OpCode.create || op === OpCode.create2);
+    const hasCreated = error === 0 && (op === OpCode.create || op === OpCode.create2);
     const { isEphemeral, isSequential } = this.tally;
-    if (!isCreate || !(isEphemeral || isSequential) || end - start < REPLY_HEADER + 4) return;
+    if (!hasCreated || !(isEphemeral || isSequential) || end - start < REPLY_HEADER + 4) return;
     const own = textOf(bytes, start + REPLY_HEADER, end);
     if (isEphemeral && /\d{10}$/.test(own)) this.#queue = { own, watched: null };
     if (isSequential && LAST_NUMBERS.test(own)) this.#handler.overflowed(this.conn, own, time);
@@ -476,6 +486,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const body = start + REPLY_HEADER;
     const type = end - body >= 4 ? i32(bytes, body) : 0;
     const number = this.#path(bytes, body + 8, end);
+    this.tally.events += 1;
     this.state.counter?.event(this.conn, type, time, number, piece.size - 4);
     if (number > OTHER_PATH) this.#handler.fired(this, type, number, time);
     if (

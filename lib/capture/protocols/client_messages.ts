@@ -32,6 +32,10 @@ export const PATHLESS: ReadonlySet<number> = new Set([
   OpCode.reconfig,
 ]);
 
+export const isReadOfAZnode = (op: number): boolean =>
+  op === OpCode.getData || op === OpCode.exists || op === OpCode.getChildren ||
+  op === OpCode.getChildren2;
+
 /** Whether a server closes the connection after this error (client.md 2.7). */
 export const isFatal = (error: number): boolean =>
   error === ErrorCode.AUTHFAILED || error === ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH ||
@@ -120,6 +124,11 @@ const isLength = (length: number, least: number): boolean =>
 /** Xids count up from 1; lower ones are special. */
 const isXid = (xid: number): boolean => xid >= Xid.setWatches && xid !== 0;
 
+/** An unfinished message is checked again with each segment, so only this much of it is read. */
+const HEAD_MAX = 4096;
+const checkedEnd = (at: number, end: number, stop: number): number =>
+  stop <= end ? end : Math.min(end, at + HEAD_MAX);
+
 /** Size of a client's request at `at`; 0: none, -1: perhaps. */
 export function checkRequest(bytes: Uint8Array, at: number, end: number): number {
   if (end - at < REQUEST_HEADER) return end - at >= 4 && !isLength(i32(bytes, at), 8) ? 0 : -1;
@@ -131,9 +140,9 @@ export function checkRequest(bytes: Uint8Array, at: number, end: number): number
   const stop = at + 4 + length;
   const codec = requestCodec(op);
   const fits = codec !== null
-    ? fills(codec.shape, bytes, body, end, stop)
+    ? fills(codec.shape, bytes, body, checkedEnd(at, end, stop), stop)
     : isMulti(op)
-    ? partsFit(partCodec, bytes, body, end, stop)
+    ? partsFit(partCodec, bytes, body, checkedEnd(at, end, stop), stop)
     : stop === body;
   if (!fits) return 0;
   return stop <= end ? 4 + length : -1;
@@ -158,7 +167,7 @@ export function checkReply(bytes: Uint8Array, at: number, end: number): number {
     ? error === 0 && eventFits(bytes, body, end, stop)
     : error !== 0
     ? length === 16 || length === 20
-    : replyFits(bytes, body, end, stop);
+    : replyFits(bytes, body, checkedEnd(at, end, stop), stop);
   if (!fits) return 0;
   return stop <= end ? 4 + length : -1;
 }

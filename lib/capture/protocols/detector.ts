@@ -11,6 +11,7 @@ import type { CaptureState } from "../state.ts";
 import type { ConversationHandler } from "./handler.ts";
 import { Places } from "./places.ts";
 import { LONE_SIGNS, recogniseMiddle, recogniseStart, type Verdict } from "./recognise.ts";
+import { KEEP_MAX } from "./stream.ts";
 import type { Undecided, UndecidedConnections } from "./undecided.ts";
 
 /**
@@ -18,6 +19,8 @@ import type { Undecided, UndecidedConnections } from "./undecided.ts";
  */
 const KEPT_MAX = 1 << 18;
 const SEEN_MAX = 4 << 20;
+/** While a message of some length is unfinished, this many bytes are kept. */
+const LONG = { least: KEPT_MAX / 16, keptMax: 2 * KEEP_MAX };
 /** What a piece costs besides its bytes. */
 const PIECE_COST = 256;
 /** First bytes that begin no known protocol, when the SYN proves that they are the first. */
@@ -51,6 +54,11 @@ export class Detector implements Conversation, Undecided {
   readonly #kept: Kept[] = [];
   #keptBytes = 0;
   #seen = 0;
+  /** What was dropped of each side for want of room: bytes, and losses. */
+  readonly #forgotten: readonly Record<"bytes" | "lost", number>[] = [{ bytes: 0, lost: 0 }, {
+    bytes: 0,
+    lost: 0,
+  }];
   /** The loss at the end of each side's bytes, if there is one. */
   readonly #lastLoss: [Kept | null, Kept | null] = [null, null];
   /** Bytes of each side since its last loss. */
@@ -106,10 +114,17 @@ export class Detector implements Conversation, Undecided {
 
   /** Keeps no more than it may. */
   #limit(): void {
-    if (this.#keptBytes > KEPT_MAX) this.#forget();
+    if (this.#keptBytes > KEPT_MAX && !this.#awaitsLongMessage()) this.#forget();
     if (this.#conn.conversation !== this) return;
     const [one, other] = this.#recent;
     this.#context.undecided.keeps(this, this.#keptBytes + one.length + other.length);
+  }
+
+  #awaitsLongMessage(): boolean {
+    return this.#keptBytes <= LONG.keptMax &&
+      this.#places.some((places, side) =>
+        places.unfinished(this.#recent[side].length, KEEP_MAX) >= LONG.least
+      );
   }
 
   /**
@@ -125,8 +140,12 @@ export class Detector implements Conversation, Undecided {
     if (lone === null) return false;
     const { protocol, sign, side } = lone;
     const { services } = this.#context.state.members;
-    const listener = this.#conn.names[sign.role === "server" ? side : side ^ 1];
-    const service = services.get(listener) ?? this.#hint;
+    const { names, flow: { opener, ports } } = this.#conn;
+    const listener = sign.role === "server" ? side : side ^ 1;
+    // Text that goes to a client port is a part of a request, and not the answer to a word.
+    const isReversed = opener === null && ports[listener] >= EPHEMERAL_PORT &&
+      ports[listener ^ 1] < EPHEMERAL_PORT;
+    const service = services.get(names[listener]) ?? (isReversed ? null : this.#hint);
     if (service === null || !sign.services.includes(service)) return false;
     this.#replay({ protocol, sign }, side, time).close(time, why);
     return true;
@@ -220,6 +239,8 @@ export class Detector implements Conversation, Undecided {
 
   /** True when that side's bytes are known from its first one, or begin like a protocol. */
   #isInStep(side: Side, begins: Side | null): boolean {
+    const { bytes, lost } = this.#forgotten[side];
+    if (bytes + lost > 0) return false;
     if (this.#conn.flow.halves[side].isn !== null || begins === side) return true;
     const first = this.#kept.find((one) => one.side === side);
     // A side that has not said anything begins when the other one does.
@@ -232,6 +253,7 @@ export class Detector implements Conversation, Undecided {
 
   #replay(verdict: Verdict, side: Side, time: number, isStart = false): Conversation {
     const conversation = this.#settle(verdict, side, time, isStart);
+    this.#reportForgotten(this.#kept.at(0)?.time ?? time);
     const piece = newPiece(0);
     for (const one of this.#kept) {
       if (one.bytes === null) {
@@ -249,6 +271,15 @@ export class Detector implements Conversation, Undecided {
     return conversation;
   }
 
+  #reportForgotten(time: number): void {
+    const { state } = this.#context;
+    for (const side of [0, 1] as const) {
+      const { bytes, lost } = this.#forgotten[side];
+      if (bytes > 0) state.loss(this.#conn, side, bytes, "unreadable", time);
+      if (lost > 0) state.loss(this.#conn, side, lost, "not captured", time);
+    }
+  }
+
   #clear(): void {
     this.#kept.length = 0;
     for (const recent of this.#recent) recent.clear(0);
@@ -262,6 +293,7 @@ export class Detector implements Conversation, Undecided {
       const gone = this.#kept.shift();
       if (gone === undefined) break;
       this.#keptBytes -= PIECE_COST + (gone.bytes?.length ?? 0);
+      this.#forgotten[gone.side][gone.bytes === null ? "lost" : "bytes"] += gone.length;
       if (gone.bytes === null && this.#lastLoss[gone.side] === gone) {
         this.#lastLoss[gone.side] = null;
       }
@@ -277,6 +309,7 @@ export class Detector implements Conversation, Undecided {
   }
 
   giveUp(): void {
+    for (const { lost } of this.#forgotten) this.#conn.lost += lost;
     for (const one of this.#kept) if (one.bytes === null) this.#conn.lost += one.length;
     this.#clear();
     this.#conn.conversation = new UnknownConversation(this.#conn);

@@ -49,6 +49,8 @@ export interface SeenTxn {
   /** Error code of an error transaction. */
   readonly error: number;
   readonly path: string | null;
+  /** Of a setData. */
+  readonly dataBytes: number;
   /** Of a multi, a create, a delete and the end of a session; null for other txns. */
   readonly parts: readonly Part[] | null;
 }

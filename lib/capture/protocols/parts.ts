@@ -12,6 +12,8 @@ export interface Part {
   readonly path: string;
   /** It creates an ephemeral znode. */
   readonly isEphemeral: boolean;
+  /** The length of the data that it writes. */
+  readonly dataBytes?: number;
 }
 
 export interface RequestPart extends Part {
@@ -21,6 +23,7 @@ export interface RequestPart extends Part {
 
 /** Type, whether it is the last, and error, in front of each part of a multi. */
 export const PART_HEADER = 9;
+export const STAT_BYTES = 68;
 /** Each level of a path costs a pass over all parts. */
 const DEPTH_MAX = 16;
 
@@ -28,6 +31,8 @@ export const isMulti = (op: number): boolean => op === OpCode.multi || op === Op
 export const isCreate = (op: number): boolean =>
   op === OpCode.create || op === OpCode.create2 || op === OpCode.createContainer ||
   op === OpCode.createTTL;
+
+const hasData = (op: number): boolean => isCreate(op) || op === OpCode.setData;
 
 export const namedParts = (parts: readonly Part[]): MessagePart[] =>
   parts.map(({ op, path }) => ({ op: opName(op), path }));
@@ -54,7 +59,7 @@ function requestPart(op: number, cursor: Cursor): RequestPart[] {
   const start = cursor.at;
   const path = cursor.text();
   if (path === null) return [];
-  if (isCreate(op) || op === OpCode.setData) cursor.skipBuffer();
+  const dataBytes = hasData(op) ? cursor.skipBuffer() : 0;
   if (isCreate(op)) cursor.skipAcl();
   // The last field is a watch flag, a version or the flags of a create. A TTL follows those.
   if (op === OpCode.getData || op === OpCode.getChildren) {
@@ -67,6 +72,7 @@ function requestPart(op: number, cursor: Cursor): RequestPart[] {
     op,
     path,
     isEphemeral: isCreate(op) && isEphemeralMode(flags),
+    dataBytes,
     bytes: cursor.at - start,
   }];
 }
@@ -111,10 +117,35 @@ function txnPart(op: number, cursor: Cursor): Part[] {
   if (op === OpCode.error) return [{ op, path: "", isEphemeral: false }];
   const path = cursor.text();
   if (path === null) return [];
-  if (op !== OpCode.create && op !== OpCode.create2) return [{ op, path, isEphemeral: false }];
-  cursor.skipBuffer();
+  const dataBytes = hasData(op) ? cursor.skipBuffer() : 0;
+  if (op !== OpCode.create && op !== OpCode.create2) {
+    return [{ op, path, dataBytes, isEphemeral: false }];
+  }
   cursor.skipAcl();
-  return [{ op, path, isEphemeral: cursor.has(1) && cursor.bytes[cursor.at] === 1 }];
+  return [{ op, path, dataBytes, isEphemeral: cursor.has(1) && cursor.bytes[cursor.at] === 1 }];
+}
+
+/** The length of the data in the body of a create or a setData, which follows the path. */
+export function dataBytesAt(bytes: Uint8Array, at: number, end: number): number {
+  const data = at + 4 + Math.max(0, i32(bytes, at));
+  return data + 4 <= end ? Math.max(0, i32(bytes, data)) : 0;
+}
+
+/** The parts of a multi that has succeeded. Its results at `at` have the names with their numbers. */
+export function doneParts(
+  parts: readonly Part[],
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+): Part[] {
+  const cursor = new Cursor(bytes, at, end);
+  return parts.map((part) => {
+    const op = cursor.int();
+    cursor.at += PART_HEADER - 4;
+    const path = isCreate(op) ? cursor.text() : null;
+    if (hasData(op) && op !== OpCode.create) cursor.at += STAT_BYTES;
+    return path === null || path === part.path ? part : { ...part, path };
+  });
 }
 
 /** The place of the part that made a multi fail, from the results at `at`; -1 if none did. */
@@ -170,9 +201,11 @@ class Cursor {
     return this.has(0) ? decodeText(this.bytes, start, this.at) : null;
   }
 
-  skipBuffer(): void {
-    const length = this.int();
-    this.at += Math.max(0, length);
+  /** Returns its length. */
+  skipBuffer(): number {
+    const length = Math.max(0, this.int());
+    this.at += length;
+    return length;
   }
 
   skipAcl(): void {

@@ -15,6 +15,8 @@ export type Asked = Pick<Message, "n" | "name" | "path" | "lost" | "bytes">;
 export interface Details {
   readonly asked: Asked | null;
   readonly parts: readonly Part[] | null;
+  /** Of a create. */
+  readonly dataBytes: number;
 }
 
 /** A request's length shares one number with these bits. */

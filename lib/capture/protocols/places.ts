@@ -2,7 +2,7 @@
 // checked again. A place that needs more bytes is checked again when they have arrived. So a search
 // checks each byte once, however small the arriving pieces are.
 
-/** At most this many open places are kept; the oldest are given up. */
+/** At most this many open places are kept: the newest, and the oldest, where a long message begins. */
 const OPEN_MAX = 256;
 
 export class Places {
@@ -13,6 +13,11 @@ export class Places {
   reset(from: number): void {
     this.#open = [];
     this.#next = from;
+  }
+
+  /** How many of `length` bytes may belong to an unfinished message, of which `most` can be kept. */
+  unfinished(length: number, most: number): number {
+    return length - (this.#open.find((place) => length - place <= most) ?? length);
   }
 
   /** The first `count` bytes are gone. */
@@ -38,7 +43,8 @@ export class Places {
       if (verdict < 0) still.push(place);
     }
     this.#next = Math.max(this.#next, length);
-    this.#open = still.length > OPEN_MAX ? still.slice(still.length - OPEN_MAX) : still;
+    if (still.length > OPEN_MAX) still.splice(OPEN_MAX / 2, still.length - OPEN_MAX);
+    this.#open = still;
     return -1;
   }
 }

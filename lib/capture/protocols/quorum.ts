@@ -13,7 +13,7 @@ import type { Draft } from "../state.ts";
 import { PATHLESS } from "./client_messages.ts";
 import { FramedConversation } from "./conversation.ts";
 import type { ConversationHandler, LearnerProgress } from "./handler.ts";
-import { isCreate, requestParts, txnParts } from "./parts.ts";
+import { dataBytesAt, isCreate, requestParts, txnParts } from "./parts.ts";
 import type { Opening, ProtocolDefinition, Role, Sign } from "./protocol.ts";
 import {
   checkPacket,
@@ -306,7 +306,8 @@ export class QuorumConversation extends FramedConversation {
     const parts = hasParts(type) ? txnParts(type, bytes, body, dataEnd(piece)) : null;
     if (!this.#learner.isReplaying) {
       const [high, low] = [i32(bytes, start + 4), i32(bytes, start + 8)];
-      const txn = { high, low, session, cxid, type, error, path, parts };
+      const dataBytes = type === OpCode.setData ? dataBytesAt(bytes, body, end) : 0;
+      const txn = { high, low, session, cxid, type, error, path, dataBytes, parts };
       const isInform = packetType !== PacketType.PROPOSAL;
       this.#handler.proposed(this.conn, txn, isInform, time);
       // No client asked for it: a client's closeSession has a cxid.

@@ -40,9 +40,9 @@ export const KEEP_MAX = 4 << 20;
  * that have arrived.
  */
 const ASKED_MAX = 4;
-/** How many bytes are searched at a time, and how many are kept when a search fails. */
-const SEARCH_MAX = 1 << 20;
+/** A search that fails keeps at least this many bytes, and drops at least so many at a time. */
 const SEARCH_KEEP = 1 << 18;
+const SEARCH_DROP = 3 << 18;
 
 export class MessageStream {
   readonly #reader: MessageReader;
@@ -293,10 +293,11 @@ export class MessageStream {
       this.#finishCarried(time);
       return;
     }
-    if (length < SEARCH_MAX) return;
-    this.#reader.skipped(this.#side, length - SEARCH_KEEP, time);
-    carry.drop(length - SEARCH_KEEP);
-    this.#places.drop(length - SEARCH_KEEP);
+    const gone = length - Math.max(SEARCH_KEEP, this.#places.unfinished(length, KEEP_MAX));
+    if (gone < SEARCH_DROP) return;
+    this.#reader.skipped(this.#side, gone, time);
+    carry.drop(gone);
+    this.#places.drop(gone);
   }
 
   /** 1: messages follow from `at` to the end of what is here. 0: they do not. -1: not yet known. */

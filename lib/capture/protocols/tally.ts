@@ -4,11 +4,11 @@ import { longOf, type SessionId, type Zxid } from "../../base/ids.ts";
 import { ErrorCode, isWrite, OpCode } from "../../txn/opcodes.ts";
 import { NO_PATH } from "../paths.ts";
 
-/** The default of jute.maxbuffer. */
-export const MAX_BUFFER = 0xfffff;
-
 /** A lower limit than the default is rarely below this. */
 export const LARGE_MIN = 1000;
+
+/** A prime, so that the samples do not keep step with a loop. */
+const SAMPLE = { every: 61, most: 64 };
 
 export interface LargePacket {
   readonly isReply: boolean;
@@ -53,6 +53,10 @@ export class Tally {
   hasEphemeral = false;
   /** The watches that it has set in the capture, and still has. */
   watches = 0;
+  /** The watch events that it has got. */
+  events = 0;
+  /** The paths of some of its last reads. */
+  readonly samples: number[] = [];
   reads = 0;
   writes = 0;
   /** The majority vote of Boyer and Moore: this request was sent at least `lead` times. */
@@ -83,7 +87,9 @@ export class Tally {
     this.lastOp = op;
     this.lastPath = path;
     if (isWrite(op)) this.writes += 1;
-    else this.reads += 1;
+    else if (++this.reads % SAMPLE.every === 0) {
+      this.samples[(this.reads / SAMPLE.every - 1) % SAMPLE.most] = path;
+    }
     if (this.lead === 0) {
       this.op = op;
       this.path = path;

@@ -168,10 +168,10 @@ export class DecodeSession {
       this.#isEmpty = false;
       this.#text += this.#order.add(showsSecrets ? decoded : hideSecrets(decoded));
     };
-    const { counter = null } = this.#output;
-    const listener = counter === null ? { message: show, incident: show } : null;
+    const { counter = null, wantsMessages = counter === null } = this.#output;
+    const listener = wantsMessages ? { message: show, incident: show } : null;
     this.decoder = new Decoder(listener, counter, { ports: new Map(options.port), ends });
-    if (counter !== null) this.decoder.state.onIncident(show);
+    if (!wantsMessages) this.decoder.state.onIncident(show);
     this.#output.begin?.(this.decoder.state);
   }
 

@@ -1,22 +1,26 @@
-// Hands what applications do to the rules of this folder. A write may show twice: as a txn between
-// members, which also covers the clients of other servers, and as a reply. It counts once.
+// Hands what applications do to the rules of this folder, and to the state of the tree. A write may
+// show twice: as a txn between members, which also covers the clients of other servers, and as a
+// reply. It counts once.
 
 import type { SessionId } from "../../../base/ids.ts";
 import { EventType } from "../../../tree/watches.ts";
 import { ErrorCode, isWrite, OpCode } from "../../../txn/opcodes.ts";
-import { i32, i64 } from "../../packets/bytes.ts";
+import type { StateReport } from "../../../usage/state/report.ts";
+import { i32 } from "../../packets/bytes.ts";
 import type { Piece } from "../../packets/piece.ts";
 import { OTHER_PATH, type PathTable } from "../../paths.ts";
-import { REPLY_HEADER } from "../../protocols/client_messages.ts";
+import { isReadOfAZnode, REPLY_HEADER } from "../../protocols/client_messages.ts";
 import type { ClientConnection, ConnectAnswer, SeenTxn } from "../../protocols/handler.ts";
-import { isCreate, namesAt, type Part, textAt } from "../../protocols/parts.ts";
+import { doneParts, isCreate, namesAt, type Part, textAt } from "../../protocols/parts.ts";
+import { addressIn, ownerIn, STAT, statAt, zxidNumber } from "../../protocols/stats.ts";
 import type { Exchange } from "../../state.ts";
 import { added, type Draft } from "../findings/finding.ts";
+import { stateDrafts } from "../tree/named_rows.ts";
+import type { Write } from "../tree/picture.ts";
+import { TreeState } from "../tree/tree_state.ts";
 import { type Actor, Actors } from "./actors.ts";
 import { Deletions } from "./deletions.ts";
 import { Flapping } from "./flapping.ts";
-import { Leftovers } from "./leftovers.ts";
-import { LISTING_NEAR, Listings } from "./listings.ts";
 import { parentPath } from "./patterns.ts";
 import { Polling } from "./polling.ts";
 import { Registrations, START_NS } from "./registrations.ts";
@@ -24,22 +28,19 @@ import { SessionLeaks } from "./session_leaks.ts";
 import { StuckLocks } from "./stuck_locks.ts";
 import { WatchLeaks } from "./watch_leaks.ts";
 
-const STAT_BYTES = 68;
-/** From the end of a Stat back to its ephemeralOwner. */
-const OWNER_BACK = 24;
-
 export class Applications {
   readonly polling = new Polling();
+  readonly tree: TreeState;
+  /** Known once the findings are made. */
+  state: StateReport | null = null;
   readonly #paths: PathTable;
   readonly #actors = new Actors();
   readonly #sessions = new SessionLeaks();
   readonly #watches = new WatchLeaks();
-  readonly #listings = new Listings();
   readonly #deletions = new Deletions(this.#actors);
   readonly #registrations = new Registrations(this.#actors);
   readonly #locks = new StuckLocks(this.#actors);
   readonly #flapping = new Flapping(this.#actors);
-  readonly #leftovers = new Leftovers(this.#actors);
   /** The first and the last zxid that was proposed. */
   #proposedFrom = Infinity;
   #proposedUpTo = -Infinity;
@@ -48,6 +49,7 @@ export class Applications {
 
   constructor(paths: PathTable) {
     this.#paths = paths;
+    this.tree = new TreeState(this.#actors, paths);
   }
 
   /** Who owned which ephemeral znode, for the findings about sessions and errors. */
@@ -62,16 +64,18 @@ export class Applications {
     if (timeoutMs > 0) return asked === 0n ? this.#actors.began(session, time) : undefined;
     if (asked === null || asked === 0n) return;
     this.#registrations.refused(asked, client);
-    this.#ended(asked, [], true, time);
+    this.#ended(asked, [], true, 0, time);
   }
 
   /** Every reply comes through here, and most are reads that need nothing. */
   answered(client: ClientConnection, exchange: Exchange, reply: Piece): void {
     const { op, error, path, time } = exchange;
     if (exchange.isWatch) this.#watches.asked(client, exchange);
+    if (path > OTHER_PATH && isReadOfAZnode(op)) this.tree.reads.answered(client, exchange, reply);
     if (error !== 0) return this.#refused(client, exchange);
     if (isWrite(op) && op !== OpCode.setData) return this.#written(client, exchange, reply);
     if (path <= OTHER_PATH) return;
+    if (op === OpCode.setData) this.#set(client, exchange, reply);
     if (op === OpCode.getChildren || op === OpCode.getChildren2) {
       this.#listed(client, exchange, reply);
     } else if (op === OpCode.exists || op === OpCode.getData || op === OpCode.setData) {
@@ -81,9 +85,6 @@ export class Applications {
 
   #listed(client: ClientConnection, exchange: Exchange, { bytes, start, end, size }: Piece): void {
     const body = start + REPLY_HEADER;
-    if (exchange.replyBytes >= LISTING_NEAR && end - body >= 4) {
-      this.#listings.listed(client, exchange, i32(bytes, body));
-    }
     if (!this.#locks.contends(client) || end - start < size) return;
     const parent = this.#paths.text(exchange.path);
     this.#locks.listed(client, parent, namesAt(bytes, body, end), exchange.time);
@@ -105,21 +106,36 @@ export class Applications {
     this.#registrations.claimed(client, text, false, time);
   }
 
+  #set(actor: ClientConnection, { path, time, zxidHigh, zxidLow }: Exchange, reply: Piece): void {
+    const zxid = zxidNumber(zxidHigh, zxidLow);
+    if (this.#wasProposed(zxid) || statAt(reply) < 0) return;
+    const bytes = Math.max(0, i32(reply.bytes, statAt(reply) + STAT.dataLength));
+    this.tree.picture.written(this.#paths.text(path), bytes, {
+      actor,
+      zxid,
+      time,
+      isBatched: false,
+    });
+  }
+
   #written(client: ClientConnection, exchange: Exchange, { bytes, start, end }: Piece): void {
-    const { op, path, parts, isEphemeral, time, zxidHigh, zxidLow } = exchange;
+    const { op, path, parts, isEphemeral, dataBytes, time, zxidHigh, zxidLow } = exchange;
     this.#actors.saw(client);
     client.tally.hasEphemeral ||= isEphemeral || parts?.some((one) => one.isEphemeral) === true;
-    const zxid = numberOf(zxidHigh, zxidLow);
-    if (zxid >= this.#proposedFrom && zxid <= this.#proposedUpTo) return;
-    if (op === OpCode.closeSession) return this.#ended(client, [], false, time);
-    if (parts !== null) return this.#changed(client, parts, false, time);
+    const zxid = zxidNumber(zxidHigh, zxidLow);
+    if (this.#wasProposed(zxid)) return;
+    if (op === OpCode.closeSession) return this.#ended(client, [], false, zxid, time);
+    const write = { actor: client, zxid, time, isBatched: parts !== null };
+    if (parts !== null) {
+      return this.#changed(doneParts(parts, bytes, start + REPLY_HEADER, end), write, false);
+    }
     // The reply to a create has the name with its number.
     const text = isCreate(op)
       ? textAt(bytes, start + REPLY_HEADER, end)
       : path > OTHER_PATH
       ? this.#paths.text(path)
       : null;
-    if (text !== null) this.#changed(client, [{ op, path: text, isEphemeral }], false, time);
+    if (text !== null) this.#changed([{ op, path: text, isEphemeral, dataBytes }], write, false);
   }
 
   #refused(client: ClientConnection, exchange: Exchange): void {
@@ -141,10 +157,12 @@ export class Applications {
     const text = this.#paths.text(path);
     this.#registrations.vanished(text, null, false, time);
     this.#locks.released(text, time);
+    this.tree.picture.missing(text, Infinity);
   }
 
   left(client: ClientConnection): void {
     this.#actors.left(client);
+    this.tree.left(client);
     this.#sessions.left(client);
     this.#watches.left(client);
     this.#registrations.left(client);
@@ -154,6 +172,10 @@ export class Applications {
 
   get #hasTxns(): boolean {
     return this.#proposedUpTo > -Infinity;
+  }
+
+  #wasProposed(zxid: number): boolean {
+    return zxid >= this.#proposedFrom && zxid <= this.#proposedUpTo;
   }
 
   /** Whether the failure of such a write could matter. */
@@ -167,46 +189,45 @@ export class Applications {
 
   /** `isCaptured`: whether the capture has the connection of a session, and so its replies. */
   proposed(txn: SeenTxn, time: number, isCaptured: (session: SessionId) => boolean): void {
-    const { session, cxid, type, error, parts } = txn;
-    const zxid = numberOf(txn.high, txn.low);
+    const { session, cxid, type, error, path, dataBytes, parts } = txn;
+    const zxid = zxidNumber(txn.high, txn.low);
     if (zxid <= this.#proposedUpTo) return; // each learner gets it
     this.#proposedFrom = Math.min(this.#proposedFrom, zxid);
     this.#proposedUpTo = zxid;
+    this.tree.proposed(zxid);
+    const write = { actor: session, zxid, time, isBatched: type === OpCode.multi };
     if (type === OpCode.createSession) {
       this.#actors.began(session, time);
       this.#sessions.proposed(session, time);
     } else if (type === OpCode.closeSession) {
       this.#sessions.ended(session, time);
-      this.#ended(session, parts ?? [], cxid === 0, time);
+      this.#ended(session, parts ?? [], cxid === 0, zxid, time);
     } else if (type === OpCode.error) {
       const part = this.#forwarded.get(`${session}/${cxid}`);
       if (part !== undefined && !isCaptured(session)) this.#failed(session, part, error, time);
     } else if (parts?.every(({ op }) => op !== OpCode.error)) {
-      this.#changed(session, parts, true, time);
+      this.#changed(parts, write, true);
+    } else if (path !== null) {
+      this.tree.changed([{ op: type, path, dataBytes, isEphemeral: false }], write);
     }
   }
 
   // ---- both -----------------------------------------------------------------------------------------
 
-  #changed(actor: Actor, parts: readonly Part[], isTxn: boolean, time: number): void {
+  #changed(parts: readonly Part[], write: Write, isTxn: boolean): void {
+    const { actor, time } = write;
+    this.tree.changed(parts, write);
     for (const { op, path, isEphemeral } of parts) {
       if ((op !== OpCode.delete && !isCreate(op)) || !path.startsWith("/")) continue;
       this.#registrations.changed(path, isEphemeral, time);
       if (op === OpCode.delete) {
         this.#deletions.deleted(actor, path, time);
         this.#locks.removed(path, actor, time);
-        this.#leftovers.deleted(path);
         this.#actors.removed(path);
         continue;
       }
       this.#deletions.created(path);
-      if (!isEphemeral) {
-        // The server itself deletes containers and znodes with a TTL.
-        if (op === OpCode.create || op === OpCode.create2) {
-          this.#leftovers.created(actor, path, time);
-        }
-        continue;
-      }
+      if (!isEphemeral) continue;
       this.#flapping.created(actor, path, time);
       this.#actors.owns(actor, path);
       this.#locks.created(actor, path, isTxn, time);
@@ -226,8 +247,15 @@ export class Applications {
   }
 
   /** `listed`: the ephemeral znodes that the txn names. */
-  #ended(actor: Actor, listed: readonly Part[], isExpired: boolean, time: number): void {
+  #ended(
+    actor: Actor,
+    listed: readonly Part[],
+    isExpired: boolean,
+    zxid: number,
+    time: number,
+  ): void {
     const named = listed.map(({ path }) => path).filter((path) => path.startsWith("/"));
+    this.tree.ended(actor, named, zxid);
     const paths = [...new Set([...named, ...this.#actors.ended(actor, time)])];
     if (isExpired) this.#actors.expired(actor, paths);
     for (const path of paths) {
@@ -238,36 +266,19 @@ export class Applications {
   }
 
   /** `isStandalone`: the server is in no ensemble, so its replies show all writes. */
-  findings(end: number, isStandalone: boolean): Draft[] {
+  findings(end: number, originMs: number | null, isStandalone: boolean): Draft[] {
     const [actors, paths] = [this.#actors, this.#paths];
     actors.end = end;
+    this.state = this.tree.end(end, originMs, isStandalone);
     return [
       ...this.#deletions.findings(),
       ...this.#registrations.findings(),
       ...this.#locks.findings(),
       ...this.#sessions.findings(end, paths, (session) => actors.clientOf(session) !== null),
       ...this.#watches.findings(end, paths),
-      ...this.#listings.findings(paths),
+      ...this.state === null ? [] : stateDrafts(this.state, this.tree.picture, actors),
       ...this.polling.findings(paths),
       ...this.#flapping.findings(),
-      // A client of another server may delete them unseen.
-      ...this.#hasTxns || isStandalone ? this.#leftovers.findings() : [],
     ];
   }
-}
-
-/** Exact for epochs below 2^21. */
-const numberOf = (high: number, low: number): number => high * 2 ** 32 + (low >>> 0);
-
-/** The ephemeralOwner in the Stat with which a reply ends; null for another kind of znode. */
-function ownerIn({ bytes, start, end, size }: Piece): SessionId | null {
-  const at = end - OWNER_BACK;
-  if (end - start !== size || size < REPLY_HEADER + STAT_BYTES) return null;
-  return i32(bytes, at) === 0 && i32(bytes, at + 4) === 0 ? null : i64(bytes, at);
-}
-
-/** Curator writes its host's address into the znode of a lock. Other data is not shown. */
-function addressIn({ bytes, start, end }: Piece): string | null {
-  const data = textAt(bytes, start + REPLY_HEADER, Math.min(end, start + REPLY_HEADER + 20)) ?? "";
-  return /^(?!127\.)\d+(\.\d+){3}$/.test(data) ? data : null;
 }

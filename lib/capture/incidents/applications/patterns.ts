@@ -14,6 +14,17 @@ export function mostFrequent<T>(items: readonly T[]): T[] {
     .reduce((most, same) => same.length > most.length ? same : most, []);
 }
 
+/** The deepest znode that has two thirds of these paths in its subtree. */
+export function usualSubtree(paths: readonly string[]): string {
+  const top: string[] = [];
+  for (let alike = paths.map((path) => path.split("/"));;) {
+    const names = mostFrequent(alike.flatMap((segments) => segments.at(top.length) ?? []));
+    if (names.length * 3 <= paths.length * 2) return top.join("/") || "/";
+    alike = alike.filter((segments) => segments[top.length] === names[0]);
+    top.push(names[0]);
+  }
+}
+
 /** `/jobs/17/done` and `/jobs/18/done` give a glob with a star in place of the number. */
 export function usualPattern(paths: readonly string[]): string {
   const all = paths.map((path) => path.split("/"));

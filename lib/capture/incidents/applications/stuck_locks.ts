@@ -1,8 +1,10 @@
 // Finds locks whose waiters give up while one holder stays. Each contender owns an ephemeral
 // sequential znode, and the lowest number holds the lock. The candidates of a leader election also
-// wait behind one znode, but they leave only when their process does.
+// wait behind one znode, but they leave only when their process does. Such a queue does not
+// grow, so the table of queues does not name it.
 
 import type { SessionId } from "../../../base/ids.ts";
+import { isLockNode, sequenceOf } from "../../../usage/state/definitions.ts";
 import { added, type Draft, listed, span } from "../findings/finding.ts";
 import { type Actor, type ActorKey, type Actors, isSame, keyOf } from "./actors.ts";
 import { parentPath } from "./patterns.ts";
@@ -19,10 +21,6 @@ const OUTLIVE_NS = 2e9;
 /** Waits that a timeout ends are about equal. */
 const TIMEOUT_SPREAD = 1.25;
 const QUEUE_MAX = 256;
-
-const NUMBERED = /\d{10}$/;
-/** Such a contender waits for every earlier one, also if the capture lacks its watch. */
-const EXCLUSIVE = /(?<!_r|read-?|b)lock[^/]*$/i;
 
 interface Contender {
   readonly actor: Actor;
@@ -71,7 +69,7 @@ export class StuckLocks {
 
   /** An ephemeral znode was created. `isTxn`: the capture has all txns, so no delete is missed. */
   created(actor: Actor, path: string, isTxn: boolean, time: number): void {
-    if (!NUMBERED.test(path)) return;
+    if (sequenceOf(path) === null) return;
     const parent = parentPath(path);
     const queue = this.#queues.get(parent) ?? added(this.#queues, parent, [], (one) => one.length);
     if (queue.length >= QUEUE_MAX) return;
@@ -96,7 +94,7 @@ export class StuckLocks {
     if (own.length === 0) return;
     let first: string | null = null;
     for (const name of names) {
-      if (NUMBERED.test(name) && (first === null || name.slice(-10) < first.slice(-10))) {
+      if (sequenceOf(name) !== null && (first === null || name.slice(-10) < first.slice(-10))) {
         first = name;
       }
     }
@@ -120,7 +118,7 @@ export class StuckLocks {
 
   /** A znode is gone. `actor`: who removed it on purpose, if anybody did. */
   removed(path: string, actor: Actor | null, time: number): void {
-    if (!NUMBERED.test(path)) return;
+    if (sequenceOf(path) === null) return;
     this.released(path, time);
     const parent = parentPath(path);
     const queue = this.#queues.get(parent) ?? [];
@@ -130,7 +128,8 @@ export class StuckLocks {
     if (queue.length === 0) this.#queues.delete(parent);
     this.#count(gone.actor, -1);
     const { holder, watched, from } = gone;
-    const hasWaited = (watched !== null || EXCLUSIVE.test(path)) && time - from >= WAIT_MIN_NS;
+    // The contender for a lock waits for every earlier one, also if the capture lacks its watch.
+    const hasWaited = (watched !== null || isLockNode(path)) && time - from >= WAIT_MIN_NS;
     if (holder === null || !hasWaited || actor === null || !isSame(actor, gone.actor)) return;
     const fresh = { owner: null, released: Infinity, count: 0, giveUps: [] };
     const hold: Hold = this.#holds.get(holder) ??
@@ -166,7 +165,7 @@ export class StuckLocks {
     );
     // A job that ends after its timeout closes its session at once.
     const waits = giveUps.map(({ from, until }) => until - from);
-    const isTimeout = EXCLUSIVE.test(path) &&
+    const isTimeout = isLockNode(path) &&
       Math.max(...waits) <= TIMEOUT_SPREAD * Math.min(...waits);
     const least = GIVE_UPS_MIN - (Math.min(...waits) >= LONG_WAIT_NS ? 1 : 0);
     return (isTimeout ? giveUps : survivors).length >= least;

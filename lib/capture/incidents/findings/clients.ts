@@ -3,12 +3,15 @@
 
 import { hex, type SessionId } from "../../../base/ids.ts";
 import { OpCode, opName } from "../../../txn/opcodes.ts";
+import { CLIENT_LIMIT } from "../../../usage/state/definitions.ts";
 import { hostOf } from "../../members.ts";
 import type { SessionIncident } from "../../message.ts";
 import type { ClientConnection } from "../../protocols/handler.ts";
-import { MAX_BUFFER, type Tally } from "../../protocols/tally.ts";
+import type { Tally } from "../../protocols/tally.ts";
 import type { CaptureState } from "../../state.ts";
+import { usualSubtree } from "../applications/patterns.ts";
 import type { Fate } from "../fates/fate.ts";
+import type { Causes } from "./codes.ts";
 import { added, counted, type Draft, grouped, listed, type Sign, span } from "./finding.ts";
 
 /** A busy session sends this many requests, at this rate, and this many times those of all others. */
@@ -140,8 +143,8 @@ export class Clients {
       ? `began to get a reply to ${request} of ${length} bytes`
       : `sent ${request} of ${length} bytes`;
     const receiver = isReply ? "client" : "server";
-    const isOver = length > MAX_BUFFER;
-    const over = isOver ? `, over the default limit of ${MAX_BUFFER}` : "";
+    const isOver = length > CLIENT_LIMIT;
+    const over = isOver ? `, over the default limit of ${CLIENT_LIMIT}` : "";
     const isWatches = op === OpCode.setWatches || op === OpCode.setWatches2;
     const size = isWatches
       ? "number of watches"
@@ -306,12 +309,19 @@ export class Clients {
     if (count < BUSY.count || rate < BUSY.perSecond || count < BUSY.factor * (all - count)) {
       return [];
     }
+    // A controller reads in order to write, and a cache reads what it watches.
+    const hasPurpose = tally.hasWritten || tally.events > 0 || tally.watches > 0;
+    if (kind === "reads" && hasPurpose) return [];
+    const subtree = usualSubtree(tally.samples.map((path) => this.#state.paths.text(path)));
+    const idle = kind === "reads" ? "; it neither writes nor watches" : "";
     const usual = tally.lead * 2 > top.reads + top.writes
       ? `; its usual request is ${this.#request(tally.op, tally.path)}`
+      : kind === "reads" && subtree !== "/"
+      ? `; most of its reads are in the subtree ${subtree}`
       : "";
     const text = `${
       nameOf(session, address)
-    } ${kind} most: ${count} of all ${all} ${kind}, ${rate} a second${usual}`;
+    } ${kind} most: ${count} of all ${all} ${kind}, ${rate} a second${idle}${usual}`;
     return [{
       what: "busy session",
       cause: kind,
@@ -319,7 +329,9 @@ export class Clients {
       from,
       until,
       text,
-      check: "whether that client polls where it could watch, or sets ever more watches",
+      check: kind === "reads"
+        ? "whether that client polls or walks the tree where it could watch"
+        : "whether that client needs to write so often",
       ...focusOf(session, address),
     }];
   }
@@ -336,7 +348,7 @@ function expiryOf(
   const isLowered = timeoutMs !== null && asked > timeoutMs;
   const lowered = isLowered ? `, although it asked for ${span(asked * 1e6)}` : "";
   const timeout = timeoutMs === null ? "" : `; its timeout is ${span(timeoutMs * 1e6)}${lowered}`;
-  const draft = (cause: string, why: string, guess: string | null): Draft => ({
+  const draft = (cause: Causes["expired session"], why: string, guess: string | null): Draft => ({
     what: "expired session",
     severity: "warning",
     text: `${who} ${what === "expired" ? "expired:" : "was refused;"} ${why}${timeout}`,

@@ -3,6 +3,7 @@
 
 import { OpCode } from "../../../txn/opcodes.ts";
 import { ANSWER_NS, AT_ONCE_NS, type Fate } from "../fates/fate.ts";
+import type { Causes } from "./codes.ts";
 import { connectionWords, countOf, type Facts, placeOf, portWords } from "./fate_words.ts";
 import { type Advice, type Draft, FOREIGN_RESET, grouped, span } from "./finding.ts";
 
@@ -14,7 +15,7 @@ const SILENT_SHARE = 0.6;
 const SILENT_NS = 12e9;
 
 interface Cause extends Advice {
-  readonly cause: string;
+  readonly cause: Causes["closed connection"];
   /** What follows the words "closed N connections". */
   readonly more: string;
   /** The times in those words. Findings with the same cause and the same times are joined. */

@@ -4,6 +4,7 @@ import { hasStalled } from "../../packets/trouble.ts";
 import type { Connection } from "../../connection.ts";
 import { hostOf } from "../../members.ts";
 import type { Fate } from "../fates/fate.ts";
+import type { Detail } from "./codes.ts";
 import { countOf, type Facts, placeOf } from "./fate_words.ts";
 import { added, type Advice, counted, type Draft, grouped, span } from "./finding.ts";
 
@@ -44,7 +45,7 @@ export function deliveryFindings(all: readonly Fate[], facts: Facts): Draft[] {
       ...placeOf(fates),
       ...advice,
       what: worst.name === "not read" ? "not read" : "not acknowledged",
-      cause: worst.detail || null,
+      cause: worst.detail as Detail || null,
       severity: ofMembers.length > 0 ? "critical" : "warning",
       text: text + more,
     };

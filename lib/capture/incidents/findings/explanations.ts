@@ -1,14 +1,15 @@
 // The one place that decides which finding explains another. An effect that a row matches gets no
 // finding of its own. The rows see codes and times, never words.
 
+import type { Code } from "./codes.ts";
 import type { Sign } from "./finding.ts";
 
 const S = 1e9;
 
 interface Row {
   /** Codes. "leader change" also stands for "leader change: silent" and its other causes. */
-  readonly cause: readonly string[];
-  readonly effect: readonly string[];
+  readonly cause: readonly Code[];
+  readonly effect: readonly Code[];
   /**
    * The whole effect lies in the time of the cause. The two numbers are added to the beginning and
    * the end of that time.
@@ -23,16 +24,20 @@ interface Row {
   readonly only?: (cause: Sign, effect: Sign) => boolean;
 }
 
-const NO_LEADER = ["leader change", "no leader"];
-const MEMBER_GONE = ["leader change", "follower left"];
+const NO_LEADER: readonly Code[] = ["leader change", "no leader"];
+const MEMBER_GONE: readonly Code[] = ["leader change", "follower left"];
 /** What any election does to connections. */
-const CLOSES = [
+const CLOSES: readonly Code[] = [
   "fate: closed before a reply",
   "fate: closed by the server",
   "fate: closed by the client",
 ];
-const CUTS = ["fate: not acknowledged", "fate: never answered", "fate: not accepted"];
-const SLOW_HOPS = [
+const CUTS: readonly Code[] = [
+  "fate: not acknowledged",
+  "fate: never answered",
+  "fate: not accepted",
+];
+const SLOW_HOPS: readonly Code[] = [
   "slow member: request to REQUEST",
   "slow member: REQUEST to PROPOSAL",
   "slow member: PROPOSAL to ACK",
@@ -142,6 +147,19 @@ const EXPLANATIONS: readonly Row[] = [
     touches: [-1 * S, 1 * S],
     same: "hosts",
   },
+  // A server closes the connection after these errors.
+  {
+    cause: [
+      "error reply: UNIMPLEMENTED",
+      "error reply: AUTHFAILED",
+      "login failed: UNIMPLEMENTED",
+      "login failed: AUTHFAILED",
+      "login failed: SESSIONCLOSEDREQUIRESASLAUTH",
+    ],
+    effect: ["reconnect loop"],
+    touches: [-1 * S, 1 * S],
+    same: "hosts",
+  },
   // Closes without a known cause explain nothing, because two processes may share the session.
   {
     cause: [
@@ -177,9 +195,19 @@ const EXPLANATIONS: readonly Row[] = [
     only: (flap, herd) => flap.path?.startsWith(`${herd.path}/`) === true,
   },
   { cause: ["deadlock"], effect: ["stuck lock"], touches: [0, 0] },
-  { cause: ["polling loop", "watch leak"], effect: ["busy session: reads"], same: "hosts" },
+  // The waiters that give up tell more than the length of their queue.
+  {
+    cause: ["stuck lock"],
+    effect: ["stuck lock: growing queue"],
+    only: (held, queue) => held.cause !== queue.cause && held.path === queue.path,
+  },
+  { cause: ["polling loop"], effect: ["busy session: reads"], same: "hosts" },
   // The client that hangs up shows that its limit was reached.
-  { cause: ["large packet"], effect: ["large listing: over the limit"], same: "hosts" },
+  {
+    cause: ["large packet"],
+    effect: ["large listing: over the limit", "large znode: over the limit"],
+    same: "hosts",
+  },
   {
     cause: ["large listing"],
     effect: ["polling loop"],
@@ -231,7 +259,7 @@ export class Explanations {
   }
 }
 
-function isAmong({ what, cause }: Sign, codes: readonly string[]): boolean {
+function isAmong({ what, cause }: Sign, codes: readonly Code[]): boolean {
   const own = `${what}: ${cause}: `;
   return codes.some((code) => own.startsWith(`${code}: `));
 }

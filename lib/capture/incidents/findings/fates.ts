@@ -108,10 +108,10 @@ export class Fates {
   ): Sign {
     const port = this.ports.purposeOf(server);
     const isStranger = name.startsWith("closed") && opening !== null && opening.speech !== port;
-    const how = name === "refused" && detail === "" ? ": by a reset" : "";
+    const how = name === "refused" && detail === "" ? "refused: by a reset" : name;
     const members = this.#members;
     return {
-      ...{ what: "fate", cause: isStranger ? "stranger" : name + how, from: time, until: time },
+      ...{ what: "fate", cause: isStranger ? "stranger" : how, from: time, until: time },
       port,
       after,
       // Finding a name takes time, and few rows ask for it.

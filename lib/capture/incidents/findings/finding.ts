@@ -1,15 +1,15 @@
 // What the sources of findings share: the draft of a finding, its words, and bounded tables.
 
 import type { Finding, Protocol } from "../../message.ts";
+import type { Cause, What } from "./codes.ts";
 
 /**
  * Something that went wrong, in codes and numbers. explanations.ts sees no more than this. Its code
  * is `what: cause`.
  */
 export interface Sign {
-  /** A kind of finding, or of the things from which a rule makes one. */
-  readonly what: Finding["what"] | "fate" | "link end" | "silence" | "hint";
-  readonly cause?: string | null;
+  readonly what: What;
+  readonly cause?: Cause | null;
   readonly from: number;
   readonly until: number;
   /** The names of the servers that have failed. */

@@ -55,8 +55,10 @@ const ORDER: readonly Finding["what"][] = [
   "vanished registration",
   "stuck lock",
   "session leak",
+  "ephemeral leak",
   "watch leak",
   "large listing",
+  "large znode",
   "flapping registration",
   "polling loop",
   "slow member",
@@ -176,7 +178,8 @@ export class Findings {
     added(this.#hints, key, draft, () => 0);
   }
 
-  end(time: number): Finding[] {
+  /** `originMs`: the wall clock of the first packet, if it is known. */
+  end(time: number, originMs: number | null): Finding[] {
     const { members, paths } = this.#state;
     const plain = [...this.#links.values()];
     for (const link of plain) link.finish();
@@ -223,7 +226,7 @@ export class Findings {
     add(this.trees.findings());
     add(this.locks.findings());
     add(this.herds.findings(paths));
-    add(this.applications.findings(time, this.trees.isStandalone));
+    add(this.applications.findings(time, originMs, this.trees.isStandalone));
     add(this.#restarts.findings(members, this.clients));
     // A cause may also be found after its effect, which has then explained its own effects.
     return found.filter((draft) => !isExplained(draft)).sort((a, b) =>

@@ -7,11 +7,14 @@ import { ErrorCode, errorName, isWrite, OpCode, opName } from "../../../txn/opco
 import type { Connection } from "../../connection.ts";
 import { hostOf } from "../../members.ts";
 import type { PathTable } from "../../paths.ts";
+import { isFatal } from "../../protocols/client_messages.ts";
 import type { ClientConnection, SeenTxn } from "../../protocols/handler.ts";
 import type { Tally } from "../../protocols/tally.ts";
-import { added, type Advice, counted, type Draft, listed } from "./finding.ts";
+import { added, type Advice, counted, type Draft, listed, ROWS_MAX } from "./finding.ts";
 
 const HOSTS_MAX = 16;
+/** An error that closes connections explains the loops of its hosts, so it needs them all. */
+const CLOSED_HOSTS_MAX = ROWS_MAX;
 /** An ordinary error counts if writes get it this often, and the client has no success. */
 const STUCK_MIN = 3;
 /** Or if it is this frequent. */
@@ -137,7 +140,7 @@ export class Replies {
     const isOrdinary = errorName(error) in ORDINARY;
     const key = isOrdinary ? `${error} ${op} ${path}` : error;
     const row = this.#rows.get(key) ?? this.#errorRow(key, { op, error, path, tally }, time);
-    count(row, conn, time);
+    count(row, conn, time, isFatal(error) ? CLOSED_HOSTS_MAX : HOSTS_MAX);
   }
 
   #errorRow(key: string | number, first: FirstError, time: number): Row {
@@ -160,6 +163,7 @@ export class Replies {
       return {
         ...rival ? RIVAL : { guess, check },
         ...{ cause: name, address: hosts.size === 1 ? [...hosts][0] : null },
+        hosts: [...hosts],
         what: isLogin ? "login failed" : "error reply",
         severity: isOrdinary ? "notice" : "warning",
         text: `${listed([...servers])} answered ${which} of ${
@@ -277,9 +281,14 @@ interface FirstError {
   readonly tally: Tally;
 }
 
-function count(row: Row, { client, server }: Connection, time: number): void {
+function count(
+  row: Row,
+  { client, server }: Connection,
+  time: number,
+  hostsMax: number = HOSTS_MAX,
+): void {
   row.count += 1;
   row.until = Math.max(row.until, time);
-  if (row.hosts.size < HOSTS_MAX) row.hosts.add(hostOf(client));
+  if (row.hosts.size < hostsMax) row.hosts.add(hostOf(client));
   if (row.servers.size < HOSTS_MAX) row.servers.add(server);
 }

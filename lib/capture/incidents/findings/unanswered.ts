@@ -6,6 +6,7 @@ import { hostOf } from "../../members.ts";
 import type { Protocol } from "../../message.ts";
 import { AT_ONCE_NS, type Fate, type FateName } from "../fates/fate.ts";
 import { openingWords, type Speech } from "../fates/opening.ts";
+import type { Causes, Detail } from "./codes.ts";
 import { connectionWords, countOf, type Facts, placeOf, portWords } from "./fate_words.ts";
 import { type Advice, counted, type Draft, grouped, listed } from "./finding.ts";
 
@@ -225,7 +226,7 @@ function failedHandshake({ isOfServer, detail }: Fate, purpose: Protocol | null)
   const least = isOfServer && detail === "" ? "at least " : "";
   return {
     what: "TLS failed",
-    cause: detail || null,
+    cause: detail as Detail || null,
     codes: [isOfServer],
     text: (port, connections) =>
       `the TLS handshake of ${least}${connections} at ${port} failed: ${who} ${how}`,
@@ -260,7 +261,12 @@ function unansweredClient(fates: readonly Fate[], fate: Fate, { ports }: Facts):
   const [{ time: from }, { time: until }] = [fates[0], fates[fates.length - 1]];
   const port = ports.at(server);
   const closed = closedWords(fate);
-  const judgement = (cause: string, codes: unknown[], more: string, advice: Advice): Judgement => ({
+  const judgement = (
+    cause: Causes["closed before a reply"],
+    codes: unknown[],
+    more: string,
+    advice: Advice,
+  ): Judgement => ({
     ...advice,
     what: "closed before a reply",
     cause,

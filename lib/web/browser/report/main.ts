@@ -5,6 +5,7 @@ import { byNumber, clock, data, duration, protocols, waitOf } from "./data.ts";
 import { detailsOf, linkTo, tableRow, zoomTo } from "./details.ts";
 import { layOut, revealSelected } from "./diagram.ts";
 import { changes, filter, narrow, OPEN, select, view } from "./filter.ts";
+import { drawTables } from "./tables.ts";
 import { drawTimeline } from "./timeline.ts";
 
 for (const [name, value] of data.facts) {
@@ -12,6 +13,7 @@ for (const [name, value] of data.facts) {
   byId("facts").append(tag("span", { class: style }, `${name} `, tag("b", {}, value)));
 }
 byId("more").textContent = data.more;
+if (data.loss !== "") byId("findings").append(tag("div", { class: "bad" }, data.loss));
 for (const { severity, time, words, filter, shows } of data.findings) {
   const isCut = data.gaps.some(([from, to]) => from < shows.to && to > shows.from);
   const show = (): void => {
@@ -40,7 +42,12 @@ for (const { severity, time, words, filter, shows } of data.findings) {
   );
   byId("findings").append(made);
 }
-byId("findings").append(data.verdict);
+const [verdict, ...judged] = data.verdict.split("\n");
+byId("findings").append(verdict);
+if (judged.length > 0) {
+  byId("findings").append(tag("div", { class: "dim" }, ` ${judged.join(" ")}`));
+}
+drawTables();
 for (const incident of data.incidents) {
   const link = button("link", () => zoomTo(incident), clock(incident.time));
   byId("incidents").append(tag("p", {}, link, ` ${incident.words}`));
@@ -100,6 +107,7 @@ matchMedia("(prefers-color-scheme: dark)").addEventListener("change", draw);
 // A link may name what to show: #n=12, #find=words, #range=from,to (milliseconds).
 const link = new URLSearchParams(location.hash.slice(1));
 const [from, to] = link.get("range")?.split(",").map(Number) ?? [];
+if (link.size > 0) byId("state").removeAttribute("open");
 showPane("details");
 narrow({ from: from || 0, to: to || OPEN.to, find: link.get("find") ?? "" });
 select(byNumber.get(Number(link.get("n"))));

@@ -1,0 +1,56 @@
+// The tables of the HTML report: the state, and the load by path and client. The bar of a row shows
+// its first number.
+
+import type { UsageReport } from "../../usage/report.ts";
+import { stateFindings } from "../../usage/state/findings.ts";
+import type { StateReport, StateRow, StateTable } from "../../usage/state/report.ts";
+import { cellText, type Row, type Table } from "../../usage/table.ts";
+import { usageTables } from "../../usage/tables.ts";
+import type { BarTable } from "../../web/report_data.ts";
+import type { CaptureFacts } from "../message.ts";
+import { shownTables } from "./state_tables.ts";
+
+const ROWS_MAX = 20;
+
+export function barTables({ state = null }: CaptureFacts, usage: UsageReport | null): BarTable[] {
+  const named = shownTables(state && onlyNamed(state));
+  const load = (usage === null ? [] : usageTables(usage))
+    .filter(({ title, rows }) => (title === "paths" || title === "clients") && rows.length > 0)
+    .map((table) => ({ ...table, title: `load by ${table.name}` }));
+  return [...shownTables(state), ...load].map((table) =>
+    withBars(table, named.find(({ title }) => title === table.title)?.rows ?? [])
+  );
+}
+
+function onlyNamed(state: StateReport): StateReport {
+  const findings = stateFindings(state);
+  const kept = <T extends StateRow>(table: StateTable, rows: readonly T[]): T[] =>
+    rows.filter((row) => findings.some((one) => one.table === table && one.row === row));
+  return {
+    ...state,
+    queues: kept("queues", state.queues),
+    owners: kept("owners", state.owners),
+    subtrees: kept("subtrees", state.subtrees),
+    data: kept("data", state.data),
+    lists: kept("lists", state.lists),
+  };
+}
+
+function withBars(table: Table, named: readonly Row[]): BarTable {
+  const rows = table.rows.slice(0, ROWS_MAX);
+  const isShare = table.numbers[0].endsWith("%");
+  const full = Math.max(isShare ? 100 : 1, ...rows.map(({ numbers }) => numbers[0]));
+  return {
+    title: table.title,
+    heads: [`${table.name} · ${table.note}`, ...table.numbers],
+    rows: rows.map(({ name, note, numbers }) => ({
+      name,
+      note,
+      cells: numbers.map((value, i) => cellText(value, table.numbers[i])),
+      share: numbers[0] / full,
+      // Messages have neither the wildcards of a path nor the login of a client.
+      find: table.name === "path" ? name.split(/\/?\*/)[0] : name.slice(name.lastIndexOf("@") + 1),
+      isNamed: named.some((row) => row.name === name && row.note === note),
+    })),
+  };
+}
