@@ -95,8 +95,10 @@ export type {
 } from "./lib/records/txn.ts";
 export type { StatPersisted } from "./lib/records/data.ts";
 export { OpCode, opName, packetName, PacketType } from "./lib/txn/opcodes.ts";
-export { decodeTxn, makeTxn, type Txn, type TxnBody, type TxnPart } from "./lib/txn/txn.ts";
+export type { Txn, TxnBody, TxnPart } from "./lib/txn/txn.ts";
+export { decodeTxn, makeTxn } from "./lib/wire/edits.ts";
 export {
+  type BadMessage,
   clientCodec,
   type ClientCodecOptions,
   type ClientMessage,

@@ -122,7 +122,7 @@ function parseAddress(part: string, text: string): Address {
 export type NotificationForm = 28 | 36 | 40 | 44;
 
 /** The value of the version field in each form. */
-const VERSIONS = { 28: 0, 36: 0, 40: 1, 44: 2 } as const;
+export const VERSIONS = { 28: 0, 36: 0, 40: 1, 44: 2 } as const;
 
 const STATE_MAX = 3;
 
@@ -174,18 +174,19 @@ export function readNotification(
   };
 }
 
-/** Writes the payload of a notification. The version field depends on the form, as in Java. */
+/** Writes the payload of a notification. By default the form decides the version, as in Java. */
 export function writeNotification(
   out: Output,
   notification: Notification,
   form: NotificationForm,
+  version: number = VERSIONS[form],
 ): void {
   out.int(notification.state);
   out.long(notification.leader);
   out.long(notification.zxid);
   out.long(notification.electionEpoch);
   if (form >= 36) out.long(notification.peerEpoch);
-  if (form >= 40) out.int(VERSIONS[form]);
+  if (form >= 40) out.int(version);
   if (form === 44) out.buffer(encoder.encode(notification.config ?? ""));
 }
 

@@ -15,10 +15,11 @@ import {
   writeQuorumPacket,
 } from "../records/quorum.ts";
 import * as client from "./client.ts";
+import { dataToWrite, editablePayload, editableVote, versionToWrite } from "./edits.ts";
 import * as election from "./election.ts";
 import * as layouts from "./layout.ts";
 import { type SnapshotPart, writeSnapshotPart } from "./learner.ts";
-import { type Payload, readPayload, type Side, writePayload } from "./payloads.ts";
+import type { Payload, Side } from "./payloads.ts";
 
 /** Any message of the three ports. `kind` says which. */
 export type Message =
@@ -97,19 +98,20 @@ export function decodeGreeting(bytes: Uint8Array): Message {
  */
 export const decodeNotification = (frame: Uint8Array): Message => ({
   kind: "notification",
-  ...election.readNotification(frame),
+  ...editableVote(frame),
 });
 
 /** Decodes the data of a packet that {@link PacketReader} has read. `from` is who sent it. */
 export const decodePacket = (packet: QuorumPacket, from: Side): Message => ({
   kind: "packet",
   packet,
-  payload: readPayload(packet, from),
+  payload: editablePayload(packet, from),
 });
 
 /**
  * The message as it is sent. Connect records, requests, replies and notifications get their length
  * in front; the other messages have none. The data of a packet is written from its `payload`.
+ * Where a decoded message has a value as fields and as bytes, the one that you changed is written.
  */
 export function encodeMessage(message: Message): Uint8Array {
   const out = new Output();
@@ -135,23 +137,24 @@ function writeMessage(out: Output, message: Message): void {
       return out.raw(message.bytes);
     case "greeting":
       return election.writeInitialMessage(out, message.greeting);
-    case "notification":
-      return election.writeNotification(out, message.notification, message.form);
+    case "notification": {
+      const { notification, form } = message;
+      return election.writeNotification(
+        out,
+        notification,
+        form,
+        versionToWrite(notification, form),
+      );
+    }
     case "auth":
       return writeQuorumAuthPacket(out, message.auth);
-    case "packet":
-      return writePacket(out, message.packet, message.payload);
+    case "packet": {
+      const { packet, payload } = message;
+      return writeQuorumPacket(out, { ...packet, data: dataToWrite(packet, payload) });
+    }
     case "snapshot":
       return writeSnapshotPart(out, message.part);
   }
-}
-
-/** Encodes the decoded payload, not the packet's own data, so that tests check both directions. */
-function writePacket(out: Output, packet: QuorumPacket, payload: Payload): void {
-  if (payload.kind === "none") return writeQuorumPacket(out, { ...packet, data: null });
-  const data = new Output();
-  writePayload(data, payload);
-  writeQuorumPacket(out, { ...packet, data: data.take() });
 }
 
 /** The layout of the bytes that {@link encodeMessage} returns. */

@@ -7,7 +7,9 @@ import * as client from "../records/client.ts";
 import * as disk from "../records/disk.ts";
 import { NotificationShape } from "../records/election.ts";
 import * as quorum from "../records/quorum.ts";
-import { LEARNER_INFO_FIELDS, NOTIFICATION_FIELDS } from "./forms.ts";
+import { CreateTxnV0Shape, TxnDigestShape, TxnHeaderShape } from "../records/txn.ts";
+import { hasFields } from "./edits.ts";
+import { LEARNER_INFO_FIELDS, NOTIFICATION_FIELDS, TXN_SHAPES } from "./forms.ts";
 import type { Message } from "./message.ts";
 import { partCodec, resultCodec } from "./multi.ts";
 
@@ -95,6 +97,11 @@ const listOf = (item: Rule) => (value: unknown, name: string): void => {
 const oneOf = (values: readonly unknown[]) =>
   must(`one of ${values.join(", ")}`, (value) => values.includes(value));
 
+const orElse =
+  (rule: Rule, ...others: readonly unknown[]) => (value: unknown, name: string): void => {
+    if (!others.includes(value)) check(value, name, rule);
+  };
+
 /** An object whose `kind` chooses its rule. */
 const byKind = (rules: Rules) => (value: unknown, name: string): void => {
   fields({ kind: oneOf(Object.keys(rules)) })(value, name);
@@ -127,24 +134,49 @@ const bodyOf = (codecOf: typeof partCodec): Rule => {
   });
 };
 
+const RECORD_TXNS = [
+  "createContainer",
+  "createTTL",
+  "delete",
+  "setData",
+  "setACL",
+  "check",
+  "createSession",
+  "error",
+] as const;
+
+const TXN_BODY: Rule = byKind({
+  create: fields({ beforeV34: orElse("boolean", undefined) }, ({ beforeV34 }) => ({
+    record: beforeV34 ? CreateTxnV0Shape : TXN_SHAPES.create,
+  })),
+  ...rulesOf(RECORD_TXNS.map((kind) => [kind, fields({ record: TXN_SHAPES[kind] })])),
+  closeSession: fields({ paths: { vector: "ustring" } }),
+  multi: fields({ parts: listOf(fields({ type: "int" }, () => ({ body: TXN_BODY }))) }),
+});
+
+const TXN_FIELDS: Rules = {
+  header: TxnHeaderShape,
+  body: TXN_BODY,
+  digest: orElse(TxnDigestShape, null),
+  bytes: orElse(BYTES, undefined),
+};
+const TXN = fields({}, (txn) => hasFields(txn) ? TXN_FIELDS : { bytes: BYTES });
+
 const PAYLOAD = byKind({
   none: EMPTY,
   learnerInfo: sized("size", LEARNER_INFO_FIELDS, "info", rulesOf(quorum.LearnerInfoShape.fields)),
   leaderInfo: fields({ protocolVersion: "int" }),
   ackEpoch: fields({ currentEpoch: "int" }),
   config: fields({ text: TEXT }),
-  txn: fields({ txn: RAW }),
+  txn: fields({ txn: TXN }),
   activate: fields({ leader: "long" }),
-  activateTxn: fields({ leader: "long", txn: RAW }),
+  activateTxn: fields({ leader: "long", txn: TXN }),
   touched: fields({ sessions: listOf(quorum.SessionTouchShape) }),
   revalidate: fields({ request: quorum.RevalidateRequestShape }),
   revalidated: fields({ reply: quorum.RevalidateReplyShape }),
   request: fields({ header: quorum.ForwardedHeaderShape, body: bodyOf(partCodec) }),
   raw: RAW,
 });
-
-/** For a field whose bytes come from another one. */
-const UNWRITTEN = (): void => {};
 
 const MESSAGES: Readonly<Record<Message["kind"], Rule>> = {
   connectRequest: fields({ request: client.ConnectRequestShape, readOnly: READ_ONLY }),
@@ -174,11 +206,14 @@ const MESSAGES: Readonly<Record<Message["kind"], Rule>> = {
   }),
   notification: sized("form", NOTIFICATION_FIELDS, "notification", {
     ...rulesOf(NotificationShape.fields),
-    version: UNWRITTEN,
+    version: orElse("int", undefined, null),
   }),
   auth: fields({ auth: quorum.QuorumAuthPacketShape }),
   packet: fields({
-    packet: fields({ ...rulesOf(quorum.QuorumPacketShape.fields), data: UNWRITTEN }),
+    packet: fields({
+      ...rulesOf(quorum.QuorumPacketShape.fields),
+      data: orElse("buffer", undefined),
+    }),
     payload: PAYLOAD,
   }),
   snapshot: fields({

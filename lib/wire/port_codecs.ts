@@ -6,6 +6,8 @@
 import { concat } from "@std/bytes";
 import { Fault, isFault, plainReason } from "../base/errors.ts";
 import { Input } from "../codec/input.ts";
+import { Output } from "../codec/output.ts";
+import { readRequestHeader, type RequestHeader } from "../records/client.ts";
 import { OpCode, PacketType, Xid } from "../txn/opcodes.ts";
 import { isFourLetterWord } from "./client.ts";
 import { missingOfInitialMessage } from "./election.ts";
@@ -50,7 +52,7 @@ export interface PortCodec<M extends Message, From extends string> {
    * that you do not take come with the next call.
    *
    * Bad bytes throw a {@link Fault} after the messages before them. That direction is then lost,
-   * and each later call throws the same fault.
+   * and each later call throws the same fault. The option `onBadMessage` reads on where it can.
    */
   decode(chunk: Uint8Array, from: From): Generator<M, void>;
   /** Call it when `from` has closed. Throws a {@link Fault} SHORT if bytes are left undecoded. */
@@ -64,6 +66,23 @@ export interface CodecOptions {
    * 2,097,150 on the client and quorum ports, and 524,288 on the election port.
    */
   readonly limit?: number;
+  /**
+   * Gets each message whose length is right and whose content is bad, in its turn among the yielded
+   * ones. `decode` then reads on, and does not throw. A bad length still ends its direction.
+   */
+  readonly onBadMessage?: (bad: BadMessage) => void;
+}
+
+/** A message that a codec has skipped. */
+export interface BadMessage {
+  /** What `decode` would have thrown. */
+  readonly fault: Fault;
+  /** The end that has sent it. */
+  readonly from: string;
+  /** The message as it was sent, with its length in front if it has one. */
+  readonly bytes: Uint8Array;
+  /** The xid of a request or a reply, if it is long enough to have one. Otherwise null. */
+  readonly xid: number | null;
 }
 
 /** The options of {@link clientCodec}. */
@@ -87,7 +106,7 @@ export function clientCodec(
   const { limit = PACKET_BUFFER_MAX, connected = false } = options;
   const exchanges = new Exchanges();
   const streams = {
-    client: requestStream(new FrameSplitter(limit), connected),
+    client: requestStream(new FrameSplitter(limit), exchanges, connected),
     server: replyStream(new FrameSplitter(limit), exchanges, connected),
   };
   const kinds = [
@@ -99,7 +118,7 @@ export function clientCodec(
     "argument",
     "text",
   ];
-  return codecOf("client port", kinds, streams, (message) => exchanges.note(message));
+  return codecOf("client port", kinds, streams, options, (message) => exchanges.note(message));
 }
 
 /**
@@ -112,7 +131,7 @@ export function quorumCodec(options: CodecOptions = {}): PortCodec<QuorumMessage
     leader: packetStream("leader", limit),
     learner: packetStream("learner", limit),
   };
-  return codecOf("quorum port", ["auth", "packet", "snapshot"], streams);
+  return codecOf("quorum port", ["auth", "packet", "snapshot"], streams, options);
 }
 
 /**
@@ -124,16 +143,40 @@ export function electionCodec(
 ): PortCodec<ElectionMessage, "dialler" | "acceptor"> {
   const { limit = NOTIFICATION_MAX } = options;
   const streams = { dialler: voteStream(true, limit), acceptor: voteStream(false, limit) };
-  return codecOf("election port", ["greeting", "auth", "notification"], streams);
+  return codecOf("election port", ["greeting", "auth", "notification"], streams, options);
 }
 
 // ---- what the ports share -----------------------------------------------------------------------
 
+/** A bad message that a stream has left behind it. */
+type Skipped = Omit<BadMessage, "from">;
+type Next = Message | Skipped | null;
+
+/** Decodes a message whose end is known. `sent` gives its bytes. */
+function orSkipped(decode: () => Message, sent: () => Uint8Array): Message | Skipped {
+  try {
+    return decode();
+  } catch (error) {
+    if (!isFault(error)) throw error;
+    return { fault: error, bytes: sent(), xid: null };
+  }
+}
+
+const decodeFrame = (
+  frame: Uint8Array,
+  decode: (frame: Uint8Array) => Message,
+): Message | Skipped =>
+  orSkipped(() => decode(frame), () => {
+    const out = new Output();
+    out.buffer(frame);
+    return out.take();
+  });
+
 /** One direction of a connection. */
 interface Stream {
   readonly queue: ByteQueue;
-  /** The next message, or null while it is incomplete. */
-  next(): Message | null;
+  /** The next message, or null while it is incomplete. Throws if its end cannot be found. */
+  next(): Next;
   /** The queue is empty, yet the stream must not end here. */
   isUnfinished?(): boolean;
 }
@@ -142,12 +185,21 @@ function codecOf<M extends Message, From extends string>(
   port: string,
   kinds: readonly string[],
   streams: Readonly<Record<From, Stream>>,
+  { onBadMessage }: CodecOptions,
   note: (message: Message) => void = () => {},
 ): PortCodec<M, From> {
+  if (onBadMessage !== undefined && typeof onBadMessage !== "function") {
+    throw new TypeError("the option onBadMessage must be a function");
+  }
   const directions = new Map(
     Object.entries<Stream>(streams).map(([from, stream]) => [
       from,
-      new Direction(stream, `from the ${from} on the ${port}`, note),
+      new Direction(
+        stream,
+        `from the ${from} on the ${port}`,
+        note,
+        onBadMessage && ((bad) => onBadMessage({ ...bad, from })),
+      ),
     ]),
   );
   const directionOf = (from: From): Direction => {
@@ -186,13 +238,20 @@ class Direction {
   readonly #stream: Stream;
   readonly #name: string;
   readonly #note: (message: Message) => void;
+  readonly #onSkipped: ((bad: Skipped) => void) | undefined;
   #count = 0;
   #fault: Fault | null = null;
 
-  constructor(stream: Stream, name: string, note: (message: Message) => void) {
+  constructor(
+    stream: Stream,
+    name: string,
+    note: (message: Message) => void,
+    onSkipped: ((bad: Skipped) => void) | undefined,
+  ) {
     this.#stream = stream;
     this.#name = name;
     this.#note = note;
+    this.#onSkipped = onSkipped;
   }
 
   decode(chunk: Uint8Array): Generator<Message, void> {
@@ -210,13 +269,23 @@ class Direction {
 
   *#messages(): Generator<Message, void> {
     for (let message = this.#next(); message !== null; message = this.#next()) {
-      this.#count += 1;
-      this.#note(message);
-      yield message;
+      if ("fault" in message) this.#skip(message);
+      else {
+        this.#count += 1;
+        this.#note(message);
+        yield message;
+      }
     }
   }
 
-  #next(): Message | null {
+  #skip(bad: Skipped): void {
+    if (this.#onSkipped === undefined) throw this.#lost(bad.fault);
+    const fault = this.#placed(bad.fault);
+    this.#count += 1;
+    this.#onSkipped({ ...bad, fault });
+  }
+
+  #next(): Next {
     if (this.#fault !== null) throw this.#fault;
     try {
       return this.#stream.next();
@@ -226,10 +295,14 @@ class Direction {
   }
 
   #lost(fault: Fault): Fault {
+    return this.#fault = this.#placed(fault);
+  }
+
+  #placed(fault: Fault): Fault {
     // The hints of the readers are for those who run a server.
     const { hint: _, ...facts } = fault.detail;
     const where = `message ${this.#count + 1} ${this.#name}`;
-    return this.#fault = new Fault(fault.code, plainReason(fault), { ...facts, where });
+    return new Fault(fault.code, plainReason(fault), { ...facts, where });
   }
 }
 
@@ -243,15 +316,20 @@ class Exchanges {
 
   note(message: Message): void {
     if (message.kind === "word") this.isText = true;
+    if (message.kind === "request") this.asked(message.request.header);
+    if (message.kind === "reply") this.answered(message.reply.header.xid);
+  }
+
+  asked({ xid, type }: RequestHeader): void {
     // The reply to a ping has a fixed xid, whatever xid the ping had.
-    if (message.kind === "request" && message.request.header.type !== OpCode.ping) {
-      if (this.#unanswered.length === UNANSWERED_MAX) this.#unanswered.shift();
-      this.#unanswered.push({ ...message.request.header });
-    }
-    if (message.kind === "reply") {
-      const at = this.#indexOf(message.reply.header.xid);
-      if (at >= 0) this.#unanswered.splice(at, 1);
-    }
+    if (type === OpCode.ping) return;
+    if (this.#unanswered.length === UNANSWERED_MAX) this.#unanswered.shift();
+    this.#unanswered.push({ xid, type });
+  }
+
+  answered(xid: number): void {
+    const at = this.#indexOf(xid);
+    if (at >= 0) this.#unanswered.splice(at, 1);
   }
 
   opOf(xid: number): number | null {
@@ -269,10 +347,29 @@ class Exchanges {
 const textIn = (queue: ByteQueue, kind: "argument" | "text"): Message | null =>
   queue.size === 0 ? null : { kind, bytes: queue.take(queue.size) };
 
-function requestStream(frames: FrameSplitter, connected: boolean): Stream {
+const [XID_BYTES, REQUEST_HEADER_BYTES] = [4, 8];
+
+/** A server answers a bad request too, if it can read the header. */
+function requestIn(frame: Uint8Array, exchanges: Exchanges): Next {
+  const next = decodeFrame(frame, decodeRequest);
+  if (!("fault" in next) || frame.length < XID_BYTES) return next;
+  if (frame.length >= REQUEST_HEADER_BYTES) exchanges.asked(readRequestHeader(new Input(frame)));
+  return { ...next, xid: new Input(frame).int() };
+}
+
+/** A bad reply answers its request too. */
+function replyIn(frame: Uint8Array, exchanges: Exchanges): Next {
+  const next = decodeFrame(frame, () => decodeReply(frame, exchanges.opOf(new Input(frame).int())));
+  if (!("fault" in next) || frame.length < XID_BYTES) return next;
+  const xid = new Input(frame).int();
+  exchanges.answered(xid);
+  return { ...next, xid };
+}
+
+function requestStream(frames: FrameSplitter, exchanges: Exchanges, connected: boolean): Stream {
   const { queue } = frames;
   let stage: "first" | "requests" | "text" = connected ? "requests" : "first";
-  const next = (): Message | null => {
+  const next = (): Next => {
     if (stage === "text") return textIn(queue, "argument");
     if (stage === "first" && isFourLetterWord(frames.peekWord())) {
       stage = "text";
@@ -280,22 +377,22 @@ function requestStream(frames: FrameSplitter, connected: boolean): Stream {
     }
     const frame = frames.next();
     if (frame === null) return null;
-    if (stage === "requests") return decodeRequest(frame);
+    if (stage === "requests") return requestIn(frame, exchanges);
     stage = "requests";
-    return decodeConnectRequest(frame);
+    return decodeFrame(frame, decodeConnectRequest);
   };
   return { queue, next };
 }
 
 function replyStream(frames: FrameSplitter, exchanges: Exchanges, connected: boolean): Stream {
   let isConnected = connected;
-  const next = (): Message | null => {
+  const next = (): Next => {
     if (exchanges.isText) return textIn(frames.queue, "text");
     const frame = frames.next();
     if (frame === null) return null;
-    if (isConnected) return decodeReply(frame, exchanges.opOf(new Input(frame).int()));
+    if (isConnected) return replyIn(frame, exchanges);
     isConnected = true;
-    return decodeConnectResponse(frame);
+    return decodeFrame(frame, decodeConnectResponse);
   };
   return { queue: frames.queue, next };
 }
@@ -304,11 +401,8 @@ function replyStream(frames: FrameSplitter, exchanges: Exchanges, connected: boo
 
 function packetStream(from: Side, limit: number): Stream {
   const reader = new PacketReader(limit);
-  const next = (): Message | null => {
-    if (reader.inSnapshot) {
-      const part = reader.nextSnapshotPart();
-      return part && { kind: "snapshot", part };
-    }
+  const next = (): Next => {
+    if (reader.inSnapshot) return snapshotPartIn(reader);
     const isAuth = reader.hasAuthMagic();
     if (isAuth === null) return null;
     if (isAuth) {
@@ -317,10 +411,25 @@ function packetStream(from: Side, limit: number): Stream {
     }
     const packet = reader.next();
     if (packet?.type === PacketType.SNAP) reader.expectSnapshot();
-    return packet && decodePacket(packet, from);
+    return packet && orSkipped(() => decodePacket(packet, from), () => reader.taken);
   };
   return { queue: reader.queue, next, isUnfinished: () => reader.inSnapshot };
 }
+
+function snapshotPartIn(reader: PacketReader): Next {
+  try {
+    const part = reader.nextSnapshotPart();
+    return part && { kind: "snapshot", part };
+  } catch (error) {
+    // A znode without a path is whole. A wrong signature shows that the reader has lost its place.
+    if (!isFault(error, "PROTOCOL")) throw error;
+    return { fault: error, bytes: reader.taken, xid: null };
+  }
+}
+
+/** A frame may be whole before the eight bytes are there that show a SASL packet. */
+const hasWholeFrame = (queue: ByteQueue): boolean =>
+  queue.size > 4 && queue.intAt(0) > 0 && queue.intAt(0) <= queue.size - 4;
 
 function voteStream(hasGreeting: boolean, limit: number): Stream {
   const queue = new ByteQueue();
@@ -328,25 +437,25 @@ function voteStream(hasGreeting: boolean, limit: number): Stream {
   const auths = new AuthReader(queue, "election port", limit);
   /** The bytes of the greeting so far; null after it. */
   let greeting: Uint8Array | null = hasGreeting ? new Uint8Array(0) : null;
-  const next = (): Message | null => {
+  const next = (): Next => {
     while (greeting !== null) {
       const missing = missingOfInitialMessage(greeting);
       if (missing > queue.size) return null;
       if (missing === 0) {
-        const message = decodeGreeting(greeting);
+        const bytes = greeting;
         greeting = null;
-        return message;
+        return orSkipped(() => decodeGreeting(bytes), () => bytes);
       }
       greeting = concat([greeting, queue.take(missing)]);
     }
     const isAuth = hasAuthMagic(queue);
-    if (isAuth === null) return null;
+    if (isAuth === null && !hasWholeFrame(queue)) return null;
     if (isAuth) {
       const auth = auths.next();
       return auth && { kind: "auth", auth };
     }
     const frame = frames.next();
-    return frame && decodeNotification(frame);
+    return frame && decodeFrame(frame, decodeNotification);
   };
   return { queue, next, isUnfinished: () => greeting !== null && greeting.length > 0 };
 }

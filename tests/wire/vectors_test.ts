@@ -8,27 +8,15 @@ import { isShape, isVector } from "../../lib/codec/shape.ts";
 import { REQUESTS, RESPONSES } from "../../lib/wire/bodies.ts";
 import { PAYLOAD_FORMS, TXN_SHAPES } from "../../lib/wire/forms.ts";
 import { partCodec, resultCodec } from "../../lib/wire/multi.ts";
-import {
-  client,
-  clientCodec,
-  disk,
-  electionCodec,
-  makeTxn,
-  OpCode,
-  opName,
-  PacketType,
-  quorum,
-  quorumCodec,
-  txn,
-} from "../../mod.ts";
+import { client, disk, makeTxn, OpCode, opName, PacketType, quorum, txn } from "../../mod.ts";
 import { lacking } from "../support/programs.ts";
 import { SUPPORTED_RELEASES } from "../support/servers/java_dist.ts";
 import { blocksOf, PAGE, readVectors, VECTORS } from "../support/wire_page.ts";
+import { bytesOf, codecFor } from "./vectors.ts";
 
 const { vectors, releases } = readVectors();
 const skip = lacking("python3");
 const NO_BYTES = new Uint8Array(0);
-const bytesOf = (hex) => new Uint8Array(Buffer.from(hex, "hex"));
 
 /** A record from the JSON of the file. Both must have the same fields. */
 function valueOf(type, json) {
@@ -182,26 +170,6 @@ function messagesOf({ kind, fields, from, answers }) {
   }
 }
 
-/** A codec whose connection has come to the place where this vector may stand. */
-function codecFor({ port, kind, from, answers, fields }) {
-  const connected = ["request", "reply", "event"].includes(kind);
-  const codec = { client: clientCodec, quorum: quorumCodec, election: electionCodec }[port]({
-    connected,
-  });
-  const read = (
-    name,
-    from,
-  ) => [...codec.decode(bytesOf(vectors.find((one) => one.name === name).bytes), from)];
-  if (kind === "snapshot") read("SNAP", "leader");
-  if (kind === "text") read("four-letter word", "client");
-  if (from === "dialler" && kind !== "greeting") read("greeting, only the sid", from);
-  if (kind === "reply") {
-    const header = { xid: fields.header.xid, type: answers };
-    codec.encode({ kind: "request", request: { header, body: { kind: "none" }, tail: NO_BYTES } });
-  }
-  return codec;
-}
-
 describe("the test vectors", () => {
   for (const vector of vectors) {
     it(`${vector.port} port, ${vector.name}: bytes give the fields, and fields the bytes`, () => {
@@ -240,6 +208,13 @@ describe("the test vectors", () => {
       [...Object.keys(TXN_SHAPES), "multi"].filter((name) => !txns.includes(name)),
       [],
     );
+  });
+
+  it("have a number in `answers` for a reply, and the word for a text", () => {
+    const types = vectors.filter((one) => "answers" in one).map(({ kind, answers }) =>
+      `${kind} ${typeof answers}`
+    );
+    assert.deepEqual([...new Set(types)].sort(), ["reply number", "text string"]);
   });
 
   it("come from every release that we are compared with", () => {
