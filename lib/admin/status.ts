@@ -39,6 +39,8 @@ export interface MemberStatus {
   readonly timed: { readonly count: number; readonly sumMs: number } | null;
   readonly outstanding: number | null;
   readonly znodes: number | null;
+  /** Those of the clients that are connected to this member. */
+  readonly watches: number | null;
   readonly dataBytes: number | null;
   readonly findings: readonly Finding["code"][];
 }
@@ -60,6 +62,7 @@ export function statusOf(sight: Sight, wallMs: number): Status {
       Number(told?.gauges.get(`${part}_readlatency`)) +
       Number(told?.gauges.get(`${part}_updatelatency`))
     );
+    const watches = Number(told?.gauges.get("watch_count"));
     return {
       id: sid?.toString() ?? null,
       address,
@@ -76,6 +79,7 @@ export function statusOf(sight: Sight, wallMs: number): Status {
       timed: Number.isFinite(count + sumMs) ? { count, sumMs } : null,
       outstanding: told && told.outstanding,
       znodes: told && told.znodes,
+      watches: Number.isFinite(watches) ? watches : null,
       dataBytes: told && told.dataBytes,
       findings: codes,
     };

@@ -42,10 +42,26 @@ describe("the console in a browser", { skip }, () => {
   it("draws the members and the charts, also on a phone", async () => {
     await page.shows("#verdict", "healthy");
     assert.equal(await page.run("document.querySelectorAll('#members path').length"), 2);
-    assert.equal(await page.run("document.querySelectorAll('#charts canvas').length"), 4);
-    await page.shows("#charts > :last-child", "member 30"); // the legend: member 3 has the lag 0
+    assert.equal(await page.run("document.querySelectorAll('#charts canvas').length"), 7);
+    await page.shows("#charts > :nth-child(4)", "member 30"); // the legend: member 3 has the lag 0
     await page.emulate(400, 800, "dark");
     await eventually(() => page.run("document.documentElement.scrollWidth <= 400"));
+  });
+
+  it("charts the znodes, watches and sessions of Java and of zkpeer", async () => {
+    const clients = [zk, mixed.client([2]), mixed.client([2])];
+    await zk.multi(Array.from({ length: 1200 }, (_, at) => part.create(`/zookeeper/n${at}`)));
+    for (const [at, client] of clients.entries()) {
+      for (let n = 0; n <= at; n++) await client.exists(`/none${n}`, { watch: true });
+    }
+    const legends = async () =>
+      await page.run(`[...document.querySelectorAll("#charts .count")].map((chart) =>
+        [...chart.querySelectorAll("h2, .u-series + .u-series .u-value")]
+          .map((cell) => cell.textContent).join(" ")).join("; ")`);
+    const right = /^Znodes (1,20\d) \1 \1; Watches 1 5 0; Sessions 1 2 0$/;
+    await eventually(async () => right.test(await legends()), "the counts in the legends");
+    await Promise.all(clients.slice(1).map((client) => client.close()));
+    await page.shows("#charts > :nth-child(6)", "member 20");
   });
 
   it("shows names and data as text, and the owner of an ephemeral", async () => {

@@ -22,6 +22,14 @@ const load = mixed.sids.map(async (sid) => {
     await Promise.all([zk.set(path, "busy"), zk.get("/app")]);
   }
 });
+// Workers keep coming, and each registers itself and watches the others.
+load.push((async () => {
+  for (let count = 0; !isOver && count < 20; count++, await wait(2000)) {
+    const zk = mixed.client([mixed.sids[count % 4 % 3]]);
+    await zk.create(`/app/guest-${count}`, null, { ephemeral: true });
+    for (let other = 0; other < count; other++) await zk.get(`/app/guest-${other}`, { watch: true });
+  }
+})());
 const site = await startConsole(addressesOf(mixed));
 const page = await openBrowser(site.url);
 await wait(30_000);
@@ -30,7 +38,7 @@ for (const view of ["ensemble", "sessions", "tree/app"]) {
   await page.run(`location.hash = "${view}"`);
   for (const width of [1400, 400]) {
     for (const theme of ["light", "dark"]) {
-      await page.emulate(width, 900, theme);
+      await page.emulate(width, 1130, theme);
       await wait(1000);
       writeFileSync(
         `.cache/pictures/${view.split("/")[0]}-${width}-${theme}.png`,

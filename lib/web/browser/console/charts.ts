@@ -12,6 +12,11 @@ declare const uPlot: typeof UPlot | undefined;
 const KEPT_MS = 300_000;
 const HEIGHT = 130;
 const COLOURS = 6;
+/** The distances between the ticks of a count. */
+const WHOLE_STEPS = Array.from(
+  { length: 30 },
+  (_, i) => [1, 2, 5][i % 3] * 10 ** Math.floor(i / 3),
+);
 
 type Measure = (now: MemberStatus, before: MemberStatus, seconds: number) => number;
 
@@ -31,14 +36,24 @@ const MEASURES: Record<string, Measure> = {
   "Lag in transactions": ({ lag }) => lag ?? NaN,
 };
 
-const charts = Object.entries(MEASURES).map(([title, measure]) => {
+/** What a member holds. These axes do not begin at 0, so that a leak shows in a large tree too. */
+const COUNTS: Record<string, Measure> = {
+  "Znodes": ({ znodes }) => znodes ?? NaN,
+  "Watches": ({ watches }) => watches ?? NaN,
+  "Sessions": ({ sessions }) => sessions ?? NaN,
+};
+
+const charts = Object.entries({ ...MEASURES, ...COUNTS }).map(([title, measure]) => {
   const box = tag(
     "div",
     {},
     typeof uPlot === "undefined" ? "Charts need uplot: run npm install." : "",
   );
-  byId("charts").append(tag("div", { class: "panel" }, tag("h2", {}, title), box));
-  return { measure, box, plot: null as UPlot | null };
+  const isCount = title in COUNTS;
+  byId("charts").append(
+    tag("div", { class: isCount ? "panel count" : "panel" }, tag("h2", {}, title), box),
+  );
+  return { measure, isCount, box, plot: null as UPlot | null };
 });
 const dark = matchMedia("(prefers-color-scheme: dark)");
 let looks: Status[] = [];
@@ -61,7 +76,11 @@ function draw(): void {
   for (const chart of charts) {
     if (chart.plot === null || madeFor !== wanted) {
       chart.plot?.destroy();
-      chart.plot = new uPlot(optionsFor(labels), [[], ...labels.map(() => [])], chart.box);
+      chart.plot = new uPlot(
+        optionsFor(labels, chart.isCount),
+        [[], ...labels.map(() => [])],
+        chart.box,
+      );
     }
     chart.plot.setSize({ width: chart.box.clientWidth, height: HEIGHT });
     chart.plot.setData([times, ...labels.map((label) => valuesOf(label, chart.measure))]);
@@ -80,15 +99,16 @@ function valuesOf(label: string, measure: Measure): (number | null)[] {
   });
 }
 
-function optionsFor(labels: readonly string[]): UPlot.Options {
+function optionsFor(labels: readonly string[], isCount: boolean): UPlot.Options {
   const axis = {
     stroke: canvasColour("dim"),
     grid: { stroke: canvasColour("line"), width: 1 },
     ticks: { show: false },
   };
   const clock = (seconds: number): string => new Date(seconds * 1000).toTimeString().slice(0, 8);
-  const short =
-    new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 }).format;
+  const amount =
+    new Intl.NumberFormat("en", isCount ? {} : { notation: "compact", maximumSignificantDigits: 3 })
+      .format;
   // Without the pointer, the legend shows the newest values.
   const legend =
     (text: (value: number) => string): UPlot.Series.Value => ({ data }, _, series, at) => {
@@ -101,11 +121,15 @@ function optionsFor(labels: readonly string[]): UPlot.Options {
     cursor: { y: false, drag: { x: false } },
     scales: {
       x: { range: (_, min, max) => [Math.min(min, max - 30), max] },
-      y: { range: (_, _min, max) => [0, Math.max(1, max * 1.1)] },
+      y: { range: (_, min, max) => isCount ? around(min, max) : [0, Math.max(1, max * 1.1)] },
     },
     axes: [
       { ...axis, size: 24, space: 80, values: (_, ticks) => ticks.map(clock) },
-      { ...axis, size: 42, values: (_, ticks) => ticks.map(short) },
+      {
+        ...axis,
+        ...isCount ? { size: widthOf, incrs: WHOLE_STEPS } : { size: 42 },
+        values: (_, ticks) => ticks.map(amount),
+      },
     ],
     series: [
       { label: "time", value: legend(clock) },
@@ -114,11 +138,21 @@ function optionsFor(labels: readonly string[]): UPlot.Options {
         stroke: canvasColour(`member${i % COLOURS}`),
         width: 1.5,
         points: { show: true, size: 2 },
-        value: legend(short),
+        value: legend(amount),
       })),
     ],
   };
 }
+
+/** At least four wide, so that a steady count has ticks too. */
+function around(min: number, max: number): [number, number] {
+  const margin = Math.max(2, (max - min) / 10);
+  return [Math.max(0, min - margin), Math.max(4, max + margin)];
+}
+
+/** Room for the longest label of an axis, in pixels. */
+const widthOf = (_: UPlot, labels: string[] | null): number =>
+  Math.max(42, 14 + 7 * (labels?.at(-1)?.length ?? 0));
 
 dark.onchange = draw;
 addEventListener("resize", draw);
