@@ -8,7 +8,15 @@
 import { Fault } from "../base/errors.ts";
 import type { CaseFacts, GroupOf } from "./case.ts";
 import type { Outcome } from "./outcome.ts";
-import { CRASH, fits, patternsOf, repeatsFailure, shapeOf, symptomsOf } from "./symptoms.ts";
+import {
+  CRASH,
+  fits,
+  patternsOf,
+  quotesSymptom,
+  repeatsFailure,
+  shapeOf,
+  symptomsOf,
+} from "./symptoms.ts";
 import { testedIn } from "./tested.ts";
 
 export type Mode = "server" | "client" | "peer" | "proxy";
@@ -35,8 +43,10 @@ export type Known = ReadonlyMap<string, readonly Entry[]>;
 
 const HEAD = "# Known failures of zkpeer conform ";
 const ENTRY = /^(\S+)\s*(?:\[(fails|flaky)\]\s*(?:`([^`]*)`)?)?\s*(.*)$/s;
+/** A note that is all in backticks, or that has a misplaced or misspelt mark. */
+const MEANT_AS_SYMPTOM = /^`[^`]*`?$|\[(fails|flaky)\]|^(\[[a-z ]*\]?\s*|(fails|flaky)\]?\s*)`/i;
 
-/** Throws Fault "CONFIG" for a file of another mode, and for a line without the id of a case. */
+/** Throws Fault "CONFIG" for a file of another mode, an unknown case and a misplaced symptom. */
 export function readExpect(
   text: string,
   mode: Mode,
@@ -60,8 +70,22 @@ export function readExpect(
       throw new Fault("CONFIG", `there is no case ${id}`, { where, hint });
     }
     const entry = { id, mark: (mark ?? null) as Entry["mark"], pattern, note };
-    return { text, entry, tested: null };
+    const flaw = flawOf(entry);
+    if (flaw === null) return { text, entry, tested: null };
+    const hint = `write "${id}  [${mark ?? "fails"}] \`SYMPTOM\`  NOTE", or no backtick at all`;
+    throw new Fault("CONFIG", `${flaw}, so the line would excuse any failure`, { where, hint });
   });
+}
+
+/** Why a line that seems to name a symptom has none; null: it is right. */
+function flawOf({ mark, pattern, note }: Entry): string | null {
+  if (pattern !== null || !note.includes("`")) return null;
+  // A line of 1.0.0 has no mark, and its note may quote a word.
+  if (mark === null && !MEANT_AS_SYMPTOM.test(note) && !quotesSymptom(note)) return null;
+  if (note.split("`").length === 2) return "the symptom lacks one of its two backticks";
+  return mark === null
+    ? "the symptom has no [fails] or [flaky] right behind the id"
+    : "the symptom stands behind a note";
 }
 
 export function knownIn(file: ExpectFile): Known {
@@ -129,7 +153,9 @@ function entriesAfter(tries: readonly Outcome[], old: readonly Entry[]): readonl
     .filter((note) => !failures.some((failure) => repeatsFailure(note, failure)));
   return [...kept, ...added].map((entry, at) => {
     const all = [entry.note, ...at === 0 ? notes : []].filter((note) => note !== "");
-    return { ...entry, mark, note: all.join("; ") };
+    // Without a symptom before it, a note with backticks would be refused.
+    const note = entry.pattern === null ? all.join("; ").replaceAll("`", "'") : all.join("; ");
+    return { ...entry, mark, note };
   });
 }
 

@@ -10,7 +10,7 @@ import process from "node:process";
 import { after, before, beforeEach, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { CREATE } from "../../lib/conform/cases/create.ts";
-import { readExpect, testedOf } from "../../lib/conform/expect.ts";
+import { newSymptoms, readExpect, testedOf } from "../../lib/conform/expect.ts";
 import { GROUPS } from "../../lib/conform/groups.ts";
 import { fits, masked, patternsOf } from "../../lib/conform/symptoms.ts";
 import { testedLines } from "../../lib/conform/tested.ts";
@@ -133,6 +133,40 @@ describe("--expect", () => {
   }
 });
 
+describe("a line with a symptom", () => {
+  it("is refused by its number after a slip of the hand, or still excuses no other failure", () => {
+    const random = new Seeded(1);
+    const other = { end: "failed", wrong: [reason("another failure")], said: [] };
+    let refused = 0;
+    for (let count = 0; count < 2000; count++) {
+      const symptom = random.pick([
+        "create #2: a is 1",
+        "a is 1; Java sends 2",
+        "not run: no node",
+      ]);
+      const parts = [
+        random.pick(["[fails]", "[flaky]"]),
+        `\`${symptom}\``,
+        random.pick(["", "bug 7", "see `b`"]),
+      ];
+      const [at, to] = [random.below(3), random.below(3)];
+      if (random.below(2) === 0) [parts[at], parts[to]] = [parts[to], parts[at]];
+      else parts[at] = random.pick([parts[at].slice(1), parts[at].slice(0, -1), `x ${parts[at]}`]);
+      const number = 1 + random.below(5);
+      const text = `${"\n".repeat(number - 1)}create/1 ${parts.join(random.pick([" ", "\t"]))}`;
+      try {
+        const { entry } = readExpect(text, "server", [CREATE], "it").at(-1);
+        assert.equal(newSymptoms(other, [entry]).length, 1, text);
+      } catch (error) {
+        if (!(error instanceof Fault)) throw error;
+        assert.equal(error.detail.where, `it, line ${number}`);
+        refused++;
+      }
+    }
+    assert.ok(refused > 500 && refused < 1500, `${refused} were refused`);
+  });
+});
+
 describe("--write-expect", () => {
   const ROWS = [
     ["", ".", ""],
@@ -151,6 +185,7 @@ describe("--write-expect", () => {
       "a",
       "# why\ncreate/1  [fails] `a is wrong`  bug 7\n\ncreate/3   other\n",
     ],
+    ["create/1  [fails]\ncreate/1  see `b`\n", "a", "create/1  [fails]  see 'b'\n"],
     ["create/1  a is wrong\n", "a", FAILS],
     ["create/1  bug 7\n", "a", "create/1  [fails] `a is wrong`  bug 7\n"],
   ];
@@ -290,6 +325,8 @@ describe("a run without a verdict", () => {
     const [, proxy] = modes(`127.0.0.1:${(await freePorts(1))[0]}`);
     const ROWS = [
       [test, "create/1 [flaky]\ncreate/999\n", /there is no case create\/999/],
+      [test, "\ncreate/1 [fails] `a\n", /lacks one of its two backticks.*known\.txt, line 2/],
+      [test, "create/1 [flaky] bug 7 `a`\n", /stands behind a note.*line 1/],
       [proxy, HEAD, /these are known failures of conform server/],
       [["client", "--program", "zkpeer"], "create/1\n", /there is no case create\/1/],
       [[...test, "--junit", file], FLAKY, /--junit would overwrite the known failures/],
