@@ -3,6 +3,7 @@
 //
 // One refused request does not show that an operation is missing: the case may have sent it in an
 // unusual way. So the plainest request of that operation follows, on a session and a node of its own.
+// If that node cannot be made or is lost, or the server is in no state to serve, nothing is shown.
 
 import { ErrorCode, Xid } from "../txn/opcodes.ts";
 import * as make from "./case.ts";
@@ -13,10 +14,31 @@ import { type Operation, operationsOf } from "./operations.ts";
 import type { Outcome } from "./outcome.ts";
 import type { Wrong } from "./wrong.ts";
 
-const { NOAUTH, NOWATCHER } = ErrorCode;
+const { NODEEXISTS, NONODE, NOWATCHER } = ErrorCode;
+/** These tell of the state of a server or a session, whatever the request was. */
+const OF_STATE: readonly Stop["refusal"][] = [
+  ErrorCode.CONNECTIONLOSS,
+  ErrorCode.OPERATIONTIMEOUT,
+  ErrorCode.REQUESTTIMEOUT,
+  ErrorCode.THROTTLEDOP,
+  ErrorCode.QUOTAEXCEEDED,
+  ErrorCode.NOTREADONLY,
+  ErrorCode.UNKNOWNSESSION,
+  ErrorCode.SESSIONEXPIRED,
+  ErrorCode.SESSIONMOVED,
+  ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH,
+];
+/** With these, a server that has create refuses the kit's own nodes. */
+const OF_PLACE: readonly Stop["refusal"][] = [
+  NONODE,
+  ErrorCode.NOAUTH,
+  ErrorCode.AUTHFAILED,
+  ErrorCode.INVALIDACL,
+];
 const [DATA_WATCH, PERSISTENT, RECURSIVE] = [2, 0, 1];
 const PING = ok(make.ping, { xid: Xid.ping });
 const EXISTS = ok(make.exists("/"));
+const EPHEMERAL_CHILD = make.create("$/a", { flags: make.EPHEMERAL });
 const CHILD = ok(make.create("$/a"));
 
 /** The last request is that of the operation. Java carries out each, where TTL nodes are on. */
@@ -30,7 +52,7 @@ export const PLAINEST: { readonly [operation in Operation]?: readonly Ask[] } = 
   create2: [ok(make.create2("$/a"))],
   createContainer: [ok(make.createContainer("$/a"))],
   createTTL: [ok(make.createTTL("$/a", 60_000))],
-  "ephemeral nodes": [ok(make.create("$/a", { flags: make.EPHEMERAL }))],
+  "ephemeral nodes": [ok(EPHEMERAL_CHILD)],
   "sequential nodes": [ok(make.create("$/a", { flags: make.SEQUENTIAL }))],
   "access lists": [ok(make.create("$/a", { acl: [make.OWNER] }))],
   delete: [CHILD, ok(make.remove("$/a"))],
@@ -58,6 +80,10 @@ export const PLAINEST: { readonly [operation in Operation]?: readonly Ask[] } = 
   "delete in a multi": [CHILD, ok(make.multi(make.remove("$/a")))],
   "setData in a multi": [ok(make.multi(make.setData("$", make.text("x"))))],
   "check in a multi": [ok(make.multi(make.check("$", 0)))],
+  "ephemeral nodes in a multi": [ok(make.multi(EPHEMERAL_CHILD))],
+  "setData of a new ephemeral node in a multi": [
+    ok(make.multi(EPHEMERAL_CHILD, make.setData("$/a", make.text("x"), 0))),
+  ],
   multiRead: [ok(make.multiRead(make.getData("$")))],
 };
 
@@ -68,8 +94,11 @@ export const asFailure = (outcome: Outcome): Outcome =>
 export class Blame {
   readonly #talk: (node: string) => Conversation;
   readonly #ground: Ground;
-  /** Asking again would cost a whole wait for each case, if the server does not answer. */
-  readonly #lacking = new Set<Operation>();
+  /**
+   * Asking again would cost a whole wait for each case, if the server does not answer. The value says
+   * whether it had created a node by then: what it refused before that is asked once more.
+   */
+  readonly #lacking = new Map<Operation, boolean>();
   #nodes = 0;
 
   constructor(talk: (node: string) => Conversation, ground: Ground) {
@@ -90,11 +119,18 @@ export class Blame {
     return { ...outcome, end: "not judged", wrong };
   }
 
+  /** A case that got no node does not show a missing create, once the server has made another. */
+  inHindsight(outcome: Outcome): Outcome {
+    const isDisproved = outcome.end === "set-up failed" && this.#ground.hasCreated;
+    return isDisproved ? { ...outcome, lacks: undefined } : outcome;
+  }
+
   async #lackedIn({ request, refusal }: Stop): Promise<Operation | null> {
-    if (request === null || refusal === null) return null;
+    if (request === null || refusal === null || OF_STATE.includes(refusal)) return null;
     for (const operation of operationsOf(request)) {
-      if (!this.#lacking.has(operation) && !await this.#isRefused(operation)) continue;
-      this.#lacking.add(operation);
+      const isKnown = this.#lacking.get(operation) === this.#ground.hasCreated;
+      if (!isKnown && !await this.#isRefused(operation)) continue;
+      this.#lacking.set(operation, this.#ground.hasCreated);
       return operation;
     }
     return null;
@@ -104,20 +140,31 @@ export class Blame {
     const steps = PLAINEST[operation];
     if (steps === undefined) return false;
     const node = `${this.#ground.root}/plain-${++this.#nodes}`;
-    const trouble = await this.#ground.prepare(node);
-    // Without a node, a server that keeps strangers out would seem to lack every operation.
-    if (trouble?.stop.refusal === NOAUTH) return false;
-    if (trouble !== null && operation !== "create" && operation !== "exists") return false;
+    const trouble = await this.#ground.prepareAnew(node);
     const stop = trouble === null
-      ? await this.#stopIn(node, steps)
-      : operation === "create"
-      ? trouble.stop
-      : await this.#stopIn(node, [EXISTS]);
-    if (trouble === null) await this.#ground.clear(node);
+      ? await this.#stopBelow(node, steps)
+      : await this.#stopWithoutNode(operation, trouble.stop);
     if (stop === null || stop.request === null || stop.refusal === null) return false;
+    if (OF_STATE.includes(stop.refusal)) return false;
     if (!operationsOf(stop.request).includes(operation)) return false;
     // A server that answers nothing any more has another fault.
     return await this.#stopIn(node, [operation === "ping" ? EXISTS : PING]) === null;
+  }
+
+  /** Null also if the steps have failed because `node` was lost meanwhile. Removes it. */
+  async #stopBelow(node: string, steps: readonly Ask[]): Promise<Stop | null> {
+    const stop = await this.#stopIn(node, steps);
+    const isLost = stop?.refusal === NONODE &&
+      await this.#stopIn(node, [make.ask(make.create("$"), NODEEXISTS)]) !== null;
+    await this.#ground.clear(node);
+    return isLost ? null : stop;
+  }
+
+  /** Only two operations can be tried without a node. `refused` is the create of that node. */
+  async #stopWithoutNode(operation: Operation, refused: Stop): Promise<Stop | null> {
+    if (OF_PLACE.includes(refused.refusal)) return null;
+    if (operation === "exists") return await this.#stopIn("/", [EXISTS]);
+    return operation === "create" && !this.#ground.hasCreated ? refused : null;
   }
 
   /** Null: all steps went well. */

@@ -29,6 +29,8 @@ export class Ground {
   #removals = 0;
   /** The server has answered the removal of the root, so it was there at the end. */
   isRemoved = false;
+  /** The server has created some node in this run. */
+  hasCreated = false;
 
   constructor(talk: (node: string) => Conversation, user: string, root: string) {
     this.#talk = talk;
@@ -46,8 +48,17 @@ export class Ground {
     const isFirst = this.#created === null;
     this.#created ??= this.#create(this.root);
     const trouble = await this.#created;
-    if (trouble === null) return await this.#create(node);
-    return isFirst ? trouble : { ...trouble, said: [] };
+    if (trouble !== null) return isFirst ? trouble : { ...trouble, said: [] };
+    const first = await this.#create(node);
+    if (first?.stop.refusal !== ErrorCode.NONODE) return first;
+    // The server has lost the root, as in a restart without its data.
+    return await this.#create(this.root) ?? await this.#create(node);
+  }
+
+  /** {@link prepare}, but a root that was refused before is asked for again. */
+  async prepareAnew(node: string): Promise<Trouble | null> {
+    if (await this.#created !== null) this.renew();
+    return await this.prepare(node);
   }
 
   async #create(node: string): Promise<Trouble | null> {
@@ -56,6 +67,7 @@ export class Ground {
     const said = [...conversation.said];
     const { stop } = conversation;
     await conversation.end();
+    this.hasCreated ||= wrong.length === 0;
     return wrong.length === 0 || errorOf(conversation, "created") === ErrorCode.NODEEXISTS
       ? null
       : {

@@ -10,6 +10,8 @@ export type Operation =
   | `watches of ${"exists" | "getData" | "getChildren"}`
   | "recursive watches"
   | "ephemeral nodes"
+  | "ephemeral nodes in a multi"
+  | "setData of a new ephemeral node in a multi"
   | "sequential nodes"
   | "access lists";
 
@@ -21,6 +23,7 @@ export interface Asked {
 }
 
 interface Fields {
+  readonly path?: unknown;
   readonly flags?: number;
   readonly watch?: boolean;
   readonly mode?: number;
@@ -37,8 +40,21 @@ export function operationsOf({ op, record, parts = [] }: Asked): Operation[] {
   const inMulti = op !== OpCode.multi ? [] : parts.flatMap((part) => [
     `${opName(part.op)} in a multi` as Operation,
     ...detailsOf(part.op, part.record ?? {}),
-  ]);
+  ]).concat(ephemeralsIn(parts));
   return [...new Set([opName(op) as Operation, ...detailsOf(op, record ?? {}), ...inMulti])];
+}
+
+/** A Kafka broker registers with both. zetcd has the first, and refuses the second. */
+function ephemeralsIn(parts: readonly Asked[]): Operation[] {
+  const created = new Set<unknown>();
+  for (const { op, record } of parts) {
+    const { path, flags = 0 }: Fields = record ?? {};
+    if (EPHEMERAL.includes(flags)) created.add(path);
+    if (op === OpCode.setData && created.has(path)) {
+      return ["ephemeral nodes in a multi", "setData of a new ephemeral node in a multi"];
+    }
+  }
+  return created.size === 0 ? [] : ["ephemeral nodes in a multi"];
 }
 
 function detailsOf(op: number, { flags = 0, watch, mode, acl }: Fields): Operation[] {

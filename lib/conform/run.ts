@@ -174,7 +174,9 @@ class Run {
       await this.#settle(at, await this.#runAlone(at, "-alone"));
     }
     const left = await this.#cleanUp();
-    const outcomes = this.#outcomes.filter((outcome) => outcome !== undefined);
+    const outcomes = this.#outcomes.filter((outcome) => outcome !== undefined).map((outcome) =>
+      this.#blame.inHindsight(outcome)
+    );
     return { outcomes, left, isGone: this.#end !== null };
   }
 
@@ -255,7 +257,7 @@ class Run {
 
   #keep(at: number, outcome: Outcome): void {
     this.#outcomes[at] = outcome;
-    this.#options.ended?.(outcome);
+    this.#options.ended?.(this.#blame.inHindsight(outcome));
   }
 
   async #run(at: number, suffix: string): Promise<Outcome> {

@@ -62,6 +62,13 @@ describe("the report of a server", () => {
     }
   }
   const sectionOf = (out) => /^Applications\n[^]*/m.exec(out)?.[0] ?? "";
+  /** Only JSON names an application that does not break. */
+  async function onlyInJson(fault, id) {
+    assert.equal(sectionOf(await reportOf(fault, id)), "");
+    const { applications } = JSON.parse(await reportOf(fault, id, "--json"));
+    assert.ok(applications.every(({ finding }) => finding === "usesWrong"));
+    return `${applications[0].program}: ${applications[0].operation}`;
+  }
 
   it("is as the manual shows it", async () => {
     const fault = () => {
@@ -86,17 +93,38 @@ describe("the report of a server", () => {
   });
 
   it("does not say that an application breaks which gets by without the operation", async () => {
-    const section = sectionOf(await reportOf(() => lacking("checkWatches"), "watch/25"));
-    assert.match(section, /^uses an operation that is wrong here, checkWatches \(watch\/25\):$/m);
-    assert.doesNotMatch(section, /breaks/);
+    assert.match(await onlyInJson(() => lacking("checkWatches"), "watch/25"), /: checkWatches$/);
   });
 
   it("does not take one refused request for a missing operation", async () => {
     const isNull = ({ header, body }) =>
       header.type === OpCode.setData && body.record.data === null;
-    const section = sectionOf(await reportOf(() => refusing(isNull, -6), "write/3"));
-    assert.match(section, /wrong here, setData \(write\/3\):\n {2}Kafka/);
-    assert.doesNotMatch(section, /breaks/);
+    assert.match(await onlyInJson(() => refusing(isNull, -6), "write/3"), /^Kafka .*: setData$/);
+  });
+
+  it("names Kafka once where the multi of a broker's registration is refused", async () => {
+    const partsOf = ({ body }) => body.multi?.parts.map(({ record }) => record) ?? [];
+    const hasEphemeral = (request) => partsOf(request).some(({ flags }) => flags === 1);
+    // As zetcd, whose setData does not see the creates of its multi.
+    const setsNew = (request) =>
+      partsOf(request).some((part, _, all) =>
+        "data" in part && "version" in part &&
+        all.some(({ path, acl }) => acl && path === part.path)
+      );
+    for (
+      const [isRefused, operation] of [[hasEphemeral, "ephemeral nodes"], [
+        setsNew,
+        "setData of a new ephemeral node",
+      ]]
+    ) {
+      for (const answer of [-6, -100, -101, "closes"]) {
+        const out = await reportOf(() => refusing(isRefused, answer), "multi/1 multi/14");
+        assert.deepEqual(sectionOf(out).split("\n").slice(1, -2), [
+          `breaks, because the server lacks ${operation} in a multi (multi/14):`,
+          "  Kafka 3.9.1: broker",
+        ]);
+      }
+    }
   });
 
   it("says that nearly all break where no node can be created", async () => {

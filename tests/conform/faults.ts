@@ -530,6 +530,14 @@ export const FAULTS: readonly (readonly [what: string, fault: Planted, only?: st
         ? { ...request, header: { ...request.header, type: OpCode.getChildren } }
         : request,
   }],
+  ["makes the ephemeral nodes of a multi persistent", {
+    request(request) {
+      for (const { record } of request.body.multi?.parts ?? []) {
+        if ("flags" in record) record.flags &= ~1;
+      }
+      return request;
+    },
+  }, "multi/14"],
   ["puts the error of a failed multi into the header", {
     reply: (reply, request) =>
       isOf(OpCode.multi, request) && reply.kind === "reply" && reply.body.kind === "multi" &&

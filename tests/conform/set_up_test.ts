@@ -5,9 +5,11 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { PLAINEST } from "../../lib/conform/blame.ts";
 import { operationsOf } from "../../lib/conform/operations.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode, errorName, OpCode } from "../../lib/txn/opcodes.ts";
+import { conformServer } from "../../lib/wiring/conform.ts";
 import { startServer } from "../../mod.ts";
 import { runConform } from "../support/conform.ts";
+import { Seeded } from "../support/generate.ts";
 import { startFaulty } from "../support/planted_faults/faulty_server.ts";
 import { lacking, refusing } from "../support/planted_faults/lacking.ts";
 import { ALL } from "./faults.ts";
@@ -93,6 +95,64 @@ describe("a case that is not judged on either of two servers", () => {
     } finally {
       await Promise.all([proxy.stop(), behind.stop()]);
     }
+  });
+});
+
+describe("no operation is called missing", () => {
+  const isCreate = ({ header }) => header.type === OpCode.create;
+  const LACKS = /lacks|breaks/;
+
+  it("when a restart loses the data, and the next case still gets its node", async () => {
+    let own = await startServer();
+    const clientPort = own.port;
+    const restart = async () => {
+      await own.stop();
+      own = await startServer({ clientPort });
+    };
+    try {
+      const only = ["create/1", "session/11", "session/15"];
+      const results = await conformServer(own.connectString, { only, restart, waitMs: 60_000 });
+      assert.doesNotMatch(results.text(), LACKS);
+      assert.deepEqual(results.cases.map(({ result }) => result), ["failed", "skipped", "passed"]);
+      assert.match(results.cases[1].why, /^not judged, because its set-up fails at a connect/);
+    } finally {
+      await own.stop();
+    }
+  });
+
+  for (const error of [-4, -7, -101, -112, -114, -119, -124, -125, -127]) {
+    it(`when each create gets ${errorName(error)}`, async () => {
+      const { code, out } = await test(() => refusing(isCreate, error), "delete/1");
+      assert.doesNotMatch(out, LACKS);
+      assert.equal(code, 1);
+    });
+  }
+
+  it("when the server refuses creates for a while, or from some moment on", async () => {
+    for (let seed = 1; seed <= 12; seed++) {
+      const random = new Seeded(seed);
+      const [from, way] = [seed % 4, random.pick(WAYS.slice(1))];
+      const to = from + random.pick(from === 0 ? [1, 2] : [1, 3, Infinity]);
+      const creates = [];
+      const isRefused = (request) => {
+        if (isCreate(request) && !creates.includes(request)) creates.push(request);
+        return creates.slice(from, to).includes(request);
+      };
+      const { out } = await test(() => refusing(isRefused, way), "multi/7", "--json");
+      assert.doesNotMatch(out, LACKS, `seed ${seed}`);
+    }
+  });
+
+  it("when the node for its plainest request is lost too", async () => {
+    const lost = new Set();
+    const isLost = ({ header, body }) => {
+      if (header.type === OpCode.sync) lost.add(body.record.path);
+      return lost.has(body.record?.path);
+    };
+    assert.doesNotMatch(
+      (await test(() => refusing(isLost, ErrorCode.NONODE), "write/4")).out,
+      LACKS,
+    );
   });
 });
 

@@ -1,4 +1,5 @@
-// The findings about applications as text, as HTML and as JSON. Without a finding, each is empty.
+// The findings about applications as text, as HTML and as JSON. People see only those that break.
+// JSON also has those that use a wrong operation, which are nearly all on an unfinished server.
 
 import type { Json } from "../../codec/json.ts";
 import type { Palette } from "../../text/palette.ts";
@@ -18,12 +19,11 @@ const NOTES: { readonly [operation in Operation]?: string } = {
   setWatches2: ", which shows after a reconnect",
 };
 
-function headOf({ kind, operation, ids }: Finding): string {
-  const cases = idList(ids);
-  return kind === "breaks"
-    ? `breaks, because the server lacks ${operation}${NOTES[operation] ?? ""} (${cases}):`
-    : `uses an operation that is wrong here, ${operation} (${cases}):`;
-}
+const breaksIn = (outcomes: readonly Outcome[]): Finding[] =>
+  findingsOf(outcomes).filter(({ kind }) => kind === "breaks");
+
+const headOf = ({ operation, ids }: Finding): string =>
+  `breaks, because the server lacks ${operation}${NOTES[operation] ?? ""} (${idList(ids)}):`;
 
 /** A line for each program. */
 function linesOf({ applications }: Finding): string[] {
@@ -37,9 +37,9 @@ function linesOf({ applications }: Finding): string[] {
 }
 
 export function applicationsText(outcomes: readonly Outcome[], palette: Palette): string {
-  const parts = findingsOf(outcomes).map((finding) => {
-    const paint = finding.kind === "breaks" ? palette.red : palette.yellow;
-    return `${paint(headOf(finding))}\n${linesOf(finding).map((line) => `  ${line}\n`).join("")}`;
+  const parts = breaksIn(outcomes).map((finding) => {
+    const lines = linesOf(finding).map((line) => `  ${line}\n`);
+    return `${palette.red(headOf(finding))}\n${lines.join("")}`;
   });
   return parts.length === 0
     ? ""
@@ -47,7 +47,7 @@ export function applicationsText(outcomes: readonly Outcome[], palette: Palette)
 }
 
 export function applicationsHtml(outcomes: readonly Outcome[]): string {
-  const parts = findingsOf(outcomes).map((finding) =>
+  const parts = breaksIn(outcomes).map((finding) =>
     `<p>${escaped(headOf(finding))}</p>` +
     `<ul>${linesOf(finding).map((line) => `<li>${escaped(line)}</li>`).join("")}</ul>`
   );

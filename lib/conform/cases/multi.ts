@@ -24,7 +24,7 @@ import {
   text,
   type Value,
 } from "../case.ts";
-import { above, events, post, together } from "../case.ts";
+import { above, EPHEMERAL, events, post, together } from "../case.ts";
 import { ErrorCode, OpCode } from "../../txn/opcodes.ts";
 
 const { BADVERSION, MARSHALLINGERROR, NONODE, RUNTIMEINCONSISTENCY } = ErrorCode;
@@ -275,6 +275,22 @@ export const MULTI: Group = {
               ],
             }, { on: "b" })),
         ),
+      ],
+    },
+    {
+      id: "multi/14",
+      level: "must",
+      title: "a multi creates an ephemeral node and sets its data, as a Kafka broker registers",
+      see: "client.md 4.7",
+      about: ["ephemeral nodes in a multi", "setData of a new ephemeral node in a multi", "multi"],
+      steps: [
+        ask(multi(create("$/a", { data: null, flags: EPHEMERAL }), setData("$/a", text("x"), 0)), {
+          parts: [
+            done(OpCode.create, { path: "$/a" }),
+            done(OpCode.setData, { stat: { version: 1, czxid: same("this.header.zxid") } }),
+          ],
+        }),
+        ask(getData("$/a"), { data: text("x"), stat: { ephemeralOwner: same("a.sessionId") } }),
       ],
     },
   ],
