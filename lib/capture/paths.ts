@@ -37,8 +37,8 @@ export class PathTable {
     return this.#count >= PATHS_MAX || this.#used >= ARENA_MAX;
   }
 
-  /** The number of the path `bytes[start..end)`. */
-  numberOf(bytes: Uint8Array, start: number, end: number): number {
+  /** The number of the path `bytes[start..end)`. Without `adds`, a new path gets none of its own. */
+  numberOf(bytes: Uint8Array, start: number, end: number, adds: boolean = true): number {
     if (bytes !== this.#source) [this.#source, this.#sourceView] = [bytes, viewOf(bytes)];
     const view = this.#sourceView;
     const hash = hashOf(view, start, end);
@@ -49,7 +49,7 @@ export class PathTable {
       if (found === -1) break;
       if (this.#hashes[found] === hash && this.#isSame(found, view, start, end)) return found;
     }
-    if (this.isFull) return OTHER_PATH;
+    if (!adds || this.isFull) return OTHER_PATH;
     return this.#add(slot, hash, bytes, start, end);
   }
 

@@ -267,10 +267,11 @@ export const TROUBLES = {
     },
   },
   "a forgotten lock, whose waiters never give up": {
-    first: /^stuck lock: 10 wait at \/locks .* behind 10.0.2.1, /,
+    first: /^stuck lock: 10 wait at \/locks .* behind 10.0.2.1, .*, 25 s old$/,
     elsewhere: /^stuck lock: 9 wait at \/locks /,
     guessElsewhere: /an older znode may be the first$/,
-    setUp: ({ culprit }) => culprit.create("/locks/lock-", CULPRIT, QUEUED),
+    setUp: ({ culprit, sleep }) =>
+      culprit.create("/locks/lock-", CULPRIT, QUEUED).then(() => sleep(5000)),
     run: (stage) =>
       stage.every(2000, () => void waitFor(stage.other, stage, "/locks/lock-", 10 * LENGTH_MS)),
   },

@@ -155,6 +155,21 @@ describe("the picture of a tree", () => {
     }
   });
 
+  it("finds a znode by the number of its path after it was created again", () => {
+    const picture = new Picture();
+    picture.written("/a", 7, 10, at(1));
+    picture.deleted("/a", "unknown", 2);
+    picture.created("/a", "persistent", 0, at(3));
+    picture.written("/a", 7, 20, at(4));
+    assert.equal(picture.get("/a").bytes, 20);
+  });
+
+  it("says that it leaves out a path that is too long", () => {
+    const picture = new Picture();
+    picture.created("/a".repeat(50_000), "persistent", 0, at(1));
+    assert.deepEqual([picture.hasOverflowed, picture.parents.size], [true, 0]);
+  });
+
   it("counts the znodes for which it has no room, and says when a row may be missing", () => {
     const picture = new Picture(100);
     for (let i = 1; i <= 1000; i++) picture.created(`/q/${i}`, "persistent", 0, at(i));

@@ -120,10 +120,11 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   [
     [
       "capture/incidents/applications/",
+      "capture/incidents/tree/",
       "capture/protocols/parts.ts",
       "capture/protocols/repeats.ts",
     ],
-    ["capture/applications", "capture/usage", "capture/limits"],
+    ["capture/applications", "capture/usage", "capture/tree_state", "capture/limits"],
   ],
   [
     ["explanations", "link_end", "restarts"].map((name) => `capture/incidents/findings/${name}.ts`),

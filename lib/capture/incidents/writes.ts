@@ -63,6 +63,10 @@ interface Forwarded {
   readonly lost: number;
 }
 
+/** Not a text, because printing a session id is slow. */
+const requestKey = (session: SessionId, cxid: number): bigint =>
+  session << 32n | BigInt(cxid >>> 0);
+
 export class Writes {
   readonly #state: CaptureState;
   readonly #sessions: Sessions;
@@ -71,7 +75,7 @@ export class Writes {
   /** Writes that were reported, and may still get a step. */
   readonly #resting = new Map<number, Write>();
   #reports = 0;
-  readonly #forwarded = new Map<string, Forwarded>();
+  readonly #forwarded = new Map<bigint, Forwarded>();
   /** For each learner, the time of its newest REQUEST that was proposed. */
   readonly #proposedUpTo = new WeakMap<Connection, number>();
   /** Transactions that open a session: the answer to the connect request names it. */
@@ -93,7 +97,7 @@ export class Writes {
       const [oldest] = this.#forwarded.keys();
       this.#forwarded.delete(oldest);
     }
-    this.#forwarded.set(`${session}/${cxid}`, { session, op, time, conn, lost: conn.lost });
+    this.#forwarded.set(requestKey(session, cxid), { session, op, time, conn, lost: conn.lost });
   }
 
   /** PROPOSAL to a follower, or INFORM to an observer (then it is the commit as well). */
@@ -197,7 +201,7 @@ export class Writes {
    * connection, so an old one that was never proposed may have the same session and cxid.
    */
   #takeForwarded({ session, cxid, type }: SeenTxn): Forwarded | undefined {
-    const key = `${session}/${cxid}`;
+    const key = requestKey(session, cxid);
     const found = this.#forwarded.get(key);
     if (found === undefined) return undefined;
     this.#forwarded.delete(key);

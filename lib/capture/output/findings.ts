@@ -38,7 +38,8 @@ export function lossOf(facts: CaptureFacts): string {
     UNREAD.some((why) => skipped.has(why)) && `packets were passed over: ${skippedText(skipped)}`,
     lost > 0 && `the capture lacks ${counted(lost, "byte")}`,
     unreadable > 0 && `${counted(unreadable, "byte")} could not be read as messages`,
-    facts.isStatePartial && "the capture names more znodes than the tables of state can follow",
+    facts.isStatePartial &&
+    "the capture names more znodes or longer paths than the tables of state can follow",
   ].filter(Boolean).join("; ");
 }
 

@@ -49,7 +49,10 @@ export interface SeenTxn {
   /** Error code of an error transaction. */
   readonly error: number;
   readonly path: string | null;
-  /** Of a setData. */
+  /** The leader's wall clock. */
+  readonly wallMs: number;
+  /** Of a setData: the number of its path if a request has had it, and the length of its data. */
+  readonly pathNumber: number;
   readonly dataBytes: number;
   /** Of a multi, a create, a delete and the end of a session; null for other txns. */
   readonly parts: readonly Part[] | null;

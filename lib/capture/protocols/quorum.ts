@@ -9,6 +9,7 @@ import type { Protocol, SnapshotPartName } from "../message.ts";
 import { i32, i64 } from "../packets/bytes.ts";
 import type { Piece, Side } from "../packets/piece.ts";
 import type { LossReason } from "../packets/tcp.ts";
+import { NO_PATH } from "../paths.ts";
 import type { Draft } from "../state.ts";
 import { PATHLESS } from "./client_messages.ts";
 import { FramedConversation } from "./conversation.ts";
@@ -307,7 +308,23 @@ export class QuorumConversation extends FramedConversation {
     if (!this.#learner.isReplaying) {
       const [high, low] = [i32(bytes, start + 4), i32(bytes, start + 8)];
       const dataBytes = type === OpCode.setData ? dataBytesAt(bytes, body, end) : 0;
-      const txn = { high, low, session, cxid, type, error, path, dataBytes, parts };
+      const pathNumber = type === OpCode.setData && path
+        ? this.state.paths.numberOf(bytes, body + 4, body + 4 + i32(bytes, body), false)
+        : NO_PATH;
+      const wallMs = i32(bytes, data + 20) * 2 ** 32 + (i32(bytes, data + 24) >>> 0);
+      const txn = {
+        high,
+        low,
+        session,
+        cxid,
+        type,
+        error,
+        path,
+        pathNumber,
+        wallMs,
+        dataBytes,
+        parts,
+      };
       const isInform = packetType !== PacketType.PROPOSAL;
       this.#handler.proposed(this.conn, txn, isInform, time);
       // No client asked for it: a client's closeSession has a cxid.

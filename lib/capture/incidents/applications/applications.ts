@@ -110,7 +110,7 @@ export class Applications {
     const zxid = zxidNumber(zxidHigh, zxidLow);
     if (this.#wasProposed(zxid) || statAt(reply) < 0) return;
     const bytes = Math.max(0, i32(reply.bytes, statAt(reply) + STAT.dataLength));
-    this.tree.picture.written(this.#paths.text(path), bytes, {
+    this.tree.picture.written(this.#paths.text(path), path, bytes, {
       actor,
       zxid,
       time,
@@ -194,7 +194,7 @@ export class Applications {
     if (zxid <= this.#proposedUpTo) return; // each learner gets it
     this.#proposedFrom = Math.min(this.#proposedFrom, zxid);
     this.#proposedUpTo = zxid;
-    this.tree.proposed(zxid);
+    this.tree.proposed(zxid, txn.wallMs - time / 1e6);
     const write = { actor: session, zxid, time, isBatched: type === OpCode.multi };
     if (type === OpCode.createSession) {
       this.#actors.began(session, time);
@@ -207,8 +207,10 @@ export class Applications {
       if (part !== undefined && !isCaptured(session)) this.#failed(session, part, error, time);
     } else if (parts?.every(({ op }) => op !== OpCode.error)) {
       this.#changed(parts, write, true);
+    } else if (type === OpCode.setData && path !== null) {
+      this.tree.picture.written(path, txn.pathNumber, dataBytes, write);
     } else if (path !== null) {
-      this.tree.changed([{ op: type, path, dataBytes, isEphemeral: false }], write);
+      this.tree.changed([{ op: type, path, isEphemeral: false }], write);
     }
   }
 

@@ -85,6 +85,7 @@ function queueOf(
     if (createdAt !== null) return createdAt / 1e6;
     return ctime === null || originMs === null ? null : ctime - originMs;
   };
+  const [firstAt, secondAt = null] = line.slice(0, 2).map(({ znode }) => bornAt(znode));
   const first = line[0].znode;
   const { session, client } = whoIs(first.owner?.actor ?? null, actors);
   return {
@@ -95,8 +96,9 @@ function queueOf(
     waiting: line.length - 1,
     found: Math.max(0, below.foundInLine - 1),
     fresh: below.fresh,
-    firstAt: bornAt(first),
-    secondAt: line.length > 1 ? bornAt(line[1].znode) : null,
+    // The clock of a server may be ahead of that of the capture.
+    firstAt: firstAt === null ? null : Math.min(firstAt, secondAt ?? Infinity),
+    secondAt,
   };
 }
 

@@ -74,7 +74,7 @@ function sizeCauseOf({ why, row }: StateFinding): Draft["cause"] {
 /** What the capture leaves open about the first in line. */
 function doubtOf({ row }: StateFinding, picture: Picture, actors: Actors): string {
   const parent = picture.get(row.path);
-  if (parent?.createdAt === null && !parent.below?.isNamed) {
+  if (parent?.createdAt === null && (parent.toldZxid < 0 || parent.below?.unnamed !== 0)) {
     return "; the capture has no list of that queue, so an older znode may be the first";
   }
   const hosts = row.client === null ? actors.unnamedHosts : [];

@@ -6,6 +6,7 @@ import { Buffer } from "node:buffer";
 import type { SessionId } from "../../../base/ids.ts";
 import { isLockNode, listBytes, sequenceOf } from "../../../usage/state/definitions.ts";
 import { DATA_BYTES_MIN } from "../../../usage/state/look.ts";
+import { NO_PATH, OTHER_PATH } from "../../paths.ts";
 import { type Actor, type ActorKey, keyOf } from "../applications/actors.ts";
 import { parentPath } from "../applications/patterns.ts";
 import { Below, type Kind, nameOf, type Owner, Znode } from "./znode.ts";
@@ -52,6 +53,8 @@ export class Picture {
   /** A znode that could have had a row did not fit. */
   hasOverflowed = false;
   readonly #znodes = new Map<string, Znode>([["/", new Znode("/", null)]]);
+  /** By the number of a path. A lookup by its text takes several times as long. */
+  readonly #numbered: (Znode | null)[] = [null];
   #gone: readonly [Set<string>, Set<string>] = [new Set(), new Set()];
   readonly #room: number;
   #used = 0;
@@ -60,8 +63,16 @@ export class Picture {
     this.#room = room;
   }
 
-  get(path: string): Znode | null {
-    return this.#znodes.get(path) ?? null;
+  get(path: string, number: number = NO_PATH): Znode | null {
+    const numbered = number < this.#numbered.length ? this.#numbered[number] : null;
+    return numbered ?? this.#withNumber(this.#znodes.get(path) ?? null, number);
+  }
+
+  #withNumber(znode: Znode | null, number: number): Znode | null {
+    if (znode === null || number <= OTHER_PATH || znode.number !== NO_PATH) return znode;
+    while (this.#numbered.length <= number) this.#numbered.push(null);
+    znode.number = number;
+    return this.#numbered[number] = znode;
   }
 
   // ---- writes ---------------------------------------------------------------------------------------
@@ -69,7 +80,7 @@ export class Picture {
   created(path: string, kind: Kind, bytes: number, write: Write): void {
     const { actor, zxid, time, isBatched } = write;
     let znode = this.get(path);
-    if (!isChildPath(path) || (znode !== null && znode.createdAt !== null && zxid <= znode.zxid)) {
+    if (!this.#admits(path) || (znode !== null && znode.createdAt !== null && zxid <= znode.zxid)) {
       return;
     }
     const parent = this.#reach(parentPath(path), true);
@@ -99,26 +110,29 @@ export class Picture {
     znode.kind = kind;
     znode.createdAt = time;
     znode.zxid = zxid;
-    znode.writer = actor;
+    if (bytes >= DATA_BYTES_MIN) znode.writer = actor;
     if (kind === "ephemeral") this.#own(znode, actor);
   }
 
-  written(path: string, bytes: number, { actor, zxid }: Write): void {
-    const znode = this.#reach(path, bytes >= DATA_BYTES_MIN);
-    if (znode === null) return;
+  written(path: string, number: number, bytes: number, { actor, zxid }: Write): void {
+    const isLarge = bytes >= DATA_BYTES_MIN;
+    const znode = this.get(path, number) ?? this.#discover(path, isLarge, number);
+    if (znode === null || (bytes === znode.bytes && !isLarge)) return;
     znode.zxid = Math.max(znode.zxid, zxid);
-    znode.writer = actor;
+    znode.writer = isLarge ? actor : null;
     this.#resize(znode, bytes);
   }
 
   /** `kind`: what the delete itself shows. */
   deleted(path: string, kind: Kind, zxid: number): void {
     const known = this.get(path);
-    if (!isChildPath(path) || (known === null && this.#gone.some((gone) => gone.has(path)))) return;
+    if (!this.#admits(path) || (known === null && this.#gone.some((gone) => gone.has(path)))) {
+      return;
+    }
     const parent = this.#reach(parentPath(path), true);
     if (parent === null || (known === null && zxid <= parent.toldZxid)) return;
     parent.zxid = Math.max(parent.zxid, zxid);
-    const znode = known ?? this.#reach(path, true);
+    const znode = known ?? this.#discover(path, true);
     if (znode === null) {
       if (this.#below(parent).unnamed > 0) this.#count(parent, -1, false);
       return this.#countDelete(parent, kind, false);
@@ -143,11 +157,12 @@ export class Picture {
     return true;
   }
 
-  sighted(path: string, { bytes, stat, address }: Sighting, zxid: number): boolean {
-    if (this.#isOutdated(path, zxid)) return false;
+  sighted(path: string, { bytes, stat, address }: Sighting, zxid: number, number: number): boolean {
+    const known = this.get(path, number);
+    if (this.#isOutdated(known, path, zxid)) return false;
     const matters = bytes >= DATA_BYTES_MIN ||
       (stat !== null && (stat.owner !== null || stat.children > 0));
-    const znode = this.#reach(path, matters);
+    const znode = known ?? this.#discover(path, matters, number);
     if (znode === null) return true;
     this.#resize(znode, bytes);
     if (stat === null) return true;
@@ -159,13 +174,19 @@ export class Picture {
     return true;
   }
 
-  listed(path: string, { actor, count, bytes, names }: Listing, zxid: number): boolean {
-    const isCurrent = !this.#isOutdated(path, zxid);
+  listed(
+    path: string,
+    { actor, count, bytes, names }: Listing,
+    zxid: number,
+    number: number = NO_PATH,
+  ): boolean {
+    const known = this.get(path, number);
+    const isCurrent = !this.#isOutdated(known, path, zxid);
     // Each list of a busy znode may be out of date, and the first one still tells its size.
-    if (!isCurrent && this.get(path)?.below?.lister !== null) return false;
-    const znode = this.#reach(path, count > 0);
+    if (!isCurrent && known?.below?.lister !== null) return false;
+    const znode = known ?? this.#discover(path, count > 0, number);
     if (znode === null) return true;
-    if (isCurrent && names !== null) this.#named(znode, names);
+    if (isCurrent && names !== null && count + znode.childCount > 0) this.#named(znode, names);
     this.#told(znode, count, zxid);
     const { below } = znode;
     if (below === null) return true;
@@ -175,8 +196,7 @@ export class Picture {
     return isCurrent;
   }
 
-  #isOutdated(path: string, zxid: number): boolean {
-    const znode = this.get(path);
+  #isOutdated(znode: Znode | null, path: string, zxid: number): boolean {
     if (znode !== null) return Math.max(znode.zxid, znode.toldZxid) > zxid;
     if (!this.#gone.some((gone) => gone.has(path))) return false;
     return (this.get(parentPath(path))?.zxid ?? Infinity) > zxid;
@@ -200,8 +220,11 @@ export class Picture {
 
   /** A znode that exists, although its creation may not have been seen. Null: it has no room. */
   #reach(path: string, matters: boolean): Znode | null {
-    const known = this.get(path);
-    if (known !== null || !isChildPath(path)) return known;
+    return this.get(path) ?? this.#discover(path, matters);
+  }
+
+  #discover(path: string, matters: boolean, number: number = NO_PATH): Znode | null {
+    if (!this.#admits(path)) return null;
     const parent = this.#reach(parentPath(path), matters);
     const znode = parent && this.#add(parent, path, matters);
     if (parent === null || znode === null) return null;
@@ -210,7 +233,12 @@ export class Picture {
     if (wasCounted) this.#count(parent, -1, isFound);
     if (isFound) this.#setFound(znode, true);
     if (isLockNode(path)) this.#below(parent).isQueue = true;
-    return znode;
+    return this.#withNumber(znode, number);
+  }
+
+  #admits(path: string): boolean {
+    this.hasOverflowed ||= path.length > PATH_MAX;
+    return path.length <= PATH_MAX && path[0] === "/" && path[path.length - 1] !== "/";
   }
 
   #add(parent: Znode, path: string, matters: boolean): Znode | null {
@@ -242,6 +270,7 @@ export class Picture {
     below.children.delete(znode);
     below.nameBytes -= Buffer.byteLength(nameOf(path));
     this.#znodes.delete(path);
+    this.#numbered[znode.number] = null;
     this.#used -= roomOf(path);
     owner?.znodes.delete(znode);
     if (owner?.znodes.size === 0) this.owners.delete(owner.key);
@@ -329,8 +358,5 @@ const isCountKnown = ({ toldZxid, createdAt }: Znode): boolean =>
 /** Such a znode is in the sums `persistent` and `empty`. */
 const isNewAndPlain = ({ kind, createdAt }: Znode): boolean =>
   kind === "persistent" && createdAt !== null;
-
-const isChildPath = (path: string): boolean =>
-  path.startsWith("/") && !path.endsWith("/") && path.length <= PATH_MAX;
 
 const roomOf = (path: string): number => Math.ceil(path.length / SHORT_PATH);

@@ -69,11 +69,16 @@ export class Reads {
     const { bytes, start } = reply;
     const owner = ownerIn(reply);
     const ctime = owner === null ? null : Number(i64(bytes, at + STAT.ctime));
-    return this.#picture.sighted(this.#paths.text(path), {
-      bytes: Math.max(0, i32(bytes, at < 0 ? start + REPLY_HEADER : at + STAT.dataLength)),
-      stat: at < 0 ? null : { children: i32(bytes, at + STAT.numChildren), owner, ctime },
-      address: owner !== null && op === OpCode.getData ? addressIn(reply) : null,
-    }, zxidNumber(zxidHigh, zxidLow));
+    return this.#picture.sighted(
+      this.#paths.text(path),
+      {
+        bytes: Math.max(0, i32(bytes, at < 0 ? start + REPLY_HEADER : at + STAT.dataLength)),
+        stat: at < 0 ? null : { children: i32(bytes, at + STAT.numChildren), owner, ctime },
+        address: owner !== null && op === OpCode.getData ? addressIn(reply) : null,
+      },
+      zxidNumber(zxidHigh, zxidLow),
+      path,
+    );
   }
 
   #list(actor: ClientConnection, exchange: Exchange, { bytes, start, end, size }: Piece): void {
@@ -91,7 +96,7 @@ export class Reads {
     const wantsNames = isShort || (isWhole && !this.#picture.get(text)?.below?.isNamed);
     const names = wantsNames ? namesAt(bytes, body, end) : null;
     const listing = { actor, count, bytes: length, names };
-    if (this.#picture.listed(text, listing, zxidNumber(zxidHigh, zxidLow))) {
+    if (this.#picture.listed(text, listing, zxidNumber(zxidHigh, zxidLow), path)) {
       this.#hashes[slot] = hash;
     }
   }

@@ -5,7 +5,7 @@ import { OpCode } from "../../../txn/opcodes.ts";
 import { StateHistory } from "../../../usage/state/history.ts";
 import { Look } from "../../../usage/state/look.ts";
 import type { StateReport, StateRow } from "../../../usage/state/report.ts";
-import type { PathTable } from "../../paths.ts";
+import { NO_PATH, type PathTable } from "../../paths.ts";
 import { REPLY_HEADER } from "../../protocols/client_messages.ts";
 import type { ClientConnection } from "../../protocols/handler.ts";
 import { isCreate, type Part } from "../../protocols/parts.ts";
@@ -26,6 +26,8 @@ export class TreeState {
   readonly #actors: Actors;
   readonly #history = new StateHistory();
   #nextLook = LOOKS.gapNs;
+  /** When the capture began by the leader's clock, which also sets the ctime of znodes. */
+  #originMs: number | null = null;
   #lastTxn: number | null = null;
   /** The txns that the capture lacks, and the most replies that it may lack. */
   readonly #missed = { txns: 0, replies: 0 };
@@ -37,7 +39,8 @@ export class TreeState {
   }
 
   /** Call this for each txn, in order. */
-  proposed(zxid: number): void {
+  proposed(zxid: number, originMs: number): void {
+    this.#originMs ??= originMs;
     const last = this.#lastTxn ?? zxid - 1;
     const epochBegan = zxid - zxid % 2 ** 32;
     this.#missed.txns += Math.max(0, zxid - 1 - Math.max(last, epochBegan));
@@ -52,7 +55,7 @@ export class TreeState {
     const { picture } = this;
     for (const part of parts) {
       const { op, path, dataBytes = 0 } = part;
-      if (op === OpCode.setData) picture.written(path, dataBytes, write);
+      if (op === OpCode.setData) picture.written(path, NO_PATH, dataBytes, write);
       else if (isCreate(op)) picture.created(path, kindOf(part), dataBytes, write);
       else if (op === OpCode.delete) picture.deleted(path, "unknown", write.zxid);
       else if (op === OpCode.deleteContainer) picture.deleted(path, "managed", write.zxid);
@@ -89,7 +92,7 @@ export class TreeState {
 
   /** Null if the capture shows no znode. `isStandalone`: the replies show all writes. */
   end(time: number, originMs: number | null, isStandalone: boolean): StateReport | null {
-    this.#look(time, originMs);
+    this.#look(time, this.#originMs ?? originMs);
     const report = this.#history.report(time / 1e6);
     if (report === null || this.picture.parents.size === 0) return null;
     const hasTxns = this.#lastTxn !== null;

@@ -1,5 +1,6 @@
 // What a capture has shown of one znode, of its children and of its subtree. picture.ts changes it.
 
+import { NO_PATH } from "../../paths.ts";
 import type { Actor, ActorKey } from "../applications/actors.ts";
 
 /** `managed`: a container or a znode with a TTL, which the server deletes. */
@@ -21,6 +22,8 @@ export interface Owner {
 export class Znode {
   readonly path: string;
   readonly parent: Znode | null;
+  /** The number of its path in the table of paths, if it was ever reached by that. */
+  number: number = NO_PATH;
   /** Null until it is known to have had a child. */
   below: Below | null = null;
   kind: Kind = "unknown";
@@ -35,6 +38,7 @@ export class Znode {
   /** When a reply last told how many children it has; -1 if none did. */
   toldZxid = -1;
   owner: Owner | null = null;
+  /** Kept only for much data. */
   writer: Actor | null = null;
   /** The host that its data names. */
   address: string | null = null;
