@@ -82,6 +82,7 @@ export function versionToWrite(vote: Notification, form: NotificationForm): numb
 /** The data to send. Throws a TypeError if two changes contradict each other. */
 export function dataToWrite(packet: QuorumPacket, payload: Payload): Uint8Array | null {
   if (payload.kind === "none") return null;
+  if (payload.kind === "raw" && !dataOriginals.has(payload)) return payload.bytes;
   const data = ArrayBuffer.isView(packet.data) ? packet.data : null;
   const txnData = data?.subarray(payload.kind === "activateTxn" ? SID_BYTES : 0);
   const written = payloadBytes(

@@ -110,6 +110,13 @@ const WITH_DATA = vectors.filter(({ kind, fields }) => kind === "packet" && fiel
 const WITH_TXN = WITH_DATA.filter(({ fields }) => /txn/i.test(PAYLOAD_FORMS[fields.type]));
 
 describe("changed bytes are written", () => {
+  it("in a raw payload of the program's own, whatever became of the data", () => {
+    for (const [message] of WITH_DATA.map((vector) => decoded(vector))) {
+      const bytes = message.packet.data.fill(7).slice(1);
+      assert.deepEqual(dataIn(encode({ ...message, payload: { kind: "raw", bytes } })), bytes);
+    }
+  });
+
   for (
     const [path, some, ways] of [[TXN_BYTES, WITH_TXN, WAYS], [DATA, WITH_DATA, [inPlace, spread]]]
   ) {
