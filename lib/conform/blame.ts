@@ -95,8 +95,8 @@ export class Blame {
   readonly #talk: (node: string) => Conversation;
   readonly #ground: Ground;
   /**
-   * Asking again would cost a whole wait for each case, if the server does not answer. The value says
-   * whether it had created a node by then: what it refused before that is asked once more.
+   * Asking again would cost a whole wait for each case, if the server does not answer. The value
+   * says whether it had created a node by then: what it refused before that is asked once more.
    */
   readonly #lacking = new Map<Operation, boolean>();
   #nodes = 0;

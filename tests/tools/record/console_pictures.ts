@@ -27,7 +27,9 @@ load.push((async () => {
   for (let count = 0; !isOver && count < 20; count++, await wait(2000)) {
     const zk = mixed.client([mixed.sids[count % 4 % 3]]);
     await zk.create(`/app/guest-${count}`, null, { ephemeral: true });
-    for (let other = 0; other < count; other++) await zk.get(`/app/guest-${other}`, { watch: true });
+    for (let other = 0; other < count; other++) {
+      await zk.get(`/app/guest-${other}`, { watch: true });
+    }
   }
 })());
 const site = await startConsole(addressesOf(mixed));
