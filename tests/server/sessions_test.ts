@@ -255,6 +255,7 @@ describe("a session on a server", () => {
     const [living, dead] = [server.connect(4000), server.connect(4000)];
     server.mono += 8000;
     server.server.stalled();
+    server.server.tick(); // a look at the tree is due too
     assert.equal(server.server.deadline, server.mono + TICK / 2);
     server.pass(TICK / 2 - 1);
     living.ask(OpCode.ping, () => {});

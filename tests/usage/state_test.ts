@@ -13,6 +13,7 @@ import { Look } from "../../lib/usage/state/look.ts";
 import { joinedState } from "../../lib/usage/state/members.ts";
 import { Survey } from "../../lib/usage/state/survey.ts";
 import { stateTables } from "../../lib/usage/state/tables.ts";
+import { TreeState } from "../../lib/usage/state/tree_state.ts";
 import { Writers } from "../../lib/usage/state/writers.ts";
 import { treeOptions } from "../support/data/store_kit.ts";
 import { seeded } from "../support/data/tree_txns.ts";
@@ -205,6 +206,21 @@ describe("a survey", () => {
   });
 });
 
+it("a large tree has no report before a whole survey, and gets fewer until somebody asks", () => {
+  const tree = newTree();
+  for (let i = 0; i < 40_000; i++) create(tree, `/n${i}`), create(tree, `/n${i}/a`);
+  const now = { mono: 0, wall: 0 };
+  const [asked, unasked] = [1, 2].map(() => new TreeState(tree, 50, now));
+  asked.step(now);
+  assert.equal(asked.report(now), null);
+  for (const state of [asked, unasked]) {
+    state.step(now, Infinity);
+    state.committed({ body: { kind: "delete" } }, null, null, 0);
+  }
+  assert.equal(asked.deadline, 2000);
+  assert.ok(unasked.deadline > 3000);
+});
+
 describe("the state of a server", () => {
   it("names a small leak beside many larger subtrees, with its usual creator", () => {
     const server = new FakeServer();
@@ -221,7 +237,7 @@ describe("the state of a server", () => {
     assert.ok(state.subtrees.length < 60 && state.counts.subtrees > 60);
   });
 
-  it("is surveyed in short slices, seldom for a large tree, and says when it is old", () => {
+  it("is surveyed in short slices, and says when it is old", () => {
     const server = new FakeServer();
     for (let i = 0; i < 40_000; i++) create(server.tree, `/n${i}`);
     const client = server.connect(20_000);
