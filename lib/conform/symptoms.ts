@@ -21,7 +21,8 @@ const MASKS: readonly (readonly [varying: RegExp, lasting: string])[] = [
   [/zkpeer-conform[-:][\w+/=]+/g, "*"],
   [/0x(?!0\b|f{16})[0-9a-f]+/g, "0x*"],
   [/\b[0-9a-f]{12,}\b/g, "*"], // times and passwords
-  [/(\[[\da-f:]+\]|[\w.-]+):\d{2,5}\b|\b\d+(\.\d+){3}\b/g, "*"], // addresses
+  // Addresses. To look for a host inside a word would take minutes in a megabyte of data.
+  [/(\[[\da-f:]+\]|(?<=^|[^\w.-]|:\d{2,5})[\w.-]+):\d{2,5}\b|\b\d+(\.\d+){3}\b/g, "*"],
   [/ within [\d.]+ m?s\b/g, " within * s"],
   [/\d+ came in /g, "* came in "],
   [/`/g, "'"],

@@ -286,6 +286,11 @@ describe("a symptom", () => {
     it(`is the same for ${one} and ${other}`, () => assert.equal(masked(one), masked(other)));
   }
 
+  it("is found for a megabyte of wrong data", () => {
+    const data = btoa("x".repeat(1 << 20));
+    assert.equal(masked(`data is "${data}"; Java sends "${data}="`), "data is *; Java sends *");
+  });
+
   it("keeps the values that stay, and tells errors and requests apart", () => {
     const seen = ["get #1: a is 7, not 1", "get #1: a is -8, not 1", "get #2: a is 9, not 1"];
     const errors = ["err is -1 (SYSTEMERROR)", "err is -101 (NONODE)"];
