@@ -10,11 +10,12 @@ import process from "node:process";
 import { after, before, beforeEach, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { CREATE } from "../../lib/conform/cases/create.ts";
-import { readExpect, testedOf } from "../../lib/conform/expect.ts";
+import { newSymptoms, readExpect, testedOf } from "../../lib/conform/expect.ts";
 import { GROUPS } from "../../lib/conform/groups.ts";
 import { fits, masked, patternsOf } from "../../lib/conform/symptoms.ts";
 import { testedLines } from "../../lib/conform/tested.ts";
 import { Fault } from "../../lib/base/errors.ts";
+import { reason } from "../../lib/conform/wrong.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { conformServer } from "../../lib/wiring/conform.ts";
 import { runSuite } from "../../lib/wiring/conform_files.ts";
@@ -43,13 +44,13 @@ after(async () => {
 });
 
 const OUTCOMES = {
-  ".": { result: "passed", wrong: [] },
-  "-": { result: "skipped", wrong: [] },
-  "X": { result: "failed", wrong: ["the server ended"], hasCrashed: true },
-  "?": { result: "skipped", wrong: ["no node"], isUnrun: true },
-  "G": { result: "skipped", wrong: ["gone"], isUnrun: true, isGone: true },
-  "2": { result: "failed", wrong: ["a is wrong", "b is wrong"] },
-  "S": { result: "failed", wrong: ["a is wrong"], ms: 5_000 },
+  ".": { end: "passed", wrong: [] },
+  "-": { end: "does not apply", wrong: [] },
+  "X": { end: "failed", wrong: [reason("the server ended")], hasCrashed: true },
+  "?": { end: "set-up failed", wrong: [reason("no node")] },
+  "G": { end: "gone", wrong: [reason("gone")] },
+  "2": { end: "failed", wrong: [reason("a is wrong"), reason("b is wrong")] },
+  "S": { end: "failed", wrong: [reason("a is wrong")], ms: 5_000 },
 };
 const SESSION = [{ on: "a", what: "came", message: { layout: { of: "connectResponse" } } }];
 
@@ -64,7 +65,7 @@ async function scripted(script, options) {
       const isMeant = one.id === "create/1";
       const sign = isMeant ? script[Math.min(tries++, script.length - 1)] : ".";
       if (sign === "!") throw new Fault("LINK", "connection refused");
-      const outcome = OUTCOMES[sign] ?? { result: "failed", wrong: [`${sign} is wrong`] };
+      const outcome = OUTCOMES[sign] ?? { end: "failed", wrong: [reason(`${sign} is wrong`)] };
       return { case: one, said: isMeant ? [] : SESSION, ms: 1, ...outcome };
     });
     return Promise.resolve({ outcomes, release: "3.9.6" });
@@ -132,6 +133,40 @@ describe("--expect", () => {
   }
 });
 
+describe("a line with a symptom", () => {
+  it("is refused by its number after a slip of the hand, or still excuses no other failure", () => {
+    const random = new Seeded(1);
+    const other = { end: "failed", wrong: [reason("another failure")], said: [] };
+    let refused = 0;
+    for (let count = 0; count < 2000; count++) {
+      const symptom = random.pick([
+        "create #2: a is 1",
+        "a is 1; Java sends 2",
+        "not run: no node",
+      ]);
+      const parts = [
+        random.pick(["[fails]", "[flaky]"]),
+        `\`${symptom}\``,
+        random.pick(["", "bug 7", "see `b`"]),
+      ];
+      const [at, to] = [random.below(3), random.below(3)];
+      if (random.below(2) === 0) [parts[at], parts[to]] = [parts[to], parts[at]];
+      else parts[at] = random.pick([parts[at].slice(1), parts[at].slice(0, -1), `x ${parts[at]}`]);
+      const number = 1 + random.below(5);
+      const text = `${"\n".repeat(number - 1)}create/1 ${parts.join(random.pick([" ", "\t"]))}`;
+      try {
+        const { entry } = readExpect(text, "server", [CREATE], "it").at(-1);
+        assert.equal(newSymptoms(other, [entry]).length, 1, text);
+      } catch (error) {
+        if (!(error instanceof Fault)) throw error;
+        assert.equal(error.detail.where, `it, line ${number}`);
+        refused++;
+      }
+    }
+    assert.ok(refused > 500 && refused < 1500, `${refused} were refused`);
+  });
+});
+
 describe("--write-expect", () => {
   const ROWS = [
     ["", ".", ""],
@@ -150,6 +185,7 @@ describe("--write-expect", () => {
       "a",
       "# why\ncreate/1  [fails] `a is wrong`  bug 7\n\ncreate/3   other\n",
     ],
+    ["create/1  [fails]\ncreate/1  see `b`\n", "a", "create/1  [fails]  see 'b'\n"],
     ["create/1  a is wrong\n", "a", FAILS],
     ["create/1  bug 7\n", "a", "create/1  [fails] `a is wrong`  bug 7\n"],
   ];
@@ -250,6 +286,11 @@ describe("a symptom", () => {
     it(`is the same for ${one} and ${other}`, () => assert.equal(masked(one), masked(other)));
   }
 
+  it("is found for a megabyte of wrong data", () => {
+    const data = btoa("x".repeat(1 << 20));
+    assert.equal(masked(`data is "${data}"; Java sends "${data}="`), "data is *; Java sends *");
+  });
+
   it("keeps the values that stay, and tells errors and requests apart", () => {
     const seen = ["get #1: a is 7, not 1", "get #1: a is -8, not 1", "get #2: a is 9, not 1"];
     const errors = ["err is -1 (SYSTEMERROR)", "err is -101 (NONODE)"];
@@ -289,6 +330,8 @@ describe("a run without a verdict", () => {
     const [, proxy] = modes(`127.0.0.1:${(await freePorts(1))[0]}`);
     const ROWS = [
       [test, "create/1 [flaky]\ncreate/999\n", /there is no case create\/999/],
+      [test, "\ncreate/1 [fails] `a\n", /lacks one of its two backticks.*known\.txt, line 2/],
+      [test, "create/1 [flaky] bug 7 `a`\n", /stands behind a note.*line 1/],
       [proxy, HEAD, /these are known failures of conform server/],
       [["client", "--program", "zkpeer"], "create/1\n", /there is no case create\/1/],
       [[...test, "--junit", file], FLAKY, /--junit would overwrite the known failures/],

@@ -14,6 +14,7 @@ import { digestIdOf } from "../../lib/auth/mod.ts";
 import type { Case } from "../../lib/conform/case.ts";
 import { choose } from "../../lib/conform/groups.ts";
 import { type Means, type Outcome, runCases } from "../../lib/conform/run.ts";
+import { sentencesOf } from "../../lib/conform/sentences.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
 import { HostRandom } from "../../lib/host/random.ts";
@@ -529,6 +530,14 @@ export const FAULTS: readonly (readonly [what: string, fault: Planted, only?: st
         ? { ...request, header: { ...request.header, type: OpCode.getChildren } }
         : request,
   }],
+  ["makes the ephemeral nodes of a multi persistent", {
+    request(request) {
+      for (const { record } of request.body.multi?.parts ?? []) {
+        if ("flags" in record) record.flags &= ~1;
+      }
+      return request;
+    },
+  }, "multi/14"],
   ["puts the error of a failed multi into the header", {
     reply: (reply, request) =>
       isOf(OpCode.multi, request) && reply.kind === "reply" && reply.body.kind === "multi" &&
@@ -714,7 +723,7 @@ export async function failuresOf(
     ),
   );
   // A case that has no node proves nothing.
-  return failed.flat().filter(({ wrong }) => !wrong[0].startsWith("no node"));
+  return failed.flat().filter(({ wrong }) => wrong[0].kind !== "no node");
 }
 
 async function failures(
@@ -743,7 +752,7 @@ async function failures(
       ...(second === undefined ? {} : { second }),
       ...(minority === undefined ? {} : { minority }),
     });
-    return outcomes.filter(({ result }) => result === "failed");
+    return outcomes.filter(({ end }) => end === "failed");
   } finally {
     await Promise.all(faulty.map((one) => one.stop()));
   }
@@ -790,7 +799,10 @@ async function write(isWhole: boolean): Promise<void> {
     const own = by.filter((outcome) => !taken.has(outcome.case.id));
     for (const outcome of own) taken.add(outcome.case.id);
     const [ids = "", says = ""] = rows.get(what) ?? [];
-    const first = own[0]?.wrong[0].replace(OWN, "…").slice(0, 110).replaceAll("|", "\\|").trim();
+    const first = own.flatMap(sentencesOf)[0]?.replace(OWN, "…").slice(0, 110).replaceAll(
+      "|",
+      "\\|",
+    ).trim();
     const more = own.map((outcome) => outcome.case.id).join(" ");
     rows.set(what, [`${ids} ${more}`.trim(), says === "" ? first ?? "" : says]);
   }
