@@ -8,7 +8,7 @@ import type { Txn, TxnBody } from "../txn/txn.ts";
 import { Account } from "../usage/account.ts";
 import { noCounts } from "../usage/counts.ts";
 import { type Entry, Ledger } from "../usage/ledger.ts";
-import { foldedPath, widerPath } from "../usage/names.ts";
+import { foldedPath, isRest, widerPath } from "../usage/names.ts";
 
 /** Rates per second are averages over this time. */
 export const WINDOW_SECONDS = 10;
@@ -62,6 +62,18 @@ export class Activity {
       ephemerals: rows(this.#ephemerals),
       sessionEvents: rows(this.#sessionEvents),
     };
+  }
+
+  /** For these rows of subtrees: the writes to their paths that have had none in the window. */
+  earlierWrites(rows: readonly string[]): Map<string, number> {
+    const sums = new Map(rows.filter(isRest).map((name) => [name, 0]));
+    if (sums.size === 0) return sums;
+    for (const [path, writes] of this.#account.paths.idleSince(this.#second - WINDOW_SECONDS + 1)) {
+      let top = path;
+      while (top !== "" && !sums.has(`${top}/**`)) top = parentOf(top) ?? "";
+      sums.set(`${top}/**`, (sums.get(`${top}/**`) ?? 0) + writes);
+    }
+    return sums;
   }
 
   #add(client: string, op: number, body: TxnBody, requestBytes: number): void {

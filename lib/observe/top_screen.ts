@@ -61,8 +61,9 @@ export function frameOf(
   const subtrees = bySubtree(
     paths.map(({ name, recent, totalWrites }) => ({ ...recent, path: name, totalWrites })),
   );
+  const earlier = activity.earlierWrites(subtrees.map(({ path }) => path));
   const pathRows = subtrees.map(({ path, counts, rows }) => {
-    const totalWrites = rows.reduce((sum, row) => sum + row.totalWrites, 0);
+    const totalWrites = rows.reduce((sum, row) => sum + row.totalWrites, earlier.get(path) ?? 0);
     return rowOf({ name: path, recent: counts, totalWrites });
   });
   const state = report && withClients(report, addressOf);

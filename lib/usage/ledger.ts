@@ -118,6 +118,13 @@ export class Ledger {
     return { entries, slack: this.#slack.sumSince(first, "cost") + (rest.at(0)?.cost ?? 0) };
   }
 
+  /** The names without a cost since the period `first`, each with its earlier writes. */
+  *idleSince(first: number): Iterable<[name: string, totalWrites: number]> {
+    for (const [name, row] of this.#rows) {
+      if (row.sumSince(first, "cost") === 0) yield [name, row.totalWrites];
+    }
+  }
+
   #ranked(first: number): Ranked[] {
     return Array.from(
       this.#rows,

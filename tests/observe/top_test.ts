@@ -178,6 +178,16 @@ describe("the table of --top", () => {
     assert.equal(screen.keys("\x03", now), true);
   });
 
+  it("has the earlier writes of a subtree in its total", () => {
+    const activity = new Activity();
+    for (let i = 0; i < 90; i++) {
+      activity.committed(set(1n, `/jobs/${i}`));
+      if (i % 3 === 0) activity.turn();
+    }
+    const [{ name, numbers }] = frameOf(facts, activity, STATE, addressOf).tables[1].rows;
+    assert.deepEqual([name, numbers[1]], ["/jobs/**", 90]);
+  });
+
   it("reaches a tenth table with 0, and keeps all tabs in the window", () => {
     const { tables, ...rest } = frame();
     const ten = { ...rest, tables: [...tables, tables[0], tables[1]] };

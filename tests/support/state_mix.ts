@@ -12,6 +12,7 @@ import { FakeServer, OPEN } from "./fakes/server.ts";
 
 const [EPHEMERAL, SEQUENTIAL, QUEUED] = [1, 2, 3];
 const LOCK_NAMES = ["lock-", "_c_17-lock-", "5f3a__lock__", "applock-"];
+export const SHARED_NAMES = ["read-", "_c_17-__READ__", "5f3a__rlock__", "_c_17-lease-"];
 const TICK_MS = 100;
 
 /** `act(app, i)` runs every `ms`, or up to twice as seldom. `named`: the table of its finding. */
@@ -80,6 +81,19 @@ export const APPLICATIONS = {
     act({ zk, home, lock, held }, i) {
       held.push(zk.create(`${home}/${lock}`, 0, QUEUED));
       if (i % 3 === 2) zk.delete(held.shift());
+    },
+  },
+  "readers that all have their lock": {
+    ms: 700,
+    act: ({ zk, home, lock }) =>
+      zk.create(`${home}/${SHARED_NAMES[LOCK_NAMES.indexOf(lock)]}`, 0, QUEUED),
+  },
+  "a leak beside ephemerals that come and go": {
+    named: "subtrees",
+    ms: 200,
+    act({ zk, other, home }, i) {
+      zk.create(`${home}/j${i}`);
+      other.delete(other.create(`${home}/e`, 0, EPHEMERAL));
     },
   },
   "a tree that is filled at the start": {

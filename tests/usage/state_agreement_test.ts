@@ -19,10 +19,11 @@ import { TreeState } from "../../lib/usage/state/tree_state.ts";
 import { treeOptions } from "../support/data/store_kit.ts";
 import { seeded } from "../support/data/tree_txns.ts";
 import { runHere } from "../support/fakes/io.ts";
-import { APPLICATIONS, playApplications } from "../support/state_mix.ts";
+import { APPLICATIONS, playApplications, SHARED_NAMES } from "../support/state_mix.ts";
 
 const NAMES = Object.keys(APPLICATIONS);
 const parentOf = (path) => path.slice(0, path.lastIndexOf("/"));
+const isShared = ({ path }) => SHARED_NAMES.some((name) => path.includes(`/${name}`));
 const sum = (items, of) => items.reduce((all, one) => all + of(one), 0);
 
 /** A server keeps no more rows. */
@@ -37,7 +38,10 @@ function modelOf(znodes, now) {
   return {
     queues: groups(all.filter(({ isQueued }) => isQueued), "parent").map((
       [path, [first, ...rest]],
-    ) => [path, first.path, first.owner, rest.length, age(first), age(rest[0])]).sort(),
+    ) => {
+      const waiters = [first, ...rest].every(isShared) ? [] : rest;
+      return [path, first.path, first.owner, waiters.length, age(first), age(waiters[0])];
+    }).sort(),
     owners: groups(all, "owner").map(([host, own]) => [own.at(-1).parent, host, own.length]).sort(),
     subtrees: groups(all, "parent").map(([top]) => {
       const inside = all.filter(({ path }) => `${path}/`.startsWith(`${top}/`));

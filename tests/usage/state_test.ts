@@ -107,7 +107,18 @@ describe("the rule of growth", () => {
 
 it("a lock has one definition, for names as text and as bytes", () => {
   const locks = ["lock-", "applock-", "_c_1-lock-", "a__lock__"];
-  for (const prefix of [...locks, "", "block-", "a__rlock__", "read-lock-", "latch-", "lock/n"]) {
+  for (
+    const prefix of [
+      ...locks,
+      "",
+      "block-",
+      "clock-",
+      "a__rlock__",
+      "read-lock-",
+      "latch-",
+      "lock/n",
+    ]
+  ) {
     const name = `${prefix}2000000007`;
     assert.equal(isLockNode(name), locks.includes(prefix), name);
     for (const text of [name, name.slice(0, -1), `${name}:`]) {
@@ -235,6 +246,35 @@ describe("the state of a server", () => {
     const state = stateOf(server);
     assert.match(stateLines(state).join("\n"), /^more znodes: \/leak has .* created by 10.0.0.1$/);
     assert.ok(state.subtrees.length < 60 && state.counts.subtrees > 60);
+  });
+
+  for (
+    const [recipe, gate, leases, lease, flags] of [
+      ["kazoo", "/s-__lock__", "/s", "5f3a", 1],
+      ["Curator", "/s/locks", "/s/leases", "_c_1-lease-", 3],
+    ]
+  ) {
+    it(`names the holder of a semaphore of ${recipe}, and not its first waiter`, () => {
+      const server = new FakeServer();
+      const [holder, waiter] = ["10.0.0.1", "10.0.0.2"].map((host) => server.connect(20_000, host));
+      for (const path of new Set(["/s", gate, leases])) holder.create(path);
+      holder.create(`${leases}/${lease}`, "", flags);
+      // Curator's first waiter has a lease too, and waits until there are few enough.
+      if (recipe === "Curator") waiter.create(`${leases}/${lease}`, "", flags);
+      for (let i = 0; i < 15; i++) server.pass(1000), waiter.create(`${gate}/lock-`, "", 3);
+      const line = stateLines(stateOf(server)).join();
+      assert.match(line, new RegExp(`^stuck queue: .* leases are below ${leases}.* 10.0.0.1$`));
+      assert.doesNotMatch(line, /10.0.0.2/);
+    });
+  }
+
+  it("names readers once a writer waits among them", () => {
+    const server = new FakeServer();
+    const zk = server.connect(20_000);
+    for (let i = 0; i < 20; i++) {
+      server.pass(1000), zk.create(i === 1 ? "/__WRIT__" : "/__READ__", "", 3);
+    }
+    assert.match(stateLines(stateOf(server)).join(), /^stuck queue: 19 wait/);
   });
 
   it("is surveyed in short slices, and says when it is old", () => {

@@ -11,8 +11,10 @@ export const listBytes = (children: number, nameBytes: number): number =>
 
 export const SEQUENCE_DIGITS = 10;
 const NUMBERED = /\d{10}$/;
-/** Readers share their lock, and a `block` is none. */
-const EXCLUSIVE = /(?<!_r|read-?|b)lock/i;
+/** Readers share their lock, and a `block` or a `clock` is none. */
+const EXCLUSIVE = /(?<!_r|read-?|b|(?<![a-z])c)lock/i;
+/** How the usual recipes name a reader's share of a lock, and the lease of a semaphore. */
+const SHARED = /(?<![a-z])(read(-?lock)?|rlock|lease)[_-]*\d{10}$/i;
 
 /**
  * The place in line of an ephemeral znode with this name or path: the lowest is first. Null: it is
@@ -38,3 +40,15 @@ export function sequenceIn(bytes: Uint8Array, start: number, end: number): numbe
 /** Whether an ephemeral znode with this name or path contends for an exclusive lock. */
 export const isLockNode = (name: string): boolean =>
   sequenceOf(name) !== null && EXCLUSIVE.test(name.slice(name.lastIndexOf("/") + 1));
+
+/** In a queue that has only such znodes, nobody waits. */
+export const isSharedNode = (name: string): boolean => SHARED.test(name);
+
+/**
+ * The waiters of a semaphore stand in the queue of a lock, whose first in line waits too. Returns
+ * the parent of the leases, if this path may be such a lock of kazoo or of Curator.
+ */
+export function leasesOf(queue: string): string | null {
+  const leases = queue.replace(/\/locks$/, "/leases").replace(/-__lock__$/, "");
+  return leases === queue ? null : leases;
+}

@@ -2,9 +2,16 @@
 
 import { countText, numberText, sizeText } from "../../text/amounts.ts";
 import { readable } from "../../text/safe.ts";
-import { CLIENT_LIMIT } from "./definitions.ts";
+import { CLIENT_LIMIT, leasesOf } from "./definitions.ts";
 import type { Who } from "./look.ts";
-import { isBelow, type Rise, type StateReport, type StateRow, type StateTable } from "./report.ts";
+import {
+  isBelow,
+  type QueueRow,
+  type Rise,
+  type StateReport,
+  type StateRow,
+  type StateTable,
+} from "./report.ts";
 import { nearsLimit } from "./rule.ts";
 
 export interface StateFinding {
@@ -42,9 +49,8 @@ export function stateFindings(report: StateReport): StateFinding[] {
   const data = report.data.filter(({ bytes, rise }) => nearsLimit(bytes) || rise !== null);
   return [
     ...queues.map((row) => {
-      const age = row.ageSeconds === null ? "" : `, ${numberText(row.ageSeconds)} s old`;
-      const text = `${numberText(row.waiting)} wait at ${row.path} ${riseText(row.rise)} behind ` +
-        `${whoText(row) || "an unknown session"}, whose znode is ${row.first}${age}`;
+      const text = `${numberText(row.waiting)} wait at ${row.path} ${riseText(row.rise)} ` +
+        holderText(row, report);
       return finding("queues", "grows", row, "stuck queue", text);
     }),
     ...owners.map((row) => {
@@ -70,6 +76,18 @@ export function stateFindings(report: StateReport): StateFinding[] {
       return finding("lists", "nears a limit", row, "long list", text);
     }),
   ];
+}
+
+function holderText(row: QueueRow, { queues, owners, subtrees }: StateReport): string {
+  const leases = leasesOf(row.path);
+  const isLease = ({ path }: StateRow): boolean => path === leases;
+  const holder = queues.find(isLease) ?? owners.find(isLease);
+  if (holder !== undefined || subtrees.some(isLease)) {
+    const held = holder === undefined ? "" : by("one of them held by", holder);
+    return `for a semaphore whose leases are below ${leases}${held}`;
+  }
+  const age = row.ageSeconds === null ? "" : `, ${numberText(row.ageSeconds)} s old`;
+  return `behind ${whoText(row) || "an unknown session"}, whose znode is ${row.first}${age}`;
 }
 
 /** Growth shows in every subtree above it. What is spread over many is named at their parent. */

@@ -51,7 +51,7 @@ export interface SeenSubtree extends Seen {
   readonly persistent: number;
   /** Those of them that have no data. */
   readonly empty: number;
-  /** The children ever deleted from those of its znodes that now have a persistent child. */
+  /** The persistent children ever deleted from those of its znodes that still have one. */
   readonly removed: number;
   /** Whether multis have lately created persistent znodes in it. */
   readonly isBatched: boolean;

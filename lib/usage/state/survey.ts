@@ -10,7 +10,7 @@ import type { Tree, Znode } from "../../tree/tree.ts";
 import type { NodeLinks } from "../../tree/view.ts";
 import { shortPath } from "../names.ts";
 import { DATA_BYTES_MIN, type Look, type Who } from "./look.ts";
-import { listBytes, sequenceIn } from "./definitions.ts";
+import { isSharedNode, listBytes, sequenceIn } from "./definitions.ts";
 import type { Writer, Writers } from "./writers.ts";
 
 /** Work is counted in visits of a plain znode. */
@@ -53,6 +53,8 @@ class Sums {
   nameBytes = 0;
   hasPersistent = false;
   contenders = 0;
+  areAllShared = true;
+  ephemerals = 0;
   freshContenders = 0;
   first: Contender | null = null;
   second: Contender | null = null;
@@ -183,7 +185,12 @@ export class Survey implements DumpListener {
     const [start, length] = [nodes.nameStart(node), nodes.nameLength(node)];
     const sequence = sequenceIn(nodes.cellBytes(node), start, start + length);
     this.work += WORK.ephemeral;
+    sums.ephemerals += 1;
     if (sequence === null) return;
+    if (sums.areAllShared) {
+      this.work += WORK.session + (length >> 4);
+      sums.areAllShared = isSharedNode(nodes.name(node));
+    }
     sums.contenders += 1;
     if (this.#isFresh(node)) sums.freshContenders += 1;
     if (sums.second !== null && sequence >= sums.second.sequence) return;
@@ -211,7 +218,10 @@ export class Survey implements DumpListener {
     sums.fresh += sums.freshChildren;
     sums.isBatched ||= creator?.isBatched ?? false;
     sums.offerCreator(creator, sums.freshChildren);
-    if (sums.hasPersistent) sums.removed += tree.createdChildren(node) - tree.childCount(node);
+    if (sums.hasPersistent) {
+      const created = tree.createdChildren(node) - this.#writers.ephemeralsCreatedBelow(node);
+      sums.removed += Math.max(0, created - (tree.childCount(node) - sums.ephemerals));
+    }
     this.#offerParent(node, sums, known);
     this.#open.at(-1)?.add(sums);
   }
@@ -230,16 +240,17 @@ export class Survey implements DumpListener {
       const { session, client } = creator ?? NOBODY;
       lists.add({ path: this.#pathOf(node), session, client, children, bytes: length });
     }
-    if (first === null || queues.skips(sums.contenders - 1, sums.freshContenders)) return;
+    const waiting = sums.areAllShared ? 0 : sums.contenders - 1;
+    if (first === null || queues.skips(waiting, sums.freshContenders)) return;
     queues.add({
       path: this.#pathOf(node),
       session: hex(first.owner),
       client: null,
       first: this.#shortened(first.name),
-      waiting: sums.contenders - 1,
+      waiting,
       fresh: sums.freshContenders,
       firstAt: first.at,
-      secondAt: sums.second?.at ?? null,
+      secondAt: waiting > 0 ? sums.second?.at ?? null : null,
     });
   }
 

@@ -25,6 +25,7 @@ export class Writers {
   readonly #tree: Tree;
   readonly #creators = new Slots(LEAD_MAX);
   readonly #setters = new Slots(0);
+  readonly #ephemerals = { parents: new Int32Array(SLOTS), counts: new Float64Array(SLOTS) };
   #lookups = 0;
   #lookupsUntil: Millis = -Infinity;
 
@@ -46,6 +47,12 @@ export class Writers {
     return isSame ? this.#creators.writerOf(parent) : null;
   }
 
+  /** Since the parent got its slot. Their deletes must not look like the work of a consumer. */
+  ephemeralsCreatedBelow(parent: Znode): number {
+    const { parents, counts } = this.#ephemerals;
+    return parents[parent % SLOTS] === parent ? counts[parent % SLOTS] : 0;
+  }
+
   writerOfData(node: Znode): Writer | null {
     const isLast = this.#setters.zxidOf(node) === this.#tree.mzxidOf(node);
     return isLast ? this.#setters.writerOf(node) : null;
@@ -60,15 +67,16 @@ export class Writers {
     isBatched: boolean,
   ): void {
     if (body.kind !== "create" && body.kind !== "setData") return;
-    const isPersistent = body.kind === "create" && !body.record.ephemeral;
     const isLarge = (body.record.data?.length ?? 0) >= DATA_BYTES_MIN;
-    if (!isPersistent && !isLarge) return;
+    if (body.kind === "setData" && !isLarge) return;
     const node = known ?? this.#lookUp(body.record.path ?? "", now);
     if (node === undefined) return;
     if (isLarge) this.#setters.note(node, header, client, now, isBatched);
-    if (isPersistent) {
-      this.#creators.note(this.#tree.parentOf(node), header, client, now, isBatched);
-    }
+    if (body.kind === "setData") return;
+    const parent = this.#tree.parentOf(node);
+    if (!body.record.ephemeral) return this.#creators.note(parent, header, client, now, isBatched);
+    this.#ephemerals.counts[parent % SLOTS] = this.ephemeralsCreatedBelow(parent) + 1;
+    this.#ephemerals.parents[parent % SLOTS] = parent;
   }
 
   #lookUp(path: string, now: Millis): Znode | undefined {

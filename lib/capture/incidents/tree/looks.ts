@@ -2,7 +2,7 @@
 
 import { hex } from "../../../base/ids.ts";
 import { clientName } from "../../../usage/names.ts";
-import { listBytes, sequenceOf } from "../../../usage/state/definitions.ts";
+import { isSharedNode, listBytes, sequenceOf } from "../../../usage/state/definitions.ts";
 import { Look, type SeenQueue, type Who } from "../../../usage/state/look.ts";
 import { hostOf } from "../../members.ts";
 import { type Actor, type Actors, keyOf } from "../applications/actors.ts";
@@ -87,18 +87,19 @@ function queueOf(
   };
   const [firstAt, secondAt = null] = line.slice(0, 2).map(({ znode }) => bornAt(znode));
   const first = line[0].znode;
+  const areAllShared = line.every(({ znode }) => isSharedNode(znode.path));
   const { session, client } = whoIs(first.owner?.actor ?? null, actors);
   return {
     path,
     session,
     client: client ?? first.address,
     first: nameOf(first.path),
-    waiting: line.length - 1,
-    found: Math.max(0, below.foundInLine - 1),
+    waiting: areAllShared ? 0 : line.length - 1,
+    found: areAllShared ? 0 : Math.max(0, below.foundInLine - 1),
     fresh: below.fresh,
     // The clock of a server may be ahead of that of the capture.
     firstAt: firstAt === null ? null : Math.min(firstAt, secondAt ?? Infinity),
-    secondAt,
+    secondAt: areAllShared ? null : secondAt,
   };
 }
 

@@ -15,7 +15,7 @@ const KINDS: Readonly<Record<StateTable, Pick<Draft, "what" | "cause" | "severit
     what: "stuck lock",
     cause: "growing queue",
     severity: "warning",
-    guess: "the first in line hangs or has forgotten its znode, and its session lives on",
+    guess: "the holder hangs or has forgotten its znode, and its session lives on",
     check: "the holder's threads; the word dump names the session of that znode, and cons its host",
   },
   owners: {
