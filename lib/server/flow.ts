@@ -158,7 +158,8 @@ export class FlowControl {
 
   /**
    * A paused connection has sent a request that must wait. A wait for memory or for a slow link can
-   * outlast a session, and only pings tell a live client from a dead one. So it is still read a little.
+   * outlast a session, and only pings tell a live client from a dead one.
+   * So it is still read a little.
    * In a short wait for a turn, that saves the two system calls that stop and start the reading.
    */
   stopReading(conn: Connection): void {
