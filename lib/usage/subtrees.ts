@@ -2,6 +2,7 @@
 // row and comes before a single busy path. Each path is in exactly one row. The rules are in
 // heuristics.md, "Paths and subtrees".
 
+import { grouped } from "../base/grouped.ts";
 import { addCounts, type Counts, noCounts } from "./counts.ts";
 import { isRest } from "./names.ts";
 
@@ -77,30 +78,23 @@ function widerNames({ top, cost, units }: Branch, all: number): [string, string]
 /** One for each child of `top`, the costliest first. */
 function branchesOf(top: string, units: readonly SubtreeRow<unknown>[]): Branch[] {
   const below = units.filter(({ path }) => path.startsWith(`${top}/`) && path !== `${top}/**`);
-  return groups(below, ({ path }) => {
+  const branches = grouped(below, ({ path }) => {
     const end = path.indexOf("/", top.length + 1);
     return end < 0 ? path : path.slice(0, end);
-  }).map(([top, units]) => ({ top, units, cost: costOf(units) })).sort((a, b) => b.cost - a.cost);
+  });
+  return Array.from(branches, ([top, units]) => ({ top, units, cost: costOf(units) }))
+    .sort((a, b) => b.cost - a.cost);
 }
 
 function sums<T extends PathCounts>(
   rows: readonly T[],
   nameOf: (row: T) => string,
 ): SubtreeRow<T>[] {
-  return groups(rows, nameOf).map(([path, rows]) => ({
+  return Array.from(grouped(rows, nameOf), ([path, rows]) => ({
     path,
     counts: rows.reduce((sum, row) => addCounts(sum, row), noCounts()),
     rows,
   }));
-}
-
-function groups<T>(items: readonly T[], nameOf: (item: T) => string): [string, T[]][] {
-  const byName = new Map<string, T[]>();
-  for (const item of items) {
-    const name = nameOf(item);
-    if (byName.get(name)?.push(item) === undefined) byName.set(name, [item]);
-  }
-  return [...byName];
 }
 
 const costOf = (rows: readonly SubtreeRow<unknown>[]): number =>

@@ -1,11 +1,12 @@
 // The words with which the summary and the report open.
 
+import { grouped } from "../../base/grouped.ts";
 import type { Palette } from "../../text/palette.ts";
 import { readable } from "../../text/safe.ts";
 import { wrapped } from "../../text/table.ts";
 import { lookedAtText } from "../../usage/state/findings.ts";
 import { RISE_MIN_NS } from "../incidents/applications/growth.ts";
-import { counted, grouped } from "../incidents/findings/finding.ts";
+import { counted } from "../incidents/findings/finding.ts";
 import type { CaptureFacts, Finding } from "../message.ts";
 import { type Skipped, skippedText } from "../packets/link.ts";
 import { clock, incidentWords } from "./text.ts";

@@ -17,7 +17,7 @@ import type { Exchange } from "../../state.ts";
 import { added, type Draft } from "../findings/finding.ts";
 import { stateDrafts } from "../tree/named_rows.ts";
 import type { Write } from "../tree/picture.ts";
-import { TreeState } from "../tree/tree_state.ts";
+import { CapturedTree } from "../tree/captured_tree.ts";
 import { type Actor, Actors } from "./actors.ts";
 import { Deletions } from "./deletions.ts";
 import { Flapping } from "./flapping.ts";
@@ -30,7 +30,7 @@ import { WatchLeaks } from "./watch_leaks.ts";
 
 export class Applications {
   readonly polling = new Polling();
-  readonly tree: TreeState;
+  readonly tree: CapturedTree;
   /** Known once the findings are made. */
   state: StateReport | null = null;
   readonly #paths: PathTable;
@@ -49,7 +49,7 @@ export class Applications {
 
   constructor(paths: PathTable) {
     this.#paths = paths;
-    this.tree = new TreeState(this.#actors, paths);
+    this.tree = new CapturedTree(this.#actors, paths);
   }
 
   /** Who owned which ephemeral znode, for the findings about sessions and errors. */

@@ -1,8 +1,9 @@
 // Finds znodes that one client deletes while others still use them. Losing a race for a lock or a
 // queue item gives one NONODE, and the loser moves on. A victim gets it again and again.
 
+import { grouped } from "../../../base/grouped.ts";
 import { parentOf } from "../../../tree/paths.ts";
-import { added, counted, type Draft, grouped, listed, span } from "../findings/finding.ts";
+import { added, counted, type Draft, listed, span } from "../findings/finding.ts";
 import { type Actor, type Actors, isSame, keyOf } from "./actors.ts";
 import { parentPath } from "./patterns.ts";
 

@@ -1,7 +1,7 @@
 // Names paths: the parent of one, and what most of many have in common.
 
+import { grouped } from "../../../base/grouped.ts";
 import { parentOf } from "../../../tree/paths.ts";
-import { grouped } from "../findings/finding.ts";
 
 /** An application takes such ephemeral znodes only when it needs them. */
 export const OF_RECIPES = /(?<![a-z])(r?locks?|latch|leases?)(?![a-z])/i;

@@ -1,12 +1,13 @@
 // Finds polling loops: a session reads the same znode again and again, and gets the same answer.
 // Health checks and heartbeats do that too, but only about once a second.
 
+import { grouped } from "../../../base/grouped.ts";
 import { opName } from "../../../txn/opcodes.ts";
 import { hostOf } from "../../members.ts";
 import type { PathTable } from "../../paths.ts";
 import type { ClientConnection } from "../../protocols/handler.ts";
 import type { Repeat } from "../../protocols/repeats.ts";
-import { added, counted, type Draft, grouped, listed, span } from "../findings/finding.ts";
+import { added, counted, type Draft, listed, span } from "../findings/finding.ts";
 import { parentPath, usualPattern } from "./patterns.ts";
 
 /** A second's reads of one session that count at all, that are a loop, and those of all together. */

@@ -4,10 +4,11 @@
 //   taken for its own  the new session finds the old one's znode, and does not create it
 //   not renewed        the old session expires, and the new one registers nothing
 
+import { grouped } from "../../../base/grouped.ts";
 import { hex } from "../../../base/ids.ts";
 import { hostOf } from "../../members.ts";
 import type { ClientConnection } from "../../protocols/handler.ts";
-import { added, counted, type Draft, grouped, span } from "../findings/finding.ts";
+import { added, counted, type Draft, span } from "../findings/finding.ts";
 import { type Actor, type Actors, isSame, sessionOf } from "./actors.ts";
 import { OF_RECIPES, parentPath } from "./patterns.ts";
 

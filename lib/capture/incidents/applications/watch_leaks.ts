@@ -2,13 +2,14 @@
 // instance sets its watches once. The capture lacks the watches from before it, so an event for an
 // unknown watch also counts as one less.
 
+import { grouped } from "../../../base/grouped.ts";
 import { EventType } from "../../../tree/watches.ts";
 import { ErrorCode, OpCode } from "../../../txn/opcodes.ts";
 import { hostOf } from "../../members.ts";
 import { OTHER_PATH, type PathTable } from "../../paths.ts";
 import type { ClientConnection } from "../../protocols/handler.ts";
 import type { Exchange } from "../../state.ts";
-import { added, type Draft, grouped, span } from "../findings/finding.ts";
+import { added, type Draft, span } from "../findings/finding.ts";
 import { Growth } from "./growth.ts";
 import { mostFrequent, usualPattern } from "./patterns.ts";
 

@@ -1,6 +1,7 @@
 // Finds what went wrong for clients: sessions that expired, loops of connections, packets over the
 // limit, and a session that sends most requests. It looks at each connection once, at its end.
 
+import { grouped } from "../../../base/grouped.ts";
 import { hex, type SessionId } from "../../../base/ids.ts";
 import { OpCode, opName } from "../../../txn/opcodes.ts";
 import { CLIENT_LIMIT } from "../../../usage/state/definitions.ts";
@@ -12,7 +13,7 @@ import type { CaptureState } from "../../state.ts";
 import { usualSubtree } from "../applications/patterns.ts";
 import type { Fate } from "../fates/fate.ts";
 import type { Causes } from "./codes.ts";
-import { added, counted, type Draft, grouped, listed, type Sign, span } from "./finding.ts";
+import { added, counted, type Draft, listed, type Sign, span } from "./finding.ts";
 
 /** A busy session sends this many requests, at this rate, and this many times those of all others. */
 const BUSY = { count: 1000, perSecond: 100, factor: 2 };

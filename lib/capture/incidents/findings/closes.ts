@@ -1,11 +1,12 @@
 // Finds working connections that were closed without need. The time of the close shows the cause:
 // all at once, after the same idle time, at the same age, or in answer to the next bytes.
 
+import { grouped } from "../../../base/grouped.ts";
 import { OpCode } from "../../../txn/opcodes.ts";
 import { ANSWER_NS, AT_ONCE_NS, type Fate } from "../fates/fate.ts";
 import type { Causes } from "./codes.ts";
 import { connectionWords, countOf, type Facts, placeOf, portWords } from "./fate_words.ts";
-import { type Advice, type Draft, FOREIGN_RESET, grouped, span } from "./finding.ts";
+import { type Advice, type Draft, FOREIGN_RESET, span } from "./finding.ts";
 
 /** A timer fires at least this late, and about equally for each connection. */
 const TIMER_MIN_NS = 1e9;

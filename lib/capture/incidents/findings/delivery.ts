@@ -1,12 +1,13 @@
 // Finds trouble with the delivery of bytes: they are not acknowledged, not read, or often lost.
 
+import { grouped } from "../../../base/grouped.ts";
 import { hasStalled } from "../../packets/trouble.ts";
 import type { Connection } from "../../connection.ts";
 import { hostOf } from "../../members.ts";
 import type { Fate } from "../fates/fate.ts";
 import type { Detail } from "./codes.ts";
 import { countOf, type Facts, placeOf } from "./fate_words.ts";
-import { added, type Advice, counted, type Draft, grouped, span } from "./finding.ts";
+import { added, type Advice, counted, type Draft, span } from "./finding.ts";
 
 /** Every usual link carries a shorter segment. */
 const MTU_SAFE = 1200;

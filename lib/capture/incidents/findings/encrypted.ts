@@ -1,10 +1,10 @@
 // Makes links of the encrypted connections at a quorum port, so that the rules about members can
 // judge them by the times of their records.
 
+import { grouped } from "../../../base/grouped.ts";
 import type { Connection } from "../../connection.ts";
 import { hostOf } from "../../members.ts";
 import { AT_ONCE_NS } from "../fates/fate.ts";
-import { grouped } from "./finding.ts";
 import { Link } from "./link.ts";
 
 /** Whether a leader has used this encrypted connection for longer than a refusal takes. */

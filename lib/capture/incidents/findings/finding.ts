@@ -75,15 +75,6 @@ export function listed(
 export const span = (ns: number): string =>
   ns < 100e6 ? `${Math.max(1, Math.round(ns / 1e6))} ms` : `${(ns / 1e9).toFixed(2)} s`;
 
-export function grouped<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, T[]> {
-  const groups = new Map<K, T[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
-  }
-  return groups;
-}
-
 export const ROWS_MAX = 8192;
 
 /** Adds a row. A full table first forgets the half that weighs least, of equals the oldest. */

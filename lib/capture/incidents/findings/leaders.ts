@@ -6,10 +6,11 @@
 //   lost its quorum  too many followers leave, fall silent or are cut off first
 //   reconfig         they end right after it has committed a new membership
 
+import { grouped } from "../../../base/grouped.ts";
 import { counterOf, epochOf, zxidOf } from "../../../base/ids.ts";
 import type { Members } from "../../members.ts";
 import type { Clients } from "./clients.ts";
-import { counted, type Draft, FOREIGN_RESET, grouped, listed, span } from "./finding.ts";
+import { counted, type Draft, FOREIGN_RESET, listed, span } from "./finding.ts";
 import type { Link } from "./link.ts";
 import { type HasEnded, isClosedByLeader, PROCESS_ENDED, tooLarge } from "./link_words.ts";
 

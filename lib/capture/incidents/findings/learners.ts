@@ -1,8 +1,9 @@
 // Finds learners in trouble: syncs that fail or repeat, and followers that lose a working leader.
 
+import { grouped } from "../../../base/grouped.ts";
 import { packetName } from "../../../txn/opcodes.ts";
 import type { Members } from "../../members.ts";
-import { type Draft, grouped, type IsExplained, type Sign, span } from "./finding.ts";
+import { type Draft, type IsExplained, type Sign, span } from "./finding.ts";
 import { type Term, termsOf } from "./leaders.ts";
 import type { Link } from "./link.ts";
 import { closerWords, type HasEnded, PROCESS_ENDED, whyLeft, whyNotSynced } from "./link_words.ts";

@@ -1,12 +1,13 @@
 // Finds rolling restarts: members stop and come back, one after another. A member that only leaves
 // its leader keeps its election connections, so the close of all of them shows the end of a process.
 
+import { grouped } from "../../../base/grouped.ts";
 import type { Connection } from "../../connection.ts";
 import type { Members } from "../../members.ts";
 import type { Side } from "../../packets/piece.ts";
 import { AT_ONCE_NS } from "../fates/fate.ts";
 import type { Clients } from "./clients.ts";
-import { added, type Draft, grouped, listed, RECOVERY_NS, span } from "./finding.ts";
+import { added, type Draft, listed, RECOVERY_NS, span } from "./finding.ts";
 
 /** Members close young election connections when both have dialled. */
 const SETTLED_NS = 2e9;

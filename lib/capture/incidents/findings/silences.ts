@@ -1,18 +1,11 @@
 // Finds members that hang: they send nothing more, although a client or their leader waits.
 
+import { grouped } from "../../../base/grouped.ts";
 import { hostOf, type Members } from "../../members.ts";
 import { hasStalled } from "../../packets/trouble.ts";
 import type { ClientConnection } from "../../protocols/handler.ts";
 import type { Facts } from "./fate_words.ts";
-import {
-  added,
-  type Advice,
-  type Draft,
-  grouped,
-  type IsExplained,
-  listed,
-  span,
-} from "./finding.ts";
+import { added, type Advice, type Draft, type IsExplained, listed, span } from "./finding.ts";
 import type { Link } from "./link.ts";
 
 const SILENCE_NS = 2e9;

@@ -1,9 +1,10 @@
 // Finds clients that use several trees as if they were one: servers that stand alone, although they
 // share a balancer or a connect string. Only a standalone server has zxids of epoch 0.
 
+import { grouped } from "../../../base/grouped.ts";
 import { hostOf } from "../../members.ts";
 import type { ClientConnection } from "../../protocols/handler.ts";
-import { added, type Draft, grouped, listed } from "./finding.ts";
+import { added, type Draft, listed } from "./finding.ts";
 
 /** The lower bits of a session id count. The others are of one run of one server (client.md 2.4). */
 const COUNTER_BITS = 16n;

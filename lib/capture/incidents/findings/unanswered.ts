@@ -1,6 +1,7 @@
 // Finds connections that ended before they were of use: the two ends speak different protocols, a
 // handshake or a login fails, or the server closes them without a word.
 
+import { grouped } from "../../../base/grouped.ts";
 import { hex } from "../../../base/ids.ts";
 import { hostOf } from "../../members.ts";
 import type { Protocol } from "../../message.ts";
@@ -8,7 +9,7 @@ import { AT_ONCE_NS, type Fate, type FateName } from "../fates/fate.ts";
 import { openingWords, type Speech } from "../fates/opening.ts";
 import type { Causes, Detail } from "./codes.ts";
 import { connectionWords, countOf, type Facts, placeOf, portWords } from "./fate_words.ts";
-import { type Advice, counted, type Draft, grouped, listed } from "./finding.ts";
+import { type Advice, counted, type Draft, listed } from "./finding.ts";
 
 /** A finding without its place. Those with equal codes are joined. */
 interface Judgement extends Advice, Pick<Draft, "what" | "cause"> {

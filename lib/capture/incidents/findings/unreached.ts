@@ -1,5 +1,6 @@
 // Finds ports that cannot be reached: they refuse connections, or never answer.
 
+import { grouped } from "../../../base/grouped.ts";
 import { hostOf } from "../../members.ts";
 import type { Protocol } from "../../message.ts";
 import type { Fate } from "../fates/fate.ts";
@@ -11,7 +12,7 @@ import {
   portWords,
   serversOf,
 } from "./fate_words.ts";
-import { type Advice, type Draft, grouped } from "./finding.ts";
+import type { Advice, Draft } from "./finding.ts";
 
 /** A learner dials its leader several times, at most this far apart. */
 const RETRY_NS = 2.5e9;

@@ -1,12 +1,13 @@
 // Finds members that disagree on who is who, and those that never get to follow a leader.
 
+import { grouped } from "../../../base/grouped.ts";
 import type { Sid } from "../../../base/ids.ts";
 import type { Notification } from "../../../records/election.ts";
 import { ServerState } from "../../../zab/election/election.ts";
 import type { Connection } from "../../connection.ts";
 import { asCaptured, hostOf, type Members } from "../../members.ts";
 import type { Side } from "../../packets/piece.ts";
-import { added, type Advice, counted, type Draft, grouped, listed, span } from "./finding.ts";
+import { added, type Advice, counted, type Draft, listed, span } from "./finding.ts";
 
 /** `zkpeer observe` asks who leads with larger ids. It never votes. */
 export const MEMBER_SID_MAX: Sid = 1n << 32n;

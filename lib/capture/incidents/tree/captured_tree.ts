@@ -20,7 +20,7 @@ const LOOKS = { gapNs: 1e9, share: 1 / 32 };
 /** The longest session timeout that a server grants by default. */
 const TIMEOUT_MS_MAX = 40_000;
 
-export class TreeState {
+export class CapturedTree {
   readonly picture = new Picture();
   readonly reads: Reads;
   readonly #actors: Actors;
