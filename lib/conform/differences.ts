@@ -6,6 +6,7 @@ import { isJsonObject, type Json } from "../codec/json.ts";
 import { errorName } from "../txn/opcodes.ts";
 import { type Answers, answersIn, type Exchange, type Heard } from "./answers.ts";
 import type { Difference, Outcome } from "./outcome.ts";
+import { shown } from "./sentences.ts";
 import { coreOf, isAside, isErrorField, withInner, type Wrong } from "./wrong.ts";
 
 /** How much harm a kind of difference does to clients, worst first. */
@@ -113,8 +114,8 @@ const NO_FRAME: Readonly<Record<string, string>> = {
 };
 
 function summary(json: Json): string {
-  if (!isJsonObject(json)) return NO_FRAME[String(json)] ?? shown(json, "");
-  return isJsonObject(json.header) ? `a reply with error ${shown(json.header.err, "err")}` : "one";
+  if (!isJsonObject(json)) return NO_FRAME[String(json)] ?? brief(json, "");
+  return isJsonObject(json.header) ? `a reply with error ${brief(json.header.err, "err")}` : "one";
 }
 
 type Change = readonly [field: string, through: Json | undefined, past: Json | undefined];
@@ -130,7 +131,7 @@ function ofFields(
   // With another xid or error it is another reply, whose body cannot be compared.
   const header = changes.find(([field]) => field === "header.xid" || field === "header.err");
   return (header === undefined ? changes : [header]).map(([field, here, there]) => {
-    const [left, right] = [shown(here, field, there), shown(there, field, here)];
+    const [left, right] = [brief(here, field, there), brief(there, field, here)];
     const wrong = differs(place, `${field} is ${left}`, right);
     if (field === "header.xid") return found("replies", "changes header.xid", wrong, at);
     if (isErrorField(field) && typeof here === "number" && typeof there === "number") {
@@ -187,15 +188,14 @@ const isPartOf = (field: string, whole: string): boolean =>
   field === whole || field.startsWith(`${whole}.`) || field.startsWith(`${whole}[`);
 
 /** Of a long list, only the items that `other` lacks. */
-function shown(json: Json | undefined, field: string, other?: Json): string {
-  if (json === undefined) return "missing";
-  if (typeof json === "number" && isErrorField(field)) return `${json} (${errorName(json)})`;
+function brief(json: Json | undefined, field: string, other?: Json): string {
+  if (json === undefined || typeof json === "number") return shown(field, json);
   const text = JSON.stringify(json);
   if (text.length <= VALUE_MAX) return text;
   if (!Array.isArray(json) || !Array.isArray(other)) return `${text.slice(0, VALUE_MAX)}…`;
   const common = new Set(other.map((item) => JSON.stringify(item)));
   const own = json.filter((item) => !common.has(JSON.stringify(item)));
-  return `a list of ${json.length}${own.length === 0 ? "" : ` with ${shown(own, field)}`}`;
+  return `a list of ${json.length}${own.length === 0 ? "" : ` with ${brief(own, field)}`}`;
 }
 
 // ---- what comes without a request ---------------------------------------------------------------
@@ -261,7 +261,7 @@ function ofUnasked(through: Outcome, here: Answers, there: Answers): Found[] {
 const fieldOf = (json: Json, name: string): Json => isJsonObject(json) ? json[name] ?? null : null;
 
 const nameOf = (event: Json): string =>
-  `of type ${fieldOf(event, "type")} for ${shown(fieldOf(event, "path"), "path")}`;
+  `of type ${fieldOf(event, "type")} for ${brief(fieldOf(event, "path"), "path")}`;
 
 /** Pairs equal events, then those with the same path, then those with the same type. */
 function paired(

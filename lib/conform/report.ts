@@ -2,6 +2,7 @@
 // failed case each of them shows what was sent, what came, what Java does and where the protocol
 // reference says so.
 
+import { grouped } from "../base/grouped.ts";
 import { toHex } from "../base/hex_bytes.ts";
 import { fieldsText, hexText } from "../capture/output/text.ts";
 import { jsonOf } from "../capture/output/fields.ts";
@@ -61,8 +62,11 @@ export function textReport(
     return own.length === 0 ? [] : [groupLine(group, own, palette, rules)];
   });
   const causes = causesOf(outcomes, rules);
-  const skipped = counted(are("skipped"), whySkipped)
-    .map(([why, count]) => `${count} skipped, because ${why}`);
+  const skipped = Array.from(grouped(are("skipped"), ({ end }) => end === "not judged"))
+    .flatMap(([isUnjudged, some]) =>
+      counted(some, whySkipped)
+        .map(([why, count]) => `${count} skipped${isUnjudged ? " and" : ", because"} ${why}`)
+    );
   const unrun = are("unrun").length;
   const again = outcomes.filter((one) => one.isSecondTry === true && one.end === "passed");
   const known = are("known").length;

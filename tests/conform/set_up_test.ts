@@ -75,7 +75,7 @@ describe("a case is not judged", () => {
     const fault = () => lacking("checkWatches");
     const only = ["framing/8", "--only", "create/1"];
     const { code, out } = await test(fault, ...only);
-    assert.match(out, /1 skipped, .*the server lacks checkWatches/);
+    assert.match(out, /1 skipped and not judged, because the server lacks checkWatches/);
     assert.deepEqual([code, (await test(fault, ...only, "--strict")).code], [0, 1]);
   });
 });
