@@ -1,5 +1,6 @@
 // Follows docs/operate/upgrading.md from each earlier release and back, while Apache's Java client
-// and kazoo write. Also gives this release the backups, exports and programs of the earlier ones.
+// and kazoo write. Also gives this release the backups, exports, programs and files of known
+// failures of the earlier ones.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -14,6 +15,13 @@ import { scripts } from "../support/clients/install.ts";
 import { installed } from "../support/clients/kazoo.ts";
 import { allWriteAgain, breaches, linesOf, startWriters } from "../support/clients/ledger.ts";
 import { runHere } from "../support/fakes/io.ts";
+import { Seeded } from "../support/generate.ts";
+import { startFaulty } from "../support/planted_faults/faulty_server.ts";
+import {
+  knownDifferences,
+  NEW_BUG,
+  together,
+} from "../support/planted_faults/known_differences.ts";
 import { startChild } from "../support/servers/child.ts";
 import { freePorts, javaUnavailable, prepare } from "../support/servers/java.ts";
 import { loopback, MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
@@ -22,6 +30,7 @@ import { digestTrouble, equalTrees, logTrouble, readTree } from "../support/serv
 import { denoPath, zkpeerCommand } from "../support/servers/zkpeer.ts";
 import { addressesOf, runStatus } from "../support/status.ts";
 import { eventually, unbroken } from "../support/until.ts";
+import { blocksOf, withSources } from "../support/wire_page.ts";
 
 const TODAY = resolve(ownPath("."));
 const JAVA = "3.9.5";
@@ -44,6 +53,19 @@ const RELEASES = {
     count: 9,
     exports: "counters",
   },
+  "8545266b": {
+    version: "1.1.0",
+    pages: [
+      "program/embedding",
+      "test/testing",
+      "program/typescript_client",
+      "program/recipes",
+      "test/conformance_ci",
+    ],
+    count: 10,
+    exports: "counters",
+    hasCodecAndKit: true,
+  },
 };
 
 const commandOf = (checkout) => zkpeerCommand(undefined, undefined, checkout);
@@ -53,6 +75,9 @@ async function succeeds(command, options = {}) {
   assert.equal(code, 0, `${command.join(" ")}\n${said}`);
   return said;
 }
+
+const deno = (verb, ...rest) =>
+  succeeds([denoPath(), verb, "-q", "--config", ownPath("deno.json"), ...rest]);
 
 async function succeedsToday(...args) {
   const { code, out, err } = await runHere(args);
@@ -262,12 +287,10 @@ async function runPrograms(old, { pages, count }) {
     const file = join(old, `example${at}.ts`);
     const ported = code.replaceAll("127.0.0.1:2181", server.connectString)
       .replace(/"zkpeer(\/mod.ts)?"/, JSON.stringify(ownPath("mod.ts")))
-      .replace('"zkpeer/client"', JSON.stringify(ownPath("lib/wiring/client.ts")));
+      .replace(/"zkpeer\/(\w+)"/, (_, entry) => JSON.stringify(ownPath(`lib/wiring/${entry}.ts`)));
     fs.writeFileSync(file, ported);
     return file;
   });
-  const deno = (verb, ...rest) =>
-    succeeds([denoPath(), verb, "-q", "--config", ownPath("deno.json"), ...rest]);
   await deno("check", ...files);
   for (const [at, code] of programs.entries()) {
     if (code.includes('"node:test"')) {
@@ -277,6 +300,40 @@ async function runPrograms(old, { pages, count }) {
       assert.equal(await deno("run", "-A", files[at]), printed.join(""));
     }
   }
+}
+
+/** The last program needs a Java server, so it is only compiled. */
+async function runCodecPrograms(old) {
+  const programs = ["README.md", "docs/program/wire.md"]
+    .flatMap((page) => blocksOf(join(old, page), "ts"))
+    .map((program, at) => ({ ...program, file: join(old, `codec${at}.ts`) }));
+  assert.equal(programs.length, 9);
+  for (const { file, code } of programs) fs.writeFileSync(file, withSources(code));
+  await deno("check", ...programs.map(({ file }) => file));
+  for (const { file, output } of programs.slice(0, -1)) {
+    assert.equal(await deno("run", "-A", file), output);
+  }
+}
+
+async function readKnownFailures(old) {
+  await using server = await startServer();
+  const file = join(old, "known.txt");
+  const random = new Seeded(1);
+  const differences = knownDifferences(() => random.below(2) === 0);
+  const conform = async (checkout, faults, option) => {
+    const faulty = await startFaulty(server.port, faults);
+    const args = ["conform", "server", `127.0.0.1:${faulty.port}`, "--wait", "60", option, file];
+    return await runCommand([...commandOf(checkout), ...args], { cwd: checkout, limitMs: 600_000 })
+      .finally(() => faulty.stop());
+  };
+  const written = await conform(old, differences, "--write-expect");
+  assert.equal(written.code, 0, written.said);
+  assert.match(fs.readFileSync(file, "utf8"), /\[fails\] `[^]*\[flaky\] `/);
+  const same = await conform(TODAY, differences, "--expect");
+  assert.equal(same.code, 0, same.said);
+  const worse = await conform(TODAY, together(differences, NEW_BUG), "--expect");
+  assert.equal(worse.code, 1, worse.said);
+  assert.match(worse.said, /^create\/5 fails now: /m);
 }
 
 for (const [commit, release] of Object.entries(RELEASES)) {
@@ -295,5 +352,11 @@ for (const [commit, release] of Object.entries(RELEASES)) {
     it("has programs in its manual that still compile and run", () => runPrograms(old, release));
 
     if (release.exports) it("exports a file that is imported", () => importExport(old, release));
+
+    if (!release.hasCodecAndKit) return;
+
+    it("has programs for the codec that print the same", () => runCodecPrograms(old));
+
+    it("writes known failures that are still excused, and no others", () => readKnownFailures(old));
   });
 }
