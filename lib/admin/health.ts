@@ -1,5 +1,5 @@
 // Judges an ensemble: the verdict, its reasons, and what to do. Each check is one function.
-// docs/operate/status.md lists them for operators.
+// docs/protocol/heuristics.md lists their codes.
 
 import { counterOf, hex, type Sid } from "../base/ids.ts";
 import { differingMembers } from "./different_data.ts";

@@ -1,4 +1,4 @@
-// The verdict for ensembles of unusual shapes, each check of docs/operate/status.md, and the recent
+// The verdict for ensembles of unusual shapes, each check of protocol/heuristics.md, and the recent
 // speed of a disk.
 
 import assert from "node:assert/strict";

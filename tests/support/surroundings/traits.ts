@@ -308,7 +308,7 @@ const neighbours = {
 /** These variables ask for more than zoo.cfg gives. A server must not go on without it. */
 const ofImage = (env) => ({
   lay: variables(env),
-  listed: /exits with code 2 if they name several members .* or if they ask for TLS or logins/,
+  listed: /run alone, or without the TLS or logins that they ask for, it exits with code 2/,
   needs: ["users", "homes", "paths"],
 });
 
