@@ -2,20 +2,24 @@
 // a string for each. Bounded: when the table is full, all new paths get the same number.
 
 import { decodeText } from "../codec/input.ts";
+import { i32 } from "./packets/bytes.ts";
 
 const PATHS_MAX = 1 << 18;
-const ARENA_MAX = 32 << 20;
+const PATH_BYTES_MAX = 32 << 20;
 const ENCODER = new TextEncoder();
 
 /** The numbers for no path, and for any path after the table was full. */
 export const NO_PATH = 0;
 export const OTHER_PATH = 1;
 
+/** The fields of a record in the arena. They lie together, so a search reads one line of cache. */
+const FIELD = { hash: 0, number: 4, length: 8, bytes: 12 } as const;
+
 /** @internal */
 export class PathTable {
-  #slots = new Int32Array(1 << 12);
-  #hashes = new Int32Array(1 << 11);
-  #starts = new Int32Array(1 << 11);
+  /** The places of the records by their hash, or -1, and by their number. */
+  #slots = new Int32Array(1 << 12).fill(-1);
+  #records = new Int32Array(1 << 11);
   #arena = new Uint8Array(1 << 16);
   #arenaView = viewOf(this.#arena);
   /** A view reads four bytes at once. Most paths are in the same chunk as the one before. */
@@ -24,17 +28,16 @@ export class PathTable {
   /** Numbers given so far; the first two are taken. */
   #count = 2;
   #used = 0;
-
-  constructor() {
-    this.#slots.fill(-1);
-  }
+  /** A write's path is needed several times in a row: for the proposal to each follower. */
+  #lastNumber = NO_PATH;
+  #lastText = "";
 
   get size(): number {
     return this.#count;
   }
 
   get isFull(): boolean {
-    return this.#count >= PATHS_MAX || this.#used >= ARENA_MAX;
+    return this.#count >= PATHS_MAX || this.#used - FIELD.bytes * this.#count >= PATH_BYTES_MAX;
   }
 
   /** The number of the path `bytes[start..end)`. Without `adds`, a new path gets none of its own. */
@@ -45,12 +48,22 @@ export class PathTable {
     const mask = this.#slots.length - 1;
     let slot = hash & mask;
     for (;; slot = (slot + 1) & mask) {
-      const found = this.#slots[slot];
-      if (found === -1) break;
-      if (this.#hashes[found] === hash && this.#isSame(found, view, start, end)) return found;
+      const record = this.#slots[slot];
+      if (record === -1) break;
+      if (this.#int(record + FIELD.hash) === hash && this.#isSame(record, view, start, end)) {
+        return this.#int(record + FIELD.number);
+      }
     }
     if (!adds || this.isFull) return OTHER_PATH;
     return this.#add(slot, hash, bytes, start, end);
+  }
+
+  /** The same for a Jute string at `at`. It is NO_PATH unless all its bytes lie before `end`. */
+  numberAt(bytes: Uint8Array, at: number, end: number, adds: boolean = true): number {
+    if (end - at < 4) return NO_PATH;
+    const length = i32(bytes, at);
+    if (length <= 0 || length > end - at - 4) return NO_PATH;
+    return this.numberOf(bytes, at + 4, at + 4 + length, adds);
   }
 
   numberOfText(path: string): number {
@@ -61,17 +74,21 @@ export class PathTable {
   text(number: number): string {
     if (number === NO_PATH) return "";
     if (number === OTHER_PATH) return "(other paths)";
-    return decodeText(this.#arena, this.#starts[number], this.#endOf(number));
+    if (number === this.#lastNumber) return this.#lastText;
+    const record = this.#records[number];
+    const at = record + FIELD.bytes;
+    this.#lastNumber = number;
+    return this.#lastText = decodeText(this.#arena, at, at + this.#int(record + FIELD.length));
   }
 
-  #endOf(number: number): number {
-    return number + 1 < this.#count ? this.#starts[number + 1] : this.#used;
+  #int(at: number): number {
+    return this.#arenaView.getInt32(at, true);
   }
 
-  #isSame(number: number, view: DataView, start: number, end: number): boolean {
+  #isSame(record: number, view: DataView, start: number, end: number): boolean {
+    if (this.#int(record + FIELD.length) !== end - start) return false;
     const arena = this.#arenaView;
-    let at = this.#starts[number];
-    if (this.#endOf(number) - at !== end - start) return false;
+    let at = record + FIELD.bytes;
     let from = start;
     for (; from + 4 <= end; from += 4, at += 4) {
       if (arena.getInt32(at, true) !== view.getInt32(from, true)) return false;
@@ -82,21 +99,20 @@ export class PathTable {
 
   #add(slot: number, hash: number, bytes: Uint8Array, start: number, end: number): number {
     const number = this.#count++;
-    if (number === this.#starts.length) {
-      this.#starts = wider(this.#starts);
-      this.#hashes = wider(this.#hashes);
-    }
-    while (this.#used + end - start > this.#arena.length) {
+    if (number === this.#records.length) this.#records = wider(this.#records);
+    const record = this.#used;
+    this.#used += FIELD.bytes + end - start;
+    while (this.#used > this.#arena.length) {
       const arena = new Uint8Array(this.#arena.length * 2);
       arena.set(this.#arena);
       this.#arena = arena;
       this.#arenaView = viewOf(arena);
     }
-    this.#starts[number] = this.#used;
-    this.#hashes[number] = hash;
-    this.#arena.set(bytes.subarray(start, end), this.#used);
-    this.#used += end - start;
-    this.#slots[slot] = number;
+    this.#arenaView.setInt32(record + FIELD.hash, hash, true);
+    this.#arenaView.setInt32(record + FIELD.number, number, true);
+    this.#arenaView.setInt32(record + FIELD.length, end - start, true);
+    this.#arena.set(bytes.subarray(start, end), record + FIELD.bytes);
+    this.#records[number] = this.#slots[slot] = record;
     if (this.#count * 2 > this.#slots.length) this.#rehash();
     return number;
   }
@@ -105,9 +121,10 @@ export class PathTable {
     const slots = new Int32Array(this.#slots.length * 2).fill(-1);
     const mask = slots.length - 1;
     for (let number = 2; number < this.#count; number++) {
-      let slot = this.#hashes[number] & mask;
+      const record = this.#records[number];
+      let slot = this.#int(record + FIELD.hash) & mask;
       while (slots[slot] !== -1) slot = (slot + 1) & mask;
-      slots[slot] = number;
+      slots[slot] = record;
     }
     this.#slots = slots;
   }

@@ -650,6 +650,15 @@ describe("members", () => {
     assert.deepEqual([cause, /jute.maxbuffer/.test(guess)], ["lost its quorum", true]);
   });
 
+  it("are read on after a proposal whose path is longer than the capture", () => {
+    for (const op of [OpCode.setData, OpCode.create, OpCode.delete]) {
+      const txn = put(long(7), ...[1, 1, 1, 0, 0, op, 900_000].map(b32), text("/a"));
+      const link = follower(1).send(1, packet("PROPOSAL", 1, 1, txn))
+        .send(0, packet("ACK", 1, 1)).send(1, packet("COMMIT", 1, 1));
+      assert.deepEqual(of(pinged(link, 59)), []);
+    }
+  });
+
   it("are not called slow when a client numbers its requests anew", () => {
     const id = WELCOME.subarray(12, 20);
     const body = put(sized(text("/a")), b32(-1));

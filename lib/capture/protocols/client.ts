@@ -302,7 +302,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const xid = i32(bytes, start + 4);
     const op = i32(bytes, start + 8);
     const body = start + REQUEST_HEADER;
-    const path = PATHLESS.has(op) ? NO_PATH : this.#path(bytes, body, end);
+    const path = PATHLESS.has(op) ? NO_PATH : this.state.paths.numberAt(bytes, body, end);
     this.tally.request(op, path);
     if (op === OpCode.auth || op === OpCode.sasl) {
       this.tally.login ??= loginOf(op, bytes, body, end);
@@ -357,14 +357,6 @@ export class ClientConversation extends FramedConversation implements ClientConn
     queue.watched = isWatch ? path : null;
     this.#handler.queued(this.conn, queue.own, queue.watched, time);
     if (!isWatch) this.#queue = null;
-  }
-
-  /** Number of the path at `at`. */
-  #path(bytes: Uint8Array, at: number, end: number): number {
-    if (end - at < 4) return NO_PATH;
-    const length = i32(bytes, at);
-    if (length <= 0 || length > end - at - 4) return NO_PATH;
-    return this.state.paths.numberOf(bytes, at + 4, at + 4 + length);
   }
 
   #reply(piece: Piece): void {
@@ -485,7 +477,7 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const { bytes, start, end, time } = piece;
     const body = start + REPLY_HEADER;
     const type = end - body >= 4 ? i32(bytes, body) : 0;
-    const number = this.#path(bytes, body + 8, end);
+    const number = this.state.paths.numberAt(bytes, body + 8, end);
     this.tally.events += 1;
     this.state.counter?.event(this.conn, type, time, number, piece.size - 4);
     if (number > OTHER_PATH) this.#handler.fired(this, type, number, time);

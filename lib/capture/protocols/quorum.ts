@@ -9,7 +9,7 @@ import type { Protocol, SnapshotPartName } from "../message.ts";
 import { i32, i64 } from "../packets/bytes.ts";
 import type { Piece, Side } from "../packets/piece.ts";
 import type { LossReason } from "../packets/tcp.ts";
-import { NO_PATH } from "../paths.ts";
+import { NO_PATH, OTHER_PATH } from "../paths.ts";
 import type { Draft } from "../state.ts";
 import { PATHLESS } from "./client_messages.ts";
 import { FramedConversation } from "./conversation.ts";
@@ -303,14 +303,14 @@ export class QuorumConversation extends FramedConversation {
     const type = i32(bytes, data + 28);
     const body = data + TXN_HEADER;
     const error = type === OpCode.error && end - body >= 4 ? i32(bytes, body) : 0;
-    const path = type > 0 && type !== OpCode.multi ? textAt(bytes, body, end) : null;
+    const { paths } = this.state;
+    const pathNumber = type === OpCode.setData ? paths.numberAt(bytes, body, end, false) : NO_PATH;
+    const knownPath = pathNumber > OTHER_PATH ? paths.text(pathNumber) : null;
+    const path = type > 0 && type !== OpCode.multi ? knownPath ?? textAt(bytes, body, end) : null;
     const parts = hasParts(type) ? txnParts(type, bytes, body, dataEnd(piece)) : null;
     if (!this.#learner.isReplaying) {
       const [high, low] = [i32(bytes, start + 4), i32(bytes, start + 8)];
       const dataBytes = type === OpCode.setData ? dataBytesAt(bytes, body, end) : 0;
-      const pathNumber = type === OpCode.setData && path
-        ? this.state.paths.numberOf(bytes, body + 4, body + 4 + i32(bytes, body), false)
-        : NO_PATH;
       const wallMs = i32(bytes, data + 20) * 2 ** 32 + (i32(bytes, data + 24) >>> 0);
       const txn = {
         high,
