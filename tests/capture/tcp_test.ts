@@ -106,6 +106,17 @@ describe("capture files", () => {
       }),
     ],
   ];
+  it("reads long packets that span chunks of any size", () => {
+    const words = "0123456789".repeat(2000);
+    const talk = new Conversation(["10.0.0.1", 40000], ["10.0.0.2", 2181], { segmentMax: 15_000 })
+      .open().send(0, say(words)).send(1, say(words)).close();
+    const file = pcapFile(talk.frames);
+    for (const size of [1000, 4096, 4097, 9000, 30_000]) {
+      const chunks = [];
+      for (let at = 0; at < file.length; at += size) chunks.push(file.subarray(at, at + size));
+      assert.deepEqual(reassemble(chunks).flows[0].sides.map(text), [words, words]);
+    }
+  });
   for (const [name, bytes] of forms) {
     it(`${name} has every packet with its time`, () => {
       const got = reassemble(bytes);
@@ -120,6 +131,14 @@ describe("capture files", () => {
         single.flows.map((f) => f.order),
         reassemble(bytes).flows.map((f) => f.order),
       );
+    });
+    it(`${name} reads the same from two chunks, wherever the first ends`, () => {
+      const { times } = reassemble(bytes);
+      for (let at = 0; at <= bytes.length; at++) {
+        const got = reassemble([bytes.subarray(0, at), bytes.subarray(at)]);
+        assert.deepEqual([got.times, got.rest], [times, 0]);
+        assert.deepEqual(got.flows[0].sides.map(text), ["hello world", "HELLO WORLD"]);
+      }
     });
     it(`${name} that ends within a record reports the bytes left over`, () => {
       assert.ok(reassemble(bytes.subarray(0, bytes.length - 3)).rest > 0);

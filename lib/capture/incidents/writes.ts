@@ -338,7 +338,6 @@ export class Writes {
       cxid: write.cxid,
       op: opName(write.op),
       path: write.path,
-      ...write.parts ? { parts: namedParts(write.parts) } : {},
       error: write.error,
       requested: known(write.requested),
       forwarded: known(write.forwarded),
@@ -347,6 +346,7 @@ export class Writes {
       replied: known(write.replied),
       updates: write.reported,
     };
+    if (write.parts) write.reported = { ...write.reported, parts: namedParts(write.parts) };
     this.#state.tell(write.reported);
   }
 }

@@ -56,11 +56,10 @@ export interface Half {
 }
 
 /** @internal */
-export interface Flow {
+export interface Flow extends Readonly<Ends> {
   /** Counts from 1 in order of appearance. */
   readonly id: number;
-  readonly isV6: boolean;
-  /** Address and port of side 0 and side 1. */
+  /** The same ends by their side. The source is side 0. */
   readonly addresses: readonly [number, number];
   readonly ports: readonly [number, number];
   readonly halves: readonly [Half, Half];
@@ -147,6 +146,10 @@ export class FlowTable {
     const flow: Flow = {
       id: ++this.#ids,
       isV6: segment.isV6,
+      source: segment.source,
+      target: segment.target,
+      sourcePort: segment.sourcePort,
+      targetPort: segment.targetPort,
       addresses: [segment.source, segment.target],
       ports: [segment.sourcePort, segment.targetPort],
       halves: [newHalf(), newHalf()],
@@ -173,7 +176,7 @@ export class FlowTable {
 
   /** Removes a flow that the caller has finished. */
   remove(flow: Flow): void {
-    const bucket = hash(flow.addresses[0], flow.addresses[1], flow.ports[0], flow.ports[1]);
+    const bucket = bucketOf(flow);
     let before: Flow | null = null;
     for (let at = this.#buckets[bucket]; at !== null; before = at, at = at.chained) {
       if (at !== flow) continue;
@@ -198,14 +201,11 @@ export class FlowTable {
 }
 
 /** The same for both directions. */
-function hash(source: number, target: number, sourcePort: number, targetPort: number): number {
+function bucketOf({ source, target, sourcePort, targetPort }: Ends): number {
   const mixed = Math.imul(source ^ target, 0x9e3779b1) ^
     Math.imul((sourcePort + targetPort) | ((sourcePort ^ targetPort) << 16), 0x85ebca6b);
   return (mixed ^ (mixed >>> 15)) & (BUCKETS - 1);
 }
-
-const bucketOf = (segment: Ends): number =>
-  hash(segment.source, segment.target, segment.sourcePort, segment.targetPort);
 
 function matches(flow: Flow, segment: Ends): boolean {
   return sideOf(flow, segment) !== null && flow.isV6 === segment.isV6;
@@ -213,14 +213,13 @@ function matches(flow: Flow, segment: Ends): boolean {
 
 /** Which end of the flow sent the segment; null when it belongs to another flow. */
 export function sideOf(flow: Flow, segment: Ends): Side | null {
-  const { addresses, ports } = flow;
   if (
-    ports[0] === segment.sourcePort && ports[1] === segment.targetPort &&
-    addresses[0] === segment.source && addresses[1] === segment.target
+    flow.sourcePort === segment.sourcePort && flow.targetPort === segment.targetPort &&
+    flow.source === segment.source && flow.target === segment.target
   ) return 0;
   if (
-    ports[1] === segment.sourcePort && ports[0] === segment.targetPort &&
-    addresses[1] === segment.source && addresses[0] === segment.target
+    flow.targetPort === segment.sourcePort && flow.sourcePort === segment.targetPort &&
+    flow.target === segment.source && flow.source === segment.target
   ) return 1;
   return null;
 }

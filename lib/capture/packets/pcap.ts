@@ -33,6 +33,7 @@ export interface PacketSink {
 
 /** No record of either format is longer: a greater length means that the file is damaged. */
 const RECORD_MAX = 64 * 1024 * 1024;
+const CARRIED_PIECE = 4096;
 const MICRO = 0xa1b2c3d4;
 const NANO = 0xa1b23c4d;
 /** Written by some patched libpcap versions: 8 more bytes in each record header. */
@@ -126,16 +127,28 @@ export class CaptureReader {
 
   /** Shows every packet that ends in `chunk`. Throws a Fault where the file is not a capture. */
   push(chunk: Uint8Array): void {
+    const taken = this.#carry.length === 0 ? 0 : this.#finishRecord(chunk);
+    // The chunk may be a Buffer, whose `slice` would not copy.
+    const rest = new Uint8Array(chunk.buffer, chunk.byteOffset + taken, chunk.length - taken);
+    const used = this.#records(rest, rest.length);
+    if (used < rest.length) this.#carry.append(rest, used, rest.length);
+  }
+
+  /**
+   * Continues the record that an earlier chunk began, and returns how much of `chunk` is used. It
+   * copies small pieces, because a copy of each whole chunk would empty the processor's cache.
+   */
+  #finishRecord(chunk: Uint8Array): number {
     const carry = this.#carry;
-    if (carry.length === 0) {
-      const used = this.#records(chunk, chunk.length);
-      if (used < chunk.length) carry.append(chunk, used, chunk.length);
-      return;
+    const earlier = carry.length;
+    for (let at = 0; at < chunk.length; at += CARRIED_PIECE) {
+      carry.append(chunk, at, Math.min(at + CARRIED_PIECE, chunk.length));
+      const used = this.#records(carry.bytes, carry.length);
+      if (used === 0) continue;
+      carry.clear(4 << 20);
+      return used - earlier;
     }
-    carry.append(chunk, 0, chunk.length);
-    const used = this.#records(carry.bytes, carry.length);
-    if (used === carry.length) carry.clear(4 << 20);
-    else if (used > 0) carry.drop(used);
+    return chunk.length;
   }
 
   /**
