@@ -49,10 +49,14 @@ export class Processes {
   }
 
   /** Waits for a step of the set-up. */
-  async need(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
-    const end = performance.now() + SET_UP_MS;
+  async need(
+    what: string,
+    isDone: () => boolean | Promise<boolean>,
+    limitMs: number = SET_UP_MS,
+  ): Promise<void> {
+    const end = performance.now() + limitMs;
     while (!await isDone()) {
-      if (performance.now() > end) throw new Error(`waited ${SET_UP_MS / 1000} s for ${what}`);
+      if (performance.now() > end) throw new Error(`waited ${limitMs / 1000} s for ${what}`);
       await this.sleep(LOOK_EVERY_MS);
     }
   }

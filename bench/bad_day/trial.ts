@@ -16,6 +16,8 @@ import { type Folder, type Sid, SIDS, type Stage, type Trouble } from "./trouble
 
 /** The default of Kafka. */
 const SESSION_MS = 18_000;
+/** On half a core, Java may need five minutes for the handshakes of the wave. */
+const HERD_MS = 480_000;
 /** With more writes, the ensembles that run side by side would keep two cores busy. */
 const WRITE_EVERY_MS = 200;
 /** After the last start, so that the compilers have done their first work. */
@@ -138,7 +140,7 @@ export class Trial implements Stage {
     const herd = found(this.#clients, "herd");
     const result = (): string | undefined => /^round (.*)\n/m.exec(herd.log())?.[1];
     herd.kill("SIGHUP");
-    await this.#processes.need("the answers of the herd", () => result() !== undefined);
+    await this.#processes.need("the answers of the herd", () => result() !== undefined, HERD_MS);
     const { lost, seconds }: HerdRound = JSON.parse(result() ?? "");
     console.error(`  the herd of ${this.#kind} took ${seconds.toFixed(1)} s`);
     this.#lost = lost;
