@@ -24,7 +24,7 @@ const WATCHED = "lib/(zab|store|peer)/";
 const SEEDS = "1..10";
 const NO_REASON = "No reason yet.";
 /** The places that are listed under {@link NO_REASON}. This number may only fall. */
-const UNEXPLAINED_MAX = 205;
+const UNEXPLAINED_MAX = 198;
 
 /** Code that never ran: a line, or the first of several. */
 export interface Place {
