@@ -527,10 +527,26 @@ export class Leader {
    * longer for syncs that are under way, because the next epoch would only begin them again.
    */
   #checkPhase(): void {
+    if (this.#phase === "syncing" && this.#isDeserted()) {
+      return this.#state.resign("too few voters have stayed for their sync, and one looks again");
+    }
     const limit = this.#state.initMs;
     if (this.#phase === "serving" || this.#state.now - this.#phaseSince <= limit) return;
     if (this.#phase === "syncing" && this.#areSyncsEnough()) return;
     this.#state.resign(`no quorum within ${limit} ms while ${this.#phase}`);
+  }
+
+  /**
+   * A looking voter joins only a leader that a quorum follows. So it cannot come back to complete
+   * that quorum, for example to get a snapshot after it has refused its DIFF.
+   */
+  #isDeserted(): boolean {
+    const state = this.#state;
+    const { sid: own, tickMs } = state.options;
+    const isAnyOutside = [...this.#looking]
+      .some(([sid, at]) => state.now - at > tickMs && !state.has(sid));
+    const linked = Array.from(state.links.values(), ({ sid }) => sid);
+    return isAnyOutside && !state.quorums.holds(new Set([own, ...this.#newLeaderAcks, ...linked]));
   }
 
   /**
