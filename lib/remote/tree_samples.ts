@@ -80,18 +80,22 @@ async function sample({ tree, probe }: Serving): Promise<Sample | null> {
 }
 
 /**
- * Before the first txn of an epoch, its learners show an older zxid for the leader's state. One that
- * the leader does not count may really be behind, so then only the newest zxid is taken for that.
+ * Before the first txn of an epoch, a member shows the epoch's start or an older zxid for the
+ * leader's state. A learner that the leader does not count may really be behind, so then only the
+ * newest zxid is taken for that.
  */
 function atLeadersStart(
   samples: ReadonlyMap<Serving, Sample | null>,
   leader: Serving,
 ): ReadonlyMap<Serving, Sample | null> {
-  const zxid = samples.get(leader)?.zxid;
-  if (zxid === undefined || counterOf(zxid) !== 0n) return samples;
-  const learners = [...samples].flatMap(([one, own]) => one === leader ? [] : own?.zxid ?? []);
+  const leaders = samples.get(leader)?.zxid;
+  if (leaders === undefined) return samples;
+  const newest = [...samples].flatMap(([one, own]) => one === leader ? [] : own?.zxid ?? [])
+    .reduce(maxOf, 0n);
+  const zxid = counterOf(newest) === 0n ? maxOf(leaders, newest) : leaders;
+  if (counterOf(zxid) !== 0n) return samples;
   const areLinked = (linksOfLeader([leader]) ?? 0) >= samples.size - 1;
-  const least = areLinked ? 0n : learners.reduce(maxOf, 0n);
+  const least = areLinked ? 0n : leaders < zxid ? leaders : newest;
   return new Map(Array.from(samples, ([one, own]) => {
     const isLevel = own !== null && own.zxid >= least && own.zxid < zxid;
     return [one, isLevel ? { ...own, zxid } : own];

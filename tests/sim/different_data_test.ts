@@ -31,6 +31,12 @@ const FLAWS = {
   }],
 };
 
+function spoil(tree, flaw) {
+  const [type, body] = FLAWS[flaw];
+  const { mzxid: zxid } = tree.persisted(tree.get("/app/0"));
+  tree.apply(makeTxn({ clientId: 0n, cxid: 0, zxid, time: 0n, type }, body, null), false);
+}
+
 class Swap extends Trial {
   /** The members that have said that a sync has replaced their data. */
   replaced = new Set();
@@ -52,12 +58,7 @@ class Swap extends Trial {
     const trees = this.cluster.nodes.map(({ peer }) => peer.tree);
     for (const [i, node] of this.cluster.nodes.entries()) {
       node.crash();
-      if (node === victim) {
-        const [type, body] = FLAWS[flaw];
-        const { mzxid: zxid } = trees[i].persisted(trees[i].get("/app/0"));
-        const header = { clientId: 0n, cxid: 0, zxid, time: 0n, type };
-        trees[i].apply(makeTxn(header, body, null), false);
-      }
+      if (node === victim) spoil(trees[i], flaw);
       const disk = new SimDisk(node.storage, new Process(this.world, "operator"));
       for (const path of [...node.storage.files.keys()]) {
         if (/\/(log|snapshot)\./.test(path)) disk.remove(path);
@@ -192,3 +193,34 @@ it("equal members get a yes under writes, also after one has copied the leader's
     }, 600_000);
   }
 });
+
+it("the others serve again long before initLimit when a wrong leader stops", async () => {
+  for (const seed of [1, 2, 4]) {
+    await new Swap(seed, { tickTime: "2000", initLimit: "30" }).run(async (sim) => {
+      const victim = sim.cluster.nodes[2];
+      await sim.plant(victim, "a znode less");
+      assert.equal(sim.cluster.leader(), victim);
+      await sim.write(3);
+      victim.crash();
+      await sim.sleep(6000);
+      assert.ok(sim.cluster.leader()?.peer.server, `seed ${seed}`);
+    }, 600_000);
+  }
+});
+
+it("status compares a follower whose snapshot is named after an epoch without a txn", () =>
+  new Swap(1, settingsOf(0)).run(async (sim) => {
+    await sim.plant(null, null);
+    const [victim] = sim.cluster.nodes;
+    victim.crash();
+    victim.storage.wipe();
+    victim.start();
+    assert.ok(await sim.allServe());
+    const { tree } = victim.peer;
+    assert.ok(tree.lastZxid > sim.cluster.leader().peer.tree.lastZxid);
+    await sim.sleep(15_000);
+    await sim.assertVerdict("equal");
+    spoil(tree, "other bytes");
+    assert.deepEqual(sim.oddOnes, [victim]);
+    await sim.assertVerdict("different");
+  }, 600_000));
