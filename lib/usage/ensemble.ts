@@ -70,7 +70,8 @@ export function gapsOf(usage: EnsembleUsage): string[] {
   const { members, unlistedObservers } = usage;
   const java = members.filter(({ isJava }) => isJava).map(({ member }) => member);
   const who = java.length === 1 ? `member ${java[0]} runs` : `members ${java.join(", ")} run`;
-  const ofJava = `${who} Java, which tells no paths, sizes or costs: see the table connections. ` +
+  const table = usage.connections.length > 0 ? ": see the table connections" : "";
+  const ofJava = `${who} Java, which tells no paths, sizes or costs${table}. ` +
     "zkpeer observe --top shows the writes of all members, and zkpeer decode shows reads in a capture";
   return [
     ...members.flatMap(({ member, trouble }) => trouble ? `member ${member}: ${trouble}` : []),
