@@ -124,7 +124,7 @@ it("lost_quorum.md works under the unit, and opens no address", {
 
 it("the other pages work as the unit's user", { skip: mountProblem() }, async () => {
   const [, folder] = /`(install -d .*?)`/.exec(pageOf("backup"));
-  const [snapshots] = blocksOf("snapshots");
+  const snapshots = blocksOf("snapshots").join("");
   const all = (commands) => [1, 2, 3].map((n) => on(`zk${n}`, commands)).join("");
   const said = await onMachines(`
     ${folder.replace("/backup", "/mnt/backup")}
