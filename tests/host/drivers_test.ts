@@ -78,6 +78,17 @@ async function start(dir, isMember) {
 
 const has = (path, text) => fs.existsSync(path) && fs.readFileSync(path, "utf8").includes(text);
 
+/** A stop does not wait for the last audit lines, and they make their file again. */
+function isRemoved(dir) {
+  try {
+    fs.rmSync(dir, { recursive: true });
+    return true;
+  } catch (error) {
+    if (error.code !== "ENOTEMPTY") throw error;
+    return false;
+  }
+}
+
 /** Whether the work of a driver has reached its files. */
 const IS_DONE = {
   "snapshots": (dir) =>
@@ -120,7 +131,7 @@ for (const [server, isMember] of [["member", true], ["standalone server", false]
           await Promise.all(ends.map((end) => end()));
           await zk.close();
           await new Promise((stopped) => peer.stop(stopped));
-          fs.rmSync(dir, { recursive: true, maxRetries: 3 });
+          await until(() => isRemoved(dir), "the folder is removed");
         }
       });
     }
