@@ -15,6 +15,9 @@ const SUBJECTS = {
   ocsp: { ...LIST_TRAITS, ...ANSWER_TRAITS },
 };
 
+/** Java accepts the wrong key identifier if the root is sent. Node does not show such a root. */
+const HIDDEN_ROOT = ["middle names another key of root", "root is sent before middle"];
+
 /** The first case is the good client. The `files` of case N belong at `url`/N/. */
 export function tlsCases(
   random: Seeded,
@@ -32,7 +35,7 @@ export function tlsCases(
     ],
   );
   const alone = [...new Set([...own, "root is a key entry"])].map((name) => [name]);
-  return [[], ...alone, ...mixed].map((names, n) =>
+  return [[], ...alone, ...mixed, HIDDEN_ROOT].map((names, n) =>
     caseOf(names, n, `${url}/${n}`, random.pick(PROTOCOLS))
   );
 }
@@ -71,9 +74,10 @@ function caseOf(names, n, url, protocol) {
     row ?? (plan.trusts === "middle" ? rowIfTrusted : null) ?? []
   );
   if (plan.trusts === "leaf" && plan.leaf !== undefined) rows.push(Row.pinned);
+  if (HIDDEN_ROOT.every((name) => names.includes(name))) rows.push(Row.keyId);
   return {
     title: [protocol, ...names].join(" + "),
-    isMixed: names.length > 1,
+    isMixed: names.length > 1 && names !== HIDDEN_ROOT,
     /** The rows that may explain a refusal by zkpeer alone. */
     rows,
     shown: { protocol, chain: plan.send([leaf.der, middle.der], root.der), signer },

@@ -10,6 +10,7 @@ export const Row = {
   form: "on Deno: a certificate of version 1 or 2, or not in strict DER",
   shortKey: "on Deno: an RSA key below 2048 bits",
   critical: "on Deno: critical certificate policies",
+  keyId: "on Node: a wrong authority key identifier",
   sha1: "a signature with SHA-1",
   pinned: "a faulty certificate that is itself in the trust store",
   anchor: "a trusted certificate that may not issue the chain",

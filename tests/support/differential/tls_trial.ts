@@ -82,7 +82,9 @@ async function compare(probe, cases, [java, ...ours]): Promise<string[]> {
     const expected = (await probe.dial(java.clientPort, shown)).isAccepted;
     for (const [at, runtime] of RUNTIMES.entries()) {
       const { isAccepted } = await probe.dial(ours[at].clientPort, shown);
-      const reasons = rows.filter((row) => runtime === "deno" || !row.startsWith("on Deno"));
+      const reasons = rows.filter((row) =>
+        !row.startsWith(runtime === "deno" ? "on Node" : "on Deno")
+      );
       // In a mixture, a later trait may have undone the one that names the row.
       if (isAccepted && !isMixed && reasons.length > 0) {
         differences.push(`${runtime} accepts, the docs refuse: ${title}`);
