@@ -15,7 +15,7 @@ import type { Store, StoreRecovered } from "../store/store.ts";
 import { missesDigest } from "../tree/locale_digest.ts";
 import { isSameState } from "../tree/same_state.ts";
 import { Tree, type TreeOptions } from "../tree/tree.ts";
-import type { Txn } from "../txn/txn.ts";
+import { isFailedRequest, type Txn } from "../txn/txn.ts";
 import type { CommittedLog } from "../zab/serving/catch_up.ts";
 import { EarlierSyncs } from "../zab/serving/earlier_syncs.ts";
 import type { ClientHold } from "./client_hold.ts";
@@ -121,8 +121,8 @@ export class Replica {
     const clients = server ?? this.hold?.server ?? null;
     if (clients === null) this.#tree.apply(txn, false);
     else clients.committed(txn, now);
-    if (server !== null) {
-      const { losses } = this;
+    const { losses } = this;
+    if (server !== null && !(losses.isUnconfirmed && isFailedRequest(txn))) {
       // `isWrong` reads every znode of a wrong tree, so it is not asked for each txn of a batch.
       losses.served(this.#tree, !(losses.isUnconfirmed && (losses.differs || this.isWrong)));
     }

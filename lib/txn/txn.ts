@@ -284,3 +284,6 @@ function writeMulti(out: Output, parts: readonly TxnPart[]): void {
     out.patchLength(length);
   }
 }
+
+/** The txn of a failed request changes nothing and has no digest, so it confirms no tree. */
+export const isFailedRequest = (txn: Txn): boolean => txn.header.type === OpCode.error;

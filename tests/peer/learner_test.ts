@@ -190,6 +190,39 @@ describe("a learner and its link", () => {
   });
 });
 
+/**
+ * A member with /a and /b follows epoch 3, which has three failed requests and then a create. The
+ * first `inSync` of them come with its sync. Unless `isWhole`, the leader also has /c.
+ */
+function afterFailedRequests(first, inSync, isWhole) {
+  const harness = new Harness();
+  const before = serving(harness, [a, b]);
+  if (first.type === PacketType.TRUNC) {
+    harness.leader.say(P(create(zx(1, 3), "/e")));
+    harness.leader.hears("ACK 0x100000003");
+  }
+  before.role.stop("another leader");
+  const host = met(harness, 3n, before);
+  const plain = create(zx(3, 4), "/d");
+  const failed = [1, 2, 3].flatMap((counter) => {
+    const header = { ...plain.header, zxid: zx(3, counter), type: OpCode.error };
+    const txn = makeTxn(header, { kind: "error", record: { err: -101 } }, null);
+    return [P(txn), C(txn)];
+  });
+  harness.leader.say(first, ...failed.splice(0, 2 * inSync), NEWLEADER(3n));
+  harness.leader.hears("ACK 0x300000000");
+  harness.leader.say(UPTODATE, ...failed);
+  const isAt = (zxid) => host.served === 2 && host.replica.tree.lastZxid === zxid;
+  harness.until(() => isAt(zx(3, 3)), "it serves");
+  assert.equal(host.replica.needsSnapshot, false);
+
+  const tree = treeAfter(isWhole ? [a, b, plain] : [a, b, c, plain]);
+  const txn = makeTxn(plain.header, plain.body, { version: 2, treeDigest: tree.digest() });
+  harness.leader.say(P(txn), C(txn));
+  harness.until(() => isAt(zx(3, 4)), "it has the create");
+  return host;
+}
+
 describe("a learner that gets a DIFF", () => {
   it("asks for a snapshot if txns between two epochs are missing, and does not join the epoch (H-R1)", () => {
     for (const isWhole of [true, false]) {
@@ -208,6 +241,25 @@ describe("a learner that gets a DIFF", () => {
       assert.equal(host.epochs.current, isWhole ? 3n : 1n);
     }
   });
+
+  for (const inDiff of [1, 2, 3]) {
+    it(`checks a DIFF of ${inDiff} failed requests at the next digest (H-R1)`, () => {
+      for (const isWhole of [true, false]) {
+        const host = afterFailedRequests(bare(PacketType.DIFF, zx(3, inDiff)), inDiff, isWhole);
+        assert.equal(host.replica.needsSnapshot, !isWhole);
+        assert.equal(host.replica.losses.differs, !isWhole, "its files are to be kept");
+      }
+    });
+  }
+
+  for (const inSync of [0, 1]) {
+    it(`checks a TRUNC with ${inSync} failed requests at the next digest`, () => {
+      for (const isWhole of [true, false]) {
+        const host = afterFailedRequests(bare(PacketType.TRUNC, zx(1, 2)), inSync, isWhole);
+        assert.equal(host.replica.needsSnapshot, !isWhole);
+      }
+    });
+  }
 
   it("notices missing txns even if its tree came by SNAP and was never compared", () => {
     const harness = new Harness();

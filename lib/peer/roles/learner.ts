@@ -14,7 +14,7 @@ import type { Backend, Request } from "../../server/request.ts";
 import type { Server } from "../../server/server.ts";
 import type { Tally } from "../../server/stats.ts";
 import { OpCode, PacketType } from "../../txn/opcodes.ts";
-import type { Txn } from "../../txn/txn.ts";
+import { isFailedRequest, type Txn } from "../../txn/txn.ts";
 import { PACKET_BUFFER_LEAST } from "../../wire/learner.ts";
 import { MAY_I_REPLACE_YOU, NEW_ANSWER_SESSION, PROBE_SESSION } from "../../wire/packets.ts";
 import { writePingReply } from "../../wire/payloads.ts";
@@ -120,6 +120,8 @@ export class LearnerRole implements Role, Backend, LeaderLink {
   #heardAt: Instant;
   /** The disk is replacing our history: the role cannot end before that is over. */
   #isReplacing = false;
+  /** The sync may have ended with a txn that has no digest. */
+  #isSyncUnchecked = false;
   #endedWhy: string | null = null;
   #isEnded = false;
 
@@ -484,12 +486,21 @@ export class LearnerRole implements Role, Backend, LeaderLink {
       if (txn.header.type === OpCode.reconfig) this.#reconfig = txn;
       else this.observers?.committed(txn, null);
     }
-    if (isServing && replica.losses.isUnconfirmed) this.#leaveOtherHistory();
+    if (!isServing) this.#isSyncUnchecked ||= isFailedRequest(txns[txns.length - 1]);
+    else if (!txns.every(isFailedRequest)) this.#leaveIfMisled();
   }
 
-  /** A truncation has left the beginning of another history, as the first digest after it shows. */
-  #leaveOtherHistory(): void {
-    this.#context.replica.needsSnapshot = true;
+  /**
+   * The first digest after a sync may show that the DIFF had a hole, or that a truncation has left
+   * the beginning of another history.
+   */
+  #leaveIfMisled(): void {
+    const { replica } = this.#context;
+    const hasHole = this.#isSyncUnchecked && this.#learner.syncMode !== "snap" && replica.isWrong;
+    this.#isSyncUnchecked = false;
+    if (!hasHole && !replica.losses.isUnconfirmed) return;
+    replica.needsSnapshot = true;
+    replica.losses.digestsDiffer();
     this.#clock.soon(() =>
       this.stop("the leader's transactions do not fit the tree of this server")
     );
