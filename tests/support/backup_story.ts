@@ -9,7 +9,7 @@ import { rebuildSteps, writeDataDir } from "../../lib/backup/rebuild.ts";
 import { isFault } from "../../lib/base/errors.ts";
 import { hex } from "../../lib/base/ids.ts";
 import { atOnce } from "../../lib/base/steps.ts";
-import { BackupMachine } from "../../lib/sim/backup_machine.ts";
+import { BackupMachine } from "./backup_machine.ts";
 import { Cluster, type Kind } from "../../lib/sim/cluster.ts";
 import { SimDisk, type SimStorage } from "../../lib/sim/disk.ts";
 import { drawKinds } from "../../lib/sim/kinds.ts";
