@@ -19,7 +19,7 @@ for (const version of ["3.4.14", "3.5.10", "3.6.4", "3.8.6", "3.9.5", "3.9.7", "
 /**
  * A Java leader sends a DIFF that lacks an epoch, and no txn after that has a digest. The learner
  * cannot see the hole before the next write (quorum.md 6.11). No guest has a part in it.
- * diff_hole_test.ts shows the same among real Java servers, and that a zkpeer then repairs its tree.
+ * diff_hole_test.ts shows the same among real Java servers, and the repair by a zkpeer.
  */
 const HOLE_IN_JAVAS_LOG =
   "--java --reconfig --seed 55: at 0x1600000001 (epoch 22) the trees of s2 and s5 differ";
