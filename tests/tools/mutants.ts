@@ -363,6 +363,8 @@ export const MUTANTS: readonly Mutant[] = [
     changes: [
       ["if (!hasLease && !mayRenew)", "if (false)"],
       ["!mayRenew && !this.#hasQuorum()", "false"],
+      // An alarm for a lease that has ended would ring again and again, and no time would pass.
+      ["earlier(beat.deadline, this.#leaseEnd)", "beat.deadline"],
     ],
   },
   {
@@ -870,10 +872,16 @@ async function huntBySeed(
   return null;
 }
 
-/** The scenario that finds the bug, else the first seed; null: neither does. */
+/** A scenario or seed that finds the bug; null: none does. The table says where to look first. */
 export async function hunt(mutant: Mutant, seedsMax: number): Promise<Found | null> {
   const built = await build(mutant);
   try {
+    const by = rowsOfTable().get(mutant.name)?.split(" | ")[1] ?? "none";
+    if (by === "none") {
+      return await huntBySeed(built, seedsMax, mutant) ?? huntByScript(built, mutant);
+    }
+    const what = tryScript(built, `${by}.txt`);
+    if (what !== null) return { by, what };
     return huntByScript(built, mutant) ?? await huntBySeed(built, seedsMax, mutant);
   } finally {
     built.remove();
