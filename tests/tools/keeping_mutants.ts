@@ -55,10 +55,18 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
   {
     name: "a read between two open writes waits until both are applied",
     file: "server/server.ts",
-    changes: [[
-      "      state.flow.answerWaiting(conn);",
-      "      if (this.#keeping === null) state.flow.answerWaiting(conn);",
-    ], ["    this.#state.flow.answerWaiting(conn);", "", "server/keeping.ts"]],
+    changes: [
+      [
+        "      state.flow.answerWaiting(conn);",
+        "      if (this.#keeping === null) state.flow.answerWaiting(conn);",
+      ],
+      ["    this.#state.flow.answerWaiting(conn);", "", "server/keeping.ts"],
+      [
+        "if (!conn.hasAnswerable) return;",
+        'if (!conn.hasAnswerable || conn.state === "kept") return;',
+        "server/flow.ts",
+      ],
+    ],
   },
   {
     name: "an open sync keeps a write of the history from its answer",
