@@ -1,5 +1,5 @@
 // Deliberate bugs in keeping clients through an election, and in the early election (quorum.md 7.12
-// and 7.14), for mutants.ts. Only seeds can find them, because the scenarios behave as Java does.
+// and 7.14), for mutants.ts. Most need a seed, because most scenarios behave as Java does.
 
 import type { Mutant } from "./mutants.ts";
 

@@ -837,7 +837,7 @@ export function tryScript({ runScript }: Build, name: string): string | null {
 /** The first scenario with a violated check, else the first with a different trace. */
 function huntByScript(built: Build, mutant: Mutant): Found | null {
   const needsSeed = mutant.isReconfig || mutant.hasGuests || mutant.isVerdict;
-  if (needsSeed || KEEPING_MUTANTS.includes(mutant)) return null;
+  if (needsSeed) return null;
   let weak: Found | null = null;
   for (const name of readdirSync(SCRIPTS).filter((file) => file.endsWith(".txt")).sort()) {
     const what = tryScript(built, name);
