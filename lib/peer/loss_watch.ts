@@ -70,6 +70,8 @@ export class LossWatch {
   #isRestored = false;
   /** Our tree does not fit a leader's digest. Nothing says which of the two is right. */
   #differs = false;
+  /** Until the next digest, which may come from another leader. */
+  #mayHaveHole = false;
 
   constructor(note: Trace["note"]) {
     this.#note = note;
@@ -77,7 +79,7 @@ export class LossWatch {
 
   /** Equal zxids do not prove equal histories. Only the digest of a leader's txn does. */
   get isUnconfirmed(): boolean {
-    return this.#former !== null;
+    return this.#former !== null || this.#mayHaveHole;
   }
 
   get differs(): boolean {
@@ -206,10 +208,15 @@ export class LossWatch {
     });
   }
 
+  /** The newest txn of a DIFF or TRUNC has no digest, so a hole before it does not show yet. */
+  syncLacksDigest(): void {
+    this.#mayHaveHole = true;
+  }
+
   /** A learner serves. If its sync had txns, their digests have confirmed its history. */
   synced(tree: Tree): void {
     this.#served = tree.lastZxid;
-    if (tree.lastZxid > (this.#former?.span.lastZxid ?? tree.lastZxid)) this.served(tree, true);
+    if (tree.lastZxid > (this.#former?.span.lastZxid ?? tree.lastZxid)) this.#settle(tree, true);
   }
 
   /**
@@ -218,6 +225,13 @@ export class LossWatch {
    */
   served(tree: Tree, confirms: boolean): void {
     this.#served = tree.lastZxid;
+    if (!confirms && this.#mayHaveHole) return this.digestsDiffer();
+    this.#mayHaveHole = false;
+    this.#settle(tree, confirms);
+  }
+
+  /** Reports what has become of the former history. */
+  #settle(tree: Tree, confirms: boolean): void {
     const former = this.#former;
     if (confirms && former?.copy) this.#report(former, tree, former.copy, true);
     if (!confirms && former !== null) {
@@ -229,11 +243,18 @@ export class LossWatch {
     this.#isRestored = false;
   }
 
-  /** Another tree is our history now, or the next sync is not judged. */
+  /** Another tree is our history now. */
   forget(isRestored = false): void {
+    this.ignoreSync();
+    this.#mayHaveHole = false;
+    this.#isRestored = isRestored;
+  }
+
+  /** In place of {@link syncBegins}: whatever the next sync discards is no loss. */
+  ignoreSync(): void {
     this.#former = null;
     this.#differs = false;
-    this.#isRestored = isRestored;
+    this.#isRestored = false;
     if (this.#served !== null) this.#served = 0n;
   }
 }

@@ -192,9 +192,10 @@ describe("a learner and its link", () => {
 
 /**
  * A member with /a and /b follows epoch 3, which has three failed requests and then a create. The
- * first `inSync` of them come with its sync. Unless `isWhole`, the leader also has /c.
+ * first `inSync` of them come with its sync. Unless `isWhole`, the leader also has /c. With
+ * `reconnects`, the link breaks before the create, and the second sync is an empty DIFF.
  */
-function afterFailedRequests(first, inSync, isWhole) {
+function afterFailedRequests(first, inSync, isWhole, reconnects = false) {
   const harness = new Harness();
   const before = serving(harness, [a, b]);
   if (first.type === PacketType.TRUNC) {
@@ -212,9 +213,17 @@ function afterFailedRequests(first, inSync, isWhole) {
   harness.leader.say(first, ...failed.splice(0, 2 * inSync), NEWLEADER(3n));
   harness.leader.hears("ACK 0x300000000");
   harness.leader.say(UPTODATE, ...failed);
-  const isAt = (zxid) => host.served === 2 && host.replica.tree.lastZxid === zxid;
+  const isAt = (zxid) => host.served >= 2 && host.replica.tree.lastZxid === zxid;
   harness.until(() => isAt(zx(3, 3)), "it serves");
   assert.equal(host.replica.needsSnapshot, false);
+  if (reconnects) {
+    host.role.stop("the link breaks");
+    met(harness, 3n, host);
+    harness.leader.say(bare(PacketType.DIFF, zx(3, 3)), NEWLEADER(3n));
+    harness.leader.hears("ACK 0x300000000");
+    harness.leader.say(UPTODATE);
+    harness.until(() => host.served === 3, "it serves again");
+  }
 
   const tree = treeAfter(isWhole ? [a, b, plain] : [a, b, c, plain]);
   const txn = makeTxn(plain.header, plain.body, { version: 2, treeDigest: tree.digest() });
@@ -251,6 +260,13 @@ describe("a learner that gets a DIFF", () => {
       }
     });
   }
+
+  it("checks a DIFF of failed requests also if the next digest comes on another link", () => {
+    for (const isWhole of [true, false]) {
+      const host = afterFailedRequests(bare(PacketType.DIFF, zx(3, 3)), 3, isWhole, true);
+      assert.equal(host.replica.needsSnapshot, !isWhole);
+    }
+  });
 
   for (const inSync of [0, 1]) {
     it(`checks a TRUNC with ${inSync} failed requests at the next digest`, () => {

@@ -22,7 +22,8 @@ async function makeHole(mixed) {
   const copy = `${mixed.dir}/before`;
   mixed.configure({ forceSnapshotSync: "true" });
   await mixed.startAll();
-  // One session does everything, because the txn of a new one has a digest.
+  // One session does everything, because the txn of a new one has a digest. As with `fourTimes`, a
+  // long list of one server shortens the wait for a Java server that starts and does not answer.
   const client = mixed.client(Array(60).fill(2), { timeoutMs: SESSION_MS });
   await mixed.makes(client, "/first");
   await mixed.align("/before");

@@ -120,8 +120,6 @@ export class LearnerRole implements Role, Backend, LeaderLink {
   #heardAt: Instant;
   /** The disk is replacing our history: the role cannot end before that is over. */
   #isReplacing = false;
-  /** The sync may have ended with a txn that has no digest. */
-  #isSyncUnchecked = false;
   #endedWhy: string | null = null;
   #isEnded = false;
 
@@ -145,8 +143,9 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     this.#ownAcks = options.isObserver ? null : new OwnAcks(context, null);
     const { store, tree, log, needsSnapshot, losses } = context.replica;
     // A guest and an observer without a log have only a copy. An observer's master may lag.
-    if (!options.logs || options.isGuest === true || options.isRelayed === true) losses.forget();
-    else losses.syncBegins(tree, log.after(0n), store.lastSnapshot?.zxid ?? 0n);
+    if (!options.logs || options.isGuest === true || options.isRelayed === true) {
+      losses.ignoreSync();
+    } else losses.syncBegins(tree, log.after(0n), store.lastSnapshot?.zxid ?? 0n);
     const { accepted, current } = member.epochs;
     this.#learner = new Learner({
       ...options,
@@ -486,8 +485,11 @@ export class LearnerRole implements Role, Backend, LeaderLink {
       if (txn.header.type === OpCode.reconfig) this.#reconfig = txn;
       else this.observers?.committed(txn, null);
     }
-    if (!isServing) this.#isSyncUnchecked ||= isFailedRequest(txns[txns.length - 1]);
-    else if (!txns.every(isFailedRequest)) this.#leaveIfMisled();
+    if (isServing) {
+      if (!txns.every(isFailedRequest)) this.#leaveIfMisled();
+    } else if (this.#learner.syncMode !== "snap" && isFailedRequest(txns[txns.length - 1])) {
+      replica.losses.syncLacksDigest();
+    }
   }
 
   /**
@@ -496,11 +498,8 @@ export class LearnerRole implements Role, Backend, LeaderLink {
    */
   #leaveIfMisled(): void {
     const { replica } = this.#context;
-    const hasHole = this.#isSyncUnchecked && this.#learner.syncMode !== "snap" && replica.isWrong;
-    this.#isSyncUnchecked = false;
-    if (!hasHole && !replica.losses.isUnconfirmed) return;
+    if (!replica.losses.isUnconfirmed) return;
     replica.needsSnapshot = true;
-    replica.losses.digestsDiffer();
     this.#clock.soon(() =>
       this.stop("the leader's transactions do not fit the tree of this server")
     );
