@@ -14,6 +14,7 @@ import { earlier } from "../base/earlier.ts";
 import { ExitCode, Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
 import { assert } from "../base/assert.ts";
+import { atOnce, type Steps } from "../base/steps.ts";
 import type {
   Address,
   Clock,
@@ -281,8 +282,13 @@ export class Peer implements RoleContext {
 
   /** Reads the disk and begins. Faults: DATA_DIR, CORRUPT, DISK. */
   start(): void {
+    atOnce(this.startSteps(), this.#ports.lookAtGarbage);
+  }
+
+  /** The same in steps. Nothing else may use this peer between them. */
+  *startSteps(): Steps<void> {
     try {
-      this.#start();
+      yield* this.#start();
     } catch (error) {
       this.#audit?.started(true);
       throw error;
@@ -290,12 +296,12 @@ export class Peer implements RoleContext {
     this.#audit?.started();
   }
 
-  #start(): void {
+  *#start(): Steps<void> {
     const { config, store } = this;
     this.#warnOfLocalSessions();
     this.#lockFolders();
     const began = this.#clock.now().mono;
-    const recovered = store.recover(this.treeOptions);
+    const recovered = yield* store.recoverSteps(this.treeOptions);
     this.tally("dbinittime").add(this.#clock.now().mono - began);
     this.#countRecovery(recovered);
     const { disk } = this.#ports;

@@ -11,7 +11,7 @@ import { assert } from "../base/assert.ts";
 import { type DiskObstacle, Fault, isFault } from "../base/errors.ts";
 import { type Epoch, hex, type Zxid } from "../base/ids.ts";
 import { MIB } from "../base/memory.ts";
-import { atOnce } from "../base/steps.ts";
+import { atOnce, type Steps } from "../base/steps.ts";
 import type { Done, Millis } from "../ports.ts";
 import type { Tree, TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
@@ -155,20 +155,24 @@ export class Store {
    * Faults: DATA_DIR, CORRUPT, DISK.
    */
   recover(treeOptions: TreeOptions): StoreRecovered {
+    return atOnce(this.recoverSteps(treeOptions), this.#ports.lookAtGarbage);
+  }
+
+  /** The same in steps. Nothing else may use the store between them. */
+  *recoverSteps(treeOptions: TreeOptions): Steps<StoreRecovered> {
     assert(this.#opened?.commit.isOpen !== true, "recovery happens while no log is in use");
     this.#snapshots.cancel("the disk is read again");
     const { disk, clock, note } = this.#ports;
     const { dataDir, dataLogDir } = this.#options;
     const begun = clock.now().mono;
     const dirs = openDataDirs(disk, dataDir, dataLogDir, this.#options.dataDirAutocreate);
-    const steps = survey(disk, dirs, treeOptions, {
+    const surveyed = yield* survey(disk, dirs, treeOptions, {
       commitLogCount: this.#options.commitLogCount,
       commitLogBytes: this.#options.commitLogBytes,
       snapshotTrustEmpty: this.#options.snapshotTrustEmpty,
       allowDiscontinuousProposals: this.#options.allowDiscontinuousProposals ?? false,
       now: () => clock.now().mono,
     });
-    const surveyed = atOnce(steps, this.#ports.lookAtGarbage);
     if (surveyed.damage !== null) throw surveyed.damage;
     mend(disk, surveyed.repairs, treeOptions.note);
     const { snapshot } = surveyed;

@@ -100,7 +100,10 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
   return await new Promise<number>((done) => {
     let peer: Peer | null = null;
     let isOver = false;
+    /** A peer cannot stop while it reads its disk, so a signal waits for this. */
+    let starting = Promise.resolve();
     const end = (signal: EndingSignal): void => {
+      if (isOver) return;
       log.note("info", "serve", `received ${signal}, shutting down`);
       // As for Java's servers, the exit code after SIGTERM is that of any process.
       const code = exitCodeOfSignal(signal);
@@ -109,7 +112,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
     };
     onQuitSignal(() => log.always("warn", "serve", STATE_TEXT, stateOf(peer)));
     const quiet = [
-      onEndingSignal(end),
+      onEndingSignal((signal) => void starting.then(() => end(signal))),
       onUncaught((error) => {
         // The state of the server is unknown now, so it must not answer anything more.
         const text = error instanceof Error ? error.stack ?? error.message : String(error);
@@ -129,7 +132,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
       log.note("error", "serve", text);
       over(exitCode ?? exitCodeOf(fault));
     };
-    const begin = (): void => {
+    const begin = async (): Promise<void> => {
       if (isOver) return;
       try {
         const bound = (port: number): void => {
@@ -141,8 +144,9 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
           lookAtGarbage: garbage.look,
           configSource: configSource(options, log),
         };
-        peer = new Peer(config, ports, { failed, bound });
-        peer.start();
+        const made = new Peer(config, ports, { failed, bound });
+        await garbage.run(made.startSteps());
+        peer = made;
         if ((peer.tree?.nodeCount ?? 0) >= LARGE_TREE) releaseMemory();
       } catch (error) {
         failed(error);
@@ -152,7 +156,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
     if (io.signal.aborted) end(io.signal.reason);
     else if (inUse !== null) failed(inUse);
     else {
-      ifPortsAreFree(config, begin, (fault) => {
+      ifPortsAreFree(config, () => void (starting = begin()), (fault) => {
         auditOf(config, hostPorts(config, note))?.started(true);
         failed(folderInUse(config) ?? fault);
       });

@@ -3,7 +3,9 @@
 
 import process from "node:process";
 import { setInterval, setTimeout } from "node:timers";
+import { setTimeout as delay } from "node:timers/promises";
 import { MIB } from "../../base/memory.ts";
+import type { Steps } from "../../base/steps.ts";
 import type { Millis } from "../../ports.ts";
 import { collectQuickly, releaseMemory } from "./engine.ts";
 import { memoryLimit, memorySource } from "./memory_limit.ts";
@@ -24,6 +26,7 @@ const QUIET_HEAP_MAX = 160 * MIB;
 const QUIET_LIVE_MAX = 32 * MIB;
 /** V8 frees the buffers of a collection on another thread. */
 const FREED_WITHIN: Millis = 20;
+const SIGNAL_WITHIN: Millis = 10;
 
 /** With this variable, Deno gives freed buffers back to the system at each SIGUSR2. */
 const trims = (): boolean =>
@@ -75,17 +78,33 @@ export class GarbageWatch {
     setInterval(() => this.lookWhenQuiet(), QUIET_EVERY).unref();
   }
 
-  /** Collects the more often, the less memory is left. Long work without a pause calls this too. */
-  readonly look = (): void => {
+  /**
+   * Runs long work, with a pause after each collection. Deno gives freed buffers back only while its
+   * event loop runs, and V8's heap cannot use them: the process would need the sum of both peaks.
+   */
+  async run(steps: Steps<void>): Promise<void> {
+    while (steps.next().done !== true) {
+      if (!this.look()) continue;
+      await delay(FREED_WITHIN);
+      await delay(SIGNAL_WITHIN); // one longer timer could end in the turn that sends the signal
+    }
+  }
+
+  /**
+   * Collects the more often, the less memory is left, and returns whether it did. Long work without
+   * a pause calls this too.
+   */
+  readonly look = (): boolean => {
     const [limit, use] = [memoryLimit(), this.#process.use()];
     this.#least = Math.min(this.#least, allocatedOf(use));
     this.#leastResident = Math.min(this.#leastResident, use.resident);
     this.#leastHeap = Math.min(this.#leastHeap, use.heapUsed);
     const growth = allocatedOf(use) - this.#least;
     const left = limit - use.resident;
-    if (left > limit / 3 || growth < Math.max(limit / 24, left / 2)) return;
+    if (left > limit / 3 || growth < Math.max(limit / 24, left / 2)) return false;
     const isHeapLoose = use.heapTotal - use.heapUsed > limit / 16;
     this.#collect(isHeapLoose);
+    return true;
   };
 
   /** Our flags let V8 keep much garbage, which helps only under load. */

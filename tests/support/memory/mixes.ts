@@ -146,6 +146,26 @@ async function takeAll(servers, kind, steps) {
 }
 
 /**
+ * Declares a test whose log first fills the memory outside the heap, and then the heap. It has too
+ * few txns for a snapshot, so a start replays all of it.
+ */
+export function replayOfTwoPeaks(heapMib) {
+  it(`zkpeer replays a full tree and then many access lists in ${heapMib} MiB`, async () => {
+    await using servers = await SizedEnsemble.start(OURS, heapMib);
+    const client = await servers.client(1);
+    const paths = await fill(client, servers, "/full", 0.9, 20_000);
+    await remove(client, paths.filter((_, n) => n % 30 > 0));
+    const owned = named("/own", 600 * heapMib);
+    await inMultis(client, owned, (path) => ask.create(path, NOTHING, { user: path }), 20);
+    await servers.failOver(1, () => {});
+    servers.measure();
+    assert.match(servers.made.server(1).log(), /snapshot=snapshot\.0 replayed=\d{5}/);
+    console.log(`# ${OURS}: at most ${servers.peakMib} MiB with the replay`);
+    assert.ok(servers.peakMib <= promisedMib(heapMib), `a member had ${servers.peakMib} MiB`);
+  });
+}
+
+/**
  * Declares the test of one mix. zkpeer must serve all steps. They are near Java's limit, so Java may
  * fail one. That is printed, and does not excuse zkpeer.
  */
