@@ -155,6 +155,16 @@ describe("the picture of a tree", () => {
     }
   });
 
+  it("does not subtract a delete from a count of children that already lacks that child", () => {
+    const counts = [1, 2, 3].map((zxid) => {
+      const picture = new Picture();
+      picture.listed("/q", { ...list(..."bcd"), names: null }, 2);
+      picture.deleted("/q/a", "unknown", zxid);
+      return picture.get("/q").childCount;
+    });
+    assert.deepEqual(counts, [3, 3, 2]);
+  });
+
   it("finds a znode by the number of its path after it was created again", () => {
     const picture = new Picture();
     picture.written("/a", 7, 10, at(1));

@@ -131,6 +131,14 @@ describe("a proxy with several faults", () => {
     ]);
   });
 
+  it("names the changed field of a record in a list", async () => {
+    const fault = changes(
+      OpCode.getACL,
+      (one) => ({ ...one, acl: one.acl.map((entry) => ({ ...entry, perms: 1 })) }),
+    );
+    assert.match((await kindsOf(fault, STEPS)).join(), /^changes acl[^,]*\.perms$/);
+  });
+
   it("does not take what a case no longer waited for as dropped", async () => {
     const fault = together(NO_FLAG, { closes: (reply) => reply.header.xid === 12 });
     assert.deepEqual(await kindsOf(fault, STEPS), [

@@ -265,6 +265,14 @@ describe("a change is durable when its call ends", () => {
     });
   }
 
+  for (const refused of ["rm", "fsync"]) {
+    it(`or else the fault names the change: a remove whose ${refused} fails`, (t) => {
+      const at = recorded(t, false);
+      at.refuse(refused, "EIO");
+      assert.throws(() => at.disk.remove(at.old), { code: "DISK", message: /^removing / });
+    });
+  }
+
   it("also in a file that this user may only read", (t) => {
     const at = recorded(t, false);
     at.refuse("open", "EACCES");

@@ -13,11 +13,19 @@ import { outlook, seenMember } from "../support/fakes/outlooks.ts";
 import { FakeTime } from "../support/fakes/time.ts";
 import { issue } from "../support/pki/certificates.ts";
 
-const ROLES = { L: "leader", F: "follower", Z: "follower", O: "observer", x: "unreachable" };
+const ROLES = {
+  L: "leader",
+  F: "follower",
+  R: "follower",
+  Z: "follower",
+  O: "observer",
+  x: "unreachable",
+};
 const CLOSES = () => "";
 
 /**
- * A letter for each member: Java's Leader, Follower and Observer, a Zkpeer, or x if it is down.
+ * A letter for each member: Java's Leader, Follower and Observer, a Zkpeer, or x if it is down. An R
+ * still follows, although a reconfig has removed it.
  * `sides` has what a port such as "h2 election" does at each try; the last entry repeats.
  */
 async function check(letters, sides = {}, { ownHost = null, membersUseTls, anyHostOf } = {}) {
@@ -34,6 +42,7 @@ async function check(letters, sides = {}, { ownHost = null, membersUseTls, anyHo
     return { close() {} };
   };
   const lines = [...letters].map((letter, i) => {
+    if (letter === "R") return "";
     const host = anyHostOf === i + 1 ? "0.0.0.0" : `h${i + 1}`;
     return `server.${i + 1}=${host}:2888:3888${letter === "O" ? ":observer" : ""}\n`;
   });
@@ -62,6 +71,7 @@ describe("a check from outside tries", () => {
       "h2 quorum",
     ]],
     ["no observer, and no member that is down", "LOx", ["h1 election"]],
+    ["no server that is not a member", "LxR", ["h1 election"]],
     ["only the ports of the one zkpeer", "LFZ", ["h3 election", "h3 quorum"]],
     ["nothing where zkpeers test each other", "LZZ", []],
     ["the client's host for 0.0.0.0", "Lx", ["client1 election"], { anyHostOf: 1 }],

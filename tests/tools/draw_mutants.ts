@@ -24,6 +24,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     "tls/revocation",
     "tls/rare",
     "tls/",
+    "host/member_names",
     "host/tls_test",
   ]],
   [["auth/"], ["auth/", "server/sasl"]],
@@ -65,7 +66,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
       "config/security_names.ts",
       "wiring/running_server.ts",
     ],
-    ["cli/dry_run_test", "cli/losses_test", "cli/dry_run_outcomes"],
+    ["cli/running_server", "cli/dry_run_test", "cli/losses_test", "cli/dry_run_outcomes"],
   ],
   [["wiring/loopback_check.ts"], ["cli/loopback"]],
   // The early election, the planned stop, and the watch for lost data

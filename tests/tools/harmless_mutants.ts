@@ -6,10 +6,15 @@ export const HARMLESS: Readonly<Record<string, string>> = {
     "the next comparison takes null for 0, and no zxid of a tree is below 0",
   "backup/deletions.ts: () => false → () => undefined": "Runs.read only tests the result",
   "backup/fuzziness.ts: default: return false; → default:": "the callers only test the result",
+  "capture/incidents/applications/registrations.ts: host !== null → true":
+    "null is no key of #dropped, and does not equal an old host that is known",
   "client/recipes/registration.ts: () => false → () => undefined":
     "Watches.until only negates the result",
   "conform/applications/findings.ts: lacks === undefined → false":
     "in findingsOf: no application needs the operation `undefined`, so gathered drops that finding",
+  'host/disk/file_queue.ts: "" → "Stryker was here!"':
+    "the name of a step is only read together with an error",
+  'server/long_lists.ts: "" → "Stryker was here!"': "no leader commits a create without a path",
   "undo/writer.ts: saved.parent?.isAbove → saved.parent.isAbove":
     "only the root has no parent, and no plan creates it",
 };
