@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { MIB } from "../../lib/base/memory.ts";
 import { GarbageWatch } from "../../lib/host/system/garbage.ts";
+import { memoryLimit } from "../../lib/host/system/memory_limit.ts";
 
 /** A process with `live` MiB in its heap. Only the watch collects its garbage. */
 function watched(live) {
@@ -43,6 +44,24 @@ describe("the watch of garbage", () => {
   it("does not collect between bursts of load", () => {
     const { pass } = watched(10);
     for (let burst = 0; burst < 20; burst++) assert.equal(pass(1, 5000) + pass(4), 0);
+  });
+
+  it("lets the event loop run during long work, but only after a collection", async () => {
+    const seen = [];
+    let external = 0;
+    const watch = new GarbageWatch({
+      use: () => ({ resident: external, heapUsed: 0, heapTotal: 0, external }),
+      collect: () => external = 0,
+    });
+    function* work() {
+      for (const share of [0, 0.1, 0.9, 0.2]) {
+        external = share * memoryLimit();
+        yield seen.push(share);
+      }
+    }
+    setTimeout(() => seen.push("a turn"));
+    await watch.run(work());
+    assert.deepEqual(seen, [0, 0.1, 0.9, "a turn", 0.2]);
   });
 
   it("stops a server with many live objects only once", () => {
