@@ -79,8 +79,8 @@ export class GarbageWatch {
   }
 
   /**
-   * Runs long work, with a pause after each collection. Deno gives freed buffers back only while its
-   * event loop runs, and V8's heap cannot use them: the process would need the sum of both peaks.
+   * Runs long work, with a pause after each collection. Deno gives freed buffers back only while
+   * its event loop runs. V8's heap cannot use them, so without a pause the two peaks would add up.
    */
   async run(steps: Steps<void>): Promise<void> {
     while (steps.next().done !== true) {
