@@ -315,6 +315,11 @@ describe("an observer leaves its silent leader", () => {
     assert.equal(leftAt(...under(2n, 4n), { epoch: null, isReplaceable: false }), 2200);
   });
 
+  it("behind an observer master only for a later epoch, because its vote may be outdated", () => {
+    const link = { epoch: 5n, isReplaceable: false, isRelayed: true };
+    assert.deepEqual([5n, 6n].map((epoch) => leftAt(...under(2n, epoch), link)), [null, 2200]);
+  });
+
   it("not unless that leader says itself that it leads", () => {
     assert.equal(leftAt(vote("following", 2n, 6n), vote("following", 2n, 6n)), null);
   });

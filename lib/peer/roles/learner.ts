@@ -171,8 +171,12 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     return this.#learner.isLeaderBefore35;
   }
 
-  get sharesOwner(): boolean {
+  get isRelayed(): boolean {
     return this.#options.isRelayed === true;
+  }
+
+  get sharesOwner(): boolean {
+    return this.isRelayed;
   }
 
   get silentSince(): Millis | null {
@@ -232,7 +236,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
 
   /** `maxLeaderSilence` is on. A synced learner asks whether it may replace its leader early. */
   watchSilence(): void {
-    if (this.#watchesSilence || this.#options.isRelayed === true) return;
+    if (this.#watchesSilence || this.isRelayed) return;
     this.#watchesSilence = true;
     if (this.#server !== null) this.#probe(Infinity, MAY_I_REPLACE_YOU);
   }

@@ -29,6 +29,8 @@ export interface LeaderLink {
   readonly epoch: Epoch | null;
   /** The leader is a zkpeer, and has agreed to be replaced early. */
   readonly isReplaceable: boolean;
+  /** The link goes to an observer master, whose leader may be newer than the one in our vote. */
+  readonly isRelayed: boolean;
 }
 
 /** What this voter knows about the election that would follow. */
@@ -301,8 +303,9 @@ export class Silence {
   /** A vote has the old epoch until its server is synced in the new one (quorum.md 3.6). */
   #namesNewer({ state, leader, peerEpoch }: Notification): boolean {
     if (state !== ServerState.following && state !== ServerState.leading) return false;
-    const { epoch } = this.#link;
+    const { epoch, isRelayed } = this.#link;
     const isOther = leader !== this.#options.leader;
-    return epoch === null ? isOther : peerEpoch > epoch || (isOther && peerEpoch === epoch);
+    if (epoch === null) return isOther;
+    return peerEpoch > epoch || (peerEpoch === epoch && isOther && !isRelayed);
   }
 }
