@@ -11,8 +11,11 @@ export const SHORT_OUTAGE_MS: Millis = 2000;
 /** With shorter ticks, syncLimit is over before TCP has recovered from such an outage. */
 export const OUTAGE_TICK_MIN: Millis = 1000;
 const OUTAGES = 3;
-/** TCP's next try after such an outage has come by then. */
-const RECOVERED_AFTER: Millis = 1500;
+/**
+ * TCP's next try comes up to 1600 ms after such an outage, and then it travels. If the next outage
+ * loses it too, the link is silent for 6.2 s. That may exceed syncLimit, and then Java elects too.
+ */
+const RECOVERED_AFTER: Millis = 1700;
 
 /** Needs an ensemble in which every member serves. Without a writer, nothing is proposed. */
 export function* shortOutages(
