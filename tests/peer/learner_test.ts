@@ -213,8 +213,8 @@ function afterFailedRequests(first, inSync, isWhole, reconnects = false) {
   harness.leader.say(first, ...failed.splice(0, 2 * inSync), NEWLEADER(3n));
   harness.leader.hears("ACK 0x300000000");
   harness.leader.say(UPTODATE, ...failed);
-  const isAt = (zxid) => host.served >= 2 && host.replica.tree.lastZxid === zxid;
-  harness.until(() => isAt(zx(3, 3)), "it serves");
+  const isAt = (zxid, syncs) => host.served === syncs && host.replica.tree.lastZxid === zxid;
+  harness.until(() => isAt(zx(3, 3), 2), "it serves");
   assert.equal(host.replica.needsSnapshot, false);
   if (reconnects) {
     host.role.stop("the link breaks");
@@ -228,7 +228,7 @@ function afterFailedRequests(first, inSync, isWhole, reconnects = false) {
   const tree = treeAfter(isWhole ? [a, b, plain] : [a, b, c, plain]);
   const txn = makeTxn(plain.header, plain.body, { version: 2, treeDigest: tree.digest() });
   harness.leader.say(P(txn), C(txn));
-  harness.until(() => isAt(zx(3, 4)), "it has the create");
+  harness.until(() => isAt(zx(3, 4), reconnects ? 3 : 2), "it has the create");
   return host;
 }
 
