@@ -81,6 +81,16 @@ function outages(seconds: number, links: string, victims: Victims): Trouble[] {
   }];
 }
 
+/** The second outage may lose the packet with which TCP would have recovered from the first. */
+const pairs = (links: string): Trouble[] =>
+  [0.5, 1, 2].map((gapSeconds) =>
+    once(`two 2 s outages of ${links}, ${gapSeconds} s apart`, async (stage) => {
+      await stage.cut(LINKS[links](stage), 2000);
+      await stage.until(2000 + 1000 * gapSeconds);
+      await stage.cut(LINKS[links](stage), 2000);
+    })
+  );
+
 const ofMember = (role: "leader" | "follower"): Trouble[] => [
   once(`${role} paused for 2 s`, (stage) => stage.pause(stage[role], 2000)),
   once(`${role} paused for 4 s`, (stage) => stage.pause(stage[role], 4000)),
@@ -112,6 +122,8 @@ export const TROUBLES: readonly Trouble[] = [
   ...[1, 2, 4].flatMap((seconds) =>
     Object.entries(LINKS).flatMap(([links, victims]) => outages(seconds, links, victims))
   ),
+  ...pairs("all links"),
+  ...pairs("the leader's links"),
   ...ofMember("leader"),
   ...ofMember("follower"),
   hanging("every dataDir hangs", "dataDir", () => SIDS),
