@@ -9,7 +9,7 @@ import { Seeded } from "../generate.ts";
 import { javaUnavailable } from "../servers/java.ts";
 import { OURS } from "../servers/mixed_ensemble.ts";
 import { eventually, within } from "../until.ts";
-import { promisedMib, served, SizedEnsemble } from "./ensemble.ts";
+import { peakMib, promisedMib, served, SizedEnsemble } from "./ensemble.ts";
 
 const JAVA = "3.9.5";
 /** About what Java needs for a znode beside its data. */
@@ -145,9 +145,22 @@ async function takeAll(servers, kind, steps) {
   }
 }
 
+/** The replay pauses when the memory is nearly full, so a signal can come in the middle of it. */
+async function stopDuringReplay({ made, heapMib }, sid) {
+  await made.start(sid);
+  const server = made.server(sid);
+  const earlier = server.log().length;
+  const log = () => server.log().slice(earlier);
+  await eventually(() => peakMib(server) > 0.75 * heapMib, log);
+  assert.doesNotMatch(log(), /replayed=/);
+  server.kill("SIGTERM");
+  assert.equal((await within(server.exited, 120_000, log)).code, 143, log());
+  assert.match(log(), /replayed=.*received SIGTERM.*Exiting with code 143\n$/s);
+}
+
 /**
  * Declares a test whose log first fills the memory outside the heap, and then the heap. It has too
- * few txns for a snapshot, so a start replays all of it.
+ * few txns for a snapshot, so a start replays all of it. A SIGTERM ends the first such start.
  */
 export function replayOfTwoPeaks(heapMib) {
   it(`zkpeer replays a full tree and then many access lists in ${heapMib} MiB`, async () => {
@@ -157,7 +170,7 @@ export function replayOfTwoPeaks(heapMib) {
     await remove(client, paths.filter((_, n) => n % 30 > 0));
     const owned = named("/own", 600 * heapMib);
     await inMultis(client, owned, (path) => ask.create(path, NOTHING, { user: path }), 20);
-    await servers.failOver(1, () => {});
+    await servers.failOver(1, () => stopDuringReplay(servers, 1));
     servers.measure();
     assert.match(servers.made.server(1).log(), /snapshot=snapshot\.0 replayed=\d{5}/);
     console.log(`# ${OURS}: at most ${servers.peakMib} MiB with the replay`);
