@@ -45,6 +45,7 @@ const ROWS = [
   ["s0 1-6:bad2 s3 s5:bad", 6, ""],
   ["s0 1-3 4-7 11-12", 7, "11-12"],
   ["s0 1-6:other4", 3, "4-6"],
+  ["s0 1-4:other4 5-7 11-14 s9:cut", 7, "11-14, snapshot.9"],
   ["s0 1-7:old s9:cut 11-12:old", 7, "11-12, snapshot.9"],
   ["s3", 3, ""],
   ["s2:bad 1-3", null, "1-3, snapshot.2"],

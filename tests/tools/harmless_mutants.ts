@@ -14,6 +14,8 @@ export const HARMLESS: Readonly<Record<string, string>> = {
     "in findingsOf: no application needs the operation `undefined`, so gathered drops that finding",
   'host/disk/file_queue.ts: "" → "Stryker was here!"':
     "the name of a step is only read together with an error",
+  "server/keeping.ts: kept === undefined → false":
+    "both callers of #closeNext stop when no connection is left",
   'server/long_lists.ts: "" → "Stryker was here!"': "no leader commits a create without a path",
   "undo/writer.ts: saved.parent?.isAbove → saved.parent.isAbove":
     "only the root has no parent, and no plan creates it",
