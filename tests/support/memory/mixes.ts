@@ -172,7 +172,8 @@ export function replayOfTwoPeaks(heapMib) {
     await inMultis(client, owned, (path) => ask.create(path, NOTHING, { user: path }), 20);
     await servers.failOver(1, () => stopDuringReplay(servers, 1));
     servers.measure();
-    assert.match(servers.made.server(1).log(), /snapshot=snapshot\.0 replayed=\d{5}/);
+    const lastStart = servers.made.server(1).log().split("Exiting with code").at(-1);
+    assert.match(lastStart, /snapshot=snapshot\.0 replayed=\d{5}/);
     console.log(`# ${OURS}: at most ${servers.peakMib} MiB with the replay`);
     assert.ok(servers.peakMib <= promisedMib(heapMib), `a member had ${servers.peakMib} MiB`);
   });
