@@ -5,6 +5,7 @@
 // A sync may also discard the uncommitted tail of a lost leader, which is no loss. No file says
 // what was committed, so this file collects the proofs of it. Java discards both without a word.
 
+import { unreachable } from "../base/assert.ts";
 import {
   COUNTER_MAX,
   counterOf,
@@ -19,6 +20,7 @@ import {
 } from "../base/ids.ts";
 import type { Trace } from "../ports.ts";
 import type { DataDirs } from "../store/data_dirs.ts";
+import type { Replacement } from "../store/set_aside.ts";
 import type { Loss } from "../store/store.ts";
 import { countCreatedAfter, Landmarks, type Span } from "../tree/landmarks.ts";
 import type { Tree } from "../tree/tree.ts";
@@ -61,6 +63,36 @@ interface Former {
   snapshot: Offer | null;
 }
 
+export type LossEvent =
+  /** A learner is about to be synced. `recent`: its newest txns; `saved`: its newest snapshot. */
+  | {
+    readonly type: "syncBegan";
+    readonly tree: Tree;
+    readonly recent: readonly Txn[];
+    readonly saved: Zxid;
+  }
+  /** A learner that has only a copy is about to be synced. Whatever that discards is no loss. */
+  | { readonly type: "syncIgnored" }
+  /** The files must be kept when a snapshot replaces this tree, because it may be the right one. */
+  | { readonly type: "digestsDiffered" }
+  /** The newest txn of a DIFF or TRUNC has no digest, so a hole before it does not show yet. */
+  | { readonly type: "syncLackedDigest" }
+  /** The files were copied, as the plan "copy and cut" demands. */
+  | { readonly type: "copied"; readonly kept: DataDirs }
+  /** `tree` is what is left. */
+  | { readonly type: "truncated"; readonly to: Zxid; readonly tree: Tree }
+  /** A snapshot from the leader of `epoch` is about to replace this tree. */
+  | { readonly type: "snapshotBegan"; readonly tree: Tree; readonly epoch: Epoch }
+  /** A learner serves. If its sync had txns, their digests have confirmed its history. */
+  | { readonly type: "synced"; readonly tree: Tree }
+  /**
+   * A txn was applied for clients. `confirms`: the tree has its digest. If the history
+   * {@link LossWatch.isUnconfirmed} afterwards, the member must ask for a snapshot.
+   */
+  | { readonly type: "served"; readonly tree: Tree; readonly confirms: boolean }
+  /** Another tree is our history now. */
+  | { readonly type: "replaced"; readonly by: Replacement };
+
 export class LossWatch {
   readonly #note: Trace["note"];
   /** The newest zxid that this process has served; null before it has served. */
@@ -86,13 +118,43 @@ export class LossWatch {
     return this.#differs;
   }
 
-  /** The files must be kept when a snapshot replaces this tree, because it may be the right one. */
-  digestsDiffer(): void {
-    this.#differs = true;
+  step(event: LossEvent): void {
+    const former = this.#former;
+    switch (event.type) {
+      case "syncBegan":
+        return this.#syncBegan(event.tree, event.recent, event.saved);
+      case "syncIgnored":
+        return this.#forget();
+      case "digestsDiffered":
+        this.#differs = true;
+        return;
+      case "syncLackedDigest":
+        this.#mayHaveHole = true;
+        return;
+      case "copied":
+        if (former !== null) former.copy = event.kept;
+        return;
+      case "truncated":
+        return this.#truncated(event.to, event.tree);
+      case "snapshotBegan":
+        if (former === null) return;
+        former.snapshot = { marks: new Landmarks(event.tree, former.span), epoch: event.epoch };
+        return;
+      case "synced":
+        return this.#synced(event.tree);
+      case "served":
+        return this.#txnServed(event.tree, event.confirms);
+      case "replaced":
+        this.#forget();
+        this.#mayHaveHole = false;
+        this.#isRestored = event.by === "restore";
+        return;
+      default:
+        return unreachable(event);
+    }
   }
 
-  /** A learner is about to be synced. `recent`: its newest txns; `saved`: its newest snapshot. */
-  syncBegins({ lastZxid, nodeCount: znodes }: Tree, recent: readonly Txn[], saved: Zxid): void {
+  #syncBegan({ lastZxid, nodeCount: znodes }: Tree, recent: readonly Txn[], saved: Zxid): void {
     if (this.#former !== null || this.#isRestored || lastZxid <= 0n) return;
     // A leader proposes only when all txns of earlier epochs are committed.
     const earlier = counterOf(lastZxid) === 0n ? 0n : zxidOf(epochOf(lastZxid), 0n);
@@ -132,12 +194,7 @@ export class LossWatch {
     return former.isFromDisk || former.cuts.length > 0 ? "snapshot" : "copy and cut";
   }
 
-  copied(kept: DataDirs): void {
-    if (this.#former !== null) this.#former.copy = kept;
-  }
-
-  /** `tree` is what is left. */
-  truncated(to: Zxid, tree: Tree): void {
+  #truncated(to: Zxid, tree: Tree): void {
     const former = this.#former;
     if (former === null) return;
     // The leader may still have those txns in its tree (quorum.md 6.11). Its next digest tells.
@@ -149,20 +206,14 @@ export class LossWatch {
     former.span = { lastZxid: minOf(lastZxid, to), committed: minOf(committed, to) };
   }
 
-  /** A snapshot from the leader of `epoch` is about to replace this tree. */
-  snapshotBegins(tree: Tree, epoch: Epoch): void {
-    const former = this.#former;
-    if (former !== null) former.snapshot = { marks: new Landmarks(tree, former.span), epoch };
-  }
-
   /**
    * What the store must keep when the leader's `tree` replaces ours; null if nothing is lost.
    * `wasMisled`: the leader's txns did not fit our tree.
    */
-  lossTo(tree: Tree, wasMisled: boolean): Loss | null {
+  lossTo(tree: Tree, { wasMisled }: { readonly wasMisled: boolean }): Loss | null {
     const former = this.#former;
     if (former === null || former.snapshot === null) return null;
-    const verdict = judge(former, former.snapshot, tree, wasMisled);
+    const verdict = judge({ former, offer: former.snapshot, tree, wasMisled });
     if (verdict === "kept" && !this.#differs) return null;
     const { cuts, span, copy } = former;
     if (copy !== null) {
@@ -208,24 +259,14 @@ export class LossWatch {
     });
   }
 
-  /** The newest txn of a DIFF or TRUNC has no digest, so a hole before it does not show yet. */
-  syncLacksDigest(): void {
-    this.#mayHaveHole = true;
-  }
-
-  /** A learner serves. If its sync had txns, their digests have confirmed its history. */
-  synced(tree: Tree): void {
+  #synced(tree: Tree): void {
     this.#served = tree.lastZxid;
     if (tree.lastZxid > (this.#former?.span.lastZxid ?? tree.lastZxid)) this.#settle(tree, true);
   }
 
-  /**
-   * A txn was applied for clients. `confirms`: the tree has its digest. If the history
-   * {@link isUnconfirmed} afterwards, the member must ask for a snapshot.
-   */
-  served(tree: Tree, confirms: boolean): void {
+  #txnServed(tree: Tree, confirms: boolean): void {
     this.#served = tree.lastZxid;
-    if (!confirms && this.#mayHaveHole) return this.digestsDiffer();
+    if (!confirms && this.#mayHaveHole) return this.step({ type: "digestsDiffered" });
     this.#mayHaveHole = false;
     this.#settle(tree, confirms);
   }
@@ -236,22 +277,14 @@ export class LossWatch {
     if (confirms && former?.copy) this.#report(former, tree, former.copy, true);
     if (!confirms && former !== null) {
       // A leader never cuts the logs of a whole quorum, so it cannot replace all right trees so.
-      if (former.cuts.length > 0) return this.digestsDiffer();
+      if (former.cuts.length > 0) return this.step({ type: "digestsDiffered" });
       this.#reportDifference(former);
     }
     this.#former = null;
     this.#isRestored = false;
   }
 
-  /** Another tree is our history now. */
-  forget(isRestored = false): void {
-    this.ignoreSync();
-    this.#mayHaveHole = false;
-    this.#isRestored = isRestored;
-  }
-
-  /** In place of {@link syncBegins}: whatever the next sync discards is no loss. */
-  ignoreSync(): void {
+  #forget(): void {
     this.#former = null;
     this.#differs = false;
     this.#isRestored = false;
@@ -260,25 +293,30 @@ export class LossWatch {
 }
 
 /** What has become of the former history in the leader's `tree`. */
-function judge(
-  { lastZxid, znodes, isFromDisk, deepCut }: Former,
-  { marks, epoch }: Offer,
-  tree: Tree,
-  wasMisled: boolean,
-): "kept" | "doubtful" | "lost" {
-  if (marks.areLostIn(tree, wasMisled, false)) return "lost";
-  if (isFromDisk && marks.areLostIn(tree, wasMisled, true)) {
+function judge({ former, offer, tree, wasMisled }: {
+  readonly former: Former;
+  readonly offer: Offer;
+  readonly tree: Tree;
+  readonly wasMisled: boolean;
+}): "kept" | "doubtful" | "lost" {
+  const { lastZxid, znodes, isFromDisk, deepCut } = former;
+  const { marks, epoch } = offer;
+  if (marks.areLostIn(tree, { isSuspect: wasMisled })) return "lost";
+  if (isFromDisk && marks.areLostIn(tree, { isSuspect: wasMisled, trustsFirst: true })) {
     // Even our first znode never existed there. Only a later leader can have dropped it as a tail.
     return wasMisled || epoch <= epochOf(lastZxid) || znodes > TAIL_MAX ? "lost" : "doubtful";
   }
   // None of a standalone server's znodes is left, but clients may have deleted them all.
-  if (lastZxid <= STANDALONE_MAX && marks.areLostIn(tree, true, true)) return "doubtful";
+  const isStandalone = lastZxid <= STANDALONE_MAX;
+  if (isStandalone && marks.areLostIn(tree, { isSuspect: true, trustsFirst: true })) {
+    return "doubtful";
+  }
   if (deepCut === null) return "kept";
   // A Java leader also truncates txns that only its tree has, after a snapshot (quorum.md 6.11).
   if (new Landmarks(tree, { lastZxid, committed: lastZxid }).newestChange > deepCut.to) {
     return "kept";
   }
-  return deepCut.marks.areLostIn(tree, false, false) ? "lost" : "doubtful";
+  return deepCut.marks.areLostIn(tree) ? "lost" : "doubtful";
 }
 
 /**

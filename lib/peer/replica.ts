@@ -124,7 +124,11 @@ export class Replica {
     const { losses } = this;
     if (server !== null && !(losses.isUnconfirmed && isFailedRequest(txn))) {
       // `isWrong` reads every znode of a wrong tree, so it is not asked for each txn of a batch.
-      losses.served(this.#tree, !(losses.isUnconfirmed && (losses.differs || this.isWrong)));
+      losses.step({
+        type: "served",
+        tree: this.#tree,
+        confirms: !(losses.isUnconfirmed && (losses.differs || this.isWrong)),
+      });
     }
     this.log.push(txn);
     this.#handler.committed?.(txn);
@@ -204,12 +208,12 @@ export class Replica {
 
   /** Makes the adopted tree our history, on disk. */
   install(done: Done): void {
-    const loss = this.losses.lossTo(this.#tree, this.needsSnapshot);
+    const loss = this.losses.lossTo(this.#tree, { wasMisled: this.needsSnapshot });
     this.store.install("sync", (fault) => {
       if (fault === null) {
         this.#isStale = false;
         this.needsSnapshot = false;
-        this.losses.forget();
+        this.losses.step({ type: "replaced", by: "sync" });
       }
       done(fault);
     }, loss);
@@ -230,7 +234,7 @@ export class Replica {
     tree.lastZxid = zxid;
     this.#tree = tree;
     this.log.clear();
-    this.losses.forget(true);
+    this.losses.step({ type: "replaced", by: "restore" });
     this.store.attach(tree);
     this.#handler.treeReplaced?.(zxid);
     this.store.install("restore", (fault) => {
@@ -258,7 +262,7 @@ export class Replica {
   #judge({ digest }: StoreRecovered): void {
     if (digest.charset !== null || !this.isWrong) return;
     this.needsSnapshot = true;
-    this.losses.digestsDiffer();
+    this.losses.step({ type: "digestsDiffered" });
     this.#treeOptions.note("warn", "store", "asking the next leader for a snapshot", {
       why: "the tree on disk is not the one that earlier leaders had",
     });

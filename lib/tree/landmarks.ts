@@ -92,7 +92,10 @@ export class Landmarks {
    * that, so it is enough that `later` has none of our znodes. `trustsFirst`: the first child that
    * the root ever had counts as committed.
    */
-  areLostIn(later: Tree, isSuspect: boolean, trustsFirst: boolean): boolean {
+  areLostIn(
+    later: Tree,
+    { isSuspect = false, trustsFirst = false }: { isSuspect?: boolean; trustsFirst?: boolean } = {},
+  ): boolean {
     if (this.#counters.some((counters) => isBehind(later, counters))) return true;
     const top = this.#top;
     const created = Math.max(this.#counters[0].created, Number(trustsFirst));

@@ -39,8 +39,8 @@ class Member {
 
   constructor(steps, { served = null, recent = [], saved = 0n } = {}) {
     this.tree = treeOf(steps);
-    if (served !== null) this.watch.synced(treeOf(served));
-    this.watch.syncBegins(this.tree, recent, saved);
+    if (served !== null) this.watch.step({ type: "synced", tree: treeOf(served) });
+    this.watch.step({ type: "syncBegan", tree: this.tree, recent, saved });
   }
 
   get said() {
@@ -51,13 +51,13 @@ class Member {
 
   cutTo(steps) {
     this.tree = treeOf(steps);
-    this.watch.truncated(this.tree.lastZxid, this.tree);
+    this.watch.step({ type: "truncated", to: this.tree.lastZxid, tree: this.tree });
   }
 
   /** The leader of `epoch` sends a snapshot. Returns what the store must keep. */
   replaceBy(steps, { epoch = 2, wasMisled = false } = {}) {
-    this.watch.snapshotBegins(this.tree, BigInt(epoch));
-    const loss = this.watch.lossTo(treeOf(steps), wasMisled);
+    this.watch.step({ type: "snapshotBegan", tree: this.tree, epoch: BigInt(epoch) });
+    const loss = this.watch.lossTo(treeOf(steps), { wasMisled });
     loss?.kept(KEPT);
     return loss;
   }
@@ -118,7 +118,7 @@ describe("a truncation without a proof", () => {
       const tree = treeOf([1, "/a", inOne(TAIL_MAX + znodes)]);
       tree.lastZxid = z(1, 1 + TAIL_MAX + txns);
       const watch = new LossWatch(assert.fail);
-      watch.syncBegins(tree, [], 0n);
+      watch.step({ type: "syncBegan", tree, recent: [], saved: 0n });
       assert.equal(watch.planTruncation(tree, z(1, 1)), plan);
     });
   }
@@ -138,7 +138,7 @@ describe("a deep truncation at a member that has served", () => {
   function copied() {
     const member = new Member(ABC, { served: ABC });
     assert.equal(member.plan(z(1, 1)), "copy and cut");
-    member.watch.copied(KEPT);
+    member.watch.step({ type: "copied", kept: KEPT });
     return member;
   }
 
@@ -148,7 +148,7 @@ describe("a deep truncation at a member that has served", () => {
     assert.equal(member.plan(z(1, 0)), "cut");
     member.cutTo([1]);
     assert.equal(member.said, "warn: may be lost");
-    member.watch.served(treeOf([1, 2, OPEN]), true);
+    member.watch.step({ type: "served", tree: treeOf([1, 2, OPEN]), confirms: true });
     assert.deepEqual([member.said, member.watch.isUnconfirmed], [
       "warn: may be lost,error: lost",
       false,
@@ -163,8 +163,8 @@ describe("a deep truncation at a member that has served", () => {
 
   it("asks for a snapshot if the next digest differs", () => {
     const { watch, notes } = copied();
-    watch.truncated(z(1, 1), treeOf([1, "/a"]));
-    watch.served(treeOf([1, "/a", 2, OPEN]), false);
+    watch.step({ type: "truncated", to: z(1, 1), tree: treeOf([1, "/a"]) });
+    watch.step({ type: "served", tree: treeOf([1, "/a", 2, OPEN]), confirms: false });
     assert.deepEqual([notes.length, watch.differs, watch.isUnconfirmed], [1, true, true]);
   });
 
@@ -238,9 +238,9 @@ describe("a snapshot that replaces a tree", () => {
 
   it("makes at most three folders if only the digests differ", () => {
     const member = new Member(ABC, { served: ABC });
-    member.watch.digestsDiffer();
+    member.watch.step({ type: "digestsDiffered" });
     assert.deepEqual([member.replaceBy(ABC).foldersMax, member.said], [3, "warn: may be lost"]);
-    member.watch.forget();
+    member.watch.step({ type: "replaced", by: "sync" });
     assert.equal(member.watch.differs, false);
   });
 
@@ -255,8 +255,12 @@ describe("a snapshot that replaces a tree", () => {
 
   it("is judged against what the member had before the first link of its sync", () => {
     const member = new Member(ABC, { served: ABC });
-    assert.equal(member.watch.lossTo(treeOf(OTHER), false), null, "no snapshot has begun");
-    member.watch.syncBegins(treeOf([1, "/a"]), [], 0n);
+    assert.equal(
+      member.watch.lossTo(treeOf(OTHER), { wasMisled: false }),
+      null,
+      "no snapshot has begun",
+    );
+    member.watch.step({ type: "syncBegan", tree: treeOf([1, "/a"]), recent: [], saved: 0n });
     member.replaceBy(OTHER);
     assert.equal(member.notes[0].zxidBefore, "0x100000003");
   });
@@ -281,40 +285,42 @@ describe("a member's history", () => {
 
   it("is confirmed by a sync with txns, and not by an empty one", () => {
     const { watch, tree } = new Member(ABC);
-    watch.synced(tree);
+    watch.step({ type: "synced", tree });
     assert.equal(watch.isUnconfirmed, true);
-    watch.synced(treeOf([...ABC, OPEN]));
+    watch.step({ type: "synced", tree: treeOf([...ABC, OPEN]) });
     assert.equal(watch.isUnconfirmed, false);
   });
 
   it("is confirmed by txns that replace a tail, also below its former zxid", () => {
     const member = new Member([1, "/a", 2, OPEN]);
     member.cutTo([1, "/a"]);
-    member.watch.synced(treeOf([1, "/a", OPEN]));
+    member.watch.step({ type: "synced", tree: treeOf([1, "/a", OPEN]) });
     assert.equal(member.watch.isUnconfirmed, false);
   });
 
   it("is reported once and kept if the first digest differs", () => {
     const member = new Member(ABC);
-    for (let i = 0; i < 2; i++) member.watch.served(member.tree, false);
+    for (let i = 0; i < 2; i++) {
+      member.watch.step({ type: "served", tree: member.tree, confirms: false });
+    }
     assert.deepEqual([member.said, member.watch.differs], ["error: differs", false]);
   });
 
   it("is not judged after a restore, until the next write", () => {
     const { watch, tree } = new Member(ABC);
-    watch.forget(true);
-    watch.syncBegins(tree, [], 0n);
+    watch.step({ type: "replaced", by: "restore" });
+    watch.step({ type: "syncBegan", tree, recent: [], saved: 0n });
     assert.equal(watch.isUnconfirmed, false);
-    watch.served(tree, true);
-    watch.syncBegins(tree, [], 0n);
+    watch.step({ type: "served", tree, confirms: true });
+    watch.step({ type: "syncBegan", tree, recent: [], saved: 0n });
     assert.equal(watch.planTruncation(tree, z(1, 1)), "copy and cut");
   });
 
   it("that was replaced proves nothing about the next one", () => {
     for (const [served, plan] of [[ABC, "cut"], [null, "snapshot"]]) {
       const { watch, tree } = new Member(ABC, { served });
-      watch.forget();
-      watch.syncBegins(tree, [], 0n);
+      watch.step({ type: "replaced", by: "sync" });
+      watch.step({ type: "syncBegan", tree, recent: [], saved: 0n });
       assert.equal(watch.planTruncation(tree, z(1, 0)), plan);
     }
   });

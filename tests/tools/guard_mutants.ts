@@ -1136,7 +1136,7 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a snapshot replaces different data in silence",
     "peer/roles/learner.ts",
-    "if (replica.missesDigest) replica.losses.digestsDiffer();",
+    'if (replica.missesDigest) replica.losses.step({ type: "digestsDiffered" });',
     "",
     "sim/different_data",
   ],

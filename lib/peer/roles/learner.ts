@@ -144,8 +144,13 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     const { store, tree, log, needsSnapshot, losses } = context.replica;
     // A guest and an observer without a log have only a copy. An observer's master may lag.
     if (!options.logs || options.isGuest === true || options.isRelayed === true) {
-      losses.ignoreSync();
-    } else losses.syncBegins(tree, log.after(0n), store.lastSnapshot?.zxid ?? 0n);
+      losses.step({ type: "syncIgnored" });
+    } else {losses.step({
+        type: "syncBegan",
+        tree,
+        recent: log.after(0n),
+        saved: store.lastSnapshot?.zxid ?? 0n,
+      });}
     const { accepted, current } = member.epochs;
     this.#learner = new Learner({
       ...options,
@@ -405,7 +410,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
       case "save":
         if (effect.file === "current" && this.#isMisled()) {
           replica.needsSnapshot = true;
-          replica.losses.digestsDiffer();
+          replica.losses.step({ type: "digestsDiffered" });
           return this.stop("what the leader sent does not lead to its tree");
         }
         return saveEpoch(this.#context, this.#member, effect, this.#loop);
@@ -492,7 +497,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     if (isServing) {
       if (!txns.every(isFailedRequest)) this.#leaveIfMisled();
     } else if (this.#learner.syncMode !== "snap" && isFailedRequest(txns[txns.length - 1])) {
-      replica.losses.syncLacksDigest();
+      replica.losses.step({ type: "syncLackedDigest" });
     }
   }
 
@@ -528,7 +533,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
   #serve(epoch: bigint): void {
     const { tree } = this.#context.replica;
     this.#context.tally(`${this.role}_sync_time`).add(this.#now().mono - this.#linkedAt);
-    this.#context.replica.losses.synced(tree);
+    this.#context.replica.losses.step({ type: "synced", tree });
     this.#member.established(epoch);
     if (this.#endedWhy !== null) return; // a guest's user may leave at once
     this.#server = serverFor(this.#context, epoch, this, null);
@@ -558,8 +563,8 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     // Only the tree of an observer has nothing that was not committed.
     const compares = this.#options.isObserver && replica.mayHoldSnapshot(zxid) &&
       memory?.hasRoomForSecondTree !== false;
-    if (replica.missesDigest) replica.losses.digestsDiffer();
-    replica.losses.snapshotBegins(replica.tree, this.#learner.epoch);
+    if (replica.missesDigest) replica.losses.step({ type: "digestsDiffered" });
+    replica.losses.step({ type: "snapshotBegan", tree: replica.tree, epoch: this.#learner.epoch });
     if (!compares) replica.discard();
     this.#wire?.receiveSnapshot(replica.treeOptions, (tree) => {
       if (compares) replica.adoptIfOther(tree, zxid);
@@ -612,7 +617,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     replica.store.copyAsLost((kept) => {
       if (this.#context.isStopped) return;
       if (!isFault(kept)) {
-        replica.losses.copied(kept);
+        replica.losses.step({ type: "copied", kept });
         return this.#cut(to);
       }
       this.#isReplacing = false;
@@ -628,7 +633,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
       this.#isReplacing = false;
       if (fault === null) {
         if (!this.#context.isStopped) this.#reload();
-        replica.losses.truncated(to, replica.tree);
+        replica.losses.step({ type: "truncated", to, tree: replica.tree });
       } else {
         replica.needsSnapshot = true;
         if (fault.code !== "CORRUPT") return this.#context.fatal(fault, ExitCode.quorumPacket);
