@@ -1,15 +1,16 @@
 // The members of `zkpeer ensemble`: their folders, ports and configurations, and the processes that
 // run them. Our members use the runtime of this process; Java members use a Java runtime.
 
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
+import { setTimeout } from "node:timers/promises";
 import { Fault } from "../base/errors.ts";
 import { diskFault, systemCode } from "../host/system_errors.ts";
 import { escapeValue } from "../config/properties.ts";
 import { denoEngineOptions } from "../host/system/engine.ts";
 import { heapSizes } from "../host/system/memory_limit.ts";
-import { freePorts } from "../host/net/free_ports.ts";
+import { freePorts, STARTS_MAX } from "../host/net/free_ports.ts";
 import { listenError } from "../host/net/network.ts";
 import { type Child, startChild } from "./child.ts";
 import { compareVersions, type JavaDist, JavaUnavailable, prepare } from "./java.ts";
@@ -20,6 +21,12 @@ export const HOST = "127.0.0.1";
 /** Ports of a member, relative to its client port: quorum, then election. */
 const QUORUM_AFTER = 1000;
 const ELECTION_AFTER = 2000;
+
+/** What the logs of zkpeer and of Java say about a port that another process has. */
+const PORT_TAKEN = /Address already in use|the port is in use/;
+/** Members that do not serve after this time have another trouble, which their status shows. */
+const START_MS_MAX = 30_000;
+const LOOK_MS = 100;
 
 export interface EnsemblePlan {
   readonly count: number;
@@ -49,17 +56,55 @@ interface Ports {
 }
 
 /**
- * Writes the files of all members and starts them. Faults: PORT_IN_USE; CONFIG (no Java, no
- * folder).
+ * Writes the files of all members and starts them. On ports from `choose`, it waits until each
+ * member has ended or `isStarted`, and starts again if another process has taken a port meanwhile.
+ * Faults: PORT_IN_USE; CONFIG (no Java, no folder).
  */
-export async function startMembers(plan: EnsemblePlan): Promise<MemberProcess[]> {
+export async function startMembers(
+  plan: EnsemblePlan,
+  isStarted: (member: MemberProcess) => Promise<boolean>,
+  choose: typeof freePorts = freePorts,
+): Promise<MemberProcess[]> {
   const dist = plan.javaCount === 0 ? null : await javaDist(plan.javaVersion);
-  const ports = await portsOf(plan);
-  const laidOut = ports.map((_, i) => layOut(plan, ports, i + 1, i < plan.javaCount ? dist : null));
-  return laidOut.map(({ command, logFile, member }) => ({
-    ...member,
-    child: startChild(command, { logFile, detached: true }),
-  }));
+  // A log does not always say which port is in use, so no setting may name one.
+  const areChosen = plan.basePort === 0 &&
+    !plan.settings.some((line) => /^(server\.|[^=]*Port\s*=)/.test(line));
+  for (let starts = 1;; starts++) {
+    const ports = await portsOf(plan, choose);
+    const laidOut = ports.map((_, i) =>
+      layOut(plan, ports, i + 1, i < plan.javaCount ? dist : null)
+    );
+    const logged = laidOut.map(({ logFile }) =>
+      existsSync(logFile) ? readFileSync(logFile, "utf8").length : 0
+    );
+    const members = laidOut.map(({ command, logFile, member }) => ({
+      ...member,
+      child: startChild(command, { logFile, detached: true }),
+    }));
+    if (!areChosen || await getTheirPorts(members, logged, isStarted)) return members;
+    await Promise.all(members.map(({ child }) => child.stop()));
+    if (starts < STARTS_MAX) continue;
+    throw new Fault("PORT_IN_USE", `a member found its port in use, in each of ${starts} starts`, {
+      where: HOST,
+      hint: "choose the ports with --base-port",
+    });
+  }
+}
+
+/** `logged` has the length of each log before this start. */
+async function getTheirPorts(
+  members: readonly MemberProcess[],
+  logged: readonly number[],
+  isStarted: (member: MemberProcess) => Promise<boolean>,
+): Promise<boolean> {
+  const end = performance.now() + START_MS_MAX;
+  for (;; await setTimeout(LOOK_MS)) {
+    const started = await Promise.all(
+      members.map(async (member) => member.child.exit() !== null || await isStarted(member)),
+    );
+    if (members.some(({ child }, i) => PORT_TAKEN.test(child.log().slice(logged[i])))) return false;
+    if (started.every(Boolean) || performance.now() > end) return true;
+  }
 }
 
 /**
@@ -157,9 +202,12 @@ const javaCommand = (dist: JavaDist, file: string): string[] => [
   file,
 ];
 
-async function portsOf({ count, basePort }: EnsemblePlan): Promise<Ports[]> {
+async function portsOf(
+  { count, basePort }: EnsemblePlan,
+  choose: typeof freePorts,
+): Promise<Ports[]> {
   if (basePort === 0) {
-    const free = await freePorts(3 * count, HOST);
+    const free = await choose(3 * count, HOST);
     return Array.from({ length: count }, (_, i) => ({
       client: free[i],
       quorum: free[count + i],

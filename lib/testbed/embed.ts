@@ -6,11 +6,12 @@ import { basename, join } from "node:path";
 import { bracketed } from "../base/address.ts";
 import { complaintText, type Config, type HostPort, loadConfig } from "../config/config.ts";
 import { homeFolder } from "../host/system/facts.ts";
-import { freePorts } from "../host/net/free_ports.ts";
+import { freePorts, STARTS_MAX } from "../host/net/free_ports.ts";
 import { checkSystem } from "../host/system/runtime.ts";
 import { bothReadings } from "../host/system/whole_path.ts";
 import type { Peer } from "../peer/peer.ts";
 import type { Trace } from "../ports.ts";
+import { ChosenPorts } from "./chosen_ports.ts";
 import { folderFor, removeFolder } from "./folder.ts";
 import { type EmbeddedServer, type Surroundings, TestMember } from "./member.ts";
 import { MemberLinks } from "./member_links.ts";
@@ -87,27 +88,44 @@ export async function startServer(options: EmbedOptions = {}): Promise<Standalon
 export type EnsembleOptions = Omit<EmbedOptions, "clientPort"> & { readonly members?: number };
 
 /** Starts an ensemble of `members` voters on loopback. Resolves when every member serves. */
-export async function startEnsemble(options: EnsembleOptions = {}): Promise<EmbeddedEnsemble> {
+export function startEnsemble(options: EnsembleOptions = {}): Promise<EmbeddedEnsemble> {
+  return startEnsembleOn(freePorts, options);
+}
+
+/** {@link startEnsemble} on the ports of `choose`, which is asked again if one of them is in use. */
+export async function startEnsembleOn(
+  choose: typeof freePorts,
+  options: EnsembleOptions,
+): Promise<EmbeddedEnsemble> {
   const { members = 3 } = options;
   if (!Number.isInteger(members) || members < 1) {
     throw new TypeError(`members must be a whole number from 1 on, not ${members}`);
   }
   const around = surroundings(options);
   try {
-    return await startMembers(members, options.settings ?? [], around);
+    for (let starts = 1;; starts++) {
+      const ports = await choose(3 * members, around.host);
+      const fresh = { ...around, chosen: new ChosenPorts(ports), links: new MemberLinks() };
+      try {
+        return await startMembers(ports, options.settings ?? [], fresh);
+      } catch (error) {
+        if (!fresh.chosen.isAnyTaken || starts === STARTS_MAX) throw error;
+      }
+    }
   } catch (error) {
     await removeFolder(around.folder);
     throw error;
   }
 }
 
+/** `ports` has a quorum, an election and a client port for each member. */
 async function startMembers(
-  count: number,
+  ports: readonly number[],
   settings: readonly string[],
   around: Surroundings,
 ): Promise<EmbeddedEnsemble> {
   const { host, folder } = around;
-  const ports = await freePorts(3 * count, host);
+  const count = ports.length / 3;
   const lines = Array.from(
     { length: count },
     (_, i) => `server.${i + 1}=${bracketed(host)}:${ports[3 * i]}:${ports[3 * i + 1]}`,
@@ -140,7 +158,9 @@ async function startMembers(
     for (const [i, config] of configs.entries()) {
       members.push(new TestMember(i + 1, config, around));
     }
-    await Promise.all(members.map((member) => member.serves()));
+    const serving = Promise.all(members.map((member) => member.serves())).then(() => null);
+    const taken = await Promise.race([around.chosen.whenTaken, serving]);
+    if (taken !== null) throw taken;
     return new Testbed(members, around);
   } catch (error) {
     // The remaining members may be too few, and would search for a leader for ever.
@@ -157,6 +177,7 @@ function surroundings({ host, note, dataDir }: EmbedOptions): Surroundings {
     folder: folderFor(dataDir),
     time: new MovedTime(),
     links: new MemberLinks(),
+    chosen: new ChosenPorts([]),
   };
 }
 

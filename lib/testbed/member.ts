@@ -8,6 +8,7 @@ import type { Peer, PeerPorts } from "../peer/peer.ts";
 import type { Trace } from "../ports.ts";
 import type { RoleName } from "../server/request.ts";
 import { hostPorts } from "../wiring/host_ports.ts";
+import type { ChosenPorts } from "./chosen_ports.ts";
 import { ClientLinks } from "./client_links.ts";
 import type { Folder } from "./folder.ts";
 import { FillableDisk } from "./full_disk.ts";
@@ -40,6 +41,7 @@ export interface Surroundings {
   readonly host: string;
   readonly time: MovedTime;
   readonly links: MemberLinks;
+  readonly chosen: ChosenPorts;
   readonly folder: Folder;
   readonly note: Trace["note"];
 }
@@ -138,7 +140,7 @@ export class TestMember implements EmbeddedServer {
   }
 
   #ports(config: Config): PeerPorts {
-    const { time, links, note } = this.#around;
+    const { time, links, chosen, note } = this.#around;
     const named: Trace["note"] = (level, area, text, detail) =>
       note(level, area, text, { member: String(config.sid), ...detail });
     const ports = hostPorts(config, config.mode === "standalone" ? note : named);
@@ -147,8 +149,8 @@ export class TestMember implements EmbeddedServer {
       ...ports,
       newClock: () => time.clock(ports.newClock()),
       newRealClock: ports.newClock,
-      network: links.of(this.number, network),
-      clientNetwork: this.clients.over(clientNetwork),
+      network: links.of(this.number, chosen.over(network)),
+      clientNetwork: this.clients.over(chosen.over(clientNetwork)),
       ...(secureNetwork === undefined ? {} : { secureNetwork: this.clients.over(secureNetwork) }),
       disk: this.#disk,
     };

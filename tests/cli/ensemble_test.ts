@@ -48,8 +48,10 @@ async function running(dir: string, ...args: string[]): Promise<Running> {
   const command = [...zkpeerCommand(), "ensemble", "--base-port", "0", ...args];
   const child = startChild(command, { logFile: join(dir, "ensemble.log"), cwd: process.cwd() });
   const text = await until("connect string", () => {
-    assert.equal(child.exit(), null, child.log());
-    return /^connect to +(\S+)$/m.exec(child.log())?.[1] ?? null;
+    const exit = child.exit();
+    const found = /^connect to +(\S+)$/m.exec(child.log())?.[1] ?? null;
+    if (found === null) assert.equal(exit, null, child.log());
+    return found;
   }, () => child.log());
   const ports = text.split(",").map((at) => Number(at.split(":")[1]));
   const roles = /^member (\d+) .*: (leader|follower), epoch \d+, zxid 0x/gm;

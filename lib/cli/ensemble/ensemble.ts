@@ -127,7 +127,10 @@ class Terminal {
     for (let sid = 1; this.#isKept && sid <= count; sid++) {
       refuseJavaServerIn(join(dir, `member-${sid}`, "data"));
     }
-    this.#members = await startMembers(this.#plan);
+    this.#members = await startMembers(
+      this.#plan,
+      async (member) => signal.aborted || (await statusOf(member, null)).serving !== null,
+    );
     this.#statuses = this.#members.map(() => null);
     try {
       this.#greet();

@@ -10,6 +10,9 @@ import { systemCode } from "../system_errors.ts";
 /** Below the ports that Linux, macOS and Windows assign, and below Kubernetes' node ports. */
 export const FREE_PORTS = { first: 22_000, count: 8000 } as const;
 
+/** Another process may take a port before its member listens. An ensemble starts this often. */
+export const STARTS_MAX = 4;
+
 /** The search begins at a random port. It repeats a port only after it has tried all others. */
 let next = randomInt(FREE_PORTS.count);
 
