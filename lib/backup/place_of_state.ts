@@ -1,8 +1,8 @@
-// Decides whether a saved state lies within a run of deletions, so that it lacks a part of its
+// Decides whether a saved state lies within a fall, so that it lacks a part of its
 // subtree. That needs a deletion before the state and one after it. A gap can hide either:
 //
 //                             the later one is logged    the later one may be in a gap
-//   the earlier is logged     inside, inStall            beforeGap
+//   the earlier is logged     inside                     beforeGap
 //   it may be in a gap        afterGap                   afterGap
 
 import { counterOf, epochOf, maxOf, type Zxid } from "../base/ids.ts";
@@ -13,10 +13,12 @@ import { filesOf, SNAPSHOT } from "../store/names.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import { ROOT, type Znode } from "../tree/nodes.ts";
 import { CONFIG_PATH, type Tree } from "../tree/tree.ts";
+import { type Fall, STALL_MS } from "./falls.ts";
 import { endsEarly, isBrokenSeam, isStartOfAll, isStartOfEnsemble, type Stop } from "./gaps.ts";
 import { hasSuccessor, type HistoryFolder } from "./histories.ts";
 import { isAfter, isBefore, type Nearby, nearbyRuns } from "./nearby_runs.ts";
-import { type Cut, headOf, isAllLogged, mayResume, PAUSE_MS, type Run, STALL_MS } from "./runs.ts";
+import { type Cut, isAllLogged, mayResume, PAUSE_MS } from "./runs.ts";
+import { sizeOf, treeBefore } from "./sizes.ts";
 
 /** Where the logs give no times, a deletion within so many transactions counts as recent. */
 export const RECENT_TXNS = 1000n;
@@ -29,38 +31,49 @@ export interface SavedSubtree {
   readonly deletions: readonly Zxid[];
 }
 
-export type Place =
-  | { readonly kind: "inside" | "inStall" | "beforeGap"; readonly run: Run }
-  | { readonly kind: "afterGap" }
-  /** `run` is the last one shortly before the state. */
-  | { readonly kind: "outside"; readonly run: Run | null };
+/** The subtree in the state before a fall, and how many of those znodes a later state lacks. */
+export interface Loss {
+  readonly size: number;
+  readonly lacking: number;
+}
 
-/** Builds a second tree if deletions are next to a change of epoch. */
+export type Place =
+  /** `loss` is null if the files do not have the state before the fall. */
+  | { readonly kind: "inside"; readonly fall: Fall; readonly loss: Loss | null }
+  | { readonly kind: "beforeGap"; readonly fall: Fall }
+  | { readonly kind: "afterGap" }
+  /** `fall` is the last one before the state, and `next` the first one after it, if that is near. */
+  | { readonly kind: "outside"; readonly fall: Fall | null; readonly next: Fall | null };
+
+/** Builds a second tree if the state is inside a fall, or deletions are next to a change of epoch. */
 export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
-  const { history, path, tree: { lastZxid: zxid } } = saved;
+  const { history, path, tree } = saved;
+  const zxid = tree.lastZxid;
   const nearby = yield* nearbyRuns(disk, history, path, zxid);
-  const { run, next, stops } = nearby;
-  if (run !== null && run.last > zxid) return { kind: "inside", run };
-  if (next?.resumes && next.resumes.first <= zxid) return { kind: "inStall", run: next.resumes };
+  const { fall, next, stops } = nearby;
+  if (fall !== null && fall.last > zxid) {
+    const before = yield* treeBefore(disk, history, fall.first);
+    const loss = before && { size: sizeOf(before, path), lacking: sizeOf(before, path, tree) };
+    // So far the fall may have deleted only ephemerals, which no undo brings back.
+    if (loss?.lacking !== 0) return { kind: "inside", fall, loss };
+  }
   for (const stop of stops.filter((stop) => isAfter(stop, zxid))) {
-    const cut = runInto(stop, nearby, zxid);
-    if (cut && (yield* isGapAfter(disk, stop, zxid))) {
-      return { kind: "beforeGap", run: headOf(cut) };
-    }
+    const cut = fallInto(stop, nearby, zxid);
+    if (cut && (yield* isGapAfter(disk, stop, zxid))) return { kind: "beforeGap", fall: cut };
   }
   for (const stop of stops.filter((stop) => isBefore(stop, zxid) && !isStartOfEnsemble(stop))) {
     if (yield* mayGoOn(disk, stop, saved, nearby)) return { kind: "afterGap" };
   }
-  return { kind: "outside", run };
+  return { kind: "outside", fall: fall !== null && fall.last <= zxid ? fall : null, next };
 }
 
-/** A run that began before the state, and may go on in a later stop. */
-function runInto(stop: Cut, { time, next }: Nearby, zxid: Zxid): Run | undefined {
+/** A fall that began before the state, and may go on in a later stop. */
+function fallInto(stop: Cut, { time, next }: Nearby, zxid: Zxid): Fall | undefined {
   const open = stop.open.filter(({ first }) => first <= zxid);
-  const sweeping = open.find((run) => !run.isRoutine && stop.from - run.until <= PAUSE_MS);
+  const sweeping = open.find((fall) => !fall.isRoutine && stop.from - fall.until <= PAUSE_MS);
   // Consumers and pauses are common. They count only if the logs show no accident before the stop.
   if (sweeping !== undefined || (next !== null && !isBefore(stop, next.first))) return sweeping;
-  return open.find((run) => !run.isRoutine || stop.from - time <= PAUSE_MS);
+  return open.find((fall) => !fall.isRoutine || stop.from - time <= PAUSE_MS);
 }
 
 /** Whether an earlier stop may have deletions that go on after the state. */

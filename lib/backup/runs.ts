@@ -1,73 +1,37 @@
-// Groups the deletions of logs into runs. A run is what one session deleted in a subtree
-// without a long pause, and without creating a znode there. One `deleteall` is one run, whatever
-// other sessions write meanwhile. So is a loop with a session for each deletion, unless somebody
-// creates a znode in between.
+// Groups the deletions of logs into runs. A run is what one session deleted in a subtree without a
+// long pause, and without creating a znode there. A run that looks like the work of a consumer or
+// a lock is reported by itself. falls.ts joins the others into falls.
 
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import type { Millis } from "../ports.ts";
 import { isSequential } from "../tree/paths.ts";
 import { OpCode } from "../txn/opcodes.ts";
-import { isRefusedMulti, type Txn, type TxnPart } from "../txn/txn.ts";
+import type { Txn } from "../txn/txn.ts";
+import { type Fall, fallOf, Falls, type Run, STALL_MS, topOf } from "./falls.ts";
 import { isStartOfAll, type Stop } from "./gaps.ts";
 import type { HistoryFolder } from "./histories.ts";
-
-export interface Run {
-  readonly history: HistoryFolder;
-  /** The last one, if several have deleted in turn. */
-  session: SessionId;
-  isShared: boolean;
-  readonly first: Zxid;
-  readonly from: Millis;
-  last: Zxid;
-  until: Millis;
-  /** The number of deleted znodes. */
-  count: number;
-  /** The deleted path that is nearest to the root. */
-  top: string;
-  /** It deleted only sequential znodes or its own ephemerals, and few at a time. */
-  isRoutine: boolean;
-  /** The most deletions in one of its transactions. */
-  batch: number;
-  /** Where its first session began; 0 if the logs do not have that. */
-  readonly opened: Zxid;
-  /** That session may have deleted in the stop before the run. */
-  readonly followsStop: boolean;
-  /** The first deletion of the session that deleted `top`. */
-  topFirst: Zxid;
-  /** How many znodes of the subtree were created or set meanwhile. */
-  writes: number;
-  /** The count of all such writes when it began. */
-  readonly writesBefore: number;
-  /** The first of the runs that its session may have resumed with this one, after stalls. */
-  readonly resumes: Run | null;
-}
+import { type Change, type Changed, SubtreeChanges } from "./subtree_changes.ts";
 
 export interface Cut extends Stop {
-  /** The runs that may go on in this stop, oldest first. */
-  readonly open: readonly Run[];
+  /** The falls and routine runs that may go on in this stop, oldest first. */
+  readonly open: readonly Fall[];
 }
 
-interface Session {
-  readonly opened: Zxid;
-  /** Those that it has created in the subtree, without sequential ones. */
-  ephemerals?: Set<string>;
-  /** Its last run, and its first deletion in that run. */
-  part?: { readonly run: Run; readonly first: Zxid };
+interface OpenRun extends Run {
+  /** The most deletions in one of its transactions. */
+  batch: number;
 }
 
+/** Deletions that are this near to a gap may go on in it. */
 export const PAUSE_MS: Millis = 5000;
-/** An election or a frozen server may hold up a session for this long. */
-export const STALL_MS: Millis = 60_000;
 /** A consumer takes fewer items in one transaction. */
 const BULK = 100;
 const STEP_TXNS = 5000;
 
-/** Runs are reported when they are known to be over, which is not the order of their deletions. */
-export const isLater = (run: Run, reported: Run | null): boolean =>
-  reported?.history !== run.history || run.last > reported.last;
-
-export const headOf = (run: Run): Run => run.resumes ?? run;
+/** Falls are reported when they are known to be over, which is not the order of their deletions. */
+export const isLater = (fall: Fall, reported: Fall | null): boolean =>
+  reported?.history !== fall.history || fall.last > reported.last;
 
 /** Whether the session of a run may have deleted in an earlier stop, and then stalled. */
 export const mayResume = (
@@ -75,31 +39,25 @@ export const mayResume = (
   { next, until }: Stop,
 ): boolean => next !== null && opened < next.zxid && from - until <= STALL_MS;
 
-/** Whether the logs have the beginning of its only session, and so all of the run. */
-export const isAllLogged = ({ opened, isShared }: Run): boolean => opened > 0n && !isShared;
+/** Whether the logs have the beginning of its only session, and so all of the fall. */
+export const isAllLogged = ({ opened, isShared }: Fall): boolean => opened > 0n && !isShared;
 
 export class Runs {
-  /** The time of the first transaction that was read. */
-  began: Millis = NaN;
   readonly #history: HistoryFolder;
-  readonly #path: string;
-  readonly #prefix: string;
-  readonly #ended: (run: Run) => void;
+  readonly #changes: SubtreeChanges;
+  readonly #falls: Falls;
+  readonly #ended: (fall: Fall) => void;
   /** The one with the oldest deletion comes first. */
-  readonly #open = new Map<SessionId, Run>();
-  /** The open run that another session may continue. */
-  #sweeping: Run | undefined;
-  /** The runs that a pause has ended while their sessions live, oldest first. */
-  readonly #stalled = new Map<SessionId, Run>();
-  readonly #sessions = new Map<SessionId, Session>();
-  /** Counts writes while a run is open. */
-  #writes = 0;
+  readonly #open = new Map<SessionId, OpenRun>();
+  /** Where each live session began, or 0. */
+  readonly #opened = new Map<SessionId, Zxid>();
   #stop: Stop | null = null;
 
-  constructor(history: HistoryFolder, path: string, ended: (run: Run) => void) {
+  /** `ended` hears of each fall, and of each routine run in the form of one. */
+  constructor(history: HistoryFolder, path: string, ended: (fall: Fall) => void) {
     this.#history = history;
-    this.#path = path;
-    this.#prefix = path === "/" ? "/" : `${path}/`;
+    this.#changes = new SubtreeChanges(path);
+    this.#falls = new Falls(ended);
     this.#ended = ended;
   }
 
@@ -110,150 +68,109 @@ export class Runs {
       if (isOver(txn)) break;
       if (++count % STEP_TXNS === 0) yield;
     }
-    for (const run of this.#open.values()) this.#ended(run);
+    for (const run of this.#open.values()) this.#end(run);
+    this.#falls.end();
   }
 
   /** Call this at a stop, before its next transaction. One sequential znode looks like a lock. */
   cutBy(stop: Stop): Cut {
-    const open = [...this.#stalled.values(), ...this.#open.values()].filter((run) =>
-      stop.from - run.until <= (!run.isRoutine && this.#mayStall(run) ? STALL_MS : PAUSE_MS) &&
-      (!run.isRoutine || run.count > 1)
-    );
+    const open = new Set<Fall>();
+    for (const run of this.#open.values()) {
+      const fall = run.isRoutine ? fallOf(run) : this.#falls.of(run);
+      if (fall === undefined || (run.isRoutine && run.count === 1)) continue;
+      // A single deletion looks like work by hand, unless a stop may hide others before it.
+      const mayStall = !run.isRoutine && this.#opened.has(run.session) &&
+        (run.count > 1 || run.followsStop);
+      if (stop.from - run.until <= (mayStall ? STALL_MS : PAUSE_MS)) open.add(fall);
+    }
     if (stop.kind === "seam" ? stop.hasSnapshot : !isStartOfAll(stop)) this.#stop = stop;
-    return { ...stop, open: open.sort((a, b) => Number(a.first - b.first)) };
+    return { ...stop, open: [...open].sort((a, b) => Number(a.first - b.first)) };
   }
 
-  /** Whether a run that had begun at this zxid may still go on. */
+  /** Whether a run or a fall that had begun at this zxid may still go on. */
   hasOpen(zxid: Zxid): boolean {
-    for (const run of this.#open.values()) if (headOf(run).first <= zxid) return true;
-    for (const { first } of this.#stalled.values()) if (first <= zxid) return true;
+    if ((this.#falls.oldest ?? Infinity) <= zxid) return true;
+    for (const { first } of this.#open.values()) if (first <= zxid) return true;
     return false;
   }
 
-  #add({ header, body }: Txn): void {
+  #add(txn: Txn): void {
+    const { header } = txn;
     const { clientId: session, zxid, type } = header;
     const now = Number(header.time);
-    if (Number.isNaN(this.began)) this.began = now;
     this.#expire(now);
-    if (type === OpCode.createSession) this.#sessions.set(session, { opened: zxid });
-    if (type === OpCode.closeSession) {
-      this.#sessions.delete(session);
-      this.#stalled.delete(session);
-    }
-    const parts = body.kind === "multi" ? body.parts : [{ type, body }];
-    // A log has the parts before the one that failed, although none of them was applied.
-    if (isRefusedMulti(parts)) return;
-    if (parts.some(isEphemeral)) this.#noteEphemerals(session, parts);
-    if (this.#open.size + this.#stalled.size === 0 && !parts.some(isDelete)) return;
-    const deleted = this.#pathsIn(parts, isDelete);
-    const owned = this.#sessions.get(session)?.ephemerals;
+    if (type === OpCode.createSession) this.#opened.set(session, zxid);
+    if (type === OpCode.closeSession) this.#opened.delete(session);
+    const change = this.#changes.of(txn);
+    if (change === null) return;
+    const { created, deleted } = change;
     const isRoutine = deleted.length < BULK &&
-      deleted.every((path) => isSequential(path) || owned?.has(path));
-    for (const path of deleted) owned?.delete(path);
-    const created = this.#pathsIn(parts, isCreate).length;
-    this.#writes += created + this.#pathsIn(parts, isSet).length;
-    if (created > 0) this.#sweeping = undefined;
-    const own = this.#open.get(session) ?? this.#stalled.get(session);
-    // No batch of a deleteall is larger than its first. So a consumer has begun other work.
-    const isOther = own?.isRoutine && !isRoutine && deleted.length > own.batch;
-    if (own !== undefined && (isOther || created > 0)) {
-      if (this.#open.has(session)) this.#end(own);
-      this.#stalled.delete(session);
+      deleted.every(({ path, isEphemeral }) => isEphemeral || isSequential(path));
+    const own = this.#open.get(session);
+    if (own !== undefined && this.#isOtherWork(own, change, isRoutine, now)) this.#end(own);
+    // A transaction that creates as much as it deletes is a move, or a restore that raises a counter.
+    const run = deleted.length > created.length
+      ? this.#open.get(session) ?? this.#begin(header, deleted[0].path)
+      : null;
+    if (run !== null) {
+      run.isRoutine &&= isRoutine;
+      this.#extend(run, deleted, zxid, now);
     }
-    // A transaction that also creates is a move, or a restore that raises a counter.
-    if (deleted.length === 0 || created > 0) return;
-    const run = this.#open.get(session) ?? (isRoutine ? undefined : this.#sweeping) ??
-      this.#begin(header, deleted[0]);
-    run.isRoutine &&= isRoutine;
-    this.#extend(run, header, deleted);
+    this.#falls.count(change, run?.isRoutine ? null : run, now);
   }
 
-  #sessionOf(id: SessionId): Session {
-    const session = this.#sessions.get(id) ?? { opened: 0n };
-    this.#sessions.set(id, session);
-    return session;
-  }
-
-  #noteEphemerals(id: SessionId, parts: readonly TxnPart[]): void {
-    for (const path of this.#pathsIn(parts, isEphemeral)) {
-      if (!isSequential(path)) (this.#sessionOf(id).ephemerals ??= new Set()).add(path);
-    }
+  /** Whether this change of a run's session is not a part of that run. */
+  #isOtherWork(run: OpenRun, change: Change, isRoutine: boolean, now: Millis): boolean {
+    const { created, deleted } = change;
+    if (created.length > 0) return true;
+    // No batch of a deleteall is larger than its first.
+    if (run.isRoutine && !isRoutine && deleted.length > run.batch) return true;
+    // A deleteall lists its znodes first. A worker goes on to newer ones, and would never end.
+    if (deleted.every(({ czxid }) => czxid < run.first)) return false;
+    return run.isRoutine ? now - run.from > STALL_MS : this.#falls.isOver(run, now);
   }
 
   #expire(now: Millis): void {
     for (const run of this.#open.values()) {
-      if (now - run.until <= PAUSE_MS) break;
-      this.#end(run);
-      if (this.#mayStall(run)) this.#stalled.set(run.session, run);
-    }
-    for (const run of this.#stalled.values()) {
       if (now - run.until <= STALL_MS) break;
-      this.#stalled.delete(run.session);
+      this.#end(run);
     }
+    this.#falls.expire(now);
+    if (this.#open.size === 0 && this.#falls.oldest === null) this.#changes.forgetAges();
   }
 
-  /** A single deletion looks like work by hand, unless a stop may hide others before it. */
-  #mayStall({ session, count, resumes, followsStop }: Run): boolean {
-    return this.#sessions.has(session) && (count > 1 || resumes !== null || followsStop);
-  }
-
-  #begin({ clientId: session, zxid, time }: Txn["header"], top: string): Run {
-    const opened = this.#sessions.get(session)?.opened ?? 0n;
-    const stalled = this.#stalled.get(session);
+  #begin({ clientId: session, zxid, time }: Txn["header"], top: string): OpenRun {
+    const [opened, from] = [this.#opened.get(session) ?? 0n, Number(time)];
+    this.#opened.set(session, opened);
     return {
       history: this.#history,
       session,
-      isShared: false,
       first: zxid,
-      from: Number(time),
+      from,
       last: zxid,
-      until: Number(time),
+      until: from,
       count: 0,
       top,
       isRoutine: true,
       batch: 0,
       opened,
-      followsStop: this.#stop !== null && mayResume({ opened, from: Number(time) }, this.#stop),
-      topFirst: zxid,
-      writes: 0,
-      writesBefore: this.#writes,
-      resumes: stalled?.resumes ?? stalled ?? null,
+      followsStop: this.#stop !== null && mayResume({ opened, from }, this.#stop),
+      writesBefore: this.#falls.writes,
     };
   }
 
-  #extend(run: Run, { clientId, zxid, time }: Txn["header"], deleted: readonly string[]): void {
-    const session = this.#sessionOf(clientId);
-    if (session.part?.run !== run) session.part = { run, first: zxid };
-    this.#stalled.delete(clientId);
+  #extend(run: OpenRun, deleted: readonly Changed[], zxid: Zxid, now: Millis): void {
+    if (!run.isRoutine) this.#falls.extend(run, deleted, zxid, now);
     this.#open.delete(run.session);
-    this.#open.set(clientId, run);
-    if (!run.isRoutine) this.#sweeping = run;
-    run.isShared ||= run.session !== clientId;
-    [run.session, run.last, run.until] = [clientId, zxid, Number(time)];
+    this.#open.set(run.session, run);
+    [run.last, run.until] = [zxid, now];
     run.count += deleted.length;
     run.batch = Math.max(run.batch, deleted.length);
-    run.writes = this.#writes - run.writesBefore;
-    for (const path of deleted) {
-      if (depthOf(path) < depthOf(run.top)) [run.top, run.topFirst] = [path, session.part.first];
-    }
+    for (const { path } of deleted) run.top = topOf(run.top, path);
   }
 
   #end(run: Run): void {
     this.#open.delete(run.session);
-    if (run === this.#sweeping) this.#sweeping = undefined;
-    this.#ended(run);
-  }
-
-  #pathsIn(parts: readonly TxnPart[], isWanted: (part: TxnPart) => boolean): string[] {
-    return parts.filter(isWanted).flatMap(({ body }) => {
-      const path = "record" in body && "path" in body.record ? body.record.path ?? "" : "";
-      return path === this.#path || path.startsWith(this.#prefix) ? [path] : [];
-    });
+    if (run.isRoutine) this.#ended(fallOf(run));
   }
 }
-
-const isDelete = ({ type }: TxnPart): boolean => type === OpCode.delete;
-const isEphemeral = ({ body }: TxnPart): boolean => body.kind === "create" && body.record.ephemeral;
-const isSet = ({ type }: TxnPart): boolean => type === OpCode.setData;
-const isCreate = ({ body }: TxnPart): boolean => body.kind.startsWith("create");
-const depthOf = (path: string): number => path.split("/").length;

@@ -61,3 +61,7 @@ function taken(chars: readonly string[], columns: number): string[] {
   const end = chars.findIndex((char) => (left -= widthOf(char)) < 0);
   return chars.slice(0, end === -1 ? chars.length : end);
 }
+
+/** One word of a command that people will paste into a shell. */
+export const shellWord = (text: string): string =>
+  /^[\w./:@+,=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

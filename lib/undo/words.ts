@@ -40,11 +40,21 @@ function group(title: string, items: readonly string[], most: number): string[] 
   return [title, ...[...items.slice(0, most), ...more].map((item) => `  ${item}`)];
 }
 
-export function planLines(plan: Plan, ephemerals: number, isVerbose: boolean): string[] {
+/** `real` gives a path as the servers know it, with the root of the connect string. */
+export function planLines(
+  plan: Plan,
+  ephemerals: number,
+  isVerbose: boolean,
+  real: (path: string) => string = (path) => path,
+): string[] {
   const { unfinished, overwritten, kept, unknown, doubtful, parents, same } = plan.existing;
   const most = isVerbose ? Infinity : PLANNED_MAX;
   const some = (verb: string, znodes: readonly Saved[], rest = ""): string[] =>
-    group(`${verb} ${znodesText(znodes.length)}${rest}`, znodes.map(({ path }) => path), most);
+    group(
+      `${verb} ${znodesText(znodes.length)}${rest}`,
+      znodes.map(({ path }) => real(path)),
+      most,
+    );
   const replaced = new Set(overwritten);
   const isOverwritten = (saved: Saved): boolean => replaced.has(saved);
   const items = [...overwritten, ...kept].filter(({ path }) => isSequential(path));
@@ -55,7 +65,7 @@ export function planLines(plan: Plan, ephemerals: number, isVerbose: boolean): s
     ...some("overwrite", overwritten),
     ...group(
       `raise ${countText(raises.length, "sequence counter")} by ${numberText(stepsOf(raises))}`,
-      raises.map(({ saved, by }) => `${saved.path} by ${numberText(by)}`),
+      raises.map(({ saved, by }) => `${real(saved.path)} by ${numberText(by)}`),
       most,
     ),
     ...plan.lists.length > 0 ? [`set ${countText(plan.lists.length, "access list")}`] : [],

@@ -344,9 +344,10 @@ describe("a backup", () => {
     assert.equal(find(disk, rangesIn(disk, BACKUP), { kind: "before", zxid }).point.zxid, 0n);
   });
 
-  it("finds the deletions around a state without its older logs", () => {
+  it("finds the deletions around a state without its later logs", () => {
     const backup = begin();
     const parts = [...["/a", "/b", "/c"].map((path) => createPart(path)), deletePart("/a")];
+    parts.push(...["/d", "/e", "/f", "/g"].map((path) => createPart(path)));
     for (const [at, part] of parts.entries()) {
       backup.append(txnOf(part, { zxid: BigInt(at + 1), time: BigInt(time.now) }));
       settle();
@@ -354,8 +355,8 @@ describe("a backup", () => {
     }
     const [{ history }] = rangesIn(disk, BACKUP);
     const read = disk.read.bind(disk);
-    disk.read = (path, ...part) => path.endsWith("log.1") ? assert.fail(path) : read(path, ...part);
-    assert.equal(atOnce(nearbyRuns(disk, history, "/", 4n)).run.top, "/a");
+    disk.read = (path, ...part) => path.endsWith("log.8") ? assert.fail(path) : read(path, ...part);
+    assert.equal(atOnce(nearbyRuns(disk, history, "/", 4n)).fall.top, "/a");
   });
 
   it("has the state of a snapshot that is newer than its logs", () => {

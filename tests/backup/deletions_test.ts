@@ -1,8 +1,8 @@
-// Which deletions form a run, by the rules of docs/protocol/accidents.md.
+// Which deletions form a run and a fall, by the rules of docs/protocol/accidents.md.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { gapsSince, lastRuns } from "../../lib/backup/deletions.ts";
+import { gapsSince, lastFalls } from "../../lib/backup/deletions.ts";
 import { endsEarly } from "../../lib/backup/gaps.ts";
 import { nearbyRuns } from "../../lib/backup/nearby_runs.ts";
 import { placeOf } from "../../lib/backup/place_of_state.ts";
@@ -73,27 +73,55 @@ const RUNS = [
   ["a-/x/y a-/xy a+/z a-/x a-/w", "a 1-4: 2 /x", "/x"],
   ["a=/x-/y", "a 1-1: 1 /y"],
   ["a-/x 5000 a-/y | 5000 a-/z", "a 1-3: 3 /x"],
-  ["a-/x 5001 a-/y", "a 2-2: 1 /y"],
-  ["a-/x a+/z a-/y", "a 3-3: 1 /y"],
+  ["a-/x 5001 a-/y", "a 1-2: 2 /x"],
+  ["a-/x a+/z a-/y", "a 3-3: 1 /y, a 1-1: 1 /x"],
   ["a-/x b+/z a-/y", "a 1-3: 2 /x"],
-  ["a-/x b-/y c-/z a#1", "shared c 1-3: 3 /x, a 4-4: 1 routine"],
-  ["a-/x c+/z b-/y", "b 3-3: 1 /y"],
-  ["a-/x c+/z b-/y a-/w", "a 1-4: 2 /x"],
+  ["a-/x b-/y c-/z d#1", "shared c 1-3: 3 /x, d 4-4: 1 routine"],
+  ["a-/x b-/y c-/z a#1", "shared a 1-4: 4 /x"],
+  ["a-/x c+/z b-/y", "b 3-3: 1 /y, a 1-1: 1 /x"],
+  ["a-/x c+/z b-/y a-/w", "shared a 1-4: 3 /x"],
   ["c#1 3000 a-/x 3000 b-/y", "shared b 2-3: 2 /x"],
   ["a#1 b-/x", "b 2-2: 1 /x"],
-  ["a#1 b-/x 3000 a#1 3000 b-/y", "b 4-4: 1 /y"],
-  ["a-/x-/y 6000 b-/z 6000 c#9", "b 2-2: 1 /z, a 1-1: 2 /x, c 3-3: 9 routine"],
-  ["a-/x c+/z b-/y b+/y", "b 3-3: 1 /y"],
+  ["a#1 b-/x 3000 a#1 3000 b-/y", "b 2-4: 2 /x"],
+  ["a-/x-/y 6000 b-/z 6000 c#9", "shared b 1-2: 3 /x, c 3-3: 9 routine"],
+  ["a-/x c+/z b-/y b+/y", "b 3-3: 1 /y, a 1-1: 1 /x"],
   ["a#1 a#99", "a 1-2: 100 routine"],
   ["a#100", "a 1-1: 100 /q/0000000001"],
   ["a#2 a#1 a#1-/q a#1", "a 1-4: 6 /q"],
   ["a#2 a#2-/q", "a 2-2: 3 /q"],
   ["a-/x a-/y-/z", "a 1-2: 3 /x"],
+  ["a-/x-/y+/z", "a 1-1: 2 /x"],
+  // A fall ends when the subtree is as large as before. Ephemerals and new items do not fill it.
+  ["a-/x-/y c+/z b-/w", "shared b 1-3: 3 /x"],
+  ["a-/x-/y c+/z c+/v b-/w", "b 4-4: 1 /w, a 1-1: 2 /x"],
+  ["a-/x c~/z b-/y", "shared b 1-3: 2 /x"],
+  ["a-/x c+/q/0000000002 b-/y", "shared b 1-3: 2 /x"],
+  ["a-/x c+/z c+/v-/z b-/y", "b 4-4: 1 /y, a 1-1: 1 /x"],
+  ["a-/x-/y c+/z c+/v-/z b-/w", "shared b 1-4: 3 /x"],
+  ["a#1-/x c+/z b-/y", "shared b 1-3: 3 /x"],
+  ["a#1-/x c+/z c+/q/0000000002 b-/y", "b 4-4: 1 /y, a 1-1: 2 /x"],
+  ["a#1-/x-/w c+/z c+/v b-/y", "b 4-4: 1 /y, a 1-1: 3 /x"],
+  ["a-/x c+/z d#1 b-/y", "b 4-4: 1 /y, a 1-1: 1 /x"],
+  // Or when clients have gone on writing for long enough.
+  ["a-/x 999999999 b-/y", "shared b 1-2: 2 /x"],
+  ["a-/x c=/z 599999 b-/y", "shared b 1-3: 2 /x"],
+  ["a-/x c=/z 600000 b-/y", "b 3-3: 1 /y, a 1-1: 1 /x"],
+  ["a-/x-/w c=/z c=/z 1199999 b-/y", "shared b 1-4: 3 /x"],
+  ["a-/x-/w c=/z c=/v 600000 b-/y", "b 4-4: 1 /y, a 1-1: 2 /x"],
+  [
+    `a-/x c${[..."0123456789ab"].map((name) => `=/${name}`).join("")} 60000 b-/y`,
+    "shared b 1-3: 2 /x",
+  ],
+  // A worker that goes on to newer znodes begins a new run.
+  ["a-/x b+/y a-/y", "a 3-3: 1 /y, a 1-1: 1 /x"],
+  ["a-/x-/z b+/y a-/y", "a 1-3: 3 /x"],
+  ["a#1 40000 a#1 b+/q/0000000002 40000 a-/q/0000000002 a-/x", "a 4-5: 2 /x"],
+  ["a#1 b+/q/0000000002 a-/q/0000000002 a-/x", "a 1-4: 3 /x"],
 ];
 for (const [story, runs, path = "/"] of RUNS) {
   it(`the finder sees ${runs || "no run"} in ${story}`, () => {
     const { disk, histories } = logged(story);
-    assert.equal(atOnce(lastRuns(disk, histories, path)).map(runText).join(", "), runs);
+    assert.equal(atOnce(lastFalls(disk, histories, path)).falls.map(runText).join(", "), runs);
   });
 }
 
@@ -104,13 +132,14 @@ const AROUND = [
   ["a-/x c+/z b-/y b+/y", 4, "b 3-3: 1 /y"],
   ["a#1 b-/x", 1, null],
   ["a-/x b=/x | b=/x a-/y", 1, "a 1-4: 2 /x"],
-  ["a-/x 6000 b=/x b-/y b=/x", 4, "b 3-3: 1 /y"],
-  ["a-/x c+/z b-/y a-/w b-/v", 3, "a 1-4: 2 /x"],
-  ["a-/x c+/z b-/y a-/w b-/v", 4, "b 3-5: 2 /y"],
+  ["a-/x 6000 b=/x b-/y b=/x", 4, "shared b 1-3: 2 /x"],
+  ["a-/x c+/z b-/y a-/w b-/v", 3, "shared b 1-5: 4 /x"],
+  ["a-/x c+/z b-/y a-/w b-/v", 4, "shared b 1-5: 4 /x"],
   ["a-/u | a-/v | a-/w | a-/x | a-/y | a-/z", 6, "a 1-6: 6 /u"],
   ["a-/x | b=/x | 5000 a-/y", 3, "a 1-3: 2 /x"],
-  ["a-/x | b=/x | 60001 a-/y | 6000 b-/z | b-/w", 3, "a 3-3: 1 /y", /log.[15]/],
-  ["a-/x | b=/x | 60001 b=/x", 3, null, /log.1/],
+  ["a-/x | b=/x | 60001 a-/y | 6000 b-/z | b-/w", 3, "shared b 1-5: 4 /x"],
+  ["a-/x | b=/x | 60001 b=/x", 3, "a 1-1: 1 /x"],
+  ["a-/x b+/x | 60001 b=/x b=/x b=/x | b-/x", 2, "a 1-1: 1 /x", /log.6/],
   ["a-/x | b=/x | b=/x", 3, "a 1-1: 1 /x"],
   ["a-/x | b=/x | b=/x a-/y", 3, "a 1-4: 2 /x"],
 ];
@@ -118,7 +147,7 @@ for (const [story, zxid, expected, far = /^$/] of AROUND) {
   it(`the run around ${zxid} in ${story} is ${expected}`, () => {
     const { disk, histories } = logged(story);
     breakDisk(disk, "read", far, BUG);
-    const { run } = atOnce(nearbyRuns(disk, histories[0], "/", BigInt(zxid)));
+    const { fall: run } = atOnce(nearbyRuns(disk, histories[0], "/", BigInt(zxid)));
     assert.equal(run && runText(run), expected);
   });
 }
@@ -159,7 +188,7 @@ for (let last = 1; last < 9; last++) {
 
 function gapsIn({ disk, histories }, isFromRun = false): string {
   const stops = [];
-  const [run] = atOnce(lastRuns(disk, histories, "/", (stop) => stops.push(stop)));
+  const [run] = atOnce(lastFalls(disk, histories, "/", (stop) => stops.push(stop))).falls;
   const gaps = atOnce(gapsSince(disk, stops, isFromRun ? run : null));
   return gaps.map(({ last }) => last ? numberOf(last.zxid) : "none").join(" ");
 }
@@ -210,7 +239,7 @@ it("the finder does not hide a fault of the disk while it checks the end of the 
   for (const error of [DISK_FAULT, BUG]) {
     const { disk, histories } = saved("s0 1-4 s10");
     const stops = [];
-    atOnce(lastRuns(disk, histories, "/", (stop) => stops.push(stop)));
+    atOnce(lastFalls(disk, histories, "/", (stop) => stops.push(stop)));
     breakDisk(disk, "read", /log/, error);
     assert.throws(() => atOnce(endsEarly(disk, stops.at(-1))), error);
   }
@@ -267,7 +296,13 @@ for (let seed = 0; seed < 40; seed++) {
   });
 }
 
+it("the finder shows the last five falls and the largest, and counts the others", () => {
+  const { disk, histories } = logged(`a-/x-/y a+/x+/y${" a-/x a+/x".repeat(8)}`);
+  const { falls, more } = atOnce(lastFalls(disk, histories, "/"));
+  assert.deepEqual([falls.map(({ first }) => Number(first)), more], [[17, 1, 15, 13, 11, 9], 3]);
+});
+
 it("the finder pauses now and then in a long log", () => {
   const { disk, histories } = logged("a=/x" + " a=/x".repeat(5000));
-  assert.equal([...lastRuns(disk, histories, "/")].length, 1);
+  assert.equal([...lastFalls(disk, histories, "/")].length, 1);
 });

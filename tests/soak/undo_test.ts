@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { startServer } from "../../mod.ts";
+import { connect, startServer } from "../../mod.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
+import { undoOfAccident } from "../undo/accident_seeds.ts";
 import { undoWithGaps } from "../undo/gap_seeds.ts";
 import { undoInJava } from "../undo/java_story.ts";
 import { runUndo } from "../undo/undo_seeds.ts";
@@ -18,6 +19,15 @@ it("exit code 0 means the whole subtree, wherever the gaps are, under 3,000 seed
   await using server = await startServer({ settings: ["forceSync=no"] });
   for (let seed = 1; seed <= 3000; seed++) {
     assert.deepEqual(await undoWithGaps(seed, server.connectString), [], `seed ${seed}`);
+  }
+});
+
+it("the first offer brings back all that an accident took, under 1,000 seeds", async () => {
+  await using server = await startServer({ settings: ["forceSync=no"] });
+  await using zk = connect(server.connectString);
+  for (let seed = 1; seed <= 1000; seed++) {
+    const { wrong } = await undoOfAccident(seed, zk, server.connectString);
+    assert.deepEqual(wrong, [], `seed ${seed}`);
   }
 });
 

@@ -1040,6 +1040,20 @@ export const GUARD_MUTANTS = rows<string>(
   ],
   // undo.md
   [
+    "a deleteall that is typed again begins a new fall",
+    "backup/falls.ts",
+    "(!isJoined && this.isOver(null, now))",
+    "!isJoined",
+    "undo/accidents",
+  ],
+  [
+    "an undo writes below a chroot that its path repeats",
+    "undo/origin.ts",
+    "const isRepeated = root.length > 1 &&",
+    "const isRepeated = false &&",
+    "undo/target",
+  ],
+  [
     "a run of deletions ends where its history ends",
     "backup/place_of_state.ts",
     "return hasSuccessor(disk, history) ||",

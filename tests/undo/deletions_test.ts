@@ -102,7 +102,7 @@ it("the finder tells an accident from the deletions of a worker just before it",
     assert.match(found, /that state lacks 1 write that this subtree got during the run\n/);
     const [, hint] = /the state before that session: (.*)/.exec(found);
     const undone = await run(`restore live ${hint} --path /app --into ${server.connectString}`);
-    assert.match(undone, /^4 .*\nnot confirmed: .*the session that deleted \/app had not begun/s);
+    assert.match(undone, /^4 .*\nnot restored: .*it has 4 znodes, .* has 5: use --before/s);
     assert.deepEqual((await worker.children("/app")).sort(), ["b", "c", "d"]);
     assert.equal(new TextDecoder().decode((await worker.get("/app")).data), "new");
   } finally {
@@ -149,8 +149,9 @@ for (let seed = 0; seed < 6; seed++) {
       const alone = await run("restore backup/history-002 --path /app");
       assert.match(alone, /^0 .*warning: .* may have begun earlier\nnote: .*before-sync-/s);
       const into = `--path /app --into ${server.connectString}`;
-      const hints = found.match(/\S+ --(before|to) \w+/g);
-      const whole = hints.pop();
+      const all = found.match(/\S+ --(before|to) \w+/g);
+      const whole = all.at(-1);
+      const hints = all.filter((hint) => hint !== whole);
       assert.equal(hints.length, began === "in" ? 1 : 2);
       for (const hint of hints) {
         assert.match(await run(`restore ${hint} ${into} --dry-run`), /^4 .*warning: .*may be in/s);

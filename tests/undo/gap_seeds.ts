@@ -41,6 +41,8 @@ function ensemble(random: Seeded) {
   for (const path of ["/app", "/app/0", "/app/1", "/app/0/old", ...doomed]) create(path);
   const filled = txns.length;
   commit(deletePart("/app/0/old"));
+  work();
+  time += 3_600_000;
   rest();
   const style = random.pick(["one session", "a session each", "beside a producer"]);
   if (style !== "beside a producer") doomed.splice(5, 0, "/app/0");
@@ -60,7 +62,7 @@ function ensemble(random: Seeded) {
 }
 
 /** Saves the transactions from `from` to before `to`, and the state to which they apply. */
-function save(folder: string, txns, [from, to]: number[], random: Seeded): void {
+export function save(folder: string, txns, [from, to]: number[], random: Seeded): void {
   const files = join(folder, "version-2");
   fs.mkdirSync(files, { recursive: true });
   const [disk, tree] = [newDisk(), treeAfter(txns.slice(0, from))];

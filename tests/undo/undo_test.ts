@@ -185,7 +185,10 @@ story("restore writes below a root path, and can skip the counters", async (t) =
   const more = `--into ${other.connectString}/scratch --skip-counters`;
   assert.match(await t.restore(more), /^2 .*root path/);
   await zk.create("/scratch");
-  assert.match(await t.restore(more), /^0 .*\nrestored: \/scratch\/prod\/billing\n/s);
+  assert.match(
+    await t.restore(more),
+    /^0 .*\nrestored: \/scratch\/prod\/billing; this is another place/s,
+  );
   assert.equal(await zk.getText(`/scratch${TOP}/config`), "grüße");
   assert.equal((await zk.get(`/scratch${TOP}/queue`)).stat.cversion, 30 - CONSUMED);
   assert.equal(await zk.exists("/prod"), null);

@@ -1,18 +1,21 @@
-// Finds an accident for `zkpeer restore`: the last deletions in a subtree, and whether a chosen
-// state already lacks some of what they deleted.
+// Finds an accident for `zkpeer restore`: the last falls of a subtree, and whether a chosen state
+// already lacks some of what one of them deleted.
 
-import { gapsSince, lastRuns } from "../../backup/deletions.ts";
-import { dirsOf, numberInName } from "../../backup/histories.ts";
-import { placeOf, RECENT_TXNS } from "../../backup/place_of_state.ts";
-import { type Cut, headOf, type Run } from "../../backup/runs.ts";
+import { gapsSince, lastFalls } from "../../backup/deletions.ts";
+import type { Fall, Run } from "../../backup/falls.ts";
+import { dirsOf, type HistoryFolder, numberInName } from "../../backup/histories.ts";
+import { type Loss, placeOf, RECENT_TXNS } from "../../backup/place_of_state.ts";
+import type { Cut } from "../../backup/runs.ts";
+import { sizeOf, type Sizes, sizesAround } from "../../backup/sizes.ts";
 import type { Lookup, State } from "../../backup/state.ts";
 import { hex } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import type { ReadingDisk } from "../../store/reading_disk.ts";
 import { replacedFiles } from "../../store/set_aside.ts";
-import { countText, znodesText } from "../../text/amounts.ts";
+import { countText, numberText, znodesText } from "../../text/amounts.ts";
 import { readable } from "../../text/safe.ts";
+import type { Verdict } from "../../undo/outcome.ts";
 import type { Subtree } from "../../undo/saved.ts";
 import { finished, sourceAt } from "../../wiring/saved_state.ts";
 import { followingRenames, whileWritten } from "../../wiring/while_written.ts";
@@ -24,8 +27,11 @@ import { hasHistories } from "./states.ts";
 /** A deletion within this time before a state may be its accident. */
 const RECENT_MS = 60_000;
 const RUNS_OF_A_GAP_MAX = 3;
+/** The state before a fall is doubted if it lacks a new znode for every ten old ones it gains. */
+const GAINED_PER_UNSAVED = 10;
 
-const MAY_BE_INSIDE = "this state may be in the middle of a run of deletions";
+const MIDDLE = "in the middle of a run of deletions";
+const MAY_BE_INSIDE = { verdict: "not confirmed", sum: `the state may be ${MIDDLE}` } as const;
 const REPLACED_NOTE = "note: a leader has replaced older files of this server, and they were " +
   "not searched. To search them, copy the files before-sync-ZXID.* of one ZXID to a new folder, " +
   "remove that prefix from their names, and run this command on that folder\n";
@@ -35,7 +41,9 @@ function fromLogs<T>(io: CliIo, read: (disk: ReadingDisk) => Steps<T>): Promise<
   return whileWritten(disk, () => finished(read(disk), io.signal));
 }
 
-const runText = ({ session, isShared, count, top, from, until }: Run): string =>
+const runText = (
+  { session, isShared, count, top, from, until }: Run & { readonly isShared?: boolean },
+): string =>
   `session ${hex(session)}${isShared ? " and others" : ""} deleted ${znodesText(count)}, ` +
   `such as ${top}, ` +
   (from === until ? `at ${timeText(from)}` : `from ${timeText(from)} to ${timeText(until)}`);
@@ -50,7 +58,7 @@ const beforeText = ({ history, first }: Run, hasSeveral: boolean): string =>
 const isLater = (a: Run, b: Run): boolean =>
   a.history === b.history ? a.last > b.last : a.history.number > b.history.number;
 
-/** Prints the runs, and the option for the state before each. False if a signal came. */
+/** Prints the falls, and the option for the state before each. False if a signal came. */
 export async function showAccident(
   name: string,
   path: string,
@@ -66,24 +74,32 @@ export async function showAccident(
       );
     }
     const stops: Cut[] = [];
-    const runs = yield* lastRuns(disk, source.histories, path, (stop) => stops.push(stop));
-    const gaps = yield* gapsSince(disk, stops, runs[0] ?? null);
+    const { falls, more } = yield* lastFalls(disk, source.histories, path, (at) => stops.push(at));
+    const gaps = yield* gapsSince(disk, stops, falls[0] ?? null);
+    const sizes = new Map<HistoryFolder, Sizes>();
+    for (const history of source.histories) {
+      const zxids = falls.filter((fall) => fall.history === history && !fall.isRoutine)
+        .flatMap(({ runs, last }) => [...runs.map(({ first }) => first), last]);
+      sizes.set(history, yield* sizesAround(disk, history, path, zxids));
+    }
     const hasReplaced = source.histories.some((each) =>
       replacedFiles(disk, dirsOf(each)).length > 0
     );
-    return { runs, stops, gaps, hasReplaced, hasSeveral: source.histories.length > 1 };
+    const hasSeveral = source.histories.length > 1;
+    return { falls, more, sizes, stops, gaps, hasReplaced, hasSeveral };
   });
   if (found === null) return false;
-  const { runs, stops, gaps, hasReplaced, hasSeveral } = found;
-  const [main] = runs;
-  for (const run of runs) {
-    const kind = run === main ? "the last" : isLater(run, main) ? "a later" : "a larger";
-    io.stdout.write(
-      `${readable(`${kind} run of deletions in ${path}: ${runText(run)}${routineText(run)}`)}\n` +
-        `  the state before it: ${readable(beforeText(run, hasSeveral))}\n` +
-        detailLines(run, hasSeveral).map((line) => `  ${readable(line)}\n`).join(""),
-    );
+  const { falls, more, sizes, stops, gaps, hasReplaced, hasSeveral } = found;
+  const [main] = falls;
+  for (const fall of falls) {
+    const lines = [
+      `${kindOf(fall, main)} run of deletions in ${path}: ${runText(fall)}${routineText(fall)}`,
+      `the state before it: ${beforeText(fall, hasSeveral)}`,
+      ...detailLines(fall, sizes.get(fall.history) ?? new Map(), hasSeveral),
+    ];
+    io.stdout.write(lines.map((line) => `${readable(line)}\n`).join("  "));
   }
+  if (more > 0) io.stdout.write(`not shown: ${countText(more, "earlier run")} of deletions\n`);
   for (const gap of gaps) io.stderr.write(gapText(gap, hasSeveral));
   if (hasReplaced && (main === undefined || gaps.length > 0)) io.stderr.write(REPLACED_NOTE);
   const [first, last] = [stops.find(({ next }) => next !== null)?.next, stops.at(-1)?.last];
@@ -99,24 +115,35 @@ export async function showAccident(
   return true;
 }
 
-/** Where else the accident may have begun, and what the state before a run lacks. */
-function detailLines(run: Run, hasSeveral: boolean): string[] {
-  if (run.isRoutine) return [];
-  const { writes, resumes, top, topFirst } = run;
-  const lines = writes > 0
-    ? [`that state lacks ${countText(writes, "write")} that this subtree got during the run`]
-    : [];
-  if (topFirst > run.first) {
+function kindOf(fall: Fall, main: Fall): string {
+  if (fall === main) return "the last";
+  return isLater(fall, main) ? "a later" : fall.count > main.count ? "a larger" : "an earlier";
+}
+
+/** The size of the subtree over the time of a fall, and what the state before it lacks. */
+function detailLines(fall: Fall, sizes: Sizes, hasSeveral: boolean): string[] {
+  if (fall.isRoutine) return [];
+  const { writes, runs, runCount } = fall;
+  const [before, after] = [sizes.get(fall.first)?.before, sizes.get(fall.last)?.after];
+  const lines = [
+    before === undefined
+      ? "these files cannot give that state, so its size is unknown"
+      : `the subtree had ${znodesText(before)} in that state` +
+        (after === undefined ? "" : `, and fell to ${numberText(after)}`),
+  ];
+  if (writes > 0) {
     lines.push(
-      `the session that deleted ${top} began later, so the first deletions may be ordinary work`,
-      `the state before that session: ${beforeText({ ...run, first: topFirst }, hasSeveral)}`,
+      `that state lacks ${countText(writes, "write")} that this subtree got during the run`,
     );
   }
-  if (resumes !== null) {
-    lines.push(
-      `the accident may have begun earlier, if that session only paused: ${runText(resumes)}`,
-      `the state before that: ${beforeText(resumes, hasSeveral)}`,
-    );
+  for (const run of runCount > 1 ? runs : []) {
+    const hidden = run === runs.at(-1) ? runCount - runs.length : 0;
+    if (hidden > 0) lines.push(`then ${countText(hidden, "more step")}`);
+    lines.push(`${run === runs[0] ? "first" : "then"} ${runText(run)}`);
+    if (run === runs[0]) continue;
+    const size = sizes.get(run.first)?.before;
+    if (size !== undefined) lines.push(`  the subtree had ${znodesText(size)} left before that`);
+    lines.push(`  the state before that session: ${beforeText(run, hasSeveral)}`);
   }
   return lines;
 }
@@ -131,7 +158,7 @@ function gapText({ kind, history, last, open }: Cut, hasSeveral: boolean): strin
     Number(a.isRoutine) - Number(b.isRoutine) || b.count - a.count
   )
     .slice(0, RUNS_OF_A_GAP_MAX);
-  const beginnings = runs.map(headOf).map((run) =>
+  const beginnings = runs.map((run) =>
     "  the accident may have begun just before the gap: " +
     `${readable(runText(run))}${routineText(run)}\n` +
     `  the state before that: ${readable(beforeText(run, hasSeveral))}\n`
@@ -144,13 +171,15 @@ function gapText({ kind, history, last, open }: Cut, hasSeveral: boolean): strin
 
 export interface Doubt {
   readonly text: string;
-  /** Whether the state has a part of a run, so that the subtree is not whole in it. */
-  readonly inside: "yes" | "maybe" | "no";
+  /** The best verdict that an undo from this state can get. */
+  readonly verdict: Verdict;
+  /** The short form, for the last line of the result. */
+  readonly sum?: string;
 }
 
 /** The subtree's stats show deletions too. They count where the logs have a gap. */
 export async function doubtOf(
-  { point, history, ranges, tree }: Lookup & State,
+  { point, history, next, ranges, tree }: Lookup & State,
   path: string,
   { lastDeletion, deletions }: Subtree,
   io: CliIo,
@@ -159,39 +188,66 @@ export async function doubtOf(
   const place = history &&
     await fromLogs(io, (disk) => placeOf(disk, { history, tree, path, deletions }));
   const hasSeveral = hasHistories(ranges);
-  const maybe = (run: Run, why: string): Doubt => ({
-    text: `${MAY_BE_INSIDE}: ${runText(run)}, ${why}; ` +
-      `if those deletions were part of the accident, use ${beforeText(run, hasSeveral)}`,
-    inside: "maybe",
-  });
-  if (place?.kind === "inside" && zxid < place.run.topFirst) {
-    const why = `but the session that deleted ${place.run.top} had not begun, ` +
-      "so the deletions before this state may be ordinary work";
-    return maybe(place.run, why);
-  }
   if (place?.kind === "inside") {
-    const text = "this state is in the middle of a run of deletions, so it lacks some znodes: " +
-      `${runText(place.run)}; for the state before the run, use ${
-        beforeText(place.run, hasSeveral)
-      }`;
-    return { text, inside: "yes" };
+    return insideDoubt(place.fall, place.loss, sizeOf(tree, path), hasSeveral);
   }
-  if (place?.kind === "inStall") return maybe(place.run, "and deleted more after a pause");
-  if (place?.kind === "beforeGap") return maybe(place.run, "and then the logs have a gap");
+  if (place?.kind === "beforeGap") {
+    const text = `this state may be ${MIDDLE}: ${runText(place.fall)}, and then the logs have a ` +
+      `gap; if those deletions were part of the accident, use ${
+        beforeText(place.fall, hasSeveral)
+      }`;
+    return { text, ...MAY_BE_INSIDE };
+  }
   if (place?.kind === "afterGap") {
     const source = history && numberInName(history) > 0 ? "the whole backup" : "these files";
-    const text = `${MAY_BE_INSIDE} that began in a gap of the logs; to look for a state before ` +
-      `that gap, run zkpeer restore on ${source} with --path, but without --to, --before and --into`;
-    return { text, inside: "maybe" };
+    const text = `this state may be ${MIDDLE} that began in a gap of the logs; to look for a ` +
+      `state before that gap, run zkpeer restore on ${source} with --path, but without --to, ` +
+      "--before and --into";
+    return { text, ...MAY_BE_INSIDE };
   }
-  const run = place?.run;
+  const outdated = place?.next && place.next.first === next?.header.zxid &&
+    outdatedDoubt(place.next, hasSeveral);
+  if (outdated) return outdated;
+  const run = place?.fall;
   if (run && (zxid - run.last < RECENT_TXNS || (time ?? Infinity) - run.until < RECENT_MS)) {
     const text = `shortly before this state, ${runText(run)}; ` +
       `if that was part of the accident, use ${beforeText(run, hasSeveral)}`;
-    return { text, inside: "no" };
+    return { text, verdict: "restored" };
   }
   if (lastDeletion === null || zxid - lastDeletion >= RECENT_TXNS) return null;
   const text = `transaction ${hex(lastDeletion)} had already deleted znodes below ${path}; ` +
     `if it was part of the accident, use --before ${hex(lastDeletion)} or an earlier moment`;
-  return { text, inside: "no" };
+  return { text, verdict: "restored" };
+}
+
+function insideDoubt(fall: Fall, loss: Loss | null, size: number, hasSeveral: boolean): Doubt {
+  const before = beforeText(fall, hasSeveral);
+  const lacking = loss === null ? "some znodes" : znodesText(loss.lacking);
+  const sizes = loss === null
+    ? `the run began with ${hex(fall.first)}, but these files cannot give the state before it`
+    : `it has ${znodesText(size)}, and the state before the run has ${numberText(loss.size)}: ` +
+      `use ${before}`;
+  return {
+    text: `this state is ${MIDDLE}, so it lacks ${lacking}: ${runText(fall)}; ` +
+      `for the state before the run, use ${before}`,
+    verdict: "not restored",
+    sum: `the state is ${MIDDLE}; ${sizes}`,
+  };
+}
+
+/** What the state before a fall lacks, because clients went on writing during that fall. */
+function outdatedDoubt({ unsaved, writes, runs }: Fall, hasSeveral: boolean): Doubt | null {
+  if (unsaved === null) {
+    const text = `this state lacks ${countText(writes, "write")} that the subtree got during ` +
+      "the run of deletions";
+    return writes > 0 && runs.length > 1 ? { text, verdict: "restored" } : null;
+  }
+  const { count, run, lostBefore } = unsaved;
+  const sum = `the state lacks ${znodesText(count)} that clients created during the run of ` +
+    "deletions, and that it deleted too";
+  if (lostBefore === 0) return { text: sum, verdict: "restored", sum };
+  // The subtree may have been emptied on purpose, and filled with the data that is wanted.
+  const verdict = count * GAINED_PER_UNSAVED > lostBefore ? "not confirmed" : "restored";
+  const both = `${sum}; for those, use ${beforeText(run, hasSeveral)}`;
+  return { text: both, verdict, sum: both };
 }

@@ -79,7 +79,7 @@ of the accident; 10 disk.`,
     }
     const { "data-dir": out, "data-log-dir": dataLogDir } = options;
     const target = options.before ?? options.to ?? options.at;
-    const destination = destinationOf(options, io);
+    const destination = destinationOf(source, options, io);
     const hasWork = out !== null || options.check || destination !== null;
     const { path } = options;
     if (path !== null && destination === null && (target !== null || hasWork)) {

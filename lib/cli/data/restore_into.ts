@@ -1,14 +1,18 @@
 // `zkpeer restore --into`: its options, its session, and its last line.
 // lib/undo does the work.
 
+import type { Target as Moment } from "../../backup/contents.ts";
 import type { Lookup, State } from "../../backup/state.ts";
-import { isFault } from "../../base/errors.ts";
+import { Fault, isFault } from "../../base/errors.ts";
+import { hex } from "../../base/ids.ts";
+import type { ZkClient } from "../../client/client.ts";
 import { isZkError } from "../../client/errors.ts";
-import { PathRoot } from "../../client/root.ts";
+import { PathRoot, splitRoot } from "../../client/root.ts";
 import { openSession, pause } from "../../remote/remote.ts";
 import type { Target } from "../../remote/target.ts";
 import { znodesText } from "../../text/amounts.ts";
-import { readable } from "../../text/safe.ts";
+import { readable, shellWord } from "../../text/safe.ts";
+import { compareTarget, type Origin } from "../../undo/origin.ts";
 import { type Difference, verdictOf, type Why } from "../../undo/outcome.ts";
 import type { Plan } from "../../undo/plan.ts";
 import { isReserved, subtreeOf } from "../../undo/saved.ts";
@@ -18,9 +22,9 @@ import type { CliIo } from "../frame/io.ts";
 import { type Options, Refusal, type Values } from "../frame/options.ts";
 import { ACCESS_OPTIONS, remoteWithFlags, targetNamed } from "../frame/target.ts";
 import { ownPassword } from "../frame/own_password.ts";
-import { type Doubt, doubtOf } from "./accident.ts";
+import { doubtOf } from "./accident.ts";
 import type { Working } from "../frame/progress.ts";
-import { stateText, ZNODE_PATH } from "./states.ts";
+import { hasHistories, stateText, ZNODE_PATH } from "./states.ts";
 
 export const INTO_OPTIONS = {
   into: {
@@ -36,6 +40,10 @@ export const INTO_OPTIONS = {
   "dry-run": { needs: "into", help: "show the plan and check the rights, but change no znode" },
   overwrite: { needs: "into", help: "also replace the data and access lists of existing znodes" },
   "skip-counters": { needs: "into", help: "do not raise sequence counters to their saved values" },
+  "repeat-chroot": {
+    needs: "into",
+    help: "write below the chroot of --into even if --path begins with it",
+  },
   verbose: { short: "v", needs: "into", help: "name every znode in the plan and the result" },
   "own-password": {
     value: "P",
@@ -45,9 +53,14 @@ export const INTO_OPTIONS = {
   ...ACCESS_OPTIONS,
 } as const satisfies Options;
 
-type IntoOptions = Values<typeof INTO_OPTIONS>;
+type IntoOptions = Values<typeof INTO_OPTIONS> & {
+  readonly before: Moment | null;
+  readonly "data-log-dir": string | null;
+};
 
 export interface Destination {
+  /** The saved data, as the user has named it. */
+  readonly source: string;
   readonly name: string;
   readonly path: string;
   readonly target: Target;
@@ -61,37 +74,45 @@ const ROUND_PAUSE_MS = 200;
 const CONNECT_WITHIN_MS = 30_000;
 
 /** Null without `--into`. Fault CONFIG. */
-export function destinationOf(options: IntoOptions, io: CliIo): Destination | null {
+export function destinationOf(source: string, options: IntoOptions, io: CliIo): Destination | null {
   const { into: name, path } = options;
   if (name === null || path === null) return null;
   const target = targetNamed(name, remoteWithFlags(options, io), io);
   if (isReserved(path) || isReserved(target.root)) {
     throw new Refusal("/zookeeper belongs to the servers, and is never restored");
   }
-  return { name, path, target };
+  return { source, name, path, target };
 }
 
 export async function restoreInto(
   state: Lookup & State,
-  { name, path, target }: Destination,
+  destination: Destination,
   options: IntoOptions,
   { io, progress }: Working,
 ): Promise<number> {
+  const { name, path, target } = destination;
+  const root = new PathRoot(target.root);
+  const real = (path: string): string => root.outer(path);
   const { "dry-run": isDry, overwrite: overwrites, verbose } = options;
   const subtree = subtreeOf(state.tree, path, !options["skip-counters"]);
   const { znodes, ephemerals } = subtree;
   const doubt = await doubtOf(state, path, subtree, io);
-  const inside = doubt?.inside ?? "no";
+  const atBest = doubt?.verdict ?? "restored";
   const password = (): string => options["own-password"] || ownPassword(io, isDry);
   const say = (line: string): void => io.stderr.write(`${readable(line)}\n`);
   const print = (title: string, lines: readonly string[] = []): void =>
     io.stdout.write([title, ...lines].map((line) => `${readable(line)}\n`).join("  "));
   let isPlanned = false;
+  let elsewhere: string[] = [];
   const planned = (plan: Plan): void => {
     if (!isPlanned) io.stdout.write(`from: ${stateText(state)}`);
-    const title = isPlanned ? "plan for the rest:" : `plan for ${path} in ${name}:`;
-    print(title, planLines(plan, ephemerals, verbose));
-    if (!isPlanned && doubt !== null) say(`${inside === "no" ? "note" : "warning"}: ${doubt.text}`);
+    const title = isPlanned
+      ? "plan for the rest:"
+      : `${[`plan for ${real(path)} in ${name}`, ...elsewhere].join("; ")}:`;
+    print(title, planLines(plan, ephemerals, verbose, real));
+    if (!isPlanned && doubt !== null) {
+      say(`${atBest === "restored" ? "note" : "warning"}: ${doubt.text}`);
+    }
     isPlanned = true;
   };
   const interrupted = (why: string): Promise<void> => {
@@ -100,14 +121,14 @@ export async function restoreInto(
   };
   const report = ({ plan, differences, unlisted }: Outcome): number => {
     const { kept, unknown, doubtful } = plan.existing;
+    const remarks = [...doubt?.sum ? [doubt.sum] : [], ...elsewhere];
     if (isDry) {
       if (unknown.length > 0) say(UNKNOWN_WARNING);
-      print("dry run: no znode was changed");
-      const isWhole = inside === "no" && kept.length + unknown.length + doubtful.length === 0;
+      print(["dry run: no znode was changed", ...remarks].join("; "));
+      const isWhole = atBest === "restored" && kept.length + unknown.length + doubtful.length === 0;
       return isWhole ? 0 : EXIT_NOT_BACK;
     }
-    const root = new PathRoot(target.root);
-    const named = differences.map(({ why, path }) => ({ why, path: root.outer(path) }));
+    const named = differences.map(({ why, path }) => ({ why, path: real(path) }));
     const lines = differenceLines(named, verbose);
     if (unlisted > 0) {
       lines.push(
@@ -117,28 +138,28 @@ export async function restoreInto(
     if (differences.some(({ why }) => why === "unreadable")) say(UNKNOWN_WARNING);
     print(`compared with the saved state:${lines.length > 0 ? "" : " no difference"}`, lines);
     const found = verdictOf(differences);
-    const isUnsure = inside === "maybe" && found === "restored";
-    const verdict = inside === "yes" ? "not restored" : isUnsure ? "not confirmed" : found;
-    print([`${verdict}: ${root.outer(path)}`, ...sumsOf(differences, inside)].join("; "));
+    const verdict = atBest === "not restored" || found === "restored" ? atBest : found;
+    print([`${verdict}: ${real(path)}`, ...sumsOf(differences), ...remarks].join("; "));
     return verdict === "restored" ? 0 : EXIT_NOT_BACK;
   };
   progress(`connecting to ${readable(name)}`);
   try {
-    const zk = await openSession(target, {
-      servers: target.members.map(({ client }) => client),
-      root: target.root,
-      renewSession: true,
-      connectWithinMs: CONNECT_WITHIN_MS,
-    }, io.signal);
-    const abandon = (): void => zk.abandon();
-    io.signal.addEventListener("abort", abandon);
-    try {
-      const settings = { overwrites, isDry, password, progress, planned, interrupted };
-      return report(await undo(zk, znodes, settings));
-    } finally {
-      await zk.close();
-      io.signal.removeEventListener("abort", abandon);
-    }
+    const saved = { tree: state.tree, ...state.point };
+    const { origin, repeatsRoot } = await inSession(
+      target,
+      "",
+      io,
+      (zk) => compareTarget(zk, saved, target.root, path),
+    );
+    if (repeatsRoot && !options["repeat-chroot"]) throw repeatedRoot(state, destination, options);
+    elsewhere = elsewhereText(origin, path, real(path));
+    const settings = { overwrites, isDry, password, progress, planned, interrupted };
+    return await inSession(
+      target,
+      target.root,
+      io,
+      async (zk) => report(await undo(zk, znodes, settings)),
+    );
   } catch (error) {
     if (!isZkError(error) && !isFault(error)) throw error;
     const hasBegun = isPlanned && !isDry;
@@ -150,14 +171,71 @@ export async function restoreInto(
   }
 }
 
-function sumsOf(differences: readonly Difference[], inside: Doubt["inside"]): string[] {
+async function inSession<T>(
+  target: Target,
+  root: string,
+  { signal }: CliIo,
+  work: (zk: ZkClient) => Promise<T>,
+): Promise<T> {
+  const zk = await openSession(target, {
+    servers: target.members.map(({ client }) => client),
+    root,
+    renewSession: true,
+    connectWithinMs: CONNECT_WITHIN_MS,
+  }, signal);
+  const abandon = (): void => zk.abandon();
+  signal.addEventListener("abort", abandon);
+  try {
+    return await work(zk);
+  } finally {
+    await zk.close();
+    signal.removeEventListener("abort", abandon);
+  }
+}
+
+function elsewhereText(origin: Origin, saved: string, real: string): string[] {
+  return [
+    ...origin === "other"
+      ? ["this is another ensemble than the saved one, or it has lost its data"]
+      : [],
+    ...real === saved ? [] : [`this is another place than the saved ${saved}`],
+  ];
+}
+
+/** The command has no logins, because they would print passwords. */
+function repeatedRoot(
+  { point, history, ranges }: Lookup & State,
+  { source, name, path, target: { root } }: Destination,
+  options: IntoOptions,
+): Fault {
+  const { before, "data-log-dir": logs } = options;
+  const flags = ["dry-run", "overwrite", "skip-counters", "verbose"] as const;
+  const command = [
+    history !== null && hasHistories(ranges) ? history.path : source,
+    ...logs === null ? [] : ["--data-log-dir", logs],
+    ...before?.kind === "before" ? ["--before", hex(before.zxid)] : ["--to", hex(point.zxid)],
+    ...["--path", path, "--into", splitRoot(name)[0]],
+    ...flags.filter((flag) => options[flag]).map((flag) => `--${flag}`),
+  ].map(shellWord).join(" ");
+  const hasAccess = options.auth ?? options.sasl ?? options["trust-store"];
+  return new Fault(
+    "CONFIG",
+    `--path already begins with the chroot ${root}, so this would write to ${root}${path}`,
+    {
+      hint: `to write there all the same, add --repeat-chroot; to restore ${path} itself, ` +
+        `run${
+          hasAccess ? " this with your options for logins and TLS" : ""
+        }: zkpeer restore ${command}`,
+    },
+  );
+}
+
+function sumsOf(differences: readonly Difference[]): string[] {
   const sum = (words: (znodes: string) => string, ...reasons: Why[]): string[] => {
     const { length } = differences.filter(({ why }) => reasons.includes(why));
     return length === 0 ? [] : [words(znodesText(length))];
   };
   return [
-    ...inside === "yes" ? ["the state is in the middle of a run of deletions"] : [],
-    ...inside === "maybe" ? ["the state may be in the middle of a run of deletions"] : [],
     ...sum((znodes) => `lacks ${znodes}`, "missing", "deleted"),
     ...sum((znodes) => `did not finish ${znodes}`, "held", "counter"),
     ...sum((znodes) => `kept ${znodes} with other content`, "data", "acl", "ephemeral"),

@@ -1,0 +1,142 @@
+// `restore --into` says where it really writes, and refuses a chroot that the path repeats.
+
+import assert from "node:assert/strict";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { it } from "node:test";
+import { connect, part, startServer } from "../../mod.ts";
+import { fakeIo, runHere } from "../support/fakes/io.ts";
+
+const SETTINGS = ["preAllocSize=64", "forceSync=no"];
+const PATHS = ["/kafka", "/kafka/brokers", "/kafka/brokers/topics", "/kafka/brokers/topics/a"];
+const OTHER = "this is another ensemble than the saved one";
+
+/** The accident leaves `kept` of the paths. `other` is an empty second ensemble. */
+function story(title: string, kept: number, work): void {
+  it(title, async () => {
+    const dir = mkdtempSync(join(tmpdir(), "zkpeer-target-"));
+    try {
+      await using server = await startServer({ dataDir: join(dir, "live"), settings: SETTINGS });
+      await using second = await startServer({ settings: SETTINGS });
+      await using zk = connect(server.connectString);
+      await using other = connect(second.connectString);
+      for (const path of PATHS) await zk.create(path, "v");
+      const { mzxid } = (await zk.transaction([
+        ...PATHS.slice(kept).reverse().map((path) => part.delete(path)),
+        part.set("/", null),
+      ])).at(-1).stat;
+      cpSync(join(dir, "live"), join(dir, "my copy"), { recursive: true });
+      const before = `0x${mzxid.toString(16)}`;
+      const restore = async (path: string, into: string, ...more: string[]) => {
+        const args = ["restore", "my copy", "--before", before, "--path", path, "--into", into];
+        const { code, out, err } = await runHere([...args, ...more], fakeIo({ HOME: dir }, dir));
+        const lines = out.trimEnd().split("\n");
+        const ends = [lines.find((line) => line.startsWith("plan for")), lines.at(-1)];
+        return { code, out, err, ends };
+      };
+      const [own, foreign] = [server.connectString, second.connectString];
+      await work({ zk, other, own, foreign, restore, before });
+    } finally {
+      rmSync(dir, { recursive: true });
+    }
+  });
+}
+
+for (const kept of [0, 1, 2]) {
+  story(
+    `a repeated chroot is refused if the accident left ${kept} of its znodes`,
+    kept,
+    async (t) => {
+      for (
+        const [path, root] of [[PATHS[0], PATHS[0]], [PATHS[1], PATHS[0]], [PATHS[1], PATHS[1]]]
+      ) {
+        for (const more of [[], ["--dry-run"]]) {
+          const { code, err } = await t.restore(path, t.own + root, ...more);
+          // With nothing left, the ensemble cannot be recognised. The missing chroot stops it then.
+          if (kept === 0 && path !== PATHS[0]) assert.match(err, /root path .* does not exist/);
+          else {
+            const right = [
+              "'my copy' --before",
+              t.before,
+              "--path",
+              path,
+              "--into",
+              t.own,
+              ...more,
+            ];
+            assert.ok(
+              err.includes(`: zkpeer restore ${right.join(" ")}\nno znode was changed`),
+              err,
+            );
+            assert.match(err, new RegExp(`write to ${root}${path}; .*--repeat-chroot`));
+          }
+          assert.equal(code, 2);
+        }
+      }
+      assert.equal(await t.zk.exists("/kafka/kafka"), null);
+      const { code, ends } = await t.restore(PATHS[1], `${t.own}/`);
+      assert.deepEqual([code, ...ends], [
+        0,
+        `plan for ${PATHS[1]} in ${t.own}/:`,
+        `restored: ${PATHS[1]}`,
+      ]);
+    },
+  );
+}
+
+story("a copy below a chroot shows its real paths, and says that it is a copy", 1, async (t) => {
+  await t.zk.create("/kaf");
+  for (const [root, ...more] of [["/kaf"], ["/kafka", "--repeat-chroot"]]) {
+    for (const dry of [["--dry-run"], []]) {
+      const { code, out, ends } = await t.restore(PATHS[1], t.own + root, ...more, ...dry);
+      assert.equal(code, 0, out);
+      assert.ok(out.includes(`\n    ${root}${PATHS[3]}\n`), out);
+      assert.ok(ends[0].startsWith(`plan for ${root}${PATHS[1]} in `), out);
+      for (const line of ends) assert.match(line, /another place than the saved \/kafka\/brokers/);
+      assert.ok(!out.includes(OTHER), out);
+    }
+    assert.equal(await t.zk.getText(root + PATHS[3]), "v");
+  }
+});
+
+const FOREIGN = {
+  "is empty": () => {},
+  async "has the same paths with the same zxids"(zk) {
+    for (const path of PATHS.slice(0, 2)) await zk.create(path, "v");
+    for (let count = 0; count < 20; count++) await zk.set("/", null);
+  },
+  async "has only other znodes"(zk) {
+    await zk.create("/solr");
+    for (let count = 0; count < 20; count++) await zk.set("/", null);
+  },
+};
+for (const [title, prepare] of Object.entries(FOREIGN)) {
+  story(`an ensemble that ${title} is named as another one, and gets the copy`, 1, async (t) => {
+    await prepare(t.other);
+    for (const dry of [["--dry-run"], []]) {
+      const { code, out, ends } = await t.restore(PATHS[1], t.foreign, ...dry);
+      assert.equal(code, 0, out);
+      for (const line of ends) assert.ok(line.includes(OTHER), out);
+    }
+    assert.equal(await t.other.getText(PATHS[3]), "v");
+  });
+}
+
+story(
+  "parents that an application has created again do not make another ensemble",
+  0,
+  async (t) => {
+    await t.zk.create(PATHS[1], "v", { parents: true });
+    const { code, out } = await t.restore(PATHS[1], t.own);
+    assert.equal(code, 0, out);
+    assert.doesNotMatch(out, /this is another/);
+  },
+);
+
+story("another ensemble that lacks the saved place takes a repeated chroot", 1, async (t) => {
+  await t.other.create("/kafka");
+  const { code, out } = await t.restore(PATHS[2], `${t.foreign}/kafka`);
+  assert.equal(code, 0, out);
+  assert.equal(await t.other.getText(`/kafka${PATHS[3]}`), "v");
+});
