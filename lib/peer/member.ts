@@ -21,8 +21,9 @@ import { ServerState, type Vote } from "../zab/election/election.ts";
 import type { EpochFile } from "../zab/leader/events.ts";
 import { type MayStandAlone, Quorums } from "../zab/quorums.ts";
 import type { Config, Membership } from "../config/config.ts";
+import { Candidacy } from "./candidacy.ts";
 import { CurrentRole, type Succession } from "./current_role.ts";
-import { ASIDE_MS, DiskRoom } from "./disk_room.ts";
+import { DiskRoom } from "./disk_room.ts";
 import { type Master, ObserverMasters } from "./observer_masters.ts";
 import { readOracle } from "./oracle.ts";
 import { QuorumPort } from "./quorum_port.ts";
@@ -65,9 +66,6 @@ const STABLE_MS: Millis = 2000;
 const PAUSE_MIN: Millis = 50;
 const PAUSE_MAX: Millis = 1000;
 
-/** The longest chance for others is {@link ASIDE_MS} times two to this power. */
-const CHANCES_MAX = 3;
-
 /** The tests that decide whether a leader steps down need a few seconds. Then the log tells. */
 const STAYS_UNTOLD = 10;
 
@@ -108,10 +106,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   readonly #tests: SelfTest;
   /** Each user adds its clock: the self-tests keep real time when a test moves the others. */
   readonly #knockPorts: Omit<KnockPorts, "newClock">;
-  /** The current election began while the disk hung. */
-  #isAsideForDisk = false;
-  /** This member has stepped down, and no election has ended since. */
-  #hasSteppedDown = false;
+  readonly #candidacy: Candidacy;
   /** For how many looks of the self-test this leader has stayed although its flush hangs. */
   #stays = 0;
   /** Null: off. */
@@ -139,8 +134,6 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   #roleBegan: Millis = 0;
   #pause: Millis = 0;
   #lookedAt: Millis = 0;
-  /** How often a server that joins has stood aside in vain, up to {@link CHANCES_MAX}. */
-  #chances = 0;
   /** Since when this server has not been part of a quorum; null while it is. */
   #unavailableSince: Millis | null = null;
   /** Number of znodes at the start of this server if its database was empty; else null. */
@@ -182,6 +175,13 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     this.#members = new Memberships(config, ports.disk, note, context.replica.store);
     const { tree } = context.replica;
     this.#members.remember(configIn(tree), tree.lastZxid);
+    this.#candidacy = new Candidacy({
+      sid: config.sid,
+      members: this.#members,
+      port: this.#port,
+      room: this.#room,
+      replica: context.replica,
+    });
     this.#oracle = config.oraclePath === null
       ? null
       : readOracle(config.oraclePath, ports.disk, note);
@@ -285,7 +285,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   tested(): void {
     const { doesDiskHang, doesLogHang } = this.#tests;
     if (this.#election.election.state === ServerState.looking) {
-      if (doesDiskHang !== this.#isAsideForDisk) this.#look();
+      if (doesDiskHang !== this.#candidacy.isAsideForDisk) this.#look();
     } else if (doesLogHang && this.leaderRole !== null) return this.#leaveHungLog(this.leaderRole);
     this.#stays = 0;
   }
@@ -304,7 +304,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   }
 
   standAside(): void {
-    this.#hasSteppedDown = true;
+    this.#candidacy.steppedDown();
   }
 
   /** The roles of the followers began a little later than ours. */
@@ -402,7 +402,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   // ---- elections --------------------------------------------------------------------------------
 
   #look(): void {
-    this.#isAsideForDisk = this.#tests.doesDiskHang;
+    this.#candidacy.looked(this.#tests.doesDiskHang);
     this.#port.whenKnown(this.#ownQuorumPort, () => {
       if (this.current.role === null) this.#startElection();
     });
@@ -415,46 +415,15 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     this.#context.tally("looking_count").add(1);
     note("info", "peer", "LOOKING");
     this.#readOnly?.looking();
-    this.#election.look(replica.tree.lastZxid, this.#epochs.current, this.#asideMs);
+    this.#election.look(replica.tree.lastZxid, this.#epochs.current, this.#candidacy.asideMs);
     if (this.#silentLeader !== null) this.#election.absent(this.#silentLeader);
     this.#silentLeader = null;
-    if (this.#isJoining) this.#standAsideAgain();
-  }
-
-  /**
-   * While this server stands for election, a voter that knows of its reconfig votes for it, and one
-   * that does not votes for another. So it stands for some time only, and then gives them another
-   * chance to agree without it. Each chance is longer, until all servers that join stand aside at
-   * the same time.
-   */
-  #standAsideAgain(): void {
-    this.#clock.wakeAt(this.#clock.now().mono + this.#chanceMs + 2 * ASIDE_MS, () => {
-      this.#chances = Math.min(this.#chances + 1, CHANCES_MAX);
+    const { retryMs } = this.#candidacy;
+    if (retryMs === null) return;
+    this.#clock.wakeAt(this.#clock.now().mono + retryMs, () => {
+      this.#candidacy.retried();
       if (this.current.role === null) this.#startElection();
     });
-  }
-
-  /** Whether a reconfig that may not be committed adds this server. */
-  get #isJoining(): boolean {
-    const { committed, lastSeen } = this.#members;
-    const { sid } = this.#config;
-    return !committed.members.has(sid) && lastSeen?.members.has(sid) === true;
-  }
-
-  /** For how long a server that joins lets others agree without it. */
-  get #chanceMs(): Millis {
-    return ASIDE_MS * 2 ** this.#chances;
-  }
-
-  /** For how long another server should have the chance to lead. */
-  get #asideMs(): Millis {
-    if (this.#port.isTaken || this.#isAsideForDisk) return Infinity;
-    // Our tree is wrong, and all members would copy it if this member led.
-    if (this.#context.replica.needsSnapshot) return ASIDE_MS;
-    if (this.#hasSteppedDown) return ASIDE_MS;
-    // Java members cannot follow a leader that their committed membership does not name.
-    if (this.#isJoining) return this.#chanceMs;
-    return this.#members.isOutdated ? ASIDE_MS : this.#room.asideMs;
   }
 
   #decided(vote: Vote, state: ServerState): void {
@@ -472,7 +441,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     // The others still follow our old leader, so there was no election to wait for.
     const isSameReign = vote.leader === this.#served?.leader && vote.round === this.#served.round;
     if (isSameReign && vote.round >= 0n) this.#context.replica.hold?.closeAll("same_epoch");
-    this.#hasSteppedDown = false;
+    this.#candidacy.decided();
     this.#vote = vote;
     this.#roleBegan = now;
     if (state === ServerState.leading) return this.#begin(() => this.#lead(), true);
@@ -659,7 +628,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     this.#election.established(epoch);
     this.#masters.served();
     this.grace.joined();
-    this.#chances = 0;
+    this.#candidacy.established();
     this.#lastEnd = "";
     this.#context.note("info", "peer", `Peer state changed: ${this.roleName} - broadcast`, {
       epoch,
