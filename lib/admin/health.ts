@@ -3,6 +3,7 @@
 
 import { counterOf, hex, type Sid } from "../base/ids.ts";
 import { differingMembers } from "./different_data.ts";
+import { emptyStartText } from "./empty_member.ts";
 import { gaugeOf } from "./facts.ts";
 import { flawFindings, notChecked, whyNoSuccession } from "./next_election.ts";
 import { type FlawCode, isGrave } from "./outlook.ts";
@@ -34,6 +35,7 @@ export interface Finding {
     | "digests-differ"
     | "memberships-differ"
     | "member-down"
+    | "member-waits"
     | "member-syncing"
     | "member-outside"
     | "member-lags"
@@ -284,6 +286,10 @@ function* absent(sight: Sight): Iterable<Finding> {
   for (const member of members.filter((one) => !isUnasked(one) && !misnamed.includes(one))) {
     if (member.facts.state !== "serving" && isSilent(member.facts)) {
       yield { code: "member-down", members: [member], ...silenceText(member, member.facts) };
+    } else if (member.processMark?.emptyStart?.state === "waits") {
+      const file = "initialize in its dataDir";
+      const text = emptyStartText(member.processMark.emptyStart, nameOf(member), file);
+      yield { code: "member-waits", members: [member], ...text };
     } else if (outside.includes(member) && areLinked) {
       yield {
         code: "member-syncing",

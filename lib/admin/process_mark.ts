@@ -2,6 +2,7 @@
 // A zkpeer sends it with its outlook, as a line of text that earlier releases ignore.
 
 import type { Sid } from "../base/ids.ts";
+import { type EmptyStart, emptyStartIn, emptyStartLine } from "./empty_member.ts";
 
 export interface ProcessMark {
   readonly sid: Sid;
@@ -9,16 +10,19 @@ export interface ProcessMark {
   readonly start: string;
   /** Why its last role ended; empty if it has had none, or has served since. */
   readonly lastEnd: string;
+  /** It travels in a line of its own. */
+  readonly emptyStart: EmptyStart | null;
 }
 
 /** Anybody may read the line, so it names no file. */
-export const processLine = ({ sid, start, lastEnd }: ProcessMark): string =>
+export const processLine = ({ sid, start, lastEnd, emptyStart }: ProcessMark): string =>
   `Process: sid=${sid} start=${start} lastEnd=${
     lastEnd.replace(/(?<![\w\]])\/[^\s)]+/g, "a file").replace(/\s+/g, " ")
-  }\n`;
+  }\n${emptyStartLine(emptyStart)}`;
 
 /** Null if the text has no such line. */
 export function processMarkIn(text: string): ProcessMark | null {
   const found = /^Process: sid=(-?\d{1,19}) start=(\S+) lastEnd=(.*)$/m.exec(text);
-  return found && { sid: BigInt(found[1]), start: found[2], lastEnd: found[3] };
+  return found &&
+    { sid: BigInt(found[1]), start: found[2], lastEnd: found[3], emptyStart: emptyStartIn(text) };
 }

@@ -169,7 +169,8 @@ export const SYSTEM: Table<SystemFields> = {
     bool,
     true,
     "S",
-    "an empty database may vote without an initialize file",
+    "true: an empty member votes at once; false: only an initialize file begins an ensemble",
+    { shown: "ask the other voters" },
   ),
   serializeLastProcessedZxid: honoured(
     "serializeLastProcessedZxid.enabled",

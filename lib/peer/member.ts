@@ -5,6 +5,7 @@
 // Elections are links/election.ts, the roles are roles/leader.ts and roles/learner.ts. Must agree with
 // QuorumPeer.run (quorum.md 0.5).
 
+import type { EmptyStart } from "../admin/empty_member.ts";
 import { outlookLine } from "../admin/outlook.ts";
 import type { ProcessMark } from "../admin/process_mark.ts";
 import { assert } from "../base/assert.ts";
@@ -24,6 +25,7 @@ import type { Config, Membership } from "../config/config.ts";
 import { Candidacy } from "./candidacy.ts";
 import { CurrentRole, type Succession } from "./current_role.ts";
 import { DiskRoom } from "./disk_room.ts";
+import { EmptyVoter } from "./empty_voter.ts";
 import { type Master, ObserverMasters } from "./observer_masters.ts";
 import { readOracle } from "./oracle.ts";
 import { QuorumPort } from "./quorum_port.ts";
@@ -136,6 +138,10 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   #lookedAt: Millis = 0;
   /** Since when this server has not been part of a quorum; null while it is. */
   #unavailableSince: Millis | null = null;
+  /** Exists from the first election on an empty disk until the first sync is durable. */
+  #empty: EmptyVoter | null = null;
+  /** This member has voted without data, and its leader may lack writes. */
+  #missingWrites: EmptyStart | null = null;
   /** Number of znodes at the start of this server if its database was empty; else null. */
   #beganEmptyWith: number | null = null;
 
@@ -199,7 +205,11 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
         decided: (vote, state) => this.#decided(vote, state),
         voterLooks: (sid, isCandidate) => this.leaderRole?.voterLooks(sid, isCandidate),
         newerConfig: (text) => this.#gossiped(text),
-        notified: (from, notification) => this.#silence?.notified(from, notification),
+        notified: (from, notification, mayBeOld) => {
+          this.#empty?.step({ type: "notified", from, notification, mayBeOld });
+          this.#silence?.notified(from, notification);
+        },
+        absent: (sid) => this.#empty?.step({ type: "absent", sid }),
         heardLooking: (sid) => {
           const tests = this.#tests.voters.get(sid);
           tests?.looks();
@@ -239,6 +249,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     this.#clock.wakeAt(null, () => {});
     this.stepDown.stop();
     this.#silence?.stop();
+    this.#empty?.stop();
     this.#readOnly?.end();
     this.#port.stop();
     this.#election.stop();
@@ -348,7 +359,8 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
 
   get processMark(): ProcessMark {
     const { wall, mono } = this.#startedAt;
-    return { sid: this.#config.sid, start: `${wall}+${mono}`, lastEnd: this.#lastEnd };
+    const emptyStart = this.#empty?.wait ?? this.#missingWrites;
+    return { sid: this.#config.sid, start: `${wall}+${mono}`, lastEnd: this.#lastEnd, emptyStart };
   }
 
   /** The sid of the leader: our own when this server leads, null while it looks. */
@@ -414,8 +426,11 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     this.#lookedAt = this.#clock.now().mono;
     this.#context.tally("looking_count").add(1);
     note("info", "peer", "LOOKING");
-    this.#readOnly?.looking();
-    this.#election.look(replica.tree.lastZxid, this.#epochs.current, this.#candidacy.asideMs);
+    this.#followStore();
+    // An empty tree would tell clients that their znodes are gone.
+    if (this.#empty === null) this.#readOnly?.looking();
+    const epoch = this.#empty === null ? this.#epochs.current : 0n;
+    this.#election.look(replica.tree.lastZxid, epoch, this.#candidacy.asideMs, this.#empty?.floor);
     if (this.#silentLeader !== null) this.#election.absent(this.#silentLeader);
     this.#silentLeader = null;
     const { retryMs } = this.#candidacy;
@@ -424,6 +439,26 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
       this.#candidacy.retried();
       if (this.current.role === null) this.#startElection();
     });
+  }
+
+  /** Begins or ends the time in which this member has no data. */
+  #followStore(): void {
+    const { replica: { store: { emptiness } }, note } = this.#context;
+    if (!emptiness.isEmpty) {
+      this.#empty?.stop();
+      this.#empty = null;
+      return;
+    }
+    this.#empty ??= new EmptyVoter(
+      { ...this.#knockPorts, newClock: () => this.#context.newClock(), note, emptiness },
+      this.#config,
+      this.#epochs.accepted > 0n,
+      {
+        electorate: () => this.#electorate(),
+        abstains: () => this.#election.election.abstains,
+        floorChanged: (floor) => this.#election.setFloor(floor),
+      },
+    );
   }
 
   #decided(vote: Vote, state: ServerState): void {
@@ -444,6 +479,8 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     this.#candidacy.decided();
     this.#vote = vote;
     this.#roleBegan = now;
+    const backs = this.#empty?.backs(vote) ?? true;
+    if (backs) this.#missingWrites ??= this.#empty?.warnOfMissingWrites() ?? null;
     if (state === ServerState.leading) return this.#begin(() => this.#lead(), true);
     const { committed } = this.#members;
     const membership = this.#members.naming(vote.leader);
@@ -466,6 +503,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
         : undefined,
       leader: this.#master.sid,
       isRelayed,
+      abstains: !backs && !isObserver,
       addresses: this.#master.addresses,
       connectAfterMs: isObserver && reconnectDelayMs > 0 ? this.#spread(reconnectDelayMs) : 0,
       observers: isObserver || this.#config.observerMasterPort === 0
@@ -531,7 +569,9 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
       if (fault !== null) return this.#context.fatal(fault, ExitCode.disk);
       this.current.begin(newRole());
     };
-    if (logs) this.#context.replica.whenStored(begin);
+    // With its first snapshot, it still votes after a crash in the middle of a first start.
+    if (this.#empty?.votesForAnybody === true) this.#context.replica.store.beginEmpty(begin);
+    else if (logs) this.#context.replica.whenStored(begin);
     else begin(null);
   }
 
@@ -614,6 +654,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
 
   epochSaved(file: EpochFile, epoch: Epoch): void {
     this.#epochs = { ...this.#epochs, [file]: epoch };
+    this.#followStore();
   }
 
   established(epoch: Epoch): void {

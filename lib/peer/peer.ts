@@ -74,6 +74,7 @@ import {
   prepareOptions,
   serverOptions,
   treeOptions,
+  waitsWhenEmpty,
 } from "./settings.ts";
 
 /** An alarm that rings later than this shows that the process was stalled. */
@@ -232,6 +233,7 @@ export class Peer implements RoleContext {
       ...config,
       commitLogBytes: committedBytesMax(ports.memoryLimit),
       diffBytes: this.limits.diffBytes,
+      waitsWhenEmpty: waitsWhenEmpty(config),
       unflushedBytesMax: config.mode === "quorum" && !config.isGuest
         ? unflushedBytesMax(ports.memoryLimit)
         : Infinity,

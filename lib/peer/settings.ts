@@ -15,6 +15,7 @@ import type { Electorate } from "../zab/election/election.ts";
 import { type MayStandAlone, Quorums } from "../zab/quorums.ts";
 import type { Config, Membership } from "../config/config.ts";
 import { configText } from "../config/config.ts";
+import { PLAIN } from "../config/keys_access.ts";
 import { PACKET_BUFFER_MAX } from "../wire/learner.ts";
 import type { MemberSaslOptions } from "./links/member_sasl.ts";
 import { PEER_PACKET_MAX } from "./links/packet_link.ts";
@@ -212,6 +213,12 @@ export function electorateOf(
     configText: configText(committed),
     configVersion: committed.version,
   };
+}
+
+/** Whether a member on an empty disk asks the others before it votes (empty_voter.ts). */
+export function waitsWhenEmpty({ mode, isGuest, dbAutocreate, effective }: Config): boolean {
+  const isSet = effective.some(({ key, isSet }) => isSet && key === PLAIN.dbAutocreate);
+  return mode === "quorum" && !isGuest && !(isSet && dbAutocreate);
 }
 
 /**

@@ -190,6 +190,19 @@ export class Node {
     return peer instanceof JavaPeer ? peer.members.committed : peer?.ensemble?.membership ?? null;
   }
 
+  /** That membership and a proposed one; none while it is down. */
+  get memberships(): Membership[] {
+    const { peer } = this;
+    if (!(peer instanceof JavaPeer)) return peer?.ensemble?.memberships ?? [];
+    const { committed, lastSeen } = peer.members;
+    return lastSeen === null ? [committed] : [committed, lastSeen];
+  }
+
+  /** It has finished no sync on its present disk. */
+  get isEmpty(): boolean {
+    return (this.currentEpoch ?? 0n) === 0n;
+  }
+
   /** The accepted epoch on its disk; null when the file is missing or incomplete. */
   get acceptedEpoch(): Epoch | null {
     return epochIn(this.storage.text(ACCEPTED_EPOCH));
@@ -394,6 +407,13 @@ export class Cluster {
   /** The member that leads and serves, if there is one. */
   leader(): Node | null {
     return this.nodes.find((node) => node.peer?.server?.role === "leader") ?? null;
+  }
+
+  /** The file of an oracle is not on that disk. */
+  emptyDisk({ storage }: Node): void {
+    const oracle = storage.text(ORACLE);
+    storage.wipe();
+    if (oracle !== null) storage.put(ORACLE, oracle);
   }
 
   /** Repairs all links, disks and processes. */

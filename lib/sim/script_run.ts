@@ -171,7 +171,8 @@ export class ScriptRun {
       voters: Number(words[0]),
       observers: Number(observers),
       weather: CALM_WEATHER,
-      settings: { "autopurge.purgeInterval": "0", ...settings },
+      // A scenario decides who has data and who starts when, so an empty member votes at once.
+      settings: { "autopurge.purgeInterval": "0", "db.autocreate": "true", ...settings },
     }, checks);
     this.#cluster = cluster;
     this.#checks.watch(cluster);

@@ -12,6 +12,8 @@ export interface StoreOptions {
   readonly dataLogDir: string;
   readonly dataDirAutocreate: boolean;
   readonly dbAutocreate: boolean;
+  /** Without the file `initialize`, an empty folder stays empty: see emptiness.ts. */
+  readonly waitsWhenEmpty?: boolean;
   readonly snapshotTrustEmpty: boolean;
   readonly snapshotCompression: "" | "gz" | "snappy";
   readonly serializeLastProcessedZxid: boolean;

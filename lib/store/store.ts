@@ -16,8 +16,9 @@ import type { Done, Millis } from "../ports.ts";
 import type { Tree, TreeOptions } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import { type Ask, askLater, askNow } from "./asking.ts";
-import { type DataDirs, initializeFiles, openDataDirs, versionDirs } from "./data_dirs.ts";
+import { type DataDirs, openDataDirs, versionDirs } from "./data_dirs.ts";
 import { DiskLog } from "./log/disk_log.ts";
+import { Emptiness } from "./emptiness.ts";
 import { EpochFiles, type EpochName, type Epochs } from "./epochs.ts";
 import { type DirSizes, FolderSizes } from "./folder_sizes.ts";
 import { type FlushInfo, GroupCommit } from "./log/group_commit.ts";
@@ -49,8 +50,9 @@ export type { StoreOptions, StorePorts } from "./options.ts";
 export type { SnapshotInfo } from "./snapshot/writer.ts";
 
 export interface StoreRecovered extends Omit<Survey, "lastZxid"> {
-  /** −1 when the database is empty without permission to be: the server must not vote. */
+  /** −1 when `db.autocreate=false` forbids an empty database, and the server does not wait. */
   readonly lastZxid: Zxid;
+  /** False when the database is empty without permission to be. */
   readonly trusted: boolean;
 }
 
@@ -110,6 +112,7 @@ export interface StoreHandler {
 export class Store {
   /** For everything that asks this disk while the server serves. */
   readonly ask: Ask;
+  readonly emptiness: Emptiness;
   readonly #ports: StorePorts;
   readonly #options: StoreOptions;
   readonly #handler: StoreHandler;
@@ -139,6 +142,7 @@ export class Store {
     const { snapshots, logs } = versionDirs(options.dataDir, options.dataLogDir);
     this.#mayWait = options.mode !== "quorum" && snapshots === logs;
     this.ask = this.#mayWait ? askNow(ports.disk) : askLater(ports.disk);
+    this.emptiness = new Emptiness(ports.disk, this.ask, options);
     const reserve = 1024 * (options.diskReserveKb ?? RESERVE_KB);
     this.#space = new SpaceWatch(ports.disk, reserve, this.ask);
     this.#snapshots = new Snapshots(ports, options);
@@ -180,9 +184,7 @@ export class Store {
     const recovered = found.lastZxid === null
       ? this.#startEmpty(dirs, found)
       : { ...found, lastZxid: found.lastZxid, trusted: true };
-    for (const path of initializeFiles(dataDir, dataLogDir)) {
-      if (disk.size(path) !== null) disk.remove(path);
-    }
+    this.emptiness.recovered(recovered.trusted);
     const { lastZxid } = recovered;
     const epochs = new EpochFiles(disk, dirs.snapshots, note);
     const sizes = new FolderSizes(this.ask, dirs);
@@ -217,6 +219,15 @@ export class Store {
 
   get dirs(): DataDirs {
     return this.#open().dirs;
+  }
+
+  /** Makes the attached tree, which no leader has sent, the history of this server. */
+  beginEmpty(done: Done): void {
+    this.takeSnapshot(true, (taken) => {
+      if (isFault(taken)) return done(taken);
+      this.emptiness.end();
+      done(null);
+    });
   }
 
   /** The highest zxid that was appended, and the highest one on disk. */
@@ -490,6 +501,7 @@ export class Store {
       this.#whenAllowed(() =>
         epochs.save(which, epoch, (fault) => {
           if (fault !== null) this.#fail(fault);
+          else if (which === "currentEpoch") this.emptiness.end();
           done(fault);
         })
       );
@@ -604,8 +616,9 @@ export class Store {
    */
   #startEmpty(dirs: DataDirs, found: Survey): StoreRecovered {
     const { disk } = this.#ports;
-    const { dataDir, dataLogDir, dbAutocreate } = this.#options;
-    const isMeant = initializeFiles(dataDir, dataLogDir).some((path) => disk.size(path) !== null);
+    const { dbAutocreate, waitsWhenEmpty = false } = this.#options;
+    const isMeant = this.emptiness.isInitialized;
+    if (waitsWhenEmpty && !isMeant) return { ...found, lastZxid: 0n, trusted: false };
     if (!dbAutocreate && !isMeant) {
       found.tree.lastZxid = -1n;
       return { ...found, lastZxid: -1n, trusted: false };

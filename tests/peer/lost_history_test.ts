@@ -229,7 +229,7 @@ it("a truncation of more than any tail is reported before the next write", () =>
 
 for (let seed = 1; seed <= SEEDS; seed++) {
   it(`a member reports the writes that older disks of the others lack, seed ${seed}`, () =>
-    new Story(seed).run(async (story) => {
+    new Story(seed, { "db.autocreate": "true" }).run(async (story) => {
       const { nodes } = story.cluster;
       await story.start(...nodes);
       const paths = await story.create(nodes, ["/app", "/app/old"]);

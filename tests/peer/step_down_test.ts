@@ -32,7 +32,9 @@ describe("a leader that is asked to step down", () => {
   for (const kinds of ENSEMBLES) {
     it(`makes any follower the leader, and keeps its clients: ${kinds.join(", ")}`, async () => {
       for (let to = 1n; to < kinds.length; to++) {
-        const options = { seed: Number(to), voters: kinds.length, kinds, weather: SLOW };
+        // The last member must lead at first, so it votes without asking the others.
+        const settings = { "db.autocreate": "true" };
+        const options = { seed: Number(to), voters: kinds.length, kinds, weather: SLOW, settings };
         await new HeldClients(options).run(async (sim) => {
           await sim.sleep(3000);
           const zk = await sim.at(sim.leader);

@@ -22,7 +22,11 @@ describe("a member that gets a snapshot", () => {
     const world = new World(7);
     const until = (what: string, claim: () => boolean): void =>
       assert.ok(world.runFor(60_000, claim), what);
-    const settings = { forceSnapshotSync: "true", "4lw.commands.whitelist": "*" };
+    const settings = {
+      forceSnapshotSync: "true",
+      "4lw.commands.whitelist": "*",
+      "db.autocreate": "true",
+    };
     const { nodes } = new Cluster(world, { voters: 3, observers: 0, settings });
     const [first, second, third] = nodes;
     for (const node of nodes) node.start();

@@ -11,13 +11,15 @@ import { fourLetter, freePorts } from "../support/servers/java.ts";
 import { BIN, scriptEnv } from "../support/servers/plain_user.ts";
 import { runCommand } from "../support/servers/run_command.ts";
 import { eventually } from "../support/until.ts";
-import { lineWith, Samples } from "../support/samples.ts";
+import { Samples } from "../support/samples.ts";
 
 const PAGE = fs.readFileSync(new URL("../../docs/operate/ensembles.md", import.meta.url), "utf8");
-const [VALUES, PACK, NAME_MEMBERS, JOIN, , COPY_BACK, GO_BACK] = [
+const [VALUES, NAME_MEMBERS, JOIN, PACK, , COPY_BACK, GO_BACK] = [
   ...PAGE.matchAll(/```sh\n(.*?)```/gs),
 ].map(([, commands]) => commands);
 const samples = new Samples("docs/operate/ensembles.md");
+/** With this, new members vote at once, as Java servers do. */
+const AS_JAVA = "db.autocreate=true";
 const HOST = "127.0.0.1";
 const ZNODES = 20_000;
 const START = 'zkServer.sh --config "$conf" start';
@@ -51,8 +53,8 @@ async function withLoneServer({ isMember, hasLogDir }, work) {
     fs.writeFileSync(`${conf(id)}/data/myid`, `${id}`);
   };
   const limits = ["initLimit=10", "syncLimit=5"];
-  const asOneOfThree = (id) =>
-    configure(id, [...limits, `server.1=${first}`, `server.2=${second}`, `server.3=${third}`]);
+  const lines = [`server.1=${first}`, `server.2=${second}`, `server.3=${third}`];
+  const asOneOfThree = (id, ...more) => configure(id, [...limits, ...lines, ...more]);
   const serves = (id) =>
     eventually(async () =>
       /^Mode/m.test(await fourLetter(ports[id - 1], "srvr", HOST).catch(String))
@@ -84,13 +86,31 @@ const SETUPS = [{ isMember: false, hasLogDir: false }, { isMember: true, hasLogD
 for (const setup of SETUPS) {
   const who = setup.isMember ? "the only member" : "a standalone server";
 
-  it(`${who} keeps its data by the page's steps, also if the new members elect first`, () =>
-    withLoneServer(setup, async ({ run, log, serves, count }) => {
+  for (const isFirst of [true, false]) {
+    it(`${who} keeps its data by the page's steps, if it restarts ${isFirst ? "first" : "last"}`, () =>
+      withLoneServer(setup, async ({ run, log, count }) => {
+        if (isFirst) await run(1, NAME_MEMBERS);
+        await Promise.all([2, 3].map((id) => run(id, JOIN)));
+        if (!isFirst) {
+          await eventually(() => [2, 3].every((id) => log(id).includes("it hears member 1 ")));
+          await run(1, NAME_MEMBERS);
+        }
+        for (const id of [1, 2, 3]) assert.equal(await count(id), ZNODES);
+        assert.doesNotMatch([1, 2, 3].map(log).join(""), /was lost/);
+      }));
+  }
+
+  it(`${who} keeps its data by a copy, also if new members that do not wait elect first`, () =>
+    withLoneServer(setup, async ({ run, log, asOneOfThree, serves, count }) => {
       assert.doesNotMatch(await run(1, REHEARSE), /are lost/);
-      await run(1, PACK);
-      await Promise.all([2, 3].map((id) => run(id, JOIN)));
-      await serves(2);
       await run(1, NAME_MEMBERS);
+      await eventually(() => log(1).includes("LOOKING"));
+      await run(1, PACK);
+      await run(1, STOP);
+      for (const id of [2, 3]) asOneOfThree(id, AS_JAVA);
+      await Promise.all([2, 3].map((id) => run(id, `cp -r seed/version-2 "$data"\n${JOIN}`)));
+      await serves(2);
+      await run(1, START);
       for (const id of [1, 2, 3]) assert.equal(await count(id), ZNODES);
       const rehearsals = await Promise.all([1, 2, 3].map((id) => run(id, REHEARSE)));
       assert.doesNotMatch([...rehearsals, ...[1, 2, 3].map(log)].join(""), /(was|are) lost/);
@@ -99,8 +119,12 @@ for (const setup of SETUPS) {
   it(`${who} is warned of empty members, reports its loss, and gets its data back`, () =>
     withLoneServer(setup, async ({ dir, run, log, asOneOfThree, serves, at, count, server }) => {
       asOneOfThree(1);
+      for (const id of [2, 3]) asOneOfThree(id, AS_JAVA);
       const rehearsal = await run(1, REHEARSE);
-      assert.match(rehearsal, /^warning: .* its 20,006 znodes up to 0x\w+ are lost; /m);
+      assert.match(
+        rehearsal,
+        /^warning: .* its 20,006 znodes up to 0x\w+ are lost; keep it running/m,
+      );
       await run(1, STOP);
       await Promise.all([2, 3].map((id) => run(id, START)));
       await serves(2);
@@ -110,7 +134,6 @@ for (const setup of SETUPS) {
       assert.match(line, / znodesBefore=20006 zxidBefore=0x\w+ znodesNow=5 /);
       if (!setup.isMember) {
         const names = { [`${dir}/1/data`]: "/var/lib/zookeeper" };
-        samples.sample("are lost").assertShows(lineWith(rehearsal, "are lost"));
         samples.sample("data was lost").assertShows(line, { names });
         samples.assertAllCompared();
       }

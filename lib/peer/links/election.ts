@@ -44,6 +44,7 @@ import {
   type MeshEffect,
   type MeshEvent,
 } from "../../zab/election/mesh.ts";
+import type { History } from "../../zab/leader/discovery.ts";
 import { MachineLoop } from "../machine_loop.ts";
 import { authenticate, type MemberSasl } from "./member_sasl.ts";
 import type { SaslExchange } from "./sasl_exchange.ts";
@@ -72,7 +73,9 @@ export interface ElectionServiceHandler {
   /** A notification brought a newer membership while this server looked. True: adopted. */
   newerConfig(text: string): boolean;
   /** Any notification of a server, before the election has handled it. */
-  notified?(from: Sid, notification: Notification): void;
+  notified?(from: Sid, notification: Notification, mayBeOld: boolean): void;
+  /** The election port of this server cannot be reached. */
+  absent?(sid: Sid): void;
   /** A server has said that it looks for a leader. */
   heardLooking?(sid: Sid): void;
   /** A server has said that it is with this leader, in this epoch. */
@@ -206,7 +209,7 @@ export class ElectionService {
     this.#mesh.start();
   }
 
-  get election(): Pick<Election, "state" | "round"> {
+  get election(): Pick<Election, "state" | "round" | "abstains"> {
     return this.#machines.election;
   }
 
@@ -219,8 +222,8 @@ export class ElectionService {
     for (const at of this.#place.bind) this.#bind(at, 1);
   }
 
-  /** `asideMs`: how long another server should lead instead, if one can. */
-  look(zxid: Zxid, currentEpoch: Epoch, asideMs: Millis): void {
+  /** `asideMs`: how long another server should lead instead, if one can. `floor`: see Election. */
+  look(zxid: Zxid, currentEpoch: Epoch, asideMs: Millis, floor?: History): void {
     this.#note("info", "election", "New election. My id", {
       sid: this.#options.sid,
       zxid: hex(zxid),
@@ -228,7 +231,11 @@ export class ElectionService {
       ...(asideMs > 0 ? { asideMs } : {}),
     });
     this.#lookedAt = this.#clock.now().mono;
-    this.#election.step({ type: "look", zxid, currentEpoch, asideMs });
+    this.#election.step({ type: "look", zxid, currentEpoch, asideMs, floor });
+  }
+
+  setFloor(floor: History): void {
+    this.#election.step({ type: "floor", floor });
   }
 
   established(epoch: Epoch): void {
@@ -656,17 +663,18 @@ export class ElectionService {
       case "close":
         return this.#close(effect.link, effect.why);
       case "received": {
-        const { from, notification } = effect;
+        const { from, notification, mayBeOld } = effect;
         if (notification.state !== ServerState.looking) {
           this.#handler.heardSettled?.(notification.leader, notification.peerEpoch);
         } else if (!isQuestion(notification)) this.#handler.heardLooking?.(from);
         // Not at once: a message to oneself would otherwise be handled in the middle of a step.
         return this.#clock.soon(() => {
-          this.#handler.notified?.(from, notification);
-          this.#election.step({ type: "notified", from, notification });
+          this.#handler.notified?.(from, notification, mayBeOld);
+          this.#election.step({ type: "notified", from, notification, mayBeOld });
         });
       }
       case "absent":
+        this.#handler.absent?.(effect.sid);
         return this.#election.step({ type: "absent", sid: effect.sid });
     }
   }

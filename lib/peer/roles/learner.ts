@@ -19,6 +19,7 @@ import { PACKET_BUFFER_LEAST } from "../../wire/learner.ts";
 import { MAY_I_REPLACE_YOU, NEW_ANSWER_SESSION, PROBE_SESSION } from "../../wire/packets.ts";
 import { writePingReply } from "../../wire/payloads.ts";
 import type { LeaderLink } from "../../zab/election/silence.ts";
+import { UNTRUSTED_ZXID } from "../../zab/leader/discovery.ts";
 import type { ForwardedRequest } from "../../zab/leader/events.ts";
 import { Learner } from "../../zab/learner/learner.ts";
 import type { LearnerEffect, LearnerEvent } from "../../zab/learner/events.ts";
@@ -41,6 +42,8 @@ export interface LearnerRoleOptions {
   readonly addresses: readonly Address[];
   /** That server is not the leader. */
   readonly isRelayed?: boolean;
+  /** This server has no data, and must not count for the quorum that accepts the epoch. */
+  readonly abstains?: boolean;
   /** Version of the committed membership. */
   readonly configVersion: Zxid;
   readonly tickMs: Millis;
@@ -152,13 +155,16 @@ export class LearnerRole implements Role, Backend, LeaderLink {
         saved: store.lastSnapshot?.zxid ?? 0n,
       });}
     const { accepted, current } = member.epochs;
+    const { isEmpty } = store.emptiness;
     this.#learner = new Learner({
       ...options,
       acceptedEpoch: accepted,
-      currentEpoch: current,
+      currentEpoch: isEmpty ? 0n : current,
       lastZxid: tree.lastZxid,
       // A leader sends everything to a learner that reports zxid 0.
-      ...(needsSnapshot ? { reportedZxid: 0n } : {}),
+      ...(needsSnapshot || isEmpty ? { reportedZxid: 0n } : {}),
+      ...(options.abstains === true ? { reportedZxid: UNTRUSTED_ZXID } : {}),
+      isEmpty,
     }, options.logs ? store.durable : tree.lastZxid);
     this.#loop = new MachineLoop(this.#learner, this.#clock, {
       perform: (effect) => this.#do(effect),

@@ -7,12 +7,15 @@
 // nothing can change the result, so we skip the final wait. Java always waits 200 ms. After the loss
 // of a leader we do not wait for voters that cannot be reached. We do wait for them if this server
 // has just started or a voter has come back, because they may be starting as well.
+//
+// A voter without data abstains until a candidate has the history that census.ts asks for.
 
 import { assert, unreachable } from "../../base/assert.ts";
 import { earlier } from "../../base/earlier.ts";
 import type { Epoch, Sid, Zxid } from "../../base/ids.ts";
 import type { Instant, Millis } from "../../ports.ts";
 import type { Notification } from "../../records/election.ts";
+import { type History, isAhead, UNTRUSTED_ZXID } from "../leader/discovery.ts";
 import { type MayStandAlone, ORACLE_VOTERS_MAX } from "../quorums.ts";
 
 /** The state of a server, as its notifications tell it. */
@@ -88,13 +91,19 @@ export type ElectionEvent =
      * Prefers that others lead: it becomes a candidate only if they elect nobody in this time.
      */
     readonly asideMs?: Millis;
+    /** Only for a server without data: it votes for no candidate with less (quorum.md 9.5). */
+    readonly floor?: History;
   }
+  /** The floor of the current round has changed. */
+  | { readonly type: "floor"; readonly floor: History }
   | {
     readonly type: "notified";
     readonly from: Sid;
     readonly notification: Notification;
     /** The configuration in this message was refused; the rest of the message counts normally. */
     readonly isConfigRefused?: boolean;
+    /** It may have been sent long ago (mesh.ts), so a voter without data asks again. */
+    readonly mayBeOld?: boolean;
   }
   /** Our leader is silent: ask these voters who leads (silence.ts). */
   | { readonly type: "ask"; readonly to: readonly Sid[]; readonly epoch: Epoch }
@@ -155,7 +164,11 @@ const ALONE_MS: Millis = 1000;
 /** Number of unknown servers whose last answer is remembered; a link may claim any sid. */
 const TOLD_MAX = 64;
 export const NOBODY = -(1n << 63n);
-const UNTRUSTED: Zxid = -1n;
+/**
+ * The round of an abstention. It is below that of any server that looks, so every release answers
+ * it at once, and none counts it (quorum.md 2.4 rule 2).
+ */
+const NO_ROUND = -1n;
 /** Lower than the epoch of any server. */
 const NO_EPOCH: Epoch = -1n;
 /** The version in the notifications of this server. */
@@ -215,6 +228,8 @@ export class Election {
   #bar: Vote;
   /** This server stands aside until then; null when it does not. */
   #asideUntil: Millis | null = null;
+  /** Null unless this server is a voter without data. */
+  #floor: History | null = null;
   /** The answer of this server while it is not looking. */
   #current: Vote;
   #received = new Map<Sid, Vote>();
@@ -263,6 +278,11 @@ export class Election {
     return this.#round;
   }
 
+  /** This server has no data, and no candidate that it may vote for. */
+  get abstains(): boolean {
+    return this.#looking && this.#floor !== null && this.#asksNobody;
+  }
+
   /** Uses another configuration from now on, also in a round in progress. */
   reconfigure(electorate: Electorate): void {
     this.#electorate = electorate;
@@ -272,7 +292,12 @@ export class Election {
     switch (event.type) {
       case "look":
         return this.#look(event, now);
+      case "floor":
+        return this.#floorChanged(event.floor);
       case "notified":
+        if (event.mayBeOld === true && this.#looking && this.#floor !== null) {
+          return this.#askAndTell([event.from]);
+        }
         if (event.isConfigRefused !== true && this.#isNewerConfig(event.notification)) {
           return [{ type: "newerConfig", from: event.from, notification: event.notification }];
         }
@@ -337,11 +362,12 @@ export class Election {
   }
 
   #look(
-    { zxid, currentEpoch, asideMs = 0 }: ElectionEvent & { readonly type: "look" },
+    { zxid, currentEpoch, asideMs = 0, floor }: ElectionEvent & { readonly type: "look" },
     now: Instant,
   ): readonly ElectionEffect[] {
     this.#own = this.#initialVote(zxid, currentEpoch);
     const { isVoter, voters } = this.#electorate;
+    this.#floor = isVoter ? floor ?? null : null;
     const isAside = asideMs > 0 && isVoter && voters.size > 1;
     this.#asideUntil = isAside ? now.mono + asideMs : null;
     if (this.#round === 0n) {
@@ -362,7 +388,7 @@ export class Election {
     this.#resendWait = this.#options.minNotificationMs;
     this.#resendAt = now.mono + this.#resendWait;
     this.#stand();
-    return [...this.#tellAll(), ...this.#hearEarly(now)];
+    return [...this.#tellAllAnew(), ...this.#hearEarly(now)];
   }
 
   /**
@@ -381,13 +407,21 @@ export class Election {
   /**
    * Begins a round with this server's own vote. To stand aside, it claims less history than any
    * server has, so that nobody elects it. But it votes only for a server that has at least its real
-   * history, so that nothing committed is lost.
+   * history, so that nothing committed is lost. For a server without data, that is the floor.
    */
   #stand(): void {
     const own = { ...this.#own, round: this.#round };
     const isAside = this.#asideUntil !== null;
-    this.#proposal = isAside ? { ...own, zxid: 0n, peerEpoch: NO_EPOCH } : own;
-    this.#bar = isAside ? { ...own, leader: NOBODY } : own;
+    const floor = this.#floor;
+    if (floor !== null && isAhead(floor, historyOf(own))) {
+      this.#proposal = this.#abstention;
+      this.#bar = { ...own, leader: NOBODY, zxid: floor.lastZxid, peerEpoch: floor.currentEpoch };
+    } else if (isAside) {
+      this.#proposal = floor === null
+        ? { ...own, zxid: 0n, peerEpoch: NO_EPOCH }
+        : this.#abstention;
+      this.#bar = { ...own, leader: NOBODY };
+    } else this.#bar = this.#proposal = own;
   }
 
   /** Whether our proposal is one by which nobody can be elected. */
@@ -416,7 +450,7 @@ export class Election {
       this.#asideUntil = null;
       if (this.#asksNobody) {
         this.#stand();
-        return this.#tellAll();
+        return this.#tellAllAnew();
       }
     }
     if (this.#finalizeAt !== null && now.mono >= this.#finalizeAt) {
@@ -466,6 +500,9 @@ export class Election {
     }
     if (from !== this.#electorate.sid) this.#otherHeardAt = now.mono;
     const vote = voteOf(n);
+    if (vote.state === ServerState.looking && this.abstains) {
+      return this.#heardWhileAbstaining(from, vote, now);
+    }
     if (vote.state === ServerState.looking && vote.round < this.#round) {
       // A server without a vote does not correct others (see #isRepeated).
       if (this.#electorate.isVoter) effects.push(this.#answer(from, this.#proposal, this.#round));
@@ -535,7 +572,7 @@ export class Election {
   }
 
   #heardLooking(from: Sid, vote: Vote, now: Instant): readonly ElectionEffect[] {
-    if (this.#own.zxid === UNTRUSTED || vote.zxid === UNTRUSTED) return [];
+    if (this.#own.zxid === UNTRUSTED_ZXID || vote.zxid === UNTRUSTED_ZXID) return [];
     const effects: ElectionEffect[] = [];
     const { weightOf } = this.#electorate;
     if (vote.round > this.#round) {
@@ -650,6 +687,41 @@ export class Election {
     this.#absent.clear();
   }
 
+  // ---- a voter without data (quorum.md 9.5) ---------------------------------------------------
+
+  get #abstention(): Vote {
+    return { ...this.#own, zxid: UNTRUSTED_ZXID, peerEpoch: 0n, round: NO_ROUND };
+  }
+
+  #floorChanged(floor: History): readonly ElectionEffect[] {
+    if (!this.#looking || this.#floor === null) return [];
+    this.#floor = floor;
+    if (!this.#asksNobody && !isAhead(floor, historyOf(this.#proposal))) return [];
+    this.#received.delete(this.#electorate.sid);
+    this.#finalizeAt = null;
+    this.#stand();
+    return this.#tellAllAnew();
+  }
+
+  /** An abstention belongs to no round, so this server joins that of its first candidate. */
+  #heardWhileAbstaining(from: Sid, vote: Vote, now: Instant): readonly ElectionEffect[] {
+    const { voters, weightOf } = this.#electorate;
+    if (!voters.has(vote.leader) || !beats(vote, this.#bar, weightOf)) return [];
+    this.#enterRound(vote.round);
+    return this.#heardLooking(from, vote, now);
+  }
+
+  /** A server without data has ignored votes. A Java server may take a minute to repeat its own. */
+  #tellAllAnew(): readonly ElectionEffect[] {
+    return this.#floor === null ? this.#tellAll() : this.#askAndTell([...this.#electorate.voters]);
+  }
+
+  /** The abstention makes each voter answer. Our vote comes last, because a new link repeats that. */
+  #askAndTell(voters: readonly Sid[]): ElectionEffect[] {
+    const votes = this.abstains ? [this.#proposal] : [this.#abstention, this.#proposal];
+    return voters.flatMap((to) => votes.map((vote) => this.#answer(to, vote, this.#round)));
+  }
+
   // ---- sending -------------------------------------------------------------------------------
 
   #initialVote(zxid: Zxid, currentEpoch: Epoch): Vote {
@@ -684,7 +756,7 @@ export class Election {
         state,
         leader: vote.leader,
         zxid: vote.zxid,
-        electionEpoch: round,
+        electionEpoch: vote.zxid === UNTRUSTED_ZXID ? vote.round : round,
         peerEpoch: vote.peerEpoch,
         version: NOTIFICATION_VERSION,
         config: this.#electorate.configText,
@@ -692,6 +764,11 @@ export class Election {
     };
   }
 }
+
+export const historyOf = ({ peerEpoch, zxid }: Vote): History => ({
+  currentEpoch: peerEpoch,
+  lastZxid: zxid,
+});
 
 function voteOf(n: Notification): Vote {
   assert(isState(n.state), "the state was checked");

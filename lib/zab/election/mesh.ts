@@ -73,7 +73,13 @@ export type MeshEffect =
   | { readonly type: "write"; readonly link: LinkId; readonly notification: Notification }
   /** Closes the link after everything was sent. */
   | { readonly type: "close"; readonly link: LinkId; readonly why: string }
-  | { readonly type: "received"; readonly from: Sid; readonly notification: Notification }
+  | {
+    readonly type: "received";
+    readonly from: Sid;
+    readonly notification: Notification;
+    /** The first message on a link may have waited for it, or be a repetition (quorum.md 1.7). */
+    readonly mayBeOld: boolean;
+  }
   /** There is no link to this server, and it cannot be dialled. */
   | { readonly type: "absent"; readonly sid: Sid };
 
@@ -282,10 +288,11 @@ export class Mesh {
     const from = this.#sidOf.get(link);
     if (from === undefined) return [];
     const neighbour = this.#neighbour(from);
+    const mayBeOld = !neighbour.isProven;
     neighbour.isProven = true;
     neighbour.redialWait = this.#options.redialMinMs;
     neighbour.askedAt = null;
-    return [{ type: "received", from, notification }];
+    return [{ type: "received", from, notification, mayBeOld }];
   }
 
   #closed(link: LinkId, now: Instant): readonly MeshEffect[] {
@@ -305,7 +312,9 @@ export class Mesh {
   }
 
   #say(to: Sid, notification: Notification, now: Instant): readonly MeshEffect[] {
-    if (to === this.#options.sid) return [{ type: "received", from: to, notification }];
+    if (to === this.#options.sid) {
+      return [{ type: "received", from: to, notification, mayBeOld: false }];
+    }
     const neighbour = this.#neighbour(to);
     if (neighbour.link !== null) return [this.#write(neighbour.link, neighbour, notification, now)];
     neighbour.waiting = notification;

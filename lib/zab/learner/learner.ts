@@ -361,6 +361,7 @@ export class Learner {
         this.#refuseEmpty();
         this.#phase = "syncing";
         this.#syncMode = "diff";
+        this.#isSnapshotDue = this.#options.isEmpty === true;
         return;
       case PacketType.SNAP:
         this.#phase = "receiving";

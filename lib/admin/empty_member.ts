@@ -1,0 +1,49 @@
+// What a member that began without data tells about that: for whom it waits, or whose writes may be
+// missing (peer/empty_voter.ts). A zkpeer sends it with its outlook, as a line of text that earlier
+// releases ignore.
+
+import type { Sid } from "../base/ids.ts";
+
+export type EmptyStart =
+  /** It does not vote before these voters are there. Without any, it needs the file `initialize`. */
+  | { readonly state: "waits"; readonly sids: readonly Sid[] }
+  /** It has helped to elect a leader, although these voters were a quorum and none gave its data. */
+  | { readonly state: "voted"; readonly sids: readonly Sid[] };
+
+/** `who` is the member's name, and `file` says where its file `initialize` belongs. */
+export function emptyStartText(
+  { state, sids }: EmptyStart,
+  who: string,
+  file: string,
+): { readonly reason: string; readonly advice: string } {
+  const members = `member${sids.length === 1 ? "" : "s"} ${sids.join(", ")}`;
+  if (state === "voted") {
+    return {
+      reason: `acknowledged writes may be missing: ${who} has voted without data, and a write ` +
+        `that only ${members} had is lost`,
+      advice: "if these members are not new, check the data of your applications",
+    };
+  }
+  if (sids.length === 0) {
+    return {
+      reason: `${who} waits: no member has data, and db.autocreate=false forbids to begin without`,
+      advice: `if this ensemble is new, create the file ${file}`,
+    };
+  }
+  return {
+    reason: `${who} has no data, and does not vote before it hears ${members}`,
+    advice: `start ${members} with the same server.N lines. If that data is gone for good, let ` +
+      `${who} go on without it: create the file ${file}`,
+  };
+}
+
+export const emptyStartLine = (start: EmptyStart | null): string =>
+  start === null ? "" : `Empty: ${start.state} members=${start.sids.join(",")}\n`;
+
+/** Null if the text has no such line. */
+export function emptyStartIn(text: string): EmptyStart | null {
+  const found = /^Empty: (waits|voted) members=((?:\d{1,19},)*\d{1,19})?$/m.exec(text);
+  if (found === null) return null;
+  const state = found[1] === "waits" ? "waits" : "voted";
+  return { state, sids: found[2]?.split(",").map(BigInt) ?? [] };
+}

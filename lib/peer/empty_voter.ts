@@ -1,0 +1,152 @@
+// A member from its start on an empty disk until its first sync is durable. It gathers the facts for
+// zab/election/census.ts, which decides whether the member may vote. While the member waits, it says
+// for whom, and looks for the file `initialize`, with which an operator ends the wait.
+
+import { type EmptyStart, emptyStartText } from "../admin/empty_member.ts";
+import type { Sid } from "../base/ids.ts";
+import type { Config } from "../config/config.ts";
+import type { Clock, Closable, Millis, Network, Trace } from "../ports.ts";
+import { Question } from "../store/asking.ts";
+import { INITIALIZE } from "../store/data_dirs.ts";
+import type { Emptiness } from "../store/emptiness.ts";
+import { join } from "../store/names.ts";
+import { Census, type CensusEvent, NO_HISTORY } from "../zab/election/census.ts";
+import { type Electorate, historyOf, type Vote } from "../zab/election/election.ts";
+import { type History, isAhead } from "../zab/leader/discovery.ts";
+import { clientPortOf, probeClientPort } from "./client_port_probe.ts";
+
+/** For so long, a first start waits for a voter whose packets are dropped. */
+const TRY_MS: Millis = 2000;
+const LOOK_EVERY: Millis = 1000;
+
+export interface EmptyVoterPorts {
+  readonly network: Network;
+  readonly newClock: () => Clock;
+  readonly note: Trace["note"];
+  readonly emptiness: Pick<Emptiness, "lookForInitialize">;
+}
+
+/** The member that has no data. */
+export interface EmptyMember {
+  electorate(): Electorate;
+  /** It looks for a leader, and has no candidate that it may vote for. */
+  abstains(): boolean;
+  floorChanged(floor: History): void;
+}
+
+export class EmptyVoter {
+  readonly #ports: EmptyVoterPorts;
+  readonly #config: Config;
+  readonly #member: EmptyMember;
+  readonly #census: Census;
+  readonly #clock: Clock;
+  readonly #probes: Closable[] = [];
+  readonly #initialize: Question;
+  readonly #triesUntil: Millis;
+  /** The wait that the log has told of last. */
+  #told = "";
+  /** The same for the latest look. A wait is told when two looks in a row have found it. */
+  #found = "";
+  #isStopped = false;
+
+  /** `hadLeader`: see CensusOptions. */
+  constructor(ports: EmptyVoterPorts, config: Config, hadLeader: boolean, member: EmptyMember) {
+    this.#ports = ports;
+    this.#config = config;
+    this.#member = member;
+    const options = { mayBeginEmpty: config.dbAutocreate, hadLeader };
+    this.#census = new Census(() => member.electorate(), options);
+    this.#clock = ports.newClock();
+    this.#triesUntil = this.#clock.now().mono + TRY_MS;
+    this.#initialize = new Question((_, answered) =>
+      ports.emptiness.lookForInitialize((isThere) => {
+        if (isThere) this.#initialized();
+        answered();
+      })
+    );
+    const { isVoter, voters } = member.electorate();
+    for (const sid of isVoter ? voters : []) if (sid !== config.sid) this.#probe(sid);
+    this.#lookLater();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#clock.wakeAt(null, () => {});
+    for (const probe of this.#probes) probe.close();
+  }
+
+  /** The least history of a candidate that this member votes for. */
+  get floor(): History {
+    return this.#census.verdict.floor;
+  }
+
+  /** Null unless it waits for other members or for an operator. */
+  get wait(): EmptyStart | null {
+    const isTrying = !this.#census.hasSeenHistory && this.#clock.now().mono < this.#triesUntil;
+    if (isTrying || !this.#member.abstains()) return null;
+    const { floor, awaited } = this.#census.verdict;
+    return isAhead(floor, NO_HISTORY) ? { state: "waits", sids: awaited } : null;
+  }
+
+  step(event: CensusEvent): void {
+    if (this.#isStopped) return;
+    const before = this.floor;
+    this.#census.step(event);
+    const { floor } = this;
+    if (isAhead(floor, before) || isAhead(before, floor)) this.#member.floorChanged(floor);
+  }
+
+  /** Whether this member may help that leader to its quorum. Otherwise it only copies the data. */
+  backs(vote: Vote): boolean {
+    const { floor } = this;
+    return !isAhead(floor, NO_HISTORY) || !isAhead(floor, historyOf(vote));
+  }
+
+  /** Whether it takes part in elections as a server of a new ensemble does. */
+  get votesForAnybody(): boolean {
+    return this.#member.electorate().isVoter && !isAhead(this.floor, NO_HISTORY);
+  }
+
+  /** This member backs a leader. Warns, and returns why, if that leader may lack writes. */
+  warnOfMissingWrites(): EmptyStart | null {
+    const sids = this.#census.missing;
+    if (sids.length === 0) return null;
+    const voted = { state: "voted", sids } as const;
+    this.#warn(voted);
+    return voted;
+  }
+
+  #probe(sid: Sid): void {
+    const at = clientPortOf(sid, this.#config);
+    if (at === null) return this.#census.step({ type: "probed", sid, hasWrites: false });
+    const done = (hasWrites: boolean): void => this.step({ type: "probed", sid, hasWrites });
+    this.#probes.push(probeClientPort(this.#ports, at, TRY_MS, done));
+  }
+
+  #lookLater(): void {
+    this.#clock.wakeAt(this.#clock.now().mono + LOOK_EVERY, () => {
+      this.#lookLater();
+      if (this.#clock.now().mono >= this.#triesUntil) this.step({ type: "timedOut" });
+      const { wait } = this;
+      const before = this.#found;
+      this.#found = wait === null ? "" : `members ${wait.sids}`;
+      if (wait === null) return;
+      this.#initialize.renew();
+      if (this.#found !== before || this.#found === this.#told) return;
+      this.#told = this.#found;
+      this.#warn(wait);
+    });
+  }
+
+  #initialized(): void {
+    if (this.#isStopped || this.votesForAnybody) return;
+    this.#ports.note("info", "election", "found the file initialize: this server votes now");
+    this.step({ type: "initialized" });
+  }
+
+  #warn(start: EmptyStart): void {
+    const file = join(this.#config.dataDir, INITIALIZE);
+    const { reason, advice: hint } = emptyStartText(start, "this server", file);
+    this.#ports.note("warn", "election", reason, { hint });
+  }
+}

@@ -1,0 +1,96 @@
+// Whether a member may have forgotten what it has acknowledged (quorum.md 9.5): its folders had no
+// data at its start, or its `dataLogDir` was on a disk of its own and is new. That lasts until its
+// first sync is durable, or an operator allows it to go on with Java's file `initialize`.
+//
+// A snapshot without logs is also what a restore or a leader's SNAP leaves. So a member with two folders
+// puts an empty file into both. If only the folder of the snapshots has it, the other one was lost.
+
+import type { Disk } from "../ports.ts";
+import type { Ask } from "./asking.ts";
+import { type DataDirs, initializeFiles, versionDirs } from "./data_dirs.ts";
+import { filesOf, join, LOG } from "./names.ts";
+import type { StoreOptions } from "./options.ts";
+
+const PAIR = "zkpeer.pair";
+const NOTHING = new Uint8Array();
+
+export class Emptiness {
+  readonly #disk: Disk;
+  readonly #ask: Ask;
+  readonly #waits: boolean;
+  readonly #dirs: DataDirs;
+  readonly #initializeFiles: readonly string[];
+  /** The one beside the logs comes first, and is written first. None with a single folder. */
+  readonly #pair: readonly string[];
+  #isEmpty = false;
+
+  constructor(disk: Disk, ask: Ask, { dataDir, dataLogDir, waitsWhenEmpty }: StoreOptions) {
+    this.#disk = disk;
+    this.#ask = ask;
+    this.#waits = waitsWhenEmpty === true;
+    const { logs, snapshots } = this.#dirs = versionDirs(dataDir, dataLogDir);
+    this.#initializeFiles = initializeFiles(dataDir, dataLogDir);
+    this.#pair = this.#waits && logs !== snapshots ? [join(logs, PAIR), join(snapshots, PAIR)] : [];
+  }
+
+  get isEmpty(): boolean {
+    return this.#isEmpty;
+  }
+
+  /** Whether an operator has allowed this server to begin without data. Waits for the disk. */
+  get isInitialized(): boolean {
+    return this.#initializeFiles.some((path) => this.#has(path));
+  }
+
+  /** The same without waiting. */
+  lookForInitialize(done: (isThere: boolean) => void): void {
+    let [left, isThere] = [this.#initializeFiles.length, false];
+    for (const path of this.#initializeFiles) {
+      this.#ask("size", [path], (size) => {
+        isThere ||= typeof size === "number";
+        if (--left === 0) done(isThere);
+      });
+    }
+  }
+
+  /** The folders were read, and `hasData` if they have a snapshot. Uses up the file `initialize`. */
+  recovered(hasData: boolean): void {
+    if (this.isInitialized) this.#isEmpty = false;
+    else this.#isEmpty ||= this.#waits && (!hasData || this.#areLogsLost);
+    for (const path of this.#isEmpty ? [] : this.#pair) {
+      if (!this.#has(path)) this.#disk.replaceNow(path, NOTHING);
+    }
+    for (const path of this.#initializeFiles) if (this.#has(path)) this.#disk.remove(path);
+  }
+
+  /** The disk has a history again. A file `initialize` must not stay for the next loss. */
+  end(): void {
+    if (!this.#isEmpty) return;
+    this.#isEmpty = false;
+    this.#writePair(this.#pair);
+    for (const path of this.#initializeFiles) {
+      this.#ask("size", [path], (size) => {
+        if (typeof size === "number") this.#ask("remove", [path], () => {});
+      });
+    }
+  }
+
+  /** If this fails, the next start writes them. */
+  #writePair([first, ...rest]: readonly string[]): void {
+    if (first === undefined) return;
+    this.#ask("replaceNow", [first, NOTHING], (fault) => {
+      if (fault === undefined) this.#writePair(rest);
+    });
+  }
+
+  get #areLogsLost(): boolean {
+    if (this.#pair.length === 0) return false;
+    const [ofLogs, ofSnapshots] = this.#pair;
+    return this.#has(ofSnapshots) && !this.#has(ofLogs) &&
+      filesOf(this.#disk, this.#dirs.logs, LOG).length === 0;
+  }
+
+  #has(path: string): boolean {
+    return this.#disk.size(path) !== null;
+  }
+}

@@ -1,0 +1,120 @@
+// A zkpeer on an empty disk beside real Java members (quorum.md 9.5).
+
+import assert from "node:assert/strict";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import { rows } from "../support/rows.ts";
+import { javaUnavailable, SUPPORTED_RELEASES } from "../support/servers/java_dist.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { statusWith, WITHOUT_FLUSHES } from "../support/status.ts";
+import { lineWith, Samples } from "../support/samples.ts";
+import { eventually } from "../support/until.ts";
+
+async function withEnsemble(kinds, story) {
+  const mixed = await MixedEnsemble.lay(kinds, { settings: WITHOUT_FLUSHES, keepsCfg: true });
+  try {
+    await story(mixed);
+  } finally {
+    await mixed.close();
+  }
+  rmSync(mixed.dir, { recursive: true });
+}
+
+async function assertAllHave(mixed, paths) {
+  for (const sid of mixed.sids.filter((one) => mixed.isRunning(one))) {
+    await mixed.serving([sid]);
+    const zk = mixed.client([sid]);
+    await mixed.level(zk, sid, "/");
+    assert.deepEqual((await zk.children("/")).sort(), [...paths, "zookeeper"], `member ${sid}`);
+    await zk.close();
+  }
+}
+
+function configure(mixed, sid, members) {
+  const { dir, dataDir, host, clientPort } = mixed.seat(sid);
+  const own = [`dataDir=${dataDir}`, `clientPort=${clientPort}`, `clientPortAddress=${host}`];
+  const limits = ["tickTime=500", "initLimit=30", "syncLimit=24", "admin.enableServer=false"];
+  mkdirSync(dataDir, { recursive: true });
+  writeFileSync(join(dir, "zoo.cfg"), [...own, ...limits, ...members, ""].join("\n"));
+}
+
+const logs = (mixed, sid, text) =>
+  eventually(() => mixed.server(sid).log().includes(text), () => mixed.server(sid).log());
+
+/** Member 2 has had /b together with member 1, which is down. Member 3 lacks it. */
+async function loseSecondCopy(mixed) {
+  await mixed.kill(3);
+  await mixed.persist([1, 2], "/b");
+  await mixed.kill(1, 2);
+  mixed.wipe(2);
+  await mixed.start(2, 3);
+  await logs(mixed, 2, "this server has no data, and does not vote before it hears member 1 ");
+  assert.equal((await mixed.roles()).size, 0);
+}
+
+for (const java of rows(SUPPORTED_RELEASES, ["3.4.14", "3.9.6"])) {
+  describe(`an empty zkpeer beside Java ${java}`, { skip: javaUnavailable(java) ?? false }, () => {
+    it("begins an ensemble with one of them, follows their leader, and keeps their writes", () =>
+      withEnsemble([java, OURS, java], async (mixed) => {
+        await mixed.startFirst(3, 2);
+        await mixed.serving([2, 3]);
+        await mixed.start(1);
+        await mixed.serving();
+        await mixed.align("/a");
+
+        await mixed.kill(2);
+        mixed.wipe(2);
+        await mixed.start(2);
+        await assertAllHave(mixed, ["a"]);
+        assert.equal(mixed.seat(await mixed.leader()).kind, java);
+
+        await loseSecondCopy(mixed);
+        await mixed.start(1);
+        await assertAllHave(mixed, ["a", "b"]);
+        assert.doesNotMatch(mixed.server(2).log(), /may be missing/);
+      }));
+
+    it("two of them wait for the standalone server that they join, and then elect it", () =>
+      withEnsemble([java, OURS, OURS], async (mixed) => {
+        const lines = mixed.seats.map(({ sid, host, quorumPort, electionPort }) =>
+          `server.${sid}=${host}:${quorumPort}:${electionPort}`
+        );
+        configure(mixed, 1, []);
+        await mixed.start(1);
+        await mixed.serving([1]);
+        await mixed.persist([1], "/a");
+        // The ports of a test are in no order, so the line must name the client port.
+        const named = lines.with(0, `${lines[0]};${mixed.seat(1).clientPort}`);
+        for (const sid of [2, 3]) configure(mixed, sid, named);
+        await mixed.start(2, 3);
+        for (const sid of [2, 3]) await logs(mixed, sid, "does not vote before it hears member 1 ");
+        await mixed.stop(1);
+        configure(mixed, 1, lines);
+        await mixed.start(1);
+        await assertAllHave(mixed, ["a"]);
+      }));
+  });
+}
+
+it("status names the awaited member, and the file that ends the wait without a restart", () =>
+  withEnsemble([OURS, OURS, OURS], async (mixed) => {
+    const page = new Samples("docs/recover/lost_disk.md");
+    const { dataDir } = mixed.seat(2);
+    await mixed.startAll();
+    await mixed.align("/a");
+    await loseSecondCopy(mixed);
+    page.sample("does not vote", "WARN").assertShows(
+      lineWith(mixed.server(2).log(), "does not vote"),
+      { names: { [dataDir]: "/var/lib/zookeeper" } },
+    );
+    const { verdict, findings } = await statusWith(mixed, () => true);
+    const waits = findings.find(({ code }) => code === "member-waits");
+    assert.equal(verdict, "down");
+    assert.match(waits.reason, / has no data, and does not vote before it hears member 1$/);
+    assert.match(waits.advice, /create the file initialize in its dataDir$/);
+
+    writeFileSync(join(dataDir, "initialize"), "");
+    await assertAllHave(mixed, ["a"]);
+    page.assertAllCompared();
+  }));

@@ -1,0 +1,387 @@
+// Members that start on an empty disk, in simulated ensembles (quorum.md 9.5). lib/sim/lost_disks.ts
+// empties disks under seeds; these stories check who waits, for how long, and what it says.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { clientPortOf } from "../../lib/peer/client_port_probe.ts";
+import { parseMembership } from "../../lib/config/config.ts";
+import { CLIENT_PORT } from "../../lib/sim/cluster.ts";
+import { SimNetwork } from "../../lib/sim/network.ts";
+import { Process } from "../../lib/sim/world.ts";
+import { HeldClients } from "./held_clients.ts";
+
+const INITIALIZE = "/data/initialize";
+const LONG = 60_000;
+
+class Ensemble extends HeldClients {
+  warnings = [];
+
+  constructor(options) {
+    super(options);
+    this.cluster.observer.noted = (node, { level, area, text, detail }) => {
+      if (level === "warn" && area === "election") this.warnings.push({ node, text, ...detail });
+    };
+  }
+
+  get nodes() {
+    return this.cluster.nodes;
+  }
+
+  async write(path, nodes = this.nodes.filter(({ isUp }) => isUp)) {
+    await this.allServe();
+    const zk = this.client({}, nodes);
+    await zk.create(path, null);
+    await zk.close();
+  }
+
+  empty(...nodes) {
+    for (const node of nodes) node.crash(), this.cluster.emptyDisk(node);
+  }
+
+  start(...nodes) {
+    for (const node of nodes) node.start();
+  }
+
+  async nobodyServes() {
+    for (let ms = 0; ms < LONG; ms += 100) {
+      await this.sleep(100);
+      assert.deepEqual(this.nodes.filter(({ peer }) => peer?.server).map(({ name }) => name), []);
+    }
+  }
+
+  async allHave(path) {
+    await this.allServe();
+    await this.write(`/at-${this.world.now}`);
+    for (const { name, peer } of this.nodes) assert.ok(peer === null || peer.tree.get(path), name);
+  }
+
+  /** How long the running members take to serve. */
+  async startMs(...nodes) {
+    const began = this.world.now;
+    this.start(...nodes);
+    await this.allServe();
+    return this.world.now - began;
+  }
+
+  /** Only `holder` and `emptied` get /a. Then both stop, and `emptied` loses its disk. */
+  async loseSecondCopy(holder, emptied) {
+    const lagging = this.nodes.filter((node) => node !== holder && node !== emptied);
+    for (const node of lagging) node.crash();
+    await this.sleep(5000);
+    await this.write("/a");
+    holder.crash();
+    this.empty(emptied);
+    this.start(emptied, ...lagging);
+  }
+}
+
+function forget({ storage: { files } }, pattern) {
+  for (const path of [...files.keys()]) if (pattern.test(path)) files.delete(path);
+}
+
+const told = ({ peer }) => peer.ensemble.processMark.emptyStart;
+
+const stories = (story, { seeds = 3, ...options } = {}) => async () => {
+  for (let seed = 1; seed <= seeds; seed++) {
+    await new Ensemble({ seed, ...options }).run(story, 10 * LONG)
+      .catch((error) => assert.fail(`seed ${seed}: ${error.stack}`));
+  }
+};
+
+describe("a voter that has lost its disk", () => {
+  for (const order of ["123", "132", "213", "231", "312", "321"]) {
+    const [holder, emptied] = [...order].map((sid) => Number(sid) - 1);
+    it(
+      `waits for the only other member with a write (holder, emptied, lagging: ${order})`,
+      stories(async (sim) => {
+        const [a, b] = [sim.nodes[holder], sim.nodes[emptied]];
+        await sim.loseSecondCopy(a, b);
+        await sim.nobodyServes();
+        assert.deepEqual(told(b), { state: "waits", sids: [a.sid] });
+        assert.deepEqual(sim.warnings.map(({ node, text }) => [node, text]), [
+          [b, `this server has no data, and does not vote before it hears member ${a.sid}`],
+        ]);
+        assert.match(sim.warnings[0].hint, /create the file \/data\/initialize$/);
+        assert.ok(await sim.startMs(a) < 3000);
+        await sim.allHave("/a");
+        assert.equal(told(b), null);
+      }, { seeds: 1 }),
+    );
+  }
+
+  it(
+    "loses that write with db.autocreate=true, as Java does",
+    stories(async (sim) => {
+      const [a, b] = sim.nodes;
+      await sim.loseSecondCopy(a, b);
+      await sim.allServe();
+      assert.equal(b.peer.tree.get("/a"), undefined);
+    }, { settings: { "db.autocreate": "true" } }),
+  );
+
+  it(
+    "still waits after its own restart, and after it was cut off from everybody",
+    stories(async (sim) => {
+      const [a, b] = sim.nodes;
+      await sim.loseSecondCopy(a, b);
+      await sim.sleep(5000);
+      b.crash();
+      const repair = sim.isolate(b);
+      b.start();
+      await sim.sleep(10_000);
+      repair();
+      await sim.nobodyServes();
+      a.start();
+      await sim.allHave("/a");
+    }),
+  );
+
+  it(
+    "waits if only its snapshots and logs are gone",
+    stories(async (sim) => {
+      const [a, b, c] = sim.nodes;
+      await sim.write("/a");
+      for (const node of sim.nodes) node.crash();
+      forget(b, /\/(log|snapshot)\./);
+      sim.empty(c);
+      sim.start(b, c);
+      await sim.nobodyServes();
+      a.start();
+      await sim.allHave("/a");
+    }),
+  );
+
+  it(
+    "waits if only the disk of its dataLogDir is new, also after a restart",
+    stories(async (sim) => {
+      const [a, b, c] = sim.nodes;
+      await sim.write("/old");
+      c.crash();
+      await sim.sleep(5000);
+      await sim.write("/a");
+      a.crash(), b.crash();
+      forget(b, /^\/logs\//);
+      sim.start(b, c);
+      await sim.sleep(5000);
+      b.crash(), b.start();
+      await sim.nobodyServes();
+      a.start();
+      await sim.allHave("/a");
+      a.crash(), b.crash(), b.start();
+      await sim.allHave("/a");
+    }, { settings: { dataLogDir: "/logs" } }),
+  );
+
+  it(
+    "does not wait with a restored snapshot beside an empty dataLogDir",
+    stories(async (sim) => {
+      for (const node of sim.nodes) node.crash(), forget(node, /^\/logs\/|zkpeer\.pair/);
+      assert.ok(await sim.startMs(...sim.nodes.slice(1)) < 1000);
+    }, { settings: { dataLogDir: "/logs" } }),
+  );
+
+  it(
+    "goes on without a restart when an operator creates the file initialize, and says what is lost",
+    stories(async (sim) => {
+      const [a, b] = sim.nodes;
+      await sim.write("/old");
+      await sim.loseSecondCopy(a, b);
+      await sim.sleep(5000);
+      b.storage.put(INITIALIZE, "");
+      assert.ok(await sim.startMs() < 2000);
+      await sim.allHave("/old");
+      assert.deepEqual(told(b), { state: "voted", sids: [1n, 2n] });
+      assert.match(sim.warnings.at(-1).text, /^acknowledged writes may be missing: /);
+      assert.equal(b.storage.text(INITIALIZE), null);
+    }),
+  );
+
+  it(
+    "removes a file initialize that came too late, so that it allows nothing later",
+    stories(async (sim) => {
+      const [, b] = sim.nodes;
+      sim.empty(b);
+      b.start();
+      b.storage.put(INITIALIZE, "");
+      await sim.write("/a");
+      assert.equal(b.storage.text(INITIALIZE), null);
+    }),
+  );
+
+  it(
+    "names the member with the best history if that dies after it was heard",
+    stories(async (sim) => {
+      const [a, b, c] = sim.nodes;
+      await sim.loseSecondCopy(a, b);
+      c.crash();
+      a.start();
+      await sim.sleep(3000);
+      a.crash();
+      c.start();
+      await sim.nobodyServes();
+      assert.deepEqual(told(b), { state: "waits", sids: [1n] });
+      b.storage.put(INITIALIZE, "");
+      await sim.allServe();
+      assert.deepEqual(told(b), { state: "voted", sids: [1n, 2n] });
+    }),
+  );
+
+  it(
+    "serves no empty tree to read-only clients",
+    stories(async (sim) => {
+      for (const node of sim.nodes) node.crash();
+      sim.empty(sim.nodes[0]);
+      sim.start(sim.nodes[0]);
+      await sim.nobodyServes();
+    }, { seeds: 1, settings: { "readonlymode.enabled": "true" } }),
+  );
+
+  it(
+    "follows at once, and says nothing, if a quorum serves without it",
+    stories(async (sim) => {
+      await sim.write("/a");
+      sim.nodes[0].crash();
+      for (const node of sim.nodes.slice(1)) {
+        sim.empty(node);
+        await sim.sleep(5000);
+        assert.ok(await sim.startMs(node) < 500);
+      }
+      await sim.allHave("/a");
+      assert.deepEqual(sim.warnings, []);
+    }, { voters: 5, observers: 1 }),
+  );
+
+  it(
+    "votes without a member that has no weight",
+    stories(async (sim) => {
+      const [a, b, c] = sim.nodes;
+      await sim.write("/a");
+      c.crash();
+      sim.empty(a);
+      a.start();
+      await sim.allHave("/a");
+      assert.deepEqual([told(a), told(b)], [null, null]);
+    }, { settings: { "group.1": "1:2:3", "weight.1": "1", "weight.2": "1", "weight.3": "0" } }),
+  );
+
+  it(
+    "lets the other voter lead although the oracle favours itself",
+    stories(async (sim) => {
+      await sim.write("/a");
+      sim.empty(sim.nodes[1]);
+      sim.start(sim.nodes[1]);
+      await sim.allHave("/a");
+    }, { voters: 2, favourite: 2n }),
+  );
+});
+
+describe("a quorum of lost disks", () => {
+  for (const autocreate of [{}, { "db.autocreate": "false" }]) {
+    it(
+      `heals from the last member, and says that writes may be missing ${
+        JSON.stringify(autocreate)
+      }`,
+      stories(async (sim) => {
+        const [a, b, c] = sim.nodes;
+        a.storage.put(INITIALIZE, "");
+        sim.start(a, b, c);
+        await sim.write("/a");
+        sim.empty(b, c);
+        sim.start(b, c);
+        await sim.allHave("/a");
+        const voted = [told(b), told(c)].filter((one) => one !== null);
+        assert.deepEqual(voted[0], { state: "voted", sids: [2n, 3n] });
+      }, { isStarted: false, settings: autocreate }),
+    );
+  }
+
+  it(
+    "waits for an absent voter whose client port serves a tree with writes",
+    stories(async (sim) => {
+      const [a, b, c] = sim.nodes;
+      const srvr = new TextEncoder().encode("Zxid: 0xc9\nMode: standalone\n");
+      const network = new SimNetwork(sim.cluster.internet, new Process(sim.world, "old"), a.host);
+      network.listen({ host: a.host, port: CLIENT_PORT }, (link) => {
+        link.attach({ bytes: () => (link.write(srvr), link.end()), drained() {}, closed() {} });
+      }, () => {});
+      sim.start(b, c);
+      await sim.nobodyServes();
+      for (const node of [b, c]) assert.deepEqual(told(node), { state: "waits", sids: [1n] });
+    }, { isStarted: false }),
+  );
+});
+
+describe("a first start", () => {
+  const STARTS = {
+    "of three": [{}, (sim) => sim.nodes],
+    "of two of three": [{}, (sim) => sim.nodes.slice(1)],
+    "of three of five, and an observer": [{ voters: 5, observers: 1 }, (sim) => sim.nodes.slice(2)],
+    "of two of three, whose packets to the third are dropped": [{}, ({ nodes, cluster }) => {
+      for (const { host } of nodes.slice(1)) cluster.internet.cut(host, nodes[0].host);
+      return nodes.slice(1);
+    }],
+    "beside Java servers": [{ kinds: ["3.4", "zkpeer", "3.9"] }, (sim) => sim.nodes.slice(0, 2)],
+    "with a new member for a reconfig": [
+      { spares: 1, settings: { reconfigEnabled: "true" } },
+      (sim) => sim.nodes,
+    ],
+  };
+  for (const [which, [options, started]] of Object.entries(STARTS)) {
+    it(`${which} takes at most 2.5 s longer than with db.autocreate=true`, async () => {
+      for (let seed = 1; seed <= 5; seed++) {
+        const times = [];
+        for (const more of [{}, { "db.autocreate": "true" }]) {
+          const settings = { ...options.settings, ...more };
+          const sim = new Ensemble({ ...options, seed, settings, isStarted: false });
+          times.push(await sim.run(() => sim.startMs(...started(sim))));
+          assert.deepEqual(sim.warnings, []);
+        }
+        assert.ok(times[0] < times[1] + 2500, `seed ${seed}: ${times}`);
+      }
+    });
+  }
+
+  it("of two of three goes on after a crash at any moment", async () => {
+    for (let ms = 0; ms < 260; ms += ms < 195 ? 15 : 1) {
+      const sim = new Ensemble({ isStarted: false });
+      await sim.run(async () => {
+        const [a, b] = sim.nodes;
+        sim.start(a, b);
+        await sim.sleep(ms);
+        a.crash(), b.crash();
+        await sim.startMs(a, b);
+      });
+    }
+  });
+
+  it(
+    "needs the file initialize with db.autocreate=false",
+    stories(async (sim) => {
+      sim.start(...sim.nodes);
+      await sim.nobodyServes();
+      assert.deepEqual(told(sim.nodes[0]), { state: "waits", sids: [] });
+      assert.match(sim.warnings[0].text, /no member has data, and db.autocreate=false/);
+      sim.nodes[0].storage.put(INITIALIZE, "");
+      await sim.allServe();
+    }, { isStarted: false, settings: { "db.autocreate": "false" } }),
+  );
+});
+
+describe("the client port of another voter", () => {
+  const ROWS = [
+    ["is in its line", "a:2888:3888;12181", "b:2888:3888", 2181, "a:12181"],
+    ["may have a host of its own", "a:2888:3888;c:12181", "b:2888:3888", 2181, "c:12181"],
+    ["is ours on another host", "a:2887:3887", "b:2888:3888", 2181, "a:2181"],
+    ["counts with its other ports on our host", "a:2888:3888", "a:2890:3890", 2183, "a:2181"],
+    ["is unknown if those do not count together", "a:2888:3888", "a:2890:3999", 2183, null],
+    ["is never a port between members", "a:11:21", "a:12:22", 13, null],
+    ["is unknown without a plain port of ours", "a:2888:3888", "b:2888:3888", null, null],
+  ];
+  for (const [claim, other, own, port, expected] of ROWS) {
+    it(claim, () => {
+      const membership = parseMembership(`server.1=${other}\nserver.2=${own}`);
+      const at = clientPortOf(1n, { membership, sid: 2n, client: port && { host: null, port } });
+      assert.equal(at && `${at.host}:${at.port}`, expected);
+    });
+  }
+});
