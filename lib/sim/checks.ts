@@ -67,6 +67,8 @@ export class Checks implements ClusterObserver {
   readonly #violations: string[] = [];
   #oldestDigest: Zxid[] = [];
   #lastCommitted: Zxid = 0n;
+  /** The same without the beginnings of epochs, which are no txns. */
+  #lastTxn: Zxid = 0n;
   /**
    * Members whose tree differs from their leader's. They may look for another tree, but must not
    * serve this one.
@@ -102,6 +104,7 @@ export class Checks implements ClusterObserver {
 
   served(zxid: Zxid): void {
     if (zxid > this.#lastCommitted) this.#lastCommitted = zxid;
+    if (zxid > this.#lastTxn && counterOf(zxid) !== 0n) this.#lastTxn = zxid;
   }
 
   /** Whether a member has had this zxid, or a later one, in an established epoch. */
@@ -155,8 +158,13 @@ export class Checks implements ClusterObserver {
 
   /** One member leads an epoch, and no other ever does (check 1). */
   established(node: Node, epoch: Epoch, role: RoleName): void {
-    this.served(node.peer?.tree?.lastZxid ?? 0n);
+    const zxid = node.peer?.tree?.lastZxid ?? 0n;
+    const committed = this.#lastTxn;
+    this.served(zxid);
     if (role !== "leading") return;
+    if (epoch > epochOf(committed) && zxid < committed) {
+      this.violation(`${node.name} begins epoch ${epoch} without the committed ${hex(committed)}`);
+    }
     const other = this.#leaders.get(epoch);
     if (other !== undefined && other !== node) {
       this.violation(`epoch ${epoch} has two leaders: ${other.name} and ${node.name}`);

@@ -21,6 +21,7 @@ interface Owner {
 export class ConfigFiles {
   readonly #settings: Readonly<Record<string, string>>;
   readonly #lineOf: (sid: Sid) => string;
+  readonly #first: Membership;
   #newest: Membership;
 
   /** `lines`: the first members. `lineOf`: the line of a server that joins. */
@@ -29,7 +30,7 @@ export class ConfigFiles {
     lineOf: (sid: Sid) => string,
     settings: Readonly<Record<string, string>>,
   ) {
-    this.#newest = parseMembership(lines.join("\n"));
+    this.#first = this.#newest = parseMembership(lines.join("\n"));
     this.#lineOf = lineOf;
     this.#settings = settings;
   }
@@ -66,10 +67,23 @@ export class ConfigFiles {
     for (const owner of owners) this.#write(owner);
   }
 
+  /** A server's files go back to the first membership, if that names it and `isAllowed` agrees. */
+  forget(owner: Owner, isAllowed: (first: Membership) => boolean): void {
+    const first = this.#first;
+    if (first.members.has(owner.sid) && isAllowed(first)) this.#write(owner, first);
+  }
+
+  /** The membership in a server's files, and a proposed one. */
+  allOnDisk(owner: Owner): Membership[] {
+    const found = this.#read(owner);
+    if (!found.ok) return [];
+    const { membership, nextMembership } = found.config;
+    return nextMembership === null ? [membership] : [membership, nextMembership];
+  }
+
   /** The current content of a server's files. */
   onDisk(owner: Owner): Membership | null {
-    const found = this.#read(owner);
-    return found.ok ? found.config.membership : null;
+    return this.allOnDisk(owner).at(0) ?? null;
   }
 
   #read({ sid, storage }: Owner): ReturnType<typeof loadConfig> {
@@ -81,8 +95,7 @@ export class ConfigFiles {
     });
   }
 
-  #write({ sid, storage }: Owner): void {
-    const { members } = this.#newest;
+  #write({ sid, storage }: Owner, { members }: Membership = this.#newest): void {
     const lines = [...members.values()].map((each) => `server.${each.sid}=${memberText(each)}`);
     if (!members.has(sid)) lines.push(this.#lineOf(sid));
     storage.folders.add(FOLDER);

@@ -104,7 +104,8 @@ export class Swaps {
 
   /** Starts a member again, as the kind of server that it becomes. */
   #later(ticks: number, node: Node, kind: Kind): void {
-    node.kind = kind;
+    // An empty Java server votes, and nothing can keep the data then.
+    if (!node.isEmpty) node.kind = kind;
     this.#cluster.world.after(ticks * this.#tickMs, () => {
       if (!this.isStopped && !node.isUp) node.start();
     });

@@ -11,6 +11,7 @@ import { Nemesis, type Profile, weatherOf } from "./nemesis.ts";
 import { drawKinds, Swaps } from "./kinds.ts";
 import { LeaderChanges } from "./leader_changes.ts";
 import { Lock } from "./lock.ts";
+import { LostDisks } from "./lost_disks.ts";
 import { changeable, Reconfigs } from "./reconfigs.ts";
 import { BALLAST_BYTES, drawShape, type Shape } from "./shape.ts";
 import type { Operation } from "./operation.ts";
@@ -50,8 +51,8 @@ export interface RunOptions {
   readonly reconfig?: boolean;
   /** Guests come and go, as with `zkpeer observe`. */
   readonly guests?: boolean;
-  /** Drawn by default. */
-  readonly strains?: Strains;
+  /** Those that are not given are drawn. */
+  readonly strains?: Partial<Strains>;
   /** Faults to omit, by number, to find a smaller run that fails. */
   readonly skip?: ReadonlySet<number>;
   readonly onTraceLine?: (line: string) => void;
@@ -75,6 +76,8 @@ export interface RunResult {
   readonly reconfigs: number;
   /** Numbered from {@link FIRST_CHANGE} on. */
   readonly leaderChanges: number;
+  /** Numbered from {@link FIRST_LOST_DISK} on. */
+  readonly lostDisks: number;
   readonly ops: number;
   readonly acknowledged: number;
   readonly coverage: ReadonlyMap<string, number>;
@@ -90,7 +93,7 @@ const BARE_QUORUM_LIMITS = 6;
 export function runSeed(options: RunOptions): RunResult {
   const world = new World(options.seed);
   world.onTraceLine = options.onTraceLine ?? null;
-  const strains = options.strains ?? drawStrains(world.random("strains"));
+  const strains = { ...drawStrains(world.random("strains")), ...options.strains };
   const { memory, allowances } = strains;
   const shape = strained(drawShape(world.random("shape"), options), strains);
   const { voters, observers, profile, hasGroups, settings, bytesPerMs, favourite } = shape;
@@ -134,6 +137,7 @@ export function runSeed(options: RunOptions): RunResult {
     swaps: run.swaps,
     reconfigs: run.reconfigs,
     leaderChanges: run.leaderChanges,
+    lostDisks: run.lostDisks,
     ops: ops.length,
     acknowledged: ops.filter((op) => op.outcome === "ok").length,
     coverage: world.coverage,
@@ -147,6 +151,7 @@ class Run {
   swaps = 0;
   reconfigs = 0;
   leaderChanges = 0;
+  lostDisks = 0;
   faultMs = 0;
   readonly #world: World;
   readonly #cluster: Cluster;
@@ -344,6 +349,8 @@ class Run {
     nemesis.start();
     const swaps = this.#options.java === true ? new Swaps(this.#cluster, tickMs, skip) : null;
     swaps?.start();
+    const disks = new LostDisks(this.#cluster, tickMs, skip);
+    if (this.#strains.losesDisks && !this.#isGentle) disks.start();
     this.#operator?.start();
     if (this.#strains.promotesLaggard) this.#operator?.promoteLaggard();
     const stopChanges = this.#strains.keepsClients ? this.#startLeaderChanges() : null;
@@ -354,6 +361,8 @@ class Run {
     }
     nemesis.stop();
     stopChanges?.();
+    disks.isStopped = true;
+    this.lostDisks = disks.count;
     if (swaps !== null) swaps.isStopped = true;
     this.swaps = swaps?.count ?? 0;
     if (this.#operator !== null) this.#operator.isStopped = true;

@@ -3,6 +3,7 @@
 
 import { FIRST_SWAP } from "./kinds.ts";
 import { FIRST_CHANGE } from "./leader_changes.ts";
+import { FIRST_LOST_DISK } from "./lost_disks.ts";
 import { FIRST_RECONFIG } from "./reconfigs.ts";
 import { type RunOptions, type RunResult, runSeed } from "./run.ts";
 
@@ -31,6 +32,7 @@ export function tryRun(options: RunOptions): RunResult {
       swaps: 0,
       reconfigs: 0,
       leaderChanges: 0,
+      lostDisks: 0,
       ops: 0,
       acknowledged: 0,
       coverage: new Map(),
@@ -75,6 +77,7 @@ export function shrink(
   leaveOut(FIRST_SWAP, best.result.swaps);
   leaveOut(FIRST_RECONFIG, best.result.reconfigs);
   leaveOut(FIRST_CHANGE, best.result.leaderChanges);
+  leaveOut(FIRST_LOST_DISK, best.result.lostDisks);
   leaveOut(0, best.result.faults);
   if (untilIt() < best.options.minutes) attempt({ minutes: untilIt() });
   return { ...best, tries };

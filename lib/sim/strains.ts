@@ -1,7 +1,7 @@
 // Conditions that test progress: a tree whose copy outlasts initLimit, little memory, links that
 // break in their handshake, a bare quorum, a reconfig that stays open, clients that wait for a new
-// leader, early elections, stalls in fits, short outages, and short turns. They have their own stream
-// of random numbers, so a run without them does not change.
+// leader, early elections, stalls in fits, short outages, short turns, and lost disks. They have their
+// own stream of random numbers, so a run without them does not change.
 
 import { MIB } from "../base/memory.ts";
 import { LEADER_SILENCE_MS } from "../config/keys_system.ts";
@@ -36,6 +36,8 @@ export interface Strains {
   readonly hasOutages: boolean;
   /** So short that most requests must wait for a later turn; undefined: the usual ones. */
   readonly allowances: ClusterOptions["allowances"];
+  /** Zkpeers get empty disks (lost_disks.ts). Otherwise they run with `db.autocreate=true`. */
+  readonly losesDisks: boolean;
 }
 
 export const NO_STRAINS: Strains = {
@@ -48,6 +50,7 @@ export const NO_STRAINS: Strains = {
   isRough: false,
   hasOutages: false,
   allowances: undefined,
+  losesDisks: false,
 };
 
 /** With these, a link that is slow for the tree is still faster than the clients' writes. */
@@ -75,6 +78,7 @@ export function drawStrains(dice: SimRandom): Strains {
     isRough,
     hasOutages,
     allowances,
+    losesDisks: dice.oneIn(2),
   };
 }
 
@@ -83,11 +87,12 @@ export const silenceMs = ({ replacesSilent, hasOutages }: Strains): Millis =>
   !replacesSilent ? 0 : hasOutages ? LEADER_SILENCE_MS : 1500;
 
 export function strained(shape: Shape, strains: Strains): Shape {
-  const { copyLimits, keepsClients } = strains;
+  const { copyLimits, keepsClients, losesDisks } = strains;
   const settings = {
     ...shape.settings,
     maxClientHoldTime: keepsClients ? "5000" : "0",
     maxLeaderSilence: String(silenceMs(strains)),
+    ...losesDisks ? {} : { "db.autocreate": "true" },
   };
   if (copyLimits === null) return { ...shape, settings };
   return { ...shape, ...SLOW_COPY, settings: { ...settings, tickTime: String(SLOW_COPY.tickMs) } };
@@ -122,7 +127,7 @@ export function leaveBareQuorum(cluster: Cluster, dice: SimRandom): Node[] {
   for (const node of [...kept.slice(first), ...kept.slice(0, first)]) {
     const others = kept.filter((other) => other !== node);
     // A voter that has lost its disk may have no vote yet.
-    const able = others.filter(({ storage }) => storage.wipes === 0);
+    const able = others.filter(({ isEmpty }) => !isEmpty);
     if (!cluster.isQuorum(able.map(({ sid }) => sid))) continue;
     node.crash();
     kept = others;

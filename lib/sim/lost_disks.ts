@@ -1,0 +1,140 @@
+// An operator who gives zkpeer members an empty disk: at any moment, and at those in which it is most
+// dangerous. The empty voters are never a quorum, so no acknowledged write may be lost. It has its
+// own stream of random numbers, so that runs without it do not change.
+
+import type { Millis } from "../ports.ts";
+import type { Cluster, Node } from "./cluster.ts";
+import { quorumOf } from "./config_files.ts";
+import { type Story, until } from "./story.ts";
+import type { SimRandom } from "./world.ts";
+
+/** The numbers of these faults, for `--skip`. */
+export const FIRST_LOST_DISK = 400_000;
+/** Mean wait between two of them. */
+const EVERY_TICKS = 6;
+
+const MOMENTS = [
+  "at any time",
+  "of the leader",
+  "beside a member that lags",
+  "while an epoch is founded",
+  "during its sync",
+] as const;
+type Moment = (typeof MOMENTS)[number];
+
+interface Dice {
+  readonly node: Node;
+  readonly other: Node;
+  /** From 0 to 1. */
+  readonly share: number;
+  /** Its `zoo.cfg` was on that disk, and is now the one from before all reconfigs. */
+  readonly forgetsMembers: boolean;
+}
+
+export class LostDisks {
+  isStopped = false;
+  /** Faults drawn so far. */
+  count = 0;
+  readonly #cluster: Cluster;
+  readonly #random: SimRandom;
+  readonly #tickMs: Millis;
+  readonly #skip: Pick<ReadonlySet<number>, "has">;
+
+  constructor(cluster: Cluster, tickMs: Millis, skip: Pick<ReadonlySet<number>, "has">) {
+    this.#cluster = cluster;
+    this.#random = cluster.world.random("lost disks");
+    this.#tickMs = tickMs;
+    this.#skip = skip;
+  }
+
+  start(): void {
+    const { world, nodes } = this.#cluster;
+    const random = this.#random;
+    world.after(random.below(2 * EVERY_TICKS * this.#tickMs), () => {
+      if (this.isStopped) return;
+      const moment = random.pick(MOMENTS);
+      const [node, other] = [random.pick(nodes), random.pick(nodes)];
+      const dice = {
+        node,
+        other,
+        share: random.below(1000) / 1000,
+        forgetsMembers: random.oneIn(2),
+      };
+      if (!this.#skip.has(FIRST_LOST_DISK + this.count++)) this.#play(this.#story(moment, dice));
+      this.start();
+    });
+  }
+
+  #play(story: Story): void {
+    const next = this.isStopped ? null : story.next();
+    if (next?.done === false) this.#cluster.world.after(next.value, () => this.#play(story));
+  }
+
+  *#story(moment: Moment, dice: Dice): Story {
+    const cluster = this.#cluster;
+    const { node, other, share } = dice;
+    const lose = (whose: Node): Story => this.#lose(whose, moment, dice);
+    switch (moment) {
+      case "at any time":
+        return yield* lose(node);
+      case "of the leader":
+        return yield* lose(cluster.leader() ?? node);
+      case "beside a member that lags": {
+        // Only the third has all writes then, and it is the last to come back.
+        other.crash();
+        yield 4 * this.#tickMs * share;
+        const third = cluster.voters.find((one) => one !== node && one !== other);
+        third?.crash();
+        yield* lose(node);
+        start(other);
+        yield 8 * this.#tickMs * share;
+        return start(third ?? node);
+      }
+      case "while an epoch is founded": {
+        const before = node.acceptedEpoch;
+        const leader = cluster.leader();
+        if (leader !== node) leader?.crash();
+        yield* until(() => node.acceptedEpoch !== before);
+        yield 20 * share;
+        yield* lose(node);
+        return start(leader ?? node);
+      }
+      case "during its sync":
+        yield* lose(node);
+        yield* until(() => (node.acceptedEpoch ?? 0n) > 0n);
+        yield 20 * share;
+        for (const one of [node, other]) one.crash();
+        yield this.#tickMs * share;
+        return [node, other].forEach(start);
+    }
+  }
+
+  *#lose(node: Node, moment: Moment, { share, forgetsMembers }: Dice): Story {
+    const { world, files } = this.#cluster;
+    if (node.kind !== "zkpeer" || this.#areEmptyAQuorumWith(node)) return;
+    world.count(`a disk is lost ${moment}`);
+    world.note(node.name, "gets an empty disk");
+    node.crash();
+    this.#cluster.emptyDisk(node);
+    if (forgetsMembers) files?.forget(node, (first) => !quorumOf(first)(this.#emptyWith(node)));
+    yield this.#tickMs * share ** 4;
+    start(node);
+  }
+
+  #emptyWith(node: Node): bigint[] {
+    return this.#cluster.nodes.filter((one) => one === node || one.isEmpty).map(({ sid }) => sid);
+  }
+
+  /** During reconfigs, under any membership that a server may still use. */
+  #areEmptyAQuorumWith(node: Node): boolean {
+    const { files, nodes, isQuorum } = this.#cluster;
+    const empty = this.#emptyWith(node);
+    if (files === null) return isQuorum(empty);
+    const known = nodes.flatMap((one) => [...one.memberships, ...files.allOnDisk(one)]);
+    return [files.newest, ...known].some((membership) => quorumOf(membership)(empty));
+  }
+}
+
+function start(node: Node): void {
+  if (!node.isUp) node.start();
+}
