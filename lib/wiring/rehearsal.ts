@@ -1,6 +1,7 @@
 // Starts a real server on ports that change nothing: its disk only reads, its network only notes
 // where it would listen, and its alarms never ring. So a rehearsal judges with the code of a start.
 
+import { setTimeout as pause } from "node:timers/promises";
 import { Fault, isFault } from "../base/errors.ts";
 import { memoryFor, MIB } from "../base/memory.ts";
 import type { Config } from "../config/config.ts";
@@ -21,6 +22,7 @@ import { loadSize } from "../store/load_size.ts";
 import { sizeText } from "../text/amounts.ts";
 import type { Tree } from "../tree/tree.ts";
 import { kerberosOf } from "./kerberos.ts";
+import { hasLess, isEpochStart, lessFault, type Served } from "./served_data.ts";
 
 /** The rehearsal leaves at least this much memory to the server that runs. */
 const SPARED_BYTES = 64 * MIB;
@@ -28,6 +30,8 @@ const SPARED_BYTES = 64 * MIB;
 const READING_BYTES = 32 * MIB;
 /** How often the files are read while a running server removes them. */
 const TRIES_MAX = 10;
+/** A follower may apply txns before its own log has them. It gets these pauses to write them. */
+const LAG_PAUSES: readonly Millis[] = [500, 2000];
 
 type Note = Parameters<Trace["note"]>;
 
@@ -36,7 +40,9 @@ export interface Rehearsal {
   readonly loaded: Loaded | null;
   /** What the start would log as a warning or an error. */
   readonly notes: readonly Note[];
-  /** What would end the start. */
+  /** What the running server had before the files were read; null if it has not told. */
+  readonly served: Served | null;
+  /** What would end the start, or make it lose data. */
   readonly failure: { readonly fault: Fault; readonly exitCode: number } | null;
 }
 
@@ -47,22 +53,39 @@ export interface Loaded {
   readonly neededBytes: number;
 }
 
-/** `taken`: the addresses at which other programs will still listen. */
-export async function rehearse(config: Config, taken: readonly Address[]): Promise<Rehearsal> {
+/**
+ * `taken`: the addresses at which other programs will still listen. `ask` gets the state of the
+ * server that runs on these folders.
+ */
+export async function rehearse(
+  config: Config,
+  taken: readonly Address[],
+  ask: () => Promise<Served | null> = () => Promise.resolve(null),
+): Promise<Rehearsal> {
   const dirs = versionDirs(config.dataDir, config.dataLogDir);
   const guard = memoryGuard();
+  const pauses = [...LAG_PAUSES];
+  let served = await ask();
   for (let tries = 1;; tries++) {
     const disk = untouchedDisk();
     const before = namesIn(disk, dirs);
-    const run = new Run(config, disk);
+    const run = new Run(config, disk, served);
     run.start(guard);
     const isMoving = run.failure !== null && namesIn(disk, dirs) !== before;
-    if (!isMoving || tries === TRIES_MAX) {
+    const after = served === null ? null : await ask();
+    const isLess = run.compare(after, dirs.logs);
+    // The first txn of an epoch has come, and its zxid says more than the one before.
+    const isOutdated = served !== null && after !== null && isEpochStart(served) &&
+      !isEpochStart(after);
+    const pauseMs = isLess ? pauses.shift() : isMoving || isOutdated ? 0 : undefined;
+    if (pauseMs === undefined || tries === TRIES_MAX) {
       if (run.failure === null) await run.listen(taken);
       return run;
     }
-    run.loaded = null;
+    if (isOutdated) served = after;
+    run.forget();
     releaseMemory();
+    await pause(pauseMs);
   }
 }
 
@@ -98,11 +121,13 @@ class Run implements Rehearsal {
   loaded: Loaded | null = null;
   readonly notes: Note[] = [];
   failure: Rehearsal["failure"] = null;
+  readonly served: Served | null;
   readonly #config: Config;
   readonly #disk: Disk;
   readonly #listens: { at: Address; ready: (bound: Address | Fault) => void }[] = [];
 
-  constructor(config: Config, disk: Disk) {
+  constructor(config: Config, disk: Disk, served: Served | null) {
+    this.served = served;
     // A start tries the election port several times, with pauses.
     this.#config = { ...config, electionPortBindRetry: 1 };
     this.#disk = disk;
@@ -127,6 +152,20 @@ class Run implements Rehearsal {
       if (!isFault(error)) throw error;
       this.#failed(error);
     }
+  }
+
+  /** True: the rehearsal fails because it has loaded less than the server had. */
+  compare(after: Served | null, where: string): boolean {
+    const { loaded, served, failure } = this;
+    if (loaded === null || served === null || failure !== null) return false;
+    if (hasLess(loaded.tree, served, after)) this.#failed(lessFault(loaded.tree, served, where));
+    return this.failure !== null;
+  }
+
+  /** Lets go of the tree, which the listeners' callbacks reach too. */
+  forget(): void {
+    this.loaded = null;
+    this.#listens.length = 0;
   }
 
   /** Tells the server how each of its listeners would fare. It decides whether it can go on. */

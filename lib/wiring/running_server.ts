@@ -55,12 +55,12 @@ function releaseOfJar(pid: number): string | null {
 }
 
 /** The answer to `srvr` at a port of this machine, which every server allows; empty without one. */
-export async function srvrAt(at: HostPort | null): Promise<string> {
+export async function srvrAt(at: HostPort | null, request = "srvr"): Promise<string> {
   if (at === null || at.port === 0) return "";
   const host = await ownAddress(at.host ?? "127.0.0.1");
   if (host instanceof Fault) return "";
   const ports = { network: new HostNetwork(), newClock: () => new HostClock() };
-  const { bytes } = await exchange(ports, { host, port: at.port }, "srvr", ANSWER_MS);
+  const { bytes } = await exchange(ports, { host, port: at.port }, request, ANSWER_MS);
   return new TextDecoder().decode(bytes);
 }
 

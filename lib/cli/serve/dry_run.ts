@@ -17,6 +17,7 @@ import { growthComplaints } from "../../wiring/growth_check.ts";
 import { nameFindings } from "../../wiring/name_check.ts";
 import { type Loaded, rehearse } from "../../wiring/rehearsal.ts";
 import { listenersBeside, type Running, runningOn } from "../../wiring/running_server.ts";
+import { isEpochStart, type Served, servedAt } from "../../wiring/served_data.ts";
 import { printComplaints } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
 import { warningsTo } from "../frame/saved_state.ts";
@@ -41,7 +42,12 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
   });
   const running = await runningOn(config, options.replacedClient);
   const { others, own } = listenersBeside(running);
-  const { loaded, notes, failure } = await rehearse(config, others);
+  const at = running === null ? null : options.replacedClient ?? config.client;
+  const { loaded, served, notes, failure } = await rehearse(
+    config,
+    others,
+    () => servedAt(at, config),
+  );
 
   const { pid = null, isJava = true, release = null } = running ?? {};
   const javaFlags = isJava && pid !== null ? argumentsOf(pid) : [];
@@ -78,7 +84,7 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
     ...names === null ? [] : [["host names", checkedText(names.checked)] as const],
     ...loaded === null ? [] : factsOf(loaded, config),
   ]));
-  const gaps = [...gapsOf(running, own !== null), ...names?.gaps ?? []];
+  const gaps = [...gapsOf(running, own !== null, served), ...names?.gaps ?? []];
   if (gaps.length > 0) io.stdout.write(`\n${gaps.join("\n")}\n`);
   if (failure !== null || errors.length > 0) {
     io.stdout.write("\nThe rehearsal has failed; see the errors at the top.\n");
@@ -103,11 +109,21 @@ const newerText = (release: string): string =>
   "keys and defaults that the rehearsal misses; read its release notes, or upgrade zkpeer";
 
 /** What could not be compared. Silence would say that there is no difference. */
-function gapsOf(running: Running | null, hasSockets: boolean): string[] {
+function gapsOf(running: Running | null, hasSockets: boolean, served: Served | null): string[] {
   if (running === null) {
     return ["No server was seen, so no ports, flags or defaults were compared."];
   }
   const gaps: string[] = [];
+  if (served === null) {
+    gaps.push(
+      "The data of the running server was not compared with the files. That needs a server that " +
+        "serves, logs its txns, and answers srvr on a port without TLS.",
+    );
+  } else if (isEpochStart(served) && served.digest === null) {
+    gaps.push(
+      "The running server has had no write in its epoch, so only the numbers of znodes were compared.",
+    );
+  }
   if (!hasSockets) {
     gaps.push(
       "The sockets of the running server cannot be read, so its ports were not compared. " +
