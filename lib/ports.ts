@@ -227,6 +227,11 @@ export interface Disk {
   /** Removes a file that is no longer needed. After a crash it may exist again. */
   discard(path: string, done: Done): void;
   /**
+   * Whether `path` is open for writing, but names another file now. False if that cannot be found
+   * out. It has no order with other calls. A disk that keeps no file open does not need this.
+   */
+  isReplaced?(path: string, done: (isReplaced: boolean) => void): void;
+  /**
    * Makes a synchronous call without waiting for it: `later("size", [path], done)`. `done` gets its
    * result or its fault, never from within this call. Such calls have no order among themselves,
    * nor with other calls on their path.

@@ -5,6 +5,7 @@ import { counterOf, hex, type Sid } from "../base/ids.ts";
 import { differingMembers } from "./different_data.ts";
 import { emptyStartText } from "./empty_member.ts";
 import { gaugeOf } from "./facts.ts";
+import { provenLosses } from "./losses.ts";
 import { flawFindings, notChecked, whyNoSuccession } from "./next_election.ts";
 import { type FlawCode, isGrave } from "./outlook.ts";
 import {
@@ -32,6 +33,7 @@ export interface Finding {
     | "no-quorum"
     | "two-leaders"
     | "wrong-id"
+    | "data-lost"
     | "digests-differ"
     | "memberships-differ"
     | "member-down"
@@ -50,6 +52,8 @@ export interface Finding {
   readonly members: readonly SeenMember[];
   readonly reason: string;
   readonly advice: string;
+  /** The advice ends with this command, which must not be broken into lines. */
+  readonly command?: string;
 }
 
 export interface Health {
@@ -70,6 +74,7 @@ const CHECKS = [
   leaders,
   ids,
   quorum,
+  provenLosses,
   digests,
   memberships,
   outdated,
@@ -124,6 +129,11 @@ export function mayStop(
   if (different !== undefined) {
     return no(`${different.reason}, and a restart or an election may replace it; ${COMPARE}`);
   }
+  // It would come back with an older tree than it has acknowledged, and vote with that.
+  const unsaved = flawFindings(sight).find(({ code, members }) =>
+    code === "files-missing" && sidsOf(members).has(sid)
+  );
+  if (unsaved !== undefined) return no(unsaved.reason);
   if (!rule.voters.has(sid)) return { isSafe: true, reason: "it does not vote" };
   const voters = servingVoters(sight);
   const rest = voters.filter((voter) =>

@@ -22,6 +22,7 @@ const ADVICE: Readonly<Record<FlawCode, string>> = {
   "disk-hangs": "check its disk and the log of its system",
   "disk-fails": "check the device and the permissions of that folder",
   "disk-unwritable": "free some space or inodes, or mount the disk for writing",
+  "files-missing": "do not stop it; its log names the files, and what keeps it from writing them",
   "few-handles": "raise its limit of open files, or lower maxCnxns",
   "port-closed": "check its server.N line, the firewall, and what else listens on that port",
   "certificate-expired": "renew it; without sslQuorumReloadCertFiles=true, restart the member then",

@@ -13,6 +13,7 @@ const DISABLING = [
   "disk-hangs",
   "disk-fails",
   "disk-unwritable",
+  "files-missing",
   "few-handles",
   "port-closed",
   "certificate-expired",

@@ -48,6 +48,8 @@ export function readinessOf({ mode, zabState, disk, flaws = [] }: ServerConditio
   // For a full or read-only disk, `disk` is newer than the self-test.
   const broken = flaws.find(({ code }) => code === "disk-hangs" || code === "disk-fails");
   if (broken !== undefined) return no(`cannot use its disk: ${broken.why}`);
+  const missing = flaws.find(({ code }) => code === "files-missing");
+  if (missing !== undefined && !isLow) return no(`would lose data in a restart: ${missing.why}`);
   const warnings = [
     ...isLow ? [`it ${WHY_NOT_WRITING[disk]}`] : [],
     ...flaws.filter(({ code }) => code !== "disk-unwritable").map(flawText),

@@ -2,6 +2,7 @@
 
 import { counterOf, epochOf, type Sid, type Zxid } from "../base/ids.ts";
 import { gaugeOf, type MemberFacts, type Serving } from "./facts.ts";
+import type { LostMark } from "./lost_history.ts";
 import type { Flaw, Outlook } from "./outlook.ts";
 import type { ProcessMark } from "./process_mark.ts";
 import type { Silence } from "./silence.ts";
@@ -24,6 +25,8 @@ export interface SeenMember {
   /** These two are null unless it is a zkpeer that tells them. */
   readonly processMark: ProcessMark | null;
   readonly tree: TreeMark | null;
+  /** Its folders `lost-history-N`, if it is a zkpeer that tells them. */
+  readonly lost?: readonly LostMark[];
   /** Whether a learner has its leader's digest now; null if that is unknown. */
   readonly fitsLeader: boolean | null;
   /** By the address of another member: whether both showed the same tree at the same zxid. */

@@ -3,6 +3,7 @@
 
 import { hex } from "../base/ids.ts";
 import { type Finding, healthOf, type Verdict } from "./health.ts";
+import { doubtedLosses, type Note } from "./losses.ts";
 import { lagOf, leaderOf, type Sight } from "./sight.ts";
 import { isShutOut, isSilent, type Silence } from "./silence.ts";
 import type { Unknown } from "./unknowns.ts";
@@ -14,6 +15,8 @@ export interface Status {
   readonly reason: string;
   readonly findings: readonly Omit<Finding, "members">[];
   readonly unknown: readonly Unknown[];
+  /** These change no verdict. */
+  readonly notes: readonly Note[];
   readonly members: readonly MemberStatus[];
 }
 
@@ -88,8 +91,9 @@ export function statusOf(sight: Sight, wallMs: number): Status {
     time: wallMs,
     verdict,
     reason,
-    findings: findings.map(({ code, reason, advice }) => ({ code, reason, advice })),
+    findings: findings.map(({ members: _, ...finding }) => finding),
     unknown,
+    notes: doubtedLosses(sight),
     members,
   };
 }

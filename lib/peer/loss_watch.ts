@@ -5,6 +5,7 @@
 // A sync may also discard the uncommitted tail of a lost leader, which is no loss. No file says
 // what was committed, so this file collects the proofs of it. Java discards both without a word.
 
+import { foldersOf, restoreCommand } from "../admin/lost_history.ts";
 import { unreachable } from "../base/assert.ts";
 import {
   COUNTER_MAX,
@@ -20,6 +21,7 @@ import {
 } from "../base/ids.ts";
 import type { Trace } from "../ports.ts";
 import type { DataDirs } from "../store/data_dirs.ts";
+import type { LostHistories } from "../store/lost_histories.ts";
 import type { Replacement } from "../store/set_aside.ts";
 import type { Loss } from "../store/store.ts";
 import { countCreatedAfter, Landmarks, type Span } from "../tree/landmarks.ts";
@@ -95,6 +97,7 @@ export type LossEvent =
 
 export class LossWatch {
   readonly #note: Trace["note"];
+  readonly #histories: Pick<LostHistories, "record"> | undefined;
   /** The newest zxid that this process has served; null before it has served. */
   #served: Zxid | null = null;
   #former: Former | null = null;
@@ -105,7 +108,8 @@ export class LossWatch {
   /** Until the next digest, which may come from another leader. */
   #mayHaveHole = false;
 
-  constructor(note: Trace["note"]) {
+  constructor(note: Trace["note"], histories?: Pick<LostHistories, "record">) {
+    this.#histories = histories;
     this.#note = note;
   }
 
@@ -234,18 +238,18 @@ export class LossWatch {
   }
 
   #report({ lastZxid, znodes }: Former, tree: Tree, kept: DataDirs, isSure: boolean): void {
-    const logs = kept.logs === kept.snapshots ? "" : ` --data-log-dir ${shellWord(kept.logs)}`;
-    const source = `${shellWord(kept.snapshots)}${logs} --to ${hex(lastZxid)}`;
+    this.#histories?.record(kept, { isProven: isSure, zxid: lastZxid });
+    const command = restoreCommand({ ...kept, zxid: hex(lastZxid) }, null);
     const cause = "members without this data have elected a leader";
     this.#note(isSure ? "error" : "warn", "peer", isSure ? DATA_LOST : DATA_MAY_BE_LOST, {
       znodesBefore: znodes,
       zxidBefore: hex(lastZxid),
       znodesNow: tree.nodeCount,
       zxidNow: hex(tree.lastZxid),
-      keptIn: [...new Set([kept.snapshots, kept.logs])].join(" and "),
+      keptIn: foldersOf(kept),
       why: isSure ? cause : `the two differ in a way that has no sure cause; perhaps ${cause}`,
-      hint: `to copy the znodes into the ensemble, run: zkpeer restore ${source} --path / ` +
-        "--into HOST:PORT; docs/operate/ensembles.md also tells how to go back to that state",
+      hint: `to copy the znodes into the ensemble, run: ${command}; ` +
+        "docs/operate/ensembles.md also tells how to go back to that state",
     });
   }
 
@@ -337,6 +341,3 @@ function newestAnswered(txns: readonly Txn[]): Zxid {
   }
   return newest;
 }
-
-const shellWord = (text: string): string =>
-  /^[\w./:@+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

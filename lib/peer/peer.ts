@@ -249,6 +249,7 @@ export class Peer implements RoleContext {
         handler.snapshotTaken?.(snapshot);
       },
       spaceChanged: (isLow, free) => this.#spaceChanged(isLow, free),
+      lockAgain: () => this.#lockAgain(),
       overrun: (bytes) => storeClock.soon(() => this.#overrun(bytes)),
     });
     this.operator = new Operator(this, ports.facts ?? null);
@@ -276,6 +277,14 @@ export class Peer implements RoleContext {
     const dirs = openDataDirs(disk, dataDir, dataLogDir, dataDirAutocreate);
     makeRoom(disk, dirs, this.config, this.store.reserveBytes, this.note); // the lock is a file too
     for (const dir of new Set([dirs.snapshots, dirs.logs])) this.#locks.push(lockFolder(dir));
+  }
+
+  #lockAgain(): void {
+    const { lockFolder } = this.#ports;
+    if (lockFolder === undefined) return;
+    this.#unlockFolders();
+    const { snapshots, logs } = this.store.dirs;
+    for (const dir of new Set([snapshots, logs])) this.#locks.push(lockFolder(dir));
   }
 
   #unlockFolders(): void {
@@ -347,7 +356,11 @@ export class Peer implements RoleContext {
     const { syncLimitTicks, tickTimeMs, mode } = this.config;
     const ticks = mode === "standalone" ? USUAL_SYNC_LIMIT : syncLimitTicks;
     const ports = { ...this.#ports, newClock: this.#ports.newRealClock ?? this.#ports.newClock };
-    return this.selfTest = new SelfTest(ports, this.store, ticks * tickTimeMs);
+    return this.selfTest = new SelfTest(
+      { ...ports, files: this.store },
+      this.store,
+      ticks * tickTimeMs,
+    );
   }
 
   #beGuest(): void {
@@ -486,7 +499,9 @@ export class Peer implements RoleContext {
     };
     if (this.#isStopped) return stopped();
     this.#halt();
-    this.store.close(stopped);
+    const close = (): void => this.store.close(stopped);
+    if (this.selfTest === null) close();
+    else this.selfTest.runLast(close);
   }
 
   /** Something happened that a turn must end: replies, packets and log writes leave together. */

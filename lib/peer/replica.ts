@@ -85,7 +85,7 @@ export class Replica {
     this.#treeOptions = treeOptions;
     this.#tree = recovered.tree;
     this.log = log;
-    this.losses = new LossWatch(treeOptions.note);
+    this.losses = new LossWatch(treeOptions.note, store.lostHistories);
     for (const txn of recovered.recent) this.log.push(txn);
     this.#judge(recovered);
   }

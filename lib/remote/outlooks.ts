@@ -1,5 +1,6 @@
 // Asks zkpeer members what their self-tests have found, and waits for the tests that are under way.
 
+import { lostMarksIn } from "../admin/lost_history.ts";
 import { type Outlook, outlookIn } from "../admin/outlook.ts";
 import { processMarkIn } from "../admin/process_mark.ts";
 import { active, doubtsOf, type SeenMember } from "../admin/sight.ts";
@@ -59,7 +60,12 @@ export async function outlookOf(probe: Probe, ageMs: Millis | null): Promise<Par
     if (typeof answer !== "string" || !/^Mode: /m.test(answer)) return { outlook: UNTOLD };
     const outlook = outlookIn(answer);
     if (outlook !== null) {
-      return { outlook, tree: treeMarkIn(answer), processMark: processMarkIn(answer) };
+      return {
+        outlook,
+        tree: treeMarkIn(answer),
+        processMark: processMarkIn(answer),
+        lost: lostMarksIn(answer),
+      };
     }
   }
   return { outlook: null };
@@ -70,7 +76,11 @@ async function askOutsider(probe: Probe): Promise<Partial<SeenMember>> {
   const answer = await askFor(probe, null);
   const text = typeof answer === "string" ? answer : "";
   const outlook = outlookIn(text);
-  return { outlook: outlook && { ...outlook, doubts: [] }, processMark: processMarkIn(text) };
+  return {
+    outlook: outlook && { ...outlook, doubts: [] },
+    processMark: processMarkIn(text),
+    lost: lostMarksIn(text),
+  };
 }
 
 const askFor = (probe: Probe, ageMs: Millis | null): ReturnType<Probe["ask"]> =>

@@ -410,6 +410,13 @@ export class SimDisk implements Disk {
     this.release(path);
   }
 
+  isReplaced(path: string, done: (isReplaced: boolean) => void): void {
+    this.#proc.after(0, () => {
+      const [open, named] = [this.#open.get(path)?.file, this.#storage.files.get(path)];
+      done(Boolean(open && named && open !== named));
+    });
+  }
+
   later<Name extends LaterName>(...[name, args, done]: Later<Name>): void {
     const run = (): void => {
       if (this.#storage.isFrozen && this.#storage.isHeld(wake)) return;
@@ -563,4 +570,4 @@ const trimmed = (dir: string): string =>
   dir.length > 1 && dir.endsWith("/") ? dir.slice(0, -1) : dir;
 
 const missing = (path: string, doing: string): Fault =>
-  new Fault("DISK", `${doing} ${path}: no such file`, { where: path });
+  new Fault("DISK", `${doing} ${path}: no such file`, { where: path, system: "ENOENT" });

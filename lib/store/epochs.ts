@@ -64,6 +64,11 @@ export class EpochFiles {
     });
   }
 
+  /** Writes a file that somebody has removed. It is in order with {@link save}. */
+  writeAgain(name: EpochName, epoch: Epoch, done: Done): void {
+    this.#disk.rename(this.#write(name, epoch), this.#path(name), done);
+  }
+
   /**
    * Writes the files that Java servers have while they change `currentEpoch`. If the log ends in
    * this epoch, any server that starts on this folder then uses it as the current one (storage.md

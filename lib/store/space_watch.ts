@@ -6,6 +6,7 @@
 
 import { type DiskObstacle, Fault, isFault } from "../base/errors.ts";
 import type { Disk, Millis } from "../ports.ts";
+import type { Tree } from "../tree/tree.ts";
 import { type Ask, askNow, Question } from "./asking.ts";
 import type { DataDirs } from "./data_dirs.ts";
 
@@ -14,6 +15,12 @@ const EVERY: Millis = 1000;
 const EVERY_WHILE_LOW: Millis = 250;
 /** Writes are accepted again when the free space is this many times the reserve. */
 const RELIEF = 1.25;
+
+/** The size of a znode in a snapshot, without its path and data. */
+const NODE_BYTES = 80;
+
+/** About the size of a snapshot without compression. */
+export const snapshotBytes = (tree: Tree): number => tree.dataSize + NODE_BYTES * tree.nodeCount;
 
 export class SpaceWatch {
   /** Bytes that should stay free; 0: nothing is ever refused. */

@@ -20,10 +20,13 @@ import { type DataDirs, openDataDirs, versionDirs } from "./data_dirs.ts";
 import { DiskLog } from "./log/disk_log.ts";
 import { Emptiness } from "./emptiness.ts";
 import { EpochFiles, type EpochName, type Epochs } from "./epochs.ts";
+import { FileKeeper, type History } from "./file_keeper.ts";
 import { type DirSizes, FolderSizes } from "./folder_sizes.ts";
 import { type FlushInfo, GroupCommit } from "./log/group_commit.ts";
 import { type DataFile, finalOf, join, snapshotName } from "./names.ts";
 import type { StoreOptions, StorePorts } from "./options.ts";
+import { LostHistories } from "./lost_histories.ts";
+import { NeededFiles } from "./needed_files.ts";
 import { mend } from "./mend.ts";
 import { type Survey, survey } from "./survey.ts";
 import { SnapshotSchedule } from "./retention.ts";
@@ -41,7 +44,7 @@ import {
 import { wholeSnapshots } from "./snapshot/reader.ts";
 import { type SnapshotInfo, SnapshotWriter } from "./snapshot/writer.ts";
 import { type SnapshotDone, Snapshots } from "./snapshot/snapshots.ts";
-import { SpaceWatch } from "./space_watch.ts";
+import { snapshotBytes, SpaceWatch } from "./space_watch.ts";
 
 export type { DiskLog } from "./log/disk_log.ts";
 export type { EpochName, Epochs } from "./epochs.ts";
@@ -58,8 +61,6 @@ export interface StoreRecovered extends Omit<Survey, "lastZxid"> {
 
 /** Free space that is kept: more than what is written between two checks. */
 const RESERVE_KB = 64 << 10;
-/** The size of a znode in a snapshot, without its path and data. */
-const NODE_BYTES = 80;
 /** How often a member measures its folders, besides when it makes a file or is asked. */
 const SIZES_EVERY: Millis = 10_000;
 /** A flush that has taken less is at work on a burst, however many bytes wait for the next. */
@@ -107,12 +108,16 @@ export interface StoreHandler {
   overrun?(bytes: number): void;
   /** A snapshot was written, in this time. */
   snapshotTaken?(snapshot: SnapshotInfo, millis: Millis): void;
+  /** Files were removed, perhaps with the locks: lock the folders again. Fault DATA_DIR. */
+  lockAgain?(): void;
 }
 
 export class Store {
   /** For everything that asks this disk while the server serves. */
   readonly ask: Ask;
   readonly emptiness: Emptiness;
+  readonly keeper: FileKeeper;
+  readonly lostHistories: LostHistories;
   readonly #ports: StorePorts;
   readonly #options: StoreOptions;
   readonly #handler: StoreHandler;
@@ -121,6 +126,9 @@ export class Store {
   readonly #schedule: SnapshotSchedule;
   readonly #space: SpaceWatch;
   readonly #snapshots: Snapshots;
+  readonly #needed: NeededFiles;
+  /** The files do not lead to the attached tree, until it is installed or they are read again. */
+  #isInFlux = true;
   #opened: Opened | null = null;
   #fault: Fault | null = null;
   /** Transactions that arrived while the history is being replaced. */
@@ -146,7 +154,15 @@ export class Store {
     const reserve = 1024 * (options.diskReserveKb ?? RESERVE_KB);
     this.#space = new SpaceWatch(ports.disk, reserve, this.ask);
     this.#snapshots = new Snapshots(ports, options);
-    this.#snapshots.onTaken = (snapshot, millis) => {
+    this.#needed = new NeededFiles(ports.disk, () => this.#opened?.commit.path ?? null);
+    this.keeper = new FileKeeper(ports, this.#needed, {
+      history: () => this.#history(),
+      claimFolders: () => this.#claimFolders(),
+      takeSnapshot: (done) => this.takeSnapshot(true, done),
+    });
+    this.lostHistories = new LostHistories(ports.disk, { snapshots, logs }, ports.note);
+    this.#snapshots.onTaken = (snapshot, millis, tail) => {
+      this.#needed.snapshotTaken({ ...snapshot, tail }, snapshot.zxid);
       this.#lastSnapshotTime = ports.clock.now().wall;
       this.#keepSizes();
       handler.snapshotTaken?.(snapshot, millis);
@@ -165,6 +181,7 @@ export class Store {
   /** The same in steps. Nothing else may use the store between them. */
   *recoverSteps(treeOptions: TreeOptions): Steps<StoreRecovered> {
     assert(this.#opened?.commit.isOpen !== true, "recovery happens while no log is in use");
+    this.#leaveFiles();
     this.#snapshots.cancel("the disk is read again");
     const { disk, clock, note } = this.#ports;
     const { dataDir, dataLogDir } = this.#options;
@@ -194,6 +211,9 @@ export class Store {
     this.#snapshots.tree = recovered.tree;
     const first = this.#snapshots.last = this.#firstSnapshot(dirs, recovered);
     this.#lastSnapshotTime = first && (this.#ports.fileTime?.(first.path) ?? null);
+    this.#needed.recovered(first, recovered.logs);
+    this.#isInFlux = false;
+    this.lostHistories.lookNow();
     note("info", "store", "the data directory was read", {
       lastZxid: hex(lastZxid),
       snapshot: recovered.snapshot?.name ?? null,
@@ -213,6 +233,7 @@ export class Store {
 
   /** Lets go of the tree, so that its memory can be freed. */
   detach(): void {
+    this.#leaveFiles();
     this.#snapshots.cancel("another tree is coming");
     this.#snapshots.tree = null;
   }
@@ -373,7 +394,7 @@ export class Store {
    */
   readLog(from: Zxid, upTo: Zxid, worthBytes: number, done: (log: DiskLog | null) => void): void {
     const { snapshotSizeFactor: factor, diffBytes = Infinity } = this.#options;
-    if (factor < 0) return done(null);
+    if (factor < 0 || this.keeper.areLogsBroken) return done(null);
     const bytesMax = (snapshotBytes: number): number => {
       const limit = Math.floor(snapshotBytes * (factor > 1 ? 0.33 : factor));
       return limit === 0 ? Infinity : Math.min(Math.max(limit, worthBytes), diffBytes);
@@ -400,7 +421,14 @@ export class Store {
    * {@link recover} reads what is left.
    */
   truncate(to: Zxid, done: Done): void {
-    this.#whenStill(done, ({ dirs }) => {
+    const wasInFlux = this.#isInFlux;
+    this.keeper.interrupt();
+    this.#isInFlux = true;
+    const over: Done = (fault) => {
+      if (fault !== null) this.#isInFlux = wasInFlux;
+      done(fault);
+    };
+    this.#whenStill(over, ({ dirs }) => {
       truncateTo(this.#ports.disk, dirs, to, this.#ports.note);
       return to;
     });
@@ -419,7 +447,7 @@ export class Store {
     else {
       const refused = tree === null
         ? new Fault("PROTOCOL", "this server is receiving another tree", { hint: "try again" })
-        : this.#space.refuse(dirs, tree.dataSize + NODE_BYTES * tree.nodeCount);
+        : this.#space.refuse(dirs, snapshotBytes(tree));
       if (refused !== null) return this.#ports.clock.soon(() => done(refused));
     }
     this.#snapshots.take(dirs.snapshots, (zxid, go) => commit.afterDurable(zxid, go), done);
@@ -437,6 +465,7 @@ export class Store {
   install(by: Replacement, done: Done, loss: Loss | null = null): void {
     assert(this.#held === null, "one history is installed at a time");
     this.#held = [];
+    this.#leaveFiles();
     const over: Done = (fault) => {
       const held = this.#held ?? [];
       this.#held = null;
@@ -462,6 +491,8 @@ export class Store {
                 : "autopurge removes them with snapshots of their age",
             });
           }
+          this.#needed.forgetLogs();
+          this.#isInFlux = this.#snapshots.tree === null;
           return taken.zxid;
         });
       });
@@ -486,8 +517,12 @@ export class Store {
    * The epochs of this server, checked against the log. Call {@link recover} before. Fault CORRUPT.
    */
   epochs(): Epochs {
-    const { epochs, lastZxid } = this.#open();
-    return epochs.recover(lastZxid);
+    const { epochs, lastZxid, dirs } = this.#open();
+    const found = epochs.recover(lastZxid);
+    this.#needed.savingEpoch(dirs.snapshots, "acceptedEpoch", found.accepted)();
+    this.#needed.savingEpoch(dirs.snapshots, "currentEpoch", found.current)();
+    this.#needed.includeMyid(this.#options.dataDir);
+    return found;
   }
 
   /**
@@ -496,15 +531,17 @@ export class Store {
    * election without it.
    */
   saveEpoch(which: EpochName, epoch: Epoch, done: Done): void {
-    const { epochs, commit } = this.#open();
+    const { epochs, commit, dirs } = this.#open();
     const save = () =>
-      this.#whenAllowed(() =>
+      this.#whenAllowed(() => {
+        const saved = this.#needed.savingEpoch(dirs.snapshots, which, epoch);
         epochs.save(which, epoch, (fault) => {
+          saved();
           if (fault !== null) this.#fail(fault);
           else if (which === "currentEpoch") this.emptiness.end();
           done(fault);
-        })
-      );
+        });
+      });
     if (which === "acceptedEpoch") save();
     else commit.afterDurable(commit.appended, save);
   }
@@ -531,6 +568,7 @@ export class Store {
   close(done: Done): void {
     const opened = this.#opened;
     if (opened === null) return this.#ports.clock.soon(() => done(null));
+    this.#leaveFiles();
     this.#snapshots.cancel("the server ends");
     opened.commit.drain((fault) => {
       this.#opened = null;
@@ -550,6 +588,29 @@ export class Store {
     return { path, zxid, size: disk.size(path) ?? 0, nodes: tree.nodeCount };
   }
 
+  #history(): History | null {
+    const { tree } = this.#snapshots;
+    if (this.#isInFlux || this.#fault !== null || this.#opened === null || tree === null) {
+      return null;
+    }
+    return { ...this.#opened, tree };
+  }
+
+  #leaveFiles(): void {
+    this.#isInFlux = true;
+    this.keeper.reset();
+  }
+
+  /** Waits for the disk. If `dataDir` itself is gone, only a server that may create it does so. */
+  #claimFolders(): void {
+    const { disk } = this.#ports;
+    const { dataDir, dataLogDir, dataDirAutocreate } = this.#options;
+    const mayCreate = dataDirAutocreate ||
+      [dataDir, dataLogDir].every((dir) => disk.list(dir) !== null);
+    openDataDirs(disk, dataDir, dataLogDir, mayCreate);
+    this.#handler.lockAgain?.();
+  }
+
   #open(): Opened {
     assert(this.#opened !== null, "the store is open between recover and close");
     return this.#opened;
@@ -560,6 +621,7 @@ export class Store {
       durable: (upTo) => {
         this.#handler.durable?.(upTo);
         this.#snapshots.lull();
+        this.keeper.goOn();
       },
       flushed: (flush) => {
         this.#flushed();
@@ -567,6 +629,8 @@ export class Store {
       },
       failed: (fault) => this.#fail(fault),
       whenAllowed: (go) => this.#whenAllowed(go),
+      logged: (end) => this.#needed.logged(end),
+      makeFolder: () => this.keeper.makeFolders(),
     });
   }
 
@@ -660,6 +724,7 @@ export class Store {
     if (this.#fault !== null) return;
     this.#fault = fault;
     this.#opened?.commit.fail(fault);
+    this.keeper.interrupt();
     this.#snapshots.cancel("the disk has failed");
     this.#handler.failed?.(fault);
   }

@@ -17,6 +17,7 @@ import { Tree, type TreeOptions } from "../tree/tree.ts";
 import { compactTxn, copyTxn, type Txn } from "../txn/txn.ts";
 import { noteStrays, refuseRicherCopies } from "./copies.ts";
 import type { DataDirs } from "./data_dirs.ts";
+import type { LogEnding } from "./file_end.ts";
 import { Bridge, refuseHole, Seams } from "./hidden_gaps.ts";
 import { LogHistory } from "./log/history.ts";
 import { LOG_HEADER_SIZE, LogReader, type LogRecord } from "./log/reader.ts";
@@ -80,6 +81,8 @@ export interface Survey {
   /** The newest transactions, oldest first. */
   readonly recent: Txn[];
   readonly replayed: number;
+  /** The logs of the replayed transactions, each up to the last of those. */
+  readonly logs: readonly Omit<LogEnding, "tail">[];
   /** The snapshot that was loaded. */
   readonly snapshot: LoadedSnapshot | null;
   readonly digest: DigestReport;
@@ -162,6 +165,7 @@ class Surveyor {
   #firstLog: DataFile | null = null;
   #lastLog: DataFile | null = null;
   #end = 0;
+  readonly #earlierLogs: Omit<LogEnding, "tail">[] = [];
   #digest: DigestReport = { compared: 0, mismatches: 0, firstMismatch: null, charset: null };
 
   constructor(disk: ReadingDisk, dirs: DataDirs, treeOptions: TreeOptions, options: SurveyOptions) {
@@ -197,6 +201,7 @@ class Surveyor {
       lastZxid: this.#snapshot === null && this.#replayed === 0 ? null : tree.lastZxid,
       recent: [...this.#recent],
       replayed: this.#replayed,
+      logs: [...this.#earlierLogs, ...this.#lastEnding(tree.lastZxid)],
       snapshot: this.#snapshot,
       digest: this.#digest,
       fuzzyUntil: tree.check.fuzzyUntil,
@@ -338,10 +343,15 @@ class Surveyor {
     if (epochOf(record.zxid) !== epoch) this.#epochEnds.set(epoch, lastZxid);
     tree.apply(txn, false);
     this.#firstLog ??= file;
+    if (file !== this.#lastLog) this.#earlierLogs.push(...this.#lastEnding(lastZxid));
     this.#lastLog = file;
     this.#end = record.end;
     this.#replayed += 1;
     this.#remember(txn);
+  }
+
+  #lastEnding(lastZxid: Zxid): Omit<LogEnding, "tail">[] {
+    return this.#lastLog === null ? [] : [{ path: this.#lastLog.path, size: this.#end, lastZxid }];
   }
 
   #remember(txn: Txn): void {

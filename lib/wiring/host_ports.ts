@@ -7,7 +7,13 @@ import { anyHostsOf, listenAsJava } from "../host/net/any_host.ts";
 import { HostClock } from "../host/clock.ts";
 import { HostDisk } from "../host/disk/disk.ts";
 import { releaseMemory } from "../host/system/engine.ts";
-import { environment, fileTime, processFamilies, processGauges } from "../host/system/facts.ts";
+import {
+  environment,
+  fileTime,
+  pathFromRoot,
+  processFamilies,
+  processGauges,
+} from "../host/system/facts.ts";
 import { callsOffTheLoop } from "../host/disk/file_thread.ts";
 import { lockFolder } from "../host/disk/folder_lock.ts";
 import { hasHandles } from "../host/disk/handles.ts";
@@ -127,7 +133,14 @@ export function hostPorts(
         },
       ),
     random: new HostRandom(),
-    facts: { environment, gauges: processGauges, processFamilies, fileTime, tlsCounts },
+    facts: {
+      environment,
+      gauges: processGauges,
+      processFamilies,
+      fileTime,
+      wholePath: pathFromRoot,
+      tlsCounts,
+    },
     note,
     kerberos: kerberosOf(config),
     audit: auditSink(config, note),

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import process from "node:process";
 import { it } from "node:test";
 import { mayStop } from "../../lib/admin/health.ts";
+import { statusOf } from "../../lib/admin/status.ts";
 import { DATA_LOST, DATA_MAY_BE_LOST } from "../../lib/peer/loss_watch.ts";
 import { Monitor, TESTS_MS } from "../../lib/remote/monitor.ts";
 import { SimDisk } from "../../lib/sim/disk.ts";
@@ -206,6 +207,28 @@ it("the others serve again long before initLimit when a wrong leader stops", asy
       assert.ok(sim.cluster.leader()?.peer.server, `seed ${seed}`);
     }, 600_000);
   }
+});
+
+it("the doubt of a right member after the stop of a wrong leader changes no verdict", async () => {
+  let doubts = 0;
+  for (const [i, flaw] of [...Object.keys(FLAWS), ...Object.keys(FLAWS)].entries()) {
+    await new Swap(i + 1).run(async (sim) => {
+      const victim = sim.cluster.nodes.at(-1);
+      await sim.plant(victim, flaw);
+      await sim.write(3);
+      victim.crash();
+      victim.storage.wipe();
+      assert.ok(await sim.until(() => sim.cluster.leader()?.peer.server));
+      await sim.sleep(6000);
+      victim.start();
+      assert.ok(await sim.allServe() && await sim.writes());
+      await sim.sleep(12_000);
+      const { verdict, reason, notes } = statusOf(await sim.look(), 0);
+      assert.deepEqual([verdict, notes.length], ["healthy", sim.replaced.size], reason);
+      doubts += notes.length;
+    }, 600_000);
+  }
+  assert.ok(doubts > 0);
 });
 
 it("status compares a follower whose snapshot is named after an epoch without a txn", () =>

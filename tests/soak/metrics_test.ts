@@ -41,6 +41,7 @@ const ONLY_OURS = [
   [/^memory_(low|(data|watch)_(limit_)?bytes)$/, "Java has no limits for its memory"],
   [/^memory_(used|budget)_bytes$/, "the same"],
   [/^self_test_(failures|unreachable_ports|warnings)$/, "Java does not test itself"],
+  [/^lost_histories$/, "Java keeps no history that a leader has replaced"],
   [/^hold_(kept_clients|closed_\w+)$/, "Java closes its clients at an election"],
   [/^zkpeer_version$/, "Java is not zkpeer"],
   [/^ttl_node_(created|deleted)_count$/, "Java has them after 3.9"],

@@ -95,7 +95,7 @@ const DRIVERS =
 const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] = [
   [
     /^zod\/mini$/,
-    /^lib\/(text|config|backup|peer\/operators|console|conform|cli)\/|^lib\/admin\/(outlook|usage_page)/,
+    /^lib\/(text|config|backup|peer\/operators|console|conform|cli)\/|^lib\/admin\/(outlook|lost_history|usage_page)/,
     "the readers of settings and of JSON",
   ],
   [/^@std\/(bytes|cli)(\/[\w-]+)?$/, /^lib\/|^jute\/|^tests\/|^bench\/|^mod\.ts$/, "lib"],

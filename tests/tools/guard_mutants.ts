@@ -240,8 +240,8 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a rehearsal fails because the running server purges",
     "wiring/rehearsal.ts",
-    "!isMoving || ",
-    "true || ",
+    "isMoving || ",
+    "false || ",
     "cli/dry_run_outcomes",
   ],
   // leader_changes.md, "Move the leadership"
@@ -518,6 +518,63 @@ export const GUARD_MUTANTS = rows<string>(
     "this.#differs = true;",
     "",
     "peer/lost_history",
+  ],
+  [
+    "a proven loss is forgotten",
+    "peer/loss_watch.ts",
+    "isProven: isSure",
+    "isProven: false",
+    "sim/loss_status",
+  ],
+  [
+    "a doubt degrades the verdict",
+    "peer/loss_watch.ts",
+    "isProven: isSure",
+    "isProven: true",
+    "sim/different_data",
+  ],
+  // status.md, "Self-tests"
+  [
+    "a removed file goes unnoticed",
+    "store/needed_files.ts",
+    "return answer(size === null);",
+    "return answer(false);",
+    "peer/removed_files",
+  ],
+  [
+    "a copy passes for the open log",
+    "store/needed_files.ts",
+    "answer(isReplaced && isOpen())",
+    "answer(false)",
+    "peer/removed_files",
+  ],
+  [
+    "the new snapshot lacks txns of the removed log",
+    "store/file_keeper.ts",
+    " || attempt.tree.lastZxid < attempt.closedAt",
+    "",
+    "peer/removed_files",
+  ],
+  [
+    "a damaged log stays in the way of a start",
+    "store/file_keeper.ts",
+    "return this.#areLogsBroken && !isNew;",
+    "return false;",
+    "peer/removed_files",
+  ],
+  [
+    "a stop does not look for removed files",
+    "peer/peer.ts",
+    "else this.selfTest.runLast(close);",
+    "else close();",
+    "peer/removed_files",
+  ],
+  [
+    "a rehearsal passes with less than the server has",
+    "wiring/served_data.ts",
+    "tree.lastZxid < before.zxid) return true;",
+    "tree.lastZxid < before.zxid) return false;",
+    "cli/removed_files",
   ],
   // sizing.md, "The memory of a server"
   [

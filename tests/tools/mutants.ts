@@ -196,11 +196,11 @@ export const MUTANTS: readonly Mutant[] = [
     name: "the log files of one batch are flushed at the same time",
     file: "store/log/writer.ts",
     changes: [[
-      "if (this.#rolled.length === 0) return this.#commitSegment(last, out.view(), over);",
+      "if (this.#rolled.length === 0) return this.#commitSegment(last, out.view(), lastZxid, over);",
       "let left = this.#rolled.length + 1;\n" +
       "const one: Done = (fault) => void (--left === 0 && over(fault));\n" +
       "for (const segment of this.#rolled.splice(0)) this.#finishEach([segment], one);\n" +
-      "if (left > 0) return this.#commitSegment(last, out.view(), one);",
+      "if (left > 0) return this.#commitSegment(last, out.view(), lastZxid, one);",
     ]],
   },
   {

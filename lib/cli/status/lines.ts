@@ -23,21 +23,37 @@ const DISPENSABLE = ["address", "size", "latency", "sessions", "zxid", "server",
 const COLOURS = { healthy: "green", degraded: "yellow", down: "red" } as const;
 
 export function statusLines(status: Status, width: number, colours: Palette): string[] {
-  const { verdict, reason, findings, unknown } = status;
+  const { verdict, reason, findings, unknown, notes } = status;
   const paint = colours[COLOURS[verdict]];
   return [
     ...tableLines(status.members, width, colours),
     "",
     ...labelled(`${verdict}:`, reason, width, (text) => colours.bold(paint(text))),
-    ...findings.flatMap(({ reason, advice }, i) => [
+    ...findings.flatMap(({ reason, ...step }, i) => [
       ...(i === 0 ? [] : labelled("also:", reason, width, paint)),
-      ...labelled("  to do:", advice, width, colours.bold),
+      ...adviceLines(step, width, colours),
+    ]),
+    ...(notes.length > 0 ? [""] : []),
+    ...notes.flatMap(({ what, ...step }) => [
+      ...labelled("note:", what, width, colours.bold),
+      ...adviceLines(step, width, colours),
     ]),
     ...(unknown.length > 0 ? [""] : []),
     ...unknown.flatMap(({ what, advice }) =>
       labelled("unknown:", `${what}; ${advice}`, width, colours.dim)
     ),
   ];
+}
+
+/** A command gets a line of its own, however long, so that it can be pasted. */
+function adviceLines(
+  { advice, command }: { readonly advice: string; readonly command?: string },
+  width: number,
+  { bold }: Palette,
+): string[] {
+  if (command === undefined) return labelled("  to do:", advice, width, bold);
+  const text = advice.slice(0, -command.length).trimEnd();
+  return [...labelled("  to do:", text, width, bold), `         ${readable(command)}`];
 }
 
 /** A paragraph that hangs behind its label. */

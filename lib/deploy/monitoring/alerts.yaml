@@ -32,6 +32,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The data differs from the leader's. Run zkpeer observe --compare.
+      - alert: ZooKeeperDataLost
+        expr: lost_histories{job="zookeeper"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: A leader has replaced committed data. Run zkpeer status, which says how to bring it back.
       - alert: ZooKeeperDiskLow
         expr: disk_space_low{job="zookeeper"} == 1
         labels: { severity: critical }

@@ -136,6 +136,12 @@ export class HostDisk implements Disk {
     this.release(path);
   }
 
+  isReplaced(path: string, done: (isReplaced: boolean) => void): void {
+    const queue = this.#queues.get(path);
+    if (queue === undefined) queueMicrotask(() => done(false));
+    else queue.isReplaced(done);
+  }
+
   later<Name extends LaterName>(...[name, args, done]: Later<Name>): void {
     const steps: FileSteps<unknown> = Reflect.apply(this.#operations[name], this.#operations, args);
     runThen(steps, this.#callsApart(args[0]) ?? this.#calls, done as (outcome: unknown) => void);

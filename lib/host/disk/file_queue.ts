@@ -107,6 +107,18 @@ export class FileQueue {
     this.#submit({ use: null, run, done });
   }
 
+  /** Does not wait in the queue, so no write waits for it. */
+  isReplaced(done: (isReplaced: boolean) => void): void {
+    const handle = this.#handle;
+    if (handle === null) return soon(() => done(false));
+    this.#calls("fstat", [handle], (error, open) => {
+      if (error !== null) return done(false);
+      this.#calls("stat", [this.#path], (error, named) => {
+        done(error === null && handle === this.#handle && named.ino !== open.ino);
+      });
+    });
+  }
+
   /** Closes the handle and forgets a fault, so that the path can be used again. */
   release(): void {
     this.#submit(this.#release);

@@ -7,6 +7,7 @@ import { getHeapStatistics } from "node:v8";
 import { heapLimit, memoryLimit } from "./memory_limit.ts";
 import { isProcSlow, procCount, procText } from "./proc.ts";
 import { memoryUse, workingFolder } from "./process.ts";
+import { wholePath } from "./whole_path.ts";
 
 const MIB = 1024 * 1024;
 
@@ -131,3 +132,5 @@ export function processFamilies(): {
 
 /** Undefined for a user without one, as in some containers. */
 export const homeFolder = (): string | undefined => process.env.HOME ?? process.env.USERPROFILE;
+
+export const pathFromRoot = (path: string): string => wholePath(workingFolder(), path);

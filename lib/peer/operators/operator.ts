@@ -4,8 +4,10 @@
 
 import { type AdminView, FourLetterWords } from "../../admin/four_letter.ts";
 import { buildDate } from "../../admin/java_text.ts";
+import { lostLine } from "../../admin/lost_history.ts";
 import { Metrics } from "../../admin/metrics.ts";
 import { adminPortLine, outlookGauges, outlookLine } from "../../admin/outlook.ts";
+import { hex } from "../../base/ids.ts";
 import { VERSION as OWN_VERSION, ZOOKEEPER_VERSION } from "../../base/version.ts";
 import { processLine } from "../../admin/process_mark.ts";
 import type { ProcessFamily, PrometheusView } from "../../admin/prometheus.ts";
@@ -36,6 +38,8 @@ export interface HostFacts {
   tlsCounts?(): TlsCounts;
   /** When a file was changed last, in wall-clock ms; null when the file does not exist. */
   fileTime(path: string): number | null;
+  /** A path as it is valid in any working folder. */
+  wholePath?(path: string): string;
 }
 
 /** TLS connections of clients: handshakes under way, failed ones, and those above the limit. */
@@ -104,8 +108,19 @@ export class Operator {
     const { selfTest, ensemble } = this.#shown;
     if (word !== "srvr" || mask === null || !selfTest) return answer;
     if (mask >= 0n) selfTest.renew(Number(mask));
-    const marks = (ensemble === null ? "" : processLine(ensemble.processMark)) + this.#treeLine();
+    const marks = (ensemble === null ? "" : processLine(ensemble.processMark)) + this.#treeLine() +
+      this.#lostLine();
     return outlookLine(selfTest.outlook) + adminPortLine(this.adminPort) + marks + answer;
+  }
+
+  #lostLine(): string {
+    const whole = (path: string): string => this.#facts?.wholePath?.(path) ?? path;
+    return lostLine(this.#shown.store.lostHistories.all.map(({ dirs, record }) => ({
+      snapshots: whole(dirs.snapshots),
+      logs: whole(dirs.logs),
+      isProven: record && record.isProven,
+      zxid: record && hex(record.zxid),
+    })));
   }
 
   #treeLine(): string {
@@ -250,7 +265,13 @@ export class Operator {
     yield ["zkpeer_version", OWN_VERSION];
     yield* this.#shown.memory.gauges();
     const { ensemble, guest, selfTest } = this.#shown;
-    if (selfTest) yield* outlookGauges(selfTest.outlook);
+    if (selfTest) {
+      yield* outlookGauges(selfTest.outlook);
+      yield [
+        "lost_histories",
+        store.lostHistories.all.filter(({ record }) => record?.isProven).length,
+      ];
+    }
     if (guest) yield* guest.gauges();
     if (ensemble === null) return;
     yield* memberGauges(ensemble);

@@ -148,12 +148,10 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     // A guest and an observer without a log have only a copy. An observer's master may lag.
     if (!options.logs || options.isGuest === true || options.isRelayed === true) {
       losses.step({ type: "syncIgnored" });
-    } else {losses.step({
-        type: "syncBegan",
-        tree,
-        recent: log.after(0n),
-        saved: store.lastSnapshot?.zxid ?? 0n,
-      });}
+    } else {
+      const saved = store.lastSnapshot?.zxid ?? 0n;
+      losses.step({ type: "syncBegan", tree, recent: log.after(0n), saved });
+    }
     const { accepted, current } = member.epochs;
     const { isEmpty } = store.emptiness;
     this.#learner = new Learner({

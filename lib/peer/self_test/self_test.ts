@@ -7,6 +7,7 @@ import type { Sid } from "../../base/ids.ts";
 import type { CertificateEnd, Certificates, Clock, Disk, Millis, Trace } from "../../ports.ts";
 import type { Store } from "../../store/store.ts";
 import { DiskTest } from "./disk.ts";
+import { FilesTest, type TestedFiles } from "./files.ts";
 import { Hang, LOOK_EVERY } from "./hang.ts";
 import { Routine, type Test } from "./routine.ts";
 import type { VoterTests } from "./voter.ts";
@@ -24,6 +25,7 @@ export interface SelfTestPorts {
   readonly disk: Disk;
   readonly note: Trace["note"];
   readonly certificates?: Certificates;
+  readonly files?: TestedFiles;
   /** Whether this process could open so many more files. */
   readonly hasHandles?: (count: number) => boolean;
   newClock(): Clock;
@@ -47,6 +49,7 @@ export class SelfTest {
   readonly #hangMs: Millis;
   readonly #disk: DiskTest;
   readonly #diskRoutine: Routine;
+  readonly #files: FilesTest | null;
   readonly #logHang: Hang;
   readonly #longLogHang: Hang;
   readonly #testHang: Hang;
@@ -67,8 +70,10 @@ export class SelfTest {
     this.#longLogHang = new Hang(Math.max(this.#hangMs, STEP_DOWN_MIN));
     this.#testHang = new Hang(this.#hangMs);
     this.#disk = new DiskTest(ports.disk, this.#clock, store.dirs);
-    const { hasHandles, certificates } = ports;
+    const { hasHandles, certificates, files } = ports;
+    this.#files = files ? new FilesTest(files) : null;
     const tests = [
+      this.#files,
       hasHandles &&
       instantTest(
         "few-handles",
@@ -93,6 +98,19 @@ export class SelfTest {
   stop(): void {
     this.#clock.wakeAt(null, () => {});
     for (const routine of this.#routines) routine.stop();
+  }
+
+  /** After {@link stop} and the last role: writes the files that are missing by now. */
+  runLast(done: () => void): void {
+    const files = this.#files;
+    if (files === null) return done();
+    files.runLast(this.#clock, () => {
+      const why = files.flaw?.why;
+      if (why !== undefined) {
+        this.#ports.note("error", "peer", "stopping without all files", { why });
+      }
+      done();
+    });
   }
 
   /** A flush of the log has taken so long that a leader should step down. */
@@ -130,6 +148,7 @@ export class SelfTest {
     const ends: readonly CertificateEnd[] = this.#ports.certificates?.ends() ?? [];
     const flaws = [
       doesDiskHang ? hang(whyHung) : null,
+      this.#files?.flaw ?? null,
       ...ends.map((end) => certificateFlaw(end, now.wall)),
       ...this.#routines.map(({ flaw }) => flaw),
       ...Array.from(this.#voters.values(), (tests) => tests.certificateFlaw(now)),
@@ -138,7 +157,9 @@ export class SelfTest {
       isSuspected && !doesDiskHang ? hang("a flush has not ended yet") : null,
       // The test of a disk that hangs cannot end.
       ...this.#routines.map(({ doubt }) =>
-        doesDiskHang && doubt?.code === "disk-fails" ? null : doubt
+        doesDiskHang && (doubt?.code === "disk-fails" || doubt?.code === "files-missing")
+          ? null
+          : doubt
       ),
     ];
     return {

@@ -12,7 +12,7 @@ import type { Done, Millis } from "../../ports.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { Gathering } from "./gathering.ts";
 import type { StoreOptions, StorePorts } from "../options.ts";
-import { LogWriter } from "./writer.ts";
+import { LogWriter, type LogWriterOptions } from "./writer.ts";
 
 /** A completed flush, for histograms. */
 export interface FlushInfo {
@@ -20,7 +20,7 @@ export interface FlushInfo {
   readonly millis: Millis;
 }
 
-export interface CommitHandler {
+export interface CommitHandler extends Pick<LogWriterOptions, "logged" | "makeFolder"> {
   /** Everything up to this zxid is on disk. */
   durable(upTo: Zxid): void;
   flushed(flush: FlushInfo): void;
@@ -63,6 +63,8 @@ export class GroupCommit {
       preallocate: options.preAllocSizeKb * 1024,
       sizeLimit: options.txnLogSizeLimitKb * 1024,
       flushes: options.forceSync,
+      logged: handler.logged,
+      makeFolder: handler.makeFolder,
     });
   }
 
@@ -132,6 +134,16 @@ export class GroupCommit {
   /** The next transaction starts a new file. */
   roll(): void {
     this.#log.roll();
+  }
+
+  /** Like {@link roll}, and calls `done` when the files so far are closed. Appending may go on. */
+  finishFile(done: Done): void {
+    this.roll();
+    this.afterDurable(this.#appended, () => {
+      // The batch that begins a new file also closes the one before it.
+      if (this.isBusy) this.afterDurable(this.#appended, () => done(null));
+      else this.close(done);
+    });
   }
 
   /** Flushes what was appended, unless a flush is in progress or should be postponed. */

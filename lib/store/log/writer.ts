@@ -12,6 +12,7 @@ import type { Disk, Done } from "../../ports.ts";
 import { writeFileHeader } from "../../records/disk.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { LOG_HEADER_SIZE, LOG_MAGIC, LOG_VERSION, RECORD_END, RECORD_HEAD_SIZE } from "./reader.ts";
+import { type LogEnding, tailOf } from "../file_end.ts";
 import { join, logName } from "../names.ts";
 
 /** When less space than this is left after the write position, more is allocated. */
@@ -29,6 +30,10 @@ export interface LogWriterOptions {
   readonly flushes: boolean;
   /** Added to the name of every file. The caller renames the file when it is finished. */
   readonly ending?: string;
+  /** A batch is done, and its file ends like this now. */
+  readonly logged?: (end: LogEnding) => void;
+  /** A new file has found no folder. True: the folder exists again. */
+  readonly makeFolder?: () => boolean;
 }
 
 interface Segment {
@@ -40,6 +45,7 @@ interface Segment {
   allocated: number;
   size: number;
   isFinished: boolean;
+  lastZxid: Zxid;
 }
 
 export class LogWriter {
@@ -89,6 +95,7 @@ export class LogWriter {
     const entryAt = before + RECORD_HEAD_SIZE;
     out.patch(checksumAt, adler32OfView(ADLER32_START, out.dataView, entryAt, out.size) | 0);
     out.byte(RECORD_END);
+    segment.lastZxid = txn.header.zxid;
     this.#count += 1;
     return out.size - before;
   }
@@ -120,9 +127,10 @@ export class LogWriter {
       out.reset();
       done(fault);
     };
-    if (this.#rolled.length === 0) return this.#commitSegment(last, out.view(), over);
+    const { lastZxid } = last;
+    if (this.#rolled.length === 0) return this.#commitSegment(last, out.view(), lastZxid, over);
     this.#finishEach(this.#rolled.splice(0), (fault) => {
-      if (fault === null) this.#commitSegment(last, out.view(), over);
+      if (fault === null) this.#commitSegment(last, out.view(), lastZxid, over);
       else over(fault);
     });
   }
@@ -132,7 +140,7 @@ export class LogWriter {
     const segment = segments.shift();
     if (segment === undefined) return done(null);
     segment.isFinished = true;
-    this.#commitSegment(segment, segment.out.view(), (fault) => {
+    this.#commitSegment(segment, segment.out.view(), segment.lastZxid, (fault) => {
       if (fault === null) this.#finishEach(segments, done);
       else done(fault);
     });
@@ -155,21 +163,26 @@ export class LogWriter {
     this.#disk.release(segment.path);
   }
 
-  #commitSegment(segment: Segment, bytes: Uint8Array, over: Done): void {
+  #commitSegment(segment: Segment, bytes: Uint8Array, lastZxid: Zxid, done: Done): void {
     if (bytes.length === 0) {
       if (segment.isFinished) {
         this.#trim(segment);
         this.#disk.release(segment.path);
       }
-      return over(null);
+      return done(null);
     }
     const at = segment.written;
     segment.written += bytes.length;
+    const end = { path: segment.path, size: segment.written, tail: tailOf(bytes), lastZxid };
+    const over: Done = (fault) => {
+      if (fault === null) this.#options.logged?.(end);
+      done(fault);
+    };
     if (at > 0) return this.#write(segment, at, bytes, over);
     this.#disk.later("size", [segment.path], (size) => {
       if (isFault(size)) return over(size);
       if ((size ?? 0) === 0) {
-        return this.#write(segment, 0, bytes, this.#orGiveUp(segment.path, over));
+        return this.#writeFirst(segment, bytes, this.#orGiveUp(segment.path, over));
       }
       // Java would overwrite such a file. Recovery has removed all files that may be overwritten.
       over(
@@ -178,6 +191,18 @@ export class LogWriter {
           hint: "two servers may be using this folder",
         }),
       );
+    });
+  }
+
+  /** If somebody has removed the folder, an end of the server would lose the only copy of its tree. */
+  #writeFirst(segment: Segment, bytes: Uint8Array, done: Done): void {
+    this.#write(segment, 0, bytes, (fault) => {
+      if (fault?.detail.system !== "ENOENT" || this.#options.makeFolder?.() !== true) {
+        return done(fault);
+      }
+      this.#disk.release(segment.path);
+      segment.allocated = 0;
+      this.#write(segment, 0, bytes, done);
     });
   }
 
@@ -228,6 +253,7 @@ export class LogWriter {
       allocated: 0,
       size: LOG_HEADER_SIZE,
       isFinished: false,
+      lastZxid: first,
     };
     if (this.#current !== null) this.#rolled.push(this.#current);
     this.#current = segment;

@@ -21,8 +21,8 @@ interface Running {
 export class Snapshots {
   tree: Tree | null = null;
   last: SnapshotInfo | null = null;
-  /** Called after a snapshot, with the time it took. */
-  onTaken: (snapshot: SnapshotInfo, millis: Millis) => void = () => {};
+  /** Called after a snapshot, with the time it took and its last bytes. */
+  onTaken: (snapshot: SnapshotInfo, millis: Millis, tail: Uint8Array) => void = () => {};
   readonly #ports: StorePorts;
   readonly #options: StoreOptions;
   #running: Running | null = null;
@@ -59,12 +59,12 @@ export class Snapshots {
       afterDurable,
       pace: new SnapshotPace(clock, tree),
     } as const;
-    const writer = new SnapshotWriter(disk, dir, tree, options, (result) => {
+    const writer: SnapshotWriter = new SnapshotWriter(disk, dir, tree, options, (result) => {
       this.#running = null;
       if (!isFault(result)) {
         this.last = result;
         const millis = Math.round(clock.now().mono - begun);
-        this.onTaken(result, millis);
+        this.onTaken(result, millis, writer.tail);
         note("info", "store", "snapshot taken", {
           file: result.path,
           bytes: result.size,

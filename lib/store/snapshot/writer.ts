@@ -18,6 +18,7 @@ import {
 } from "../../records/disk.ts";
 import type { Tree } from "../../tree/tree.ts";
 import { DIGEST_VERSION } from "../../txn/txn.ts";
+import { tailOf } from "../file_end.ts";
 import { type Compression, join, snapshotName, TEMPORARY } from "../names.ts";
 import { SNAPSHOT_DBID, SNAPSHOT_MAGIC, SNAPSHOT_VERSION } from "./reader.ts";
 import { SLICE, type SnapshotPace } from "./pace.ts";
@@ -55,6 +56,8 @@ type SnapshotDone = (result: SnapshotInfo | Fault) => void;
 
 export class SnapshotWriter {
   readonly zxid: Zxid;
+  /** The last bytes of the file, once it is complete. */
+  tail: Uint8Array = new Uint8Array(0);
   readonly #disk: Disk;
   readonly #tree: Tree;
   readonly #dump: ReturnType<Tree["dump"]>;
@@ -121,6 +124,7 @@ export class SnapshotWriter {
     if (isLast) writeSnapshotTail(out, this.#sum, this.#tree, this.#options);
     else this.#sum = adler32OfView(this.#sum, out.dataView, 0, out.size);
     const bytes = this.#packer(out.view(), isLast);
+    if (isLast) this.tail = tailOf(bytes);
     const at = this.#size;
     this.#size += bytes.length;
     this.#unflushed += bytes.length;

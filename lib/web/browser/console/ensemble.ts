@@ -19,7 +19,7 @@ export function showVerdict(verdict: keyof typeof TONES, reason: string): void {
   update(byId("verdict"), tag("b", {}, verdict), " ", tag("span", {}, reason));
 }
 
-export function showEnsemble({ verdict, reason, findings, unknown, members }: Status): void {
+export function showEnsemble({ verdict, reason, findings, unknown, notes, members }: Status): void {
   showVerdict(verdict, reason);
   update(
     byId("findings"),
@@ -35,6 +35,7 @@ export function showEnsemble({ verdict, reason, findings, unknown, members }: St
   );
   update(
     byId("unknown"),
+    ...notes.map(({ what, advice }) => tag("li", {}, `Note: ${what}; ${advice}`)),
     ...unknown.map(({ what, advice }) => tag("li", {}, `Unknown: ${what}; ${advice}`)),
   );
   update(leaders, ...members.filter(({ role }) => role === "leader").map(card));

@@ -1,0 +1,57 @@
+// Judges the lost histories that members keep. A proven one is a finding. Any other is a note, which
+// changes no verdict: a member with the right tree also keeps one when a wrong leader stops.
+
+import { foldersOf, type LostMark, restoreCommand } from "./lost_history.ts";
+import { active, nameOf, type SeenMember, type Sight } from "./sight.ts";
+
+/** Something to know that is no fault. */
+export interface Note {
+  readonly what: string;
+  readonly advice: string;
+  /** The advice ends with this command, which must not be broken into lines. */
+  readonly command?: string;
+}
+
+interface LossFinding {
+  readonly code: "data-lost";
+  readonly members: readonly SeenMember[];
+  readonly reason: string;
+  readonly advice: string;
+  readonly command: string;
+}
+
+export function provenLosses(sight: Sight): LossFinding[] {
+  return lostIn(sight).filter(({ mark }) => mark.isProven).map(({ member, mark, command }) => ({
+    code: "data-lost",
+    members: [member],
+    reason: `data was lost: a leader without it has replaced the history of ${nameOf(member)}, ` +
+      `which is kept in ${foldersOf(mark)}`,
+    advice: "remove or move that folder when the data is back or not needed. To copy the znodes " +
+      `into the ensemble, run on the machine of ${nameOf(member)}: ${command}`,
+    command,
+  }));
+}
+
+export function doubtedLosses(sight: Sight): Note[] {
+  return lostIn(sight).filter(({ mark }) => !mark.isProven).map(({ member, mark, command }) => ({
+    what: `${nameOf(member)} keeps a replaced history in ${foldersOf(mark)}, and ${
+      mark.isProven === null
+        ? 'only its log tells whether "data was lost"'
+        : "has no proof that data was lost"
+    }`,
+    advice: "remove that folder if nothing is missing. To see what a restore would bring back, " +
+      `run on its machine: ${command} --dry-run`,
+    command: `${command} --dry-run`,
+  }));
+}
+
+function lostIn({ members }: Sight): { member: SeenMember; mark: LostMark; command: string }[] {
+  return members.flatMap((member) => {
+    const servers = active([member, ...members]).at(0)?.address ?? member.address;
+    return (member.lost ?? []).map((mark) => ({
+      member,
+      mark,
+      command: restoreCommand(mark, servers),
+    }));
+  });
+}

@@ -1,0 +1,22 @@
+// How a file ends that this server has written. needed_files.ts recognizes the file by that.
+
+import type { Zxid } from "../base/ids.ts";
+
+/** Enough for the digest of a txn, and for the last checksum of a snapshot. */
+export const TAIL_BYTES = 32;
+
+export interface FileEnd {
+  readonly path: string;
+  /** Without the padding of a log. */
+  readonly size: number;
+  /** The bytes just before `size`. */
+  readonly tail: Uint8Array;
+}
+
+export interface LogEnding extends FileEnd {
+  readonly lastZxid: Zxid;
+}
+
+/** A copy of the last bytes. */
+export const tailOf = (bytes: Uint8Array): Uint8Array =>
+  Uint8Array.prototype.slice.call(bytes, -TAIL_BYTES); // a Buffer's own `slice` does not copy

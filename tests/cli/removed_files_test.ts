@@ -1,0 +1,134 @@
+// Files that go from a real disk while the server runs, the rehearsal beside such a server, and the
+// command that `status` names after a loss. tests/peer/removed_files_test.ts has the seeded cases.
+
+import assert from "node:assert/strict";
+import * as fs from "node:fs";
+import { basename, dirname } from "node:path";
+import process from "node:process";
+import { it } from "node:test";
+import { lockHolder } from "../../lib/host/disk/folder_lock.ts";
+import { FILES_GONE, FILES_WRITTEN } from "../../lib/store/file_keeper.ts";
+import { LossTrial } from "../sim/loss_run.ts";
+import { runHere } from "../support/fakes/io.ts";
+import { runCommand } from "../support/servers/run_command.ts";
+import { rehearsalOf } from "../support/servers/swaps.ts";
+import { zkpeerCommand } from "../support/servers/zkpeer.ts";
+import { inPlace } from "../support/servers/zkpeer_process.ts";
+import { WITHOUT_FLUSHES } from "../support/status.ts";
+import { eventually, until } from "../support/until.ts";
+
+const skip = process.platform !== "linux" && "it needs /proc";
+
+const filesIn = (dir, prefix) =>
+  fs.readdirSync(dir).filter((name) => name.startsWith(prefix)).map((name) => `${dir}/${name}`);
+
+async function create(zk, count) {
+  await Promise.all(Array.from({ length: count }, () => zk.create("/n", "", { sequential: true })));
+}
+
+const status = async ({ port }, ...args) => await runHere(["status", `127.0.0.1:${port}`, ...args]);
+
+it(
+  "a server writes its files anew after each accident, and a kill loses nothing",
+  { skip },
+  () =>
+    inPlace({ ...WITHOUT_FLUSHES, snapCount: "100000" }, async (place) => {
+      const dir = `${place.dataDir}/version-2`;
+      const server = place.start();
+      await server.waitServing();
+      const zk = await place.client();
+      const said = (text) => server.log().split(text).length - 1;
+      const accidents = [
+        () => filesIn(dir, "log.").forEach((path) => fs.rmSync(path)),
+        () =>
+          filesIn(dir, "snapshot.").forEach((path) => fs.renameSync(path, `${place.dir}/moved`)),
+        () => fs.truncateSync(filesIn(dir, "log.")[0], 0),
+        () => {
+          const [log] = filesIn(dir, "log.");
+          fs.writeFileSync(`${dir}/copy`, fs.readFileSync(log));
+          fs.renameSync(`${dir}/copy`, log);
+        },
+        () => fs.rmSync(dir, { recursive: true }),
+      ];
+      for (const [before, accident] of accidents.entries()) {
+        await create(zk, 10);
+        assert.equal(said(FILES_GONE), before);
+        accident();
+        await status(place, "--may-stop", "1"); // this makes it look now
+        await until(() => said(FILES_WRITTEN) === before + 1);
+      }
+      await create(zk, 10);
+      assert.equal(lockHolder(dir), server.pid);
+      await server.stop("SIGKILL");
+      await place.start().waitServing();
+      assert.equal((await (await place.client()).children("/")).length, 61);
+    }),
+);
+
+it(
+  "a rehearsal fails beside a server whose logs are gone, and a stop saves them",
+  { skip },
+  () =>
+    inPlace(WITHOUT_FLUSHES, async (place) => {
+      const dir = `${place.dataDir}/version-2`;
+      const server = place.start();
+      await server.waitServing();
+      await create(await place.client(), 20);
+      // The server would mend its own folder, so the rehearsal gets a second one with its lock.
+      const other = `${place.dir}/other/version-2`;
+      fs.mkdirSync(other, { recursive: true });
+      fs.linkSync(`${dir}/zkpeer.lock`, `${other}/zkpeer.lock`);
+      const { code, said } = await runCommand([
+        ...rehearsalOf(place.cfgFile),
+        "--data-dir",
+        dirname(other),
+      ]);
+      assert.match(
+        said,
+        /^error: the files have less .*5 znodes at zxid 0x0, .* 25 znodes at zxid 0x15/,
+      );
+      assert.equal(code, 1);
+
+      for (const path of filesIn(dir, "log.")) fs.rmSync(path);
+      await server.stop();
+      await place.start().waitServing();
+      assert.equal((await (await place.client()).children("/")).length, 21);
+    }),
+);
+
+it("the command that status names brings the lost znodes back", async () => {
+  const sim = new LossTrial(1, { dataLogDir: "/logs" });
+  await sim.run(() => sim.lose(), Infinity);
+  await inPlace(WITHOUT_FLUSHES, async (place) => {
+    const folders = { data: place.dataDir, logs: `${place.dir}/it's  $logs` };
+    for (const path of sim.lostFiles()) {
+      const real = path.replace(/^\/(data|logs)/, (_, key) => folders[key]);
+      fs.mkdirSync(dirname(real), { recursive: true });
+      fs.writeFileSync(real, sim.keeper.storage.files.get(path).read(0, Infinity));
+    }
+    await place.start({ args: ["--set", `dataLogDir=${folders.logs}`] }).waitServing();
+    const run = async (label) => {
+      const { code, out } = await status(place);
+      assert.match(out, label);
+      const [, words] = /^ +zkpeer (restore .*)$/m.exec(out);
+      const ran = await runCommand(["sh", "-c", `exec "$@" ${words}`, "sh", ...zkpeerCommand()], {
+        env: { XDG_STATE_HOME: `${place.dir}/state` },
+      });
+      assert.equal(ran.code, 0, ran.said);
+      return code;
+    };
+    const record = sim.lostFiles().find((path) => basename(path) === "loss").replace(
+      "/data",
+      place.dataDir,
+    );
+    assert.equal(await run(/^degraded: data was lost/m), 1);
+    const zk = await place.client();
+    for (const path of sim.paths) {
+      assert.equal(new TextDecoder().decode((await zk.get(path)).data), path);
+    }
+
+    fs.writeFileSync(record, ""); // as unknown as the folder of an earlier release
+    await eventually(async () => (await status(place)).code === 0);
+    assert.equal(await run(/^note: .* only its log tells/m), 0);
+  });
+});

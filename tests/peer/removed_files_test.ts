@@ -1,0 +1,356 @@
+// Somebody takes files from a running server, on the simulated disk. The judge is the list of what
+// clients were told: after a crash, that server's disk alone must give all of it. SEEDS sets the
+// number of cases. tests/cli/removed_files_test.ts has real disks.
+
+import assert from "node:assert/strict";
+import process from "node:process";
+import { it } from "node:test";
+import { atOnce } from "../../lib/base/steps.ts";
+import { loadConfig } from "../../lib/config/config.ts";
+import { GOOD_DISK, SimDisk } from "../../lib/sim/disk.ts";
+import { SimFile } from "../../lib/sim/file.ts";
+import { versionDirs } from "../../lib/store/data_dirs.ts";
+import { FILES_GONE, FILES_NOT_WRITTEN, FILES_WRITTEN } from "../../lib/store/file_keeper.ts";
+import { planPurge } from "../../lib/store/retention.ts";
+import { survey } from "../../lib/store/survey.ts";
+import { Trial } from "../sim/verdict_run.ts";
+
+const SEEDS = Number(process.env.SEEDS ?? 1);
+const TREE = { digest: true, extendedTypes: true, emulate353Ttl: false, note() {} };
+const ROLES = ["standalone", "leader", "follower", "observer"];
+
+class Story extends Trial {
+  acknowledged = [];
+  said = [];
+
+  constructor(seed, role, settings = {}) {
+    const dataLogDir = (seed + ROLES.indexOf(role)) % 2 === 0 ? "/data" : "/logs";
+    const all = { dataLogDir, snapCount: "100000", "db.autocreate": "true", ...settings };
+    const [voters, observers] = role === "standalone" ? [1, 0] : [3, Number(role === "observer")];
+    super({ seed, voters, observers, isStarted: false, settings: all });
+    this.role = role;
+    this.dice = this.world.random("accident");
+    this.dirs = versionDirs("/data", dataLogDir);
+    this.cluster.observer.noted = (_, { text }) => this.said.push(text);
+    if (role !== "standalone") return;
+    const lines = {
+      dataDir: "/data",
+      clientPort: 2181,
+      preAllocSize: 8,
+      diskReserveSize: 0,
+      ...all,
+    };
+    const text = Object.entries(lines).map((line) => line.join("=")).join("\n");
+    const readFile = (path) => path === "/zoo.cfg" ? text : null;
+    const { config } = loadConfig({ path: "/zoo.cfg", readFile });
+    this.cluster.configOf = () => config;
+  }
+
+  /** The subject gets a snapshot with data, and two logs after it. */
+  async begin() {
+    for (const node of this.cluster.nodes) {
+      if (this.role !== "standalone") node.storage.put("/data/myid", `${node.sid}\n`);
+      node.start();
+    }
+    assert.ok(await this.allServe());
+    this.subject = this.cluster.nodes.find(({ peer }) => peer.server.role === this.role);
+    this.storage = this.subject.storage;
+    const { store } = this.subject.peer;
+    await this.write(5);
+    await this.fromServer((done) => store.takeSnapshot(false, done));
+    await this.write(5);
+    await this.fromServer((done) => store.settle(done));
+    await this.write(5);
+  }
+
+  fromServer(call) {
+    let isDone = false;
+    this.subject.proc.run(() => call(() => isDone = true));
+    return this.until(() => isDone);
+  }
+
+  async write(count, nodes = this.cluster.nodes.filter(({ isUp }) => isUp)) {
+    const zk = this.client({ timeoutMs: 10_000 }, nodes);
+    await zk.connected();
+    for (let i = 0; i < count; i++) {
+      this.acknowledged.push(await zk.create("/n", null, { sequential: true }));
+    }
+    await zk.close();
+    await this.sleep(100);
+  }
+
+  /** Bursts of writes, so that some are logged and not yet committed at most moments. */
+  async whileWriting(work) {
+    const zk = this.client({ timeoutMs: 10_000 });
+    let isOver = false;
+    const one = () =>
+      zk.create("/n", null, { sequential: true }).then((path) => this.acknowledged.push(path));
+    const writing = (async () => {
+      for (; !isOver; await this.sleep(200)) await Promise.all([one(), one()]);
+    })();
+    // A look that is asked for meets txns on their way.
+    const asking = this.sleep(this.dice.below(3000)).then(async () => {
+      if (this.dice.oneIn(2)) return;
+      const burst = Array.from({ length: 30 }, (_, i) => this.sleep(i / 4).then(one));
+      await this.sleep(3);
+      this.subject.proc.run(() => this.subject.peer.selfTest.renew(0));
+      await Promise.all(burst);
+    });
+    await work();
+    isOver = true;
+    await Promise.all([writing, asking]);
+    await zk.close();
+    await this.sleep(100);
+  }
+
+  files = (pattern) => [...this.storage.files.keys()].filter((path) => pattern.test(path));
+  logs = () => this.files(/\/log\.\w+$/);
+  snapshots = () => this.files(/\/snapshot\.\w+$/);
+  count = (text) => this.said.filter((one) => one === text).length;
+
+  remove(paths) {
+    for (const path of paths) this.storage.files.delete(path);
+    this.storage.touched();
+  }
+
+  /** Another file takes the name. `change` gets the bytes of the old one. */
+  replace(path, change, to = path) {
+    const old = this.storage.files.get(path);
+    const file = new SimFile();
+    file.write(0, change(old.read(0, old.length)));
+    file.settled();
+    this.remove([path]);
+    this.storage.files.set(to, file);
+  }
+
+  removeFolders(pattern) {
+    this.remove(this.files(pattern));
+    for (const dir of Object.values(this.dirs)) {
+      if (pattern.test(`${dir}/`)) this.storage.folders.delete(dir);
+    }
+  }
+
+  /** What a start would find on the disk of the subject. */
+  onDisk() {
+    const { damage, tree } = atOnce(survey(new SimDisk(this.storage, this.own), this.dirs, TREE));
+    return { damage, lost: this.acknowledged.filter((path) => tree.get(path) === undefined) };
+  }
+
+  async assertSurvivesCrash() {
+    const { subject, storage } = this;
+    const epochs = subject.peer?.ensemble?.epochs;
+    subject.crash();
+    assert.deepEqual(this.onDisk(), { damage: null, lost: [] });
+    if (epochs !== undefined) {
+      assert.deepEqual({ accepted: subject.acceptedEpoch, current: subject.currentEpoch }, epochs);
+      assert.equal(storage.text("/data/myid"), `${subject.sid}\n`);
+    }
+    subject.start();
+    assert.ok(await this.allServe(), subject.fault?.message);
+    assert.deepEqual(
+      this.acknowledged.filter((path) => subject.peer.tree.get(path) === undefined),
+      [],
+    );
+  }
+}
+
+const junk = (bytes) => bytes.map((byte, at) => at < 16 ? byte : byte ^ 0x55);
+
+const ACCIDENTS = {
+  "all logs are removed": (s) => s.remove(s.logs()),
+  "the current log is removed": (s) => s.remove(s.logs().slice(-1)),
+  "an older log is removed": (s) => s.remove(s.logs().slice(-2, -1)),
+  "the snapshots are removed": (s) => s.remove(s.snapshots()),
+  "version-2 is removed": (s) => s.removeFolders(/\/version-2\//),
+  "dataDir is emptied": (s) => s.removeFolders(/^\/data\//),
+  "an older log is compressed": (s) =>
+    s.replace(s.logs().at(-2), (bytes) => bytes.map(() => 7), `${s.logs().at(-2)}.gz`),
+  "an older log is replaced": (s) => s.replace(s.logs().at(-2), junk),
+  "the snapshot is replaced": (s) => s.replace(s.snapshots().at(-1), junk),
+  "the current log is replaced by its copy": (s) => s.replace(s.logs().at(-1), (bytes) => bytes),
+  "the current log is cut to nothing": (s) => {
+    const file = s.storage.files.get(s.logs().at(-1));
+    file.resize(0);
+    file.settled();
+  },
+};
+const OF_MEMBERS = {
+  "the epoch files are removed": (s) => s.remove(s.files(/Epoch$/)),
+  "an epoch file is replaced": (s) => s.storage.put(`${s.dirs.snapshots}/acceptedEpoch`, "0"),
+};
+
+/** Runs `story` for each role, with each seed. */
+async function forEach(name, roles, story, settings) {
+  for (let round = 0; round < SEEDS; round++) {
+    for (const role of roles) {
+      const seed = name.length + round;
+      await new Story(seed, role, settings).run(async (s) => {
+        await s.begin();
+        await story(s);
+      }, Infinity).catch((error) => {
+        throw new Error(`${role}, seed ${seed}: ${error.message}`, { cause: error });
+      });
+    }
+  }
+}
+
+for (const [row, [name, accident]] of Object.entries({ ...ACCIDENTS, ...OF_MEMBERS }).entries()) {
+  const all = name in OF_MEMBERS ? ROLES.slice(1) : ROLES;
+  const roles = SEEDS > 1 ? all : all.filter((_, at) => (at + row) % 4 < 2);
+  it(`a server warns once and writes its files anew when ${name}`, () =>
+    forEach(name, roles, async (s) => {
+      const { peer } = s.subject;
+      const { server } = peer;
+      accident(s);
+      if (s.dice.oneIn(3)) await s.sleep(12_000);
+      else await s.whileWriting(() => s.sleep(12_000));
+      assert.deepEqual([s.count(FILES_GONE), s.count(FILES_WRITTEN)], [1, 1]);
+      assert.deepEqual(peer.selfTest.outlook.flaws, []);
+      assert.equal(peer.server, server, "it has served all the time");
+      await s.write(s.dice.pick([0, 3]));
+      await s.assertSurvivesCrash();
+    }));
+
+  it(`a server that is stopped at once keeps its data when ${name}`, () =>
+    forEach(name, roles, async (s) => {
+      accident(s);
+      s.subject.stop();
+      assert.ok(await s.until(() => !s.subject.isUp));
+      await s.assertSurvivesCrash();
+    }));
+}
+
+it("the files that a start has read are watched too", () =>
+  forEach("restart", ROLES.slice(1), async (s) => {
+    await s.assertSurvivesCrash();
+    s.remove([s.dice.pick([...s.logs(), s.snapshots().at(-1)])]);
+    await s.sleep(12_000);
+    assert.equal(s.count(FILES_WRITTEN), 1);
+    await s.assertSurvivesCrash();
+  }));
+
+it("a server goes on when its next log finds no folder", () =>
+  forEach("no folder", ROLES, async (s) => {
+    await s.fromServer((done) => s.subject.peer.store.settle(done));
+    ACCIDENTS["version-2 is removed"](s);
+    await s.write(3);
+    await s.sleep(1500);
+    assert.equal(s.subject.fault, null);
+    await s.assertSurvivesCrash();
+  }));
+
+for (
+  const [trouble, health] of Object.entries({
+    "is full": (s) => ({ ...GOOD_DISK, capacity: s.storage.used + 100_000 }),
+    "takes no new file": () => ({ ...GOOD_DISK, refusesNewFiles: true }),
+  })
+) {
+  it(`a server whose disk ${trouble} serves on, and is not in good order until it has its files`, () =>
+    forEach(trouble, ROLES, async (s) => {
+      s.remove(s.logs());
+      s.subject.health = health(s);
+      await s.whileWriting(() => s.sleep(15_000));
+      assert.deepEqual([s.count(FILES_GONE), s.count(FILES_NOT_WRITTEN)], [1, 1]);
+      const flaw = s.subject.peer.selfTest.outlook.flaws.find(({ code }) =>
+        code === "files-missing"
+      );
+      assert.match(flaw.why, /^[^/]*cannot write them anew[^/]*$/);
+      if (s.role !== "standalone") {
+        const { verdict, findings } = await s.health();
+        assert.deepEqual([verdict, findings[0].code], ["degraded", "files-missing"]);
+        for (const node of s.cluster.nodes) {
+          const isSafe = s.role === "observer" && node !== s.subject;
+          assert.equal((await s.mayStop(node)).isSafe, isSafe, node.name);
+        }
+      }
+      s.subject.health = GOOD_DISK;
+      await s.sleep(12_000);
+      assert.deepEqual(s.subject.peer.selfTest.outlook.flaws, []);
+      await s.assertSurvivesCrash();
+    }));
+}
+
+it("a crash at any step of the writing leaves all data, or no less than before", async () => {
+  const outcomes = new Set();
+  for (const role of ["standalone", "follower"]) {
+    for (const name of ["dataDir is emptied", "an older log is replaced"]) {
+      for (let calls = 0, isMended = false; !isMended; calls += role === "standalone" ? 1 : 3) {
+        await new Story(calls, role).run(async (s) => {
+          await s.begin();
+          ACCIDENTS[name](s);
+          const before = s.onDisk();
+          s.storage.dieAfter(calls, () => s.subject.crash());
+          await s.until(() => !s.subject.isUp || s.count(FILES_WRITTEN) > 0);
+          isMended = s.subject.isUp;
+          s.subject.crash();
+          const { damage, lost } = s.onDisk();
+          const isWhole = damage === null && lost.length === 0;
+          outcomes.add(isWhole);
+          if (isWhole) return;
+          const story = `${role}, ${name}, ${calls} calls`;
+          assert.equal(isMended, false, story);
+          assert.deepEqual([damage === null, lost], [before.damage === null, before.lost], story);
+          if (name === "dataDir is emptied") assert.equal(s.subject.currentEpoch, null, story);
+        }, Infinity);
+      }
+    }
+  }
+  assert.equal(outcomes.size, 2);
+});
+
+const ORDINARY = {
+  "rolls and snapshots": (s) => s.write(60),
+  "a purge"(s) {
+    const { remove } = planPurge(new SimDisk(s.storage, s.own), s.dirs, 3);
+    s.remove(remove.map(({ path }) => path));
+  },
+  async "a restore"(s) {
+    const { peer } = s.cluster.leader() ?? s.subject;
+    const disk = new SimDisk((s.cluster.leader() ?? s.subject).storage, s.own);
+    const { tree } = atOnce(survey(disk, s.dirs, peer.treeOptions));
+    await new Promise((done) => peer.restore(tree, tree.lastZxid, () => s.own.after(0, done)));
+  },
+  async "a SNAP"(s) {
+    if (s.role === "standalone") return;
+    s.subject.pause();
+    await s.sleep(8000);
+    await s.write(60, s.cluster.nodes.filter((node) => node !== s.subject));
+    s.subject.resume();
+  },
+  async "a TRUNC"(s) {
+    const leader = s.cluster.leader();
+    if (leader === null) return;
+    const zk = s.client({}, [leader]);
+    await zk.connected();
+    for (const { host } of s.cluster.nodes) s.cluster.internet.separate(leader.host, host);
+    zk.create("/tail", null).catch(() => {});
+    await s.sleep(8000);
+    zk.abandon();
+    s.cluster.internet.healAll();
+  },
+};
+
+it("purges, rolls, syncs and restores raise no alarm, however often the server looks", async () => {
+  const seen = new Set();
+  const settings = { snapCount: "20", commitLogCount: "10", snapshotSizeFactor: "-1" };
+  await forEach("ordinary", ROLES, async (s) => {
+    let isOver = false;
+    const look = (node) =>
+      node.proc.after(s.dice.below(SEEDS > 1 ? 10 : 50), () => {
+        if (!isOver) node.peer.store.keeper.look(() => look(node));
+      });
+    for (const node of s.cluster.nodes) look(node);
+    for (const work of [...Object.values(ORDINARY), ORDINARY["a purge"]]) {
+      await work(s);
+      await s.sleep(1000);
+      assert.ok(await s.allServe());
+      await s.write(25);
+    }
+    isOver = true;
+    assert.equal(s.count(FILES_GONE), 0);
+    for (const text of s.said) seen.add(text);
+  }, settings);
+  for (const sign of [/^truncated files/, /renamed after the sync/, /renamed after the restore/]) {
+    assert.ok([...seen].some((text) => sign.test(text)), `${sign}`);
+  }
+});
