@@ -166,6 +166,7 @@ const ACCIDENTS = {
   "an older log is compressed": (s) =>
     s.replace(s.logs().at(-2), (bytes) => bytes.map(() => 7), `${s.logs().at(-2)}.gz`),
   "an older log is replaced": (s) => s.replace(s.logs().at(-2), junk),
+  "the current log is replaced": (s) => s.replace(s.logs().at(-1), junk),
   "the snapshot is replaced": (s) => s.replace(s.snapshots().at(-1), junk),
   "the current log is replaced by its copy": (s) => s.replace(s.logs().at(-1), (bytes) => bytes),
   "the current log is cut to nothing": (s) => {
@@ -219,6 +220,32 @@ for (const [row, [name, accident]] of Object.entries({ ...ACCIDENTS, ...OF_MEMBE
       await s.assertSurvivesCrash();
     }));
 }
+
+it("an exact copy in place of the open log is noticed before the next write", () =>
+  forEach("copy", ["standalone", "follower"], async (s) => {
+    ACCIDENTS["the current log is replaced by its copy"](s);
+    await s.sleep(12_000);
+    await s.write(3);
+    await s.assertSurvivesCrash();
+  }));
+
+it("the new snapshot waits for a write that only the removed log has", () =>
+  forEach("outstanding", ["leader"], async (s) => {
+    const zk = s.client({ timeoutMs: 10_000 }, [s.subject]);
+    await zk.connected();
+    const followers = s.cluster.nodes.filter((node) => node !== s.subject);
+    for (const { storage } of followers) storage.hold();
+    const write = zk.create("/outstanding", null);
+    await s.sleep(100);
+    s.remove(s.logs());
+    await s.fromServer((done) => s.subject.peer.store.keeper.look(done));
+    await s.sleep(300);
+    for (const { storage } of followers) storage.release();
+    s.acknowledged.push(await write);
+    assert.ok(await s.until(() => s.count(FILES_WRITTEN) === 1));
+    zk.abandon();
+    await s.assertSurvivesCrash();
+  }));
 
 it("the files that a start has read are watched too", () =>
   forEach("restart", ROLES.slice(1), async (s) => {
