@@ -23,6 +23,7 @@ export class Emptiness {
   /** The one beside the logs comes first, and is written first. None with a single folder. */
   readonly #pair: readonly string[];
   #isEmpty = false;
+  #isPaired = false;
 
   constructor(disk: Disk, ask: Ask, { dataDir, dataLogDir, waitsWhenEmpty }: StoreOptions) {
     this.#disk = disk;
@@ -35,6 +36,11 @@ export class Emptiness {
 
   get isEmpty(): boolean {
     return this.#isEmpty;
+  }
+
+  /** The files of the pair, in the order of writing; none before both were written. */
+  get pair(): readonly string[] {
+    return this.#isPaired ? this.#pair : [];
   }
 
   /** Whether an operator has allowed this server to begin without data. Waits for the disk. */
@@ -60,6 +66,7 @@ export class Emptiness {
     for (const path of this.#isEmpty ? [] : this.#pair) {
       if (!this.#has(path)) this.#disk.replaceNow(path, NOTHING);
     }
+    this.#isPaired = !this.#isEmpty;
     for (const path of this.#initializeFiles) if (this.#has(path)) this.#disk.remove(path);
   }
 
@@ -77,7 +84,7 @@ export class Emptiness {
 
   /** If this fails, the next start writes them. */
   #writePair([first, ...rest]: readonly string[]): void {
-    if (first === undefined) return;
+    if (first === undefined) return void (this.#isPaired = true);
     this.#ask("replaceNow", [first, NOTHING], (fault) => {
       if (fault === undefined) this.#writePair(rest);
     });

@@ -42,7 +42,7 @@ export interface History {
 }
 
 export interface KeptStore {
-  /** Null while the history is being replaced or truncated, and after the disk has failed. */
+  /** Null while there is none, while it is replaced or truncated, and after the disk has failed. */
   history(): History | null;
   /** Creates and locks the folders. Faults: DATA_DIR. */
   claimFolders(): void;
@@ -192,6 +192,7 @@ export class FileKeeper {
       ...needsSnapshot ? [this.#writeSnapshot] : [],
       this.#writeEpoch("acceptedEpoch"), // a start refuses a current epoch above this one
       this.#writeEpoch("currentEpoch"),
+      ...missing.filter(({ kind }) => kind === "pair").map(({ path }) => this.#writeEmpty(path)),
     ];
     const next: Done = (fault) => {
       if (this.#attempt !== attempt) return;
@@ -288,6 +289,13 @@ export class FileKeeper {
     if (name.endsWith(TEMPORARY)) return false;
     return this.#areLogsBroken ||
       missing.some((one) => one.kind === "snapshot" && one.zxid <= zxid);
+  }
+
+  #writeEmpty(path: string): Step {
+    return (_, done) =>
+      this.#ports.disk.later("replaceNow", [path, new Uint8Array()], (result) => {
+        done(isFault(result) ? result : null);
+      });
   }
 
   #writeEpoch(name: "acceptedEpoch" | "currentEpoch"): Step {

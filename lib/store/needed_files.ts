@@ -1,6 +1,6 @@
 // Knows which files a start needs to give this server's tree again, and finds those that somebody has
 // removed, moved, cut or replaced. They are the newest snapshot, the logs after it, and a member's
-// epoch files and `myid`. No purge removes one of these. file_keeper.ts writes them anew.
+// epoch files, `myid` and pair (emptiness.ts). No purge removes one. file_keeper.ts writes them anew.
 //
 // A file is known by its last bytes, which have a checksum or a digest. So a look reads a few bytes
 // of each file, and never waits for the disk.
@@ -23,6 +23,7 @@ export type Needed =
     readonly name: EpochName;
     readonly epoch: Epoch;
   }
+  | { readonly kind: "pair"; readonly path: string }
   | { readonly kind: "myid"; readonly path: string; readonly bytes: Uint8Array };
 
 type Of<Kind> = Extract<Needed, { kind: Kind }>;
@@ -36,13 +37,15 @@ export class NeededFiles {
   readonly #disk: Disk;
   /** The log that gets the next record; null if that begins a new one. */
   readonly #openLog: () => string | null;
+  readonly #pair: () => readonly string[];
   #snapshot: Of<"snapshot"> | null = null;
   readonly #logs = new Map<string, LogEnding>();
   readonly #epochs = new Map<EpochName, Of<"epoch">>();
   readonly #epochsInFlight = new Set<Needed>();
   #myid: Of<"myid"> | null = null;
 
-  constructor(disk: Disk, openLog: () => string | null) {
+  constructor(disk: Disk, openLog: () => string | null, pair: () => readonly string[]) {
+    this.#pair = pair;
     this.#disk = disk;
     this.#openLog = openLog;
   }
@@ -116,6 +119,7 @@ export class NeededFiles {
     return [
       ...logs.map((end) => ({ kind: "log", path: end.path, end } as const)),
       ...[this.#snapshot, this.#myid].filter((file) => file !== null),
+      ...this.#pair().map((path) => ({ kind: "pair", path } as const)),
       ...[...this.#epochs.values()].filter((file) => !this.#epochsInFlight.has(file)),
     ];
   }
@@ -127,13 +131,15 @@ export class NeededFiles {
   #stillCounts(file: Needed): boolean {
     if (file.kind === "log") return this.#logs.has(file.path);
     if (file.kind === "epoch") return this.#epochs.get(file.name) === file;
-    return file === this.#snapshot || file === this.#myid;
+    return file.kind === "pair" || file === this.#snapshot || file === this.#myid;
   }
 
   #lookAt(file: Needed, answer: Answer): void {
     this.#disk.later("size", [file.path], (size) => {
       if (size === null || isFault(size)) return answer(size === null);
       switch (file.kind) {
+        case "pair":
+          return answer(false);
         case "myid":
           return answer(false); // an operator may change it for the next start
         case "epoch":

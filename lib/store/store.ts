@@ -154,7 +154,11 @@ export class Store {
     const reserve = 1024 * (options.diskReserveKb ?? RESERVE_KB);
     this.#space = new SpaceWatch(ports.disk, reserve, this.ask);
     this.#snapshots = new Snapshots(ports, options);
-    this.#needed = new NeededFiles(ports.disk, () => this.#opened?.commit.path ?? null);
+    this.#needed = new NeededFiles(
+      ports.disk,
+      () => this.#opened?.commit.path ?? null,
+      () => this.emptiness.pair,
+    );
     this.keeper = new FileKeeper(ports, this.#needed, {
       history: () => this.#history(),
       claimFolders: () => this.#claimFolders(),
@@ -590,9 +594,8 @@ export class Store {
 
   #history(): History | null {
     const { tree } = this.#snapshots;
-    if (this.#isInFlux || this.#fault !== null || this.#opened === null || tree === null) {
-      return null;
-    }
+    if (this.#isInFlux || this.emptiness.isEmpty || this.#fault !== null) return null;
+    if (this.#opened === null || tree === null) return null;
     return { ...this.#opened, tree };
   }
 

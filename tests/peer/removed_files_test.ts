@@ -25,12 +25,12 @@ class Story extends Trial {
 
   constructor(seed, role, settings = {}) {
     const dataLogDir = (seed + ROLES.indexOf(role)) % 2 === 0 ? "/data" : "/logs";
-    const all = { dataLogDir, snapCount: "100000", "db.autocreate": "true", ...settings };
+    const all = { dataLogDir, snapCount: "100000", ...settings };
     const [voters, observers] = role === "standalone" ? [1, 0] : [3, Number(role === "observer")];
     super({ seed, voters, observers, isStarted: false, settings: all });
     this.role = role;
     this.dice = this.world.random("accident");
-    this.dirs = versionDirs("/data", dataLogDir);
+    this.dirs = versionDirs("/data", all.dataLogDir);
     this.cluster.observer.noted = (_, { text }) => this.said.push(text);
     if (role !== "standalone") return;
     const lines = {
@@ -146,6 +146,7 @@ class Story extends Trial {
       assert.equal(storage.text("/data/myid"), `${subject.sid}\n`);
     }
     subject.start();
+    assert.equal(subject.peer?.store.emptiness.isEmpty, false);
     assert.ok(await this.allServe(), subject.fault?.message);
     assert.deepEqual(
       this.acknowledged.filter((path) => subject.peer.tree.get(path) === undefined),
@@ -203,11 +204,13 @@ for (const [row, [name, accident]] of Object.entries({ ...ACCIDENTS, ...OF_MEMBE
       const { peer } = s.subject;
       const { server } = peer;
       accident(s);
+      const broken = / log/.test(name) ? s.logs() : [];
       if (s.dice.oneIn(3)) await s.sleep(12_000);
       else await s.whileWriting(() => s.sleep(12_000));
       assert.deepEqual([s.count(FILES_GONE), s.count(FILES_WRITTEN)], [1, 1]);
       assert.deepEqual(peer.selfTest.outlook.flaws, []);
       assert.equal(peer.server, server, "it has served all the time");
+      assert.deepEqual(s.logs().filter((path) => broken.includes(path)), [], "logs with a hole");
       await s.write(s.dice.pick([0, 3]));
       await s.assertSurvivesCrash();
     }));
@@ -237,15 +240,24 @@ it("the new snapshot waits for a write that only the removed log has", () =>
     for (const { storage } of followers) storage.hold();
     const write = zk.create("/outstanding", null);
     await s.sleep(100);
+    const { lastSnapshot } = s.subject.peer.store;
     s.remove(s.logs());
     await s.fromServer((done) => s.subject.peer.store.keeper.look(done));
     await s.sleep(300);
+    assert.equal(s.subject.peer.store.lastSnapshot, lastSnapshot);
     for (const { storage } of followers) storage.release();
     s.acknowledged.push(await write);
     assert.ok(await s.until(() => s.count(FILES_WRITTEN) === 1));
     zk.abandon();
     await s.assertSurvivesCrash();
   }));
+
+it("a member whose dataLogDir was emptied does not count as empty at its next start", () =>
+  forEach("pair", ["leader", "follower"], async (s) => {
+    s.removeFolders(/^\/logs\//);
+    await s.sleep(12_000);
+    await s.assertSurvivesCrash();
+  }, { dataLogDir: "/logs" }));
 
 it("the files that a start has read are watched too", () =>
   forEach("restart", ROLES.slice(1), async (s) => {
