@@ -1,12 +1,18 @@
 // Writes the continuous backup of an ensemble. An observer passes it every final transaction once
 // and in order, and the tree that they lead to. After a gap, it begins a new history.
+//
+// That history gets its first snapshot only when its beginning is judged and the verdict is on disk.
+// So a crash never leaves a state that can be restored without its verdict.
 
 import { isFault } from "../base/errors.ts";
 import { type Epoch, hex, type Zxid } from "../base/ids.ts";
+import type { Steps } from "../base/steps.ts";
 import type { Clock, Millis } from "../ports.ts";
+import { shellWord } from "../text/safe.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
-import { historiesOf, historyFolder } from "./histories.ts";
+import { type Beginning, beginningSteps } from "./beginning.ts";
+import { historiesOf, type HistoryFolder, historyFolder } from "./histories.ts";
 import {
   type BackupPorts,
   type HistoryHandler,
@@ -14,6 +20,7 @@ import {
   HistoryWriter,
 } from "./history_writer.ts";
 import { type KeepOptions, planKeep, removeAll } from "./keep.ts";
+import { LOSS_TEXT, type LossFacts, openLosses, recordLoss, recordRestore } from "./losses.ts";
 
 const TICK_MS = 5_000;
 const HOUR_MS = 3_600_000;
@@ -32,6 +39,13 @@ export class Backup {
   readonly #clock: Clock;
   #history: HistoryWriter | null = null;
   #purged: Millis;
+  /** Runs the steps of a verdict. */
+  readonly #judgeClock: Clock;
+  #isJudged = true;
+  /** Earlier histories whose last transactions are not on disk yet. */
+  #closing = 0;
+  #tree: Tree | null = null;
+  #epoch: Epoch = 0n;
 
   constructor(
     ports: BackupPorts,
@@ -44,23 +58,33 @@ export class Backup {
     this.#options = options;
     this.#handler = handler;
     this.#clock = ports.newClock();
+    this.#judgeClock = ports.newClock();
     this.#purged = this.#clock.now().mono;
     this.#tick();
   }
 
   /** Continues the newest history after `last`, its newest transaction. */
   resume(last: Zxid): void {
-    const newest = historiesOf(this.#ports.disk, this.#path).at(-1);
+    const { disk } = this.#ports;
+    const histories = historiesOf(disk, this.#path);
+    const newest = histories.at(-1);
     if (newest !== undefined) this.#history = this.#writer(newest.number, last);
+    for (const { facts } of openLosses(disk, histories)) this.#noteLoss(facts);
   }
 
   /** Begins a history with this tree. Faults: DISK, DISK_FULL. */
   begin(tree: Tree): void {
     const { disk } = this.#ports;
-    this.#history?.close(() => {});
+    this.follow(null);
+    if (this.#history !== null) this.#closing += 1;
+    this.#history?.close(() => {
+      this.#closing -= 1;
+      this.#judge();
+    });
     const number = (historiesOf(disk, this.#path).at(-1)?.number ?? 0) + 1;
     disk.makeDir(historyFolder(this.#path, number).files);
     this.#history = this.#writer(number, tree.lastZxid);
+    this.#isJudged = number === 1;
   }
 
   append(txn: Txn): void {
@@ -69,7 +93,9 @@ export class Backup {
 
   /** The tree with exactly the appended transactions; null while there is none. */
   follow(tree: Tree | null): void {
-    this.#history?.follow(tree);
+    this.#tree = tree;
+    if (this.#isJudged) this.#history?.follow(tree);
+    else this.#judge();
   }
 
   /** Bytes of transactions that are not on disk yet. */
@@ -84,13 +110,65 @@ export class Backup {
 
   /** The ensemble has reached this epoch, perhaps without a transaction. */
   sawEpoch(epoch: Epoch): void {
+    this.#epoch = epoch;
     this.#history?.sawEpoch(epoch);
   }
 
   close(done: () => void): void {
     this.#clock.wakeAt(null, () => {});
+    this.#judgeClock.wakeAt(null, () => {});
+    this.#tree = null;
     if (this.#history === null) done();
     else this.#history.close(done);
+  }
+
+  /** Begins the verdict anew, if it is due and there is a tree. */
+  #judge(): void {
+    const [clock, tree, history] = [this.#judgeClock, this.#tree, this.#history];
+    clock.wakeAt(null, () => {});
+    if (this.#isJudged || this.#closing > 0 || tree === null || history === null) return;
+    const steps = this.#verdictSteps(history.folder, tree);
+    const next = (): void => {
+      try {
+        if (steps.next().done !== true) return clock.wakeAt(clock.now().mono, next);
+      } catch (error) {
+        if (!isFault(error)) throw error;
+        return this.#handler.failed(error);
+      }
+      this.#isJudged = true;
+      history.follow(tree);
+    };
+    clock.wakeAt(clock.now().mono, next);
+  }
+
+  *#verdictSteps(folder: HistoryFolder, tree: Tree): Steps<void> {
+    const { disk } = this.#ports;
+    const earlier = historiesOf(disk, this.#path).filter(({ number }) => number < folder.number);
+    this.#record(folder, yield* beginningSteps(disk, earlier, tree, this.#epoch));
+  }
+
+  #record(folder: HistoryFolder, beginning: Beginning): void {
+    const { disk, note } = this.#ports;
+    if (beginning.kind === "loss") {
+      recordLoss(disk, folder, beginning.facts);
+      this.#noteLoss(beginning.facts);
+    } else if (beginning.kind === "restore") {
+      recordRestore(disk, folder, beginning.from);
+      const from = historyFolder(this.#path, beginning.from).path;
+      note("info", "backup", "the ensemble was restored from this backup", { from });
+    } else if (beginning.kind === "unknown") {
+      note("warn", "backup", "no earlier state can be rebuilt, so a loss of data would not show", {
+        hint: `to find the damage, run: zkpeer inspect data ${shellWord(this.#path)}`,
+      });
+    }
+  }
+
+  #noteLoss(facts: LossFacts | null): void {
+    this.#ports.note("error", "backup", LOSS_TEXT, {
+      ...facts && { znodesBefore: facts.good.znodes, znodesAfter: facts.znodes, why: facts.why },
+      hint: "the last good state is kept; to see how to restore it, run: " +
+        `zkpeer restore ${shellWord(this.#path)}`,
+    });
   }
 
   #writer(number: number, last: Zxid): HistoryWriter {
@@ -118,6 +196,7 @@ export class Backup {
     const { mono, wall } = this.#clock.now();
     const failed = (why: string): void =>
       note("warn", "backup", "old files could not be removed", { why });
+    if (!this.#isJudged) return; // the verdict reads old files
     this.#purged = mono;
     try {
       const paths = planKeep(disk, this.#path, wall, this.#options);

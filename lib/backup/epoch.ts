@@ -11,7 +11,7 @@ import type { ReadingDisk } from "../store/reading_disk.ts";
 import { historiesBeside, type HistoryFolder, readCovers } from "./histories.ts";
 
 /** Elections that may have passed while the backup was down, or since it was copied. */
-const UNSEEN_EPOCHS = 10_000n;
+export const UNSEEN_EPOCHS = 10_000n;
 
 interface Reach {
   readonly history: HistoryFolder;

@@ -79,7 +79,8 @@ export function historiesIn(disk: ReadingDisk, path: string): HistoryFolder[] {
 export const historiesBeside = (disk: ReadingDisk, history: HistoryFolder): HistoryFolder[] =>
   history.number > 0 ? [] : historiesAround(disk, history);
 
-function historiesAround(disk: ReadingDisk, { files }: HistoryFolder): HistoryFolder[] {
+/** All histories of the backup that has this one. */
+export function historiesAround(disk: ReadingDisk, { files }: HistoryFolder): HistoryFolder[] {
   const backup = FILES_IN_BACKUP.exec(files)?.[1];
   return backup === undefined ? [] : historiesOf(disk, backup);
 }
@@ -105,6 +106,11 @@ export const snapshotsOf = (disk: ReadingDisk, files: string): DataFile[] =>
   filesOf(disk, files, SNAPSHOT).filter(({ name, path }) =>
     !name.endsWith(TEMPORARY) && looksWhole(disk, path)
   );
+
+/** False for a history of a backup whose first snapshot was never complete. */
+export const hasBegun = (disk: ReadingDisk, history: HistoryFolder): boolean =>
+  history.number === 0 || readCovers(disk, history).from !== null ||
+  filesOf(disk, history.files, SNAPSHOT).some(({ name }) => !name.endsWith(TEMPORARY));
 
 export const logsOf = (disk: ReadingDisk, files: string): DataFile[] => filesOf(disk, files, LOG);
 

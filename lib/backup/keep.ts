@@ -3,7 +3,8 @@
 // are removed when all files together exceed the wanted size.
 //
 // The last state of a history is the newest one known until the next history begins. So its time
-// counts from then, however long the backup was down in between.
+// counts from then, however long the backup was down in between. While a loss is open, the
+// history before it stays whole, and each later one keeps its last state.
 
 import { isFault } from "../base/errors.ts";
 import type { Disk, Millis } from "../ports.ts";
@@ -16,6 +17,7 @@ import {
   readCovers,
   snapshotsOf,
 } from "./histories.ts";
+import { isAfter, lossFilesOf, openLosses } from "./losses.ts";
 
 export interface KeepOptions {
   /** How far back the backup reaches. */
@@ -40,9 +42,14 @@ export function planKeep(
     (readCovers(disk, history).from ?? Infinity) <= cutoff &&
     snapshotsOf(disk, history.files).length > 0
   );
-  const groups = histories.flatMap((history, index) =>
-    spare(disk, history, cutoff, index < atCutoff)
-  );
+  const losses = openLosses(disk, histories);
+  const groups = histories.flatMap((history, index) => {
+    const isGood = losses.some((loss) =>
+      !isAfter(history, loss) && history.number >= (loss.facts?.good.history ?? 0)
+    );
+    const isReplaced = index < atCutoff && !losses.some((loss) => isAfter(history, loss));
+    return isGood ? [] : spare(disk, history, cutoff, isReplaced);
+  });
   const sizeOf = (path: string): number => disk.size(path) ?? 0;
   let total = 0;
   for (const { files } of histories) {
@@ -79,7 +86,8 @@ function spare(disk: Disk, history: HistoryFolder, cutoff: Millis, isReplaced: b
   }
   const hasFiles = snapshots.length > 0 || logs.length > 0;
   if (isOver && (hasFiles || disk.size(coversPath(history)) !== null)) {
-    groups.push([...logs, { path: coversPath(history) }]);
+    const marks = [...lossFilesOf(disk, history), coversPath(history)];
+    groups.push([...logs, ...marks.map((path) => ({ path }))]);
   }
   return groups;
 }

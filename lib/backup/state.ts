@@ -6,7 +6,7 @@ import { hex } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import type { Millis, Trace } from "../ports.ts";
 import { refuseNewerStrays } from "../store/copies.ts";
-import { type DataFile, filesOf, SNAPSHOT, TEMPORARY } from "../store/names.ts";
+import type { DataFile } from "../store/names.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import { loadSnapshot } from "../store/survey.ts";
 import { charsetOfDigest } from "../tree/locale_digest.ts";
@@ -24,7 +24,7 @@ import {
 } from "./contents.ts";
 import { looksRestored } from "./epoch.ts";
 import { isBrokenSeam } from "./gaps.ts";
-import { dirsOf, type HistoryFolder, isBackup, logsOf, readCovers } from "./histories.ts";
+import { dirsOf, hasBegun, type HistoryFolder, isBackup, logsOf, readCovers } from "./histories.ts";
 import { offlineTreeOptions, rebuildSteps } from "./rebuild.ts";
 
 export type Source =
@@ -84,7 +84,7 @@ function* latest(
   { isStrict }: Target,
   note: Trace["note"],
 ): Steps<Lookup> {
-  const history = histories.findLast((each) => hasBegun(disk, each, note)) ?? histories[0];
+  const history = histories.findLast((each) => hasBegunOrWarn(disk, each, note)) ?? histories[0];
   const { logs } = dirsOf(history);
   const lacksLogs = logsOf(disk, logs).length === 0 && !isBackup(disk, history);
   if (lacksLogs && history.logs === null && (isStrict || !looksRestored(disk, history))) {
@@ -118,10 +118,8 @@ function* latest(
   return { tree, point, history, next, until: own.at(-1)?.until ?? null, isExact: true, ranges };
 }
 
-/** False for a history of a backup whose first snapshot was never complete. */
-function hasBegun(disk: ReadingDisk, history: HistoryFolder, note: Trace["note"]): boolean {
-  const isBegun = history.number === 0 || readCovers(disk, history).from !== null ||
-    filesOf(disk, history.files, SNAPSHOT).some(({ name }) => !name.endsWith(TEMPORARY));
+function hasBegunOrWarn(disk: ReadingDisk, history: HistoryFolder, note: Trace["note"]): boolean {
+  const isBegun = hasBegun(disk, history);
   if (!isBegun) note("warn", "backup", "a newer history has no snapshot yet", { in: history.path });
   return isBegun;
 }

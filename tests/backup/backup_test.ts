@@ -190,7 +190,7 @@ describe("a backup", () => {
     const digests = write(first, 5);
     close(first);
     wait(3 * DAY);
-    load = new Workload(2);
+    load.next();
     let isTreeRight = false;
     begin(open({ isTreeRight: () => isTreeRight }));
     const oldest = () => rebuild(rangesIn(disk, BACKUP)[0], 5n).digest();

@@ -15,8 +15,9 @@ function saved(options: StoryOptions = {}): Story {
   return story;
 }
 
-function assertHistories(story: Story, count: number): void {
+function assertHistories(story: Story, count: number, losses = []): void {
   story.save();
+  assert.deepEqual(story.losses(), losses, story.log.join("\n"));
   assert.equal(story.ranges().length, count, story.log.join("\n"));
   assert.ok(story.check() > 10);
 }
@@ -48,7 +49,7 @@ for (const [name, options] of Object.entries(ENSEMBLES)) {
         story.makeAnew();
         story.newClient();
         story.write(writes);
-        assertHistories(story, 2);
+        assertHistories(story, 2, [2]);
         assert.match(story.log.join("\n"), /begins again.*address is not of another ensemble/);
         assert.deepEqual(story.ranges()[0].last, last);
       });
@@ -60,6 +61,46 @@ for (const [name, options] of Object.entries(ENSEMBLES)) {
       story.write(1);
       story.save();
       story.makeAnew();
+      assertHistories(story, 2, [2]);
+    });
+
+    it("finds a loss although the new ensemble has passed the old epoch, until a restore", () => {
+      const story = saved(options);
+      story.stopBackup();
+      story.makeAnew();
+      for (let i = 0; i < 3; i++) story.elect();
+      story.newClient();
+      story.write(20);
+      assertHistories(story, 2, [2]);
+      const [good] = story.ranges();
+      story.restore(good, good.last.zxid);
+      assertHistories(story, 3);
+    });
+
+    for (const isAway of [false, true]) {
+      it(`finds the loss of old volumes ${isAway ? "after its absence" : "at once"}`, () => {
+        const story = saved(options);
+        const putBack = story.copyFolders();
+        story.write(1);
+        story.save();
+        if (isAway) story.stopBackup();
+        putBack();
+        story.elect();
+        story.newClient();
+        story.write(20);
+        assertHistories(story, 2, [2]);
+      });
+    }
+
+    it("finds no loss after a gap", () => {
+      const settings = { ...options.settings, forceSnapshotSync: "true" };
+      const story = saved({ ...options, settings });
+      story.stopBackup();
+      story.newClient(true);
+      story.elect();
+      story.write(20);
+      story.client.stop();
+      story.write(1);
       assertHistories(story, 2);
     });
 

@@ -6,6 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { adler32 } from "../../lib/base/adler32.ts";
+import { historyFolder } from "../../lib/backup/histories.ts";
+import { recordLoss } from "../../lib/backup/losses.ts";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { LogReader } from "../../lib/store/log/reader.ts";
 import { decodeTxn, makeTxn } from "../../lib/txn/txn.ts";
@@ -238,6 +240,64 @@ story("diff and shell take --before as restore does", async ({ run }) => {
   assert.match(await run(`diff ${source} --from 0x2 --before 0x4`), /^2 .*exclude each other/);
   assert.match(await run(`shell --from ${source} --at 0x2 --before 0x4`), /^2 .*exclude each/);
   assert.match(await run("shell --before 0x4"), /^2 .*--before needs --from/);
+});
+
+/** Notes that the second history began with a loss, as a running backup does. */
+function loseData(dir: string): void {
+  const good = { history: 1, zxid: 3n, time: 0, znodes: 6 };
+  const facts = { good, znodes: 5, why: "/app\x1b is missing" };
+  recordLoss(new HostDisk(), historyFolder(join(dir, "backup"), 2), facts);
+}
+
+story("an open loss fails every check, until a person accepts it", async ({ run, dir }) => {
+  loseData(dir);
+  const checks = ["backup --to latest", "backup --to 0x8", "backup/history-002 --to latest"];
+  for (const check of [...checks, "backup --to 0x99"]) {
+    const said = await run(`restore ${check} --check`);
+    assert.match(said, /^5 .*check failed: .*before: 6 znodes.*after: +5 znodes.*app\\u001b/s);
+    assert.doesNotMatch(said, /can be restored/);
+  }
+  assert.doesNotMatch(await run("restore backup/history-001 --to latest --check"), /^[^0]|lost/);
+  assert.match(await run("restore backup/history-001 --accept-loss"), /^2 .*needs the folder/);
+  assert.match(await run("restore backup --accept-loss --check"), /^2 .*exclude each other/);
+  assert.match(await run("restore backup --accept-loss"), /^0 accepted the loss:\n.*6 znodes/);
+  for (const check of checks) assert.match(await run(`restore ${check} --check`), /^0 can be/);
+  assert.match(await run("restore backup --accept-loss"), /^0 backup has no loss to accept/);
+});
+
+story("a restore does not go past an open loss, unless by zxid", async ({ run, dir }) => {
+  loseData(dir);
+  await using server = await startServer({ settings: SETTINGS });
+  await using zk = connect(server.connectString);
+  const [, time] = /to 0x9 \((\S+)\)/.exec(await run("restore backup"));
+  for (const moment of ["latest", time]) {
+    for (const work of ["--data-dir out", `--path /app --into ${server.connectString}`]) {
+      assert.match(await run(`restore backup --to ${moment} ${work}`), /^5 not restored: /);
+    }
+  }
+  assert.deepEqual([fs.existsSync(join(dir, "out")), await zk.exists("/app")], [false, null]);
+  const [, command] = /zkpeer (.*DIR)\n/.exec(await run("restore backup --to latest --check"));
+  assert.match(await run(command), /^0 restored: 0x3 /);
+  assert.match(await run("restore backup --to 0x8 --data-dir out"), /^0 restored.*warning: /s);
+});
+
+story("commands that only read warn once of an open loss", async ({ run, dir }) => {
+  loseData(dir);
+  for (
+    const line of [
+      "restore backup",
+      "restore backup --path /app",
+      "diff backup --from 0x8",
+      "diff backup/history-001 backup",
+      "shell --from backup ls /",
+    ]
+  ) {
+    const said = await run(line);
+    assert.match(said, /^0 /, line);
+    assert.equal(said.match(/warning: the ensemble has lost data/g).length, 1, line);
+  }
+  fs.renameSync(join(dir, "backup"), join(dir, "it's"));
+  assert.match(await run("restore it's"), /restore 'it'\\''s' --accept-loss/);
 });
 
 story("a restore writes no data directory into a backup", async ({ run, dir }) => {

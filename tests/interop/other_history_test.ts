@@ -89,16 +89,20 @@ for (const version of rows(["3.4.14", "3.5.10", "3.9.6", "3.10.0"], ["3.5.10"]))
       }
       await observe("--backup", backup);
       await saved(2, NEW);
+      const check = () => runZkpeer("restore", backup, "--to", "latest", "--check").code;
+      assert.equal(check(), 5);
 
       const [first, out] = [join(backup, "history-001"), join(dir, "restored")];
       assert.equal(runZkpeer("restore", first, "--to", "latest", "--data-dir", out).code, 0);
       await replaceData(out);
       await create(["d"]);
       await saved(3, [...OLD, "d"]);
+      assert.equal(check(), 0);
 
       // Now the ensemble has a lower epoch than the running backup.
       await replaceData();
       await saved(4, []);
+      assert.equal(check(), 5);
     } finally {
       for (const child of children) child.kill("SIGKILL");
       await java.stopAll();

@@ -4,9 +4,14 @@ import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
-import { connect, startServer } from "../../mod.ts";
+import { startChild } from "../../lib/launch/child.ts";
+import { connect, startEnsemble, startServer } from "../../mod.ts";
 import { CHANGES, inServer } from "../cli/server_folders.ts";
+import { runHere } from "../support/fakes/io.ts";
 import { Samples } from "../support/samples.ts";
+import { listOf } from "../support/servers/observer.ts";
+import { zkpeerCommand } from "../support/servers/zkpeer.ts";
+import { eventually } from "../support/until.ts";
 import { assertRuns, besideEnsemble, nextMillisecond } from "./recovery.ts";
 
 const page = new Samples("docs/recover/backup.md");
@@ -26,20 +31,33 @@ it("a backup is made, checked and restored as backup.md shows", () =>
       assertRuns(page.sample(...texts), code, dir, { ...names, ...more });
 
     await shows(0, ["has the states", "Z)\n"]);
-    await shows(0, ["/backup --to latest --check"]);
-    await shows(2, ["does not have"]);
+    await shows(0, ["/backup --to latest --check", "can be restored"]);
+    const missing = await runHere(["restore", join(dir, "backup"), "--to", "3h ago", "--check"]);
+    assert.equal(missing.code, 2);
+    assert.match(missing.err, /does not have the state at .*\n +0x.* to 0x.*\nnearest: 0x/);
 
     const restored = join(dir, "restored");
-    const [, shown] = /--to (\S+)/.exec(page.sample("--data-dir").command);
-    await shows(0, ["--data-dir"], { [time]: shown, [restored]: "/var/lib/zookeeper/restored" });
+    const [, shown] = /--to (\S+)/.exec(page.sample("written:").command);
+    await shows(0, ["written:"], { [time]: shown, [restored]: "/var/lib/zookeeper/restored" });
     await using server = await startServer({ dataDir: restored });
     await using client = connect(server.connectString);
     assert.equal(new TextDecoder().decode((await client.get("/prod/config")).data), "rate=6");
 
     await zk.set("/prod", "missed");
     const again = await backingUp(async () => {});
-    page.sample("begins again").assertShows(/.*WARN +\[backup\].*/.exec(again)[0]);
+    assert.match(again, /WARN .* the backup has a gap, and begins again .*no longer has/);
     await shows(0, ["has the states", "history-002"]);
+
+    await using emptied = await startEnsemble({ members: 1 });
+    const args = ["backup", listOf(emptied), join(dir, "backup")];
+    const child = startChild([...zkpeerCommand(), ...args], { logFile: join(dir, "emptied.log") });
+    try {
+      const check = ["restore", join(dir, "backup"), "--to", "latest", "--check"];
+      await eventually(async () => (await runHere(check)).code !== 0, "the check fails");
+      await shows(5, ["check failed"]);
+    } finally {
+      await child.stop();
+    }
   }));
 
 const namesIn = (dir: string) => ({ [`${dir}/data`]: "/data", [`${dir}/logs`]: "/datalog" });

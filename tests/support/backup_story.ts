@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { type Range, rangesOf } from "../../lib/backup/contents.ts";
 import { epochAfter } from "../../lib/backup/epoch.ts";
 import { historiesOf, logsOf } from "../../lib/backup/histories.ts";
+import { openLosses } from "../../lib/backup/losses.ts";
 import { rebuildSteps, writeDataDir } from "../../lib/backup/rebuild.ts";
 import { isFault } from "../../lib/base/errors.ts";
 import { hex } from "../../lib/base/ids.ts";
@@ -189,6 +190,12 @@ export class Story {
     }
   }
 
+  /** The histories that began with a loss which is still open. */
+  losses(): number[] {
+    const disk = this.#diskOf(this.backup.storage);
+    return openLosses(disk, historiesOf(disk, BACKUP)).map(({ history }) => history.number);
+  }
+
   rebuild({ history }: Range, zxid: bigint): Tree {
     return atOnce(rebuildSteps(this.#diskOf(this.backup.storage), history, zxid, silent));
   }
@@ -260,12 +267,14 @@ export function playSeed(seed: number): number {
     () => backup.storage.dieAfter(dice.below(30), () => backup.crash()),
     () => nodes.forEach(({ host }) => internet.cut(host, backup.host)),
   ];
+  let hasGoneBack = false;
   const toEnsemble = [
     () => story.elect(),
     () => story.elect(),
     () => internet.breakOne(),
     () => {
       putBack();
+      hasGoneBack = true;
       story.newClient(true);
     },
     () => {
@@ -288,5 +297,6 @@ export function playSeed(seed: number): number {
   story.client.stop();
   story.write(1);
   story.save();
+  if (!hasGoneBack) assert.deepEqual(story.losses(), [], `seed ${seed}: a false alarm`);
   return count + story.check();
 }

@@ -1269,6 +1269,20 @@ export const GUARD_MUTANTS = rows<string>(
     "backup/fuzziness",
   ],
   [
+    "--keep removes the last good state before a loss",
+    "backup/keep.ts",
+    "isGood ? [] : spare(",
+    "spare(",
+    "backup/losses",
+  ],
+  [
+    "a history gets its snapshot before its verdict",
+    "backup/backup.ts",
+    "this.#isJudged = number === 1;",
+    "",
+    "backup/losses",
+  ],
+  [
     "--keep removes logs that a state needs",
     "backup/keep.ts",
     "logs.filter((log) => !needed.includes(log))",

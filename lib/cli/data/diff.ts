@@ -24,6 +24,7 @@ import {
 import { liveSide } from "../../undo/live_side.ts";
 import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
+import { warnOfLosses } from "../frame/losses.ts";
 import { MOMENT, MOMENT_BEFORE, pointText } from "../frame/moment.ts";
 import type { Values } from "../frame/options.ts";
 import { SOURCE_OPTIONS } from "../frame/saved_state.ts";
@@ -92,6 +93,9 @@ that a source does not have; 10 disk.`,
     if (options["exit-code"]) terminal.stdout.closed = () => {};
     return withProgress(terminal, "comparing the states", async (working) => {
       const { io } = working;
+      for (const source of new Set([first, second ?? first].filter(isSaved))) {
+        warnOfLosses(source, io);
+      }
       const from = await sideOf(first, moment ?? { kind: "latest" }, options, working);
       if (typeof from === "number") return from;
       const to = await sideOf(second ?? first, options.to, options, working);

@@ -17,10 +17,12 @@ import { whileWritten } from "../../wiring/while_written.ts";
 import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
+import { warnOfLosses } from "../frame/losses.ts";
 import { MOMENT, MOMENT_BEFORE } from "../frame/moment.ts";
 import { showAccident } from "./accident.ts";
 import { withProgress } from "../frame/progress.ts";
 import { destinationOf, INTO_OPTIONS, restoreInto } from "./restore_into.ts";
+import { acceptLosses, OPEN_LOSS, refusesForLoss } from "./open_loss.ts";
 import { refuseBackup, warnRoot } from "./server_folders.ts";
 import { rangesText, stateOf, stateText } from "./states.ts";
 
@@ -49,6 +51,11 @@ export const restore = command({
       excludes: "data-dir",
       help: "write nothing, only check that the state can be restored",
     },
+    "accept-loss": {
+      excludes: ["to", "at", "before", "data-dir", "check", "path", "into"],
+      help: "accept that the ensemble has lost data that the backup has saved; --check then " +
+        "passes again, and --keep may remove that data",
+    },
     ...SOURCE_OPTIONS,
     ...INTO_OPTIONS,
   },
@@ -72,11 +79,12 @@ subtree. It deletes no znode. If it is interrupted, run the same command again.
 Exit codes: 0 done; 1 SOURCE is damaged, or --into did not finish; 2 wrong arguments, missing
 rights, or a state that SOURCE does not have; 3 the new data directory has data or a server;
 4 --into did its writes, but znodes differ or cannot be compared, or the state may be in the middle
-of the accident; 10 disk.`,
+of the accident; 5 the ensemble has lost data, and nobody has accepted that; 10 disk.`,
   run(options, io, [source]) {
     if (source === undefined) {
       throw new Refusal("name a backup, a data directory, a zoo.cfg or a snapshot");
     }
+    if (options["accept-loss"]) return acceptLosses(source, io);
     const { "data-dir": out, "data-log-dir": dataLogDir } = options;
     const target = options.before ?? options.to ?? options.at;
     const destination = destinationOf(source, options, io);
@@ -87,6 +95,7 @@ of the accident; 10 disk.`,
     }
     if (path !== null && target === null) {
       return withProgress(io, "reading the logs", async (working) => {
+        warnOfLosses(source, working.io);
         if (!await showAccident(source, path, dataLogDir, working.io)) return 130;
         if (destination === null) return 0;
         throw new Refusal("no znode was changed; say which state: add --before ZXID, or --to");
@@ -109,6 +118,9 @@ of the accident; 10 disk.`,
     return withProgress(io, "rebuilding the state", async (working) => {
       const wanted = { ...target, isStrict: !options.check };
       const found = await stateOf(source, wanted, dataLogDir, working.io);
+      if (found === 130) return found;
+      const history = typeof found === "number" ? null : found.history;
+      if (refusesForLoss(source, wanted, history, working.io)) return OPEN_LOSS;
       if (typeof found === "number") return found;
       if (!found.isExact) {
         throw new Fault("CORRUPT", "this snapshot may mix several states, so it needs its logs", {
@@ -132,6 +144,7 @@ async function list(name: string, options: StateOptions, io: CliIo): Promise<num
   }
   const ranges = await whileWritten(disk, () => rangesOf(disk, source.histories, options.note));
   io.stdout.write(`${name} has the states\n${rangesText(ranges)}\n`);
+  warnOfLosses(name, io);
   return 0;
 }
 

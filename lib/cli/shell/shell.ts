@@ -9,6 +9,7 @@ import { readState } from "../../wiring/saved_state.ts";
 import { SESSION_OPTIONS, sessionTarget } from "../frame/client_config.ts";
 import { type Command, command, type Definition, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
+import { warnOfLosses } from "../frame/losses.ts";
 import { MOMENT, MOMENT_BEFORE, pointText } from "../frame/moment.ts";
 import { type Options, valueName, type Values, withHelp } from "../frame/options.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
@@ -159,6 +160,7 @@ async function openSaved(
   const target = before ?? at ?? undefined;
   const found = await readState(path, { cwd, signal, note, dataLogDir, target });
   if (found === null) return null;
+  warnOfLosses(path, io);
   if (!("tree" in found)) {
     const hint = `the nearest is ${found.nearest.map(pointText).join(" or ") || "unknown"}`;
     throw new Fault("CONFIG", "there is no state for this moment", { where: path, hint });
