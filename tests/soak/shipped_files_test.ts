@@ -46,8 +46,8 @@ function written(name, text) {
 
 const unitOf = (name) => shipped(`conf/${name}`).replaceAll("/opt/zkpeer", ownPath("lib/deploy"));
 
-async function verify(text) {
-  const words = ["verify", "--man=no", "--recursive-errors=no", written("zkpeer.service", text)];
+async function verify(text, name = "zkpeer.service") {
+  const words = ["verify", "--man=no", "--recursive-errors=no", written(name, text)];
   const { code, stdout, stderr } = await run(["systemd-analyze", ...words]);
   return [code, stdout + stderr];
 }
@@ -87,6 +87,35 @@ it("the unit of the observer is valid, and its command serves", { skip: noSystem
   const unit = unitOf("zkpeer-observer.service");
   assert.deepEqual(await verify(unit), [0, ""]);
   await runObserver(/^ExecStart=(.*)$/m.exec(unit)[1].split(" "));
+});
+
+it("the units of the backup are valid, and their commands run", { skip: noSystemd }, async () => {
+  const names = ["backup.service", "backup-check.service", "backup-check.timer"];
+  const units = names.map((name) => unitOf(`zkpeer-${name}`));
+  for (const [i, name] of names.entries()) {
+    assert.deepEqual(await verify(units[i], `zkpeer-${name}`), [0, ""]);
+  }
+  assert.match((await verify(units[2].replace("03:00", "25:00"), "spoiled.timer"))[1], /25:00/);
+
+  const own = mkdtempSync(join(dir, "backup-"));
+  const [backup, latest, recent] = [...units.join("").matchAll(/^ExecStart=(.*)$/gm)].map((line) =>
+    line[1].match(/(?<=")\w[^"]*|[^\s"]+/g)
+      .map((word) => word.replace(/\/etc\/zookeeper|\/var\/lib/, own))
+  );
+  await using ensemble = await startEnsemble();
+  const lines = configText(ensemble.members[0].peer.config.membership);
+  writeFileSync(join(own, "zoo.cfg"), `tickTime=2000\ndataDir=/none\n${lines}\n`);
+  const env = { DENO: denoPath() };
+  const child = startChild(backup, { logFile: join(own, "log"), env });
+  try {
+    await eventually(async () => (await run(latest, env)).code === 0, child.log);
+    const { code, stderr } = await run(recent, env);
+    assert.equal(code, 2, "the backup is not an hour old");
+    assert.match(stderr, /does not have the state at/);
+  } finally {
+    await child.stop();
+  }
+  assert.equal(child.exit().code, 0, child.log());
 });
 
 it("systemd-analyze finds nothing in the unit", { skip: noSystemd }, async () => {
