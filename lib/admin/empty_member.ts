@@ -14,7 +14,7 @@ export type EmptyStart =
 export function emptyStartText(
   { state, sids }: EmptyStart,
   who: string,
-  file: string,
+  file = "initialize in its dataDir",
 ): { readonly reason: string; readonly advice: string } {
   const members = `member${sids.length === 1 ? "" : "s"} ${sids.join(", ")}`;
   if (state === "voted") {

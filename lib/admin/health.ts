@@ -297,8 +297,7 @@ function* absent(sight: Sight): Iterable<Finding> {
     if (member.facts.state !== "serving" && isSilent(member.facts)) {
       yield { code: "member-down", members: [member], ...silenceText(member, member.facts) };
     } else if (member.processMark?.emptyStart?.state === "waits") {
-      const file = "initialize in its dataDir";
-      const text = emptyStartText(member.processMark.emptyStart, nameOf(member), file);
+      const text = emptyStartText(member.processMark.emptyStart, nameOf(member));
       yield { code: "member-waits", members: [member], ...text };
     } else if (outside.includes(member) && areLinked) {
       yield {

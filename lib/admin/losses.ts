@@ -1,6 +1,7 @@
 // Judges the lost histories that members keep. A proven one is a finding. Any other is a note, which
 // changes no verdict: a member with the right tree also keeps one when a wrong leader stops.
 
+import { emptyStartText } from "./empty_member.ts";
 import { foldersOf, type LostMark, restoreCommand } from "./lost_history.ts";
 import { active, nameOf, type SeenMember, type Sight } from "./sight.ts";
 
@@ -43,6 +44,16 @@ export function doubtedLosses(sight: Sight): Note[] {
       `run on its machine: ${command} --dry-run`,
     command: `${command} --dry-run`,
   }));
+}
+
+/** No file proves such a loss, so it is a note. */
+export function possibleLosses({ members }: Sight): Note[] {
+  return members.flatMap((member) => {
+    const start = member.processMark?.emptyStart;
+    if (start?.state !== "voted") return [];
+    const { reason: what, advice } = emptyStartText(start, nameOf(member));
+    return [{ what, advice }];
+  });
 }
 
 function lostIn({ members }: Sight): { member: SeenMember; mark: LostMark; command: string }[] {

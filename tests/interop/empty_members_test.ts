@@ -116,5 +116,7 @@ it("status names the awaited member, and the file that ends the wait without a r
 
     writeFileSync(join(dataDir, "initialize"), "");
     await assertAllHave(mixed, ["a"]);
+    const { notes } = await statusWith(mixed, ({ notes }) => notes.length > 0);
+    assert.match(notes[0].what, /^acknowledged writes may be missing: .* only members 1, 2 had /);
     page.assertAllCompared();
   }));
