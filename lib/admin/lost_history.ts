@@ -4,7 +4,7 @@
 
 import * as z from "zod/mini";
 import { readJson } from "../text/json.ts";
-import { shellWord } from "../text/shell_word.ts";
+import { shellWord } from "../text/safe.ts";
 
 export interface LostMark {
   /** The folder in `dataDir`, and that in `dataLogDir`, which may be the same. */
