@@ -5,12 +5,14 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { clientPortOf } from "../../lib/peer/client_port_probe.ts";
 import { parseMembership } from "../../lib/config/config.ts";
-import { CLIENT_PORT } from "../../lib/sim/cluster.ts";
+import { CLIENT_PORT, ELECTION_PORT } from "../../lib/sim/cluster.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
 import { Process } from "../../lib/sim/world.ts";
+import { notificationFrame } from "../../lib/wire/election.ts";
 import { HeldClients } from "./held_clients.ts";
 
 const INITIALIZE = "/data/initialize";
+const FIRST_VOTE = { state: 0, zxid: 0n, electionEpoch: 1n, peerEpoch: 0n, version: 2, config: "" };
 const LONG = 60_000;
 
 class Ensemble extends HeldClients {
@@ -133,6 +135,23 @@ describe("a voter that has lost its disk", () => {
       await sim.nobodyServes();
       a.start();
       await sim.allHave("/a");
+    }),
+  );
+
+  it(
+    "does not believe the vote that a member repeats on a new link, which is from before the write",
+    stories(async (sim) => {
+      const [a, b] = sim.nodes;
+      const { internet } = sim.cluster;
+      await sim.loseSecondCopy(a, b);
+      // It sends the old vote on each link, and never an answer.
+      const old = { ...FIRST_VOTE, leader: a.sid };
+      const network = new SimNetwork(internet, new Process(sim.world, "old"), a.host);
+      network.listen({ host: a.host, port: ELECTION_PORT }, (link) => {
+        link.attach({ bytes() {}, drained() {}, closed() {} });
+        link.write(notificationFrame(old, 44));
+      }, () => {});
+      await sim.nobodyServes();
     }),
   );
 

@@ -497,6 +497,49 @@ export const GUARD_MUTANTS = rows<string>(
     "false",
     "peer/self_test",
   ],
+  // lost_disk.md
+  [
+    "an empty voter takes a voter that it has not heard for absent",
+    "zab/election/census.ts",
+    "!this.hasSeenHistory && awaited.every(isTried)",
+    "awaited.every(isTried)",
+    "peer/empty_voter",
+  ],
+  [
+    "an empty voter votes for less than the best history",
+    "zab/election/census.ts",
+    "return { floor, awaited: [holder] };",
+    "return anybody;",
+    "peer/empty_voter",
+  ],
+  [
+    "an empty voter believes a vote from before its loss",
+    "zab/election/census.ts",
+    "if (mayBeOld) return;",
+    "",
+    "peer/empty_voter",
+  ],
+  [
+    "an empty voter ignores a client port with writes",
+    "zab/election/census.ts",
+    "event.hasWrites && ",
+    "false && ",
+    "peer/empty_voter",
+  ],
+  [
+    "a lost dataLogDir does not count as an empty disk",
+    "store/emptiness.ts",
+    "!hasData || this.#areLogsLost",
+    "!hasData",
+    "peer/empty_voter",
+  ],
+  [
+    "an empty member serves read-only clients",
+    "peer/member.ts",
+    "if (this.#empty === null) this.#readOnly?.looking();",
+    "this.#readOnly?.looking();",
+    "peer/empty_voter",
+  ],
   // ensembles.md, "If a leader has replaced a member's data"
   [
     "a snapshot replaces committed data without a word",
