@@ -143,7 +143,9 @@ for (const setup of SETUPS) {
         /run: (zkpeer restore (\S+)( --data-log-dir \S+)? --to (\w+) .*?);/.exec(line);
       const values = { lost, zxid, servers: server };
       const copyBack = logs === "" ? COPY_BACK : hint.replace("HOST:PORT", server);
-      assert.match(await run(1, copyBack, values), /^restored: \/$/m);
+      // All zxids of an ensemble are above those of a standalone server, so they prove no loss.
+      const restored = setup.isMember ? /^restored: \/; .* lost its data$/m : /^restored: \/$/m;
+      assert.match(await run(1, copyBack, values), restored);
       assert.equal(await count(1), ZNODES);
       assert.deepEqual(await at(3, (zk) => zk.children("/").then((all) => all.sort())), [
         "app",
