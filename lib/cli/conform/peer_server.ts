@@ -10,6 +10,7 @@ import type { Subject } from "../../conform/peer/stage.ts";
 import { systemCode } from "../../host/system_errors.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
 import { type Child, startChild } from "../../launch/child.ts";
+import { INITIALIZE } from "../../store/data_dirs.ts";
 import { refuseJavaServerIn } from "../../wiring/java_servers.ts";
 
 /** Marks a folder whose data the test has made. It is there only while the test runs. */
@@ -56,6 +57,8 @@ export class TestedServer implements Subject {
         mkdirSync(folder, { recursive: true });
         writeFileSync(join(folder, MARK), "zkpeer conform peer removes the data in this folder\n");
         empty(folder);
+        // Without it, a careful server takes an empty folder for a lost disk, and does not vote.
+        writeFileSync(join(folder, INITIALIZE), "");
       }
     }
     // Its own process group, so that a script and the server that it starts end together.
@@ -86,7 +89,7 @@ export class TestedServer implements Subject {
   }
 
   hasWrittenNothing(): boolean {
-    return this.#folders.every((folder) => dataIn(folder).length === 0);
+    return this.#folders.every((folder) => dataIn(folder).every((name) => name === INITIALIZE));
   }
 
   /** Removes the data and leaves the folders as they were, with the output of the program. */

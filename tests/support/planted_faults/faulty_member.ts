@@ -2,7 +2,7 @@
 // this process, whose messages on the election and quorum ports are changed on their way. So tests
 // can show that a case finds the fault it is for.
 
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isFault } from "../../../lib/base/errors.ts";
@@ -122,6 +122,7 @@ export async function faultyMember(
       rmSync(join(dir, "data"), { recursive: true, force: true });
     }
     mkdirSync(join(dir, "data"), { recursive: true });
+    writeFileSync(join(dir, "data", "initialize"), ""); // as the command does
     peer = new Peer(config, {
       newClock: () => new HostClock(),
       network: new FaultyNetwork(fault, ensemble),
