@@ -7,8 +7,8 @@
 
 import type { Disk } from "../ports.ts";
 import type { Ask } from "./asking.ts";
-import { type DataDirs, initializeFiles, versionDirs } from "./data_dirs.ts";
-import { filesOf, join, LOG } from "./names.ts";
+import { initializeFiles, versionDirs } from "./data_dirs.ts";
+import { join } from "./names.ts";
 import type { StoreOptions } from "./options.ts";
 
 const PAIR = "zkpeer.pair";
@@ -18,7 +18,6 @@ export class Emptiness {
   readonly #disk: Disk;
   readonly #ask: Ask;
   readonly #waits: boolean;
-  readonly #dirs: DataDirs;
   readonly #initializeFiles: readonly string[];
   /** The one beside the logs comes first, and is written first. None with a single folder. */
   readonly #pair: readonly string[];
@@ -29,7 +28,7 @@ export class Emptiness {
     this.#disk = disk;
     this.#ask = ask;
     this.#waits = waitsWhenEmpty === true;
-    const { logs, snapshots } = this.#dirs = versionDirs(dataDir, dataLogDir);
+    const { logs, snapshots } = versionDirs(dataDir, dataLogDir);
     this.#initializeFiles = initializeFiles(dataDir, dataLogDir);
     this.#pair = this.#waits && logs !== snapshots ? [join(logs, PAIR), join(snapshots, PAIR)] : [];
   }
@@ -70,16 +69,23 @@ export class Emptiness {
     for (const path of this.#initializeFiles) if (this.#has(path)) this.#disk.remove(path);
   }
 
-  /** The disk has a history again. A file `initialize` must not stay for the next loss. */
+  /** The disk has a history again. */
   end(): void {
     if (!this.#isEmpty) return;
     this.#isEmpty = false;
     this.#writePair(this.#pair);
-    for (const path of this.#initializeFiles) {
-      this.#ask("size", [path], (size) => {
-        if (typeof size === "number") this.#ask("remove", [path], () => {});
-      });
-    }
+    this.removeInitialize(() => {});
+  }
+
+  /** On a member with data, that file would allow a vote after the next loss of the data. */
+  removeInitialize(done: () => void, paths = this.#initializeFiles): void {
+    const [path, ...rest] = paths;
+    if (path === undefined || !this.#waits || this.#isEmpty) return done();
+    const next = (): void => this.removeInitialize(done, rest);
+    this.#ask("size", [path], (size) => {
+      if (typeof size === "number") this.#ask("remove", [path], next);
+      else next();
+    });
   }
 
   /** If this fails, the next start writes them. */
@@ -93,8 +99,8 @@ export class Emptiness {
   get #areLogsLost(): boolean {
     if (this.#pair.length === 0) return false;
     const [ofLogs, ofSnapshots] = this.#pair;
-    return this.#has(ofSnapshots) && !this.#has(ofLogs) &&
-      filesOf(this.#disk, this.#dirs.logs, LOG).length === 0;
+    // A log there may be one that the running server began after the loss.
+    return this.#has(ofSnapshots) && !this.#has(ofLogs);
   }
 
   #has(path: string): boolean {

@@ -6,7 +6,10 @@ import type { Clock, Millis } from "../../ports.ts";
 import type { Store } from "../../store/store.ts";
 import { EVERY, type Result, type Test } from "./routine.ts";
 
-export type TestedFiles = Pick<Store, "keeper" | "lostHistories" | "drain" | "cancelSnapshot">;
+export type TestedFiles = Pick<
+  Store,
+  "keeper" | "lostHistories" | "emptiness" | "drain" | "cancelSnapshot"
+>;
 
 /** The pause before the second attempt to write the files. Each further one is twice as long. */
 const RETRY: Millis = 500;
@@ -30,7 +33,7 @@ export class FilesTest implements Test {
   }
 
   run(done: (result: Result) => void): void {
-    const { keeper, lostHistories } = this.#store;
+    const { keeper, lostHistories, emptiness } = this.#store;
     keeper.look(() =>
       lostHistories.look(() => {
         const isLost = lostHistories.all.some(({ record }) => record?.isProven);
@@ -39,7 +42,7 @@ export class FilesTest implements Test {
           : isLost
           ? WHILE_LOST
           : EVERY;
-        done({ flaw: null, restMs: Math.min(restMs, EVERY) });
+        emptiness.removeInitialize(() => done({ flaw: null, restMs: Math.min(restMs, EVERY) }));
       })
     );
   }
