@@ -178,8 +178,8 @@ export interface Disk {
   // asynchronous calls in progress on the same path: callers must not mix both kinds on one path.
   /** Names in a folder, sorted; null when there is no such folder. */
   list(dir: string): string[] | null;
-  /** Creates a folder with its parents. */
-  makeDir(dir: string): void;
+  /** Creates a folder with its parents. `isPrivate`: only the owner may enter the last one. */
+  makeDir(dir: string, isPrivate?: boolean): void;
   /** Whether files can be created and changed in this folder. */
   isWritable(dir: string): boolean;
   /** Length in bytes; null when there is no such file. */

@@ -610,7 +610,13 @@ export class Store {
     const { dataDir, dataLogDir, dataDirAutocreate } = this.#options;
     const mayCreate = dataDirAutocreate ||
       [dataDir, dataLogDir].every((dir) => disk.list(dir) !== null);
-    openDataDirs(disk, dataDir, dataLogDir, mayCreate);
+    // The mode of the removed folder may have been all that kept other users from the data.
+    const folders = {
+      list: (dir: string) => disk.list(dir),
+      isWritable: (dir: string) => disk.isWritable(dir),
+      makeDir: (dir: string) => disk.makeDir(dir, true),
+    };
+    openDataDirs(folders, dataDir, dataLogDir, mayCreate);
     this.#handler.lockAgain?.();
   }
 

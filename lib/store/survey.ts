@@ -410,7 +410,8 @@ const noSnapshot = (dirs: DataDirs): Fault =>
   new Fault("CORRUPT", "No snapshot found, but there are log entries", {
     where: dirs.snapshots,
     hint: "restore the snapshots; for data of a 3.4 server that never had one, " +
-      "set zookeeper.snapshot.trust.empty=true for the first start",
+      "set zookeeper.snapshot.trust.empty=true for the first start. A member that has lost its " +
+      "dataDir copies from the leader if you move the logs away",
   });
 
 function decode(record: LogRecord, file: DataFile | null): Txn {

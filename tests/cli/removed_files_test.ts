@@ -59,6 +59,7 @@ it(
       }
       await create(zk, 10);
       assert.equal(lockHolder(dir), server.pid);
+      assert.equal(fs.statSync(dir).mode & 0o777, 0o700);
       await server.stop("SIGKILL");
       await place.start().waitServing();
       assert.equal((await (await place.client()).children("/")).length, 61);

@@ -54,8 +54,9 @@ export class HostDisk implements Disk {
     return this.#run(this.#operations.list(dir));
   }
 
-  makeDir(dir: string): void {
-    this.#run(attempt("creating the folder", dir, makeFolders(resolve(dir))));
+  makeDir(dir: string, isPrivate = false): void {
+    const mode = isPrivate ? 0o700 : 0o777;
+    this.#run(attempt("creating the folder", dir, makeFolders(resolve(dir), mode)));
   }
 
   isWritable(dir: string): boolean {
@@ -180,15 +181,15 @@ export class HostDisk implements Disk {
  * Makes a folder and its parents, each one durable. The runtimes can do it in one call, but report
  * different results, and Node reports a missing folder for a read-only file system.
  */
-function* makeFolders(path: string): FileSteps<void> {
+function* makeFolders(path: string, mode = 0o777): FileSteps<void> {
   try {
-    fs.mkdirSync(path);
+    fs.mkdirSync(path, { mode });
   } catch (error) {
     const code = systemCode(error);
     if (code === "EEXIST" && fs.statSync(path).isDirectory()) return;
     if (code !== "ENOENT" || dirname(path) === path) throw error;
     yield* makeFolders(dirname(path));
-    fs.mkdirSync(path);
+    fs.mkdirSync(path, { mode });
   }
   yield* flushFolder(dirname(path));
 }
