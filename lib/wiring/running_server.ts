@@ -2,8 +2,8 @@
 // and its sockets. It will stop before the real start.
 
 import { basename } from "node:path";
-import { Fault } from "../base/errors.ts";
-import type { Config, HostPort } from "../config/config.ts";
+import { ExitCode, Fault } from "../base/errors.ts";
+import type { Complaint, Config, HostPort } from "../config/config.ts";
 import { HostClock } from "../host/clock.ts";
 import { lockHolder } from "../host/disk/folder_lock.ts";
 import { type Listener, listeners, ownAddress } from "../host/net/listeners.ts";
@@ -25,6 +25,7 @@ export interface Running {
 
 /** A vendor may add its own numbers, as in zookeeper-3.8.1.7.1.9.0-387.jar. */
 const JAR = /^zookeeper-(\d+\.\d+\.\d+).*\.jar$/;
+const REMOVED_LOG = /\/version-2\/log\.[0-9a-f]+ \(deleted\)$/;
 
 /** `replacedClient`: the client port of the running server, if it is not that of `config`. */
 export async function runningOn(
@@ -45,6 +46,24 @@ export async function runningOn(
   if (await inUseAt(at, dirs) === null) return null;
   const { isJava, release } = await versionAt(at) ?? { isJava: true, release: null };
   return { name: `the server on port ${at?.port}`, pid: null, isJava, release };
+}
+
+/**
+ * An error if the running server writes a log that was removed. A copy under the old name has all
+ * txns so far, and gets no later one.
+ */
+export function removedLogComplaints(pid: number | null): Complaint[] {
+  const files = pid === null ? [] : openFilesOf(pid);
+  return files.filter(({ target, isWritten }) => isWritten && REMOVED_LOG.test(target)).map((
+    { target },
+  ) => ({
+    severity: "error",
+    exitCode: ExitCode.unexpected,
+    key: "dataDir",
+    where: null,
+    message: `the running server writes to ${target}, so a start would lack its next writes`,
+    hint: "do not stop it yet; see docs/start/swapping.md#if-the-files-have-less",
+  }));
 }
 
 /** The jar also tells the release of a server that has only TLS, or no quorum. */

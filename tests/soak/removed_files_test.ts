@@ -69,6 +69,11 @@ for (const version of ["3.4.14", "3.9.5"]) {
         await expect(0, /Nothing was found/);
         await without(made.members[0], /^log\./, () => expect(1, LESS, [made.members[0]]));
       });
+      const logs = `${made.members[0].dataDir}/version-2`;
+      const [open] = fs.readdirSync(logs).filter((name) => name.startsWith("log."));
+      fs.copyFileSync(`${logs}/${open}`, `${dir}/copy`);
+      fs.renameSync(`${dir}/copy`, `${logs}/${open}`);
+      await expect(1, /^error: the running server writes to .* \(deleted\)/m, [made.members[0]]);
       await zk.close();
 
       await made.stop(1);

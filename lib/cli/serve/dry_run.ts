@@ -16,7 +16,12 @@ import type { Side } from "../../tls/certificate.ts";
 import { growthComplaints } from "../../wiring/growth_check.ts";
 import { nameFindings } from "../../wiring/name_check.ts";
 import { type Loaded, rehearse } from "../../wiring/rehearsal.ts";
-import { listenersBeside, type Running, runningOn } from "../../wiring/running_server.ts";
+import {
+  listenersBeside,
+  removedLogComplaints,
+  type Running,
+  runningOn,
+} from "../../wiring/running_server.ts";
 import { isEpochStart, type Served, servedAt } from "../../wiring/served_data.ts";
 import { printComplaints } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
@@ -53,7 +58,8 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
   const javaFlags = isJava && pid !== null ? argumentsOf(pid) : [];
   const unknown = judgeUnknown(options, javaFlags);
   const names = await nameFindings(config);
-  const errors = [...names?.errors ?? [], ...unknown.errors];
+  const removed = failure === null ? removedLogComplaints(pid) : [];
+  const errors = [...removed, ...names?.errors ?? [], ...unknown.errors];
   const warnings = [...names?.warnings ?? [], ...unknown.warnings];
   const ports = own === null ? [] : await portChanges(config, own, others);
   const defaults = release === null
@@ -88,7 +94,7 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
   if (gaps.length > 0) io.stdout.write(`\n${gaps.join("\n")}\n`);
   if (failure !== null || errors.length > 0) {
     io.stdout.write("\nThe rehearsal has failed; see the errors at the top.\n");
-    return failure?.exitCode ?? ExitCode.invocation;
+    return failure?.exitCode ?? removed.at(0)?.exitCode ?? ExitCode.invocation;
   }
   const after = running === null ? "" : ", after the running server has stopped";
   io.stdout.write(`\nNothing was found that would stop the start${after}.\n`);
