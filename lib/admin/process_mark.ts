@@ -10,19 +10,28 @@ export interface ProcessMark {
   readonly start: string;
   /** Why its last role ended; empty if it has had none, or has served since. */
   readonly lastEnd: string;
-  /** It travels in a line of its own. */
+  /** These two travel in lines of their own. Earlier releases seem to have a history. */
+  readonly hasHistory: boolean;
   readonly emptyStart: EmptyStart | null;
 }
 
+const NO_HISTORY = "History: none";
+
 /** Anybody may read the line, so it names no file. */
-export const processLine = ({ sid, start, lastEnd, emptyStart }: ProcessMark): string =>
+export const processLine = ({ sid, start, lastEnd, hasHistory, emptyStart }: ProcessMark): string =>
   `Process: sid=${sid} start=${start} lastEnd=${
     lastEnd.replace(/(?<![\w\]])\/[^\s)]+/g, "a file").replace(/\s+/g, " ")
-  }\n${emptyStartLine(emptyStart)}`;
+  }\n${hasHistory ? "" : `${NO_HISTORY}\n`}${emptyStartLine(emptyStart)}`;
 
 /** Null if the text has no such line. */
 export function processMarkIn(text: string): ProcessMark | null {
   const found = /^Process: sid=(-?\d{1,19}) start=(\S+) lastEnd=(.*)$/m.exec(text);
   return found &&
-    { sid: BigInt(found[1]), start: found[2], lastEnd: found[3], emptyStart: emptyStartIn(text) };
+    {
+      sid: BigInt(found[1]),
+      start: found[2],
+      lastEnd: found[3],
+      hasHistory: !text.split("\n").includes(NO_HISTORY),
+      emptyStart: emptyStartIn(text),
+    };
 }

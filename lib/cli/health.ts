@@ -2,7 +2,7 @@
 // port, because the AdminServer may be off or belong to another server.
 
 import { existsSync } from "node:fs";
-import { outlookIn } from "../admin/outlook.ts";
+import { outlookIn, outlookRequest } from "../admin/outlook.ts";
 import { LIVE, type Probe, readinessOf } from "../admin/readiness.ts";
 import type { Silence } from "../admin/silence.ts";
 import { addressText, isAnyHost } from "../base/address.ts";
@@ -13,7 +13,6 @@ import { HostDisk } from "../host/disk/disk.ts";
 import { wholePath } from "../host/system/whole_path.ts";
 import type { Millis } from "../ports.ts";
 import { readFacts } from "../remote/facts.ts";
-import { outlookRequest } from "../remote/outlooks.ts";
 import type { Remote } from "../remote/remote.ts";
 import type { Place } from "../remote/target.ts";
 import { askMember, countdown } from "../remote/words.ts";

@@ -1,14 +1,16 @@
-// Asks the client port of another voter whether it serves a tree with writes. A standalone server
-// that is about to become a member has no election port yet, so its data shows in no vote.
+// Asks the client port of another voter whether it may have writes. A standalone server that is about
+// to become a member has no election port yet, or no way to it, so its data shows in no vote.
 
 import { exchangeBytes } from "../admin/exchange.ts";
+import { outlookRequest } from "../admin/outlook.ts";
+import { processMarkIn } from "../admin/process_mark.ts";
 import { isAnyHost } from "../base/address.ts";
 import type { Sid } from "../base/ids.ts";
 import type { Config } from "../config/config.ts";
 import type { Address, Clock, Closable, Millis, Network } from "../ports.ts";
 
-/** The lines of `srvr` are far shorter. */
-const ANSWER_BYTES = 4096;
+/** An answer with the outlook is far shorter. */
+const ANSWER_BYTES = 64 << 10;
 
 /**
  * The client port in that voter's line. Without one, it is taken to be ours. Members that share a
@@ -40,15 +42,28 @@ export function clientPortOf(
     : null;
 }
 
-/** Every server allows `srvr`. No answer counts as no writes. */
+/**
+ * `done` learns whether that server may have writes. One that does not serve shows no zxid. It is then
+ * a voter whose other ports may be blocked, so it counts as having writes unless it denies that.
+ */
 export function probeClientPort(
   ports: { readonly network: Network; readonly newClock: () => Clock },
   at: Address,
   within: Millis,
   done: (hasWrites: boolean) => void,
 ): Closable {
-  return exchangeBytes(ports, at, "srvr", within, false, ({ bytes }) => {
-    const zxid = /^Zxid: (0x[0-9a-f]{1,16})$/m.exec(new TextDecoder().decode(bytes))?.[1];
+  const ask = (request: string, answered: (text: string) => void): Closable =>
+    exchangeBytes(ports, at, request, within, false, ({ bytes }) => {
+      answered(new TextDecoder().decode(bytes));
+    }, ANSWER_BYTES);
+  // Every server allows `srvr`. A Java server may lose its answer if more bytes follow the word.
+  let step = ask("srvr", (text) => {
+    if (text.includes("not currently serving")) {
+      step = ask(outlookRequest(null), (more) => done(processMarkIn(more)?.hasHistory !== false));
+      return;
+    }
+    const zxid = /^Zxid: (0x[0-9a-f]{1,16})$/m.exec(text)?.[1];
     done(zxid !== undefined && BigInt.asIntN(64, BigInt(zxid)) > 0n);
-  }, ANSWER_BYTES);
+  });
+  return { close: () => step.close() };
 }

@@ -360,7 +360,9 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   get processMark(): ProcessMark {
     const { wall, mono } = this.#startedAt;
     const emptyStart = this.#empty?.wait ?? this.#missingWrites;
-    return { sid: this.#config.sid, start: `${wall}+${mono}`, lastEnd: this.#lastEnd, emptyStart };
+    const hasHistory = this.#epochs.current > 0n || this.#context.replica.newestZxid > 0n;
+    const start = `${wall}+${mono}`;
+    return { sid: this.#config.sid, start, lastEnd: this.#lastEnd, hasHistory, emptyStart };
   }
 
   /** The sid of the leader: our own when this server leads, null while it looks. */

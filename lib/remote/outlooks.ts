@@ -1,13 +1,11 @@
 // Asks zkpeer members what their self-tests have found, and waits for the tests that are under way.
 
 import { lostMarksIn } from "../admin/lost_history.ts";
-import { type Outlook, outlookIn } from "../admin/outlook.ts";
+import { type Outlook, outlookIn, outlookRequest } from "../admin/outlook.ts";
 import { processMarkIn } from "../admin/process_mark.ts";
 import { active, doubtsOf, type SeenMember } from "../admin/sight.ts";
 import { treeMarkIn } from "../admin/tree_mark.ts";
-import { Output } from "../codec/output.ts";
 import type { Millis } from "../ports.ts";
-import { OUTLOOK_MARK } from "../wire/client.ts";
 import type { Probe } from "./probe.ts";
 import { pause, type Remote } from "./remote.ts";
 
@@ -18,14 +16,6 @@ const UNTOLD: Outlook = {
   doubts: [{ code: "disk-fails", other: null, why: "it has not told the results of its tests" }],
   mute: [],
 };
-
-/** The request for `srvr` with the outlook. Tests are repeated if older than `ageMs`; null: none. */
-export function outlookRequest(ageMs: Millis | null): string {
-  const out = new Output();
-  out.int(OUTLOOK_MARK);
-  out.int(ageMs ?? -1);
-  return `srvr${String.fromCharCode(...out.take())}`;
-}
 
 /** Adds the outlooks. While `left` has time, it asks again until no doubt remains. */
 export async function withOutlooks<Row extends SeenMember & { readonly probe: Probe }>(

@@ -2,7 +2,7 @@
 // all permissions on `/`. Any other member is asked for `cons` and `wchs`.
 
 import { gaugeOf } from "../admin/facts.ts";
-import { adminPortIn } from "../admin/outlook.ts";
+import { adminPortIn, outlookRequest } from "../admin/outlook.ts";
 import { linksOfLeader, type SeenMember, withRole } from "../admin/sight.ts";
 import type { Status } from "../admin/status.ts";
 import { readUsagePage } from "../admin/usage_page.ts";
@@ -13,7 +13,6 @@ import { sumOfReports, type UsagePage } from "../usage/report.ts";
 import { joinedState } from "../usage/state/members.ts";
 import { adminLogin } from "./admin_login.ts";
 import { type ConnectedSession, sessionsOf } from "./facts.ts";
-import { outlookRequest } from "./outlooks.ts";
 import type { Probe } from "./probe.ts";
 import { type Login, pause, type Remote } from "./remote.ts";
 import { adminOf, countdown, exchange } from "./words.ts";

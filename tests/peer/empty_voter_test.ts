@@ -57,11 +57,12 @@ class Ensemble extends HeldClients {
     for (const { name, peer } of this.nodes) assert.ok(peer === null || peer.tree.get(path), name);
   }
 
-  /** How long the running members take to serve. */
+  /** How long these members take to start and serve; without any, the running ones. */
   async startMs(...nodes) {
     const began = this.world.now;
     this.start(...nodes);
-    await this.allServe();
+    const awaited = nodes.length > 0 ? nodes : this.nodes.filter(({ isUp }) => isUp);
+    await this.until(() => awaited.every(({ peer }) => peer.server));
     return this.world.now - began;
   }
 
@@ -79,6 +80,10 @@ class Ensemble extends HeldClients {
 
 function forget({ storage: { files } }, pattern) {
   for (const path of [...files.keys()]) if (pattern.test(path)) files.delete(path);
+}
+
+function blockElections({ nodes, cluster: { internet } }, { host }) {
+  for (const other of nodes) internet.block(other.host, { host, port: ELECTION_PORT }, "drop");
 }
 
 const told = ({ peer }) => peer.ensemble.processMark.emptyStart;
@@ -192,6 +197,26 @@ describe("a voter that has lost its disk", () => {
   );
 
   it(
+    "waits if it began a log of a new epoch after the loss of its dataLogDir",
+    stories(async (sim) => {
+      const [a, b, c] = sim.nodes;
+      await sim.write("/a");
+      for (const node of sim.nodes) node.crash();
+      await sim.startMs(a, b, c);
+      await sim.sleep(3000);
+      forget(c, /^\/logs\//);
+      await sim.write("/b");
+      for (const node of sim.nodes) node.crash();
+      sim.start(c);
+      await sim.sleep(5000);
+      sim.start(b);
+      await sim.nobodyServes();
+      a.start();
+      await sim.allHave("/a");
+    }, { settings: { dataLogDir: "/logs" } }),
+  );
+
+  it(
     "does not wait with a restored snapshot beside an empty dataLogDir",
     stories(async (sim) => {
       for (const node of sim.nodes) node.crash(), forget(node, /^\/logs\/|zkpeer\.pair/);
@@ -223,6 +248,9 @@ describe("a voter that has lost its disk", () => {
       b.start();
       b.storage.put(INITIALIZE, "");
       await sim.write("/a");
+      assert.equal(b.storage.text(INITIALIZE), null);
+      b.storage.put(INITIALIZE, "");
+      await sim.sleep(11_000);
       assert.equal(b.storage.text(INITIALIZE), null);
     }),
   );
@@ -314,19 +342,40 @@ describe("a quorum of lost disks", () => {
     );
   }
 
+  const ANSWERS = {
+    "serves a tree with writes": "Zxid: 0xc9\nMode: standalone\n",
+    "is that of a Java member": "This ZooKeeper instance is not currently serving requests\n",
+  };
+  for (const [what, answer] of Object.entries(ANSWERS)) {
+    it(
+      `waits for an absent voter whose client port ${what}`,
+      stories(async (sim) => {
+        const [a, b, c] = sim.nodes;
+        const srvr = new TextEncoder().encode(answer);
+        const network = new SimNetwork(sim.cluster.internet, new Process(sim.world, "old"), a.host);
+        network.listen({ host: a.host, port: CLIENT_PORT }, (link) => {
+          link.attach({ bytes: () => (link.write(srvr), link.end()), drained() {}, closed() {} });
+        }, () => {});
+        sim.start(b, c);
+        await sim.nobodyServes();
+        for (const node of [b, c]) assert.deepEqual(told(node), { state: "waits", sids: [1n] });
+      }, { isStarted: false, seeds: 1 }),
+    );
+  }
+
   it(
-    "waits for an absent voter whose client port serves a tree with writes",
+    "waits for a zkpeer with data whose election port is behind a firewall",
     stories(async (sim) => {
       const [a, b, c] = sim.nodes;
-      const srvr = new TextEncoder().encode("Zxid: 0xc9\nMode: standalone\n");
-      const network = new SimNetwork(sim.cluster.internet, new Process(sim.world, "old"), a.host);
-      network.listen({ host: a.host, port: CLIENT_PORT }, (link) => {
-        link.attach({ bytes: () => (link.write(srvr), link.end()), drained() {}, closed() {} });
-      }, () => {});
-      sim.start(b, c);
+      await sim.write("/a");
+      sim.empty(b, c);
+      a.crash();
+      blockElections(sim, a);
+      sim.start(a, b, c);
       await sim.nobodyServes();
-      for (const node of [b, c]) assert.deepEqual(told(node), { state: "waits", sids: [1n] });
-    }, { isStarted: false }),
+      sim.cluster.internet.healAll();
+      await sim.allHave("/a");
+    }),
   );
 });
 
@@ -338,6 +387,11 @@ describe("a first start", () => {
     "of two of three, whose packets to the third are dropped": [{}, ({ nodes, cluster }) => {
       for (const { host } of nodes.slice(1)) cluster.internet.cut(host, nodes[0].host);
       return nodes.slice(1);
+    }],
+    "of two of three, beside an empty third behind a firewall": [{}, (sim) => {
+      blockElections(sim, sim.nodes[0]);
+      sim.start(sim.nodes[0]);
+      return sim.nodes.slice(1);
     }],
     "beside Java servers": [{ kinds: ["3.4", "zkpeer", "3.9"] }, (sim) => sim.nodes.slice(0, 2)],
     "with a new member for a reconfig": [
