@@ -4,7 +4,6 @@
 
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
-import { isSequential } from "../tree/paths.ts";
 import type { HistoryFolder } from "./histories.ts";
 import type { Change, Changed } from "./subtree_changes.ts";
 
@@ -142,7 +141,7 @@ export class Falls {
       const isNew = znode.czxid > balance.fall.first;
       balance.written.delete(znode.path);
       // The old items that a consumer takes, and old containers that expire, are not a loss.
-      if (run !== null || isNew || (created.length > 0 && !isSequential(znode.path))) {
+      if (run !== null || isNew || (created.length > 0 && !znode.isSequential)) {
         grow(balance, znode, -1);
       }
       if (run === null || znode.isEphemeral) continue;
@@ -203,20 +202,20 @@ const hasRecovered = ({ plain, items, lostPlain }: Balance): boolean =>
 const hasSettled = ({ lost, lostAt, written }: Balance, now: Millis): boolean =>
   now - lostAt > STALL_MS && (now - lostAt) * written.size >= SETTLED_MS * lost;
 
-function grow(balance: Balance, { path, isEphemeral }: Changed, by: 1 | -1): void {
+function grow(balance: Balance, { isEphemeral, isSequential }: Changed, by: 1 | -1): void {
   if (isEphemeral) return;
   const { unsaved } = balance;
-  const kind = isSequential(path) ? "items" : "plain";
+  const kind = isSequential ? "items" : "plain";
   balance[kind] -= by;
   if (by === 1 && kind === "plain" && unsaved !== null) {
     balance.unsaved = unsaved.count > 1 ? { ...unsaved, count: unsaved.count - 1 } : null;
   }
 }
 
-function loseOld(balance: Balance, { path }: Changed, now: Millis): void {
+function loseOld(balance: Balance, { isSequential }: Changed, now: Millis): void {
   balance.lost += 1;
   balance.lostAt = now;
-  if (!isSequential(path)) balance.lostPlain += 1;
+  if (!isSequential) balance.lostPlain += 1;
 }
 
 function loseNew(balance: Balance, run: Run, lostBefore: number): void {

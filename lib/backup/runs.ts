@@ -5,7 +5,6 @@
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import type { Millis } from "../ports.ts";
-import { isSequential } from "../tree/paths.ts";
 import { OpCode } from "../txn/opcodes.ts";
 import type { Txn } from "../txn/txn.ts";
 import { type Fall, fallOf, Falls, type Run, STALL_MS, topOf } from "./falls.ts";
@@ -105,7 +104,7 @@ export class Runs {
     if (change === null) return;
     const { created, deleted } = change;
     const isRoutine = deleted.length < BULK &&
-      deleted.every(({ path, isEphemeral }) => isEphemeral || isSequential(path));
+      deleted.every(({ isEphemeral, isSequential }) => isEphemeral || isSequential);
     const own = this.#open.get(session);
     if (own !== undefined && this.#isOtherWork(own, change, isRoutine, now)) this.#end(own);
     // A transaction that creates as much as it deletes is a move, or a restore that raises a counter.

@@ -1,7 +1,8 @@
 // Tells what each transaction of a log does to one subtree. A log does not say of a deleted znode
-// whether it was ephemeral or when it was created, so this file remembers both.
+// whether it was ephemeral or sequential, or when it was created, so this file remembers that.
 
 import type { SessionId, Zxid } from "../base/ids.ts";
+import { isSequential } from "../tree/paths.ts";
 import { OpCode } from "../txn/opcodes.ts";
 import { isRefusedMulti, type Txn } from "../txn/txn.ts";
 
@@ -9,6 +10,8 @@ export interface Changed {
   readonly path: string;
   /** False also for an ephemeral that is older than the logs. */
   readonly isEphemeral: boolean;
+  /** Its name ends in a number that its parent's counter may have given. */
+  readonly isSequential: boolean;
   /** 0 if the znode is older than the logs, or than the last call of `forgetAges`. */
   readonly czxid: Zxid;
 }
@@ -22,10 +25,17 @@ export interface Change {
   readonly expired: Changed[];
 }
 
+/** A parent's counter has 32 bits, with a sign. */
+const SEQUENCE_MAX = 2 ** 31 - 1;
+
+const endsAbove = (path: string, max: number): boolean => Number(path.slice(-10)) > max;
+
 export class SubtreeChanges {
   readonly #path: string;
   readonly #prefix: string;
   readonly #czxids = new Map<string, Zxid>();
+  /** The znodes whose names end in ten digits that their parent's counter had not reached. */
+  readonly #namedByHand = new Set<string>();
   readonly #owners = new Map<string, SessionId>();
   readonly #ephemerals = new Map<SessionId, Set<string>>();
 
@@ -51,6 +61,9 @@ export class SubtreeChanges {
       if (body.kind.startsWith("create")) {
         this.#czxids.set(path, zxid);
         if (body.kind === "create" && body.record.ephemeral) this.#own(path, session);
+        if ("record" in body && "parentCVersion" in body.record) {
+          this.#checkNumber(path, body.record.parentCVersion);
+        }
         change.created.push(this.#known(path));
       } else if (type === OpCode.setData) change.set.push(this.#known(path));
       else if (body.kind === "delete") {
@@ -67,7 +80,18 @@ export class SubtreeChanges {
   }
 
   #known(path: string): Changed {
-    return { path, isEphemeral: this.#owners.has(path), czxid: this.#czxids.get(path) ?? 0n };
+    return {
+      path,
+      isEphemeral: this.#owners.has(path),
+      isSequential: isSequential(path) && !endsAbove(path, SEQUENCE_MAX) &&
+        !this.#namedByHand.has(path),
+      czxid: this.#czxids.get(path) ?? 0n,
+    };
+  }
+
+  /** `counter` is negative if it has overflowed, or if the transaction does not have it. */
+  #checkNumber(path: string, counter: number): void {
+    if (counter >= 0 && isSequential(path) && endsAbove(path, counter)) this.#namedByHand.add(path);
   }
 
   #own(path: string, session: SessionId): void {
@@ -79,6 +103,7 @@ export class SubtreeChanges {
     const owner = this.#owners.get(path);
     if (owner !== undefined) this.#ephemerals.get(owner)?.delete(path);
     this.#owners.delete(path);
+    this.#namedByHand.delete(path);
     this.#czxids.delete(path);
   }
 }

@@ -27,6 +27,7 @@ import { breakDisk, BUG, DISK_FAULT, logOf, numberOf, saved, zxidOf } from "./fo
 const PARTS = {
   "-": (path) => [deletePart(path)],
   "+": (path) => [createPart(path, { type: OpCode.createContainer })],
+  "@": (path) => [createPart(path, { cversion: 8 })],
   "=": (path) => [setDataPart(path, null, 1)],
   "~": (path) => [createPart(path, { ephemeral: true })],
   "!": (code) => [errorPart(-Number(code))],
@@ -38,6 +39,7 @@ const PARTS = {
  * A word is a session and its transaction: `a-/x` deletes, `a+/x` creates, `a=/x` sets,
  * `a#3` deletes three sequential znodes, and `a*30` begins the session. A number is a pause in ms.
  * `a~/x` creates an ephemeral, and `!101` is a part that failed. `|` begins a new log.
+ * `a@/x` creates a znode, and thereby raises its parent's counter to 8.
  */
 function logged(story: string) {
   const folder = saved("");
@@ -45,7 +47,7 @@ function logged(story: string) {
   for (const log of story.split(" | ")) {
     const txns = [];
     for (const word of log.split(" ")) {
-      const parts = [...word.matchAll(/([-+=#*~!])([\w/]+)/g)].flatMap(([, op, on]) =>
+      const parts = [...word.matchAll(/([-+=#*~!@])([\w/]+)/g)].flatMap(([, op, on]) =>
         PARTS[op](on)
       );
       const part = parts.length === 1 ? parts[0] : multiPart(...parts);
@@ -91,6 +93,12 @@ const RUNS = [
   ["a#2 a#2-/q", "a 2-2: 3 /q"],
   ["a-/x a-/y-/z", "a 1-2: 3 /x"],
   ["a-/x-/y+/z", "a 1-1: 2 /x"],
+  // A sequence number has 31 bits, and is not above its parent's counter.
+  ["a-/t/2147483647", "a 1-1: 1 routine"],
+  ["a-/t/2147483648 b-/t/4915100000", "shared b 1-2: 2 /t/2147483648"],
+  ["c@/q/0000000007 a-/q/0000000007", "a 2-2: 1 routine"],
+  ["c@/d2026120100 c@/d2026120101 a-/d2026120100 b-/d2026120101", "shared b 3-4: 2 /d2026120100"],
+  ["a-/x c@/d2026120100 b-/y", "b 3-3: 1 /y, a 1-1: 1 /x"],
   // A fall ends when the subtree is as large as before. Ephemerals and new items do not fill it.
   ["a-/x-/y c+/z b-/w", "shared b 1-3: 3 /x"],
   ["a-/x-/y c+/z c+/v b-/w", "b 4-4: 1 /w, a 1-1: 2 /x"],

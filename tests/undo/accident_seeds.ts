@@ -27,7 +27,6 @@ class Site {
   time = 1_800_000_000_000;
   #tree = treeAfter([]);
   #sessions = 10n;
-  #number = 0;
 
   constructor(random: Seeded) {
     this.random = random;
@@ -46,12 +45,13 @@ class Site {
     return this.#sessions;
   }
 
-  /** A `#` stands for a new number. Nothing happens if the parent is missing. */
+  /** A `#` stands for the parent's counter. Nothing happens if the parent is missing. */
   create(name: string, session = PRODUCER, ephemeral = false) {
-    const path = name.replace("#", String(++this.#number).padStart(10, "0"));
-    const parent = this.#tree.get(parentOf(path));
-    if (parent === undefined || this.znodes.has(path)) return;
+    const parent = this.#tree.get(parentOf(name));
+    if (parent === undefined) return;
     const cversion = this.#tree.createdChildren(parent) + 1;
+    const path = name.replace("#", String(cversion - 1).padStart(10, "0"));
+    if (this.znodes.has(path)) return;
     this.commit(parts.createPart(path, { ephemeral, cversion }), session);
     this.znodes.set(path, ephemeral ? session : 0n);
   }
