@@ -118,6 +118,16 @@ for (const [name, options] of Object.entries(ENSEMBLES)) {
 }
 
 describe("a simulated backup", () => {
+  it("does not advise to move a data directory away when it cannot go back", () => {
+    const story = new Story(new World(1), ENSEMBLES["3.9"]);
+    story.write(10);
+    story.save();
+    story.makeAnew();
+    story.save();
+    assert.match(story.log.join("\n"), /the observer left .*cannot go back/);
+    assert.doesNotMatch(story.log.join("\n"), /let the server copy/);
+  });
+
   const SLOW_TICKS = { settings: { tickTime: "5000" } };
   const STALLS = [
     ["has no leader", /can be reached/, ({ cluster }) => cluster.nodes.forEach((n) => n.crash())],

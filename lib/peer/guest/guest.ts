@@ -542,7 +542,8 @@ export class Guest implements LearnerContext, Succession {
       : () => this.#after(0, () => this.#foundSuccessor(successor));
     if (this.#context.replica.needsSnapshot) this.#closeClients("tree_replaced");
     const isUsual = servedSince !== null && pause < PROBE_MS;
-    const text = `the observer left server ${leader.sid} (${addressText(address)}): ${why}`;
+    const reason = withoutMemberHint(why);
+    const text = `the observer left server ${leader.sid} (${addressText(address)}): ${reason}`;
     this.#context.note(isUsual ? "info" : "warn", isUsual ? "peer" : "observe", text, {
       pauseSeconds: Math.round(pause / 100) / 10,
     });
@@ -616,3 +617,10 @@ const tooLarge = (bytesMax: number): Fault =>
       hint: "raise --catch-up if it has more",
     },
   );
+
+/**
+ * The store tells the operator of a member to move damaged files away. A guest replaces its own
+ * files by itself, and its operator might apply that hint to a member.
+ */
+const withoutMemberHint = (why: string): string =>
+  why.replace(/\); (?:(?!\); ).)*let the server copy from the leader.*$/, ")");
