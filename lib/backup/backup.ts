@@ -8,10 +8,9 @@ import { isFault } from "../base/errors.ts";
 import { type Epoch, hex, type Zxid } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import type { Clock, Millis } from "../ports.ts";
-import { shellWord } from "../text/safe.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
-import { type Beginning, beginningSteps } from "./beginning.ts";
+import { beginningSteps } from "./beginning.ts";
 import { historiesOf, type HistoryFolder, historyFolder } from "./histories.ts";
 import {
   type BackupPorts,
@@ -20,7 +19,8 @@ import {
   HistoryWriter,
 } from "./history_writer.ts";
 import { type KeepOptions, planKeep, removeAll } from "./keep.ts";
-import { LOSS_TEXT, type LossFacts, openLosses, recordLoss, recordRestore } from "./losses.ts";
+import { openLosses } from "./losses.ts";
+import { noteLoss, recordVerdict } from "./verdict.ts";
 
 const TICK_MS = 5_000;
 const HOUR_MS = 3_600_000;
@@ -69,7 +69,7 @@ export class Backup {
     const histories = historiesOf(disk, this.#path);
     const newest = histories.at(-1);
     if (newest !== undefined) this.#history = this.#writer(newest.number, last);
-    for (const { facts } of openLosses(disk, histories)) this.#noteLoss(facts);
+    for (const loss of openLosses(disk, histories)) noteLoss(this.#ports, this.#path, loss);
   }
 
   /** Begins a history with this tree. Faults: DISK, DISK_FULL. */
@@ -144,31 +144,8 @@ export class Backup {
   *#verdictSteps(folder: HistoryFolder, tree: Tree): Steps<void> {
     const { disk } = this.#ports;
     const earlier = historiesOf(disk, this.#path).filter(({ number }) => number < folder.number);
-    this.#record(folder, yield* beginningSteps(disk, earlier, tree, this.#epoch));
-  }
-
-  #record(folder: HistoryFolder, beginning: Beginning): void {
-    const { disk, note } = this.#ports;
-    if (beginning.kind === "loss") {
-      recordLoss(disk, folder, beginning.facts);
-      this.#noteLoss(beginning.facts);
-    } else if (beginning.kind === "restore") {
-      recordRestore(disk, folder, beginning.from);
-      const from = historyFolder(this.#path, beginning.from).path;
-      note("info", "backup", "the ensemble was restored from this backup", { from });
-    } else if (beginning.kind === "unknown") {
-      note("warn", "backup", "no earlier state can be rebuilt, so a loss of data would not show", {
-        hint: `to find the damage, run: zkpeer inspect data ${shellWord(this.#path)}`,
-      });
-    }
-  }
-
-  #noteLoss(facts: LossFacts | null): void {
-    this.#ports.note("error", "backup", LOSS_TEXT, {
-      ...facts && { znodesBefore: facts.good.znodes, znodesAfter: facts.znodes, why: facts.why },
-      hint: "the last good state is kept; to see how to restore it, run: " +
-        `zkpeer restore ${shellWord(this.#path)}`,
-    });
+    const beginning = yield* beginningSteps(disk, earlier, tree, this.#epoch);
+    recordVerdict(this.#ports, this.#path, folder, beginning);
   }
 
   #writer(number: number, last: Zxid): HistoryWriter {

@@ -129,6 +129,10 @@ export function noteMissingLogs(
   } else note("warn", "backup", NO_LOGS, { in: logs });
 }
 
+/** Whether damage in the newest log hides the last states of a history. */
+export const hasDamagedEnd = (disk: ReadingDisk, history: HistoryFolder): boolean =>
+  endOfLogs(disk, logsOf(disk, dirsOf(history).logs), unheard).isDamaged;
+
 /** The last transaction that can be read, and whether damage hides later ones. */
 function endOfLogs(
   disk: ReadingDisk,

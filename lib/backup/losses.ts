@@ -2,9 +2,11 @@
 // in the history that began with it. Such a file is written once, so a person can accept a loss while
 // the backup runs, and a copy that never deletes files gives the same answer.
 //
-//   history-002/loss.json       the ensemble lacked writes of an earlier history
-//   history-002/loss-accepted   a person has accepted that
-//   history-003/restored.json   an operator had restored a state of this backup
+//   history-002/loss.json        the ensemble lacked writes of an earlier history
+//   history-002/not-compared     the earlier history was damaged, so a loss would not have shown
+//   history-002/loss-accepted    a person has accepted one of those two
+//   history-003/restored.json    an operator had restored a state of this backup
+//   history-003/recovered.json   the ensemble had the good states of these losses again
 
 import * as z from "zod/mini";
 import { hex, parseId } from "../base/ids.ts";
@@ -16,10 +18,16 @@ import type { Point } from "./contents.ts";
 import { hasBegun, type HistoryFolder, numberInName } from "./histories.ts";
 
 export const LOSS_TEXT = "the ensemble has lost data that this backup has saved";
+export const UNCOMPARED_TEXT =
+  "the ensemble may have lost data: the last saved state is damaged, so it could not be compared";
 
 const LOSS = "loss.json";
+const UNCOMPARED = "not-compared";
+const RECOVERED = "recovered.json";
 const ACCEPTED = "loss-accepted";
 const RESTORED = "restored.json";
+/** In the order in which they may be removed. */
+const MARKS = [LOSS, UNCOMPARED, ACCEPTED, RESTORED, RECOVERED];
 
 export interface LossFacts {
   /** The last saved state before the loss, and the number of its history. */
@@ -33,22 +41,28 @@ export interface LossFacts {
 export interface Loss {
   /** The first history after the loss. */
   readonly history: HistoryFolder;
-  /** Null if the file is damaged. The loss counts all the same. */
+  /** False if the backup could not compare. */
+  readonly isProven: boolean;
+  /** Null without a proof, or if the file is damaged. The loss counts all the same. */
   readonly facts: LossFacts | null;
 }
 
 /**
- * The losses that nobody has accepted, and that no restore has undone, oldest first. A history
+ * The losses that nobody has accepted, and that nothing has undone, oldest first. A history
  * counts from its first snapshot: without one, the next history was judged in its place.
  */
 export function openLosses(disk: ReadingDisk, histories: readonly HistoryFolder[]): Loss[] {
   let open: Loss[] = [];
   for (const history of histories) {
     const has = (name: string): boolean => disk.size(join(history.path, name)) !== null;
-    if (!(has(LOSS) || has(RESTORED)) || !hasBegun(disk, history)) continue;
+    if (!MARKS.some(has) || !hasBegun(disk, history)) continue;
     const from = has(RESTORED) ? read(disk, history, RESTORED, RESTORED_FORM)?.from : undefined;
     if (from !== undefined) open = open.filter((loss) => numberInName(loss.history) <= from);
-    if (has(LOSS) && !has(ACCEPTED)) open.push({ history, facts: factsIn(disk, history) });
+    const over = has(RECOVERED) ? read(disk, history, RECOVERED, RECOVERED_FORM)?.losses ?? [] : [];
+    open = open.filter((loss) => !over.includes(numberInName(loss.history)));
+    if (has(ACCEPTED)) continue;
+    if (has(LOSS)) open.push({ history, isProven: true, facts: factsIn(disk, history) });
+    else if (has(UNCOMPARED)) open.push({ history, isProven: false, facts: null });
   }
   return open;
 }
@@ -66,16 +80,26 @@ export function recordRestore(disk: Disk, history: HistoryFolder, from: number):
   write(disk, history, RESTORED, { from });
 }
 
+export function recordUncompared(disk: Disk, history: HistoryFolder): void {
+  write(disk, history, UNCOMPARED, {});
+}
+
+export function recordRecovered(disk: Disk, history: HistoryFolder, losses: readonly Loss[]): void {
+  if (losses.length === 0) return;
+  write(disk, history, RECOVERED, { losses: losses.map((loss) => numberInName(loss.history)) });
+}
+
 export function acceptLoss(disk: Disk, { history }: Loss, now: Millis): void {
   write(disk, history, ACCEPTED, { time: now });
 }
 
 /** The paths that a history has of these files, in the order in which they may be removed. */
 export const lossFilesOf = (disk: ReadingDisk, { path }: HistoryFolder): string[] =>
-  [LOSS, ACCEPTED, RESTORED].map((name) => join(path, name))
+  MARKS.map((name) => join(path, name))
     .filter((file) => disk.size(file) !== null);
 
 const RESTORED_FORM = z.object({ from: z.int() });
+const RECOVERED_FORM = z.object({ losses: z.array(z.int()) });
 const LOSS_FORM = z.object({
   good: z.object({
     history: z.int(),

@@ -166,8 +166,11 @@ function play(seed, seen) {
     if (dice.oneIn(2)) site.wait(3);
     saved.set(newest, [...ensemble.writes]);
 
-    const event = dice.pick(["gap", "emptied", "old volume", "restore"]);
+    const event = dice.pick(["gap", "emptied", "old volume", "restore", "right volume"]);
     let origin = Infinity;
+    if (event === "right volume" && open.length > 0) {
+      ensemble = new Ensemble(saved.get(dice.pick(open).good));
+    }
     if (event === "emptied") ensemble = new Ensemble();
     if (event === "old volume") {
       ensemble = new Ensemble(ensemble.writes.slice(0, -2 - dice.below(8)));
@@ -177,7 +180,7 @@ function play(seed, seen) {
       const ranges = rangesIn(site.disk, "/backup");
       const { history, first } = dice.pick(ranges);
       const all = saved.get(history.number);
-      const state = dice.oneIn(2) && all.at(-2).header.zxid > first.zxid ? all.slice(0, -1) : all;
+      const state = dice.oneIn(2) && all.at(-2)?.header.zxid > first.zxid ? all.slice(0, -1) : all;
       // Several histories may have this state. The newest one undoes the fewest losses.
       origin = Math.max(
         ...ranges.filter((range) => {
@@ -205,7 +208,11 @@ function play(seed, seen) {
     site.join(ensemble);
     const number = site.histories().at(-1).number;
     if (begun > newest) saved.set(begun, [...ensemble.writes]);
-    const isLost = saved.get(newest).some((txn) => !ensemble.writes.includes(txn));
+    const lacks = (history) => saved.get(history).some((txn) => !ensemble.writes.includes(txn));
+    const isBack = open.some(({ good }) => !lacks(good));
+    open = open.filter(({ good }) => lacks(good));
+    if (isBack) seen.add(`back by ${event}`);
+    const isLost = lacks(newest) && !isBack;
     if (event === "restore") open = open.filter(({ after }) => after <= origin);
     else if (isLost) open.push({ good: newest, after: begun > newest ? begun : number });
     newest = number;
@@ -243,6 +250,7 @@ describe("a backup", () => {
     for (const kind of ["restore, 0", "restore, 1", "gap, 0", "old volume, 1", "emptied, 2"]) {
       assert.ok(seen.has(`${kind} open`), kind);
     }
+    assert.ok(seen.has("back by right volume") && seen.has("back by restore"));
   });
 
   /** Its history begins with /a, and has /b in its log. */
@@ -256,6 +264,95 @@ describe("a backup", () => {
     return site;
   }
   const FILES = "/backup/history-001/version-2";
+
+  /** Joins the ensemble, and saves the creation of these znodes. */
+  function save(site, ensemble, ...paths) {
+    site.join(ensemble);
+    for (const path of paths) site.backup.append(ensemble.write(txns.createPart(path)));
+    site.settle();
+    site.backup.follow(null);
+    return ensemble;
+  }
+  const goodOf = (site) => site.losses().map(({ facts }) => facts.good.history);
+
+  for (const paths of [[], ["/app"]]) {
+    it(`ends a loss when the right volume is back, after ${paths.length} other writes`, () => {
+      const site = new Site();
+      const right = save(site, new Ensemble(), "/a", "/b");
+      const empty = save(site, new Ensemble(), ...paths);
+      assert.deepEqual(goodOf(site), [1]);
+      save(site, new Ensemble(right.writes), "/new");
+      assert.deepEqual(goodOf(site), []);
+      assert.match(site.log.notes(), /^warn: the ensemble has the lost data again.*history-002/m);
+      assert.equal(site.rebuild(2, null).digest(), empty.tree.digest());
+      save(site, new Ensemble());
+      assert.deepEqual(goodOf(site), [3]);
+    });
+  }
+
+  it("does not end a loss because later writes have hidden it", () => {
+    const site = new Site();
+    save(site, new Ensemble(), "/a");
+    const empty = save(site, new Ensemble([], 1n));
+    empty.write(txns.createPart("/x"));
+    empty.write(txns.deletePart("/x"));
+    save(site, empty);
+    assert.deepEqual(goodOf(site), [1]);
+  });
+
+  it("ends a loss by the restore of its good state, which a later history has too", () => {
+    const site = new Site();
+    const right = save(site, new Ensemble(), "/a", "/b");
+    save(site, new Ensemble(), "/app");
+    save(site, new Ensemble(right.writes), "/new");
+    // As if the backup had not noticed that the volume was back.
+    site.disk.remove("/backup/history-003/recovered.json");
+    assert.deepEqual(goodOf(site), [1]);
+    save(site, new Ensemble(right.writes, 10_002n));
+    assert.deepEqual(goodOf(site), []);
+  });
+
+  it("warns with both sizes if a restored state is older than the last saved one", () => {
+    const site = new Site();
+    const { writes } = save(site, new Ensemble(), "/a", "/b", "/c");
+    save(site, new Ensemble(writes, 10_001n));
+    assert.doesNotMatch(site.log.notes(), /^warn/m);
+    save(site, new Ensemble(writes.slice(0, 1), 20_002n));
+    assert.match(site.log.notes(), /^warn: the restored state is older .* 6 8 .*history-002$/m);
+    assert.deepEqual(goodOf(site), []);
+  });
+
+  it("warns with both sizes if the restore of an older state ends a loss", () => {
+    const site = new Site();
+    const { writes } = save(site, new Ensemble(), "/a", "/b", "/c");
+    save(site, new Ensemble());
+    save(site, new Ensemble(writes.slice(0, 1), 10_001n));
+    assert.match(site.log.notes(), /^warn: the restore ends the alarm.* 6 8 .*history-001$/m);
+    assert.deepEqual(goodOf(site), []);
+  });
+
+  const DAMAGES = {
+    "a flipped bit in its snapshot": ["snapshot.100000000", (bytes) => (bytes[200] ^= 1, bytes)],
+    "half of its snapshot": ["snapshot.100000000", (bytes) => bytes.slice(0, 100)],
+    "only its first state": ["log.100000001", (bytes) => bytes.fill(7, 20, 40)],
+  };
+  for (const [what, [name, damage]] of Object.entries(DAMAGES)) {
+    it(`waits for a person if the history to compare with has ${what}`, () => {
+      const site = new Site();
+      save(site, new Ensemble(), "/a", "/b");
+      site.backup.close(() => {});
+      site.settle();
+      site.disk.put(`${FILES}/${name}`, damage(site.disk.get(`${FILES}/${name}`)));
+      site.start();
+      site.join(new Ensemble());
+      assert.match(site.log.notes(), /^error: the ensemble may have lost data/m);
+      site.wait(3);
+      assert.deepEqual(site.losses().map(({ isProven }) => isProven), [false]);
+      assert.notEqual(site.disk.size(`${FILES}/log.100000001`), null);
+      acceptLoss(site.disk, site.losses()[0], 0);
+      assert.deepEqual(site.losses(), []);
+    });
+  }
 
   it("does not take another ensemble with a high epoch for a restore", () => {
     const [site, other] = [withData(), new Ensemble()];

@@ -265,6 +265,30 @@ story("an open loss fails every check, until a person accepts it", async ({ run,
   assert.match(await run("restore backup --accept-loss"), /^0 backup has no loss to accept/);
 });
 
+story("each open loss has its own command, the newest first", async ({ run, dir }) => {
+  loseData(dir);
+  const third = historyFolder(join(dir, "backup"), 3);
+  fs.cpSync(join(dir, "backup/history-002"), third.path, { recursive: true });
+  const good = { history: 2, zxid: 8n, time: 0, znodes: 7 };
+  recordLoss(new HostDisk(), third, { good, znodes: 5, why: "/b is missing" });
+  assert.match(
+    await run("restore backup --to latest --check"),
+    /^5 .*7 znodes.*history-002 --to 0x8 --data-dir.*6 znodes.*history-001 --to 0x3 --data-dir/s,
+  );
+});
+
+story("a check fails if the backup could not compare, and says so", async ({ run, dir }) => {
+  fs.writeFileSync(join(dir, "backup/history-002/not-compared"), "");
+  const said = await run("restore backup --to latest --check");
+  assert.match(
+    said,
+    /^5 check failed: the ensemble may have lost data.*inspect data.*accept-loss/s,
+  );
+  assert.doesNotMatch(said, /has lost|--data-dir/);
+  assert.match(await run("restore backup --accept-loss"), /^0 accepted/);
+  assert.match(await run("restore backup --to latest --check"), /^0 can be/);
+});
+
 story("a restore does not go past an open loss, unless by zxid", async ({ run, dir }) => {
   loseData(dir);
   await using server = await startServer({ settings: SETTINGS });

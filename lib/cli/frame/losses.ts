@@ -3,7 +3,7 @@
 import { statSync } from "node:fs";
 import { dirname } from "node:path";
 import { historiesAround, historiesIn, historyFolder } from "../../backup/histories.ts";
-import { isAfter, type Loss, LOSS_TEXT, openLosses } from "../../backup/losses.ts";
+import { isAfter, type Loss, LOSS_TEXT, openLosses, UNCOMPARED_TEXT } from "../../backup/losses.ts";
 import { hex } from "../../base/ids.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
@@ -27,21 +27,31 @@ export function warnOfLosses(name: string, io: CliIo): void {
   if (losses.length > 0) io.stderr.write(`warning: ${lossesText(losses)}`);
 }
 
+/** The newest loss comes first, each with its own command. */
 export function lossesText(losses: readonly Loss[]): string {
-  const [{ history, facts }] = losses;
-  const backup = dirname(history.path);
-  const good = facts === null
-    ? `${shellWord(backup)} --to ZXID`
-    : `${shellWord(historyFolder(backup, facts.good.history).path)} --to ${hex(facts.good.zxid)}`;
-  return `${LOSS_TEXT}\n` + losses.map(lossText).join("and then again\n") +
-    "To restore the last good state, run this with a new folder as DIR:\n" +
-    `  zkpeer restore ${readable(good)} --data-dir DIR\n` +
+  const backup = dirname(losses[0].history.path);
+  const parts = losses.toReversed().map((loss) => lossText(loss) + remedyText(loss, backup));
+  return `${losses.some(({ isProven }) => isProven) ? LOSS_TEXT : UNCOMPARED_TEXT}\n` +
+    parts.join("An earlier loss is open too:\n") +
     "If the ensemble has the data that you want now, accept the loss:\n" +
     `  zkpeer restore ${readable(shellWord(backup))} --accept-loss\n`;
 }
 
-export function lossText({ history, facts }: Loss): string {
+function remedyText({ isProven, facts }: Loss, backup: string): string {
+  if (!isProven) {
+    return "Look at the ensemble's data yourself. To find the damaged file, run:\n" +
+      `  zkpeer inspect data ${readable(shellWord(backup))}\n`;
+  }
+  const good = facts === null
+    ? `${shellWord(backup)} --to ZXID`
+    : `${shellWord(historyFolder(backup, facts.good.history).path)} --to ${hex(facts.good.zxid)}`;
+  return "To restore the last good state, run this with a new folder as DIR:\n" +
+    `  zkpeer restore ${readable(good)} --data-dir DIR\n`;
+}
+
+export function lossText({ history, isProven, facts }: Loss): string {
   const after = `in ${readable(history.path)}`;
+  if (!isProven) return `  not compared: the first state ${after}\n`;
   if (facts === null) return `  loss.json is damaged, ${after}; that history began with the loss\n`;
   const { good, znodes, why } = facts;
   return `  before: ${znodesText(good.znodes)}, at ${pointText(good)}\n` +
