@@ -78,7 +78,7 @@ export class Emptiness {
   }
 
   /** On a member with data, that file would allow a vote after the next loss of the data. */
-  removeInitialize(done: () => void, paths = this.#initializeFiles): void {
+  removeInitialize(done: () => void, paths: readonly string[] = this.#initializeFiles): void {
     const [path, ...rest] = paths;
     if (path === undefined || !this.#waits || this.#isEmpty) return done();
     const next = (): void => this.removeInitialize(done, rest);
