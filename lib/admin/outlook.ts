@@ -4,10 +4,8 @@
 import * as z from "zod/mini";
 import type { CertificateLife } from "../base/certificate_life.ts";
 import type { Sid } from "../base/ids.ts";
-import { Output } from "../codec/output.ts";
 import type { Millis } from "../ports.ts";
 import { readJson } from "../text/json.ts";
-import { OUTLOOK_MARK } from "../wire/client.ts";
 import { javaDate } from "./java_text.ts";
 
 /** With one of these, a member can neither lead nor help to commit. */
@@ -108,14 +106,6 @@ const SID = z.pipe(z.string().check(z.regex(/^-?\d{1,19}$/)), z.transform((text)
 const CODE = z.catch(z.enum([...DISABLING, ...BETWEEN, ...WARNING]), "disk-fails");
 const FLAWS = z.array(z.object({ code: CODE, other: z.nullable(SID), why: z.string() }));
 const OUTLOOK = z.object({ flaws: FLAWS, doubts: FLAWS, mute: z.array(SID) });
-
-/** The request for `srvr` with the outlook. Tests are repeated if older than `ageMs`; null: none. */
-export function outlookRequest(ageMs: Millis | null): string {
-  const out = new Output();
-  out.int(OUTLOOK_MARK);
-  out.int(ageMs ?? -1);
-  return `srvr${String.fromCharCode(...out.take())}`;
-}
 
 export const outlookLine = (outlook: Outlook): string =>
   `${LABEL}${

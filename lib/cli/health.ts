@@ -2,7 +2,8 @@
 // port, because the AdminServer may be off or belong to another server.
 
 import { existsSync } from "node:fs";
-import { outlookIn, outlookRequest } from "../admin/outlook.ts";
+import { outlookIn } from "../admin/outlook.ts";
+import { outlookRequest } from "../admin/outlook_request.ts";
 import { LIVE, type Probe, readinessOf } from "../admin/readiness.ts";
 import type { Silence } from "../admin/silence.ts";
 import { addressText, isAnyHost } from "../base/address.ts";

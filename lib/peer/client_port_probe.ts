@@ -2,7 +2,7 @@
 // to become a member has no election port yet, or no way to it, so its data shows in no vote.
 
 import { exchangeBytes } from "../admin/exchange.ts";
-import { outlookRequest } from "../admin/outlook.ts";
+import { outlookRequest } from "../admin/outlook_request.ts";
 import { processMarkIn } from "../admin/process_mark.ts";
 import { isAnyHost } from "../base/address.ts";
 import type { Sid } from "../base/ids.ts";

@@ -1,7 +1,8 @@
 // Asks zkpeer members what their self-tests have found, and waits for the tests that are under way.
 
 import { lostMarksIn } from "../admin/lost_history.ts";
-import { type Outlook, outlookIn, outlookRequest } from "../admin/outlook.ts";
+import { type Outlook, outlookIn } from "../admin/outlook.ts";
+import { outlookRequest } from "../admin/outlook_request.ts";
 import { processMarkIn } from "../admin/process_mark.ts";
 import { active, doubtsOf, type SeenMember } from "../admin/sight.ts";
 import { treeMarkIn } from "../admin/tree_mark.ts";

@@ -2,7 +2,8 @@
 // all permissions on `/`. Any other member is asked for `cons` and `wchs`.
 
 import { gaugeOf } from "../admin/facts.ts";
-import { adminPortIn, outlookRequest } from "../admin/outlook.ts";
+import { adminPortIn } from "../admin/outlook.ts";
+import { outlookRequest } from "../admin/outlook_request.ts";
 import { linksOfLeader, type SeenMember, withRole } from "../admin/sight.ts";
 import type { Status } from "../admin/status.ts";
 import { readUsagePage } from "../admin/usage_page.ts";

@@ -9,7 +9,7 @@ import { Fault } from "../base/errors.ts";
 import { counterOf, hex } from "../base/ids.ts";
 import type { Config, HostPort } from "../config/config.ts";
 import { readFacts } from "../remote/facts.ts";
-import { outlookRequest } from "../admin/outlook.ts";
+import { outlookRequest } from "../admin/outlook_request.ts";
 import { numberText } from "../text/amounts.ts";
 import type { Tree } from "../tree/tree.ts";
 import { srvrAt } from "./running_server.ts";
