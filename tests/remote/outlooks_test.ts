@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { outlookLine, outlookRequest } from "../../lib/admin/outlook.ts";
+import { outlookLine } from "../../lib/admin/outlook.ts";
+import { outlookRequest } from "../../lib/admin/outlook_request.ts";
 import { withOutlooks } from "../../lib/remote/outlooks.ts";
 import { outlook, seenMember } from "../support/fakes/outlooks.ts";
 import { FakeTime } from "../support/fakes/time.ts";

@@ -19,6 +19,7 @@ export const ZKPEER = "zkpeer";
 export const TRAITS = ["leader", "follower", "no admin", "only TLS", "only IPv6", "frozen"];
 
 const HOSTS = ["127.0.0.1", "127.0.0.2", "::1"];
+const NO_DATA = /^The data of the running server was not compared with the files/m;
 const IPV4_FLAG = "-Djava.net.preferIPv4Stack=true";
 /** What Apache's zkServer.sh gives every server. */
 export const APACHE_FLAGS = [
@@ -162,7 +163,9 @@ export async function swapSeed(seed: number, old: string, drifts: boolean, trait
     const { code, said } = await runCommand(words, { env });
     const what = `${story}${JSON.stringify(launch())}\n${said}`;
     assert.equal(code, 0, what);
-    assert.doesNotMatch(said, /^(warning|error)|not compared/m, what);
+    const hidesData = isTls || has("frozen");
+    assert.equal(NO_DATA.test(said), hidesData, what);
+    assert.doesNotMatch(said.replace(NO_DATA, ""), /^(warning|error)|not compared/m, what);
     assert.match(said, new RegExp(`^runs there +\\w+, process ${pid}$`, "m"), what);
     if (old !== ZKPEER) assert.match(said, new RegExp(`^its release +${old}$`, "m"), what);
     return said;
