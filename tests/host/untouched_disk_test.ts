@@ -61,6 +61,7 @@ const CALLS = {
   rename: (disk, at) => disk.rename(at("log"), at("new"), never),
   release: (disk, at) => disk.release(at("log")),
   discard: (disk, at) => disk.discard(at("log"), never),
+  isReplaced: (disk, at) => disk.isReplaced(at("log"), never),
   later(disk, at) {
     disk.later("remove", [at("log")], never);
     disk.later("replaceNow", [at("new"), BYTES], never);

@@ -74,6 +74,7 @@ export function untouchedDisk(): Disk {
     rename: (_path, to) => refuseFolder(to),
     release: nothing,
     discard: nothing,
+    isReplaced: nothing,
     later: nothing,
   };
 }
