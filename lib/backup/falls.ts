@@ -191,9 +191,12 @@ export class Falls {
   }
 }
 
-/** A subtree that is filled again may have shorter queues, if they were its smaller part. */
+/**
+ * A subtree that is filled again may have shorter queues, if they were its smaller part. An undo
+ * creates the items of a queue by name, so they come back as plain znodes.
+ */
 const hasRecovered = ({ plain, items, lostPlain }: Balance): boolean =>
-  plain <= 0 && (items <= 0 || items < lostPlain);
+  plain <= 0 && (plain + items <= 0 || items < lostPlain);
 
 /**
  * Some subtrees are made smaller on purpose, and the state before that gets older with each write.
