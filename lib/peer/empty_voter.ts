@@ -20,6 +20,7 @@ const TRY_MS: Millis = 2000;
 const LOOK_EVERY: Millis = 1000;
 
 export interface EmptyVoterPorts {
+  /** Without TLS, also with `sslQuorum`: it dials client ports. */
   readonly network: Network;
   readonly newClock: () => Clock;
   readonly note: Trace["note"];

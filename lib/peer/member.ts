@@ -108,6 +108,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   readonly #tests: SelfTest;
   /** Each user adds its clock: the self-tests keep real time when a test moves the others. */
   readonly #knockPorts: Omit<KnockPorts, "newClock">;
+  readonly #plainNetwork: Network;
   readonly #candidacy: Candidacy;
   /** For how many looks of the self-test this leader has stayed although its flush hangs. */
   #stays = 0;
@@ -153,13 +154,14 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
       readonly random: Random;
       /** A network without SASL: the election port runs the SASL exchange itself. */
       readonly network: Network;
+      readonly plainNetwork?: Network;
       readonly sasl: MemberSasl | null;
       readonly tests: SelfTest;
     },
     handler: MemberHandler,
   ) {
     const { note } = context;
-    const { network, sasl } = ports;
+    const { network, plainNetwork = network, sasl } = ports;
     this.#context = context;
     this.#config = config;
     this.#random = ports.random;
@@ -170,6 +172,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     this.grace = new SessionGrace(config.tickTimeMs, config.syncLimitTicks);
     this.#tests = ports.tests;
     this.#knockPorts = { network, sasl };
+    this.#plainNetwork = plainNetwork;
     this.#needless = new NeedlessElections(note);
     this.#startedAt = this.#clock.now();
     this.#room = new DiskRoom(context.replica.store, note);
@@ -452,7 +455,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
       return;
     }
     this.#empty ??= new EmptyVoter(
-      { ...this.#knockPorts, newClock: () => this.#context.newClock(), note, emptiness },
+      { network: this.#plainNetwork, newClock: () => this.#context.newClock(), note, emptiness },
       this.#config,
       this.#epochs.accepted > 0n,
       {

@@ -7,6 +7,7 @@ import { describe, it } from "node:test";
 import { rows } from "../support/rows.ts";
 import { javaUnavailable, SUPPORTED_RELEASES } from "../support/servers/java_dist.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { secure } from "../support/servers/secured.ts";
 import { statusWith, WITHOUT_FLUSHES } from "../support/status.ts";
 import { lineWith, Samples } from "../support/samples.ts";
 import { eventually } from "../support/until.ts";
@@ -53,6 +54,26 @@ async function loseSecondCopy(mixed) {
   assert.equal((await mixed.roles()).size, 0);
 }
 
+/** Member 1 stands alone and has /a, until the two others have started empty. */
+async function grow(mixed, settings) {
+  const lines = mixed.seats.map(({ sid, host, quorumPort, electionPort }) =>
+    `server.${sid}=${host}:${quorumPort}:${electionPort}`
+  ).concat(settings);
+  configure(mixed, 1, []);
+  await mixed.start(1);
+  await mixed.serving([1]);
+  await mixed.persist([1], "/a");
+  // The ports of a test are in no order, so the line must name the client port.
+  const named = lines.with(0, `${lines[0]};${mixed.seat(1).clientPort}`);
+  for (const sid of [2, 3]) configure(mixed, sid, named);
+  await mixed.start(2, 3);
+  for (const sid of [2, 3]) await logs(mixed, sid, "does not vote before it hears member 1 ");
+  await mixed.stop(1);
+  configure(mixed, 1, lines);
+  await mixed.start(1);
+  await assertAllHave(mixed, ["a"]);
+}
+
 for (const java of rows(SUPPORTED_RELEASES, ["3.4.14", "3.9.6"])) {
   describe(`an empty zkpeer beside Java ${java}`, { skip: javaUnavailable(java) ?? false }, () => {
     it("begins an ensemble with one of them, follows their leader, and keeps their writes", () =>
@@ -76,26 +97,36 @@ for (const java of rows(SUPPORTED_RELEASES, ["3.4.14", "3.9.6"])) {
       }));
 
     it("two of them wait for the standalone server that they join, and then elect it", () =>
-      withEnsemble([java, OURS, OURS], async (mixed) => {
-        const lines = mixed.seats.map(({ sid, host, quorumPort, electionPort }) =>
-          `server.${sid}=${host}:${quorumPort}:${electionPort}`
-        );
-        configure(mixed, 1, []);
-        await mixed.start(1);
-        await mixed.serving([1]);
-        await mixed.persist([1], "/a");
-        // The ports of a test are in no order, so the line must name the client port.
-        const named = lines.with(0, `${lines[0]};${mixed.seat(1).clientPort}`);
-        for (const sid of [2, 3]) configure(mixed, sid, named);
-        await mixed.start(2, 3);
-        for (const sid of [2, 3]) await logs(mixed, sid, "does not vote before it hears member 1 ");
-        await mixed.stop(1);
-        configure(mixed, 1, lines);
-        await mixed.start(1);
-        await assertAllHave(mixed, ["a"]);
-      }));
+      withEnsemble([java, OURS, OURS], (mixed) => grow(mixed, [])));
   });
 }
+
+for (const unifies of [false, true]) {
+  it(`new members with sslQuorum find the standalone server, client.portUnification=${unifies}`, () =>
+    withEnsemble([OURS, OURS, OURS], (mixed) => {
+      const { keyStore, trustStore } = secure(mixed);
+      const stores = ["ssl", "ssl.quorum"].flatMap((prefix) => [
+        `${prefix}.keyStore.location=${keyStore}`,
+        `${prefix}.trustStore.location=${trustStore}`,
+      ]);
+      return grow(mixed, ["sslQuorum=true", `client.portUnification=${unifies}`, ...stores]);
+    }));
+}
+
+it("members without volumes keep every write through two rollouts", () =>
+  withEnsemble([OURS, OURS, OURS], async (mixed) => {
+    await mixed.startAll();
+    const names = [];
+    for (const sid of [3, 2, 1, 3, 2, 1]) {
+      names.push(`n${names.length}`);
+      await mixed.persist(mixed.sids, `/${names.at(-1)}`);
+      await mixed.stop(sid);
+      mixed.wipe(sid);
+      await mixed.start(sid);
+      await mixed.serving();
+    }
+    await assertAllHave(mixed, names);
+  }));
 
 it("status names the awaited member, and the file that ends the wait without a restart", () =>
   withEnsemble([OURS, OURS, OURS], async (mixed) => {
