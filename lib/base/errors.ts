@@ -61,6 +61,16 @@ export function isFault(error: unknown, code?: FaultCode): error is Fault {
   return error instanceof Fault && (code === undefined || error.code === code);
 }
 
+/** The result of `work`, or the fault that it throws. Any other error is thrown on. */
+export function orFault<T>(work: () => T): T | Fault {
+  try {
+    return work();
+  } catch (error) {
+    if (!isFault(error)) throw error;
+    return error;
+  }
+}
+
 /** The message without the place and the hint. */
 export function plainReason({ message, detail: { where, hint } }: Fault): string {
   const tail = (where === undefined ? 0 : where.length + 3) +

@@ -6,7 +6,7 @@
 // A member does not wait for these files, but its log does: it acknowledges nothing that came after
 // a membership until the disk has taken or refused the files.
 
-import { type Fault, isFault } from "../base/errors.ts";
+import { isFault, orFault } from "../base/errors.ts";
 import { type Config, dynamicFileText, type Member, type Membership } from "../config/config.ts";
 import { plainText } from "../config/encoding.ts";
 import { backupFileOf, dynamicFileOf, nextFileOf, staticFileText } from "../config/rewrite.ts";
@@ -176,14 +176,5 @@ export class MembershipFiles {
       hint: "it is tried again; until then, a restart would bring an older membership back",
     });
     return false;
-  }
-}
-
-function orFault(make: () => string): string | Fault {
-  try {
-    return make();
-  } catch (error) {
-    if (!isFault(error)) throw error;
-    return error;
   }
 }

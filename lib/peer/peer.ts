@@ -38,7 +38,7 @@ import { SessionTracker } from "../server/sessions.ts";
 import type { Tally } from "../server/stats.ts";
 import { ConnectionCount } from "../server/throttle.ts";
 import { type Allowances, Turns } from "../server/turns.ts";
-import { openDataDirs } from "../store/data_dirs.ts";
+import { type DataDirs, openDataDirs } from "../store/data_dirs.ts";
 import { makeRoom } from "../store/make_room.ts";
 import { Autopurge } from "../store/retention.ts";
 import type { SnapshotInfo } from "../store/snapshot/writer.ts";
@@ -251,7 +251,7 @@ export class Peer implements RoleContext {
         handler.snapshotTaken?.(snapshot);
       },
       spaceChanged: (isLow, free) => this.#spaceChanged(isLow, free),
-      lockAgain: () => this.#lockAgain(),
+      lockAgain: () => this.#lock(this.store.dirs),
       overrun: (bytes) => storeClock.soon(() => this.#overrun(bytes)),
     });
     this.operator = new Operator(this, ports.facts ?? null);
@@ -278,14 +278,14 @@ export class Peer implements RoleContext {
     const { dataDir, dataLogDir, dataDirAutocreate } = this.config;
     const dirs = openDataDirs(disk, dataDir, dataLogDir, dataDirAutocreate);
     makeRoom(disk, dirs, this.config, this.store.reserveBytes, this.note); // the lock is a file too
-    for (const dir of new Set([dirs.snapshots, dirs.logs])) this.#locks.push(lockFolder(dir));
+    this.#lock(dirs);
   }
 
-  #lockAgain(): void {
+  /** Gives up earlier locks, whose files may be gone. */
+  #lock({ snapshots, logs }: DataDirs): void {
     const { lockFolder } = this.#ports;
     if (lockFolder === undefined) return;
     this.#unlockFolders();
-    const { snapshots, logs } = this.store.dirs;
     for (const dir of new Set([snapshots, logs])) this.#locks.push(lockFolder(dir));
   }
 

@@ -6,11 +6,12 @@
 // The order makes a crash in between harmless or loud. A new log after a hole makes a start refuse.
 // The epochs come last, because a member with a new epoch and an old tree could win an election.
 
-import { Fault, isFault, plainReason } from "../base/errors.ts";
+import { Fault, isFault, orFault, plainReason } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
 import { MIB } from "../base/memory.ts";
 import type { Done } from "../ports.ts";
 import { sizeText } from "../text/amounts.ts";
+import { nameOf } from "../tree/paths.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import type { EpochFiles } from "./epochs.ts";
@@ -227,9 +228,7 @@ export class FileKeeper {
     const fault = faultOf(() => this.#store.claimFolders());
     const myid = missing.find((file) => file.kind === "myid");
     if (fault !== null || myid === undefined) return done(fault);
-    this.#ports.disk.later("replaceNow", [myid.path, myid.bytes], (result) => {
-      done(isFault(result) ? result : null);
-    });
+    this.#replace(myid.path, myid.bytes, done);
   };
 
   /** A log that cannot begin its next file ends the server, so the open one stays until then. */
@@ -271,7 +270,7 @@ export class FileKeeper {
       if (this.#attempt !== attempt) return;
       done(faultOf(() => {
         const { disk } = this.#ports;
-        const name = taken.path.slice(taken.path.lastIndexOf("/") + 1);
+        const name = nameOf(taken.path);
         for (const file of filesBeside(disk, attempt.dirs, { ...taken, name })) {
           if (this.#isInTheWay(attempt, file)) setAside(disk, file, "sync", taken.zxid);
         }
@@ -292,10 +291,13 @@ export class FileKeeper {
   }
 
   #writeEmpty(path: string): Step {
-    return (_, done) =>
-      this.#ports.disk.later("replaceNow", [path, new Uint8Array()], (result) => {
-        done(isFault(result) ? result : null);
-      });
+    return (_, done) => this.#replace(path, new Uint8Array(), done);
+  }
+
+  #replace(path: string, bytes: Uint8Array, done: Done): void {
+    this.#ports.disk.later("replaceNow", [path, bytes], (result) => {
+      done(isFault(result) ? result : null);
+    });
   }
 
   #writeEpoch(name: "acceptedEpoch" | "currentEpoch"): Step {
@@ -309,11 +311,6 @@ export class FileKeeper {
 }
 
 function faultOf(work: () => void): Fault | null {
-  try {
-    work();
-    return null;
-  } catch (error) {
-    if (!isFault(error)) throw error;
-    return error;
-  }
+  const result = orFault(work);
+  return isFault(result) ? result : null;
 }

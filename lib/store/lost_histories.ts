@@ -57,6 +57,10 @@ export class LostHistories {
     return [...this.#known.values()];
   }
 
+  get provenCount(): number {
+    return this.all.filter(({ record }) => record?.isProven).length;
+  }
+
   /** Waits for the disk, so that a crash after this call cannot hide the loss. */
   record(dirs: DataDirs, record: LossRecord): void {
     this.#known = new Map(this.#known).set(dirs.snapshots, { dirs, record });

@@ -267,10 +267,7 @@ export class Operator {
     const { ensemble, guest, selfTest } = this.#shown;
     if (selfTest) {
       yield* outlookGauges(selfTest.outlook);
-      yield [
-        "lost_histories",
-        store.lostHistories.all.filter(({ record }) => record?.isProven).length,
-      ];
+      yield ["lost_histories", store.lostHistories.provenCount];
     }
     if (guest) yield* guest.gauges();
     if (ensemble === null) return;

@@ -36,15 +36,16 @@ export class FilesTest implements Test {
     const { keeper, lostHistories, emptiness } = this.#store;
     keeper.look(() =>
       lostHistories.look(() => {
-        const isLost = lostHistories.all.some(({ record }) => record?.isProven);
-        const restMs = keeper.problem !== null
-          ? RETRY * 2 ** (keeper.attempts - 1)
-          : isLost
-          ? WHILE_LOST
-          : EVERY;
-        emptiness.removeInitialize(() => done({ flaw: null, restMs: Math.min(restMs, EVERY) }));
+        const restMs = this.#restMs;
+        emptiness.removeInitialize(() => done({ flaw: null, restMs }));
       })
     );
+  }
+
+  get #restMs(): Millis {
+    const { keeper, lostHistories } = this.#store;
+    if (keeper.problem !== null) return Math.min(RETRY * 2 ** (keeper.attempts - 1), EVERY);
+    return lostHistories.provenCount > 0 ? WHILE_LOST : EVERY;
   }
 
   /** Files that were removed since the last run must be written before the tree is gone. */
