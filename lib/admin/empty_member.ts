@@ -26,15 +26,14 @@ export function emptyStartText(
   }
   if (sids.length === 0) {
     return {
-      reason: `${who} waits: no member has data, and db.autocreate=false forbids to begin without`,
+      reason: `${who} waits: no member has data, and db.autocreate=false forbids an empty start`,
       advice: `if this ensemble is new, create the file ${file}`,
     };
   }
   return {
     reason: `${who} has no data, and does not vote before it hears ${members}`,
-    advice:
-      `start ${members} with the same server.N lines, and open the ports between members. If that data is gone for good, let ` +
-      `${who} go on without it: create the file ${file}`,
+    advice: `start ${members} with the same server.N lines, and open the ports between members. ` +
+      `If that data is gone for good, let ${who} go on without it: create the file ${file}`,
   };
 }
 

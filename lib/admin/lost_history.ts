@@ -1,6 +1,6 @@
-// What a member says about its folders `lost-history-N`, and what `status` makes of that: a finding
-// for a proven loss, and a note for any other. A zkpeer sends it with its outlook, as a line of text
-// that earlier releases ignore. The line has paths, because the command needs them.
+// What a member says about its folders `lost-history-N`; losses.ts judges it. A zkpeer sends it with
+// its outlook, as a line of text that earlier releases ignore. The line has paths, because the
+// command that restores the data needs them.
 
 import * as z from "zod/mini";
 import { readJson } from "../text/json.ts";
