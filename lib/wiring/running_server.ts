@@ -6,6 +6,7 @@ import { ExitCode, Fault } from "../base/errors.ts";
 import type { Complaint, Config, HostPort } from "../config/config.ts";
 import { HostClock } from "../host/clock.ts";
 import { lockHolder } from "../host/disk/folder_lock.ts";
+import type { IpFlags } from "../host/net/address_order.ts";
 import { type Listener, listeners, ownAddress } from "../host/net/listeners.ts";
 import { HostNetwork } from "../host/net/network.ts";
 import { openFilesOf, wordsOf } from "../host/system/processes.ts";
@@ -74,9 +75,14 @@ function releaseOfJar(pid: number): string | null {
 }
 
 /** The answer to `srvr` at a port of this machine, which every server allows; empty without one. */
-export async function srvrAt(at: HostPort | null, request = "srvr"): Promise<string> {
+export async function srvrAt(
+  at: HostPort | null,
+  request = "srvr",
+  flags?: IpFlags,
+): Promise<string> {
   if (at === null || at.port === 0) return "";
-  const host = await ownAddress(at.host ?? "127.0.0.1");
+  const name = at.host ?? "127.0.0.1";
+  const host = await ownAddress(name, name, flags);
   if (host instanceof Fault) return "";
   const ports = { network: new HostNetwork(), newClock: () => new HostClock() };
   const { bytes } = await exchange(ports, { host, port: at.port }, request, ANSWER_MS);

@@ -18,9 +18,10 @@ export type Served = Omit<TreeMark, "fitsLeader">;
 
 /** Null: the server does not tell, or it is an observer that is not meant to log what it serves. */
 export async function servedAt(at: HostPort | null, config: Config): Promise<Served | null> {
-  const facts = readFacts(await srvrAt(at));
+  const ask = (request: string): Promise<string> => srvrAt(at, request, config);
+  const facts = readFacts(await ask("srvr"));
   if (facts.state !== "serving" || (facts.role === "observer" && !config.syncEnabled)) return null;
-  const mark = facts.isZkpeer ? treeMarkIn(await srvrAt(at, outlookRequest(null))) : null;
+  const mark = facts.isZkpeer ? treeMarkIn(await ask(outlookRequest(null))) : null;
   return mark ?? { zxid: facts.zxid, znodes: facts.znodes, digest: null };
 }
 
