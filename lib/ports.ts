@@ -219,7 +219,7 @@ export interface Disk {
   /** Sets the length: appends zeros or cuts the tail. */
   resize(path: string, length: number): void;
   /** When `done(null)` is called, all earlier calls on `path` and its name are durable. */
-  flush(path: string, done: Done): void;
+  flush(path: string, done: Flushed): void;
   /** Flushes the file, renames it, replacing an existing file, and makes the new name durable. */
   rename(path: string, to: string, done: Done): void;
   /** Closes the file handle after all calls so far. A later write opens it again. */
@@ -250,6 +250,12 @@ export type Later<Name extends LaterName> = [
 
 /** Null: done. Never called from within the call that it reports on. */
 export type Done = (fault: Fault | null) => void;
+
+/**
+ * As {@link Done}. `diskMs` is the time that the disk took for the flush and the writes before it,
+ * without the time in which the process was busy or did not run. A disk may leave it out.
+ */
+export type Flushed = (fault: Fault | null, diskMs?: Millis) => void;
 
 export interface Random {
   /** Uniform in [0, n). `why` names the draw in traces. */

@@ -2,9 +2,10 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { SimDisk } from "../../lib/sim/disk.ts";
 import { HeldClients } from "./held_clients.ts";
 
-/** What a leader tells after a write that took its disk two seconds. */
+/** What a leader tells after a write that took two seconds. */
 function afterSlowWrite(forceSync) {
   const settings = { forceSync, tickTime: "2000", "4lw.commands.whitelist": "mntr" };
   return new HeldClients({ settings }).run(async (sim) => {
@@ -35,4 +36,13 @@ it("a slow flush is timed, counted and logged", async () => {
 it("with forceSync=no, a slow write does not count as a flush", async () => {
   const wanted = { hasWaited: true, isTimed: false, exceeded: 0, warnings: 0 };
   assert.deepEqual(await afterSlowWrite("no"), wanted);
+});
+
+it("a flush that took long, but not on the disk, is neither counted nor logged", async (t) => {
+  const { flush } = SimDisk.prototype;
+  t.mock.method(SimDisk.prototype, "flush", function (path, done) {
+    flush.call(this, path, (fault) => done(fault, 3));
+  });
+  const wanted = { hasWaited: true, isTimed: true, exceeded: 0, warnings: 0 };
+  assert.deepEqual(await afterSlowWrite("yes"), wanted);
 });

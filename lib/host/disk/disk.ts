@@ -4,7 +4,7 @@
 import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
 import type { DiskObstacle } from "../../base/errors.ts";
-import type { Disk, Done, Later, LaterName } from "../../ports.ts";
+import type { Disk, Done, Flushed, Later, LaterName } from "../../ports.ts";
 import { systemCode } from "../system_errors.ts";
 import { callsNow } from "./calls_now.ts";
 import type { Calls, FileCalls } from "./file_calls.ts";
@@ -119,7 +119,7 @@ export class HostDisk implements Disk {
     this.#queueOf(path).resize(length);
   }
 
-  flush(path: string, done: Done): void {
+  flush(path: string, done: Flushed): void {
     this.#queueOf(path).flush(done);
   }
 

@@ -40,8 +40,11 @@ export interface Calls {
   chown(path: string, uid: number, gid: number): void;
 }
 
-/** `error` is null when the call has succeeded. */
-export type Ended<T> = (error: unknown, result: T) => void;
+/**
+ * `error` is null when the call has succeeded. `callMs` is the time of the system call, if the thread
+ * that made it could measure that.
+ */
+export type Ended<T> = (error: unknown, result: T, callMs?: number) => void;
 
 export type FileCalls = <Name extends keyof Calls>(
   name: Name,

@@ -9,13 +9,14 @@
 import { dirname } from "node:path";
 import { Deque } from "../../base/deque.ts";
 import type { Fault } from "../../base/errors.ts";
-import type { Done } from "../../ports.ts";
-import type { FileCalls } from "./file_calls.ts";
+import type { Done, Flushed, Millis } from "../../ports.ts";
+import type { Ended, FileCalls } from "./file_calls.ts";
 import type { FlushWaiter } from "./flush_waiter.ts";
 import { withHandleLater } from "./handles.ts";
 import { soon } from "../loop_work.ts";
 import { flushFolder } from "./operations.ts";
 import { runThen } from "./steps.ts";
+import { startStopwatch } from "./stopwatch.ts";
 import { diskFault, systemCode } from "../system_errors.ts";
 
 /**
@@ -29,7 +30,7 @@ type Over = (error: unknown, doing: string) => void;
 
 /** A call that waits for its turn. For `use`, the file is opened or created first. */
 type Call =
-  | { readonly use: (handle: number) => void; readonly done: Done | undefined }
+  | { readonly use: (handle: number) => void; readonly done: Flushed | undefined }
   | { readonly use: null; readonly run: () => void; readonly done: Done | undefined };
 
 export class FileQueue {
@@ -47,6 +48,8 @@ export class FileQueue {
   #isDirty = false;
   /** Bytes written since the last flush. */
   #unflushed = 0;
+  /** The time that the disk took for the writes and the flush that nobody was told of yet. */
+  #diskMs: Millis = 0;
   /** The waiting calls are being started. */
   #isStarting = false;
   #fault: Fault | null = null;
@@ -85,7 +88,7 @@ export class FileQueue {
     this.#submit({ use, done: undefined });
   }
 
-  flush(done: Done): void {
+  flush(done: Flushed): void {
     this.#submit({ use: this.#flushAndEnd, done });
   }
 
@@ -162,9 +165,11 @@ export class FileQueue {
     const call = this.#call;
     const fault = this.#fault;
     if (call === this.#release) this.#fault = null;
+    const diskMs = call?.use === this.#flushAndEnd ? this.#diskMs : undefined;
+    if (diskMs !== undefined) this.#diskMs = 0;
     this.#call = null;
     this.#startWaiting();
-    call?.done?.(fault);
+    call?.done?.(fault, diskMs);
   };
 
   // ---- the file -----------------------------------------------------------------------------------
@@ -191,7 +196,16 @@ export class FileQueue {
       this.#isDirty = false;
       this.#unflushed = 0;
     }
-    this.#calls("write", [handle, bytes, at, flushes], this.#written);
+    this.#calls("write", [handle, bytes, at, flushes], this.#timed(this.#written));
+  }
+
+  /** Adds the time of a call that begins now to that of the next flush. */
+  #timed(ended: (error: unknown) => void): Ended<void> {
+    const stop = startStopwatch();
+    return (error, _, callMs) => {
+      this.#diskMs += stop(callMs);
+      ended(error);
+    };
   }
 
   readonly #written = (error: unknown): void => {
@@ -220,12 +234,13 @@ export class FileQueue {
     if (!this.#isDirty) return this.#isNew ? this.#flushName(over) : endSoon(over);
     this.#isDirty = false;
     this.#unflushed = 0;
-    const flushed = (error: unknown): void => {
+    const flushed = (error: unknown, waitedMs: Millis = 0): void => {
+      this.#diskMs += waitedMs;
       if (error === null && this.#isNew) this.#flushName(over);
       else over(error, "flushing");
     };
     if (waiter !== null) waiter.flush(handle, flushed);
-    else this.#calls("fdatasync", [handle], flushed);
+    else this.#calls("fdatasync", [handle], this.#timed(flushed));
   }
 
   #flushName(over: Over): void {

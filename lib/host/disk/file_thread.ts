@@ -80,9 +80,9 @@ class FileThread {
     ended: Ended<unknown>,
   ): void {
     const begun = performance.now();
-    const timed: Ended<unknown> = (error) => {
+    const timed: Ended<unknown> = (error, _, callMs) => {
       if (flushes) this.#patience.flushed(begun, performance.now());
-      ended(error, undefined);
+      ended(error, undefined, callMs);
     };
     const fitsMailbox = flushes && at !== null && this.#open.size === 0;
     if (!fitsMailbox || !this.#patience.mayWait(bytes.length, begun)) {
@@ -107,11 +107,13 @@ class FileThread {
   }
 
   #answered(answer: Answer): void {
-    const [id, error, result] = typeof answer === "number" ? [answer, null, undefined] : answer;
+    const [id, error, result, callMs] = typeof answer === "number"
+      ? [answer, null, undefined, 0]
+      : answer;
     const ended = this.#open.get(id);
     this.#open.delete(id);
     loopWork.awaited -= 1;
-    ended?.(error, result instanceof ArrayBuffer ? new Uint8Array(result) : result);
+    ended?.(error, result instanceof ArrayBuffer ? new Uint8Array(result) : result, callMs);
     if (this.#open.size === 0) this.#worker.unref(); // an idle thread must not keep the process alive
   }
 }

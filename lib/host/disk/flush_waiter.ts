@@ -1,8 +1,10 @@
 // Writes and flushes a file without a thread: the event loop waits for the device. patience.ts decides whether
 // the device is fast enough for that.
 
+import type { Millis } from "../../ports.ts";
 import type { Calls } from "./file_calls.ts";
 import { Patience, STANDALONE } from "./patience.ts";
+import { afterOwnCall } from "./stopwatch.ts";
 
 export class FlushWaiter {
   readonly #calls: Calls;
@@ -27,7 +29,7 @@ export class FlushWaiter {
   }
 
   /** Like `fs.fdatasync`: `done` is called after this call has returned. */
-  flush(handle: number, done: (error: unknown) => void): void {
+  flush(handle: number, done: (error: unknown, diskMs: Millis) => void): void {
     const begun = performance.now();
     let failure: unknown = null;
     try {
@@ -35,7 +37,8 @@ export class FlushWaiter {
     } catch (error) {
       failure = error;
     }
-    this.#patience.flushed(begun, performance.now());
-    this.#patience.afterWait(() => done(failure));
+    const ended = performance.now();
+    this.#patience.flushed(begun, ended);
+    afterOwnCall(begun, ended, (diskMs) => this.#patience.afterWait(() => done(failure, diskMs)));
   }
 }

@@ -65,7 +65,11 @@ export function pooledCallsOf(driver: Driver): FileCalls {
 export const isPooled = (calls: FileCalls): boolean =>
   calls === pooledCalls || [...others.values()].some((lane) => lane.calls === calls);
 
-function write(
+const write = writeWhole.bind(null, fs);
+
+/** A file system may take only a part of the bytes. The rest then follows. */
+export function writeWhole(
+  fs: Pick<typeof import("node:fs"), "write" | "fdatasync" | "fstat">,
   handle: number,
   bytes: Uint8Array,
   at: number | null,
@@ -75,8 +79,9 @@ function write(
   fs.write(handle, bytes, 0, bytes.length, at, (error, count) => {
     const end = at === null ? null : at + count;
     if (error !== null) ended(error);
-    else if (count < bytes.length) write(handle, bytes.subarray(count), end, flushes, ended);
-    else if (flushes) fs.fdatasync(handle, ended);
+    else if (count < bytes.length) {
+      writeWhole(fs, handle, bytes.subarray(count), end, flushes, ended);
+    } else if (flushes) fs.fdatasync(handle, ended);
     // Deno writes without a thread, and rarely polls its sockets until it has to wait. A chain of
     // writes, such as a snapshot, would keep every client waiting. So we wait for a cheap call that
     // does use a thread. setImmediate is not enough.

@@ -13,8 +13,10 @@ export type Request = readonly [
   args: readonly unknown[],
 ];
 
-/** A bare id: the call has succeeded, and has no result. */
-export type Answer = number | readonly [id: number, error: unknown, result?: unknown];
+/** A bare id: the call has succeeded in less than a millisecond, and has no result. */
+export type Answer =
+  | number
+  | readonly [id: number, error: unknown, result?: unknown, callMs?: number];
 
 /** The calls for whoever waits for them: a thread, or the event loop. */
 export function waitingCalls(fs: typeof NodeFs): Calls {
@@ -70,7 +72,7 @@ export function serveRequests(
   slowMs: number,
 ): void {
   let isSlow = false;
-  const answer = (id: number, error: unknown, result?: unknown): void => {
+  const answer = (id: number, error: unknown, result: unknown, callMs: number): void => {
     if (error) {
       const { code, message, syscall } = error as NodeJS.ErrnoException;
       port.postMessage([id, { code, message, syscall }]);
@@ -78,11 +80,13 @@ export function serveRequests(
       const isWhole = result.length === result.buffer.byteLength;
       const memory = (isWhole ? result : result.slice()).buffer as ArrayBuffer;
       port.postMessage([id, null, memory], [memory]);
-    } else port.postMessage(result === undefined ? id : [id, null, result]);
+    } else port.postMessage(result === undefined && callMs < 1 ? id : [id, null, result, callMs]);
   };
   port.on("message", ([id, name, args]: Request) => {
     if (name === "mailbox") return mailbox(args[0] as SharedArrayBuffer, layout, calls, answer);
-    const ended = (error: unknown, result?: unknown): void => answer(id, error, result);
+    const calledAt = performance.now();
+    const ended = (error: unknown, result?: unknown): void =>
+      answer(id, error, result, performance.now() - calledAt);
     try {
       if (name === "write") {
         const [handle, memory, at, flushes] = args as [number, ArrayBuffer, number | null, boolean];
@@ -110,7 +114,7 @@ export function serveMailbox(
   memory: SharedArrayBuffer,
   { DONE, ASKED, GIVEN_UP, LEAVE, CALL_AT, BYTES_AT }: MailboxLayout,
   calls: Pick<Calls, "write">,
-  answer: (id: number, error: unknown) => void,
+  answer: (id: number, error: unknown, result: undefined, callMs: number) => void,
 ): void {
   const state = new Int32Array(memory, 0, 1);
   const call = new Float64Array(memory, CALL_AT, 4);
@@ -118,14 +122,16 @@ export function serveMailbox(
     while (Atomics.load(state, 0) === DONE) Atomics.wait(state, 0, DONE);
     if (Atomics.load(state, 0) === LEAVE) return;
     const [id, handle, at, length] = call;
+    const calledAt = performance.now();
     let failure: unknown = null;
     try {
       calls.write(handle, new Uint8Array(memory, BYTES_AT, length).slice(), at, true);
     } catch (error) {
       failure = error;
     }
+    const callMs = performance.now() - calledAt;
     const before = Atomics.compareExchange(state, 0, ASKED, failure === null ? DONE : GIVEN_UP);
     Atomics.notify(state, 0);
-    if (before !== ASKED || failure !== null) return answer(id, failure);
+    if (before !== ASKED || failure !== null) return answer(id, failure, undefined, callMs);
   }
 }

@@ -4,6 +4,7 @@
 
 import process from "node:process";
 import { setTimeout } from "node:timers";
+import { noteStops } from "../disk/stopwatch.ts";
 
 /** With SIGXFSZ ignored, a file that is too large is an error of the write. */
 const IGNORED = ["SIGUSR1", "SIGUSR2", "SIGXFSZ"] as const;
@@ -15,6 +16,7 @@ const hasSignals = process.platform !== "win32";
 export function ignoreHarmlessSignals(): void {
   if (!hasSignals) return;
   for (const signal of IGNORED) process.on(signal, () => {});
+  noteStops();
   if (process.versions.deno === undefined) {
     // On Node, a listener replaces the debugger's own. But the signal may have come before it.
     const options = [...process.execArgv, process.env.NODE_OPTIONS].join(" ");

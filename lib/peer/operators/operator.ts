@@ -171,11 +171,11 @@ export class Operator {
     };
   }
 
-  flushed({ txns, millis }: FlushInfo): void {
+  flushed({ txns, millis, diskMs }: FlushInfo): void {
     const { forceSync, fsyncWarningThresholdMs } = this.#shown.config;
     // Without a flush, the time says little about the disk. Java does not count it either.
-    if (forceSync) this.#fsyncTime.add(millis);
-    if (forceSync && millis > fsyncWarningThresholdMs) this.#slowFlushes += 1;
+    if (forceSync) this.#fsyncTime.add(diskMs);
+    if (forceSync && diskMs > fsyncWarningThresholdMs) this.#slowFlushes += 1;
     this.#batchSize.add(txns);
     this.#queuedForLog.add(txns);
     this.#flushTime.add(millis);

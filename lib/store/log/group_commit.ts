@@ -17,7 +17,10 @@ import { LogWriter, type LogWriterOptions } from "./writer.ts";
 /** A completed flush, for histograms. */
 export interface FlushInfo {
   readonly txns: number;
+  /** From the start of the flush until the server knew of its end. */
   readonly millis: Millis;
+  /** The part of that time which the disk took. */
+  readonly diskMs: Millis;
 }
 
 export interface CommitHandler extends Pick<LogWriterOptions, "logged" | "makeFolder"> {
@@ -216,17 +219,18 @@ export class GroupCommit {
     const txns = this.#log.buffered;
     const bytes = this.#unflushedBytes;
     this.#gathering.flushing(begun);
-    this.#log.commit((fault) => {
+    this.#log.commit((fault, measuredMs) => {
       this.#isFlushing = false;
       if (fault !== null) this.fail(fault);
       if (this.#fault !== null) return this.#idle(); // also after an earlier fault
       const now = this.#ports.clock.now().mono;
       this.#lastFlush = now;
       this.#gathering.flushed(now, now - begun);
-      this.#warnIfSlow(now - begun);
+      const diskMs = measuredMs ?? now - begun;
+      this.#warnIfSlow(diskMs);
       this.#durable = upTo;
       this.#unflushedBytes -= bytes;
-      this.#handler.flushed({ txns, millis: now - begun });
+      this.#handler.flushed({ txns, millis: now - begun, diskMs });
       this.turn(); // the disk works on the next batch while this one is applied
       this.#handler.durable(upTo);
       this.#tellDurable();

@@ -8,7 +8,7 @@ import { assert } from "../../base/assert.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { Output } from "../../codec/output.ts";
 import type { Zxid } from "../../base/ids.ts";
-import type { Disk, Done } from "../../ports.ts";
+import type { Disk, Done, Flushed } from "../../ports.ts";
 import { writeFileHeader } from "../../records/disk.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { LOG_HEADER_SIZE, LOG_MAGIC, LOG_VERSION, RECORD_END, RECORD_HEAD_SIZE } from "./reader.ts";
@@ -111,7 +111,7 @@ export class LogWriter {
    * crash, a later file must not follow a gap in an earlier one. Fault CORRUPT: a new file exists
    * already.
    */
-  commit(done: Done): void {
+  commit(done: Flushed): void {
     const last = this.#current;
     assert(this.#count > 0 && last !== null, "a batch is not empty");
     this.#count = 0;
@@ -120,12 +120,12 @@ export class LogWriter {
     this.#spare = null;
     last.isFinished = this.#isRolling;
     if (last.isFinished) this.#current = null;
-    const over: Done = (fault) => {
+    const over: Flushed = (fault, diskMs) => {
       if (this.#current === last) this.#limit(last);
       // Without a flush, the disk may still use the bytes.
       if (fault === null && this.#options.flushes) this.#spare = out;
       out.reset();
-      done(fault);
+      done(fault, diskMs);
     };
     const { lastZxid } = last;
     if (this.#rolled.length === 0) return this.#commitSegment(last, out.view(), lastZxid, over);
@@ -163,7 +163,7 @@ export class LogWriter {
     this.#disk.release(segment.path);
   }
 
-  #commitSegment(segment: Segment, bytes: Uint8Array, lastZxid: Zxid, done: Done): void {
+  #commitSegment(segment: Segment, bytes: Uint8Array, lastZxid: Zxid, done: Flushed): void {
     if (bytes.length === 0) {
       if (segment.isFinished) {
         this.#trim(segment);
@@ -174,9 +174,9 @@ export class LogWriter {
     const at = segment.written;
     segment.written += bytes.length;
     const end = { path: segment.path, size: segment.written, tail: tailOf(bytes), lastZxid };
-    const over: Done = (fault) => {
+    const over: Flushed = (fault, diskMs) => {
       if (fault === null) this.#options.logged?.(end);
-      done(fault);
+      done(fault, diskMs);
     };
     if (at > 0) return this.#write(segment, at, bytes, over);
     this.#disk.later("size", [segment.path], (size) => {
@@ -195,10 +195,10 @@ export class LogWriter {
   }
 
   /** If somebody has removed the folder, an end of the server would lose the only copy of its tree. */
-  #writeFirst(segment: Segment, bytes: Uint8Array, done: Done): void {
-    this.#write(segment, 0, bytes, (fault) => {
+  #writeFirst(segment: Segment, bytes: Uint8Array, done: Flushed): void {
+    this.#write(segment, 0, bytes, (fault, diskMs) => {
       if (fault?.detail.system !== "ENOENT" || this.#options.makeFolder?.() !== true) {
-        return done(fault);
+        return done(fault, diskMs);
       }
       this.#disk.release(segment.path);
       segment.allocated = 0;
@@ -206,7 +206,7 @@ export class LogWriter {
     });
   }
 
-  #write(segment: Segment, at: number, bytes: Uint8Array, done: Done): void {
+  #write(segment: Segment, at: number, bytes: Uint8Array, done: Flushed): void {
     segment.allocated = Math.max(segment.allocated, segment.written);
     this.#disk.write(segment.path, at, bytes, this.#options.flushes ? undefined : done);
     this.#fit(segment);
@@ -218,9 +218,9 @@ export class LogWriter {
    * Like `done`, but removes a new log whose first batch has failed. Nothing is lost, and Java
    * refuses an incomplete header.
    */
-  #orGiveUp(path: string, done: Done): Done {
-    return (fault) => {
-      if (fault === null) return done(null);
+  #orGiveUp(path: string, done: Flushed): Flushed {
+    return (fault, diskMs) => {
+      if (fault === null) return done(null, diskMs);
       this.#disk.release(path);
       this.#disk.later("remove", [path], () => done(fault)); // the earlier fault is the one to report
     };

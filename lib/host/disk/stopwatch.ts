@@ -1,0 +1,64 @@
+// Measures how long the disk takes for a call, without the time in which this process did not run.
+//
+// No clock tells the two apart: a process that is stopped or throttled also stands still inside its
+// call. So the event loop is the witness. While a call is under way in another thread, the loop looks
+// at the clock now and then, and the time by which it comes late is not the disk's. Without a call
+// there is no timer.
+
+import process from "node:process";
+import { setTimeout } from "node:timers";
+import type { Millis } from "../../ports.ts";
+
+/** At most this much of each pause counts for the disk. It is far below what `status` calls slow. */
+const LOOK_MS: Millis = 20;
+/** The signal that continues a process reaches its listener within this time. */
+const SIGNAL_MS: Millis = 10;
+
+let callsUnderWay = 0;
+/** When the next look is due; null without a timer. */
+let due: Millis | null = null;
+/** The sum of the times by which looks came late. */
+let lostMs: Millis = 0;
+let continuedAt: Millis = -Infinity;
+
+/** A clock that stands still while a look is overdue. */
+const witnessed = (): Millis => Math.min(performance.now(), due ?? Infinity) - lostMs;
+
+function lookLater(): void {
+  due = performance.now() + LOOK_MS;
+  setTimeout(look, LOOK_MS).unref();
+}
+
+function look(): void {
+  lostMs = performance.now() - witnessed();
+  if (callsUnderWay > 0) lookLater();
+  else due = null;
+}
+
+/**
+ * Starts to time a call in another thread. Call the result once, at the end, with the time that the
+ * thread has measured if there is one. It returns the time that the disk took.
+ */
+export function startStopwatch(): (callMs?: Millis) => Millis {
+  callsUnderWay += 1;
+  if (due === null) lookLater();
+  const begun = witnessed();
+  return (callMs = Infinity) => {
+    callsUnderWay -= 1;
+    return Math.min(callMs, witnessed() - begun);
+  };
+}
+
+/** For a process that is ours. {@link afterOwnCall} then knows when it was stopped by a signal. */
+export function noteStops(): void {
+  process.on("SIGCONT", () => continuedAt = performance.now());
+}
+
+/**
+ * For a call that the event loop has made itself, and that therefore had no witness. `tell` gets the
+ * time that the disk took, which is 0 if the process was stopped meanwhile.
+ */
+export function afterOwnCall(begun: Millis, ended: Millis, tell: (diskMs: Millis) => void): void {
+  if (ended - begun < 10 * SIGNAL_MS) return tell(ended - begun);
+  setTimeout(() => tell(continuedAt >= begun ? 0 : ended - begun), SIGNAL_MS);
+}
