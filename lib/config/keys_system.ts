@@ -26,9 +26,6 @@ const PAGED_KB_MAX = 30 << 20;
 /** A Map of V8 has 2^24 places, and needs half of them for deleted entries. */
 const ENTRIES_MAX = 8_000_000;
 
-/** The default of `maxLeaderSilence`. quorum.md 7.14 says why it cannot be less. */
-export const LEADER_SILENCE_MS = 3000;
-
 /** Supported property keys, by the field of Config. */
 export const SYSTEM: Table<SystemFields> = {
   snapCount: honoured("snapCount", int(), 100000, "S", "transactions between snapshots", {
@@ -249,7 +246,7 @@ export const SYSTEM: Table<SystemFields> = {
   maxLeaderSilenceMs: honoured(
     "maxLeaderSilence",
     ms(),
-    LEADER_SILENCE_MS,
+    0,
     "S",
     "how long a zkpeer leader may be silent before the others replace it; 0 = until syncLimit",
     {

@@ -7,6 +7,8 @@ import type { Clock, Millis, Trace } from "../ports.ts";
 import {
   CLOSE_REASONS,
   type CloseReason,
+  ELECTION_MS,
+  ELECTION_SHARE,
   type HoldResult,
   TIMEOUT_SHARE,
 } from "../server/keeping.ts";
@@ -20,12 +22,6 @@ import type { SessionTracker } from "../server/sessions.ts";
  */
 const NOTICED_WITHIN: Millis = 1200;
 
-/**
- * A client that arrives may wait for an election, even if the leader has long been silent. If it
- * were refused, its library would sleep as long.
- */
-const ELECTION_MS: Millis = 1000;
-const ELECTION_SHARE = 1 / 10;
 /** A client may know more servers than this member does. */
 const HOSTS_MIN = 3;
 
@@ -34,6 +30,8 @@ export interface HoldHandler {
   begins(): void;
   /** Clients that arrive do not wait any more. */
   ends(): void;
+  /** Whether a quorum has lost the last leader too, so that this member is not cut off. */
+  hasQuorumLeft(): boolean;
 }
 
 export class ClientHold {
@@ -78,6 +76,7 @@ export class ClientHold {
    */
   waitsUntil(arrivedAt: Millis, timeoutMs: Millis, hosts: number): Millis {
     const likeKept = this.#heardAt + TIMEOUT_SHARE * timeoutMs;
+    // If it were refused after a long silence, its library would sleep as long as an election takes.
     const elected = this.#began + Math.min(ELECTION_MS, ELECTION_SHARE * timeoutMs);
     const patience = timeoutMs / (Math.max(hosts, HOSTS_MIN) + 1);
     return Math.min(this.#began + this.#maxMs, Math.max(likeKept, elected), arrivedAt + patience);
@@ -92,6 +91,8 @@ export class ClientHold {
     this.#handler.begins();
     server.hold(heardAt, this.#maxMs);
     this.#server = server;
+    // A voter that asks about its silent leader now will answer our vote as that leader's follower.
+    if (this.#handler.hasQuorumLeft()) server.prolongHold();
     this.#wait(server);
   }
 
@@ -144,6 +145,7 @@ export class ClientHold {
     const { deadline } = server;
     if (deadline === null) return this.#closeKept("timeout");
     this.#clock.wakeAt(deadline, () => {
+      if (this.#handler.hasQuorumLeft()) server.prolongHold();
       server.tick();
       this.#wait(server);
     });

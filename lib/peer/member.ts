@@ -18,7 +18,9 @@ import type { Epochs } from "../store/store.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { SyncMode } from "../zab/serving/catch_up.ts";
 import type { MembershipChange } from "../zab/changeover.ts";
+import { Departures } from "../zab/election/departures.ts";
 import { ServerState, type Vote } from "../zab/election/election.ts";
+import { LEADER_SILENCE_MS } from "../zab/election/silence.ts";
 import type { EpochFile } from "../zab/leader/events.ts";
 import { type MayStandAlone, Quorums } from "../zab/quorums.ts";
 import type { Config, Membership } from "../config/config.ts";
@@ -120,11 +122,13 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   #vote: Vote | null = null;
   /** The vote of the last role that served, with its epoch. Held clients are from that time. */
   #served: Vote | null = null;
+  /** The voters that have left the leader of that role. */
+  #departures: Departures | null = null;
   readonly #masters: ObserverMasters;
   /** The server that this learner follows; for an observer it may be a follower. */
   #master: Master | null = null;
   #designated: Designation | null = null;
-  /** Exists while this member has a learner's role, unless `maxLeaderSilence` is 0. */
+  /** Exists while this member has a learner's role. */
   #silence: SilenceWatch | null = null;
   readonly #needless: NeedlessElections;
   /** The leader that this member has left for its silence, until the next election has begun. */
@@ -211,6 +215,9 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
         notified: (from, notification, mayBeOld) => {
           this.#empty?.step({ type: "notified", from, notification, mayBeOld });
           this.#silence?.notified(from, notification);
+          if (this.#electorate().voters.has(from)) {
+            this.#departures?.notified(from, notification, this.#clock.now().mono);
+          }
         },
         absent: (sid) => this.#empty?.step({ type: "absent", sid }),
         heardLooking: (sid) => {
@@ -418,6 +425,13 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
 
   // ---- elections --------------------------------------------------------------------------------
 
+  /** Whether a quorum has lost the leader with which this member served last. */
+  get hasQuorumLeft(): boolean {
+    const { sid, isVoter, isQuorum } = this.#electorate();
+    const others = this.#departures?.voters(this.#clock.now().mono) ?? [];
+    return isQuorum(new Set(isVoter ? [sid, ...others] : others));
+  }
+
   #look(): void {
     this.#candidacy.looked(this.#tests.doesDiskHang);
     this.#port.whenKnown(this.#ownQuorumPort, () => {
@@ -534,9 +548,10 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   }
 
   #watch(role: LearnerRole, leader: Sid): LearnerRole {
-    const { maxLeaderSilenceMs: silenceMs, tickTimeMs: tickMs } = this.#config;
-    if (silenceMs === 0) return role;
-    role.watchSilence();
+    const { maxLeaderSilenceMs, tickTimeMs: tickMs } = this.#config;
+    const mayReplace = maxLeaderSilenceMs > 0;
+    const silenceMs = mayReplace ? maxLeaderSilenceMs : LEADER_SILENCE_MS;
+    role.setMayReplace(mayReplace);
     this.#silence = new SilenceWatch(this.#context, role, {
       election: this.#election,
       tests: this.#tests,
@@ -548,7 +563,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
         const now = this.#clock.now().mono;
         this.#silence?.stop();
         this.#silentLeader = leader;
-        if (role.role === "follower") this.grace.begin(now);
+        if (mayReplace && role.role === "follower") this.grace.begin(now);
         if (role.isReplaceable) this.#needless.left(leader, role.silentSince ?? now);
         role.stop(why);
       },
@@ -671,6 +686,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
       if (this.leaderRole !== null) this.#context.tally("leader_unavailable_time").add(took);
     }
     this.#served = this.#vote && { ...this.#vote, peerEpoch: epoch };
+    this.#departures = this.#served && new Departures(this.#served);
     this.#election.established(epoch);
     this.#masters.served();
     this.grace.joined();

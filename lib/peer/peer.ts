@@ -228,6 +228,7 @@ export class Peer implements RoleContext {
     this.hold = new ClientHold(config.maxClientHoldTimeMs, ports.newClock(), ports.note, {
       begins: () => this.#clientPorts.forEach((port) => port.holdBegins()),
       ends: () => this.#clientPorts.forEach((port) => port.holdEnds()),
+      hasQuorumLeft: () => (this.#ensemble ?? this.#guest)?.hasQuorumLeft === true,
     });
     const storeClock = ports.newClock();
     const { disk, random, note, lookAtGarbage } = ports;

@@ -48,9 +48,27 @@ export interface HoldResult {
  */
 export const TIMEOUT_SHARE = 1 / 4;
 
+/**
+ * After a long silence of the leader, that share is used up when the role ends. The member then has
+ * this long to hear whether a quorum has lost the leader too. If it is cut off, it closes its clients
+ * so much later than Java does.
+ */
+const LISTENING_MS: Millis = 400;
+/** If it is not cut off, its clients wait so much longer. */
+export const ELECTION_MS: Millis = 1000;
+/** Both waits together take at most this share of a session's timeout. */
+export const ELECTION_SHARE = 1 / 10;
+/**
+ * A client that has had no reply for a little more than this share may have moved without our
+ * noticing. Its write must not be forwarded after that.
+ */
+const UNANSWERED_SHARE = 5 / 8;
+
 interface Kept {
   readonly conn: Connection;
-  readonly until: Millis;
+  until: Millis;
+  /** Replaces `until` when it is known that this member is not cut off. */
+  readonly untilElected: Millis;
 }
 
 export class Keeping {
@@ -60,6 +78,7 @@ export class Keeping {
   /** The earliest deadline is last. */
   readonly #kept: Kept[] = [];
   readonly #reasons = new Map<Connection, CloseReason>();
+  #isProlonged = false;
   /** Writes for the audit log, which must not show what may be rolled back. */
   readonly #unaudited: [Waiting, Applied][] = [];
 
@@ -75,12 +94,13 @@ export class Keeping {
       // A connection that has sent nothing is mostly a probe, so it is not counted.
       if (conn.state === "fresh") state.close(conn);
       if (!conn.isOpen) continue;
-      const since = Math.min(heardAt, conn.waiting?.first()?.arrivedMono ?? heardAt);
-      const until = Math.min(state.mono + maxMs, since + TIMEOUT_SHARE * conn.timeoutMs);
+      const endAfter = (ms: Millis): Millis =>
+        Math.min(state.mono + maxMs, keptUntil(conn, heardAt, state.mono, ms));
+      const until = endAfter(LISTENING_MS);
       const reason = this.#whyNotKept(conn) ?? (until <= state.mono ? "timeout" : null);
       if (reason === null) {
         conn.state = "kept";
-        this.#kept.push({ conn, until });
+        this.#kept.push({ conn, until, untilElected: endAfter(LISTENING_MS + ELECTION_MS) });
       } else {
         this.#reasons.set(conn, reason);
         state.close(conn);
@@ -93,6 +113,14 @@ export class Keeping {
   /** When {@link expire} is due; null when no connection is left. */
   get deadline(): Millis | null {
     return this.#kept.at(-1)?.until ?? null;
+  }
+
+  /** This member is not cut off. */
+  prolong(): void {
+    if (this.#isProlonged) return;
+    this.#isProlonged = true;
+    for (const kept of this.#kept) kept.until = kept.untilElected;
+    this.#kept.sort((a, b) => b.until - a.until);
   }
 
   expire(): void {
@@ -149,6 +177,7 @@ export class Keeping {
   /** The state has the next role. Sends what has waited, and forwards the open requests again. */
   release(): HoldResult {
     const { outbox, pending, backend, flow, tracker, audit } = this.#state;
+    this.prolong();
     this.expire();
     for (const { conn } of this.#kept) {
       const reason = conn.isOpen ? this.#whyNotReleased(conn) : null;
@@ -226,6 +255,15 @@ export class Keeping {
     for (const reason of this.#reasons.values()) closed.set(reason, (closed.get(reason) ?? 0) + 1);
     return { kept, closed };
   }
+}
+
+/** The role has ended at `now`. Even after a long silence, a client may wait for `leastMs`. */
+function keptUntil(conn: Connection, heardAt: Millis, now: Millis, leastMs: Millis): Millis {
+  const { timeoutMs, waiting, stats } = conn;
+  const since = Math.min(heardAt, waiting?.first()?.arrivedMono ?? heardAt);
+  const elected = now + Math.min(leastMs, ELECTION_SHARE * timeoutMs);
+  const mayHaveMoved = stats.lastResponseMono + UNANSWERED_SHARE * timeoutMs;
+  return Math.max(since + TIMEOUT_SHARE * timeoutMs, Math.min(elected, mayHaveMoved));
 }
 
 /** Of a frame: its length and the xid come before the op. */

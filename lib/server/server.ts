@@ -349,6 +349,11 @@ export class Server {
     this.#keeping = new Keeping(this.#state, this.#intake, epoch, heardAt, maxMs);
   }
 
+  /** A quorum has lost the leader too, so clients may wait for the election. */
+  prolongHold(): void {
+    this.#held.prolong();
+  }
+
   /**
    * The next role has established `epoch`, and nothing was rolled back. Returns why no client can go
    * on, or null.

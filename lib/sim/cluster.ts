@@ -59,9 +59,8 @@ const SETTINGS: Readonly<Record<string, string>> = {
   // The tests want full disks, not to avoid them.
   diskReserveSize: "0",
   maxClientCnxns: "0",
-  // Scenarios ask for these if they want them.
+  // Scenarios ask for this if they want it.
   maxClientHoldTime: "0",
-  maxLeaderSilence: "0",
   extendedTypesEnabled: "true",
   "znode.container.checkIntervalMs": "5000",
   "autopurge.purgeInterval": "1",

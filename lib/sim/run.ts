@@ -311,7 +311,7 @@ class Run {
     const [isGentle, skip] = [this.#isGentle, this.#options.skip ?? new Set<number>()];
     const busy = this.clients.filter(({ isStopped }) => !isStopped);
     const lock = new Lock(this.#world, timeoutMs, violation);
-    const silent = this.#silent = isGentle && this.#strains.replacesSilent
+    const silent = this.#silent = isGentle
       ? new SilentLeader(this.#cluster, this.clients, lock, {
         tickMs,
         silenceMs: silenceMs(this.#strains),
@@ -323,8 +323,7 @@ class Run {
     changes.start();
     if (isGentle) {
       for (const client of busy) client.expectsAnswers = true;
-      const lockMs = silent === null ? timeoutMs : SHORT_SESSION_TICKS * tickMs;
-      for (let i = 0; i < 2; i++) lock.compete(this.#idleClient(lockMs));
+      for (let i = 0; i < 2; i++) lock.compete(this.#idleClient(SHORT_SESSION_TICKS * tickMs));
     }
     return () => {
       changes.isStopped = lock.isStopped = true;

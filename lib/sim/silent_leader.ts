@@ -1,6 +1,6 @@
-// The trap of an early election (quorum.md 7.14). The leader is cut off without a reset, together
+// The trap of a silent leader (quorum.md 7.12 and 7.14). It is cut off without a reset, together
 // with some followers and their clients. One of those clients holds the lock, and its pings are
-// answered until syncLimit. Meanwhile the others elect a leader, and another client wants the lock.
+// answered until syncLimit. The others elect a leader, early or then, and a rival wants the lock.
 // The old leader may run only in fits, which must not make it answer for longer (quorum.md 7.15).
 
 import { Peer } from "../peer/peer.ts";
@@ -19,7 +19,7 @@ const ELECTED_WITHIN: Millis = 3000;
 
 export interface SilentLeaderOptions {
   readonly tickMs: Millis;
-  /** `maxLeaderSilence`. */
+  /** `maxLeaderSilence`, which may be 0. */
   readonly silenceMs: Millis;
   violation(what: string): void;
 }
@@ -93,13 +93,13 @@ export class SilentLeader {
     const others = nodes.filter((node) => !behind.has(node));
     const next = (): Node | undefined => others.find(({ peer }) => peer?.server?.role === "leader");
     // Of two voters with an oracle, the follower is alone in its suspicion, so it waits for syncLimit.
-    const isEarly = leader.peer instanceof Peer && this.#cluster.voters.length > 2 &&
+    const isTimed = leader.peer instanceof Peer && this.#cluster.voters.length > 2 &&
       this.#isQuorum((node) => !behind.has(node) && node.peer instanceof Peer) &&
       // After a needless election, the voters wait for syncLimit.
       !this.#hasCutOff;
     this.#hasCutOff = true;
     if (leader.peer instanceof Peer && dice.oneIn(2)) yield* this.#beginFits(leader, dice);
-    const limitMs = this.#silenceMs + ELECTED_WITHIN;
+    const limitMs = (this.#silenceMs || SYNC_LIMIT * this.#tickMs) + ELECTED_WITHIN;
     // The lock is free by then.
     const end = world.now + this.#silenceMs + (SYNC_LIMIT + SHORT_SESSION_TICKS + 2) * this.#tickMs;
     const heal = this.#part(behind, others);
@@ -108,7 +108,7 @@ export class SilentLeader {
     if (restarted === "a voter") this.#restart(dice.pick(others));
     yield* until(() => next() !== undefined, limitMs);
     if (next() !== undefined) world.count("silent leader: replaced");
-    else if (isEarly && restarted !== "a voter" && this.#cluster.files === null) {
+    else if (isTimed && restarted !== "a voter" && this.#cluster.files === null) {
       this.#violation(`${leader.name} was silent, and not replaced within ${limitMs} ms`);
     }
     yield dice.below(this.#tickMs);

@@ -4,8 +4,8 @@
 // own stream of random numbers, so a run without them does not change.
 
 import { MIB } from "../base/memory.ts";
-import { LEADER_SILENCE_MS } from "../config/keys_system.ts";
 import type { Millis } from "../ports.ts";
+import { LEADER_SILENCE_MS } from "../zab/election/silence.ts";
 import {
   type Cluster,
   type ClusterOptions,
@@ -32,7 +32,7 @@ export interface Strains {
   readonly replacesSilent: boolean;
   /** Half of the pauses are stalls in fits, and links recover from a cut as TCP does. */
   readonly isRough: boolean;
-  /** `maxLeaderSilence` has its default, if it is on, and the run ends with short outages. */
+  /** `maxLeaderSilence` has the advised value, if it is on, and the run ends with short outages. */
   readonly hasOutages: boolean;
   /** So short that most requests must wait for a later turn; undefined: the usual ones. */
   readonly allowances: ClusterOptions["allowances"];

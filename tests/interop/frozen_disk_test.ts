@@ -31,7 +31,6 @@ const SETTINGS = {
   // No role may end, and no learner get a snapshot, because the machine is busy.
   initLimit: "120",
   syncLimit: "120",
-  maxLeaderSilence: "0",
 };
 const WORDS = ["srvr", "mntr", "conf", "dirs", "stat", "envi", "cons", "isro"];
 const COMMANDS = ["monitor", "dirs", "configuration", "last_snapshot", "server_stats"];

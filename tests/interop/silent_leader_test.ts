@@ -1,5 +1,5 @@
-// A silent leader beside real Java servers (quorum.md 7.14). The times are bounds that tell an early
-// election from one after syncLimit, not measurements.
+// A silent leader beside real Java servers (quorum.md 7.12 and 7.14). The times are bounds that tell an
+// early election from one after syncLimit, not measurements.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -36,7 +36,7 @@ for (const java of rows(["3.4.14", "3.5.10", "3.6.4", "3.9.5"], ["3.9.5"])) {
     () =>
       withMembers(
         [OURS, java, OURS],
-        { doors: true, settings: { syncLimit: "40" } },
+        { doors: true, settings: { syncLimit: "40", maxLeaderSilence: "3000" } },
         async (mixed) => {
           // The first start of a release is slow, so Java has run here before.
           await mixed.become(2, OURS);
@@ -59,6 +59,26 @@ for (const java of rows(["3.4.14", "3.5.10", "3.6.4", "3.9.5"], ["3.9.5"])) {
           assert.notEqual(holder.state, "connected");
         },
       ),
+  );
+
+  it(
+    `zkpeers keep their clients when a Java leader of ${java} freezes, also beside a Java follower`,
+    { skip },
+    () =>
+      withMembers([java, OURS, java, OURS], {
+        observers: [4],
+        settings: { syncLimit: "8" },
+      }, async (mixed) => {
+        const clients = [2, 4].map((sid) => mixed.client([sid], { timeoutMs: 14_000 }));
+        for (const zk of clients) await zk.set("/", "");
+        await mixed.align("/level");
+        const states = [];
+        for (const zk of clients) zk.onStateChange((state) => states.push(state));
+        mixed.pause(3);
+        await Promise.all(clients.map((zk) => zk.set("/", "")));
+        assert.deepEqual(states, []);
+        await mixed.kill(3);
+      }),
   );
 
   it(

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { after, before, describe, it } from "node:test";
-import { LEADER_SILENCE_MS } from "../../lib/config/keys_system.ts";
+import { LEADER_SILENCE_MS } from "../../lib/zab/election/silence.ts";
 import { VERSION } from "../../lib/base/version.ts";
 import { startServer } from "../../mod.ts";
 import { HeldClients } from "../peer/held_clients.ts";
@@ -49,7 +49,6 @@ describe("the manual shows what is printed", () => {
       "admin.serverAddress=127.0.0.1",
       "admin.serverPort=0",
       "forceSync=no", // a busy disk must not become a finding
-      "maxLeaderSilence=0", // nor a busy machine an election
     ]);
     names = {
       ...Object.fromEntries(ensemble.addresses.map((address, i) => [address, `zk${i + 1}:2181`])),

@@ -10,14 +10,18 @@ import { FakeTime } from "../support/fakes/time.ts";
 const BACKEND = { role: "follower" };
 
 /** The role of epoch 0 has just ended. Each client has a session of 10 s. */
-function holding({ maxMs = 5000, silentMs = 0, count = 1 } = {}) {
+function holding({ maxMs = 5000, silentMs = 0, count = 1, hasQuorumLeft = false } = {}) {
   const [time, learner] = [new FakeTime(), new FakeLearner()];
   time.pass(learner.mono);
   Object.defineProperty(learner, "mono", { get: () => time.now });
   const clients = Array.from({ length: count }, () => learner.connect());
   const [calls, notes, began] = [[], [], time.now];
   const note = (_level, _area, _text, detail) => notes.push(detail);
-  const handler = { begins: () => calls.push("begins"), ends: () => calls.push("ends") };
+  const handler = {
+    begins: () => calls.push("begins"),
+    ends: () => calls.push("ends"),
+    hasQuorumLeft: () => hasQuorumLeft,
+  };
   const hold = new ClientHold(maxMs, time.newClock(), note, handler);
   assert.equal(hold.takesArrivals, false);
   hold.begin(learner.server, began - silentMs);
@@ -30,6 +34,8 @@ describe("a hold", () => {
   const twice = (hold) => [1, 2].forEach(() => hold.closeAll("not_serving"));
   const wait = () => {};
   const closed = (reason, heldMs) => [{ kept: 0, closed: 1, [reason]: 1, heldMs }];
+  const SILENT = { silentMs: 9000 };
+  const ELECTING = { ...SILENT, hasQuorumLeft: true };
   /** After the pause and the event: the log, and whether clients that arrive may still wait. */
   const ROWS = [
     ["keeps a client for the next epoch", {}, 50, elect(1n), [
@@ -40,13 +46,17 @@ describe("a hold", () => {
     ["keeps it within a quarter of its timeout", {}, 2499, wait, [], true],
     ["closes it after that quarter", {}, 2500, wait, closed("timeout", 2500), true],
     ["counts the leader's silence", { silentMs: 2000 }, 500, wait, closed("timeout", 500), true],
+    ["listens for 400 ms after a long silence", SILENT, 399, wait, [], true],
+    ["closes it then", SILENT, 400, wait, closed("timeout", 400), true],
+    ["keeps it if a quorum has left too", ELECTING, 999, wait, [], true],
+    ["but only for a tenth of its timeout", ELECTING, 1000, wait, closed("timeout", 1000), true],
     [
-      "closes it at once after a long silence",
-      { silentMs: 2500 },
-      0,
+      "and within maxClientHoldTime",
+      { ...ELECTING, maxMs: 700 },
+      700,
       wait,
-      closed("timeout", 0),
-      true,
+      closed("timeout", 700),
+      false,
     ],
     ["ends after maxClientHoldTime", { maxMs: 700 }, 700, wait, closed("timeout", 700), false],
     ["gives the others time to notice the leader's end", {}, 1199, followOn, [], true],

@@ -258,7 +258,7 @@ describe("a member closes a client", () => {
     }
   });
 
-  it("at once if the leader has not heard the member for long", async () => {
+  it("within 0.5 s if the leader has not heard the member for long", async () => {
     for (const options of [{}, { kinds: ["zkpeer", "3.9", "3.9"] }, OBSERVER_OF_FOLLOWER]) {
       await new HeldClients(options).run(async (sim) => {
         const node = sim.cluster.nodes.at(options.observers ? -1 : 0);
@@ -266,19 +266,19 @@ describe("a member closes a client", () => {
         await sim.sleep(1000);
         for (const { host } of sim.cluster.nodes) sim.cluster.internet.cut(node.host, host);
         await sim.until(() => node.peer.server === null);
-        await sim.sleep(10);
+        await sim.sleep(500);
         assert.deepEqual([zk.seen, sim.holds.get(node)], [["suspended"], closedFor("timeout")]);
       });
     }
   });
 
   it(
-    "at once if the leader was silent for longer than a hold may last",
+    "within 0.5 s if the leader was silent for long, and no quorum looks for the next",
     held(async (sim) => {
       const zk = await sim.at(sim.others[0], { timeoutMs: 8000 });
-      sim.leader.pause();
+      for (const node of [sim.leader, sim.others[1]]) node.pause();
       await sim.until(() => sim.others[0].peer.server === null);
-      await sim.sleep(10);
+      await sim.sleep(500);
       assert.deepEqual([zk.seen, sim.holds.get(sim.others[0])], [
         ["suspended"],
         closedFor("timeout"),

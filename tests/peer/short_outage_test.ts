@@ -1,9 +1,9 @@
-// With the default settings, a short outage costs no election, and a longer one does not cost a second
+// With the advised maxLeaderSilence, a short outage costs no election, and a longer one does not cost a second
 // (quorum.md 7.14). The links recover as TCP does.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { LEADER_SILENCE_MS } from "../../lib/config/keys_system.ts";
+import { LEADER_SILENCE_MS } from "../../lib/zab/election/silence.ts";
 import { PATIENT_FOR } from "../../lib/peer/needless_election.ts";
 import { ELECTION_PORT } from "../../lib/sim/cluster.ts";
 import { GOOD_DISK } from "../../lib/sim/disk.ts";

@@ -415,16 +415,18 @@ describe("after an early election, a session expires no sooner than without it",
 });
 
 describe("a learner leaves its silent leader when a quorum has a newer one", () => {
-  it(
-    "a follower that is alone beside Java voters which have elected",
-    stories(async (sim) => {
-      const [own, ...java] = sim.others;
-      assert.equal(sim.leader.kind, JAVA);
-      for (const { host } of java) sim.cluster.internet.separate(sim.leader.host, host);
-      cutOff(sim, sim.leader);
-      await sim.until(() => own.currentEpoch === 2n && own.peer.server, 4000);
-    }, { voters: 5, kinds: [OURS, JAVA, JAVA, JAVA, JAVA] }),
-  );
+  for (const maxLeaderSilence of ["1500", "0"]) {
+    it(
+      `a follower with maxLeaderSilence=${maxLeaderSilence} beside Java voters which have elected`,
+      stories(async (sim) => {
+        const [own, ...java] = sim.others;
+        assert.equal(sim.leader.kind, JAVA);
+        for (const { host } of java) sim.cluster.internet.separate(sim.leader.host, host);
+        cutOff(sim, sim.leader);
+        await sim.until(() => own.currentEpoch === 2n && own.peer.server, 4000);
+      }, { voters: 5, kinds: [OURS, JAVA, JAVA, JAVA, JAVA], settings: { maxLeaderSilence } }),
+    );
+  }
 
   it(
     "an observer whose leader freezes before it has answered the greeting",

@@ -236,7 +236,7 @@ describe("a connection at the end of a role", () => {
 
 describe("a hold", () => {
   it("ends at its own limit, or a quarter of the timeout after the leader was last heard", () => {
-    for (const [agoMs, maxMs, leftMs] of [[0, 300, 300], [2000, 5000, 500], [2499, 5000, 1]]) {
+    for (const [agoMs, maxMs, leftMs] of [[0, 300, 300], [2000, 5000, 500], [2099, 5000, 401]]) {
       const learner = new FakeLearner();
       learner.connect();
       learner.mono += 3000;
@@ -245,9 +245,21 @@ describe("a hold", () => {
     }
   });
 
-  it("closes a client at once whose time is over, also if its request is newer", () => {
+  it("lasts 400 ms after a long silence, or a second more if a quorum has left too", () => {
+    for (const [timeoutMs, listensMs, prolongedMs] of [[20_000, 400, 1400], [10_000, 400, 1000]]) {
+      const learner = new FakeLearner();
+      learner.connect(timeoutMs);
+      learner.server.hold(learner.mono - 10_000, 5000);
+      assert.equal(learner.server.deadline - learner.mono, listensMs);
+      learner.server.prolongHold();
+      assert.equal(learner.server.deadline - learner.mono, prolongedMs);
+    }
+  });
+
+  it("closes a client at once that may have given up, also if its request is newer", () => {
     const learner = new FakeLearner();
     const client = learner.connect();
+    learner.mono += 6250;
     create(client);
     learner.server.hold(learner.mono - 2500, 5000);
     assert.deepEqual([client.isClosed, learner.server.deadline], [true, null]);

@@ -21,6 +21,7 @@ const SETTINGS = {
   tickTime: "2000",
   initLimit: "10",
   syncLimit: "5",
+  maxLeaderSilence: "3000",
   snapCount: "50000",
   "autopurge.purgeInterval": "60s",
 };

@@ -675,8 +675,8 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a Java leader is replaced early",
     "peer/roles/learner.ts",
-    "this.isReplaceable ||= valid",
-    "this.isReplaceable = true",
+    "this.#hasLeaderAgreed ||= valid",
+    "this.#hasLeaderAgreed = true",
     "peer/silent_leader",
   ],
   [

@@ -19,8 +19,8 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
     name: "a member that is cut off keeps its clients",
     file: "server/keeping.ts",
     changes: [[
-      "Math.min(state.mono + maxMs, since + TIMEOUT_SHARE * conn.timeoutMs)",
-      "since + 60_000",
+      "Math.min(state.mono + maxMs, keptUntil(conn, heardAt, state.mono, ms))",
+      "heardAt + 60_000",
     ]],
   },
   {

@@ -227,6 +227,11 @@ export class Guest implements LearnerContext, Succession {
     return (this.#context.replica.hold?.server ?? null) !== null;
   }
 
+  /** Whether a quorum has lost the leader with which its clients were served last. */
+  get hasQuorumLeft(): boolean {
+    return this.#served !== null && this.#search.hasQuorumLeft(this.#served, this.#membership);
+  }
+
   /** For clients that would wait in vain. The sooner they know, the sooner they try elsewhere. */
   #closeClients(reason: CloseReason): void {
     this.#context.replica.hold?.closeAll(reason);

@@ -14,9 +14,11 @@ import { Rarely } from "../../base/rarely.ts";
 import type { Config, Membership } from "../../config/config.ts";
 import type { Address, Clock, Closable, Link, Millis, Network } from "../../ports.ts";
 import type { Notification } from "../../records/election.ts";
+import { Departures } from "../../zab/election/departures.ts";
 import { ServerState } from "../../zab/election/election.ts";
+import { Quorums } from "../../zab/quorums.ts";
 import type { ElectionPorts } from "../links/election.ts";
-import { quorumAddresses } from "../settings.ts";
+import { electionAddresses, quorumAddresses } from "../settings.ts";
 import {
   addressesIn,
   claimsToLead,
@@ -98,6 +100,18 @@ export class LeaderSearch {
   get lacksLeader(): boolean {
     return this.isSearching &&
       ![...this.#heard.values()].some(({ answer }) => claimsToLead(answer));
+  }
+
+  /** Whether a quorum has left this leader, by the answers in the latest search. */
+  hasQuorumLeft({ answer: reign }: FoundLeader, membership: Membership): boolean {
+    const departures = new Departures(reign);
+    for (const sid of membership.members.keys()) {
+      for (const at of electionAddresses(membership, sid)) {
+        const heard = this.#heard.get(addressText(at));
+        if (heard !== undefined) departures.notified(sid, heard.answer, heard.until);
+      }
+    }
+    return new Quorums(membership).holds(new Set(departures.voters(this.#clock.now().mono)));
   }
 
   /** Asks until it has found a leader. */

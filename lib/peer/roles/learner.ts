@@ -87,8 +87,9 @@ const LARGE_MS: Millis = 2000;
 
 export class LearnerRole implements Role, Backend, LeaderLink {
   readonly role: "follower" | "observer";
-  isReplaceable = false;
-  #watchesSilence = false;
+  /** `maxLeaderSilence` is on at this server, and at its leader. */
+  #mayReplace = false;
+  #hasLeaderAgreed = false;
   readonly #context: RoleContext;
   readonly #member: LearnerContext;
   readonly #options: LearnerRoleOptions;
@@ -188,6 +189,10 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     return this.isRelayed;
   }
 
+  get isReplaceable(): boolean {
+    return this.#mayReplace && this.#hasLeaderAgreed;
+  }
+
   get silentSince(): Millis | null {
     return this.#wire === null ? this.#heardAt.mono : this.#learner.silentSince;
   }
@@ -243,11 +248,11 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     this.#probe(this.#guest === null ? Infinity : null, 0);
   }
 
-  /** `maxLeaderSilence` is on. A synced learner asks whether it may replace its leader early. */
-  watchSilence(): void {
-    if (this.#watchesSilence || this.isRelayed) return;
-    this.#watchesSilence = true;
-    if (this.#server !== null) this.#probe(Infinity, MAY_I_REPLACE_YOU);
+  /** Whether `maxLeaderSilence` is on. If so, a synced learner asks whether its leader agrees. */
+  setMayReplace(isOn: boolean): void {
+    if (this.#mayReplace === isOn || this.isRelayed) return;
+    this.#mayReplace = isOn;
+    if (isOn && this.#server !== null) this.#probe(Infinity, MAY_I_REPLACE_YOU);
   }
 
   /** `reportedAt`: see {@link Receipts}. */
@@ -449,11 +454,11 @@ export class LearnerRole implements Role, Backend, LeaderLink {
   }
 
   #revalidated(sessionId: SessionId, valid: boolean): void {
-    if (sessionId === NEW_ANSWER_SESSION) this.isReplaceable = valid;
+    if (sessionId === NEW_ANSWER_SESSION) this.#hasLeaderAgreed = valid;
     const question = sessionId === PROBE_SESSION ? this.#receipts.answered() : null;
     if (question !== null) {
       this.#learner.answered(question.askedAt);
-      if (question.reportedAt !== null) return void (this.isReplaceable ||= valid);
+      if (question.reportedAt !== null) return void (this.#hasLeaderAgreed ||= valid);
       if (this.#guest !== null) return this.#guest.probeAnswered();
     }
     if (this.observers?.revalidated(sessionId, valid) === true) return;
@@ -547,7 +552,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
       epoch,
       lastZxid: hex(tree.lastZxid),
     });
-    if (this.#watchesSilence) this.#probe(Infinity, MAY_I_REPLACE_YOU);
+    if (this.#mayReplace) this.#probe(Infinity, MAY_I_REPLACE_YOU);
     this.#context.serve(this.#server);
     const { observers } = this.#options;
     if (observers === null) return;

@@ -14,9 +14,15 @@ import type { Notification } from "../../records/election.ts";
 import { type Electorate, isQuestion, NOBODY, ServerState } from "./election.ts";
 import { type Attendance, RollCall } from "./roll_call.ts";
 
+/**
+ * The `maxLeaderSilence` that the manual advises; quorum.md 7.14 says why it is not less. Without
+ * that key, a learner asks after this time, and leaves only for a newer leader.
+ */
+export const LEADER_SILENCE_MS: Millis = 3000;
+
 export interface SilenceOptions {
   readonly leader: Sid;
-  /** `maxLeaderSilence`, above 0. */
+  /** `maxLeaderSilence`; {@link LEADER_SILENCE_MS} if that is 0. */
   readonly silenceMs: Millis;
   readonly tickMs: Millis;
 }
@@ -27,7 +33,7 @@ export interface LeaderLink {
   readonly silentSince: Millis | null;
   /** The epoch in which it serves; null until it is synced. */
   readonly epoch: Epoch | null;
-  /** The leader is a zkpeer, and has agreed to be replaced early. */
+  /** This server has `maxLeaderSilence`, and its leader has agreed to be replaced early. */
   readonly isReplaceable: boolean;
   /** The link goes to an observer master, whose leader may be newer than the one in our vote. */
   readonly isRelayed: boolean;

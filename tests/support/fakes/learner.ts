@@ -101,9 +101,9 @@ export class FakeLearner {
     return new FakeClient(this, "10.0.0.1");
   }
 
-  connect(): FakeClient {
+  connect(timeoutMs = 10_000): FakeClient {
     const client = this.dial();
-    client.connect(10_000);
+    client.connect(timeoutMs);
     this.hear();
     this.deliver();
     client.welcome();

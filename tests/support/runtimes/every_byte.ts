@@ -131,7 +131,6 @@ function declare(line, usesTls, epoll = true) {
     const settings = {
       ...tls.settings,
       syncLimit: "240",
-      maxLeaderSilence: "0",
       epoll: `${epoll}`,
     };
     made = await MixedEnsemble.lay([OURS, OURS, OURS], { dir, host: HOST, launch, settings });
