@@ -50,8 +50,8 @@ export const TIMEOUT_SHARE = 1 / 4;
 
 /**
  * After a long silence of the leader, that share is used up when the role ends. The member then has
- * this long to hear whether a quorum has lost the leader too. If it is cut off, it closes its clients
- * so much later than Java does.
+ * this long to hear whether a quorum has lost the leader too. If it is cut off, it closes its
+ * clients so much later than Java does.
  */
 const LISTENING_MS: Millis = 400;
 /** If it is not cut off, its clients wait so much longer. */
