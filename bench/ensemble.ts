@@ -8,6 +8,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { DAYS, ordinaryDay } from "./ordinary/day.ts";
 import { APPLICATION, application } from "./support/application.ts";
 import { inTurn, measured } from "./support/contest.ts";
 import { BenchEnsemble, type Kind } from "./support/ensembles.ts";
@@ -50,6 +51,7 @@ const CREATE_SINGLE = {
   title: "create, one at a time, at a follower",
 };
 const ALL = [
+  ...DAYS,
   APPLICATION,
   ...LOADS,
   CREATE_SINGLE,
@@ -69,12 +71,14 @@ const { options } = optionsOf({
     rounds: { value: "N", help: "rounds of each measurement; 15 by default" },
     ...ENTRANT_OPTIONS,
     tuned: { value: "ARGS", help: "further arguments of tuned Java" },
-    znodes: { value: "N", help: "for the measurement `level`; 500000 by default" },
+    minutes: { value: "N", help: "of an ordinary day; 5 by default" },
+    znodes: { value: "N", help: "for `level`, 500000 by default; for an ordinary day, none" },
     json: { help: "print JSON" },
   },
   more: helpOf(ALL),
 });
 const only = namesOf(options.only, ALL.map(({ name }) => name));
+const hasRounds = only.some((name) => !DAYS.some((day) => day.name === name));
 const hasJava = !options["no-java"];
 const rounds = {
   warm: 6,
@@ -82,6 +86,7 @@ const rounds = {
   counted: countOf("--rounds", options.rounds, 15),
 };
 const znodes = countOf("--znodes", options.znodes, 500_000);
+const minutes = countOf("--minutes", options.minutes, 5);
 const entrants = entrantsOf(options);
 const tuned = [...tunedJava(znodes * JAVA_ZNODE_BYTES), ...wordsOf(options.tuned ?? "")];
 const javaKinds: Kind[] = [
@@ -214,7 +219,14 @@ const run = async (name: string, measure: () => Promise<Row[]>): Promise<void> =
   if (only.includes(name)) rows.push(...shown(await measure()));
 };
 try {
-  for (const [i, kind] of kinds.entries()) {
+  const dayKinds = kinds.filter(({ isServer, javaMembers, tuning }) =>
+    isServer && (javaMembers === 0 || tuning === "tuned")
+  );
+  for (const day of DAYS) {
+    const plan = { ...day, minutes, znodes: options.znodes === null ? 0 : znodes };
+    await run(day.name, () => ordinaryDay(dayKinds, root, plan));
+  }
+  for (const [i, kind] of hasRounds ? kinds.entries() : []) {
     ensembles.push(await BenchEnsemble.start(kind, join(root, `ensemble-${i}`), JAVA));
   }
   for (const { targets } of ensembles) await nodes(targets[0]);
@@ -243,6 +255,6 @@ if (options.json) {
   );
 } else {
   const sides = `three of ${entrants[0].label}, next to three of ${other}`;
-  console.log(`${sides}; medians of ${rounds.counted} rounds\n`);
+  console.log(`${sides}${hasRounds ? `; medians of ${rounds.counted} rounds` : ""}\n`);
   console.log(tableOf(rows, hasJava ? "Java" : "the other"));
 }

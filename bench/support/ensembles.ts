@@ -55,12 +55,21 @@ export class BenchEnsemble implements Side {
     this.mixed = mixed;
   }
 
-  static async start(kind: Kind, dir: string, java: string): Promise<BenchEnsemble> {
+  /** `settingsOf` gives further lines for the zoo.cfg of a member. */
+  static async start(
+    kind: Kind,
+    dir: string,
+    java: string,
+    settingsOf: (sid: number) => Record<string, string> = () => ({}),
+  ): Promise<BenchEnsemble> {
     mkdirSync(dir, { recursive: true });
     const adminPorts = await freePorts(SIDS.length);
-    const specs = SIDS.map((sid) =>
-      sid <= kind.javaMembers ? { version: java } : administered(adminPorts[sid - 1])
-    );
+    const specs = SIDS.map((sid) => {
+      const { version, settings } = sid <= kind.javaMembers
+        ? { version: java, settings: {} }
+        : administered(adminPorts[sid - 1]);
+      return { version, settings: { ...settings, ...settingsOf(sid) } };
+    });
     const mixed = await MixedEnsemble.lay(specs, {
       dir,
       settings: SETTINGS,
