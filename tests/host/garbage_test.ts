@@ -1,4 +1,4 @@
-// When a quiet server stops to collect its garbage. tests/soak/quiet_member_test.ts has real ones.
+// When a server stops to collect its garbage. tests/soak/quiet_member_test.ts has real ones.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -6,25 +6,22 @@ import { MIB } from "../../lib/base/memory.ts";
 import { GarbageWatch } from "../../lib/host/system/garbage.ts";
 import { memoryLimit } from "../../lib/host/system/memory_limit.ts";
 
-/** A process with `live` MiB in its heap. Only the watch collects its garbage. */
+/** A process with `live` bytes in its heap. Only the watch collects its garbage. */
 function watched(live) {
-  const state = { live, garbage: 0, busyMs: 0, collections: 0 };
+  const state = { live, garbage: 0, collections: 0 };
   const watch = new GarbageWatch({
     use() {
-      const heap = (state.live + state.garbage) * MIB;
+      const heap = state.live + state.garbage;
       return { resident: heap + 50 * MIB, heapUsed: heap, heapTotal: heap, external: 0 };
     },
-    busyMs: () => state.busyMs,
     collect: () => Object.assign(state, { garbage: 0, collections: state.collections + 1 }),
   });
-  /** Each period leaves 1 MiB of garbage. Returns the number of collections in them. */
-  const pass = (periods, busyMs = 100) => {
+  /** Each period leaves so many bytes of garbage. Returns the number of collections in them. */
+  const pass = (periods, bytes = MIB) => {
     state.collections = 0;
     for (let n = 0; n < periods; n++) {
       watch.look();
-      state.garbage += 1;
-      state.busyMs += busyMs;
-      watch.lookWhenQuiet();
+      state.garbage += bytes;
     }
     return state.collections;
   };
@@ -32,18 +29,20 @@ function watched(live) {
 }
 
 describe("the watch of garbage", () => {
-  it("collects a small heap whenever a quiet server has left 12 MiB", () => {
-    assert.equal(watched(10).pass(60), 5);
-  });
+  for (const live of [10, 90]) {
+    it(`never stops a server with ${live} MiB of live objects, far from its limit`, () => {
+      const { pass } = watched(live * MIB);
+      assert.equal(pass(60), 0, "under a light load");
+      assert.equal(pass(10, 10 * MIB), 0, "in a burst");
+      assert.equal(pass(60, 0), 0, "at rest");
+    });
+  }
 
-  it("does not stop a busy server, and collects after a quiet minute", () => {
-    const { pass } = watched(10);
-    assert.deepEqual([pass(60, 5000), pass(5), pass(1)], [0, 0, 1]);
-  });
-
-  it("does not collect between bursts of load", () => {
-    const { pass } = watched(10);
-    for (let burst = 0; burst < 20; burst++) assert.equal(pass(1, 5000) + pass(4), 0);
+  it("collects near the limit, and no longer when the live objects are gone", () => {
+    const { state, pass } = watched(0.8 * memoryLimit());
+    assert.ok(pass(60, memoryLimit() / 100) > 0);
+    Object.assign(state, { live: 10 * MIB, garbage: 0 });
+    assert.equal(pass(60), 0);
   });
 
   it("lets the event loop run during long work, but only after a collection", async () => {
@@ -62,16 +61,5 @@ describe("the watch of garbage", () => {
     setTimeout(() => seen.push("a turn"));
     await watch.run(work());
     assert.deepEqual(seen, [0, 0.1, 0.9, "a turn", 0.2]);
-  });
-
-  it("stops a server with many live objects only once", () => {
-    assert.equal(watched(90).pass(60), 1);
-  });
-
-  it("collects again after V8 has shown that those objects are gone", () => {
-    const { state, pass } = watched(90);
-    pass(20);
-    Object.assign(state, { live: 10, garbage: 0 });
-    assert.equal(pass(60), 5);
   });
 });
