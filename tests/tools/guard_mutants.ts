@@ -666,6 +666,21 @@ export const GUARD_MUTANTS = rows<string>(
   ],
   // leader_changes.md, "A silent leader"
   [
+    "a member that hears no quorum keeps its clients for the election",
+    "peer/member.ts",
+    "return isQuorum(new Set(isVoter ? [sid, ...others] : others));",
+    "return true;",
+    "peer/dead_leader",
+  ],
+  [
+    "a member forwards the write of a client that has given up",
+    "server/keeping.ts",
+    "Math.min(elected, mayHaveMoved)",
+    "elected",
+    "peer/dead_leader",
+  ],
+  // leader_changes.md, "Early elections"
+  [
     "a voter that is alone in its suspicion leaves its leader",
     "zab/election/silence.ts",
     "if (!isQuorum(new Set([sid, ...others]))) return null;",
