@@ -24,7 +24,6 @@ import { EVENT_STATE } from "../wire/client.ts";
 import { FrameSplitter } from "../wire/frames.ts";
 import type { Expiring } from "./buckets.ts";
 import type { Micros } from "./costs.ts";
-import type { RecentUse } from "./heavy_clients.ts";
 import type { ClientConn } from "./request.ts";
 import type { TrackedSession } from "./sessions.ts";
 import { ConnectionStats } from "./stats.ts";
@@ -73,9 +72,32 @@ export interface ConnectionOutput {
   eventWritten(conn: Connection, out: Output, path: string, size: number): void;
 }
 
-export class Connection implements Watcher, Expiring, RecentUse {
+/** Why a connection is paused, and what it has used and may use. Only flow.ts writes these. */
+export class Flow {
+  pausedFor: "turn" | "memory" | "socket" | null = null;
+  isThrottled = false;
+  /** The socket is not read. */
+  isHeld = false;
+  /** The memory that it is paused for. */
+  neededBytes = 0;
+  /** The cost of its large reads that wait behind writes. */
+  promised: Micros = 0;
+  /** The number of the turn that `credit` is for. */
+  turn = -1;
+  credit: Micros = 0;
+  /** The work that it has caused lately, and the period that this belongs to. */
+  used: Micros = 0;
+  usedIn = 0;
+  /** When it last stopped waiting for its turn. */
+  lastTurnAt = -1;
+  /** Since when the request throttle leaves requests unread; 0 when it does not. */
+  throttledSince = 0;
+}
+
+export class Connection implements Watcher, Expiring {
   readonly client: ClientConn;
   readonly stats: ConnectionStats = new ConnectionStats();
+  readonly flow: Readonly<Flow> = new Flow();
   readonly frames: FrameSplitter;
   /** Java's form of the other side's address. */
   readonly address: string;
@@ -115,22 +137,6 @@ export class Connection implements Watcher, Expiring, RecentUse {
   eventRound = -1;
   /** They leave at the end of this turn. Set by outbox.ts. */
   isDue = false;
-  /** The socket is not read: the session is being decided, or flow.ts holds it. */
-  isHeld = false;
-  // Why it is paused, and what it has used and may use: flow.ts.
-  waitsFor: "turn" | "memory" | "socket" | null = null;
-  isThrottled = false;
-  neededBytes = 0;
-  promised: Micros = 0;
-  /** The number of the turn that `credit` is for. */
-  turn = -1;
-  credit: Micros = 0;
-  used: Micros = 0;
-  usedIn = 0;
-  /** When it last stopped waiting for its turn. */
-  lastTurnAt = -1;
-  /** Since when the request throttle leaves requests unread; 0 when it does not. Set by flow.ts. */
-  throttledSince = 0;
   /** The last round of the touch table that contains this session. */
   touchRound = -1;
   /** Its name in the account of usage, and the ids that it was made from. Set by accounting.ts. */
@@ -164,12 +170,12 @@ export class Connection implements Watcher, Expiring, RecentUse {
 
   /** None of its requests is handled for now. */
   get isPaused(): boolean {
-    return this.waitsFor !== null || this.isThrottled;
+    return this.flow.pausedFor !== null || this.flow.isThrottled;
   }
 
   /** It waits for clients to take their replies, and not for this server. */
   get mayWaitLong(): boolean {
-    return this.waitsFor === "memory" || this.waitsFor === "socket";
+    return this.flow.pausedFor === "memory" || this.flow.pausedFor === "socket";
   }
 
   /** The first request in line waits for no other server. */
@@ -207,12 +213,6 @@ export class Connection implements Watcher, Expiring, RecentUse {
   putBack(request: Waiting): void {
     this.waiting?.unshift(request);
     if (request.xid > 0) this.unanswered += 1;
-  }
-
-  hold(on: boolean): void {
-    if (this.isHeld === on || !this.isOpen) return;
-    this.isHeld = on;
-    this.client.hold(on);
   }
 
   notify(type: number, path: string, zxid: Zxid): void {

@@ -13,9 +13,8 @@
 // Must agree with Java's ZooKeeperServer.shouldThrottle in the last rule. Java has no others.
 
 import type { Millis } from "../ports.ts";
-import type { Connection } from "./connection.ts";
+import type { Connection, Flow } from "./connection.ts";
 import { Cost, costOfBytes, type Micros } from "./costs.ts";
-import { recentUse } from "./heavy_clients.ts";
 import type { Meters, Tally } from "./stats.ts";
 import type { RequestThrottle } from "./throttle.ts";
 import type { Turns } from "./turns.ts";
@@ -33,6 +32,8 @@ export const LISTENED_MAX = 16 * 1024;
 const PIPELINED_BYTES = 1024;
 /** While memory is short, we look this often for clients that do not read. */
 const LOOK_EVERY: Millis = 250;
+/** After each such period, half of a client's use is forgotten. */
+const HALF_LIFE: Millis = 128;
 
 export interface FlowDeps {
   readonly turns: Turns;
@@ -95,11 +96,11 @@ export class FlowControl {
   /** Whether work of this cost may be done now. If not, the connection waits for its turn. */
   hasTime(conn: Connection, cost: Micros): boolean {
     if (conn === this.#forced) return true;
-    if (conn.waitsFor !== null) return false;
+    if (conn.flow.pausedFor !== null) return false;
     const turns = this.#turns;
-    if (conn.turn !== turns.number) this.#grant(conn, turns.credit);
+    if (conn.flow.turn !== turns.number) this.#grant(conn, turns.credit);
     // A request that costs more than any credit goes through when the credit is fresh.
-    const hasCredit = cost <= conn.credit || 2 * conn.credit > turns.allowances.step;
+    const hasCredit = cost <= conn.flow.credit || 2 * conn.flow.credit > turns.allowances.step;
     if (hasCredit && (turns.hasTime || conn === this.#served)) return true;
     this.#awaitTurn(conn, cost, hasCredit);
     return false;
@@ -111,9 +112,9 @@ export class FlowControl {
     const [first = conn] = bytes > LARGE_REPLY ? this.#needingMemory : [];
     if (first !== conn || !this.#unsent.hasRoom(bytes)) {
       this.#pause(conn, "memory");
-      conn.neededBytes = bytes;
+      flowOf(conn).neededBytes = bytes;
       this.#needingMemory.add(conn);
-      if (conn.isHeld) this.stopReading(conn);
+      if (conn.flow.isHeld) this.stopReading(conn);
       return false;
     }
     if (!this.hasTime(conn, cost)) return false;
@@ -128,15 +129,24 @@ export class FlowControl {
   received(conn: Connection, bytes: number): void {
     this.charge(conn, Cost.socket + costOfBytes(bytes));
     const { little, turn } = this.#turns.allowances;
-    if (bytes > PIPELINED_BYTES && conn.credit <= little && conn.used > turn) conn.credit = 0;
+    if (bytes > PIPELINED_BYTES && conn.flow.credit <= little && conn.flow.used > turn) {
+      flowOf(conn).credit = 0;
+    }
+  }
+
+  /** Stops or resumes reading from the socket. */
+  hold(conn: Connection, on: boolean): void {
+    if (conn.flow.isHeld === on || !conn.isOpen) return;
+    flowOf(conn).isHeld = on;
+    conn.client.hold(on);
   }
 
   /** Work was done for this client. */
   charge(conn: Connection, cost: Micros): void {
     const turns = this.#turns;
-    if (conn.turn !== turns.number) this.#grant(conn, turns.credit);
-    conn.credit -= cost;
-    conn.used += cost;
+    if (conn.flow.turn !== turns.number) this.#grant(conn, turns.credit);
+    flowOf(conn).credit -= cost;
+    flowOf(conn).used += cost;
     turns.spend(cost);
   }
 
@@ -152,7 +162,7 @@ export class FlowControl {
   /** A read of this cost waits behind a write. A later write would force its answer. */
   promise(conn: Connection, cost: Micros): void {
     if (cost <= Cost.socket) return;
-    conn.promised += cost;
+    flowOf(conn).promised += cost;
     this.#promised += cost;
   }
 
@@ -163,18 +173,18 @@ export class FlowControl {
    * In a short wait for a turn, that saves the two system calls that stop and start the reading.
    */
   stopReading(conn: Connection): void {
-    const listens = conn.state === "open" && !conn.isThrottled && !conn.hasLeft;
-    conn.hold(!listens || conn.frames.queue.size > LISTENED_MAX);
+    const listens = conn.state === "open" && !conn.flow.isThrottled && !conn.hasLeft;
+    this.hold(conn, !listens || conn.frames.queue.size > LISTENED_MAX);
   }
 
   /** A request waits in line. */
   waits(conn: Connection): void {
     if (!this.#throttles(conn) || !conn.isOpen) return;
-    conn.isThrottled = true;
-    conn.hold(true);
+    flowOf(conn).isThrottled = true;
+    this.hold(conn, true);
     const { isFull } = this.#state.requests;
     if (isFull) this.#throttledCount.add(1);
-    conn.throttledSince = isFull ? this.#state.mono : 0;
+    flowOf(conn).throttledSince = isFull ? this.#state.mono : 0;
     this.#throttled.add(conn);
   }
 
@@ -188,7 +198,7 @@ export class FlowControl {
   sent(conn: Connection, hasRoom: boolean): void {
     const backlog = this.#unsent.backlogOf(conn);
     if (backlog === undefined) {
-      if (conn.waitsFor === "socket") this.#awaitTurn(conn, Cost.read, false);
+      if (conn.flow.pausedFor === "socket") this.#awaitTurn(conn, Cost.read, false);
       return;
     }
     const { queued } = conn.client;
@@ -205,7 +215,7 @@ export class FlowControl {
   forget(conn: Connection): void {
     this.#throttled.delete(conn);
     this.#needingMemory.delete(conn);
-    conn.isThrottled = false;
+    flowOf(conn).isThrottled = false;
     this.#resume(conn);
     this.#keptPromises(conn);
   }
@@ -217,7 +227,7 @@ export class FlowControl {
     while (conn.hasAnswerable && this.hasTime(conn, Cost.read) && this.#handler.answerNext(conn)) {
       this.answered(conn);
     }
-    if (conn.promised > 0 && !conn.isWaiting) this.#keptPromises(conn);
+    if (conn.flow.promised > 0 && !conn.isWaiting) this.#keptPromises(conn);
   }
 
   /** A write of this client is about to be applied: reads before it are answered now. */
@@ -238,7 +248,7 @@ export class FlowControl {
   /** The socket has sent everything. */
   drained(conn: Connection): void {
     this.#unsent.release(conn);
-    if (conn.waitsFor !== "socket") return;
+    if (conn.flow.pausedFor !== "socket") return;
     this.#resume(conn);
     this.goOn(conn);
   }
@@ -259,7 +269,7 @@ export class FlowControl {
   flushed(): void {
     if (this.#needingMemory.size === 0) return;
     const [first] = this.#needingMemory;
-    if (first.waitsFor === "memory" && this.#unsent.hasRoom(first.neededBytes)) {
+    if (first.flow.pausedFor === "memory" && this.#unsent.hasRoom(first.flow.neededBytes)) {
       this.#awaitTurn(first, Cost.read, false);
     }
   }
@@ -275,8 +285,8 @@ export class FlowControl {
    */
   renew(): void {
     for (const conn of this.#waiting) {
-      if (conn.waitsFor === "memory" && (conn.hasLeft || !conn.isHeld)) continue;
-      const backlog = conn.waitsFor === "socket" ? this.#unsent.backlogOf(conn) : undefined;
+      if (conn.flow.pausedFor === "memory" && (conn.hasLeft || !conn.flow.isHeld)) continue;
+      const backlog = conn.flow.pausedFor === "socket" ? this.#unsent.backlogOf(conn) : undefined;
       if (backlog !== undefined) {
         const taken = backlog.handed - conn.client.queued;
         if (taken === backlog.seen) continue;
@@ -287,31 +297,33 @@ export class FlowControl {
   }
 
   #grant(conn: Connection, credit: Micros): void {
-    conn.turn = this.#turns.number;
-    conn.credit = credit;
-    recentUse(conn, this.#state.mono);
+    flowOf(conn).turn = this.#turns.number;
+    flowOf(conn).credit = credit;
+    recentUse(flowOf(conn), this.#state.mono);
   }
 
   #awaitTurn(conn: Connection, cost: Micros, isLight: boolean): void {
     this.#pause(conn, "turn");
     const step = (): void => this.#step(conn, isLight);
     if (isLight) this.#turns.queueLight(step);
-    else this.#turns.queueHeavy(recentUse(conn, this.#state.mono) + cost, step);
+    else this.#turns.queueHeavy(recentUse(flowOf(conn), this.#state.mono) + cost, step);
   }
 
   #step(conn: Connection, isLight: boolean): void {
-    if (conn.waitsFor !== "turn") return;
+    if (conn.flow.pausedFor !== "turn") return;
     const state = this.#state;
     const { little, step } = this.#turns.allowances;
     state.readClock();
-    conn.lastTurnAt = state.mono;
+    flowOf(conn).lastTurnAt = state.mono;
     this.#resume(conn);
     this.#grant(conn, isLight ? little : step);
     this.#served = conn;
     this.goOn(conn);
     this.#served = null;
-    if (conn.waitsFor === null) this.#needingMemory.delete(conn);
-    if (!isLight) conn.used += Math.max(0, 1000 * state.sinceClock() - (step - conn.credit)) | 0;
+    if (conn.flow.pausedFor === null) this.#needingMemory.delete(conn);
+    if (!isLight) {
+      flowOf(conn).used += Math.max(0, 1000 * state.sinceClock() - (step - conn.flow.credit)) | 0;
+    }
   }
 
   #fallBehind(conn: Connection): void {
@@ -321,49 +333,49 @@ export class FlowControl {
     this.stopReading(conn);
   }
 
-  #pause(conn: Connection, waitsFor: Connection["waitsFor"]): void {
-    conn.waitsFor = waitsFor;
+  #pause(conn: Connection, pausedFor: Flow["pausedFor"]): void {
+    flowOf(conn).pausedFor = pausedFor;
     this.#waiting.add(conn);
     // Such a wait may be long, and what arrives during it has not waited for the throttle.
-    if (waitsFor !== "turn" && !conn.isThrottled) conn.throttledSince = 0;
+    if (pausedFor !== "turn" && !conn.flow.isThrottled) flowOf(conn).throttledSince = 0;
   }
 
   #resume(conn: Connection): void {
-    conn.waitsFor = null;
+    flowOf(conn).pausedFor = null;
     this.#waiting.delete(conn);
   }
 
   #throttles(conn: Connection): boolean {
     if (this.#state.requests.holds(conn.inLine)) return true;
-    if (conn.promised === 0 || !conn.isWaiting) return false;
+    if (conn.flow.promised === 0 || !conn.isWaiting) return false;
     return this.#promised > this.#turns.allowances.turn || this.#unsent.isTight;
   }
 
   #keptPromises(conn: Connection): void {
-    this.#promised -= conn.promised;
-    conn.promised = 0;
+    this.#promised -= conn.flow.promised;
+    flowOf(conn).promised = 0;
   }
 
   #resumeThrottled(): void {
     this.#state.readClock();
     for (const conn of [...this.#throttled]) {
-      if (conn.waitsFor !== null || this.#throttles(conn)) continue;
+      if (conn.flow.pausedFor !== null || this.#throttles(conn)) continue;
       this.#throttled.delete(conn);
-      conn.isThrottled = false;
+      flowOf(conn).isThrottled = false;
       this.#readOn(conn);
     }
   }
 
   /** Reads what the throttle left unread first. Later requests have not waited for it. */
   #readOn(conn: Connection): void {
-    const since = conn.throttledSince;
+    const since = conn.flow.throttledSince;
     this.#handler.readOn(conn);
-    const isCut = conn.isThrottled || conn.waitsFor === "turn";
-    if (since !== 0 && isCut && conn.frames.queue.size > 0) conn.throttledSince = since;
-    else if (!conn.isThrottled) conn.throttledSince = 0;
+    const isCut = conn.flow.isThrottled || conn.flow.pausedFor === "turn";
+    if (since !== 0 && isCut && conn.frames.queue.size > 0) flowOf(conn).throttledSince = since;
+    else if (!conn.flow.isThrottled) flowOf(conn).throttledSince = 0;
     if (conn.isPaused || conn.state === "deciding") return;
     if (conn.hasLeft) this.#state.close(conn);
-    else conn.hold(false);
+    else this.hold(conn, false);
   }
 
   #closeSurplus(): void {
@@ -372,4 +384,16 @@ export class FlowControl {
       this.#state.disconnect(conn, "the client reads too slowly, and others need its memory");
     }
   }
+}
+
+/** The fields that other files can only read. */
+const flowOf = (conn: Connection): Flow => conn.flow;
+
+/** Forgets the use of earlier periods, and returns the rest. */
+function recentUse(flow: Flow, now: Millis): Micros {
+  const period = Math.floor(now / HALF_LIFE);
+  if (period === flow.usedIn) return flow.used;
+  flow.used = Math.floor(flow.used / 2 ** (period - flow.usedIn));
+  flow.usedIn = period;
+  return flow.used;
 }

@@ -67,7 +67,7 @@ export class Handshake {
     conn.readOnlyAsked = readOnly;
     conn.timeoutMs = Math.min(Math.max(request.timeOut, minSessionTimeoutMs), maxSessionTimeoutMs);
     conn.state = "deciding";
-    conn.hold(true);
+    state.flow.hold(conn, true);
     if (request.sessionId === 0n) this.#begin(conn);
     else this.#resume(conn, request.sessionId, request.passwd);
   }

@@ -8,26 +8,8 @@ import { Deque } from "../base/deque.ts";
 import type { Instant, Millis } from "../ports.ts";
 import type { Micros } from "./costs.ts";
 
-/** After each such period, half of a client's use is forgotten. */
-const HALF_LIFE: Millis = 128;
 const LONG_WAIT: Millis = 100;
 const LEVELS = 12;
-
-/** The work that one client has caused lately. */
-export interface RecentUse {
-  used: Micros;
-  /** The period that `used` belongs to. */
-  usedIn: number;
-}
-
-/** Forgets the use of earlier periods, and returns the rest. */
-export function recentUse(client: RecentUse, now: Millis): Micros {
-  const period = Math.floor(now / HALF_LIFE);
-  if (period === client.usedIn) return client.used;
-  client.used = Math.floor(client.used / 2 ** (period - client.usedIn));
-  client.usedIn = period;
-  return client.used;
-}
 
 interface Entry {
   readonly task: () => void;

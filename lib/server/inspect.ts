@@ -257,7 +257,7 @@ function lineOf(conn: Connection): ConnectionLine {
     port: client.port,
     secure: client.secure,
     establishedWall: Math.floor(conn.establishedWall),
-    interest: conn.isHeld || !conn.isOpen ? 0 : 1,
+    interest: conn.flow.isHeld || !conn.isOpen ? 0 : 1,
     queued: conn.unanswered,
     received: stats.received,
     sent: stats.sent,

@@ -109,7 +109,7 @@ export class Intake {
     }
     conn.frames.push(chunk);
     if (conn.state !== "kept") this.readOn(conn);
-    else if (conn.frames.queue.size > LISTENED_MAX) conn.hold(true);
+    else if (conn.frames.queue.size > LISTENED_MAX) this.#state.flow.hold(conn, true);
   }
 
   /**
@@ -193,7 +193,7 @@ export class Intake {
   /** Whether the next request is handled now. */
   #takes(conn: Connection, cost: Micros): boolean {
     const { flow } = this.#state;
-    const takes = !conn.isThrottled && flow.hasTime(conn, cost);
+    const takes = !conn.flow.isThrottled && flow.hasTime(conn, cost);
     if (takes) flow.charge(conn, cost);
     return takes;
   }
@@ -259,7 +259,7 @@ export class Intake {
     if (asked === undefined || !this.#takes(conn, Cost.word)) return true;
     stats.received += 1;
     conn.stats.received += 1;
-    conn.hold(true);
+    this.#state.flow.hold(conn, true);
     const answer = Buffer.from(word(asked.word, asked.mask), "utf8");
     conn.output().raw(answer);
     this.#state.flow.charge(conn, answer.length >>> 5); // text is put together piece by piece
@@ -295,7 +295,7 @@ export class Intake {
   #request(conn: Connection, xid: number, op: number): void {
     const state = this.#state;
     const kind = kindOf(op);
-    const isStale = conn.throttledSince !== 0 && this.#waitedTooLong(conn, op);
+    const isStale = conn.flow.throttledSince !== 0 && this.#waitedTooLong(conn, op);
     if (kind === "read" && !conn.isWaiting && !isStale && this.#read(conn, xid, op, 0)) return;
     if (kind === null) {
       state.outbox.reply(conn, xid, -1n, ErrorCode.UNIMPLEMENTED);
@@ -314,7 +314,7 @@ export class Intake {
       err: isStale ? ErrorCode.THROTTLEDOP : this.#refused(conn, kind, op),
       unblocks: null,
     };
-    if (conn.waitsFor !== null) return state.pending.add(request); // its long reply must wait
+    if (conn.flow.pausedFor !== null) return state.pending.add(request); // its long reply must wait
     if (request.err === ErrorCode.THROTTLEDOP) this.#throttledOps.add(1);
     if (request.err !== null || kind === "read" || this.#isOwn(conn, op)) {
       this.#answerInOrder(conn, request);
@@ -436,7 +436,7 @@ export class Intake {
 
   /** For a request that the throttle left unread for a while. */
   #waitedTooLong(conn: Connection, op: number): boolean {
-    const waited = this.#state.mono - conn.throttledSince;
+    const waited = this.#state.mono - conn.flow.throttledSince;
     this.#throttledFor.add(waited);
     return op !== OpCode.ping && op !== OpCode.closeSession && this.#state.requests.isStale(waited);
   }

@@ -269,8 +269,8 @@ function keptUntil(conn: Connection, heardAt: Millis, now: Millis, leastMs: Mill
 /** Of a frame: its length and the xid come before the op. */
 const OP_AT = 8;
 
-function mayHaveUnreadWrite({ frames, isHeld }: Connection): boolean {
-  if (isHeld) return true; // the rest is in the socket
+function mayHaveUnreadWrite({ frames, flow }: Connection): boolean {
+  if (flow.isHeld) return true; // the rest is in the socket
   const bytes = frames.queue.take(frames.queue.size);
   if (bytes.length > 0) frames.push(bytes);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

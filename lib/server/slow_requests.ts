@@ -139,7 +139,7 @@ export class SlowRequests {
     if (busy > waited / 2) return stretch?.conn === conn ? "answer" : "others";
     if (!isWrite(op) && (op !== OpCode.sync || role === "standalone")) {
       if (conn.drainedAt >= arrived + waited / 2) return "socket";
-      return conn.lastTurnAt >= arrived + waited / 2 ? "others" : "session";
+      return conn.flow.lastTurnAt >= arrived + waited / 2 ? "others" : "session";
     }
     return role === "standalone" ? "disk" : role === "leader" ? "quorum" : "leader";
   }

@@ -242,7 +242,7 @@ describe("requests", () => {
     client.raw(new Uint8Array(Buffer.concat([1, 2, 3, 4, 5].map((i) => read(100 + i)))));
     client.queued = 5_000_000; // the client does not read
     server.flush();
-    assert.equal(client.conn.waitsFor, "socket");
+    assert.equal(client.conn.flow.pausedFor, "socket");
     server.mono += 5000;
     client.raw(FakeClient.frame(200, OpCode.create, writeCreate("/after"))); // was on its way
     client.queued = 0;

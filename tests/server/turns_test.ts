@@ -137,7 +137,7 @@ describe("among heavy clients", () => {
     small.says(repeated(SMALL, 40_000));
     large.says(repeated(LARGE, 200));
     while (large.count < 100) turn(world);
-    const ratio = small.client.conn.used / large.client.conn.used;
+    const ratio = small.client.conn.flow.used / large.client.conn.flow.used;
     assert.ok(ratio > 1 / 2 && ratio < 2 && small.count > 10_000, `${ratio}, ${small.count}`);
   });
 
