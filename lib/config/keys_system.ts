@@ -240,7 +240,7 @@ export const SYSTEM: Table<SystemFields> = {
     bool,
     true,
     "S",
-    "links without TLS use Linux's epoll directly, where Deno allows that; false = node:net",
+    "links use Linux's epoll directly, where Deno allows that; false = node:net",
     { remark: "Java has no such key" },
   ),
   maxLeaderSilenceMs: honoured(

@@ -5,31 +5,35 @@
 import { performance } from "node:perf_hooks";
 import { clearTimeout, setTimeout } from "node:timers";
 import type { Clock, Instant, Millis } from "../ports.ts";
-import { soon } from "./loop_work.ts";
+import { type Alarm, clearAlarm, setAlarm, soon } from "./loop_work.ts";
 
 /** The longest timeout of the runtime's timers. With a longer one they fire at once. */
 export const LONGEST_TIMER: Millis = 0x7fffffff;
 
 export class HostClock implements Clock {
   lateMs: Millis = 0;
-  #timer: ReturnType<typeof setTimeout> | null = null;
+  #alarm: Alarm | null = null;
+  #timer: ReturnType<typeof setTimeout> | undefined;
 
   now(): Instant {
     return { mono: performance.now(), wall: Date.now() };
   }
 
+  /** The runtime's timer rings the alarm, or the poller if it comes first. */
   wakeAt(mono: Millis | null, wake: () => void): void {
-    if (this.#timer !== null) clearTimeout(this.#timer);
-    this.#timer = null;
+    clearTimeout(this.#timer);
+    if (this.#alarm !== null) clearAlarm(this.#alarm);
+    this.#alarm = null;
     if (mono === null) return;
     const now = performance.now();
     const due = Math.max(mono, now);
-    this.#timer = setTimeout(() => {
-      this.#timer = null;
+    const ring = (): void => {
       this.lateMs = performance.now() - due;
-      if (this.lateMs < 0) this.wakeAt(mono, wake);
-      else wake();
-    }, Math.min(Math.ceil(due - now), LONGEST_TIMER));
+      this.wakeAt(this.lateMs < 0 ? mono : null, wake);
+      if (this.lateMs >= 0) wake();
+    };
+    setAlarm(this.#alarm = { due, ring });
+    this.#timer = setTimeout(ring, Math.min(Math.ceil(due - now), LONGEST_TIMER));
   }
 
   /** Runs after all events that are ready now, so that one turn flushes once for many links. */

@@ -51,6 +51,11 @@ function madeOnUse(make: () => Network): Network {
   };
 }
 
+/** Null: plain TCP. */
+export type NetworkOf = (security: SocketSecurity | null) => Network;
+
+export const overNodeNet: NetworkOf = (security) => new HostNetwork(security);
+
 /** A standalone server may wait for the folder of its log. No server waits for another folder. */
 function diskOf({ mode, dataDir, dataLogDir }: Config): Disk {
   const { snapshots, logs } = versionDirs(dataDir, dataLogDir);
@@ -61,13 +66,13 @@ function diskOf({ mode, dataDir, dataLogDir }: Config): Disk {
 }
 
 /**
- * Every server needs its own ports. Links without TLS use `plain`, which is node:net by default.
+ * Every server needs its own ports. Its links use `transport`, which is node:net by default.
  * Throws Fault "CONFIG" when TLS cannot be set up.
  */
 export function hostPorts(
   config: Config,
   note: Trace["note"],
-  plain: Network = new HostNetwork(),
+  transport: NetworkOf = overNodeNet,
 ): PeerPorts {
   checkSystem();
   const security = serverSecurity(config, note);
@@ -83,7 +88,7 @@ export function hostPorts(
   });
   const anyHosts = anyHostsOf(config.listensOnIpv4Only);
   const networkOf = (security: SocketSecurity | null): Network => {
-    const network = security === null ? plain : new HostNetwork(security);
+    const network = transport(security);
     return {
       dial: (to, within, done, order = orderAsJava(config), options) =>
         network.dial(to, within, done, order, options),

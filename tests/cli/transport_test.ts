@@ -1,4 +1,4 @@
-// Which transport carries a server's plain links, what its log says of that, and what becomes of
+// Which transport carries a server's links, what its log says of that, and what becomes of
 // the permission for native code.
 
 import assert from "node:assert/strict";
@@ -33,6 +33,12 @@ describe("loading the epoll transport", () => {
   const few = ["--allow-env", "--allow-read", "--allow-sys", "--allow-net", "--allow-run=cat"];
   const rows = [
     ["gives up the permission", [...few, "--allow-ffi"], [], /^native code: prompt\ngot 7\n$/],
+    [
+      "gives it up after the log's thread of a member has bound its call",
+      [...few, "--allow-ffi"],
+      ["member"],
+      /^native code: prompt\ngot 7\n$/,
+    ],
     ["takes nothing from a process that may do all", ["-A"], [], /^native code: granted\ngot 7\n$/],
     [
       "says that it lacks the permission",
@@ -43,7 +49,7 @@ describe("loading the epoll transport", () => {
     [
       "says that the library is missing, and gives up the permission",
       [...few, "--allow-ffi"],
-      ["libmissing.so"],
+      ["member", "libmissing.so"],
       /^native code: prompt\nthe C library cannot be loaded: .*libmissing/,
     ],
   ];

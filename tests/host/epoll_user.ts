@@ -1,17 +1,18 @@
-// Run by tests/cli/transport_test.ts on Deno. It loads the epoll transport from the library that is
-// named, sends a byte to itself, and prints what it saw. It must end without calling `exit`.
+// Run by tests/cli/transport_test.ts on Deno. It loads the epoll transport for the kind of server
+// and from the library that are named, sends a byte to itself, and prints what it saw.
+// It must end without calling `exit`.
 
 import process from "node:process";
-import { loadPoller } from "../../lib/host/net/epoll/load.ts";
-import { EpollSockets } from "../../lib/host/net/epoll/sockets.ts";
+import { loadPoller, nativeCallsBound } from "../../lib/host/net/epoll/load.ts";
+import { epollNetwork } from "../../lib/host/net/epoll/sockets.ts";
 import { soon } from "../../lib/host/loop_work.ts";
-import { HostNetwork } from "../../lib/host/net/network.ts";
 
-const poller = loadPoller(process.argv[2]);
+const poller = loadPoller({ hearsDisk: process.argv[2] === "member", library: process.argv[3] });
+await nativeCallsBound();
 console.log(`native code: ${Deno.permissions.querySync({ name: "ffi" }).state}`);
 if (typeof poller === "string") console.log(poller);
 else {
-  const network = HostNetwork.over(new EpollSockets(poller));
+  const network = epollNetwork(poller);
   const accepted = (link) =>
     link.attach({ bytes: ([byte]) => console.log(`got ${byte}`), drained() {}, closed() {} });
   const listener = network.listen({ host: "127.0.0.1", port: 0 }, accepted, (at) => {

@@ -2,14 +2,14 @@
 // write may be called durable only after its flush, and each write gets one answer.
 
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { it } from "node:test";
 import { Worker } from "node:worker_threads";
 import { FlushMailbox, MAILBOX_LAYOUT } from "../../lib/host/disk/flush_mailbox.ts";
 import { serveMailbox } from "../../lib/host/disk/thread_program.ts";
 import { Seeded } from "../support/generate.ts";
+import { until } from "../support/until.ts";
 
-const [QUICK, FAILS, HANGS, HANGS_AND_FAILS, AT_THE_LIMIT] = [0, 1, 2, 3, 4];
+const [QUICK, FAILS, HANGS, HANGS_AND_FAILS, SLOW] = [0, 1, 2, 3, 4];
 
 /** The first byte of a write says what its flush does. `disk` has what is durable, and a gate. */
 const THREAD = `
@@ -19,50 +19,64 @@ const calls = {
   write(handle, bytes, at, flushes) {
     if (!flushes) return;
     const [kind, sum] = [bytes[0], handle + at + bytes.length];
-    if (kind === ${AT_THE_LIMIT}) Atomics.wait(disk, 1, 0, 1.9);
+    if (kind === ${SLOW}) Atomics.wait(disk, 1, 0, 1.9);
     if (kind === ${HANGS} || kind === ${HANGS_AND_FAILS}) Atomics.wait(disk, 1, 0);
     if (kind === ${FAILS} || kind === ${HANGS_AND_FAILS}) throw new Error("failed");
     Atomics.store(disk, 0, sum);
   },
 };
-const answer = (id, error) => parentPort.postMessage([id, error?.message ?? null]);
+const ring = () => parentPort.postMessage("ring");
+const failed = (id, error) => parentPort.postMessage([id, error.message]);
 const layout = ${JSON.stringify(MAILBOX_LAYOUT)};
 parentPort.on("message", ([name, memory]) => {
-  if (name === "mailbox") return (${serveMailbox})(memory, layout, calls, answer);
+  if (name === "mailbox") return (${serveMailbox})(memory, layout, calls, ring, failed);
   disk = new Int32Array(memory);
   parentPort.postMessage("here");
 });
 `;
 
-it("each write is answered once, after its flush, and a disk that hangs frees the loop", async (t) => {
+it("each write is answered once, after its flush, and the loop never waits for it", async (t) => {
   const thread = new Worker(new URL(`data:text/javascript,${encodeURIComponent(THREAD)}`));
-  const mailbox = new FlushMailbox((memory) => thread.postMessage(["mailbox", memory]));
   t.after(() => thread.terminate());
   const disk = new Int32Array(new SharedArrayBuffer(8));
-  const otherCall = async () => {
+  const seen = { answers: [], otherCalls: 0 };
+  let look;
+  const mailbox = new FlushMailbox(
+    { onRing: (heard) => look = heard },
+    (memory) => thread.postMessage(["mailbox", memory]),
+    (id) => seen.answers.push([id, Atomics.load(disk, 0)]),
+  );
+  thread.on("message", (message) => {
+    if (message === "ring") look();
+    else if (message === "here") seen.otherCalls -= 1;
+    else seen.answers.push(message);
+  });
+  const otherCall = () => {
+    seen.otherCalls += 1;
     mailbox.dismissThread();
     thread.postMessage(["other", disk.buffer]);
-    assert.deepEqual(await once(thread, "message"), ["here"]);
   };
   const random = new Seeded(1);
-  let atOnce = 0;
+  otherCall();
   for (let id = 1; id <= 400; id++) {
-    if (id === 1 || random.below(8) === 0) await otherCall();
+    if (random.below(8) === 0) otherCall();
+    await until(() => seen.otherCalls === 0);
     const kind = random.below(2) === 0 ? QUICK : random.below(5);
     const bytes = new Uint8Array(1 + random.below(4096)).fill(kind);
-    const fails = kind === FAILS || kind === HANGS_AND_FAILS;
     Atomics.store(disk, 0, 0);
     Atomics.store(disk, 1, 0);
-    if (mailbox.write(id, 7, bytes, 10_000 * id)) {
-      assert.ok(kind === QUICK || kind === AT_THE_LIMIT, `write ${id} is not durable`);
-      atOnce += 1;
-    } else {
-      Atomics.store(disk, 1, 1);
-      Atomics.notify(disk, 1);
-      assert.deepEqual(await once(thread, "message"), [[id, fails ? "failed" : null]]);
-    }
-    assert.equal(Atomics.load(disk, 0), fails ? 0 : 7 + 10_000 * id + bytes.length);
+    mailbox.write(id, 7, bytes, 10_000 * id); // would never return if it waited for a hung flush
+    look(); // the poller may look without a ring
+    if (random.below(4) === 0) otherCall();
+    Atomics.store(disk, 1, 1);
+    Atomics.notify(disk, 1);
+    await until(() => seen.answers.length > 0);
+    look();
+    const fails = kind === FAILS || kind === HANGS_AND_FAILS;
+    const expected = fails ? "failed" : 7 + 10_000 * id + bytes.length;
+    assert.deepEqual(seen.answers.splice(0), [[id, expected]]);
   }
-  await otherCall();
-  assert.ok(atOnce > 0, "no write took the quick way");
+  otherCall();
+  await until(() => seen.otherCalls === 0);
+  assert.deepEqual(seen.answers, []);
 });

@@ -12,6 +12,7 @@ import { fileURLToPath } from "node:url";
 import { HostHttp } from "../../lib/host/net/http.ts";
 import { hasIpv6 } from "../../lib/host/net/listeners.ts";
 import { probePort } from "../../lib/host/net/network.ts";
+import { soon } from "../../lib/host/loop_work.ts";
 import { networkContract } from "../support/contracts/network.ts";
 import { lacking } from "../support/programs.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
@@ -178,7 +179,7 @@ function links(newNetwork) {
     const pause = new Int32Array(new SharedArrayBuffer(4));
     let [total, inTurn, most] = [0, 0, 0];
     const bytes = ({ length }) => {
-      if (inTurn === 0) setImmediate(() => inTurn = 0);
+      if (inTurn === 0) soon(() => inTurn = 0);
       total += length;
       inTurn += length;
       most = Math.max(most, inTurn);

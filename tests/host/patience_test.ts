@@ -1,12 +1,13 @@
-// When a server waits for its flushes, under virtual time.
+// When a standalone server waits for its flushes, under virtual time. flush_mailbox_test.ts shows
+// that a member never does.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { MEMBER, Patience, SHORT_FLUSH, STANDALONE } from "../../lib/host/disk/patience.ts";
+import { Patience, SHORT_FLUSH } from "../../lib/host/disk/patience.ts";
 
 /** Flushes follow one another for ten minutes. Returns the share of time that the loop waited. */
 function waitedShare(durationOf) {
-  const patience = new Patience(STANDALONE);
+  const patience = new Patience();
   let [now, waited] = [0, 0];
   for (let i = 0; now < 600_000; now += durationOf(i++)) {
     if (!patience.mayWait(1, now)) continue;
@@ -29,31 +30,16 @@ describe("the event loop", () => {
   });
 
   it("stops waiting after one stall, however long the device was fast before", () => {
-    const patience = new Patience(STANDALONE);
+    const patience = new Patience();
     patience.flushed(1e9, 1e9 + 200);
     assert.equal(patience.mayWait(1, 1e9 + 200), false);
     assert.equal(patience.mayWait(1, 1e9 + 20_000), true);
   });
 });
 
-describe("the event loop of a member", () => {
-  it("waits only if the latest flush has taken at most 2 ms", () => {
-    const patience = new Patience(MEMBER);
-    const after = (millis) => {
-      patience.flushed(1000, 1000 + millis);
-      return patience.mayWait(1, 1e9);
-    };
-    assert.deepEqual([2, 2.1, 0.5, 60_000, 1].map(after), [true, false, true, false, true]);
-  });
+it("a standalone server waits neither for a long flush nor for two in a row", async () => {
+  const patience = new Patience();
+  assert.equal(patience.mayWait(SHORT_FLUSH + 1, 0), false);
+  const next = new Promise((done) => patience.afterWait(() => done(patience.mayWait(1, 0))));
+  assert.deepEqual([await next, patience.mayWait(SHORT_FLUSH, 0)], [false, true]);
 });
-
-for (
-  const [server, settings] of Object.entries({ member: MEMBER, "standalone server": STANDALONE })
-) {
-  it(`a ${server} waits neither for a long flush nor for two in a row`, async () => {
-    const patience = new Patience(settings);
-    assert.equal(patience.mayWait(SHORT_FLUSH + 1, 0), false);
-    const next = new Promise((done) => patience.afterWait(() => done(patience.mayWait(1, 0))));
-    assert.deepEqual([await next, patience.mayWait(SHORT_FLUSH, 0)], [false, true]);
-  });
-}

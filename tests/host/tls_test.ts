@@ -36,6 +36,7 @@ import { ASCII_PASSWORD, pemStore, pemTrust } from "../support/pki/key_stores.ts
 import { looseCertificates, looseForms } from "../support/pki/loose_forms.ts";
 import { PROTOCOLS, TlsProbe } from "../support/pki/tls_probe.ts";
 import { lacking } from "../support/programs.ts";
+import { BELOW_TLS, TRANSPORTS } from "../support/transports.ts";
 import { until, within } from "../support/until.ts";
 
 const HOST = "127.0.0.1";
@@ -84,7 +85,7 @@ function side(options = {}) {
     new RevocationProofs(),
     note,
   );
-  return { network: new HostNetwork(security), security, files, notes };
+  return { network: TRANSPORTS[BELOW_TLS.transport](LINGER, security), security, files, notes };
 }
 
 /** Listens, and answers each chunk with the name of its sender's certificate. */

@@ -86,7 +86,10 @@ async function listening(network, turns, use, isTls = false) {
   }
 }
 
-const NETWORKS = { ...TRANSPORTS, TLS: () => new HostNetwork(newSecurity()) };
+const NETWORKS = { ...TRANSPORTS };
+for (const [name, newNetwork] of Object.entries(TRANSPORTS)) {
+  NETWORKS[`TLS above ${name}`] = () => newNetwork(undefined, newSecurity());
+}
 
 for (const [name, newNetwork] of Object.entries(NETWORKS)) {
   describe(`the link of a client on ${name}`, () => {
@@ -101,7 +104,7 @@ for (const [name, newNetwork] of Object.entries(NETWORKS)) {
         await turns.serveUntil(() => links.length === 1);
         links[0].attach({ bytes() {}, drained: () => got.drains += 1, closed() {} });
         await use({ turns, link: links[0], socket, got });
-      }, name === "TLS");
+      }, name.startsWith("TLS"));
     };
 
     it("sends a long write in pieces that wait for their turns, and does not change it", () =>
@@ -158,28 +161,33 @@ if ("epoll" in TRANSPORTS) {
   });
 }
 
-describe("a client's TLS handshake", () => {
-  it("waits for its turn, and the check of its certificate for another", () => {
-    const turns = new HeldTurns();
-    return listening(new HostNetwork(newSecurity("want")), turns, async (links, dial) => {
-      dial();
-      assert.deepEqual(await turns.serveUntil(() => links.length === 1), ["handshakes", "logins"]);
-    }, true);
-  });
+for (const [name, newNetwork] of Object.entries(TRANSPORTS)) {
+  describe(`a client's TLS handshake above ${name}`, () => {
+    it("waits for its turn, and the check of its certificate for another", () => {
+      const turns = new HeldTurns();
+      return listening(newNetwork(undefined, newSecurity("want")), turns, async (links, dial) => {
+        dial();
+        assert.deepEqual(await turns.serveUntil(() => links.length === 1), [
+          "handshakes",
+          "logins",
+        ]);
+      }, true);
+    });
 
-  it("costs nothing if its client has given up meanwhile", () => {
-    const [turns, security] = [new HeldTurns(), newSecurity()];
-    turns.spend = assert.fail;
-    return listening(new HostNetwork(security), turns, async (links, dial) => {
-      const socket = dial();
-      await until(() => turns.tasks.length === 1);
-      socket.destroy();
-      await until(() => security.counts.handshakes === 0);
-      turns.tasks[0].task();
-      assert.deepEqual([links.length, security.counts.failed], [0, 1]);
-    }, true);
+    it("costs nothing if its client has given up meanwhile", () => {
+      const [turns, security] = [new HeldTurns(), newSecurity()];
+      turns.spend = assert.fail;
+      return listening(newNetwork(undefined, security), turns, async (links, dial) => {
+        const socket = dial();
+        await until(() => turns.tasks.length === 1);
+        socket.destroy();
+        await until(() => security.counts.handshakes === 0);
+        turns.tasks[0].task();
+        assert.deepEqual([links.length, security.counts.failed], [0, 1]);
+      }, true);
+    });
   });
-});
+}
 
 it("a page waits for its turn, and is not made for a caller that has gone", async () => {
   const [turns, asked] = [new HeldTurns(), []];

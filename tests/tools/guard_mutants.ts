@@ -638,16 +638,16 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a server keeps the permission for native code",
     "host/net/epoll/load.ts",
-    'if (!isGranted("run")) deno',
+    'if (isGranted("ffi") && !isGranted("run")) deno',
     "if (false) deno",
     "cli/transport",
   ],
   // disks.md, "A disk that hangs"
   [
-    "a flush that takes too long counts as done",
+    "a flush that is under way counts as done",
     "host/disk/flush_mailbox.ts",
-    "ASKED, GIVEN_UP) === DONE",
-    "ASKED, GIVEN_UP) !== GIVEN_UP",
+    "~DURABLE) & DURABLE) !== 0",
+    "~DURABLE) & (ASKED | DURABLE)) !== 0",
     "host/flush_mailbox",
   ],
   [

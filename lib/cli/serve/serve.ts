@@ -9,6 +9,7 @@ import { releaseMemory, tuneEngine } from "../../host/system/engine.ts";
 import { lockedBy } from "../../host/disk/folder_lock.ts";
 import { GarbageWatch } from "../../host/system/garbage.ts";
 import { onQuitSignal } from "../../host/system/harmless_signals.ts";
+import { nativeCallsBound } from "../../host/net/epoll/load.ts";
 import { probePort } from "../../host/net/network.ts";
 import {
   type EndingSignal,
@@ -42,7 +43,7 @@ import { withLogFile } from "./log_file.ts";
 import { settleMemory } from "./memory.ts";
 import { loadServe, SERVE, type ServeOptions } from "./options.ts";
 import { shellLine } from "./shell_line.ts";
-import { plainNetwork } from "./transport.ts";
+import { transportOf } from "./transport.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../../base/version.ts";
 
 /** How long clients have to read their last replies and close, in milliseconds. */
@@ -87,7 +88,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
     dataDir: config.dataDir,
   });
   const note: Trace["note"] = (level, area, text, detail) => log.note(level, area, text, detail);
-  const plain = plainNetwork(config, note);
+  const transport = transportOf(config, note);
   onToolFailure((text, why) => note("warn", "serve", text, { why }));
   logLoopback(config, note);
   settleMemory(options, io.env.ZK_SERVER_HEAP, note);
@@ -97,6 +98,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
   const leak = runtimeLeak();
   if (leak !== null) log.note("warn", "serve", leak);
   const inUse = await javaServerFault(options, io.cwd);
+  await nativeCallsBound();
   return await new Promise<number>((done) => {
     let peer: Peer | null = null;
     let isOver = false;
@@ -140,7 +142,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
           note("info", "serve", `to read and write znodes, type: ${shellLine(config, port, io)}`);
         };
         const ports = {
-          ...hostPorts(config, note, plain),
+          ...hostPorts(config, note, transport),
           lookAtGarbage: garbage.look,
           configSource: configSource(options, log),
         };

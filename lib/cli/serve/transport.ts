@@ -1,19 +1,19 @@
-// Chooses what carries the links of a server that have no TLS, and names it in the log.
+// Chooses what carries the links of a server, and names it in the log.
 
 import type { Config } from "../../config/config.ts";
 import { loadPoller, mayHaveEpoll } from "../../host/net/epoll/load.ts";
-import { EpollSockets } from "../../host/net/epoll/sockets.ts";
-import { HostNetwork } from "../../host/net/network.ts";
-import type { Network, Trace } from "../../ports.ts";
+import { epollNetwork } from "../../host/net/epoll/sockets.ts";
+import type { Trace } from "../../ports.ts";
+import { type NetworkOf, overNodeNet } from "../../wiring/host_ports.ts";
 
-/** Call this before any thread starts: a thread would keep the permission for native code. */
-export function plainNetwork({ usesEpoll }: Config, note: Trace["note"]): Network {
-  const poller = usesEpoll ? loadPoller() : "epoll=false is set";
+export function transportOf({ usesEpoll, mode }: Config, note: Trace["note"]): NetworkOf {
+  const hearsDisk = mode !== "standalone";
+  const poller = usesEpoll ? loadPoller({ hearsDisk }) : "epoll=false is set";
   if (typeof poller !== "string") {
-    note("info", "serve", "links without TLS use epoll");
-    return HostNetwork.over(new EpollSockets(poller));
+    note("info", "serve", "links use epoll");
+    return (security) => epollNetwork(poller, security);
   }
   const level = usesEpoll && mayHaveEpoll() ? "warn" : "info";
-  note(level, "serve", "links without TLS use node:net", { why: poller });
-  return new HostNetwork();
+  note(level, "serve", "links use node:net", { why: poller });
+  return overNodeNet;
 }

@@ -9,9 +9,10 @@
 import process from "node:process";
 import { Worker } from "node:worker_threads";
 import { loopWork } from "../loop_work.ts";
+import type { Bell } from "../net/epoll/poller.ts";
 import type { Calls, Driver, Ended, FileCalls } from "./file_calls.ts";
 import { FlushMailbox, MAILBOX_LAYOUT } from "./flush_mailbox.ts";
-import { MEMBER, Patience, STANDALONE } from "./patience.ts";
+import { SHORT_FLUSH, SLOW_FLUSH } from "./patience.ts";
 import { pooledCallsOf } from "./pool.ts";
 import {
   type Answer,
@@ -21,24 +22,35 @@ import {
   waitingCalls,
 } from "./thread_program.ts";
 
-/** A thread that makes a flush cannot give up, so it has the limit of a standalone server. */
 const program = (): string => `
   import * as fs from "node:fs";
   import { parentPort } from "node:worker_threads";
   const calls = (${waitingCalls})(fs);
   const layout = ${JSON.stringify(MAILBOX_LAYOUT)};
-  (${serveRequests})(parentPort, fs, calls, ${serveMailbox}, layout, ${STANDALONE.slowMs});
+  (${serveRequests})(parentPort, fs, calls, ${serveMailbox}, layout, ${SLOW_FLUSH});
 `;
 
-const threads = new Map<Driver, FileCalls>();
+/** Null: the driver has the pool. */
+const threads = new Map<Driver, FileThread | null>();
 
-/** Calls of which none holds the event loop for more than 2 ms, whatever the disk does. */
-export function callsOffTheLoop(driver: Driver = "log"): FileCalls {
-  if (process.versions.deno === undefined) return pooledCallsOf(driver);
-  const calls = threads.get(driver) ??
-    (canStartThread() ? new FileThread().call : pooledCallsOf(driver));
-  threads.set(driver, calls);
-  return calls;
+function threadOf(driver: Driver): FileThread | null {
+  if (process.versions.deno === undefined) return null;
+  if (!threads.has(driver)) threads.set(driver, canStartThread() ? new FileThread() : null);
+  return threads.get(driver) ?? null;
+}
+
+/** Calls of which none holds the event loop, whatever the disk does. */
+export const callsOffTheLoop = (driver: Driver = "log"): FileCalls =>
+  threadOf(driver)?.call ?? pooledCallsOf(driver);
+
+/**
+ * Lets the log's thread ring `bell` after its short flushes. It needs the permission for native code
+ * until `done` is called. If it cannot bind the call, it goes on answering with messages.
+ */
+export function ringAfterFlushes(bell: Bell, done: () => void): void {
+  const thread = threadOf("log");
+  if (thread === null) done();
+  else thread.learnToRing(bell, done);
 }
 
 /** Deno's worker fails at its start if the working folder is deleted, or its name is not UTF-8. */
@@ -53,17 +65,31 @@ function canStartThread(): boolean {
 
 class FileThread {
   readonly #worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(program())}`));
-  readonly #mailbox = new FlushMailbox((memory) =>
-    this.#worker.postMessage([0, "mailbox", [memory]] satisfies Request)
-  );
-  /** The calls whose answer will come as a message. */
+  /** The calls that are not answered yet. */
   readonly #open = new Map<number, Ended<unknown>>();
   #lastId = 0;
-  readonly #patience = new Patience(MEMBER);
+  #quickWay: { readonly mailbox: FlushMailbox; readonly bell: Bell } | null = null;
+  /** A thread in a slow flush would delay the other calls, so those flushes go on to its pool. */
+  #isSlow = false;
 
   constructor() {
-    this.#worker.on("message", (answer: Answer) => this.#answered(answer));
+    this.#worker.on("message", (answer: Answer) => {
+      this.#answered(typeof answer === "number" ? [answer, null, undefined, 0] : answer);
+    });
     this.#worker.unref();
+  }
+
+  learnToRing(bell: Bell, done: () => void): void {
+    this.#post("bell", [bell.library, bell.handle], (error) => {
+      done();
+      if (error !== null) return;
+      const mailbox = new FlushMailbox(
+        bell,
+        (memory) => this.#worker.postMessage([0, "mailbox", [memory]] satisfies Request),
+        (id, callMs) => this.#answered([id, null, undefined, callMs]),
+      );
+      this.#quickWay = { mailbox, bell };
+    });
   }
 
   readonly call: FileCalls = (name, args, ended) => {
@@ -79,40 +105,38 @@ class FileThread {
     flushes: boolean,
     ended: Ended<unknown>,
   ): void {
-    const begun = performance.now();
-    const timed: Ended<unknown> = (error, _, callMs) => {
-      if (flushes) this.#patience.flushed(begun, performance.now());
+    const written: Ended<unknown> = (error, _, callMs = 0) => {
+      if (flushes) this.#isSlow = callMs > SLOW_FLUSH;
       ended(error, undefined, callMs);
     };
-    const fitsMailbox = flushes && at !== null && this.#open.size === 0;
-    if (!fitsMailbox || !this.#patience.mayWait(bytes.length, begun)) {
+    const isQuick = flushes && bytes.length <= SHORT_FLUSH && !this.#isSlow;
+    if (this.#quickWay === null || !isQuick || at === null || this.#open.size > 0) {
       const { buffer } = new Uint8Array(bytes); // a copy, since the caller keeps its memory
-      return this.#post("write", [handle, buffer, at, flushes], timed, [buffer]);
+      return this.#post("write", [handle, buffer, at, flushes], written, [buffer]);
     }
-    const id = ++this.#lastId;
-    if (!this.#mailbox.write(id, handle, bytes, at)) return this.#expect(id, timed);
-    this.#patience.afterWait(() => ended(null, undefined));
+    const { mailbox, bell } = this.#quickWay;
+    bell.expect(true);
+    this.#open.set(++this.#lastId, (...result) => {
+      bell.expect(false);
+      written(...result);
+    });
+    mailbox.write(this.#lastId, handle, bytes, at);
   }
 
-  #post(name: keyof Calls, args: unknown[], ended: Ended<unknown>, moved?: ArrayBuffer[]): void {
-    this.#mailbox.dismissThread();
-    this.#expect(++this.#lastId, ended);
+  #post(name: Request[1], args: unknown[], ended: Ended<unknown>, moved?: ArrayBuffer[]): void {
+    this.#quickWay?.mailbox.dismissThread();
+    this.#worker.ref();
+    loopWork.awaited += 1;
+    this.#open.set(++this.#lastId, (...result) => {
+      loopWork.awaited -= 1;
+      ended(...result);
+    });
     this.#worker.postMessage([this.#lastId, name, args] satisfies Request, moved);
   }
 
-  #expect(id: number, ended: Ended<unknown>): void {
-    if (this.#open.size === 0) this.#worker.ref();
-    this.#open.set(id, ended);
-    loopWork.awaited += 1;
-  }
-
-  #answered(answer: Answer): void {
-    const [id, error, result, callMs] = typeof answer === "number"
-      ? [answer, null, undefined, 0]
-      : answer;
+  #answered([id, error, result, callMs]: Exclude<Answer, number>): void {
     const ended = this.#open.get(id);
     this.#open.delete(id);
-    loopWork.awaited -= 1;
     ended?.(error, result instanceof ArrayBuffer ? new Uint8Array(result) : result, callMs);
     if (this.#open.size === 0) this.#worker.unref(); // an idle thread must not keep the process alive
   }

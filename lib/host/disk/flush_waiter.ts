@@ -3,12 +3,12 @@
 
 import type { Millis } from "../../ports.ts";
 import type { Calls } from "./file_calls.ts";
-import { Patience, STANDALONE } from "./patience.ts";
+import { Patience } from "./patience.ts";
 import { afterOwnCall } from "./stopwatch.ts";
 
 export class FlushWaiter {
   readonly #calls: Calls;
-  readonly #patience = new Patience(STANDALONE);
+  readonly #patience = new Patience();
 
   constructor(calls: Calls) {
     this.#calls = calls;

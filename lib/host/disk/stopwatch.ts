@@ -8,12 +8,14 @@
 import process from "node:process";
 import { setTimeout } from "node:timers";
 import type { Millis } from "../../ports.ts";
+import { HostClock } from "../clock.ts";
 
 /** At most this much of each pause counts for the disk. It is far below what `status` calls slow. */
 const LOOK_MS: Millis = 20;
 /** The signal that continues a process reaches its listener within this time. */
 const SIGNAL_MS: Millis = 10;
 
+const clock = new HostClock();
 let callsUnderWay = 0;
 /** When the next look is due; null without a timer. */
 let due: Millis | null = null;
@@ -26,7 +28,7 @@ const witnessed = (): Millis => Math.min(performance.now(), due ?? Infinity) - l
 
 function lookLater(): void {
   due = performance.now() + LOOK_MS;
-  setTimeout(look, LOOK_MS).unref();
+  clock.wakeAt(due, look);
 }
 
 function look(): void {

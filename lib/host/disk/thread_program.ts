@@ -9,7 +9,7 @@ import type { MailboxLayout } from "./flush_mailbox.ts";
 
 export type Request = readonly [
   id: number,
-  name: keyof Calls | "mailbox",
+  name: keyof Calls | "bell" | "mailbox",
   args: readonly unknown[],
 ];
 
@@ -72,6 +72,7 @@ export function serveRequests(
   slowMs: number,
 ): void {
   let isSlow = false;
+  let ring = (): void => {};
   const answer = (id: number, error: unknown, result: unknown, callMs: number): void => {
     if (error) {
       const { code, message, syscall } = error as NodeJS.ErrnoException;
@@ -83,12 +84,22 @@ export function serveRequests(
     } else port.postMessage(result === undefined && callMs < 1 ? id : [id, null, result, callMs]);
   };
   port.on("message", ([id, name, args]: Request) => {
-    if (name === "mailbox") return mailbox(args[0] as SharedArrayBuffer, layout, calls, answer);
+    if (name === "mailbox") {
+      return mailbox(args[0] as SharedArrayBuffer, layout, calls, ring, (id, error) => {
+        answer(id, error, undefined, 0);
+      });
+    }
     const calledAt = performance.now();
     const ended = (error: unknown, result?: unknown): void =>
       answer(id, error, result, performance.now() - calledAt);
     try {
-      if (name === "write") {
+      if (name === "bell") {
+        const [library, handle] = args;
+        const wanted = { eventfd_write: { parameters: ["i32", "u64"], result: "i32" } };
+        const { symbols } = Reflect.get(globalThis as object, "Deno").dlopen(library, wanted);
+        ring = () => symbols.eventfd_write(handle, 1n);
+        ended(null);
+      } else if (name === "write") {
         const [handle, memory, at, flushes] = args as [number, ArrayBuffer, number | null, boolean];
         calls.write(handle, new Uint8Array(memory), at, false);
         if (!flushes) return ended(null);
@@ -112,26 +123,31 @@ export function serveRequests(
 /** The thread's side of flush_mailbox.ts. While this function runs, the thread reads no messages. */
 export function serveMailbox(
   memory: SharedArrayBuffer,
-  { DONE, ASKED, GIVEN_UP, LEAVE, CALL_AT, BYTES_AT }: MailboxLayout,
+  { ASKED, DURABLE, LEAVE, CALL_AT, BYTES_AT }: MailboxLayout,
   calls: Pick<Calls, "write">,
-  answer: (id: number, error: unknown, result: undefined, callMs: number) => void,
+  ring: () => void,
+  failed: (id: number, error: unknown) => void,
 ): void {
   const state = new Int32Array(memory, 0, 1);
-  const call = new Float64Array(memory, CALL_AT, 4);
+  const call = new Float64Array(memory, CALL_AT, 5);
   for (;;) {
-    while (Atomics.load(state, 0) === DONE) Atomics.wait(state, 0, DONE);
-    if (Atomics.load(state, 0) === LEAVE) return;
+    const flags = Atomics.load(state, 0);
+    if ((flags & ASKED) === 0) {
+      if ((flags & LEAVE) !== 0) return void Atomics.and(state, 0, ~LEAVE);
+      Atomics.wait(state, 0, flags);
+      continue;
+    }
     const [id, handle, at, length] = call;
     const calledAt = performance.now();
-    let failure: unknown = null;
     try {
       calls.write(handle, new Uint8Array(memory, BYTES_AT, length).slice(), at, true);
     } catch (error) {
-      failure = error;
+      Atomics.and(state, 0, ~ASKED);
+      failed(id, error);
+      continue;
     }
-    const callMs = performance.now() - calledAt;
-    const before = Atomics.compareExchange(state, 0, ASKED, failure === null ? DONE : GIVEN_UP);
-    Atomics.notify(state, 0);
-    if (before !== ASKED || failure !== null) return answer(id, failure, undefined, callMs);
+    call[4] = performance.now() - calledAt;
+    Atomics.xor(state, 0, ASKED | DURABLE);
+    ring();
   }
 }

@@ -39,7 +39,7 @@ export class HostNetwork implements Network {
     this.#sockets = sockets;
   }
 
-  /** Plain links through another transport than node:net. */
+  /** Links through another transport than node:net. */
   static over(sockets: Transport): HostNetwork {
     return new HostNetwork(null, LINGER, SYSTEM_NAMES, sockets);
   }

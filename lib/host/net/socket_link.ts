@@ -3,12 +3,12 @@
 // link of a client, the pieces take turns with the server's other work.
 
 import type { Socket } from "node:net";
-import { clearTimeout, setImmediate, setTimeout } from "node:timers";
+import { clearTimeout, setTimeout } from "node:timers";
 import { addressText } from "../../base/address.ts";
-import type { Fault } from "../../base/errors.ts";
+import { Fault } from "../../base/errors.ts";
 import type { ClientTurns } from "../../base/client_turns.ts";
 import type { Address, Closable, Link, LinkHandler, Millis } from "../../ports.ts";
-import { awaitUntilClosed } from "../loop_work.ts";
+import { soon } from "../loop_work.ts";
 import { onChunk, pauseReading, resumeReading } from "./reading.ts";
 import { SendQueue } from "./send_queue.ts";
 import { linkFault } from "../system_errors.ts";
@@ -80,7 +80,6 @@ export class SocketLink implements Link {
     this.#socket = socket;
     this.#lingerMs = lingerMs;
     socket.setNoDelay(true);
-    if (!socket.destroyed) awaitUntilClosed(socket);
     this.remote = { host: plainHost(socket.remoteAddress), port: socket.remotePort ?? 0 };
     this.local = { host: plainHost(socket.localAddress), port: socket.localPort ?? 0 };
     onChunk(socket, (chunk) => {
@@ -94,7 +93,9 @@ export class SocketLink implements Link {
       else this.#handler.ended();
     });
     socket.on("error", (error) => {
-      this.#fault ??= linkFault(error, "the link", addressText(this.remote));
+      this.#fault ??= error instanceof Fault
+        ? error
+        : linkFault(error, "the link", addressText(this.remote));
     });
     socket.on("close", () => {
       this.#closed();
@@ -112,7 +113,7 @@ export class SocketLink implements Link {
     const isFirst = this.#handler === null;
     this.#handler = handler;
     if (!isFirst) return;
-    if (this.#socket.destroyed) setImmediate(() => this.#closed());
+    if (this.#socket.destroyed) soon(() => this.#closed());
     else if (!this.#isHeld) resumeReading(this.#socket);
   }
 
@@ -168,7 +169,7 @@ export class SocketLink implements Link {
     if (this.#readInTurn < READ_TURN_BYTES) return;
     this.#readInTurn = 0;
     pauseReading(this.#socket);
-    setImmediate(() => this.hold(this.#isHeld));
+    soon(() => this.hold(this.#isHeld));
   }
 
   hold(on: boolean): void {

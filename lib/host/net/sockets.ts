@@ -14,6 +14,7 @@ import type {
   Millis,
   Network,
 } from "../../ports.ts";
+import { awaitUntilClosed } from "../loop_work.ts";
 import { keepAccepting } from "./deaf_listeners.ts";
 import { pauseReading } from "./reading.ts";
 import type { SecuredSocket, SocketSecurity } from "../tls/security.ts";
@@ -65,6 +66,7 @@ export class Sockets implements Transport {
     let isClosed = false;
     server.on("connection", (socket) => {
       if (isClosed) return void socket.destroy();
+      awaitUntilClosed(socket);
       if (options.keepAlive) socket.setKeepAlive(true);
       const { turns } = options;
       const link = (secured: SecuredSocket): void => {
@@ -107,6 +109,7 @@ export class Sockets implements Transport {
     options: DialOptions = {},
   ): Attempt {
     const socket = new Socket({ allowHalfOpen: true });
+    awaitUntilClosed(socket);
     let isOver = false;
     let isConnected = false;
     const close = (): void => {

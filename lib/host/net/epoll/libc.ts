@@ -107,6 +107,7 @@ export interface DenoFfi {
 export const isKnownProcessor = (): boolean => process.arch in EVENT_LAYOUTS;
 
 export class Libc {
+  readonly library: string;
   readonly #c: Functions;
   /** The memory of this thread's errno. */
   readonly #errno: Int32Array;
@@ -122,6 +123,7 @@ export class Libc {
 
   /** Throws what Deno throws if it cannot load the library. Later calls need no permission. */
   constructor(deno: DenoFfi, library = "libc.so.6") {
+    this.library = library;
     this.#c = deno.dlopen(library, SIGNATURES).symbols;
     this.#errno = new Int32Array(
       deno.UnsafePointerView.getArrayBuffer(this.#c.__errno_location(), 4),

@@ -25,6 +25,8 @@ export class EpollLink implements Link {
   readonly #poller: Poller;
   readonly #lingerMs: Millis;
   readonly #turns: ClientTurns | undefined;
+  /** With more bytes in the queue, `write` returns false. */
+  readonly #queuedMax: number;
   /** The system gives a closed handle to the next socket or file, so we must forget it at once. */
   #handle: number;
   #handler: LinkHandler | null = null;
@@ -50,7 +52,9 @@ export class EpollLink implements Link {
     remote: Address,
     lingerMs: Millis,
     turns?: ClientTurns,
+    queuedMax = queueMax(turns),
   ) {
+    this.#queuedMax = queuedMax;
     this.#turns = turns;
     this.#poller = poller;
     this.#handle = handle;
@@ -76,7 +80,7 @@ export class EpollLink implements Link {
     this.queued += bytes.length - sent;
     if (sent === piece.length) this.#sendInTurn();
     else this.#watch();
-    if (this.queued <= queueMax(this.#turns)) return true;
+    if (this.queued <= this.#queuedMax) return true;
     this.#isWaitingForDrain = true;
     return false;
   }

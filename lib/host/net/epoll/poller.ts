@@ -1,31 +1,39 @@
-// Tells sockets that they are ready, in tasks between the turns of the runtime's event loop. Timers,
-// files and TLS stay with that loop. One poller serves the whole process.
+// The event loop of a server on epoll. One poller serves the whole process. It waits for its sockets,
+// the bell of the log's thread and the next alarm in one call, on the main thread. Each turn is:
 //
-// The runtime cannot wait for our sockets, so there are three ways to wait:
+//   wait, events, alarms, microtasks, the tasks of `soon`, microtasks
 //
-//   the runtime has tasks        look at the sockets once in each turn, without waiting
-//   events come in quick order   wait here, and give the runtime a turn after each millisecond
-//   otherwise                    let a thread wait, which costs two more wake-ups for an event
-//
-// The second way delays the runtime's own events by up to that millisecond. So it is not used while
-// loop_work.ts knows that one is expected.
+// The runtime's own loop stands still meanwhile, with its signals, timers and admin pages. So after
+// 20 ms, a thread takes over the wait until the next event. That costs two more wake-ups, but only
+// then does Deno look at its sockets. An idle server rests there. And while loop_work.ts expects
+// something from the runtime, the main thread does not wait at all.
 //
 // The events of clients are handled while their server's turn has time. The rest wait in their order.
 // The sockets of members do not wait behind them: they are then tried in each turn.
 
+import process from "node:process";
 import { setImmediate } from "node:timers";
 import { assert } from "../../../base/assert.ts";
 import type { ClientTurns } from "../../../base/client_turns.ts";
 import type { Millis } from "../../../ports.ts";
-import { loopWork } from "../../loop_work.ts";
+import { loopWork, ringAlarms } from "../../loop_work.ts";
 import { Change, Events, EVENTS_MAX, type Libc } from "./libc.ts";
 
 /** An event may be out of date, or meant for an earlier socket with the same handle. */
 export type Ready = (events: number) => void;
 
-const WAIT: Millis = 1;
-/** Events are in quick order while fewer waits than this have passed between them. */
-const WAITS_MAX = 4;
+/** A handle of `library` that another thread rings with `eventfd_write`. */
+export interface Bell {
+  readonly library: string;
+  readonly handle: number;
+  /** `heard` may also be called without a ring. */
+  onRing(heard: () => void): void;
+  /** While a ring is expected, the bell keeps the process alive like a socket. */
+  expect(isExpected: boolean): void;
+}
+
+/** The longest time for which the runtime's loop is held up, apart from the work of one turn. */
+const HOLD: Millis = 20;
 /** The most that one socket gives at a time. */
 const READ_BYTES = 128 * 1024;
 /** The same for a client of a crowded server, whose requests may have to wait in memory. */
@@ -40,7 +48,7 @@ const SHARED_MAX = BLOCK_BYTES / 8;
 export class Poller {
   readonly libc: Libc;
   readonly #epoll: number;
-  /** Ends the wait of the thread when the last socket is closed, so that the process can end. */
+  /** Ends the wait of the thread: for tasks, or so that the process can end. */
   readonly #bell: number;
   /** By handle. */
   readonly #watched: (Ready | undefined)[] = [];
@@ -48,14 +56,17 @@ export class Poller {
   readonly #turns: (ClientTurns | undefined)[] = [];
   /** All other sockets, with the events that they want. */
   readonly #urgent = new Map<number, number>();
+  /** Open sockets and expected rings. */
   #sockets = 0;
   /** The events of the latest wait, and the first one that has not been handled. */
   #count = 0;
   #next = 0;
-  #waitsLeft = 0;
-  #isScheduled = false;
+  #tasks: (() => void)[] = [];
+  /** When the runtime must have its loop back. */
+  #holdUntil: Millis = 0;
+  /** A turn is under way, or is scheduled. */
+  #isTurning = false;
   #isThreadWaiting = false;
-  #idleSince: Millis = 0;
   readonly #incoming = new Uint8Array(READ_BYTES);
   readonly #incomingHead = this.#incoming.subarray(0, CROWDED_READ_BYTES);
   #block = new ArrayBuffer(BLOCK_BYTES);
@@ -68,8 +79,31 @@ export class Poller {
     this.#bell = bell;
     libc.change(epoll, Change.add, bell, Events.IN);
     // Without a socket, the bell must go on ringing until the thread has heard it.
-    this.#watched[bell] = () => this.#sockets > 0 && libc.silence(bell);
-    loopWork.beforeTask = this.#schedule;
+    this.#watched[bell] = () => {
+      if (this.#sockets > 0 || !this.#isThreadWaiting) libc.silence(bell);
+    };
+    loopWork.queue = (task) => {
+      this.#tasks.push(task);
+      this.#schedule();
+    };
+  }
+
+  /** Null if the system has no handle for it. */
+  newBell(): Bell | null {
+    const { libc } = this;
+    const handle = libc.newBell();
+    if (handle < 0 || this.add(handle, Events.IN, () => {}) < 0) return null;
+    this.#countSockets(-1);
+    return {
+      library: libc.library,
+      handle,
+      onRing: (heard) =>
+        this.watch(handle, Events.IN, () => {
+          libc.silence(handle);
+          heard();
+        }),
+      expect: (isExpected) => this.#countSockets(isExpected ? 1 : -1),
+    };
   }
 
   /**
@@ -82,8 +116,7 @@ export class Poller {
     this.#watched[handle] = ready;
     this.#turns[handle] = turns;
     if (turns === undefined) this.#urgent.set(handle, events);
-    this.#sockets += 1;
-    this.#schedule();
+    this.#countSockets(1);
     return 0;
   }
 
@@ -101,8 +134,13 @@ export class Poller {
     this.libc.close(handle);
     this.#watched[handle] = this.#turns[handle] = undefined;
     this.#urgent.delete(handle);
-    this.#sockets -= 1;
-    if (this.#sockets === 0 && this.#isThreadWaiting) this.libc.ring(this.#bell);
+    this.#countSockets(-1);
+  }
+
+  #countSockets(change: number): void {
+    this.#sockets += change;
+    if (!this.#isThreadWaiting) this.#schedule();
+    else if (this.#sockets === 0) this.libc.ring(this.#bell);
   }
 
   /** Reads once. Returns a chunk for the caller to keep, 0 at the end, or minus an errno. */
@@ -121,33 +159,53 @@ export class Poller {
     return chunk;
   }
 
-  readonly #schedule = (): void => {
-    if (this.#isScheduled || this.#sockets === 0) return;
-    this.#isScheduled = true;
-    setImmediate(this.#turn);
-  };
+  #schedule(): void {
+    if (this.#isTurning) return;
+    this.#isTurning = true;
+    setImmediate(this.#turn, 0);
+  }
 
-  readonly #turn = (): void => {
-    const mayWait = this.#waitsLeft > 0 && loopWork.tasks === 0 && loopWork.awaited === 0;
+  readonly #turn = (waitMs: Millis): void => {
     const hasOldEvents = this.#next < this.#count;
     if (!hasOldEvents) {
       this.#next = 0;
-      this.#count = this.libc.wait(this.#epoll, mayWait ? WAIT : 0);
+      this.#count = this.libc.wait(this.#epoll, waitMs);
     }
     if (hasOldEvents || this.#count === EVENTS_MAX) this.#tryUrgent();
-    if (this.#count > 0) this.#handleEvents();
-    else if (mayWait) this.#waitsLeft -= 1;
-    // The tasks that the events have caused are queued by now, so the next turn comes after them.
-    this.#isScheduled = false;
-    if (this.#count > 0 || mayWait || loopWork.tasks > 0) this.#schedule();
-    else this.#waitInThread();
+    this.#handleEvents();
+    ringAlarms(performance.now());
+    queueMicrotask(this.#beforeTasks);
+  };
+
+  /** A tick that a microtask asks for runs when no microtask is left. */
+  readonly #beforeTasks = (): void => process.nextTick(this.#runTasks);
+  readonly #afterTasks = (): void => process.nextTick(this.#goOn);
+
+  readonly #runTasks = (): void => {
+    const tasks = this.#tasks;
+    if (tasks.length === 0) return this.#goOn();
+    this.#tasks = [];
+    for (const task of tasks) task();
+    queueMicrotask(this.#afterTasks);
+  };
+
+  readonly #goOn = (): void => {
+    const now = performance.now();
+    const hasWork = this.#tasks.length > 0 || this.#next < this.#count;
+    const mayHold = now < this.#holdUntil && this.#sockets > 0;
+    if (mayHold && loopWork.awaited === 0) {
+      const waitMs = Math.ceil(Math.min(this.#holdUntil, loopWork.alarmAt) - now);
+      return this.#turn(hasWork ? 0 : Math.max(0, waitMs));
+    }
+    this.#isTurning = false;
+    if (this.#sockets === 0) return hasWork ? this.#schedule() : undefined;
+    if (mayHold && (hasWork || this.#count > 0)) return this.#schedule();
+    if (hasWork) this.libc.ring(this.#bell);
+    this.#waitInThread();
   };
 
   /** The events that do not fit into this turn come first in the next, so no socket is left out. */
   #handleEvents(): void {
-    if (this.#waitsLeft > 0 || performance.now() - this.#idleSince < WAITS_MAX * WAIT) {
-      this.#waitsLeft = WAITS_MAX;
-    }
     while (this.#next < this.#count) {
       const handle = this.libc.handleOf(this.#next);
       if (this.#turns[handle]?.hasTime === false) return;
@@ -164,15 +222,14 @@ export class Poller {
   }
 
   #waitInThread(): void {
-    if (this.#isThreadWaiting || this.#sockets === 0) return;
+    if (this.#isThreadWaiting) return;
     this.#isThreadWaiting = true;
-    this.#idleSince = performance.now();
     this.libc.waitInThread(this.#epoll).then(this.#woken);
   }
 
   readonly #woken = (): void => {
     this.#isThreadWaiting = false;
-    this.libc.silence(this.#bell);
+    this.#holdUntil = performance.now() + HOLD;
     this.#schedule();
   };
 }

@@ -1,4 +1,4 @@
-// Listens and connects with plain sockets on epoll. ../sockets.ts does the same through node:net.
+// Listens and connects with sockets on epoll. ../sockets.ts does the same through node:net.
 
 import { lookup } from "node:dns";
 import { isIP } from "node:net";
@@ -18,6 +18,9 @@ import { ALL_IPV4 } from "../any_host.ts";
 import { HANDLES_MIN, LOOK_EVERY, lookForShortage } from "../deaf_listeners.ts";
 import { hasHandles } from "../../disk/handles.ts";
 import { soon } from "../../loop_work.ts";
+import { secured } from "../../tls/link_stream.ts";
+import type { SocketSecurity } from "../../tls/security.ts";
+import { HostNetwork } from "../network.ts";
 import { LINGER } from "../socket_link.ts";
 import { type Attempt, LONGEST_BACKLOG, type Transport } from "../sockets.ts";
 import { errorOf, linkFault, listenFault } from "../../system_errors.ts";
@@ -28,11 +31,26 @@ import type { Poller, Ready } from "./poller.ts";
 /** After accepting this many connections, a listener lets the links have their turn. */
 const ACCEPTS_MAX = 64;
 
-export class EpollSockets implements Transport {
+/** Like the constructor of HostNetwork. */
+export function epollNetwork(
+  poller: Poller,
+  security: SocketSecurity | null = null,
+  lingerMs: Millis = LINGER,
+): HostNetwork {
+  return HostNetwork.over(
+    security === null
+      ? new EpollSockets(poller, lingerMs)
+      : secured(new EpollSockets(poller, lingerMs, 0), security, lingerMs),
+  );
+}
+
+class EpollSockets implements Transport {
   readonly #poller: Poller;
   readonly #lingerMs: Millis;
+  readonly #queuedMax: number | undefined;
 
-  constructor(poller: Poller, lingerMs: Millis = LINGER) {
+  constructor(poller: Poller, lingerMs: Millis, queuedMax?: number) {
+    this.#queuedMax = queuedMax;
     this.#poller = poller;
     this.#lingerMs = lingerMs;
   }
@@ -44,7 +62,7 @@ export class EpollSockets implements Transport {
     options: ListenOptions = {},
   ): Closable {
     const listener = new Listener(this.#poller, at, options, (handle, remote) => {
-      accepted(new EpollLink(this.#poller, handle, remote, this.#lingerMs, options.turns));
+      accepted(this.#linkOf(handle, remote, options.turns));
     });
     listener.open(ready);
     return listener;
@@ -74,7 +92,7 @@ export class EpollSockets implements Transport {
       if (result === -Errno.EALREADY) return;
       if (result < 0 && result !== -Errno.EISCONN) return fail(result);
       isOver = true;
-      done(new EpollLink(poller, handle, remote, this.#lingerMs));
+      done(this.#linkOf(handle, remote));
     };
     const handle = prepared(poller, poller.libc.socket(address), Events.OUT, look, (handle) => {
       if (options.keepAlive) poller.libc.set(handle, Option.keepAlive, true);
@@ -83,6 +101,10 @@ export class EpollSockets implements Transport {
     });
     if (handle < 0) soon(() => fail(handle));
     return { close, isConnected: () => false };
+  }
+
+  #linkOf(handle: number, remote: Address, turns?: ClientTurns): Link {
+    return new EpollLink(this.#poller, handle, remote, this.#lingerMs, turns, this.#queuedMax);
   }
 }
 

@@ -1,0 +1,116 @@
+// TLS above the links of another transport. The runtime still encrypts, and tls.ts still decides who
+// may connect, but the poller reads and writes the socket. So it need not leave the wait to a thread.
+
+import type { Socket } from "node:net";
+import { Duplex } from "node:stream";
+import { Fault } from "../../base/errors.ts";
+import type { Link, Millis } from "../../ports.ts";
+import { SocketLink } from "../net/socket_link.ts";
+import type { Transport } from "../net/sockets.ts";
+import type { SocketSecurity } from "./security.ts";
+
+/** A link of `plain` must call `drained` whenever its queue has run empty. */
+export const secured = (
+  plain: Transport,
+  security: SocketSecurity,
+  lingerMs: Millis,
+): Transport => ({
+  listen(at, accepted, ready, options = {}) {
+    const { turns } = options;
+    let isClosed = false;
+    const shake = (link: Link): void =>
+      security.accept(socketOf(link), ({ socket, certificateName }) => {
+        if (isClosed) socket.destroy();
+        else accepted(new SocketLink(socket, lingerMs, certificateName, turns));
+      }, turns && { turns, lane: "handshakes" });
+    const listener = plain.listen(at, shake, ready, options);
+    return {
+      close() {
+        isClosed = true;
+        listener.close();
+      },
+    };
+  },
+
+  connect(address, to, done, options) {
+    let below: Socket | null = null;
+    let isOver = false;
+    const attempt = plain.connect(address, to, (link) => {
+      if (link instanceof Fault) return done(link);
+      security.dialled(below = socketOf(link), to.host, (result) => {
+        if (isOver) return;
+        isOver = true;
+        if (result instanceof Fault) return done(result);
+        const secure = new SocketLink(result.socket, lingerMs, result.certificateName);
+        secure.certificateLives = result.certificateLives;
+        done(secure);
+      });
+    }, options);
+    return {
+      close() {
+        attempt.close();
+        if (!isOver) below?.destroy();
+        isOver = true;
+      },
+      isConnected: () => below !== null,
+    };
+  },
+});
+
+const socketOf = (link: Link): Socket => new LinkStream(link) as unknown as Socket;
+
+/** A stream with what tls.ts and SocketLink use of a socket. */
+export class LinkStream extends Duplex {
+  readonly remoteAddress: string;
+  readonly remotePort: number;
+  readonly localAddress: string;
+  readonly localPort: number;
+  /** The only listener for `data`. It gets a chunk directly, unless that has to wait. */
+  reader: ((chunk: Uint8Array) => void) | null = null;
+  readonly #link: Link;
+  #written: (() => void) | null = null;
+
+  constructor(link: Link) {
+    super();
+    this.#link = link;
+    ({ host: this.remoteAddress, port: this.remotePort } = link.remote);
+    ({ host: this.localAddress, port: this.localPort } = link.local);
+    link.attach({
+      bytes: (chunk) => {
+        const isNext = this.readableFlowing && this.readableLength === 0;
+        if (isNext && this.reader !== null) this.reader(chunk);
+        else if (!this.push(chunk)) link.hold(true);
+      },
+      drained: () => {
+        const written = this.#written;
+        this.#written = null;
+        written?.();
+      },
+      ended: () => void this.push(null),
+      // After a normal end, the stream may still have bytes that its reader has not taken.
+      closed: (fault) => void (fault === null ? this.push(null) : this.destroy(fault)),
+    });
+  }
+
+  /** A link never delays short writes. */
+  setNoDelay(): void {}
+
+  override _read(): void {
+    this.#link.hold(false);
+  }
+
+  override _write(chunk: Uint8Array, _encoding: string, written: () => void): void {
+    if (this.#link.write(chunk)) written();
+    else this.#written = written;
+  }
+
+  override _final(ended: () => void): void {
+    this.#link.end();
+    ended();
+  }
+
+  override _destroy(error: Error | null, destroyed: (error: Error | null) => void): void {
+    this.#link.destroy();
+    destroyed(error);
+  }
+}
