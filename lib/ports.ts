@@ -313,6 +313,23 @@ export interface Certificates {
   whyUnfit(): string | null;
 }
 
+/** A control group that limits the processor time of this process. */
+export interface ProcessorGroup {
+  readonly name: string;
+  /** Its quota. 0.5 is half of one processor. */
+  readonly processors: number;
+  /** The periods of the quota in which it has run so far, and those in which it used the quota up. */
+  readonly periods: number;
+  readonly throttledPeriods: number;
+}
+
+export interface Processor {
+  /** The processor time of all threads of this process so far. */
+  usedMs(): Millis;
+  /** This may take some milliseconds. Empty if there is no limit, or if it cannot be read. */
+  groups(): readonly ProcessorGroup[];
+}
+
 /** How important a line of the log is. */
 export type Level = "error" | "warn" | "info" | "debug";
 

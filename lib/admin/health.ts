@@ -5,6 +5,7 @@ import { counterOf, hex, type Sid } from "../base/ids.ts";
 import { differingMembers } from "./different_data.ts";
 import { emptyStartText } from "./empty_member.ts";
 import { gaugeOf } from "./facts.ts";
+import { lateMembers } from "./lateness.ts";
 import { provenLosses } from "./losses.ts";
 import { flawFindings, notChecked, whyNoSuccession } from "./next_election.ts";
 import { type FlawCode, isGrave } from "./outlook.ts";
@@ -40,6 +41,7 @@ export interface Finding {
     | "member-waits"
     | "member-syncing"
     | "member-outside"
+    | "member-late"
     | "member-lags"
     | "member-ahead"
     | "no-spare-voter"
@@ -81,6 +83,7 @@ const CHECKS = [
   graveFlaws,
   absent,
   dropped,
+  late,
   disks,
   memories,
   lags,
@@ -358,6 +361,13 @@ function graveFlaws(sight: Sight): Finding[] {
 
 function otherFlaws(sight: Sight): Finding[] {
   return flawFindings(sight).filter(({ code }) => !isGrave(code));
+}
+
+function* late(sight: Sight): Iterable<Finding> {
+  for (const { member, why, advice } of lateMembers(sight, true)) {
+    const reason = `${nameOf(member)} runs late: ${why}`;
+    yield { code: "member-late", members: [member], reason, advice };
+  }
 }
 
 function* memories({ members }: Sight): Iterable<Finding> {

@@ -41,7 +41,25 @@ export interface Outlook {
   readonly doubts: readonly Flaw[];
   /** The voters that accept a test of their election port without an answer, as Java does. */
   readonly mute: readonly Sid[];
+  /** Absent while its event loop is on time. It is no flaw: such a member can still vote and lead. */
+  readonly lateness?: Lateness;
 }
+
+const CAUSES = ["throttled", "busy", "held-up"] as const;
+
+export interface Lateness {
+  /** False: it was one pause, which is over. */
+  readonly isLasting: boolean;
+  readonly cause: (typeof CAUSES)[number];
+  readonly why: string;
+}
+
+export const LATENESS_ADVICE: Readonly<Record<Lateness["cause"], string>> = {
+  throttled: "raise or remove its processor limit, such as limits.cpu or CPUQuota",
+  busy: "find the load with zkpeer top, and check that it has enough memory",
+  "held-up":
+    "check whether its machine is overloaded or swaps, or something has stopped the process",
+};
 
 export const isGrave = (code: FlawCode): boolean => DISABLING.some((one) => one === code);
 
@@ -105,7 +123,14 @@ const SID = z.pipe(z.string().check(z.regex(/^-?\d{1,19}$/)), z.transform((text)
 /** A code of a later release counts as a failure. */
 const CODE = z.catch(z.enum([...DISABLING, ...BETWEEN, ...WARNING]), "disk-fails");
 const FLAWS = z.array(z.object({ code: CODE, other: z.nullable(SID), why: z.string() }));
-const OUTLOOK = z.object({ flaws: FLAWS, doubts: FLAWS, mute: z.array(SID) });
+const CAUSE = z.catch(z.enum(CAUSES), "held-up");
+const LATENESS = z.object({ isLasting: z.boolean(), cause: CAUSE, why: z.string() });
+const OUTLOOK = z.object({
+  flaws: FLAWS,
+  doubts: FLAWS,
+  mute: z.array(SID),
+  lateness: z.optional(LATENESS),
+});
 
 export const outlookLine = (outlook: Outlook): string =>
   `${LABEL}${

@@ -3,6 +3,7 @@
 
 import { hex } from "../base/ids.ts";
 import { type Finding, healthOf, type Verdict } from "./health.ts";
+import { recentPauses } from "./lateness.ts";
 import { doubtedLosses, type Note, possibleLosses } from "./losses.ts";
 import { lagOf, leaderOf, type Sight } from "./sight.ts";
 import { isShutOut, isSilent, type Silence } from "./silence.ts";
@@ -93,7 +94,7 @@ export function statusOf(sight: Sight, wallMs: number): Status {
     reason,
     findings: findings.map(({ members: _, ...finding }) => finding),
     unknown,
-    notes: [...possibleLosses(sight), ...doubtedLosses(sight)],
+    notes: [...possibleLosses(sight), ...doubtedLosses(sight), ...recentPauses(sight)],
     members,
   };
 }

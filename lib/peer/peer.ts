@@ -24,6 +24,7 @@ import type {
   Kerberos,
   Millis,
   Network,
+  Processor,
   Random,
   Trace,
 } from "../ports.ts";
@@ -59,6 +60,7 @@ import { EnsembleMember, type MemberHandler } from "./member.ts";
 import { MemoryWatch } from "./memory_watch.ts";
 import { warnOfMisfits } from "./misfits.ts";
 import { inTurns } from "./operators/in_turns.ts";
+import { LateLoop } from "./operators/late_loop.ts";
 import { MetricsEndpoint } from "./operators/metrics_endpoint.ts";
 import { type HostFacts, Operator } from "./operators/operator.ts";
 import { PlannedStop } from "./planned_stop.ts";
@@ -114,6 +116,8 @@ export interface PeerPorts extends Pick<SelfTestPorts, "certificates" | "hasHand
   readonly note: Trace["note"];
   /** Facts about the machine, for operators. */
   readonly facts?: HostFacts;
+  /** Only for a process that runs nothing but this server. It then tells when it runs late. */
+  readonly processor?: Processor;
   /** For the AdminServer and for Prometheus; both are off without it. */
   readonly http?: Http;
   /** For the AdminServer, if it differs from `http`. */
@@ -255,7 +259,11 @@ export class Peer implements RoleContext {
       lockAgain: () => this.#lock(this.store.dirs),
       overrun: (bytes) => storeClock.soon(() => this.#overrun(bytes)),
     });
-    this.operator = new Operator(this, ports.facts ?? null);
+    this.operator = new Operator(
+      this,
+      ports.facts ?? null,
+      ports.processor && new LateLoop(ports.processor, note),
+    );
     // Standalone servers call themselves 1, as Java's do (client.md 2.4).
     const serverId = config.mode === "standalone" ? 1 : Number(config.sid);
     this.#ids = new SessionIds(this.#clock.now().wall, serverId);
@@ -360,7 +368,7 @@ export class Peer implements RoleContext {
     const ticks = mode === "standalone" ? USUAL_SYNC_LIMIT : syncLimitTicks;
     const ports = { ...this.#ports, newClock: this.#ports.newRealClock ?? this.#ports.newClock };
     return this.selfTest = new SelfTest(
-      { ...ports, files: this.store },
+      { ...ports, files: this.store, lateLoop: this.operator.lateLoop },
       this.store,
       ticks * tickTimeMs,
     );

@@ -622,7 +622,7 @@ export const GUARD_MUTANTS = rows<string>(
   // sizing.md, "The memory of a server"
   [
     "the limit of a parent group is missed",
-    "host/system/memory_groups.ts",
+    "host/system/control_groups.ts",
     '[folder, ...below.map((_, at) => [folder, ...below.slice(0, at + 1)].join("/"))]',
     '[[folder, ...below].join("/")]',
     "host/memory_groups",

@@ -20,6 +20,7 @@ import {
   onEndingSignal,
   onUncaught,
 } from "../../host/system/process.ts";
+import { hostProcessor } from "../../host/system/processor.ts";
 import { checkSystem, runtimeLeak } from "../../host/system/runtime.ts";
 import { onToolFailure } from "../../host/system/tools.ts";
 import { notOurs } from "../../peer/links/clients.ts";
@@ -144,6 +145,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
         const ports = {
           ...hostPorts(config, note, transport),
           lookAtGarbage: garbage.look,
+          processor: hostProcessor,
           configSource: configSource(options, log),
         };
         const made = new Peer(config, ports, { failed, bound });

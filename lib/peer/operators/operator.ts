@@ -27,6 +27,7 @@ import type { ClientHold } from "../client_hold.ts";
 import type { EnsembleMember } from "../member.ts";
 import type { MemoryWatch } from "../memory_watch.ts";
 import type { SelfTest } from "../self_test/self_test.ts";
+import type { LateLoop } from "./late_loop.ts";
 import { memberGauges, memberView } from "./member_view.ts";
 
 /** Facts about the machine; absent in the simulator. */
@@ -79,6 +80,7 @@ export class Operator {
   readonly #shown: ShownServer;
   readonly #facts: HostFacts | null;
   readonly words: FourLetterWords;
+  readonly lateLoop: LateLoop | null;
   /** Where the AdminServer listens; null without one. */
   adminPort: number | null = null;
   readonly #fsyncTime: Tally;
@@ -90,7 +92,8 @@ export class Operator {
   /** Weak: two trees may not fit into memory. */
   #treeFollowed: WeakRef<Tree> | null = null;
 
-  constructor(shown: ShownServer, facts: HostFacts | null) {
+  constructor(shown: ShownServer, facts: HostFacts | null, lateLoop: LateLoop | null = null) {
+    this.lateLoop = lateLoop;
     this.meters = new Metrics(shown.config.prometheus !== null);
     this.#fsyncTime = this.meters.tally("fsynctime");
     this.#batchSize = this.meters.tally("sync_processor_batch_size");
@@ -172,7 +175,8 @@ export class Operator {
   }
 
   flushed({ txns, millis, diskMs }: FlushInfo): void {
-    const { forceSync, fsyncWarningThresholdMs } = this.#shown.config;
+    const { forceSync, fsyncWarningThresholdMs, mode } = this.#shown.config;
+    if (mode === "standalone") this.lateLoop?.mayHaveWaited(diskMs);
     // Without a flush, the time says little about the disk. Java does not count it either.
     if (forceSync) this.#fsyncTime.add(diskMs);
     if (forceSync && diskMs > fsyncWarningThresholdMs) this.#slowFlushes += 1;

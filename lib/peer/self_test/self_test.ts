@@ -6,6 +6,7 @@ import { certificateFlaw, type Flaw, flawText, type Outlook } from "../../admin/
 import type { Sid } from "../../base/ids.ts";
 import type { CertificateEnd, Certificates, Clock, Disk, Millis, Trace } from "../../ports.ts";
 import type { Store } from "../../store/store.ts";
+import type { LateLoop } from "../operators/late_loop.ts";
 import { DiskTest } from "./disk.ts";
 import { FilesTest, type TestedFiles } from "./files.ts";
 import { Hang, LOOK_EVERY } from "./hang.ts";
@@ -26,6 +27,7 @@ export interface SelfTestPorts {
   readonly note: Trace["note"];
   readonly certificates?: Certificates;
   readonly files?: TestedFiles;
+  readonly lateLoop?: LateLoop | null;
   /** Whether this process could open so many more files. */
   readonly hasHandles?: (count: number) => boolean;
   newClock(): Clock;
@@ -162,10 +164,12 @@ export class SelfTest {
           : doubt
       ),
     ];
+    const lateness = this.#ports.lateLoop?.lateness;
     return {
       flaws: flaws.filter((flaw) => flaw !== null),
       doubts: doubts.filter((doubt) => doubt !== null),
       mute: [...this.#voters].filter(([, { isMute }]) => isMute).map(([sid]) => sid),
+      ...lateness && { lateness },
     };
   }
 
@@ -190,6 +194,7 @@ export class SelfTest {
 
   #lookLater(): void {
     this.#clock.wakeAt(this.#clock.now().mono + LOOK_EVERY, () => {
+      this.#ports.lateLoop?.look(this.#clock.now().mono, this.#clock.lateMs);
       this.#lookLater();
       this.#logHang.look(this.#store.flushBegan);
       this.#longLogHang.look(this.#store.flushBegan);

@@ -1,0 +1,26 @@
+// What `status` says of a server whose event loop runs late. peer/operators/late_loop.ts measures that, and
+// the result travels in the server's outlook.
+
+import type { Note } from "./losses.ts";
+import { LATENESS_ADVICE } from "./outlook.ts";
+import { nameOf, type SeenMember, type Sight } from "./sight.ts";
+
+interface Late {
+  readonly member: SeenMember;
+  readonly why: string;
+  readonly advice: string;
+}
+
+export function* lateMembers({ members }: Sight, isLasting: boolean): Iterable<Late> {
+  for (const member of members) {
+    const lateness = member.outlook?.lateness;
+    if (lateness?.isLasting !== isLasting) continue;
+    yield { member, why: lateness.why, advice: LATENESS_ADVICE[lateness.cause] };
+  }
+}
+
+/** A pause that is over changes no verdict. */
+export const recentPauses = (sight: Sight): Note[] =>
+  Array.from(lateMembers(sight, false), ({ member, why, advice }) => (
+    { what: `${nameOf(member)} ran late within the last minute: ${why}`, advice }
+  ));
