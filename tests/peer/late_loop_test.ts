@@ -96,6 +96,14 @@ it("one pause is logged, and is a note for a minute", () => {
   assert.deepEqual(machine.looks(2, 0).status.notes, []);
 });
 
+it("a row of pauses under a quota does not read the groups for each", () => {
+  const machine = new Machine();
+  machine.group.periods = 0;
+  machine.looks(41, 1500, { isThrottled: true });
+  assert.equal(machine.lines.filter((line) => /ran late.*was throttled/.test(line)).length, 40);
+  assert.ok(machine.readings <= 12, `${machine.readings} readings`);
+});
+
 it("a loop that has waited for the disk does not blame the processor", () => {
   const machine = new Machine();
   for (let i = 0; i < 30; i++) machine.looks(1, 2000).loop.mayHaveWaited(2100);

@@ -34,6 +34,8 @@ export class LateLoop {
   #newest: Sample | null = null;
   readonly #samples: Sample[] = [];
   #groups: { readonly at: Millis; readonly all: readonly ProcessorGroup[] } | null = null;
+  /** What the worst group did between the last two readings. Null: too little to be the cause. */
+  #throttling: string | null = null;
   #lasting: Lateness | null = null;
   #pause: { readonly at: Millis; readonly lateness: Lateness } | null = null;
 
@@ -65,7 +67,7 @@ export class LateLoop {
     if (this.#samples.push(sample) > SAMPLES) this.#samples.shift();
     const late = this.#samples.filter(({ lateMs }) => lateMs >= LATE_MS);
     if (sample.lateMs >= PAUSE_MS) this.#paused(sample, now);
-    const areGroupsOld = now - (this.#groups?.at ?? -Infinity) >= RENEW_MS;
+    const areGroupsOld = this.#areGroupsOld(now);
     if (this.#lasting !== null) {
       if (late.length === 0) {
         this.#lasting = null;
@@ -77,28 +79,31 @@ export class LateLoop {
       this.#lasting = this.#lastingOf(late, now);
       this.#tell("this server runs late", this.#lasting);
     } else if (late.length > 1 && areGroupsOld) {
-      this.#throttling(now); // so that the next reading shows only the time of the trouble
+      this.#readGroups(now); // so that the next reading shows only the time of the trouble
     }
   }
 
   #paused(sample: Sample, now: Millis): void {
     const what = `its event loop stood still for at least ${Math.round(sample.lateMs)} ms`;
+    // Under a tight quota, a reading for each pause would cause the next one.
+    if (this.#throttling === null || this.#areGroupsOld(now)) this.#readGroups(now);
     this.#pause = {
       at: now,
-      lateness: { isLasting: false, ...this.#explain(what, [sample], now) },
+      lateness: { isLasting: false, ...this.#explain(what, [sample]) },
     };
     this.#tell("this server ran late", this.#pause.lateness);
   }
 
   #lastingOf(late: readonly Sample[], now: Millis): Lateness {
+    this.#readGroups(now);
     const worstMs = Math.round(Math.max(...late.map(({ lateMs }) => lateMs)));
     const what =
       `${late.length} of its last ${this.#samples.length} timers were late, by up to ${worstMs} ms`;
-    return { isLasting: true, ...this.#explain(what, late, now) };
+    return { isLasting: true, ...this.#explain(what, late) };
   }
 
-  #explain(what: string, late: readonly Sample[], now: Millis): Pick<Lateness, "cause" | "why"> {
-    const throttling = this.#throttling(now);
+  #explain(what: string, late: readonly Sample[]): Pick<Lateness, "cause" | "why"> {
+    const throttling = this.#throttling;
     if (throttling !== null) return { cause: "throttled", why: `${what}; ${throttling}` };
     const sum = (field: keyof Sample): Millis => late.reduce((sum, one) => sum + one[field], 0);
     const share = sum("usedMs") / sum("spanMs");
@@ -106,8 +111,11 @@ export class LateLoop {
     return { cause: share >= BUSY_SHARE ? "busy" : "held-up", why: `${what}; ${used}` };
   }
 
-  /** What the worst group has done since the previous reading. Null: too little to be the cause. */
-  #throttling(now: Millis): string | null {
+  #areGroupsOld(now: Millis): boolean {
+    return now - (this.#groups?.at ?? -Infinity) >= RENEW_MS;
+  }
+
+  #readGroups(now: Millis): void {
     const before = this.#groups;
     this.#groups = { at: now, all: this.#processor.groups() };
     const [worst] = this.#groups.all.map(({ name, processors, periods, throttledPeriods }) => {
@@ -124,7 +132,7 @@ export class LateLoop {
       } processors, and was throttled in ${hit} of ${all} periods ${span}`;
       return { share: hit / all, text };
     }).filter(({ share }) => share >= THROTTLED_SHARE).sort((a, b) => b.share - a.share);
-    return worst?.text ?? null;
+    this.#throttling = worst?.text ?? null;
   }
 
   #tell(text: string, { why, cause }: Lateness): void {
