@@ -2,11 +2,13 @@
 
 import { readFileSync } from "node:fs";
 import type { SiteOptions } from "../console/site.ts";
+import { withSpare } from "../host/disk/handles.ts";
 import { dependencyPath } from "../launch/paths.ts";
 
 /** Empty if uPlot is not installed. The page then says so, and works without charts. */
 export function chartLibrary(): SiteOptions["charts"] {
-  const read = (name: string): string => readFileSync(dependencyPath(`uplot/dist/${name}`), "utf8");
+  const read = (name: string): string =>
+    withSpare(() => readFileSync(dependencyPath(`uplot/dist/${name}`), "utf8"));
   try {
     return { script: read("uPlot.iife.min.js"), style: read("uPlot.min.css") };
   } catch {

@@ -28,12 +28,9 @@ import type { PeerPorts } from "../peer/peer.ts";
 import type { Disk, Http, Network, Trace } from "../ports.ts";
 import { versionDirs } from "../store/data_dirs.ts";
 import { auditSink } from "./audit_log.ts";
+import { consoleOnDemand } from "./console_loader.ts";
 import { kerberosOf } from "./kerberos.ts";
 import { serverSecurity } from "./tls_settings.ts";
-
-/** Without `as string`, Deno would read the console's modules at each start. */
-const loadConsole = (): Promise<typeof import("./admin_console.ts")> =>
-  import("./admin_console.ts" as string);
 
 /** A network that is made only when it is used. A Fault of `make` is why it cannot listen. */
 function madeOnUse(make: () => Network): Network {
@@ -131,13 +128,7 @@ export function hostPorts(
     releaseMemory,
     http: httpOf(metrics),
     adminHttp: httpOf(admin),
-    console: (exchange, server) =>
-      void loadConsole().then(({ serveConsole }) => serveConsole(exchange, server, note)).catch(
-        (error) => {
-          note("error", "admin", "the console cannot be loaded", { why: String(error) });
-          exchange.destroy();
-        },
-      ),
+    console: consoleOnDemand(note),
     random: new HostRandom(),
     facts: {
       environment,

@@ -3,10 +3,13 @@
 // again and again, until it asks for no file that has not been fetched.
 
 import { Buffer } from "node:buffer";
+import { type FileHandle, open } from "node:fs/promises";
 import { isAbsolute } from "node:path";
+import process from "node:process";
 import { Fault } from "../../base/errors.ts";
 import type { ConfigInput, ConfigResult } from "../../config/config.ts";
-import { callsOffTheLoop } from "../../host/disk/file_thread.ts";
+import type { FileCalls } from "../../host/disk/file_calls.ts";
+import { pooledCallsOf } from "../../host/disk/pool.ts";
 import { call, type FileSteps, runLater, withFile } from "../../host/disk/steps.ts";
 import { bothReadings, wholePath } from "../../host/system/whole_path.ts";
 import { existingPath, missingOrFault, readLatin1 } from "../frame/config_files.ts";
@@ -86,11 +89,28 @@ export class ConfigReader {
     // The runtime throws for such a name before it makes a call.
     if (whole.includes("\0")) return null;
     try {
-      return await runLater(withFile(whole, "r", latin1Of), callsOffTheLoop("configuration"));
+      return await runLater(withFile(whole, "r", latin1Of), readingCalls());
     } catch (error) {
       return missingOrFault(error, path);
     }
   }
+}
+
+/**
+ * The calls for reading one file. They need no worker thread, whose start ends Deno when few file
+ * handles are left. Deno's `fs.open` waits in the event loop, but its promise does not.
+ */
+function readingCalls(): FileCalls {
+  const pooled = pooledCallsOf("configuration");
+  if (process.versions.deno === undefined) return pooled;
+  let file: FileHandle | undefined;
+  return (name, args, ended) => {
+    if (name !== "open" && name !== "close") return pooled(name, args, ended);
+    const tell = ended as (error: unknown, handle?: number) => void;
+    const begun = file?.close() ??
+      open(String(args[0]), "r").then((opened) => void (file = opened));
+    begun.then(() => tell(null, file?.fd), tell);
+  };
 }
 
 function kept<T>(answers: Map<string, T>, path: string, answer: T): T {
