@@ -75,8 +75,8 @@ export interface PagesView extends AdminView {
   readonly serving: ServingPages | null;
   /** Null for a standalone server. */
   readonly member: MemberView | null;
-  /** The access list of `/`, also without a quorum. Null: the server has no data. */
-  lastRootAcl(): readonly ACL[] | null;
+  /** The access list of `/`, also without a quorum. Null: open to all. Unknown: it has no data. */
+  lastRootAcl(): readonly ACL[] | null | "unknown";
   /** Rows of `configuration`, with the names on that page. */
   configuration(): Iterable<readonly [string, string | number]>;
   /** The file as read at start, without secrets; null when there was no file. */

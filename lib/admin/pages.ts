@@ -69,11 +69,11 @@ export class AdminPages {
     const { request, view: { serving, lastRootAcl } } = asked;
     const { needs } = route;
     if (serving === null && (needs === "serving" || needs === "rights")) {
-      return failed(200, name, NOT_SERVING);
+      return failed(route.isOwn ? 503 : 200, name, NOT_SERVING);
     }
     if (needs === "rights" || needs === "last rights") {
       const rootAcl = serving === null ? lastRootAcl() : serving.rootAcl();
-      if (serving === null && rootAcl === null) {
+      if (rootAcl === "unknown") {
         return failed(503, name, "this server has no data yet by which to check the caller");
       }
       const { headers, remote } = request;

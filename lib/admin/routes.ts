@@ -71,6 +71,8 @@ export interface Route {
    */
   readonly needs: "nothing" | "serving" | "rights" | "last rights";
   readonly answer: (asked: Asked) => Page;
+  /** Java has no such page, so its refusal without a quorum need not have Java's status 200. */
+  readonly isOwn?: boolean;
 }
 
 export const NOT_SERVING = "This ZooKeeper instance is not currently serving requests";
@@ -81,6 +83,8 @@ const route = (
   needs: Route["needs"],
   answer: Route["answer"],
 ): Route => ({ names, method, needs, answer });
+
+const own = (row: Route): Route => ({ ...row, isOwn: true });
 
 const getAlways = (names: string[], fill: (page: Map<string, Json>, view: PagesView) => void) =>
   route(names, "GET", "nothing", ({ view }) => {
@@ -172,10 +176,10 @@ export const ROUTES: readonly Route[] = [
   route(["restore", "rest"], "POST", "rights", restore),
   get(["ruok"], () => {}),
   get(["server_stats", "srvr"], addStats),
-  route(["set_observer_master"], "POST", "rights", moveObserver),
+  own(route(["set_observer_master"], "POST", "rights", moveObserver)),
   route(["shed_connections", "shed"], "POST", "rights", () => ({ kind: "shed" })),
   route(["snapshot", "snap"], "GET", "rights", snapshot),
-  route(["step_down"], "POST", "rights", stepDown),
+  own(route(["step_down"], "POST", "rights", stepDown)),
   get(["stats", "stat"], (page, view, serving) => {
     addStats(page, view, serving);
     addConnections(page, serving, true);
@@ -186,7 +190,7 @@ export const ROUTES: readonly Route[] = [
     const sorted = [...view.properties()].sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
     for (const [key, value] of sorted) page.set(key, value);
   }),
-  route(["usage"], "GET", "rights", usage),
+  own(route(["usage"], "GET", "rights", usage)),
   get(["voting_view"], (page, { member }) => void page.set("current_config", votersRow(member))),
   get(["watches", "wchc"], (page, _view, serving) => {
     const bySession = fields();

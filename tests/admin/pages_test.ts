@@ -9,7 +9,7 @@ import { Metrics } from "../../lib/admin/metrics.ts";
 import { callerOf, refusalOf } from "../../lib/admin/page_auth.ts";
 import type { MemberView, PagesView } from "../../lib/admin/page_views.ts";
 import { AdminPages } from "../../lib/admin/pages.ts";
-import type { Page, PageRequest, PagesOptions } from "../../lib/admin/routes.ts";
+import { type Page, type PageRequest, type PagesOptions, ROUTES } from "../../lib/admin/routes.ts";
 import { DEFAULT_AUTH, digestIdOf } from "../../lib/auth/mod.ts";
 import { withoutSecrets } from "../../lib/config/secrets.ts";
 import type { ACL } from "../../lib/records/data.ts";
@@ -49,7 +49,7 @@ class World {
       metrics: this.metrics,
       member: this.member,
       slowFlushes: 3,
-      lastRootAcl: () => null,
+      lastRootAcl: () => "unknown",
       gauges: () => serving?.gauges() ?? [["peer_state", "looking"]],
       environment: () => [["host.name", "here"]],
       settings: () => [],
@@ -397,6 +397,16 @@ describe("while nobody serves", () => {
     for (const name of ["ruok", "stats", "leader", "snapshot", "voting_view"]) {
       assert.deepEqual(server.json(name), { command: name, error });
     }
+  });
+  it("a guarded page refuses with 503, unless it is Java's and must answer as there", () => {
+    const guarded = ROUTES.filter(({ needs }) => needs.endsWith("rights"));
+    const statuses = guarded.map(({ names: [name], method }) => {
+      const page = new World(null).ask(`/commands/${name}`, ANYBODY, method);
+      assert.ok(page.body.get("error"), name);
+      return [name, page.status];
+    });
+    const ofJava = { restore: 200, shed_connections: 200, snapshot: 200 };
+    assert.deepEqual(statuses, statuses.map(([name]) => [name, ofJava[name] ?? 503]));
   });
   it("monitor shows what is available, with an error", () => {
     const body = new World(null).json("monitor") as Record<string, unknown>;

@@ -155,9 +155,10 @@ describe("reload", () => {
     }));
 
   it("works without a quorum, by the last access list of the root", () =>
-    withServer(async ({ server, start, edit, reload, client, dataDir }) => {
-      await (await client()).setAcl("/", [digestAcl("ann", "pw")]);
+    withServer(async ({ server, start, edit, reload, client, dataDir, cfgFile }) => {
+      await (await client()).create("/a");
       await server.stop();
+      const standalone = fs.readFileSync(cfgFile, "utf8");
       const ports = await freePorts(4, HOST);
       const member = ["initLimit=5", "syncLimit=5"].concat(
         [1, 2].map((sid) => `server.${sid}=${HOST}:${ports.pop()}:${ports.pop()}`),
@@ -169,6 +170,16 @@ describe("reload", () => {
         edit(...member, "log.level=debug");
         return alone;
       };
+      const open = await startAlone();
+      assert.equal((await reload(null)).status, 401);
+      assert.equal((await reload("digest bob:pw")).status, 200, "the default list lets anybody");
+      await open.stop();
+
+      fs.writeFileSync(cfgFile, standalone);
+      const again = start();
+      await again.waitServing();
+      await (await client()).setAcl("/", [digestAcl("ann", "pw")]);
+      await again.stop();
       const alone = await startAlone();
       assert.equal((await reload("digest bob:pw")).status, 403);
       const { applied, needs_restart } = await reload();

@@ -157,7 +157,7 @@ export class Operator {
       ...this.#view(),
       serving: this.#serving(),
       member: ensemble === null ? null : memberView(ensemble, config),
-      lastRootAcl: () => tree !== null && tree.lastZxid > 0n ? tree.acl(ROOT) : null,
+      lastRootAcl: () => tree !== null && tree.lastZxid > 0n ? tree.acl(ROOT) : "unknown",
       diskObstacle: () => store.diskObstacle,
       flaws: () => this.#shown.selfTest?.outlook.flaws ?? [],
       slowFlushes: this.#slowFlushes,
