@@ -9,6 +9,8 @@ import type { Disk, Done, Trace } from "../ports.ts";
 import { join, TEMPORARY } from "./names.ts";
 import type { ReadingDisk } from "./reading_disk.ts";
 
+export const EPOCH_STORED_LATE = "a crash came before the current epoch was stored; stored now";
+
 export type EpochName = "acceptedEpoch" | "currentEpoch";
 const UPDATING = "updatingEpoch";
 
@@ -108,7 +110,7 @@ export class EpochFiles {
         { where: this.#path("currentEpoch"), hint: HINT },
       );
     }
-    this.#note("warn", "store", "a crash came before the current epoch was stored; stored now", {
+    this.#note("warn", "store", EPOCH_STORED_LATE, {
       was: hex(current),
       now: hex(repaired),
     });

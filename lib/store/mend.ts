@@ -32,6 +32,8 @@ export type Repair =
     readonly dir: string;
   };
 
+export const LOGS_SET_ASIDE = "logs that do not reach the newest snapshot were renamed";
+
 /** More than any batch of one flush. Everything before the last batch of a log is durable. */
 const REWRITE_MAX = 64 << 20;
 
@@ -63,7 +65,7 @@ function carryOut(disk: Disk, repair: Repair, note: Trace["note"]): void {
     }
     case "setAside":
       for (const file of repair.older) setAside(disk, file, "sync", zxid);
-      return note("warn", "store", "logs that do not reach the newest snapshot were renamed", {
+      return note("warn", "store", LOGS_SET_ASIDE, {
         files: `before-sync-*, ${repair.older.length} of them`,
         in: repair.dir,
         snapshot: finalOf(repair.file).name,

@@ -18,7 +18,9 @@ import { Peer } from "../peer/peer.ts";
 import type { Address, Clock, Closable, Disk, Millis, Trace } from "../ports.ts";
 import { Usage } from "../server/usage.ts";
 import { type DataDirs, openDataDirs, versionDirs } from "../store/data_dirs.ts";
+import { EPOCH_STORED_LATE } from "../store/epochs.ts";
 import { loadSize } from "../store/load_size.ts";
+import { LOGS_SET_ASIDE } from "../store/mend.ts";
 import { sizeText } from "../text/amounts.ts";
 import type { Tree } from "../tree/tree.ts";
 import { kerberosOf } from "./kerberos.ts";
@@ -32,6 +34,12 @@ const READING_BYTES = 32 * MIB;
 const TRIES_MAX = 10;
 /** A follower may apply txns before its own log has them. It gets these pauses to write them. */
 const LAG_PAUSES: readonly Millis[] = [500, 2000];
+
+/** Warnings in which a start tells what it has changed, and the words for a rehearsal. */
+const NOT_DONE: ReadonlyMap<string, string> = new Map([
+  [LOGS_SET_ASIDE, "logs that do not reach the newest snapshot would be renamed by a start"],
+  [EPOCH_STORED_LATE, "a crash came before the current epoch was stored; a start would store it"],
+]);
 
 type Note = Parameters<Trace["note"]>;
 
@@ -213,9 +221,9 @@ class Run implements Rehearsal {
       random: new HostRandom(),
       kerberos: kerberosOf(this.#config),
       note: (...note) => {
-        const [level, , text] = note;
+        const [level, area, text, detail] = note;
         const isShown = (level === "warn" || level === "error") && !text.startsWith("Severe");
-        if (isShown) this.notes.push(note);
+        if (isShown) this.notes.push([level, area, NOT_DONE.get(text) ?? text, detail]);
       },
     }, { failed: (fault, exitCode) => this.#failed(fault, exitCode) });
   }

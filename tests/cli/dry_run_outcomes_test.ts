@@ -40,6 +40,13 @@ function tear(dir) {
   fs.truncateSync(`${dir}/${LOGS}/log.21`, bytes.findLastIndex((byte) => byte !== 0) - 5);
 }
 
+/** A crash came after a leader's snapshot of epoch 1 was stored, and before its epoch. */
+function lateEpoch(dir) {
+  remove(`${LOGS}/log.1`, `${LOGS}/log.11`, `${LOGS}/log.21`)(dir);
+  fs.renameSync(`${dir}/${DATA}/snapshot.20`, `${dir}/${DATA}/snapshot.100000000`);
+  write(`${DATA}/currentEpoch`, "0")(dir);
+}
+
 /** The snapshot gets a hole of 4 TiB, which takes no space. It still looks complete. */
 function inflate(dir) {
   const path = `${dir}/${DATA}/snapshot.20`;
@@ -57,6 +64,20 @@ describe("a dry run", { skip }, () => {
   const ROWS = [
     ["sound data", [], [], 0, /last zxid +0x30\n.*Nothing was found/s],
     ["a log with a torn end", [], [tear], 0, /last zxid +0x2f\n/],
+    [
+      "logs that a start sets aside",
+      [],
+      [remove(`${LOGS}/log.11`, `${LOGS}/log.21`)],
+      0,
+      /would be renamed/,
+    ],
+    [
+      "an epoch that a start stores",
+      member("SPARE"),
+      [MEMBER_FILES[0], lateEpoch],
+      0,
+      /would store/,
+    ],
     ["folders that do not exist yet", [], [remove("data", "logs")], 0, /has no writes/],
     ["a member", member("SPARE"), MEMBER_FILES, 0, /member 1 of an ensemble/],
     ["data that does not fit into the free memory", [], [inflate], 1, /not have the memory/],
@@ -110,6 +131,7 @@ describe("a dry run", { skip }, () => {
         const said = await run("serve zoo.cfg --dry-run");
         assert.equal(parseInt(said), code, said);
         assert.match(said, text);
+        assert.doesNotMatch(said, /were renamed|stored now/);
         assert.equal(stateOf(dir), files);
       }));
   }
