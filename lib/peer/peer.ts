@@ -20,6 +20,7 @@ import type {
   Clock,
   Closable,
   Disk,
+  Done,
   Http,
   Kerberos,
   Millis,
@@ -200,6 +201,7 @@ export class Peer implements RoleContext {
   #alarm: Millis | null = null;
   #plannedStop: PlannedStop | null = null;
   #isStopped = false;
+  #stopFault: Fault | null = null;
 
   constructor(config: Config, ports: PeerPorts, handler: PeerHandler) {
     this.config = config;
@@ -481,10 +483,10 @@ export class Peer implements RoleContext {
   /**
    * Shuts down cleanly: reads no more requests, answers those that it has passed on, closes the
    * connections, and writes accepted transactions to disk. Clients may need a moment after `done`
-   * to read their last replies.
+   * to read their last replies. `done` gets a Fault if the files do not have all data.
    */
-  stop(done: () => void): void {
-    (this.#plannedStop ??= this.#planStop()).run(done);
+  stop(done: Done): void {
+    (this.#plannedStop ??= this.#planStop()).run(() => done(this.#stopFault));
   }
 
   #planStop(): PlannedStop {
@@ -504,14 +506,15 @@ export class Peer implements RoleContext {
   }
 
   #stopNow(done: () => void): void {
-    const stopped = (): void => {
+    const stopped: Done = (fault) => {
+      this.#stopFault ??= fault;
       this.#unlockFolders();
       done();
     };
-    if (this.#isStopped) return stopped();
+    if (this.#isStopped) return stopped(null);
     this.#halt();
-    const close = (): void => this.store.close(stopped);
-    if (this.selfTest === null) close();
+    const close: Done = (missing) => this.store.close((fault) => stopped(fault ?? missing));
+    if (this.selfTest === null) close(null);
     else this.selfTest.runLast(close);
   }
 

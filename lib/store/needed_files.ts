@@ -136,7 +136,8 @@ export class NeededFiles {
 
   #lookAt(file: Needed, answer: Answer): void {
     this.#disk.later("size", [file.path], (size) => {
-      if (size === null || isFault(size)) return answer(size === null);
+      if (size === null) return answer(true);
+      if (isFault(size)) return answer(size.detail.system === "ENOTDIR"); // a file replaces its folder
       switch (file.kind) {
         case "pair":
           return answer(false);

@@ -71,7 +71,7 @@ export class ServerRun {
 
   /** Resolves when everything that the server accepted is on disk. May be called again. */
   stop(): Promise<void> {
-    return this.#ended ??= new Promise<void>((stopped) => this.peer.stop(stopped));
+    return this.#ended ??= new Promise<void>((stopped) => this.peer.stop(() => stopped()));
   }
 
   /** If the start fails halfway, some listeners exist already. */

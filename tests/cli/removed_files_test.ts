@@ -92,8 +92,28 @@ it(
 
       for (const path of filesIn(dir, "log.")) fs.rmSync(path);
       await server.stop();
+      assert.match(server.log(), /Exiting with code 143/);
       await place.start().waitServing();
       assert.equal((await (await place.client()).children("/")).length, 21);
+    }),
+);
+
+it(
+  "a stop that cannot write the missing files ends with the code of a failed disk",
+  { skip },
+  () =>
+    inPlace(WITHOUT_FLUSHES, async (place) => {
+      const dir = `${place.dataDir}/version-2`;
+      const server = place.start();
+      await server.waitServing();
+      const zk = await place.client();
+      await create(zk, 20);
+      await zk.close();
+      fs.rmSync(dir, { recursive: true });
+      fs.writeFileSync(dir, ""); // so that the folder cannot be made again
+      await server.stop();
+      assert.match(server.log(), /ERROR .* stopping without all files.*Exiting with code 10\n/s);
+      assert.equal((await server.exited).code, 10);
     }),
 );
 

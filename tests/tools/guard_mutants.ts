@@ -609,7 +609,7 @@ export const GUARD_MUTANTS = rows<string>(
     "a stop does not look for removed files",
     "peer/peer.ts",
     "else this.selfTest.runLast(close);",
-    "else close();",
+    "else close(null);",
     "peer/removed_files",
   ],
   [

@@ -131,7 +131,7 @@ export class Observation {
     if (CAN_SUSPEND) process.off("SIGTSTP", this.#suspend);
     this.#stopHint();
     this.#metrics?.stop();
-    await new Promise<void>((stopped) => this.#peer.stop(stopped));
+    await new Promise<void>((stopped) => this.#peer.stop(() => stopped()));
     await this.#view.finish?.(asked);
     exitWithin(LINGER_MS, code);
     return code;

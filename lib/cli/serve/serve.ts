@@ -111,7 +111,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
       // As for Java's servers, the exit code after SIGTERM is that of any process.
       const code = exitCodeOfSignal(signal);
       if (peer === null) over(code);
-      else peer.stop(() => over(code));
+      else peer.stop((fault) => fault === null ? over(code) : failed(fault));
     };
     onQuitSignal(() => log.always("warn", "serve", STATE_TEXT, stateOf(peer)));
     const quiet = [

@@ -3,8 +3,17 @@
 // own, so a request pays nothing for them.
 
 import { certificateFlaw, type Flaw, flawText, type Outlook } from "../../admin/outlook.ts";
+import { Fault } from "../../base/errors.ts";
 import type { Sid } from "../../base/ids.ts";
-import type { CertificateEnd, Certificates, Clock, Disk, Millis, Trace } from "../../ports.ts";
+import type {
+  CertificateEnd,
+  Certificates,
+  Clock,
+  Disk,
+  Done,
+  Millis,
+  Trace,
+} from "../../ports.ts";
 import type { Store } from "../../store/store.ts";
 import type { LateLoop } from "../operators/late_loop.ts";
 import { DiskTest } from "./disk.ts";
@@ -102,16 +111,20 @@ export class SelfTest {
     for (const routine of this.#routines) routine.stop();
   }
 
-  /** After {@link stop} and the last role: writes the files that are missing by now. */
-  runLast(done: () => void): void {
+  /** After {@link stop} and the last role: writes the files that are missing by now, if it can. */
+  runLast(done: Done): void {
     const files = this.#files;
-    if (files === null) return done();
+    if (files === null) return done(null);
     files.runLast(this.#clock, () => {
       const why = files.flaw?.why;
-      if (why !== undefined) {
-        this.#ports.note("error", "peer", "stopping without all files", { why });
-      }
-      done();
+      if (why === undefined) return done(null);
+      this.#ports.note("error", "peer", "stopping without all files", { why });
+      done(
+        new Fault("DISK", "the next start will lack data, because files are missing", {
+          hint:
+            "before that start, put the files back; a member can also start without its data, and copy it from the leader",
+        }),
+      );
     });
   }
 
