@@ -580,8 +580,8 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a removed file goes unnoticed",
     "store/needed_files.ts",
-    "return answer(size === null);",
-    "return answer(false);",
+    "if (size === null) return answer(true);",
+    "if (size === null) return answer(false);",
     "peer/removed_files",
   ],
   [
