@@ -42,7 +42,10 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   ],
   // The hold
   [["server/keeping.ts"], ["server/keeping", "peer/client_hold", "peer/keeping", "peer/audit"]],
-  [["peer/client_hold.ts"], ["peer/client_hold", "peer/arrivals", "peer/keeping"]],
+  [
+    ["peer/client_hold.ts", "zab/election/departures.ts"],
+    ["peer/client_hold", "peer/arrivals", "peer/keeping", "peer/dead_leader"],
+  ],
   [["peer/links/lobby.ts"], ["peer/arrivals", "peer/clients"]],
   // The step-down
   [["peer/step_down.ts", "peer/roles/hand_over.ts"], ["peer/hand_over", "peer/step_down_test"]],
