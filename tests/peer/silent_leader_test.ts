@@ -6,10 +6,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ELECTION_PORT, QUORUM_PORT } from "../../lib/sim/cluster.ts";
 import { GOOD_DISK } from "../../lib/sim/disk.ts";
+import { Process } from "../../lib/sim/world.ts";
 import { ServerState } from "../../lib/zab/election/election.ts";
 import { HeldClients } from "./held_clients.ts";
 
 const SETTINGS = { tickTime: "2000", maxLeaderSilence: "1500" };
+const PROXY_PORT = 4888;
 const SYNC_MS = 10_000;
 const [OURS, JAVA] = ["zkpeer", "3.9"];
 
@@ -88,6 +90,35 @@ describe("a silent zkpeer leader is replaced within 2 s, and the others keep the
       sim.cluster.internet.separate(sim.leader.host, sim.others[0].host);
       cutOff(sim, sim.leader);
       assert.ok(await timeOf(sim, sim.until(() => nextLeader(sim))) < 2000);
+    }),
+  );
+
+  it(
+    "a proxy in front of the dead leader accepts each call, and closes it",
+    stories(async (sim) => {
+      const { cluster: { internet }, leader: { host }, world } = sim;
+      const proxy = new Process(world, "proxy");
+      let calls = 0;
+      const accepted = (link) => {
+        calls += 1;
+        link.attach({ bytes: () => link.end(), drained() {}, closed() {} });
+      };
+      // The proxy takes over the port. The links that the leader has stay open, and are silent.
+      const { dial } = internet;
+      internet.listen(proxy, { host, port: PROXY_PORT }, accepted, () => {});
+      internet.dial = (proc, from, to, ...rest) => {
+        const isProxied = to.port === ELECTION_PORT && internet.resolve(to.host) === host;
+        return dial.call(
+          internet,
+          proc,
+          from,
+          isProxied ? { host, port: PROXY_PORT } : to,
+          ...rest,
+        );
+      };
+      sim.leader.pause();
+      assert.ok(await timeOf(sim, sim.until(() => nextLeader(sim))) < 2000);
+      assert.ok(calls > 0);
     }),
   );
 

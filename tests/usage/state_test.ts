@@ -9,7 +9,7 @@ import { isLockNode, sequenceIn, sequenceOf } from "../../lib/usage/state/defini
 import { stateFindings } from "../../lib/usage/state/findings.ts";
 import { StateHistory } from "../../lib/usage/state/history.ts";
 import { stateLines } from "../../lib/usage/state/lines.ts";
-import { Look } from "../../lib/usage/state/look.ts";
+import { DATA_BYTES_MIN, Look } from "../../lib/usage/state/look.ts";
 import { joinedState } from "../../lib/usage/state/members.ts";
 import { Survey } from "../../lib/usage/state/survey.ts";
 import { stateTables } from "../../lib/usage/state/tables.ts";
@@ -138,6 +138,48 @@ it("the state of members is not added up, and takes each host from the member th
     "10.0.0.1",
   ]);
   assert.equal(joinedState([of(null, 0)], [["0x1", "10.0.0.2"]]).owners[0].client, "10.0.0.2");
+});
+
+it("a znode never gets the writers of a deleted one whose handle it has", () => {
+  let [named, inherited] = [0, 0];
+  for (let seed = 1; seed <= 20; seed++) {
+    const [below, tree] = [seeded(seed), newTree()];
+    const writers = new Writers(tree);
+    const write = (kind, record, clientId) => {
+      const zxid = tree.lastZxid + 1n;
+      const header = { clientId, cxid: 1, zxid, time: 0n, type: OpCode[kind] };
+      const txn = { header, body: { kind, record }, digest: null };
+      assert.equal(tree.apply(txn, false).err, 0);
+      writers.committed(txn, null, null, 0);
+    };
+    const make = (path, session, data = null) =>
+      write("create", { path, data, acl: null, ephemeral: false, parentCVersion: -1 }, session);
+    /** The handles that have had a child. Each parent has its own session. */
+    const wereParents = new Set();
+    const parents = [];
+    for (let session = 1n; session <= 100n; session++) {
+      const [path, hasChild] = [`/p${session}`, below(2) === 0];
+      make(path, 1000n, hasChild ? new Uint8Array(DATA_BYTES_MIN) : null);
+      const node = tree.get(path);
+      if (wereParents.has(node)) inherited += 1;
+      assert.equal(writers.creatorBelow(node), null, `seed ${seed}, ${path}`);
+      assert.equal(writers.writerOfData(node)?.session, hasChild ? "0x3e8" : undefined);
+      if (hasChild) {
+        make(`${path}/c`, session);
+        wereParents.add(node);
+        // The earlier creator may still hold the slot. Then nobody is named.
+        const creator = writers.creatorBelow(node);
+        if (creator !== null) assert.equal(BigInt(creator.session), session);
+        named += Number(creator !== null);
+      }
+      parents.push(hasChild ? [`${path}/c`, path] : [path]);
+      if (below(3) === 0) continue;
+      for (const gone of parents.splice(below(parents.length), 1)[0]) {
+        write("delete", { path: gone }, 1000n);
+      }
+    }
+  }
+  assert.ok(named > 100 && inherited > 100, `${named} named, ${inherited} inherited`);
 });
 
 describe("a survey", () => {
