@@ -3,6 +3,7 @@
 // in harmless_mutants.ts. A run that was interrupted continues, unless lib/ or tests/ has changed.
 //
 //   deno run -A tests/tools/draw_mutants.ts [--seed 1] [--count 100] [--only 7,12] [--from tls/,auth/]
+//     [--since COMMIT]
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -16,7 +17,10 @@ import { Seeded } from "../support/generate.ts";
 import { HARMLESS } from "./harmless_mutants.ts";
 import { ProjectCopy, ROOT } from "./project_copy.ts";
 
-/** Beginnings of paths below lib/, and of those of their tests. Quick tests come first. */
+/**
+ * Beginnings of paths below lib/, and of those of their tests. Quick tests come first. A source
+ * without a row takes the tests of its folder.
+ */
 export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] = [
   [["tls/"], [
     "tls/chain",
@@ -154,6 +158,15 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   ],
 ];
 
+/** The tests of the folders of lib/ that have no namesake in tests/. */
+const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
+  wiring: "cli/",
+  std: "codec/std",
+  wireshark: "cli/cli_test",
+};
+/** Generated code, and a file of interfaces. */
+const NOT_DRAWN = ["records/", "web/built.ts", "ports.ts"];
+
 const STRYKER = "@stryker-mutator/instrumenter@9.6.1";
 const FOLDER = join(ROOT, ".cache", "stryker");
 const SURVIVORS_MAX_SHARE = 0.05;
@@ -218,11 +231,32 @@ function mutantsOf(files: readonly string[]): Drawn[] {
   });
 }
 
-/** The sources of the areas that have one of these beginnings. */
+/** The sources that differ from those of a commit, or that it lacks. */
+export function changedSince(commit: string, root = ROOT): Set<string> {
+  const git = (...words: string[]): string[] =>
+    execFileSync("git", words, { cwd: join(root, "lib"), encoding: "utf8", stdio: "pipe" }).split(
+      "\0",
+    );
+  try {
+    git("cat-file", "-e", `${commit}^{commit}`);
+  } catch {
+    throw new Error(
+      `this clone has no commit ${commit}; if it is shallow, run git fetch --unshallow`,
+    );
+  }
+  return new Set([
+    ...git("diff", "-z", "--name-only", "--relative", commit, "--"),
+    ...git("ls-files", "-z", "--others", "--exclude-standard"),
+  ].filter(Boolean));
+}
+
+/** The sources that have one of these beginnings. */
 export function sourcesFrom(beginnings: readonly string[]): string[] {
-  const all = filesOf("lib", AREAS.flatMap(([sources]) => sources), ".ts");
+  const all = filesOf("lib", [""], ".ts").filter((file) =>
+    !NOT_DRAWN.some((start) => file.startsWith(start))
+  );
   const unknown = beginnings.find((start) => !all.some((file) => file.startsWith(start)));
-  if (unknown !== undefined) throw new Error(`no area has a file that begins with ${unknown}`);
+  if (unknown !== undefined) throw new Error(`no source begins with ${unknown}`);
   return all.filter((file) => beginnings.some((start) => file.startsWith(start)));
 }
 
@@ -231,7 +265,7 @@ function draw(seed: number, count: number, files: readonly string[]): Drawn[] {
   const random = new Seeded(seed);
   const lots = files.flatMap((file) => sourceOf(file).split("\n").map(() => file));
   // A file of types has no mutants, so some more are drawn.
-  const picks = Array.from({ length: count + 5 }, () => [random.pick(lots), random.next()]);
+  const picks = Array.from({ length: 2 * count + 5 }, () => [random.pick(lots), random.next()]);
   const left = new Set(mutantsOf([...new Set(picks.map(([file]) => file))]));
   return picks.flatMap(([file, number]) => {
     const own = [...left].filter((mutant) => mutant.file === file);
@@ -242,8 +276,10 @@ function draw(seed: number, count: number, files: readonly string[]): Drawn[] {
 
 /** The test with the name of the source comes first, unless the area gives it another place. */
 export function nearestTests(file: string): string[] {
-  const [, tests] = AREAS.find(([sources]) => sources.some((start) => file.startsWith(start)));
-  const namesake = `${file.split("/")[0]}/${basename(file, ".ts")}_test`;
+  const [folder] = file.split("/");
+  const tests = AREAS.find(([sources]) => sources.some((start) => file.startsWith(start)))?.[1] ??
+    [TESTED_ELSEWHERE[folder] ?? `${folder}/`];
+  const namesake = `${folder}/${basename(file, ".ts")}_test`;
   return filesOf("tests", tests.includes(namesake) ? tests : [namesake, ...tests], "_test.ts");
 }
 
@@ -310,16 +346,27 @@ async function finderOf({ file, source }: Drawn, copy: ProjectCopy, journal: Jou
 
 async function main(): Promise<void> {
   const text = { type: "string" } as const;
-  const { seed = "1", count = "100", only, from = [""] } = parseArgs({
-    options: { seed: text, count: text, only: text, from: { ...text, multiple: true } },
+  const { seed = "1", count = "100", only, since, from = [""] } = parseArgs({
+    options: {
+      seed: text,
+      count: text,
+      only: text,
+      since: text,
+      from: { ...text, multiple: true },
+    },
   }).values;
   if (!/^\d+ [1-9]\d*$/.test(`${seed} ${count}`)) {
     throw new Error("--seed and --count take numbers");
   }
-  const files = sourcesFrom(from.flatMap((list) => list.split(",")));
+  const changed = since === undefined ? null : changedSince(since);
+  const files = sourcesFrom(from.flatMap((list) => list.split(","))).filter((file) =>
+    changed?.has(file) ?? true
+  );
+  if (files.length === 0) throw new Error(`none of these sources has changed since ${since}`);
+  console.log(`drawing from ${files.length} files`);
   const journal = new Journal();
   const mutants = await journal.once(
-    `${seed} ${count} ${from}`,
+    `${seed} ${count} ${files}`,
     () => draw(Number(seed), Number(count), files),
   );
   const copy = new ProjectCopy();

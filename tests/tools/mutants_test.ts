@@ -1,9 +1,20 @@
 // The lists of the mutation tools still fit the code and the tests, and load finds no mutant.
 
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { it } from "node:test";
-import { AREAS, filesOf, nearestTests, repeatedFailures, sourcesFrom } from "./draw_mutants.ts";
+import { lacking } from "../support/programs.ts";
+import {
+  AREAS,
+  changedSince,
+  filesOf,
+  nearestTests,
+  repeatedFailures,
+  sourcesFrom,
+} from "./draw_mutants.ts";
 import { GUARD_MUTANTS, RECIPE_MUTANTS } from "./guard_mutants.ts";
 import { sourcesOf } from "./mutants.ts";
 
@@ -23,12 +34,42 @@ it("each area of a draw has its sources and its tests", () => {
   }
 });
 
-it("a draw can be limited to some sources of the areas, and refuses any other", () => {
+it("a draw can be limited to some sources, and refuses a beginning that none has", () => {
   assert.deepEqual(sourcesFrom(["cli/step", "client/connection.ts"]), [
-    "client/connection.ts",
     "cli/step_down.ts",
+    "client/connection.ts",
   ]);
-  assert.throws(() => sourcesFrom(["tls/", "zab/leader/"]), /no area has .* zab\/leader\//);
+  assert.throws(() => sourcesFrom(["tls/", "zab/chief/"]), /no source .* zab\/chief\//);
+});
+
+it("every source is drawn without being listed, and has tests", () => {
+  const sources = sourcesFrom([""]);
+  const left = filesOf("lib", [""], ".ts").filter((file) => !sources.includes(file));
+  assert.deepEqual(left.filter((file) => !file.startsWith("records/")), [
+    "ports.ts",
+    "web/built.ts",
+  ]);
+  // One file stands for its folder, because a row of AREAS only names other tests.
+  for (const file of new Map(sources.map((file) => [file.split("/")[0], file])).values()) {
+    assert.notDeepEqual(nearestTests(`${file.split("/")[0]}/new_file.ts`), [], file);
+  }
+  assert.deepEqual(nearestTests("zab/new_file.ts"), filesOf("tests", ["zab/"], "_test.ts"));
+});
+
+it("a draw since a commit takes the changed and the new files", { skip: lacking("git") }, (t) => {
+  const root = mkdtempSync(join(tmpdir(), "zkpeer-draw-"));
+  t.after(() => rmSync(root, { recursive: true }));
+  const commit =
+    "git add . && git -c user.name=a -c user.email=a@b -c commit.gpgsign=false commit -m a";
+  const script = `git init && mkdir -p lib/a && touch lib/a/same.ts lib/a/edited.ts && ${commit} &&
+    echo 1 | tee lib/a/edited.ts lib/a/added.ts outside.ts && ${commit} && touch lib/a/new.ts`;
+  execFileSync("sh", ["-c", script], { cwd: root, stdio: "pipe" });
+  assert.deepEqual([...changedSince("HEAD~", root)].sort(), [
+    "a/added.ts",
+    "a/edited.ts",
+    "a/new.ts",
+  ]);
+  assert.throws(() => changedSince("0123abcd", root), /no commit 0123abcd/);
 });
 
 it("a source's own test runs first, unless its area has quicker ones before it", () => {

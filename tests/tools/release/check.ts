@@ -3,6 +3,7 @@
 // and only if the checkout had its commit's files from the start of the part to its end.
 
 import { spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
@@ -35,7 +36,17 @@ export interface Check {
   print(line: string): void;
 }
 
-type Outcome = Pick<Result, "hasPassed" | "seconds" | "totals">;
+type Outcome = Pick<Result, "hasPassed" | "seconds" | "totals" | "firstDraw">;
+
+/** Mutants are drawn from what has changed since this release. */
+export const LAST_RELEASE = { version: "1.2.0", commit: "cb0a0b7f" };
+
+/** Each version gets another draw, so that no draw measures the tests that were written for it. */
+export const seedOf = (version: string): number =>
+  createHash("sha256").update(version).digest().readUInt32BE() % 1_000_000;
+
+const versionOf = (root: string): string =>
+  JSON.parse(fs.readFileSync(join(root, "deno.json"), "utf8")).version;
 
 const OLDER_PRODUCT = "before the last change of the product";
 
@@ -50,13 +61,21 @@ export function partsOf(root: string): Part[] {
         name: `${set}/${file.replace("_test.ts", "")}`,
         command: task(set, "--only", `tests/${set}/${file}`, ...options),
       }));
+  const draw = [
+    "--seed",
+    `${seedOf(versionOf(root))}`,
+    "--count",
+    "100",
+    "--since",
+    LAST_RELEASE.commit,
+  ];
   return [
     { name: "static-checks", command: task("checks") },
     { name: "fast-on-deno", command: task("test") },
     { name: "fast-on-node", command: task("test", "--runtime", "node") },
     ...filesOf("interop", "--all-rows"),
     ...filesOf("soak"),
-    { name: "drawn-mutants", command: task("mutants", "--seed", "6", "--count", "100") },
+    { name: "drawn-mutants", command: task("mutants", ...draw) },
   ];
 }
 
@@ -67,7 +86,7 @@ export function check(plan: Check): ExitCode {
   const [state, changes] = [stateOf(root), changesOf(root)];
   if (changes !== "") throw new Refusal(`commit or remove these changes first:\n${changes}`);
 
-  const { version } = JSON.parse(fs.readFileSync(join(root, "deno.json"), "utf8"));
+  const version = versionOf(root);
   const [commit, product] = [commitOf(root), productOf(root)];
   let results = readResults(root);
   const counted = (name: string): Result | undefined =>
@@ -77,13 +96,15 @@ export function check(plan: Check): ExitCode {
   for (const part of plan.isReport ? [] : parts.filter(isDue)) {
     const { name } = part;
     const failedBefore = counted(name)?.failures ?? 0;
+    const earlierDraw = counted(name)?.firstDraw;
     // The number keeps the log of each failure.
     const log = join(folder, `${name.replaceAll("/", "-")}-${failedBefore + 1}.log`);
     print(`running ${name} (${log})`);
     fs.mkdirSync(folder, { recursive: true });
     const record = (outcome: Outcome): void => {
       const failures = failedBefore + (outcome.hasPassed === false ? 1 : 0);
-      const result = { name, version, commit, product, ...outcome, failures };
+      const firstDraw = earlierDraw ?? outcome.firstDraw;
+      const result = { name, version, commit, product, ...outcome, failures, firstDraw };
       writeResult(root, result, parts.map((each) => each.name));
     };
     // If this run does not count, an earlier pass must not count in its place.
@@ -133,12 +154,16 @@ function runPart({ command }: Part, cwd: string, log: string): Outcome {
   fs.closeSync(output);
   const text = fs.readFileSync(log, "utf8");
   const totals = text.match(/^\d+ passed, \d+ failed, \d+ skipped$/gm)?.at(-1) ?? "";
-  return { hasPassed: status === 0, seconds, totals };
+  const sums = /^seed \d+: (\d+) found, (\d+) harmless, (\d+) survived$/m.exec(text)?.slice(1).map(
+    Number,
+  );
+  const firstDraw = sums && { survived: sums[2], of: sums[0] + sums[1] + sums[2] };
+  return { hasPassed: status === 0, seconds, totals, firstDraw };
 }
 
 function rowOf(result: Result | undefined, version: string, product: string): string {
   if (result === undefined) return "NOT RUN";
-  const { hasPassed, commit, seconds, totals, failures } = result;
+  const { hasPassed, commit, seconds, totals, failures, firstDraw } = result;
   if (hasPassed === null) return "NOT RUN to its end";
   const what = `${hasPassed ? "passed" : "FAILED"} on ${commit.slice(0, 8)} in ${
     duration(seconds)
@@ -148,6 +173,10 @@ function rowOf(result: Result | undefined, version: string, product: string): st
   return [
     what,
     totals,
+    firstDraw &&
+    `${firstDraw.survived} of ${firstDraw.of} mutants (${
+      Math.round(100 * firstDraw.survived / firstDraw.of)
+    }%) survived its first run`,
     earlier > 0 && `it FAILED ${earlier === 1 ? "once" : `${earlier} times`} before`,
     result.product !== product && `it ran ${OLDER_PRODUCT}`,
   ].filter(Boolean).join("; ");

@@ -6,7 +6,7 @@ import process from "node:process";
 import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { lacking } from "../../support/programs.ts";
-import { check, type Part, partsOf } from "./check.ts";
+import { check, LAST_RELEASE, type Part, partsOf, seedOf } from "./check.ts";
 import { ExitCode, RESULTS_FILE, run } from "./checkout.ts";
 
 let place: string;
@@ -65,6 +65,17 @@ it("the check of a release has one part for each file of interop and soak", () =
   assert.equal(wordsOf("soak/ledger"), "soak --only tests/soak/ledger_test.ts");
 });
 
+it("each version draws other mutants, from what has changed since the release before it", () => {
+  const root = fileURLToPath(new URL("../../..", import.meta.url));
+  const versions = fs.readFileSync(join(root, "CHANGELOG.md"), "utf8").match(/(?<=^## )\d\S+/gm);
+  assert.ok(versions.slice(0, 2).includes(LAST_RELEASE.version), "set LAST_RELEASE in check.ts");
+  assert.equal(new Set(versions.map(seedOf)).size, versions.length);
+  assert.equal(
+    partsOf(root).at(-1).command.slice(2).join(" "),
+    `mutants --seed ${seedOf(versions[0])} --count 100 --since ${LAST_RELEASE.commit}`,
+  );
+});
+
 describe("the check of a release", { skip: lacking("git") }, () => {
   before(() => void (place = fs.mkdtempSync(join(tmpdir(), "zkpeer-check-"))));
   after(() => fs.rmSync(place, { recursive: true, force: true }));
@@ -91,6 +102,19 @@ describe("the check of a release", { skip: lacking("git") }, () => {
     assert.deepEqual([second.code, second.ran], [ExitCode.passed, ["one"]]);
     assert.match(second.text, /^one +passed.*it FAILED once before$/m);
     assert.deepEqual(fs.readdirSync(folder).sort(), ["one-1.log", "one-2.log", "two-1.log"]);
+  });
+
+  it("keeps the share of mutants that survived the first run of a version", () => {
+    const { go, commit, clone } = project({ draw: "cat file; grep -q ' 0 survived' file" });
+    commit("file", "seed 7: 40 found, 3 harmless, 7 survived\n");
+    const first = /7 of 50 mutants \(14%\) survived its first run/;
+    assert.match(go().text, first);
+    commit("file", "seed 7: 47 found, 3 harmless, 0 survived\n");
+    const { code, text } = clone().go();
+    assert.equal(code, ExitCode.passed);
+    assert.match(text, first);
+    commit("deno.json", '{ "version": "2" }');
+    assert.match(go().text, /0 of 50 mutants \(0%\) survived its first run/);
   });
 
   it("goes on in a fresh clone after an interruption and a further commit", () => {
