@@ -8,6 +8,8 @@ export interface ClientTurns {
   readonly hasTime: boolean;
   /** Some work waits for a later turn. */
   readonly isCrowded: boolean;
+  /** Some clients wait for memory. What a socket reads ahead of a large request would wait there too. */
+  readonly isShortOfMemory: boolean;
   /** Counts work that the clock does not show, such as what the runtime will do right after a task. */
   spend(microseconds: number): void;
   /** Runs `task` in a later turn, after the earlier ones of its lane. */

@@ -2,43 +2,47 @@
 // request of it is handled, so its requests keep their order. It then waits
 //
 //   for its turn     it has had its credit, or the turn has no time left (turns.ts)
-//   for memory       its next reply is large, and too many bytes are unsent (unsent.ts)
+//   for memory       its next reply or request is large, and the sum is full (client_memory.ts)
 //   for its socket   it has not taken its replies: more than UNREAD_MAX, or any if memory is tight
 //   while throttled  too many requests are pending (throttle.ts), or too many large reads
 //
+// A client that waits for its socket is still read while the sum has room, because it may take no
+// reply before it has sent all its requests, and its pings are behind those.
+//
 // Two things cannot wait. One is a write of the client's own that commits: the reads before it are
 // answered first, since they must not see it. That is why few large reads may stand before a write.
-// The other is watch events. If either grows beyond PILED_MAX, the connection is closed.
+// The other is watch events. If either overfills the sum, connections are closed.
 //
 // Must agree with Java's ZooKeeperServer.shouldThrottle in the last rule. Java has no others.
 
 import type { Millis } from "../ports.ts";
+import { type ClientMemory, LARGE_BYTES } from "./client_memory.ts";
 import type { Connection, Flow } from "./connection.ts";
 import { Cost, costOfBytes, type Micros } from "./costs.ts";
+import type { Incoming } from "./incoming.ts";
+import { LONG_STALL } from "./progress.ts";
 import type { Meters, Tally } from "./stats.ts";
 import type { RequestThrottle } from "./throttle.ts";
 import type { Turns } from "./turns.ts";
-import { LARGE_REPLY, type Unsent } from "./unsent.ts";
+import type { Unsent } from "./unsent.ts";
 
-/** Bytes of replies that a client may leave unread before we stop reading from it. */
+/** Bytes of replies that a client may leave unread before its next requests wait. */
 const UNREAD_MAX = 4 * 1024 * 1024;
-/** Unread bytes for which a client is disconnected: events, or replies that could not wait. */
-const PILED_MAX = 64 * 1024 * 1024;
 /** The work that reads may cause for one client at once, when a write of its own cannot wait. */
 const WORK_BEFORE_WRITE_MAX: Micros = 250_000;
-/** A client that waits is read up to this many bytes, to learn whether it pings or leaves. */
-export const LISTENED_MAX = 16 * 1024;
 /** A longer chunk probably has many requests. */
 const PIPELINED_BYTES = 1024;
-/** While memory is short, we look this often for clients that do not read. */
+/** While memory is short, we look this often for clients that have stalled. */
 const LOOK_EVERY: Millis = 250;
 /** After each such period, half of a client's use is forgotten. */
 const HALF_LIFE: Millis = 128;
 
 export interface FlowDeps {
   readonly turns: Turns;
-  readonly unsent: Unsent;
+  readonly memory: ClientMemory;
   readonly requests: RequestThrottle;
+  readonly pending: { readonly writeBytes: number };
+  readonly limits: { readonly proposedBytes: number };
   readonly meters: Meters;
   /** Monotonic time of the turn. */
   readonly mono: Millis;
@@ -63,7 +67,9 @@ export interface FlowHandler {
 export class FlowControl {
   readonly #state: FlowDeps;
   readonly #turns: Turns;
+  readonly #memory: ClientMemory;
   readonly #unsent: Unsent;
+  readonly #incoming: Incoming;
   readonly #handler: FlowHandler;
   readonly #throttledCount: Tally;
   /** Connections that wait for their turn, for memory or for their socket. */
@@ -81,14 +87,22 @@ export class FlowControl {
   constructor(state: FlowDeps, handler: FlowHandler) {
     this.#state = state;
     this.#turns = state.turns;
-    this.#unsent = state.unsent;
+    this.#memory = state.memory;
+    this.#unsent = state.memory.unsent;
+    this.#incoming = state.memory.incoming;
     this.#handler = handler;
     this.#throttledCount = state.meters.tally("request_throttle_wait_count");
   }
 
   /** When {@link tick} is due; null when never. */
   get deadline(): Millis | null {
-    return this.#needingMemory.size > 0 || this.#unsent.isFull ? this.#nextLook : null;
+    return this.#needingMemory.size > 0 || this.#memory.isFull ? this.#nextLook : null;
+  }
+
+  /** What is kept for clients. All of it is 0 when they have gone. */
+  get kept(): { promised: Micros; waiting: number } {
+    const waiting = this.#waiting.size + this.#needingMemory.size + this.#throttled.size;
+    return { promised: this.#promised, waiting };
   }
 
   // ---- what the other parts ask -------------------------------------------------------------------
@@ -109,16 +123,23 @@ export class FlowControl {
   /** The same for a long reply, which also needs these bytes of memory until it is sent. */
   admits(conn: Connection, cost: Micros, bytes: number): boolean {
     if (conn === this.#forced) return true;
-    const [first = conn] = bytes > LARGE_REPLY ? this.#needingMemory : [];
-    if (first !== conn || !this.#unsent.hasRoom(bytes)) {
-      this.#pause(conn, "memory");
-      flowOf(conn).neededBytes = bytes;
-      this.#needingMemory.add(conn);
-      if (conn.flow.isHeld) this.stopReading(conn);
-      return false;
-    }
+    // An admitted frame is behind this reply, and would keep its room while the reply waits for room.
+    const mayWait = this.#incoming.arrivalOf(conn) === undefined;
+    if (mayWait && !this.#hasMemory(conn, bytes)) return false;
     if (!this.hasTime(conn, cost)) return false;
     this.#needingMemory.delete(conn);
+    return true;
+  }
+
+  /** Whether the next frame, of this length, may be received and handled. Else the client waits. */
+  admitsFrame(conn: Connection, length: number): boolean {
+    if (length <= LARGE_BYTES) return true;
+    if (this.#incoming.arrivalOf(conn) === undefined) {
+      if (conn.isPaused || !this.#hasMemory(conn, length)) return false;
+      this.#needingMemory.delete(conn);
+      this.#incoming.admit(conn, length);
+    }
+    if (!conn.isPaused && this.#awaitsCommits(conn)) this.waits(conn);
     return true;
   }
 
@@ -155,8 +176,8 @@ export class FlowControl {
   /** A request was answered. Short requests may have long answers. */
   answered(conn: Connection): void {
     const { unflushed } = conn;
-    if (unflushed <= LARGE_REPLY) return;
-    if (unflushed + conn.client.queued > UNREAD_MAX || this.#unsent.isTight) this.#fallBehind(conn);
+    if (unflushed <= LARGE_BYTES) return;
+    if (unflushed + conn.client.queued > UNREAD_MAX || this.#memory.isTight) this.#fallBehind(conn);
   }
 
   /** A read of this cost waits behind a write. A later write would force its answer. */
@@ -168,13 +189,20 @@ export class FlowControl {
 
   /**
    * A paused connection has sent a request that must wait. A wait for memory or for a slow link can
-   * outlast a session, and only pings tell a live client from a dead one.
-   * So it is still read a little.
-   * In a short wait for a turn, that saves the two system calls that stop and start the reading.
+   * outlast a session, and only pings tell a live client from a dead one. So it is still read a
+   * little. In a short wait for a turn, that saves the system calls that stop and start reading.
    */
   stopReading(conn: Connection): void {
-    const listens = conn.state === "open" && !conn.flow.isThrottled && !conn.hasLeft;
-    this.hold(conn, !listens || conn.frames.queue.size > LISTENED_MAX);
+    const isBehind = conn.flow.pausedFor === "socket";
+    const { queue } = conn.frames;
+    const admitted = this.#incoming.arrivalOf(conn)?.length ?? 0;
+    // No ping can be heard behind a large frame that has no room yet.
+    const isBlocked = admitted === 0 && queue.size >= 4 && 4 + queue.intAt(0) > LARGE_BYTES;
+    const listens = conn.state === "open" && !conn.hasLeft &&
+      (isBehind || !(conn.flow.isThrottled || isBlocked));
+    // A client may have as much as it leaves to the others.
+    const listened = Math.max(LARGE_BYTES, isBehind ? this.#memory.freeBytes : 0);
+    this.hold(conn, !listens || queue.size > admitted + listened);
   }
 
   /** A request waits in line. */
@@ -188,25 +216,15 @@ export class FlowControl {
     this.#throttled.add(conn);
   }
 
-  /** A watch event of `size` bytes was written. */
-  eventWritten(conn: Connection, size: number): void {
-    const backlog = this.#unsent.backlogOf(conn);
-    if (backlog !== undefined) backlog.events += size;
-  }
-
   /** The socket has got the bytes of a turn. Without room, it has kept some of them. */
   sent(conn: Connection, hasRoom: boolean): void {
-    const backlog = this.#unsent.backlogOf(conn);
-    if (backlog === undefined) {
+    if (this.#unsent.backlogOf(conn) === undefined) {
       if (conn.flow.pausedFor === "socket") this.#awaitTurn(conn, Cost.read, false);
       return;
     }
-    const { queued } = conn.client;
-    if (backlog.events > PILED_MAX && queued > PILED_MAX) {
-      this.#state.disconnect(conn, "the client does not read its watch events");
-    } else if (this.#unsent.isOverfull) {
+    if (this.#memory.isOverfull()) {
       this.#closeSurplus();
-    } else if (!hasRoom && (queued > UNREAD_MAX || this.#unsent.isTight)) {
+    } else if (!hasRoom && (conn.client.queued > UNREAD_MAX || this.#memory.isTight)) {
       this.#fallBehind(conn);
     }
   }
@@ -218,6 +236,7 @@ export class FlowControl {
     flowOf(conn).isThrottled = false;
     this.#resume(conn);
     this.#keptPromises(conn);
+    this.#incoming.release(conn);
   }
 
   // ---- going on -----------------------------------------------------------------------------------
@@ -236,7 +255,7 @@ export class FlowControl {
     const before = this.#turns.total;
     this.#forced = conn;
     while (conn.hasAnswerable && this.#handler.answerNext(conn)) {
-      if (conn.client.queued + conn.unflushed > PILED_MAX) {
+      if (conn.unflushed > UNREAD_MAX && this.#memory.isOverfull(conn.out?.size)) {
         this.#state.disconnect(conn, "the client does not read its replies");
       } else if (this.#turns.total - before > WORK_BEFORE_WRITE_MAX) {
         this.#state.disconnect(conn, "the client's reads before a write take too long");
@@ -267,9 +286,10 @@ export class FlowControl {
 
   /** The replies of a turn have gone to their sockets, so there may be memory for the next one. */
   flushed(): void {
+    this.#turns.isShortOfMemory = this.#needingMemory.size > 0;
     if (this.#needingMemory.size === 0) return;
     const [first] = this.#needingMemory;
-    if (first.flow.pausedFor === "memory" && this.#unsent.hasRoom(first.flow.neededBytes)) {
+    if (first.flow.pausedFor === "memory" && this.#memory.hasRoom(first.flow.neededBytes)) {
       this.#awaitTurn(first, Cost.read, false);
     }
   }
@@ -279,21 +299,39 @@ export class FlowControl {
     this.renew();
   }
 
-  /**
-   * Marks clients as alive whose pings are not read: those that wait for the server, and those that
-   * have taken some of their replies since the last call (client.md 7.2).
-   */
+  /** Marks clients as alive whose pings are not read (client.md 7.2). */
   renew(): void {
     for (const conn of this.#waiting) {
-      if (conn.flow.pausedFor === "memory" && (conn.hasLeft || !conn.flow.isHeld)) continue;
-      const backlog = conn.flow.pausedFor === "socket" ? this.#unsent.backlogOf(conn) : undefined;
-      if (backlog !== undefined) {
-        const taken = backlog.handed - conn.client.queued;
-        if (taken === backlog.seen) continue;
-        backlog.seen = taken;
-      }
-      this.#handler.heard(conn);
+      // The sum may have more room by now, or less.
+      if (conn.flow.pausedFor === "socket" && conn.state === "open") this.stopReading(conn);
+      if (this.#seemsAlive(conn)) this.#handler.heard(conn);
     }
+    for (const conn of this.#incoming.arrivals.keys()) {
+      if (conn.flow.isThrottled && conn.flow.pausedFor === null) this.#handler.heard(conn);
+    }
+  }
+
+  /** It waits for the server, or it takes its replies. */
+  #seemsAlive(conn: Connection): boolean {
+    const { pausedFor, isHeld } = conn.flow;
+    if (pausedFor === "memory") return isHeld && !conn.hasLeft;
+    const backlog = pausedFor === "socket" ? this.#unsent.backlogOf(conn) : undefined;
+    if (backlog === undefined) return true;
+    const hasTaken = this.#unsent.look(conn, backlog);
+    // The system takes replies in large steps, which may be further apart than a session lasts.
+    return hasTaken || (isHeld && this.#state.mono - backlog.progressAt < LONG_STALL);
+  }
+
+  /** If not, the connection waits for memory. Large needs are met in their order. */
+  #hasMemory(conn: Connection, bytes: number): boolean {
+    const [first = conn] = bytes > LARGE_BYTES ? this.#needingMemory : [];
+    if (first === conn && this.#memory.hasRoom(bytes)) return true;
+    this.#pause(conn, "memory");
+    flowOf(conn).neededBytes = bytes;
+    this.#needingMemory.add(conn);
+    this.#turns.isShortOfMemory = true;
+    if (conn.flow.isHeld) this.stopReading(conn);
+    return false;
   }
 
   #grant(conn: Connection, credit: Micros): void {
@@ -346,9 +384,19 @@ export class FlowControl {
   }
 
   #throttles(conn: Connection): boolean {
-    if (this.#state.requests.holds(conn.inLine)) return true;
+    if (this.#state.requests.holds(conn.inLine) || this.#awaitsCommits(conn)) return true;
     if (conn.flow.promised === 0 || !conn.isWaiting) return false;
-    return this.#promised > this.#turns.allowances.turn || this.#unsent.isTight;
+    return this.#promised > this.#turns.allowances.turn || this.#memory.isTight;
+  }
+
+  /**
+   * Its large frame is complete, and more writes are open than a leader proposes at once. Passed on
+   * now, it would only wait at the leader, and this member's ACKs would wait behind it in the link.
+   */
+  #awaitsCommits(conn: Connection): boolean {
+    const { pending, limits } = this.#state;
+    if (pending.writeBytes <= limits.proposedBytes) return false;
+    return conn.frames.queue.size >= (this.#incoming.arrivalOf(conn)?.length ?? Infinity);
   }
 
   #keptPromises(conn: Connection): void {
@@ -370,6 +418,7 @@ export class FlowControl {
   #readOn(conn: Connection): void {
     const since = conn.flow.throttledSince;
     this.#handler.readOn(conn);
+    this.#incoming.count(conn);
     const isCut = conn.flow.isThrottled || conn.flow.pausedFor === "turn";
     if (since !== 0 && isCut && conn.frames.queue.size > 0) flowOf(conn).throttledSince = since;
     else if (!conn.flow.isThrottled) flowOf(conn).throttledSince = 0;
@@ -380,8 +429,9 @@ export class FlowControl {
 
   #closeSurplus(): void {
     this.#nextLook = this.#state.mono + LOOK_EVERY;
-    for (const conn of this.#unsent.surplus()) {
-      this.#state.disconnect(conn, "the client reads too slowly, and others need its memory");
+    for (const conn of this.#memory.surplus()) {
+      const verb = this.#unsent.backlogOf(conn) === undefined ? "sends" : "reads";
+      this.#state.disconnect(conn, `the client ${verb} too slowly, and others need its memory`);
     }
   }
 }

@@ -76,6 +76,20 @@ export class Inspection {
   get outstanding(): number {
     return this.#state.requests.inProcess;
   }
+  /** What is counted for clients. All of it returns to 0 when they have gone. */
+  get kept(): Readonly<Record<string, number>> {
+    const { flow, memory: { unsent, incoming }, pending, requests, turns } = this.#state;
+    return {
+      unsent: unsent.bytes,
+      tls: unsent.fixedBytes,
+      announced: incoming.announced,
+      unhandled: incoming.unhandled,
+      requests: requests.bytes,
+      writes: pending.writeBytes,
+      ...flow.kept,
+      queued: turns.queued,
+    };
+  }
   get lastZxid(): Zxid {
     return this.#state.tree.lastZxid;
   }

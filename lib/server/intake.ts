@@ -15,9 +15,9 @@ import type { Millis } from "../ports.ts";
 import { authenticate, ensembleCheck, idsBytes, idsRoom, isEnough } from "../auth/mod.ts";
 import { readAuthPacket } from "../records/client.ts";
 import { ErrorCode, OpCode, opName } from "../txn/opcodes.ts";
+import { LARGE_BYTES } from "./client_memory.ts";
 import type { Connection, Waiting } from "./connection.ts";
 import { Cost, costOfBytes, costOfRequest, type Micros } from "./costs.ts";
-import { LISTENED_MAX } from "./flow.ts";
 import { eagerRefusal } from "./eager_acl.ts";
 import { forwardRefusal, isUnknownBefore35 } from "./forwarding.ts";
 import type { Handshake } from "./handshake.ts";
@@ -105,11 +105,12 @@ export class Intake {
     if (this.#state.isParting) return this.#drop(conn);
     if (conn.mayWaitLong) this.#touch(conn);
     if (conn.state === "open" && conn.frames.queue.size === 0) {
-      return this.#readChunk(conn, chunk);
+      this.#readChunk(conn, chunk);
+      return conn.frames.queue.size > 0 ? this.readOn(conn) : undefined;
     }
     conn.frames.push(chunk);
     if (conn.state !== "kept") this.readOn(conn);
-    else if (conn.frames.queue.size > LISTENED_MAX) this.#state.flow.hold(conn, true);
+    else if (conn.frames.queue.size > LARGE_BYTES) this.#state.flow.hold(conn, true);
   }
 
   /**
@@ -146,9 +147,9 @@ export class Intake {
       if (frame === null) return;
       this.#frame(conn, frame, 0, frame.length);
       this.#state.flow.answered(conn);
-      // The rest after a spanning frame is mostly in one chunk.
-      if (conn.state === "open" && queue.size > 0) {
-        return this.#readChunk(conn, queue.take(queue.size));
+      // The rest after a spanning frame is mostly in one chunk. Several are not copied together.
+      if (conn.state === "open" && queue.head?.length === queue.headAt + queue.size) {
+        this.#readChunk(conn, queue.take(queue.size));
       }
     }
   }
@@ -171,13 +172,16 @@ export class Intake {
     return touched;
   }
 
-  /** Reads the requests of a chunk when nothing is left from an earlier one: no byte is copied. */
+  /**
+   * Reads the requests of a chunk when nothing is left from an earlier one: no byte is copied. From
+   * the first that is large, incomplete or must wait, the rest goes to the connection's queue.
+   */
   #readChunk(conn: Connection, chunk: Uint8Array): void {
     const { flow } = this.#state;
     let at = 0;
     while (conn.state === "open") {
       const end = conn.frames.endIn(chunk, at);
-      if (end < 0) break;
+      if (end < 0 || end - at > LARGE_BYTES) break;
       const op = end - at < OP_AT + 4 ? 0 : intAt(chunk, at + OP_AT);
       if (!this.#takes(conn, costOfRequest(op, end - at))) break;
       this.#frame(conn, chunk, at + 4, end);
@@ -186,8 +190,6 @@ export class Intake {
     }
     if (at === chunk.length || !conn.isOpen) return;
     conn.frames.push(at === 0 ? chunk : chunk.subarray(at));
-    if (!conn.isPaused) this.#checkLength(conn);
-    else flow.stopReading(conn);
   }
 
   /** Whether the next request is handled now. */
@@ -198,28 +200,24 @@ export class Intake {
     return takes;
   }
 
-  #checkLength(conn: Connection): void {
-    try {
-      conn.frames.missing();
-    } catch (fault) {
-      this.#badLength(conn, fault);
-    }
-  }
-
   #nextFrame(conn: Connection): Uint8Array | null {
+    const { flow, memory } = this.#state;
     const { frames } = conn;
     try {
-      if (frames.missing() > 0) return null;
-      const length = 4 + frames.queue.intAt(0);
-      const op = length < OP_AT + 4 ? 0 : frames.queue.intAt(OP_AT);
-      const cost = conn.state === "fresh" ? Cost.session : costOfRequest(op, length);
-      if (this.#takes(conn, cost)) return frames.next();
-      this.#state.flow.stopReading(conn);
-      return null;
+      const isWhole = frames.missing() === 0;
+      const length = frames.queue.size < 4 ? 0 : 4 + frames.queue.intAt(0);
+      if (flow.admitsFrame(conn, length) && isWhole) {
+        const op = length < OP_AT + 4 ? 0 : frames.queue.intAt(OP_AT);
+        if (this.#takes(conn, conn.state === "fresh" ? Cost.session : costOfRequest(op, length))) {
+          memory.incoming.complete(conn);
+          return frames.next();
+        }
+      }
+      if (conn.isPaused) flow.stopReading(conn);
     } catch (fault) {
       this.#badLength(conn, fault);
-      return null;
     }
+    return null;
   }
 
   #badLength(conn: Connection, fault: unknown): void {

@@ -42,8 +42,8 @@ export interface Limits {
   readonly proposedBytes: number;
   /** Requests that are read and not answered. More wait in their sockets. */
   readonly requestBytes: number;
-  /** Replies that sockets have not taken yet, if the budget is full. More wait (unsent.ts). */
-  readonly unsentBytes: number;
+  /** Requests and replies in transit, if the budget is full. More wait (client_memory.ts). */
+  readonly inTransitBytes: number;
   /** Longer data and lists are shared by the replies that have them. Shorter ones are copied. */
   readonly sharedFromBytes: number;
   /** Logs that are sent in place of a snapshot. The learner keeps all their txns in its heap. */
@@ -74,7 +74,7 @@ export function limitsFor(
     listBytes: min(256 * MIB, floor(memory / 16)),
     proposedBytes: min(64 * MIB, floor(heap / 64)),
     requestBytes: min(8 * MIB, floor(memory / 512)),
-    unsentBytes: floor(memory / 32),
+    inTransitBytes: floor(memory / 32),
     sharedFromBytes: 32 * 1024,
     diffBytes: floor(min(heap / 16, memory / 32)),
   };

@@ -46,7 +46,7 @@ export interface OutboxDeps {
   readonly stats: ServerStats;
   readonly meters: Meters;
   readonly turns: Turns;
-  readonly unsent: Unsent;
+  readonly memory: { readonly unsent: Unsent };
   readonly flow: FlowControl;
   readonly slow: { sent(conn: Connection, hasRoom: boolean): void };
   readonly accounting: {
@@ -91,7 +91,7 @@ export class Outbox implements ConnectionOutput {
     this.#tree = deps.tree;
     this.#stats = deps.stats;
     this.#turns = deps.turns;
-    this.#unsent = deps.unsent;
+    this.#unsent = deps.memory.unsent;
     this.#flow = deps.flow;
     this.#slow = deps.slow;
     this.#accounting = deps.accounting;
@@ -149,7 +149,6 @@ export class Outbox implements ConnectionOutput {
     this.#accounting.note(conn, OpCode.notification, path, 0, size - LENGTH_SIZE);
     this.#stats.responses.add(size - LENGTH_SIZE);
     this.#watchBytes.add(size - LENGTH_SIZE);
-    this.#flow.eventWritten(conn, size);
     this.#turnBytes += size;
     const shared = this.#sharedEvents.written(conn, out, path, size);
     if (shared !== null) {

@@ -13,6 +13,8 @@ import type { Connection, Waiting } from "./connection.ts";
 import type { RequestThrottle } from "./throttle.ts";
 
 export class PendingRequests {
+  /** The lengths of the writes that wait for their txns. */
+  writeBytes = 0;
   readonly #throttle: RequestThrottle;
   /** Writes of our clients, in the order in which they were submitted. */
   readonly #writes = new Deque<Waiting>();
@@ -29,14 +31,19 @@ export class PendingRequests {
   add(request: Waiting): void {
     this.#throttle.entered(request.body.length);
     request.conn.wait(request);
-    if (request.waitsFor === "commit") this.#writes.push(request);
+    if (request.waitsFor === "commit") this.#addWrite(request);
     else if (request.waitsFor === "sync") this.#syncs.push(request);
   }
 
   /** A createSession: its connection has no line yet. */
   addSession(request: Waiting): void {
     this.#throttle.entered(request.body.length);
+    this.#addWrite(request);
+  }
+
+  #addWrite(request: Waiting): void {
     this.#writes.push(request);
+    this.writeBytes += request.body.length;
   }
 
   /** Takes the first request out of a line, if nothing before it is pending any more. */
@@ -59,6 +66,7 @@ export class PendingRequests {
     const oldest = this.#writes.first();
     if (oldest === undefined || !isAnswer(txn, oldest)) return null;
     this.#writes.shift();
+    this.writeBytes -= oldest.body.length;
     return oldest;
   }
 
@@ -115,10 +123,12 @@ export class PendingRequests {
       if (!sync.conn.isOpen && sync.waitsFor === "sync") this.release(sync);
     }
     this.#orphans.clear();
+    this.writeBytes = 0;
     const again = open.flatMap((conn) => [...conn.waiting ?? []])
       .filter(({ waitsFor }) => waitsFor === "commit" || waitsFor === "sync");
     for (const request of again) {
-      (request.waitsFor === "sync" ? this.#syncs : this.#writes).push(request);
+      if (request.waitsFor === "sync") this.#syncs.push(request);
+      else this.#addWrite(request);
     }
     return again;
   }

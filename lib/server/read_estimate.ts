@@ -29,7 +29,7 @@ const NOTHING: Need = { cost: 0, bytes: 0 };
 export interface ReadEstimateDeps {
   readonly tree: Tree;
   readonly limits: { readonly sharedFromBytes: number };
-  readonly unsent: Unsent;
+  readonly memory: { readonly unsent: Unsent };
   readonly sharedLists: SharedLists;
   readonly input: Input;
 }
@@ -53,11 +53,11 @@ export class ReadEstimate {
 
   /** `op`: getData, getAllChildrenNumber, or one that lists children. */
   ofNode(conn: Connection, op: number, node: Znode): Need {
-    const { tree, limits, sharedLists } = this.#state;
+    const { tree, limits, sharedLists, memory: { unsent } } = this.#state;
     if (op === OpCode.getData) {
       const bytes = tree.dataLength(node);
-      const shared = bytes > limits.sharedFromBytes ? tree.dataOf(node) : null;
-      return shared === null ? { cost: costOfBytes(bytes), bytes } : this.#ofShared(conn, shared);
+      const isLent = bytes > limits.sharedFromBytes;
+      return { cost: costOfBytes(bytes), bytes: isLent ? unsent.neededFor(null, conn) : bytes };
     }
     const children = tree.childCount(node);
     if (op === OpCode.getAllChildrenNumber) {
@@ -65,7 +65,9 @@ export class ReadEstimate {
       return { cost: costOfVisits(Math.min(tree.nodeCount, SUBTREE_MAX)), bytes: 0 };
     }
     const list = sharedLists.find(node);
-    if (list !== undefined) return this.#ofShared(conn, list);
+    if (list !== undefined) {
+      return { cost: costOfBytes(list.length), bytes: unsent.neededFor(list, conn) };
+    }
     const bytes = tree.guessListBytes(node);
     return { cost: costOfVisits(children) + costOfBytes(bytes), bytes };
   }
@@ -105,9 +107,5 @@ export class ReadEstimate {
   #ofPath(conn: Connection, op: number, path: string | null): Need {
     const node = path === null ? undefined : this.#state.tree.get(path);
     return node === undefined ? NOTHING : this.ofNode(conn, op, node);
-  }
-
-  #ofShared(conn: Connection, shared: Uint8Array): Need {
-    return { cost: costOfBytes(shared.length), bytes: this.#state.unsent.neededFor(shared, conn) };
   }
 }

@@ -25,6 +25,7 @@ import type { WatchTable } from "../tree/watch_table.ts";
 import { NULL_PATH, WatchMode } from "../tree/watches.ts";
 import { ErrorCode, OpCode, opName, Xid } from "../txn/opcodes.ts";
 import { MULTI_END } from "../wire/multi.ts";
+import { SMALL_REPLY } from "./client_memory.ts";
 import type { Connection, Splice } from "./connection.ts";
 import { costOfVisits } from "./costs.ts";
 import { readMultiReads } from "./multi_ops.ts";
@@ -32,7 +33,6 @@ import { NamespaceMeter } from "./namespaces.ts";
 import type { ReadEstimate } from "./read_estimate.ts";
 import { NO_ROOM } from "./refusals.ts";
 import type { ServerState } from "./state.ts";
-import { SMALL_REPLY } from "./unsent.ts";
 
 /** In place of an error code: the reply must wait. */
 export const LATER = 1;
@@ -195,6 +195,7 @@ export class Reads {
     const tree = this.#tree;
     const shared = tree.dataLength(node) > this.#sharedFrom ? tree.lendData(node) : null;
     if (shared === null) return tree.writeData(node, out);
+    this.#state.memory.unsent.borrowed(shared.buffer);
     out.int(shared.length);
     this.#share(shared, out);
   }

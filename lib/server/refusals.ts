@@ -9,7 +9,7 @@ import type { Limits } from "./limits.ts";
 /** At the other limits, something waits or is done in another way. */
 export type Limit = Exclude<
   keyof Limits,
-  "proposedBytes" | "requestBytes" | "unsentBytes" | "sharedFromBytes" | "diffBytes"
+  "proposedBytes" | "requestBytes" | "inTransitBytes" | "sharedFromBytes" | "diffBytes"
 >;
 
 /** The protocol has no code for this. Every client knows this one. */

@@ -162,6 +162,7 @@ export class Server {
     this.#state.readClock();
     this.#state.flow.received(conn, chunk.length);
     if (conn.isOpen) this.#intake.bytes(conn, chunk);
+    this.#state.memory.incoming.count(conn);
   }
 
   /** The client has taken everything it was sent, after {@link ClientConn.send} said false. */
@@ -189,7 +190,7 @@ export class Server {
       this.#state.forget(conn);
     }
     conn.state = "closed";
-    this.#state.unsent.release(conn);
+    this.#state.memory.unsent.release(conn);
     this.#state.room.closed(conn);
     if (this.#state.connections.delete(conn)) this.countOf(conn.client).leave(conn.client.host);
   }

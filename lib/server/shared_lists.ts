@@ -10,7 +10,7 @@ import { Output } from "../codec/output.ts";
 import type { Millis } from "../ports.ts";
 import type { Tree, Znode } from "../tree/tree.ts";
 
-/** Beside the newest list, the others have this share of the limit for unsent bytes at most. */
+/** Beside the newest list, the others have this share of the memory for clients at most. */
 const SHARE_MAX = 1 / 4;
 const BYTES_MAX = 64 * 1024 * 1024;
 /** A list that nobody has asked for in this time is dropped. */
@@ -19,7 +19,7 @@ const UNUSED_MAX: Millis = 10_000;
 export interface SharedListsDeps {
   readonly tree: Tree;
   readonly limits: { readonly listBytes: number };
-  readonly unsent: { readonly limit: number };
+  readonly memory: { readonly limit: number };
   /** Monotonic time of the turn. */
   readonly mono: Millis;
 }
@@ -60,12 +60,12 @@ export class SharedLists {
 
   /** Encodes and keeps a list that {@link find} has not found. Null: it is too long. */
   make(node: Znode): Uint8Array | null {
-    const { tree, limits, unsent, mono } = this.#state;
+    const { tree, limits, memory, mono } = this.#state;
     const out = new Output(Math.min(limits.listBytes, tree.guessListBytes(node)));
     if (!tree.writeChildren(node, out, limits.listBytes)) return null;
     const { size } = out;
     const bytes = out.capacity > size * 9 / 8 ? out.take() : out.view();
-    const bytesMax = Math.min(BYTES_MAX, SHARE_MAX * unsent.limit);
+    const bytesMax = Math.min(BYTES_MAX, SHARE_MAX * memory.limit);
     for (const other of this.#lists.keys()) {
       if (this.bytes + size <= bytesMax) break;
       this.#drop(other);

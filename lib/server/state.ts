@@ -1,7 +1,7 @@
 // What the parts of a server share: the tree, the options, the clock of the turn, the open
 // connections. Each part owns its own state: pending.ts the requests under way, flow.ts the
-// connections that are paused, outbox.ts the replies of the turn, unsent.ts those that sockets have
-// not taken.
+// connections that are paused, outbox.ts the replies of the turn, client_memory.ts the sum of what
+// clients take.
 
 import type { AcceptingSide } from "../auth/mechanism.ts";
 import type { AuthOptions } from "../auth/mod.ts";
@@ -12,6 +12,7 @@ import type { Tree } from "../tree/tree.ts";
 import { Accounting } from "./accounting.ts";
 import { ExpiryBuckets } from "./buckets.ts";
 import type { Audit } from "./audit.ts";
+import { ClientMemory } from "./client_memory.ts";
 import { ClientRoom } from "./client_room.ts";
 import type { Connection } from "./connection.ts";
 import { FlowControl, type FlowHandler } from "./flow.ts";
@@ -31,7 +32,6 @@ import { type Meters, ServerStats } from "./stats.ts";
 import { Surveys } from "./surveys.ts";
 import { ConnectThrottle, RequestThrottle } from "./throttle.ts";
 import type { Turns } from "./turns.ts";
-import { Unsent } from "./unsent.ts";
 
 export interface ServerDeps {
   readonly tree: Tree;
@@ -88,7 +88,7 @@ export class ServerState {
   readonly requests: RequestThrottle;
   readonly pending: PendingRequests;
   readonly turns: Turns;
-  readonly unsent: Unsent = new Unsent(this);
+  readonly memory: ClientMemory = new ClientMemory(this);
   readonly sharedLists: SharedLists;
   readonly estimate: ReadEstimate;
   readonly flow: FlowControl;
@@ -132,6 +132,7 @@ export class ServerState {
     this.requests = new RequestThrottle(options.throttle, this.limits.requestBytes);
     this.pending = new PendingRequests(this.requests);
     this.turns = deps.turns;
+    this.tree.onLentDropped((bytes) => this.memory.unsent.dropped(bytes));
     this.sharedLists = new SharedLists(this);
     this.estimate = new ReadEstimate(this);
     this.slow = new SlowRequests(this);
@@ -206,9 +207,10 @@ export class ServerState {
       session: hex(conn.sessionId),
       client: conn.client.host,
       unsent: conn.client.queued + conn.unflushed,
+      unhandled: conn.frames.queue.size,
     });
     if (conn.isOpen) this.forget(conn);
-    this.unsent.release(conn);
+    this.memory.unsent.release(conn);
     this.outbox.discard(conn);
     conn.client.abort?.();
   }

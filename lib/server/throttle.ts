@@ -159,9 +159,9 @@ const globalWeight = (options: ThrottleOptions): number =>
 /** Requests that wait for something, and the bytes of the large ones among them. */
 export class RequestThrottle {
   readonly #options: ThrottleOptions;
-  /** Requests that were taken and not answered yet. */
+  /** Requests that were taken and not answered yet, and their lengths. */
   inProcess = 0;
-  #bytes = 0;
+  bytes = 0;
   #largeBytes = 0;
   readonly #bytesMax: number;
 
@@ -176,7 +176,7 @@ export class RequestThrottle {
    * memory.
    */
   holds(inLine: number): boolean {
-    const isBusy = this.inProcess > this.#options.outstandingLimit || this.#bytes > this.#bytesMax;
+    const isBusy = this.inProcess > this.#options.outstandingLimit || this.bytes > this.#bytesMax;
     return this.isFull || (isBusy && inLine > 0);
   }
 
@@ -202,13 +202,13 @@ export class RequestThrottle {
 
   entered(length: number): void {
     this.inProcess += 1;
-    this.#bytes += length;
+    this.bytes += length;
     if (this.isLarge(length)) this.#largeBytes += length;
   }
 
   left(length: number): void {
     this.inProcess -= 1;
-    this.#bytes -= length;
+    this.bytes -= length;
     if (this.isLarge(length)) this.#largeBytes -= length;
   }
 

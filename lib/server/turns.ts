@@ -56,6 +56,8 @@ export class Turns implements ClientTurns {
   number = 0;
   /** All work so far. */
   total: Micros = 0;
+  /** Set by flow.ts. */
+  isShortOfMemory = false;
   readonly #clock: TurnsClock;
   readonly #inOwnTurn: (work: Task) => void;
   readonly #light = new Deque<Task>();
@@ -100,6 +102,11 @@ export class Turns implements ClientTurns {
 
   get isCrowded(): boolean {
     return this.#waiting > 0;
+  }
+
+  /** Tasks that wait for a later turn. */
+  get queued(): number {
+    return this.#light.size + this.#waiting;
   }
 
   /** The work that a client may have at once, if it begins now. */
@@ -152,10 +159,10 @@ export class Turns implements ClientTurns {
   }
 
   readonly #next = (): void => {
-    if (this.#light.size + this.#waiting > 0) this.#inOwnTurn(this.#serve);
+    if (this.queued > 0) this.#inOwnTurn(this.#serve);
     this.renew();
     this.#isScheduled = false;
-    if (this.#light.size + this.#waiting > 0) this.#schedule();
+    if (this.queued > 0) this.#schedule();
   };
 
   readonly #serve = (): void => {

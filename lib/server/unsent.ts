@@ -1,45 +1,16 @@
-// Counts the memory of all replies and events that sockets have not taken yet, and says when that is
-// too much. Bytes that several connections share count once. flow.ts makes clients wait by it.
-//
-// The limit is half of the budget that is free, and a thirty-second of the memory. So replies never
-// take the place of a znode or a session, and a server with a full tree still answers.
-//
-//   above half the limit     a client gets nothing more until it has taken what it was sent
-//   above the limit          large replies wait, and clients that do not read may keep half of it
-//   above 1.5 times          replies of middle size wait too
-//   above twice the limit    events have piled up, which cannot wait: connections are closed
-//
-// Java has no such limit: there clients that do not read fill the server's memory.
+// Counts the memory of all replies and events that sockets have not taken yet, for client_memory.ts.
+// Bytes that several connections share count once. Data that is lent from the tree is in the budget
+// already, so it counts here only once the tree has dropped it.
 
 import { Deque } from "../base/deque.ts";
 import type { Millis } from "../ports.ts";
 import type { Connection } from "./connection.ts";
+import { type Progress, PROGRESS_BYTES } from "./progress.ts";
 
-/** Replies up to the first size never wait for memory. Those above the second are large. */
-export const SMALL_REPLY = 2 * 1024;
-export const LARGE_REPLY = 32 * 1024;
 /** A link copies shorter pieces. A longer one keeps all the memory that it is a part of. */
 export const COPIED_MAX = 8 * 1024;
 /** What TLS keeps of the piece that it is sending, in plain and encrypted. */
 const TLS_BYTES = 128 * 1024;
-/** A client does not read if it has taken fewer than these bytes in this time. */
-const PROGRESS_BYTES = 64 * 1024;
-const STALL: Millis = 3000;
-/**
- * While all clients together make that progress, the network may be what is slow. The system then
- * takes a socket's bytes in bursts, many seconds apart. So each client has this longer time.
- */
-const LONG_STALL: Millis = 30_000;
-/** A longer time between two looks means that memory was not short, or that this process stalled. */
-const LOOK_GAP: Millis = 1000;
-
-export interface UnsentDeps {
-  readonly limits: { readonly unsentBytes: number };
-  readonly room: { readonly freeBytes: number };
-  readonly outbox: { readonly turnBytes: number };
-  /** Monotonic time of the turn. */
-  readonly mono: Millis;
-}
 
 /** Bytes that were handed to a socket, up to the position `end` of its stream. */
 interface Piece {
@@ -54,11 +25,10 @@ export interface Backlog {
   readonly pieces: Deque<Piece>;
   /** What the link needs besides them. */
   readonly fixed: number;
-  /** Bytes given to the socket, how many of them are watch events, and how many it has taken. */
+  /** Bytes given to the socket, and how many of them it has taken. */
   handed: number;
-  events: number;
   taken: number;
-  /** How many the socket had taken when flow.ts last looked. */
+  /** How many it had taken at the last {@link Unsent.look}. */
   seen: number;
   /** The same at its last real progress, and when that was. */
   progress: number;
@@ -69,54 +39,57 @@ const fixedFor = ({ client }: Connection): number => client.isEncrypted === true
 
 export class Unsent {
   bytes = 0;
-  readonly #state: UnsentDeps;
+  /** The part of `bytes` that is set aside for TLS. Only a link with a full socket really needs it. */
+  fixedBytes = 0;
+  readonly #clock: { readonly mono: Millis };
+  readonly #progress: Progress;
   readonly #backlogs = new Map<Connection, Backlog>();
   /** How many unsent pieces are a part of each memory. */
   readonly #users = new Map<ArrayBufferLike, number>();
-  /** One reply may be longer than the limit. It must not keep all others waiting. */
+  readonly #inTree = new WeakSet<ArrayBufferLike>();
   #longest: ArrayBufferLike | null = null;
-  /** The part of `bytes` that is set aside for TLS. Only a link with a full socket really needs it. */
-  #fixedBytes = 0;
-  /** When all clients with large replies together last made progress, and what they took since. */
-  #progressAt: Millis = -Infinity;
-  #takenSince = 0;
-  /** Since when {@link surplus} has been asked without a gap, and when it last was. */
-  #lookingSince: Millis = -Infinity;
-  #lookedAt: Millis = -Infinity;
 
-  constructor(state: UnsentDeps) {
-    this.#state = state;
+  constructor(clock: { readonly mono: Millis }, progress: Progress) {
+    this.#clock = clock;
+    this.#progress = progress;
   }
 
-  get limit(): number {
-    const { limits, room } = this.#state;
-    return limits.unsentBytes + Math.max(0, room.freeBytes) / 2;
+  /** One reply may be longer than the limit. It must not keep all others waiting. */
+  get longestBytes(): number {
+    return this.#longest?.byteLength ?? 0;
   }
 
-  get isTight(): boolean {
-    return this.#exceeds(1 / 2);
+  /** Those that have a backlog. */
+  get connections(): Iterable<Connection> {
+    return this.#backlogs.keys();
   }
 
-  get isFull(): boolean {
-    return this.#exceeds(1);
+  /** The memory that it takes to send shared bytes to one more client. Null: the tree's data. */
+  neededFor(shared: Uint8Array | null, conn: Connection): number {
+    return fixedFor(conn) + (shared === null || this.#users.has(shared.buffer) ? 0 : shared.length);
   }
 
-  get isOverfull(): boolean {
-    return this.#exceeds(2, -this.#fixedBytes);
+  /** What the connection keeps alive beside the memory in `counted`, which gets its shared parts. */
+  bytesOf(conn: Connection, counted: Set<ArrayBufferLike>): number {
+    const backlog = this.backlogOf(conn);
+    let bytes = backlog?.fixed ?? 0;
+    for (const { memory, copied } of backlog?.pieces ?? []) {
+      bytes += copied;
+      if (memory === null || counted.has(memory) || this.#inTree.has(memory)) continue;
+      counted.add(memory);
+      bytes += memory.byteLength;
+    }
+    return bytes;
   }
 
-  /** Whether a reply may be written that needs this much memory. */
-  hasRoom(bytes: number): boolean {
-    if (bytes <= SMALL_REPLY) return true;
-    const { turnBytes } = this.#state.outbox;
-    if (bytes <= LARGE_REPLY) return !this.#exceeds(3 / 2, turnBytes);
-    const isVeryLong = bytes > this.#state.limits.unsentBytes / 4;
-    return isVeryLong ? this.bytes + turnBytes <= this.limit : !this.#exceeds(1, turnBytes);
+  /** The tree has lent this memory. Call this before {@link pin}. */
+  borrowed(memory: ArrayBufferLike): void {
+    this.#inTree.add(memory);
   }
 
-  /** The memory that it takes to send shared bytes to one more client. */
-  neededFor(shared: Uint8Array, conn: Connection): number {
-    return fixedFor(conn) + (this.#users.has(shared.buffer) ? 0 : shared.length);
+  /** The tree no longer has memory that it has lent. */
+  dropped(memory: ArrayBufferLike): void {
+    if (this.#inTree.delete(memory) && this.#users.has(memory)) this.#count(memory);
   }
 
   backlogOf(conn: Connection): Backlog | undefined {
@@ -127,16 +100,14 @@ export class Unsent {
   pin(memory: ArrayBufferLike): void {
     const users = this.#users.get(memory) ?? 0;
     this.#users.set(memory, users + 1);
-    if (users > 0) return;
-    this.bytes += memory.byteLength;
-    if (memory.byteLength > (this.#longest?.byteLength ?? 0)) this.#longest = memory;
+    if (users === 0 && !this.#inTree.has(memory)) this.#count(memory);
   }
 
   unpin(memory: ArrayBufferLike): void {
     const users = this.#users.get(memory) ?? 0;
     if (users > 1) return void this.#users.set(memory, users - 1);
     this.#users.delete(memory);
-    this.bytes -= memory.byteLength;
+    if (!this.#inTree.has(memory)) this.bytes -= memory.byteLength;
     if (memory === this.#longest) this.#longest = null;
   }
 
@@ -167,61 +138,25 @@ export class Unsent {
     this.#freeUpTo(backlog, Infinity);
     this.#backlogs.delete(conn);
     this.bytes -= backlog.fixed;
-    this.#fixedBytes -= backlog.fixed;
+    this.fixedBytes -= backlog.fixed;
   }
 
-  /**
-   * The connections to close so that the others can go on. Those that do not read come first, the
-   * oldest stall before the others.
-   */
-  *surplus(): Iterable<Connection> {
+  /** Frees what the sockets have taken meanwhile. They report only when they have taken all. */
+  settle(): void {
     for (const [conn, backlog] of this.#backlogs) this.#settle(conn, backlog);
-    const stalled = this.#stalledFor(this.#patience());
-    for (const [conn] of stalled.slice(0, this.#beyondHalf(stalled.map(([, one]) => one)))) {
-      yield conn;
-    }
-    if (!this.isOverfull) return;
-    const lag = ([{ client }, { progressAt }]: [Connection, Backlog]): number =>
-      client.queued * (1 + this.#state.mono - progressAt);
-    for (const [conn] of [...this.#backlogs].sort((a, b) => lag(b) - lag(a))) {
-      if (this.#exceeds(3 / 2, -this.#fixedBytes)) yield conn;
-    }
   }
 
-  #stalledFor(ms: Millis): [Connection, Backlog][] {
-    return [...this.#backlogs].filter(([, { progressAt }]) => progressAt <= this.#state.mono - ms)
-      .sort(([, a], [, b]) => a.progressAt - b.progressAt);
+  /** The same for one socket. True: it has taken bytes since the last such call. */
+  look(conn: Connection, backlog: Backlog): boolean {
+    const { seen } = backlog;
+    this.#settle(conn, backlog);
+    backlog.seen = backlog.taken;
+    return backlog.taken !== seen;
   }
 
-  /** After how long a client counts as not reading. After a gap, all get a moment to show it. */
-  #patience(): Millis {
-    const { mono } = this.#state;
-    if (mono - this.#lookedAt > LOOK_GAP) this.#lookingSince = mono;
-    this.#lookedAt = mono;
-    if (mono - this.#lookingSince < LOOK_GAP) return Infinity;
-    return mono - this.#progressAt < STALL ? LONG_STALL : STALL;
-  }
-
-  /** How many of the first backlogs must go, so that the others keep half of the limit at most. */
-  #beyondHalf(backlogs: readonly Backlog[]): number {
-    const counted = new Set<ArrayBufferLike>();
-    let left = this.limit / 2;
-    for (let count = backlogs.length; count > 0; count--) {
-      left -= backlogs[count - 1].fixed;
-      for (const { memory, copied } of backlogs[count - 1].pieces) {
-        left -= memory === null || counted.has(memory) ? copied : memory.byteLength;
-        if (memory !== null) counted.add(memory);
-      }
-      if (left < 0) return count;
-    }
-    return 0;
-  }
-
-  #exceeds(share: number, more = 0): boolean {
-    const bytes = this.bytes + more;
-    // The first test is enough on nearly all servers, and is cheaper.
-    if (bytes <= share * this.#state.limits.unsentBytes) return false;
-    return bytes - (this.#longest?.byteLength ?? 0) > share * this.limit;
+  #count(memory: ArrayBufferLike): void {
+    this.bytes += memory.byteLength;
+    if (memory.byteLength > this.longestBytes) this.#longest = memory;
   }
 
   /** `length`: of the bytes that the socket has just got. */
@@ -230,32 +165,25 @@ export class Unsent {
       pieces: new Deque<Piece>(),
       fixed: fixedFor(conn),
       handed: conn.client.queued - length,
-      events: 0,
       taken: 0,
       seen: 0,
       progress: 0,
-      progressAt: this.#state.mono,
+      progressAt: this.#clock.mono,
     };
     this.#backlogs.set(conn, backlog);
     this.bytes += backlog.fixed;
-    this.#fixedBytes += backlog.fixed;
+    this.fixedBytes += backlog.fixed;
     return backlog;
   }
 
   #settle(conn: Connection, backlog: Backlog): void {
     const taken = backlog.handed - conn.client.queued;
-    if (backlog.handed > LARGE_REPLY) this.#tookOfLarge(taken - backlog.taken);
+    if (backlog.handed > PROGRESS_BYTES) this.#progress.moved(taken - backlog.taken);
     backlog.taken = taken;
     this.#freeUpTo(backlog, taken);
     if (taken - backlog.progress < PROGRESS_BYTES) return;
     backlog.progress = taken;
-    backlog.progressAt = this.#state.mono;
-  }
-
-  #tookOfLarge(bytes: number): void {
-    if ((this.#takenSince += bytes) < PROGRESS_BYTES) return;
-    this.#takenSince = 0;
-    this.#progressAt = this.#state.mono;
+    backlog.progressAt = this.#clock.mono;
   }
 
   #freeUpTo({ pieces }: Backlog, taken: number): void {

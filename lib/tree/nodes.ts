@@ -310,6 +310,10 @@ export class Nodes extends Records {
     return cell !== NO_CELL && this.#slab.lend(cell) ? this.data(node) : null;
   }
 
+  onLentDropped(dropped: (memory: ArrayBufferLike) => void): void {
+    this.#slab.lentDropped = dropped;
+  }
+
   /** Where the data starts in {@link cellBytes}. Null data has no length field there. */
   dataStart(node: Znode): number {
     return this.nameStart(node) + this.nameLength(node);

@@ -53,6 +53,8 @@ interface Page {
 export type Cell = number;
 
 export class Slab {
+  /** Hears of lent memory that is no longer a cell. */
+  lentDropped: ((memory: ArrayBufferLike) => void) | null = null;
   readonly #pages: Page[] = [];
   /** For each cell size: pages with room. The last one is used first. */
   readonly #room: number[][] = [];
@@ -302,7 +304,9 @@ export class Slab {
   }
 
   #giveLarge(index: number): void {
-    this.#largeBytes -= (this.#large[index] as Uint8Array).length;
+    const bytes = this.#large[index] as Uint8Array;
+    if (this.#lent.has(bytes)) this.lentDropped?.(bytes.buffer);
+    this.#largeBytes -= bytes.length;
     this.#large[index] = null;
     this.#largeFree.push(index);
   }

@@ -201,6 +201,11 @@ export class TreeView {
     return this.store.nodes.lendData(node);
   }
 
+  /** `dropped` hears of lent data that a write or a delete has removed. It replaces the one before. */
+  onLentDropped(dropped: (memory: ArrayBufferLike) => void): void {
+    this.store.nodes.onLentDropped(dropped);
+  }
+
   dataLength(node: Znode): number {
     return this.store.nodes.dataLength(node);
   }

@@ -2,7 +2,7 @@
 
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { type AdminView, allowedWords, FourLetterWords } from "../../lib/admin/four_letter.ts";
 import { buildDate, javaDate, javaDouble } from "../../lib/admin/java_text.ts";
 import { METRIC_KINDS } from "../../lib/admin/metric_names.ts";
@@ -14,6 +14,7 @@ import { OpCode } from "../../lib/txn/opcodes.ts";
 import { isBrisk } from "../support/brisk.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
 import { FakeServer, OPEN } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 const VERSION = "3.9.5-zkpeer, built on 11/21/2026 09:00 GMT";
 

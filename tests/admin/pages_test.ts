@@ -2,7 +2,7 @@
 // peer/admin_test.ts tests a real server over HTTP, soak/admin_test.ts compares it with Java's.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { FourLetterWords } from "../../lib/admin/four_letter.ts";
 import { fields, jsonText } from "../../lib/admin/json.ts";
 import { Metrics } from "../../lib/admin/metrics.ts";
@@ -15,6 +15,7 @@ import { withoutSecrets } from "../../lib/config/secrets.ts";
 import type { ACL } from "../../lib/records/data.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 const OPTIONS: PagesOptions = {
   commandUrl: "/commands",

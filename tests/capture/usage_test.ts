@@ -5,12 +5,13 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, describe, it } from "node:test";
+import { after, describe } from "node:test";
 import { TcpWriter, writePcapHeader, writePcapPacket } from "../../lib/capture/packets/write.ts";
 import { Output } from "../../lib/codec/output.ts";
 import { samplingError } from "../../lib/usage/report.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 import { modelOf, play, prepare, TROUBLES, usageMix } from "../support/usage_mix.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "zkpeer-usage-"));

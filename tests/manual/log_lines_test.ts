@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { it } from "node:test";
 import { mayHaveEpoll } from "../../lib/host/net/epoll/load.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { held } from "../peer/held_clients.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 import { lineWith, Samples } from "../support/samples.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
 import { textLog } from "./text_log.ts";

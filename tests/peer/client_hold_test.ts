@@ -2,9 +2,10 @@
 // (leader_changes.md, "When clients are closed"). keeping_test.ts has whole ensembles.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { ClientHold } from "../../lib/peer/client_hold.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
+import { it } from "../support/fakes/story.ts";
 import { FakeTime } from "../support/fakes/time.ts";
 
 const BACKEND = { role: "follower" };

@@ -2,13 +2,14 @@
 // when.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import { ClientListener } from "../../lib/peer/links/clients.ts";
 import type { Clock, Link, Network } from "../../lib/ports.ts";
 import { defaultServerOptions } from "../support/fakes/options.ts";
 import { FakeLink } from "../support/fakes/link.ts";
 import { FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 const IDLE = 10_000;
 

@@ -3,13 +3,14 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { readFileSync } from "node:fs";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { writeAuthPacket, writeCreateRequest, writeMultiHeader } from "../../lib/records/client.ts";
 import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
 import { linesOf, summaryOf, tablesOf } from "../../lib/usage/ensemble.ts";
 import { samplingError } from "../../lib/usage/report.ts";
 import { MULTI_END, partHeader } from "../../lib/wire/multi.ts";
 import { FakeClient, FakeServer, OPEN } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 import { modelOf, play, prepare, TROUBLES, usageMix } from "../support/usage_mix.ts";
 
 const MEMBER = { member: "1", source: "account", isJava: false, trouble: null, dataWatches: null };

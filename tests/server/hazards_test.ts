@@ -4,11 +4,12 @@
 // protocol.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { isBadQuotaText, isNamelessQuota } from "../../lib/server/hazards.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
 import { type FakeClient, FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 import {
   createBody,
   frameOf,

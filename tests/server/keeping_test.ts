@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { rivalledBy } from "../../lib/server/keeping.ts";
 import { expiryRequest, LOCAL } from "../../lib/server/request.ts";
 import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
@@ -10,6 +10,7 @@ import { decodeTxn } from "../../lib/txn/txn.ts";
 import { closePart, createPart, openPart, txnOf } from "../support/data/tree_txns.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
 import { FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 import { createBody, frameOf } from "../support/safety/hazards.ts";
 
 const create = (client, op = OpCode.create) => client.raw(frameOf(7, op, createBody("/a")));

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { GIB, MIB } from "../../lib/base/memory.ts";
 import {
   writeCreateRequest,
@@ -12,6 +12,7 @@ import {
 import { limitsFor, WIDE_LIMITS } from "../../lib/server/limits.ts";
 import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
 import { FakeServer, OPEN } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 import { collidingNames } from "../tree/colliding.ts";
 
 const { SYSTEMERROR, MARSHALLINGERROR, NONODE } = ErrorCode;

@@ -2,10 +2,11 @@
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import { defaultServerOptions } from "../support/fakes/options.ts";
 import { FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 const MINUTE = 60_000;
 

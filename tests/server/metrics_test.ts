@@ -1,12 +1,13 @@
 // What a server counts about clients that go, and about txns that are not applied yet.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { type Counter, Metrics } from "../../lib/admin/metrics.ts";
 import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import * as records from "../../lib/records/client.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { FakeServer, OPEN } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 function counting(options = {}) {
   const meters = new Metrics();

@@ -1,11 +1,12 @@
 // Bytes counted by namespace, which is the first element of a path.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { Metrics } from "../../lib/admin/metrics.ts";
 import { countWrite, NamespaceMeter } from "../../lib/server/namespaces.ts";
 import type { TxnBody } from "../../lib/txn/txn.ts";
 import { FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 function values(metrics: Metrics): Map<string, unknown> {
   const found = new Map<string, unknown>();

@@ -1,10 +1,11 @@
 // One turn that answers many clients with long replies, or sends them many events.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { MIB } from "../../lib/base/memory.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { endTurn, FakeClient, FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 const RECURSIVE = 1;
 

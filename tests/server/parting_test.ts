@@ -1,10 +1,11 @@
 // For which clients a planned stop waits. tests/peer/planned_stop_test.ts has whole ensembles.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { decodeTxn } from "../../lib/txn/txn.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
+import { it } from "../support/fakes/story.ts";
 import { createBody } from "../support/safety/hazards.ts";
 
 const create = (client) => client.ask(OpCode.create, (out) => out.raw(createBody("/a")));

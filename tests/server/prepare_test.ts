@@ -3,7 +3,7 @@
 
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { hex } from "../../lib/base/ids.ts";
 import { Output } from "../../lib/codec/output.ts";
 import * as records from "../../lib/records/client.ts";
@@ -15,6 +15,7 @@ import { partHeader, writeMultiRequest } from "../../lib/wire/client.ts";
 import type { MultiPart } from "../../lib/wire/multi.ts";
 import { isBrisk } from "../support/brisk.ts";
 import { type FakeClient, FakeServer, OPEN, writeCreateFor } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 const READ_ONLY: ACL[] = [{ perms: 1, id: { scheme: "world", id: "anyone" } }];
 const text = (bytes: Uint8Array | null): string => Buffer.from(bytes ?? []).toString();

@@ -2,13 +2,14 @@
 
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import * as records from "../../lib/records/client.ts";
 import type { ACL } from "../../lib/records/data.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
 import { digestIdOf } from "../../lib/auth/mod.ts";
 import { partHeader, writeMultiRequest } from "../../lib/wire/client.ts";
 import { type FakeClient, FakeServer, OPEN } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 const WRITE_ONLY: ACL[] = [{ perms: 30, id: { scheme: "world", id: "anyone" } }];
 const ADMIN_ONLY: ACL[] = [{ perms: 16, id: { scheme: "world", id: "anyone" } }];

@@ -322,7 +322,13 @@ describe("the room for writes", () => {
 });
 
 it("each kind of refusal is logged with advice, and again after ten seconds with its count", () => {
-  const windows = ["proposedBytes", "requestBytes", "unsentBytes", "sharedFromBytes", "diffBytes"];
+  const windows = [
+    "proposedBytes",
+    "requestBytes",
+    "inTransitBytes",
+    "sharedFromBytes",
+    "diffBytes",
+  ];
   const notes = [];
   const refusals = new Refusals(WIDE_LIMITS, (...note) => notes.push(note));
   for (const limit of ["quorum", ...Object.keys(WIDE_LIMITS)]) {

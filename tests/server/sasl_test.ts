@@ -6,13 +6,14 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, describe, it } from "node:test";
+import { after, describe } from "node:test";
 import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import { answerChallenge, CLIENT_SERVICE } from "../../lib/auth/sasl.ts";
 import { connect } from "../../lib/wiring/connect.ts";
 import { startServer } from "../../lib/testbed/embed.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
 import { FakeClient, FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 const saslUsers = new Map([["ann", "secret"]]);
 const AUTH = { ...DEFAULT_AUTH, saslEnabled: true };

@@ -1,10 +1,11 @@
 // The warnings about sessions that expire, and about locks whose holder stays.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { hex } from "../../lib/base/ids.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 function clientAt(server, host) {
   const client = server.dial(host);

@@ -2,7 +2,7 @@
 
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { type Expiring, ExpiryBuckets } from "../../lib/server/buckets.ts";
 import {
   firstSessionId,
@@ -15,6 +15,7 @@ import { SessionTracker } from "../../lib/server/sessions.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
 import { FakeClient, FakeServer, TICK } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 import { Seeded } from "../support/generate.ts";
 
 describe("passwords", () => {
@@ -48,12 +49,12 @@ describe("a client that reads its replies slowly", () => {
     out.boolean(false);
   });
 
-  it("keeps its session while it reads some of them, even if its requests are not read", () => {
+  it("keeps its session while it reads some of them, although its requests wait", () => {
     const server = new FakeServer();
     const client = server.connect(4 * TICK);
     client.queued = 20 << 20;
     for (let i = 0; i < 1000; i++) client.raw(ask);
-    assert.equal(client.isHeld, true);
+    assert.equal(client.conn.isPaused, true);
     for (let second = 0; second < 60; second += 2) {
       client.queued -= 100_000;
       server.pass(2 * TICK);

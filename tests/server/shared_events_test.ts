@@ -1,12 +1,13 @@
 // Watchers share the bytes of long runs of events. Each still gets exactly its own events, in order.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { MIB } from "../../lib/base/memory.ts";
 import { writeCreateRequest } from "../../lib/records/client.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { createFrame, getFrame, joined, pinnedBy, readers } from "../support/fakes/crowd.ts";
 import { endTurn, FakeClient, FakeServer, OPEN } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 import { Seeded } from "../support/generate.ts";
 
 const [PERSISTENT, RECURSIVE] = [0, 1];
@@ -32,7 +33,7 @@ describe("the events of a session's end", () => {
     ]
   ) {
     it(`fit into the limit for 100 watchers ${name}, and all arrive`, () => {
-      const world = new FakeServer({ limits: { unsentBytes: 4 * MIB } });
+      const world = new FakeServer({ limits: { inTransitBytes: 4 * MIB } });
       const owner = world.connect();
       owner.raw(joined([createFrame(A), createFrame(B)]));
       for (let i = 0; i < EPHEMERALS; i++) owner.raw(ephemeralFrame(`${i % 2 ? A : B}/${i}`));

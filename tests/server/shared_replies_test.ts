@@ -4,12 +4,13 @@
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import * as records from "../../lib/records/client.ts";
 import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
 import { MULTI_END } from "../../lib/wire/multi.ts";
 import { Reader, readers, readFrame, withChildren } from "../support/fakes/crowd.ts";
 import { endTurn, FakeClient, FakeServer, OPEN } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 import { Seeded } from "../support/generate.ts";
 
 const PATHS = ["/a", "/b", "/c"];
@@ -249,7 +250,7 @@ describe("a shared list", () => {
   });
 
   it("gives way to newer ones when its share of the memory is full", () => {
-    const world = new FakeServer({ limits: { unsentBytes: 4 * 90_000 } });
+    const world = new FakeServer({ limits: { inTransitBytes: 4 * 90_000 } });
     for (const path of PATHS) withChildren(world, path, 400);
     const reader = new Reader(world);
     world.limits.budgetBytes = 0;

@@ -1,9 +1,9 @@
 // Work that grows with the number of clients or znodes takes several turns, and is complete.
 
 import assert from "node:assert/strict";
-import { it } from "node:test";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { FakeServer, OPEN } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 const crowd = (world, count) =>
   Array.from({ length: count }, (_, i) => {

@@ -4,7 +4,7 @@
 
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import type { Output } from "../../lib/codec/output.ts";
 import * as records from "../../lib/records/client.ts";
@@ -18,10 +18,14 @@ import {
   FakeServer,
   OPEN,
 } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 const BIG = 1 << 19;
 /** The most that a server writes for a client that does not read, plus one node. */
 const PORTION_MAX = (4 << 20) + 2 * BIG;
+
+/** Connections are closed at about 64 MiB of unsent bytes. */
+const LITTLE_MEMORY = { budgetBytes: 8 << 20, inTransitBytes: 28 << 20 };
 
 const writeCreate = (path: string, data: Uint8Array | null = null) => (out: Output) =>
   records.writeCreateRequest(out, { path, data, acl: OPEN, flags: 0 });
@@ -156,7 +160,8 @@ describe("reads after a write", () => {
   });
 
   it("close the connection if too many must be answered before the next write", () => {
-    const { server, client } = withBig();
+    const limits = { ...LITTLE_MEMORY, sharedFromBytes: Infinity };
+    const { server, client } = withBig({ limits });
     stall(client);
     client.raw(
       new Uint8Array(Buffer.concat([CREATE_LATE, ...getBig(3, 200, "/late"), create(203, "/b")])),
@@ -195,17 +200,18 @@ describe("reads that count very many nodes", () => {
 });
 
 describe("events", () => {
-  const path = `/${"x".repeat(900_000)}`;
+  const path = `/${"x".repeat(30_000)}`; // a larger write would wait for memory
   /** A client that watches everything and reads nothing, with this many megabytes of events. */
   function withEvents(megabytes: number): FakeClient {
-    const server = new FakeServer();
+    const server = new FakeServer({ limits: LITTLE_MEMORY });
     const [watcher, writer] = [server.connect(), server.connect()];
     watcher.ask(
       OpCode.addWatch,
       (out) => records.writeAddWatchRequest(out, { path: "/", mode: 1 }),
     );
     watcher.queued = 500 << 20; // a very long reply may be on its way
-    for (let done = 0; done < megabytes; done += 1.8) {
+    stall(watcher);
+    for (let done = 0; done < megabytes; done += 0.06) {
       writer.ask(OpCode.create, writeCreate(path));
       writer.ask(OpCode.delete, (out) => records.writeDeleteRequest(out, { path, version: -1 }));
       writer.take();

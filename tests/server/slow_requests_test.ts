@@ -1,11 +1,12 @@
 // The log lines about slow requests and about long lists of children.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { writeSetDataRequest } from "../../lib/records/client.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
 import { FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 function clientAt(server, host) {
   const client = server.dial(host);

@@ -2,7 +2,7 @@
 
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { type Counter, Metrics, type Summary } from "../../lib/admin/metrics.ts";
 import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import type { Output } from "../../lib/codec/output.ts";
@@ -16,6 +16,7 @@ import {
 } from "../../lib/server/throttle.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
 import { FakeClient, FakeServer, OPEN } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 const DEFAULTS = defaultServerOptions(DEFAULT_AUTH).throttle;
 const options = (some: Partial<ThrottleOptions>): ThrottleOptions => ({ ...DEFAULTS, ...some });

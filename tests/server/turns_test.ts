@@ -2,7 +2,7 @@
 // nobody starves. The test ends each turn, and counts work as the server estimates it.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { writeSetWatches } from "../../lib/records/client.ts";
 import { ALLOWANCES } from "../../lib/server/turns.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
@@ -19,6 +19,7 @@ import {
 } from "../support/fakes/crowd.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
 import { FakeClient, FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 import { ManualTurns } from "../support/fakes/turns.ts";
 
 const SMALL = getFrame("/small");
@@ -280,6 +281,15 @@ describe("the lanes", () => {
     for (const name of "abcd") turns.later("pages", task(name, 0, name < "c" ? 5 : 0));
     turns.settle();
     assert.equal(order(), "a|b|cd|");
+  });
+
+  it("do not keep a lane waiting for as long as the process was stalled in one of its tasks", () => {
+    const { turns, task, order } = lanes();
+    turns.later("pages", task("S", 0, 5000));
+    turns.later("pages", task("p"));
+    for (let i = 0; i < 200; i++) turns.later("handshakes", task("h", 2000));
+    turns.settle();
+    assert.match(order().replaceAll("|", ""), /^h?Sh{1,12}ph+$/);
   });
 
   it("renew a turn whose time is spent, although nothing waits", () => {

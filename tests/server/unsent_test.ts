@@ -1,7 +1,7 @@
 // The sum of the bytes that sockets have not taken. The test counts the memory that they keep alive.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { MIB } from "../../lib/base/memory.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import {
@@ -14,16 +14,21 @@ import {
   readers,
   readFrame,
   repeated,
+  setFrame,
   withChildren,
 } from "../support/fakes/crowd.ts";
 import { endTurn, FakeClient, FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 
 const LIMIT = 4 * MIB;
 const SIZE = 300_000;
 
-/** A server whose budget is full, so that unsent bytes have only their own share. */
+/**
+ * A server whose budget is full, so that unsent bytes have only their own share. Replies of
+ * different znodes are copies here, like different lists, because lent data is not counted.
+ */
 function stage(count, options, znodes = count, size = SIZE) {
-  const limits = { unsentBytes: LIMIT };
+  const limits = { inTransitBytes: LIMIT, ...znodes > 1 && { sharedFromBytes: Infinity } };
   const world = new FakeServer({ limits, server: { slowRequestMs: 0 } });
   const all = readers(world, count, options);
   const quiet = new Reader(world);
@@ -122,7 +127,7 @@ describe("a herd of slow readers", () => {
   it("on a full network loses no client, although each gets little", () => {
     const { world, all, fill } = stage(200, {}, 200, 100_000);
     fill();
-    world.limits.unsentBytes = 12 * MIB;
+    world.limits.inTransitBytes = 12 * MIB;
     all.forEach((one, i) => one.says(getFrame(`/${i}`)));
     run(world, all, all, 20_000, 15_000);
     assert.deepEqual([answered(all), closed(all)], [200, 0]);
@@ -134,7 +139,7 @@ describe("a herd of slow readers", () => {
     all.forEach((one, i) => one.says(getFrame(`/${i}`)));
     for (let second = 0; second < 60; second++) {
       run(world, [], all, 1000, 0);
-      const sending = all.filter(({ client }) => client.queued > 0);
+      const sending = all.filter(({ frames, client }) => client.queued > 0 && !frames.includes(1));
       sending[second % sending.length]?.take(160_000);
     }
     assert.deepEqual([answered(all), closed(all)], [20, 0]);
@@ -218,6 +223,22 @@ describe("clients that never read", () => {
       assert.ok(pinnedBy(all) < 3 * LIMIT, `${pinnedBy(all)}`);
     }
     assert.deepEqual([closed([reading]), reading.count, closed(deaf)], [0, 202, 19]);
+  });
+});
+
+describe("the memory that is set aside for TLS", () => {
+  it("does not loosen the limit for events after its clients have caught up", () => {
+    const { world, all, quiet, fill } = stage(100, { isEncrypted: true }, 1);
+    all.forEach((one) => one.says(getFrame("/0")));
+    run(world, all, [], 500, 1e7);
+    const [deaf] = all;
+    deaf.says(FakeClient.frame(1, OpCode.addWatch, (out) => (out.ustring("/"), out.int(1))));
+    const path = `/${"e".repeat(30_000)}`;
+    quiet.client.raw(createFrame(path));
+    fill();
+    world.limits.budgetBytes = world.tree.usedBytes + MIB;
+    for (let i = 0; i < 400; i++) quiet.client.raw(setFrame(path, 0));
+    assert.equal(closed([deaf]), 1);
   });
 });
 

@@ -2,7 +2,7 @@
 // fills a real file system.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe } from "node:test";
 import { isFault } from "../../lib/base/errors.ts";
 import { type Config, loadConfig } from "../../lib/config/config.ts";
 import { Autopurge } from "../../lib/store/retention.ts";
@@ -11,6 +11,7 @@ import type { Output } from "../../lib/codec/output.ts";
 import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
 import * as records from "../../lib/records/client.ts";
 import { FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { silent } from "../support/data/store_kit.ts";
 import { feed, newDisk, open } from "../support/data/store_open.ts";

@@ -3,7 +3,7 @@
 import { Buffer } from "node:buffer";
 import { Output } from "../../../lib/codec/output.ts";
 import { CLIENT_QUEUE_BYTES } from "../../../lib/host/net/socket_link.ts";
-import { writeCreateRequest } from "../../../lib/records/client.ts";
+import { writeCreateRequest, writeSetDataRequest } from "../../../lib/records/client.ts";
 import { OpCode } from "../../../lib/txn/opcodes.ts";
 import { FakeClient, OPEN } from "./server.ts";
 
@@ -16,6 +16,12 @@ export const createFrame = (path, bytes = 0, xid = 1) =>
     OpCode.create,
     (out) => writeCreateRequest(out, { path, data: new Uint8Array(bytes), acl: OPEN, flags: 0 }),
   );
+export const setFrame = (path, bytes, xid = 1) =>
+  FakeClient.frame(
+    xid,
+    OpCode.setData,
+    (out) => writeSetDataRequest(out, { path, data: new Uint8Array(bytes), version: -1 }),
+  );
 export const PING = FakeClient.frame(-2, OpCode.ping, () => {});
 
 export function joined(frames) {
@@ -24,6 +30,8 @@ export function joined(frames) {
   return out.take();
 }
 export const repeated = (frame, count) => joined(Array(count).fill(frame));
+
+const CHUNK_BYTES = 64 * 1024;
 
 let hosts = 0;
 const nextHost = () => `10.1.${++hosts >> 8 & 255}.${hosts & 255}`;
@@ -35,6 +43,9 @@ export class Reader {
   /** False: bytes stay in the socket until {@link take}. */
   isFast = true;
   unsent = [];
+  /** Of the bytes given to {@link writes}: how many the server has read. */
+  written = 0;
+  #unwritten = [];
   #parts = [];
   #length = 0;
   #size = Infinity;
@@ -57,6 +68,28 @@ export class Reader {
   /** The bytes arrive, and the turn goes on. */
   says(bytes) {
     this.world.server.bytes(this.client.conn, bytes.slice());
+  }
+
+  /** The bytes wait in the socket until {@link pump} finds the server reading. */
+  writes(bytes) {
+    this.#unwritten.push(bytes);
+  }
+
+  get unwritten() {
+    return this.#unwritten.reduce((sum, { length }) => sum + length, 0);
+  }
+
+  /** The server reads up to so many bytes, in chunks, until it holds the socket. */
+  pump(left = Infinity) {
+    const { client } = this;
+    while (left > 0 && this.#unwritten.length > 0 && !client.isHeld && !client.isClosed) {
+      const chunk = this.#unwritten[0].subarray(0, Math.min(left, CHUNK_BYTES));
+      this.#unwritten[0] = this.#unwritten[0].subarray(chunk.length);
+      if (this.#unwritten[0].length === 0) this.#unwritten.shift();
+      left -= chunk.length;
+      this.written += chunk.length;
+      this.says(chunk);
+    }
   }
 
   take(bytes = Infinity) {

@@ -4,6 +4,7 @@
 import { type FakeOptions, FakeServer } from "./server.ts";
 import { DEFAULT_AUTH } from "../../../lib/auth/mod.ts";
 import { defaultServerOptions } from "./options.ts";
+import type { Limits } from "../../../lib/server/limits.ts";
 import { SessionIds } from "../../../lib/server/passwords.ts";
 import type { Backend, Request, RoleName } from "../../../lib/server/request.ts";
 import { Server } from "../../../lib/server/server.ts";
@@ -19,6 +20,8 @@ export class FakeLearner {
   readonly leader: FakeServer;
   readonly tree: Tree;
   readonly server: Server;
+  /** The server's own. A test may change them. */
+  readonly limits: Limits;
   readonly turns = new ManualTurns(() => this.mono, () => this.server.flushTurn());
   readonly owner = { name: "learner 2" };
   /** Requests, syncs and revalidations that the leader has not received yet. */
@@ -40,6 +43,7 @@ export class FakeLearner {
     upgrading = false,
   ) {
     this.leader = new FakeServer(options);
+    this.limits = { ...this.leader.limits };
     const note = (_level: string, _area: string, text: string) => void this.notes.push(text);
     this.tree = new Tree({ digest: true, extendedTypes: false, emulate353Ttl: false, note });
     const backend: Backend = {
@@ -60,6 +64,7 @@ export class FakeLearner {
         localSessionsUpgrading: upgrading,
       },
       tracker: null,
+      limits: this.limits,
       local: localSessions ? new SessionTracker(TICK, this.mono) : null,
       ids: new SessionIds(this.wall, 2),
       random: { below: () => 0, bytes: (n) => new Uint8Array(n) },

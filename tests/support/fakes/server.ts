@@ -74,6 +74,8 @@ export function endTurn({ server, turns }: Home): void {
 }
 
 export class FakeServer {
+  /** Hears of each new one (story.ts). */
+  static made: ((world: FakeServer) => void) | null = null;
   mono = 1_000_000;
   wall = 1_700_000_000_000;
   readonly tree: Tree;
@@ -152,6 +154,7 @@ export class FakeServer {
       note,
       word: (word, mask) => `${word}${mask === null ? "" : ` ${mask}`}\n`,
     });
+    FakeServer.made?.(this);
   }
 
   /** Makes everything that was appended durable. */
