@@ -71,7 +71,8 @@ export class LinkStream extends Duplex {
   #written: (() => void) | null = null;
 
   constructor(link: Link) {
-    super();
+    // A paused reader leaves the rest to the system, because thousands may be paused at once.
+    super({ readableHighWaterMark: 4096 });
     this.#link = link;
     ({ host: this.remoteAddress, port: this.remotePort } = link.remote);
     ({ host: this.localAddress, port: this.localPort } = link.local);

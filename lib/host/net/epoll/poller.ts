@@ -69,6 +69,8 @@ export class Poller {
   #isThreadWaiting = false;
   readonly #incoming = new Uint8Array(READ_BYTES);
   readonly #incomingHead = this.#incoming.subarray(0, CROWDED_READ_BYTES);
+  /** Thousands of clients may each have to wait with what one read has brought. */
+  readonly #incomingStart = this.#incoming.subarray(0, READ_BYTES / 8);
   #block = new ArrayBuffer(BLOCK_BYTES);
   #filled = 0;
 
@@ -145,7 +147,9 @@ export class Poller {
 
   /** Reads once. Returns a chunk for the caller to keep, 0 at the end, or minus an errno. */
   read(handle: number): Uint8Array | number {
-    const incoming = this.#turns[handle]?.isCrowded === true ? this.#incomingHead : this.#incoming;
+    const turns = this.#turns[handle];
+    const usual = turns?.isCrowded === true ? this.#incomingHead : this.#incoming;
+    const incoming = turns?.isShortOfMemory === true ? this.#incomingStart : usual;
     const length = this.libc.receive(handle, incoming);
     if (length <= 0) return length;
     if (length > SHARED_MAX) return incoming.slice(0, length);
