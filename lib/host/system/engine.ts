@@ -23,9 +23,10 @@ const MORE_INLINING = "--max-inlined-bytecode-size-cumulative=2500";
 /**
  * The tree and the bytes of txns are outside V8's heap, which is therefore small. Its limits are
  * then so tight that pipelined writes cause a full collection every two seconds. This flag sets a
- * higher first limit, in MiB. It has no effect after V8 has started, so Node does not get it.
+ * higher first limit, in MiB. A light load fills that room with garbage too, so it is only about
+ * twice what lives. It has no effect after V8 has started, so Node does not get it.
  */
-const FEWER_COLLECTIONS = "--initial-old-space-size=128";
+const FEWER_COLLECTIONS = "--initial-old-space-size=64";
 
 /** For {@link releaseMemory}. */
 const COLLECTOR = "--expose-gc";
