@@ -74,6 +74,32 @@ describe("while events and tasks never stop", () => {
     await until(() => seen.rounds > rounds);
   });
 
+  // A timer that is due rings once each time that the runtime gets its loop back, so it counts those.
+  it("a connection and its request wait for the runtime's loop only a few times", async (t) => {
+    await busyLinks(t);
+    endlessTasks(t);
+    let holds = 0;
+    const timer = setInterval(() => holds += 1, 15);
+    t.after(() => clearInterval(timer));
+    const server = createServer().listen(0, HOST);
+    t.after(() => server.close());
+    await once(server, "listening");
+    const waits = [];
+    for (let round = 0; round < 9; round++) {
+      const accepted = once(server, "connection");
+      const link = await new Promise((done) =>
+        network.dial({ host: HOST, port: server.address().port }, 10_000, done)
+      );
+      const before = holds;
+      link.write(Uint8Array.of(1));
+      const [socket] = await accepted;
+      await once(socket, "data");
+      waits.push(holds - before);
+      for (const end of [socket, link]) end.destroy();
+    }
+    assert.ok(Math.max(...waits) <= 3, `${waits}`);
+  });
+
   it("alarms ring once, never early, and not after they were cleared", async (t) => {
     await busyLinks(t);
     const [dice, rung] = [new Seeded(1), []];

@@ -3,10 +3,10 @@
 //
 //   wait, events, alarms, microtasks, the tasks of `soon`, microtasks
 //
-// The runtime's own loop stands still meanwhile, with its signals, timers and admin pages. So after
-// 20 ms, a thread takes over the wait until the next event. That costs two more wake-ups, but only
-// then does Deno look at its sockets. An idle server rests there. And while loop_work.ts expects
-// something from the runtime, the main thread does not wait at all.
+// The runtime's own loop stands still meanwhile, with its signals, timers and admin pages. So it gets
+// the main thread back after 20 ms. If nothing is to do, another thread takes over the wait until the
+// next event, which costs two more wake-ups. An idle server rests there. And while loop_work.ts
+// expects something from the runtime, the main thread does not wait at all.
 //
 // The events of clients are handled while their server's turn has time. The rest wait in their order.
 // The sockets of members do not wait behind them: they are then tried in each turn.
@@ -34,6 +34,13 @@ export interface Bell {
 
 /** The longest time for which the runtime's loop is held up, apart from the work of one turn. */
 const HOLD: Millis = 20;
+/**
+ * Deno 2.9 looks at its own sockets when it rests, or else in every 61st pass of its loop. A page
+ * needs two looks, for its connection and its request. An empty pass takes 2 µs.
+ */
+const PASSES = 128;
+/** After a shorter rest, the runtime may not have had both looks. */
+const REST: Millis = 1;
 /** The most that one socket gives at a time. */
 const READ_BYTES = 128 * 1024;
 /** The same for a client of a crowded server, whose requests may have to wait in memory. */
@@ -48,7 +55,7 @@ const SHARED_MAX = BLOCK_BYTES / 8;
 export class Poller {
   readonly libc: Libc;
   readonly #epoll: number;
-  /** Ends the wait of the thread: for tasks, or so that the process can end. */
+  /** Ends the wait of the thread when the last socket is closed, so that the process can end. */
   readonly #bell: number;
   /** By handle. */
   readonly #watched: (Ready | undefined)[] = [];
@@ -64,9 +71,12 @@ export class Poller {
   #tasks: (() => void)[] = [];
   /** When the runtime must have its loop back. */
   #holdUntil: Millis = 0;
+  /** The passes that the runtime gets before the next turn. */
+  #passes = 0;
   /** A turn is under way, or is scheduled. */
   #isTurning = false;
   #isThreadWaiting = false;
+  #restingSince: Millis = 0;
   readonly #incoming = new Uint8Array(READ_BYTES);
   readonly #incomingHead = this.#incoming.subarray(0, CROWDED_READ_BYTES);
   /** Thousands of clients may each have to wait with what one read has brought. */
@@ -166,10 +176,22 @@ export class Poller {
   #schedule(): void {
     if (this.#isTurning) return;
     this.#isTurning = true;
-    setImmediate(this.#turn, 0);
+    setImmediate(this.#afterPass);
   }
 
-  readonly #turn = (waitMs: Millis): void => {
+  readonly #afterPass = (): void => {
+    if (this.#passes === 0) return this.#turn(0);
+    this.#passes -= 1;
+    setImmediate(this.#afterPass);
+  };
+
+  /** If the runtime's loop was held up for long enough, it gets these passes before the next hold. */
+  #goOnAfter(passes: number, now: Millis): void {
+    if (now >= this.#holdUntil) [this.#passes, this.#holdUntil] = [passes, now + HOLD];
+    this.#schedule();
+  }
+
+  #turn(waitMs: Millis): void {
     const hasOldEvents = this.#next < this.#count;
     if (!hasOldEvents) {
       this.#next = 0;
@@ -179,7 +201,7 @@ export class Poller {
     this.#handleEvents();
     ringAlarms(performance.now());
     queueMicrotask(this.#beforeTasks);
-  };
+  }
 
   /** A tick that a microtask asks for runs when no microtask is left. */
   readonly #beforeTasks = (): void => process.nextTick(this.#runTasks);
@@ -196,16 +218,13 @@ export class Poller {
   readonly #goOn = (): void => {
     const now = performance.now();
     const hasWork = this.#tasks.length > 0 || this.#next < this.#count;
-    const mayHold = now < this.#holdUntil && this.#sockets > 0;
-    if (mayHold && loopWork.awaited === 0) {
+    if (now < this.#holdUntil && this.#sockets > 0 && loopWork.awaited === 0) {
       const waitMs = Math.ceil(Math.min(this.#holdUntil, loopWork.alarmAt) - now);
       return this.#turn(hasWork ? 0 : Math.max(0, waitMs));
     }
     this.#isTurning = false;
-    if (this.#sockets === 0) return hasWork ? this.#schedule() : undefined;
-    if (mayHold && (hasWork || this.#count > 0)) return this.#schedule();
-    if (hasWork) this.libc.ring(this.#bell);
-    this.#waitInThread();
+    if (hasWork || (this.#count > 0 && this.#sockets > 0)) this.#goOnAfter(PASSES, now);
+    else this.#waitInThread(now);
   };
 
   /** The events that do not fit into this turn come first in the next, so no socket is left out. */
@@ -225,16 +244,17 @@ export class Poller {
     }
   }
 
-  #waitInThread(): void {
-    if (this.#isThreadWaiting) return;
+  #waitInThread(now: Millis): void {
+    this.#restingSince = now;
+    if (this.#isThreadWaiting || this.#sockets === 0) return;
     this.#isThreadWaiting = true;
     this.libc.waitInThread(this.#epoll).then(this.#woken);
   }
 
   readonly #woken = (): void => {
     this.#isThreadWaiting = false;
-    this.#holdUntil = performance.now() + HOLD;
-    this.#schedule();
+    const now = performance.now();
+    this.#goOnAfter(now - this.#restingSince < REST ? PASSES : 0, now);
   };
 }
 
