@@ -213,18 +213,17 @@ describe("a crowd of large writes", () => {
     }
   });
 
-  it("does not wait for ever for its own first bytes, beside a client that never reads", () => {
+  it("does not wait for ever for its own bytes, beside clients that never read", () => {
     const { world, quiet } = stage({ instant: false });
     quiet.says(createFrame("/copied", 30_000));
-    const [deaf] = slowReaders(world, 1);
-    const all = readers(world, 100);
+    const [deaf, all] = [slowReaders(world, 2), readers(world, 150)];
     fill(world);
-    world.limits.budgetBytes += 7 * MIB;
-    deaf.says(repeated(getFrame("/copied"), 125)); // just below the half that it may keep
-    endTurn(world);
+    world.limits.budgetBytes += 24 * MIB;
+    // Together, they stay just below the half that they may keep.
+    for (const one of deaf) one.client.raw(repeated(getFrame("/copied"), 125));
     for (const one of all) one.says(setFrame("/0", 120_000));
-    run(world, 5000, () => (deaf.says(PING), world.flush()));
-    assert.deepEqual([answered(all), closed(all)], [100, 0]);
+    run(world, 5000, () => world.flush());
+    assert.deepEqual([answered(all), closed(all)], [150, 0]);
   });
 
   it("loses no client while the disk hangs", () => {
