@@ -21,7 +21,7 @@ import { zkpeerCommand } from "./zkpeer.ts";
 const HOST = "127.0.0.1";
 
 /** Starts servers, each inside what `inside` gives, and calls `use` when all serve. */
-async function withServers({ count, runtime, inside, settings = {} }, use) {
+export async function withServers({ count, runtime, inside, settings = {} }, use) {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-herds-"));
   const tls = secured(join(dir, "stores"));
   const ports = await freePorts(4 * count);
