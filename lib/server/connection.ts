@@ -102,6 +102,8 @@ export class Connection implements Watcher, Expiring {
   /** Java's form of the other side's address. */
   readonly address: string;
   readonly establishedWall: number;
+  /** When its handshake or a request was last answered. Unlike its statistics, `crst` leaves this. */
+  answeredAt: Millis = 0;
   state: ConnectionState = "fresh";
   /** 0 until a connect request came. */
   sessionId: SessionId = 0n;

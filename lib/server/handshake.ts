@@ -97,6 +97,7 @@ export class Handshake {
     state.outbox.countSent(conn);
     if (!valid) return state.close(conn);
     conn.state = "open";
+    conn.answeredAt = state.mono;
     if (!conn.isLocal) conn.session = state.tracker?.get(conn.sessionId) ?? null;
     state.idle.touch(conn, state.mono, conn.timeoutMs);
     state.flow.goOn(conn);

@@ -206,6 +206,8 @@ export class Keeping {
     if (conn.state !== "open") return "handshake";
     if (conn.hasLeft) return "client_left";
     if (conn.hasRival || (session?.owner ?? LOCAL) !== LOCAL) return "session_moved";
+    // It has not been read for a while, so its client may have left behind a write.
+    if (conn.flow.isHeld && conn.flow.pausedFor === "memory") return "unsafe_request";
     // A leader drops the requests of a session that it is ending, so the line may have gaps.
     const isOwnEnd = conn.waiting?.last()?.op === OpCode.closeSession;
     if (session?.isClosing === true && !isOwnEnd) return "session_ended";
@@ -259,11 +261,11 @@ export class Keeping {
 
 /** The role has ended at `now`. Even after a long silence, a client may wait for `leastMs`. */
 function keptUntil(conn: Connection, heardAt: Millis, now: Millis, leastMs: Millis): Millis {
-  const { timeoutMs, waiting, stats } = conn;
+  const { timeoutMs, waiting, answeredAt } = conn;
   const since = Math.min(heardAt, waiting?.first()?.arrivedMono ?? heardAt);
   const elected = now + Math.min(leastMs, ELECTION_SHARE * timeoutMs);
-  const mayHaveMoved = stats.lastResponseMono + UNANSWERED_SHARE * timeoutMs;
-  return Math.max(since + TIMEOUT_SHARE * timeoutMs, Math.min(elected, mayHaveMoved));
+  const mayHaveMoved = answeredAt + UNANSWERED_SHARE * timeoutMs;
+  return Math.min(Math.max(since + TIMEOUT_SHARE * timeoutMs, elected), mayHaveMoved);
 }
 
 /** Of a frame: its length and the xid come before the op. */

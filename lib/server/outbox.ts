@@ -178,6 +178,7 @@ export class Outbox implements ConnectionOutput {
     const latency = Math.floor(waited);
     this.#stats.latency.add(latency);
     this.#opCounts.add(name);
+    conn.answeredAt = this.#turn.mono;
     conn.stats.answered(name, xid, this.#tree.lastZxid, this.#turn.mono, latency);
   }
 

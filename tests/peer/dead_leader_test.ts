@@ -186,6 +186,28 @@ it(
 );
 
 it(
+  "nor if the client has moved long before its member lost the leader",
+  stories(async (sim) => {
+    const [node, other] = sim.others;
+    const zk = await sim.at(node, SESSION);
+    await zk.set("/", "");
+    const { internet } = sim.cluster;
+    const [{ host }] = node.peer.server.inspection.connections();
+    internet.cut(host, node.host);
+    const write = zk.create("/late").catch(() => {});
+    await write;
+    const reader = await sim.at(other);
+    await reader.sync();
+    assert.equal(await reader.exists("/late"), null);
+    sim.leader.crash();
+    await sim.until(() => node.currentEpoch === 2n && node.peer.server);
+    // Whatever TCP still delivers on the old connection must find it closed.
+    const hosts = [...node.peer.server.inspection.connections()].map((one) => one.host);
+    assert.ok(!hosts.includes(host), "the connection is kept");
+  }),
+);
+
+it(
   "a pause of the leader below syncLimit costs no election and no connection",
   stories(async (sim) => {
     const clients = [];

@@ -8,6 +8,7 @@ import { expiryRequest, LOCAL } from "../../lib/server/request.ts";
 import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
 import { decodeTxn } from "../../lib/txn/txn.ts";
 import { closePart, createPart, openPart, txnOf } from "../support/data/tree_txns.ts";
+import { PING, readers, setFrame } from "../support/fakes/crowd.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
 import { FakeServer } from "../support/fakes/server.ts";
 import { it } from "../support/fakes/story.ts";
@@ -43,6 +44,30 @@ describe("a connection at the end of a role", () => {
       assert.deepEqual(changeRole(learner, { isLeaderBefore35: true }), { closed, forwarded });
       assert.equal(learner.server.inspection.outstanding, forwarded.length);
     }
+  });
+
+  for (const [silentMs, closed] of [[6000, []], [6300, ["timeout"]]]) {
+    it(`with a session of 10 s is ${closed.length ? "closed" : "kept"} ${silentMs} ms after its last reply`, () => {
+      for (const hasAsked of [false, true]) {
+        const learner = new FakeLearner();
+        learner.mono += 60_000;
+        const client = learner.connect(10_000);
+        learner.mono += hasAsked ? 3000 : 0;
+        if (hasAsked) client.raw(PING);
+        learner.server.inspection.resetConnections();
+        learner.mono += silentMs;
+        assert.deepEqual(changeRole(learner).closed, closed);
+      }
+    });
+  }
+
+  it("is closed if its write waits for memory, because its client may have left unseen", () => {
+    const learner = new FakeLearner("follower", { limits: { inTransitBytes: 1 << 20 } });
+    const [first, second] = readers(learner, 2);
+    learner.limits.budgetBytes = 0;
+    for (const one of [first, second]) one.says(setFrame("/", 300_000).subarray(0, 50_000));
+    assert.deepEqual(changeRole(learner).closed, ["unsafe_request"]);
+    assert.deepEqual([first.client.isClosed, second.client.isClosed], [false, true]);
   });
 
   it("is closed while its handshake is open", () => {

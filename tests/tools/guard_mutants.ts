@@ -675,8 +675,8 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a member forwards the write of a client that has given up",
     "server/keeping.ts",
-    "Math.min(elected, mayHaveMoved)",
-    "elected",
+    "elected), mayHaveMoved)",
+    "elected))",
     "peer/dead_leader",
   ],
   // leader_changes.md, "Early elections"
