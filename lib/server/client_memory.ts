@@ -142,7 +142,7 @@ export class ClientMemory {
   }
 
   /**
-   * A sender that has stalled gives its room back, and asks again when it goes on. So a false alarm
+   * A sender that is slow or has stalled gives its room back, and asks again when it goes on. That
    * costs it only its place in line. What it has sent stays, and may take half of the limit.
    */
   #takeRoomBack(): void {
@@ -150,9 +150,11 @@ export class ClientMemory {
     const [{ mono }, half] = [this.#state, this.limit / 2];
     for (const [conn, arrival] of incoming.arrivals) {
       // It is not stalled while we do not read it.
-      if (conn.flow.isHeld && conn.flow.pausedFor !== "socket") arrival.progressAt = mono;
+      if (conn.flow.isHeld && conn.flow.pausedFor !== "socket") {
+        arrival.readSince = arrival.progressAt = mono;
+      }
       const fits = incoming.unhandled + conn.frames.queue.size <= half;
-      if (fits && arrival.progressAt <= mono - STALL) incoming.revoke(conn);
+      if (fits && arrival.readSince <= mono - STALL) incoming.revoke(conn);
     }
   }
 

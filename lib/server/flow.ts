@@ -15,7 +15,8 @@
 //
 // Must agree with Java's ZooKeeperServer.shouldThrottle in the last rule. Java has no others.
 
-import type { Millis } from "../ports.ts";
+import { Rarely } from "../base/rarely.ts";
+import type { Millis, Trace } from "../ports.ts";
 import { type ClientMemory, LARGE_BYTES } from "./client_memory.ts";
 import type { Connection, Flow } from "./connection.ts";
 import { Cost, costOfBytes, type Micros } from "./costs.ts";
@@ -34,6 +35,8 @@ const WORK_BEFORE_WRITE_MAX: Micros = 250_000;
 const PIPELINED_BYTES = 1024;
 /** While memory is short, we look this often for clients that have stalled. */
 const LOOK_EVERY: Millis = 250;
+/** The log tells of a line for memory that has lasted so long, and repeats that so rarely. */
+const [TOLD_AFTER, TOLD_EVERY]: readonly Millis[] = [1000, 60_000];
 /** After each such period, half of a client's use is forgotten. */
 const HALF_LIFE: Millis = 128;
 
@@ -44,6 +47,7 @@ export interface FlowDeps {
   readonly pending: { readonly writeBytes: number };
   readonly limits: { readonly proposedBytes: number };
   readonly meters: Meters;
+  readonly note: Trace["note"];
   /** Monotonic time of the turn. */
   readonly mono: Millis;
   readClock(): void;
@@ -83,6 +87,9 @@ export class FlowControl {
   /** The cost of the large reads that wait behind writes. */
   #promised: Micros = 0;
   #nextLook: Millis = 0;
+  /** Since when some connection has always waited for memory. */
+  #shortSince: Millis = 0;
+  readonly #shortages = new Rarely(TOLD_EVERY);
 
   constructor(state: FlowDeps, handler: FlowHandler) {
     this.#state = state;
@@ -295,7 +302,10 @@ export class FlowControl {
   }
 
   tick(): void {
-    if (this.#state.mono >= (this.deadline ?? Infinity)) this.#closeSurplus();
+    if (this.#state.mono >= (this.deadline ?? Infinity)) {
+      this.#tellOfShortage();
+      this.#closeSurplus();
+    }
     this.renew();
   }
 
@@ -328,6 +338,7 @@ export class FlowControl {
     if (first === conn && this.#memory.hasRoom(bytes)) return true;
     this.#pause(conn, "memory");
     flowOf(conn).neededBytes = bytes;
+    if (this.#needingMemory.size === 0) this.#shortSince = this.#state.mono;
     this.#needingMemory.add(conn);
     this.#turns.isShortOfMemory = true;
     if (conn.flow.isHeld) this.stopReading(conn);
@@ -425,6 +436,17 @@ export class FlowControl {
     if (conn.isPaused || conn.state === "deciding") return;
     if (conn.hasLeft) this.#state.close(conn);
     else this.hold(conn, false);
+  }
+
+  #tellOfShortage(): void {
+    const [{ mono, note }, { size: clients }] = [this.#state, this.#needingMemory];
+    if (clients === 0 || mono - this.#shortSince < TOLD_AFTER) return;
+    if (this.#shortages.happened("", mono) === 0) return;
+    note("warn", "server", "large requests and replies wait for memory", {
+      clients,
+      limit: Math.floor(this.#memory.limit),
+      hint: "find slow or heavy clients with zkpeer top, or give the server more memory",
+    });
   }
 
   #closeSurplus(): void {

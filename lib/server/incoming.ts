@@ -8,6 +8,8 @@ import { type Progress, PROGRESS_BYTES } from "./progress.ts";
 /** A large frame that is being received. */
 interface Arrival {
   readonly length: number;
+  /** Since when it has had its room, and has been read. */
+  readSince: Millis;
   /** How much of it was there at its last real progress, and when that was. */
   progress: number;
   progressAt: Millis;
@@ -43,7 +45,8 @@ export class Incoming {
   /** The next frame of the connection has this length, and may come. */
   admit(conn: Connection, length: number): void {
     const progress = conn.frames.queue.size;
-    this.#arrivals.set(conn, { length, progress, progressAt: this.#clock.mono });
+    const { mono } = this.#clock;
+    this.#arrivals.set(conn, { length, readSince: mono, progress, progressAt: mono });
     this.announced += length;
   }
 

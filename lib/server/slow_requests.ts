@@ -24,7 +24,7 @@ const WAITED = {
   others: "behind other clients",
   session: "behind earlier requests of its session",
   leader: "for the leader",
-  quorum: "for the disks of a quorum",
+  quorum: "for the disks and links of a quorum",
   disk: "for the disk",
   election: "for an election",
   socket: "for its socket",

@@ -171,7 +171,9 @@ describe("a crowd of large writes", () => {
       assert.equal(quiet.count, 2 * (steps + 1));
       world.pass(100);
     }
-    assert.deepEqual([closed(all), world.notes], [0, []]);
+    assert.deepEqual([closed(all), world.notes], [0, [
+      "large requests and replies wait for memory",
+    ]]);
   });
 
   it("does not wait while the budget has room", () => {
@@ -280,6 +282,20 @@ describe("senders that stall within a large request", () => {
     assert.equal(quiet.count, 1);
     assert.ok(world.notes.some((text) => /sends too slowly, and others need its/.test(text)));
   });
+});
+
+it("slow senders take turns with another write, and all of them get through", () => {
+  const { world, quiet } = stage();
+  const all = readers(world, 6);
+  fill(world);
+  for (const one of all) one.writes(WRITE);
+  const trickle = () => all.forEach((one) => one.pump(2500)); // 12 s each, and never stalled
+  run(world, 500, trickle);
+  quiet.writes(WRITE);
+  run(world, 4000, () => (trickle(), quiet.pump()));
+  assert.deepEqual([quiet.count, answered(all)], [1, 0]);
+  run(world, 25_000, trickle);
+  assert.deepEqual([answered(all), closed(all)], [6, 0]);
 });
 
 describe("a seeded crowd with sizes, costs and stalls up to the extremes", () => {

@@ -51,6 +51,9 @@ function run(world, reading, pinging, ms, bytesPerSecond, look = () => {}) {
 const answered = (all) => all.filter(({ frames }) => frames.includes(1)).length;
 const closed = (all) => all.filter(({ client }) => client.isClosed).length;
 
+/** The log without the line that only tells of the wait. */
+const troubles = ({ notes }) => notes.filter((text) => !text.endsWith("wait for memory"));
+
 describe("a herd of slow readers", () => {
   it("of one znode costs its memory once, and nobody waits", () => {
     const { world, all, fill } = stage(200, {}, 1);
@@ -96,7 +99,7 @@ describe("a herd of slow readers", () => {
         assert.equal(quiet.count, before + 1);
       }
       assert.ok(peak < most * LIMIT && mostSockets < 40, `${peak} bytes, ${mostSockets} sockets`);
-      assert.deepEqual([world.notes, world.server.inspection.outstanding], [[], 0]);
+      assert.deepEqual([troubles(world), world.server.inspection.outstanding], [[], 0]);
     });
   }
 
@@ -186,7 +189,7 @@ describe("clients that never read", () => {
       pass(2000);
       assert.deepEqual([answered(others), closed(others)], [20, 0]);
       assert.ok(closed(deaf) >= 8 && closed(deaf) < 12, `${closed(deaf)}`);
-      assert.match(world.notes[0], /reads too slowly, and others need its memory/);
+      assert.match(troubles(world)[0], /reads too slowly, and others need its memory/);
     });
   }
 
