@@ -15,6 +15,9 @@ const NEW_SESSION_EVERY_MS = 500;
 const READS = times(3000, (i) => burstOf([getAsk(`/bench/n${i % 1000}`, i % 3 === 0)]));
 const WRITES = times(1000, (i) => burstOf([setAsk(`/bench/n${i}`)]));
 
+/** The time between two requests of many independent clients. */
+const randomGapMs = (): number => -Math.log(1 - Math.random()) * 1000 / RATE;
+
 /** How long requests have waited, and when each was sent. Both in milliseconds. */
 export interface Waits {
   readonly ms: number[];
@@ -45,7 +48,7 @@ export class OrdinaryLoad {
     const begun = performance.now();
     let [requestAt, sessionAt] = [0, 0];
     for (let now = 0; now < ms && this.#failure === null; now = performance.now() - begun) {
-      for (; requestAt <= now; requestAt -= Math.log(1 - Math.random()) * 1000 / RATE) {
+      for (; requestAt <= now; requestAt += randomGapMs()) {
         this.#withSession((session) => this.#request(session));
       }
       for (; sessionAt <= now; sessionAt += NEW_SESSION_EVERY_MS) {

@@ -29,7 +29,7 @@ function prepare(): () => Promise<void> {
     new Promise<void>((done, failed) => {
       const peer = new Peer(config, ports, {
         failed,
-        established: () => void setTimeout(() => peer.stop(done), 0),
+        established: () => void setTimeout(() => peer.stop(() => done()), 0),
       });
       peer.start();
     }).finally(folder.release);

@@ -103,7 +103,7 @@ export class Connection implements Watcher, Expiring {
   readonly address: string;
   readonly establishedWall: number;
   /** When its handshake or a request was last answered. Unlike its statistics, `crst` leaves this. */
-  answeredAt: Millis = 0;
+  answeredAt = 0;
   state: ConnectionState = "fresh";
   /** 0 until a connect request came. */
   sessionId: SessionId = 0n;

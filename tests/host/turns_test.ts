@@ -12,7 +12,6 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { HostHttp } from "../../lib/host/net/http.ts";
-import { HostNetwork } from "../../lib/host/net/network.ts";
 import { PIECE_BYTES } from "../../lib/host/net/socket_link.ts";
 import { CredentialFiles } from "../../lib/host/tls/credentials.ts";
 import { RevocationProofs } from "../../lib/host/tls/revocation_proofs.ts";

@@ -8,7 +8,7 @@ import { expiryRequest, LOCAL } from "../../lib/server/request.ts";
 import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
 import { decodeTxn } from "../../lib/txn/txn.ts";
 import { closePart, createPart, openPart, txnOf } from "../support/data/tree_txns.ts";
-import { PING, readers, setFrame } from "../support/fakes/crowd.ts";
+import { readers, setFrame } from "../support/fakes/crowd.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
 import { FakeServer } from "../support/fakes/server.ts";
 import { it } from "../support/fakes/story.ts";

@@ -7,7 +7,6 @@
 import process from "node:process";
 import { setInterval, setTimeout } from "node:timers";
 import { setTimeout as delay } from "node:timers/promises";
-import { MIB } from "../../base/memory.ts";
 import type { Steps } from "../../base/steps.ts";
 import type { Millis } from "../../ports.ts";
 import { collectQuickly, releaseMemory } from "./engine.ts";
