@@ -20,6 +20,7 @@ import { inTurns } from "../../lib/peer/operators/in_turns.ts";
 import { Seeded } from "../support/generate.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { loopWork } from "../../lib/host/loop_work.ts";
 import { TRANSPORTS } from "../support/transports.ts";
 import { until } from "../support/until.ts";
 
@@ -118,6 +119,21 @@ for (const [name, newNetwork] of Object.entries(NETWORKS)) {
         assert.ok(Buffer.concat(got.chunks).equals(bytes));
         assert.ok(Buffer.from(new Seeded(1).bytes(bytes.length)).equals(bytes));
       }));
+
+    // The poller would otherwise hold up the runtime's loop, and each piece would wait for 20 ms.
+    it("expects the runtime's answer while the runtime has a piece, and no longer after its end", async () => {
+      for (const end of ["sent", "destroyed"]) {
+        await linked(async ({ turns, link, got }) => {
+          const before = loopWork.awaited;
+          link.write(new Uint8Array(PIECE_BYTES));
+          assert.equal(loopWork.awaited - before, name === "epoll" ? 0 : 1);
+          if (end === "destroyed") link.destroy();
+          else await turns.serveUntil(() => got.length === PIECE_BYTES && link.queued === 0);
+          await until(() => loopWork.awaited <= before);
+        });
+        await until(() => loopWork.awaited === 0);
+      }
+    });
 
     it("keeps the order of parts of any length, also if it ends behind them", () =>
       linked(async ({ turns, link, socket, got }) => {

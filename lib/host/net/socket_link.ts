@@ -8,7 +8,7 @@ import { addressText } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import type { ClientTurns } from "../../base/client_turns.ts";
 import type { Address, Closable, Link, LinkHandler, Millis } from "../../ports.ts";
-import { soon } from "../loop_work.ts";
+import { loopWork, soon } from "../loop_work.ts";
 import { onChunk, pauseReading, resumeReading } from "./reading.ts";
 import { SendQueue } from "./send_queue.ts";
 import { linkFault } from "../system_errors.ts";
@@ -55,6 +55,7 @@ export class SocketLink implements Link {
   #restBytes = 0;
   /** How many pieces the runtime has not written yet. */
   #pieces = 0;
+  #isAwaited = false;
   /** The next piece waits for its turn. */
   #isInLane = false;
   #readInTurn = 0;
@@ -119,7 +120,9 @@ export class SocketLink implements Link {
 
   write(bytes: Uint8Array, hasMore = false): boolean {
     if (this.#hasEnded || this.#isOver || this.#socket.destroyed) return true; // the link is closed
-    const isLong = bytes.length > Math.min(PIECE_BYTES, queueMax(this.#turns));
+    // TLS sends more than one record in several steps, for which the runtime needs its loop.
+    const shortMax = this.isEncrypted ? LONG_CHUNK_BYTES : PIECE_BYTES;
+    const isLong = bytes.length > Math.min(shortMax, queueMax(this.#turns));
     if (isLong || hasMore || this.queued > 0) {
       (this.#rest ??= new SendQueue()).push(bytes);
       this.#restBytes += bytes.length;
@@ -142,12 +145,21 @@ export class SocketLink implements Link {
       this.#restBytes -= piece.length;
       left -= piece.length;
       this.#pieces += 1;
+      this.#await(true);
       socket.write(piece, this.#wrote);
     }
   }
 
+  /** The end of a write comes through the runtime's loop, also for TLS above epoll. */
+  #await(on: boolean): void {
+    const isAwaited = on && !this.#socket.destroyed;
+    loopWork.awaited += Number(isAwaited) - Number(this.#isAwaited);
+    this.#isAwaited = isAwaited;
+  }
+
   readonly #wrote = (): void => {
     this.#pieces -= 1;
+    this.#await(this.#pieces > 0);
     if (this.#pieces > 0 || this.#isInLane) return;
     if (this.#turns === undefined || this.#restBytes === 0) return this.#goOn();
     this.#isInLane = true;
@@ -202,6 +214,7 @@ export class SocketLink implements Link {
   }
 
   #closed(): void {
+    this.#await(false);
     this.#rest = null;
     this.#linger?.close();
     if (this.#isOver || this.#handler === null) return; // attach() will report it to the handler
