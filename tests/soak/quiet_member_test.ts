@@ -1,4 +1,4 @@
-// A quiet ensemble with a small tree stays within the 160 MiB of sizing.md, without any limit.
+// A quiet ensemble with a small tree should stay within 160 MiB for each member, without any limit.
 // QUIET_MINUTES=60 gives the long run.
 
 import assert from "node:assert/strict";
