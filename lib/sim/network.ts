@@ -84,6 +84,8 @@ export class SimInternet {
   /** How fast the writes of one end travel. */
   bytesPerMs: (link: SimLink) => number = () => Infinity;
   readonly #random: SimRandom;
+  /** How long it takes to open a port. */
+  listenMs = 0;
   readonly #listeners = new Map<string, Listener>();
   readonly #names = new Map<string, string>();
   /** The directions that are cut off, as `from>to`. */
@@ -214,7 +216,7 @@ export class SimInternet {
     const bound = { host: at.host, port: at.port === 0 ? this.#nextPort++ : at.port };
     const key = `${bound.host}:${bound.port}`;
     let isClosed = false;
-    proc.after(0, () => {
+    proc.after(this.listenMs, () => {
       if (isClosed) return;
       const holder = this.#listeners.get(key);
       if (holder !== undefined && holder.proc.isAlive) {

@@ -93,6 +93,19 @@ describe("when the leader's machine dies, the other zkpeers keep their clients",
     }),
   );
 
+  it(
+    "also if a last vote reaches the winner before its quorum port is open",
+    stories(async (sim) => {
+      const clients = [];
+      for (const node of sim.others) clients.push(await sim.at(node, SESSION));
+      await clients[0].set("/", "");
+      sim.cluster.internet.listenMs = 20;
+      unplug(sim, sim.leader);
+      await sim.sleep(2 * SYNC_MS);
+      assert.deepEqual(clients.flatMap(({ seen }) => seen), []);
+    }, { seeds: 12 }),
+  );
+
   for (const kind of [OURS, JAVA]) {
     it(
       `and so does a guest of ${kind} voters, with sessions of more than three times syncLimit`,

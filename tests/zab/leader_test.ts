@@ -234,6 +234,17 @@ describe("a leader that establishes its epoch", () => {
     assert.deepEqual(patient.step({ type: "voterLooks", sid: 2n }), []);
   });
 
+  it("counts none of its waits before its port is open, however long the process has run", () => {
+    const harness = new LeaderHarness({ maxTimeToWaitForEpochMs: 300 }, true);
+    harness.now = 3_600_000;
+    for (const isCandidate of [false, true]) {
+      assert.deepEqual(harness.step({ type: "voterLooks", sid: 2n, isCandidate }), []);
+    }
+    harness.step({ type: "started" });
+    join(harness, 2, HELLO(2));
+    assert.equal(harness.leader.phase, "serving");
+  });
+
   it("resigns after a tick without a quorum for a voter that votes for itself", () => {
     const harness = started();
     const candidate = { type: "voterLooks", sid: 2n, isCandidate: true };

@@ -44,7 +44,8 @@ export class Leader {
   readonly #discovery: Discovery;
   #traffic: LeaderTraffic;
   #phase: Exclude<LeaderPhase, "over"> = "gathering";
-  #phaseSince: Millis = 0;
+  /** Infinity until the quorum port is open: votes can arrive before that, and no wait has begun. */
+  #phaseSince: Millis = Infinity;
   #isFullTick = true;
   /** Until then, no quorum can have given up this leader by Java's rules; null before it serves. */
   #leaseEnd: Millis | null = null;
