@@ -24,7 +24,7 @@ it("the tasks that serve give Deno the flags of a server", async () => {
         await eventually(() => child.log().includes("listening for clients"), child.log);
         const { pid } = JSON.parse(readFileSync(`${dataDir}/version-2/zkpeer.lock`, "utf8"));
         const words = procText(`${pid}/cmdline`).split("\0");
-        const heap = /,--max-old-space-size=(\d+)$/;
+        const heap = /(?:,--max-semi-space-size=\d+)?(?:,--max-old-space-size=(\d+))?$/;
         const option = words.find((word) => word.startsWith("--v8-flags="));
         assert.equal(option.replace(heap, ""), DENO_ENGINE_OPTION, task[0]);
         // With less memory, V8's own choice stands.

@@ -75,11 +75,11 @@ it("V8 gets the sizes of a limit that it has missed, and half of a large memory"
   // The MiB of the memory, of V8's own choice and of ZK_SERVER_HEAP; then those for V8.
   const ROWS = [
     [512, 4192, null, 512, 8],
-    [3072, 4192, null, 3072, null],
+    [3072, 4192, null, 3072, 16],
     [1024, 524, null, null, null],
-    [6144, 4192, null, null, null],
-    [16384, 4192, null, 8192, null],
-    [16384, 4192, 64, 200, null],
+    [6144, 4192, null, null, 16],
+    [16384, 4192, null, 8192, 16],
+    [16384, 4192, 64, 200, 16],
     [512, 4192, 1024, 512, 8],
   ];
   for (const [memory, own, budget, oldMib, youngMib] of ROWS) {

@@ -28,12 +28,25 @@ const MORE_INLINING = "--max-inlined-bytecode-size-cumulative=2500";
  */
 const FEWER_COLLECTIONS = "--initial-old-space-size=64";
 
+/**
+ * Under a light load, V8 would compact the heap every 100 s to give memory back, which is the longest
+ * pause that a server has. This has no effect after V8 has started either.
+ */
+const NO_COMPACTING = "--no-memory-reducer";
+
 /** For {@link releaseMemory}. */
 const COLLECTOR = "--expose-gc";
 
 const isOldV8 = parseInt(process.versions.v8) < 12;
 
-const FLAGS = [YOUNG_TXNS, EARLY_OPTIMIZING, MORE_INLINING, FEWER_COLLECTIONS, COLLECTOR];
+const FLAGS = [
+  YOUNG_TXNS,
+  EARLY_OPTIMIZING,
+  MORE_INLINING,
+  FEWER_COLLECTIONS,
+  NO_COMPACTING,
+  COLLECTOR,
+];
 
 const optionsOf = (flags: readonly string[]): string[] =>
   flags.length === 0 ? [] : [`--v8-flags=${flags.join(",")}`];

@@ -17,6 +17,9 @@ const ENGINE_HEAP_MAX = 4 * GIB;
 /** V8's figure for its heap includes up to this much for young objects. */
 const YOUNG_BYTES = 192 * MIB;
 
+/** On a large machine, V8 would double this after minutes of any load, which costs 32 MiB. */
+const YOUNG_MAX_MIB = 16;
+
 const MIB_OF_UNIT: Readonly<Record<string, number>> = { "": 1, k: 1 / 1024, m: 1, g: 1024 };
 
 /** The MiB of ZK_SERVER_HEAP, which may have a unit of `-Xmx`; null if it is absent or invalid. */
@@ -53,7 +56,8 @@ export function heapSizesFor(
   // The runtime misses the limit of a parent group, and on some systems that of its own group.
   const isMissed = ownChoice > memory;
   const isCapped = ownChoice >= ENGINE_HEAP_MAX && memory / 2 > ENGINE_HEAP_MAX;
-  const youngMib = isMissed && memory < 2 * GIB ? mib(memory / 64) : null;
+  const hasMostYoung = isMissed || ownChoice >= ENGINE_HEAP_MAX;
+  const youngMib = hasMostYoung ? Math.min(mib(memory / 64), YOUNG_MAX_MIB) : null;
   // V8 ends the process at the limit for old objects, so that must lie above the budget.
   if (budgetMib !== null) {
     return { oldMib: mib(Math.min(memoryFor(budgetMib * MIB), memory)), youngMib };
