@@ -17,6 +17,7 @@ import type { Millis } from "../ports.ts";
 import type { Connection } from "./connection.ts";
 import { Incoming } from "./incoming.ts";
 import { Progress, STALL } from "./progress.ts";
+import { TlsMemory } from "./tls_memory.ts";
 import { Unsent } from "./unsent.ts";
 
 /** Replies up to this size never wait for memory. */
@@ -46,6 +47,8 @@ interface Holder {
 export class ClientMemory {
   readonly unsent: Unsent;
   readonly incoming: Incoming;
+  /** Not a part of the sum. */
+  readonly tls: TlsMemory = new TlsMemory();
   readonly #state: ClientMemoryDeps;
   readonly #progress: Progress;
 

@@ -142,7 +142,11 @@ export class FlowControl {
   admitsFrame(conn: Connection, length: number): boolean {
     if (length <= LARGE_BYTES) return true;
     if (this.#incoming.arrivalOf(conn) === undefined) {
-      if (conn.isPaused || !this.#hasMemory(conn, length)) return false;
+      if (conn.isPaused) return false;
+      if (!this.#hasMemory(conn, length)) {
+        this.#memory.tls.requestWaits(conn);
+        return false;
+      }
       this.#needingMemory.delete(conn);
       this.#incoming.admit(conn, length);
     }

@@ -78,10 +78,11 @@ export class Inspection {
   }
   /** What is counted for clients. All of it returns to 0 when they have gone. */
   get kept(): Readonly<Record<string, number>> {
-    const { flow, memory: { unsent, incoming }, pending, requests, turns } = this.#state;
+    const { flow, memory: { unsent, incoming, tls }, pending, requests, turns } = this.#state;
     return {
       unsent: unsent.bytes,
       tls: unsent.fixedBytes,
+      tlsBuffers: tls.bytes,
       announced: incoming.announced,
       unhandled: incoming.unhandled,
       requests: requests.bytes,

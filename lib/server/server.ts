@@ -103,7 +103,7 @@ export class Server {
 
   /** What the connections and local sessions need. */
   get ownBytes(): number {
-    return this.#state.room.ownBytes;
+    return this.#state.room.ownBytes + this.#state.memory.tls.bytes;
   }
 
   /** The connections of the plain or the secure port. */
@@ -138,6 +138,7 @@ export class Server {
     const conn = new Connection(state.outbox, client, frameLimit, state.wall);
     state.connections.add(conn);
     state.room.accepted(conn);
+    state.memory.tls.accepted(conn);
     if (!client.ids.some(({ scheme }) => scheme === "x509")) {
       if (isLoopback(conn.address)) state.stats.nonMtlsLocal += 1;
       else state.stats.nonMtlsRemote += 1;
@@ -191,6 +192,7 @@ export class Server {
     }
     conn.state = "closed";
     this.#state.memory.unsent.release(conn);
+    this.#state.memory.tls.closed(conn);
     this.#state.room.closed(conn);
     if (this.#state.connections.delete(conn)) this.countOf(conn.client).leave(conn.client.host);
   }

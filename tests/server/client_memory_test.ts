@@ -114,6 +114,38 @@ describe("a client with megabytes of unread replies", () => {
   });
 });
 
+describe("the buffers of TLS", () => {
+  /** The bytes that the tree must leave to each of 40 writers, before and after most have waited. */
+  function needed(isEncrypted) {
+    const { world, quiet } = stage({ instant: false });
+    const before = world.server.ownBytes;
+    const each = () => (world.server.ownBytes - before) / 40;
+    const all = readers(world, 40, { isEncrypted });
+    const idle = each();
+    fill(world);
+    for (const one of all) one.writes(WRITE);
+    run(world, 10_000, () => (all.forEach((one) => one.pump()), world.flush()));
+    assert.deepEqual([answered(all), closed([...all, quiet])], [40, 0]);
+    return { world, idle, full: each() };
+  }
+
+  it("count against the tree, and more so once a large request has waited", () => {
+    const [plain, secure] = [needed(false), needed(true)];
+    assert.equal(plain.full, plain.idle);
+    assert.equal(secure.idle - plain.idle, 25_000);
+    assert.ok(secure.full - plain.idle > 100_000, `${secure.full}`);
+  });
+
+  it("keep no client out, even if they exceed the budget", () => {
+    const { world } = needed(true);
+    assert.ok(world.tree.usedBytes + world.server.ownBytes > world.limits.budgetBytes);
+    const late = new Reader(world, { isEncrypted: true });
+    world.flush();
+    late.client.raw(getFrame("/0"));
+    assert.deepEqual([answered([late]), closed([late])], [1, 0]);
+  });
+});
+
 describe("data that is lent from the tree", () => {
   function herd() {
     const { world, quiet } = stage({ znodes: 60 });

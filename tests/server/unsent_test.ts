@@ -238,6 +238,7 @@ describe("the memory that is set aside for TLS", () => {
     deaf.says(FakeClient.frame(1, OpCode.addWatch, (out) => (out.ustring("/"), out.int(1))));
     const path = `/${"e".repeat(30_000)}`;
     quiet.client.raw(createFrame(path));
+    quiet.client.raw(setFrame(path, 0)); // only its first change needs room
     fill();
     world.limits.budgetBytes = world.tree.usedBytes + MIB;
     for (let i = 0; i < 400; i++) quiet.client.raw(setFrame(path, 0));

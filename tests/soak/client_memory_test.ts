@@ -53,7 +53,7 @@ async function create(client, i) {
   assert.ok(err === 0 || err === ErrorCode.SYSTEMERROR, `${err}`);
 }
 
-for (const [count, port] of [[1, "plain"], [1, "secure"], [3, "plain"]]) {
+for (const [count, port] of [[1, "plain"], [1, "secure"], [3, "plain"], [3, "secure"]]) {
   const name = count === 1 ? "a standalone server" : "an ensemble";
   const title = `the ${port} port of ${name} loses no client of a crowd in 512 MiB`;
   it(title, { skip: memoryGroupProblem() }, async (t) => {
@@ -91,10 +91,7 @@ for (const [count, port] of [[1, "plain"], [1, "secure"], [3, "plain"]]) {
         if (count === 1) await step("writers", [writers, write]);
         if (count === 1) await step("readers", [readers, read]);
         await step("both", [readers, read], [writers, write]);
-        // A member, or TLS, needs more room beside a full tree than 512 MiB leave (sizing.md).
-        if (count === 1 && port === "plain") {
-          await step("writers that fill the tree", [writers, create]);
-        }
+        await step("writers that fill the tree", [writers, create]);
       } finally {
         for (const { socket } of [...writers, ...readers]) socket.destroy();
       }

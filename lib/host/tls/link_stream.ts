@@ -74,6 +74,7 @@ export class LinkStream extends Duplex {
     // A paused reader leaves the rest to the system, because thousands may be paused at once.
     super({ readableHighWaterMark: 4096 });
     this.#link = link;
+    this.on("pause", () => link.hold(true)).on("resume", () => link.hold(false));
     ({ host: this.remoteAddress, port: this.remotePort } = link.remote);
     ({ host: this.localAddress, port: this.localPort } = link.local);
     link.attach({

@@ -54,8 +54,7 @@ export class Reader {
   constructor(world, { timeoutMs = 20_000, isEncrypted = false, keeps = false } = {}) {
     this.world = world;
     this.keeps = keeps;
-    this.client = Object.assign(world.connect(timeoutMs, nextHost()), {
-      isEncrypted,
+    this.client = Object.assign(world.connect(timeoutMs, nextHost(), isEncrypted), {
       send: (bytes) => this.#send(bytes),
       abort: () => this.unsent = [],
     });

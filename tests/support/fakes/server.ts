@@ -175,13 +175,13 @@ export class FakeServer {
   }
 
   /** A connection that was accepted and has sent nothing. */
-  dial(host = "127.0.0.1"): FakeClient {
-    return new FakeClient(this, host);
+  dial(host = "127.0.0.1", isEncrypted = false): FakeClient {
+    return new FakeClient(this, host, isEncrypted);
   }
 
   /** A client with a session. Makes pending txns durable for that. */
-  connect(timeoutMs = 10_000, host?: string): FakeClient {
-    const client = this.dial(host);
+  connect(timeoutMs = 10_000, host?: string, isEncrypted = false): FakeClient {
+    const client = this.dial(host, isEncrypted);
     client.connect(timeoutMs);
     if (client.sessionId === 0n && !client.isClosed) {
       this.flush();
@@ -195,6 +195,7 @@ export class FakeClient implements ClientConn {
   readonly host: string;
   readonly port = 40_000;
   readonly secure = false;
+  readonly isEncrypted: boolean;
   readonly ids: readonly Id[] = [];
   sessionId = 0n;
   timeoutMs = 0;
@@ -209,8 +210,9 @@ export class FakeClient implements ClientConn {
   readonly #asked: { xid: number; op: number }[] = [];
   #xid = 0;
 
-  constructor(home: Home, host: string) {
+  constructor(home: Home, host: string, isEncrypted = false) {
     this.home = home;
+    this.isEncrypted = isEncrypted;
     this.host = host;
     this.conn = home.server.accept(this);
     this.isClosed = this.conn === null;
