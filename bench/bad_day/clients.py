@@ -6,6 +6,7 @@
 The clients of the lock begin at the first server. figures.ts reads the events.
 """
 
+import contextlib
 import logging
 import os
 import sys
@@ -72,7 +73,8 @@ def hold():
     tell("ready")
     # Its session's timeout then counts from its death, and not from some ping before that.
     while True:
-        zk.exists("/lock")
+        with contextlib.suppress(*BROKEN):
+            zk.exists("/lock")
         time.sleep(0.1)
 
 

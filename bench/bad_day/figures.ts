@@ -45,9 +45,15 @@ export const hasRecovered = (events: readonly Event[], since: number): boolean =
   writesOf(events).every((times) => times.some((at) => at > since));
 
 /** The trouble began at `from`, and the watch ended at `to`. */
+export interface Span {
+  readonly from: number;
+  readonly to: number;
+  readonly holderDiedAt?: number;
+}
+
 export function figuresOf(
   events: readonly Event[],
-  { from, to }: { readonly from: number; readonly to: number },
+  { from, to, holderDiedAt = from }: Span,
   elections: number,
 ): Figures {
   const during = events.filter(({ at }) => at >= from);
@@ -67,6 +73,6 @@ export function figuresOf(
     expired: count("expired"),
     inDoubt: count("doubted"),
     pauseMs,
-    lockMs: (during.find(({ what }) => what === "locked")?.at ?? Infinity) - from,
+    lockMs: (during.find(({ what }) => what === "locked")?.at ?? Infinity) - holderDiedAt,
   };
 }

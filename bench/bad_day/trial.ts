@@ -22,6 +22,11 @@ const HERD_MS = 480_000;
 const WRITE_EVERY_MS = 200;
 /** After the last start, so that the compilers have done their first work. */
 const SETTLE_MS = 5000;
+/**
+ * The lock's holder dies so long after the trouble has begun. If it died at the same moment, luck
+ * would decide whether the leader hears of its last request before an outage or only after it.
+ */
+const HOLDER_LIVES_MS = 600;
 /** How much longer than planned a trial waits for the lock and for writes. */
 const OVERTIME_MS = 30_000;
 /** A pause that ends later than this is not the one that the row names. */
@@ -79,8 +84,7 @@ export class Trial implements Stage {
     const epoch = this.#epoch();
     const throttledBefore = this.#timesThrottled();
     this.#beganAt = Date.now();
-    this.#processes.kill(found(this.#clients, "holder"));
-    await this.#trouble.strike(this);
+    const [holderDiedAt] = await Promise.all([this.#killHolder(), this.#trouble.strike(this)]);
     const struckUntil = Date.now();
     const { forMs } = this.#trouble;
     await this.until(forMs);
@@ -88,7 +92,7 @@ export class Trial implements Stage {
       if (Date.now() > this.#beganAt + forMs + OVERTIME_MS) break;
       await this.#processes.sleep(1000);
     }
-    const span = { from: this.#beganAt, to: Date.now() };
+    const span = { from: this.#beganAt, to: Date.now(), holderDiedAt };
     const figures = figuresOf(this.#events(), span, this.#epoch() - epoch);
     if (this.#limits.length > 0) {
       console.error(
@@ -97,6 +101,13 @@ export class Trial implements Stage {
     }
     await this.#processes.end();
     return { ...figures, disconnects: figures.disconnects + this.#lost };
+  }
+
+  /** Returns when it died. */
+  async #killHolder(): Promise<number> {
+    await this.#processes.sleep(HOLDER_LIVES_MS);
+    this.#processes.kill(found(this.#clients, "holder"));
+    return Date.now();
   }
 
   /** Leaves only the folder. It may follow any failure. */
