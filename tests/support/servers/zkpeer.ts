@@ -1,11 +1,10 @@
 // Runs our own server as a child process in the same way as java.ts runs Java's, so that tests can
 // treat both alike. Uses the runtime of the test by default.
 
-import { spawnSync } from "node:child_process";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { DENO_ENGINE_OPTION } from "../../../lib/host/system/engine.ts";
 import { startChild } from "./child.ts";
 import { asServer, freePorts, type TestServer } from "./java.ts";
 
@@ -103,11 +102,23 @@ export function zkpeerCommand(
 
 const isV8Flags = (word: string): boolean => word.startsWith("--v8-flags");
 
-/** The engine's flags that users get. Older checkouts have them in `deno task zkpeer`. */
+const flagsOfCheckout = new Map<string, string[]>();
+
+/** The engine's flags that the users of that checkout get on this machine. */
 function taskFlags(checkout: string): string[] {
+  const flags = flagsOfCheckout.get(checkout) ?? launchWords(checkout).filter(isV8Flags);
+  flagsOfCheckout.set(checkout, flags);
+  return flags;
+}
+
+/** A checkout has a program that prints its flags. Older ones have them in `deno task zkpeer`. */
+function launchWords(checkout: string): string[] {
+  const program = join(checkout, "lib", "cli", "deno_flags.ts");
+  if (existsSync(program)) {
+    return execFileSync(denoPath(), ["run", "-A", program], { encoding: "utf8" }).split("\n");
+  }
   const task = JSON.parse(readFileSync(join(checkout, "deno.json"), "utf8")).tasks.zkpeer;
-  const flags = (task.command ?? task).split(" ").filter(isV8Flags);
-  return flags.length > 0 ? flags : [DENO_ENGINE_OPTION];
+  return (task.command ?? task).split(" ");
 }
 
 let deno: string | undefined;
