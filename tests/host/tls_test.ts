@@ -31,7 +31,7 @@ import { networkContract } from "../support/contracts/network.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { Seeded } from "../support/generate.ts";
 import { issue, revoke, seq, tlv } from "../support/pki/certificates.ts";
-import { withEachDamage } from "../support/pki/damaged_link.ts";
+import { flipped, withEachDamage, withOpenProxy } from "../support/pki/damaged_link.ts";
 import { ASCII_PASSWORD, pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { looseCertificates, looseForms } from "../support/pki/loose_forms.ts";
 import { PROTOCOLS, TlsProbe } from "../support/pki/tls_probe.ts";
@@ -338,6 +338,55 @@ describe("TLS links", () => {
       assert.ok(counts.failed > 20, `${counts.failed} handshakes have failed`);
     });
   });
+
+  for (const version of PROTOCOLS) {
+    for (const reader of ["accepting", "dialling"]) {
+      it(`of ${version} end when the ${reader} side reads a damaged record`, async () => {
+        const [links, faults] = [{}, {}];
+        const take = (name) => (link) => {
+          links[name] = link;
+          link.attach({ bytes() {}, drained() {}, closed: (fault) => faults[name] = fault });
+        };
+        let listener = null;
+        const { port } = await new Promise((done) => {
+          listener = side().network.listen({ host: HOST, port: 0 }, take("accepting"), done);
+        });
+        let isDamaging = false;
+        const pass = (chunk, isFromDialler, to) => {
+          const isHit = isDamaging && isFromDialler === (reader === "accepting");
+          to.write(isHit ? flipped(chunk, chunk.length - 1) : chunk);
+        };
+        await withOpenProxy(port, pass, async (via) => {
+          const { network } = caller({ versions: [version] });
+          network.dial({ host: HOST, port: via }, 10_000, take("dialling"));
+          await until(() => links.accepting && links.dialling, "both handshakes");
+          isDamaging = true;
+          links[reader === "accepting" ? "dialling" : "accepting"].write(new Uint8Array(100));
+          await until(() => reader in faults, "the end of the link", 10_000);
+          assert.ok(faults[reader] instanceof Fault);
+        }).finally(() => {
+          listener.close();
+          for (const link of Object.values(links)) link.destroy();
+        });
+      });
+    }
+
+    it(`of ${version} free their place when the client hangs up in the handshake`, async () => {
+      const accepting = side();
+      await listening(accepting, (port) => {
+        let toServer = null;
+        // The client's hello passes. When the server answers, its connection gets the end of TCP.
+        const pass = (chunk, isFromDialler, to) =>
+          isFromDialler ? (toServer = to).write(chunk) : toServer.end();
+        return withOpenProxy(port, pass, async (via) => {
+          ask(caller({ versions: [version] }), via);
+          await until(() => accepting.notes.length > 0, "a refusal");
+          assert.match(accepting.notes.join(), /closed during the TLS handshake/);
+          assert.equal(accepting.security.counts.handshakes, 0);
+        });
+      });
+    });
+  }
 
   it("are refused to clients without a good certificate, with the cause in the log", async () => {
     const bad = [

@@ -180,7 +180,9 @@ export class TlsSecurity implements SocketSecurity {
         rejectUnauthorized: false, // decided below
       }));
     secure.on("error", (error) => refuse(`the TLS handshake failed: ${error.message}`));
-    secure.on("close", () => refuse("closed during the TLS handshake"));
+    closeAtErrors(secure);
+    const left = (): void => refuse("closed during the TLS handshake");
+    secure.on("close", left).on("end", left);
     const check = (): void => {
       if (secure.destroyed) return;
       const hosts = checksClientName ? [plainHost(socket.remoteAddress)] : null;
@@ -190,6 +192,7 @@ export class TlsSecurity implements SocketSecurity {
       });
     };
     secure.once("secure", () => {
+      secure.off("end", left);
       pauseReading(secure);
       if (clientAuth === "none") done({ socket: secure, certificateName: null });
       else if (pace === undefined) check();
@@ -228,6 +231,7 @@ export class TlsSecurity implements SocketSecurity {
     const failed = (why: string): void =>
       finish(new Fault("LINK", `the TLS handshake failed: ${why}`, { where, isHandshake: true }));
     secure.on("error", (error) => failed(error.message));
+    closeAtErrors(secure);
     secure.on("close", () => failed("closed by the other side"));
     secure.once("secureConnect", () => {
       pauseReading(secure);
@@ -323,6 +327,16 @@ export function serverProblem(
   } catch (error) {
     return `a certificate cannot be read: ${(error as Error).message}`;
   }
+}
+
+/**
+ * After a damaged record, the runtimes leave the socket open and keep all further bytes. A socket
+ * that no `tls.Server` has made reports that only by this undocumented event. A `tls.Server` would
+ * not say which of its connections a socket belongs to.
+ */
+function closeAtErrors(secure: TLSSocket): void {
+  secure.on("_tlsError", (error: Error) => secure.destroy(error));
+  secure.on("error", () => secure.destroy());
 }
 
 /** The runtime's TLS is expensive to begin, so it has to wait for the first record to be complete. */

@@ -1,4 +1,4 @@
-// A proxy that damages one chunk of a TLS connection, in the handshake or soon after it.
+// Proxies that damage one chunk of a TLS connection, in the handshake or after it.
 
 import { Buffer } from "node:buffer";
 import { once } from "node:events";
@@ -11,7 +11,7 @@ const HOST = "127.0.0.1";
 const QUIET_MS = 40;
 const FATAL_ALERT = Buffer.of(21, 3, 3, 0, 2, 2, 40);
 
-const flipped = (chunk, at) => chunk.map((byte, i) => i === at ? ~byte : byte);
+export const flipped = (chunk, at) => chunk.map((byte, i) => i === at ? ~byte : byte);
 
 const DAMAGES = [
   (to, chunk, dice) => to.write(flipped(chunk, dice.below(12))), // in the headers
@@ -33,6 +33,28 @@ export async function withEachDamage(port, dice, use) {
       await once(proxy.listen(0, HOST), "listening");
       await use(proxy.address().port).finally(() => proxy.close());
     }));
+  }
+}
+
+/**
+ * Calls `use` with a port that leads to `port`. `pass(chunk, isFromDialler, to)` sends each chunk on.
+ * The proxy passes no close on, so each side must end its connection for a reason of its own.
+ */
+export async function withOpenProxy(port, pass, use) {
+  const sockets = [];
+  const proxy = createServer({ allowHalfOpen: true }, (near) => {
+    const far = connect({ port, host: HOST, allowHalfOpen: true });
+    sockets.push(near, far);
+    for (const [from, to] of [[near, far], [far, near]]) {
+      from.on("error", () => {}).on("data", (chunk) => pass(chunk, from === near, to));
+    }
+  });
+  await once(proxy.listen(0, HOST), "listening");
+  try {
+    await use(proxy.address().port);
+  } finally {
+    proxy.close();
+    for (const socket of sockets) socket.destroy();
   }
 }
 
