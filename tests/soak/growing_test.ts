@@ -1,5 +1,6 @@
 // Follows docs/operate/ensembles.md: one server grows to three, safely and not. The commands are read
-// from the page and from the log, and run by a shell. A folder stands for each machine.
+// from the page and from the log, and run by a shell. A folder and an address stand for each
+// machine. All have the same ports, because the page copies zoo.cfg.
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
@@ -20,7 +21,7 @@ const [VALUES, NAME_MEMBERS, JOIN, PACK, , COPY_BACK, GO_BACK] = [
 const samples = new Samples("docs/operate/ensembles.md");
 /** With this, new members vote at once, as Java servers do. */
 const AS_JAVA = "db.autocreate=true";
-const HOST = "127.0.0.1";
+const hostOf = (id) => `127.0.0.${id}`;
 const ZNODES = 20_000;
 const START = 'zkServer.sh --config "$conf" start';
 const STOP = 'zkServer.sh --config "$conf" stop';
@@ -29,8 +30,10 @@ const REHEARSE = 'zkServer.sh --config "$conf" --dry-run 2>&1';
 /** `work` begins while server 1 runs alone with its znodes. */
 async function withLoneServer({ isMember, hasLogDir }, work) {
   const dir = fs.mkdtempSync(`${tmpdir()}/zkpeer-growing-`);
-  const ports = await freePorts(9, HOST);
-  const [first, second, third] = [1, 2, 3].map((id) => `${HOST}:${ports[2 + id]}:${ports[5 + id]}`);
+  const [clientPort, quorumPort, electionPort] = await freePorts(3);
+  const [first, second, third] = [1, 2, 3].map((id) =>
+    `${hostOf(id)}:${quorumPort}:${electionPort}`
+  );
   const conf = (id) => `${dir}/${id}`;
   const run = async (id, commands, more = {}) => {
     const own = { conf: conf(id), data: `${conf(id)}/data`, first, second, third };
@@ -46,9 +49,9 @@ async function withLoneServer({ isMember, hasLogDir }, work) {
       .map((name) => fs.readFileSync(`${conf(id)}/${name}`, "utf8")).join("");
   const configure = (id, lines) => {
     fs.mkdirSync(`${conf(id)}/data`, { recursive: true });
-    const own = [`dataDir=${conf(id)}/data`, `clientPort=${ports[id - 1]}`];
+    const own = [`dataDir=${conf(id)}/data`, `clientPort=${clientPort}`];
     if (hasLogDir) own.push(`dataLogDir=${conf(id)}/txns`);
-    const all = [...own, `clientPortAddress=${HOST}`, "admin.enableServer=false", ...lines];
+    const all = [...own, `clientPortAddress=${hostOf(id)}`, "admin.enableServer=false", ...lines];
     fs.writeFileSync(`${conf(id)}/zoo.cfg`, all.join("\n"));
     fs.writeFileSync(`${conf(id)}/data/myid`, `${id}`);
   };
@@ -57,11 +60,11 @@ async function withLoneServer({ isMember, hasLogDir }, work) {
   const asOneOfThree = (id, ...more) => configure(id, [...limits, ...lines, ...more]);
   const serves = (id) =>
     eventually(async () =>
-      /^Mode/m.test(await fourLetter(ports[id - 1], "srvr", HOST).catch(String))
+      /^Mode/m.test(await fourLetter(clientPort, "srvr", hostOf(id)).catch(String))
     );
   const at = async (id, use) => {
     await serves(id);
-    await using zk = await clientOf({ clientHost: HOST, clientPort: ports[id - 1] });
+    await using zk = await clientOf({ clientHost: hostOf(id), clientPort });
     return await use(zk);
   };
   const count = (id) =>
@@ -74,7 +77,16 @@ async function withLoneServer({ isMember, hasLogDir }, work) {
       await zk.create("/app", null);
       await Promise.all(Array.from({ length: ZNODES }, (_, n) => zk.create(`/app/n${n}`, null)));
     });
-    await work({ dir, run, log, asOneOfThree, serves, at, count, server: `${HOST}:${ports[1]}` });
+    await work({
+      dir,
+      run,
+      log,
+      asOneOfThree,
+      serves,
+      at,
+      count,
+      server: `${hostOf(2)}:${clientPort}`,
+    });
   } finally {
     await Promise.all([1, 2, 3].map((id) => run(id, STOP)));
     fs.rmSync(dir, { recursive: true, force: true });
