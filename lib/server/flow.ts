@@ -31,6 +31,11 @@ import type { Unsent } from "./unsent.ts";
 const UNREAD_MAX = 4 * 1024 * 1024;
 /** The work that reads may cause for one client at once, when a write of its own cannot wait. */
 const WORK_BEFORE_WRITE_MAX: Micros = 250_000;
+/**
+ * A client that waits for its turn is read up to this many bytes. With twice as many, one that
+ * pipelines writes loses a quarter of its rate (`bench server --only beside-writes`).
+ */
+const LISTENED_IN_LINE = 16 * 1024;
 /** A longer chunk probably has many requests. */
 const PIPELINED_BYTES = 1024;
 /** While memory is short, we look this often for clients that have stalled. */
@@ -212,7 +217,8 @@ export class FlowControl {
     const listens = conn.state === "open" && !conn.hasLeft &&
       (isBehind || !(conn.flow.isThrottled || isBlocked));
     // A client may have as much as it leaves to the others.
-    const listened = Math.max(LARGE_BYTES, isBehind ? this.#memory.freeBytes : 0);
+    const least = conn.flow.pausedFor === "turn" ? LISTENED_IN_LINE : LARGE_BYTES;
+    const listened = Math.max(least, isBehind ? this.#memory.freeBytes : 0);
     this.hold(conn, !listens || queue.size > admitted + listened);
   }
 
