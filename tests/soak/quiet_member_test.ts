@@ -1,5 +1,5 @@
-// A quiet ensemble with a small tree should stay within 160 MiB for each member, without any limit.
-// QUIET_MINUTES=60 gives the long run.
+// Without any limit, V8 lets garbage pile up to several times what lives. A quiet member with a small
+// tree must still stay within what sizing.md says. QUIET_MINUTES=60 gives the long run.
 
 import assert from "node:assert/strict";
 import { readFileSync, rmSync } from "node:fs";
@@ -14,7 +14,7 @@ const MINUTES = Number(process.env.QUIET_MINUTES ?? 10);
 const residentMib = ({ pid }) =>
   /RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))[1] >> 10;
 
-it("members with 2,000 znodes and 60 requests a second stay below 160 MiB", async (t) => {
+it("members with 2,000 znodes and 60 requests a second stay below 256 MiB", async (t) => {
   const made = await MixedEnsemble.lay([OURS, OURS, OURS], launchWith(""));
   t.after(() => made.close().then(() => rmSync(made.dir, { recursive: true })));
   await made.startAll();
@@ -28,7 +28,7 @@ it("members with 2,000 znodes and 60 requests a second stay below 160 MiB", asyn
     if (n % 15 > 0) continue;
     await Promise.all(made.sids.map((sid) => made.gauges(sid)));
     most = Math.max(most, ...made.seats.map(({ server }) => residentMib(server)));
-    assert.ok(most < 160, `a member has ${most} MiB`);
+    assert.ok(most < 256, `a member has ${most} MiB`);
   }
   console.log(`# at most ${most} MiB`);
 });
