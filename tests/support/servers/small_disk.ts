@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import process from "node:process";
+import { eventually } from "../until.ts";
 
 export interface SmallDisk {
   resize(size: string): void;
@@ -23,7 +24,10 @@ export async function onSmallDisk(
       remount: (how) => mount("-o", `remount,${how}`, folder),
     });
   } finally {
-    run("umount", folder);
+    // A process counts as ended a moment before its last thread has closed its files.
+    await eventually(() => spawnSync("umount", [folder]).status === 0, `${folder} is free`, {
+      limitMs: 5000,
+    });
   }
 }
 
