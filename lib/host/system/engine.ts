@@ -29,8 +29,8 @@ const MORE_INLINING = "--max-inlined-bytecode-size-cumulative=2500";
 const FEWER_COLLECTIONS = "--initial-old-space-size=64";
 
 /**
- * Under a light load, V8 would compact the heap every 100 s to give memory back, which is the longest
- * pause that a server has. This has no effect after V8 has started either.
+ * Under a light load, V8 would compact the heap every 100 s to give memory back, which is the
+ * longest pause that a server has. This has no effect after V8 has started either.
  */
 const NO_COMPACTING = "--no-memory-reducer";
 
