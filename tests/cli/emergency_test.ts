@@ -9,6 +9,7 @@ import process from "node:process";
 import { it } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { ROUTES } from "../../lib/admin/routes.ts";
+import { LOOK_EVERY } from "../../lib/host/net/deaf_listeners.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
 import { eventually, until } from "../support/until.ts";
@@ -25,6 +26,7 @@ const PAGES = ROUTES.map(({ names: [name], method }) => [
 /** Asks over one connection, which stays open. The status is 0 if the server cuts it. */
 function askerAt(port) {
   const agent = new http.Agent({ keepAlive: true, maxSockets: 1 });
+  const sockets = new Set();
   const ask = (path, method = "GET") =>
     new Promise((resolve) => {
       const headers = { authorization: "digest ann:pw" };
@@ -33,9 +35,9 @@ function askerAt(port) {
         let body = "";
         answer.on("data", (chunk) => body += chunk).on("error", cut);
         answer.on("end", () => resolve({ status: answer.statusCode, body }));
-      }).on("error", cut).end();
+      }).on("socket", (socket) => sockets.add(socket)).on("error", cut).end();
     });
-  return { ask, [Symbol.dispose]: () => agent.destroy() };
+  return { ask, sockets, [Symbol.dispose]: () => agent.destroy() };
 }
 
 async function settingsOf(kind) {
@@ -106,12 +108,14 @@ for (const [kind, free] of [["server", 0], ["member", 2]]) {
         }
 
         await until(() => left() > HANDLES / 2);
+        await pause(2 * LOOK_EVERY); // on Deno, the ports are bound anew meanwhile
         await eventually(async () => (await admin.ask("/health/ready")).status === 200);
         for (const [path, method] of PAGES) {
           const { status, body } = await admin.ask(path, method);
           assert.ok(status > 0 && status < 500, `${path}: ${status} ${body}`);
         }
         assert.match((await admin.ask("/")).body, /leeoniya\/uPlot/, "the console has its charts");
+        assert.equal(admin.sockets.size, 1, "the operator's connection was never cut");
         assert.doesNotMatch(server.log(), /Severe|panic/);
       });
     },

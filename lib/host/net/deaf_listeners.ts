@@ -1,7 +1,7 @@
 // On Deno, a listener of node:net or node:http never accepts again once an accept has failed for
 // lack of file handles, and it reports no error. So all of them are bound anew after a shortage.
 
-import type { ListenOptions, Server } from "node:net";
+import { type ListenOptions, Server } from "node:net";
 import process from "node:process";
 import { clearInterval, setInterval } from "node:timers";
 import type { Closable, Millis } from "../../ports.ts";
@@ -19,6 +19,15 @@ export function lookForShortage(): void {
   for (const listener of listeners) listener.mayBeDeaf = true;
 }
 
+/**
+ * The `close` of node:http also cuts idle connections, and a client that returns at once finds the
+ * port closed. On Deno 2.6, a server of node:http is not one of node:net, and has only that way.
+ */
+function closePort(server: Server): Server {
+  const { close }: Server = server instanceof Server ? Server.prototype : server;
+  return close.call(server);
+}
+
 /** `server` listens, and `bound` has its real port. Its owner must ignore `listening` from now on. */
 export function keepAccepting(server: Server, bound: ListenOptions): Closable {
   if (process.versions.deno === undefined) return { close() {} };
@@ -30,7 +39,7 @@ export function keepAccepting(server: Server, bound: ListenOptions): Closable {
     if (!hasHandles(HANDLES_MIN)) listener.mayBeDeaf = true;
     else if (listener.mayBeDeaf) {
       listener.mayBeDeaf = false;
-      server.close().listen(bound);
+      closePort(server).listen(bound);
     }
   }, LOOK_EVERY).unref();
   return {
