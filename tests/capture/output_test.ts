@@ -14,7 +14,7 @@ import { gzipSync } from "node:zlib";
 import { isFault } from "../../lib/base/errors.ts";
 import { Filter, globToRegExp } from "../../lib/capture/output/filter.ts";
 import { isoTime } from "../../lib/capture/output/json.ts";
-import { Histogram } from "../../lib/capture/output/histogram.ts";
+import { Histogram } from "../../lib/capture/histogram.ts";
 import { decodeCapture } from "../../lib/capture/iterate.ts";
 import { Report } from "../../lib/capture/output/report.ts";
 import { decode, DecodeSession } from "../../lib/cli/decode/decode.ts";

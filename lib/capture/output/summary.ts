@@ -22,7 +22,7 @@ import { NO_PATH, type PathTable } from "../paths.ts";
 import { CONNECT_OP, eventName } from "../protocols/client_messages.ts";
 import type { Counter, Exchange } from "../state.ts";
 import type { Wanted } from "./filter.ts";
-import { Histogram } from "./histogram.ts";
+import { Histogram } from "../histogram.ts";
 import { CapturedUsage } from "./usage.ts";
 
 const OPS = 128;

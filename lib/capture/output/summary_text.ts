@@ -11,7 +11,7 @@ import { skippedText } from "../packets/link.ts";
 import type { PathTable } from "../paths.ts";
 import { eventName } from "../protocols/client_messages.ts";
 import { findingsText } from "./findings.ts";
-import { Histogram } from "./histogram.ts";
+import { Histogram } from "../histogram.ts";
 import { isoTime } from "./json.ts";
 import type { Output, OutputContext } from "./output.ts";
 import { shownTables, STATE_TITLE } from "./state_tables.ts";
