@@ -158,6 +158,7 @@ export type {
   WriteHop,
   WriteIncident,
 } from "./lib/capture/message.ts";
+export type { HostRow, HostTable, HostTimeout, HostTraffic } from "./lib/capture/host_rows.ts";
 export { PROTOCOLS } from "./lib/capture/message.ts";
 export type { Skipped } from "./lib/capture/packets/link.ts";
 export type { Listener } from "./lib/capture/state.ts";

@@ -7,6 +7,7 @@ import type { Flow } from "./packets/flows.ts";
 import { type AddressBook, v4Text } from "./packets/ip.ts";
 import type { Piece, Side } from "./packets/piece.ts";
 import type { LossReason } from "./packets/tcp.ts";
+import { Traffic } from "./traffic.ts";
 
 /** Reads the messages of both sides of a connection, in one protocol. */
 export interface Conversation {
@@ -41,6 +42,7 @@ export class Connection {
   readonly first: [Uint8Array | null, Uint8Array | null] = [null, null];
   /** When a member refused the SASL login of another one. */
   loginRefused: number | null = null;
+  readonly traffic: Traffic = new Traffic();
   messages = 0;
   bytes = 0;
   lost = 0;

@@ -5,10 +5,13 @@
 
 import type { SessionId, Sid } from "../base/ids.ts";
 import { Connection } from "./connection.ts";
+import { Hosts } from "./hosts/hosts.ts";
+import type { HostTable } from "./host_rows.ts";
 import { Correlator } from "./incidents/correlator.ts";
 import type { CaptureFacts, Finding, Incident, Message, Protocol } from "./message.ts";
 import { Copies } from "./packets/copies.ts";
 import type { Flow } from "./packets/flows.ts";
+import { beginsAfterGap } from "./packets/holes.ts";
 import { readIcmp } from "./packets/icmp.ts";
 import { IpReader } from "./packets/ip.ts";
 import type { Skipped } from "./packets/link.ts";
@@ -77,6 +80,7 @@ export class Decoder implements TcpSink {
   readonly #ip = new IpReader();
   readonly #tcp: TcpReader;
   readonly #copies: Copies;
+  readonly #hosts: Hosts;
   readonly #conns = new Map<Flow, Connection>();
   readonly #ports: ReadonlyMap<number, Protocol>;
   readonly #skipped = new Map<Skipped, number>();
@@ -97,6 +101,7 @@ export class Decoder implements TcpSink {
   #quorumLinks = 0;
   #clientConnections = 0;
   #findings: readonly Finding[] = [];
+  #hostTable: HostTable = { rows: [], ports: [], isPartial: false };
   readonly #ends: readonly KnownEnds[];
 
   /** Without a `listener` messages are only counted, which is several times faster. */
@@ -109,6 +114,8 @@ export class Decoder implements TcpSink {
     this.#ports = new Map([...USUAL_PORTS, ...(options.ports ?? [])]);
     this.correlator = new Correlator(this.state, this.#ports);
     this.#context = { state: this.state, handler: this.correlator, undecided: this.undecided };
+    const { correlator } = this;
+    this.#hosts = new Hosts(this.state.members, correlator.ports, () => correlator.expiredByHost());
     this.#ends = options.ends ?? [];
     this.#tcp = new TcpReader(this);
     this.#copies = new Copies(this.#ip, this.#tcp, () => this.#skip("copy"));
@@ -190,10 +197,11 @@ export class Decoder implements TcpSink {
     while (this.#closed.length > 0) this.#decideOldest();
     const originMs = this.origin === null ? null : Number(this.origin / 1_000_000n);
     this.#findings = this.correlator.end(this.#now, originMs);
+    this.#hostTable = this.#hosts.table();
     for (const finding of this.#findings) this.state.tell(finding);
   }
 
-  /** The counts so far. The findings are there after {@link end}. */
+  /** The counts so far. The findings and the hosts are there after {@link end}. */
   facts(): CaptureFacts {
     let [lost, unreadable] = [this.#lost, this.#unreadable];
     for (const conn of this.#conns.values()) {
@@ -222,6 +230,7 @@ export class Decoder implements TcpSink {
       isPartial: this.#leftOver > 0,
       ...this.correlator.treeFacts,
       findings: this.#findings,
+      hosts: this.#hostTable,
     };
   }
 
@@ -266,15 +275,23 @@ export class Decoder implements TcpSink {
   data(flow: Flow, piece: Piece): void {
     const conn = this.#conn(flow);
     if (conn === null) return;
-    if (conn.heard[piece.side] === -Infinity) keepFirst(conn, piece);
+    if (conn.heard[piece.side] === -Infinity) {
+      keepFirst(conn, piece);
+      if (beginsAfterGap(flow.halves[piece.side])) conn.traffic.missed(piece.side);
+    }
     conn.bytes += piece.size;
     if (piece.time <= flow.closeTime) conn.heard[piece.side] = piece.time;
     this.#payload += piece.size;
+    conn.traffic.bytes(piece.side, piece.time);
     conn.conversation?.data(piece);
   }
 
   lost(flow: Flow, side: Side, length: number, why: LossReason, time: number): void {
-    this.#conn(flow)?.conversation?.lost(side, length, why, time);
+    const conn = this.#conn(flow);
+    // A packet that the snap length has cut still has its time.
+    if (why === "cut") conn?.traffic.bytes(side, time);
+    else conn?.traffic.missed(side);
+    conn?.conversation?.lost(side, length, why, time);
   }
 
   ended(): void {}
@@ -318,6 +335,7 @@ export class Decoder implements TcpSink {
     this.#lost += conn.lost;
     this.#unreadable += conn.unreadable;
     const fate = this.correlator.over(conn, this.#now);
+    this.#hosts.over(conn, why, time);
     if (conn.bytes === 0 && conn.lost === 0 && fate === null) return;
     this.state.tell({
       type: "connection",

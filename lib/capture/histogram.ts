@@ -1,12 +1,15 @@
 // Counts durations in buckets of about six percent, from 100 ns to days: percentiles of any number
-// of values in four kilobytes.
+// of values. It keeps only the buckets from its shortest value to its longest, four kilobytes at
+// most, so that each connection can have one.
 
 const UNIT = 100;
 const BUCKETS = 16 * 30;
 
 /** @internal */
 export class Histogram {
-  readonly #counts = new Float64Array(BUCKETS);
+  /** The counts of the buckets from `#first` on. */
+  #counts: number[] = [];
+  #first = 0;
   count = 0;
   sum = 0;
   max = 0;
@@ -19,7 +22,21 @@ export class Histogram {
     this.count += 1;
     this.sum += value;
     if (value > this.max) this.max = value;
-    this.#counts[bucketOf(value)] += 1;
+    this.#count(bucketOf(value), 1);
+  }
+
+  #count(bucket: number, times: number): void {
+    if (bucket < this.#first || bucket >= this.#first + this.#counts.length) this.#widen(bucket);
+    this.#counts[bucket - this.#first] += times;
+  }
+
+  #widen(bucket: number): void {
+    const old = this.#counts;
+    const from = old.length === 0 ? bucket : this.#first;
+    this.#first = Math.min(from, bucket);
+    const length = Math.max(from + old.length, bucket + 1) - this.#first;
+    this.#counts = new Array<number>(length).fill(0);
+    for (let i = 0; i < old.length; i++) this.#counts[from - this.#first + i] = old[i];
   }
 
   get mean(): number {
@@ -30,15 +47,17 @@ export class Histogram {
   quantile(q: number): number {
     if (this.count === 0) return 0;
     let left = Math.max(1, Math.ceil(q * this.count));
-    for (let bucket = 0; bucket < BUCKETS; bucket++) {
-      left -= this.#counts[bucket];
-      if (left <= 0) return Math.min(topOf(bucket), this.max);
+    for (let i = 0; i < this.#counts.length; i++) {
+      left -= this.#counts[i];
+      if (left <= 0) return Math.min(topOf(this.#first + i), this.max);
     }
     return this.max;
   }
 
   merge(other: Histogram): void {
-    for (let bucket = 0; bucket < BUCKETS; bucket++) this.#counts[bucket] += other.#counts[bucket];
+    const counts = other.#counts;
+    if (counts.length > 0) this.#count(other.#first + counts.length - 1, 0); // widens it only once
+    for (let i = 0; i < counts.length; i++) this.#count(other.#first + i, counts[i]);
     this.count += other.count;
     this.sum += other.sum;
     this.max = Math.max(this.max, other.max);

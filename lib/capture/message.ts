@@ -5,6 +5,7 @@
 
 import type { SessionId, Sid, Zxid } from "../base/ids.ts";
 import type { StateReport } from "../usage/state/report.ts";
+import type { HostTable } from "./host_rows.ts";
 import type { Skipped } from "./packets/link.ts";
 
 /** `words` are four-letter words, `http` is the AdminServer's. */
@@ -538,6 +539,8 @@ export interface CaptureFacts {
   readonly isStatePartial?: boolean;
   /** Worst first; empty until the capture has ended. */
   readonly findings: readonly Finding[];
+  /** What each client host has sent and received, also under TLS. Empty until the end. */
+  readonly hosts?: HostTable;
 }
 
 /** Begins the note of the reply to a failed multi, whose header has no error. */

@@ -109,7 +109,9 @@ export class CaptureState {
   count(conn: Connection, piece: Piece): void {
     this.messages += 1;
     conn.messages += 1;
-    this.counter?.message(conn, piece.side, piece.size - piece.unsent);
+    const size = piece.size - piece.unsent;
+    conn.traffic.record(piece.side, size);
+    this.counter?.message(conn, piece.side, size);
   }
 
   /** Makes the message object of the message counted last. Only when {@link wantsMessages}. */

@@ -9,8 +9,12 @@ export interface ReportData {
   readonly findings: readonly FindingRow[];
   /** A sentence after the findings, or in their place. */
   readonly verdict: string;
+  /** The last line of the page. */
+  readonly judged: string;
   /** A sentence before the findings, if a part of the capture could not be read. */
   readonly loss: string;
+  /** Null if the capture has no client. */
+  readonly hosts: HostsTable | null;
   readonly tables: readonly BarTable[];
   /** How many messages were left out, and a sentence about all that was. */
   readonly left: number;
@@ -31,6 +35,16 @@ export interface FindingRow {
   /** Its messages, for the command line and for the page. */
   readonly filter: string;
   readonly shows: { readonly from: number; readonly to: number; readonly find: string };
+}
+
+export interface HostsTable {
+  readonly title: string;
+  /** The upper line of heads, with the number of columns below each. */
+  readonly groups: readonly (readonly [name: string, columns: number])[];
+  readonly heads: readonly string[];
+  /** The first cell of a row is its host. */
+  readonly rows: readonly (readonly string[])[];
+  readonly notes: readonly string[];
 }
 
 export interface BarTable {

@@ -255,6 +255,12 @@ export class Conversation {
     return this;
   }
 
+  /** A packet without payload. */
+  flags(side: 0 | 1, flags: number): this {
+    this.#packet(side, flags);
+    return this;
+  }
+
   reset(side: 0 | 1): this {
     this.#packet(side, TCP_FLAGS.rst | TCP_FLAGS.ack);
     return this;

@@ -332,7 +332,7 @@ describe("a multi that is too large", () => {
 
   it("counts in who does what, unless the capture ends before its reply", async () => {
     assert.match(await summaryOf(refused(session(), HUGE)), /CONNECTIONLOSS multi \/tables\/big/);
-    assert.doesNotMatch(await summaryOf(session().send(0, HUGE.subarray(0, 30_000))), /tables/);
+    assert.doesNotMatch(await summaryOf(session().send(0, HUGE.subarray(0, 30_000))), /\/tables/);
   });
 });
 
@@ -455,12 +455,14 @@ describe("replies", () => {
 
   it("tell of a writer that never gets the version right", () => {
     const set = (xid) => framed(b32(xid), b32(OpCode.setData), sized(text("/a")), b32(0), b32(8));
-    const writer = (fails) => {
+    const writer = (fails, count = 20) => {
       const one = session();
-      for (let xid = 1; xid <= 20; xid++) one.send(0, set(xid)).send(1, reply(xid, fails(xid)));
+      for (let xid = 1; xid <= count; xid++) one.send(0, set(xid)).send(1, reply(xid, fails(xid)));
       return one;
     };
-    assert.deepEqual(of(writer((xid) => xid % 5 === 1 ? 0 : -103)), []);
+    for (const count of [20, 200]) {
+      assert.deepEqual(of(writer((xid) => xid % 5 === 1 ? 0 : -103, count)), []);
+    }
     assert.deepEqual(of(writer((xid) => xid === 1 ? 0 : -103)), ["error reply: BADVERSION"]);
   });
 

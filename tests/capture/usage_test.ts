@@ -80,15 +80,12 @@ describe("the summary of a mix", () => {
   it("has no finding without a culprit, and says what it has judged", async () => {
     record(usageMix(100, null, 15));
     const text = (await decode("-f", "summary")).replace(/\s+/g, " ");
-    assert.match(
-      text,
-      /^no findings.* Judged: .* growing sessions and watches.* Not judged: the data/,
-    );
+    assert.match(text, /^no findings.* Judged: only known kinds of trouble\. [^.]*\. $/);
     assert.match(text, /who does what, by cost .* cost% reads\/s writes\/s KiB\/s client /);
     record(usageMix(100, null, 5));
     assert.match(
       (await summaryOf()).verdict.replace(/\s+/g, " "),
-      /Not judged: leaks, which need 10 s/,
+      /Judged: .* no leaks, which need 10 s/,
     );
   });
 

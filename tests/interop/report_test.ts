@@ -24,6 +24,10 @@ it(
     try {
       await page.shows("#findings", "closed all captured connections");
       const whole = await each("#count");
+      assert.deepEqual(await each("#hosts tbody button"), ["127.0.0.1"]);
+      await page.enter("#hosts button");
+      assert.deepEqual(await each("#find", "one.value"), ["127.0.0.1:"]);
+      await page.enter("#reset");
       for (const width of [1400, 900, 400]) {
         await page.emulate(width, 900, "dark");
         await page.enter("#findings button");
@@ -31,6 +35,7 @@ it(
         await page.shows("#rows", "LOOKING");
         const lanes = await each("#lanes [title]", "one.textContent.trim()");
         assert.deepEqual(lanes.slice(-3), ["server.1", "server.2", "server.3"]);
+        assert.match(lanes[0], /^127\.0\.0\.1\n/);
         assert.equal(new Set(lanes).size, width === 400 ? 4 : 6);
         const excess = await each(
           "html, main > *, #lanes > *",

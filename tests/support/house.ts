@@ -265,7 +265,7 @@ export function circleFindings(graph: ReadonlyMap<string, readonly string[]>): F
 }
 
 /** The floors of the decoder, from the lowest (CONTRIBUTING.md). */
-const FLOORS = ["packets", "protocols", "incidents", "output"] as const;
+const FLOORS = ["packets", "protocols", "incidents", "hosts", "output"] as const;
 
 const floorOf = (path: string): number =>
   FLOORS.findIndex((floor) => path.startsWith(`lib/capture/${floor}/`));

@@ -19,6 +19,7 @@ import type { Repeat } from "../protocols/repeats.ts";
 import type { CaptureState, Exchange } from "../state.ts";
 import { Elections } from "./elections.ts";
 import { Expiries } from "./expiries.ts";
+import type { Ports } from "./fates/ports.ts";
 import { Findings } from "./findings/findings.ts";
 import { added } from "./findings/finding.ts";
 import { Sessions } from "./sessions.ts";
@@ -77,6 +78,14 @@ export class Correlator implements ConversationHandler {
   get treeFacts(): Pick<CaptureFacts, "state" | "isStatePartial"> {
     const { state, tree } = this.#findings.applications;
     return { state, isStatePartial: tree.picture.hasOverflowed || this.#state.paths.isFull };
+  }
+
+  get ports(): Ports {
+    return this.#findings.fates.ports;
+  }
+
+  expiredByHost(): Map<string, number> {
+    return this.#findings.clients.expired.countByHost();
   }
 
   get isStandalone(): boolean {
@@ -144,7 +153,7 @@ export class Correlator implements ConversationHandler {
   }
 
   fired(client: ClientConnection, type: number, path: number, time: number): void {
-    this.#findings.herds.fired(client.conn.id, path, time);
+    this.#findings.herds.fired(client.conn, path, time);
     this.#findings.applications.fired(client, type, path, time);
   }
 

@@ -1,5 +1,5 @@
-// The tables of the HTML report: the state, and the load by path and client. The bar of a row shows
-// its first number.
+// The tables of the HTML report: the state, the errors, and the load by path and client. The bar of
+// a row shows its first number.
 
 import type { UsageReport } from "../../usage/report.ts";
 import { stateFindings } from "../../usage/state/findings.ts";
@@ -14,10 +14,11 @@ const ROWS_MAX = 20;
 
 export function barTables({ state = null }: CaptureFacts, usage: UsageReport | null): BarTable[] {
   const named = shownTables(state && onlyNamed(state));
-  const load = (usage === null ? [] : usageTables(usage))
-    .filter(({ title, rows }) => (title === "paths" || title === "clients") && rows.length > 0)
+  const ofUsage = (usage === null ? [] : usageTables(usage)).filter(({ rows }) => rows.length > 0);
+  const errors = ofUsage.filter(({ title }) => title === "errors");
+  const load = ofUsage.filter(({ title }) => title === "paths" || title === "clients")
     .map((table) => ({ ...table, title: `load by ${table.name}` }));
-  return [...shownTables(state), ...load].map((table) =>
+  return [...shownTables(state), ...errors, ...load].map((table) =>
     withBars(table, named.find(({ title }) => title === table.title)?.rows ?? [])
   );
 }

@@ -1,10 +1,9 @@
-// The words with which the summary and the report open.
+// The words with which the summary and the report open and end.
 
 import { grouped } from "../../base/grouped.ts";
 import type { Palette } from "../../text/palette.ts";
 import { readable } from "../../text/safe.ts";
 import { wrapped } from "../../text/table.ts";
-import { lookedAtText } from "../../usage/state/findings.ts";
 import { RISE_MIN_NS } from "../incidents/applications/growth.ts";
 import { counted } from "../incidents/findings/finding.ts";
 import type { CaptureFacts, Finding } from "../message.ts";
@@ -26,7 +25,7 @@ export function headlines(facts: CaptureFacts): [shown: Finding[], rest: string]
   const more = findings.length - shown.length;
   if (more > 0) return [shown, `${more} more of these kinds are in --format jsonl`];
   if (shown.length > 0) return [shown, ""];
-  return [[], [verdictOf(facts), ...facts.messages === 0 ? [] : judgedOf(facts)].join("\n")];
+  return [[], verdictOf(facts)];
 }
 
 /** All that could not be read, as one clause; empty if nothing was lost. */
@@ -68,26 +67,13 @@ function verdictOf(facts: CaptureFacts): string {
     `The capture has ${links} on the quorum port. A member that is down sends nothing.`;
 }
 
-/** What the rules have looked at, so that nobody takes their silence for more. */
-function judgedOf(facts: CaptureFacts): string[] {
-  const { connections, clientConnections, end, hasQuorum, isStandalone, state } = facts;
-  const isLong = end >= RISE_MIN_NS;
-  const unjudged = [
-    !isLong && `leaks, which need ${RISE_MIN_NS / 1e9} s to show`,
-    isLong && !hasQuorum && !isStandalone && "growing subtrees",
-    "the data in znodes, znodes that nobody used, and the reads of clients at other servers",
-  ];
-  const sentences = [
-    `Judged: how ${counted(connections, "connection")} began, delivered and ended.`,
-    clientConnections === 0
-      ? "No requests of clients could be read."
-      : `On ${clientConnections} of clients: errors, slow replies, ` +
-        `${isLong ? "growing sessions and watches, " : ""}polling loops, waiters that give up, ` +
-        "vanished and flapping registrations, and deletes of znodes in use.",
-    state && `In the tree: ${lookedAtText(state)}.`,
-    clientConnections > 0 && `Not judged: ${unjudged.filter(Boolean).join(", ")}.`,
-  ];
-  return wrapped(sentences.filter(Boolean).join(" "), WIDTH);
+/** The last line, so that nobody takes the silence of the rules for more. Empty without messages. */
+export function judgedLine({ messages, clientConnections, end }: CaptureFacts): string {
+  if (messages === 0) return "";
+  return clientConnections > 0 && end < RISE_MIN_NS
+    ? `Judged: only known kinds of trouble, and no leaks, which need ${RISE_MIN_NS / 1e9} s. ` +
+      "Read the tables too."
+    : "Judged: only known kinds of trouble. Others make no finding, so read the tables too.";
 }
 
 /** The filter as it is typed into a shell. */

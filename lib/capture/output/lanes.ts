@@ -1,9 +1,9 @@
-// Chooses the columns of the report's sequence diagram: one for each session, then one for each
-// server. An end of a connection gets the best name that any of its messages shows.
+// Chooses the columns of the report's sequence diagram: one for each session, named by its host,
+// then one for each server. An end of a connection gets the best name that its messages show.
 
 import { hex } from "../../base/ids.ts";
 import type { Lane } from "../../web/report_data.ts";
-import type { Members } from "../members.ts";
+import { hostOf, type Members } from "../members.ts";
 import type { Message } from "../message.ts";
 
 /** Returns the lanes in their order, and for each message the lanes of its sender and receiver. */
@@ -18,7 +18,7 @@ export function lanesOf(
       const isClient = way === direction && protocol !== "quorum" && protocol !== "election";
       const key = way === direction ? `${connection}` : address;
       if (sid !== null) names.set(key, `server.${sid}`);
-      else if (isClient && session) names.set(key, `session ${hex(session)}`);
+      else if (isClient && session) names.set(key, `${hostOf(address)} session ${hex(session)}`);
       else if (!isClient && !names.has(key)) names.set(key, members?.nameAt(address) ?? address);
       // The port of a tool such as `nc` changes with each question.
       const isTool = isClient && (protocol === "words" || protocol === "http");
@@ -39,11 +39,12 @@ export function lanesOf(
   return [list, ends.map(([from, to]) => [placeOf(from), placeOf(to)])];
 }
 
-/** Keeps the parts that differ: a session's server and counter, an address's last number and port. */
+/** The host, and below it the port, or the server and the counter of a session's id. */
 function headingOf(name: string, isClient: boolean): [string, string] {
   if (name.startsWith("server.")) return [name, ""];
   const [, place, guess] = /^(\S+) \(probably (.*)\)$/.exec(name) ?? [];
-  if (guess !== undefined) return [`${guess}?`, headingOf(place, false)[1]];
-  if (name.startsWith("session ")) return ["session", `${name.slice(10, -14)}…${name.slice(-4)}`];
-  return [isClient ? "client" : "server", name.replace(/^.*[.:](?=\w*\]?[.:][\w*]+\]?$)/, "…")];
+  if (guess !== undefined) return [`${guess}?`, place];
+  const [, host, id] = /^(\S+) session 0x(\w+)$/.exec(name) ?? [];
+  if (id !== undefined) return [host, `${id.slice(0, -14)}…${id.slice(-4)}`];
+  return [hostOf(name), name.slice(hostOf(name).length) || (isClient ? "client" : "server")];
 }

@@ -23,7 +23,8 @@ import type {
 import { skippedText } from "../packets/link.ts";
 import { barTables } from "./bar_tables.ts";
 import { spansOf } from "./fields.ts";
-import { filterText, headlines, lossLine } from "./findings.ts";
+import { filterText, headlines, judgedLine, lossLine } from "./findings.ts";
+import { groupsOf, hostCells } from "./host_table.ts";
 import { isoTime } from "./json.ts";
 import type { Output, OutputContext } from "./output.ts";
 import { lanesOf } from "./lanes.ts";
@@ -55,6 +56,7 @@ const VALUE_MAX = 120;
 const INCIDENTS_MAX = 2000;
 const FAILED_MAX = 500;
 const FATES_MAX = 16;
+const HOSTS_MAX = 50;
 /** How many messages wait for the findings if those are not known in advance. */
 const GUESSED_MAX = 20_000;
 const RARE: Spot<Decoded> = { time: 0, wants: isRare };
@@ -155,7 +157,9 @@ export class Report {
       facts: factRows(facts, fates),
       findings: findings.map(findingRow),
       verdict,
+      judged: judgedLine(facts),
       loss: lossLine(facts),
+      hosts: hostsOf(facts),
       tables: barTables(facts, usage),
       left: this.#messages.left,
       more: this.#more(),
@@ -168,6 +172,12 @@ export class Report {
     const title = "zkpeer decode";
     return htmlPage({ title, body: REPORT_HTML, style: REPORT_CSS, script: REPORT_JS, data });
   }
+}
+
+function hostsOf({ hosts }: CaptureFacts): ReportData["hosts"] {
+  const cells = hostCells(hosts, HOSTS_MAX);
+  if (cells === null) return null;
+  return { ...cells, groups: groupsOf(cells), heads: cells.heads.map(([, name]) => name) };
 }
 
 function factRows(facts: CaptureFacts, fates: string): [string, string][] {

@@ -1,7 +1,8 @@
-// `--format summary-json`: the findings, the state and the account of usage as one object.
+// `--format summary-json`: the findings, the hosts, the state and the account of usage as one object.
 
 import { readableJson } from "../../text/safe.ts";
-import { headlines, lossOf } from "./findings.ts";
+import { headlines, judgedLine, lossOf } from "./findings.ts";
+import { hasTls, UNDER_TLS } from "./host_table.ts";
 import { isoTime, toJsonl } from "./json.ts";
 import type { Output, OutputContext } from "./output.ts";
 import { Summary } from "./summary.ts";
@@ -14,13 +15,16 @@ export function summaryJsonOutput(context: OutputContext): Output {
     show: () => "",
     begin: ({ paths }) => summary.usePaths(paths),
     end(facts) {
-      const { origin, end, findings } = facts;
+      const { origin, end, findings, hosts } = facts;
+      const verdict = `${headlines(facts)[1]}\n${judgedLine(facts)}`.trimEnd();
       return readableJson({
         from: isoTime(origin),
         seconds: Math.round(end) / 1e9,
         loss: lossOf(facts) || null,
         findings: findings.map((finding) => toJsonl(finding, origin)),
-        ...findings.length === 0 ? { verdict: headlines(facts)[1] } : {},
+        ...findings.length === 0 ? { verdict } : {},
+        hosts: hosts ?? null,
+        ...hasTls(hosts) ? { advice: UNDER_TLS } : {},
         state: facts.state ?? null,
         usage: summary.usage(end),
       }) + "\n";

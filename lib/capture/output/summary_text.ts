@@ -2,6 +2,7 @@
 
 import { hex } from "../../base/ids.ts";
 import type { Palette } from "../../text/palette.ts";
+import { wrapped } from "../../text/table.ts";
 import { errorName, packetName } from "../../txn/opcodes.ts";
 import { tableLines } from "../../usage/table.ts";
 import { usageLines } from "../../usage/tables.ts";
@@ -10,7 +11,8 @@ import type { CaptureFacts } from "../message.ts";
 import { skippedText } from "../packets/link.ts";
 import type { PathTable } from "../paths.ts";
 import { eventName } from "../protocols/client_messages.ts";
-import { findingsText } from "./findings.ts";
+import { findingsText, judgedLine } from "./findings.ts";
+import { hostCells, hostLines } from "./host_table.ts";
 import { Histogram } from "../histogram.ts";
 import { isoTime } from "./json.ts";
 import type { Output, OutputContext } from "./output.ts";
@@ -41,6 +43,8 @@ type Row = readonly string[];
 /** Rows about fates, about TLS, and about the broken syncs of one learner. */
 const ROWS_MAX = 20;
 const USAGE_ROWS_MAX = 5;
+const HOSTS_MAX = 10;
+const NOTE_WIDTH = 98;
 
 /** Everything that was counted, as text. */
 export function summaryText(
@@ -51,6 +55,7 @@ export function summaryText(
   palette: Palette,
 ): string {
   const sections: [string, string][] = [
+    hostsSection(facts),
     ["capture", captureSection(facts, summary)],
     ["who does what, by cost", usageSection(summary, facts)],
     [STATE_TITLE, stateSection(facts)],
@@ -74,8 +79,20 @@ export function summaryText(
     ["TLS", tlsSection(summary)],
     ["lost", lostSection(summary, facts)],
   ];
-  return `${findingsText(facts, palette)}\n` + sections.filter(([, text]) => text !== "")
-    .map(([title, text]) => `${palette.bold(title)}\n${text}`).join("\n");
+  const judged = judgedLine(facts);
+  return [
+    findingsText(facts, palette),
+    ...sections.filter(([, text]) => text !== "")
+      .map(([title, text]) => `${palette.bold(title)}\n${text}`),
+    ...judged === "" ? [] : [`${judged}\n`],
+  ].join("\n");
+}
+
+function hostsSection({ hosts }: CaptureFacts): [title: string, text: string] {
+  const cells = hostCells(hosts, HOSTS_MAX);
+  if (cells === null) return ["", ""];
+  const lines = [...hostLines(cells), ...cells.notes.flatMap((note) => wrapped(note, NOTE_WIDTH))];
+  return [cells.title, lines.map((line) => `  ${line}\n`).join("")];
 }
 
 /** Rows with their columns aligned: the first to the left, the others to the right. */

@@ -27,6 +27,10 @@ export interface Half {
   /** Highest acknowledgement the other end has sent for this half. */
   acked: number;
   isAckKnown: boolean;
+  /** The lowest one. */
+  firstAcked: number;
+  /** Sequence number of its last packet, which may have had no payload. */
+  lastSeq: number;
   pending: Held[];
   pendingBytes: number;
   /** A byte was acknowledged but not seen: a lost FIN if nothing follows, lost data otherwise. */
@@ -93,6 +97,8 @@ function newHalf(): Half {
     isn: null,
     acked: 0,
     isAckKnown: false,
+    firstAcked: 0,
+    lastSeq: 0,
     pending: [],
     pendingBytes: 0,
     debt: 0,

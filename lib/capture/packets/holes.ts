@@ -60,6 +60,10 @@ export function startOf(half: Half, other: Half): number | null {
   return half.isAckKnown ? half.acked : null;
 }
 
+/** The other end still waited for bytes that came before the first captured ones of this half. */
+export const beginsAfterGap = ({ isAckKnown, next, bytes, lostBytes, firstAcked }: Half): boolean =>
+  isAckKnown && ((next - bytes - lostBytes - firstAcked) | 0) > 0;
+
 /** True when a SYN belongs to a later connection than the one the flow holds. */
 export function isNewConnection(flow: Flow, side: Side, segment: Segment): boolean {
   const half = flow.halves[side];

@@ -157,6 +157,7 @@ export class TcpReader {
       half.lastHop = segment.lastHop;
       half.firstFile = segment.file;
     }
+    half.lastSeq = segment.seq;
     const { flags, time } = segment;
     const hasAck = (flags & ACK) !== 0;
     if ((flags & (FIN | RST)) !== 0 && time < flow.closeTime) {
@@ -170,6 +171,10 @@ export class TcpReader {
       troubleOf(half).window(segment.window === 0, time);
     }
     if (segment.reportsDuplicate && other.trouble !== null) other.trouble.needless += 1;
+    if (hasAck && other.bytes === 0) {
+      const isLower = !other.isAckKnown || ((segment.ack - other.firstAcked) | 0) < 0;
+      if (isLower) other.firstAcked = segment.ack;
+    }
     if (hasAck && (!other.isAckKnown || ((segment.ack - other.acked) | 0) > 0)) {
       other.acked = segment.ack;
       other.isAckKnown = true;

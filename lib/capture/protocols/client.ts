@@ -273,6 +273,8 @@ export class ClientConversation extends FramedConversation implements ClientConn
     exchange.zxidLow = 0;
     exchange.replyBytes = piece.size - 4;
     this.state.counter?.answered(this.conn, exchange);
+    this.conn.traffic.answered(this.#clientSide, latency);
+    this.conn.traffic.result(error);
     if (this.state.wantsMessages) {
       this.state.emit(this.conn, {
         kind: "connected",
@@ -375,6 +377,8 @@ export class ClientConversation extends FramedConversation implements ClientConn
     const latency = isSure ? time - pending.timeAt(at) : NaN;
     const details = at < 0 ? null : pending.detailsAt(at);
     if (op !== null) {
+      this.conn.traffic.answered(this.#clientSide, latency);
+      if (op !== OpCode.ping) this.conn.traffic.result(error);
       const traits = pending.traitsAt(at);
       const exchange = this.#exchange;
       exchange.op = op;

@@ -218,6 +218,7 @@ export class Detector implements Conversation, Undecided {
     const inStep = [this.#isInStep(0, begins), this.#isInStep(1, begins)] as const;
     const conversation = verdict.protocol.open({ conn, state, handler, inStep });
     conn.conversation = conversation;
+    if (conn.protocol !== "tls" && conn.protocol !== "words") conn.traffic.stopTimingTurns();
     const { services } = state.members;
     if (services.size < SERVICES_MAX) services.set(conn.server, verdict.protocol.name);
     state.tell({

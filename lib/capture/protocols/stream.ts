@@ -85,11 +85,14 @@ export class MessageStream {
     if (at < end) this.#messages(bytes, at, end, time);
   }
 
-  /** The next `length` bytes are missing. */
+  /**
+   * The next `length` bytes are missing. That may be known only seconds later, at `time`, so a
+   * message before the gap gets the time of its last captured bytes.
+   */
   lost(length: number, time: number): void {
     const carry = this.#carry;
     if (!this.#isInStep) {
-      this.#search(time, true);
+      this.#search(this.#heard, true);
       this.#dropAll(time);
       if (this.#isInStep) this.#loseStep();
       return;
@@ -110,7 +113,7 @@ export class MessageStream {
     this.#lostBytes += inside;
     this.#rest -= inside;
     if (this.#rest > 0) return;
-    this.#showCarried(time);
+    this.#showCarried(this.#heard);
     if (length > inside) this.#loseStep();
   }
 
@@ -118,7 +121,7 @@ export class MessageStream {
   end(time: number): void {
     const carry = this.#carry;
     if (!this.#isInStep) {
-      this.#search(time, true);
+      this.#search(this.#heard, true);
     } else if (this.#rest === 0 && carry.length > 0) {
       const size = this.#reader.sizeOf(this.#side, carry.bytes, carry.length);
       if (size > carry.length) {

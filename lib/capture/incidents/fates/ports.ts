@@ -103,6 +103,12 @@ export class Ports {
     return spoken === "words" ? "client" : spoken;
   }
 
+  /** It has accepted a connection, or a configuration or its number says what it is for. */
+  isKnownToListen(address: string): boolean {
+    return this.at(address).firstAccepted < Infinity || this.#members.listed.has(address) ||
+      this.#hints.has(portOf(address));
+  }
+
   /** Only a configuration says what it is for, and its number says something else. */
   isDoubtful(address: string): boolean {
     const purpose = this.purposeOf(address);

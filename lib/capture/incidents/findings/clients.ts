@@ -1,8 +1,8 @@
-// Finds what went wrong for clients: sessions that expired, loops of connections, packets over the
-// limit, and a session that sends most requests. It looks at each connection once, at its end.
+// Finds what went wrong for clients: loops of connections, packets over the limit, and a session
+// that sends most requests. It looks at each connection once, at its end, and tells expired.ts.
 
 import { grouped } from "../../../base/grouped.ts";
-import { hex, type SessionId } from "../../../base/ids.ts";
+import type { SessionId } from "../../../base/ids.ts";
 import { OpCode, opName } from "../../../txn/opcodes.ts";
 import { CLIENT_LIMIT } from "../../../usage/state/definitions.ts";
 import { hostOf } from "../../members.ts";
@@ -12,8 +12,9 @@ import type { Tally } from "../../protocols/tally.ts";
 import type { CaptureState } from "../../state.ts";
 import { usualSubtree } from "../applications/patterns.ts";
 import type { Fate } from "../fates/fate.ts";
-import type { Causes } from "./codes.ts";
-import { added, counted, type Draft, listed, type Sign, span } from "./finding.ts";
+import { ExpiredSessions } from "./expired.ts";
+import { added, counted, type Draft, type Sign, span } from "./finding.ts";
+import { nameOf, type Visit, visitOf } from "./visit.ts";
 
 /** A busy session sends this many requests, at this rate, and this many times those of all others. */
 const BUSY = { count: 1000, perSecond: 100, factor: 2 };
@@ -36,19 +37,6 @@ interface Client {
   last: Visit;
 }
 
-interface Visit {
-  readonly address: string;
-  readonly server: string;
-  readonly from: number;
-  /** When the client last sent something. */
-  readonly heard: number;
-  readonly closed: number;
-  readonly isClosedByServer: boolean;
-  /** The session timeout that the client had asked for. */
-  readonly askedMs: number;
-  readonly isNew: boolean;
-}
-
 /** A finding that is made once for something that repeats. */
 interface Series {
   from: number;
@@ -60,8 +48,6 @@ interface Series {
   readonly draft: (count: number, took: number) => Omit<Draft, "from" | "until" | "severity">;
 }
 
-const nameOf = (session: SessionId | null, address: string): string =>
-  session === null ? `client ${address}` : `session ${hex(session)} of ${hostOf(address)}`;
 const largeKey = (who: SessionId | string, op: number): string => `large ${who} ${op}`;
 const focusOf = (session: SessionId | null, address: string): Partial<Draft> => ({
   hosts: [hostOf(address)],
@@ -76,8 +62,7 @@ export class Clients {
   /** Connections that a server closed, or that outlast the capture. */
   readonly #visits = new Map<number, Visit>();
   readonly #returns: Pick<SessionIncident, "time" | "session">[] = [];
-  readonly #expired = new Map<SessionId, SessionIncident>();
-  readonly #expirySeconds = new Set<number>();
+  readonly expired: ExpiredSessions = new ExpiredSessions((id) => this.#clients.get(id)?.last);
 
   constructor(state: CaptureState) {
     this.#state = state;
@@ -86,9 +71,7 @@ export class Clients {
   session(incident: SessionIncident): void {
     const { what, session, time, client } = incident;
     if ((what === "expired" || what === "refused") && session !== 0n) {
-      const isNew = !this.#expired.has(session) && this.#expired.size < EVENTS_MAX;
-      if (isNew) this.#expired.set(session, incident);
-      if (isNew && what === "expired") this.#expirySeconds.add(Math.floor(time / SHORT_NS));
+      this.expired.add(incident);
     } else if (what === "moved" || what === "resumed") {
       this.returned(session, time);
       this.#looped("reconnected", session, client ?? "", time);
@@ -102,12 +85,10 @@ export class Clients {
 
   left(client: ClientConnection): void {
     const { conn, session, tally } = client;
-    const { firstTime: from, closeTime: closed, closer } = conn.flow;
-    const { client: address, server } = conn;
-    const isClosedByServer = closer === conn.serverSide;
-    const heard = Math.max(from, conn.heard[conn.clientSide]);
-    const [askedMs, isNew] = [tally.askedTimeoutMs, tally.asked === 0n];
-    const last = { address, server, from, heard, closed, isClosedByServer, askedMs, isNew };
+    const { closer } = conn.flow;
+    const last = visitOf(client);
+    const { address, from, closed } = last;
+    if (tally.asked !== null) this.expired.left(last, tally.asked);
     if (tally.asked !== null && session === null && conn.lost === 0 && closer !== null) {
       return this.#looped("was refused", null, hostOf(address), from);
     }
@@ -225,7 +206,7 @@ export class Clients {
   aftermath(from: number, until: number): string[] {
     const isInside = ({ time }: { time: number }): boolean => time >= from && time <= until;
     const back = new Set(this.#returns.filter(isInside).map(({ session }) => session)).size;
-    const expired = [...this.#expired.values()].filter(isInside).length;
+    const expired = this.expired.countBetween(from, until);
     return this.#clients.size === 0
       ? []
       : [`in the capture, ${counted(back, "session")} reconnected, ${expired || "none"} expired`];
@@ -246,14 +227,8 @@ export class Clients {
       const series = this.#series.get(largeKey(who, op));
       return series !== undefined && series.count >= series.least;
     });
-    return isLarge ? "large packet" : this.#hasExpired(session, time) ? "expired session" : null;
-  }
-
-  /** A server closes the connection of an expired session. That session may be unknown. */
-  #hasExpired(session: SessionId | null, time: number): boolean {
-    const own = session === null ? undefined : this.#expired.get(session);
-    if (session !== null) return own?.what === "expired" && own.time <= time + SHORT_NS;
-    return [0, 1].some((earlier) => this.#expirySeconds.has(Math.floor(time / SHORT_NS) - earlier));
+    if (isLarge) return "large packet";
+    return this.expired.explainsClose(session, time) ? "expired session" : null;
   }
 
   /** `ownedBy`: the ephemeral znodes that an expired session is known to have had. */
@@ -265,40 +240,15 @@ export class Clients {
         from,
         until,
       }));
+    // A server closes the connection of an expired session, which hints at an unnamed client.
+    const unnamed = [...this.#clients.values()]
+      .filter(({ session, last }) => session === null && last.isClosedByServer);
     return [
-      ...this.#expiries(ownedBy),
+      ...this.expired.findings(unnamed.map(({ last }) => last), ownedBy),
       ...series,
       ...this.#busiest("writes"),
       ...this.#busiest("reads"),
     ];
-  }
-
-  /** One finding for each cause. */
-  #expiries(ownedBy: (session: SessionId) => readonly string[]): Draft[] {
-    // A server closes the connection of an expired session, which hints at an unnamed client.
-    const unnamed = grouped(
-      [...this.#clients.values()].filter(({ session, last }) =>
-        session === null && last.isClosedByServer
-      ),
-      ({ last }) => Math.floor(last.closed / SHORT_NS),
-    );
-    const closedAfter = (time: number): Visit | undefined =>
-      [0, 1].map((later) =>
-        unnamed.get(Math.floor(time / SHORT_NS) + later)
-          ?.find(({ last }) => last.closed >= time && time - last.heard > SHORT_NS)?.last
-      ).find(Boolean);
-    const all = [...this.#expired.values()].map((one) => {
-      const draft = expiryOf(one, this.#clients.get(one.session)?.last, closedAfter(one.time));
-      const owned = ownedBy(one.session);
-      const znodes = `ephemeral znode${owned.length === 1 ? "" : "s"} ${listed(owned)}`;
-      return owned.length === 0 ? draft : { ...draft, text: `${draft.text}; it had the ${znodes}` };
-    });
-    return [...grouped(all, ({ cause }) => cause).values()].map(([first, ...others]) =>
-      others.length === 0 ? first : {
-        ...first,
-        text: `${first.text}; the same happened to ${counted(others.length, "other session")}`,
-      }
-    );
   }
 
   #busiest(kind: "reads" | "writes"): Draft[] {
@@ -336,68 +286,4 @@ export class Clients {
       ...focusOf(session, address),
     }];
   }
-}
-
-function expiryOf(
-  incident: SessionIncident,
-  last: Visit | undefined,
-  likely: Visit | undefined,
-): Draft {
-  const { session, time, timeoutMs, what } = incident;
-  const who = last === undefined ? `session ${hex(session)}` : nameOf(session, last.address);
-  const asked = last?.askedMs ?? 0;
-  const isLowered = timeoutMs !== null && asked > timeoutMs;
-  const lowered = isLowered ? `, although it asked for ${span(asked * 1e6)}` : "";
-  const timeout = timeoutMs === null ? "" : `; its timeout is ${span(timeoutMs * 1e6)}${lowered}`;
-  const draft = (cause: Causes["expired session"], why: string, guess: string | null): Draft => ({
-    what: "expired session",
-    severity: "warning",
-    text: `${who} ${what === "expired" ? "expired:" : "was refused;"} ${why}${timeout}`,
-    since: Math.min(time, last?.heard ?? time),
-    from: time,
-    until: time,
-    cause,
-    guess,
-    check: `the client's log and pauses, and ${isLowered ? "maxSessionTimeout" : "its timeout"}`,
-    session,
-  });
-  if (last === undefined) {
-    const guess = likely &&
-      `its client is ${likely.address}, which was silent for ${span(time - likely.heard)}`;
-    return draft("unknown", "its connection was not found", guess ?? null);
-  }
-  if (what === "refused" && time - last.heard < SHORT_NS) {
-    return draft(
-      "refused",
-      "it was in use too recently to time out",
-      "the servers are not one ensemble, the session was local or was closed, the server has " +
-        "lost its data, or the password was wrong",
-    );
-  }
-  const silence = Math.min(time, last.closed) - last.heard;
-  // A working client pings after a third of its timeout.
-  const isSilent = silence > Math.max(SHORT_NS, (timeoutMs ?? 0) * 1e6 / 2);
-  if (isSilent && (last.closed >= time || (what === "refused" && last.isClosedByServer))) {
-    return draft(
-      "silent",
-      `nothing new came from its client for ${span(silence)} on an open connection`,
-      "the client was paused or cut off",
-    );
-  }
-  if (last.closed >= time) {
-    const guess = what === "refused"
-      ? "the password was wrong"
-      : "its server did not report it to the leader in time";
-    return draft("active", "its client was still sending", guess);
-  }
-  const closed = `closed the connection ${span(time - last.closed)} before`;
-  return last.isClosedByServer
-    ? draft("dropped", `its server ${closed}`, "the client found no other server in time")
-    : draft(
-      "gone",
-      `its client ${closed}`,
-      what === "refused"
-        ? "the session had timed out, or the password was wrong"
-        : "the client ended without closing its session, or found no server",
-    );
 }

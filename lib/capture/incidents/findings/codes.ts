@@ -48,7 +48,7 @@ export interface Causes {
     | "open requests"
     | "idle"
     | "age";
-  "expired session": "unknown" | "refused" | "silent" | "active" | "dropped" | "gone";
+  "expired session": "unknown" | "returned" | "refused" | "silent" | "active" | "dropped" | "gone";
   "reconnect loop": "reconnected" | "was refused" | "opened a short session";
   "busy session": "reads" | "writes";
   "deadlock": "orphan";

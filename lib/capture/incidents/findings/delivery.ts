@@ -7,7 +7,7 @@ import { hostOf } from "../../members.ts";
 import type { Fate } from "../fates/fate.ts";
 import type { Detail } from "./codes.ts";
 import { countOf, type Facts, placeOf } from "./fate_words.ts";
-import { added, type Advice, counted, type Draft, span } from "./finding.ts";
+import { added, type Advice, counted, type Draft, listed, span } from "./finding.ts";
 
 /** Every usual link carries a shorter segment. */
 const MTU_SAFE = 1200;
@@ -38,7 +38,12 @@ export function deliveryFindings(all: readonly Fate[], facts: Facts): Draft[] {
     const worst = ([telling, ofMembers].find(({ length }) => length > 0) ?? fates)
       .reduce((a, b) => b.until - b.time > a.until - a.time ? b : a);
     const others = countOf(fates) - 1;
-    const more = others > 0 ? `; the same happened to ${counted(others, "other connection")}` : "";
+    const senders = fates.filter((fate) => fate !== worst || fate.count > 1)
+      .map((fate) => hostOf(senderOf(fate)));
+    const more = others > 0
+      ? `; the same happened to ${counted(others, "other connection")}, ` +
+        `with ${listed([...new Set(senders)])}`
+      : "";
     const { text, ...advice } = worst.name === "not read"
       ? notRead(worst, facts)
       : notAcknowledged(worst, facts);

@@ -7,6 +7,8 @@ import { clock, colourOf, data, isBad, labelOf, type Row } from "./data.ts";
 import { select, view } from "./filter.ts";
 
 const [ROW, HEADING, LANE_MIN, LABEL_MIN] = [26, 40, 56, 340];
+/** The width of a character in a heading. */
+const CHARACTER = 6.5;
 const [scroller, headings, body] = ["scroll", "lanes", "rows"].map((id) => byId(id));
 let [left, width, isNarrow] = [0, 0, false];
 let xs = new Map<number, number>();
@@ -17,9 +19,15 @@ export function layOut(): void {
   left = isNarrow ? 72 : 114;
   const room = scroller.clientWidth - left;
   const used = [...new Set(view.rows.flatMap((row) => "n" in row ? row.lanes : []))];
-  const count = used.filter((lane) => data.lanes[lane].isClient).length;
-  const shared: Lane = { name: "clients", heading: [`${count}`, "clients"], isClient: true };
-  const isCrowded = count > 1 && used.length * (LANE_MIN + 8) > room;
+  const hosts = used.filter((lane) => data.lanes[lane].isClient)
+    .map((lane) => data.lanes[lane].heading[0]);
+  const count = hosts.length;
+  const heading = new Set(hosts).size === 1
+    ? [hosts[0], `${count} clients`] as const
+    : [`${count}`, "clients"] as const;
+  const shared: Lane = { name: "clients", heading, isClient: true };
+  const longest = Math.max(...used.map((lane) => data.lanes[lane].heading[0].length));
+  const isCrowded = count > 1 && used.length * (Math.max(LANE_MIN, longest * CHARACTER) + 8) > room;
   const laneOf = (at: number): Lane =>
     isCrowded && data.lanes[at].isClient ? shared : data.lanes[at];
   const lanes = [...new Set(used.sort((a, b) => a - b).map(laneOf))];

@@ -42,11 +42,10 @@ for (const { severity, time, words, filter, shows } of data.findings) {
   );
   byId("findings").append(made);
 }
-const [verdict, ...judged] = data.verdict.split("\n");
+const [verdict, reason] = data.verdict.split("\n");
 byId("findings").append(verdict);
-if (judged.length > 0) {
-  byId("findings").append(tag("div", { class: "dim" }, ` ${judged.join(" ")}`));
-}
+if (reason !== undefined) byId("findings").append(tag("div", { class: "dim" }, ` ${reason}`));
+byId("judged").textContent = data.judged;
 drawTables();
 for (const incident of data.incidents) {
   const link = button("link", () => zoomTo(incident), clock(incident.time));

@@ -1,13 +1,42 @@
-// Draws the tables of state and of load. Each row has a bar, and leads to the messages of its path.
+// Draws the tables of hosts, of state and of load. Each row leads to the messages of its host or path.
 
-import type { BarRow, BarTable } from "../../report_data.ts";
+import type { BarRow, BarTable, HostsTable } from "../../report_data.ts";
 import { button, byId, tag } from "../dom.ts";
 import { data } from "./data.ts";
 import { narrow, OPEN } from "./filter.ts";
 
 export function drawTables(): void {
+  if (data.hosts !== null) drawHosts(data.hosts);
   byId("state").hidden = data.tables.length === 0;
   byId("tables").append(...data.tables.map(panelOf));
+}
+
+function drawHosts({ title, groups, heads, rows, notes }: HostsTable): void {
+  const upper = groups.map(([name, columns]) => tag("th", { colspan: `${columns}` }, name));
+  const lower = heads.map((text) => tag("th", { scope: "col" }, text));
+  const body = rows.map(([host, ...cells]) =>
+    tag(
+      "tr",
+      {},
+      tag("td", {}, linkOf(host, `${host}:`)),
+      ...cells.map((text) => tag("td", {}, text)),
+    )
+  );
+  const head = tag("thead", {}, tag("tr", {}, ...upper), tag("tr", {}, ...lower));
+  byId("hosts").append(
+    tag("h3", {}, title),
+    tag("div", {}, tag("table", { "aria-label": title }, head, tag("tbody", {}, ...body))),
+    ...notes.map((note) => tag("p", { class: "dim" }, note)),
+  );
+  byId("hosts").hidden = false;
+}
+
+function linkOf(name: string, find: string): HTMLElement {
+  const show = (): void => {
+    narrow({ ...OPEN, find });
+    byId("scroll").focus();
+  };
+  return button("link", show, name);
 }
 
 function panelOf({ title, heads, rows }: BarTable): HTMLElement {
@@ -17,15 +46,11 @@ function panelOf({ title, heads, rows }: BarTable): HTMLElement {
 }
 
 function barRow({ name, note, cells, share, find, isNamed }: BarRow): HTMLElement {
-  const show = (): void => {
-    narrow({ ...OPEN, find });
-    byId("scroll").focus();
-  };
   const bar = tag("div", { class: "track" }, tag("i", { style: `width:${100 * share}%` }));
   return tag(
     "tr",
     { class: isNamed ? "named" : "" },
-    tag("td", {}, button("link", show, name), tag("span", { class: "dim" }, ` ${note}`), bar),
+    tag("td", {}, linkOf(name, find), tag("span", { class: "dim" }, ` ${note}`), bar),
     ...cells.map((text) => tag("td", {}, text)),
   );
 }
