@@ -15,10 +15,11 @@ import { added, type Advice, counted, type Draft, listed, ROWS_MAX } from "./fin
 const HOSTS_MAX = 16;
 /** An error that closes connections explains the loops of its hosts, so it needs them all. */
 const CLOSED_HOSTS_MAX = ROWS_MAX;
-/** An ordinary error counts if writes get it this often, and the client has no success. */
+/**
+ * An ordinary error counts if writes get it this often, and the client has no success. One that is
+ * only frequent shows in the table of hosts.
+ */
 const STUCK_MIN = 3;
-/** Or if it is this frequent. */
-const FREQUENT_MIN = 100;
 /** A writer that reads the version again does not lose this often in a row. */
 const CONFLICTS_MIN = 15;
 /** A recursive delete that fails this often at one znode races with a creator. */
@@ -155,7 +156,7 @@ export class Replies {
       const isStuck = !tally.hasWritten ||
         (name === "BADVERSION" && tally.conflictsMax >= CONFLICTS_MIN) ||
         (name === "NOTEMPTY" && count >= NOT_EMPTY_MIN && hosts.size === 1);
-      if (isOrdinary && count < (isStuck ? STUCK_MIN : FREQUENT_MIN)) return null;
+      if (isOrdinary && (!isStuck || count < STUCK_MIN)) return null;
       const which = count === 1
         ? request
         : `${count} requests (${isOrdinary ? "each" : "the first was"} ${request})`;
