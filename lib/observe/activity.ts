@@ -4,7 +4,7 @@
 import { hex } from "../base/ids.ts";
 import { parentOf } from "../tree/paths.ts";
 import { ErrorCode, OpCode } from "../txn/opcodes.ts";
-import type { Txn, TxnBody } from "../txn/txn.ts";
+import type { Txn, TxnBody, TxnPart } from "../txn/txn.ts";
 import { Account } from "../usage/account.ts";
 import { noCounts } from "../usage/counts.ts";
 import { type Entry, Ledger } from "../usage/ledger.ts";
@@ -42,7 +42,12 @@ export class Activity {
     const sizes = parts.map((part) => dataBytesOf(part.body));
     // What is not data is shared evenly.
     const rest = Math.round(sizes.reduce((rest, size) => rest - size, bytes.length) / parts.length);
-    parts.forEach((part, i) => this.#add(client, part.type, part.body, rest + sizes[i]));
+    // A refused multi changes nothing, so each of its parts counts as the error that caused that.
+    const cause = parts.find(isFailure);
+    parts.forEach((part, i) => {
+      const { type, body } = cause ?? part;
+      this.#add(client, type, body, rest + sizes[i]);
+    });
   }
 
   /** Call this every second. */
@@ -86,6 +91,9 @@ export class Activity {
     }
   }
 }
+
+const isFailure = ({ body }: TxnPart): boolean =>
+  body.kind === "error" && body.record.err !== ErrorCode.OK;
 
 const dataBytesOf = (body: TxnBody): number =>
   "record" in body && "data" in body.record ? body.record.data?.length ?? 0 : 0;

@@ -87,12 +87,12 @@ interface Census {
 }
 
 export class Account {
-  /** The note of a client is its last path, or the operation if that had none. */
+  /** The note of a client is its last path. Without one, it is the name of the row in `ops`. */
   readonly clients: Ledger;
   readonly paths: Ledger;
   /** The note of an action is the name of its last error. */
   readonly actions: Ledger;
-  /** One row for each name of an operation. */
+  /** One row for each name of an operation. The txn of a failed write has one for each error. */
   readonly ops: Ledger;
   readonly #options: AccountOptions;
   readonly #began: Millis;
@@ -162,10 +162,11 @@ export class Account {
     const op = opName(what.op);
     const path = foldedPath(what.path);
     const error = what.err === 0 ? "" : errorName(what.err);
-    this.clients.add(client, period, counts, path === "" ? op : path);
+    const kind = what.op === OpCode.error && error !== "" ? `${op} ${error}` : op;
+    this.clients.add(client, period, counts, path === "" ? kind : path);
     if (path !== "") this.paths.add(path, period, counts);
     this.actions.add(actionName(client, op, path), period, counts, error);
-    this.ops.add(op, period, counts);
+    this.ops.add(kind, period, counts);
   }
 
   /**

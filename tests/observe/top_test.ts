@@ -11,9 +11,9 @@ import { Ledger } from "../../lib/usage/ledger.ts";
 import { widerPath } from "../../lib/usage/names.ts";
 import { TopScreen } from "../../lib/usage/screen.ts";
 import { rateText } from "../../lib/usage/table.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
 import { makeTxn, type TxnBody } from "../../lib/txn/txn.ts";
-import { createPart } from "../support/data/tree_txns.ts";
+import { createPart, errorPart } from "../support/data/tree_txns.ts";
 import { Tree } from "../../lib/tree/tree.ts";
 import { treeOptions } from "../support/data/store_kit.ts";
 import { Samples } from "../support/samples.ts";
@@ -126,6 +126,25 @@ describe("the table of --top", () => {
     assert.doesNotMatch(summary[0], /multi/);
     assert.deepEqual([sessions.rows[0].name, sessions.rows[0].numbers[1]], ["0x66", 3]);
     assert.deepEqual(paths.rows.slice(0, 2).map(({ name }) => name), ["/blob", "/app/config"]);
+  });
+
+  it("names the error of a failed write, and the cause of a refused multi", () => {
+    const activity = new Activity();
+    activity.committed(txn(1n, OpCode.error, errorPart(ErrorCode.NODEEXISTS).body));
+    const parts = [
+      createPart("/a/never", { ephemeral: true }),
+      errorPart(ErrorCode.BADVERSION),
+      errorPart(ErrorCode.RUNTIMEINCONSISTENCY),
+    ];
+    activity.committed(txn(2n, OpCode.multi, { kind: "multi", parts }));
+    const { summary, tables } = frameOf(facts, activity, STATE, addressOf);
+    const [sessions, paths, , , ephemerals] = tables;
+    assert.equal(summary[0], "0.4 writes/s: error BADVERSION 0.3, error NODEEXISTS 0.1");
+    assert.deepEqual(sessions.rows.map(({ name, note }) => [name, note]), [
+      ["0x2", "error BADVERSION"],
+      ["0x1", "error NODEEXISTS"],
+    ]);
+    assert.deepEqual([paths.rows, ephemerals.rows], [[], []]);
   });
 
   it("fits every window, whatever characters clients use", () => {
