@@ -20,10 +20,10 @@ const COUNTS = {
   created: COUNT,
 };
 const [client, path, op] = [z.string(), z.string(), z.string()];
+const WHO = { session: z.nullable(z.string()), client: z.nullable(client) };
 const ROW = {
   path,
-  session: z.nullable(z.string()),
-  client: z.nullable(client),
+  ...WHO,
   growth: z.number(),
   rise: z.nullable(z.object({ gain: COUNT, seconds: COUNT })),
 };
@@ -34,9 +34,14 @@ const STATE = z.object({
   growthSeconds: COUNT,
   knowsRises: z.boolean(),
   counts: z.object({ queues: COUNT, owners: COUNT, subtrees: COUNT, data: COUNT, lists: COUNT }),
-  queues: z.array(
-    z.object({ ...ROW, first: z.string(), waiting: COUNT, ageSeconds: AGE, waitSeconds: AGE }),
-  ),
+  queues: z.array(z.object({
+    ...ROW,
+    first: z.string(),
+    waiting: COUNT,
+    most: z.optional(z.nullable(z.object({ ...WHO, znodes: COUNT }))),
+    ageSeconds: AGE,
+    waitSeconds: AGE,
+  })),
   owners: z.array(z.object({ ...ROW, ephemerals: COUNT })),
   subtrees: z.array(z.object({ ...ROW, znodes: COUNT, bytes: COUNT })),
   data: z.array(z.object({ ...ROW, bytes: COUNT })),

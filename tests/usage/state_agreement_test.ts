@@ -40,7 +40,10 @@ function modelOf(znodes, now) {
       [path, [first, ...rest]],
     ) => {
       const waiters = [first, ...rest].every(isShared) ? [] : rest;
-      return [path, first.path, first.owner, waiters.length, age(first), age(waiters[0])];
+      const [host, own] = groups([first, ...rest], "owner")
+        .reduce((a, b) => b[1].length > a[1].length ? b : a);
+      const line = [path, first.path, first.owner, waiters.length, age(first), age(waiters[0])];
+      return [...line, host, own.length];
     }).sort(),
     owners: groups(all, "owner").map(([host, own]) => [own.at(-1).parent, host, own.length]).sort(),
     subtrees: groups(all, "parent").map(([top]) => {
@@ -70,7 +73,15 @@ function shownBy(state) {
       "queues",
       (
         row,
-      ) => [`${row.path}/${row.first}`, row.client, row.waiting, row.ageSeconds, row.waitSeconds],
+      ) => [
+        `${row.path}/${row.first}`,
+        row.client,
+        row.waiting,
+        row.ageSeconds,
+        row.waitSeconds,
+        row.most.client,
+        row.most.znodes,
+      ],
     ),
     owners: rows("owners", (row) => [row.client, row.ephemerals]),
     subtrees: rows("subtrees", (row) => [row.znodes, row.bytes, row.growth]),

@@ -11,12 +11,13 @@ import { StateHistory } from "../../lib/usage/state/history.ts";
 import { stateLines } from "../../lib/usage/state/lines.ts";
 import { DATA_BYTES_MIN, Look } from "../../lib/usage/state/look.ts";
 import { joinedState } from "../../lib/usage/state/members.ts";
+import { largestShare, Shares, SHARES_MAX } from "../../lib/usage/state/shares.ts";
 import { Survey } from "../../lib/usage/state/survey.ts";
-import { stateTables } from "../../lib/usage/state/tables.ts";
+import { queuesTable, stateTables } from "../../lib/usage/state/tables.ts";
 import { TreeState } from "../../lib/usage/state/tree_state.ts";
 import { Writers } from "../../lib/usage/state/writers.ts";
 import { treeOptions } from "../support/data/store_kit.ts";
-import { seeded } from "../support/data/tree_txns.ts";
+import { Script, seeded } from "../support/data/tree_txns.ts";
 import { FakeServer } from "../support/fakes/server.ts";
 
 function apply(tree, kind, record) {
@@ -257,6 +258,49 @@ describe("a survey", () => {
     const [{ first, waiting }] = survey.look.queues.rows();
     assert.deepEqual([first, waiting], ["z-0000000002", 2]);
   });
+
+  it("finds the session with the most znodes in each queue, and the first in line wins a tie", () => {
+    for (let seed = 1; seed <= 100; seed++) {
+      const [below, script] = [seeded(seed), new Script()];
+      const lines = new Map(["/a", "/a/b", "/c"].map((path) => [path, []]));
+      for (const path of lines.keys()) script.create(path);
+      for (let i = 0, sessions = 1 + below(12); i < 30; i++) {
+        const [path, line] = [...lines][below(3)];
+        const [session, place, isQueued] = [1 + below(sessions), 100 * below(99) + i, below(4) > 0];
+        const name = isQueued ? `lease-${1e9 + place}` : `plain${i}`;
+        script.create(`${path}/${name}`, { ephemeral: true }, BigInt(session));
+        if (isQueued) line.push({ session: `0x${session.toString(16)}`, place });
+      }
+      const survey = surveyOf(script.tree);
+      while (!survey.advance(1));
+      assert.ok(survey.look.queues.count > 0);
+      for (const { path, session: first, most } of survey.look.queues.rows()) {
+        const countOf = (id) => lines.get(path).filter(({ session }) => session === id).length;
+        const max = Math.max(...lines.get(path).map(({ session }) => countOf(session)));
+        assert.deepEqual(
+          [most.znodes, countOf(most.session), most.session === first],
+          [max, max, countOf(first) === max],
+          `${path}, seed ${seed}`,
+        );
+      }
+    }
+  });
+});
+
+describe("the largest share of a queue", () => {
+  it("is unknown while the znodes without a known owner may be one session's", () => {
+    assert.equal(largestShare([null, null]), null);
+    assert.equal(largestShare(["a", null, "b"]), null);
+    assert.deepEqual(largestShare(["a", "b"]), { owner: "a", znodes: 1 });
+    assert.deepEqual(largestShare([null, "a", "b", "b"]), { owner: "b", znodes: 2 });
+  });
+
+  it("is counted for a limited number of sessions", () => {
+    const shares = new Shares();
+    for (let owner = 0; owner <= SHARES_MAX; owner++) shares.add(owner);
+    for (const owner of [7, SHARES_MAX, SHARES_MAX, SHARES_MAX]) shares.add(owner);
+    assert.deepEqual(shares.most(0), { owner: 7, znodes: 2 });
+  });
 });
 
 it("a large tree has no report before a whole survey, and gets fewer until somebody asks", () => {
@@ -309,6 +353,36 @@ describe("the state of a server", () => {
       assert.doesNotMatch(line, /10.0.0.2/);
     });
   }
+
+  it("shows who has leaked the leases of a semaphore, beside many idle locks", () => {
+    const server = new FakeServer();
+    const [first, leaker, waiter] = [1, 2, 3].map((i) => server.connect(20_000, `10.0.0.${i}`));
+    for (let i = 0; i < 120; i++) first.create(`/l${i}`), first.create(`/l${i}/lock-`, "", 3);
+    for (const path of ["/s", "/s/locks", "/s/leases"]) first.create(path);
+    for (const zk of [first, leaker, leaker, leaker]) zk.create("/s/leases/lease-", "", 3);
+    // After a minute, no znode is new any more.
+    for (let i = 0; i < 70; i++) {
+      server.pass(1000);
+      for (const zk of [first, leaker, waiter]) zk.set("/", "");
+    }
+    const state = stateOf(server);
+    assert.deepEqual(queuesTable(state).rows[0], {
+      numbers: [0, 0, NaN, 70, 3],
+      name: "/s/leases",
+      note: "10.0.0.1 lease-0000000000; max: 10.0.0.2",
+    });
+    const queues = state.queues.map((row) => ({ ...row, most: { ...row.most, client: null } }));
+    const joined = joinedState(
+      [{ ...state, queues }, state].map((one) => ({ ...one, owners: [] })),
+    );
+    assert.equal(queuesTable(joined).rows[0].note, queuesTable(state).rows[0].note);
+
+    for (let i = 0; i < 15; i++) {
+      server.pass(1000);
+      waiter.create("/s/locks/lock-", "", 3);
+    }
+    assert.match(stateLines(stateOf(server)).join(), /leases, 3 of them held by 10.0.0.2$/);
+  });
 
   it("names readers once a writer waits among them", () => {
     const server = new FakeServer();

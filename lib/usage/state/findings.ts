@@ -81,9 +81,12 @@ export function stateFindings(report: StateReport): StateFinding[] {
 function holderText(row: QueueRow, { queues, owners, subtrees }: StateReport): string {
   const leases = leasesOf(row.path);
   const isLease = ({ path }: StateRow): boolean => path === leases;
-  const holder = queues.find(isLease) ?? owners.find(isLease);
+  const queue = queues.find(isLease);
+  const holder = queue?.most ?? queue ?? owners.find(isLease);
   if (holder !== undefined || subtrees.some(isLease)) {
-    const held = holder === undefined ? "" : by("one of them held by", holder);
+    const count = queue?.most?.znodes ?? 1;
+    const verb = `${count === 1 ? "one" : numberText(count)} of them held by`;
+    const held = holder === undefined ? "" : by(verb, holder);
     return `for a semaphore whose leases are below ${leases}${held}`;
   }
   const age = row.ageSeconds === null ? "" : `, ${numberText(row.ageSeconds)} s old`;

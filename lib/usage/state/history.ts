@@ -118,9 +118,10 @@ export class StateHistory {
         data: data.count,
         lists: lists.count,
       },
-      queues: queues.rows(times, base, ({ first, waiting, firstAt, secondAt }) => ({
+      queues: queues.rows(times, base, ({ first, waiting, most, firstAt, secondAt }) => ({
         first,
         waiting,
+        most,
         ageSeconds: ageOf(firstAt),
         waitSeconds: ageOf(secondAt),
       })),

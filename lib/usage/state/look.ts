@@ -21,11 +21,18 @@ export interface Seen extends Who {
   readonly found?: number;
 }
 
+/** The session that has the most znodes in a queue. */
+export interface Most extends Who {
+  readonly znodes: number;
+}
+
 /** A parent of ephemeral sequential znodes. Who: the owner of the first in line. */
 export interface SeenQueue extends Seen {
   /** The name of the first in line. */
   readonly first: string;
   readonly waiting: number;
+  /** Null: the source does not know the owners. */
+  readonly most: Most | null;
   /** When the first and the second in line were created. Null: unknown, or there is none. */
   readonly firstAt: number | null;
   readonly secondAt: number | null;
@@ -74,6 +81,9 @@ export const DATA_BYTES_MIN = 1024;
 /** So many rows of a table are kept for their size, and so many for their new znodes. */
 export const ROWS_KEPT = 100;
 
+/** A queue in which one session has several znodes is kept like one with new znodes. */
+export const queueInterest = (fresh: number, most: number): number => fresh + most - 1;
+
 export class Look {
   readonly queues: Kept<SeenQueue>;
   readonly owners: Kept<SeenOwner>;
@@ -82,7 +92,12 @@ export class Look {
   readonly lists: Kept<SeenList>;
 
   constructor(rowsMax: number = ROWS_KEPT) {
-    this.queues = new Kept(rowsMax, 0, ({ waiting }) => waiting);
+    this.queues = new Kept(
+      rowsMax,
+      0,
+      ({ waiting }) => waiting,
+      ({ fresh, most }) => queueInterest(fresh ?? 0, most?.znodes ?? 1),
+    );
     this.owners = new Kept(rowsMax, 1, ({ ephemerals }) => ephemerals);
     this.subtrees = new Kept(rowsMax, 2, ({ znodes }) => znodes);
     this.data = new Kept(rowsMax, DATA_BYTES_MIN, ({ bytes }) => bytes);
@@ -93,15 +108,22 @@ export class Look {
 export class Kept<T extends Seen> {
   readonly sizeOf: (row: T) => number;
   readonly #sizeMin: number;
+  readonly #freshOf: (row: T) => number;
   readonly #largest: Greatest<T>;
   readonly #freshest: Greatest<T>;
   #offered = 0;
 
-  constructor(rowsMax: number, sizeMin: number, sizeOf: (row: T) => number) {
+  constructor(
+    rowsMax: number,
+    sizeMin: number,
+    sizeOf: (row: T) => number,
+    freshOf: (row: T) => number = ({ fresh }) => fresh ?? 0,
+  ) {
     this.sizeOf = sizeOf;
+    this.#freshOf = freshOf;
     this.#sizeMin = sizeMin;
     this.#largest = new Greatest(rowsMax, -1, sizeOf);
-    this.#freshest = new Greatest(rowsMax, 0, ({ fresh }) => fresh ?? 0);
+    this.#freshest = new Greatest(rowsMax, 0, freshOf);
   }
 
   /** How many rows there are, with those that were not kept. */
@@ -129,7 +151,7 @@ export class Kept<T extends Seen> {
   }
 
   add(row: T): void {
-    if (this.skips(this.sizeOf(row), row.fresh ?? 0)) return;
+    if (this.skips(this.sizeOf(row), this.#freshOf(row))) return;
     this.#offered += 1;
     this.#largest.add(row);
     this.#freshest.add(row);

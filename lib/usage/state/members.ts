@@ -1,7 +1,7 @@
 // One report of state from those of several members. They all have the same tree, so nothing is added
 // up. But only a session's own member knows its host.
 
-import { rowsOf, type StateReport, type StateRow, withClients } from "./report.ts";
+import { namedIn, type StateReport, type StateRow, withClients } from "./report.ts";
 
 /** Reports whose ages differ by less are equally new. */
 export const OLD_SECONDS = 5;
@@ -17,7 +17,7 @@ export function joinedState(
   ).at(0);
   if (best === undefined) return null;
   const clients = new Map(hosts);
-  for (const { session, client } of reports.flatMap(rowsOf)) {
+  for (const { session, client } of reports.flatMap(namedIn)) {
     if (session !== null && client !== null) clients.set(session, client);
   }
   const named = withClients(best, (session) => clients.get(session));

@@ -1,7 +1,7 @@
 // The state of a tree at one moment, as plain data. This is the field `state` of the page `usage`
 // and of `zkpeer top --json`.
 
-import type { Who } from "./look.ts";
+import type { Most, Who } from "./look.ts";
 
 /** A steady rise that goes on until now (rule.ts). */
 export interface Rise {
@@ -21,6 +21,8 @@ export interface StateRow extends Who {
 export interface QueueRow extends StateRow {
   readonly first: string;
   readonly waiting: number;
+  /** Null: unknown. Absent: the server runs 1.2.0. */
+  readonly most?: Most | null;
   /** The ages of the first and the second in line. Null: unknown, or there is none. */
   readonly ageSeconds: number | null;
   readonly waitSeconds: number | null;
@@ -73,14 +75,16 @@ export function withClients(
   report: StateReport,
   clientOf: (session: string) => string | null | undefined,
 ): StateReport {
-  const named = <T extends StateRow>(rows: readonly T[]): T[] =>
-    rows.map((row) => {
-      const client = row.client === null && row.session !== null ? clientOf(row.session) : null;
-      return client ? { ...row, client } : row;
-    });
+  const withClient = <T extends Who>(who: T): T => {
+    const client = who.client === null && who.session !== null ? clientOf(who.session) : null;
+    return client ? { ...who, client } : who;
+  };
+  const named = <T extends StateRow>(rows: readonly T[]): T[] => rows.map(withClient);
   return {
     ...report,
-    queues: named(report.queues),
+    queues: named(report.queues).map((row) =>
+      row.most ? { ...row, most: withClient(row.most) } : row
+    ),
     owners: named(report.owners),
     subtrees: named(report.subtrees),
     data: named(report.data),
@@ -88,8 +92,11 @@ export function withClients(
   };
 }
 
-export const rowsOf = (report: StateReport): StateRow[] =>
-  STATE_TABLES.flatMap((table): readonly StateRow[] => report[table]);
+/** Everybody whom the report names. */
+export const namedIn = (report: StateReport): Who[] => [
+  ...STATE_TABLES.flatMap((table): readonly StateRow[] => report[table]),
+  ...report.queues.flatMap(({ most }) => most ?? []),
+];
 
 export const isBelow = (path: string, top: string): boolean =>
   path.length > top.length && (top === "/" || (path[top.length] === "/" && path.startsWith(top)));

@@ -9,8 +9,9 @@ import { At, ROOT } from "../../tree/nodes.ts";
 import type { Tree, Znode } from "../../tree/tree.ts";
 import type { NodeLinks } from "../../tree/view.ts";
 import { shortPath } from "../names.ts";
-import { DATA_BYTES_MIN, type Look, type Who } from "./look.ts";
+import { DATA_BYTES_MIN, type Look, queueInterest, type Who } from "./look.ts";
 import { isSharedNode, listBytes, sequenceIn } from "./definitions.ts";
+import { Shares } from "./shares.ts";
 import type { Writer, Writers } from "./writers.ts";
 
 /** Work is counted in visits of a plain znode. */
@@ -58,6 +59,7 @@ class Sums {
   freshContenders = 0;
   first: Contender | null = null;
   second: Contender | null = null;
+  shares: Shares<SessionId> | null = null;
 
   constructor(children: number, bytes: number) {
     this.visitsLeft = children;
@@ -192,12 +194,16 @@ export class Survey implements DumpListener {
       sums.areAllShared = isSharedNode(nodes.name(node));
     }
     sums.contenders += 1;
+    const owner = this.#tree.ownerOf(node);
+    this.work += WORK.session;
+    // Most sessions have one ephemeral, and need no entry.
+    if (this.#tree.ephemeralCountOf(owner) > 1) (sums.shares ??= new Shares()).add(owner);
     if (this.#isFresh(node)) sums.freshContenders += 1;
     if (sums.second !== null && sequence >= sums.second.sequence) return;
     this.work += WORK.session + (length >> 4);
     const { wall, mono } = this.#options.now;
     const at = Number(nodes.long(node, At.ctime)) - wall + mono;
-    const one = { sequence, name: nodes.name(node), owner: this.#tree.ownerOf(node), at };
+    const one = { sequence, name: nodes.name(node), owner, at };
     if (sums.first !== null && sequence >= sums.first.sequence) sums.second = one;
     else [sums.first, sums.second] = [one, sums.first];
   }
@@ -240,14 +246,17 @@ export class Survey implements DumpListener {
       const { session, client } = creator ?? NOBODY;
       lists.add({ path: this.#pathOf(node), session, client, children, bytes: length });
     }
+    if (first === null) return;
     const waiting = sums.areAllShared ? 0 : sums.contenders - 1;
-    if (first === null || queues.skips(waiting, sums.freshContenders)) return;
+    const most = sums.shares?.most(first.owner) ?? { owner: first.owner, znodes: 1 };
+    if (queues.skips(waiting, queueInterest(sums.freshContenders, most.znodes))) return;
     queues.add({
       path: this.#pathOf(node),
       session: hex(first.owner),
       client: null,
       first: this.#shortened(first.name),
       waiting,
+      most: { session: hex(most.owner), client: null, znodes: most.znodes },
       fresh: sums.freshContenders,
       firstAt: first.at,
       secondAt: waiting > 0 ? sums.second?.at ?? null : null,

@@ -3,7 +3,13 @@
 import { readable } from "../../text/safe.ts";
 import type { Table } from "../table.ts";
 import { limitPercent, whoText } from "./findings.ts";
-import { isBelow, type StateReport, type StateRow, type SubtreeRow } from "./report.ts";
+import {
+  isBelow,
+  type QueueRow,
+  type StateReport,
+  type StateRow,
+  type SubtreeRow,
+} from "./report.ts";
 
 const kib = (bytes: number): number => Math.ceil(bytes / 1024);
 
@@ -17,16 +23,31 @@ export const stateTables = (report: StateReport): Table[] => [
 
 export const queuesTable = ({ queues }: StateReport): Table => ({
   title: "queues",
-  numbers: ["waiting", "+wait", "wait(s)", "age(s)"],
+  numbers: ["waiting", "+wait", "wait(s)", "age(s)", "max/sess"],
   name: "path",
   note: "first in line",
   sort: 0,
-  rows: queues.map((row) => ({
-    numbers: [row.waiting, row.growth, row.waitSeconds ?? NaN, row.ageSeconds ?? NaN],
+  rows: queues.toSorted((a, b) =>
+    b.waiting - a.waiting || (b.most?.znodes ?? 1) - (a.most?.znodes ?? 1)
+  ).map((row) => ({
+    numbers: [
+      row.waiting,
+      row.growth,
+      row.waitSeconds ?? NaN,
+      row.ageSeconds ?? NaN,
+      row.most?.znodes ?? NaN,
+    ],
     name: readable(row.path),
-    note: readable(`${whoText(row)} ${row.first}`.trimStart()),
+    note: readable(`${whoText(row)} ${row.first}${mostText(row)}`.trimStart()),
   })),
 });
+
+/** Empty if the first in line has the most. */
+function mostText({ session, client, most }: QueueRow): string {
+  if (!most || whoText(most) === "") return "";
+  const isFirst = most.session === session && (session !== null || most.client === client);
+  return isFirst ? "" : `; max: ${whoText(most)}`;
+}
 
 export const ownersTable = ({ owners }: StateReport): Table => ({
   title: "owners",

@@ -4,6 +4,7 @@ import { hex } from "../../../base/ids.ts";
 import { clientName } from "../../../usage/names.ts";
 import { isSharedNode, listBytes, sequenceOf } from "../../../usage/state/definitions.ts";
 import { Look, type SeenQueue, type Who } from "../../../usage/state/look.ts";
+import { largestShare } from "../../../usage/state/shares.ts";
 import { hostOf } from "../../members.ts";
 import { type Actor, type Actors, keyOf } from "../applications/actors.ts";
 import { isInLine, type Picture } from "./picture.ts";
@@ -89,12 +90,15 @@ function queueOf(
   const first = line[0].znode;
   const areAllShared = line.every(({ znode }) => isSharedNode(znode.path));
   const { session, client } = whoIs(first.owner?.actor ?? null, actors);
+  const share = largestShare(line.map(({ znode }) => znode.owner));
+  const most = share && { ...named(share.owner.actor, actors), znodes: share.znodes };
   return {
     path,
     session,
     client: client ?? first.address,
     first: nameOf(first.path),
     waiting: areAllShared ? 0 : line.length - 1,
+    most: most?.session.startsWith(UNNAMED) ? { ...most, session: null } : most,
     found: areAllShared ? 0 : Math.max(0, below.foundInLine - 1),
     fresh: below.fresh,
     // The clock of a server may be ahead of that of the capture.
