@@ -46,6 +46,10 @@ const STATE = z.object({
   subtrees: z.array(z.object({ ...ROW, znodes: COUNT, bytes: COUNT })),
   data: z.array(z.object({ ...ROW, bytes: COUNT })),
   lists: z.array(z.object({ ...ROW, children: COUNT, bytes: COUNT })),
+  counters: z.optional(z.object({
+    count: COUNT,
+    rows: z.array(z.object({ path, counter: z.number(), left: COUNT })),
+  })),
 });
 const REPORT = z.object({
   seconds: COUNT,

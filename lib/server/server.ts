@@ -267,6 +267,7 @@ export class Server {
     state.sharedLists.dropUnused();
     state.accounting.tick();
     state.surveys.tick();
+    state.counterWarnings.tick();
     if (state.mono >= this.#nextSweep) {
       this.#nextSweep = state.mono + SWEEP_EVERY;
       state.tree.watches.sweep();
@@ -286,11 +287,11 @@ export class Server {
   /** Monotonic ms when {@link tick} is due; null when never. */
   get deadline(): number | null {
     if (this.#keeping !== null) return this.#keeping.deadline;
-    const { flow, mono, sharedLists, surveys, tree } = this.#state;
+    const { counterWarnings, flow, mono, sharedLists, surveys, tree } = this.#state;
     const sweep = tree.watches.needsSweep ? Math.max(mono, this.#nextSweep) : null;
     const memory = earlier(earlier(flow.deadline, sharedLists.deadline), sweep);
     const removals = earlier(this.#expiry.deadline, this.#reaper?.deadline);
-    return earlier(earlier(removals, memory), surveys.deadline);
+    return earlier(earlier(removals, memory), earlier(surveys.deadline, counterWarnings.deadline));
   }
 
   /** Learners: sessions used since the last call, with timeouts, for the answer to a PING. */

@@ -15,6 +15,7 @@ import type { Audit } from "./audit.ts";
 import { ClientMemory } from "./client_memory.ts";
 import { ClientRoom } from "./client_room.ts";
 import type { Connection } from "./connection.ts";
+import { CounterWarnings } from "./counter_warnings.ts";
 import { FlowControl, type FlowHandler } from "./flow.ts";
 import { type Limits, WIDE_LIMITS } from "./limits.ts";
 import { LongLists } from "./long_lists.ts";
@@ -96,6 +97,7 @@ export class ServerState {
   readonly slow: SlowRequests;
   readonly accounting: Accounting;
   readonly longLists: LongLists;
+  readonly counterWarnings: CounterWarnings;
   readonly troubles: SessionTroubles;
   readonly surveys: Surveys;
   /**
@@ -138,6 +140,7 @@ export class ServerState {
     this.slow = new SlowRequests(this);
     this.accounting = new Accounting(this);
     this.longLists = new LongLists(this);
+    this.counterWarnings = new CounterWarnings(this);
     this.troubles = new SessionTroubles(this);
     this.surveys = new Surveys(this);
     this.flow = new FlowControl(this, handler);

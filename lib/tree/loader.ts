@@ -89,6 +89,7 @@ export class TreeLoader {
     this.#hasRoot = true;
     store.setData(ROOT, data);
     store.nodes.setStat(ROOT, this.#useAcl(aclId), stat);
+    store.highCounters.changed(ROOT, 0, stat.cversion);
     store.updateDigest(ROOT, "");
   }
 

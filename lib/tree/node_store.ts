@@ -11,6 +11,7 @@ import { encodeUnits } from "../codec/output.ts";
 import type { ACL, StatPersisted } from "../records/data.ts";
 import { AclStore } from "./acl_store.ts";
 import { DigestSum, InDigest, intChange, longChange } from "./digest.ts";
+import { HighCounters } from "./high_counters.ts";
 import { NodeRing } from "./node_ring.ts";
 import { At, Nodes, ROOT, type Znode } from "./nodes.ts";
 import { kindOfOwner, type OwnerOptions } from "./owner.ts";
@@ -46,6 +47,7 @@ export class NodeStore {
   ttlsRemoved = 0;
   readonly dumps: Set<DumpListener> = new Set();
   readonly digestSum: DigestSum = new DigestSum();
+  readonly highCounters: HighCounters = new HighCounters();
   ephemeralCount = 0;
   /** Characters of all paths plus bytes of all data. */
   dataSize = 0;
@@ -147,6 +149,7 @@ export class NodeStore {
     const node = this.#insert(path.length, data === null ? 0 : data.length);
     this.nodes.setData(node, data);
     this.nodes.setStat(node, acl, stat);
+    this.highCounters.changed(node, 0, stat.cversion);
     this.#count(node, stat.czxid, stat.ephemeralOwner);
     return node;
   }
@@ -160,6 +163,7 @@ export class NodeStore {
     const node = this.#insert(this.#end, Math.max(0, length));
     this.nodes.loadData(node, view, dataAt + 4, length);
     this.nodes.loadStat(node, acl, view, statAt);
+    this.highCounters.changed(node, 0, view.getInt32(statAt + At.cversion));
     this.#count(node, view.getBigInt64(statAt + At.czxid), view.getBigInt64(statAt + At.owner));
   }
 
@@ -235,6 +239,7 @@ export class NodeStore {
     this.acls.drop(nodes.acl(node));
     this.dataSize -= path.length + nodes.dataLength(node);
     this.#delist(node);
+    this.highCounters.removed(node);
     if (node === this.zookeeper) this.zookeeper = 0;
     nodes.remove(node, this.#sumOf(node));
   }
@@ -310,6 +315,7 @@ export class NodeStore {
   setCversion(node: Znode, cversion: number): void {
     const before = this.nodes.int(node, At.cversion);
     this.nodes.setInt(node, At.cversion, cversion);
+    this.highCounters.changed(node, before, cversion);
     this.#flipDigest(node, intChange(InDigest.cversion, before, cversion));
   }
 

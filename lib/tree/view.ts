@@ -8,6 +8,7 @@ import type { SessionId, Zxid } from "../base/ids.ts";
 import type { Output } from "../codec/output.ts";
 import type { ACL, StatPersisted } from "../records/data.ts";
 import type { AclStore } from "./acl_store.ts";
+import type { HighCounters } from "./high_counters.ts";
 import type { NodeRing } from "./node_ring.ts";
 import type { DumpListener, NodeStore } from "./node_store.ts";
 import { At, type Nodes, ROOT, type Znode } from "./nodes.ts";
@@ -143,6 +144,11 @@ export class TreeView {
   /** How many children were ever created below the node. */
   createdChildren(node: Znode): number {
     return this.store.nodes.int(node, At.cversion);
+  }
+
+  /** The znodes that have had so many children that their sequence numbers run out. */
+  get highCounters(): Pick<HighCounters, "near" | "full" | "size"> {
+    return this.store.highCounters;
   }
 
   /** Writes the stat as clients see it: 68 bytes. */

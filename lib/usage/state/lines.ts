@@ -1,6 +1,7 @@
 // What `top` and `observe --top` say about the state above their tables.
 
 import { numberText } from "../../text/amounts.ts";
+import { counterLines } from "./counters.ts";
 import { lookedAtText, stateFindings } from "./findings.ts";
 import { OLD_SECONDS } from "./members.ts";
 import { STATE_TABLES, type StateReport } from "./report.ts";
@@ -19,6 +20,7 @@ export function stateLines(report: StateReport, hasOthers: boolean = false): str
     return own.slice(0, FINDINGS_MAX)
       .map(({ label, text }, i) => `${label}: ${text}${i === FINDINGS_MAX - 1 ? rest : ""}`);
   });
+  if (report.counters !== undefined) lines.unshift(...counterLines(report.counters, FINDINGS_MAX));
   if (lines.length === 0 && !hasOthers) lines.push(`no findings in ${lookedAtText(report)}`);
   else if (!report.knowsRises) lines.push("it is too early to judge the growth of the tree");
   if (report.ageSeconds >= OLD_SECONDS) {

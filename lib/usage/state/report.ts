@@ -46,6 +46,22 @@ export interface ListRow extends DataRow {
   readonly children: number;
 }
 
+/** A znode that has used nine tenths of its sequence numbers, or more. */
+export interface CounterRow {
+  readonly path: string;
+  /** The number of its next sequential child. */
+  readonly counter: number;
+  /** How many more children it can get before the counter is full. */
+  readonly left: number;
+}
+
+export interface Counters {
+  /** With those that have no row. */
+  readonly count: number;
+  /** The fewest numbers left come first. */
+  readonly rows: readonly CounterRow[];
+}
+
 export const STATE_TABLES = ["queues", "owners", "subtrees", "data", "lists"] as const;
 export type StateTable = typeof STATE_TABLES[number];
 
@@ -68,6 +84,8 @@ export interface StateReport {
   readonly subtrees: readonly SubtreeRow[];
   readonly data: readonly DataRow[];
   readonly lists: readonly ListRow[];
+  /** Absent: the source is a capture, or a server that runs 1.2.0. */
+  readonly counters?: Counters;
 }
 
 /** Fills in the clients that the report lacks. */

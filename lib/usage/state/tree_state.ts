@@ -6,6 +6,7 @@ import type { Zxid } from "../../base/ids.ts";
 import type { Instant, Millis } from "../../ports.ts";
 import type { Tree, Znode } from "../../tree/tree.ts";
 import type { Txn } from "../../txn/txn.ts";
+import { countersOf } from "./counters.ts";
 import { StateHistory } from "./history.ts";
 import { Look } from "./look.ts";
 import type { StateReport } from "./report.ts";
@@ -85,7 +86,8 @@ export class TreeState {
     if (this.tree.lastZxid !== this.#zxid) this.#changedAt ??= this.#addedAt;
     if (this.#changedAt !== null) this.#lookIfSmall(now);
     if (this.#survey === null) this.#repeatLook(this.#changedAt ?? now.mono);
-    return this.#history.report(now.mono);
+    const report = this.#history.report(now.mono);
+    return report && { ...report, counters: countersOf(this.tree) };
   }
 
   /** Call this when the object is not used any more. */
