@@ -158,7 +158,7 @@ describe("the dissector for Wireshark", { skip }, () => {
 
   for (
     const name of rows(readdirSync(CAPTURES).filter((name) => name.endsWith(".pcap.gz")).sort(), [
-      "3.9.6.pcap.gz",
+      "3.10.0.pcap.gz",
     ])
   ) {
     it(`agrees with the decoder on every message of ${name}`, () => {

@@ -33,4 +33,5 @@ export const javaVersions: readonly string[] = [
   "3.8.7",
   "3.9.5",
   "3.9.6",
+  "3.10.0",
 ];
