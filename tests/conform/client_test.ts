@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { after, before, describe, it } from "node:test";
+import { SET_WATCHES } from "../../lib/conform/client/case.ts";
 import { CLIENT } from "../../lib/conform/client/cases.ts";
 import type { StartProgram } from "../../lib/conform/client/program.ts";
 import { ownClient } from "../../lib/conform/client/programs/zkpeer.ts";
@@ -19,10 +20,11 @@ import { sentencesOf } from "../../lib/conform/sentences.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
 import { UNPAINTED } from "../../lib/text/palette.ts";
+import { errorName } from "../../lib/txn/opcodes.ts";
 import { CLIENT_FAULTS } from "../support/planted_faults/client_faults.ts";
 import { runConform } from "../support/conform.ts";
 import { fakeIo } from "../support/fakes/io.ts";
-import { faultyNetwork } from "../support/planted_faults/faulty_client.ts";
+import { type ClientFault, faultyNetwork } from "../support/planted_faults/faulty_client.ts";
 
 const ports = { network: new HostNetwork(), newClock: () => new HostClock() };
 const own = ownClient(ports);
@@ -83,6 +85,65 @@ describe("zkpeer conform client", () => {
   });
 });
 
+/** A client whose program says what `change` makes of each line. Null drops a line. */
+const saying = (change, start = own): StartProgram => (servers, timeoutMs, handler) =>
+  start(servers, timeoutMs, {
+    ...handler,
+    line(text) {
+      const line = change(JSON.parse(text));
+      if (line !== null) handler.line(JSON.stringify(line));
+    },
+  });
+
+/** Our client, with a new fault for each start. */
+const having = (fault: () => ClientFault): StartProgram => (...args) =>
+  ownClient({ ...ports, network: faultyNetwork(ports.network, fault()) })(...args);
+
+// Files of known failures hold these sentences.
+describe("zkpeer conform client still fails a client that", () => {
+  const failures = async (start: StartProgram, number: number) =>
+    sentencesOf((await run(start, [`client/${number}`], 5_000))[0]);
+  const withErrors = (errorOf) =>
+    saying((line) => line.error === undefined ? line : { ...line, error: errorOf(line) });
+
+  it("takes the body of an error for another error", async () => {
+    const start = withErrors(({ to }) => to === 1 ? "bytes are left over" : "no node");
+    assert.deepEqual(await failures(start, 10), [
+      'the answer to "get /a" is {"error":"bytes are left over"}, not {"error":-101}',
+    ]);
+  });
+
+  it("reports a lost connection as a refusal of the server", async () => {
+    assert.deepEqual(await failures(withErrors(() => -103), 12), [
+      'the answer to "set /a x" is {"error":-103}, not {"error":-4}',
+    ]);
+  });
+
+  for (const error of [0, ""]) {
+    it(`reports an unknown operation with the error ${JSON.stringify(error)}`, async () => {
+      assert.deepEqual(await failures(withErrors(() => error), 21), [
+        `the answer to "get /a" is ${JSON.stringify({ error })}, not {"error":-6} or {"error":-4}`,
+      ]);
+    });
+  }
+
+  it("has the same text for all parts of a multi", async () => {
+    const start = saying((line) => ({ ...line, errors: line.errors?.map(() => "failed") }));
+    assert.match((await failures(start, 22))[0], /"failed"\]}, not {"errors":\["\*",-110,"\*"\]}$/);
+  });
+
+  it("sets a removed watch again", async () => {
+    const request = (one) => {
+      if (!SET_WATCHES.includes(one.header.type)) return [one];
+      const record = { ...one.body.record, dataWatches: ["/a", "/b"] };
+      return [{ ...one, body: { ...one.body, record } }];
+    };
+    assert.deepEqual(await failures(having(() => ({ request })), 30), [
+      "dataWatches has 2 entries; Java sends 1",
+    ]);
+  });
+});
+
 describe("zkpeer conform client accepts a client that", () => {
   const results = async (start: StartProgram, ...numbers: number[]) =>
     (await run(start, numbers.map((n) => `client/${n}`), 5_000))
@@ -128,13 +189,77 @@ describe("zkpeer conform client accepts a client that", () => {
     ]);
   });
 
+  it("reports every error as a text", async () => {
+    const textOf = (code) => code === 0 ? 0 : `it failed with ${errorName(code)}`;
+    const start = saying(({ state, error, errors, ...rest }) =>
+      state === "authFailed" ? null : {
+        ...rest,
+        state,
+        error: error && `${textOf(error)} in request ${rest.to}`,
+        errors: errors?.map(textOf),
+      }
+    );
+    assert.deepEqual(await results(start, 9, 10, 12, 20, 21, 22), Array(6).fill("passed"));
+  });
+
+  it("has one code for all errors of a server, where the code is not the subject", async () => {
+    const start = saying((line) => line.error === undefined ? line : { ...line, error: -1 });
+    assert.deepEqual(await results(start, 9, 21), ["passed", "passed"]);
+  });
+
+  it("hides that it has connected again, or has taken a new session", async () => {
+    const connect = (request) => ({ ...request, sessionId: 0n, lastZxidSeen: 0n });
+    const start: StartProgram = (...args) => {
+      let count = 0;
+      const hide = (line) => line.state === "connected" && count++ > 0 ? null : line;
+      return saying(hide, having(() => ({ connect })))(...args);
+    };
+    const outcomes = await run(start, ["client/2", "client/12", "client/28"], 2_000);
+    assert.deepEqual(outcomes.flatMap(sentencesOf), []);
+  });
+
+  it("keeps children in another order", async () => {
+    const start = saying((line) => ({ ...line, children: line.children?.toReversed() }));
+    assert.deepEqual(await results(start, 6), ["passed"]);
+  });
+
+  it("sets each kind of watches again in a request of its own", async () => {
+    const request = (one) => {
+      if (!SET_WATCHES.includes(one.header.type)) return [one];
+      const lists = Object.keys(one.body.record).filter((name) => name.endsWith("Watches"));
+      const empty = { ...one.body.record, ...Object.fromEntries(lists.map((name) => [name, []])) };
+      return lists.map((name) => ({
+        ...one,
+        body: { ...one.body, record: { ...empty, [name]: one.body.record[name] } },
+      }));
+    };
+    assert.deepEqual(await results(having(() => ({ request })), 13, 14), ["passed", "passed"]);
+  });
+
+  it("takes a new session as soon as it is turned away", async () => {
+    const connect = (request) => ({ ...request, sessionId: 0n, lastZxidSeen: 0n });
+    const [{ end }] = await run(having(() => ({ connect })), ["client/27"], 1_000);
+    assert.equal(end, "passed");
+  });
+
+  it("has only the fault of another case", async () => {
+    const dropsWatches = ({ header }) => SET_WATCHES.includes(header.type);
+    const found = await Promise.all([
+      results((...args) => ({ ...own(...args), tell() {} }), 1),
+      results(saying((line) => line.event === undefined ? line : null), 11),
+      results(having(() => ({ isOnce: true })), 17, 21),
+      results(having(() => ({ request: (one) => dropsWatches(one) ? [] : [one] })), 30),
+    ]);
+    assert.deepEqual(found.flat(), Array(5).fill("passed"));
+  });
+
   it("is late once, and tries that case again", async () => {
     let starts = 0;
     const start: StartProgram = (...args) => {
       const program = own(...args);
       return ++starts === 1 ? { ...program, tell() {} } : program;
     };
-    const [{ end, isSecondTry }] = await run(start, ["client/1"], 2_000);
+    const [{ end, isSecondTry }] = await run(start, ["client/26"], 2_000);
     assert.deepEqual([end, isSecondTry], ["passed", true]);
   });
 });

@@ -382,7 +382,7 @@ describe("a program stays green with its file, until it gets a new bug:", () => 
     const program = 'node lib/conform/client/programs/node_program.cjs "$0" "$1"';
     const { known, out } = await staysGreen((options, hasNewBug) => {
       const bug = hasNewBug ? " | sed -u s/data/date/" : "";
-      const cases = only("client/1", "client/9", "client/26");
+      const cases = only("client/7", "client/9", "client/26");
       const args = ["client", ...cases, "--strict", "--repeat", "1", "--wait", "60", ...options];
       return runConform([...args, "--", "sh", "-c", program + bug], fakeIo(process.env, root));
     }, 1);

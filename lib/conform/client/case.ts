@@ -78,10 +78,23 @@ export type ClientStep =
   | { readonly kind: "serve"; readonly manner: Partial<Manner> }
   /** Gives the program a command. */
   | { readonly kind: "tell"; readonly command: string }
-  /** The program must answer the command with one of these. */
-  | { readonly kind: "answered"; readonly command: string; readonly wanted: readonly Json[] }
+  /** The program must answer the command with one of these. A text may replace an error code. */
+  | {
+    readonly kind: "answered";
+    readonly command: string;
+    readonly wanted: readonly Json[];
+    /** These are right too, but a failure does not name them. */
+    readonly tolerated?: readonly Json[];
+  }
   /** The program must say one of these next. */
-  | { readonly kind: "reported"; readonly wanted: readonly Json[] }
+  | {
+    readonly kind: "reported";
+    readonly wanted: readonly Json[];
+    /** It may stay silent: in any case, or if its client can read data. */
+    readonly silence?: "allowed" | "if it works";
+  }
+  /** The errors that the program has answered these two commands with must be the same. */
+  | { readonly kind: "sameError"; readonly commands: readonly [string, string] }
   /** The client must read data again soon, whatever has happened to its connection. */
   | { readonly kind: "recovers" }
   /** The client must do one of these next, with fields like one of `wanted`. */
@@ -93,6 +106,10 @@ export type ClientStep =
     readonly as?: string;
     /** For what a client must do by itself in this time. */
     readonly withinMs?: number;
+    /** The client need not do it at all. */
+    readonly isOptional?: boolean;
+    /** The client may spread the lists of the request over several requests. */
+    readonly isDivisible?: boolean;
   }
   /** The client may do this so many times while the time passes, and must do it like `wanted`. */
   | {
@@ -128,8 +145,12 @@ export type ClientStep =
   /** Of so many clients, one at least must try another server first than the others. */
   | { readonly kind: "differ"; readonly starts: number };
 
+export type StepOf<Kind extends ClientStep["kind"]> = Extract<ClientStep, { readonly kind: Kind }>;
+
 /** Stands for any value in what a program must answer. */
 export const ANY = "*";
+/** Stands for any error code but 0, and for any text of an error. */
+export const ANY_ERROR = "an error";
 /** The data of every node. */
 export const DATA = "data";
 /** Some clients ask for the Stat as well. */
@@ -141,7 +162,7 @@ export const serve = (manner: Partial<Manner>): ClientStep => ({ kind: "serve", 
 export const reply = (op: number, instead: Reply): ClientStep =>
   serve({ replies: { [op]: instead } });
 export const tell = (command: string): ClientStep => ({ kind: "tell", command });
-export const answered = (command: string, ...wanted: readonly Json[]): ClientStep => ({
+export const answered = (command: string, ...wanted: readonly Json[]): StepOf<"answered"> => ({
   kind: "answered",
   command,
   wanted,
@@ -150,13 +171,24 @@ export const ask = (command: string, ...wanted: readonly Json[]): readonly Clien
   tell(command),
   answered(command, ...wanted),
 ];
-export const reported = (...wanted: readonly Json[]): ClientStep => ({ kind: "reported", wanted });
-export const connects = (...wanted: readonly Value[]): ClientStep => ({
+/** The command must fail. Java's client has one of these codes, but any error will do. */
+export const fails = (command: string, ...codes: readonly number[]): readonly ClientStep[] => [
+  tell(command),
+  { ...answered(command, ...codes.map((error) => ({ error }))), tolerated: [{ error: ANY_ERROR }] },
+];
+export const reported = (...wanted: readonly Json[]): StepOf<"reported"> => ({
+  kind: "reported",
+  wanted,
+});
+export const connects = (...wanted: readonly Value[]): StepOf<"does"> => ({
   kind: "does",
   acts: ["connect"],
   wanted,
 });
-export const sends = (op: number | readonly number[], ...wanted: readonly Value[]): ClientStep => ({
+export const sends = (
+  op: number | readonly number[],
+  ...wanted: readonly Value[]
+): StepOf<"does"> => ({
   kind: "does",
   acts: typeof op === "number" ? [op] : op,
   wanted,
@@ -190,6 +222,10 @@ export const event = (type: number, path: string, zxid: bigint | null = null): C
   zxid,
 });
 export const bytes = (hex: string): ClientStep => ({ kind: "bytes", hex });
+export const sameError = (...commands: [string, string]): ClientStep => ({
+  kind: "sameError",
+  commands,
+});
 export const recovers: ClientStep = { kind: "recovers" };
 export const release: ClientStep = { kind: "release" };
 export const mute: ClientStep = { kind: "mute" };
@@ -199,6 +235,11 @@ export const differ = (starts: number): ClientStep => ({ kind: "differ", starts 
 
 /** The client gets a session, and its program knows. */
 export const session: readonly ClientStep[] = [connects(), reported({ state: "connected" })];
+/** The client connects again. Some libraries hide that from their callers. */
+export const reconnects: readonly ClientStep[] = [
+  connects(),
+  { ...reported({ state: "connected" }), silence: "if it works" },
+];
 /** The connection works. */
 export const works: readonly ClientStep[] = ask("get /works", { data: DATA });
 export { text };

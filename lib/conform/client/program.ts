@@ -2,7 +2,7 @@
 // docs/test/conformance_clients.md describes both for people who write such a program.
 
 import { isJsonObject, type Json } from "../../codec/json.ts";
-import { ANY } from "./case.ts";
+import { ANY, ANY_ERROR } from "./case.ts";
 
 export interface ProgramHandler {
   /** A line of the program's standard output. */
@@ -36,10 +36,35 @@ export function readLine(line: string): Line | null {
   }
 }
 
+const isText = (json: Json | undefined): json is string => typeof json === "string" && json !== "";
+
+/** Whether a line is like `wanted`. A library that has no code for an error may give a text. */
+export function isLike(line: Line, wanted: Json): boolean {
+  if (!isJsonObject(wanted)) return false;
+  const coded = { ...line };
+  if (isText(line.error) && typeof wanted.error === "number") coded.error = wanted.error;
+  if (Array.isArray(line.errors) && Array.isArray(wanted.errors)) {
+    const codes: readonly Json[] = wanted.errors;
+    // A text that the part before has too does not show which part has failed.
+    coded.errors = line.errors.map((error, at, all) =>
+      isText(error) && error !== all[at - 1] && typeof codes[at] === "number" ? codes[at] : error
+    );
+  }
+  return fits(coded, wanted);
+}
+
+/** Whether two errors are the same but for the paths and numbers in their texts. */
+export function isSameError(left: Json, right: Json): boolean {
+  const shapeOf = (error: Json): Json =>
+    isText(error) ? error.replace(/\/\w+|0x[\da-f]+|\d+/gi, "*") : error;
+  return shapeOf(left) === shapeOf(right);
+}
+
 /** Whether `json` has everything that `wanted` has; {@link ANY} stands for any value. */
-export function fits(json: Json | undefined, wanted: Json): boolean {
+function fits(json: Json | undefined, wanted: Json): boolean {
   if (json === undefined) return false;
   if (wanted === ANY) return true;
+  if (wanted === ANY_ERROR) return isText(json) || typeof json === "number" && json !== 0;
   if (wanted === null || typeof wanted !== "object") return json === wanted;
   if (Array.isArray(wanted)) {
     return Array.isArray(json) && json.length === wanted.length &&

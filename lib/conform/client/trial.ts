@@ -4,7 +4,7 @@
 import { addressText } from "../../base/address.ts";
 import { isFault } from "../../base/errors.ts";
 import { fromHex } from "../../base/hex_bytes.ts";
-import type { Json } from "../../codec/json.ts";
+import { isJsonObject, type Json } from "../../codec/json.ts";
 import type { Address, Clock, Millis } from "../../ports.ts";
 import type { Value } from "../case.ts";
 import type { ConnectionPorts } from "../connection.ts";
@@ -14,9 +14,25 @@ import { LINE_MAX } from "../sentences.ts";
 import { mark } from "../transcript.ts";
 import { differences, type Scope } from "../value.ts";
 import { brokenRule, reason, type Wrong } from "../wrong.ts";
-import { type Act, type ClientCase, type ClientStep, DATA, session, START } from "./case.ts";
+import {
+  type Act,
+  type ClientCase,
+  type ClientStep,
+  DATA,
+  session,
+  START,
+  type StepOf,
+} from "./case.ts";
 import { missing, nameOf } from "./missing.ts";
-import { fits, type Line, type Program, readLine, type StartProgram, UNABLE } from "./program.ts";
+import {
+  isLike,
+  isSameError,
+  type Line,
+  type Program,
+  readLine,
+  type StartProgram,
+  UNABLE,
+} from "./program.ts";
 import { type Deed, ScriptedServer } from "./server.ts";
 
 export interface TrialOptions {
@@ -32,13 +48,31 @@ export type Verdict = Omit<Outcome, "case" | "ms">;
 
 /** A program may take this much longer to start and to connect than to do something else. */
 const START_FACTOR = 3;
+/** The command that shows whether a client can read data. */
+const PROBE = "get /works";
+/** How long a client that is connected may take for it. */
+const PROBE_MS = 3_000;
 /** The pause between requests of a client that must recover. */
 const RETRY_MS = 200;
+/** How long to wait for the next part of a divided request, and for a line that need not come. */
+const MOMENT_MS = 1_000;
 /** Lines that no step has looked at. */
 const LINES_MAX = 10_000;
 
 /** Thrown when the program cannot do what the case needs. */
 class Unable extends Error {}
+
+/** The fields of the first request, with the items of the second one added to its lists. */
+function joined(first: Json, second: Json): Json {
+  if (!isJsonObject(first) || !isJsonObject(second)) return first;
+  const lists = Object.entries(second).flatMap(([name, items]) => {
+    const earlier = first[name];
+    return Array.isArray(items)
+      ? [[name, [...Array.isArray(earlier) ? earlier : [], ...items]]]
+      : [];
+  });
+  return { ...first, ...Object.fromEntries(lists) };
+}
 
 export class Trial {
   readonly #case: ClientCase;
@@ -62,6 +96,8 @@ export class Trial {
   /** The number of each command's latest use. */
   readonly #commands = new Map<string, number>();
   #commandsGiven = 0;
+  /** The latest answer to each command that a step has accepted, and what that step wanted. */
+  readonly #accepted = new Map<string, readonly [answer: Line, wanted: readonly Json[]]>();
   /** The first command that the program does not have. */
   #unknown: string | null = null;
   #wake: () => void = () => {};
@@ -170,9 +206,11 @@ export class Trial {
         this.#tell(step.command);
         return [];
       case "answered":
-        return await this.#answered(step.command, step.wanted);
+        return await this.#answered(step.command, step.wanted, step.tolerated);
+      case "sameError":
+        return this.#sameError(step.commands);
       case "reported":
-        return await this.#reported(step.wanted);
+        return await this.#reported(step);
       case "recovers":
         return await this.#recovers();
       case "does":
@@ -225,23 +263,46 @@ export class Trial {
     }, ms);
   }
 
-  async #answered(command: string, wanted: readonly Json[]): Promise<Wrong[]> {
+  async #answered(
+    command: string,
+    wanted: readonly Json[],
+    tolerated: readonly Json[] = [],
+  ): Promise<Wrong[]> {
     const to = this.#commands.get(command) ?? 0;
     const answer = await this.#line((line) => line.to === to);
-    const short = command.slice(0, LINE_MAX);
-    if (answer !== null && (wanted.length === 0 || wanted.some((one) => fits(answer, one)))) {
-      return [];
+    const right = [...wanted, ...tolerated];
+    if (answer === null || right.length > 0 && !right.some((one) => isLike(answer, one))) {
+      return this.#wrongAnswer(command, answer, wanted);
     }
-    mark([this.#entries.get(to)]);
+    this.#accepted.set(command, [answer, wanted]);
+    return [];
+  }
+
+  /** The kit cannot read a text, but one that differs from the other answer is another error. */
+  #sameError(commands: readonly string[]): Wrong[] {
+    const [first, second] = commands.map((command) => {
+      const [answer, wanted] = this.#accepted.get(command) ?? [{}, []];
+      return { command, answer, wanted };
+    });
+    if (isSameError(first.answer.error, second.answer.error)) return [];
+    const { command, answer, wanted } = typeof first.answer.error === "string" ? first : second;
+    return this.#wrongAnswer(command, answer, wanted);
+  }
+
+  #wrongAnswer(command: string, answer: Line | null, wanted: readonly Json[]): Wrong[] {
+    const short = command.slice(0, LINE_MAX);
+    mark([this.#entries.get(this.#commands.get(command) ?? 0)]);
     if (answer === null) return [this.#nothing(`the program does not answer "${short}"`)];
     mark([this.#entries.get(answer)]);
     const { to: _, ...rest } = answer;
     return [{ kind: "program's answer", command: short, answer: rest, right: wanted }];
   }
 
-  async #reported(wanted: readonly Json[]): Promise<Wrong[]> {
-    const isMeant = (line: Line): boolean => wanted.some((one) => fits(line, one));
-    if (await this.#line(isMeant) !== null) return [];
+  async #reported({ wanted, silence }: StepOf<"reported">): Promise<Wrong[]> {
+    const isMeant = (line: Line): boolean => wanted.some((one) => isLike(line, one));
+    const ms = silence === "allowed" ? MOMENT_MS : this.#patienceMs;
+    if (await this.#line(isMeant, ms) !== null || silence === "allowed") return [];
+    if (silence === "if it works" && this.#end === null && await this.#works()) return [];
     const earlier = this.#takenLines.filter(isMeant);
     const others = this.#lines.filter(({ to }) => to === undefined);
     mark([...earlier, ...others].map((line) => this.#entries.get(line)));
@@ -250,14 +311,21 @@ export class Trial {
     return [this.#nothing(`the program does not report ${right}${again}`)];
   }
 
+  /** Asks once, since the client has had its time to connect. */
+  async #works(): Promise<boolean> {
+    this.#tell(PROBE);
+    const to = this.#commandsGiven;
+    const answer = await this.#line((line) => line.to === to, Math.min(this.#patienceMs, PROBE_MS));
+    return answer !== null && isLike(answer, { data: DATA });
+  }
+
   /** Requests may fail until the client has connected again. */
   async #recovers(): Promise<Wrong[]> {
     const deadline = this.#clock.now().mono + this.#patienceMs;
-    const command = "get /works";
     let wrong: Wrong[];
     do {
-      this.#tell(command);
-      wrong = await this.#answered(command, [{ data: DATA }]);
+      this.#tell(PROBE);
+      wrong = await this.#answered(PROBE, [{ data: DATA }]);
       if (wrong.length === 0) return [];
       await this.#until(() => null, RETRY_MS);
     } while (this.#end === null && this.#clock.now().mono < deadline);
@@ -278,17 +346,27 @@ export class Trial {
     }, ms);
   }
 
-  async #does(step: Extract<ClientStep, { readonly kind: "does" }>): Promise<Wrong[]> {
+  async #does(step: StepOf<"does">): Promise<Wrong[]> {
     // Some clients notice a lost connection only when a ping stays unanswered.
     const ms = step.withinMs ?? (step.acts.includes("connect") ? this.#startMs : this.#patienceMs);
     const deed = await this.#deed(step.acts, ms);
-    if (deed === null) return this.#missing(step.acts, ms);
+    if (deed === null) return step.isOptional === true ? [] : this.#missing(step.acts, ms);
     if (step.as !== undefined) this.#answers.set(step.as, deed.fields);
-    const wrong = deed.wrong !== null
-      ? [brokenRule(deed.wrong)]
-      : this.#compare(deed.fields, step.wanted);
+    const wrong = deed.wrong !== null ? [brokenRule(deed.wrong)] : await this.#judge(deed, step);
     if (wrong.length > 0) mark([deed.entry]);
     return wrong;
+  }
+
+  /** A request that may be divided is wrong only when no further part mends it. */
+  async #judge(first: Deed, { acts, wanted, isDivisible }: StepOf<"does">): Promise<Wrong[]> {
+    const deadline = this.#clock.now().mono + MOMENT_MS;
+    for (let { fields } = first;;) {
+      const wrong = this.#compare(fields, wanted);
+      if (wrong.length === 0 || isDivisible !== true) return wrong;
+      const next = await this.#deed(acts, Math.max(0, deadline - this.#clock.now().mono));
+      if (next?.on !== first.on) return wrong;
+      fields = joined(fields, next.fields);
+    }
   }
 
   #missing(acts: readonly Act[], ms: Millis): Wrong[] {
@@ -305,7 +383,7 @@ export class Trial {
     return wrong.some((list) => list.length === 0) ? [] : wrong[0] ?? [];
   }
 
-  async #atMost(step: Extract<ClientStep, { readonly kind: "atMost" }>): Promise<Wrong[]> {
+  async #atMost(step: StepOf<"atMost">): Promise<Wrong[]> {
     const { act, times, ms, wanted } = step;
     const until = this.#clock.now().mono + ms;
     const came: Deed[] = [];

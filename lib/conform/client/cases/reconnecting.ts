@@ -11,6 +11,7 @@ import {
   event,
   forget,
   pause,
+  reconnects,
   reply,
   reported,
   sends,
@@ -19,12 +20,12 @@ import {
   SET_WATCHES,
   tell,
   text,
-  works,
 } from "../case.ts";
 import { ErrorCode, OpCode } from "../../../txn/opcodes.ts";
 
-const { CONNECTIONLOSS, NONODE } = ErrorCode;
+const { CONNECTIONLOSS, NONODE, OPERATIONTIMEOUT } = ErrorCode;
 const resumed = { sessionId: same("server.sessionId"), passwd: same("server.passwd") };
+const keepsZxid = connects({ lastZxidSeen: above(0) }, { sessionId: "0x0" });
 /** 200 KiB of paths. */
 const MANY = Array.from({ length: 400 }, (_, i) => `get /${`${i}-`.padEnd(511, "x")} watch`);
 
@@ -41,7 +42,7 @@ export const RECONNECTING: readonly ClientCase[] = [
       ...ask("auth digest user:secret"),
       sends(OpCode.auth),
       event(3, "/a", -1n),
-      reported({ event: 3, path: "/a" }),
+      { ...reported({ event: 3, path: "/a" }), silence: "allowed" }, // it has read the event then
       cut,
       connects({ lastZxidSeen: same("server.zxid") }),
     ],
@@ -57,17 +58,19 @@ export const RECONNECTING: readonly ClientCase[] = [
       tell("set /a x"),
       sends(OpCode.setData, { path: "/a" }),
       cut,
-      answered("set /a x", { error: CONNECTIONLOSS }),
+      {
+        ...answered("set /a x", { error: CONNECTIONLOSS }),
+        tolerated: [{ error: OPERATIONTIMEOUT }],
+      },
       serve({ held: [] }),
-      ...session,
+      ...reconnects,
       atMost(0, OpCode.setData, 1_500),
-      ...works,
     ],
   },
   {
     id: "client/13",
     level: "must",
-    title: "a client that reconnects resumes its session, logs in again and sets its watches again",
+    title: "a client that reconnects resumes its session, logs in again, then sets its watches",
     see: "client.md 6.4",
     steps: [
       ...session,
@@ -79,13 +82,17 @@ export const RECONNECTING: readonly ClientCase[] = [
       sends(OpCode.auth),
       cut,
       connects(resumed),
+      // Before the login, a missed event of a protected node would be lost (client.md 6.4).
       sends(OpCode.auth, { scheme: "digest", auth: text("user:secret") }),
-      sends(SET_WATCHES, {
-        relativeZxid: same("server.zxid"),
-        dataWatches: having("/a"),
-        existWatches: having("/b"),
-        childWatches: having("/c"),
-      }),
+      {
+        ...sends(SET_WATCHES, {
+          relativeZxid: same("server.zxid"),
+          dataWatches: having("/a"),
+          existWatches: having("/b"),
+          childWatches: having("/c"),
+        }),
+        isDivisible: true,
+      },
     ],
   },
   {
@@ -100,10 +107,13 @@ export const RECONNECTING: readonly ClientCase[] = [
       ...ask("watch /b recursive", {}),
       cut,
       connects(resumed),
-      sends(OpCode.setWatches2, {
-        persistentWatches: ["/a"],
-        persistentRecursiveWatches: ["/b"],
-      }),
+      {
+        ...sends(OpCode.setWatches2, {
+          persistentWatches: ["/a"],
+          persistentRecursiveWatches: ["/b"],
+        }),
+        isDivisible: true,
+      },
     ],
   },
   {
@@ -145,8 +155,8 @@ export const RECONNECTING: readonly ClientCase[] = [
       ...session,
       ...ask("create /a x", { path: "/a" }),
       forget,
-      connects({ ...resumed, lastZxidSeen: above(0) }, { sessionId: "0x0" }),
-      connects({ ...resumed, lastZxidSeen: above(0) }, { sessionId: "0x0" }),
+      keepsZxid,
+      { ...keepsZxid, isOptional: true }, // it may give up, or have a new session by now
     ],
   },
   {
@@ -160,7 +170,7 @@ export const RECONNECTING: readonly ClientCase[] = [
       ...ask("create /a x", { path: "/a" }),
       forget,
       pause(3_000),
-      reported({ state: "expired" }, { state: "connected" }),
+      { ...reported({ state: "expired" }, { state: "connected" }), silence: "if it works" },
     ],
   },
   {
@@ -177,7 +187,8 @@ export const RECONNECTING: readonly ClientCase[] = [
       sends(OpCode.removeWatches, { path: "/a" }),
       cut,
       connects(resumed),
-      sends(SET_WATCHES, { dataWatches: ["/b"] }),
+      // Whether it sets the other watch again is the subject of client/13.
+      { ...sends(SET_WATCHES, { dataWatches: ["/b"] }, { dataWatches: [] }), isOptional: true },
     ],
   },
 ];

@@ -1,13 +1,12 @@
 // How a client keeps its session while nothing happens, and how it ends it. The session timeouts are
 // short, and each limit leaves a second or more for a slow machine.
 
-import { same } from "../../case.ts";
 import {
   answered,
   type ClientCase,
-  connects,
   leaves,
   mute,
+  pause,
   pings,
   release,
   sends,
@@ -43,7 +42,7 @@ export const SILENCE: readonly ClientCase[] = [
       ...works,
       mute,
       leaves(SILENT_MS),
-      connects({ sessionId: same("server.sessionId") }),
+      pause(500), // a program that crashes closes its connection too
     ],
   },
   {
