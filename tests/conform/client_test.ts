@@ -299,6 +299,12 @@ describe("zkpeer conform client on the command line", () => {
     assert.match(err, /came: the program has ended, with exit code 4: error: no client\n$/);
   });
 
+  it("quotes the message of a panic, however many frames follow it", async () => {
+    const frames = "yes 'panic({0x4a1e20, 0x4d2f38})' | head -1000";
+    const { err } = await conform(...program(`(echo "panic: no route"; ${frames}) >&2; exit 2\n`));
+    assert.match(err, /the program has ended, with exit code 2: panic: no route\n$/);
+  });
+
   it("tests our own client, and writes a JUnit file", async () => {
     const args = ["--program", "zkpeer", "--only", "client/7", "--junit", "junit.xml"];
     const { code, out, err } = await conform(...args, "--html", "page.html");

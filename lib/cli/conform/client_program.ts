@@ -4,6 +4,7 @@
 import { execFile, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { Fault } from "../../base/errors.ts";
+import { LastWords } from "../../conform/client/last_words.ts";
 import type { StartProgram } from "../../conform/client/program.ts";
 import type { ReadyProgram } from "../../conform/client/programs.ts";
 import { adopt } from "../../launch/child.ts";
@@ -12,8 +13,6 @@ import type { CliIo } from "../frame/io.ts";
 
 /** The rest of a longer line is lost. */
 const LINE_MAX = 1_000_000;
-/** How much of a program's last error output is searched for the reason of its end. */
-const LAST_WORDS = 4_000;
 
 /** Builds a ready program in an empty folder. Throws Fault CONFIG when that fails. */
 export async function built(
@@ -42,10 +41,18 @@ export async function built(
   return ready.command.map(filled);
 }
 
-/** The last line of an error output that names an error; else its last line. */
-function reasonIn(output: string): string {
-  const lines = output.split(/\r?\n/).filter((line) => /^\S/.test(line));
-  return lines.findLast((line) => /error|exception|panic|fatal/i.test(line)) ?? lines.at(-1) ?? "";
+/** Cuts a stream into lines. `end` passes on a last line that has no newline. */
+function linesTo(take: (line: string) => void): { push(chunk: Uint8Array): void; end(): void } {
+  const decoder = new TextDecoder();
+  let begun = "";
+  return {
+    push(chunk) {
+      const lines = (begun + decoder.decode(chunk, { stream: true })).split(/\r?\n/);
+      begun = (lines.pop() ?? "").slice(0, LINE_MAX);
+      for (const line of lines) take(line);
+    },
+    end: () => take(begun),
+  };
 }
 
 /**
@@ -63,17 +70,10 @@ export const processOf =
     const kill = adopt(child);
     const killNow = (): void => kill("SIGKILL");
     io.signal.addEventListener("abort", killNow);
-    const decoder = new TextDecoder();
-    let begun = "";
-    let lastWords = "";
-    child.stdout.on("data", (chunk: Uint8Array) => {
-      const lines = (begun + decoder.decode(chunk, { stream: true })).split(/\r?\n/);
-      begun = (lines.pop() ?? "").slice(0, LINE_MAX);
-      for (const line of lines) handler.line(line);
-    });
-    child.stderr.on("data", (chunk: Uint8Array) => {
-      lastWords = (lastWords + new TextDecoder().decode(chunk)).slice(-LAST_WORDS);
-    });
+    const lastWords = new LastWords();
+    const errors = linesTo((line) => lastWords.add(line));
+    child.stdout.on("data", linesTo((line) => handler.line(line)).push);
+    child.stderr.on("data", errors.push);
     child.stdin.on("error", () => {
       // It has ended; "close" says how.
     });
@@ -82,7 +82,8 @@ export const processOf =
       io.signal.removeEventListener("abort", killNow);
       if (code === null && signal === null) return; // Deno says only afterwards that it cannot run
       const how = code === null ? `by ${signal}` : `with exit code ${code}`;
-      const reason = reasonIn(lastWords);
+      errors.end();
+      const { reason } = lastWords;
       handler.ended(code, reason === "" ? how : `${how}: ${reason}`);
     });
     return {
