@@ -22,13 +22,18 @@ export interface ProxyResult {
   readonly isGone: boolean;
 }
 
+export interface ProxyOptions extends RunOptions {
+  /** Gets a line that says how far the comparison is, whenever that changes. */
+  readonly progressed?: (text: string) => void;
+}
+
 /**
  * `options.restart` starts the proxy again. `options.ended` is called twice for a case, once for
  * each way. Faults: as {@link runCases}, for either address.
  */
 export async function compareProxy(
   cases: readonly Case[],
-  options: RunOptions,
+  options: ProxyOptions,
   behind: Address,
 ): Promise<ProxyResult> {
   const left: string[] = [];
@@ -40,8 +45,11 @@ export async function compareProxy(
     return new Map(result.outcomes.map((outcome) => [outcome.case.id, asFailure(outcome)]));
   };
   const direct = { address: behind, restart: undefined };
-  const past = await run(cases, direct);
-  const through = await run(cases, {});
+  const tally = new Tally(cases.length, options);
+  const past = await run(cases, { ...direct, ended: (outcome) => tally.endedPast(outcome) });
+  const through = await run(cases, {
+    ended: (outcome) => tally.endedThrough(outcome, past.get(outcome.case.id)),
+  });
   const outcomes = new Map<string, Outcome>();
   for (const [id, outcome] of through) {
     const other = past.get(id);
@@ -58,6 +66,45 @@ export async function compareProxy(
     }
   }
   return { outcomes: Array.from(outcomes.values()), left, isGone };
+}
+
+/** Counts the cases of both ways. The last run past the proxy may still excuse one that differs. */
+class Tally {
+  readonly #count: number;
+  readonly #options: ProxyOptions;
+  #past = 0;
+  #through = 0;
+  #differing = 0;
+
+  constructor(count: number, options: ProxyOptions) {
+    this.#count = count;
+    this.#options = options;
+    this.#tell();
+  }
+
+  endedPast(outcome: Outcome): void {
+    this.#options.ended?.(outcome);
+    this.#past++;
+    this.#tell();
+  }
+
+  endedThrough(outcome: Outcome, past: Outcome | undefined): void {
+    this.#options.ended?.(outcome);
+    this.#through++;
+    if (past !== undefined && compared(asFailure(outcome), past, past).end === "failed") {
+      this.#differing++;
+    }
+    this.#tell();
+  }
+
+  #tell(): void {
+    this.#options.progressed?.(
+      this.#through === 0
+        ? `${this.#past} of ${this.#count} cases past the proxy`
+        : `${this.#through} of ${this.#count} cases through the proxy, ` +
+          `${this.#differing} with other answers`,
+    );
+  }
 }
 
 /** `past` and `again` are two runs without the proxy. */

@@ -72,6 +72,26 @@ describe("zkpeer conform proxy", () => {
     }
   });
 
+  it("counts the cases that differ while it runs", async () => {
+    const faulty = await startFaulty(
+      server.port,
+      changes(OpCode.getACL, (got) => ({ ...got, acl: [] })),
+    );
+    const lines: string[] = [];
+    try {
+      await compareProxy(choose(["create/1", "acl/10"]), {
+        ...COMMON,
+        address: { host: "127.0.0.1", port: faulty.port },
+        progressed: (text) => lines.push(text),
+      }, { host: "127.0.0.1", port: server.port });
+    } finally {
+      await faulty.stop();
+    }
+    assert.deepEqual(lines.slice(0, 3), [0, 1, 2].map((n) => `${n} of 2 cases past the proxy`));
+    assert.match(lines[3], /^1 of 2 cases through the proxy, [01] with other answers$/);
+    assert.deepEqual(lines.slice(4), ["2 of 2 cases through the proxy, 1 with other answers"]);
+  });
+
   it("ignores the order of lists, and nodes that others create meanwhile", async () => {
     const reversed = (name) => (record) => ({ [name]: record[name].toReversed() });
     const inner = await startFaulty(server.port, changes(OpCode.getChildren, reversed("children")));

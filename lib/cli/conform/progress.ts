@@ -10,13 +10,13 @@ export class Progress implements Disposable {
   readonly #timer: ReturnType<typeof setInterval>;
   #ended = 0;
   #failed = 0;
-  #repeats: string | null = null;
+  #text: string | null = null;
 
   /** `count` is the number of cases. */
   constructor(count: number, io: CliIo, everyMs = EVERY_MS) {
     this.#timer = setInterval(() => {
       const first = `${this.#ended} of ${count} cases, ${this.#failed} failed`;
-      io.stderr.write(`progress: ${this.#repeats ?? first}\n`);
+      io.stderr.write(`progress: ${this.#text ?? first}\n`);
     }, everyMs);
   }
 
@@ -27,7 +27,12 @@ export class Progress implements Disposable {
 
   /** All cases have ended, and `count` of them run again. */
   repeats(round: number, count: number): void {
-    this.#repeats = `repeat ${round}, of ${count} cases`;
+    this.show(`repeat ${round}, of ${count} cases`);
+  }
+
+  /** Shows this text from now on, in place of the count of cases. */
+  show(text: string): void {
+    this.#text = text;
   }
 
   [Symbol.dispose](): void {

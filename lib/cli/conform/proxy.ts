@@ -61,7 +61,7 @@ gone, a case did not run, or a server cannot be reached, 2 wrong arguments.
     }
     const ports = hostRemote();
     const release = await releaseOf(ports, behind) ?? ZOOKEEPER_VERSION;
-    using progress = new Progress(2 * cases.length, io);
+    using progress = new Progress(cases.length, io);
     try {
       const results = await runSuite({
         mode: "proxy",
@@ -76,7 +76,7 @@ gone, a case did not run, or a server cannot be reached, 2 wrong arguments.
             release,
             patienceMs: options.wait,
             restart: restart === null ? undefined : () => runCommand(restart, io.cwd),
-            ended: () => progress.add({ result: "passed" }), // only the comparison can fail
+            progressed: ended === null ? undefined : (text) => progress.show(text),
             isStopped: () => io.signal.aborted,
           }, behind);
           for (const outcome of outcomes) ended?.(outcome, release);
