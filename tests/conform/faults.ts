@@ -504,6 +504,12 @@ export const FAULTS: readonly (readonly [what: string, fault: Planted, only?: st
       path: record.path === "" ? "/missing" : record.path,
     })),
   }],
+  ["has no root", {
+    ...asks(OpCode.exists, (record: { path: string }) => ({
+      ...record,
+      path: record.path === "/" ? "/missing" : record.path,
+    })),
+  }, "read/15"],
   ["has no /zookeeper/config", {
     ...asks(OpCode.getData, (record: { path: string }) => ({
       ...record,

@@ -12,7 +12,7 @@ import { runConform } from "../support/conform.ts";
 import { fakeIo } from "../support/fakes/io.ts";
 import { type Planted, startFaulty } from "../support/planted_faults/faulty_server.ts";
 import { until } from "../support/until.ts";
-import { changesHeader } from "./faults.ts";
+import { changes, changesHeader } from "./faults.ts";
 
 let server: EmbeddedServer;
 before(async () => {
@@ -57,6 +57,27 @@ describe("zkpeer conform server passes a server that", () => {
     const { code, out } = await test({ connected }, "connect/8 connect/9 connect/10 connect/25");
     assert.match(out, /must 3\/3, should 0\/1/);
     assert.equal(code, 0);
+  });
+
+  it("has a short password, in all cases but the one about its length", async () => {
+    const connected = (response, readOnly) => ({
+      response: { ...response, passwd: new Uint8Array(8) },
+      readOnly,
+    });
+    const only = [1, 2, 3, 5, 13, 14, 15, 17].map((number) => `connect/${number}`).join(" ");
+    assert.match(
+      (await test({ connected }, only)).out,
+      /^gets passwd wrong: 1 case \(connect\/1\)/,
+    );
+  });
+
+  it("has wrong fields in a Stat, in the cases that are not about them", async () => {
+    const wrong = { ephemeralOwner: 1n, numChildren: 0, cversion: 0 };
+    const change = (record) => ({ ...record, stat: { ...record.stat, ...wrong } });
+    for (const op of [OpCode.exists, OpCode.getData]) {
+      const { code, out } = await test(changes(op, change), "read/9 read/15 multi/1");
+      assert.equal(code, 0, out);
+    }
   });
 
   it("has negative session ids, as member 200 does", async () => {

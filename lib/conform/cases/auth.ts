@@ -109,7 +109,7 @@ export const AUTH: Group = {
     {
       id: "auth/7",
       level: "must",
-      title: "a sasl request is answered where SASL is not set up",
+      title: "a sasl request is answered with a null token where SASL is not set up",
       see: "client.md 9.2",
       about: ["sasl"],
       steps: [

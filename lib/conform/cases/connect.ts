@@ -29,7 +29,7 @@ import {
 import { ErrorCode } from "../../txn/opcodes.ts";
 
 /** The session ids of members with an id above 127 are negative. */
-const SESSION = { protocolVersion: 0, timeOut: above(0), sessionId: not("0x0"), passwd: bytes(16) };
+const SESSION = { timeOut: above(0), sessionId: not("0x0") };
 /** What a server sends when it does not know the session. */
 const INVALID = { timeOut: 0, sessionId: "0x0" };
 const WRONG_PASSWORD = "AQIDBAUGBwgJCgsMDQ4PEA==";
@@ -51,7 +51,9 @@ export const CONNECT: Group = {
       level: "must",
       title: "a new session gets an id, a timeout, a password of 16 bytes, and the read-only flag",
       see: "client.md 2.2",
-      steps: [connect("a", {}, { ...SESSION, readOnly: false })],
+      steps: [
+        connect("a", {}, { protocolVersion: 0, ...SESSION, passwd: bytes(16), readOnly: false }),
+      ],
     },
     {
       id: "connect/2",
@@ -90,7 +92,7 @@ export const CONNECT: Group = {
       level: "should",
       title: "the protocol version of the client is ignored",
       see: "client.md 2.2",
-      steps: [connect("a", { protocolVersion: 7 }, SESSION)],
+      steps: [connect("a", { protocolVersion: 7 }, { protocolVersion: 0, ...SESSION })],
     },
     {
       id: "connect/6",

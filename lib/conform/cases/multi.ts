@@ -89,13 +89,13 @@ export const MULTI: Group = {
           { as: "multi" },
         ),
         ask(exists("$/a"), { stat: { czxid: same("multi.header.zxid") } }),
-        ask(exists("$"), { stat: { pzxid: same("multi.header.zxid"), cversion: 3 } }),
+        ask(exists("$"), { stat: { pzxid: same("multi.header.zxid") } }),
       ],
     },
     {
       id: "multi/2",
       level: "must",
-      title: "a part that fails undoes the others; the reply's header has no error",
+      title: "a part that fails undoes the others; each part has its code, the header has none",
       see: "client.md 4.7",
       about: ["multi", "check in a multi"],
       steps: [

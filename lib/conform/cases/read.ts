@@ -156,7 +156,7 @@ export const READ: Group = {
       title: "every client can read the membership in /zookeeper/config",
       see: "client.md 4.11",
       about: ["getData"],
-      steps: [ask(getData("/zookeeper/config"), { stat: { ephemeralOwner: "0x0" } })],
+      steps: [served(getData("/zookeeper/config"))],
     },
     {
       id: "read/10",
@@ -193,7 +193,7 @@ export const READ: Group = {
       id: "read/12",
       level: "must",
       since: "3.7",
-      title: "whoAmI names the user after an auth",
+      title: "whoAmI names the address, and after an auth also the user",
       see: "client.md 5.5",
       about: ["whoAmI"],
       steps: [
@@ -235,7 +235,7 @@ export const READ: Group = {
       title: "the root exists",
       see: "client.md 1.4",
       about: ["exists"],
-      steps: [ask(exists("/"), { stat: { ephemeralOwner: "0x0", numChildren: above(0) } })],
+      steps: [served(exists("/"))],
     },
     {
       id: "read/16",

@@ -102,7 +102,7 @@ export const WORDS: Group = {
     {
       id: "words/9",
       level: "should",
-      title: "envi shows the version of the server",
+      title: "envi begins with the version of the server, and has a line java.version",
       see: "operations.md 2.2",
       steps: [word("envi", ENVI)],
     },

@@ -56,7 +56,7 @@ export const WRITE: Group = {
     {
       id: "write/2",
       level: "must",
-      title: "a wrong version is an error, and the data stays",
+      title: "a wrong version is an error that leaves the data; a missing node is an error too",
       see: "client.md 3.7",
       about: ["setData"],
       steps: [

@@ -14,7 +14,7 @@ export const DISCOVERY: PeerGroup = {
     {
       id: "discovery/1",
       level: "must",
-      title: "a leader names an epoch above all that a majority has accepted",
+      title: "a leader names the protocol version, and an epoch above all that a majority accepted",
       see: "quorum.md 5.4",
       async play(stage) {
         const { peerEpoch } = await stage.elects();

@@ -294,7 +294,7 @@ export const SYNC: PeerGroup = {
       id: "sync/12",
       level: "must",
       since: "3.8.5, 3.9.2",
-      title: "a follower has the committed writes of a DIFF on disk when it acknowledges NEWLEADER",
+      title: "a follower has a DIFF and the new epoch on disk when it acknowledges NEWLEADER",
       see: "quorum.md 6.7",
       async play(stage) {
         const leader = await stage.follows();
@@ -312,7 +312,7 @@ export const SYNC: PeerGroup = {
     {
       id: "sync/13",
       level: "must",
-      title: "a follower keeps a proposal whose COMMIT comes after UPTODATE",
+      title: "a follower acknowledges NEWLEADER, UPTODATE and an open proposal, which it keeps",
       see: "quorum.md 6.7",
       async play(stage) {
         const leader = await stage.follows();
