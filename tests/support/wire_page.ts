@@ -22,7 +22,9 @@ export function blocksOf(page: string, language: string) {
 const programs = blocksOf(PAGE, "ts");
 
 /** The programs that need no server. */
-export const EXAMPLES = [...blocksOf(pathOf("README.md"), "ts"), ...programs.slice(0, -2)];
+export const EXAMPLES = [...blocksOf(pathOf("README.md"), "ts"), ...programs.slice(0, -3)];
+/** The program that answers votes. Its arguments are a sid and two hosts with election ports. */
+export const VOTER = programs[programs.length - 3];
 /** The follower and a sample of its output. Its arguments are a host, a quorum port and a sid. */
 export const FOLLOWER = programs[programs.length - 2];
 /** The last program of the page. Its arguments are the host and the election port of a server. */

@@ -12,7 +12,7 @@ describe("the examples of the codec", () => {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-examples-"));
   after(() => rmSync(dir, { recursive: true }));
 
-  it("are found", () => assert.equal(EXAMPLES.length, 10));
+  it("are found", () => assert.equal(EXAMPLES.length, 11));
 
   for (const [at, { code, output }] of EXAMPLES.entries()) {
     it(`example ${at} prints what the manual shows`, async () => {
