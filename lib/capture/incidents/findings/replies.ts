@@ -233,7 +233,7 @@ export class Replies {
     this.#said(`counter ${parent}`, conn, time, "full counter", {
       guess: "the sequence counter has overflowed, so numbers repeat or are negative, and a lock " +
         "can have several holders",
-      check: "the cversion of that parent; deleting it and creating it again resets the counter",
+      check: "zkpeer observe --top; deleting that parent and creating it again resets the counter",
     }, (count) => `gave the last sequence number of ${parent} ${count}`);
   }
 
