@@ -9,7 +9,16 @@ import { after, describe, it } from "node:test";
 import { Decoder } from "../../lib/capture/decoder.ts";
 import { ROWS_MAX } from "../../lib/capture/incidents/findings/finding.ts";
 import { runHere } from "../support/fakes/io.ts";
-import { b32, Conversation, damage, merged, pcapFile, put, seeded } from "./capture_build.ts";
+import {
+  b32,
+  Conversation,
+  damage,
+  merged,
+  pcapFile,
+  put,
+  seeded,
+  SESSION,
+} from "./capture_build.ts";
 import {
   close,
   data,
@@ -247,7 +256,9 @@ describe("the table of hosts", () => {
     const add = ({ frames }) => decoder.push(pcapFile(frames).subarray(24));
     decoder.push(pcapFile([]));
     add(close(session("10.0.2.1", 1).send(0, getData(1)).send(1, data(1, -102)), 0));
-    for (let i = 0; i < 2 * ROWS_MAX; i++) {
+    const { sessions } = decoder.correlator;
+    assert.notEqual(sessions.clientOf(SESSION), null);
+    for (let i = 0; i < ROWS_MAX + 100; i++) {
       const client = [`10.1.${i >> 8}.${i & 255}`, 40_000];
       const one = new Conversation(client, ["10.0.0.1", 2181], { time: 1e9 + i * 1e5 });
       add(close(one.open().send(0, hello(30_000)).send(1, welcome(30_000, i + 9)), 0));
@@ -255,6 +266,7 @@ describe("the table of hosts", () => {
     add(session("10.0.2.2", 2, 9).send(0, getData(1)).send(1, data(1, 0, 9000)));
     decoder.end();
     const { rows, isPartial } = decoder.facts().hosts;
+    assert.ok(sessions.has(SESSION) && sessions.clientOf(SESSION) === null, "its buffers are free");
     assert.ok(isPartial && rows.length <= ROWS_MAX, `${rows.length} rows`);
     assert.deepEqual(rows.slice(0, 2).map(({ host }) => host), ["10.0.2.2", "10.0.2.1"]);
   });

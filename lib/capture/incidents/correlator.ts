@@ -113,6 +113,7 @@ export class Correlator implements ConversationHandler {
   }
 
   left(client: ClientConnection): void {
+    this.sessions.left(client);
     this.#findings.clients.left(client);
     this.#findings.silences.left(client);
     this.#findings.trees.left(client);
@@ -199,7 +200,7 @@ export class Correlator implements ConversationHandler {
     }
   }
 
-  readonly #isCaptured = (session: SessionId): boolean => this.sessions.clientOf(session) !== null;
+  readonly #isCaptured = (session: SessionId): boolean => this.sessions.has(session);
 
   proposed(conn: Connection, txn: SeenTxn, isInform: boolean, time: number): void {
     if (txn.high !== this.#epochOfTxn) this.running(BigInt(this.#epochOfTxn = txn.high));

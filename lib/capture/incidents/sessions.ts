@@ -2,17 +2,25 @@
 // Also knows which connection carries a session now, so that a transaction finds the request it
 // came from. Bounded: the sessions that were silent for longest are forgotten first.
 
-import { makerOf, type SessionId } from "../../base/ids.ts";
+import { makerOf, type SessionId, type Sid } from "../../base/ids.ts";
 import type { SessionIncident } from "../message.ts";
 import type { ClientConnection, ConnectAnswer } from "../protocols/handler.ts";
 import type { CaptureState } from "../state.ts";
 import type { Expiry } from "./expiries.ts";
 
 const SESSIONS_MAX = 100_000;
+/** A txn may follow the end of its connection, so this many ended connections are kept whole. */
+const ENDED_MAX = 4096;
 const RELAY_NS = 100e6;
 
+/** What is left of a connection that ended long ago. A whole one takes 9 kB. */
+interface Remains {
+  readonly address: string;
+  readonly sid: Sid | null;
+}
+
 interface Session {
-  client: ClientConnection;
+  client: ClientConnection | Remains;
   server: string;
   timeoutMs: number;
   /** The client asked to close it with xid 0, so its txn looks like that of an expiry. */
@@ -26,6 +34,8 @@ type Beginning = "opened" | "resumed" | "moved";
 export class Sessions {
   readonly #state: CaptureState;
   readonly #sessions = new Map<SessionId, Session>();
+  /** Oldest first. */
+  readonly #ended: ClientConnection[] = [];
   readonly #report: (incident: SessionIncident) => void;
 
   constructor(state: CaptureState, report: (incident: SessionIncident) => void) {
@@ -33,9 +43,30 @@ export class Sessions {
     this.#state = state;
   }
 
-  /** The connection of a session, if it was captured. */
+  /** Whether the capture has had a connection of this session. */
+  has(session: SessionId): boolean {
+    return this.#sessions.has(session);
+  }
+
+  /** The connection of a session, unless it was not captured or ended long ago. */
   clientOf(session: SessionId): ClientConnection | null {
-    return this.#sessions.get(session)?.client ?? null;
+    const client = this.#sessions.get(session)?.client;
+    return client !== undefined && "conn" in client ? client : null;
+  }
+
+  /** A connection is over, or the capture is. */
+  left(client: ClientConnection): void {
+    if (client.conn.flow.closer === null || this.#ended.push(client) < 2 * ENDED_MAX) return;
+    for (const old of this.#ended.splice(0, ENDED_MAX)) {
+      const entry = old.session === null ? undefined : this.#sessions.get(old.session);
+      if (entry?.client === old) entry.client = this.#remainsOf(old);
+    }
+  }
+
+  #remainsOf(client: Session["client"]): Remains {
+    if (!("conn" in client)) return client;
+    const { conn } = client;
+    return { address: conn.client, sid: this.#state.members.sidOf(conn, conn.serverSide) };
   }
 
   connected(client: ClientConnection, answer: ConnectAnswer): void {
@@ -103,15 +134,15 @@ export class Sessions {
   expired({ session, zxid, time, leader }: Expiry): void {
     const known = this.#sessions.get(session);
     if (known?.closesWithXid0 === true) return;
-    const conn = known?.client.conn;
+    const remains = known && this.#remainsOf(known.client);
     this.#report({
       type: "session",
       time,
       session,
       what: "expired",
-      client: conn?.client ?? null,
+      client: remains?.address ?? null,
       server: known?.server ?? null,
-      sid: conn === undefined ? null : this.#state.members.sidOf(conn, conn.serverSide),
+      sid: remains?.sid ?? null,
       timeoutMs: known === undefined || known.timeoutMs === 0 ? null : known.timeoutMs,
       zxid,
       latency: null,
@@ -123,8 +154,10 @@ export class Sessions {
   #keep(session: SessionId, entry: Session): void {
     this.#sessions.delete(session);
     if (this.#sessions.size >= SESSIONS_MAX) {
-      const [oldest] = this.#sessions.keys();
-      this.#sessions.delete(oldest);
+      // Many at once, because finding the first key of a Map passes over all deleted ones.
+      for (const oldest of [...this.#sessions.keys()].slice(0, SESSIONS_MAX / 8)) {
+        this.#sessions.delete(oldest);
+      }
     }
     this.#sessions.set(session, entry);
   }

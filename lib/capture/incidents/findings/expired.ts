@@ -162,6 +162,9 @@ function expiryOf(incident: SessionIncident, { last, attempt, likely, timeout }:
   if (last === undefined) {
     const guess = likely &&
       `its client is ${likely.address}, which was silent for ${span(time - likely.heard)}`;
+    if (attempt === undefined && incident.client !== null) {
+      return draft("unknown", "the capture has too many sessions to say why", null);
+    }
     if (attempt === undefined) {
       return draft("unknown", "its connection was not found", guess ?? null);
     }
