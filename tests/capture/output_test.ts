@@ -592,7 +592,8 @@ describe("tap", () => {
     const said: Said = { out: "", err: "" };
     const stop = new AbortController();
     const io = terminal(said, stop.signal);
-    const proxy = new Tap(new DecodeSession(PLAIN, io), io);
+    const session = new DecodeSession({ ...PLAIN, port: [[port, "client"]] }, io);
+    const proxy = new Tap(session, io);
     const running = proxy.serve([routeTo(port)]);
     const at = Number(await poll(() => /tapping 127\.0\.0\.1:(\d+)/.exec(said.err)?.[1]));
     const first = connect(at, "127.0.0.1");
@@ -610,6 +611,9 @@ describe("tap", () => {
     stop.abort();
     await running;
     server.close();
+    session.decoder.end();
+    const [{ closedByHost, closedByServer }] = session.decoder.facts().hosts.rows;
+    assert.deepEqual([closedByHost, closedByServer], [1, 1], "each reset is that of its sender");
   });
 
   it("a client that closes its side before the server is connected has closed it", () => {

@@ -9,6 +9,7 @@ import process from "node:process";
 import { connect as connectTls, createServer as createTlsServer, TLSSocket } from "node:tls";
 import { addressText, parseAddress } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
+import type { Side } from "../../capture/packets/piece.ts";
 import { readStore, refuseOldDeno, SAFE_CONTEXT } from "../../host/tls/credentials.ts";
 import { diskFault } from "../../host/system_errors.ts";
 import { onChunk, pauseReading, resumeReading } from "../../host/net/reading.ts";
@@ -248,15 +249,15 @@ export class Tap {
       this.#pass(client, server, (bytes) => flow.data(0, bytes), () => flow.end(0));
       this.#pass(server, client, (bytes) => flow.data(1, bytes), () => flow.end(1));
     };
-    const over = (): void => {
-      flow.reset();
+    const over = (side: Side): void => {
+      flow.reset(side);
       cut(client);
       cut(server);
     };
-    client.on("error", over);
+    client.on("error", () => over(0));
     const fail = (why: string): void => {
       this.#io.stderr.write(`tap: ${addressText({ host, port })}: ${readable(why)}\n`);
-      over();
+      over(1);
     };
     server.on("error", (error) => fail(error.message));
     if (server instanceof TLSSocket) {

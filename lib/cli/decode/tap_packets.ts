@@ -101,8 +101,8 @@ export class TapFlow {
     else this.#tcp.end(side, "fin");
   }
 
-  reset(): void {
-    this.#tcp?.end(1, "reset");
+  reset(side: Side): void {
+    this.#tcp?.end(side, "reset");
     this.#tcp = null;
   }
 }
