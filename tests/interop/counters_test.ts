@@ -72,6 +72,7 @@ it("counters from a Java leader are named, and the manual's reset gives a lock o
       `[True, '${LOCK}']`,
       "kept: True",
       "holders: 1 0000000000",
+      "refused: log in with the right ADMIN",
     ]);
     await observed("error NOTEMPTY");
     await zk.sync("/");

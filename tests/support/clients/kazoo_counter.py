@@ -4,6 +4,7 @@
 import sys
 
 from kazoo.client import KazooClient
+from kazoo.security import READ_ACL_UNSAFE, make_digest_acl
 
 hosts, path, reset = sys.argv[1:]
 zk, other = clients = [KazooClient(hosts, timeout=30) for _ in range(2)]
@@ -36,5 +37,13 @@ release()
 exec(reset)
 print("kept:", before == (zk.get(path)[0], zk.get_acls(path)[0]))
 print("holders:", holders(), locks[0].node[-10:])
+release()
+# Without the right ADMIN, the ACL comes with a hidden password, which must not be written back.
+zk.delete(path)
+zk.create(path, acl=[make_digest_acl("app", "secret", all=True), *READ_ACL_UNSAFE])
+try:
+    exec(reset)
+except AssertionError as refusal:
+    print("refused:", refusal)
 for client in clients:
     client.stop()
