@@ -90,6 +90,8 @@ export class Decoder implements TcpSink {
   #connections = 0;
   #bytes = 0;
   #now = 0;
+  /** No packet is known to be missing. One of several files may end before the others. */
+  #isWhole = true;
   #packets = 0;
   #payload = 0;
   #lost = 0;
@@ -163,6 +165,7 @@ export class Decoder implements TcpSink {
     const { time } = packet;
     this.#bytes += packet.end - packet.start;
     this.#packets += 1;
+    if (packet.file) this.#isWhole = false;
     if (time > this.#now) {
       this.#now = time;
       this.correlator.tick(time);
@@ -197,7 +200,7 @@ export class Decoder implements TcpSink {
     while (this.#closed.length > 0) this.#decideOldest();
     const originMs = this.origin === null ? null : Number(this.origin / 1_000_000n);
     this.#findings = this.correlator.end(this.#now, originMs);
-    this.#hostTable = this.#hosts.table();
+    this.#hostTable = this.#hosts.table(this.#isWhole ? this.#now : 0);
     for (const finding of this.#findings) this.state.tell(finding);
   }
 
@@ -291,6 +294,7 @@ export class Decoder implements TcpSink {
     // A packet that the snap length has cut still has its time.
     if (why === "cut") conn?.traffic.bytes(side, time);
     else conn?.traffic.missed(side);
+    this.#isWhole &&= why === "cut";
     conn?.conversation?.lost(side, length, why, time);
   }
 

@@ -44,7 +44,7 @@ export interface HostRow {
   readonly usualMs: number | null;
   /** The longest time to an answer. */
   readonly longestMs: number | null;
-  /** The longest wait that had no answer up to the last packet of its connection. */
+  /** The longest wait that had no answer, as far as the capture shows. */
   readonly unansweredMs: number | null;
   /** The replies that could be read, without those to pings. */
   readonly replies: number;

@@ -30,6 +30,8 @@ export class Traffic {
   replies = 0;
   errors: Map<number, number> | null = null;
   #isTimedByTurns = true;
+  /** The wait that the last bytes have ended; NaN if there was none, or it is counted. */
+  #turn = NaN;
 
   /** The protocol is readable, so each reply has its own time, or the times are not needed. */
   stopTimingTurns(): void {
@@ -45,10 +47,9 @@ export class Traffic {
     if (Number.isNaN(own.waitsSince) && time >= other.lastTime) own.waitsSince = time;
     own.lastTime = time;
     own.endsInGap = false;
-    if (this.#isTimedByTurns && time >= other.waitsSince) {
-      (other.answers ??= new Histogram()).add(time - other.waitsSince);
-    }
+    this.#turn = time >= other.waitsSince ? time - other.waitsSince : NaN;
     other.waitsSince = NaN;
+    if (this.#isTimedByTurns) this.answered((side ^ 1) as Side, NaN);
   }
 
   /** One side has sent bytes at an unknown time. */
@@ -65,9 +66,14 @@ export class Traffic {
     own.recordBytes += size;
   }
 
-  /** A request of this side has its reply. `latency` is NaN if the request was not captured. */
+  /**
+   * A request of this side has its reply. `latency` is NaN if the reply may belong to another
+   * request, as with pings in mid-stream. Then the time between the packets counts.
+   */
   answered(side: Side, latency: number): void {
-    if (!Number.isNaN(latency)) (this.sent[side].answers ??= new Histogram()).add(latency);
+    const ns = Number.isNaN(latency) ? this.#turn : latency;
+    this.#turn = NaN;
+    if (!Number.isNaN(ns)) (this.sent[side].answers ??= new Histogram()).add(ns);
   }
 
   /** Counts a reply by its error code. */

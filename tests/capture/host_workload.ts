@@ -15,8 +15,8 @@ export const data = (xid, error = 0, size = 0) =>
     ...[xid, 1, 7, error].map(b32),
     error === 0 ? put(b32(size), new Uint8Array(size).fill(120), new Uint8Array(68)) : [],
   );
-const PING = framed(b32(-2), b32(11));
-const PONG = framed(...[-2, 1, 7, 0].map(b32));
+export const PING = framed(b32(-2), b32(11));
+export const PONG = framed(...[-2, 1, 7, 0].map(b32));
 const ERRORS = [[-101, "NONODE"], [-102, "NOAUTH"]];
 
 /** A TLS record with noise in place of ciphertext. */

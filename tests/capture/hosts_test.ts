@@ -26,6 +26,8 @@ import {
   getData,
   hello,
   hostWorkload,
+  PING,
+  PONG,
   record,
   sessionBytes,
   welcome,
@@ -182,6 +184,21 @@ describe("the table of hosts", () => {
     assert.equal(factsOf(up).hosts.rows[0].unansweredMs, null);
   });
 
+  it("counts such a wait up to the end of the capture, unless that has lost packets", () => {
+    const stalled = secret("10.0.2.1").send(0, record(50, random));
+    const other = session("10.0.2.2", 1, 4).send(0, getData(1)).send(1, data(1));
+    const waitOf = () => rowsOf(stalled, other).find(({ encrypted }) => encrypted).unansweredMs;
+    assert.equal(Math.round(waitOf()), 3995);
+    other.frames.splice(-4, 1);
+    assert.equal(Math.round(waitOf()), 0);
+  });
+
+  it("times the pings of a connection that is older than the capture", () => {
+    const idle = talk("10.0.2.1");
+    for (const ms of [3, 4000, 3]) idle.wait(1e9).send(0, PING).wait(ms * 1e6).send(1, PONG);
+    assert.equal(Math.round(rowsOf(idle)[0].longestMs), 4000);
+  });
+
   it("has refused attempts, but neither members nor other services", () => {
     const refused = talk("10.0.2.2").flags(0, 2).reset(1);
     const others = [2888, 3888, 8080].map((port) => secret("10.0.0.2", port));
@@ -325,8 +342,11 @@ describe("an expired session", () => {
     assert.match(found(returns("10.0.2.6", 1, 0))[0].text, /of 10.0.2.6 was refused/);
   });
 
-  it("names a second host that asks for it", () => {
-    const [{ text }] = found(session("10.0.2.1", 1), returns("10.0.2.9", 1, 0.5));
+  it("names a second host that asks for it, and counts the refusal for that host", () => {
+    const talks = [session("10.0.2.1", 1), returns("10.0.2.9", 1, 0.5)];
+    const counts = rowsOf(...talks).map(({ host, expiredSessions }) => [host, expiredSessions]);
+    assert.deepEqual(counts.sort(), [["10.0.2.1", 0], ["10.0.2.9", 1]]);
+    const [{ text }] = found(...talks);
     assert.match(text, /of 10.0.2.1 was refused; .*; 10.0.2.9 asked for it/);
   });
 

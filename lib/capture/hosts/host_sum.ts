@@ -14,6 +14,11 @@ const TIMEOUTS_MAX = 8;
 type Open<T> = { -readonly [Key in keyof T]: T[Key] };
 type Closer = "closedByHost" | "closedByServer" | "closedByUnknown";
 
+interface Traits {
+  readonly isEncrypted: boolean;
+  readonly isOpen: boolean;
+}
+
 export class HostSum {
   readonly #counts = {
     ...{ connections: 0, encrypted: 0, opened: 0 },
@@ -23,11 +28,13 @@ export class HostSum {
   readonly #received: Open<HostTraffic> = { ...this.#sent };
   readonly #answers = new Histogram();
   #unanswered = 0;
+  /** The oldest wait that outlasts the capture. */
+  #waitsSince = Infinity;
   #errors: Map<number, number> | null = null;
   readonly #timeouts: Open<HostTimeout>[] = [];
 
-  /** Adds a connection that is over. `side` is that of the host. */
-  add(conn: Connection, side: Side, isEncrypted: boolean): void {
+  /** Adds a connection that is over, or `isOpen` at the end. `side` is that of the host. */
+  add(conn: Connection, side: Side, { isEncrypted, isOpen }: Traits): void {
     const { flow, traffic, conversation } = conn;
     const counts = this.#counts;
     addTraffic(this.#sent, conn, side);
@@ -46,6 +53,7 @@ export class HostSum {
     const isSeen = packets > 0 && ((lastSeq - next) | 0) <= 0;
     const waited = Math.min(flow.closeTime, flow.lastTime) - waitsSince;
     if (isSeen && waited > this.#unanswered) this.#unanswered = waited;
+    if (isSeen && isOpen && waitsSince < this.#waitsSince) this.#waitsSince = waitsSince;
     counts.replies += traffic.replies;
     for (const [code, count] of traffic.errors ?? []) {
       countError(this.#errors ??= new Map(), code, count);
@@ -67,7 +75,9 @@ export class HostSum {
     all.splice(TIMEOUTS_MAX);
   }
 
-  row(host: string, expiredSessions: number): HostRow {
+  /** An answer before `wholeUntil` would be in the capture. */
+  row(host: string, expiredSessions: number, wholeUntil: number): HostRow {
+    const unanswered = Math.max(this.#unanswered, wholeUntil - this.#waitsSince);
     const answers = this.#answers;
     const errors = [...this.#errors ?? []].sort(([, a], [, b]) => b - a);
     const { replies, ...counts } = this.#counts;
@@ -78,7 +88,7 @@ export class HostSum {
       received: { ...this.#received },
       usualMs: answers.count === 0 ? null : msOf(answers.quantile(0.5)),
       longestMs: answers.count === 0 ? null : msOf(answers.max),
-      unansweredMs: this.#unanswered === 0 ? null : msOf(this.#unanswered),
+      unansweredMs: unanswered === 0 ? null : msOf(unanswered),
       replies,
       errors: errors.reduce((sum, [, count]) => sum + count, 0),
       commonestError: errors.length === 0 ? null : errorName(errors[0][0]),

@@ -56,12 +56,14 @@ export class Hosts {
     const isEncrypted =
       (protocol === "unknown" && conn.bytes + conn.lost > 0 ? purpose : protocol) ===
         "tls";
-    this.#sumOf(hostOf(names[side])).add(conn, side, isEncrypted);
+    const isOpen = why === "end of capture" && flow.closer === null;
+    this.#sumOf(hostOf(names[side])).add(conn, side, { isEncrypted, isOpen });
   }
 
-  table(): HostTable {
+  /** The capture has no known gap before `wholeUntil`. */
+  table(wholeUntil: number): HostTable {
     return {
-      rows: outstanding(this.#rows(), Infinity),
+      rows: outstanding(this.#rows(wholeUntil), Infinity),
       ports: [...this.#serverPorts].sort((a, b) => a - b),
       isPartial: this.#isPartial,
     };
@@ -90,13 +92,13 @@ export class Hosts {
   }
 
   #forget(): void {
-    const kept = new Set(outstanding(this.#rows(), ROWS_MAX / 8).map(({ host }) => host));
+    const kept = new Set(outstanding(this.#rows(0), ROWS_MAX / 8).map(({ host }) => host));
     for (const host of this.#sums.keys()) if (!kept.has(host)) this.#sums.delete(host);
     this.#isPartial = true;
   }
 
-  #rows(): HostRow[] {
+  #rows(wholeUntil: number): HostRow[] {
     const expired = this.#expired();
-    return [...this.#sums].map(([host, sum]) => sum.row(host, expired.get(host) ?? 0));
+    return [...this.#sums].map(([host, sum]) => sum.row(host, expired.get(host) ?? 0, wholeUntil));
   }
 }

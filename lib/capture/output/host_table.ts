@@ -88,7 +88,7 @@ export function hostCells(table: HostTable | undefined, rowsMax: number): HostCe
     "The capture has too many hosts or connections: quiet hosts are missing, and counts may be off.",
     shown.some(lacksRecords) &&
     "+ means more records than could be read. Times and errors are those of the rest.",
-    shown.some(isUnanswered) && "> means that no answer had come by the connection's last packet.",
+    shown.some(isUnanswered) && "> means that the capture has no answer, so the wait was longer.",
     hasTls(table) && UNDER_TLS,
   ];
   return {

@@ -67,7 +67,9 @@ export class ExpiredSessions {
   countByHost(): Map<string, number> {
     const counts = new Map<string, number>();
     for (const incident of this.#incidents.values()) {
-      const host = this.#hostOf(incident);
+      // A refusal counts for the host that got it. With a wrong password, the session lives on.
+      const { what, client } = incident;
+      const host = what === "refused" && client !== null ? hostOf(client) : this.#hostOf(incident);
       if (host !== null) counts.set(host, 1 + (counts.get(host) ?? 0));
     }
     return counts;
