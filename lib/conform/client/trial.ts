@@ -281,7 +281,9 @@ export class Trial {
   /** The kit cannot read a text, but one that differs from the other answer is another error. */
   #sameError(commands: readonly string[]): Wrong[] {
     const [first, second] = commands.map((command) => {
-      const [answer, wanted] = this.#accepted.get(command) ?? [{}, []];
+      const accepted = this.#accepted.get(command);
+      const answer: Line = accepted?.[0] ?? {};
+      const wanted = accepted?.[1] ?? [];
       return { command, answer, wanted };
     });
     if (isSameError(first.answer.error, second.answer.error)) return [];
