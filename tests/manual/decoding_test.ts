@@ -12,7 +12,8 @@ const read = (path: string) => readFileSync(root + path, "utf8");
 
 it("recorded captures are decoded as the page shows", async () => {
   const page = new Samples("docs/debug/decoding.md");
-  for (const sample of [page.sample("findings, worst first"), page.sample("PROPOSAL")]) {
+  for (const words of ["findings, worst first", "client hosts", "PROPOSAL"]) {
+    const sample = page.sample(words);
     const { code, out, err } = await runHere(sample.args(), fakeIo({}, root));
     assert.equal(code, 0, err);
     sample.assertShows(out);
