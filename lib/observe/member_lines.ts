@@ -29,17 +29,18 @@ export async function memberLinesFrom(
     if (!warned.has(text)) warn(`cannot read the members yet: ${text}`);
     warned.add(text);
   };
+  const hint = "name the members instead: zkpeer observe HOST:2888:3888,...";
   let client: ZkClient | null = null;
+  let [asked] = servers;
   try {
     client = await openSession(remote, { servers, connectWithinMs: CONNECT_MS, onLost }, signal);
     const { data } = await client.get("/zookeeper/config");
     const text = new TextDecoder().decode(data ?? undefined);
-    const told = toldMembership(text, (client.server ?? servers[0]).host);
+    asked = client.server ?? asked;
+    const told = toldMembership(text, asked.host);
     if (told !== null) return configText(told).split("\n").filter((line) => /^server/.test(line));
-    throw new Fault("CONFIG", "this server is not a member of an ensemble", { where });
   } catch (error) {
     if (!(error instanceof ZkError)) throw error;
-    const hint = "name the members instead: zkpeer observe HOST:2888:3888,...";
     if (error.code !== ErrorCode.NONODE) {
       throw new Fault("CONFIG", `cannot read /zookeeper/config: ${error.message}`, {
         where,
@@ -54,6 +55,14 @@ export async function memberLinesFrom(
     if (client?.server) await client.close();
     else client?.abandon();
   }
+  // A Java leader keeps the text of its snapshot, which is empty after a restore (quorum.md 8.2).
+  const others = servers.filter((at) => addressText(at) !== addressText(asked));
+  if (others.length > 0) return await memberLinesFrom(remote, others, signal, warn);
+  throw new Fault("CONFIG", "this server names no members in /zookeeper/config", {
+    where,
+    hint: "a standalone server cannot be observed. If it is a Java leader with restored data, " +
+      "name a follower too",
+  });
 }
 
 /** A member of 3.4 tells only its own ports. */
