@@ -20,6 +20,7 @@ for (const round of [0, 1, 2]) {
 for (
   const [seed, what] of [
     [90, "a leader commits old proposals when its quorum is back"],
+    [157, "followers keep their clients' writes until a new leader serves"],
     [325, "a paused leader comes back long after the election"],
     [340, "packets of an old leader arrive after a cut"],
     [480, "an old leader has missed the reset of a link"],

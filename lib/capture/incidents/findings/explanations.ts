@@ -75,6 +75,12 @@ const EXPLANATIONS: readonly Row[] = [
     effect: ["silence", "no answer: pings", "no answer: link", "slow member: read to reply"],
     touches: [0, 0],
   },
+  // A zkpeer member keeps its clients, so their writes wait for the next leader.
+  {
+    cause: NO_LEADER,
+    effect: ["slow member: request to REQUEST", "slow member: request to reply"],
+    within: [-1 * S, 1 * S],
+  },
   // Nobody needs to close the link to a leader that was replaced.
   {
     cause: NO_LEADER,
