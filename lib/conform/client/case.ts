@@ -212,6 +212,9 @@ export const atMost = (times: number, act: Act, ms: number, wanted: Value = {}):
   ms,
   wanted,
 });
+/** The client need not do this. But each time that it does, it must do it like `wanted`. */
+export const eachTime = (act: Act, ms: number, wanted: Value): ClientStep =>
+  atMost(Infinity, act, ms, wanted);
 export const leaves = (withinMs: number): ClientStep => ({ kind: "leaves", withinMs });
 export const stays = (ms: number): ClientStep => ({ kind: "stays", ms });
 export const pause = (ms: number): ClientStep => ({ kind: "pause", ms });

@@ -9,6 +9,7 @@ import {
   CREATES,
   cut,
   differ,
+  eachTime,
   event,
   reconnects,
   recovers,
@@ -58,7 +59,7 @@ export const CONNECTING: readonly ClientCase[] = [
       connects({ sessionId: same("server.sessionId") }),
       serve({ welcome: "session" }),
       reported({ state: "expired" }),
-      atMost(Infinity, "connect", 1_500, { sessionId: "0x0" }),
+      eachTime("connect", 1_500, { sessionId: "0x0" }),
     ],
   },
   {
