@@ -49,7 +49,7 @@ export class Traffic {
     own.endsInGap = false;
     this.#turn = time >= other.waitsSince ? time - other.waitsSince : NaN;
     other.waitsSince = NaN;
-    if (this.#isTimedByTurns) this.answered((side ^ 1) as Side, NaN);
+    if (this.#isTimedByTurns) this.#countWait((side ^ 1) as Side, this.#turn);
   }
 
   /** One side has sent bytes at an unknown time. */
@@ -71,7 +71,10 @@ export class Traffic {
    * request, as with pings in mid-stream. Then the time between the packets counts.
    */
   answered(side: Side, latency: number): void {
-    const ns = Number.isNaN(latency) ? this.#turn : latency;
+    this.#countWait(side, Number.isNaN(latency) ? this.#turn : latency);
+  }
+
+  #countWait(side: Side, ns: number): void {
     this.#turn = NaN;
     if (!Number.isNaN(ns)) (this.sent[side].answers ??= new Histogram()).add(ns);
   }

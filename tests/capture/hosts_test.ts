@@ -199,6 +199,14 @@ describe("the table of hosts", () => {
     assert.equal(Math.round(rowsOf(idle)[0].longestMs), 4000);
   });
 
+  it("takes the same end for the server as the messages do, also with a low client port", async () => {
+    const late = new Conversation(["10.0.2.1", 20_000], ["10.0.0.1", 2281])
+      .send(1, put(record(60, random), record(60, random)))
+      .send(0, put(record(50, random), record(50, random)));
+    assert.deepEqual(rowsOf(late).map(({ host }) => host), ["10.0.2.1"]);
+    assert.match(await decode("json", late), /"from":"10.0.2.1:20000","to":"10.0.0.1:2281"/);
+  });
+
   it("has refused attempts, but neither members nor other services", () => {
     const refused = talk("10.0.2.2").flags(0, 2).reset(1);
     const others = [2888, 3888, 8080].map((port) => secret("10.0.0.2", port));
@@ -339,7 +347,9 @@ describe("an expired session", () => {
   it("belongs to a host whose request for it got no answer, or a refusal alone", () => {
     const unanswered = talk("10.0.2.5", 2181, 3).open().send(0, hello(4000, 1)).reset(1);
     assert.match(found(expiries(1), unanswered)[0].text, /of 10.0.2.5 expired: .* 2.00 s before/);
-    assert.match(found(returns("10.0.2.6", 1, 0))[0].text, /of 10.0.2.6 was refused/);
+    const [refused] = found(returns("10.0.2.6", 1, 0));
+    assert.match(refused.text, /of 10.0.2.6 was refused/);
+    assert.match(refused.guess, /another ensemble.*password/);
   });
 
   it("names a second host that asks for it, and counts the refusal for that host", () => {

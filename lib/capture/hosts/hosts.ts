@@ -16,6 +16,12 @@ const PORTS_MAX = 8;
 /** What a port for clients may speak. */
 const OF_CLIENTS: readonly (Protocol | null)[] = ["client", "words", "tls"];
 
+/** `purpose`: what the server's port is for, if that is known. */
+function isOfClient(protocol: Protocol, purpose: Protocol | null): boolean {
+  if (protocol === "unknown") return OF_CLIENTS.includes(purpose);
+  return OF_CLIENTS.includes(protocol === "tls" ? purpose ?? protocol : protocol);
+}
+
 /** How many sessions of each host have expired so far. */
 export type Expired = () => ReadonlyMap<string, number>;
 
@@ -41,21 +47,15 @@ export class Hosts {
     const { flow, names, protocol } = conn;
     const server = this.#serverOf(conn);
     const purpose = this.#purposeOf(names[server]);
-    const isOfClient = protocol === "unknown"
-      ? OF_CLIENTS.includes(purpose)
-      : protocol === "tls"
-      ? purpose === null || OF_CLIENTS.includes(purpose)
-      : OF_CLIENTS.includes(protocol);
-    if (!isOfClient) return;
+    if (!isOfClient(protocol, purpose)) return;
     if (why === "idle" && flow.closer === null) {
       this.#forgottenAt = Math.min(this.#forgottenAt, time);
     }
     this.#isPartial ||= flow.opener === null && flow.firstTime >= this.#forgottenAt;
     if (this.#serverPorts.size < PORTS_MAX) this.#serverPorts.add(flow.ports[server]);
     const side = (server ^ 1) as Side;
-    const isEncrypted =
-      (protocol === "unknown" && conn.bytes + conn.lost > 0 ? purpose : protocol) ===
-        "tls";
+    const isUnread = protocol === "unknown" && conn.bytes + conn.lost > 0;
+    const isEncrypted = (isUnread ? purpose : protocol) === "tls";
     const isOpen = why === "end of capture" && flow.closer === null;
     this.#sumOf(hostOf(names[side])).add(conn, side, { isEncrypted, isOpen });
   }
@@ -73,7 +73,10 @@ export class Hosts {
     return this.#ports.purposeOf(address) ?? this.#members.services.get(address) ?? null;
   }
 
-  /** Without a SYN or a readable message, only the two ports show which end listens. */
+  /**
+   * Without a SYN or a readable message, only the two ports show which end listens. More is known
+   * of them now than when the connection's protocol was recognised.
+   */
   #serverOf({ flow, names, protocol, serverSide }: Connection): Side {
     if (flow.opener !== null) return (flow.opener ^ 1) as Side;
     if (protocol !== "tls" && protocol !== "unknown") return serverSide;

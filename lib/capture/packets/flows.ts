@@ -27,7 +27,7 @@ export interface Half {
   /** Highest acknowledgement the other end has sent for this half. */
   acked: number;
   isAckKnown: boolean;
-  /** The lowest one. */
+  /** Lowest acknowledgement that came before the first captured bytes of this half. */
   firstAcked: number;
   /** Sequence number of its last packet, which may have had no payload. */
   lastSeq: number;

@@ -204,8 +204,8 @@ export class Detector implements Conversation, Undecided {
     const { services } = this.#context.state.members;
     const [isFirst, isSecond] = names.map((name) => services.get(name) === protocol.name);
     if (isFirst !== isSecond) return isFirst ? 1 : 0;
-    const [first, second] = ports.map((port) => port >= EPHEMERAL_PORT);
-    return first === second ? null : first ? 0 : 1;
+    if (ports[0] === ports[1]) return null;
+    return ports[0] > ports[1] ? 0 : 1;
   }
 
   /** Starts the protocol's conversation. `isStart`: the side's first bytes identified it. */

@@ -171,13 +171,17 @@ function expiryOf(incident: SessionIncident, { last, attempt, likely, timeout }:
       return draft("unknown", "its connection was not found", guess ?? null);
     }
     const late = attempt.from - time;
-    const why = what === "refused"
-      ? "the capture does not show its last use"
-      : late > 0
+    const when = late > 0
       ? `its client came back ${span(late)} too late`
       : `its client had asked for it ${span(-late)} before, in vain`;
+    const [why, usual] = what === "refused"
+      ? [
+        "the capture does not show its last use",
+        "the session had timed out or is of another ensemble, or the password was wrong",
+      ]
+      : [when, "the client was paused or cut off, or found no server"];
     return {
-      ...draft("returned", why, guess ?? "the client was paused or cut off, or found no server"),
+      ...draft("returned", why, guess ?? usual),
       ...{ since: Math.min(time, attempt.from), until: Math.max(time, attempt.from) },
     };
   }
