@@ -36,9 +36,17 @@ const TODAY = resolve(ownPath("."));
 const JAVA = "3.9.5";
 const SLOWLY = { limitMs: 120_000, everyMs: 500 };
 
+const PAGES_WITH_KIT = [
+  "program/embedding",
+  "test/testing",
+  "program/typescript_client",
+  "program/recipes",
+  "test/conformance_ci",
+];
+
 /**
  * For each release: the version that it tells in `mntr`, the pages of its manual that have whole
- * programs, how many those are, and what it can export.
+ * programs, how many those are, and what it can export. One with `codec` also has the kit.
  */
 const RELEASES = {
   "9368254": { pages: ["embedding", "testing"], count: 2 },
@@ -55,16 +63,17 @@ const RELEASES = {
   },
   "8545266b": {
     version: "1.1.0",
-    pages: [
-      "program/embedding",
-      "test/testing",
-      "program/typescript_client",
-      "program/recipes",
-      "test/conformance_ci",
-    ],
+    pages: PAGES_WITH_KIT,
     count: 10,
     exports: "counters",
-    hasCodecAndKit: true,
+    codec: { count: 9, needingJava: 1 },
+  },
+  "cb0a0b7f": {
+    version: "1.2.0",
+    pages: PAGES_WITH_KIT,
+    count: 10,
+    exports: "counters",
+    codec: { count: 12, needingJava: 2 },
   },
 };
 
@@ -302,15 +311,15 @@ async function runPrograms(old, { pages, count }) {
   }
 }
 
-/** The last program needs a Java server, so it is only compiled. */
-async function runCodecPrograms(old) {
+/** The last programs need a Java server, so they are only compiled. */
+async function runCodecPrograms(old, { count, needingJava }) {
   const programs = ["README.md", "docs/program/wire.md"]
     .flatMap((page) => blocksOf(join(old, page), "ts"))
     .map((program, at) => ({ ...program, file: join(old, `codec${at}.ts`) }));
-  assert.equal(programs.length, 9);
+  assert.equal(programs.length, count);
   for (const { file, code } of programs) fs.writeFileSync(file, withSources(code));
   await deno("check", ...programs.map(({ file }) => file));
-  for (const { file, output } of programs.slice(0, -1)) {
+  for (const { file, output } of programs.slice(0, -needingJava)) {
     assert.equal(await deno("run", "-A", file), output);
   }
 }
@@ -353,9 +362,10 @@ for (const [commit, release] of Object.entries(RELEASES)) {
 
     if (release.exports) it("exports a file that is imported", () => importExport(old, release));
 
-    if (!release.hasCodecAndKit) return;
+    if (!release.codec) return;
 
-    it("has programs for the codec that print the same", () => runCodecPrograms(old));
+    it("has programs for the codec that print the same", () =>
+      runCodecPrograms(old, release.codec));
 
     it("writes known failures that are still excused, and no others", () => readKnownFailures(old));
   });
