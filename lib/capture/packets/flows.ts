@@ -194,15 +194,13 @@ export class FlowTable {
     if (this.#last === flow) this.#last = null;
   }
 
-  /** All flows, in no order. The caller may remove the flow that it was just given. */
-  *all(): IterableIterator<Flow> {
-    for (const head of this.#buckets) {
-      for (let flow = head; flow !== null;) {
-        const next: Flow | null = flow.chained;
-        yield flow;
-        flow = next;
-      }
+  /** All flows, in no order. */
+  all(): Flow[] {
+    const flows: Flow[] = [];
+    for (let i = 0; flows.length < this.#count; i++) {
+      for (let flow = this.#buckets[i]; flow !== null; flow = flow.chained) flows.push(flow);
     }
+    return flows;
   }
 }
 

@@ -115,7 +115,7 @@ export class TcpReader {
    * The capture is over: hands on everything that is held, and reports what is missing before it.
    */
   end(): void {
-    for (const flow of [...this.flows.all()]) {
+    for (const flow of this.flows.all()) {
       if (flow.state !== "closed") this.#finish(flow, "end of capture", flow.lastTime);
       this.flows.remove(flow);
     }
@@ -490,7 +490,7 @@ export class TcpReader {
 
   /** There are too many flows: forgets the quarter that has been silent longest. */
   #evict(time: number): void {
-    const flows = [...this.flows.all()].sort((a, b) => a.lastTime - b.lastTime);
+    const flows = this.flows.all().sort((a, b) => a.lastTime - b.lastTime);
     for (const flow of flows.slice(0, Math.ceil(flows.length / 4))) {
       this.#finish(flow, "idle", time);
       this.flows.remove(flow);
