@@ -239,7 +239,12 @@ export const CONNECT: Group = {
       level: "must",
       title: "connections that end without a request harm nobody",
       see: "client.md 2.1",
-      steps: [ok(exists("/")), probes(100), served(exists("/")), served(exists("/"), { on: "b" })],
+      steps: [
+        ok(exists("/")),
+        // A busy server needs time to see their ends, or it reaches its limit for one address.
+        ...Array.from({ length: 10 }, () => [probes(10), served(exists("/"))]).flat(),
+        served(exists("/"), { on: "b" }),
+      ],
     },
     {
       id: "connect/21",
