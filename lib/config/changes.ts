@@ -1,6 +1,6 @@
 // Compares a configuration that was read again with the running one: which changes apply at once,
 // and which need a restart. Others than the file's owner may read the result. So it has only names
-// of known keys, places and the checked values of five keys: any other text may be a password.
+// of known keys, places and the checked values of live keys: any other text may be a password.
 
 import type { Complaint, Config, Effective, Membership } from "./config.ts";
 import { dynamicFileText } from "./dynamic_config.ts";
@@ -9,14 +9,9 @@ import { keyNamed, PLAIN, QUORUM_TLS, TLS } from "./keys_access.ts";
 import { whitelist, WORD } from "./settings.ts";
 import type { Key } from "./values.ts";
 
-/** The keys that apply without a restart. */
-const LIVE: readonly Key[] = [
-  PLAIN.logLevel,
-  PLAIN.slowRequestThresholdMs,
-  PLAIN.maxClientCnxns,
-  PLAIN.maxLeaderSilenceMs,
-  PLAIN.fourLetterWords,
-];
+/** The keys that apply without a restart, each with its field of Config. */
+const LIVE: readonly (readonly [field: string, key: Key])[] = Object.entries(PLAIN)
+  .filter(([, key]) => key.isLive);
 
 export interface Changes {
   /** The running configuration, with the new values of those keys. */
@@ -38,16 +33,14 @@ export function changesOf(
   const words = rowOf(fresh, PLAIN.fourLetterWords).value.split(",");
   const config = Object.freeze({
     ...running,
-    logLevel: fresh.logLevel,
-    slowRequestThresholdMs: fresh.slowRequestThresholdMs,
-    maxClientCnxns: fresh.maxClientCnxns,
-    maxLeaderSilenceMs: fresh.maxLeaderSilenceMs,
+    ...Object.fromEntries(LIVE.map(([field]) => [field, Reflect.get(fresh, field)])),
+    // This list also depends on a key that needs a restart.
     fourLetterWords: whitelist(words.filter(isWord), running.readOnlyModeEnabled),
-    effective: running.effective.map((row) => LIVE.includes(row.key) ? rowOf(fresh, row.key) : row),
+    effective: running.effective.map((row) => row.key.isLive ? rowOf(fresh, row.key) : row),
   });
   return {
     config,
-    applied: LIVE.map((key) => ({
+    applied: LIVE.map(([, key]) => ({
       key: key.name,
       from: rowOf(running, key).value,
       to: rowOf(fresh, key).value,
@@ -60,7 +53,7 @@ export function changesOf(
     warnings: [
       ...overridden(fresh),
       ...warnings.filter(({ key, unknown }) =>
-        unknown !== undefined || LIVE.some(({ name }) => name === key)
+        unknown !== undefined || LIVE.some(([, { name }]) => name === key)
       ).map(placeText),
     ],
   };
@@ -89,7 +82,7 @@ export function placeText({ key, where, unknown, hint }: Complaint): string {
 function overridden(fresh: Config): string[] {
   const lines = fileEntries(fresh.configFileText, fresh.configPath ?? "", new Report());
   return lines.flatMap(({ key: name, value, where, unknownToJava }) => {
-    const key = LIVE.find((key) => key.name === name);
+    const key = LIVE.find(([, key]) => key.name === name)?.[1];
     if (key === undefined || unknownToJava !== undefined) return [];
     const { source, isSet, value: counts } = rowOf(fresh, key);
     const isLost = isSet && source !== where && counts !== value;
@@ -108,7 +101,7 @@ function changedRows(running: Config, fresh: Config): string[] {
   ];
   const [before, now] = [secretsOf(running), secretsOf(fresh)];
   return running.effective.filter(({ key, value }) =>
-    key.verdict === "honoured" && !LIVE.includes(key) && !moved.includes(key) &&
+    key.verdict === "honoured" && !key.isLive && !moved.includes(key) &&
     (value !== rowOf(fresh, key).value || before.get(key) !== now.get(key))
   ).map(({ key }) => key.name);
 }

@@ -7,12 +7,6 @@ import { keyNamed } from "./keys_access.ts";
 import { allowedText, protectionOf } from "./protections.ts";
 import { bool, honoured, type Key, type NumberRange, shown } from "./values.ts";
 
-/** Java has none of these keys, so their values stay strict. */
-const OWN = new RegExp(
-  "^(diskReserveSize|max(Data|Watch|Paged)Memory|maxTableSize|maxSessions|admin\\.console\\..*|" +
-    "usage\\.enabled|slowRequestThreshold|epoll|log\\.level|" +
-    "maxClientHoldTime|maxLeaderSilence|testingonly\\.(zxidCounterMax|backlogBytes))$",
-);
 const EXPORT_JVM_INFO = honoured("metricsProvider.exportJvmInfo", bool, true, "S", "");
 
 /** Switches that Java compares with one word. It reads all others with Boolean.parseBoolean. */
@@ -51,7 +45,7 @@ interface Reading {
 /** The entry with Java's reading of its value. It is unchanged if that is plain, or if Java refuses it. */
 export function asInJava(entry: Entry, untrimmed: string = entry.value): Entry {
   const key = entry.key === EXPORT_JVM_INFO.name ? EXPORT_JVM_INFO : keyNamed(entry.key);
-  if (key === null || OWN.test(key.name)) return entry;
+  if (key === null || key.isOwn) return entry;
   const reading = readingOf(key, entry, untrimmed);
   if (reading === null) return entry;
   const message = `${entry.isFlag ? `-D${key.property}` : key.name}=${untrimmed} ${reading.what}`;

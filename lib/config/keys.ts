@@ -71,6 +71,7 @@ export const NAMED: Table<NamedFields> = {
     60,
     "S",
     "connections per client address and listener; 0 = no limit",
+    { isLive: true },
   ),
   minSessionTimeoutMs: parsed(
     "minSessionTimeout",

@@ -66,7 +66,7 @@ export const ACCESS: Table<AccessFields> = {
     false,
     "S",
     "visitors of the console may read the tree",
-    { remark: "Java has no console" },
+    { own: "Java has no console" },
   ),
   adminConsoleHosts: honoured(
     "admin.console.hosts",
@@ -74,7 +74,7 @@ export const ACCESS: Table<AccessFields> = {
     "",
     "S",
     "more host names under which the console answers",
-    { remark: "Java has no console" },
+    { own: "Java has no console" },
   ),
   adminPortUnification: honoured(
     "admin.portUnification",

@@ -16,7 +16,7 @@ export const CLIENTS: Table<ClientFields> = {
     5000,
     "S",
     "how long a member keeps its clients while it has no leader; 0 = it closes them, as Java does",
-    { remark: "Java has no such key: each election closes all client connections" },
+    { own: "Java has no such key: each election closes all client connections" },
   ),
   usageEnabled: honoured(
     "usage.enabled",
@@ -24,7 +24,7 @@ export const CLIENTS: Table<ClientFields> = {
     true,
     "S",
     "count requests by client and path, for zkpeer top and the console",
-    { remark: "Java has no such account" },
+    { own: "Java has no such account" },
   ),
   slowRequestThresholdMs: honoured(
     "slowRequestThreshold",
@@ -32,7 +32,7 @@ export const CLIENTS: Table<ClientFields> = {
     250,
     "S",
     "log requests that take this long, with where they waited; 0 = none",
-    { remark: "Java has no log of slow requests" },
+    { own: "Java has no log of slow requests", isLive: true },
   ),
   clientTcpKeepAlive: honoured("clientTcpKeepAlive", bool, false, "S", "keep-alive to clients"),
   sessionlessCnxnTimeoutMs: honoured(
@@ -113,6 +113,7 @@ export const CLIENTS: Table<ClientFields> = {
     ["srvr"],
     "S",
     "four-letter words that are answered; * = all",
+    { isLive: true },
   ),
   throttleTokens: honoured(
     "connection_throttle_tokens",

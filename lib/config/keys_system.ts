@@ -20,7 +20,7 @@ import {
 const ms = (from = 0) => int(from, 2147483647, "ms");
 const bytes = (from = 0) => int(from, 2147483647, "bytes");
 const bare = (property: string) => ({ property });
-const OWN_LIMIT = { remark: "Java has no such key: it continues until its heap is full" };
+const OWN_LIMIT = { own: "Java has no such key: it continues until its heap is full" };
 /** A slab has 32 GiB of pages. The rest is for writes that are under way. */
 const PAGED_KB_MAX = 30 << 20;
 /** A Map of V8 has 2^24 places, and needs half of them for deleted entries. */
@@ -58,7 +58,7 @@ export const SYSTEM: Table<SystemFields> = {
     65536,
     "S",
     "refuse writes that add data when less is free (KiB); 0 = never",
-    { remark: "Java has no such key: it notices a full disk when a write fails" },
+    { own: "Java has no such key: it notices a full disk when a write fails" },
   ),
   maxDataMemoryKb: honoured(
     "maxDataMemory",
@@ -241,7 +241,7 @@ export const SYSTEM: Table<SystemFields> = {
     true,
     "S",
     "links use Linux's epoll directly, where Deno allows that; false = node:net",
-    { remark: "Java has no such key" },
+    { own: "Java has no such key" },
   ),
   maxLeaderSilenceMs: honoured(
     "maxLeaderSilence",
@@ -250,7 +250,8 @@ export const SYSTEM: Table<SystemFields> = {
     "S",
     "how long a zkpeer leader may be silent before the others replace it; 0 = until syncLimit",
     {
-      remark: "Java has no such key: it waits for syncLimit",
+      own: "Java has no such key: it waits for syncLimit",
+      isLive: true,
       adjust: (value) =>
         value > 0 && value < 500
           ? { value: 500, why: "the unit is ms, and less would cause needless elections" }
@@ -303,6 +304,7 @@ export const SYSTEM: Table<SystemFields> = {
     0xfffffffe,
     "L",
     "for tests of the roll-over: a leader makes room for a new epoch at this counter",
+    { own: true },
   ),
   backlogBytes: honoured(
     "testingonly.backlogBytes",
@@ -310,6 +312,7 @@ export const SYSTEM: Table<SystemFields> = {
     4 << 20,
     "L",
     "for tests: memory for the commits that a learner misses in its sync; the log has the rest",
+    { own: true },
   ),
   maxConcurrentSnapSyncs: honoured(
     "leader.maxConcurrentSnapSyncs",
@@ -364,6 +367,7 @@ export const SYSTEM: Table<SystemFields> = {
     remark: "the log itself goes to the standard error stream",
   }),
   logLevel: honoured("log.level", levels, "info", "S", "what is logged, as with --log-level", {
-    remark: "Java has no such key: logback.xml sets its levels",
+    own: "Java has no such key: logback.xml sets its levels",
+    isLive: true,
   }),
 };

@@ -57,6 +57,10 @@ export interface Key<T = unknown> {
   readonly meaning: string;
   /** True: its value is shown as `***`. */
   readonly secret: boolean;
+  /** Java lacks the key, so its value is read strictly (java_values.ts). */
+  readonly isOwn: boolean;
+  /** A reload applies a new value (changes.ts). */
+  readonly isLive: boolean;
   /** Replaces a value by another, with the reason; null when the value is kept. */
   adjust?(value: T): { readonly value: T; readonly why: string } | null;
 }
@@ -199,6 +203,10 @@ export interface More<T> {
   readonly property?: string | null;
   readonly shown?: string;
   readonly remark?: string;
+  /** Marks a key that Java lacks. A text says what Java does instead, and becomes the remark. */
+  readonly own?: string | true;
+  /** Only for a key whose new value `Peer.retune` hands to the part that uses it. */
+  readonly isLive?: boolean;
   readonly secret?: boolean;
   readonly adjust?: (value: T) => { readonly value: T; readonly why: string } | null;
 }
@@ -220,9 +228,11 @@ function row<T>(
     fallbackText: more.shown ?? null,
     scope,
     verdict,
-    remark: more.remark ?? null,
+    remark: typeof more.own === "string" ? more.own : more.remark ?? null,
     meaning,
     secret: more.secret ?? false,
+    isOwn: more.own !== undefined,
+    isLive: more.isLive ?? false,
     ...(more.adjust === undefined ? {} : { adjust: more.adjust }),
   };
 }

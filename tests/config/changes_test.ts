@@ -7,13 +7,6 @@ import { dynamicFileText, loadConfig, parseMembership } from "../../lib/config/c
 import { KEYS } from "../../lib/config/keys_access.ts";
 import { staticFileText } from "../../lib/config/rewrite.ts";
 
-const LIVE = [
-  "log.level",
-  "slowRequestThreshold",
-  "maxClientCnxns",
-  "maxLeaderSilence",
-  "4lw.commands.whitelist",
-];
 const LINES = [1, 2, 3].map((sid) => `server.${sid}=zk${sid}:1:2;2181`).join("\n");
 const BASE = `dataDir=/data\nclientPort=2181\ninitLimit=5\nsyncLimit=5\n${LINES}\n`;
 
@@ -30,7 +23,7 @@ function changes(before, fresh, members = before.config.membership) {
 }
 
 describe("a reload", () => {
-  it("applies a change of five keys, and lists that of each other key for a restart", () => {
+  it("applies a change of a live key, and lists that of each other key for a restart", () => {
     const running = load(BASE);
     const TRIES = ["ruok", "7000", "3", "0.5", "true", "false", "yes", "no", "debug", "gz", "PEM"];
     const plain = (config) =>
@@ -39,17 +32,17 @@ describe("a reload", () => {
         (_, value) => typeof value === "bigint" ? `${value}` : value,
       );
     let count = 0;
-    for (const { name, verdict } of KEYS) {
+    for (const { name, verdict, isLive } of KEYS) {
       // The role is that of the member's line.
       if (verdict !== "honoured" || name === "peerType") continue;
       const loadWith = (value) => load(BASE, { overrides: [`${name}=${value}`] });
       const differs = ({ ok, config }) => ok && plain(config) !== plain(running.config);
       const value = TRIES.find((value) => differs(loadWith(value)));
+      assert.ok(value !== undefined || !isLive, `TRIES has no value for ${name}`);
       if (value === undefined) continue;
       const fresh = loadWith(value);
       count += 1;
       const { config, applied, needsRestart } = changes(running, fresh);
-      const isLive = LIVE.includes(name);
       assert.deepEqual(applied.map(({ key }) => key), isLive ? [name] : []);
       assert.equal(needsRestart.includes(name), !isLive, name);
       assert.equal(plain(config), plain((isLive ? fresh : running).config), name);

@@ -149,8 +149,6 @@ const isRefusalListed = ({ key: { name }, text }) =>
   (name === "tickTime" && text.startsWith("-")) ||
   (name === "kerberos.canonicalizeHostNames" && /^true$/i.test(text.trim()));
 
-const OWN =
-  /^(diskReserve|max(\w+Memory|TableSize|Sessions$|ClientHold|LeaderSilence)|admin\.console|usage\.|slowRequest|epoll|log\.level|testingonly\.[zb])/;
 /** Their values name files, classes or hosts, or Java needs another key with them. */
 const NEEDS_MORE =
   /^(dynamicConfigFile|secureClientPortAddress|java\.security\.auth|quorum\.auth\.e|metricsProvider)/;
@@ -173,7 +171,7 @@ function ours({ key, text, isFlag }) {
 
 /** Groups of settings that Java can be given at once. `turn` chooses between file and flag. */
 function* casesOf(turn) {
-  const keys = KEYS.filter(({ name }) => !OWN.test(name) && !NEEDS_MORE.test(name));
+  const keys = KEYS.filter(({ name, isOwn }) => !isOwn && !NEEDS_MORE.test(name));
   for (const [round, text] of SPELLINGS.entries()) {
     const settings = keys.map((key, at) => {
       const isBare = key.property !== null && key.property !== `zookeeper.${key.name}`;
