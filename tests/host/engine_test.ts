@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import { describe, it } from "node:test";
-import { DENO_ENGINE_OPTION } from "../../lib/host/system/engine.ts";
+import { FLAGS } from "../../lib/host/system/engine.ts";
 import { GIB } from "../../lib/base/memory.ts";
 import { memoryLimit } from "../../lib/host/system/memory_limit.ts";
 import { ownPath } from "../../lib/launch/paths.ts";
@@ -14,6 +14,9 @@ import { denoPath } from "../support/servers/zkpeer.ts";
 import { startChild } from "../support/servers/child.ts";
 import { eventually } from "../support/until.ts";
 import { procText } from "../../lib/host/system/proc.ts";
+
+/** The Deno of the tests must have all flags. */
+const DENO_ENGINE_OPTION = `--v8-flags=${FLAGS.join(",")}`;
 
 it("the tasks that serve give Deno the flags of a server", async () => {
   for (const task of [["start"], ["zkpeer", "serve"]]) {

@@ -39,7 +39,8 @@ const COLLECTOR = "--expose-gc";
 
 const isOldV8 = parseInt(process.versions.v8) < 12;
 
-const FLAGS = [
+/** The flags for Deno, without the sizes of the heap. */
+export const FLAGS: readonly string[] = [
   YOUNG_TXNS,
   EARLY_OPTIMIZING,
   MORE_INLINING,
@@ -50,9 +51,6 @@ const FLAGS = [
 
 const optionsOf = (flags: readonly string[]): string[] =>
   flags.length === 0 ? [] : [`--v8-flags=${flags.join(",")}`];
-
-/** For a Deno that is known to have all flags. Any other needs {@link denoEngineOptions}. */
-export const DENO_ENGINE_OPTION: string = optionsOf(FLAGS)[0];
 
 /** Null leaves a size to V8. */
 export interface HeapSizes {
