@@ -59,11 +59,15 @@ const STAY_0 = [
   [/^learner_request_processor_queue_size$/, "requests to the leader wait in no queue"],
   [/^response_packet_/, "there is no cache"],
   [/^request_throttle_queue_time_ms$/, "only requests that had to wait are counted"],
-  [/^snapshottime$/, "a new leader writes no snapshot"],
 ];
 /** What we count and Java does not. */
 const ONLY_WE_COUNT = [
   [/^non_mtls_local_conn_count$/, "Java counts them with Netty only"],
+];
+
+/** The same, on a follower. Java's counts it too if it connects late and gets a SNAP. */
+const OUR_FOLLOWER_COUNTS = [
+  [/^snapshottime$/, "each member of a new ensemble writes a first snapshot"],
 ];
 
 /** What differs from run to run. */
@@ -211,6 +215,7 @@ describe("metrics after the same work", { skip: why ?? false }, () => {
       const known = [...ONLY_JAVA, ...STAY_0, ...CHANCE];
       assert.deepEqual(unexplained(missing("counted", "java", "ours"), known), []);
       const ours = [...ONLY_OURS, ...ONLY_WE_COUNT, ...CHANCE];
+      if (role === "follower") ours.push(...OUR_FOLLOWER_COUNTS);
       assert.deepEqual(unexplained(missing("counted", "ours", "java"), ours), []);
     });
   }
