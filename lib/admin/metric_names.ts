@@ -1,5 +1,6 @@
 // Every counter and summary of a server (operations.md 4.3), by kind. All of them are shown from
-// the start, so that a monitor finds its keys on an idle server as well.
+// the start, so that a monitor finds its keys on an idle server as well. A metric that Java 3.9
+// lacks has its row in OWN_METRICS, even if it is a gauge.
 //
 // Must agree with Java's ServerMetrics.
 
@@ -11,6 +12,7 @@ export type MetricKind =
   | "summarySet"
   | "percentileSet";
 
+/** The metrics that Java 3.9 has too. */
 const BY_KIND: Readonly<Record<MetricKind, string>> = {
   counter: `
     snapshot_error_count snapshot_rate_limited_count restore_error_count restore_rate_limited_count
@@ -27,13 +29,7 @@ const BY_KIND: Readonly<Record<MetricKind, string>> = {
     request_throttle_wait_count large_requests_rejected digest_mismatches_count
     unsuccessful_handshake insecure_admin_count tls_handshake_exceeded
     cnxn_closed_without_zk_server_running skip_learner_request_to_next_processor_count
-    requests_not_forwarded_to_commit_processor response_bytes watch_bytes ttl_node_deleted_count
-    ttl_node_created_count op_count_total op_count_add_watch op_count_check op_count_check_watches
-    op_count_close_session op_count_create op_count_create_session op_count_delete op_count_exists
-    op_count_get_acl op_count_get_all_children_number op_count_get_children op_count_get_data
-    op_count_get_ephemerals op_count_multi op_count_multi_read op_count_ping op_count_reconfig
-    op_count_remove_watches op_count_set_acl op_count_set_data op_count_set_watches op_count_sync
-    op_count_who_am_i`,
+    requests_not_forwarded_to_commit_processor response_bytes watch_bytes`,
   summary: `
     fsynctime snapshottime restore_time dbinittime follower_sync_time observer_sync_time
     election_time connection_token_deficit inflight_snap_count inflight_diff_count
@@ -61,9 +57,64 @@ const BY_KIND: Readonly<Record<MetricKind, string>> = {
   percentileSet: "learner_handler_qp_time_ms ack_latency",
 };
 
-/** The kind of each metric, by name. */
+export interface OwnMetrics {
+  /** A gauge is not stored: its part gives the value when somebody asks. */
+  readonly kind: MetricKind | "gauge";
+  readonly names: readonly string[];
+  /** Why Java 3.9 lacks them. */
+  readonly why: string;
+}
+
+const namesIn = (text: string): string[] => text.trim().split(/\s+/);
+
+function own(kind: OwnMetrics["kind"], why: string, names: string): OwnMetrics {
+  return { kind, names: namesIn(names), why };
+}
+
+/** The metrics that Java 3.9 lacks. */
+export const OWN_METRICS: readonly OwnMetrics[] = [
+  own(
+    "counter",
+    "Java has them from 3.10 on",
+    `ttl_node_deleted_count ttl_node_created_count
+    op_count_total op_count_add_watch op_count_check op_count_check_watches op_count_close_session
+    op_count_create op_count_create_session op_count_delete op_count_exists op_count_get_acl
+    op_count_get_all_children_number op_count_get_children op_count_get_data op_count_get_ephemerals
+    op_count_multi op_count_multi_read op_count_ping op_count_reconfig op_count_remove_watches
+    op_count_set_acl op_count_set_data op_count_set_watches op_count_sync op_count_who_am_i`,
+  ),
+  own("gauge", "Java is not zkpeer", "zkpeer_version"),
+  own("gauge", "Java does not watch its disk", "disk_free_bytes disk_space_low"),
+  own("gauge", "Java keeps no history that a leader has replaced", "lost_histories"),
+  own(
+    "gauge",
+    "Java does not test itself",
+    "self_test_failures self_test_unreachable_ports self_test_warnings",
+  ),
+  own(
+    "gauge",
+    "Java has no limits for its memory",
+    `memory_low memory_used_bytes memory_budget_bytes memory_data_bytes memory_data_limit_bytes
+    memory_watch_bytes memory_watch_limit_bytes`,
+  ),
+  own(
+    "gauge",
+    "Java closes its clients at an election",
+    `hold_kept_clients hold_closed_timeout hold_closed_same_epoch hold_closed_skipped_epoch
+    hold_closed_tree_replaced hold_closed_not_serving hold_closed_handshake
+    hold_closed_unsafe_request hold_closed_session_moved hold_closed_session_ended
+    hold_closed_client_left hold_closed_too_much_output`,
+  ),
+];
+
+/** The kind of each counter and summary, by name. */
 export const METRIC_KINDS: ReadonlyMap<string, MetricKind> = new Map(
   (Object.keys(BY_KIND) as MetricKind[]).flatMap((kind) =>
-    BY_KIND[kind].trim().split(/\s+/).map((name): [string, MetricKind] => [name, kind])
+    namesOfKind(kind).map((name): [string, MetricKind] => [name, kind])
   ),
 );
+
+function namesOfKind(kind: MetricKind): string[] {
+  const ownRows = OWN_METRICS.filter((row) => row.kind === kind);
+  return [...namesIn(BY_KIND[kind]), ...ownRows.flatMap((row) => row.names)];
+}

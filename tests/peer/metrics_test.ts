@@ -1,17 +1,27 @@
-// What members count about each other, in virtual time.
+// What members count about each other, and which metrics they show, in virtual time.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
+import { OWN_METRICS } from "../../lib/admin/metric_names.ts";
+import { prometheusText } from "../../lib/admin/prometheus.ts";
 import { Cluster } from "../../lib/sim/cluster.ts";
+import { GOOD_DISK } from "../../lib/sim/disk.ts";
 import { World } from "../../lib/sim/world.ts";
 
-/** An ensemble of three that serves, and the metrics of one role. */
-function serving() {
+/** An ensemble that serves. */
+function started(observers = 0) {
   const world = new World(5);
-  const cluster = new Cluster(world, { voters: 3, observers: 0 });
+  const cluster = new Cluster(world, { voters: 3, observers });
   for (const node of cluster.nodes) node.start();
   const isUp = () => cluster.nodes.every((node) => node.peer?.server != null);
   assert.ok(world.runFor(60_000, isUp), "all serve");
+  return cluster;
+}
+
+/** The metrics of each role in an ensemble of three. */
+function serving() {
+  const cluster = started();
   const leader = cluster.leader();
   const follower = cluster.nodes.find((node) => node !== leader);
   return { leader: leader.peer.operator.meters, follower: follower.peer.operator.meters };
@@ -34,5 +44,25 @@ describe("a leader", () => {
       assert.ok(size.count > 0);
       assert.equal(size.max, 0, "these learners keep up");
     }
+  });
+});
+
+describe("the rows of own metrics", () => {
+  it("name exactly what members show and Java 3.9 does not", () => {
+    const recorded = new URL("../../fixtures/java_metrics.txt", import.meta.url);
+    const java = new Set(readFileSync(recorded, "utf8").split("\n"));
+    const { nodes, world } = started(1);
+    // A server shows its free bytes only after it has looked at a disk with an end.
+    for (const node of nodes) node.health = { ...GOOD_DISK, capacity: 2 ** 40 };
+    const knowsSpace = (node) => node.peer.store.freeBytes() !== null;
+    assert.ok(world.runFor(60_000, () => nodes.every(knowsSpace)));
+    const shown = nodes.flatMap((node) => {
+      const text = prometheusText(node.peer.operator.prometheusView(), "3.9", new Set());
+      return [...text.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name);
+    });
+    assert.deepEqual(
+      [...new Set(shown)].filter((name) => !java.has(name)).sort(),
+      OWN_METRICS.flatMap(({ names }) => names).sort(),
+    );
   });
 });

@@ -1,11 +1,14 @@
 // The metrics of an ensemble of ours beside those of Java servers after the same work: the same
 // names, and the same metrics that count something. Differences are listed here, with reasons.
+// UPDATE=1 records Java's names again, for tests/peer/metrics_test.ts; review the diff.
 
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import process from "node:process";
 import { after, before, describe, it } from "node:test";
+import { OWN_METRICS } from "../../lib/admin/metric_names.ts";
 import { connect } from "../../mod.ts";
 import { install } from "../support/clients/install.ts";
 import { freePorts, javaUnavailable, prepare, startServer } from "../support/servers/java.ts";
@@ -15,6 +18,7 @@ import { startZkpeer } from "../support/servers/zkpeer.ts";
 const JAVA = "3.9.6";
 /** The provider is a plug-in of its own. It only turns the server's metrics into text. */
 const PROVIDER = "3.9.4";
+const RECORDED = new URL("../../fixtures/java_metrics.txt", import.meta.url);
 const jar = (name) => [
   ...["mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy"],
   `-Dartifact=${name}`,
@@ -36,17 +40,9 @@ const ONLY_JAVA = [
   [/^process_virtual_memory_bytes$/, "the runtimes reserve what they never use"],
 ];
 /** Names that only we have. */
-const ONLY_OURS = [
-  [/^disk_(free_bytes|space_low)$/, "Java does not watch its disk"],
-  [/^memory_(low|(data|watch)_(limit_)?bytes)$/, "Java has no limits for its memory"],
-  [/^memory_(used|budget)_bytes$/, "the same"],
-  [/^self_test_(failures|unreachable_ports|warnings)$/, "Java does not test itself"],
-  [/^lost_histories$/, "Java keeps no history that a leader has replaced"],
-  [/^hold_(kept_clients|closed_\w+)$/, "Java closes its clients at an election"],
-  [/^zkpeer_version$/, "Java is not zkpeer"],
-  [/^ttl_node_(created|deleted)_count$/, "Java has them after 3.9"],
-  [/^op_count_/, "the same; tests/interop/new_releases_test.ts compares them"],
-];
+const ONLY_OURS = OWN_METRICS.flatMap(({ names, why }) =>
+  names.map((name) => [new RegExp(`^${name}$`), why])
+);
 /** What Java counts and we do not. */
 const STAY_0 = [
   [/commit_?proc/, "there is no commit processor"],
@@ -201,6 +197,21 @@ describe("metrics after the same work", { skip: why ?? false }, () => {
     assert.deepEqual(isOver(ONLY_OURS, "names", "ours", "java"), []);
     assert.deepEqual(isOver(STAY_0, "counted", "java", "ours"), []);
     assert.deepEqual(isOver(ONLY_WE_COUNT, "counted", "ours", "java"), []);
+  });
+
+  it("have the recorded names in Java", () => {
+    const names = new Set([...shown.java.leader.names, ...shown.java.follower.names]);
+    // The names of the virtual machine depend on the JDK, so only those that we have are kept.
+    const kept = [...names].filter((name) =>
+      !/^jvm_/.test(name) || shown.ours.leader.names.includes(name)
+    ).sort();
+    const text = [
+      `# The metrics of Java ${JAVA}, recorded by tests/soak/metrics_test.ts.`,
+      ...kept,
+      "",
+    ].join("\n");
+    if (process.env.UPDATE === "1") writeFileSync(RECORDED, text);
+    assert.equal(text, readFileSync(RECORDED, "utf8"));
   });
 
   for (const role of ["leader", "follower"]) {
