@@ -31,6 +31,11 @@ describe("the figures of a trial", () => {
     });
   });
 
+  it("count the wait for the lock from the death of its holder", () => {
+    const span = { from: 1000, to: 5000, holderDiedAt: 1600 };
+    assert.equal(figuresOf(events("4500 locked -"), span, 0).lockMs, 2900);
+  });
+
   it("show a writer that is stuck at the end, and a lock that never became free", () => {
     const at = (to) => figuresOf(events("0 wrote a"), { from: 1000, to }, 0);
     assert.deepEqual([at(5999).pauseMs, at(6000).pauseMs, at(6000).lockMs], [
