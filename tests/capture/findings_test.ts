@@ -276,6 +276,20 @@ describe("findings", () => {
     assert.deepEqual(of(write), ["slow member: request to reply"]);
   });
 
+  it("do not take waits for elections for a slow server, and still see a shorter real one", () => {
+    /** Each write takes so many seconds, and its reply has that epoch. */
+    const writes = (...rows) => {
+      const link = client();
+      for (const [i, [seconds, epoch]] of rows.entries()) {
+        link.wait(5e9).send(0, framed(b32(i + 1), b32(2), b32(2), [47, 97], b32(-1)));
+        link.wait(seconds * 1e9).send(1, framed(...[i + 1, epoch, i + 1, 0].map(b32)));
+      }
+      return of(link).filter((kind) => kind.startsWith("slow member"));
+    };
+    assert.deepEqual(writes([0, 1], [1.5, 2], [0, 2], [1.5, 3], [0, 3], [1.5, 4]), []);
+    assert.deepEqual(writes([0, 1], [4, 2], [0, 2], [3, 2]), ["slow member: request to reply"]);
+  });
+
   it("name a server that does not answer a handshake, but not a client that gives up at once", () => {
     const waiting = (ns) => of(talk(2181).send(0, HELLO).wait(ns).reset(0));
     assert.deepEqual([waiting(1e9), waiting(3e9)], [[], ["no answer: requests"]]);

@@ -75,7 +75,8 @@ const EXPLANATIONS: readonly Row[] = [
     effect: ["silence", "no answer: pings", "no answer: link", "slow member: read to reply"],
     touches: [0, 0],
   },
-  // A zkpeer member keeps its clients, so their writes wait for the next leader.
+  // A zkpeer member keeps its clients, so their writes wait for the next leader. slowness.ts leaves
+  // such waits out only if replies show the old epoch too.
   {
     cause: NO_LEADER,
     effect: ["slow member: request to REQUEST", "slow member: request to reply"],

@@ -156,6 +156,7 @@ export class Findings {
   /** A client's write was answered with a zxid of this epoch. */
   written(epoch: number, time: number): void {
     if (epoch > this.#epoch && this.#epoch > 0) {
+      this.slowness.epochBegan(time);
       const from = this.#answered;
       const text = `no write was answered for ${span(time - from)}; ` +
         `by then a leader had begun epoch ${epoch}, and no cause was found`;

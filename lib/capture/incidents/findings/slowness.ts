@@ -22,6 +22,8 @@ const GUESSES = {
 } as const;
 type Hop = keyof typeof GUESSES;
 const WHOLE_WAYS: readonly Hop[] = ["request to reply", "read to reply"];
+/** A zkpeer member keeps its clients through an election, and their writes wait in these hops. */
+const KEPT: readonly Hop[] = ["request to REQUEST", "request to reply"];
 
 /** The server on this side cannot help it: the network fails, or the other end does not read. */
 const isHindered = ({ flow }: Connection, side: Side): boolean =>
@@ -30,9 +32,16 @@ const isHindered = ({ flow }: Connection, side: Side): boolean =>
 export class Slowness {
   /** Only servers that were slow once have a row. */
   readonly #servers = new Map<string, { conn: Connection; side: Side; hops: Map<Hop, Waits> }>();
+  #epochSince = -Infinity;
+
+  /** The first write of a new leader was answered. Older writes have waited for that leader. */
+  epochBegan(time: number): void {
+    this.#epochSince = time;
+  }
 
   /** A request waited at the server on this side of the connection. */
   waited(hop: Hop, conn: Connection, side: Side, from: number, until: number): void {
+    if (from < this.#epochSince && KEPT.includes(hop)) return;
     const isSlow = until - from >= SLOW_NS;
     if (isSlow ? isHindered(conn, side) : this.#servers.size === 0) return;
     let server = this.#servers.get(conn.names[side]);
