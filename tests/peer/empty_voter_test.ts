@@ -7,6 +7,7 @@ import { clientPortOf } from "../../lib/peer/client_port_probe.ts";
 import { parseMembership } from "../../lib/config/config.ts";
 import { CLIENT_PORT, ELECTION_PORT } from "../../lib/sim/cluster.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
+import { prepareDisk } from "../../lib/sim/script_disk.ts";
 import { Process } from "../../lib/sim/world.ts";
 import { notificationFrame } from "../../lib/wire/election.ts";
 import { HeldClients } from "./held_clients.ts";
@@ -342,6 +343,17 @@ describe("a quorum of lost disks", () => {
     );
   }
 
+  it(
+    "does not warn of missing writes if it joins a server that was standalone",
+    stories(async (sim) => {
+      const history = { logs: [[1n, 2n]], creates: [2n], snapshots: [0n] };
+      prepareDisk(sim.nodes[0].storage, { ...history, accepted: null, current: null });
+      sim.start(...sim.nodes);
+      await sim.allHave("/0x2");
+      assert.deepEqual([sim.nodes.map(told), sim.warnings], [[null, null, null], []]);
+    }, { isStarted: false }),
+  );
+
   const ANSWERS = {
     "serves a tree with writes": "Zxid: 0xc9\nMode: standalone\n",
     "is that of a Java member": "This ZooKeeper instance is not currently serving requests\n",
@@ -413,6 +425,21 @@ describe("a first start", () => {
       }
     });
   }
+
+  it(
+    "does not wait for a client port whose number is unknown",
+    stories(async (sim) => {
+      const { cluster } = sim;
+      const configOf = cluster.configOf.bind(cluster);
+      cluster.configOf = (node) => {
+        const config = configOf(node);
+        const members = new Map(config.membership.members);
+        members.set(1n, { ...members.get(1n), clientPort: null });
+        return { ...config, client: null, membership: { ...config.membership, members } };
+      };
+      assert.ok(await sim.startMs(...sim.nodes.slice(1)) < 1000);
+    }, { isStarted: false }),
+  );
 
   it("of two of three goes on after a crash at any moment", async () => {
     for (let ms = 0; ms < 260; ms += ms < 195 ? 15 : 1) {

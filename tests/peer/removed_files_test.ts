@@ -278,6 +278,21 @@ it("a server goes on when its next log finds no folder", () =>
     await s.assertSurvivesCrash();
   }));
 
+it("with datadir.autocreate=false, a server makes version-2 anew, but not dataDir itself", () =>
+  new Story(2, "standalone", { "datadir.autocreate": "false" }).run(async (s) => {
+    const { folders } = s.cluster.nodes[0].storage;
+    folders.add("/data").add(s.dirs.snapshots);
+    await s.begin();
+    ACCIDENTS["version-2 is removed"](s);
+    folders.delete("/data");
+    await s.sleep(15_000);
+    assert.deepEqual([s.count(FILES_NOT_WRITTEN), s.files(/^\/data\//)], [1, []]);
+    folders.add("/data");
+    await s.sleep(70_000);
+    assert.equal(s.count(FILES_WRITTEN), 1);
+    await s.assertSurvivesCrash();
+  }, Infinity));
+
 for (
   const [trouble, health] of Object.entries({
     "is full": (s) => ({ ...GOOD_DISK, capacity: s.storage.used + 100_000 }),

@@ -80,3 +80,13 @@ for (let seed = 1; seed <= 8; seed++) {
     assert.deepEqual(summary(backlog), expected);
   });
 }
+
+it("a backlog whose logs are gone ends with a fault", () => {
+  const disk = new MemoryDisk();
+  disk.makeDir("/d");
+  let result;
+  new LogTail(askLater(disk), "/d").read(1n, 2n, (given) => result = given);
+  disk.run();
+  assert.equal(result.code, "CORRUPT");
+  assert.match(result.message, /transaction 0x1 cannot be read from the log/);
+});

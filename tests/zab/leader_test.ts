@@ -766,6 +766,12 @@ describe("a leader that broadcasts", () => {
     assert.deepEqual(state.effects.take().map((effect) => effect.type), ["resign"]);
   });
 
+  it("resigns instead of favouring a successor when its epoch has no zxid left", () => {
+    const state = new LeaderState(LEADER);
+    new LeaderTraffic(state, zx(6, 0xfffffffe)).favour(2n, txnAt(zx(6, 0xffffffff)));
+    assert.deepEqual(state.effects.take().map((effect) => effect.type), ["resign"]);
+  });
+
   it("proposes the txns of a batch that fit into its epoch, and resigns once", () => {
     const state = new LeaderState({ ...LEADER, counterMax: 2n });
     const txns = [1, 2, 3, 4].map((counter) => txnAt(zx(6, counter)));
@@ -862,6 +868,14 @@ describe("a leader that serves learners", () => {
     harness.hear(2, SYNC);
     assert.deepEqual(harness.hear(2, PONG), [], "of the beat");
     assert.deepEqual(harness.hear(2, PONG), ["2> SYNC 0x0"]);
+  });
+
+  it("answers a sync with the help of a follower that joins after the request", () => {
+    const harness = serving();
+    harness.step({ type: "syncAsked" });
+    join(harness, 3, HELLO(3));
+    assert.equal(harness.leader.traffic.pendingSyncs, 1);
+    assert.deepEqual(harness.hear(3, ACK(zx(6, 0)), PONG), ["synced"]);
   });
 
   it("does not answer a new client's sync with that of a disconnected client", () => {
