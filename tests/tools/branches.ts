@@ -1,8 +1,9 @@
 // Finds branches of lib/zab, lib/store and lib/peer that the simulator never runs. It runs all
 // scenarios of fixtures/scripts and some seeds with V8's block coverage. Each seed also runs with
-// `--java`, `--reconfig` and `--guests`. fixtures/unreached.txt lists what is not reached there,
-// with reasons. The program exits with 1 if a place is not listed, or if more places than before
-// have no reason. It can be started with Node or Deno, and measures with Deno.
+// `--java`, `--reconfig` and `--guests`. fixtures/unreached.txt counts the places of each file that
+// are not reached there, with reasons. If a file has more, the program prints its places and exits
+// with 1. It also fails if more places than before have no reason. `--all` prints the places of
+// every file. It can be started with Node or Deno, and measures with Deno.
 //
 //   npx tsx tests/tools/branches.ts [--seeds A..B] [--all]
 
@@ -22,9 +23,9 @@ const SCRIPTS = join(ROOT, "fixtures", "scripts");
 const LIST = join(ROOT, "fixtures", "unreached.txt");
 const WATCHED = "lib/(zab|store|peer)/";
 const SEEDS = "1..10";
-const NO_REASON = "No reason yet.";
+const NO_REASON = "unexplained";
 /** The places that are listed under {@link NO_REASON}. This number may only fall. */
-const UNEXPLAINED_MAX = 198;
+const UNEXPLAINED_MAX = 183;
 
 /** Code that never ran: a line, or the first of several. */
 export interface Place {
@@ -62,19 +63,95 @@ export function unreachedIn(lcov: string, sourceOf: (path: string) => readonly s
   return places;
 }
 
-/**
- * Reads the list of code that cannot be reached: `= reason`, followed by lines `file: first line`.
- * `path: *` stands for a whole file or folder.
- */
-export function readList(text: string): Map<string, string> {
-  const reasons = new Map<string, string>();
-  let reason = "";
-  for (const line of text.split("\n")) {
-    if (line.startsWith("= ")) reason = line.slice(2);
-    else if (/^lib\/\S+: /.test(line)) reasons.set(line, reason);
-  }
-  return reasons;
+/** How many places of a file have the reason with this name. Infinity: all of them. */
+export interface Share {
+  readonly count: number;
+  readonly reason: string;
 }
+
+export interface List {
+  /** The text of each reason, by its name. */
+  readonly reasons: ReadonlyMap<string, string>;
+  /** By the path of a file, or of a folder with a slash at its end. */
+  readonly files: ReadonlyMap<string, readonly Share[]>;
+}
+
+/** Reads lines `= name: reason`, and below them lines `path: 3 name, 1 name` or `path: all name`. */
+export function readList(text: string): List {
+  const reasons = new Map<string, string>();
+  const files = new Map<string, Share[]>();
+  for (const line of text.split("\n").filter((line) => line !== "" && !line.startsWith("#"))) {
+    const [, mark, key, rest] = /^(= )?(\S+): (.+)$/.exec(line) ?? [];
+    if (key === undefined) throw new Error(`neither a reason nor a file: ${line}`);
+    if (reasons.has(key) || files.has(key)) throw new Error(`listed twice: ${key}`);
+    if (mark !== undefined) reasons.set(key, rest);
+    else files.set(key, rest.split(", ").map((share) => readShare(share, reasons)));
+  }
+  return { reasons, files };
+}
+
+function readShare(text: string, reasons: List["reasons"]): Share {
+  const [, count, reason] = /^([1-9]\d*|all) (\S+)$/.exec(text) ?? [];
+  if (!reasons.has(reason)) throw new Error(`not a count and the name of a reason: ${text}`);
+  return { count: count === "all" ? Infinity : Number(count), reason };
+}
+
+/** The places of a file or folder, beside what the list allows. */
+interface Tally {
+  readonly path: string;
+  readonly places: readonly Place[];
+  readonly shares: readonly Share[];
+  readonly allowed: number;
+  /** The places that the list has no real reason for. */
+  readonly unexplained: number;
+}
+
+function tally(places: readonly Place[], { files }: List): Tally[] {
+  const folders = [...files.keys()].filter((path) => path.endsWith("/"));
+  const pathOf = ({ file }: Place): string =>
+    files.has(file) ? file : folders.find((folder) => file.startsWith(folder)) ?? file;
+  const sum = (shares: readonly Share[]): number => shares.reduce((n, { count }) => n + count, 0);
+  return [...new Set([...files.keys(), ...places.map(pathOf)])].sort().map((path) => {
+    const own = places.filter((place) => pathOf(place) === path);
+    const shares = files.get(path) ?? [];
+    const unexplained = Math.min(own.length, sum(shares.filter((s) => s.reason === NO_REASON)));
+    return { path, places: own, shares, allowed: sum(shares), unexplained };
+  });
+}
+
+/** The lines to print, and whether the list still covers all places. */
+export function judge(
+  places: readonly Place[],
+  list: List,
+  { unexplainedMax, showsAll }: { readonly unexplainedMax: number; readonly showsAll: boolean },
+): { lines: string[]; isGood: boolean } {
+  const lines: string[] = [];
+  let [unlisted, unexplained] = [0, 0];
+  for (const file of tally(places, list)) {
+    const { path, places: { length }, allowed } = file;
+    unlisted += Math.max(0, length - allowed);
+    unexplained += file.unexplained;
+    const head = `${path}: ${length} never ran, ${allowed === Infinity ? "all" : allowed} listed`;
+    if (length > allowed || showsAll) lines.push(head, ...details(file, list));
+    else if (length < allowed && (allowed < Infinity || length === 0)) {
+      lines.push(`${head}; lower the count`);
+    }
+  }
+  lines.push(
+    `${places.length} places never ran; ${unlisted} are not in fixtures/unreached.txt, ` +
+      `and ${unexplained} have no reason there (at most ${unexplainedMax})`,
+  );
+  return { lines, isGood: unlisted === 0 && unexplained <= unexplainedMax };
+}
+
+const details = ({ places, shares }: Tally, { reasons }: List): string[] => [
+  ...places.map(({ file, line, length, source }) =>
+    `  ${file}:${line}${length > 1 ? ` (${length} lines)` : ""}  ${source}`
+  ),
+  ...shares.map(({ count, reason }) =>
+    `  = ${count === Infinity ? "all" : count} ${reason}: ${reasons.get(reason)}`
+  ),
+];
 
 function measured(seeds: string): void {
   for (const name of readdirSync(SCRIPTS).filter((file) => file.endsWith(".txt"))) {
@@ -112,29 +189,13 @@ function main(args: readonly string[]): number {
   }
   const seeds = args.includes("--seeds") ? valueOf("--seeds") ?? SEEDS : SEEDS;
   const sourceOf = (path: string): string[] => readFileSync(path, "utf8").split("\n");
-  const known = readList(readFileSync(LIST, "utf8"));
-  const whole = [...known.keys()].filter((key) => key.endsWith(": *"));
+  const list = readList(readFileSync(LIST, "utf8"));
   const places = unreachedIn(lcovOf(seeds), sourceOf)
     .map((place) => ({ ...place, file: place.file.slice(ROOT.length + 1) }));
-  const keyOf = ({ file, source }: Place): string =>
-    whole.find((key) => file.startsWith(key.slice(0, -3))) ?? `${file}: ${source}`;
-  const unknown = places.filter((place) => !known.has(keyOf(place)));
-  for (const place of args.includes("--all") ? places : unknown) {
-    const span = place.length > 1 ? ` (${place.length} lines)` : "";
-    const why = known.get(keyOf(place));
-    console.log(`${place.file}:${place.line}${span}  ${place.source}`);
-    if (why !== undefined) console.log(`    ${why}`);
-  }
-  const met = new Set(places.map(keyOf));
-  const reached = [...known.keys()].filter((key) => !met.has(key));
-  for (const key of reached) console.log(`listed, but reached: ${key}`);
-  const unexplained = places.filter((place) => known.get(keyOf(place)) === NO_REASON).length;
-  console.log(
-    `seeds ${seeds} and the scenarios: ${places.length} places never ran; ` +
-      `${unknown.length} are not in fixtures/unreached.txt, ` +
-      `and ${unexplained} have no reason there (at most ${UNEXPLAINED_MAX})`,
-  );
-  return unknown.length > 0 || unexplained > UNEXPLAINED_MAX ? 1 : 0;
+  const options = { unexplainedMax: UNEXPLAINED_MAX, showsAll: args.includes("--all") };
+  const { lines, isGood } = judge(places, list, options);
+  console.log([`seeds ${seeds} and the scenarios`, ...lines].join("\n"));
+  return isGood ? 0 : 1;
 }
 
 if (process.argv[1] === SELF) process.exitCode = main(process.argv.slice(2));
