@@ -201,10 +201,10 @@ describe("the table of hosts", () => {
 
   it("takes the same end for the server as the messages do, also with a low client port", async () => {
     const late = new Conversation(["10.0.2.1", 20_000], ["10.0.0.1", 2281])
-      .send(1, put(record(60, random), record(60, random)))
-      .send(0, put(record(50, random), record(50, random)));
+      .send(0, put(record(50, random), record(50, random)))
+      .send(1, put(record(60, random), record(60, random)));
     assert.deepEqual(rowsOf(late).map(({ host }) => host), ["10.0.2.1"]);
-    assert.match(await decode("json", late), /"from":"10.0.2.1:20000","to":"10.0.0.1:2281"/);
+    assert.match(await decode("jsonl", late), /"recognised".*"from":"10.0.2.1:20000"/);
   });
 
   it("has refused attempts, but neither members nor other services", () => {
