@@ -29,7 +29,7 @@ export interface Check {
   /** For the logs. */
   readonly folder: string;
   readonly parts: readonly Part[];
-  /** Runs the parts whose name contains one of these, even if they have passed. May be empty. */
+  /** Names of parts, or pieces of names. These parts run even if they have passed. May be empty. */
   readonly only: readonly string[];
   /** Runs nothing. */
   readonly isReport: boolean;
@@ -81,8 +81,7 @@ export function partsOf(root: string): Part[] {
 
 export function check(plan: Check): ExitCode {
   const { root, folder, parts, only, print } = plan;
-  const unknown = only.find((text) => !parts.some(({ name }) => name.includes(text)));
-  if (unknown !== undefined) throw new Refusal(`no part matches ${unknown}; --report lists them`);
+  const chosen = only.flatMap((text) => partsCalled(text, parts));
   const [state, changes] = [stateOf(root), changesOf(root)];
   if (changes !== "") throw new Refusal(`commit or remove these changes first:\n${changes}`);
 
@@ -91,8 +90,8 @@ export function check(plan: Check): ExitCode {
   let results = readResults(root);
   const counted = (name: string): Result | undefined =>
     results.get(name)?.version === version ? results.get(name) : undefined;
-  const isDue = ({ name }: Part): boolean =>
-    only.length > 0 ? only.some((text) => name.includes(text)) : !counted(name)?.hasPassed;
+  const isDue = (part: Part): boolean =>
+    only.length > 0 ? chosen.includes(part) : !counted(part.name)?.hasPassed;
   for (const part of plan.isReport ? [] : parts.filter(isDue)) {
     const { name } = part;
     const failedBefore = counted(name)?.failures ?? 0;
@@ -137,6 +136,14 @@ export function check(plan: Check): ExitCode {
   }
   if (passed < own.length) return ExitCode.failed;
   return passed === parts.length ? ExitCode.passed : ExitCode.incomplete;
+}
+
+/** The part of that name, or else all whose name contains the text. */
+function partsCalled(text: string, parts: readonly Part[]): Part[] {
+  const matches = parts.filter(({ name }) => name.includes(text));
+  if (matches.length === 0) throw new Refusal(`no part matches ${text}; --report lists them`);
+  const exact = matches.filter(({ name }) => name === text);
+  return exact.length > 0 ? exact : matches;
 }
 
 function runPart({ command }: Part, cwd: string, log: string): Outcome {

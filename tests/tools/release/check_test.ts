@@ -91,6 +91,12 @@ describe("the check of a release", { skip: lacking("git") }, () => {
     assert.throws(() => go({ only: ["three"] }), /no part matches three/);
   });
 
+  it("repeats one part alone, although its name is the start of another's", () => {
+    const { go } = project({ sim: "true", sim_reconfig: "true" });
+    assert.deepEqual(go({ only: ["sim"] }).ran, ["sim"]);
+    assert.deepEqual(go({ only: ["si"] }).ran, ["sim", "sim_reconfig"]);
+  });
+
   it("goes on after a failure, repeats that part, and still names the failure", () => {
     const { go, folder } = project({
       one: "test -e ../mark || { touch ../mark; false; }",

@@ -16,8 +16,8 @@ Builds the npm package and the archives from the last commit. Installs each, and
   --out FOLDER  where files and logs go; by default .cache/release
   --check       builds nothing, and runs all tests that have not yet passed for this version.
                 The results go to ${RESULTS_FILE}, which is to be committed
-  --only TEXT   with --check, runs the parts whose name contains the text, even if they have
-                passed; may be repeated
+  --only TEXT   with --check, runs the part of that name, or else those whose name contains the
+                text, even if they have passed; may be repeated
   --report      with --check, runs nothing and prints the results
 Exit code: 0 everything has run and passed, 1 something failed, 2 refused, 3 something has not run`;
 
