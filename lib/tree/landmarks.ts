@@ -63,19 +63,21 @@ export class Landmarks {
     const config = tree.get(CONFIG_PATH); // each server writes it by itself
     let newestChange = 0n;
     const [written, parents] = [new Newest(committed), new Newest(committed)];
+    // The last change of a busy parent may not be committed, but its older children are.
+    const busy = new Newest(lastZxid);
     tree.forEachFromLeaves((node) => {
       if (node === config) return;
       // A znode that was only created is missing in the other tree, which proves nothing.
       const [czxid, mzxid, pzxid] = [tree.czxidOf(node), tree.mzxidOf(node), tree.pzxidOf(node)];
       if (mzxid > czxid) written.add(node, mzxid);
-      if (pzxid > czxid) parents.add(node, pzxid);
+      if (pzxid > czxid) (pzxid > committed ? busy : parents).add(node, pzxid);
       if (czxid > newestChange && czxid <= committed && counterOf(czxid) > 0n) newestChange = czxid;
     });
     const changed = [...written.list(), ...parents.list()];
     this.newestChange = changed.map(({ zxid }) => zxid).reduce(maxOf, newestChange);
     this.#lastZxid = lastZxid;
     const marked = new Set([ROOT]);
-    for (let { node } of changed) {
+    for (let { node } of [...changed, ...busy.list()]) {
       for (; !marked.has(node); node = tree.parentOf(node)) marked.add(node);
     }
     this.#counters = [...marked].map((node) => countersOf(tree, node, committed));

@@ -255,6 +255,36 @@ for (let seed = 1; seed <= SEEDS; seed++) {
       story.expectAlarm(paths);
     }, Infinity));
 
+  it(`a member reports lost children of a parent that was busy to the end, seed ${seed}`, () =>
+    new Story(seed, { "db.autocreate": "true", forceSnapshotSync: "true" }).run(async (story) => {
+      const { nodes } = story.cluster;
+      await story.start(...nodes);
+      const paths = await story.create(nodes, ["/queue", "/queue/old"]);
+      await story.sleep(1000);
+      const [older, newer] = story.others;
+      await story.stop(older);
+      await story.start(story.subject, newer);
+      const writer = story.client({ timeoutMs: 10_000 }, [story.subject]);
+      await writer.connected();
+      const add = async () =>
+        paths.push(await writer.create("/queue/n", null, { sequential: true }));
+      for (let left = story.pick(1, 20); left > 0; left--) await add();
+      paths.push(...await story.create([story.subject], ["/late"])); // proves the items so far
+      await add();
+      writer.abandon();
+      story.subject.crash();
+      newer.crash();
+      newer.storage.wipe();
+      await story.start(older, newer);
+      while (older.acceptedEpoch <= story.subject.acceptedEpoch) {
+        await story.stop(older, newer);
+        await story.start(older, newer);
+      }
+      await story.beat([older]);
+      await story.settle();
+      story.expectAlarm(paths);
+    }, Infinity));
+
   it(`a leader that lacks data does not take it from two followers, seed ${seed}`, () =>
     new Story(seed).run(async (story) => {
       const { nodes } = story.cluster;
