@@ -239,6 +239,12 @@ export interface Disk {
   later<Name extends LaterName>(...call: Later<Name>): void;
 }
 
+/** Keeps other zkpeers out of a folder until it is closed. */
+export interface FolderLock extends Closable {
+  /** False if its file was removed or replaced, as with the whole folder. Waits for the disk. */
+  isInPlace(): boolean;
+}
+
 export type LaterName = "list" | "size" | "read" | "remove" | "replaceNow" | "free" | "obstacle";
 
 /** The arguments of {@link Disk.later}. */

@@ -18,9 +18,9 @@ import { atOnce, type Steps } from "../base/steps.ts";
 import type {
   Address,
   Clock,
-  Closable,
   Disk,
   Done,
+  FolderLock,
   Http,
   Kerberos,
   Millis,
@@ -102,7 +102,7 @@ export interface PeerPorts extends Pick<SelfTestPorts, "certificates" | "hasHand
   readonly secureNetwork?: Network;
   readonly disk: Disk;
   /** Locks a folder for this process. Fault DATA_DIR: another process uses it. */
-  readonly lockFolder?: (dir: string) => Closable;
+  readonly lockFolder?: (dir: string) => FolderLock;
   /** The bytes that this process may use. */
   readonly memoryLimit?: number;
   /** The bytes that its engine allows for objects. */
@@ -195,7 +195,7 @@ export class Peer implements RoleContext {
   #purge: Autopurge | null = null;
   #server: Server | null = null;
   /** The locks on our data directories. */
-  readonly #locks: Closable[] = [];
+  readonly #locks = new Map<string, FolderLock>();
   #isTurnDue = false;
   /** When the clock wakes us; null when it does not. */
   #alarm: Millis | null = null;
@@ -259,6 +259,7 @@ export class Peer implements RoleContext {
       },
       spaceChanged: (isLow, free) => this.#spaceChanged(isLow, free),
       lockAgain: () => this.#lock(this.store.dirs),
+      hasLock: (dir) => this.#locks.get(dir)?.isInPlace() ?? ports.lockFolder === undefined,
       overrun: (bytes) => storeClock.soon(() => this.#overrun(bytes)),
     });
     this.operator = new Operator(
@@ -292,16 +293,21 @@ export class Peer implements RoleContext {
     this.#lock(dirs);
   }
 
-  /** Gives up earlier locks, whose files may be gone. */
+  /** Keeps the locks that are still in place. */
   #lock({ snapshots, logs }: DataDirs): void {
     const { lockFolder } = this.#ports;
     if (lockFolder === undefined) return;
-    this.#unlockFolders();
-    for (const dir of new Set([snapshots, logs])) this.#locks.push(lockFolder(dir));
+    for (const dir of new Set([snapshots, logs])) {
+      const former = this.#locks.get(dir);
+      if (former?.isInPlace()) continue;
+      this.#locks.set(dir, lockFolder(dir));
+      former?.close();
+    }
   }
 
   #unlockFolders(): void {
-    for (const lock of this.#locks.splice(0)) lock.close();
+    for (const lock of this.#locks.values()) lock.close();
+    this.#locks.clear();
   }
 
   /** Reads the disk and begins. Faults: DATA_DIR, CORRUPT, DISK. */

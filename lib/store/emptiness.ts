@@ -9,7 +9,7 @@ import type { Disk } from "../ports.ts";
 import type { Ask } from "./asking.ts";
 import { initializeFiles, versionDirs } from "./data_dirs.ts";
 import { join } from "./names.ts";
-import type { StoreOptions } from "./options.ts";
+import type { StoreOptions, StorePorts } from "./options.ts";
 
 const PAIR = "zkpeer.pair";
 const NOTHING = new Uint8Array();
@@ -59,9 +59,14 @@ export class Emptiness {
   }
 
   /** The folders were read, and `hasData` if they have a snapshot. Uses up the file `initialize`. */
-  recovered(hasData: boolean): void {
+  recovered(hasData: boolean, note: StorePorts["note"]): void {
     if (this.isInitialized) this.#isEmpty = false;
     else this.#isEmpty ||= this.#waits && (!hasData || this.#areLogsLost);
+    if (this.#isEmpty && hasData && this.#areLogsLost) {
+      note("warn", "store", `dataLogDir lacks ${PAIR}, so this server counts its logs as lost`, {
+        hint: `if you have moved all logs there, create the file ${this.#pair[0]} and restart`,
+      });
+    }
     for (const path of this.#isEmpty ? [] : this.#pair) {
       if (!this.#has(path)) this.#disk.replaceNow(path, NOTHING);
     }

@@ -1,7 +1,7 @@
 // Writes the files anew that a start needs, when somebody has taken them from a running server
 // (needed_files.ts). The tree in memory is then the only whole copy, so no failure here is final.
 //
-//   folders and myid --> room? --> close the log --> snapshot --> set aside the rest --> epochs
+//   strangers? --> folders, myid --> room? --> close the log --> snapshot --> set aside --> epochs
 //
 // The order makes a crash in between harmless or loud. A new log after a hole makes a start refuse.
 // The epochs come last, because a member with a new epoch and an old tree could win an election.
@@ -22,6 +22,7 @@ import type { StorePorts } from "./options.ts";
 import { filesBeside, setAside } from "./set_aside.ts";
 import type { SnapshotDone } from "./snapshot/snapshots.ts";
 import { snapshotBytes } from "./space_watch.ts";
+import type { Strangers } from "./strangers.ts";
 
 export const FILES_GONE = "files that a start needs were removed or replaced; writing them anew";
 export const FILES_WRITTEN = "the files that a start needs are on the disk again";
@@ -33,6 +34,8 @@ const LOG_ROOM = MIB;
 const PROBE = ".zkpeer-room";
 /** A warning names so many files. */
 const NAMED_MAX = 10;
+const STRANGERS_HINT = "a restart begins from that data, and loses this server's. To keep this " +
+  "server's, stop any other server there, and move all logs and snapshots out of the folder";
 
 /** An open store whose files are meant to give this tree. */
 export interface History {
@@ -43,6 +46,7 @@ export interface History {
 }
 
 export interface KeptStore {
+  readonly strangers: Strangers;
   /** Null while there is none, while it is replaced or truncated, and after the disk has failed. */
   history(): History | null;
   /** Creates and locks the folders. Faults: DATA_DIR. */
@@ -187,6 +191,7 @@ export class FileKeeper {
     const attempt: Attempt = { ...history, missing, closedAt: -1n, waiting: null, done };
     const needsSnapshot = this.#areLogsBroken || missing.some(({ kind }) => kind === "snapshot");
     const steps = [
+      ...needsSnapshot ? [this.#refuseStrangers] : [],
       this.#claimFolders,
       ...needsSnapshot ? [this.#findRoom] : [],
       ...this.#areLogsBroken ? [this.#closeLog] : [],
@@ -216,13 +221,26 @@ export class FileKeeper {
     if (fault.code !== this.#failure?.code) {
       this.#ports.note("error", "store", FILES_NOT_WRITTEN, {
         why: fault.message,
-        hint: "do not stop this server; mend the disk or free some space, and it tries again",
+        hint: fault.detail.hint === STRANGERS_HINT
+          ? "it tries again by itself"
+          : "do not stop this server; mend the disk or free some space, and it tries again",
       });
     }
     this.#failure = fault;
   }
 
   // ---- the steps ----------------------------------------------------------------------------------
+
+  readonly #refuseStrangers: Step = ({ dirs, commit, missing }, done) => {
+    const isOwnLog = (path: string): boolean =>
+      (path === commit.path || this.#needed.hasLog(path)) &&
+      !missing.some((file) => file.path === path);
+    const file = orFault(() => this.#store.strangers.find(dirs, isOwnLog));
+    // The next step says what is wrong with a folder that cannot be read.
+    if (file === undefined || isFault(file)) return done(null);
+    const claim = "the folder has data that this server did not write";
+    done(new Fault("DATA_DIR", claim, { where: file.path, hint: STRANGERS_HINT }));
+  };
 
   readonly #claimFolders: Step = ({ missing }, done) => {
     const fault = faultOf(() => this.#store.claimFolders());
@@ -279,7 +297,7 @@ export class FileKeeper {
     });
   };
 
-  /** A start would stumble over a stranger's file, and a Java leader would send logs with a hole. */
+  /** A start would stumble over a spoiled file, and a Java leader would send logs with a hole. */
   #isInTheWay({ missing, closedAt, commit }: Attempt, { name, zxid }: DataFile): boolean {
     if (!name.startsWith(SNAPSHOT)) {
       const isNew = name === logName(zxid) && zxid > closedAt && zxid <= commit.appended;

@@ -81,6 +81,10 @@ export class NeededFiles {
     this.#logs.set(end.path, end);
   }
 
+  hasLog(path: string): boolean {
+    return this.#logs.has(path);
+  }
+
   /** The newest snapshot is the whole history now. */
   forgetLogs(): void {
     this.#logs.clear();

@@ -45,6 +45,7 @@ import { wholeSnapshots } from "./snapshot/reader.ts";
 import { type SnapshotInfo, SnapshotWriter } from "./snapshot/writer.ts";
 import { type SnapshotDone, Snapshots } from "./snapshot/snapshots.ts";
 import { snapshotBytes, SpaceWatch } from "./space_watch.ts";
+import { Strangers } from "./strangers.ts";
 
 export type { DiskLog } from "./log/disk_log.ts";
 export type { EpochName, Epochs } from "./epochs.ts";
@@ -110,6 +111,8 @@ export interface StoreHandler {
   snapshotTaken?(snapshot: SnapshotInfo, millis: Millis): void;
   /** Files were removed, perhaps with the locks: lock the folders again. Fault DATA_DIR. */
   lockAgain?(): void;
+  /** False: the file of our lock is no longer in this folder. Waits for the disk. */
+  hasLock?(dir: string): boolean;
 }
 
 export class Store {
@@ -127,6 +130,7 @@ export class Store {
   readonly #space: SpaceWatch;
   readonly #snapshots: Snapshots;
   readonly #needed: NeededFiles;
+  readonly #strangers: Strangers;
   /** The files do not lead to the attached tree, until it is installed or they are read again. */
   #isInFlux = true;
   #opened: Opened | null = null;
@@ -159,12 +163,15 @@ export class Store {
       () => this.#opened?.commit.path ?? null,
       () => this.emptiness.pair,
     );
+    this.#strangers = new Strangers(ports.disk, (dir) => handler.hasLock?.(dir) ?? true);
     this.keeper = new FileKeeper(ports, this.#needed, {
+      strangers: this.#strangers,
       history: () => this.#history(),
       claimFolders: () => this.#claimFolders(),
       takeSnapshot: (done) => this.takeSnapshot(true, done),
     });
     this.lostHistories = new LostHistories(ports.disk, { snapshots, logs }, ports.note);
+    this.#snapshots.onBegun = (zxid) => this.#strangers.snapshotBegan(zxid);
     this.#snapshots.onTaken = (snapshot, millis, tail) => {
       this.#needed.snapshotTaken({ ...snapshot, tail }, snapshot.zxid);
       this.#lastSnapshotTime = ports.clock.now().wall;
@@ -205,7 +212,7 @@ export class Store {
     const recovered = found.lastZxid === null
       ? this.#startEmpty(dirs, found)
       : { ...found, lastZxid: found.lastZxid, trusted: true };
-    this.emptiness.recovered(recovered.trusted);
+    this.emptiness.recovered(recovered.trusted, note);
     const { lastZxid } = recovered;
     const epochs = new EpochFiles(disk, dirs.snapshots, note);
     const sizes = new FolderSizes(this.ask, dirs);
@@ -216,6 +223,7 @@ export class Store {
     const first = this.#snapshots.last = this.#firstSnapshot(dirs, recovered);
     this.#lastSnapshotTime = first && (this.#ports.fileTime?.(first.path) ?? null);
     this.#needed.recovered(first, recovered.logs);
+    this.#strangers.recovered(dirs);
     this.#isInFlux = false;
     this.lostHistories.lookNow();
     note("info", "store", "the data directory was read", {

@@ -213,7 +213,7 @@ class Run implements Rehearsal {
         checkLockFile(dir);
         // On a full disk, a server could store neither its lock nor its next epoch.
         this.#disk.replaceNow(`${dir}/zkpeer.lock`, new Uint8Array());
-        return closable;
+        return { ...closable, isInPlace: () => true };
       },
       memoryLimit: memoryLimit(),
       heapLimit: engineHeapLimit(),

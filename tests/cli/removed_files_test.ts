@@ -6,8 +6,9 @@ import * as fs from "node:fs";
 import { basename, dirname } from "node:path";
 import process from "node:process";
 import { it } from "node:test";
+import { crc32 } from "node:zlib";
 import { lockHolder } from "../../lib/host/disk/folder_lock.ts";
-import { FILES_GONE, FILES_WRITTEN } from "../../lib/store/file_keeper.ts";
+import { FILES_GONE, FILES_NOT_WRITTEN, FILES_WRITTEN } from "../../lib/store/file_keeper.ts";
 import { LossTrial } from "../sim/loss_run.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { runCommand } from "../support/servers/run_command.ts";
@@ -114,6 +115,81 @@ it(
       await server.stop();
       assert.match(server.log(), /ERROR .* stopping without all files.*Exiting with code 10\n/s);
       assert.equal((await server.exited).code, 10);
+    }),
+);
+
+/** Ways to put the data of the folder `from` into `dir`, whose server runs. */
+const SWAPS = {
+  "the folder is exchanged"(from, dir) {
+    fs.renameSync(dir, `${from}.old`);
+    fs.renameSync(from, dir);
+  },
+  "all its files are exchanged"(from, dir) {
+    for (const path of filesIn(dir, "")) fs.rmSync(path);
+    for (const path of filesIn(from, "")) fs.copyFileSync(path, `${dir}/${basename(path)}`);
+  },
+};
+
+const dataFiles = (dir) =>
+  [...filesIn(dir, "log."), ...filesIn(dir, "snapshot.")].map((path) => [
+    basename(path),
+    crc32(fs.readFileSync(path)),
+  ]);
+
+for (const [how, swap] of Object.entries(SWAPS)) {
+  it(
+    `a server leaves an older copy of its data alone if ${how}, and a restart begins from it`,
+    { skip },
+    () =>
+      inPlace({ ...WITHOUT_FLUSHES, preAllocSize: "64" }, async (place) => {
+        const [dir, copy] = [`${place.dataDir}/version-2`, `${place.dir}/copy`];
+        const server = place.start();
+        await server.waitServing();
+        const zk = await place.client();
+        await zk.create("/good", "");
+        fs.cpSync(dir, copy, { recursive: true });
+        const copied = dataFiles(copy);
+        await zk.delete("/good");
+        await zk.create("/bad", "");
+        await zk.close();
+        swap(copy, dir);
+        await server.stop();
+        assert.deepEqual(dataFiles(dir), copied);
+        assert.match(server.log(), /ERROR .* data that this server did not write .*snapshot\.0/);
+        assert.equal((await server.exited).code, 10);
+        await place.start().waitServing();
+        const names = await (await place.client()).children("/");
+        assert.deepEqual(names.sort(), ["good", "zookeeper"]);
+      }),
+  );
+}
+
+it(
+  "a server leaves the log of another server alone, and writes its own files once that is gone",
+  { skip },
+  () =>
+    inPlace({ ...WITHOUT_FLUSHES, preAllocSize: "64" }, async (place) => {
+      const dir = `${place.dataDir}/version-2`;
+      const server = place.start();
+      await server.waitServing();
+      const zk = await place.client();
+      await create(zk, 1);
+      const other = fs.readFileSync(`${dir}/log.1`);
+      await create(zk, 9);
+      // As if ZooKeeper 3.4 had started in a new folder. It begins without a snapshot.
+      fs.rmSync(dir, { recursive: true });
+      fs.mkdirSync(dir);
+      fs.writeFileSync(`${dir}/log.1`, other);
+      assert.equal((await status(place, "--may-stop", "1")).code, 1);
+      await until(() => server.log().includes(FILES_NOT_WRITTEN));
+      assert.deepEqual(dataFiles(dir), [["log.1", crc32(other)]]);
+      assert.equal(lockHolder(dir), null);
+
+      fs.rmSync(`${dir}/log.1`);
+      await until(() => server.log().includes(FILES_WRITTEN));
+      await server.stop("SIGKILL");
+      await place.start().waitServing();
+      assert.equal((await (await place.client()).children("/")).length, 11);
     }),
 );
 

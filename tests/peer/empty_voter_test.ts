@@ -218,6 +218,25 @@ describe("a voter that has lost its disk", () => {
   );
 
   it(
+    "names the file that was left behind when the logs moved, and votes once it is there",
+    stories(async (sim) => {
+      const [, b, c] = sim.nodes;
+      await sim.write("/a");
+      for (const node of sim.nodes) node.crash();
+      forget(b, /^\/logs\/.*zkpeer\.pair/);
+      const notes = [];
+      sim.cluster.observer.noted = (_, note) => notes.push(note);
+      sim.start(b, c);
+      await sim.nobodyServes();
+      const { hint } = notes.find(({ text }) => text.includes("zkpeer.pair")).detail;
+      b.crash();
+      b.storage.put(/create the file (\S+)/.exec(hint)[1], "");
+      b.start();
+      await sim.allHave("/a");
+    }, { settings: { dataLogDir: "/logs" } }),
+  );
+
+  it(
     "does not wait with a restored snapshot beside an empty dataLogDir",
     stories(async (sim) => {
       for (const node of sim.nodes) node.crash(), forget(node, /^\/logs\/|zkpeer\.pair/);

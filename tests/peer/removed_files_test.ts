@@ -162,6 +162,7 @@ const ACCIDENTS = {
   "the current log is removed": (s) => s.remove(s.logs().slice(-1)),
   "an older log is removed": (s) => s.remove(s.logs().slice(-2, -1)),
   "the snapshots are removed": (s) => s.remove(s.snapshots()),
+  "only the oldest snapshot is left": (s) => s.remove([...s.logs(), s.snapshots().at(-1)]),
   "version-2 is removed": (s) => s.removeFolders(/\/version-2\//),
   "dataDir is emptied": (s) => s.removeFolders(/^\/data\//),
   "an older log is compressed": (s) =>
@@ -229,6 +230,22 @@ it("an exact copy in place of the open log is noticed before the next write", ()
     ACCIDENTS["the current log is replaced by its copy"](s);
     await s.sleep(12_000);
     await s.write(3);
+    await s.assertSurvivesCrash();
+  }));
+
+it("a server leaves a restored snapshot alone, until somebody moves it away", () =>
+  forEach("restored", ROLES, async (s) => {
+    const [own, restored] = [s.snapshots().at(-1), `${s.dirs.snapshots}/snapshot.3`];
+    s.replace(own, (bytes) => bytes, restored);
+    s.remove([...s.logs(), ...s.snapshots().filter((path) => path !== restored)]);
+    await s.whileWriting(() => s.sleep(30_000));
+    assert.deepEqual([s.count(FILES_NOT_WRITTEN), s.snapshots()], [1, [restored]]);
+    const [{ code, why }] = s.subject.peer.selfTest.outlook.flaws;
+    assert.equal(code, "files-missing");
+    assert.match(why, /data that this server did not write$/);
+    s.remove([restored]);
+    await s.sleep(12_000);
+    assert.equal(s.count(FILES_WRITTEN), 1);
     await s.assertSurvivesCrash();
   }));
 

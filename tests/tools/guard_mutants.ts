@@ -606,6 +606,20 @@ export const GUARD_MUTANTS = rows<string>(
     "peer/removed_files",
   ],
   [
+    "a folder without our lock still counts as ours",
+    "store/store.ts",
+    "handler.hasLock?.(dir) ?? true",
+    "true",
+    "cli/removed_files",
+  ],
+  [
+    "a server takes its own older snapshot for another's",
+    "store/snapshot/snapshots.ts",
+    "this.onBegun(writer.zxid);",
+    "",
+    "peer/removed_files",
+  ],
+  [
     "a stop does not look for removed files",
     "peer/peer.ts",
     "else this.selfTest.runLast(close);",

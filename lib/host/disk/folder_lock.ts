@@ -13,7 +13,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { Fault, isFault } from "../../base/errors.ts";
-import type { Closable } from "../../ports.ts";
+import type { Closable, FolderLock } from "../../ports.ts";
 import { lockFile } from "./file_lock.ts";
 import { procLink, procStat, procText } from "../system/proc.ts";
 import { isAlive } from "../system/process.ts";
@@ -36,7 +36,7 @@ interface LockOwner {
 /**
  * Locks the folder until `close` or the end of this process. Fault DATA_DIR: the folder is in use.
  */
-export function lockFolder(dir: string, lock: typeof lockFile = lockFile): Closable {
+export function lockFolder(dir: string, lock: typeof lockFile = lockFile): FolderLock {
   const path = join(dir, NAME);
   let file: Closable | null;
   let former: LockOwner | null;
@@ -52,10 +52,19 @@ export function lockFolder(dir: string, lock: typeof lockFile = lockFile): Closa
       hint: "stop that server first, or give this one another dataDir and dataLogDir",
     });
   }
-  write(path, JSON.stringify(thisProcess(path)));
+  const owner = thisProcess(path);
+  write(path, JSON.stringify(owner));
+  const isInPlace = (): boolean => {
+    try {
+      return numberOf(path) === owner.file;
+    } catch {
+      return false;
+    }
+  };
   return {
+    isInPlace,
     close: () => {
-      if (fs.existsSync(path)) write(path, "");
+      if (isInPlace()) write(path, "");
       file.close();
     },
   };
