@@ -22,7 +22,7 @@ export class Snapshots {
   tree: Tree | null = null;
   last: SnapshotInfo | null = null;
   /** Called before a snapshot has a file. */
-  onBegun: (zxid: Zxid) => void = () => {};
+  onBegun?: (zxid: Zxid) => void;
   /** Called after a snapshot, with the time it took and its last bytes. */
   onTaken: (snapshot: SnapshotInfo, millis: Millis, tail: Uint8Array) => void = () => {};
   readonly #ports: StorePorts;
@@ -80,7 +80,7 @@ export class Snapshots {
       for (const next of waiting) next(result);
     });
     this.#running = { writer, pace: options.pace, done };
-    this.onBegun(writer.zxid);
+    this.onBegun?.(writer.zxid);
     writer.start();
   }
 
