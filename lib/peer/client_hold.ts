@@ -7,7 +7,6 @@ import type { Clock, Millis, Trace } from "../ports.ts";
 import {
   CLOSE_REASONS,
   type CloseReason,
-  ELECTION_MS,
   ELECTION_SHARE,
   type HoldResult,
   TIMEOUT_SHARE,
@@ -21,6 +20,9 @@ import type { SessionTracker } from "../server/sessions.ts";
  * are slow to notice it, and a zkpeer pauses for up to a second after several short roles.
  */
 const NOTICED_WITHIN: Millis = 1200;
+
+/** Clients that arrive may wait for this first part of a hold, even after a long silence. */
+const ARRIVALS_MS: Millis = 1000;
 
 /** A client may know more servers than this member does. */
 const HOSTS_MIN = 3;
@@ -77,7 +79,7 @@ export class ClientHold {
   waitsUntil(arrivedAt: Millis, timeoutMs: Millis, hosts: number): Millis {
     const likeKept = this.#heardAt + TIMEOUT_SHARE * timeoutMs;
     // If it were refused after a long silence, its library would sleep as long as an election takes.
-    const elected = this.#began + Math.min(ELECTION_MS, ELECTION_SHARE * timeoutMs);
+    const elected = this.#began + Math.min(ARRIVALS_MS, ELECTION_SHARE * timeoutMs);
     const patience = timeoutMs / (Math.max(hosts, HOSTS_MIN) + 1);
     return Math.min(this.#began + this.#maxMs, Math.max(likeKept, elected), arrivedAt + patience);
   }

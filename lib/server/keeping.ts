@@ -54,8 +54,11 @@ export const TIMEOUT_SHARE = 1 / 4;
  * clients so much later than Java does.
  */
 const LISTENING_MS: Millis = 400;
-/** If it is not cut off, its clients wait so much longer. */
-export const ELECTION_MS: Millis = 1000;
+/**
+ * If it is not cut off, its clients wait so much longer. A Java follower of 3.4 or 3.5 needs a second
+ * of that if it dials the winner before its quorum port is open.
+ */
+const ELECTION_MS: Millis = 1600;
 /** Both waits together take at most this share of a session's timeout. */
 export const ELECTION_SHARE = 1 / 10;
 /**

@@ -69,7 +69,7 @@ for (const java of rows(["3.4.14", "3.5.10", "3.6.4", "3.9.5"], ["3.9.5"])) {
         observers: [4],
         settings: { syncLimit: "8" },
       }, async (mixed) => {
-        const clients = [2, 4].map((sid) => mixed.client([sid], { timeoutMs: 14_000 }));
+        const clients = [2, 4].map((sid) => mixed.client([sid], { timeoutMs: 20_000 }));
         for (const zk of clients) await zk.set("/", "");
         await mixed.align("/level");
         const states = [];

@@ -106,6 +106,22 @@ describe("when the leader's machine dies, the other zkpeers keep their clients",
     }, { seeds: 12 }),
   );
 
+  // A Java follower of 3.4 or 3.5 sleeps for a second if it dials before that port is open. The model
+  // of Java does not, so slow disks take that time here.
+  it(
+    "also if the next leader needs one and a half seconds to be established",
+    stories(async (sim) => {
+      const clients = [];
+      for (const node of sim.others) clients.push(await sim.at(node, SESSION));
+      await clients[0].set("/", "");
+      await sim.sleep(100);
+      for (const node of sim.others) node.health = { ...GOOD_DISK, slowOneIn: 1, flushSlow: 340 };
+      unplug(sim, sim.leader);
+      await Promise.all(clients.map((zk) => zk.set("/", "")));
+      assert.deepEqual(clients.flatMap(({ seen }) => seen), []);
+    }),
+  );
+
   for (const kind of [OURS, JAVA]) {
     it(
       `and so does a guest of ${kind} voters, with sessions of more than three times syncLimit`,
@@ -160,14 +176,14 @@ describe("a member that is cut off closes its clients within 0.5 s after its rol
 });
 
 it(
-  "a member that hears a quorum, but gets no leader, closes its clients after 1.4 s",
+  "a member that hears a quorum, but gets no leader, closes its clients after 2 s",
   stories(async (sim) => {
     const [node] = sim.others;
     const zk = await sim.at(node, SESSION);
     for (const { storage } of sim.others) storage.hold();
     unplug(sim, sim.leader);
     await sim.until(() => node.peer.server === null);
-    await sim.sleep(1300);
+    await sim.sleep(1900);
     assert.deepEqual(zk.seen, []);
     await sim.until(() => zk.seen.length > 0, 200);
   }),

@@ -271,8 +271,8 @@ describe("a hold", () => {
     }
   });
 
-  it("lasts 400 ms after a long silence, or a second more if a quorum has left too", () => {
-    for (const [timeoutMs, listensMs, prolongedMs] of [[20_000, 400, 1400], [10_000, 400, 1000]]) {
+  it("lasts 400 ms after a long silence, or 1.6 s more if a quorum has left too", () => {
+    for (const [timeoutMs, listensMs, prolongedMs] of [[20_000, 400, 2000], [10_000, 400, 1000]]) {
       const learner = new FakeLearner();
       learner.connect(timeoutMs);
       learner.server.hold(learner.mono - 10_000, 5000);
