@@ -45,14 +45,16 @@ for (const version of rows(SUPPORTED_RELEASES, ["3.9.6"])) {
     try {
       const { host, electionPort, quorumPort } = made.member(2);
       const server = await made.start(2, { wait: false });
-      await eventually(() => /Notification time ?out/.test(server.log()), "a vote without answer");
+      // Java ignores the address of a greeting while it dials that sid itself (quorum.md 1.4). So
+      // the voter starts when the next vote is 6.4 s away.
+      await eventually(() => /Notification time ?out: 6400/.test(server.log()), server.log);
       // Only the greeting tells the server of this port. 3.4 dials the one of its configuration.
       const hasAddresses = compareVersions(version, "3.5.0") >= 0;
       const own = made.member(1);
       const [port] = hasAddresses ? await freePorts(1) : [own.electionPort];
       start(VOTER.code, 1, own.host, port, host, electionPort)
         .stdout.on("data", (chunk) => printed += chunk);
-      await eventually(() => / - LEADING$/m.test(server.log()), "the end of the election");
+      await eventually(() => / - LEADING$/m.test(server.log()), () => printed + server.log());
       start(FOLLOWER.code, host, quorumPort, 1);
       await server.waitServing();
       assert.equal(await made.leader(), 2);
