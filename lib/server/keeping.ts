@@ -55,8 +55,8 @@ export const TIMEOUT_SHARE = 1 / 4;
  */
 const LISTENING_MS: Millis = 400;
 /**
- * If it is not cut off, its clients wait so much longer. A Java follower of 3.4 or 3.5 needs a second
- * of that if it dials the winner before its quorum port is open.
+ * If it is not cut off, its clients wait so much longer. A Java follower of 3.4 or 3.5 needs a
+ * second of that if it dials the winner before its quorum port is open.
  */
 const ELECTION_MS: Millis = 1600;
 /** Both waits together take at most this share of a session's timeout. */
