@@ -118,6 +118,21 @@ describe("a voter that has lost its disk", () => {
   }
 
   it(
+    "does not lead by old votes for the data that it had",
+    stories(async (sim) => {
+      const others = sim.nodes.slice(1);
+      await sim.write("/a");
+      await sim.sleep(1000);
+      // Two of five are no quorum, so the first member goes on voting for the last.
+      sim.empty(...others.slice(0, -1));
+      await sim.sleep(20_000);
+      sim.empty(others.at(-1));
+      assert.ok(await sim.startMs(...others) < 5000);
+      await sim.allHave("/a");
+    }, { voters: 5, seeds: 6 }),
+  );
+
+  it(
     "loses that write with db.autocreate=true, as Java does",
     stories(async (sim) => {
       const [a, b] = sim.nodes;

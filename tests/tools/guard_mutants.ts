@@ -513,6 +513,13 @@ export const GUARD_MUTANTS = rows<string>(
     "peer/empty_voter",
   ],
   [
+    "an empty voter leads by votes for the data that it had",
+    "zab/election/election.ts",
+    "if (this.#namesLostData(vote)) return effects;",
+    "",
+    "peer/empty_voter",
+  ],
+  [
     "an empty voter believes a vote from before its loss",
     "zab/election/census.ts",
     "if (mayBeOld) return;",

@@ -500,6 +500,7 @@ export class Election {
     }
     if (from !== this.#electorate.sid) this.#otherHeardAt = now.mono;
     const vote = voteOf(n);
+    if (this.#namesLostData(vote)) return effects;
     if (vote.state === ServerState.looking && this.abstains) {
       return this.#heardWhileAbstaining(from, vote, now);
     }
@@ -691,6 +692,12 @@ export class Election {
 
   get #abstention(): Vote {
     return { ...this.#own, zxid: UNTRUSTED_ZXID, peerEpoch: 0n, round: NO_ROUND };
+  }
+
+  /** Others may still vote for this server with the history that it had before it lost its disk. */
+  #namesLostData(vote: Vote): boolean {
+    return this.#floor !== null && vote.leader === this.#electorate.sid &&
+      isAhead(historyOf(vote), historyOf(this.#own));
   }
 
   #floorChanged(floor: History): readonly ElectionEffect[] {
