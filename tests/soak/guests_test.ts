@@ -16,15 +16,9 @@ for (const version of ["3.4.14", "3.5.10", "3.6.4", "3.8.6", "3.9.5", "3.9.7", "
   );
 }
 
-/**
- * A Java leader sends a DIFF that lacks an epoch, and no txn after that has a digest. The learner
- * cannot see the hole before the next write (quorum.md 6.11). No guest has a part in it.
- * diff_hole_test.ts shows the same among real Java servers, and the repair by a zkpeer.
- */
-const HOLE_IN_JAVAS_LOG =
-  "--java --reconfig --seed 55: at 0x1600000001 (epoch 22) the trees of s2 and s5 differ";
-
-it("simulated ensembles keep every guarantee beside guests, but for a known bug of Java", async () => {
+// If two trees differ under `--java`, suspect a bug of Java first: a DIFF that lacks an epoch
+// (quorum.md 6.11). diff_hole_test.ts shows it among real Java servers, and the repair by a zkpeer.
+it("simulated ensembles keep every guarantee beside guests", async () => {
   const failed: string[] = [];
   for (let seed = 1; seed <= 100; seed++) {
     for (const kinds of [["java"], ["reconfig"], ["java", "reconfig"]]) {
@@ -42,5 +36,5 @@ it("simulated ensembles keep every guarantee beside guests, but for a known bug 
       await setImmediate(); // a WeakRef keeps its run in memory until the turn ends
     }
   }
-  assert.deepEqual(failed, [HOLE_IN_JAVAS_LOG]);
+  assert.deepEqual(failed, []);
 });
