@@ -622,7 +622,7 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a server takes its own older snapshot for another's",
     "store/snapshot/snapshots.ts",
-    "this.onBegun(writer.zxid);",
+    "this.onBegun?.(writer.zxid);",
     "",
     "peer/removed_files",
   ],
