@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
@@ -17,6 +17,7 @@ import {
 } from "./draw_mutants.ts";
 import { GUARD_MUTANTS, RECIPE_MUTANTS } from "./guard_mutants.ts";
 import { sourcesOf } from "./mutants.ts";
+import { ProjectCopy, ROOT } from "./project_copy.ts";
 
 it("the text of each guard occurs once in its file, and its test exists", () => {
   for (const mutant of [...GUARD_MUTANTS, ...RECIPE_MUTANTS]) sourcesOf(mutant);
@@ -70,6 +71,15 @@ it("a draw since a commit takes the changed and the new files", { skip: lacking(
     "a/new.ts",
   ]);
   assert.throws(() => changedSince("0123abcd", root), /no commit 0123abcd/);
+});
+
+it("a copy of the project has all that tests read, such as the README", (t) => {
+  const copy = new ProjectCopy();
+  t.after(() => copy.remove());
+  const pages = readdirSync(ROOT).filter((name) => name.endsWith(".md"));
+  assert.ok(pages.includes("CONTRIBUTING.md"));
+  const needed = [...pages, "LICENSE", "jute", "bench", "docs", "fixtures", "lib", "tests"];
+  assert.deepEqual(needed.filter((name) => !existsSync(join(copy.dir, name))), []);
 });
 
 it("a source's own test runs first, unless its area has quicker ones before it", () => {

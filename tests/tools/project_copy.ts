@@ -10,28 +10,21 @@ import type { FileResult } from "../runner/results.ts";
 import { denoPath } from "../support/servers/zkpeer.ts";
 
 export const ROOT = fileURLToPath(new URL("../../", import.meta.url));
-const COPIED = [
-  "lib",
-  "tests",
-  "mod.ts",
-  "deno.json",
-  "deno.lock",
-  "package.json",
-  "tsconfig.json",
-];
 const LINKED = ["fixtures", "docs", "node_modules", ".cache"];
+/** Everything else is copied, because tests also read the README, `jute` and so on. */
+const NOT_COPIED = [...LINKED, ".git", "dist", "tmp", "zkpeer-data"];
 /** A copy starts its own sources: the built archive lacks the planted bug. */
 const env = { ZKTEST_BUILT_HOME: "" };
 
 export class ProjectCopy {
-  readonly #dir = fs.mkdtempSync(join(tmpdir(), "zkpeer-copy-"));
+  readonly dir = fs.mkdtempSync(join(tmpdir(), "zkpeer-copy-"));
 
   constructor() {
     fs.mkdirSync(join(ROOT, ".cache"), { recursive: true });
-    for (const name of COPIED) {
-      fs.cpSync(join(ROOT, name), join(this.#dir, name), { recursive: true });
+    for (const name of fs.readdirSync(ROOT).filter((name) => !NOT_COPIED.includes(name))) {
+      fs.cpSync(join(ROOT, name), join(this.dir, name), { recursive: true });
     }
-    for (const name of LINKED) fs.symlinkSync(join(ROOT, name), join(this.#dir, name));
+    for (const name of LINKED) fs.symlinkSync(join(ROOT, name), join(this.dir, name));
   }
 
   /** Runs a file below tests/ up to its first failure. `sources` replace files below lib/. */
@@ -40,7 +33,7 @@ export class ProjectCopy {
     limitMs: number,
     sources: ReadonlyMap<string, string> = new Map(),
   ): Promise<FileResult> {
-    const cwd = this.#dir;
+    const cwd = this.dir;
     for (const [file, text] of sources) fs.writeFileSync(join(cwd, "lib", file), text);
     try {
       const how = { runtime: "deno", executable: denoPath(), stopsAtFailure: true, env } as const;
@@ -51,6 +44,6 @@ export class ProjectCopy {
   }
 
   remove(): void {
-    fs.rmSync(this.#dir, { recursive: true, force: true });
+    fs.rmSync(this.dir, { recursive: true, force: true });
   }
 }
