@@ -221,6 +221,8 @@ export async function swapSeed(seed: number, old: string, drifts: boolean, trait
     server.kill("SIGCONT");
     const before = await doors();
     await server.stop();
+    // An unused 3.4 has no snapshot, so zkpeer would wait for the voter that never runs.
+    if (isMember && !since("3.5.0")) fs.writeFileSync(`${dir}/data/initialize`, "");
 
     const mended = await swapped(isLeading);
     assert.deepEqual(mended, before, `${story}after the advice of\n${said}`);
