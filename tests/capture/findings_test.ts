@@ -322,6 +322,30 @@ describe("findings", () => {
     assert.deepEqual(of(pinged), ["slow member: PING to PING"]);
   });
 
+  it("name only the writes of a server whose reads are slow too, whichever came first", () => {
+    const bodies = { 2: b32(-1), 4: [0] };
+    const slow = (...types) => {
+      const link = client();
+      for (const [i, type] of types.entries()) {
+        link.wait(5e9).send(0, framed(b32(i + 1), b32(type), b32(2), [47, 97], bodies[type]));
+        link.wait(3e9).send(1, framed(...[i + 1, 1, i + 1, type === 4 ? -101 : 0].map(b32)));
+      }
+      return of(link);
+    };
+    assert.deepEqual(slow(4), ["slow member: read to reply"]);
+    for (const types of [[4, 2], [2, 4]]) {
+      assert.deepEqual(slow(...types), ["slow member: request to reply"]);
+    }
+  });
+
+  it("report a write that the leader refuses, unless only its session is gone or has moved", () => {
+    const refusal = (error) => {
+      const txn = put(WELCOME.subarray(12, 20), ...[1, 1, 1, 0, 0, -1, error].map(b32));
+      return of(follower().send(1, packet("PROPOSAL", 1, txn)).send(1, packet("COMMIT", 1)));
+    };
+    assert.deepEqual([-102, -112, -118].map(refusal), [["error reply: NOAUTH"], [], []]);
+  });
+
   it("tell a session that expired in use from one that was refused", () => {
     assert.deepEqual(of(client(), expiry(1)), ["expired session: active"]);
     assert.deepEqual(of(client(), follower(1).send(1, proposal(1, -11))), [], "not committed");
@@ -339,6 +363,23 @@ describe("findings", () => {
       "expired session: dropped",
     ]);
     assert.deepEqual(of(expiry(90)), ["expired session: unknown"]);
+  });
+
+  it("guess the client of an unknown session from a silent connection that closes after it", () => {
+    const [ping, pong] = [framed(b32(-2), b32(11)), framed(b32(-2), new Uint8Array(12))];
+    // The capture lacks the handshake, and the session expires after 9 s.
+    const guessed = (heard, closed) => {
+      const old = new Conversation(["10.0.0.9", 5000], ["10.0.0.2", 2181], { time: heard });
+      for (let i = 0; i < 3; i++) old.send(0, ping).send(1, pong);
+      old.wait(closed - heard).reset(1);
+      const { guess } = findingsOf(merged(old, expiry(90))).find(({ what }) =>
+        what === "expired session"
+      );
+      return /its client is 10.0.0.9:5000/.test(guess);
+    };
+    assert.equal(guessed(1e9, 9.2e9), true);
+    assert.equal(guessed(8.5e9, 9.2e9), false, "it was not silent");
+    assert.equal(guessed(1e9, 7e9), false, "it was closed before");
   });
 
   it("name a host that is refused or opens sessions in a loop", () => {
@@ -443,6 +484,17 @@ describe("findings", () => {
       [[false, 19], [false, 20], [false, 10], [true, 19]].map(isExplained),
       [false, true, true, true],
     );
+  });
+
+  it("do not report a member that looks for a leader while something else keeps it out", () => {
+    const reasons = ["no leader", "leader change", "failed sync", "follower left", "duplicate id"];
+    for (const what of [...reasons, "large packet"]) {
+      const table = new Explanations();
+      table.add({ what, from: 10e9, until: 20e9 });
+      const looks = (from) =>
+        table.explains({ what: "not joined", cause: "looking", from, until: 60e9 });
+      assert.deepEqual([looks(24e9), looks(26e9)], [reasons.includes(what), false], what);
+    }
   });
 
   it("quote a path for the shell", () => {

@@ -354,6 +354,18 @@ describe("TCP", () => {
     );
     assert.equal(text(reassemble(pcapFile(frames)).flows[0].sides[0]), "abcdefghijkl");
   });
+  it("a retransmission is counted also with new bytes at its end, but a copy is not", () => {
+    const base = { from: "10.0.0.1", to: "10.0.0.2", fromPort: 1, toPort: 2, ack: 1, flags: 16 };
+    const repeatsOf = (seq, words, time) => {
+      const frames = [[100, "abc", 0], [seq, words, time]].map(([seq, words, time]) => ({
+        time,
+        bytes: ethernet(ipPacket({ ...base, seq, payload: say(words) })),
+      }));
+      return reassemble(pcapFile(frames)).flows[0].flow.halves[0].trouble?.repeats ?? 0;
+    };
+    assert.deepEqual([repeatsOf(100, "abc", 2e8), repeatsOf(100, "abcde", 2e8)], [1, 1]);
+    assert.deepEqual([repeatsOf(100, "abc", 1e3), repeatsOf(103, "de", 2e8)], [0, 0]);
+  });
   it("an unacknowledged hole is filled by the retransmission", () => {
     const { frames } = hello();
     const late = { ...frames[3], time: frames[3].time + 200e6 };

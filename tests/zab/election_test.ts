@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Notification } from "../../lib/records/election.ts";
+import { UNKNOWN_HISTORY } from "../../lib/zab/election/census.ts";
 import {
   beats,
   counts,
@@ -261,6 +262,16 @@ describe("a looking server", () => {
     assert.equal(election.round, 40n);
   });
 
+  it("joins an established ensemble also while it has no data and votes for nobody", () => {
+    const election = new Election(electorate(1n));
+    election.step({ type: "look", zxid: 0n, currentEpoch: 0n, floor: UNKNOWN_HISTORY }, at(0));
+    assert.equal(election.abstains, true);
+    for (const [from, state] of [[2n, ServerState.following], [3n, ServerState.leading]]) {
+      election.step({ type: "notified", from, notification: heard({ state }) }, at(1));
+    }
+    assert.equal(election.state, ServerState.following);
+  });
+
   it("drops votes of and for servers that are not voters", () => {
     const election = looking(1n);
     const effects = election.step(
@@ -410,6 +421,14 @@ describe("a settled server", () => {
     assert.equal(election.step(settledToo, at(1000)).length, 1);
     assert.equal(election.step(settledToo, at(1001)).length, 0);
     assert.equal(election.deadline, null, "a settled server needs no answer");
+  });
+
+  it("sends a late answer only to the unknown server that has asked again", () => {
+    const election = settled();
+    for (const [ms, from] of [[3, 8n], [3, 9n], [4, 9n]]) {
+      election.step({ type: "notified", from, notification: heard({}) }, at(ms));
+    }
+    assert.deepEqual(election.step({ type: "time" }, at(203)).map(({ to }) => to), [9n]);
   });
 
   it("remembers a limited number of unknown servers, and forgets the oldest", () => {

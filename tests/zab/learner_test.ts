@@ -508,6 +508,18 @@ describe("an observer", () => {
       "configCommitted version=600000001 by 2",
     ]);
   });
+
+  it("activates a reconfig that comes while it catches up, as a follower does", () => {
+    const txn = txnAt(zx(5, 8), OpCode.reconfig, "version=500000008");
+    const ways = [
+      [true, [informAndActivatePacket(txn, 2n)]],
+      [false, [txnPacket(PacketType.PROPOSAL, txn), commitAndActivatePacket(zx(5, 8), 2n)]],
+    ];
+    for (const [isObserver, packets] of ways) {
+      const lines = accepted({ isObserver }).hear(DIFF, ...packets);
+      assert.equal(lines.at(-1), "configCommitted version=500000008 by 2");
+    }
+  });
 });
 
 describe("a learner's timeout", () => {
@@ -536,6 +548,14 @@ describe("a learner's timeout", () => {
     level.hear(PING);
     assert.deepEqual(run(level, 899), []);
     assert.match(run(level, 900)[0], /^leave the leader was silent for 500 ms/);
+  });
+
+  it("is syncLimit also while the learner waits for UPTODATE", () => {
+    const harness = accepted();
+    harness.hear(DIFF, NEWLEADER);
+    harness.settle();
+    assert.deepEqual(run(harness, 499), []);
+    assert.match(run(harness, 500)[0], /^leave the leader was silent for 500 ms/);
   });
 
   it("does not run while the learner's own disk is writing", () => {
