@@ -76,6 +76,11 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     ["cli/running_server", "cli/dry_run_test", "cli/losses_test", "cli/dry_run_outcomes"],
   ],
   [["wiring/loopback_check.ts"], ["cli/loopback"]],
+  // Commands. All tests of their folder would take a quarter of an hour for each survivor.
+  [["cli/data/restore_into.ts"], ["undo/undo", "undo/", "cli/restore", "cli/histories"]],
+  [["cli/decode/"], ["capture/output", "capture/files", "capture/summary", "cli/tls"]],
+  [["cli/observe/"], ["cli/observe_test", "observe/", "cli/observe", "cli/signals", "cli/backup"]],
+  [["cli/serve/serve.ts"], ["cli/serve", "cli/lock", "cli/signals", "cli/reload"]],
   // The early election, the planned stop, and the watch for lost data
   [
     [
