@@ -3,6 +3,7 @@
 // Runs in its own process: it asks the garbage collector what is left.
 
 import assert from "node:assert/strict";
+import process from "node:process";
 import { describe, it } from "node:test";
 import { Cluster, type Node } from "../../lib/sim/cluster.ts";
 import { World } from "../../lib/sim/world.ts";
@@ -46,4 +47,24 @@ describe("a member that gets a snapshot", () => {
     assert.equal(ofRole.deref(), undefined, "the tree of the role before");
     until("it follows again", () => isFollower(first));
   });
+});
+
+// A loop over seeds never lets the event loop turn, and a WeakRef keeps its target until then.
+it("a simulated ensemble is released before the event loop turns", () => {
+  const BALLAST_BYTES = 16_000_000;
+  const heapAfter = (runs: number): number => {
+    for (let seed = 0; seed < runs; seed++) {
+      const world = new World(seed);
+      const settings = { "4lw.commands.whitelist": "*" };
+      const [node] = new Cluster(world, { voters: 1, observers: 0, settings }).nodes;
+      node.start();
+      assert.ok(world.runFor(60_000, () => Boolean(node.peer?.server)));
+      node.peer.operator.word("mntr", null);
+      node.peer.tree.ballast = new Array(BALLAST_BYTES / 8).fill(0.5);
+    }
+    collect();
+    return process.memoryUsage().heapUsed;
+  };
+  const before = heapAfter(1);
+  assert.ok(heapAfter(8) - before < 4 * BALLAST_BYTES);
 });

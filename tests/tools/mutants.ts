@@ -9,7 +9,6 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } fro
 import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import process from "node:process";
-import { setImmediate } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import type { runSeed } from "../../lib/sim/run.ts";
 import type { runScript } from "../../lib/sim/script.ts";
@@ -867,7 +866,6 @@ async function huntBySeed(
       what = messageOf(error);
     }
     if (what !== undefined) return { by: `${seed}`, what };
-    await setImmediate(); // a WeakRef keeps its run in memory until the turn ends
   }
   return null;
 }

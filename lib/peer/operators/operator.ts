@@ -89,8 +89,8 @@ export class Operator {
   readonly #flushTime: Tally;
   #slowFlushes = 0;
   readonly #followed = new Map<string, number>();
-  /** Weak: two trees may not fit into memory. */
-  #treeFollowed: WeakRef<Tree> | null = null;
+  /** Two trees may not fit into memory. A WeakRef would keep its tree until the event loop turns. */
+  readonly #treesFollowed = new WeakSet<Tree>();
 
   constructor(shown: ShownServer, facts: HostFacts | null, lateLoop: LateLoop | null = null) {
     this.lateLoop = lateLoop;
@@ -237,10 +237,10 @@ export class Operator {
    */
   #catchUp(): void {
     const { tree } = this.#shown;
-    if (tree !== (this.#treeFollowed?.deref() ?? null)) { // a new tree counts from 0
+    if (tree === null || !this.#treesFollowed.has(tree)) { // a new tree counts from 0
       this.#followed.delete("ttl_node_created_count");
       this.#followed.delete("ttl_node_deleted_count");
-      this.#treeFollowed = tree === null ? null : new WeakRef(tree);
+      if (tree !== null) this.#treesFollowed.add(tree);
     }
     this.#follow("ttl_node_created_count", tree?.ttlCounts.created);
     this.#follow("ttl_node_deleted_count", tree?.ttlCounts.removed);
