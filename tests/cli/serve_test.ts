@@ -1,7 +1,7 @@
 // `zkpeer serve` as a supervisor sees it: signals, exit codes, log lines.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,7 +12,7 @@ import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { ZkError } from "../../lib/client/client.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore } from "../support/pki/key_stores.ts";
-import { fourLetter } from "../support/servers/java.ts";
+import { fourLetter, freePorts } from "../support/servers/java.ts";
 import { until } from "../support/until.ts";
 import { inPlace, runProgram, runZkpeer } from "../support/servers/zkpeer_process.ts";
 
@@ -199,6 +199,23 @@ describe("a second server in a data directory", () => {
       await (await place.client()).create("/undisturbed");
     });
     rmSync(logs, { recursive: true });
+  });
+
+  it("exits with 3 if a server without a lock names the folder, at the port of zoo.cfg", async (t) => {
+    await inPlace({}, async (place) => {
+      const folder = join(place.dataDir, "version-2");
+      mkdirSync(folder);
+      const first = createServer((socket) =>
+        socket.on("error", () => {}).once("data", () => socket.end(`dataDir=${folder}\n`))
+      );
+      t.after(() => first.close());
+      await new Promise((done) => first.listen(place.port, "127.0.0.1", done));
+      const [port] = await freePorts(1);
+      const second = place.start({ args: ["--client-port", `${port}`] });
+      await until(() => second.exit() !== null || /listening for clients/.test(second.log()));
+      assert.equal(second.exit()?.code, 3, second.log());
+      assert.match(second.log(), new RegExp(`the server on port ${place.port} uses this data`));
+    });
   });
 
   it("starts at once if the first server was killed", async () => {

@@ -103,7 +103,8 @@ describe("signals", { skip: process.platform !== "linux" && "it reads /proc" }, 
         file = withMembers(cfg),
         `--client-port=127.0.0.1:${port}`,
       ],
-      async (child) => assert.match(await stateOf(child), / role=observer leader=\d /),
+      async (child) =>
+        assert.match(await stateOf(child), /\[observe\] .* role=observer leader=\d /),
     );
     await ensemble.stop();
     const member = startChild([...zkpeerCommand(), "serve", file, "--myid=1"], {

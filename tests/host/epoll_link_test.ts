@@ -95,6 +95,15 @@ describe("a link on epoll that writes", () => {
     assert.deepEqual(socket.calls, [], "nobody has waited for the queue to drain");
   });
 
+  it("asks for room only while bytes wait, or the poller would never sleep", (t) => {
+    const socket = attached(t);
+    assert.equal(socket.watched, IN);
+    socket.link.write(Uint8Array.of(1));
+    assert.equal(socket.watched, IN | OUT);
+    socket.makeRoom();
+    assert.equal(socket.watched, IN);
+  });
+
   it("asks its writer to wait only above the limit, and calls it once when all is sent", (t) => {
     const socket = attached(t, QUEUE_BYTES - 1);
     assert.deepEqual([1, 2].map((byte) => socket.link.write(Uint8Array.of(byte))), [true, false]);

@@ -4,7 +4,9 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { connect } from "node:net";
+import process from "node:process";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -147,6 +149,32 @@ function links(newNetwork) {
         const fault = await new Promise(listen);
         assert.match(fault.message, /this machine does not have the address/);
       });
+    }
+  });
+
+  it("a dialled link has TCP's keep-alive only if it asks for it", {
+    skip: process.platform !== "linux" && "it reads /proc",
+  }, async (t) => {
+    const KEEP_ALIVE_TIMER = "02";
+    for (const keepAlive of [true, false]) {
+      const at = await new Promise((done) => {
+        const accepted = (link) => t.after(() => link.destroy());
+        const listener = newNetwork().listen({ host: "127.0.0.1", port: 0 }, accepted, done);
+        t.after(() => listener.close());
+      });
+      const link = await new Promise((done) =>
+        newNetwork().dial(at, 10_000, done, undefined, { keepAlive })
+      );
+      t.after(() => link.destroy());
+      const port = at.port.toString(16).toUpperCase().padStart(4, "0");
+      // The far address, the state "established", the queues, and the kind of timer.
+      const row = new RegExp(` 0100007F:${port} 01 \\w+:\\w+ (\\d+):`);
+      let timer;
+      // The table may skip a row while other sockets come and go.
+      await until(() =>
+        (timer = row.exec(readFileSync("/proc/net/tcp", "utf8"))?.[1]) !== undefined
+      );
+      assert.equal(timer === KEEP_ALIVE_TIMER, keepAlive);
     }
   });
 

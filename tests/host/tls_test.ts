@@ -150,6 +150,19 @@ networkContract("TLS", () => ({
 }));
 
 describe("TLS links", () => {
+  it("name a client only if it passes a second check, where the policy asks for one", async () => {
+    const [trusting, doubting] = [side(), side({ trust: [issue({ name: "other", isCa: true })] })];
+    const isNamed = (namedBy) =>
+      listening(side({ namedBy }), async (port) => {
+        const answer = await ask(caller(), port);
+        assert.match(answer, /^3 of /);
+        return answer !== "3 of nobody";
+      });
+    assert.equal(await isNamed(trusting.security), true);
+    assert.equal(await isNamed(doubting.security), false);
+    assert.equal(await isNamed(null), false);
+  });
+
   it("carry bytes both ways and name the client, in both versions", async () => {
     await listening(side(), async (port) => {
       for (const version of ["TLSv1.2", "TLSv1.3"]) {

@@ -59,6 +59,19 @@ it("an embedded ensemble does not start again for a port of the caller", async (
   assert.equal(other.choices.length, 1);
 });
 
+it("members in processes do not start again if a setting names a port", async () => {
+  const dir = mkdtempSync(join(tmpdir(), "zkpeer-taken-ports-"));
+  using other = neighbour();
+  const [port] = await freePorts(1, "127.0.0.1");
+  await other.take(port);
+  const settings = [`clientPort=${port}`];
+  const plan = { count: 1, javaCount: 0, javaVersion: "", dir, basePort: 0, settings };
+  const [{ child }] = await startMembers(plan, () => Promise.resolve(false), other.choose);
+  await child.stop();
+  rmSync(dir, { recursive: true });
+  assert.equal(other.choices.length, 1);
+});
+
 it("members in processes serve although a client, quorum and election port were taken", async () => {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-taken-ports-"));
   using other = neighbour(1, 3, 5);

@@ -39,6 +39,10 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     ["client/"],
     ["requests", "connection", "recipes", "watches", "session", ""].map((name) => `client/${name}`),
   ],
+  [["admin/outlook.ts"], ["peer/late_loop", "admin/"]],
+  [["server/inspect.ts"], ["admin/four_letter", "admin/pages", "server/"]],
+  [["store/store.ts"], ["store/store", "peer/removed_files", "store/"]],
+  [["launch/members.ts"], ["testbed/taken_ports", "launch/", "cli/ensemble"]],
   [["admin/health.ts"], ["admin/health", "sim/verdict", "cli/status"]],
   [
     ["limits", "client_room", "write_room", "usage", "refusals"].map((name) => `server/${name}.ts`),
@@ -79,7 +83,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   // Commands. All tests of their folder would take a quarter of an hour for each survivor.
   [["cli/data/restore_into.ts"], ["undo/undo", "undo/", "cli/restore", "cli/histories"]],
   [["cli/decode/"], ["capture/output", "capture/files", "capture/summary", "cli/tls"]],
-  [["cli/observe/"], ["cli/observe_test", "observe/", "cli/observe", "cli/signals", "cli/backup"]],
+  [["cli/observe/"], ["observe/", "cli/signals", "cli/observe", "cli/backup"]],
   [["cli/serve/serve.ts"], ["cli/serve", "cli/lock", "cli/signals", "cli/reload"]],
   // The early election, the planned stop, and the watch for lost data
   [
@@ -96,7 +100,11 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   [["peer/planned_stop.ts", "server/parting.ts"], ["peer/planned_stop", "peer/step_down_test"]],
   [["peer/loss_watch.ts", "tree/landmarks.ts"], ["peer/lost_history"]],
   // Sockets and files
-  [["host/net/epoll/", "host/loop_work.ts"], ["host/chunks", "host/network", "cli/transport"]],
+  [
+    ["host/net/epoll/", "host/loop_work.ts"],
+    ["host/epoll_link", "host/poller", "host/chunks", "host/network", "cli/transport"],
+  ],
+  [["host/tls/"], ["host/tls", "host/member_names", "host/split_stores", "host/credentials"]],
   [
     [
       "flush_mailbox",
@@ -145,6 +153,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
       `capture/${name}`
     ),
   ],
+  [["capture/incidents/findings/"], ["capture/findings", "capture/fates", "capture/"]],
   // The codecs and the conformance kit
   [["wire/port_codecs.ts", "wire/message_check.ts"], ["wire/port_codecs", "wire/vectors"]],
   [

@@ -8,15 +8,19 @@ export const HARMLESS: Readonly<Record<string, string>> = {
   "backup/fuzziness.ts: default: return false; → default:": "the callers only test the result",
   "capture/incidents/applications/registrations.ts: host !== null → true":
     "null is no key of #dropped, and does not equal an old host that is known",
+  "capture/packets/flows.ts: { return this.#ids; } → {}": "nothing reads `made`",
   "client/recipes/registration.ts: () => false → () => undefined":
     "Watches.until only negates the result",
   "conform/applications/findings.ts: lacks === undefined → false":
     "in findingsOf: no application needs the operation `undefined`, so gathered drops that finding",
   'host/disk/file_queue.ts: "" → "Stryker was here!"':
     "the name of a step is only read together with an error",
+  "server/keeping.ts: this.#state.audit !== null → true":
+    "without an audit log, release passes the list to nobody",
   "server/keeping.ts: kept === undefined → false":
     "both callers of #closeNext stop when no connection is left",
   'server/long_lists.ts: "" → "Stryker was here!"': "no leader commits a create without a path",
   "undo/writer.ts: saved.parent?.isAbove → saved.parent.isAbove":
     "only the root has no parent, and no plan creates it",
+  'zab/learner/learner.ts: "UNSUPPORTED" → ""': "step catches the fault, and uses only its message",
 };
