@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { Fault } from "../../lib/base/errors.ts";
 import { QUORUM_PORT } from "../../lib/sim/cluster.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { held, HeldClients, TIMEOUT_MS } from "./held_clients.ts";
@@ -200,6 +201,20 @@ describe("a member whose leader dies", () => {
         1,
         0,
       ]);
+    }),
+  );
+
+  it(
+    "counts its clients as not_serving if a fault ends it meanwhile",
+    held(async (sim) => {
+      const [node, other] = sim.others;
+      await sim.at(node);
+      other.pause();
+      sim.leader.crash();
+      await sim.sleep(100);
+      const { peer } = node;
+      node.proc.run(() => peer.fatal(new Fault("DISK", "the disk is gone")));
+      assert.equal(new Map(peer.hold.gauges()).get("hold_closed_not_serving"), 1);
     }),
   );
 

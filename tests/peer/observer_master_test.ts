@@ -88,6 +88,7 @@ describe("an observer with observerMasterPort", () => {
       !isObserver && sid !== master && sid !== leader.sid
     );
     assert.equal(observer.peer.ensemble.moveTo(99n), false);
+    assert.equal(observer.peer.ensemble.moveTo(observer.sid), false, "an observer is no master");
     assert.equal(leader.peer.ensemble.moveTo(other.sid), false, "a leader has no master");
     assert.equal(bench.master, master);
     assert.equal(observer.peer.ensemble.moveTo(other.sid), true);

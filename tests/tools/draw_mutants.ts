@@ -48,6 +48,13 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     ["limits", "client_room", "write_room", "usage", "refusals"].map((name) => `server/${name}.ts`),
     ["server/room", "server/limits", "peer/memory"],
   ],
+  [["peer/member.ts"], ["peer/election", "peer/silent_leader", "peer/"]],
+  [["peer/membership_files.ts"], ["peer/memberships", "peer/reconfig"]],
+  [["peer/peer.ts"], ["peer/keeping", "peer/"]],
+  [["peer/settings.ts"], ["peer/observer_master", "peer/"]],
+  [["peer/guest/"], ["peer/guest_search", "peer/guest", "sim/guests"]],
+  [["sim/checks.ts"], ["sim/checks", "sim/seeds"]],
+  [["sim/script"], ["sim/scripts"]],
   // The hold
   [["server/keeping.ts"], ["server/keeping", "peer/client_hold", "peer/keeping", "peer/audit"]],
   [
@@ -163,6 +170,9 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     ],
     ["conform/expect"],
   ],
+  [["conform/peer/cases/"], ["conform/cases", "conform/peer"]],
+  [["conform/client/cases/"], ["conform/cases", "conform/client"]],
+  [["conform/cases/"], ["conform/cases", "conform/set_up", "conform/conform", "conform/wrong"]],
   [["conform/answers.ts", "conform/differences.ts"], ["conform/differences", "conform/proxy"]],
   [["conform/blame.ts", "conform/operations.ts"], ["conform/set_up", "conform/applications"]],
   [["conform/transcript.ts", "conform/client/missing.ts"], ["conform/transcript"]],

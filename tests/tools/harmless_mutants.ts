@@ -13,6 +13,8 @@ export const HARMLESS: Readonly<Record<string, string>> = {
     "Watches.until only negates the result",
   "conform/applications/findings.ts: lacks === undefined → false":
     "in findingsOf: no application needs the operation `undefined`, so gathered drops that finding",
+  'conform/client/cases/replies.ts: [] → ["Stryker was here"]':
+    "in `held`, which is searched for operations: a text equals none",
   'host/disk/file_queue.ts: "" → "Stryker was here!"':
     "the name of a step is only read together with an error",
   "server/keeping.ts: this.#state.audit !== null → true":
@@ -20,6 +22,7 @@ export const HARMLESS: Readonly<Record<string, string>> = {
   "server/keeping.ts: kept === undefined → false":
     "both callers of #closeNext stop when no connection is left",
   'server/long_lists.ts: "" → "Stryker was here!"': "no leader commits a create without a path",
+  "sim/checks.ts: node.peer?.tree → node.peer.tree": "in syncing: only a running member syncs",
   "undo/writer.ts: saved.parent?.isAbove → saved.parent.isAbove":
     "only the root has no parent, and no plan creates it",
   'zab/learner/learner.ts: "UNSUPPORTED" → ""': "step catches the fault, and uses only its message",
