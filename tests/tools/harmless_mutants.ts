@@ -8,7 +8,6 @@ export const HARMLESS: Readonly<Record<string, string>> = {
   "backup/fuzziness.ts: default: return false; → default:": "the callers only test the result",
   "capture/incidents/applications/registrations.ts: host !== null → true":
     "null is no key of #dropped, and does not equal an old host that is known",
-  "capture/packets/flows.ts: { return this.#ids; } → {}": "nothing reads `made`",
   "client/recipes/registration.ts: () => false → () => undefined":
     "Watches.until only negates the result",
   "conform/applications/findings.ts: lacks === undefined → false":

@@ -133,11 +133,6 @@ export class FlowTable {
     return this.#count;
   }
 
-  /** Flows ever made. */
-  get made(): number {
-    return this.#ids;
-  }
-
   find(segment: Ends): Flow | null {
     const last = this.#last;
     if (last !== null && matches(last, segment)) return last;
