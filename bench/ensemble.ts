@@ -182,11 +182,12 @@ async function failOver(ensembles: readonly BenchEnsemble[]): Promise<Row[]> {
 
 async function writerPause(ensembles: readonly BenchEnsemble[]): Promise<Row[]> {
   const rows: Row[] = [];
-  const ends = [["kill", "kill -9", 0.1], ["plan", "a step-down (Java: SIGTERM)", 0.05], [
-    "freeze",
-    "the leader freezes",
-    0.2,
-  ]] as const;
+  const ends = [
+    ["kill", "kill -9", 0.1],
+    ["plan", "a step-down (Java: SIGTERM)", 0.05],
+    // With the default of maxLeaderSilence, followers wait for syncLimit, as in Java.
+    ["freeze", "the leader freezes", 1],
+  ] as const;
   for (const [end, what, atMost] of ends) {
     const figures = await repeated(ensembles, rounds.counted, (one) => one.writerPause(end));
     const facts = { name: `writer-pause-${end}`, title: `a writer's pause after ${what}` };
