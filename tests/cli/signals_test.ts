@@ -8,6 +8,7 @@ import process from "node:process";
 import { after, describe, it } from "node:test";
 import { configText } from "../../lib/config/config.ts";
 import { socketsIn } from "../../lib/host/net/listeners.ts";
+import { openFilesOf } from "../../lib/host/system/processes.ts";
 import { ownPath } from "../../lib/launch/paths.ts";
 import { connect, startEnsemble } from "../../mod.ts";
 import { startChild } from "../support/servers/child.ts";
@@ -20,7 +21,6 @@ after(() => rmSync(top, { recursive: true, force: true }));
 
 const HARMLESS = ["USR1", "USR2", "PIPE", "XFSZ", "CHLD", "URG", "WINCH", "CONT"];
 const STATE = /WARN .* received SIGQUIT, and going on .*/g;
-const DEBUGGER_PORT = 9229;
 
 async function withProcess(words, work) {
   const dir = mkdtempSync(`${top}/`);
@@ -34,7 +34,7 @@ async function withProcess(words, work) {
     await using zk = connect(`127.0.0.1:${port}`, { retryMs: 50 });
     await eventually(() => socketsIn("listening").some((one) => one.port === port), child.log);
     await zk.create("/before");
-    await work(child, zk);
+    await work(child, zk, port);
   } finally {
     await child.stop();
   }
@@ -50,7 +50,12 @@ async function stateOf(child) {
   return lines().at(-1);
 }
 
-const hasNoDebugger = () => !socketsIn("listening").some(({ port }) => port === DEBUGGER_PORT);
+/** Another program of this machine may have a debugger, so only the server's own ports count. */
+function hasNoDebugger(child, clientPort) {
+  const own = openFilesOf(child.pid).map(({ target }) => target);
+  const ports = socketsIn("listening").filter(({ socket }) => own.includes(socket));
+  return String(ports.map(({ port }) => port)) === String(clientPort);
+}
 
 describe("signals", { skip: process.platform !== "linux" && "it reads /proc" }, () => {
   // Without bin/zkpeer, nothing can keep Deno from opening its debugger for a moment.
@@ -60,7 +65,7 @@ describe("signals", { skip: process.platform !== "linux" && "it reads /proc" }, 
     it(`a server of ${way} survives them, and logs its state at any log level`, () =>
       withProcess(
         (cfg) => [...zkpeerCommand(ownRuntime, runtimeArgs), "serve", cfg, "--log-level=error"],
-        async (child, zk) => {
+        async (child, zk, port) => {
           // Deno listens for SIGUSR1 only after half a second.
           const began = Date.now();
           await eventually(async () => {
@@ -69,20 +74,21 @@ describe("signals", { skip: process.platform !== "linux" && "it reads /proc" }, 
             return Date.now() - began > 1000;
           });
           await zk.create("/after");
-          await eventually(hasNoDebugger, child.log, { limitMs: 5000 });
+          await eventually(() => hasNoDebugger(child, port), child.log, { limitMs: 5000 });
           if (runtimeArgs === undefined) assert.doesNotMatch(child.log(), /Debugger/);
         },
       ));
   }
 
   it("Node closes a debugger that SIGUSR1 has opened before our code ran", () => {
-    const early = `data:text/javascript,process.kill(process.pid, "SIGUSR1");
+    // Port 0 is any free one: the usual port, 9229, may be in use.
+    const early = `data:text/javascript,process.debugPort = 0; process.kill(process.pid, "SIGUSR1");
       await new Promise((done) => setTimeout(done, 100))`;
     return withProcess(
       (cfg) => [...zkpeerCommand("node", ["--import", early]), "serve", cfg],
-      async (child) => {
+      async (child, _, port) => {
         assert.match(child.log(), /Debugger listening/);
-        await eventually(hasNoDebugger, child.log, { limitMs: 5000 });
+        await eventually(() => hasNoDebugger(child, port), child.log, { limitMs: 5000 });
       },
     );
   });
