@@ -11,6 +11,7 @@ import { lockHolder } from "../../lib/host/disk/folder_lock.ts";
 import { FILES_GONE, FILES_NOT_WRITTEN, FILES_WRITTEN } from "../../lib/store/file_keeper.ts";
 import { LossTrial } from "../sim/loss_run.ts";
 import { runHere } from "../support/fakes/io.ts";
+import { whileFrozen } from "../support/servers/frozen.ts";
 import { runCommand } from "../support/servers/run_command.ts";
 import { rehearsalOf } from "../support/servers/swaps.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
@@ -54,7 +55,7 @@ it(
       for (const [before, accident] of accidents.entries()) {
         await create(zk, 10);
         assert.equal(said(FILES_GONE), before);
-        accident();
+        await whileFrozen(server, accident);
         await status(place, "--may-stop", "1"); // this makes it look now
         await until(() => said(FILES_WRITTEN) === before + 1);
       }
@@ -110,8 +111,10 @@ it(
       const zk = await place.client();
       await create(zk, 20);
       await zk.close();
-      fs.rmSync(dir, { recursive: true });
-      fs.writeFileSync(dir, ""); // so that the folder cannot be made again
+      await whileFrozen(server, () => {
+        fs.rmSync(dir, { recursive: true });
+        fs.writeFileSync(dir, ""); // so that the folder cannot be made again
+      });
       await server.stop();
       assert.match(server.log(), /ERROR .* stopping without all files.*Exiting with code 10\n/s);
       assert.equal((await server.exited).code, 10);
@@ -147,12 +150,12 @@ for (const [how, swap] of Object.entries(SWAPS)) {
         await server.waitServing();
         const zk = await place.client();
         await zk.create("/good", "");
-        fs.cpSync(dir, copy, { recursive: true });
+        await whileFrozen(server, () => fs.cpSync(dir, copy, { recursive: true }));
         const copied = dataFiles(copy);
         await zk.delete("/good");
         await zk.create("/bad", "");
         await zk.close();
-        swap(copy, dir);
+        await whileFrozen(server, () => swap(copy, dir));
         await server.stop();
         assert.deepEqual(dataFiles(dir), copied);
         assert.match(server.log(), /ERROR .* data that this server did not write .*snapshot\.0/);
@@ -177,9 +180,11 @@ it(
       const other = fs.readFileSync(`${dir}/log.1`);
       await create(zk, 9);
       // As if ZooKeeper 3.4 had started in a new folder. It begins without a snapshot.
-      fs.rmSync(dir, { recursive: true });
-      fs.mkdirSync(dir);
-      fs.writeFileSync(`${dir}/log.1`, other);
+      await whileFrozen(server, () => {
+        fs.rmSync(dir, { recursive: true });
+        fs.mkdirSync(dir);
+        fs.writeFileSync(`${dir}/log.1`, other);
+      });
       assert.equal((await status(place, "--may-stop", "1")).code, 1);
       await until(() => server.log().includes(FILES_NOT_WRITTEN));
       assert.deepEqual(dataFiles(dir), [["log.1", crc32(other)]]);
