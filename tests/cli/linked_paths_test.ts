@@ -16,7 +16,10 @@ const withLink = (work) =>
   inServer((run, dir) => {
     for (const name of ["other", "target"]) fs.mkdirSync(`${dir}/${name}`);
     fs.symlinkSync(`${dir}/target`, `${dir}/other/link`);
-    fs.writeFileSync(`${dir}/zoo.cfg`, `dataDir=${UP}/data\ndataLogDir=${dir}/${UP}/logs\n`);
+    fs.writeFileSync(
+      `${dir}/zoo.cfg`,
+      `dataDir=${UP}/data\ndataLogDir=${dir}/${UP}/logs\nadmin.enableServer=false\n`,
+    );
     return work(run, dir);
   });
 

@@ -126,14 +126,15 @@ describe("zkpeer observe", () => {
       const lines = [...config.membership.members.values()].map(({ sid, addresses: [a] }) =>
         `server.${sid}=${a.host}:${a.quorumPort}:${a.electionPort}`
       );
-      const settings = ["tickTime=500", "initLimit=20", "syncLimit=10", "clientPort=2181"];
+      // The observer asks the members at these ports, so they must be ours.
+      const [clientPort, adminPort] = await freePorts(2);
+      const ports = [`clientPort=${clientPort}`, `admin.serverPort=${adminPort}`];
+      const settings = ["tickTime=500", "initLimit=20", "syncLimit=10", ...ports];
       const text = [`dataDir=${config.dataDir}`, ...settings, ...lines, ""].join("\n");
       writeFileSync(file, text);
       const zk = connect(member.connectString);
       await zk.create("/a", bytes("1"));
-      const holder = await startEnsemble({ members: 1 }); // finds a free port
-      const { port } = holder.members[0];
-      await holder.stop();
+      const [port] = await freePorts(1);
       const data = join(dir, "data");
       const args = [file, "--changes", "--data-dir", data, "--client-port", String(port)];
       const first = await startObserver(dir, ...args);
@@ -194,8 +195,9 @@ describe("zkpeer observe", () => {
 
   it("serves metrics of the whole ensemble to Prometheus", () =>
     beside(async (ensemble, dir) => {
-      const [port] = await freePorts(1);
+      const [port, adminPort] = await freePorts(2);
       const args = ["--ask", ensemble.connectString, "--metrics-port", String(port)];
+      args.push("--set", `admin.serverPort=${adminPort}`); // or it would ask whoever has port 8080
       const observer = await startObserver(dir, listOf(ensemble), ...args);
       const zk = connect(ensemble.connectString);
       for (let i = 0; i < 3; i++) await zk.create(`/${i}`, bytes("1"));

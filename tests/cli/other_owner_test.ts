@@ -49,7 +49,10 @@ describe("folders of another owner", { skip: plainUserProblem() }, () => {
 
   it("root is warned by each command that writes there, and not in its own folders", () =>
     inServer(async (run, dir) => {
-      fs.writeFileSync(`${dir}/zoo.cfg`, "dataDir=data\ndataLogDir=logs\n");
+      fs.writeFileSync(
+        `${dir}/zoo.cfg`,
+        "dataDir=data\ndataLogDir=logs\nadmin.enableServer=false\n",
+      );
       fs.mkdirSync(`${dir}/new`);
       const check = "serve zoo.cfg --check-config";
       assert.doesNotMatch(await run(check), WARNING);

@@ -190,12 +190,13 @@ async function fieldsOfDiff(mod, output): Promise<string[]> {
 /** The outputs of the commands that look at a running ensemble. */
 async function watchedBy(root, mod, main): Promise<Surface> {
   await using bed = await mod.startEnsemble();
-  const [port] = await freePorts(1);
+  const [port, adminPort] = await freePorts(2);
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-surface-"));
   // The changes go to the standard output of a process.
   const runtime = "Deno" in globalThis ? ["run", "-A"] : ["--import", "tsx"];
   const program = [process.execPath, ...runtime, join(root, "lib/cli/main.ts")];
   const args = ["--changes", "--data", "--metrics-port", `127.0.0.1:${port}`];
+  args.push("--set", `admin.serverPort=${adminPort}`); // or it would ask whoever has port 8080
   const observer = startChild([...program, "observe", bed.connectString, ...args], {
     logFile: join(dir, "observer.log"),
     cwd: root,
