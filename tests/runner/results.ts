@@ -6,7 +6,7 @@ export interface Outcome {
   /** Titles. */
   readonly failed: readonly string[];
   readonly skipped: readonly string[];
-  /** The beginning of each failure's message, in the order of `failed`. */
+  /** Each failure's message, shortened to one line, in the order of `failed`. */
   readonly reasons: readonly string[];
 }
 
@@ -23,10 +23,17 @@ const TEST_CASE = /<testcase name="([^"]*)"(?:\s+[\w-]+="[^"]*")*\s*(?:\/>|>(.*?
 const ENTITIES: Readonly<Record<string, string>> = { lt: "<", gt: ">", quot: '"', apos: "'" };
 
 const FAILURE = /<(?:failure|error)(?:[^>]*? message="([^"]*)")?/;
-const REASON_LENGTH = 600;
+/** What is kept of a long message. If it ends with a server's log, its last lines have the cause. */
+const REASON = { beginning: 300, end: 650 };
 
 const unescaped = (text: string): string =>
   text.replaceAll("&amp;", "&").replace(/&(lt|gt|quot|apos);/g, (_, name) => ENTITIES[name]);
+
+function reasonOf(message: string): string {
+  const line = message.replace(/(\s|&#x?\w+;)+/g, " ");
+  if (line.length <= REASON.beginning + REASON.end) return line;
+  return `${line.slice(0, REASON.beginning)} […] ${line.slice(-REASON.end)}`;
+}
 
 export function readReport(xml: string): Outcome {
   const cases = [...xml.matchAll(TEST_CASE)]
@@ -41,12 +48,7 @@ export function readReport(xml: string): Outcome {
     passed: innermost(cases).filter(({ body }) => !/<(failure|error|skipped)/.test(body)).length,
     failed: failures.map(({ title }) => title),
     skipped: casesWith(/<skipped/).map(({ title }) => title),
-    reasons: failures.map(({ body }) =>
-      unescaped(FAILURE.exec(body)?.[1] ?? "").replace(/(\s|&#x?\w+;)+/g, " ").slice(
-        0,
-        REASON_LENGTH,
-      )
-    ),
+    reasons: failures.map(({ body }) => reasonOf(unescaped(FAILURE.exec(body)?.[1] ?? ""))),
   };
 }
 

@@ -43,6 +43,13 @@ describe("a run of a test file", () => {
     assert.ok(processorSeconds > 0);
   });
 
+  it("keeps the end of a long message, where a server's log has the cause", async (t) => {
+    const log = JSON.stringify(`${"INFO all is well\n".repeat(200)}ERROR the cause\nINFO exiting`);
+    const { reasons } = await run(t, `it("a", () => { throw new Error("ended: " + ${log}); });`);
+    assert.match(reasons.join(), /ended: INFO .* \[…\] .*ERROR the cause ?INFO exiting/);
+    assert.ok(reasons.join().length < 1000, reasons.join());
+  });
+
   it("fails when the file cannot be loaded", async (t) => {
     assert.equal((await run(t, 'import "./missing.mjs";')).failed.length, 1);
   });
