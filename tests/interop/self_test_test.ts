@@ -35,11 +35,15 @@ it("status warns of certificates, and says no when they have expired behind open
       /no: .*unable to elect and commit: member \d: its certificate .* expired/,
     );
     assert.equal(late.code, 1);
-    const gauges = await mixed.gauges(leader);
-    assert.deepEqual(
-      ["failures", "unreachable_ports", "warnings"].map((name) => gauges.get(`self_test_${name}`)),
-      ["1", "2", "0"],
-    );
+    // A new connection may get stores that are a second old. If the leader's test of a port has passed
+    // with those, it finds the fault in its next round.
+    let counts = "";
+    await eventually(async () => {
+      const gauges = await mixed.gauges(leader);
+      counts = ["failures", "unreachable_ports", "warnings"]
+        .map((name) => gauges.get(`self_test_${name}`)).join();
+      return counts === "1,2,0";
+    }, () => `the gauges 1,2,0, but they are ${counts}`);
     renew({ purposes: [Purpose.server] });
     await statusWith(
       mixed,
