@@ -154,7 +154,6 @@ export interface SystemFields {
   containerMaxPerMinute: number;
   containerMaxNeverUsedMs: number;
   leaderServes: boolean;
-  maxLeaderSilenceMs: number;
   usesEpoll: boolean;
   electionConnectTimeoutMs: number;
   quorumCnxnTimeoutMs: number;

@@ -243,21 +243,6 @@ export const SYSTEM: Table<SystemFields> = {
     "links use Linux's epoll directly, where Deno allows that; false = node:net",
     { own: "Java has no such key" },
   ),
-  maxLeaderSilenceMs: honoured(
-    "maxLeaderSilence",
-    ms(),
-    0,
-    "S",
-    "how long a zkpeer leader may be silent before the others replace it; 0 = until syncLimit",
-    {
-      own: "Java has no such key: it waits for syncLimit",
-      isLive: true,
-      adjust: (value) =>
-        value > 0 && value < 500
-          ? { value: 500, why: "the unit is ms, and less would cause needless elections" }
-          : null,
-    },
-  ),
   electionConnectTimeoutMs: honoured("cnxTimeout", ms(1), 5000, "S", "election connect timeout"),
   quorumCnxnTimeoutMs: honoured(
     "quorumCnxnTimeoutMs",

@@ -460,7 +460,6 @@ export class Peer implements RoleContext {
     Object.assign(this.#serverOptions, { slowRequestMs });
     Object.assign(this.#serverOptions.throttle, { maxClientCnxns });
     this.operator.words.allowed = allowedWords(config.fourLetterWords.join(), false);
-    this.#ensemble?.retune(config);
     this.busy();
   }
 

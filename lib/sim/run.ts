@@ -22,7 +22,6 @@ import {
   copyMs,
   drawStrains,
   leaveBareQuorum,
-  silenceMs,
   slowCopies,
   strained,
   type Strains,
@@ -312,11 +311,7 @@ class Run {
     const busy = this.clients.filter(({ isStopped }) => !isStopped);
     const lock = new Lock(this.#world, timeoutMs, violation);
     const silent = this.#silent = isGentle
-      ? new SilentLeader(this.#cluster, this.clients, lock, {
-        tickMs,
-        silenceMs: silenceMs(this.#strains),
-        violation,
-      })
+      ? new SilentLeader(this.#cluster, this.clients, lock, { tickMs, violation })
       : null;
     const options = { tickMs, timeoutMs, isGentle, silent, skip, violation };
     const changes = new LeaderChanges(this.#cluster, busy, options);

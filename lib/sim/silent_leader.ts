@@ -1,6 +1,6 @@
 // The trap of a silent leader (quorum.md 7.12 and 7.14). It is cut off without a reset, together
 // with some followers and their clients. One of those clients holds the lock, and its pings are
-// answered until syncLimit. The others elect a leader, early or then, and a rival wants the lock.
+// answered until syncLimit. The others then elect a leader, and a rival wants the lock.
 // The old leader may run only in fits, which must not make it answer for longer (quorum.md 7.15).
 
 import { Peer } from "../peer/peer.ts";
@@ -12,15 +12,13 @@ import { type Story, until } from "./story.ts";
 import type { SimClient } from "./workload.ts";
 import type { SimRandom } from "./world.ts";
 
-/** After an early election, such a session could expire while the old leader still serves it. */
+/** Shorter than syncLimit, so it could expire while the old leader still serves it. */
 export const SHORT_SESSION_TICKS = 3;
 /** For the election and the syncs, on links that are sometimes slow. */
 const ELECTED_WITHIN: Millis = 3000;
 
 export interface SilentLeaderOptions {
   readonly tickMs: Millis;
-  /** `maxLeaderSilence`, which may be 0. */
-  readonly silenceMs: Millis;
   violation(what: string): void;
 }
 
@@ -30,33 +28,30 @@ export class SilentLeader {
    * clients could hold the lock, as with Java servers.
    */
   isUnderWay = false;
-  #hasCutOff = false;
   #endFits: (() => void) | null = null;
   readonly #cluster: Cluster;
   readonly #clients: readonly SimClient[];
   readonly #lock: Lock;
   readonly #tickMs: Millis;
-  readonly #silenceMs: Millis;
   readonly #violation: (what: string) => void;
 
   constructor(
     cluster: Cluster,
     clients: readonly SimClient[],
     lock: Lock,
-    { tickMs, silenceMs, violation }: SilentLeaderOptions,
+    { tickMs, violation }: SilentLeaderOptions,
   ) {
     this.#cluster = cluster;
     this.#clients = clients;
     this.#lock = lock;
     this.#tickMs = tickMs;
-    this.#silenceMs = silenceMs;
     this.#violation = violation;
   }
 
   *story(dice: SimRandom): Story {
     this.isUnderWay = this.#lock.isKept = true;
     yield* until(() => this.#isCalm() && this.#lock.holder !== null, 10 * this.#tickMs);
-    // Followers ask whether their leader may be replaced, and the holder's pings reach the leader.
+    // The holder's pings reach the leader.
     yield this.#tickMs;
     const leader = this.#cluster.leader();
     const behind = leader !== null && this.#isCalm() ? this.#choose(leader, dice) : null;
@@ -92,18 +87,15 @@ export class SilentLeader {
     const { world, nodes } = this.#cluster;
     const others = nodes.filter((node) => !behind.has(node));
     const next = (): Node | undefined => others.find(({ peer }) => peer?.server?.role === "leader");
-    // Of two voters with an oracle, the follower is alone in its suspicion, so it waits for syncLimit.
+    // Of two voters with an oracle, only the oracle's favourite may go on alone.
     const isTimed = leader.peer instanceof Peer && this.#cluster.voters.length > 2 &&
-      this.#isQuorum((node) => !behind.has(node) && node.peer instanceof Peer) &&
-      // After a needless election, the voters wait for syncLimit.
-      !this.#hasCutOff;
-    this.#hasCutOff = true;
+      this.#isQuorum((node) => !behind.has(node) && node.peer instanceof Peer);
     if (leader.peer instanceof Peer && dice.oneIn(2)) yield* this.#beginFits(leader, dice);
-    const limitMs = (this.#silenceMs || SYNC_LIMIT * this.#tickMs) + ELECTED_WITHIN;
+    const limitMs = SYNC_LIMIT * this.#tickMs + ELECTED_WITHIN;
     // The lock is free by then.
-    const end = world.now + this.#silenceMs + (SYNC_LIMIT + SHORT_SESSION_TICKS + 2) * this.#tickMs;
+    const end = world.now + (SYNC_LIMIT + SHORT_SESSION_TICKS + 2) * this.#tickMs;
     const heal = this.#part(behind, others);
-    // A member that restarts knows nothing of the early election, and may be the next leader.
+    // A member that restarts knows nothing of the old leader, and may be the next leader.
     const restarted = dice.pick(["nobody", "a voter", "the new leader"]);
     if (restarted === "a voter") this.#restart(dice.pick(others));
     yield* until(() => next() !== undefined, limitMs);

@@ -1,11 +1,10 @@
 // Conditions that test progress: a tree whose copy outlasts initLimit, little memory, links that
 // break in their handshake, a bare quorum, a reconfig that stays open, clients that wait for a new
-// leader, early elections, stalls in fits, short outages, short turns, and lost disks. They have their
-// own stream of random numbers, so a run without them does not change.
+// leader, stalls in fits, short outages, short turns, and lost disks. They have their own
+// stream of random numbers, so a run without them does not change.
 
 import { MIB } from "../base/memory.ts";
 import type { Millis } from "../ports.ts";
-import { LEADER_SILENCE_MS } from "../zab/election/silence.ts";
 import {
   type Cluster,
   type ClusterOptions,
@@ -28,11 +27,9 @@ export interface Strains {
   readonly promotesLaggard: boolean;
   /** Zkpeers keep their clients through elections, and the leader changes often. */
   readonly keepsClients: boolean;
-  /** Zkpeers replace a silent zkpeer leader before syncLimit. */
-  readonly replacesSilent: boolean;
   /** Half of the pauses are stalls in fits, and links recover from a cut as TCP does. */
   readonly isRough: boolean;
-  /** `maxLeaderSilence` has the advised value, if it is on, and the run ends with short outages. */
+  /** The run ends with short outages. */
   readonly hasOutages: boolean;
   /** So short that most requests must wait for a later turn; undefined: the usual ones. */
   readonly allowances: ClusterOptions["allowances"];
@@ -46,7 +43,6 @@ export const NO_STRAINS: Strains = {
   isQuorumBare: false,
   promotesLaggard: false,
   keepsClients: false,
-  replacesSilent: false,
   isRough: false,
   hasOutages: false,
   allowances: undefined,
@@ -65,7 +61,7 @@ export function drawStrains(dice: SimRandom): Strains {
     : undefined;
   const isQuorumBare = copyLimits !== null || dice.oneIn(2);
   const promotesLaggard = dice.oneIn(2);
-  const [keepsClients, replacesSilent] = [!dice.oneIn(4), !dice.oneIn(3)];
+  const keepsClients = !dice.oneIn(4);
   const [isRough, hasOutages] = [dice.oneIn(2), dice.oneIn(2)];
   const allowances = dice.oneIn(3) ? dice.pick(SHORT_TURNS) : undefined;
   return {
@@ -74,7 +70,6 @@ export function drawStrains(dice: SimRandom): Strains {
     isQuorumBare,
     promotesLaggard,
     keepsClients,
-    replacesSilent,
     isRough,
     hasOutages,
     allowances,
@@ -82,16 +77,11 @@ export function drawStrains(dice: SimRandom): Strains {
   };
 }
 
-/** The `maxLeaderSilence` of a run. The short one is below syncLimit with every tickTime. */
-export const silenceMs = ({ replacesSilent, hasOutages }: Strains): Millis =>
-  !replacesSilent ? 0 : hasOutages ? LEADER_SILENCE_MS : 1500;
-
 export function strained(shape: Shape, strains: Strains): Shape {
   const { copyLimits, keepsClients, losesDisks } = strains;
   const settings = {
     ...shape.settings,
     maxClientHoldTime: keepsClients ? "5000" : "0",
-    maxLeaderSilence: String(silenceMs(strains)),
     ...losesDisks ? {} : { "db.autocreate": "true" },
   };
   if (copyLimits === null) return { ...shape, settings };

@@ -145,7 +145,6 @@ async function startMembers(
       "admin.enableServer=false",
       // Tests of an application want to see how it reconnects.
       "maxClientHoldTime=0",
-      "maxLeaderSilence=0",
       // A test that empties a member's folder wants the ensemble back at once.
       "db.autocreate=true",
       // A single voter is a standalone server unless the configuration says otherwise.

@@ -248,17 +248,12 @@ export class ElectionService {
   }
 
   /** Tells these voters that our leader is silent, and asks them who leads. */
-  ask(to: readonly Sid[], epoch: Epoch): void {
-    this.#election.step({ type: "ask", to, epoch });
+  ask(to: readonly Sid[]): void {
+    this.#election.step({ type: "ask", to });
   }
 
   withdraw(): void {
     this.#election.step({ type: "withdraw" });
-  }
-
-  /** The election that has just begun need not wait for the vote of this server. */
-  absent(sid: Sid): void {
-    this.#election.step({ type: "absent", sid });
   }
 
   designated(leader: Sid, zxid: Zxid, state: ServerState): void {

@@ -51,11 +51,6 @@ export class Routine {
     return this.#failures >= FAILURES ? this.#flaw : null;
   }
 
-  /** What is tested has not changed since the latest result. */
-  get isCurrent(): boolean {
-    return this.#knownAt > -Infinity;
-  }
-
   get doubt(): Flaw | null {
     if (this.#failures > 0 && this.#failures < FAILURES) return this.#flaw;
     if (this.#wantedAt === null) return null;

@@ -89,10 +89,6 @@ export class Gathering {
     this.#isPipelined = false;
   }
 
-  get usualFlushMs(): Millis {
-    return this.#usualFlush;
-  }
-
   /** The flush has ended, after `took`. Its sessions are answered now. */
   flushed(now: Millis, took: Millis): void {
     this.#usualFlush = Math.min(took, this.#latestFlush);

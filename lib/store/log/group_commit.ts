@@ -88,11 +88,6 @@ export class GroupCommit {
     return this.#isFlushing ? this.#flushBegan : null;
   }
 
-  /** The shorter one of the last two flushes. */
-  get usualFlushMs(): Millis {
-    return this.#gathering.usualFlushMs;
-  }
-
   /** Bytes of the records that are not on disk yet. They are all in memory. */
   get unflushedBytes(): number {
     return this.#unflushedBytes;

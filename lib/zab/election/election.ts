@@ -106,7 +106,7 @@ export type ElectionEvent =
     readonly mayBeOld?: boolean;
   }
   /** Our leader is silent: ask these voters who leads (silence.ts). */
-  | { readonly type: "ask"; readonly to: readonly Sid[]; readonly epoch: Epoch }
+  | { readonly type: "ask"; readonly to: readonly Sid[] }
   /** Our leader is heard again. */
   | { readonly type: "withdraw" }
   /** The peer's role is over. It may pause before it looks for the next leader. */
@@ -303,7 +303,7 @@ export class Election {
         }
         return this.#notified(event.from, event.notification, now);
       case "ask":
-        return this.#ask(event.to, event.epoch);
+        return this.#ask(event.to);
       case "withdraw":
         return this.#withdraw();
       case "left":
@@ -328,9 +328,9 @@ export class Election {
 
   // ---- a silent leader ----------------------------------------------------------------------
 
-  #ask(voters: readonly Sid[], peerEpoch: Epoch): readonly ElectionEffect[] {
+  #ask(voters: readonly Sid[]): readonly ElectionEffect[] {
     this.#asked = voters;
-    const question = { ...this.#current, zxid: NOBODY, peerEpoch };
+    const question = { ...this.#current, zxid: NOBODY, peerEpoch: NOBODY };
     return voters.map((to) => this.#answer(to, question, NOBODY, ServerState.looking));
   }
 
