@@ -30,6 +30,11 @@ export function runTool(
     ...options,
     encoding: "utf8",
   });
+  // Where Node reports EMFILE, Deno 2.9 returns an empty object.
+  if (ended.status === undefined) {
+    ended.status = null;
+    ended.error ??= new Error("it did not start; this process may have no file handles left");
+  }
   const why = ended.error?.message ?? ended.signal;
   if (why) warnOnce(`the system's ${name} cannot be run`, why);
   return ended;
