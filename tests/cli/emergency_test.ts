@@ -10,6 +10,7 @@ import { it } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { ROUTES } from "../../lib/admin/routes.ts";
 import { LOOK_EVERY } from "../../lib/host/net/deaf_listeners.ts";
+import { makeLate } from "../support/servers/frozen.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
 import { eventually, until } from "../support/until.ts";
@@ -98,9 +99,7 @@ for (const [kind, free] of [["server", 0], ["member", 2]]) {
           assert.equal((await metrics.ask("/metrics")).status, 200);
           process.kill(server.pid, "SIGQUIT");
           // After a pause, the server looks at its control groups.
-          process.kill(server.pid, "SIGSTOP");
-          await pause(1800);
-          process.kill(server.pid, "SIGCONT");
+          await makeLate(server, () => zk.exists("/"));
           await eventually(() => /this server ran late/.test(server.log()), () => server.log());
           await zk.set("/", "still writes");
         } finally {
@@ -116,7 +115,7 @@ for (const [kind, free] of [["server", 0], ["member", 2]]) {
         }
         assert.match((await admin.ask("/")).body, /leeoniya\/uPlot/, "the console has its charts");
         assert.equal(admin.sockets.size, 1, "the operator's connection was never cut");
-        assert.doesNotMatch(server.log(), /Severe|panic/);
+        assert.doesNotMatch(server.log(), /Severe|panic|Cannot read properties/);
       });
     },
   );

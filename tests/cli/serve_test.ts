@@ -12,6 +12,7 @@ import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { ZkError } from "../../lib/client/client.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore } from "../support/pki/key_stores.ts";
+import { whileFrozen } from "../support/servers/frozen.ts";
 import { fourLetter, freePorts } from "../support/servers/java.ts";
 import { until } from "../support/until.ts";
 import { inPlace, runProgram, runZkpeer } from "../support/servers/zkpeer_process.ts";
@@ -28,9 +29,7 @@ describe("a server that was stalled for longer than a session lasts", () => {
       await living.create("/living", null, 1);
       await dead.create("/dead", null, 1);
       dead.abandon();
-      server.kill("SIGSTOP");
-      await sleep(4500);
-      server.kill("SIGCONT");
+      await whileFrozen(server, () => sleep(4500));
       await until(() => /Expiring session/.test(server.log()), "a session expires");
       const witness = await place.client();
       assert.notEqual(await witness.exists("/living"), null);

@@ -10,7 +10,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { runHere } from "../support/fakes/io.ts";
 import { lacking } from "../support/programs.ts";
-import { freePorts } from "../support/servers/java.ts";
+import { makeLate } from "../support/servers/frozen.ts";
+import { fourLetter, freePorts } from "../support/servers/java.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
 import { until } from "../support/until.ts";
 
@@ -103,10 +104,7 @@ for (const kind of ["standalone server", "member"]) {
     () =>
       underWrites(kind, async ({ server, status }) => {
         for (let pauses = 1; pauses <= 12; pauses++) {
-          await pause(700);
-          process.kill(server.pid, "SIGSTOP");
-          await pause(1600);
-          process.kill(server.pid, "SIGCONT");
+          await makeLate(server, () => fourLetter(server.clientPort, "ruok"));
           await until(() => server.log().split("this server ran late").length === pauses + 1);
         }
         assert.doesNotMatch(server.log(), SLOW_FSYNC);
