@@ -4,10 +4,10 @@
 import process from "node:process";
 import { denoEngineOptions } from "../host/system/engine.ts";
 import { heapMib, heapSizes } from "../host/system/memory_limit.ts";
-import { restoreHome } from "../host/system/runtime.ts";
+import { restoreVariables } from "../host/system/runtime.ts";
 import { nodeIo } from "./frame/io.ts";
 
-restoreHome();
+restoreVariables();
 const [name, ...args] = process.argv.slice(2);
 const io = nodeIo(new AbortController().signal);
 const flags = name === "serve"

@@ -10,7 +10,7 @@ import { isFault } from "../base/errors.ts";
 import { ignoreHarmlessSignals, onQuitSignal } from "../host/system/harmless_signals.ts";
 import { onLauncherEnd } from "../host/system/launcher.ts";
 import { exitCodeOf, exitWhenIdle, ignoresHangups } from "../host/system/process.ts";
-import { restoreHome, runtimeComplaint } from "../host/system/runtime.ts";
+import { restoreVariables, runtimeComplaint } from "../host/system/runtime.ts";
 import { completion } from "../text/nearest.ts";
 import { columns } from "../text/table.ts";
 import type { Command } from "./frame/command.ts";
@@ -247,7 +247,7 @@ const WITH_SERVERS = ["serve", "observe", "backup", "ensemble", "testbed"];
 
 /** Runs the command line of this process and sets its exit code. */
 export async function start(): Promise<void> {
-  restoreHome();
+  restoreVariables();
   ignoreHarmlessSignals();
   if (WITH_SERVERS.includes(process.argv[2])) onQuitSignal(() => {});
   const asked = new AbortController();

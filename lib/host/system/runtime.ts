@@ -29,13 +29,16 @@ export function leakOf(versions: Readonly<Record<string, string | undefined>>): 
 export const runtimeLeak = (): string | null => leakOf(process.versions);
 export const runtimeComplaint = (): string | null => complaintAbout(process.versions);
 
-/** bin/zkpeer hides HOME while Deno starts. */
-export function restoreHome(): void {
+/** bin/zkpeer replaces these variables while Deno starts. */
+export function restoreVariables(): void {
   const { env } = process;
-  if (env.HOME_OF_CALLER === undefined) return;
-  if (env.HOME_OF_CALLER === "") delete env.HOME;
-  else env.HOME = env.HOME_OF_CALLER;
-  delete env.HOME_OF_CALLER;
+  for (const name of ["HOME", "DENO_LOG"]) {
+    const ofCaller = env[`${name}_OF_CALLER`];
+    if (ofCaller === undefined) continue;
+    if (ofCaller === "") delete env[name];
+    else env[name] = ofCaller;
+    delete env[`${name}_OF_CALLER`];
+  }
 }
 
 /** Throws Fault "CONFIG" on a system where a server cannot start. */

@@ -1,5 +1,6 @@
 // Tries each file of a release as a user would: installs it outside the checkout, looks for its
-// licences, and lets it serve a client. An archive for another processor runs under qemu-user.
+// licences, runs it at a terminal, and lets it serve a client. An archive for another processor runs
+// under qemu-user.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -10,6 +11,7 @@ import { basename, join } from "node:path";
 import process from "node:process";
 import { freePorts } from "../../../lib/host/net/free_ports.ts";
 import { connect } from "../../../lib/wiring/client.ts";
+import { shownAtTerminal } from "../../support/terminal.ts";
 import { eventually, within } from "../../support/until.ts";
 import type { Architecture, Artifact } from "./build.ts";
 import { ExitCode, run } from "./checkout.ts";
@@ -112,6 +114,8 @@ function emulate(home: string, architecture: Architecture): boolean {
 }
 
 async function serve(command: string, home: string, version: string): Promise<void> {
+  const shown = shownAtTerminal([command, "version"]);
+  assert.match(shown, /^zkpeer \d[^\n]*\n$/, `a terminal shows more than the version:\n${shown}`);
   const [port] = await freePorts(1, HOST);
   const settings = [`dataDir=${home}/data`, `clientPort=${port}`, `clientPortAddress=${HOST}`];
   fs.writeFileSync(join(home, "zoo.cfg"), [...settings, "admin.enableServer=false"].join("\n"));
