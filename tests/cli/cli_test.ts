@@ -21,7 +21,7 @@ import { loadServe, SERVE } from "../../lib/cli/serve/options.ts";
 import { VERSION } from "../../lib/base/version.ts";
 import { serve } from "../../lib/cli/serve/serve.ts";
 import { loadConfig } from "../../lib/config/config.ts";
-import { complaintAbout, leakOf } from "../../lib/host/system/runtime.ts";
+import { checkSystem, complaintAbout } from "../../lib/host/system/runtime.ts";
 import { completion } from "../../lib/text/nearest.ts";
 import { columns } from "../../lib/text/table.ts";
 import { startServer } from "../../mod.ts";
@@ -348,7 +348,7 @@ describe("commands", () => {
     for (const file of ["deno.json", "package.json"]) {
       assert.equal(JSON.parse(readFileSync(root + file, "utf8")).version, VERSION, file);
     }
-    assert.equal(/^## (.*)/m.exec(readFileSync(`${root}CHANGELOG.md`, "utf8"))?.[1], VERSION);
+    assert.equal(/^## (\d.*)/m.exec(readFileSync(`${root}CHANGELOG.md`, "utf8"))?.[1], VERSION);
   });
 
   it("the process prints the command's output and has its exit code", () => {
@@ -674,10 +674,13 @@ describe("a runtime", () => {
     assert.equal(complaintAbout({ node: "24.0.0", deno: "3.0.0" }), null);
   });
 
-  it("that keeps the memory of closed connections is reported", () => {
-    assert.match(leakOf({ node: "24.0.0", deno: "2.8.3" }) ?? "", /^Deno 2\.8\.3 never frees/);
-    for (const deno of [undefined, "2.9.6", "3.7.0"]) {
-      assert.equal(leakOf({ node: "24.0.0", deno }), null);
+  it("is refused by a server if it is a Deno before 2.9", () => {
+    for (const deno of ["2.3.0", "2.8.3"]) {
+      const message = new RegExp(`needs Deno 2.9 or later, and this is ${deno}`);
+      assert.throws(() => checkSystem({ node: "24.0.0", deno }), { code: "CONFIG", message });
+    }
+    for (const deno of [undefined, "2.9.0", "2.10.1", "3.0.0"]) {
+      checkSystem({ node: "24.0.0", deno });
     }
   });
 });

@@ -1,4 +1,4 @@
-// Every byte is right on the oldest, the long-term and the newest line of Deno and of Node.
+// Every byte is right on the oldest and the newest line of Deno and of Node.
 //
 // Runs first: it installs runtimes.
 

@@ -9,6 +9,7 @@ import type { Config } from "../../config/config.ts";
 import { mayHaveEpoll } from "../../host/net/epoll/load.ts";
 import { isRefusal } from "../../host/system/proc.ts";
 import { toolPath } from "../../host/system/tools.ts";
+import { isTooOldToServe } from "../../host/system/runtime.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
 import { auditPath } from "../../wiring/audit_log.ts";
 import { usesKerberos } from "../../wiring/kerberos.ts";
@@ -35,7 +36,9 @@ export function serverRights(
   setup: Setup | null = validSetup(args, io),
 ): string[] {
   // Elsewhere, the lock of the data directory needs `flock` or `ps`.
-  if (process.platform !== "linux" || /^2\.[0-8]\./.test(process.versions.deno ?? "")) return ALL;
+  if (process.platform !== "linux") return ALL;
+  // With fewer, an old Deno would warn of files in /proc before the server refuses it.
+  if (isTooOldToServe()) return ALL;
   // Reading is enough to print the help or the errors.
   if (setup === null) return loadSetup(args, io) === "guarded" ? ALL : READING;
   const [written, read] = [writtenPaths(setup), readPaths(setup.config)]

@@ -21,7 +21,7 @@ import {
   onUncaught,
 } from "../../host/system/process.ts";
 import { hostProcessor } from "../../host/system/processor.ts";
-import { checkSystem, runtimeLeak } from "../../host/system/runtime.ts";
+import { checkSystem } from "../../host/system/runtime.ts";
 import { onToolFailure } from "../../host/system/tools.ts";
 import { notOurs } from "../../peer/links/clients.ts";
 import { complaintText, type Config, type HostPort } from "../../config/config.ts";
@@ -96,8 +96,6 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
   const garbage = new GarbageWatch();
   garbage.start();
   const isFirstStart = !existsSync(versionDirs(config.dataDir, config.dataLogDir).snapshots);
-  const leak = runtimeLeak();
-  if (leak !== null) log.note("warn", "serve", leak);
   const inUse = await javaServerFault(options, io.cwd);
   await nativeCallsBound();
   return await new Promise<number>((done) => {

@@ -1,32 +1,30 @@
-// The systems and runtimes that run zkpeer, and the messages for those that are too old or have a
-// fault that ends a server.
+// The systems and runtimes that run zkpeer, and the messages for those that are too old. A server
+// needs a newer Deno than the client and the tools.
 
 import process from "node:process";
 import { Fault } from "../../base/errors.ts";
 
+type Versions = Readonly<Record<string, string | undefined>>;
+type Release = readonly [major: number, minor: number];
+
 const OLDEST = { Node: [20, 0], Deno: [2, 3] } as const;
+/** On 2.5, a write takes 140 ms. 2.3 to 2.6 keep closed connections, and 2.7 and 2.8 their memory. */
+const OLDEST_DENO_TO_SERVE: Release = [2, 9];
+
+function isBefore(version: string, [oldestMajor, oldestMinor]: Release): boolean {
+  const [major = 0, minor = 0] = version.split(".").map(Number);
+  return major < oldestMajor || (major === oldestMajor && minor < oldestMinor);
+}
 
 /** The message for a runtime that is too old, else null. */
-export function complaintAbout(
-  versions: Readonly<Record<string, string | undefined>>,
-): string | null {
+export function complaintAbout(versions: Versions): string | null {
   const name = versions.deno === undefined ? "Node" : "Deno";
   const version = versions.deno ?? versions.node ?? "0.0";
-  const [major = 0, minor = 0] = version.split(".").map(Number);
-  const [oldestMajor, oldestMinor] = OLDEST[name];
-  if (major > oldestMajor || (major === oldestMajor && minor >= oldestMinor)) return null;
-  return `zkpeer needs ${name} ${oldestMajor}.${oldestMinor} or later, and this is ${version}; ` +
+  if (!isBefore(version, OLDEST[name])) return null;
+  return `zkpeer needs ${name} ${OLDEST[name].join(".")} or later, and this is ${version}; ` +
     "install a newer release, or run it with `npx -y deno@2`";
 }
 
-/** The warning for a runtime that fills its memory with closed connections, else null. */
-export function leakOf(versions: Readonly<Record<string, string | undefined>>): string | null {
-  if (versions.deno === undefined || !/^2\.[78]\./.test(versions.deno)) return null;
-  return `Deno ${versions.deno} never frees the memory of a closed connection, about 5 kB; ` +
-    "run servers with another release";
-}
-
-export const runtimeLeak = (): string | null => leakOf(process.versions);
 export const runtimeComplaint = (): string | null => complaintAbout(process.versions);
 
 /** bin/zkpeer replaces these variables while Deno starts. */
@@ -41,8 +39,17 @@ export function restoreVariables(): void {
   }
 }
 
-/** Throws Fault "CONFIG" on a system where a server cannot start. */
-export function checkSystem(): void {
-  if (process.platform !== "win32") return;
-  throw new Fault("CONFIG", "a server cannot run on Windows", { hint: "run it in WSL" });
+export const isTooOldToServe = ({ deno }: Versions = process.versions): boolean =>
+  deno !== undefined && isBefore(deno, OLDEST_DENO_TO_SERVE);
+
+/** Throws Fault "CONFIG" on a system or a runtime where a server cannot start. */
+export function checkSystem(versions: Versions = process.versions): void {
+  if (process.platform === "win32") {
+    throw new Fault("CONFIG", "a server cannot run on Windows", { hint: "run it in WSL" });
+  }
+  if (!isTooOldToServe(versions)) return;
+  const needed = `Deno ${OLDEST_DENO_TO_SERVE.join(".")} or later`;
+  throw new Fault("CONFIG", `a server needs ${needed}, and this is ${versions.deno}`, {
+    hint: "run `deno upgrade`, or use `npx -y deno@2` in place of `deno`",
+  });
 }

@@ -1,8 +1,9 @@
 // One short run on one runtime that compares every byte under back-pressure. Three members, a tap
-// and the client library run on that runtime. The judge is a client without our code.
+// and the client library run on that runtime. The judge is a client without our code. A Deno before
+// 2.9 runs only the tap and the library, and must refuse to serve.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
@@ -14,22 +15,21 @@ import { pemStore, pemTrust } from "../pki/key_stores.ts";
 import { startChild } from "../servers/child.ts";
 import { fourLetter, freePorts } from "../servers/java.ts";
 import { MixedEnsemble, OURS } from "../servers/mixed_ensemble.ts";
-import { zkpeerCommand } from "../servers/zkpeer.ts";
+import { standaloneCfg, zkpeerCommand } from "../servers/zkpeer.ts";
 import { until, within } from "../until.ts";
 import { batchesOf, contentOf } from "./content.ts";
 
-/** The oldest, the long-term and the newest line of each runtime, as npm names them. */
-export const MAIN_LINES = ["deno@2.3", "deno@2.5", "deno@2", "node@20", "node@26"];
-/** Deno 2.7 and 2.8 are supported for everything but a server that runs for long. */
+/** The oldest and the newest line of each runtime, as npm names them. */
+export const MAIN_LINES = ["deno@2.3", "deno@2", "node@20", "node@26"];
 export const OTHER_LINES = [
-  ...["2.4", "2.6", "2.7", "2.8", "2.9"].map((line) => `deno@${line}`),
+  ...["2.4", "2.5", "2.6", "2.7", "2.8", "2.9"].map((line) => `deno@${line}`),
   ...[21, 22, 23, 24, 25].map((line) => `node@${line}`),
 ];
 
 const HOST = "127.0.0.1";
 /** Only ends a hang. The writes of one test can take over a minute on a busy machine. */
 const HANG_MS = 240_000;
-const hasTls = (line) => !/^deno@2\.[3-8]$/.test(line);
+const canServe = (line) => !/^deno@2\.[3-8]$/.test(line);
 
 async function launchOf(line) {
   const [runtime] = line.split("@");
@@ -91,16 +91,14 @@ async function compare(client, writers) {
   assert.deepEqual(paths.filter((path, i) => !isRight(path, i)).slice(0, 3), []);
 }
 
-/**
- * Declares the runs for a line. With `all`, a line that has TLS also runs without it, and Deno does
- * so on both of its transports.
- */
+/** Declares the runs for a line. With `all`, it also serves without TLS, on each transport. */
 export function everyByteOn(line, { all }) {
-  if (all || !hasTls(line)) describe(`every byte on ${line}`, () => declare(line, false));
+  if (all || !canServe(line)) describe(`every byte on ${line}`, () => declare(line, false));
+  if (!canServe(line)) return;
   if (all && line.startsWith("deno")) {
     describe(`every byte on ${line}, with epoll=false`, () => declare(line, false, false));
   }
-  if (hasTls(line)) describe(`every byte on ${line}, with TLS`, () => declare(line, true));
+  describe(`every byte on ${line}, with TLS`, () => declare(line, true));
 }
 
 function declare(line, usesTls, epoll = true) {
@@ -133,7 +131,13 @@ function declare(line, usesTls, epoll = true) {
       syncLimit: "240",
       epoll: `${epoll}`,
     };
-    made = await MixedEnsemble.lay([OURS, OURS, OURS], { dir, host: HOST, launch, settings });
+    const options = {
+      dir,
+      host: HOST,
+      settings,
+      launch: canServe(line) ? launch : { runtime: "deno" },
+    };
+    made = await MixedEnsemble.lay([OURS, OURS, OURS], options);
     await made.start(1, 2);
     await made.serving([1, 2]);
     assert.equal(made.server(1).log().includes("use epoll"), epoll && launch.runtime === "deno");
@@ -179,9 +183,21 @@ function declare(line, usesTls, epoll = true) {
     for (const sid of made.sids) assert.doesNotMatch(made.server(sid).log(), /GOODBYE|differs/);
   });
 
-  it("a server still accepts after 511 connections", async () => {
-    for (let i = 0; i < 600; i++) assert.equal(await fourLetter(portOf(1), "ruok"), "imok");
-  });
+  if (canServe(line)) {
+    it("a server still accepts after 511 connections", async () => {
+      for (let i = 0; i < 600; i++) assert.equal(await fourLetter(portOf(1), "ruok"), "imok");
+    });
+  } else {
+    it("a server refuses to start, and says how to get a newer Deno", async () => {
+      const [port] = await freePorts(1);
+      const file = join(dir, "refused.cfg");
+      writeFileSync(file, standaloneCfg({ dir, host: HOST, port }));
+      const server = run(undefined, "serve", file);
+      await until(() => server.exit() !== null || server.log().includes("listening"));
+      assert.match(server.log(), /a server needs Deno 2\.9 or later[^]*deno upgrade/);
+      assert.equal(server.exit().code, 2);
+    });
+  }
 
   it("an error in the handler of a link ends the process", async () => {
     const program = runHere("throwing_handler.ts", "lib/host/net/network.ts");
