@@ -185,7 +185,7 @@ async function writerPause(ensembles: readonly BenchEnsemble[]): Promise<Row[]> 
   const ends = [
     ["kill", "kill -9", 0.1],
     ["plan", "a step-down (Java: SIGTERM)", 0.05],
-    // With the default of maxLeaderSilence, followers wait for syncLimit, as in Java.
+    // Followers wait for syncLimit, as in Java.
     ["freeze", "the leader freezes", 1],
   ] as const;
   for (const [end, what, atMost] of ends) {

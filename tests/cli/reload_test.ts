@@ -1,5 +1,4 @@
 // The AdminServer's command `reload` on real servers. tests/config/changes_test.ts has every key, and
-// tests/peer/silent_leader_test.ts has `maxLeaderSilence`.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

@@ -1,5 +1,4 @@
-// A silent leader beside real Java servers (quorum.md 7.12 and 7.14). The times are bounds that tell an
-// early election from one after syncLimit, not measurements.
+// A silent leader beside real Java servers (quorum.md 7.12 and 7.14).
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -30,37 +29,6 @@ const epochAt = async (mixed, sid) => {
 };
 
 for (const java of rows(["3.4.14", "3.5.10", "3.6.4", "3.9.5"], ["3.9.5"])) {
-  it(
-    `a Java leader of ${java} keeps the sessions that the silent leader before it still serves`,
-    { skip },
-    () =>
-      withMembers(
-        [OURS, java, OURS],
-        { doors: true, settings: { syncLimit: "40", maxLeaderSilence: "3000" } },
-        async (mixed) => {
-          // The first start of a release is slow, so Java has run here before.
-          await mixed.become(2, OURS);
-          await mixed.serving();
-          const holder = mixed.client([3], { timeoutMs: 3000 });
-          await holder.create("/lock", "", { ephemeral: true });
-          await mixed.align("/level");
-          const cutAt = performance.now();
-          for (const sid of [1, 2]) mixed.cut(3, sid), mixed.cut(sid, 3);
-          await eventually(async () => (await mixed.roles()).get(2) === "leader", "server 2 leads");
-          await mixed.become(2, java);
-          assert.deepEqual(await mixed.serving([1, 2]), ["follower", "leader"]);
-          assert.ok(performance.now() - cutAt < 20_000, "both elections came before syncLimit");
-          const rival = mixed.client([1]);
-          await eventually(async () => await rival.exists("/lock") === null, "the lock is free");
-          assert.ok(
-            performance.now() - cutAt >= 20_000 + 3000,
-            "syncLimit and the timeout have passed",
-          );
-          assert.notEqual(holder.state, "connected");
-        },
-      ),
-  );
-
   it(
     `zkpeers keep their clients when a Java leader of ${java} freezes, also beside a Java follower`,
     { skip },

@@ -6,7 +6,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { after, before, describe, it } from "node:test";
-import { LEADER_SILENCE_MS } from "../../lib/zab/election/silence.ts";
 import { VERSION } from "../../lib/base/version.ts";
 import { startServer } from "../../mod.ts";
 import { HeldClients } from "../peer/held_clients.ts";
@@ -112,23 +111,20 @@ describe("the manual shows what is printed", () => {
 
   // In the simulator, no other pause can come between these lines.
   it("by a follower whose leader freezes", () => {
-    const settings = { tickTime: "2000", maxLeaderSilence: String(LEADER_SILENCE_MS) };
+    const settings = { tickTime: "2000" };
     const sim = new HeldClients({ seed: 1, settings });
     return sim.run(async () => {
       const [follower] = sim.others;
-      await sim.at(follower, { timeoutMs: 15_000 });
+      await sim.at(follower, { timeoutMs: 20_000 });
       await sim.sleep(3000);
       const log = textLog(1);
       sim.cluster.observer.noted = (node, note) => node === follower && log.add(note);
       sim.leader.pause();
-      await sim.sleep(4000);
+      await sim.sleep(11_000);
       const varying = [/(?<=Ms=)\d+/g];
       changes.sample("the leader is silent").assertShows(log.text(), { varying });
       const held = lineWith(log.text(), "clients have waited");
       changes.sample("clients have waited").assertShows(held, { varying });
-      sim.leader.resume();
-      await sim.sleep(4000);
-      changes.sample("waiting for syncLimit").assertShows(lineWith(log.text(), "waiting for"));
     });
   });
 

@@ -34,7 +34,7 @@ const SERVERS = {
 async function withServer([{ settings, ...options }, choose], seed, story) {
   const sim = new HeldClients({
     seed,
-    settings: { tickTime: String(TICK_MS), maxLeaderSilence: "3000", ...settings },
+    settings: { tickTime: String(TICK_MS), ...settings },
     ...options,
   });
   await sim.run(async () => {
@@ -90,8 +90,7 @@ describe("a server that runs in fits and is not cut off keeps its role and its c
     const fits = name === "a guest" ? FITS.slice(0, 3) : FITS;
     it(name, async () => {
       for (const [seed, [stallMs, runMs]] of fits.entries()) {
-        const settings = { ...options.settings, maxLeaderSilence: "0" };
-        await withServer([{ ...options, settings }, choose], seed, async (sim, node, zk) => {
+        await withServer([options, choose], seed, async (sim, node, zk) => {
           const { server } = node.peer;
           const end = runInFits(node.proc, { stallMs, runMs });
           await sim.sleep(6 * SYNC_MS);
@@ -107,11 +106,9 @@ describe("a server that runs in fits and is not cut off keeps its role and its c
 
 describe("a server whose lease ends in a stall goes on, if packets have come meanwhile", () => {
   for (const name of ["a leader", "a follower", "an observer"]) {
-    const [options, choose] = SERVERS[name];
     it(name, async () => {
       for (let seed = 1; seed <= 4; seed++) {
-        const row = [{ ...options, settings: { maxLeaderSilence: "0" } }, choose];
-        await withServer(row, seed, async (sim, node, zk) => {
+        await withServer(SERVERS[name], seed, async (sim, node, zk) => {
           const { internet, nodes } = sim.cluster;
           const { server } = node.peer;
           keepAsking(sim, zk);

@@ -1,31 +1,22 @@
-// With the advised maxLeaderSilence, a short outage costs no election, and a longer one does not cost a second
-// (quorum.md 7.14). The links recover as TCP does.
+// An outage below syncLimit costs no election (quorum.md 7.14). The links recover as TCP does.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { LEADER_SILENCE_MS } from "../../lib/zab/election/silence.ts";
-import { PATIENT_FOR } from "../../lib/peer/needless_election.ts";
 import { ELECTION_PORT } from "../../lib/sim/cluster.ts";
 import { GOOD_DISK } from "../../lib/sim/disk.ts";
 import { CALM_WEATHER } from "../../lib/sim/network.ts";
 import { HeldClients } from "./held_clients.ts";
 
 const SYNC_MS = 10_000;
-const WAITS = "waiting for syncLimit before the next silent leader is replaced";
 
 const stories = (story, { seeds = 3, ...options } = {}) => async () => {
   for (let seed = 1; seed <= seeds; seed++) {
-    const settings = { tickTime: "2000", maxLeaderSilence: String(LEADER_SILENCE_MS) };
-    const sim = new HeldClients({ seed, settings, ...options });
+    const sim = new HeldClients({ seed, settings: { tickTime: "2000" }, ...options });
     sim.cluster.internet.backsOff = true;
-    sim.waits = new Map();
-    sim.cluster.observer.noted = (node, { text, detail }) => {
-      if (text === WAITS) sim.waits.set(node, detail.why);
-    };
     await sim.run(async () => {
       await sim.sleep(11_000 + 237 * seed);
       await story(sim);
-    }, 2 * PATIENT_FOR).catch((error) => assert.fail(`seed ${seed}: ${error.stack}`));
+    }, 600_000).catch((error) => assert.fail(`seed ${seed}: ${error.stack}`));
   }
 };
 
@@ -54,16 +45,6 @@ const TROUBLES = {
   "a pause of the leader": (sim, ms) => pause(sim, ms, sim.cluster.leader()),
   "a pause of a follower": (sim, ms) => pause(sim, ms, follower(sim)),
 };
-
-/** How long the others take to replace a leader that freezes now. */
-async function replaced(sim) {
-  const { cluster, world } = sim;
-  const [leader, began] = [cluster.leader(), world.now];
-  const isNext = (node) => node !== leader && node.peer?.server?.role === "leader";
-  leader.pause();
-  await sim.until(() => cluster.nodes.some(isNext));
-  return world.now - began;
-}
 
 describe("no client notices troubles of 2 s or less", () => {
   const ENSEMBLES = {
@@ -126,7 +107,7 @@ it(
 );
 
 it(
-  "a voter whose disk has just begun to hang does not leave a paused leader, since it could not elect",
+  "a voter whose disk has just begun to hang does not leave a paused leader",
   stories(async (sim) => {
     const { server } = sim.others[0].peer;
     sim.others[0].health = { ...GOOD_DISK, slowOneIn: 1, flushSlow: 60_000 };
@@ -136,7 +117,7 @@ it(
   }),
 );
 
-describe("troubles of 4 s every 20 s cost one election, so a dead client's lock becomes free", () => {
+describe("troubles of 4 s every 20 s cost no election, so a dead client's lock becomes free", () => {
   for (const voters of [3, 5]) {
     for (const what of ["an outage of the leader's links", "a pause of the leader"]) {
       it(
@@ -149,91 +130,11 @@ describe("troubles of 4 s every 20 s cost one election, so a dead client's lock 
             await TROUBLES[what](sim, 4000);
             await sim.sleep(16_000);
             const isFree = sim.cluster.leader().peer.tree.get("/lock") === undefined;
-            assert.equal(isFree, i >= 1, `the lock after ${20 * (i + 1)} s`);
+            assert.ok(isFree || i === 0, `the lock is held after ${20 * (i + 1)} s`);
           }
-          assert.equal(epochOf(sim), 2);
+          assert.equal(epochOf(sim), 1);
         }, { voters, seeds: 2 }),
       );
     }
   }
-});
-
-describe("after an early election", () => {
-  const isEarly = (ms) => ms < LEADER_SILENCE_MS + 500;
-
-  async function needlessElection(sim) {
-    await pause(sim, 4000, sim.leader);
-    await sim.sleep(15_000);
-  }
-
-  it(
-    "all voters log that the old leader was alive, and wait for syncLimit",
-    stories(async (sim) => {
-      await needlessElection(sim);
-      for (const node of sim.others) {
-        assert.match(sim.waits.get(node), /^server 3 was replaced as leader .* it was alive$/);
-      }
-      assert.match(sim.waits.get(sim.leader), /^server [12] reports that a leader was replaced/);
-      const ms = await replaced(sim);
-      assert.ok(ms > SYNC_MS - 500 && ms < SYNC_MS + 500, `${ms} ms`);
-    }),
-  );
-
-  it(
-    "the voters know it within three seconds of the old leader's return",
-    stories(async (sim) => {
-      await pause(sim, 4000, sim.leader);
-      await sim.until(() => sim.others.every((node) => sim.waits.has(node)), 3000);
-    }, { seeds: 6 }),
-  );
-
-  it(
-    "they wait for ten minutes, and no longer",
-    stories(async (sim) => {
-      await needlessElection(sim);
-      await sim.sleep(PATIENT_FOR - 30_000);
-      await pause(sim, 7000, sim.cluster.leader());
-      assert.equal(epochOf(sim), 2);
-      await sim.sleep(40_000);
-      assert.ok(isEarly(await replaced(sim)));
-    }, { seeds: 1 }),
-  );
-
-  it(
-    "voters that restart one by one learn it from the others",
-    stories(async (sim) => {
-      await needlessElection(sim);
-      for (const node of sim.cluster.nodes) {
-        node.crash();
-        node.start();
-        await sim.sleep(15_000);
-      }
-      assert.ok(!isEarly(await replaced(sim)));
-    }, { seeds: 1 }),
-  );
-
-  for (const downMs of [1000, 5000]) {
-    it(
-      `they do not wait if the old leader has started again after ${downMs} ms`,
-      stories(async (sim) => {
-        const over = outage(sim, 6000, [sim.leader]);
-        sim.leader.crash();
-        await sim.sleep(downMs);
-        sim.leader.start();
-        await over;
-        await sim.sleep(30_000);
-        assert.deepEqual([epochOf(sim), sim.waits.size], [2, 0]);
-        assert.ok(isEarly(await replaced(sim)));
-      }),
-    );
-  }
-
-  it(
-    "they do not wait for an old leader that comes back after more than ten minutes",
-    stories(async (sim) => {
-      await pause(sim, PATIENT_FOR + 1000, sim.leader);
-      await sim.sleep(30_000);
-      assert.equal(sim.waits.size, 0);
-    }, { seeds: 1 }),
-  );
 });

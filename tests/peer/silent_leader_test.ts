@@ -1,17 +1,15 @@
-// Voters replace a silent zkpeer leader before syncLimit, and nothing else causes such an election
-// (quorum.md 7.14). The seeds of the simulator have the lock that is cut off with its leader
-// (lib/sim/silent_leader.ts).
+// Voters replace a silent leader after syncLimit. Before that, a learner only asks who leads, and
+// leaves only for a newer leader (quorum.md 7.14). The seeds of the simulator have the lock that is cut
+// off with its leader (lib/sim/silent_leader.ts).
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ELECTION_PORT, QUORUM_PORT } from "../../lib/sim/cluster.ts";
 import { GOOD_DISK } from "../../lib/sim/disk.ts";
-import { Process } from "../../lib/sim/world.ts";
 import { ServerState } from "../../lib/zab/election/election.ts";
 import { HeldClients } from "./held_clients.ts";
 
-const SETTINGS = { tickTime: "2000", maxLeaderSilence: "1500" };
-const PROXY_PORT = 4888;
+const SETTINGS = { tickTime: "2000" };
 const SYNC_MS = 10_000;
 const [OURS, JAVA] = ["zkpeer", "3.9"];
 
@@ -51,7 +49,7 @@ async function timeOf(sim, wait) {
   return sim.world.now - began;
 }
 
-describe("a silent zkpeer leader is replaced within 2 s, and the others keep their clients", () => {
+describe("a silent leader is replaced after syncLimit, and the others keep their clients", () => {
   const ENSEMBLES = {
     "three voters": {},
     "five voters": { voters: 5 },
@@ -70,14 +68,14 @@ describe("a silent zkpeer leader is replaced within 2 s, and the others keep the
       it(
         `${name}: ${how}`,
         stories(async (sim) => {
-          const zk = await sim.at(sim.others.at(-1));
+          const zk = await sim.at(sim.others.at(-1), { timeoutMs: 20_000 });
           await zk.create("/a");
           await sim.sleep(sim.world.now % 700);
           silence(sim);
           // An observer of a follower keeps only the clients that have no write open.
           const request = options.settings ? zk.sync() : zk.set("/a", "");
           const ms = await timeOf(sim, request);
-          assert.ok(ms > 1000 && ms < 2000, `${ms} ms`);
+          assert.ok(ms > SYNC_MS - 1000 && ms < SYNC_MS + 1000, `${ms} ms`);
           assert.deepEqual(zk.seen, []);
         }, options),
       );
@@ -85,40 +83,11 @@ describe("a silent zkpeer leader is replaced within 2 s, and the others keep the
   }
 
   it(
-    "a voter whose link was reset counts as one that hears nothing",
+    "the link of one voter was reset",
     stories(async (sim) => {
       sim.cluster.internet.separate(sim.leader.host, sim.others[0].host);
       cutOff(sim, sim.leader);
-      assert.ok(await timeOf(sim, sim.until(() => nextLeader(sim))) < 2000);
-    }),
-  );
-
-  it(
-    "a proxy in front of the dead leader accepts each call, and closes it",
-    stories(async (sim) => {
-      const { cluster: { internet }, leader: { host }, world } = sim;
-      const proxy = new Process(world, "proxy");
-      let calls = 0;
-      const accepted = (link) => {
-        calls += 1;
-        link.attach({ bytes: () => link.end(), drained() {}, closed() {} });
-      };
-      // The proxy takes over the port. The links that the leader has stay open, and are silent.
-      const { dial } = internet;
-      internet.listen(proxy, { host, port: PROXY_PORT }, accepted, () => {});
-      internet.dial = (proc, from, to, ...rest) => {
-        const isProxied = to.port === ELECTION_PORT && internet.resolve(to.host) === host;
-        return dial.call(
-          internet,
-          proc,
-          from,
-          isProxied ? { host, port: PROXY_PORT } : to,
-          ...rest,
-        );
-      };
-      sim.leader.pause();
-      assert.ok(await timeOf(sim, sim.until(() => nextLeader(sim))) < 2000);
-      assert.ok(calls > 0);
+      assert.ok(await timeOf(sim, sim.until(() => nextLeader(sim))) < SYNC_MS + 1000);
     }),
   );
 
@@ -127,53 +96,15 @@ describe("a silent zkpeer leader is replaced within 2 s, and the others keep the
     stories(async (sim) => {
       sim.cluster.internet.breakBetween(sim.others[0].host, sim.others[1].host);
       sim.leader.pause();
-      assert.ok(await timeOf(sim, sim.until(() => nextLeader(sim))) < 2000);
+      assert.ok(await timeOf(sim, sim.until(() => nextLeader(sim))) < SYNC_MS + 1000);
     }),
   );
-
-  it(
-    "a leader that was just elected falls silent, and takes no new connection",
-    stories(async (sim) => {
-      const { cluster } = sim;
-      assert.equal(await sim.stepDown(), null);
-      await sim.until(() => cluster.nodes.every((n) => n.currentEpoch === 2n && n.peer.server));
-      await sim.sleep(50);
-      const silent = cluster.leader();
-      // The followers hear it no more, and only their old links to its election port work.
-      cluster.internet.bytesPerMs = ({ local }) =>
-        local.host === silent.host && local.port === QUORUM_PORT ? 1e-6 : Infinity;
-      for (const { host } of cluster.nodes) {
-        cluster.internet.block(host, { host: silent.host, port: ELECTION_PORT }, "drop");
-      }
-      const isNext = (node) => node !== silent && node.peer.server?.role === "leader";
-      await sim.until(() => cluster.nodes.some(isNext), 2500);
-    }, { seeds: 12 }),
-  );
-
-  const HICCUPS = {
-    "after one pause that was nearly too long": { pauses: 1, calmMs: 1000 },
-    "two minutes after it was overloaded": { pauses: 5, calmMs: 120_000 },
-  };
-  for (const [name, { pauses, calmMs }] of Object.entries(HICCUPS)) {
-    it(
-      name,
-      stories(async (sim) => {
-        for (let i = 0; i < pauses; i++) {
-          await sim.sleep(1000);
-          await pause(sim, 1100, sim.leader);
-        }
-        await sim.sleep(calmMs);
-        sim.leader.pause();
-        assert.ok(await timeOf(sim, sim.until(() => nextLeader(sim))) < 2000);
-      }),
-    );
-  }
 
   it(
     "the old leader follows the new one when it wakes",
     stories(async (sim) => {
       sim.leader.pause();
-      await sim.sleep(3000);
+      await sim.sleep(SYNC_MS + 1500);
       sim.leader.resume();
       await sim.until(() => sim.leader.peer.server?.role === "follower", 4000);
       assert.deepEqual(epochs(sim), [2n, 2n, 2n]);
@@ -181,22 +112,9 @@ describe("a silent zkpeer leader is replaced within 2 s, and the others keep the
   );
 });
 
-it(
-  "a leader that was overloaded and then dies is still replaced before syncLimit",
-  stories(async (sim) => {
-    for (let i = 0; i < 5; i++) {
-      await pause(sim, 1100, sim.leader);
-      await sim.sleep(1000);
-    }
-    sim.leader.pause();
-    const ms = await timeOf(sim, sim.until(() => nextLeader(sim)));
-    assert.ok(ms < 6000, `${ms} ms`);
-  }),
-);
-
 for (const writes of [false, true]) {
   it(
-    `overloaded leaders that stall again and again, and ever longer, cost one election${
+    `overloaded leaders that stall again and again, and ever longer, cost no election${
       writes ? ", under load" : ""
     }`,
     stories(async (sim) => {
@@ -209,7 +127,7 @@ for (const writes of [false, true]) {
         await sim.sleep(100 + dice.below(3000));
       }
       await sim.sleep(SYNC_MS);
-      assert.deepEqual(epochs(sim), [2n, 2n, 2n]);
+      assert.deepEqual(epochs(sim), [1n, 1n, 1n]);
     }, { seeds: 4 }),
   );
 }
@@ -230,10 +148,10 @@ describe("no member leaves its leader", () => {
   };
   const leaderPauses = (sim) => pause(sim, 7000, sim.leader);
 
-  it("when the leader pauses for a second", undisturbed((sim) => pause(sim, 1100, sim.leader)));
+  it("when the leader pauses for 7 s", undisturbed(leaderPauses));
 
   it(
-    "when the leader is silent on its quorum port, and answers on a new connection",
+    "when the leader is silent on its quorum port",
     undisturbed(async (sim) => {
       const { internet } = sim.cluster;
       // The first packet of each link takes several seconds, and the others wait behind it.
@@ -288,7 +206,7 @@ describe("no member leaves its leader", () => {
   const SLOW_DISK = { ...GOOD_DISK, slowOneIn: 1, flushSlow: 300 };
 
   it(
-    "for a short pause, when an election would take longer on these disks",
+    "for a short pause on slow disks",
     undisturbed(async (sim) => {
       const zk = await sim.at(sim.leader);
       for (const node of sim.cluster.nodes) node.health = SLOW_DISK;
@@ -298,7 +216,7 @@ describe("no member leaves its leader", () => {
   );
 
   it(
-    "when the voter that completes the quorum waits for its disk",
+    "for a short pause while a voter waits for its disk",
     undisturbed(async (sim) => {
       const zk = await sim.at(sim.leader);
       sim.others[1].health = { ...SLOW_DISK, flushSlow: 6000 };
@@ -324,15 +242,8 @@ describe("no member leaves its leader", () => {
   it("when a Java leader pauses", undisturbed(leaderPauses, { kinds: [OURS, OURS, JAVA] }));
 
   it(
-    "when only a Java follower would complete the quorum",
+    "when the leader pauses beside a Java follower",
     undisturbed(leaderPauses, { kinds: [JAVA] }),
-  );
-
-  it("with maxLeaderSilence=0", undisturbed(leaderPauses, { settings: { maxLeaderSilence: "0" } }));
-
-  it(
-    "with a longer maxLeaderSilence",
-    undisturbed(leaderPauses, { settings: { maxLeaderSilence: "8000" } }),
   );
 
   it(
@@ -375,7 +286,7 @@ describe("a leader that was frozen and is cut off stops serving before its clien
         await zk.create("/lock", "", { ephemeral: true });
         await sim.sleep(100);
         leader.pause();
-        await sim.sleep(1000); // the followers' probes now wait in its sockets
+        await sim.sleep(1000); // the followers' last packets now wait in its sockets
         cutOff(sim, leader);
         await sim.sleep(frozenMs - 1000);
         leader.resume();
@@ -387,7 +298,7 @@ describe("a leader that was frozen and is cut off stops serving before its clien
   }
 });
 
-describe("after an early election, a session expires no sooner than without it", () => {
+describe("a session of a leader that is cut off expires after syncLimit and its timeout", () => {
   /** The time from the cut to the end of the session of a client that stays with the old leader. */
   async function expiry(sim, { meanwhile = () => {}, behind = [] }) {
     const zk = await sim.at(sim.leader, { timeoutMs: 4000 });
@@ -398,7 +309,8 @@ describe("after an early election, a session expires no sooner than without it",
     const isGone = () => survivors.some(({ peer }) => peer?.server && !peer.tree.get("/lock"));
     const ms = timeOf(sim, sim.until(isGone));
     await meanwhile();
-    assert.ok(await ms >= SYNC_MS + 4000, `it expired after ${await ms} ms`);
+    // The followers count the silence from the last PING, up to half a tick before the cut.
+    assert.ok(await ms >= SYNC_MS - 1000 + 4000, `it expired after ${await ms} ms`);
     assert.ok(await ms <= SYNC_MS + 4000 + 5000, `it expired only after ${await ms} ms`);
   }
   const restart = async (sim, node, kind) => {
@@ -408,7 +320,7 @@ describe("after an early election, a session expires no sooner than without it",
     node.start();
   };
 
-  it("under a leader that left early itself", stories((sim) => expiry(sim, {})));
+  it("under the next leader", stories((sim) => expiry(sim, {})));
 
   it(
     "beside a Java follower that stays with the old leader",
@@ -418,11 +330,11 @@ describe("after an early election, a session expires no sooner than without it",
   for (const kind of [OURS, JAVA]) {
     for (const [role, index] of [["follower", 0], ["leader", 1]]) {
       it(
-        `when the new ${role} restarts as ${kind}, and knows nothing of it`,
+        `when the new ${role} restarts as ${kind}`,
         stories((sim) =>
           expiry(sim, {
             async meanwhile() {
-              await sim.until(() => nextLeader(sim), 2000);
+              await sim.until(() => nextLeader(sim), SYNC_MS + 1000);
               await restart(sim, sim.others[index], kind);
               await sim.until(() => sim.others.every(({ peer }) => peer.server), 4000);
               assert.equal(nextLeader(sim), sim.others[1]);
@@ -446,18 +358,16 @@ describe("after an early election, a session expires no sooner than without it",
 });
 
 describe("a learner leaves its silent leader when a quorum has a newer one", () => {
-  for (const maxLeaderSilence of ["1500", "0"]) {
-    it(
-      `a follower with maxLeaderSilence=${maxLeaderSilence} beside Java voters which have elected`,
-      stories(async (sim) => {
-        const [own, ...java] = sim.others;
-        assert.equal(sim.leader.kind, JAVA);
-        for (const { host } of java) sim.cluster.internet.separate(sim.leader.host, host);
-        cutOff(sim, sim.leader);
-        await sim.until(() => own.currentEpoch === 2n && own.peer.server, 4000);
-      }, { voters: 5, kinds: [OURS, JAVA, JAVA, JAVA, JAVA], settings: { maxLeaderSilence } }),
-    );
-  }
+  it(
+    "a follower beside Java voters which have elected",
+    stories(async (sim) => {
+      const [own, ...java] = sim.others;
+      assert.equal(sim.leader.kind, JAVA);
+      for (const { host } of java) sim.cluster.internet.separate(sim.leader.host, host);
+      cutOff(sim, sim.leader);
+      await sim.until(() => own.currentEpoch === 2n && own.peer.server, 4000);
+    }, { voters: 5, kinds: [OURS, JAVA, JAVA, JAVA, JAVA] }),
+  );
 
   it(
     "an observer whose leader freezes before it has answered the greeting",
@@ -468,41 +378,8 @@ describe("a learner leaves its silent leader when a quorum has a newer one", () 
       };
       observer.crash();
       observer.start();
-      await sim.until(() => observer.peer.server, 4000);
+      await sim.until(() => observer.peer.server, SYNC_MS + 2500);
       assert.equal(observer.currentEpoch, 2n);
     }, { observers: 1 }),
   );
-});
-
-describe("a reload of maxLeaderSilence counts at once, and causes no election", () => {
-  const retune = (node, maxLeaderSilenceMs) =>
-    node.proc.run(() => node.peer.retune({ ...node.peer.config, maxLeaderSilenceMs }));
-  /** The new values of the leader and its followers, and the one that a start with them would obey. */
-  const CASES = [0, 4000].flatMap((leader) =>
-    [[0, 0], [0, 800], [800, 800], [800, 4000]].map((followers) => {
-      const all = [leader, ...followers];
-      return [all, all.includes(0) ? SYNC_MS : Math.max(...followers)];
-    })
-  );
-  for (const before of ["0", "1500"]) {
-    for (const [values, expectedMs] of CASES) {
-      it(
-        `from ${before} to ${values.join(", ")}`,
-        stories(async (sim, seed) => {
-          const steps = [sim.leader, ...sim.others].map((node, at) => [node, values[at]]);
-          // The seeds take turns at whether the leader comes first or last.
-          for (const [node, ms] of seed % 2 === 0 ? steps : steps.reverse()) {
-            retune(node, ms);
-            await sim.sleep(300);
-          }
-          await sim.sleep(5000);
-          assert.deepEqual(epochs(sim), [1n, 1n, 1n]);
-          sim.leader.pause();
-          const ms = await timeOf(sim, sim.until(() => nextLeader(sim)));
-          const isInTime = expectedMs === SYNC_MS ? ms > 8000 : Math.abs(ms - expectedMs) < 700;
-          assert.ok(isInTime, `${ms} ms`);
-        }, { seeds: 2, settings: { maxLeaderSilence: before } }),
-      );
-    }
-  }
 });

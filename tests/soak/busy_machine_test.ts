@@ -1,4 +1,4 @@
-// Members that notice a silent leader after 3 s hold no election only because their machine is
+// Members that give up a silent leader after 4 s hold no election only because their machine is
 // busy. Other processes want all cores and flush the same disk, clients write as fast as they can,
 // and snapshots of a large tree follow each other. BUSY_MINUTES=30 gives the long run.
 
@@ -18,10 +18,10 @@ const SPINNERS = Number(process.env.BUSY_SPINNERS ?? 2 * availableParallelism())
 const ZNODES = 200_000;
 const AT_ONCE = 200;
 const SETTINGS = {
-  tickTime: "2000",
-  initLimit: "10",
-  syncLimit: "5",
-  maxLeaderSilence: "3000",
+  tickTime: "1000",
+  initLimit: "20",
+  syncLimit: "4",
+  maxSessionTimeout: "40000",
   snapCount: "50000",
   "autopurge.purgeInterval": "60s",
 };

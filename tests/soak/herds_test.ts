@@ -9,4 +9,6 @@ testHerdInMemory("deno", "herd of different readers", "secure");
 for (const port of ["plain", "secure"]) testHerdInMemory("node", "herd of readers", port);
 
 testWave("deno", {});
-for (const runtime of ["deno", "node"]) testWave(runtime, { maxLeaderSilence: 1500 });
+for (const runtime of ["deno", "node"]) {
+  testWave(runtime, { tickTime: 1000, syncLimit: 4, initLimit: 20, maxSessionTimeout: 40_000 });
+}

@@ -92,18 +92,15 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   [["cli/decode/"], ["capture/output", "capture/files", "capture/summary", "cli/tls"]],
   [["cli/observe/"], ["observe/", "cli/signals", "cli/observe", "cli/backup"]],
   [["cli/serve/serve.ts"], ["cli/serve", "cli/lock", "cli/signals", "cli/reload"]],
-  // The early election, the planned stop, and the watch for lost data
+  // A silent leader, the planned stop, and the watch for lost data
   [
     [
       "zab/election/silence.ts",
-      "zab/election/roll_call.ts",
       "peer/silence_watch.ts",
-      "peer/needless_election.ts",
     ],
     ["zab/silence", "peer/silent_leader", "peer/short_outage"],
   ],
   [["zab/beat.ts"], ["zab/beat", "peer/lease"]],
-  [["peer/session_grace.ts"], ["peer/session_grace", "peer/silent_leader"]],
   [["peer/planned_stop.ts", "server/parting.ts"], ["peer/planned_stop", "peer/step_down_test"]],
   [["peer/loss_watch.ts", "tree/landmarks.ts"], ["peer/lost_history"]],
   // Sockets and files

@@ -700,48 +700,12 @@ export const GUARD_MUTANTS = rows<string>(
     "elected))",
     "peer/dead_leader",
   ],
-  // leader_changes.md, "Early elections"
-  [
-    "a voter that is alone in its suspicion leaves its leader",
-    "zab/election/silence.ts",
-    "if (!isQuorum(new Set([sid, ...others]))) return null;",
-    "",
-    "peer/silent_leader",
-  ],
-  [
-    "a Java leader is replaced early",
-    "peer/roles/learner.ts",
-    "this.#hasLeaderAgreed ||= valid",
-    "this.#hasLeaderAgreed = true",
-    "peer/silent_leader",
-  ],
   [
     "a member that was paused blames its leader",
     "zab/election/silence.ts",
-    "if (now - this.#due > this.#options.silenceMs / LOOKS) this.#awakeSince = now;",
+    "if (now - this.#due > 2 * LOOK_EVERY) this.#awakeSince = now;",
     "",
-    "peer/silent_leader",
-  ],
-  [
-    "voters replace one overloaded leader after another",
-    "peer/silence_watch.ts",
-    "isUnfit || member.isPatient()",
-    "isUnfit",
-    "peer/silent_leader",
-  ],
-  [
-    "voters replace a leader whose link has not recovered from a short outage",
-    "zab/election/silence.ts",
-    'this.#attendance === "absent" && ',
-    "",
-    "peer/short_outage",
-  ],
-  [
-    "a voter with a slow disk begins an election that costs more than the pause",
-    "zab/election/silence.ts",
-    "silentMs >= this.#prospects.electionMs",
-    "this.#prospects.electionMs < Infinity",
-    "peer/silent_leader",
+    "zab/silence",
   ],
   [
     "a leader that wakes from a freeze trusts the old packets of its followers",
@@ -756,20 +720,6 @@ export const GUARD_MUTANTS = rows<string>(
     "this.backend.holdsLease?.(this.#now().mono) ?? true",
     "true",
     "peer/lease",
-  ],
-  [
-    "a new leader counts timeouts from an early election",
-    "peer/roles/leader.ts",
-    "tracker.countsFrom = this.#member.grace.until;",
-    "",
-    "peer/silent_leader",
-  ],
-  [
-    "a follower lets its new leader expire the sessions of the old one",
-    "peer/roles/learner.ts",
-    "spared.length === 0 ? used : [...used, ...spared]",
-    "used",
-    "peer/silent_leader",
   ],
   // disks.md
   [

@@ -1,5 +1,5 @@
-// Deliberate bugs in keeping clients through an election, and in the early election (quorum.md 7.12
-// and 7.14), for mutants.ts. Most need a seed, because most scenarios behave as Java does.
+// Deliberate bugs in keeping clients through an election (quorum.md 7.12), for mutants.ts. Most need
+// a seed, because most scenarios behave as Java does.
 
 import type { Mutant } from "./mutants.ts";
 
@@ -167,17 +167,5 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
       "      this.#throttle.left(write.body.length);\n      if (write.unblocks",
       "      if (write.unblocks",
     ]],
-  },
-  {
-    name: "sessions expire as usual after an early election",
-    file: "peer/session_grace.ts",
-    changes: [["this.#until = now + this.#syncMs;", ""]],
-    isCalm: true,
-  },
-  {
-    name: "only a leader that left early delays the expiry of sessions",
-    file: "peer/roles/learner.ts",
-    changes: [["spared.length === 0 ? used : [...used, ...spared]", "used"]],
-    isCalm: true,
   },
 ];

@@ -27,8 +27,6 @@ export interface Mutant {
   readonly hasJava?: boolean;
   /** Only seeds with guests can find it. */
   readonly hasGuests?: boolean;
-  /** Only seeds of the profile `calm` can find it, because only they have the lock. */
-  readonly isCalm?: boolean;
   /** Only the seeds of tests/sim/verdict_run.ts can find it. */
   readonly isVerdict?: boolean;
 }
@@ -852,15 +850,14 @@ function huntByScript(built: Build, mutant: Mutant): Found | null {
 async function huntBySeed(
   { runSeed, runVerdict }: Build,
   seedsMax: number,
-  { isReconfig: reconfig, hasGuests: guests, hasJava: java, isVerdict, isCalm }: Mutant,
+  { isReconfig: reconfig, hasGuests: guests, hasJava: java, isVerdict }: Mutant,
 ): Promise<Found | null> {
-  const profile = isCalm ? "calm" : null;
   for (let seed = 1; seed <= seedsMax; seed++) {
     let what: string | undefined;
     try {
       what = isVerdict
         ? (await runVerdict(seed)).violation ?? undefined
-        : runSeed({ seed, members: null, minutes: 1, profile, reconfig, guests, java })
+        : runSeed({ seed, members: null, minutes: 1, profile: null, reconfig, guests, java })
           .violations[0];
     } catch (error) {
       what = messageOf(error);
@@ -891,7 +888,7 @@ const HEAD = `# Deliberate bugs, and what finds them
 Written by \`npx tsx tests/tools/mutants.ts --write\`. Each mutant is a copy of lib/ with one bug
 in it; the simulator runs the scenarios of fixtures/scripts on it, and seeds from 1 on, of one minute
 of faults each. Bugs of the membership are looked for with \`--reconfig\`, those of guests with
-\`--guests\`, those of the early election with \`--profile calm\`, and those of the verdict with the
+\`--guests\`, and those of the verdict with the
 seeds of tests/sim/verdict_run.ts.
 
 Bugs that a fast test must find are in tools/guard_mutants.ts. tools/draw_mutants.ts draws

@@ -15,7 +15,6 @@ import { Output } from "../../lib/codec/output.ts";
 import { drawGuestId, isGuestId } from "../../lib/peer/guest/ids.ts";
 import { Informant } from "../../lib/peer/guest/informant.ts";
 import { knockAtElectionPort } from "../../lib/peer/self_test/knock.ts";
-import { standingIn, standingLine } from "../../lib/peer/self_test/standing.ts";
 import { readQuorumPacket, writeQuorumPacket } from "../../lib/records/quorum.ts";
 import { readFacts } from "../../lib/remote/facts.ts";
 import { wordOf } from "../../lib/server/words.ts";
@@ -27,7 +26,7 @@ import { notificationFrame, readNotification } from "../../lib/wire/election.ts"
 import { FrameSplitter } from "../../lib/wire/frames.ts";
 import * as packets from "../../lib/wire/packets.ts";
 import * as payloads from "../../lib/wire/payloads.ts";
-import { Election, isQuestion, NOBODY } from "../../lib/zab/election/election.ts";
+import { Election, isQuestion } from "../../lib/zab/election/election.ts";
 import { LeaderSizes } from "../../lib/zab/leader/sizes.ts";
 import { Learner } from "../../lib/zab/learner/learner.ts";
 import { HeldClients } from "../peer/held_clients.ts";
@@ -111,11 +110,6 @@ class Stage extends HeldClients {
     }, () => {});
     return address;
   }
-
-  retune(node, maxLeaderSilenceMs) {
-    node.proc.run(() => node.peer.retune({ ...node.peer.config, maxLeaderSilenceMs }));
-    this.world.runUntil(this.world.now + 1000);
-  }
 }
 
 const knocks = (consults) => ([greeting]) => {
@@ -126,28 +120,15 @@ const knocks = (consults) => ([greeting]) => {
   assert.match(stage.ask(ELECTION_PORT, bytesAsText(fromHex(greeting))), /Outlook: /);
 };
 
-/** The members get `maxLeaderSilence` one after the other. The leader then turns it off and on. */
-function negotiated() {
+/** Three members, after a follower has reported a session to its leader. */
+async function reported() {
   const stage = new Stage();
-  for (const node of [stage.leader, ...stage.others]) stage.retune(node, 1500);
-  for (const ms of [0, 1500]) stage.retune(stage.leader, ms);
+  await stage.run(async () => {
+    await (await stage.at(stage.others[0])).exists("/");
+    await stage.sleep(3000);
+  });
   return stage;
 }
-
-/** Members send the samples, and a learner reads them as these answers to REVALIDATE. */
-const answers = (sessionId, ...valids) => (samples) => {
-  const { hasSent } = negotiated();
-  assert.deepEqual(samples.filter(hasSent), samples);
-  assert.deepEqual(
-    samples.map((sample) => servingLearner().hear(packetOf(sample))),
-    valids.map((valid) => [`revalidated 0x${sessionId.toString(16)} ${valid}`]),
-  );
-};
-
-const asks = (timeout) => ([sample]) => {
-  assert.ok(negotiated().hasSent(sample));
-  assert.deepEqual(packetOf(sample), packets.revalidatePacket(packets.PROBE_SESSION, timeout));
-};
 
 // ---- single machines --------------------------------------------------------------------------------
 
@@ -309,21 +290,17 @@ const CHECKS = {
   "answer to a knock"([sample]) {
     const stage = new Stage();
     const to = stage.answering(sample);
-    const { outlook, standing } = stage.wait((done) =>
-      knockAtElectionPort(stage.stranger, to, 1000, done)
-    );
-    assert.deepEqual([outlook, standing], [FINE, { uptimeMs: 60_000, patientMs: 0 }]);
+    const { outlook } = stage.wait((done) => knockAtElectionPort(stage.stranger, to, 1000, done));
+    assert.deepEqual(outlook, FINE);
     const answer = stage.ask(ELECTION_PORT, bytesAsText(fromHex(SAMPLES.knock[0])));
     const [sent, wanted] = [toHex(Uint8Array.from(answer, (c) => c.charCodeAt(0))), sample]
       .map(notificationOf).map((vote) => ({ ...vote, config: withoutNumbers(vote.config) }));
     assert.deepEqual(sent, wanted);
   },
-  "standing": means(standingIn, standingLine, { uptimeMs: 86_400_000, patientMs: 599_000 }),
-  "question"(samples) {
-    assert.ok(samples.map(notificationOf).every(isQuestion));
+  "question"([sample]) {
+    assert.ok(isQuestion(notificationOf(sample)));
     const follow = { type: "designated", leader: 3n, zxid: zx(5, 7), state: 1 };
-    const ask = (epoch) => said(election(1n), follow, { type: "ask", to: [2n], epoch });
-    assert.deepEqual([ask(5n), ask(NOBODY)], samples);
+    assert.equal(said(election(1n), follow, { type: "ask", to: [2n] }), sample);
   },
   "standing aside"([sample]) {
     assert.equal(said(election(1n), { ...LOOK, asideMs: 2000 }), sample);
@@ -352,10 +329,10 @@ const CHECKS = {
     assert.equal(answer.leader, stage.leader.sid);
   },
 
-  "probe": asks(0),
-  "offer": asks(packets.MAY_I_REPLACE_YOU),
-  "agreement": answers(packets.PROBE_SESSION, true),
-  "new answer": answers(packets.NEW_ANSWER_SESSION, false, true),
+  async "probe"([sample]) {
+    assert.ok((await reported()).hasSent(sample));
+    assert.deepEqual(packetOf(sample), packets.revalidatePacket(packets.PROBE_SESSION, 0));
+  },
   "low disk": hasId(payloads.saysDiskLow, pingReply(true, false)),
   "low memory": hasId(payloads.saysMemoryLow, pingReply(false, true)),
   "exact cuts": hasId(payloads.saysCutsExactly, () => ackEpochOf({ acceptedEpoch: 6n })),
@@ -398,6 +375,20 @@ describe("what zkpeer adds to the wire", () => {
   for (const [name, check] of Object.entries(CHECKS)) {
     it(`keeps its bytes: ${name}`, () => check(SAMPLES[name]));
   }
+
+  it('lacks the offer of 1.3.0, which a leader answers with "not valid", as Java does', async () => {
+    const stage = new Stage();
+    const OFFER = -1;
+    const answer = (valid) =>
+      `00000006ffffffffffffffff00000009${"00".repeat(8)}${valid ? "01" : "00"}ffffffff`;
+    await stage.run(async () => {
+      const [{ proc, peer }] = stage.others;
+      proc.run(() => (peer.server.backend.revalidate(packets.PROBE_SESSION, OFFER), peer.busy()));
+      await stage.sleep(100);
+    });
+    assert.ok(stage.hasSent(packetHex(packets.revalidatePacket(packets.PROBE_SESSION, OFFER))));
+    assert.deepEqual([false, true].map((valid) => stage.hasSent(answer(valid))), [true, false]);
+  });
 
   it("may get lines, fields, codes and causes of a later release", () => {
     const later = { ...FINE, ...flaws("new-code"), ...late(true, "new-cause"), newField: 1 };

@@ -827,8 +827,12 @@ describe("a server whose leader is silent", () => {
 
   it("asks with a vote of the lowest round, and withdraws it with its usual vote", () => {
     const election = settled(1n);
-    const asked = election.step({ type: "ask", to: [2n], epoch: 1n }, at(20));
-    assert.deepEqual(asked, [{ type: "vote", to: 2n, notification: heard(QUESTION) }]);
+    const asked = election.step({ type: "ask", to: [2n] }, at(20));
+    assert.deepEqual(asked, [{
+      type: "vote",
+      to: 2n,
+      notification: heard({ ...QUESTION, peerEpoch: NOBODY }),
+    }]);
     assert.ok(isQuestion(asked[0].notification));
     assert.deepEqual(notified(election, 2n, QUESTION), []);
     const usual = [[2n, ServerState.following]];
