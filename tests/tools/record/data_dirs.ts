@@ -1,6 +1,6 @@
 // Records data directories that a release of zkpeer wrote, with what its clients saw:
 //
-//   deno run -A tests/tools/record/data_dirs.ts CHECKOUT fixtures/data_dirs/COMMIT.json.gz
+//   deno run -A tests/tools/record/data_dirs.ts CHECKOUT fixtures/data_dirs/VERSION.json.gz
 //
 // Each folder is copied while its server runs, as a kill would leave it, and after the server ended.
 

@@ -7,6 +7,7 @@ import { createHash } from "node:crypto";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
+import { LAST_RELEASE } from "../../support/last_release.ts";
 import {
   changesOf,
   commitOf,
@@ -37,9 +38,6 @@ export interface Check {
 }
 
 type Outcome = Pick<Result, "hasPassed" | "seconds" | "totals" | "firstDraw">;
-
-/** Mutants are drawn from what has changed since this release. */
-export const LAST_RELEASE = { version: "1.2.0", commit: "cb0a0b7f" };
 
 /** Each version gets another draw, so that no draw measures the tests that were written for it. */
 export const seedOf = (version: string): number =>

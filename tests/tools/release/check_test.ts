@@ -5,8 +5,9 @@ import { dirname, join } from "node:path";
 import process from "node:process";
 import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
+import { LAST_RELEASE } from "../../support/last_release.ts";
 import { lacking } from "../../support/programs.ts";
-import { check, LAST_RELEASE, type Part, partsOf, seedOf } from "./check.ts";
+import { check, type Part, partsOf, seedOf } from "./check.ts";
 import { ExitCode, RESULTS_FILE, run } from "./checkout.ts";
 
 let place: string;
@@ -68,7 +69,7 @@ it("the check of a release has one part for each file of interop and soak", () =
 it("each version draws other mutants, from what has changed since the release before it", () => {
   const root = fileURLToPath(new URL("../../..", import.meta.url));
   const versions = fs.readFileSync(join(root, "CHANGELOG.md"), "utf8").match(/(?<=^## )\d\S+/gm);
-  assert.ok(versions.slice(0, 2).includes(LAST_RELEASE.version), "set LAST_RELEASE in check.ts");
+  assert.ok(versions.slice(0, 2).includes(LAST_RELEASE.version), "set LAST_RELEASE");
   assert.equal(new Set(versions.map(seedOf)).size, versions.length);
   assert.equal(
     partsOf(root).at(-1).command.slice(2).join(" "),

@@ -1,21 +1,25 @@
-// Records fixtures/released/observers.tar.gz with the code of an earlier release: the folders of an
-// ensemble, its backup, and the data folder of `observe --changes`. Both observers end before the
-// last writes. expected.json has what that release says about them.
+// Records what a release stores, with its own code: the folders of an ensemble, its backup, the data
+// folder of `observe --changes`, and an export. Both observers end before the last writes.
+// expected.json has what that release says about them. data_dirs.ts records richer data directories.
 //
-//   deno run -A tests/tools/record/released_backup.ts CHECKOUT_OF_9368254
+//   deno run -A tests/tools/record/released.ts CHECKOUT fixtures/released/VERSION.tar.gz
 
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import process from "node:process";
 import { hex } from "../../../lib/base/ids.ts";
 import { startChild } from "../../../lib/launch/child.ts";
+import { exportedIn } from "../../support/data/exported.ts";
 import { listOf } from "../../support/servers/observer.ts";
+import { runCommand } from "../../support/servers/run_command.ts";
 import { until } from "../../support/until.ts";
 
-const checkout = resolve(process.argv[2]);
-const { connect, startEnsemble } = await import(join(checkout, "mod.ts"));
+const [checkout, output] = process.argv.slice(2).map((path) => resolve(path));
+const { connect, digestAcl, READ_ACL, startEnsemble, startServer } = await import(
+  join(checkout, "mod.ts")
+);
 const zkpeer = ["run", "-A", "--no-check", join(checkout, "lib/cli/main.ts")];
 const dir = mkdtempSync(join(tmpdir(), "zkpeer-released-"));
 const backup = join(dir, "backup");
@@ -35,6 +39,32 @@ async function observe(...args: string[]) {
   const child = startChild(command, { logFile: join(dir, `${count}${args[0]}.log`) });
   await until(() => child.log().includes("joined"), "an observer joins");
   return child;
+}
+
+/** Exports a subtree with each kind of data, an access list, an ephemeral and a used counter. */
+async function exportSubtree() {
+  await using server = await startServer();
+  await using owner = connect(server.connectString);
+  await owner.auth("digest", "ann:pw");
+  const acl = [digestAcl("ann", "pw"), ...READ_ACL];
+  const znodes = {
+    "": null,
+    "/text": "grüße\n",
+    "/text/empty": "",
+    "/bytes": Uint8Array.of(0, 255),
+  };
+  for (const [path, data] of Object.entries(znodes)) {
+    await owner.create(`/app${path}`, data, { acl });
+  }
+  const nextJob = () => owner.create("/app/text/job-", null, { sequential: true });
+  await owner.delete(await nextJob());
+  const lasting = await exportedIn(owner, "/app");
+  await owner.create("/app/ephemeral", null, { ephemeral: true });
+  const shell = ["shell", "-s", server.connectString, "--auth", "ann:pw"];
+  const command = [process.execPath, ...zkpeer, ...shell, "export", "/app", join(dir, "app.jsonl")];
+  const { code, said } = await runCommand(command);
+  if (code !== 0) throw new Error(said);
+  return { znodes: lasting, nextName: await nextJob() };
 }
 
 const saved: string[] = [];
@@ -60,9 +90,9 @@ const states = Object.fromEntries(saved.map((zxid) => {
   const args = [...zkpeer, "restore", backup, "--to", zxid, "--check"];
   return [zxid, execFileSync(process.execPath, args, { encoding: "utf8" }).split("\n")[0]];
 }));
-writeFileSync(join(dir, "expected.json"), JSON.stringify({ states, missed }, null, 2));
-mkdirSync("fixtures/released", { recursive: true });
-const names = ["backup", "kept", "members", "expected.json"];
+const exported = await exportSubtree();
+writeFileSync(join(dir, "expected.json"), JSON.stringify({ states, missed, exported }, null, 2));
+const names = ["backup", "kept", "members", "app.jsonl", "expected.json"];
 const owner = ["--owner=0", "--group=0"];
-execFileSync("tar", ["czf", "fixtures/released/observers.tar.gz", ...owner, "-C", dir, ...names]);
+execFileSync("tar", ["czf", output, ...owner, "-C", dir, ...names]);
 rmSync(dir, { recursive: true });
