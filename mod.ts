@@ -35,8 +35,7 @@ export {
 export type { RoleName } from "./lib/server/request.ts";
 export type { Level, Trace } from "./lib/ports.ts";
 export * from "./lib/wiring/client.ts";
-export { AssertionError } from "./lib/base/assert.ts";
-export { counterOf, type Epoch, epochOf, type Sid } from "./lib/base/ids.ts";
+export type { Epoch, Sid } from "./lib/base/ids.ts";
 export { Input } from "./lib/codec/input.ts";
 export { Output } from "./lib/codec/output.ts";
 export type {
@@ -133,7 +132,7 @@ export type { LearnerInfoSize, Payload, Side } from "./lib/wire/payloads.ts";
 export { PacketReader, type SnapshotPart } from "./lib/wire/learner.ts";
 export { FrameSplitter } from "./lib/wire/frames.ts";
 export { decodeCapture } from "./lib/capture/iterate.ts";
-export { Decoder, type DecoderOptions, type KnownEnds } from "./lib/capture/decoder.ts";
+export type { DecoderOptions, KnownEnds } from "./lib/capture/decoder.ts";
 export type {
   CaptureFacts,
   ConnectionIncident,
@@ -152,7 +151,6 @@ export type {
   Protocol,
   SessionIncident,
   SnapshotPartName,
-  Story,
   SyncIncident,
   TlsIncident,
   WriteHop,
@@ -161,18 +159,6 @@ export type {
 export type { HostRow, HostTable, HostTimeout, HostTraffic } from "./lib/capture/host_rows.ts";
 export { PROTOCOLS } from "./lib/capture/message.ts";
 export type { Skipped } from "./lib/capture/packets/link.ts";
-export type { Listener } from "./lib/capture/state.ts";
 export { jsonOf, spansOf } from "./lib/capture/output/fields.ts";
 export { hideSecrets } from "./lib/capture/output/secrets.ts";
-export { toJsonl } from "./lib/capture/output/json.ts";
-export { type TextOptions, toText } from "./lib/capture/output/text.ts";
-export { type Colour, type Paint, PAINTED, type Palette, UNPAINTED } from "./lib/text/palette.ts";
 export { type Criteria, Filter } from "./lib/capture/output/filter.ts";
-export {
-  type ClientRow,
-  type SessionRow,
-  type SlowRequest,
-  Summary,
-} from "./lib/capture/output/summary.ts";
-export { summaryText } from "./lib/capture/output/summary_text.ts";
-export { Report } from "./lib/capture/output/report.ts";

@@ -38,7 +38,7 @@ const STATE = z.object({
     ...ROW,
     first: z.string(),
     waiting: COUNT,
-    most: z.optional(z.nullable(z.object({ ...WHO, znodes: COUNT }))),
+    most: z.nullable(z.object({ ...WHO, znodes: COUNT })),
     ageSeconds: AGE,
     waitSeconds: AGE,
   })),
@@ -46,10 +46,10 @@ const STATE = z.object({
   subtrees: z.array(z.object({ ...ROW, znodes: COUNT, bytes: COUNT })),
   data: z.array(z.object({ ...ROW, bytes: COUNT })),
   lists: z.array(z.object({ ...ROW, children: COUNT, bytes: COUNT })),
-  counters: z.optional(z.object({
+  counters: z.object({
     count: COUNT,
     rows: z.array(z.object({ path, counter: z.number(), left: COUNT })),
-  })),
+  }),
 });
 const REPORT = z.object({
   seconds: COUNT,
@@ -68,7 +68,7 @@ const REPORT = z.object({
     sessionJump: COUNT,
     watchJump: COUNT,
   })),
-  state: z.optional(z.nullable(STATE)),
+  state: z.nullable(STATE),
 });
 const REFUSAL = z.object({ error: z.string() });
 

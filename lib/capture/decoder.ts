@@ -25,7 +25,7 @@ import { CaptureState, type Counter, type Listener } from "./state.ts";
 
 export type { CaptureFacts } from "./message.ts";
 
-/** What a {@link Decoder} may be told in advance. */
+/** What the decoder may be told in advance. */
 export interface DecoderOptions {
   /** Ports whose protocol is a hint, besides the usual ones. */
   readonly ports?: ReadonlyMap<number, Protocol>;
@@ -41,12 +41,6 @@ export interface KnownEnds {
   readonly session: SessionId | null;
   /** A connection with only a server id is otherwise recognised long after its end. */
   readonly isElection: boolean;
-}
-
-/** @deprecated Name the method for incidents `incident`. */
-export interface StoryListener {
-  message(message: Message): void;
-  story(incident: Incident): void;
 }
 
 const USUAL_PORTS: readonly [number, Protocol][] = KNOWN_PROTOCOLS
@@ -108,11 +102,11 @@ export class Decoder implements TcpSink {
 
   /** Without a `listener` messages are only counted, which is several times faster. */
   constructor(
-    listener: Listener | StoryListener | null,
+    listener: Listener | null,
     counter: Counter | null,
     options: DecoderOptions = {},
   ) {
-    this.state = new CaptureState(listener === null ? null : asListener(listener), counter);
+    this.state = new CaptureState(listener, counter);
     this.#ports = new Map([...USUAL_PORTS, ...(options.ports ?? [])]);
     this.correlator = new Correlator(this.state, this.#ports);
     this.#context = { state: this.state, handler: this.correlator, undecided: this.undecided };
@@ -122,11 +116,6 @@ export class Decoder implements TcpSink {
     this.#tcp = new TcpReader(this);
     this.#copies = new Copies(this.#ip, this.#tcp, () => this.#skip("copy"));
     this.#reader = new CaptureReader({ packet: (packet) => this.packet(packet) });
-  }
-
-  /** @deprecated Use {@link state}. */
-  get context(): CaptureState {
-    return this.state;
   }
 
   /** Wall clock of the first packet, nanoseconds since 1970; null before it. */
@@ -362,12 +351,4 @@ export class Decoder implements TcpSink {
 function keepFirst({ first, flow }: Connection, { side, bytes, start, end }: Piece): void {
   if (flow.opener === null || flow.halves[side].lostBytes > 0) return;
   first[side] ??= bytes.slice(start, Math.min(end, start + FIRST_BYTES));
-}
-
-function asListener(listener: Listener | StoryListener): Listener {
-  if ("incident" in listener) return listener;
-  return {
-    message: (message) => listener.message(message),
-    incident: (incident) => listener.story(incident),
-  };
 }

@@ -484,9 +484,6 @@ export type Incident =
   | TlsIncident
   | Finding;
 
-/** @deprecated Use {@link Incident}. */
-export type Story = Incident;
-
 /** What the decoder yields. `type` says which it is. */
 export type Decoded = Message | Incident;
 

@@ -8,15 +8,7 @@
 import { Fault } from "../base/errors.ts";
 import type { CaseFacts, GroupOf } from "./case.ts";
 import type { Outcome } from "./outcome.ts";
-import {
-  CRASH,
-  fits,
-  patternsOf,
-  quotesSymptom,
-  repeatsFailure,
-  shapeOf,
-  symptomsOf,
-} from "./symptoms.ts";
+import { CRASH, fits, patternsOf, shapeOf, symptomsOf } from "./symptoms.ts";
 import { testedIn } from "./tested.ts";
 
 export type Mode = "server" | "client" | "peer" | "proxy";
@@ -43,8 +35,6 @@ export type Known = ReadonlyMap<string, readonly Entry[]>;
 
 const HEAD = "# Known failures of zkpeer conform ";
 const ENTRY = /^(\S+)\s*(?:\[(fails|flaky)\]\s*(?:`([^`]*)`)?)?\s*(.*)$/s;
-/** A note that is all in backticks, or that has a misplaced or misspelt mark. */
-const MEANT_AS_SYMPTOM = /^`[^`]*`?$|\[(fails|flaky)\]|^(\[[a-z ]*\]?\s*|(fails|flaky)\]?\s*)`/i;
 
 /** Throws Fault "CONFIG" for a file of another mode, an unknown case and a misplaced symptom. */
 export function readExpect(
@@ -80,8 +70,6 @@ export function readExpect(
 /** Why a line that seems to name a symptom has none; null: it is right. */
 function flawOf({ mark, pattern, note }: Entry): string | null {
   if (pattern !== null || !note.includes("`")) return null;
-  // A line of 1.0.0 has no mark, and its note may quote a word.
-  if (mark === null && !MEANT_AS_SYMPTOM.test(note) && !quotesSymptom(note)) return null;
   if (note.split("`").length === 2) return "the symptom lacks one of its two backticks";
   return mark === null
     ? "the symptom has no [fails] or [flaky] right behind the id"
@@ -102,7 +90,7 @@ export const testedOf = (file: ExpectFile): Set<string> =>
 export const isFlaky = (entries: readonly Entry[]): boolean =>
   entries.some(({ mark }) => mark === "flaky");
 
-/** A mark alone does not excuse a crash. A line without a mark, as in the files of 1.0.0, does. */
+/** A mark alone does not excuse a crash. A line without a mark does. */
 const accepts = ({ mark, pattern }: Entry, symptom: string): boolean =>
   pattern === null ? mark === null || symptom !== CRASH : fits(pattern, symptom);
 
@@ -149,8 +137,7 @@ function entriesAfter(tries: readonly Outcome[], old: readonly Entry[]): readonl
   );
   const added = patternsOf(seen.filter((symptom) => !kept.some((one) => accepts(one, symptom))))
     .map((pattern) => ({ id: tries[0].case.id, pattern, note: "" }));
-  const notes = old.filter((entry) => !kept.includes(entry)).map(({ note }) => note)
-    .filter((note) => !failures.some((failure) => repeatsFailure(note, failure)));
+  const notes = old.filter((entry) => !kept.includes(entry)).map(({ note }) => note);
   return [...kept, ...added].map((entry, at) => {
     const all = [entry.note, ...at === 0 ? notes : []].filter((note) => note !== "");
     // Without a symptom before it, a note with backticks would be refused.

@@ -69,15 +69,6 @@ export function fits(pattern: string, symptom: string): boolean {
   return symptom.slice(at).endsWith(tail);
 }
 
-/** Whether the note of a line has something in backticks that only a symptom would have. */
-export const quotesSymptom = (note: string): boolean =>
-  note.includes("`") && (note.includes(CRASH) ||
-    /\w #\d+: |`not run: |; Java\b| within \* s|through the proxy|the answer to "/.test(note));
-
-/** 1.0.0 wrote the failure itself as the note of a line. */
-export const repeatsFailure = (note: string, { wrong }: Outcome): boolean =>
-  masked(note).includes(masked(sentenceOf(wrong[0])));
-
 /** A symptom without its values. Two symptoms of one shape are the same failure. */
 export const shapeOf = (symptom: string): string => symptom.replace(VALUE, "*");
 

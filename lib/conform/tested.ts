@@ -1,6 +1,6 @@
 // The last lines of a file of known failures, which name the cases that were tested. The tested
 // program decides which cases are skipped, so without these lines it could switch cases off unseen.
-// They are comments, which zkpeer 1.0.0 ignores:
+// They have the form of comments:
 //
 //   # Tested cases: connect/1-14,16 create/1-20
 

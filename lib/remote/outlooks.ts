@@ -43,7 +43,7 @@ export async function withOutlooks<Row extends SeenMember & { readonly probe: Pr
   return found;
 }
 
-/** An earlier release does not test itself, and tells nothing. */
+/** The outlook is null if the server keeps answering without one. */
 export async function outlookOf(probe: Probe, ageMs: Millis | null): Promise<Partial<SeenMember>> {
   // A server also answers without it if the word has arrived before the rest of the request.
   for (let tries = 0; tries < 3; tries++) {

@@ -57,8 +57,7 @@ export async function askToStepDown(remote: Remote, asked: StepDownAsked): Promi
   if (status === "401" || status === "403") {
     return refused("the caller needs all permissions on /; log in with --auth or --key-store");
   }
-  const isOld = error.startsWith('"Unknown command');
-  return refused(isOld ? "its zkpeer is too old to step down" : error.slice(1, -1));
+  return refused(error.slice(1, -1));
 }
 
 /** The leader's AdminServer, or why it was not found and what to do. */

@@ -96,8 +96,7 @@ export class UsageReader {
     const isJava = facts.state === "serving" && !facts.isZkpeer;
     const report = isJava ? null : await this.#account(seen, caller, seconds);
     if (report !== null && typeof report !== "string") {
-      const { state } = report;
-      const lacksState = state === undefined ? "too old" : state === null ? "first look" : null;
+      const lacksState = report.state === null ? "first look" : null;
       return { ...NOTHING, member, source: "account", lacksState, report };
     }
     const connections = await this.#connections(probe, member);
@@ -136,10 +135,7 @@ export class UsageReader {
       return `its account needs a login with all permissions on /; ${caller.advice}`;
     }
     const page = readUsagePage(text.slice(text.indexOf("\r\n\r\n") + 4));
-    if (typeof page !== "string") return page;
-    return page.startsWith("Unknown command")
-      ? "its zkpeer is too old to keep an account"
-      : `it gave no account: ${page}`;
+    return typeof page === "string" ? `it gave no account: ${page}` : page;
   }
 
   /** The port that the member names comes first. The given one may lead there through a proxy. */

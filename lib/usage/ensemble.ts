@@ -23,7 +23,7 @@ export interface UsageMember {
   /** From `wchs`, which counts no watches on children. */
   readonly dataWatches: number | null;
   /** Why its account came without the state of the tree; else null. */
-  readonly lacksState: "too old" | "first look" | null;
+  readonly lacksState: "first look" | null;
 }
 
 /** The sessions of one host on one member, from `cons`. */
@@ -82,11 +82,9 @@ export function gapsOf(usage: EnsembleUsage): string[] {
 }
 
 function stateGaps({ members, state }: EnsembleUsage): string[] {
-  const gaps = members.flatMap(({ member, lacksState }) => {
-    if (!lacksState) return [];
-    const why = lacksState === "too old" ? "its zkpeer is too old to look at the tree" : FIRST_LOOK;
-    return `member ${member}: ${why}${state === null ? "" : ", so its sessions may lack a host"}`;
-  });
+  const hosts = state === null ? "" : ", so its sessions may lack a host";
+  const gaps = members.filter(({ lacksState }) => lacksState)
+    .map(({ member }) => `member ${member}: ${FIRST_LOOK}${hosts}`);
   const unseen =
     "not looked at: queues, ephemerals, subtrees and large znodes; zkpeer observe --top shows them";
   return state === null ? [...gaps, unseen] : gaps;

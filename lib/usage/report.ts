@@ -51,8 +51,8 @@ export interface UsageReport {
 
 /** What one server tells. */
 export interface UsagePage extends UsageReport {
-  /** Null: its first look at the tree is not complete. Absent: it runs 1.1.0. */
-  readonly state?: StateReport | null;
+  /** Null: its first look at the tree is not complete. */
+  readonly state: StateReport | null;
 }
 
 /** A session needs about as much memory as this many watches. */

@@ -63,23 +63,21 @@ describe("a server whose log cannot be written", () => {
 });
 
 describe("the event loop of a server", () => {
-  for (const args of [[], ["--no-inner-loop"]]) {
-    it(`lets a signal end a stream of writes, with ${args[0] ?? "no option"}`, async () => {
-      await inPlace({}, async (place) => {
-        const server = place.start({ args });
-        await server.waitServing();
-        const client = await place.client();
-        await client.create("/n");
-        await assert.rejects(async () => {
-          for (let i = 1; i < 100_000; i++) {
-            assert.equal((await client.set("/n", bytes("x"))).version, i);
-            if (i === 300) server.kill("SIGTERM");
-          }
-        }, ZkError);
-        assert.deepEqual(await server.exited, { code: 143, signal: null });
-      });
+  it("lets a signal end a stream of writes", async () => {
+    await inPlace({}, async (place) => {
+      const server = place.start();
+      await server.waitServing();
+      const client = await place.client();
+      await client.create("/n");
+      await assert.rejects(async () => {
+        for (let i = 1; i < 100_000; i++) {
+          assert.equal((await client.set("/n", bytes("x"))).version, i);
+          if (i === 300) server.kill("SIGTERM");
+        }
+      }, ZkError);
+      assert.deepEqual(await server.exited, { code: 143, signal: null });
     });
-  }
+  });
 });
 
 describe("a server that was started with nohup", () => {

@@ -282,7 +282,6 @@ describe("top of a server without an account", { concurrency: true }, () => {
 
 describe("top of a zkpeer whose AdminServer gives no account", () => {
   const ANSWERS = {
-    "it is too old": [httpAnswer({ error: "Unknown command: usage" }), /^its zkpeer is too old/],
     "it refuses": [httpAnswer({ error: "not now" }), /^it gave no account: not now$/],
     "its page is another one": [httpAnswer({ error: null }), /is not a page of usage$/],
     "it is silent": [null, /^its AdminServer gave no account: .*in time/],

@@ -114,8 +114,8 @@ describe("--expect", () => {
     ["create/1 [flaky] it is late\n", "b", true, /^no change since known\.txt$/],
     ["create/1 [flaky] it is late\n", "X", false, /crashes/],
     ["create/1 [fails] `* is wrong` a note\n", "2", true, /^no change/],
-    // Files of 1.0.0
-    ["\uFEFF# old\r\n  create/1   fails: `a`\r\n", "b", true, /any failure is accepted: 1 case/],
+    // Lines without a mark
+    ["\uFEFF# old\r\n  create/1   fails: a\r\n", "b", true, /any failure is accepted: 1 case/],
     ["create/1\n", "X", true, /^no change/],
     ["create/1  not run: no node\n", "?", true, /^no change/],
     ["create/1  gone\n", "G", false, /cannot be compared .* gone for some cases/],
@@ -185,8 +185,11 @@ describe("--write-expect", () => {
       "a",
       "# why\ncreate/1  [fails] `a is wrong`  bug 7\n\ncreate/3   other\n",
     ],
-    ["create/1  [fails]\ncreate/1  see `b`\n", "a", "create/1  [fails]  see 'b'\n"],
-    ["create/1  a is wrong\n", "a", FAILS],
+    [
+      "create/1  [fails]\ncreate/1  [fails] `b is wrong`  see `b`\n",
+      "a",
+      "create/1  [fails]  see 'b'\n",
+    ],
     ["create/1  bug 7\n", "a", "create/1  [fails] `a is wrong`  bug 7\n"],
   ];
   for (const [text, script, written] of ROWS) {
@@ -330,6 +333,7 @@ describe("a run without a verdict", () => {
     const [, proxy] = modes(`127.0.0.1:${(await freePorts(1))[0]}`);
     const ROWS = [
       [test, "create/1 [flaky]\ncreate/999\n", /there is no case create\/999/],
+      [test, "create/1  see `b`\n", /has no \[fails\] or \[flaky\].*known\.txt, line 1/],
       [test, "\ncreate/1 [fails] `a\n", /lacks one of its two backticks.*known\.txt, line 2/],
       [test, "create/1 [flaky] bug 7 `a`\n", /stands behind a note.*line 1/],
       [proxy, HEAD, /these are known failures of conform server/],

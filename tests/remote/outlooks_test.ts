@@ -39,7 +39,7 @@ describe("a look with 200 ms for tests", () => {
       "doubts election-port-unreachable",
     ],
     ["asks again if the results are left out", "zkpeer", [BARE, PASSED], "repeat repeat", ""],
-    ["takes three such answers for an old zkpeer", "zkpeer", [BARE], "repeat repeat repeat", null],
+    ["gives up after three such answers", "zkpeer", [BARE], "repeat repeat repeat", null],
     ["repeats a request that was lost", "zkpeer", [SLOW, PASSED], "repeat repeat", ""],
     ["doubts a silent zkpeer", "zkpeer", [SLOW], "repeat repeat repeat", "doubts disk-fails"],
     [

@@ -95,7 +95,6 @@ describe("a request to step down", () => {
     ["the leader's reason", httpAnswer({ error: "no quorum" }), /^refused: no quorum$/],
     ["a wrong login", httpAnswer({ error: "" }, 401), /^refused: the caller needs all/],
     ["too few rights", httpAnswer({ error: "" }, 403), /^refused: the caller needs all/],
-    ["an old zkpeer", httpAnswer({ error: "Unknown command: x" }, 404), /^refused: .*too old/],
     ["an answer without a result", httpAnswer({}), /^unknown: its answer has no result/],
     ["a missing answer", null, /^unknown: .*in time/],
   ];

@@ -414,13 +414,6 @@ export const GUARD_MUTANTS = rows<string>(
     "remote/step_down",
   ],
   [
-    "step-down does not say that a zkpeer is too old",
-    "remote/step_down.ts",
-    "isOld ?",
-    "false ?",
-    "remote/step_down",
-  ],
-  [
     "a leader steps down before it serves",
     "peer/step_down.ts",
     " || leader.server === null",

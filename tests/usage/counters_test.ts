@@ -103,17 +103,6 @@ describe("top", () => {
     ]);
     assert.deepEqual([state.counters.count, state.counters.rows.length], [102, 50]);
   });
-
-  it("reads a member of 1.2.0, and takes the counters from a newer one", () => {
-    const server = new FakeServer();
-    server.connect().create("/lock-", "", 3);
-    plant(server, "/q", MAX);
-    const without = (key, value) => key === "counters" || key === "most" ? undefined : value;
-    const old = readUsagePage(JSON.stringify(JSON.parse(pageOf(server)), without)).state;
-    assert.match(stateLines(old)[0], /^no findings/);
-    assert.deepEqual(queuesTable(old).rows[0].numbers.at(-1), NaN);
-    assert.match(stateLines(joinedState([old, stateOf(server)]))[0], /^full counter: \/q /);
-  });
 });
 
 it("top, observe and the log name a counter as the manual shows it", () => {

@@ -44,16 +44,12 @@ describe("the usage of an ensemble", () => {
   });
 
   it("says what it could not look at, if members tell no state", () => {
-    const members = ["too old", "first look"].map((lacksState, at) => ({
-      ...MEMBERS.Z,
-      member: `${at + 1}`,
-      lacksState,
-    }));
+    const members = [{ ...MEMBERS.Z, member: "2", lacksState: "first look" }];
     const usage = { ...usageOf(""), members };
     assert.doesNotMatch(summaryOf(usage).join(), /no findings/);
     assert.match(
       gapsOf(usage).join("\n"),
-      /^member 1: .* too old .*\nmember 2: the first look .*\nnot looked at: queues/,
+      /^member 2: the first look .*\nnot looked at: queues/,
     );
     assert.match(gapsOf({ ...usage, state: {} })[0], /so its sessions may lack a host$/);
   });

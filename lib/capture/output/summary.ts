@@ -360,11 +360,6 @@ export class Summary implements Counter {
     return numbers.slice(0, count).map((path) => [paths.text(path), this.#pathCounts[path]]);
   }
 
-  /** @deprecated Use {@link incident}. */
-  story(incident: Incident): void {
-    this.incident(incident);
-  }
-
   /** Counts an incident, or keeps it in its list. */
   incident(incident: Incident): void {
     switch (incident.type) {

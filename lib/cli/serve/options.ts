@@ -71,7 +71,6 @@ const OPTIONS = {
   },
   "log-file": { value: "FILE", help: "also write the log to this file, and rotate it" },
   ...SCRIPT_OPTIONS,
-  "no-inner-loop": { help: "has no effect; accepted for older start scripts" },
 } as const satisfies Options;
 
 export const SERVE: Syntax<typeof OPTIONS> = {

@@ -27,11 +27,8 @@ export function joinedState(
     const byPath = new Map(known.map(({ path, session, client }) => [path, { session, client }]));
     return rowsIn(named).map((row) => row.client ? row : { ...row, ...byPath.get(row.path) });
   };
-  // The best report may be that of an older release, which has no counters.
-  const counters = best.counters ?? reports.find((report) => report.counters)?.counters;
   return {
     ...named,
-    ...counters && { counters },
     subtrees: borrowing(({ subtrees }) => subtrees),
     data: borrowing(({ data }) => data),
     lists: borrowing(({ lists }) => lists),

@@ -21,8 +21,8 @@ export interface StateRow extends Who {
 export interface QueueRow extends StateRow {
   readonly first: string;
   readonly waiting: number;
-  /** Null: unknown. Absent: the server runs 1.2.0. */
-  readonly most?: Most | null;
+  /** Null: unknown. */
+  readonly most: Most | null;
   /** The ages of the first and the second in line. Null: unknown, or there is none. */
   readonly ageSeconds: number | null;
   readonly waitSeconds: number | null;
@@ -84,7 +84,7 @@ export interface StateReport {
   readonly subtrees: readonly SubtreeRow[];
   readonly data: readonly DataRow[];
   readonly lists: readonly ListRow[];
-  /** Absent: the source is a capture, or a server that runs 1.2.0. */
+  /** Absent: the source is a capture. */
   readonly counters?: Counters;
 }
 
