@@ -20,7 +20,7 @@ export interface Serving {
   readonly isZkpeer: boolean;
   /** The release of ZooKeeper that it is, or that it follows. */
   readonly release: string | null;
-  /** Its own version. zkpeer tells it only in `mntr`, and not before 1.0.0. */
+  /** Its own version. zkpeer tells it only in `mntr`. */
   readonly version: string | null;
   /** A learner's zxid shows a new epoch only after the first write. */
   readonly zxid: Zxid;

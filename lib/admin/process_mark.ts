@@ -1,5 +1,5 @@
 // What a member says about its process even while it does not serve, when Java's words tell nothing.
-// A zkpeer sends it with its outlook, as a line of text that earlier releases ignore.
+// A zkpeer sends it with its outlook, as a line of text.
 
 import type { Sid } from "../base/ids.ts";
 import { type EmptyStart, emptyStartIn, emptyStartLine } from "./empty_member.ts";
@@ -10,7 +10,7 @@ export interface ProcessMark {
   readonly start: string;
   /** Why its last role ended; empty if it has had none, or has served since. */
   readonly lastEnd: string;
-  /** These two travel in lines of their own. Earlier releases seem to have a history. */
+  /** These two travel in lines of their own. */
   readonly hasHistory: boolean;
   readonly emptyStart: EmptyStart | null;
 }

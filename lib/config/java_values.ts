@@ -83,21 +83,15 @@ function switchReading(key: Key, text: string, isFlag: boolean): Reading | null 
     /^true$/i.test(TRIMMED.test(key.name) ? text.trim() : text);
   const word = (value: boolean): string => shown(key, value);
   const strict = key.kind.schema.safeParse(text.trim());
-  // How earlier releases took the value; null: they refused it.
-  const before = strict.success
-    ? String(strict.data) === "true"
-    : text === ""
-    ? key.fallback
-    : null;
-  if (before === isOn && (strict.success || !isFlag)) return null;
+  // What the writer most likely means; null: the value is not a switch at all.
+  const meant = strict.success ? String(strict.data) === "true" : text === "" ? key.fallback : null;
+  if (meant === isOn && (strict.success || !isFlag)) return null;
   const protection = protectionOf(key.name);
-  const isKept = typeof before === "boolean" && before !== isOn &&
-    (before === protection?.value || key.name.endsWith(".autocreate"));
+  const isKept = typeof meant === "boolean" && meant !== isOn &&
+    (meant === protection?.value || key.name.endsWith(".autocreate"));
   if (isKept) {
-    // An upgrade must not switch a protection off, or stop a first start.
-    const what = `counts as ${text === "" ? "not set" : word(before)}, but as ${
-      word(isOn)
-    } in Java`;
+    // A slip in the spelling must not switch a protection off, or stop a first start.
+    const what = `counts as ${text === "" ? "not set" : word(meant)}, but as ${word(isOn)} in Java`;
     return { value: text.trim(), what };
   }
   const result = protection === null

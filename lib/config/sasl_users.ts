@@ -72,7 +72,7 @@ export function readSasl(
   const clients = clientLogins(asked, file, values, report);
   const members = quorumSaslEnabled ? memberLogins(asked, file, values, report) : null;
   const usesPasswords = clients.saslUsers !== null || (members !== null && "users" in members);
-  // Java 3.9.6 also refuses passwords by default. That would shut out the users of earlier releases.
+  // Java 3.9.6 also refuses passwords by default. That would shut out the clients of an older Java.
   if (usesPasswords && asked.fipsMode && values.where("fips-mode") !== null) {
     const message = `fips-mode=true forbids DIGEST-MD5, which the passwords in ${path} need`;
     report.error(

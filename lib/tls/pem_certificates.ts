@@ -58,7 +58,7 @@ function readBlock(block: PemBlock): Reading {
   const leftOut = (remark: string): Reading => ({ der: null, remark });
   if (label !== "CERTIFICATE" && !OTHER_LABELS.test(label)) return leftOut("is not a certificate");
   if (!JAVA_BODY.test(body)) {
-    // Set-ups of earlier releases may have indented certificates, as in the text of a program.
+    // A certificate may be indented, as in the text of a program. That does not withdraw it.
     return label === "CERTIFICATE" && SPACED_BODY.test(body)
       ? { der: contentOf(block), remark: "has spaces in its lines, so Java would skip it" }
       : leftOut("has other characters than base64, as if it were commented out");
@@ -70,7 +70,7 @@ function readBlock(block: PemBlock): Reading {
     const remark = "has trust settings; as in Java, they limit nothing, and it counts for all uses";
     return { der, remark: der.length < content.length ? remark : null };
   } catch (error) {
-    // Earlier releases skipped these labels, so a store with such a block must still load.
+    // Leaving a block out only narrows the trust, so the rest of the store still loads.
     if (!isFault(error) && !(error instanceof TypeError)) throw error;
     return leftOut("is damaged");
   }

@@ -1,5 +1,5 @@
 // Warns of options that `connect` ignores, once in a process. It does not refuse them, because
-// programs that pass them must keep running. A warning never shows a value.
+// a program may share its options with another library. A warning never shows a value.
 
 import { nearest } from "../text/nearest.ts";
 

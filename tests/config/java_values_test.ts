@@ -47,7 +47,7 @@ describe("a value that Java takes in an odd way", () => {
 
   it("says that a limit is off", () => assert.match(load("maxCnxns=5k").said, /limit is OFF/));
 
-  it("keeps a protection that earlier releases had with it", () => {
+  it("keeps a protection that its writer has meant", () => {
     const { config, said } = load("admin.enableServer=False\nssl.hostnameVerification=");
     assert.deepEqual([config.adminEnabled, config.tls.hostnameVerification], [false, true]);
     assert.match(said, /False counts as false, but as true in Java.*\n.*not set, but as false in/);

@@ -1,4 +1,4 @@
-// Knows in which releases Java is stricter by default than zkpeer, whose released defaults stay.
+// Knows in which releases Java is stricter by default than zkpeer, which also replaces older ones.
 // For each such default, a rehearsal names the setting that makes both equal. The facts are in
 // operations.md 1.8 and tls-sasl.md 2, 3 and 6.
 

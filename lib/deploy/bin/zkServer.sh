@@ -60,7 +60,7 @@ check_folders() {
 find_pid_file() {
   [[ -z $ZOOPIDFILE ]] || return 0
   local folder
-  # Apache's script and earlier releases keep the file in the folder as it is written.
+  # Apache's script keeps the file in the folder as it is written.
   folder=$(as_written dataDir)
   [[ $folder && -f $folder/zookeeper_server.pid ]] || folder=$(setting dataDir)
   [[ $folder ]] || fail "Unable to determine dataDir from $ZOOCFG"

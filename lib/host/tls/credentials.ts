@@ -288,7 +288,7 @@ export class CredentialFiles {
     };
   }
 
-  /** Earlier releases used the rest of such a store, so it is not refused. */
+  /** The rest of a store with a skipped block is sound, so the store is not refused. */
   #warnOfBlocks(found: Record<Side, Contents>): void {
     const { server, client } = this.#stores;
     const chains = [...found.server.keys, ...found.client.keys].flatMap(({ chain }) => chain);
