@@ -1,5 +1,5 @@
-// All commands write times, sizes, servers and moments in the same way, and the spellings of
-// earlier releases keep their meanings.
+// All commands write times, sizes, servers and moments in the same way, and the spellings that
+// the previous release's manual shows keep their meanings.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

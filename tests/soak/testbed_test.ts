@@ -93,7 +93,7 @@ describe("the examples of docs/test/testing.md", () => {
   it("TypeScript", async () => {
     const installed = join(dir, "node_modules", "zkpeer");
     mkdirSync(installed, { recursive: true });
-    const exports = { "./mod.ts": "./mod.mjs" };
+    const exports = { ".": "./mod.mjs" };
     writeFileSync(join(installed, "package.json"), JSON.stringify({ name: "zkpeer", exports }));
     const mod = JSON.stringify(new URL("../../mod.ts", import.meta.url));
     writeFileSync(join(installed, "mod.mjs"), `export * from ${mod};\n`);
