@@ -8,7 +8,7 @@ import { Connection } from "./connection.ts";
 import { Hosts } from "./hosts/hosts.ts";
 import type { HostTable } from "./host_rows.ts";
 import { Correlator } from "./incidents/correlator.ts";
-import type { CaptureFacts, Finding, Incident, Message, Protocol } from "./message.ts";
+import type { CaptureFacts, Finding, Protocol } from "./message.ts";
 import { Copies } from "./packets/copies.ts";
 import type { Flow } from "./packets/flows.ts";
 import { beginsAfterGap } from "./packets/holes.ts";

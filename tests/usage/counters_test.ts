@@ -7,8 +7,6 @@ import { readUsagePage } from "../../lib/admin/usage_page.ts";
 import { Activity } from "../../lib/observe/activity.ts";
 import { frameOf } from "../../lib/observe/top_screen.ts";
 import { stateLines } from "../../lib/usage/state/lines.ts";
-import { joinedState } from "../../lib/usage/state/members.ts";
-import { queuesTable } from "../../lib/usage/state/tables.ts";
 import { TreeState } from "../../lib/usage/state/tree_state.ts";
 import { textLog } from "../manual/text_log.ts";
 import { createPart, deletePart, txnOf } from "../support/data/tree_txns.ts";
