@@ -1,5 +1,5 @@
 // What a rehearsal says of the names in the certificates of running members.
-// tests/soak/tls_upgrade_test.ts holds it against real upgrades.
+// member_names_test.ts holds it against a real member.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
 // Whom a member lets in by the names in a certificate, over real TLS. tests/interop/tls_member_test.ts
-// asks Java 3.9.6, and tests/soak/tls_upgrade_test.ts upgrades ensembles.
+// asks Java 3.9.6, and tests/cli/member_names_test.ts runs real members.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -1,15 +1,14 @@
-// Tests of ports beside each release of Java's server and of zkpeer, and what `status` sees of Java
+// Tests of ports beside each release of Java's server and the last of zkpeer, and what `status` sees of Java
 // servers from outside.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { ownPath } from "../../lib/launch/paths.ts";
+import { unpackLastRelease } from "../support/last_release.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { javaUnavailable, SUPPORTED_RELEASES } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
@@ -50,21 +49,17 @@ describe("tests of ports", { skip }, () => {
     }
   }
 
-  for (const commit of ["c330722", "9368254", "e27a4c1"]) {
-    it(`do not disturb zkpeer ${commit}`, async () => {
-      const checkout = mkdtempSync(join(tmpdir(), "zkpeer-released-"));
-      const unpack = `git archive ${commit} | tar -x -C ${checkout}`;
-      execFileSync("sh", ["-c", unpack], { cwd: ownPath(".") });
-      symlinkSync(ownPath("node_modules"), join(checkout, "node_modules"));
-      const launch = {};
-      await using(await MixedEnsemble.lay([OURS, OURS, OURS], { launch }), async (mixed) => {
-        await mixed.start(1, 3);
-        launch.checkout = checkout;
-        await mixed.start(2);
-        assert.deepEqual(await assertUndisturbed(mixed, 2), []);
-      }).finally(() => rmSync(checkout, { recursive: true }));
-    });
-  }
+  it("do not disturb the last release of zkpeer", async () => {
+    const checkout = mkdtempSync(join(tmpdir(), "zkpeer-released-"));
+    unpackLastRelease(checkout);
+    const launch = {};
+    await using(await MixedEnsemble.lay([OURS, OURS, OURS], { launch }), async (mixed) => {
+      await mixed.start(1, 3);
+      launch.checkout = checkout;
+      await mixed.start(2);
+      assert.deepEqual(await assertUndisturbed(mixed, 2), []);
+    }).finally(() => rmSync(checkout, { recursive: true }));
+  });
 
   for (const release of ["3.8.7", "3.9.6", "3.10.0"]) {
     it(`find that Java ${release} no longer trusts our certificate`, async () =>

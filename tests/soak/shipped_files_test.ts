@@ -12,6 +12,7 @@ import { configText } from "../../lib/config/config.ts";
 import { ownPath } from "../../lib/launch/paths.ts";
 import { connect, startEnsemble } from "../../mod.ts";
 import { install } from "../support/clients/install.ts";
+import { LAST_RELEASE } from "../support/last_release.ts";
 import { output, run } from "../support/servers/archive.ts";
 import { startChild } from "../support/servers/child.ts";
 import { freePorts } from "../support/servers/java.ts";
@@ -34,8 +35,6 @@ const dir = mkdtempSync(join(tmpdir(), "zkpeer-shipped-"));
 after(() => rmSync(dir, { recursive: true, force: true }));
 
 const MANIFEST = "lib/deploy/image/statefulset.yaml";
-/** A commit with the manifest of 1.1.0. */
-const RELEASED = "6de17c32";
 
 const shipped = (name) => readFileSync(ownPath(`lib/deploy/${name}`), "utf8");
 
@@ -236,7 +235,13 @@ it(
       await output(...kubectl, "label", "namespace", "zk", ...labels);
       const file = ownPath(MANIFEST);
       // Most fields of a StatefulSet cannot be changed, so the released one comes first.
-      const released = await output("git", "-C", ownPath("."), "show", `${RELEASED}:${MANIFEST}`);
+      const released = await output(
+        "git",
+        "-C",
+        ownPath("."),
+        "show",
+        `${LAST_RELEASE.commit}:${MANIFEST}`,
+      );
       await output(...kubectl, "apply", "-f", written("released.yaml", released));
       await output(...kubectl, "apply", "--validate=strict", "-f", file);
 

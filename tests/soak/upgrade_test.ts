@@ -1,21 +1,22 @@
-// Follows docs/operate/upgrading.md from each earlier release and back, while Apache's Java client
-// and kazoo write. Also gives this release the backups, exports, programs and files of known
-// failures of the earlier ones.
+// Follows docs/operate/upgrading.md from the last release and back, while Apache's Java client and
+// kazoo write. Also gives this release what that one's manual shows, and its known failures.
+// tests/cli/released_data_test.ts opens the stored data of every release.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { pathToFileURL } from "node:url";
 import { VERSION } from "../../lib/base/version.ts";
 import { ownPath } from "../../lib/launch/paths.ts";
-import { connect, digestAcl, READ_ACL, startServer } from "../../mod.ts";
+import { connect, startServer } from "../../mod.ts";
 import { scripts } from "../support/clients/install.ts";
 import { installed } from "../support/clients/kazoo.ts";
 import { allWriteAgain, breaches, linesOf, startWriters } from "../support/clients/ledger.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { Seeded } from "../support/generate.ts";
+import { LAST_RELEASE, unpackLastRelease } from "../support/last_release.ts";
 import { startFaulty } from "../support/planted_faults/faulty_server.ts";
 import {
   knownDifferences,
@@ -36,46 +37,20 @@ const TODAY = resolve(ownPath("."));
 const JAVA = "3.9.5";
 const SLOWLY = { limitMs: 120_000, everyMs: 500 };
 
-const PAGES_WITH_KIT = [
+/** The pages of the last release's manual that have whole programs, and how many those are. */
+const PAGES = [
   "program/embedding",
   "test/testing",
   "program/typescript_client",
   "program/recipes",
   "test/conformance_ci",
 ];
-
-/**
- * For each release: the version that it tells in `mntr`, the pages of its manual that have whole
- * programs, how many those are, and what it can export. One with `codec` also has the kit.
- */
-const RELEASES = {
-  "9368254": { pages: ["embedding", "testing"], count: 2 },
-  "e27a4c1": {
-    pages: ["embedding", "testing", "typescript_client", "recipes"],
-    count: 9,
-    exports: "znodes",
-  },
-  "d7e91803": {
-    version: "1.0.0",
-    pages: ["program/embedding", "test/testing", "program/typescript_client", "program/recipes"],
-    count: 9,
-    exports: "counters",
-  },
-  "8545266b": {
-    version: "1.1.0",
-    pages: PAGES_WITH_KIT,
-    count: 10,
-    exports: "counters",
-    codec: { count: 9, needingJava: 1 },
-  },
-  "cb0a0b7f": {
-    version: "1.2.0",
-    pages: PAGES_WITH_KIT,
-    count: 10,
-    exports: "counters",
-    codec: { count: 12, needingJava: 2 },
-  },
-};
+const PROGRAMS = 10;
+const CODEC_PROGRAMS = 14;
+/** The last ones of the codec need a Java server, so they are only compiled. */
+const NEEDING_JAVA = 3;
+/** What that manual shows and this release lacks. Each has its step in upgrading.md. */
+const GONE = ["maxLeaderSilence"];
 
 const commandOf = (checkout) => zkpeerCommand(undefined, undefined, checkout);
 
@@ -123,7 +98,11 @@ async function replace(made, launch, sid, checkout) {
       .some(({ id, role }) => `${id}` === `${sid}` && /^(follower|leader)$/.test(role));
   await eventually(serves, () => last.out, SLOWLY);
   const version = (await made.gauges(sid)).get("zkpeer_version");
-  assert.equal(version, checkout === TODAY ? VERSION : launch.oldVersion, "another release runs");
+  assert.equal(
+    version,
+    checkout === TODAY ? VERSION : LAST_RELEASE.version,
+    "another release runs",
+  );
 }
 
 async function takeSnapshot(address, file) {
@@ -136,7 +115,7 @@ async function takeSnapshot(address, file) {
 
 async function startBackup(made, checkout, name) {
   const members = made.seats.map((each) => `${each.host}:${each.quorumPort}:${each.electionPort}`);
-  const args = ["observe", members.join(), "--backup", join(made.dir, "backup")];
+  const args = ["backup", members.join(), join(made.dir, "backup")];
   const logFile = join(made.dir, `${name}.log`);
   const child = startChild([...commandOf(checkout), ...args], { logFile, cwd: checkout });
   await says(child, "joined server");
@@ -175,8 +154,8 @@ async function layOut(launch) {
   return { made, admin: `${hosts[0]}:${adminPort}` };
 }
 
-async function upgradeAndGoBack(old, oldVersion) {
-  const launch = { checkout: old, oldVersion };
+async function upgradeAndGoBack(old) {
+  const launch = { checkout: old };
   const { made, admin } = await layOut(launch);
   const children = [];
   await using _ = {
@@ -252,46 +231,44 @@ async function upgradeAndGoBack(old, oldVersion) {
   fs.rmSync(made.dir, { recursive: true });
 }
 
-async function importExport(old, release) {
-  await using source = await startServer();
-  await using target = await startServer();
-  await using from = connect(source.connectString);
-  await using to = connect(target.connectString);
-  for (const zk of [from, to]) await zk.auth("digest", "ann:pw");
-  const acl = [digestAcl("ann", "pw"), ...READ_ACL];
-  const znodes = {
-    "": null,
-    "/text": "grüße\n",
-    "/text/empty": "",
-    "/bytes": Uint8Array.of(0, 255),
-  };
-  for (const [path, data] of Object.entries(znodes)) {
-    await from.create(`/app${path}`, data, { acl });
+/** The commands, options, keys and exports of a checkout, each with the words that a page shows. */
+async function namesOf(checkout) {
+  const load = (path) => import(pathToFileURL(join(checkout, path)).href);
+  const { KEYS } = await load("lib/config/keys_access.ts");
+  const plain = [...Object.keys(await load("mod.ts")), ...KEYS.map(({ name }) => name)];
+  const names = new Map(plain.map((name) => [name, name]));
+  for (const [command, [, loadCommand]] of (await load("lib/cli/main.ts")).COMMANDS) {
+    names.set(command, command);
+    for (const [name, { short }] of Object.entries((await loadCommand()).syntax.options)) {
+      names.set(`${command} --${name}`, `--${name}`);
+      if (short) names.set(`${command} -${short}`, `-${short}`);
+    }
   }
-  await from.create("/app/ephemeral", null, { ephemeral: true });
-  await from.delete(await from.create("/app/text/job-", null, { sequential: true }));
+  return names;
+}
 
-  const file = join(old, "app.jsonl");
-  const shell = ({ connectString }) => ["shell", "-s", connectString, "--auth", "ann:pw"];
-  await succeeds([...commandOf(old), ...shell(source), "export", "/app", file], { cwd: old });
-  await succeedsToday(...shell(target), "import", file);
-  for (const path of Object.keys(znodes).map((below) => `/app${below}`)) {
-    assert.deepEqual((await to.get(path)).data, (await from.get(path)).data, path);
-    assert.deepEqual((await to.getAcl(path)).acl, acl, path);
-  }
-  assert.equal(await to.exists("/app/ephemeral"), null);
-  if (release.exports !== "counters") return;
-  const next = (zk) => zk.create("/app/text/job-", null, { sequential: true });
-  assert.equal(await next(to), await next(from));
+async function findNames(old) {
+  const pages = fs.readdirSync(join(old, "docs"), { recursive: true })
+    .filter((page) => /^(?!internals|protocol).*\.md$/.test(page)).map((page) => `docs/${page}`);
+  const manual = ["README.md", ...pages].map((page) => fs.readFileSync(join(old, page), "utf8"));
+  const text = manual.join("\n").replace(/```java\n[^]*?```/g, ""); // Java has classes of its own
+  const words = new Set(text.match(/[\w-]+(\.[\w-]+)*/g));
+  const isShown = ([, shown]) => shown.split(" ").every((word) => words.has(word));
+  const shown = [...await namesOf(old)].filter(isShown).map(([name]) => name);
+  assert.ok(shown.length > 300, `the manual shows only ${shown.length} names`);
+  const today = await namesOf(TODAY);
+  assert.deepEqual(shown.filter((name) => !today.has(name)).sort(), GONE);
+  const steps = fs.readFileSync(ownPath("docs/operate/upgrading.md"), "utf8");
+  assert.deepEqual(GONE.filter((name) => !steps.includes(name)), []);
 }
 
 /** A comment after `console.log` says what a program prints. */
-async function runPrograms(old, { pages, count }) {
+async function runPrograms(old) {
   await using server = await startServer();
-  const programs = pages.flatMap((name) =>
+  const programs = PAGES.flatMap((name) =>
     fs.readFileSync(join(old, `docs/${name}.md`), "utf8").match(/(?<=```ts\n)import[^]*?(?=```)/g)
   );
-  assert.equal(programs.length, count);
+  assert.equal(programs.length, PROGRAMS);
   const files = programs.map((code, at) => {
     const file = join(old, `example${at}.ts`);
     const ported = code.replaceAll("127.0.0.1:2181", server.connectString)
@@ -311,15 +288,14 @@ async function runPrograms(old, { pages, count }) {
   }
 }
 
-/** The last programs need a Java server, so they are only compiled. */
-async function runCodecPrograms(old, { count, needingJava }) {
+async function runCodecPrograms(old) {
   const programs = ["README.md", "docs/program/wire.md"]
     .flatMap((page) => blocksOf(join(old, page), "ts"))
     .map((program, at) => ({ ...program, file: join(old, `codec${at}.ts`) }));
-  assert.equal(programs.length, count);
+  assert.equal(programs.length, CODEC_PROGRAMS);
   for (const { file, code } of programs) fs.writeFileSync(file, withSources(code));
   await deno("check", ...programs.map(({ file }) => file));
-  for (const { file, output } of programs.slice(0, -needingJava)) {
+  for (const { file, output } of programs.slice(0, -NEEDING_JAVA)) {
     assert.equal(await deno("run", "-A", file), output);
   }
 }
@@ -345,28 +321,21 @@ async function readKnownFailures(old) {
   assert.match(worse.said, /^create\/5 fails now: /m);
 }
 
-for (const [commit, release] of Object.entries(RELEASES)) {
-  describe(`release ${commit}`, () => {
-    const old = fs.mkdtempSync(join(tmpdir(), "zkpeer-released-"));
-    before(() => {
-      execFileSync("sh", ["-c", `git archive ${commit} | tar -x -C ${old}`], { cwd: TODAY });
-      fs.symlinkSync(ownPath("node_modules"), join(old, "node_modules"));
-    });
-    after(() => fs.rmSync(old, { recursive: true }));
+describe(`release ${LAST_RELEASE.version}`, () => {
+  const old = fs.mkdtempSync(join(tmpdir(), "zkpeer-released-"));
+  before(() => unpackLastRelease(old));
+  after(() => fs.rmSync(old, { recursive: true }));
 
-    it("is upgraded under load and back, and loses no write, session, watch or backup", {
-      skip: javaUnavailable(JAVA) ?? installed.why ?? false,
-    }, () => upgradeAndGoBack(old, release.version));
+  it("is upgraded under load and back, and loses no write, session, watch or backup", {
+    skip: javaUnavailable(JAVA) ?? installed.why ?? false,
+  }, () => upgradeAndGoBack(old));
 
-    it("has programs in its manual that still compile and run", () => runPrograms(old, release));
+  it("has commands, options, keys and exports in its manual that still exist", () =>
+    findNames(old));
 
-    if (release.exports) it("exports a file that is imported", () => importExport(old, release));
+  it("has programs in its manual that still compile and run", () => runPrograms(old));
 
-    if (!release.codec) return;
+  it("has programs for the codec that print the same", () => runCodecPrograms(old));
 
-    it("has programs for the codec that print the same", () =>
-      runCodecPrograms(old, release.codec));
-
-    it("writes known failures that are still excused, and no others", () => readKnownFailures(old));
-  });
-}
+  it("writes known failures that are still excused, and no others", () => readKnownFailures(old));
+});

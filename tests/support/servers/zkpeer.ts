@@ -2,7 +2,7 @@
 // treat both alike. Uses the runtime of the test by default.
 
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { startChild } from "./child.ts";
@@ -111,14 +111,9 @@ function taskFlags(checkout: string): string[] {
   return flags;
 }
 
-/** A checkout has a program that prints its flags. Older ones have them in `deno task zkpeer`. */
 function launchWords(checkout: string): string[] {
   const program = join(checkout, "lib", "cli", "deno_flags.ts");
-  if (existsSync(program)) {
-    return execFileSync(denoPath(), ["run", "-A", program], { encoding: "utf8" }).split("\n");
-  }
-  const task = JSON.parse(readFileSync(join(checkout, "deno.json"), "utf8")).tasks.zkpeer;
-  return (task.command ?? task).split(" ");
+  return execFileSync(denoPath(), ["run", "-A", program], { encoding: "utf8" }).split("\n");
 }
 
 let deno: string | undefined;
