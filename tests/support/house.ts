@@ -264,7 +264,7 @@ export function circleFindings(graph: ReadonlyMap<string, readonly string[]>): F
   });
 }
 
-/** The floors of the decoder, from the lowest (CONTRIBUTING.md). */
+/** The floors of the decoder, from the lowest (docs/internals/decoder.md). */
 const FLOORS = ["packets", "protocols", "incidents", "hosts", "output"] as const;
 
 const floorOf = (path: string): number =>
