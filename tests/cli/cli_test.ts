@@ -153,6 +153,7 @@ describe("arguments", () => {
     assert.equal(refused("--verb"), "unknown option --verb; did you mean --verbose?");
     assert.equal(refused("--qqqqqq"), "unknown option --qqqqqq");
     assert.match(refused("-x"), /unknown option -x/);
+    assert.match(refused("-_"), /unknown option -_/);
   });
 
   it("report missing values and extra arguments", () => {

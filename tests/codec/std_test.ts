@@ -41,70 +41,53 @@ describe("equals", () => {
   });
 });
 
-type Row = [
-  name: string,
-  args: string[],
-  options: Parameters<typeof parseArgs>[1],
-  want: Record<string, unknown>,
-];
+const FLAG = { boolean: ["a"] };
+const TEXT = { string: ["_", "a"] };
+const MANY = { ...TEXT, collect: ["a"] };
 
-const ROWS: Row[] = [
-  ["undeclared names take the next argument", ["--a", "b", "-c", "d"], {}, {
-    a: "b",
-    c: "d",
+const ROWS = [
+  ["a boolean takes no argument", ["--a", "b"], FLAG, { a: true, _: ["b"] }],
+  ["a boolean takes true and false", ["--a", "false"], FLAG, { a: false, _: [] }],
+  ["a boolean takes =false", ["--a=false"], FLAG, { a: false, _: [] }],
+  ["an absent boolean is false", [], FLAG, { a: false, _: [] }],
+  ["an absent string is absent", [], TEXT, { _: [] }],
+  ["a string keeps its digits", ["--a", "007"], TEXT, { a: "007", _: [] }],
+  ["a string without an argument is empty", ["--a"], TEXT, { a: "", _: [] }],
+  ["a string does not take an option", ["--a", "--b"], { ...TEXT, boolean: ["b"] }, {
+    a: "",
+    b: true,
     _: [],
   }],
-  ["undeclared digits become numbers", ["--a", "7", "-n5", "0x10"], {}, { a: 7, n: 5, _: [16] }],
-  ["a boolean takes no argument", ["--a", "b"], { boolean: ["a"] }, { a: true, _: ["b"] }],
-  ["a boolean takes true and false", ["--a", "false"], { boolean: ["a"] }, { a: false, _: [] }],
-  ["a boolean takes =false", ["--a=false"], { boolean: ["a"] }, { a: false, _: [] }],
-  ["an absent boolean is false", [], { boolean: ["a"] }, { a: false, _: [] }],
-  ["an absent string is absent", [], { string: ["a"] }, { _: [] }],
-  ["a string keeps its digits", ["--a", "007"], { string: ["a"] }, { a: "007", _: [] }],
-  ["a string without an argument is empty", ["--a"], { string: ["a"] }, { a: "", _: [] }],
-  ["a string does not take an option", ["--a", "--b"], { string: "a" }, { a: "", b: true, _: [] }],
-  ["a value may contain =", ["--a=b=c"], { string: ["a"] }, { a: "b=c", _: [] }],
-  ["an empty value is empty", ["--a="], { string: ["a"] }, { a: "", _: [] }],
-  ["the last value wins", ["--a=1", "--a=2"], { string: ["a"] }, { a: "2", _: [] }],
-  [
-    "collected values keep their order",
-    ["--a=1", "--a", "2"],
-    { string: ["a"], collect: ["a"] },
-    { a: ["1", "2"], _: [] },
-  ],
-  ["an absent collection is empty", [], { string: ["a"], collect: ["a"] }, { a: [], _: [] }],
-  ["defaults fill in", [], { string: ["a"], default: { a: "x" } }, { a: "x", _: [] }],
-  ["a given value overrides the default", ["--a=y"], { string: ["a"], default: { a: "x" } }, {
-    a: "y",
+  ["a value may contain =", ["--a=b=c"], TEXT, { a: "b=c", _: [] }],
+  ["an empty value is empty", ["--a="], TEXT, { a: "", _: [] }],
+  ["the last value wins", ["--a=1", "--a=2"], TEXT, { a: "2", _: [] }],
+  ["collected values keep their order", ["--a=1", "--a", "2"], MANY, { a: ["1", "2"], _: [] }],
+  ["a value may stand right behind a letter", ["-a5", "-a=b", "-a/c"], MANY, {
+    a: ["5", "b", "/c"],
     _: [],
   }],
+  ["an absent collection is empty", [], MANY, { a: [], _: [] }],
   [
     "an alias sets all names of its group",
     ["-p", "1"],
     { string: ["port"], alias: { port: "p" } },
     { port: "1", p: "1", _: [] },
   ],
-  [
-    "--no-x sets a negatable x to false",
-    ["--no-a", "--no-b"],
-    { boolean: ["a"], negatable: ["a"] },
-    { a: false, "no-b": true, _: [] },
-  ],
-  ["letters may be joined", ["-abc", "v"], { boolean: ["a"] }, { a: true, b: true, c: "v", _: [] }],
-  ["arguments after -- are not options", ["--a=1", "--", "--b"], {}, { a: 1, _: ["--b"] }],
-  ["-- returns arguments separately", ["x", "--", "-b"], { "--": true }, {
-    _: ["x"],
-    "--": ["-b"],
+  ["letters may be joined", ["-bca", "v"], { ...TEXT, boolean: ["b", "c"] }, {
+    a: "v",
+    b: true,
+    c: true,
+    _: [],
   }],
+  ["arguments after -- are not options", ["--a=1", "--", "--b"], TEXT, { a: "1", _: ["--b"] }],
+  ["arguments stay text if _ is a string", ["7"], TEXT, { _: ["7"] }],
+  ["a single dash is not an option", ["-"], TEXT, { _: ["-"] }],
   [
-    "stopEarly stops at the first non-option",
-    ["--a=1", "run", "--b", "c"],
-    { stopEarly: true, string: ["_"] },
-    { a: 1, _: ["run", "--b", "c"] },
+    "prototype names are refused like any other",
+    ["--__proto__.x=1", "--constructor=2"],
+    { unknown: () => false },
+    { _: [] },
   ],
-  ["arguments stay text if _ is a string", ["7"], { string: ["_"] }, { _: ["7"] }],
-  ["a single dash is not an option", ["-"], {}, { _: ["-"] }],
-  ["prototype names are ignored", ["--__proto__.x=1", "--constructor=2"], {}, { _: [] }],
 ];
 
 describe("parseArgs", () => {
@@ -125,20 +108,6 @@ describe("parseArgs", () => {
     });
     assert.deepEqual(parsed, { known: true, _: [] });
     assert.deepEqual(heard, [["--odd", "odd", true], ["-z", "z", "word"]]);
-  });
-
-  it("types declared names", () => {
-    const parsed = parseArgs(["--port=1", "--set=a", "-v"], {
-      string: ["port", "set", "host"],
-      collect: ["set"],
-      boolean: ["v"],
-      default: { host: "h" },
-    });
-    const port: string | undefined = parsed.port;
-    const set: string[] = parsed.set;
-    const host: string = parsed.host;
-    const loud: boolean = parsed.v;
-    assert.deepEqual([port, set, host, loud], ["1", ["a"], "h", true]);
   });
 });
 

@@ -1,7 +1,7 @@
 // The options of a command as a table. The table parses and checks the arguments (with @std/cli),
 // and gives each value its type.
 
-import { parseArgs } from "@std/cli";
+import { parseArgs } from "@std/cli/parse-args";
 import { completion } from "../../text/nearest.ts";
 import type { CliIo } from "./io.ts";
 import { type Kind, oneOfText } from "./kinds.ts";
