@@ -6,9 +6,10 @@ import type { Sid } from "../base/ids.ts";
 import type { Address, Millis, Network } from "../ports.ts";
 import { adminLogin } from "./admin_login.ts";
 import { readFacts } from "./facts.ts";
+import { pageOf } from "./page.ts";
 import { pause, type Remote } from "./remote.ts";
 import type { Place } from "./target.ts";
-import { adminOf, askMember, countdown, exchange, getPage } from "./words.ts";
+import { adminOf, askAdmin, askMember, countdown, getPage } from "./words.ts";
 
 /** The leader may need eight seconds for its checks, and two for the hand-over. */
 const ANSWER_WITHIN: Millis = 15_000;
@@ -40,24 +41,18 @@ export async function askToStepDown(remote: Remote, asked: StepDownAsked): Promi
   const { admin, network } = found;
   const login = adminLogin(remote, admin, network, hasCertificate);
   if (typeof login !== "string") return refused(login.why);
-  const request = [
-    `POST /commands/step_down${successor === null ? "" : `?to=${successor}`} HTTP/1.0`,
-    `Host: ${addressText(admin)}`,
-    `Authorization: ${login}`,
-    "Content-Length: 0",
-    "\r\n",
-  ].join("\r\n");
-  const { bytes, trouble } = await exchange({ ...remote, network }, admin, request, ANSWER_WITHIN);
-  const text = new TextDecoder().decode(bytes);
-  const [, status, error] = /^HTTP\/1.\d (\d+) [^]*"error"\s*:\s*(null|"[^"]*")/.exec(text) ?? [];
-  if (error === undefined) {
+  const page = `step_down${successor === null ? "" : `?to=${successor}`}`;
+  const request = { method: "POST", page, login, within: ANSWER_WITHIN } as const;
+  const { status, body, trouble } = await askAdmin({ ...remote, network }, admin, request);
+  const error = pageOf(body)?.error;
+  if (error === null) return { kind: "done" };
+  if (typeof error !== "string") {
     return { kind: "unknown", why: trouble?.why ?? "its answer has no result" };
   }
-  if (error === "null") return { kind: "done" };
-  if (status === "401" || status === "403") {
+  if (status === 401 || status === 403) {
     return refused("the caller needs all permissions on /; log in with --auth or --key-store");
   }
-  return refused(error.slice(1, -1));
+  return refused(error);
 }
 
 /** The leader's AdminServer, or why it was not found and what to do. */

@@ -16,7 +16,7 @@ import { adminLogin } from "./admin_login.ts";
 import { type ConnectedSession, sessionsOf } from "./facts.ts";
 import type { Probe } from "./probe.ts";
 import { type Login, pause, type Remote } from "./remote.ts";
-import { adminOf, countdown, exchange } from "./words.ts";
+import { adminOf, askAdmin, countdown } from "./words.ts";
 
 /** `cons` has counts since each connection began, so a rate needs two answers this far apart. */
 const SAMPLE_MS: Millis = 1000;
@@ -126,15 +126,13 @@ export class UsageReader {
     const remote = { ...this.#remote, digest: caller.digest };
     const login = adminLogin(remote, admin, network, caller.hasCertificate);
     if (typeof login !== "string") return login.why;
-    const request = `GET /commands/usage?seconds=${seconds} HTTP/1.0\r\n` +
-      `Host: ${addressText(admin)}\r\nAuthorization: ${login}\r\n\r\n`;
-    const { bytes, trouble } = await exchange({ ...remote, network }, admin, request, this.#within);
+    const request = { page: `usage?seconds=${seconds}`, login, within: this.#within };
+    const { status, body, trouble } = await askAdmin({ ...remote, network }, admin, request);
     if (trouble !== null) return `its AdminServer gave no account: ${trouble.why}`;
-    const text = new TextDecoder().decode(bytes);
-    if (/^HTTP\/1.\d 40[13] /.test(text)) {
+    if (status === 401 || status === 403) {
       return `its account needs a login with all permissions on /; ${caller.advice}`;
     }
-    const page = readUsagePage(text.slice(text.indexOf("\r\n\r\n") + 4));
+    const page = readUsagePage(body);
     return typeof page === "string" ? `it gave no account: ${page}` : page;
   }
 

@@ -130,17 +130,38 @@ export async function getPage(
   within: Millis,
 ): Promise<string | Silence> {
   if (admin === null) return { state: "unreachable", why: "it has no AdminServer" };
-  // With HTTP/1.0, the body has no chunks and ends with the connection.
-  const request = `GET /commands/${name} HTTP/1.0\r\nHost: ${addressText(admin)}\r\n\r\n`;
-  const { bytes, trouble } = await exchange(remote, admin, request, within);
+  const { status, body, trouble } = await askAdmin(remote, admin, { page: name, within });
   if (trouble !== null) return trouble;
-  const text = new TextDecoder().decode(bytes);
-  const status = /^HTTP\/1.\d (\d+) /.exec(text)?.[1];
-  if (status === undefined) return { state: "closed", why: "it gave no answer in HTTP" };
-  const body = text.slice(text.indexOf("\r\n\r\n") + 4);
-  if (status === "200" && pageOf(body)?.error === null) return body;
+  if (status === null) return { state: "closed", why: "it gave no answer in HTTP" };
+  if (status === 200 && pageOf(body)?.error === null) return body;
   return { state: "refusing", why: `it did not give the page ${name} (status ${status})` };
 }
+
+interface AdminRequest {
+  readonly method?: "GET" | "POST";
+  /** The name of a command, with its query. */
+  readonly page: string;
+  /** The value of the header `Authorization`. */
+  readonly login?: string;
+  readonly within: Millis;
+}
+
+/** What an AdminServer has sent, also if trouble has followed. The status is null without HTTP. */
+export async function askAdmin(
+  remote: Remote,
+  admin: Address,
+  { method = "GET", page, login, within }: AdminRequest,
+): Promise<{ status: number | null; body: string; trouble: Silence | null }> {
+  // In this version, the body has no chunks and ends with the connection.
+  const lines = [`${method} /commands/${page} HTTP/1.0`, `Host: ${addressText(admin)}`];
+  if (login !== undefined) lines.push(`Authorization: ${login}`);
+  if (method === "POST") lines.push("Content-Length: 0");
+  const { bytes, trouble } = await exchange(remote, admin, `${lines.join("\r\n")}\r\n\r\n`, within);
+  const [, status, body = ""] = HTTP_ANSWER.exec(new TextDecoder().decode(bytes)) ?? [];
+  return { status: status === undefined ? null : Number(status), body, trouble };
+}
+
+const HTTP_ANSWER = /^HTTP\/1.\d (\d+) (?:.*?\r\n\r\n(.*))?/s;
 
 /** {@link exchangeBytes} as a promise. */
 export function exchange(

@@ -402,14 +402,14 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "step-down takes every result for a yes",
     "remote/step_down.ts",
-    'error === "null"',
+    "error === null",
     "true",
     "remote/step_down",
   ],
   [
     "step-down does not say that rights are missing",
     "remote/step_down.ts",
-    ' || status === "403"',
+    " || status === 403",
     "",
     "remote/step_down",
   ],
