@@ -74,7 +74,7 @@ describe("signals", { skip: process.platform !== "linux" && "it reads /proc" }, 
             return Date.now() - began > 1000;
           });
           await zk.create("/after");
-          await eventually(() => hasNoDebugger(child, port), child.log, { limitMs: 5000 });
+          await eventually(() => hasNoDebugger(child, port), child.log);
           if (runtimeArgs === undefined) assert.doesNotMatch(child.log(), /Debugger/);
         },
       ));
@@ -83,12 +83,13 @@ describe("signals", { skip: process.platform !== "linux" && "it reads /proc" }, 
   it("Node closes a debugger that SIGUSR1 has opened before our code ran", () => {
     // Port 0 is any free one: the usual port, 9229, may be in use.
     const early = `data:text/javascript,process.debugPort = 0; process.kill(process.pid, "SIGUSR1");
-      await new Promise((done) => setTimeout(done, 100))`;
+      const { url } = await import("node:inspector");
+      while (!url()) await new Promise((done) => setTimeout(done, 5))`;
     return withProcess(
       (cfg) => [...zkpeerCommand("node", ["--import", early]), "serve", cfg],
       async (child, _, port) => {
         assert.match(child.log(), /Debugger listening/);
-        await eventually(() => hasNoDebugger(child, port), child.log, { limitMs: 5000 });
+        await eventually(() => hasNoDebugger(child, port), child.log);
       },
     );
   });

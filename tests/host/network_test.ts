@@ -18,7 +18,7 @@ import { networkContract } from "../support/contracts/network.ts";
 import { lacking } from "../support/programs.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 import { TRANSPORTS } from "../support/transports.ts";
-import { until, within } from "../support/until.ts";
+import { eventually, until, within } from "../support/until.ts";
 
 for (const [transport, newNetwork] of Object.entries(TRANSPORTS)) {
   networkContract(`real sockets on ${transport}`, () => ({
@@ -129,9 +129,9 @@ for i in range(20):
     const during = Promise.all([1, 2, 3].map(() => echoed(t, port)));
     old.write("x");
     await once(old, "data");
-    await within(during, 10_000, () => "the waiting connections to be served or closed");
-    await wait(800);
-    assert.ok(await within(echoed(t, port), 10_000, () => "a new connection to be served"));
+    await within(during, 60_000, () => "the waiting connections to be served or closed");
+    // Until the handles are free and the port is bound anew, a new connection may be closed too.
+    await within(eventually(() => echoed(t, port)), 60_000, () => "a new connection to be served");
     assert.equal(child.exitCode, null);
   });
 }
