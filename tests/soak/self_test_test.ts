@@ -57,7 +57,7 @@ describe("tests of ports", { skip }, () => {
       await mixed.start(1, 3);
       launch.checkout = checkout;
       await mixed.start(2);
-      assert.deepEqual(await assertUndisturbed(mixed, 2), []);
+      assert.deepEqual(await assertUndisturbed(mixed, 2, { testsItself: true }), []);
     }).finally(() => rmSync(checkout, { recursive: true }));
   });
 

@@ -135,14 +135,22 @@ const KNOCK =
  * Starts the members, and lets the two zkpeers test member `sid` twice. That member may log a few
  * lines for each test, and none about a link or a leader. Returns the lines.
  */
-export async function assertUndisturbed(mixed: MixedEnsemble, sid: number): Promise<string[]> {
+export async function assertUndisturbed(
+  mixed: MixedEnsemble,
+  sid: number,
+  { testsItself = false } = {},
+): Promise<string[]> {
   await mixed.start(...mixed.sids.filter((one) => !mixed.isRunning(one)));
   await mixed.serving();
   await mixed.persist(mixed.sids, "/first");
   const ask = async () => {
     const { code, out } = await runStatus(addressesOf(mixed), "--may-stop", "1");
     assert.equal(code, 0, out);
-    assert.match(out, new RegExp(`^yes: .*not checked: whether member ${sid} can write new`, "m"));
+    const unchecked = `not checked: whether member ${sid} can write new`;
+    assert.match(
+      out,
+      testsItself ? /^yes: (?!.*not checked)/m : RegExp(`^yes: .*${unchecked}`, "m"),
+    );
   };
   await ask();
   const before = mixed.server(sid).log().length;
