@@ -15,8 +15,8 @@
 
 import type { Millis } from "../ports.ts";
 import type { Connection } from "./connection.ts";
-import { Incoming } from "./incoming.ts";
-import { Progress, STALL } from "./progress.ts";
+import { type Arrival, Incoming } from "./incoming.ts";
+import { Progress } from "./progress.ts";
 import { TlsMemory } from "./tls_memory.ts";
 import { Unsent } from "./unsent.ts";
 
@@ -42,6 +42,8 @@ interface Holder {
   readonly conn: Connection;
   readonly bytes: number;
   readonly progressAt: Millis;
+  /** It is in the middle of a large request, and sends nothing. */
+  readonly hasStopped: boolean;
 }
 
 export class ClientMemory {
@@ -66,7 +68,7 @@ export class ClientMemory {
 
   /** What is left below the limit. */
   get freeBytes(): number {
-    return this.limit - this.unsent.bytes - this.#arriving - this.#waiting;
+    return this.limit - this.unsent.bytes - this.#writing - this.#waiting;
   }
 
   get isTight(): boolean {
@@ -82,7 +84,18 @@ export class ClientMemory {
     return this.#exceeds(2, more - this.unsent.fixedBytes);
   }
 
-  /** Whether a reply may be written, or a request received, that needs this much memory. */
+  /** Whether one more large frame may be received. Those that have room could all be open writes. */
+  get hasRoomToReceive(): boolean {
+    const bytes = WRITE_COPIES * this.incoming.announced;
+    return bytes <= this.#state.limits.inTransitBytes || bytes <= this.limit;
+  }
+
+  /** Senders that are silent or slow give their room back. Their bytes may take half of the limit. */
+  takeRoomBack(): void {
+    this.incoming.takeRoomBack(this.limit / 2);
+  }
+
+  /** Whether a reply may be written, or a request handled, that needs this much memory. */
   hasRoom(bytes: number): boolean {
     if (bytes <= SMALL_REPLY) return true;
     const { limits, outbox: { turnBytes } } = this.#state;
@@ -97,12 +110,15 @@ export class ClientMemory {
     const { mono } = this.#state;
     this.unsent.settle();
     const patience = this.#progress.patience();
-    if (patience < Infinity) this.#takeRoomBack();
     const stalledAt = mono - patience;
     const holders = this.#holders();
-    const stalled = holders.filter(({ progressAt }) => progressAt <= stalledAt)
-      .sort((a, b) => a.progressAt - b.progressAt);
-    for (const { conn } of stalled.slice(0, this.#beyondHalf(stalled))) yield conn;
+    const stalled = holders.filter(({ progressAt, hasStopped }) =>
+      progressAt <= stalledAt || (hasStopped && patience < Infinity)
+    ).sort((a, b) => a.progressAt - b.progressAt);
+    for (const { conn } of stalled.slice(0, this.#beyondHalf(stalled))) {
+      this.incoming.stalled(conn);
+      yield conn;
+    }
     if (!this.isOverfull()) return;
     const lag = ({ bytes, progressAt }: Holder): number => bytes * (1 + mono - progressAt);
     for (const { conn } of holders.sort((a, b) => lag(b) - lag(a))) {
@@ -111,15 +127,16 @@ export class ClientMemory {
     }
   }
 
-  /** Admitted frames and open writes. They leave without needing more memory. */
-  get #arriving(): number {
-    return WRITE_COPIES * (this.incoming.announced + this.#state.pending.writeBytes);
+  /** Open writes. They leave without needing more memory. */
+  get #writing(): number {
+    return WRITE_COPIES * this.#state.pending.writeBytes;
   }
 
   /** The other requests. They may be waiting for memory themselves. */
   get #waiting(): number {
     const { requests, pending } = this.#state;
-    return this.incoming.unhandled + requests.bytes - pending.writeBytes;
+    const { announced, unhandled } = this.incoming;
+    return announced + unhandled + requests.bytes - pending.writeBytes;
   }
 
   /**
@@ -127,12 +144,12 @@ export class ClientMemory {
    * leave room for one more request, and it never waits for itself.
    */
   get #requestBytes(): number {
-    return this.#arriving + Math.min(this.#waiting, Math.max(0, this.#state.room.freeBytes) / 4);
+    return this.#writing + Math.min(this.#waiting, Math.max(0, this.#state.room.freeBytes) / 4);
   }
 
   /** Whether the whole sum is above this share of the limit. Each turn asks, so it begins cheaply. */
   #isAbove(share: number): boolean {
-    return this.#exceeds(share, this.#arriving + this.#waiting) &&
+    return this.#exceeds(share, this.#writing + this.#waiting) &&
       this.#exceeds(share, this.#requestBytes);
   }
 
@@ -144,30 +161,26 @@ export class ClientMemory {
     return bytes - this.unsent.longestBytes > share * this.limit;
   }
 
-  /**
-   * A sender that is slow or has stalled gives its room back, and asks again when it goes on. That
-   * costs it only its place in line. What it has sent stays, and may take half of the limit.
-   */
-  #takeRoomBack(): void {
-    const { incoming } = this;
-    const [{ mono }, half] = [this.#state, this.limit / 2];
-    for (const [conn, arrival] of incoming.arrivals) {
-      // It is not stalled while we do not read it.
-      if (conn.flow.isHeld && conn.flow.pausedFor !== "socket") {
-        arrival.readSince = arrival.progressAt = mono;
-      }
-      const fits = incoming.unhandled + conn.frames.queue.size <= half;
-      if (fits && arrival.readSince <= mono - STALL) incoming.revoke(conn);
-    }
-  }
-
   /** Leaves out those whose end would free next to nothing, such as readers of the tree's data. */
   #holders(): Holder[] {
     const { incoming, unsent } = this;
-    return Array.from(new Set([...unsent.connections, ...incoming.arrivals.keys()]), (conn) => {
-      const arrival = incoming.arrivalOf(conn);
+    const senders = new Map<Connection, Arrival>();
+    for (const [conn, arrival] of incoming.arrivals) {
+      // It is not stalled while it waits for the server.
+      if (conn.isPaused && conn.flow.pausedFor !== "socket") {
+        arrival.heardAt = arrival.progressAt = this.#state.mono;
+      }
+      if (arrival.hasRoom || arrival.kept > 0) senders.set(conn, arrival);
+    }
+    return Array.from(new Set([...unsent.connections, ...senders.keys()]), (conn) => {
+      const arrival = senders.get(conn);
       const times = [arrival, unsent.backlogOf(conn)].map((one) => one?.progressAt ?? -Infinity);
-      return { conn, bytes: this.#bytesOf(conn, new Set()), progressAt: Math.max(...times) };
+      return {
+        conn,
+        bytes: this.#bytesOf(conn, new Set()),
+        progressAt: Math.max(...times),
+        hasStopped: arrival !== undefined && !conn.isPaused && incoming.hasStopped(arrival),
+      };
     }).filter(({ bytes }) => bytes > SMALL_REPLY);
   }
 
@@ -184,7 +197,8 @@ export class ClientMemory {
 
   #bytesOf(conn: Connection, counted: Set<ArrayBufferLike>): number {
     const { incoming, unsent } = this;
-    const arriving = WRITE_COPIES * (incoming.arrivalOf(conn)?.length ?? 0);
+    const arrival = incoming.arrivalOf(conn);
+    const arriving = arrival?.hasRoom === true ? WRITE_COPIES * arrival.length : 0;
     return unsent.bytesOf(conn, counted) + arriving + incoming.unhandledOf(conn);
   }
 }

@@ -2,7 +2,8 @@
 // request of it is handled, so its requests keep their order. It then waits
 //
 //   for its turn     it has had its credit, or the turn has no time left (turns.ts)
-//   for memory       its next reply or request is large, and the sum is full (client_memory.ts)
+//   for memory       its next reply or request is large, and the sum is full (client_memory.ts),
+//                    or there is no room to receive the rest of that request (incoming.ts)
 //   for its socket   it has not taken its replies: more than UNREAD_MAX, or any if memory is tight
 //   while throttled  too many requests are pending (throttle.ts), or too many large reads
 //
@@ -20,7 +21,7 @@ import type { Millis, Trace } from "../ports.ts";
 import { type ClientMemory, LARGE_BYTES } from "./client_memory.ts";
 import type { Connection, Flow } from "./connection.ts";
 import { Cost, costOfBytes, type Micros } from "./costs.ts";
-import type { Incoming } from "./incoming.ts";
+import { type Incoming, LISTENED_IN_LINE } from "./incoming.ts";
 import { LONG_STALL } from "./progress.ts";
 import type { Meters, Tally } from "./stats.ts";
 import type { RequestThrottle } from "./throttle.ts";
@@ -31,15 +32,12 @@ import type { Unsent } from "./unsent.ts";
 const UNREAD_MAX = 4 * 1024 * 1024;
 /** The work that reads may cause for one client at once, when a write of its own cannot wait. */
 const WORK_BEFORE_WRITE_MAX: Micros = 250_000;
-/**
- * A client that waits for its turn is read up to this many bytes. With twice as many, one that
- * pipelines writes loses a quarter of its rate (`bench server --only beside-writes`).
- */
-const LISTENED_IN_LINE = 16 * 1024;
 /** A longer chunk probably has many requests. */
 const PIPELINED_BYTES = 1024;
 /** While memory is short, we look this often for clients that have stalled. */
-const LOOK_EVERY: Millis = 250;
+const LOOK_EVERY: Millis = 100;
+/** While senders wait for room, we look this often for room that a silent one has. */
+const SENDERS_EVERY: Millis = 10;
 /** The log tells of a line for memory that has lasted so long, and repeats that so rarely. */
 const [TOLD_AFTER, TOLD_EVERY]: readonly Millis[] = [1000, 60_000];
 /** After each such period, half of a client's use is forgotten. */
@@ -85,6 +83,8 @@ export class FlowControl {
   readonly #waiting = new Set<Connection>();
   /** Those that wait for memory, in their order. The first stays here until it has had its turn. */
   readonly #needingMemory = new Set<Connection>();
+  /** Those that wait for room to receive a large frame, in their order. */
+  readonly #needingRoom = new Set<Connection>();
   readonly #throttled = new Set<Connection>();
   /** The connection that has a step of the slice, and the one whose write is about to be applied. */
   #served: Connection | null = null;
@@ -92,6 +92,7 @@ export class FlowControl {
   /** The cost of the large reads that wait behind writes. */
   #promised: Micros = 0;
   #nextLook: Millis = 0;
+  #nextSenders: Millis = 0;
   /** Since when some connection has always waited for memory. */
   #shortSince: Millis = 0;
   readonly #shortages = new Rarely(TOLD_EVERY);
@@ -108,13 +109,18 @@ export class FlowControl {
 
   /** When {@link tick} is due; null when never. */
   get deadline(): Millis | null {
+    if (this.#needingRoom.size > 0) return Math.min(this.#nextSenders, this.#nextLook);
     return this.#needingMemory.size > 0 || this.#memory.isFull ? this.#nextLook : null;
   }
 
   /** What is kept for clients. All of it is 0 when they have gone. */
   get kept(): { promised: Micros; waiting: number } {
-    const waiting = this.#waiting.size + this.#needingMemory.size + this.#throttled.size;
+    const waiting = this.#waiting.size + this.#shortCount + this.#throttled.size;
     return { promised: this.#promised, waiting };
+  }
+
+  get #shortCount(): number {
+    return this.#needingMemory.size + this.#needingRoom.size;
   }
 
   // ---- what the other parts ask -------------------------------------------------------------------
@@ -135,27 +141,27 @@ export class FlowControl {
   /** The same for a long reply, which also needs these bytes of memory until it is sent. */
   admits(conn: Connection, cost: Micros, bytes: number): boolean {
     if (conn === this.#forced) return true;
-    // An admitted frame is behind this reply, and would keep its room while the reply waits for room.
-    const mayWait = this.#incoming.arrivalOf(conn) === undefined;
-    if (mayWait && !this.#hasMemory(conn, bytes)) return false;
-    if (!this.hasTime(conn, cost)) return false;
+    if (!this.#hasMemory(conn, bytes) || !this.hasTime(conn, cost)) return false;
     this.#needingMemory.delete(conn);
     return true;
   }
 
-  /** Whether the next frame, of this length, may be received and handled. Else the client waits. */
+  /** Whether the next frame, of this length, may be handled. If not, more must come, or it waits. */
   admitsFrame(conn: Connection, length: number): boolean {
     if (length <= LARGE_BYTES) return true;
-    if (this.#incoming.arrivalOf(conn) === undefined) {
-      if (conn.isPaused) return false;
-      if (!this.#hasMemory(conn, length)) {
-        this.#memory.tls.requestWaits(conn);
-        return false;
-      }
+    this.#incoming.begin(conn, length);
+    if (conn.isPaused) return false;
+    if (!this.#incoming.isWhole(conn)) {
       this.#needingMemory.delete(conn);
-      this.#incoming.admit(conn, length);
+      if (!this.#mayReceive(conn)) this.#pause(conn, "memory");
+      return false;
     }
-    if (!conn.isPaused && this.#awaitsCommits(conn)) this.waits(conn);
+    if (!this.#hasMemory(conn, length)) {
+      this.#frameWaits(conn);
+      return false;
+    }
+    this.#needingMemory.delete(conn);
+    if (this.#awaitsCommits(conn)) this.waits(conn);
     return true;
   }
 
@@ -169,6 +175,10 @@ export class FlowControl {
     if (bytes > PIPELINED_BYTES && conn.flow.credit <= little && conn.flow.used > turn) {
       flowOf(conn).credit = 0;
     }
+    const arrival = this.#incoming.arrivalOf(conn);
+    if (arrival === undefined) return;
+    arrival.heardAt = this.#state.mono;
+    if (this.#isOverdue(conn, arrival.waitedAt)) this.#handler.heard(conn);
   }
 
   /** Stops or resumes reading from the socket. */
@@ -176,6 +186,8 @@ export class FlowControl {
     if (conn.flow.isHeld === on || !conn.isOpen) return;
     flowOf(conn).isHeld = on;
     conn.client.hold(on);
+    const arrival = on ? undefined : this.#incoming.arrivalOf(conn);
+    if (arrival !== undefined) arrival.heardAt = arrival.progressAt = this.#state.mono;
   }
 
   /** Work was done for this client. */
@@ -211,15 +223,16 @@ export class FlowControl {
   stopReading(conn: Connection): void {
     const isBehind = conn.flow.pausedFor === "socket";
     const { queue } = conn.frames;
-    const admitted = this.#incoming.arrivalOf(conn)?.length ?? 0;
     // No ping can be heard behind a large frame that has no room yet.
-    const isBlocked = admitted === 0 && queue.size >= 4 && 4 + queue.intAt(0) > LARGE_BYTES;
+    const isBlocked = conn.flow.pausedFor === "memory"
+      ? !this.#mayReceive(conn)
+      : this.#incoming.needsRoom(conn);
     const listens = conn.state === "open" && !conn.hasLeft &&
       (isBehind || !(conn.flow.isThrottled || isBlocked));
     // A client may have as much as it leaves to the others.
     const least = conn.flow.pausedFor === "turn" ? LISTENED_IN_LINE : LARGE_BYTES;
     const listened = Math.max(least, isBehind ? this.#memory.freeBytes : 0);
-    this.hold(conn, !listens || queue.size > admitted + listened);
+    this.hold(conn, !listens || queue.size > this.#incoming.allowedOf(conn) + listened);
   }
 
   /** A request waits in line. */
@@ -250,6 +263,7 @@ export class FlowControl {
   forget(conn: Connection): void {
     this.#throttled.delete(conn);
     this.#needingMemory.delete(conn);
+    this.#needingRoom.delete(conn);
     flowOf(conn).isThrottled = false;
     this.#resume(conn);
     this.#keptPromises(conn);
@@ -303,7 +317,8 @@ export class FlowControl {
 
   /** The replies of a turn have gone to their sockets, so there may be memory for the next one. */
   flushed(): void {
-    this.#turns.isShortOfMemory = this.#needingMemory.size > 0;
+    if (this.#needingRoom.size > 0) this.#admitSenders();
+    this.#turns.isShortOfMemory = this.#shortCount > 0;
     if (this.#needingMemory.size === 0) return;
     const [first] = this.#needingMemory;
     if (first.flow.pausedFor === "memory" && this.#memory.hasRoom(first.flow.neededBytes)) {
@@ -312,9 +327,15 @@ export class FlowControl {
   }
 
   tick(): void {
-    if (this.#state.mono >= (this.deadline ?? Infinity)) {
-      this.#tellOfShortage();
-      this.#closeSurplus();
+    const { mono } = this.#state;
+    if (mono >= (this.deadline ?? Infinity)) {
+      this.#nextSenders = mono + SENDERS_EVERY;
+      this.#memory.takeRoomBack();
+      if (mono >= this.#nextLook) {
+        this.#tellOfShortage();
+        this.#closeSurplus();
+      }
+      this.#admitSenders();
     }
     this.renew();
   }
@@ -334,6 +355,10 @@ export class FlowControl {
   /** It waits for the server, or it takes its replies. */
   #seemsAlive(conn: Connection): boolean {
     const { pausedFor, isHeld } = conn.flow;
+    const waitedAt = this.#incoming.arrivalOf(conn)?.waitedAt ?? Infinity;
+    if (pausedFor !== "socket" && waitedAt < Infinity && !this.#isOverdue(conn, waitedAt)) {
+      return false;
+    }
     if (pausedFor === "memory") return isHeld && !conn.hasLeft;
     const backlog = pausedFor === "socket" ? this.#unsent.backlogOf(conn) : undefined;
     if (backlog === undefined) return true;
@@ -342,15 +367,59 @@ export class FlowControl {
     return hasTaken || (isHeld && this.#state.mono - backlog.progressAt < LONG_STALL);
   }
 
+  /**
+   * The bytes of a frame that has waited may be old, and a renewal cannot be taken back. So the
+   * session is renewed for that frame only when it needs it: after half of its timeout.
+   */
+  #isOverdue(conn: Connection, waitedAt: Millis): boolean {
+    return this.#state.mono - waitedAt >= conn.timeoutMs / 2;
+  }
+
+  /** Whether more of its large frame may be read. If not, it is in line for room. */
+  #mayReceive(conn: Connection): boolean {
+    if (this.#needingRoom.has(conn)) return false;
+    if (!this.#incoming.needsRoom(conn)) return true;
+    if (this.#needingRoom.size === 0 && this.#memory.hasRoomToReceive) {
+      this.#incoming.admit(conn);
+      return true;
+    }
+    this.#joins(this.#needingRoom, conn);
+    this.#frameWaits(conn);
+    return false;
+  }
+
+  #frameWaits(conn: Connection): void {
+    this.#memory.tls.requestWaits(conn);
+    const arrival = this.#incoming.arrivalOf(conn);
+    if (arrival === undefined || arrival.waitedAt < Infinity) return;
+    arrival.waitedAt = this.#state.mono;
+    this.#handler.heard(conn);
+  }
+
+  #admitSenders(): void {
+    for (const conn of this.#needingRoom) {
+      if (!this.#memory.hasRoomToReceive) return;
+      this.#needingRoom.delete(conn);
+      this.#incoming.admit(conn);
+      if (conn.flow.pausedFor !== "memory") continue;
+      if (this.#needingMemory.has(conn)) this.stopReading(conn);
+      else this.#awaitTurn(conn, Cost.read, true);
+    }
+  }
+
+  #joins(line: Set<Connection>, conn: Connection): void {
+    if (this.#shortCount === 0) this.#shortSince = this.#state.mono;
+    line.add(conn);
+    this.#turns.isShortOfMemory = true;
+  }
+
   /** If not, the connection waits for memory. Large needs are met in their order. */
   #hasMemory(conn: Connection, bytes: number): boolean {
     const [first = conn] = bytes > LARGE_BYTES ? this.#needingMemory : [];
     if (first === conn && this.#memory.hasRoom(bytes)) return true;
     this.#pause(conn, "memory");
     flowOf(conn).neededBytes = bytes;
-    if (this.#needingMemory.size === 0) this.#shortSince = this.#state.mono;
-    this.#needingMemory.add(conn);
-    this.#turns.isShortOfMemory = true;
+    this.#joins(this.#needingMemory, conn);
     if (conn.flow.isHeld) this.stopReading(conn);
     return false;
   }
@@ -388,6 +457,7 @@ export class FlowControl {
   #fallBehind(conn: Connection): void {
     if (!conn.isOpen) return;
     this.#needingMemory.delete(conn);
+    this.#needingRoom.delete(conn);
     this.#pause(conn, "socket");
     this.stopReading(conn);
   }
@@ -416,8 +486,7 @@ export class FlowControl {
    */
   #awaitsCommits(conn: Connection): boolean {
     const { pending, limits } = this.#state;
-    if (pending.writeBytes <= limits.proposedBytes) return false;
-    return conn.frames.queue.size >= (this.#incoming.arrivalOf(conn)?.length ?? Infinity);
+    return pending.writeBytes > limits.proposedBytes && this.#incoming.isWhole(conn);
   }
 
   #keptPromises(conn: Connection): void {
@@ -449,7 +518,7 @@ export class FlowControl {
   }
 
   #tellOfShortage(): void {
-    const [{ mono, note }, { size: clients }] = [this.#state, this.#needingMemory];
+    const [{ mono, note }, clients] = [this.#state, this.#shortCount];
     if (clients === 0 || mono - this.#shortSince < TOLD_AFTER) return;
     if (this.#shortages.happened("", mono) === 0) return;
     note("warn", "server", "large requests and replies wait for memory", {

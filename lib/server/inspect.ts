@@ -85,6 +85,7 @@ export class Inspection {
       tlsBuffers: tls.bytes,
       announced: incoming.announced,
       unhandled: incoming.unhandled,
+      stopped: incoming.kept,
       requests: requests.bytes,
       writes: pending.writeBytes,
       ...flow.kept,

@@ -293,9 +293,7 @@ describe("senders that stall within a large request", () => {
     it(`after ${bytes} bytes give their room to another write, and may go on later`, () => {
       const { world, quiet, all } = stalled(5, bytes);
       quiet.writes(WRITE);
-      run(world, 2000, () => quiet.pump());
-      assert.equal(quiet.count, 0);
-      run(world, 2000, () => quiet.pump());
+      run(world, 200, () => quiet.pump());
       assert.equal(quiet.count, 1);
       for (const one of all) one.writes(WRITE.subarray(bytes));
       run(world, 1000, () => all.forEach((one) => one.pump()));
