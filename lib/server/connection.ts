@@ -102,8 +102,6 @@ export class Connection implements Watcher, Expiring {
   /** Java's form of the other side's address. */
   readonly address: string;
   readonly establishedWall: number;
-  /** When its handshake or a request was last answered. Unlike its statistics, `crst` leaves this. */
-  answeredAt = 0;
   state: ConnectionState = "fresh";
   /** 0 until a connect request came. */
   sessionId: SessionId = 0n;
@@ -127,7 +125,7 @@ export class Connection implements Watcher, Expiring {
   waiting: Deque<Waiting> | null = null;
   /** How many requests in line have an xid above 0. */
   unanswered = 0;
-  /** Replies to writes that a hold has kept from being sent. Set by keeping.ts. */
+  /** Replies to writes that were not handed to its socket. */
   withheldWrites = 0;
   /** Unsent replies and events; null while there are none. */
   out: Output | null = null;
@@ -139,8 +137,15 @@ export class Connection implements Watcher, Expiring {
   eventRound = -1;
   /** They leave at the end of this turn. Set by outbox.ts. */
   isDue = false;
-  /** The last round of the touch table that contains this session. */
-  touchRound = -1;
+  /** Any bytes would tell the client that it still has its session (leases.ts). */
+  needsLease = false;
+  /**
+   * Learners: its last sign of life, the number of the report that tells it, and until when the
+   * leader is known to count its session as alive. Set by leases.ts.
+   */
+  usedAt = 0;
+  reportedIn = -1;
+  countedUntil = 0;
   /** Its name in the account of usage, and the ids that it was made from. Set by accounting.ts. */
   name = "";
   namedBy: readonly Id[] | null = null;

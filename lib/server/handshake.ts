@@ -67,6 +67,7 @@ export class Handshake {
     conn.readOnlyAsked = readOnly;
     conn.timeoutMs = Math.min(Math.max(request.timeOut, minSessionTimeoutMs), maxSessionTimeoutMs);
     conn.state = "deciding";
+    conn.usedAt = state.mono;
     state.flow.hold(conn, true);
     if (request.sessionId === 0n) this.#begin(conn);
     else this.#resume(conn, request.sessionId, request.passwd);
@@ -97,8 +98,10 @@ export class Handshake {
     state.outbox.countSent(conn);
     if (!valid) return state.close(conn);
     conn.state = "open";
-    conn.answeredAt = state.mono;
-    if (!conn.isLocal) conn.session = state.tracker?.get(conn.sessionId) ?? null;
+    if (!conn.isLocal) {
+      conn.session = state.tracker?.get(conn.sessionId) ?? null;
+      state.leases.begin(conn, conn.usedAt);
+    }
     state.idle.touch(conn, state.mono, conn.timeoutMs);
     state.flow.goOn(conn);
   }

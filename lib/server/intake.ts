@@ -51,9 +51,6 @@ export class Intake {
   readonly #isMember: boolean;
   readonly #isReadOnly: boolean;
   readonly #isEager: boolean;
-  /** Sessions used since the last answer to a PING of the leader. */
-  #touches: Connection[] = [];
-  #touchRound = 0;
   readonly #bytesReceived: Tally;
   readonly #readLatency: Tally;
   readonly #throttledOps: Tally;
@@ -83,9 +80,6 @@ export class Intake {
   roleChanged(): void {
     const { role } = this.#state.backend;
     this.#isLearner = role === "follower" || role === "observer";
-    // The next leader may have been counting the timeouts for long, so it needs the news too.
-    if (this.#isLearner) this.#touches = this.#touches.filter(({ isOpen }) => isOpen);
-    else this.touched(); // a leader reports to nobody
   }
 
   /** A request of an earlier role goes to the present leader, which must hear of its session. */
@@ -162,14 +156,6 @@ export class Intake {
     if (isAnswered) this.#state.flow.charge(conn, Cost.read);
     else this.#state.pending.putBack(request);
     return isAnswered;
-  }
-
-  /** Sessions used since the last call, with timeouts. */
-  touched(): [bigint, number][] {
-    const touched = this.#touches.map((conn): [bigint, number] => [conn.sessionId, conn.timeoutMs]);
-    this.#touches = [];
-    this.#touchRound += 1;
-    return touched;
   }
 
   /**
@@ -448,10 +434,7 @@ export class Intake {
       return owner !== null && owner.touchSession(session, conn.timeoutMs, mono);
     }
     if (tracker !== null) return false;
-    if (conn.touchRound !== this.#touchRound) {
-      conn.touchRound = this.#touchRound;
-      this.#touches.push(conn);
-    }
+    this.#state.leases.used(conn);
     return true;
   }
 

@@ -61,11 +61,6 @@ const LISTENING_MS: Millis = 400;
 const ELECTION_MS: Millis = 1600;
 /** Both waits together take at most this share of a session's timeout. */
 export const ELECTION_SHARE = 1 / 10;
-/**
- * A client that has had no reply for a little more than this share may have moved without our
- * noticing. Its write must not be forwarded after that.
- */
-const UNANSWERED_SHARE = 5 / 8;
 
 interface Kept {
   readonly conn: Connection;
@@ -99,7 +94,7 @@ export class Keeping {
       if (!conn.isOpen) continue;
       const endAfter = (ms: Millis): Millis =>
         Math.min(state.mono + maxMs, keptUntil(conn, heardAt, state.mono, ms));
-      const until = endAfter(LISTENING_MS);
+      const until = Math.min(endAfter(LISTENING_MS), state.leases.closesAt(conn));
       const reason = this.#whyNotKept(conn) ?? (until <= state.mono ? "timeout" : null);
       if (reason === null) {
         conn.state = "kept";
@@ -153,7 +148,6 @@ export class Keeping {
   committing(write: Waiting): void {
     const { conn } = write;
     if (!conn.isOpen) return;
-    conn.withheldWrites += 1;
     for (const request of conn.waiting ?? []) {
       if (request === write) break;
       if (request.waitsFor === "sync") this.#state.pending.release(request);
@@ -189,7 +183,6 @@ export class Keeping {
     const result = this.#result();
     const open = this.#kept.map(({ conn }) => conn).filter(({ isOpen }) => isOpen);
     outbox.release();
-    for (const { conn } of this.#kept) if (conn.out !== null) conn.withheldWrites = 0;
     for (const [write, applied] of this.#unaudited) audit?.wrote(write, applied);
     for (const conn of open) {
       conn.state = "open";
@@ -264,11 +257,10 @@ export class Keeping {
 
 /** The role has ended at `now`. Even after a long silence, a client may wait for `leastMs`. */
 function keptUntil(conn: Connection, heardAt: Millis, now: Millis, leastMs: Millis): Millis {
-  const { timeoutMs, waiting, answeredAt } = conn;
+  const { timeoutMs, waiting } = conn;
   const since = Math.min(heardAt, waiting?.first()?.arrivedMono ?? heardAt);
   const elected = now + Math.min(leastMs, ELECTION_SHARE * timeoutMs);
-  const mayHaveMoved = answeredAt + UNANSWERED_SHARE * timeoutMs;
-  return Math.min(Math.max(since + TIMEOUT_SHARE * timeoutMs, elected), mayHaveMoved);
+  return Math.max(since + TIMEOUT_SHARE * timeoutMs, elected);
 }
 
 /** Of a frame: its length and the xid come before the op. */

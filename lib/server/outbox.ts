@@ -5,8 +5,8 @@
 // An event for thousands of connections leaves over several turns, so that other clients are served
 // meanwhile. It still precedes every later reply of its connection, because both share one buffer.
 // A turn that writes many megabytes sends them as it goes, so that a few buffers serve all clients.
-// Between two roles, nothing is sent (keeping.ts). Nor is anything sent while the member has no lease,
-// because any reply would tell its client that it still has its locks.
+// Between two roles, nothing is sent (keeping.ts). Nor is anything sent without a lease, of the
+// role or of that client (leases.ts), because any bytes would tell it that it still has its locks.
 
 import type { AuthOptions } from "../auth/mod.ts";
 import { assert } from "../base/assert.ts";
@@ -19,7 +19,9 @@ import { OpCode } from "../txn/opcodes.ts";
 import type { Connection, ConnectionOutput, Splice } from "./connection.ts";
 import { Cost, costOfBytes } from "./costs.ts";
 import type { FlowControl } from "./flow.ts";
+import type { Leases } from "./leases.ts";
 import { OpCounts } from "./op_counts.ts";
+import type { Backend } from "./request.ts";
 import { SharedEvents } from "./shared_events.ts";
 import type { Meters, ServerStats, Tally } from "./stats.ts";
 import type { Turns } from "./turns.ts";
@@ -46,7 +48,9 @@ export interface OutboxDeps {
   readonly stats: ServerStats;
   readonly meters: Meters;
   readonly turns: Turns;
-  readonly memory: { readonly unsent: Unsent };
+  readonly memory: { readonly unsent: Unsent; isOverfull(more: number): boolean };
+  readonly leases: Leases;
+  readonly backend: Backend;
   readonly flow: FlowControl;
   readonly slow: { sent(conn: Connection, hasRoom: boolean): void };
   readonly accounting: {
@@ -54,10 +58,11 @@ export interface OutboxDeps {
   };
   /** Monotonic time of the turn. */
   readonly mono: Millis;
-  /** False: the member's lease has ended. */
-  mayAnswer(): boolean;
+  freshMono(): Millis;
   /** Forgets the connection, and calls {@link Outbox.close}. */
   close(conn: Connection): void;
+  /** Forgets the connection, and calls {@link Outbox.discard}. */
+  disconnect(conn: Connection, why: string): void;
 }
 
 export class Outbox implements ConnectionOutput {
@@ -69,7 +74,8 @@ export class Outbox implements ConnectionOutput {
   readonly #flow: FlowControl;
   readonly #slow: OutboxDeps["slow"];
   readonly #accounting: OutboxDeps["accounting"];
-  readonly #turn: Pick<OutboxDeps, "mono" | "mayAnswer" | "close">;
+  readonly #leases: Leases;
+  readonly #turn: OutboxDeps;
   readonly #watchBytes: Tally;
   readonly #responseBytes: Tally;
   readonly #opCounts: OpCounts;
@@ -77,6 +83,11 @@ export class Outbox implements ConnectionOutput {
   readonly #dirty = new Deque<Connection>();
   /** Connections whose events may wait for a later turn. */
   readonly #notified = new Deque<Connection>();
+  /** Connections whose bytes wait for a lease, with the size of their buffers, and the sum. */
+  readonly #unleased = new Map<Connection, number>();
+  #unleasedBytes = 0;
+  /** `Leases.renewals` when those connections were last tried. */
+  #renewals = 0;
   readonly #pool: Output[] = [];
   #pooledBytes = 0;
   /** Written since buffers were last sent. */
@@ -95,15 +106,16 @@ export class Outbox implements ConnectionOutput {
     this.#flow = deps.flow;
     this.#slow = deps.slow;
     this.#accounting = deps.accounting;
+    this.#leases = deps.leases;
     this.#turn = deps;
     this.#watchBytes = deps.meters.tally("watch_bytes");
     this.#responseBytes = deps.meters.tally("response_bytes");
     this.#opCounts = new OpCounts(deps.meters);
   }
 
-  /** Written in this turn and not sent yet, without the shared parts. */
+  /** Written and not sent yet, without the shared parts. */
   get turnBytes(): number {
-    return this.#turnBytes;
+    return this.#turnBytes + this.#unleasedBytes;
   }
 
   lend(conn: Connection): Output {
@@ -150,6 +162,7 @@ export class Outbox implements ConnectionOutput {
     this.#stats.responses.add(size - LENGTH_SIZE);
     this.#watchBytes.add(size - LENGTH_SIZE);
     this.#turnBytes += size;
+    if (this.#unleased.size > 0 && this.#unleased.has(conn)) this.#makeDue(conn); // to count it
     const shared = this.#sharedEvents.written(conn, out, path, size);
     if (shared !== null) {
       this.splice(conn, [shared]);
@@ -178,7 +191,6 @@ export class Outbox implements ConnectionOutput {
     const latency = Math.floor(waited);
     this.#stats.latency.add(latency);
     this.#opCounts.add(name);
-    conn.answeredAt = this.#turn.mono;
     conn.stats.answered(name, xid, this.#tree.lastZxid, this.#turn.mono, latency);
   }
 
@@ -196,6 +208,9 @@ export class Outbox implements ConnectionOutput {
 
   release(): void {
     this.#overflow = null;
+    for (const conn of this.#unleased.keys()) this.#makeDue(conn);
+    this.#unleased.clear();
+    this.#unleasedBytes = 0;
   }
 
   /** Closes the connection now, without the replies and events that wait here. */
@@ -206,26 +221,57 @@ export class Outbox implements ConnectionOutput {
     conn.client.close();
   }
 
-  /** Without a lease, all waits: the next packet of a member may renew it. */
+  /** Without the lease of the role, all waits: the next packet of a member may renew it. */
   flush(): void {
-    if (this.#dirty.size === 0 || this.#turn.mayAnswer()) this.#flush(true);
+    if (this.#dirty.size + this.#unleased.size === 0) return;
+    const now = this.#turn.freshMono();
+    if (!this.#mayAnswer(now)) return;
+    if (this.#renewals !== this.#leases.renewals) {
+      this.#renewals = this.#leases.renewals;
+      for (const conn of this.#unleased.keys()) this.#makeDue(conn);
+    }
+    if (this.#flush(true, now)) this.#turn.backend.renewLeases?.();
   }
 
-  /** At the end of a role. Without a lease, the connections that have replies are closed. */
+  /** At the end of a role. Without its lease, the connections that have replies are closed. */
   flushLast(): void {
-    this.#flush(this.#turn.mayAnswer());
+    const now = this.#turn.freshMono();
+    this.#flush(this.#mayAnswer(now), now);
   }
 
-  #flush(mayAnswer: boolean): void {
+  #mayAnswer(now: Millis): boolean {
+    this.#leases.look(now);
+    return this.#turn.backend.holdsLease?.(now) ?? true;
+  }
+
+  /** True: a connection has begun to wait for its lease. */
+  #flush(mayAnswer: boolean, now: Millis): boolean {
     assert(this.#overflow === null, "nothing is sent between two roles");
     const dirty = this.#dirty;
     this.#turnBytes = 0;
     this.#sharedEvents.forget();
+    let needsLease = false;
     for (let conn = dirty.shift(); conn !== undefined; conn = dirty.shift()) {
       if (!mayAnswer) this.#turn.close(conn);
       conn.isDue = false;
-      this.#empty(conn, mayAnswer && conn.state !== "closed");
+      const isCovered = mayAnswer && this.#leases.covers(conn, now);
+      if (!isCovered && conn.isOpen && conn.out !== null) {
+        needsLease ||= !this.#unleased.has(conn);
+        this.#awaitLease(conn, conn.out.size);
+        continue;
+      }
+      this.#empty(conn, isCovered && conn.state !== "closed");
       if (conn.state === "closing") conn.client.close();
+    }
+    return needsLease;
+  }
+
+  #awaitLease(conn: Connection, bytes: number): void {
+    const more = bytes - (this.#unleased.get(conn) ?? 0);
+    this.#unleased.set(conn, bytes);
+    this.#unleasedBytes += more;
+    if (more > 0 && this.#turn.memory.isOverfull(this.#unleasedBytes)) {
+      this.#turn.disconnect(conn, "its replies wait for the leader, and others need the memory");
     }
   }
 
@@ -245,7 +291,8 @@ export class Outbox implements ConnectionOutput {
       if (this.#turnBytes > WITHHELD_MAX) this.#overflow(current);
       return;
     }
-    if (!this.#turn.mayAnswer()) {
+    const now = this.#turn.freshMono();
+    if (!this.#mayAnswer(now)) {
       if (this.#turnBytes > WITHHELD_MAX) this.#turn.close(current);
       return;
     }
@@ -254,7 +301,7 @@ export class Outbox implements ConnectionOutput {
       const { out } = conn;
       if (out === null || out.size <= keptMax || conn === current) continue;
       if (conn.state !== "open" || conn.isPaused || conn.client.queued > 0) continue;
-      this.#empty(conn, true);
+      if (this.#leases.covers(conn, now)) this.#empty(conn, true);
     }
   }
 
@@ -264,12 +311,17 @@ export class Outbox implements ConnectionOutput {
     if (out === null) return;
     conn.out = conn.splices = null;
     conn.splicedBytes = conn.cutAt = 0;
+    if (this.#unleased.size > 0) {
+      this.#unleasedBytes -= this.#unleased.get(conn) ?? 0;
+      this.#unleased.delete(conn);
+    }
     const isSent = sends && (out.size > 0 || splices !== null);
     const hasRoom = isSent &&
       (splices === null ? this.#send(conn, out) : this.#sendSpliced(conn, out, splices));
     if (splices !== null) { for (const { bytes } of splices) this.#unsent.unpin(bytes.buffer); }
     this.#keep(out);
     if (!isSent) return;
+    conn.withheldWrites = 0;
     this.#slow.sent(conn, hasRoom);
     this.#flow.sent(conn, hasRoom);
   }

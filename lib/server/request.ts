@@ -54,6 +54,13 @@ export interface Backend {
    */
   holdsLease?(now: number): boolean;
   /**
+   * Members: the latest time at which the leader certainly heard this member, and a quorum followed
+   * that leader (leases.ts).
+   */
+  provedAt?(now: number): number;
+  /** Members: replies wait for a lease, so the next proof and report are wanted at once. */
+  renewLeases?(): void;
+  /**
    * Takes a request that needs a txn. It comes back through `Server.committed` in zxid order; until
    * then the client's later requests wait. Order of calls is order of proposal. A caller that has
    * read the clock passes `now`.

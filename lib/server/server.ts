@@ -263,6 +263,7 @@ export class Server {
     state.readClock();
     if (this.#keeping !== null) return this.#keeping.expire();
     state.flow.tick();
+    state.leases.tick();
     this.#expiry.run();
     state.sharedLists.dropUnused();
     state.accounting.tick();
@@ -287,18 +288,26 @@ export class Server {
   /** Monotonic ms when {@link tick} is due; null when never. */
   get deadline(): number | null {
     if (this.#keeping !== null) return this.#keeping.deadline;
-    const { counterWarnings, flow, mono, sharedLists, surveys, tree } = this.#state;
+    const { counterWarnings, flow, leases, mono, sharedLists, surveys, tree } = this.#state;
     const sweep = tree.watches.needsSweep ? Math.max(mono, this.#nextSweep) : null;
     const memory = earlier(earlier(flow.deadline, sharedLists.deadline), sweep);
-    const removals = earlier(this.#expiry.deadline, this.#reaper?.deadline);
+    const removals = earlier(
+      earlier(this.#expiry.deadline, leases.deadline),
+      this.#reaper?.deadline,
+    );
     return earlier(earlier(removals, memory), earlier(surveys.deadline, counterWarnings.deadline));
   }
 
-  /** Learners: sessions used since the last call, with timeouts, for the answer to a PING. */
-  touched(): [SessionId, number][] {
+  /** Learners: the sessions for the answer to a PING. See {@link Leases.report}. */
+  touched(spareMs: Millis = 0): [SessionId, number][] {
     this.#state.readClock();
     this.#state.flow.renew();
-    return this.#intake.touched();
+    return this.#state.leases.report(spareMs);
+  }
+
+  /** Learners: the leader has got the oldest result of {@link touched} that was in doubt. */
+  reportArrived(): void {
+    this.#state.leases.arrived();
   }
 
   /**
@@ -321,14 +330,6 @@ export class Server {
       if (this.#keeping === null) this.#state.close(conn);
       else this.#keeping.close(conn, "not_serving");
     });
-  }
-
-  /** Closes the clients whose sessions have at most this timeout. Returns how many it closed. */
-  closeClientsUpTo(timeoutMs: Millis): number {
-    const due = [...this.#state.connections]
-      .filter((conn) => conn.state === "open" && conn.timeoutMs <= timeoutMs);
-    for (const conn of due) this.#state.close(conn);
-    return due.length;
   }
 
   /** Closes every client connection and accepts no more. */
@@ -371,7 +372,9 @@ export class Server {
     state.tracker = tracker;
     state.resumedAt = state.mono;
     this.#reaper = reaperOf(state);
-    for (const part of [this.#intake, this.#handshake, this.#expiry]) part.roleChanged();
+    for (const part of [this.#intake, this.#handshake, this.#expiry, state.leases]) {
+      part.roleChanged();
+    }
     return null;
   }
 
@@ -444,8 +447,11 @@ export class Server {
     this.#state.turns.spend(Cost.read + costOfBytes(size));
     this.#state.accounting.wrote(write, err, size, applied);
     const name = applied.type === OpCode.error ? NO_OP : shortName(op);
+    conn.withheldWrites += 1;
     outbox.answered(conn, name, xid, waited, size);
-    if (op === OpCode.closeSession) this.#state.close(conn);
+    if (op !== OpCode.closeSession) return;
+    conn.needsLease = false; // the client knows that its session has ended
+    this.#state.close(conn);
   }
 
   /** Continues with the requests that waited for one that was answered elsewhere. */

@@ -17,6 +17,7 @@ import { ClientRoom } from "./client_room.ts";
 import type { Connection } from "./connection.ts";
 import { CounterWarnings } from "./counter_warnings.ts";
 import { FlowControl, type FlowHandler } from "./flow.ts";
+import { Leases } from "./leases.ts";
 import { type Limits, WIDE_LIMITS } from "./limits.ts";
 import { LongLists } from "./long_lists.ts";
 import type { ServerOptions } from "./options.ts";
@@ -93,6 +94,7 @@ export class ServerState {
   readonly sharedLists: SharedLists;
   readonly estimate: ReadEstimate;
   readonly flow: FlowControl;
+  readonly leases: Leases;
   readonly outbox: Outbox;
   readonly slow: SlowRequests;
   readonly accounting: Accounting;
@@ -144,6 +146,7 @@ export class ServerState {
     this.troubles = new SessionTroubles(this);
     this.surveys = new Surveys(this);
     this.flow = new FlowControl(this, handler);
+    this.leases = new Leases(this);
     this.outbox = new Outbox(this);
   }
 
@@ -165,8 +168,8 @@ export class ServerState {
   }
 
   /** Reads the clock anew, because the process may have been stalled within this turn. */
-  mayAnswer(): boolean {
-    return this.backend.holdsLease?.(this.#now().mono) ?? true;
+  freshMono(): Millis {
+    return this.#now().mono;
   }
 
   /** Closes a connection after its replies are sent, and forgets it at once. */

@@ -32,12 +32,6 @@ import { LeaderTick } from "./leader_tick.ts";
 import { LAG_MAX, Pace, Pauses, PROBE_FOR_CLIENTS_MS, PROBE_MS, RETRY_MIN } from "./pace.ts";
 import { type FoundLeader, LeaderSearch } from "./search.ts";
 
-/**
- * The share of its session's timeout for which a client stays while the leader does not answer. Its
- * last reported ping may be older by another third, and by half a tick.
- */
-const UNHEARD_SHARE = 1 / 3;
-
 /** What a second, short link to the leader needs. */
 export interface SideLink {
   readonly options: LearnerRoleOptions;
@@ -235,18 +229,6 @@ export class Guest implements LearnerContext, Succession {
   /** For clients that would wait in vain. The sooner they know, the sooner they try elsewhere. */
   #closeClients(reason: CloseReason): void {
     this.#context.replica.hold?.closeAll(reason);
-  }
-
-  /**
-   * If the guest's machine is cut off, the leader expires the sessions of its clients. They must not
-   * trust their locks by then, but they cannot notice the cut: the guest answers their pings.
-   */
-  #closeUnheard({ server }: LearnerRole, unheardMs: Millis): void {
-    const closed = server?.closeClientsUpTo(unheardMs / UNHEARD_SHARE) ?? 0;
-    if (closed === 0) return;
-    const text = "closing clients, because the leader may not hear of their sessions";
-    this.#context.note("warn", "observe", text, { closed, unheardMs: Math.round(unheardMs) });
-    this.#context.busy();
   }
 
   /** The leader hears of sessions only once in half of its tick. Shorter ones expire while in use. */
@@ -459,9 +441,7 @@ export class Guest implements LearnerContext, Succession {
       pace.probed(now);
       role.probe();
     }
-    const isOverdue = pace.isOverdue(now);
-    if (isOverdue) this.#closeUnheard(role, now - pace.levelAt);
-    this.#watchForSuccessor(stay, isOverdue);
+    this.#watchForSuccessor(stay, pace.isOverdue(now));
   }
 
   /** A leader whose machine has died closes no link. Only the voters can tell that it is gone. */

@@ -145,12 +145,12 @@ export class ObserverPort {
   }
 
   /** False: no observer has asked for this session. */
-  revalidated(sessionId: SessionId, valid: boolean): boolean {
+  revalidated(sessionId: SessionId, valid: boolean, ageMs?: Millis): boolean {
     const asked = this.#revalidations.get(sessionId);
     const link = asked?.shift();
     if (asked?.length === 0) this.#revalidations.delete(sessionId);
     if (link === undefined) return false;
-    this.#step({ type: "revalidated", link, sessionId, valid });
+    this.#step({ type: "revalidated", link, sessionId, valid, ageMs });
     return true;
   }
 

@@ -82,7 +82,6 @@ export class LeaderSyncs {
 
   /** A PING was answered. */
   ponged(learner: LearnerLink): void {
-    learner.ponged += 1;
     const mark = this.#marks.get(learner);
     if (mark === undefined || learner.ponged < mark) return;
     this.#marks.delete(learner);
@@ -131,8 +130,7 @@ export class LeaderSyncs {
   }
 
   #ping(learner: LearnerLink): void {
-    learner.pinged += 1;
-    this.#marks.set(learner, learner.pinged);
+    this.#marks.set(learner, learner.countPing(this.#state.now));
     this.#state.send(learner.link, bare(PacketType.PING, this.#progress.lastProposed));
   }
 

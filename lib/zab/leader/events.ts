@@ -92,9 +92,15 @@ export type LearnersEvent =
     readonly link: LinkId;
     readonly sessionId: SessionId;
     readonly valid: boolean;
+    /** From the leader's answer to a probe, which an observer master passes on. */
+    readonly ageMs?: Millis;
   };
 
 export type LeaderEvent =
+  /** A learner has sent a REVALIDATE of `PROBE_SESSION`. */
+  | { readonly type: "probed"; readonly link: LinkId; readonly isUrgent: boolean }
+  /** Replies to this server's clients wait for a lease. */
+  | { readonly type: "proofWanted" }
   | LearnersEvent
   /** Sent once, when the quorum port is open. */
   | { readonly type: "started" }

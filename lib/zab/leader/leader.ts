@@ -21,6 +21,7 @@ import type { LearnerLink } from "../serving/link.ts";
 import { LeaderState } from "./state.ts";
 import { LeaderSizes } from "./sizes.ts";
 import { LeaderTraffic } from "./traffic.ts";
+import { QuorumProof } from "./proof.ts";
 import { Outsiders } from "./outsiders.ts";
 import { UnfinishedCuts } from "./unfinished_cuts.ts";
 import type { LinkId } from "../election/mesh.ts";
@@ -62,6 +63,7 @@ export class Leader {
   readonly learners: Learners;
   /** The maximum size of a txn that the learners accept. */
   readonly sizes: LeaderSizes;
+  readonly #proof: QuorumProof;
 
   /** `durable`: our log was durable up to this zxid when the role began. */
   constructor(options: LeaderOptions, durable: Zxid = options.lastZxid) {
@@ -74,13 +76,21 @@ export class Leader {
     this.#traffic = new LeaderTraffic(this.#state, 0n);
     this.sizes = new LeaderSizes(this.#state);
     this.#outsiders = new Outsiders(OUTSIDE_TICKS * options.tickMs);
+    this.#proof = new QuorumProof(this.#state, {
+      quorumTime: (learners) => this.#quorumUntil(learners),
+      isFavoured: () => this.#isFavoured,
+      pingAll: () => this.learners.ping(this.#traffic.lastProposed),
+    });
     this.learners = new Learners(this.#state, {
       greeted: (learner) => this.#greeted(learner),
       accepted: (learner, packet, epoch) => this.#learnerAccepted(learner, packet, epoch),
       synced: (learner) => this.#synced(learner),
       joined: (learner) => this.#traffic.join(learner),
       acked: (learner, first, last) => this.#traffic.ack(learner, first, last),
-      ponged: (learner) => this.#traffic.syncs.ponged(learner),
+      ponged: (learner) => {
+        this.#traffic.syncs.ponged(learner);
+        if (!learner.isObserver) this.#proof.look();
+      },
       dismissed: (learner, why) => this.#dismissed(learner, why),
       isNeeded: (learner) => this.#isNeeded(learner),
       mayMark: (end) => this.#mayMark(end),
@@ -112,6 +122,11 @@ export class Leader {
   holdsLease(now: Millis): boolean {
     if (now < this.#graceUntil && !this.#holdsLeaseWithoutGrace(now)) return false;
     return this.#leaseEnd === null || now < this.#leaseEnd || now < this.#renewLease(now);
+  }
+
+  /** The latest time at which a quorum certainly followed (quorum.md 7.16). */
+  provedAt(now: Millis): Millis {
+    return this.#proof.provedAt(now);
   }
 
   #holdsLeaseWithoutGrace(now: Millis): boolean {
@@ -246,7 +261,12 @@ export class Leader {
         return this.#flushed(event.upTo);
       case "proposed":
         assert(this.#phase === "serving", "only an established leader proposes");
-        return this.#traffic.propose(event.txns, event.change);
+        this.#traffic.propose(event.txns, event.change);
+        return event.change === null ? undefined : this.#proof.look();
+      case "probed":
+        return this.#proof.probed(event.link, event.isUrgent);
+      case "proofWanted":
+        return this.#proof.renew();
       case "favoured":
         return this.#traffic.favour(event.sid, event.txn);
       case "syncAsked":
@@ -357,6 +377,7 @@ export class Leader {
     // A follower that has left since its ACK may be part of another quorum by now.
     this.#leaseEnd = Math.min(this.#state.provesUntil, this.#quorumUntil([...untils]));
     this.#activate();
+    this.#proof.look();
     for (const learner of this.#state.at("waiting")) this.#offer(learner);
   }
 
@@ -520,7 +541,8 @@ export class Leader {
     // Without its follower, a leader with an oracle commits what that did not acknowledge.
     if (this.#state.options.mayStandAlone !== null) this.#traffic.commitReady();
     if (isChecked) this.#cover();
-    this.learners.ping(this.#traffic.lastProposed);
+    if (this.#phase === "serving") this.#proof.beat();
+    else this.learners.ping(this.#traffic.lastProposed);
   }
 
   /**

@@ -59,8 +59,7 @@ export class LeaderSizes {
   ask(size: number, zxid: Zxid): void {
     const data = new Uint8Array(size);
     for (const learner of this.#notProven(size)) {
-      learner.pinged += 1;
-      this.#questions.set(learner, { size, ping: learner.pinged });
+      this.#questions.set(learner, { size, ping: learner.countPing(this.#state.now) });
       this.#state.send(learner.link, { type: PacketType.PING, zxid, data, authinfo: null });
     }
     if (this.#questions.size === 0) this.#state.effects.push({ type: "measured" });

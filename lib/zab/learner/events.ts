@@ -107,7 +107,13 @@ export type LearnerEffect =
   | { readonly type: "serve"; readonly epoch: Epoch }
   /** Answer a PING: the same zxid, and the sessions used since the last one. */
   | { readonly type: "pong"; readonly zxid: Zxid }
-  | { readonly type: "revalidated"; readonly sessionId: SessionId; readonly valid: boolean }
+  | {
+    readonly type: "revalidated";
+    readonly sessionId: SessionId;
+    readonly valid: boolean;
+    /** Only from a leader that tells how long ago a quorum has followed it (quorum.md 7.16). */
+    readonly ageMs?: Millis;
+  }
   /** Answers the oldest unanswered sync. */
   | { readonly type: "synced" }
   /** Ask the leader something, and call `Learner.answered` when it has answered. */

@@ -95,7 +95,8 @@ export class LearnerTraffic {
         return true;
       case PacketType.REVALIDATE: {
         const { sessionId, valid } = readRevalidateReply(new Input(dataOf(packet)));
-        this.#effects.push({ type: "revalidated", sessionId, valid });
+        const age = packet.zxid < 0n ? null : { ageMs: Number(packet.zxid) };
+        this.#effects.push({ type: "revalidated", sessionId, valid, ...age });
         return true;
       }
       case PacketType.SYNC:

@@ -87,7 +87,10 @@ export class Learners {
       case "streamed":
         return state.guarded(event.link, this.#streamed.bind(this), null);
       case "revalidated":
-        return state.answer(event.link, revalidatedPacket(event.sessionId, event.valid));
+        return state.answer(
+          event.link,
+          revalidatedPacket(event.sessionId, event.valid, event.ageMs),
+        );
       default:
         return unreachable(event);
     }
@@ -162,8 +165,8 @@ export class Learners {
         if (touch !== null) effects.push(touch);
         learner.isDiskLow = saysDiskLow(packet);
         learner.isMemoryLow = saysMemoryLow(packet);
-        this.#owner.ponged(learner);
-        return learner.answeredPing();
+        learner.answeredPing();
+        return this.#owner.ponged(learner);
       }
       case PacketType.REVALIDATE:
         return effects.push(revalidationOf(learner.link, packet));
@@ -320,6 +323,7 @@ export class Learners {
       return this.#owner.acked(learner, packet.zxid, packet.zxid);
     }
     learner.stage = "acked";
+    learner.followedAt = learner.newLeaderSentAt;
     this.#state.earlierSyncs.answered(learner.sid);
     const { plan, link } = learner;
     if (plan?.syncMode === "snap") {
@@ -436,7 +440,7 @@ export class Learners {
     const ping = bare(PacketType.PING, zxid);
     for (const learner of this.#state.links.values()) {
       if (!learner.mayBePinged) continue;
-      if (learner.isServing) learner.pinged += 1;
+      if (learner.isServing) learner.countPing(this.#state.now);
       this.#state.send(learner.link, ping);
     }
   }

@@ -5,6 +5,7 @@
 //
 // Must agree with Java's LearnerHandler and its SyncLimitCheck (quorum.md 5.2, 6.4, 7.6).
 
+import { Deque } from "../../base/deque.ts";
 import type { Epoch, Sid, Zxid } from "../../base/ids.ts";
 import type { Millis } from "../../ports.ts";
 import { PACKET_BUFFER_LEAST } from "../../wire/learner.ts";
@@ -59,6 +60,10 @@ export class LearnerLink {
   /** PINGs sent while it was served, and its answers. It answers each of them, in order. */
   pinged = 0;
   ponged = 0;
+  /** When the PINGs were sent that it has not answered. */
+  readonly #pingTimes = new Deque<Millis>();
+  /** When the latest PING or NEWLEADER was sent that it has answered. */
+  followedAt: Millis = -Infinity;
   /** The first PING after each recent stall of this process, and what its answer proves. */
   #afterStalls: { readonly ping: number; readonly until: Millis }[] = [];
   /** What it last reported about its disk and memory. Java's followers report nothing. */
@@ -152,8 +157,15 @@ export class LearnerLink {
     this.#afterStalls = [...useful, { ping: this.pinged + 1, until }];
   }
 
-  /** Call this when `ponged` has grown. */
+  /** It is served, and gets a PING. Returns the number of that PING. */
+  countPing(now: Millis): number {
+    this.#pingTimes.push(now);
+    return this.pinged += 1;
+  }
+
   answeredPing(): void {
+    this.ponged += 1;
+    this.followedAt = this.#pingTimes.shift() ?? this.followedAt;
     while (this.#afterStalls.length > 0 && this.#afterStalls[0].ping <= this.ponged) {
       this.countsUntil(this.#afterStalls[0].until);
       this.#afterStalls.shift();

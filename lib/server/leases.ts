@@ -1,0 +1,185 @@
+// Decides for how long a member may send anything to a client (quorum.md 7.16). A client believes
+// that it has its session, and so its locks, for two thirds of its timeout after the last bytes that
+// it got. So it gets bytes only while its session is certain to last that long: it has a *lease*.
+// Without one its replies wait (outbox.ts), and it gives up by itself even if no close reaches it.
+//
+// Two servers could end the session sooner:
+//
+//   the leader       counts from the last report of that session that has arrived
+//   the next leader  counts from its start, which is after a quorum last followed the present one
+//
+// Java has no such rule. A learner's reports must agree with LearnerSessionTracker.
+
+import { Deque } from "../base/deque.ts";
+import type { SessionId } from "../base/ids.ts";
+import type { Millis } from "../ports.ts";
+import type { Connection } from "./connection.ts";
+import type { ServerState } from "./state.ts";
+
+/** A client gives up when its server is silent for this share of its session's timeout. */
+export const PATIENCE_SHARE = 2 / 3;
+/**
+ * A client is closed when nothing is proved for this share of its timeout. Its last reported ping
+ * may be a third older, so its session is still alive. A leader's pause of a third, and the half
+ * tick between two reports, are together less.
+ */
+const UNPROVED_SHARE = 5 / 8;
+
+/** The sessions in one answer to a PING, and until when the leader is asked to count each. */
+interface Report {
+  readonly conns: readonly Connection[];
+  readonly untils: readonly Millis[];
+}
+
+export class Leases {
+  /** Grows whenever a lease may have become longer. */
+  renewals = 0;
+  readonly #state: ServerState;
+  /** Learners: the connections that were used since the last report. */
+  #used: Connection[] = [];
+  /** Reports that may not have arrived. They are numbered from 0. */
+  readonly #reports = new Deque<Report>();
+  #nextReport = 0;
+  /** See `Backend.provedAt`. What an earlier role has proved stays true. */
+  #provedAt: Millis = -Infinity;
+  readonly #createdAt: Millis;
+  #roleBeganAt: Millis;
+  /** No connection that needs a lease has a shorter timeout. */
+  #shortestMs: Millis = Infinity;
+
+  constructor(state: ServerState) {
+    this.#state = state;
+    this.#createdAt = this.#roleBeganAt = state.mono;
+  }
+
+  /** The client has a session of the ensemble, which the leader counts from `askedAt` or later. */
+  begin(conn: Connection, askedAt: Millis): void {
+    const { backend, tracker } = this.#state;
+    if (backend.provedAt === undefined) return;
+    conn.needsLease = true;
+    conn.countedUntil = askedAt + conn.timeoutMs;
+    this.#shortestMs = Math.min(this.#shortestMs, conn.timeoutMs);
+    if (tracker === null) this.used(conn);
+  }
+
+  /** Asks the role what it has proved. Call this before {@link covers}. */
+  look(now: Millis): void {
+    const provedAt = this.#state.backend.provedAt?.(now) ?? -Infinity;
+    if (provedAt <= this.#provedAt) return;
+    this.#provedAt = provedAt;
+    this.renewals += 1;
+  }
+
+  /** Whether the client may get bytes now. */
+  covers(conn: Connection, now: Millis): boolean {
+    if (!conn.needsLease) return true;
+    const believedUntil = now + PATIENCE_SHARE * conn.timeoutMs;
+    if (believedUntil > this.#provedAt + conn.timeoutMs) return false;
+    if (this.#state.tracker !== null || believedUntil <= conn.countedUntil) return true;
+    // The leader knows of all its requests. Some libraries ping late, and must still get events.
+    return conn.reportedIn < this.#nextReport - this.#reports.size;
+  }
+
+  // ---- the reports of a learner -------------------------------------------------------------------
+
+  /** The client has shown that it is alive. */
+  used(conn: Connection): void {
+    conn.usedAt = this.#state.mono;
+    this.#include(conn);
+  }
+
+  /**
+   * The sessions that were used since the last report, each with the time for which the leader is
+   * to count it. That is `spareMs` more than its timeout from its last use, so that its lease lasts
+   * until its next ping is reported.
+   */
+  report(spareMs: Millis): [SessionId, Millis][] {
+    const { mono } = this.#state;
+    const conns = this.#used;
+    this.#used = [];
+    const sessions = conns.map(({ sessionId, timeoutMs, usedAt }): [SessionId, Millis] => {
+      const moreMs = Math.floor(Math.max(0, usedAt + spareMs - mono));
+      return [sessionId, Math.min(timeoutMs + moreMs, 0x7fffffff)];
+    });
+    this.#reports.push({ conns, untils: sessions.map(([, ms]) => mono + ms) });
+    this.#nextReport += 1;
+    return sessions;
+  }
+
+  /** The oldest report that was not known to have arrived has reached the leader. */
+  arrived(): void {
+    const report = this.#reports.shift();
+    report?.conns.forEach((conn, i) => conn.countedUntil = report.untils[i]);
+    this.renewals += 1;
+  }
+
+  /** The next leader has given every session its timeout, and has had none of our reports. */
+  roleChanged(): void {
+    const { connections, tracker, mono } = this.#state;
+    const arrived = this.#nextReport - this.#reports.size;
+    this.#roleBeganAt = mono;
+    this.#used = [];
+    this.#reports.clear();
+    this.#nextReport += 1;
+    for (const conn of connections) {
+      conn.countedUntil = this.#provedAt + conn.timeoutMs;
+      const isNews = conn.reportedIn >= arrived || conn.out !== null;
+      if (tracker === null && conn.isOpen && !conn.isLocal && isNews) this.#include(conn);
+    }
+  }
+
+  #include(conn: Connection): void {
+    if (conn.reportedIn === this.#nextReport) return;
+    conn.reportedIn = this.#nextReport;
+    this.#used.push(conn);
+  }
+
+  // ---- clients that would wait in vain ------------------------------------------------------------
+
+  /** When {@link tick} is due; null when never. */
+  get deadline(): Millis | null {
+    return this.#shortestMs === Infinity ? null : this.#closesAt(this.#shortestMs);
+  }
+
+  /** When this client must be closed, unless more is proved until then. */
+  closesAt({ needsLease, timeoutMs }: Connection): Millis {
+    return needsLease ? this.#closesAt(timeoutMs) : Infinity;
+  }
+
+  /**
+   * Closes clients while their sessions are alive, so that they can move. It also tells those that
+   * do not notice a silent server while they send, as kazoo does not.
+   */
+  tick(): void {
+    const state = this.#state;
+    const { mono } = state;
+    this.look(mono);
+    if (mono < (this.deadline ?? Infinity)) return;
+    let closed = 0;
+    this.#shortestMs = Infinity;
+    for (const conn of state.connections) {
+      if (!conn.isOpen || !conn.needsLease) continue;
+      if (mono < this.closesAt(conn)) {
+        this.#shortestMs = Math.min(this.#shortestMs, conn.timeoutMs);
+      } else {
+        state.close(conn);
+        closed += 1;
+      }
+    }
+    if (closed === 0) return;
+    state.note("warn", "server", "closing clients, because their sessions may expire", {
+      closed,
+      unheardMs: Math.round(mono - Math.max(this.#provedAt, this.#createdAt)),
+      hint: state.tracker === null
+        ? "check the leader, and the network between it and this server"
+        : "check the followers, and the network between them and this leader",
+    });
+  }
+
+  /** Proofs come every half tick, and a new role needs time for its first. */
+  #closesAt(timeoutMs: Millis): Millis {
+    const since = Math.max(this.#provedAt, this.#createdAt);
+    const earliest = Math.max(since, this.#roleBeganAt) + this.#state.options.tickTimeMs;
+    return Math.max(since + UNPROVED_SHARE * timeoutMs, earliest);
+  }
+}
