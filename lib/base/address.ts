@@ -15,6 +15,10 @@ const ANY_HOSTS = new Set(["0.0.0.0", "::", "[::]", "0:0:0:0:0:0:0:0"]);
 /** Whether the host stands for all addresses of the machine. */
 export const isAnyHost = (host: string): boolean => ANY_HOSTS.has(host);
 
+/** Whether an address, or the name `localhost`, can be reached only from the same machine. */
+export const isLoopback = (host: string): boolean =>
+  /^(localhost|127(\.\d+){3}|0:0:0:0:0:0:0:1)$/.test(javaHost(host.toLowerCase()));
+
 /** The address of a listener; an empty host means all addresses of the machine. */
 export const listenerText = (
   { host, port }: { readonly host: string; readonly port: number },

@@ -15,7 +15,7 @@ import type { Store, StoreRecovered } from "../store/store.ts";
 import { missesDigest } from "../tree/locale_digest.ts";
 import { isSameState } from "../tree/same_state.ts";
 import { Tree, type TreeOptions } from "../tree/tree.ts";
-import { isFailedRequest, type Txn } from "../txn/txn.ts";
+import { isEmptyTxn, type Txn } from "../txn/txn.ts";
 import type { CommittedLog } from "../zab/serving/catch_up.ts";
 import { EarlierSyncs } from "../zab/serving/earlier_syncs.ts";
 import type { ClientHold } from "./client_hold.ts";
@@ -122,7 +122,7 @@ export class Replica {
     if (clients === null) this.#tree.apply(txn, false);
     else clients.committed(txn, now);
     const { losses } = this;
-    if (server !== null && !(losses.isUnconfirmed && isFailedRequest(txn))) {
+    if (server !== null && !(losses.isUnconfirmed && isEmptyTxn(txn))) {
       // `isWrong` reads every znode of a wrong tree, so it is not asked for each txn of a batch.
       losses.step({
         type: "served",

@@ -113,8 +113,12 @@ export class Connection implements Watcher, Expiring {
   isLocal = false;
   /** The client has stopped sending. */
   hasLeft = false;
-  /** Another server has written for this session since our last write. The client may have moved. */
+  /** The session has moved or written elsewhere since our last write. Its client may have left. */
   hasRival = false;
+  /** It has taken over its session, and the txn of that move has not come yet. */
+  awaitsMove = false;
+  /** Until then its writes may be stale; 0: they are not. Set by moves.ts. */
+  doubtedUntil = 0;
   /** The client gave a digest user or password beyond ASCII. Java may make another id from it. */
   hasWideDigest = false;
   /** A SASL exchange in progress; "over" after it, however it ended. */

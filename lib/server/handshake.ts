@@ -23,7 +23,7 @@ export class Handshake {
    * The zxid (epoch, 0) of the epoch that this member is synced to: see {@link Server.syncedTo}.
    */
   epochStart: Zxid = 0n;
-  /** Learners: connections whose session the leader is being asked about. */
+  /** Members: connections whose session the leader is being asked about. */
   readonly #asked = new Map<SessionId, Connection>();
   readonly #requested: Tally;
   readonly #renewed: Tally;
@@ -111,11 +111,12 @@ export class Handshake {
     this.#asked.clear();
   }
 
-  /** Learners: the leader said whether a session is alive. */
+  /** Members: the leader said whether a session is alive. */
   revalidated(session: SessionId, valid: boolean): void {
     const conn = this.#asked.get(session);
     if (conn === undefined) return;
     this.#asked.delete(session);
+    if (valid && conn.state === "deciding") this.#state.moves.holdRequests(conn);
     this.finish(conn, valid);
   }
 
@@ -186,20 +187,20 @@ export class Handshake {
     if (!isPasswordOf(id, password)) return this.finish(conn, false);
     const before = state.bySession.get(id);
     if (before !== undefined) state.close(before);
-    state.pending.awaitOrphans(conn, id, state.mono);
     this.#attach(conn, id);
     const own = local?.get(id);
     if (local !== null && own !== undefined) {
       conn.session = own;
       conn.isLocal = true;
+      state.pending.awaitOrphans(conn, state.mono);
       this.finish(conn, local.touchSession(own, conn.timeoutMs, state.mono));
-    } else if (tracker !== null) {
-      const valid = tracker.touch(id, conn.timeoutMs, state.mono);
-      if (valid) tracker.setOwner(id, LOCAL);
-      this.finish(conn, valid);
+    } else if (backend.role === "standalone") {
+      state.pending.awaitOrphans(conn, state.mono);
+      this.finish(conn, tracker?.touch(id, conn.timeoutMs, state.mono) === true);
     } else if (backend.role === "read-only") {
       this.finish(conn, false);
     } else {
+      conn.awaitsMove = true;
       this.#asked.set(id, conn);
       backend.revalidate(id, conn.timeoutMs);
     }

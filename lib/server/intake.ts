@@ -278,6 +278,7 @@ export class Intake {
 
   #request(conn: Connection, xid: number, op: number): void {
     const state = this.#state;
+    if (conn.doubtedUntil !== 0 && !state.moves.admits(conn, op)) return;
     const kind = kindOf(op);
     const isStale = conn.flow.throttledSince !== 0 && this.#waitedTooLong(conn, op);
     if (kind === "read" && !conn.isWaiting && !isStale && this.#read(conn, xid, op, 0)) return;

@@ -8,15 +8,13 @@
 // through the server as always, so replies and events have their right order and content. They wait
 // in the outbox until it is certain that those txns are committed.
 
-import type { Epoch, SessionId } from "../base/ids.ts";
+import type { Epoch } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
 import type { Applied } from "../tree/tree.ts";
 import { OpCode } from "../txn/opcodes.ts";
-import type { Txn } from "../txn/txn.ts";
 import type { Connection, Waiting } from "./connection.ts";
 import { forwarded, type Intake } from "./intake.ts";
-import { kindOf } from "./op_kinds.ts";
-import { hasMoved } from "./replies.ts";
+import { BARRIER } from "./pending.ts";
 import { LOCAL } from "./request.ts";
 import type { ServerState } from "./state.ts";
 
@@ -77,6 +75,7 @@ export class Keeping {
   readonly #kept: Kept[] = [];
   readonly #reasons = new Map<Connection, CloseReason>();
   #isProlonged = false;
+  readonly #hasForgottenMoves: boolean;
   /** Writes for the audit log, which must not show what may be rolled back. */
   readonly #unaudited: [Waiting, Applied][] = [];
 
@@ -88,6 +87,7 @@ export class Keeping {
     this.#state = state;
     this.#intake = intake;
     this.#epoch = epoch;
+    this.#hasForgottenMoves = state.backend.forgetsMoves === true;
     for (const conn of state.connections) {
       // A connection that has sent nothing is mostly a probe, so it is not counted.
       if (conn.state === "fresh") state.close(conn);
@@ -98,6 +98,7 @@ export class Keeping {
       const reason = this.#whyNotKept(conn) ?? (until <= state.mono ? "timeout" : null);
       if (reason === null) {
         conn.state = "kept";
+        conn.awaitsMove = false;
         this.#kept.push({ conn, until, untilElected: endAfter(LISTENING_MS + ELECTION_MS) });
       } else {
         this.#reasons.set(conn, reason);
@@ -173,12 +174,13 @@ export class Keeping {
 
   /** The state has the next role. Sends what has waited, and forwards the open requests again. */
   release(): HoldResult {
-    const { outbox, pending, backend, flow, tracker, audit } = this.#state;
+    const { outbox, pending, backend, flow, moves, tracker, audit } = this.#state;
     this.prolong();
     this.expire();
     for (const { conn } of this.#kept) {
-      const reason = conn.isOpen ? this.#whyNotReleased(conn) : null;
-      if (reason !== null) this.close(conn, reason);
+      if (!conn.isOpen) continue;
+      if (this.#hasForgottenMoves || backend.hidesMoves === true) moves.doubt(conn);
+      if (!this.#mayForwardWrites(conn)) this.close(conn, "unsafe_request");
     }
     const result = this.#result();
     const open = this.#kept.map(({ conn }) => conn).filter(({ isOpen }) => isOpen);
@@ -209,7 +211,9 @@ export class Keeping {
     if (session?.isClosing === true && !isOwnEnd) return "session_ended";
     // The upgrade of a local session is open.
     if (!this.#exists(conn)) return "handshake";
-    for (const { op, arrivedMono } of conn.waiting ?? []) {
+    for (const { op, waitsFor, arrivedMono } of conn.waiting ?? []) {
+      // The session's move to this member may not be in the next leader's history.
+      if (op === BARRIER && waitsFor === "sync") return "handshake";
       // A new leader may put a reconfig in force without its txn.
       if (op === OpCode.reconfig) return "unsafe_request";
       // It was sent in an earlier epoch, and its client may have moved since.
@@ -218,12 +222,11 @@ export class Keeping {
     return null;
   }
 
-  #whyNotReleased(conn: Connection): CloseReason | null {
+  #mayForwardWrites(conn: Connection): boolean {
     const writes = [...conn.waiting ?? []].filter(({ waitsFor }) => waitsFor === "commit");
-    const isSafe = this.#state.backend.sharesOwner === true
-      ? writes.length === 0 && !mayHaveUnreadWrite(conn)
-      : writes.every((write) => this.#intake.mayForward(write));
-    return isSafe ? null : "unsafe_request";
+    return writes.every((write) =>
+      !this.#state.moves.mayBeStale(conn, write.op) && this.#intake.mayForward(write)
+    );
   }
 
   #exists({ isLocal, sessionId }: Connection): boolean {
@@ -261,28 +264,4 @@ function keptUntil(conn: Connection, heardAt: Millis, now: Millis, leastMs: Mill
   const since = Math.min(heardAt, waiting?.first()?.arrivedMono ?? heardAt);
   const elected = now + Math.min(leastMs, ELECTION_SHARE * timeoutMs);
   return Math.max(since + TIMEOUT_SHARE * timeoutMs, elected);
-}
-
-/** Of a frame: its length and the xid come before the op. */
-const OP_AT = 8;
-
-function mayHaveUnreadWrite({ frames, flow }: Connection): boolean {
-  if (flow.isHeld) return true; // the rest is in the socket
-  const bytes = frames.queue.take(frames.queue.size);
-  if (bytes.length > 0) frames.push(bytes);
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  for (let at = 0; at < bytes.length; at = frames.endIn(bytes, at)) {
-    const isWhole = frames.endIn(bytes, at) >= at + OP_AT + 4;
-    if (!isWhole || kindOf(view.getInt32(at + OP_AT)) === "write") return true;
-  }
-  return false;
-}
-
-/**
- * The session whose client may use another server, to judge by a txn that we did not send; else
- * null.
- */
-export function rivalledBy({ header }: Txn, applied: Applied): SessionId | null {
-  const isOfSession = header.type === OpCode.createSession || header.type === OpCode.closeSession;
-  return isOfSession || hasMoved(applied) ? null : header.clientId;
 }

@@ -9,6 +9,8 @@ export interface ServerOptions {
   readonly tickTimeMs: number;
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
+  /** No client of another machine can connect. */
+  readonly listensOnLoopbackOnly: boolean;
   /** Longest frame taken from a client (`jute.maxbuffer`). */
   readonly frameLimit: number;
   /** Longest string or buffer inside one: the frame limit and its extra. */

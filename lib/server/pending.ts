@@ -8,8 +8,8 @@ import { assert } from "../base/assert.ts";
 import { Deque } from "../base/deque.ts";
 import type { SessionId } from "../base/ids.ts";
 import { OpCode } from "../txn/opcodes.ts";
-import type { Txn } from "../txn/txn.ts";
-import type { Connection, Waiting } from "./connection.ts";
+import { isMove, type Txn } from "../txn/txn.ts";
+import type { Connection, Waiting, WaitsFor } from "./connection.ts";
 import type { RequestThrottle } from "./throttle.ts";
 
 export class PendingRequests {
@@ -138,33 +138,40 @@ export class PendingRequests {
    * one. A client that lost its connection checks whether its write was done. It must not read "no"
    * just before the write is applied.
    */
-  awaitOrphans(conn: Connection, id: SessionId, nowMono: number): void {
-    const last = this.#orphans.get(id);
+  awaitOrphans(conn: Connection, nowMono: number): void {
+    const last = this.#orphans.get(conn.sessionId);
     if (last === undefined) return;
     // A session has one connection at a time, so an earlier barrier belongs to a closed one.
     if (last.unblocks !== null) this.#throttle.left(0);
-    last.unblocks = {
-      conn,
-      sessionId: last.sessionId,
-      xid: 0,
-      op: BARRIER,
-      body: NOTHING,
-      ids: conn.ids,
-      arrivedMono: nowMono,
-      waitsFor: "barrier",
-      err: null,
-      unblocks: null,
-    };
+    last.unblocks = barrier(conn, "barrier", nowMono);
     this.add(last.unblocks);
+  }
+
+  /** The same for the writes at other members. The caller sends the leader a sync. */
+  awaitSync(conn: Connection, nowMono: number): void {
+    this.add(barrier(conn, "sync", nowMono));
   }
 }
 
 /** The op of a request that only keeps a place in line. */
-const BARRIER = -0x7fffffff;
+export const BARRIER = -0x7fffffff;
 const NOTHING = new Uint8Array(0);
+
+const barrier = (conn: Connection, waitsFor: WaitsFor, arrivedMono: number): Waiting => ({
+  conn,
+  sessionId: conn.sessionId,
+  xid: 0,
+  op: BARRIER,
+  body: NOTHING,
+  ids: conn.ids,
+  arrivedMono,
+  waitsFor,
+  err: null,
+  unblocks: null,
+});
 
 function isAnswer(txn: Txn, request: Waiting): boolean {
   const { clientId, cxid, type } = txn.header;
   return cxid === request.xid && clientId === request.sessionId &&
-    (type === request.op || type === OpCode.error);
+    (type === request.op || (type === OpCode.error && !isMove(txn)));
 }

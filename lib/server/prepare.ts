@@ -24,7 +24,14 @@ import { decodeText } from "../codec/input.ts";
 import type { OwnerOptions } from "../tree/owner.ts";
 import type { Tree } from "../tree/tree.ts";
 import { ErrorCode, OpCode, opName } from "../txn/opcodes.ts";
-import { DIGEST_VERSION, makeTxn, type Txn, type TxnBody, type TxnPart } from "../txn/txn.ts";
+import {
+  DIGEST_VERSION,
+  makeTxn,
+  MOVE_XID,
+  type Txn,
+  type TxnBody,
+  type TxnPart,
+} from "../txn/txn.ts";
 import { type Limits, WIDE_LIMITS } from "./limits.ts";
 import { type MultiOp, readMultiOps } from "./multi_ops.ts";
 import { addsData } from "./op_kinds.ts";
@@ -218,6 +225,8 @@ export class Prepare {
         return this.#reconfig(txn, input);
       case OpCode.deleteContainer:
         return this.#deleteContainer(request, txn, input);
+      case OpCode.error:
+        return request.cxid === MOVE_XID ? ErrorCode.OK : ErrorCode.UNIMPLEMENTED;
       default:
         return ErrorCode.UNIMPLEMENTED; // a check outside a multi, or not a write
     }

@@ -7,6 +7,7 @@ import type { SessionId } from "../base/ids.ts";
 import type { Instant } from "../ports.ts";
 import type { Id } from "../records/data.ts";
 import { OpCode } from "../txn/opcodes.ts";
+import { MOVE_XID } from "../txn/txn.ts";
 
 /** The owner of a session at the leader: this server, or the link of a learner. */
 export interface Owner {
@@ -35,6 +36,11 @@ export function expiryRequest(sessionId: SessionId, owner: Owner): Request {
   return { sessionId, cxid: 0, op: OpCode.closeSession, body: new Uint8Array(0), auth: [], owner };
 }
 
+/** The request by which a leader logs that a session has moved to this owner. */
+export function moveRequest(sessionId: SessionId, owner: Owner): Request {
+  return { sessionId, cxid: MOVE_XID, op: OpCode.error, body: new Uint8Array(0), auth: [], owner };
+}
+
 /** The role in which a server serves clients. */
 export type RoleName = "standalone" | "leader" | "follower" | "observer" | "read-only";
 
@@ -43,11 +49,13 @@ export interface Backend {
   readonly role: RoleName;
   /** Learners: the leader is a 3.4 server, which does not know the ops that 3.5 added. */
   readonly isLeaderBefore35?: boolean;
+  /** The leader keeps the moves of sessions in its memory alone, as Java does (moves.ts). */
+  readonly forgetsMoves?: boolean;
   /**
-   * An observer of a follower. The leader takes that follower for the owner of our sessions, so it
-   * cannot tell when a client moves there or to another of its observers.
+   * A move before this role may have passed unseen, and the leader would not refuse the old
+   * connection. A snapshot shows no move, and a follower owns the sessions of all its observers.
    */
-  readonly sharesOwner?: boolean;
+  readonly hidesMoves?: boolean;
   /**
    * Members: false when the others may have gone on without this one (quorum.md 7.15). No client
    * is answered then. The role ends soon, unless a packet renews the lease.
@@ -67,7 +75,7 @@ export interface Backend {
    */
   submit(request: Request, now?: Instant): void;
   /**
-   * Learners only: is this session alive, and is it ours from now on? Answered once by
+   * Members: is this session alive, and is it ours from now on? Answered once by
    * `Server.revalidated(session, valid)`.
    */
   revalidate(session: SessionId, timeoutMs: number): void;

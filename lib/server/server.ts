@@ -9,6 +9,7 @@
 //
 // Must agree with Java's ZooKeeperServer, ServerCnxnFactory and CommitProcessor (client.md 8).
 
+import { isLoopback } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import { earlier } from "../base/earlier.ts";
 import { Rarely } from "../base/rarely.ts";
@@ -24,7 +25,7 @@ import { Expiry } from "./expiry.ts";
 import { Handshake } from "./handshake.ts";
 import { Inspection } from "./inspect.ts";
 import { Intake } from "./intake.ts";
-import { type CloseReason, type HoldResult, Keeping, rivalledBy } from "./keeping.ts";
+import { type CloseReason, type HoldResult, Keeping } from "./keeping.ts";
 import { LocalSessions } from "./local_sessions.ts";
 import { countWrite, NamespaceMeter } from "./namespaces.ts";
 import { NO_OP, shortName } from "./op_kinds.ts";
@@ -231,11 +232,11 @@ export class Server {
     state.longLists.committed(txn.body);
     state.surveys.committed(txn, applied, write);
     if (write !== null) this.#finish(write, applied);
-    else if (state.bySession.size > 0) this.#noteRival(rivalledBy(txn, applied));
+    else if (state.bySession.size > 0) this.#noteRival(state.moves.rivalledBy(txn, applied));
     if (header.type === OpCode.closeSession) this.#closeSession(header.clientId);
   }
 
-  /** Learners: the leader's answer to {@link Backend.revalidate}. */
+  /** Members: the leader's answer to {@link Backend.revalidate}. */
   revalidated(session: SessionId, valid: boolean): void {
     this.#state.readClock();
     this.#handshake.revalidated(session, valid);
@@ -397,11 +398,8 @@ export class Server {
   }
 
   /** A new leader does not know who owns a session, so it would not refuse our old connection. */
-  #noteRival(session: SessionId | null): void {
-    const conn = session === null ? undefined : this.#state.bySession.get(session);
-    if (conn === undefined) return;
-    conn.hasRival = true;
-    this.#keeping?.close(conn, "session_moved");
+  #noteRival(conn: Connection | null): void {
+    if (conn !== null) this.#keeping?.close(conn, "session_moved");
   }
 
   // ---- helpers ------------------------------------------------------------------------------------
@@ -480,6 +478,3 @@ function firedWatches(meters: Meters): (type: EventType, count: number) => void 
   };
   return (type, count) => tallies[type].add(count);
 }
-
-const isLoopback = (address: string): boolean =>
-  address.startsWith("127.") || address === "0:0:0:0:0:0:0:1";

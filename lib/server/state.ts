@@ -20,6 +20,7 @@ import { FlowControl, type FlowHandler } from "./flow.ts";
 import { Leases } from "./leases.ts";
 import { type Limits, WIDE_LIMITS } from "./limits.ts";
 import { LongLists } from "./long_lists.ts";
+import { Moves } from "./moves.ts";
 import type { ServerOptions } from "./options.ts";
 import { Outbox } from "./outbox.ts";
 import type { SessionIds } from "./passwords.ts";
@@ -95,6 +96,7 @@ export class ServerState {
   readonly estimate: ReadEstimate;
   readonly flow: FlowControl;
   readonly leases: Leases;
+  readonly moves: Moves = new Moves(this);
   readonly outbox: Outbox;
   readonly slow: SlowRequests;
   readonly accounting: Accounting;

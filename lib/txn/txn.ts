@@ -48,7 +48,7 @@ import {
   writeTxnDigest,
   writeTxnHeader,
 } from "../records/txn.ts";
-import { OpCode, opName } from "./opcodes.ts";
+import { ErrorCode, OpCode, opName } from "./opcodes.ts";
 
 /** A body with its kind. Buffers in a decoded body are views into the txn's bytes. */
 export type TxnBody =
@@ -285,5 +285,12 @@ function writeMulti(out: Output, parts: readonly TxnPart[]): void {
   }
 }
 
-/** The txn of a failed request changes nothing and has no digest, so it confirms no tree. */
-export const isFailedRequest = (txn: Txn): boolean => txn.header.type === OpCode.error;
+/** The txn of a failed request or a move changes nothing and has no digest, so it confirms no tree. */
+export const isEmptyTxn = (txn: Txn): boolean => txn.header.type === OpCode.error;
+
+/** The cxid of a move. No client library gives this xid to a request. */
+export const MOVE_XID = -1000;
+
+/** Whether the txn says that its session has moved to a new connection (quorum.md 7.17). */
+export const isMove = ({ header, body }: Txn): boolean =>
+  header.cxid === MOVE_XID && body.kind === "error" && body.record.err === ErrorCode.OK;

@@ -6,7 +6,7 @@
 import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { clearTimeout, setTimeout } from "node:timers";
-import { isAnyHost, javaHost } from "../base/address.ts";
+import { isAnyHost, isLoopback, javaHost } from "../base/address.ts";
 import { ExitCode } from "../base/errors.ts";
 import type { Complaint, Config, Member } from "../config/config.ts";
 import { orderAsJava } from "../host/net/address_order.ts";
@@ -38,9 +38,6 @@ const thisMachine = (config: Config): Machine => ({
     }),
   addresses: () => Object.values(networkInterfaces()).flat().map((own) => own?.address ?? ""),
 });
-
-const isLoopback = (address: string): boolean =>
-  /^(127\.|0:0:0:0:0:0:0:1$)/.test(javaHost(address));
 
 /** For a check of the configuration. A name without an address causes no complaint. */
 export async function loopbackComplaints(

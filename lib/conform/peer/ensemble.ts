@@ -1,15 +1,12 @@
 // Which members the kit plays, from the configuration of the tested server. The kit only plays on
 // this machine, so that it can never vote in an ensemble that is in use.
 
-import { isAnyHost } from "../../base/address.ts";
+import { isAnyHost, isLoopback } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import { type Config, configText } from "../../config/config.ts";
 import type { Ensemble, Place } from "./stage.ts";
 
 const refuse = (why: string, hint: string): Fault => new Fault("CONFIG", why, { hint });
-
-const isLoopback = (host: string): boolean =>
-  /^(localhost|127(\.\d+){3}|(0*:)*0*:0*1)$/.test(host.toLowerCase());
 
 /** Throws Fault CONFIG when the kit cannot or must not play the other members. */
 export function ensembleOf(config: Config): Ensemble {

@@ -5,7 +5,7 @@ import { Deque } from "../../base/deque.ts";
 import type { Zxid } from "../../base/ids.ts";
 import type { Instant, Trace } from "../../ports.ts";
 import type { Prepare } from "../../server/prepare.ts";
-import { LOCAL, type Request } from "../../server/request.ts";
+import { LOCAL, type Owner, type Request } from "../../server/request.ts";
 import { OpCode } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
 import type { MembershipChange } from "../../zab/changeover.ts";
@@ -27,6 +27,8 @@ export class Ordering {
   /** Null unless the leader serves. */
   #prepare: Prepare | null = null;
   #pause: Pause | null = null;
+  /** Marks the syncs of the present clients. Those of a replaced tree get no answer. */
+  #clients: Owner = LOCAL;
   /** Requests of this server, which are ordered together at the end of the turn. */
   readonly #submitted: Request[] = [];
   /** Requests in their final order, and the size limit of each txn if it is not the usual one. */
@@ -55,6 +57,7 @@ export class Ordering {
   /** From now on, `prepare` makes the txns. */
   open(prepare: Prepare): void {
     this.#prepare = prepare;
+    this.#clients = { ...LOCAL };
   }
 
   /** The role has ended: nothing more is ordered. */
@@ -76,6 +79,11 @@ export class Ordering {
   /** Keeps a request of this server for {@link orderSubmitted}. */
   submit(request: Request): void {
     this.#submitted.push(request);
+  }
+
+  /** The same for a sync, which keeps its place among the writes. */
+  submitSync(request: Request): void {
+    this.submit({ ...request, owner: this.#clients });
   }
 
   orderSubmitted(now: Instant): void {
@@ -110,7 +118,7 @@ export class Ordering {
     if (!this.isPaused) this.#propose(now);
   }
 
-  /** Proposes the writes together. The sync of a learner keeps its place among them. */
+  /** Proposes the writes together. A sync keeps its place among them. */
   #propose(now: Instant): void {
     const loop = this.#loop;
     const admitted = this.#admitted;
@@ -123,10 +131,11 @@ export class Ordering {
       admitted.shift();
       const sizeLimit = this.#sizeLimits.shift();
       const learner = request.owner instanceof ConnectedLearner ? request.owner : null;
-      if (request.op === OpCode.sync && learner !== null) {
+      if (request.op === OpCode.sync) {
+        if (learner === null && request.owner !== this.#clients) continue;
         if (txns.length > 0) loop.step({ type: "proposed", txns, change }, now);
         txns = [];
-        loop.step({ type: "syncAsked", link: learner.link }, now);
+        loop.step({ type: "syncAsked", link: learner?.link }, now);
         continue;
       }
       const txn = prepare.prepare(request, now, sizeLimit);

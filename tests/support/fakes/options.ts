@@ -31,6 +31,7 @@ export function defaultServerOptions(auth: AuthOptions, tickTimeMs = 3000): Serv
     tickTimeMs,
     minSessionTimeoutMs: 2 * tickTimeMs,
     maxSessionTimeoutMs: 20 * tickTimeMs,
+    listensOnLoopbackOnly: false,
     frameLimit: JUTE_MAX_BUFFER,
     recordLimit: 2 * JUTE_MAX_BUFFER,
     auth,
