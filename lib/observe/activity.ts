@@ -4,7 +4,7 @@
 import { hex } from "../base/ids.ts";
 import { parentOf } from "../tree/paths.ts";
 import { ErrorCode, OpCode } from "../txn/opcodes.ts";
-import type { Txn, TxnBody, TxnPart } from "../txn/txn.ts";
+import { isMove, type Txn, type TxnBody, type TxnPart } from "../txn/txn.ts";
 import { Account } from "../usage/account.ts";
 import { noCounts } from "../usage/counts.ts";
 import { type Entry, Ledger } from "../usage/ledger.ts";
@@ -18,8 +18,8 @@ const ROWS_MAX = 2000;
 
 const ONE_WRITE = { ...noCounts(), cost: 1, writes: 1 };
 
-/** How a session began or ended. The leader ends one that has expired, with a cxid of 0. */
-export type SessionEvent = "opened" | "closed" | "expired";
+/** How a session began, moved or ended. The leader ends one that has expired, with a cxid of 0. */
+export type SessionEvent = "opened" | "moved" | "closed" | "expired";
 
 type Tables = Record<"sessions" | "paths" | "kinds" | "ephemerals" | "sessionEvents", Entry[]>;
 
@@ -33,9 +33,11 @@ export class Activity {
   readonly #sessionEvents = new Ledger(NAMES_MAX, WINDOW_SECONDS, (name) => name);
   #second = 0;
 
-  committed({ header, body, bytes }: Txn): void {
-    const event = sessionEventOf(header.type, header.cxid);
+  committed(txn: Txn): void {
+    const { header, body, bytes } = txn;
+    const event = isMove(txn) ? "moved" : sessionEventOf(header.type, header.cxid);
     if (event !== null) this.#sessionEvents.add(event, this.#second, ONE_WRITE);
+    if (event === "moved") return; // no client has asked for it
     const client = hex(header.clientId);
     const isMulti = body.kind === "multi" && body.parts.length > 0;
     const parts = isMulti ? body.parts : [{ type: header.type, body }];

@@ -4,8 +4,7 @@
 import type { ProcessFamily } from "../admin/prometheus.ts";
 import type { Sid, Zxid } from "../base/ids.ts";
 import type { Tree } from "../tree/tree.ts";
-import { opName } from "../txn/opcodes.ts";
-import type { Txn } from "../txn/txn.ts";
+import { type Txn, txnName } from "../txn/txn.ts";
 
 export class EnsembleMetrics {
   readonly #writes = new Map<string, number>();
@@ -19,10 +18,11 @@ export class EnsembleMetrics {
     this.#counted = from;
   }
 
-  committed({ header }: Txn): void {
+  committed(txn: Txn): void {
+    const { header } = txn;
     if (header.zxid <= this.#counted) return;
     this.#counted = header.zxid;
-    const kind = opName(header.type);
+    const kind = txnName(txn);
     this.#writes.set(kind, (this.#writes.get(kind) ?? 0) + 1);
   }
 

@@ -52,6 +52,7 @@ export function frameOf(
   const byCost = { numbers: ["writes/s", "total", "cost%"], sort: 2 };
   const count = (event: string): number =>
     sessionEvents.find(({ name }) => name === event)?.recent.writes ?? 0;
+  const moved = count("moved") > 0 ? `, ${count("moved")} moved` : "";
   const byWrites = kinds.filter(({ recent }) => recent.writes > 0).map(rowOf).sort((a, b) =>
     b.numbers[0] - a.numbers[0]
   );
@@ -77,7 +78,7 @@ export function frameOf(
     summary: [
       `${rateText(writes)} writes/s${parts.length > 0 ? `: ${parts.join(", ")}` : ""}`,
       `${facts.sessions} sessions (${count("opened")} opened, ${count("closed")} closed, ` +
-      `${count("expired")} expired in ${seconds} s), ${facts.znodes} znodes, ` +
+      `${count("expired")} expired${moved} in ${seconds} s), ${facts.znodes} znodes, ` +
       sizeText(facts.bytes),
       ...findings,
     ],

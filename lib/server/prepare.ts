@@ -23,15 +23,8 @@ import { readCreateSessionTxn, type TxnDigest, type TxnHeader } from "../records
 import { decodeText } from "../codec/input.ts";
 import type { OwnerOptions } from "../tree/owner.ts";
 import type { Tree } from "../tree/tree.ts";
-import { ErrorCode, OpCode, opName } from "../txn/opcodes.ts";
-import {
-  DIGEST_VERSION,
-  makeTxn,
-  MOVE_XID,
-  type Txn,
-  type TxnBody,
-  type TxnPart,
-} from "../txn/txn.ts";
+import { ErrorCode, MOVE_XID, OpCode, opName } from "../txn/opcodes.ts";
+import { DIGEST_VERSION, makeTxn, type Txn, type TxnBody, type TxnPart } from "../txn/txn.ts";
 import { type Limits, WIDE_LIMITS } from "./limits.ts";
 import { type MultiOp, readMultiOps } from "./multi_ops.ts";
 import { addsData } from "./op_kinds.ts";

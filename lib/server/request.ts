@@ -6,8 +6,7 @@
 import type { SessionId } from "../base/ids.ts";
 import type { Instant } from "../ports.ts";
 import type { Id } from "../records/data.ts";
-import { OpCode } from "../txn/opcodes.ts";
-import { MOVE_XID } from "../txn/txn.ts";
+import { MOVE_XID, OpCode } from "../txn/opcodes.ts";
 
 /** The owner of a session at the leader: this server, or the link of a learner. */
 export interface Owner {

@@ -127,6 +127,17 @@ export const isWrite = (op: number): boolean =>
     ? (WRITES >>> op & 1) === 1
     : op === OpCode.createSession || op === OpCode.closeSession || op === OpCode.error;
 
+/** The cxid of a move. No client library gives this xid to a request. */
+export const MOVE_XID = -1000;
+
+/** Whether a txn says that its session has moved to a new connection (quorum.md 7.17). */
+export const isMoveOf = (type: number, cxid: number, err: number): boolean =>
+  cxid === MOVE_XID && type === OpCode.error && err === ErrorCode.OK;
+
+/** The name of a txn's type. A move has the type of a failed request, and a name of its own. */
+export const txnNameOf = (type: number, cxid: number, err: number): string =>
+  isMoveOf(type, cxid, err) ? "moveSession" : opName(type);
+
 const reversed = (table: Readonly<Record<string, number>>): ReadonlyMap<number, string> =>
   new Map(Object.entries(table).map(([name, code]) => [code, name]));
 

@@ -48,7 +48,7 @@ import {
   writeTxnDigest,
   writeTxnHeader,
 } from "../records/txn.ts";
-import { ErrorCode, OpCode, opName } from "./opcodes.ts";
+import { ErrorCode, isMoveOf, OpCode, opName, txnNameOf } from "./opcodes.ts";
 
 /** A body with its kind. Buffers in a decoded body are views into the txn's bytes. */
 export type TxnBody =
@@ -288,9 +288,12 @@ function writeMulti(out: Output, parts: readonly TxnPart[]): void {
 /** The txn of a failed request or a move changes nothing and has no digest, so it confirms no tree. */
 export const isEmptyTxn = (txn: Txn): boolean => txn.header.type === OpCode.error;
 
-/** The cxid of a move. No client library gives this xid to a request. */
-export const MOVE_XID = -1000;
-
-/** Whether the txn says that its session has moved to a new connection (quorum.md 7.17). */
+/** See {@link isMoveOf}. */
 export const isMove = ({ header, body }: Txn): boolean =>
-  header.cxid === MOVE_XID && body.kind === "error" && body.record.err === ErrorCode.OK;
+  isMoveOf(header.type, header.cxid, errOf(body));
+
+/** See {@link txnNameOf}. */
+export const txnName = ({ header, body }: Txn): string =>
+  txnNameOf(header.type, header.cxid, errOf(body));
+
+const errOf = (body: TxnBody): number => body.kind === "error" ? body.record.err : ErrorCode.OK;

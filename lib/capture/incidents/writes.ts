@@ -4,7 +4,7 @@
 // been quiet for a while. If more steps come after all, it is reported again.
 
 import { longOf, makerOf, type SessionId, type Zxid } from "../../base/ids.ts";
-import { OpCode, opName } from "../../txn/opcodes.ts";
+import { isMoveOf, OpCode, txnNameOf } from "../../txn/opcodes.ts";
 import type { Connection } from "../connection.ts";
 import { hostOf } from "../members.ts";
 import type { WriteHop, WriteIncident } from "../message.ts";
@@ -227,6 +227,7 @@ export class Writes {
       this.#nameServer(origin.conn, forwarded.conn);
     }
     const path = origin?.pending.pathAt(at) ?? NO_PATH;
+    const hasRequest = cxid !== 0 && !isMoveOf(txn.type, cxid, txn.error);
     const write: Write = {
       high,
       low,
@@ -242,7 +243,7 @@ export class Writes {
       hops: [],
       replied: NaN,
       origin,
-      awaitsReply: origin !== null || (client === null && cxid !== 0 && this.#searchFor(session)),
+      awaitsReply: origin !== null || (client === null && hasRequest && this.#searchFor(session)),
       last: time,
       reported: undefined,
     };
@@ -336,7 +337,7 @@ export class Writes {
       zxid,
       session: write.session,
       cxid: write.cxid,
-      op: opName(write.op),
+      op: txnNameOf(write.op, write.cxid, write.error),
       path: write.path,
       error: write.error,
       requested: known(write.requested),

@@ -3,7 +3,7 @@
 // learner dialled, so the client side of the connection is the learner's.
 
 import { decodeText } from "../../codec/input.ts";
-import { OpCode, opName, packetName, PacketType } from "../../txn/opcodes.ts";
+import { OpCode, opName, packetName, PacketType, txnNameOf } from "../../txn/opcodes.ts";
 import { PROBE_SESSION } from "../../wire/packets.ts";
 import type { Protocol, SnapshotPartName } from "../message.ts";
 import { i32, i64 } from "../packets/bytes.ts";
@@ -335,7 +335,13 @@ export class QuorumConversation extends FramedConversation {
     }
     if (!this.state.wantsMessages) return NOTHING;
     return {
-      ...{ session, xid: cxid, path, error: error === 0 ? null : error, note: opName(type) },
+      ...{
+        session,
+        xid: cxid,
+        path,
+        error: error === 0 ? null : error,
+        note: txnNameOf(type, cxid, error),
+      },
       parts: type === OpCode.multi ? parts : null,
     };
   }

@@ -9,7 +9,7 @@ import type { Json } from "../../codec/json.ts";
 import type { ACL, StatPersisted } from "../../records/data.ts";
 import type { TreeView } from "../../tree/view.ts";
 import { errorName, opName } from "../../txn/opcodes.ts";
-import type { Txn, TxnBody } from "../../txn/txn.ts";
+import { isMove, type Txn, type TxnBody, txnName } from "../../txn/txn.ts";
 
 type JsonObject = { readonly [key: string]: Json };
 
@@ -23,10 +23,11 @@ const time = (millis: bigint): string => {
   return Number.isNaN(date.getTime()) ? `${millis} ms` : date.toISOString();
 };
 
-export function txnText({ header, body, digest }: Txn, what: string = bodyText(body)): string {
+export function txnText(txn: Txn, what: string = bodyText(txn.body)): string {
+  const { header, digest } = txn;
   const sum = digest === null ? "" : ` digest ${hex(digest.treeDigest)}`;
   return `${time(header.time)} zxid ${hex(header.zxid)} session ${hex(header.clientId)} ` +
-    `cxid ${header.cxid} ${opName(header.type)} ${what}${sum}`;
+    `cxid ${header.cxid} ${txnName(txn)} ${isMove(txn) ? "" : what}${sum}`;
 }
 
 /**
@@ -65,14 +66,15 @@ function commonSubtree(one: string, other: string): string {
 }
 
 /** Without data, its length takes its place. */
-export function txnJson({ header, body, digest }: Txn, withData = true): JsonObject {
+export function txnJson(txn: Txn, withData = true): JsonObject {
+  const { header, body, digest } = txn;
   return {
     zxid: hex(header.zxid),
     session: hex(header.clientId),
     cxid: header.cxid,
     time: time(header.time),
-    type: opName(header.type),
-    ...bodyJson(body, withData),
+    type: txnName(txn),
+    ...(isMove(txn) ? {} : bodyJson(body, withData)),
     digest: digest === null ? null : hex(digest.treeDigest),
   };
 }
