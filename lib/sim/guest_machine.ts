@@ -27,10 +27,10 @@ export class GuestMachine {
   readonly #cluster: Cluster;
   #starts = 0;
 
-  constructor(cluster: Cluster, number: number) {
+  constructor(cluster: Cluster, number: number, host: string = `10.0.4.${number}`) {
     this.#cluster = cluster;
     this.name = `guest${number}`;
-    this.host = `10.0.4.${number}`;
+    this.host = host;
     this.storage = new SimStorage(cluster.world, this.name);
   }
 

@@ -1,14 +1,14 @@
 // What happens in a scenario, as lines that do not depend on log texts: packets between members
-// when they are written, what is durable on each disk, and the roles of members. PINGs and
+// when they are written, what is durable on each disk, and the roles of members. PINGs, probes and
 // notifications of elections are omitted, because there are many and they say little.
 
 import { epochOf, hex, type Zxid } from "../base/ids.ts";
 import { Input } from "../codec/input.ts";
 import { type QuorumPacket, readAckEpoch, readForwardedHeader } from "../records/quorum.ts";
 import { opName, packetName, PacketType } from "../txn/opcodes.ts";
-import type { Txn } from "../txn/txn.ts";
+import { type Txn, txnName } from "../txn/txn.ts";
 import { PacketReader } from "../wire/learner.ts";
-import { dataOf, txnOf } from "../wire/packets.ts";
+import { dataOf, PROBE_SESSION, txnOf } from "../wire/packets.ts";
 import { type Cluster, isLearnerPort, type Node } from "./cluster.ts";
 import type { SimLink } from "./network.ts";
 
@@ -86,7 +86,7 @@ export class ScriptTrace {
   }
 
   #packet(link: SimLink, packet: QuorumPacket): void {
-    if (packet.type === PacketType.PING) return;
+    if (packet.type === PacketType.PING || isProbe(packet)) return;
     const from = nameOf(link.local.host);
     const to = nameOf(link.remote.host);
     const type = packetName(packet.type);
@@ -175,7 +175,12 @@ function detailOf(packet: QuorumPacket): string {
   }
 }
 
-function txnText({ header, body }: Txn): string {
+/** A probe and its answer both begin with the session. */
+const isProbe = (packet: QuorumPacket): boolean =>
+  packet.type === PacketType.REVALIDATE && new Input(dataOf(packet)).long() === PROBE_SESSION;
+
+function txnText(txn: Txn): string {
+  const { body } = txn;
   const path = "record" in body && "path" in body.record ? ` ${body.record.path ?? ""}` : "";
-  return `${opName(header.type)}${path}`;
+  return `${txnName(txn)}${path}`;
 }

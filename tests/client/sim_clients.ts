@@ -30,10 +30,10 @@ export class SimClients {
     );
   }
 
-  client(options = {}, nodes = this.cluster.nodes) {
+  client({ host: chosen, ...options } = {}, nodes = this.cluster.nodes) {
     const number = this.#places.size + 1;
     const proc = new Process(this.world, `client ${number}`);
-    const host = `10.0.1.${number}`;
+    const host = chosen ?? `10.0.1.${number}`;
     const servers = nodes.map((_, at) => ({
       host: nodes[(at + number) % nodes.length].host,
       port: CLIENT_PORT,

@@ -67,12 +67,20 @@ describe("when the leader's machine dies, the other zkpeers keep their clients",
         }
         const diedAt = sim.world.now;
         unplug(sim, sim.leader);
-        const stats = await Promise.all(writers.map((zk) => zk.set("/", "")));
+        // After a Java leader an open write closes its connection (moves_test.ts). If the next one
+        // is Java's too, replies wait for its first PING.
+        const writes = sim.leader.kind === OURS;
+        const ask = (zk) => writes ? zk.set("/", "") : zk.sync();
+        const stats = await Promise.all(writers.map(ask));
         const ms = sim.world.now - diedAt;
-        assert.ok(ms > SYNC_MS - 1000 && ms < SYNC_MS + 1400, `${ms} ms`);
-        const versions = stats.map(({ version }) => version - writers.length);
-        assert.deepEqual(versions.sort(), writers.map((_, i) => i + 1), "each is executed once");
+        const pingMs = sim.cluster.leader().kind === OURS ? 0 : 1000;
+        assert.ok(ms > SYNC_MS - 1000 && ms < SYNC_MS + 1400 + pingMs, `${ms} ms`);
+        if (writes) {
+          const versions = stats.map(({ version }) => version - writers.length);
+          assert.deepEqual(versions.sort(), writers.map((_, i) => i + 1), "each is executed once");
+        }
         await sim.sleep(2 * SESSION.timeoutMs);
+        for (const zk of writers) await zk.set("/", "");
         assert.deepEqual([...idlers, ...writers].flatMap(({ seen }) => seen), []);
       }, options),
     );
@@ -124,13 +132,13 @@ describe("when the leader's machine dies, the other zkpeers keep their clients",
 
   for (const kind of [OURS, JAVA]) {
     it(
-      `and so does a guest of ${kind} voters, with sessions of more than three times syncLimit`,
+      `and so does a guest of ${kind} voters`,
       stories(async (sim) => {
-        const guest = new GuestMachine(sim.cluster, 1);
+        const guest = new GuestMachine(sim.cluster, 1, "127.0.0.1");
         const list = [1n, 2n, 3n].map((sid) => memberLine(sid, false));
         guest.start(list, { client: { host: guest.host, port: CLIENT_PORT }, tickTimeMs: 2000 });
         await sim.until(() => guest.isJoined);
-        const zk = await sim.at(guest, { timeoutMs: 36_000 });
+        const zk = await sim.at(guest, { ...SESSION, host: "127.0.0.2" });
         await zk.set("/", "");
         unplug(sim, sim.leader);
         await zk.set("/", "");
@@ -218,16 +226,12 @@ it(
   "nor if the client has moved long before its member lost the leader",
   stories(async (sim) => {
     const [node, other] = sim.others;
-    const zk = await sim.at(node, SESSION);
+    const zk = await sim.at(node, { ...SESSION, nodes: [node, other] });
     await zk.set("/", "");
-    const { internet } = sim.cluster;
-    const [{ host }] = node.peer.server.inspection.connections();
-    internet.cut(host, node.host);
-    const write = zk.create("/late").catch(() => {});
-    await write;
-    const reader = await sim.at(other);
-    await reader.sync();
-    assert.equal(await reader.exists("/late"), null);
+    const host = sim.hostOf(zk);
+    sim.cluster.internet.cut(host, node.host);
+    await zk.create("/late").catch(() => {});
+    assert.equal(await zk.exists("/late"), null);
     sim.leader.crash();
     await sim.until(() => node.currentEpoch === 2n && node.peer.server);
     // Whatever TCP still delivers on the old connection must find it closed.

@@ -11,14 +11,17 @@ const KEPT = { kept: 1, closed: 0 };
 const closedFor = (reason) => ({ kept: 0, closed: 1, [reason]: 1 });
 const java = (release) => ({ kinds: [release, release, release] });
 
-/** The body of a test. `story` also gets a guest, and a client of it with a session of 10 s. */
+/**
+ * The body of a test. `story` also gets a guest, and a client of it with a session of 10 s. Both have
+ * loopback addresses, as on an application's machine.
+ */
 const atGuest = (story, options) => () =>
   new HeldClients(options).run(async (sim) => {
-    const guest = new GuestMachine(sim.cluster, 1);
+    const guest = new GuestMachine(sim.cluster, 1, "127.0.0.1");
     const list = [1n, 2n, 3n].map((sid) => memberLine(sid, false));
     guest.start(list, { client: { host: guest.host, port: CLIENT_PORT } });
     await sim.until(() => guest.isJoined);
-    const zk = await sim.at(guest);
+    const zk = await sim.at(guest, { host: "127.0.0.2" });
     await zk.create("/a");
     await sim.sleep(3000);
     await story(sim, guest, zk);

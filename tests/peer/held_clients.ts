@@ -21,10 +21,9 @@ export class HeldClients extends SimClients {
   }
 
   /** A client that begins at `node`. `seen` gets its changes of state, and its events. */
-  async at(node, { moves = false, ...options } = {}) {
+  async at(node, { moves = false, nodes = moves ? this.cluster.nodes : [node], ...options } = {}) {
     const seen = [];
     const onEvent = ({ type, path }) => seen.push(`event ${type} ${path}`);
-    const nodes = moves ? this.cluster.nodes : [node];
     for (;;) {
       const zk = this.client({ timeoutMs: TIMEOUT_MS, onEvent, ...options }, nodes);
       await zk.connected();

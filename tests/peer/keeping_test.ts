@@ -33,11 +33,10 @@ async function diesBeforeCommit(sim, count, send) {
 describe("a member whose leader dies", () => {
   const ENSEMBLES = {
     "zkpeers": {},
-    "Java 3.9": { kinds: ["zkpeer", "3.9", "3.9"] },
-    "Java 3.6": { kinds: ["zkpeer", "3.6", "3.6"] },
-    "Java 3.4": { kinds: ["zkpeer", "3.4", "3.4"] },
+    "a Java 3.9 that follows it": { kinds: ["zkpeer", "3.9", "zkpeer"] },
+    "a Java 3.6 that follows it": { kinds: ["zkpeer", "3.6", "zkpeer"] },
+    "a Java 3.4 that follows it": { kinds: ["zkpeer", "3.4", "zkpeer"] },
     "an observer of zkpeers": { observers: 1 },
-    "an observer of Java": { observers: 1, kinds: ["3.9", "3.9", "3.9"] },
     "local sessions": { settings: { localSessionsEnabled: "true" } },
   };
   for (const [name, options] of Object.entries(ENSEMBLES)) {
@@ -64,6 +63,43 @@ describe("a member whose leader dies", () => {
           assert.equal(node.peer.server.inspection.outstanding, 0);
         });
       }
+    });
+  }
+
+  const JAVA_LEADERS = {
+    "Java 3.9": { kinds: ["zkpeer", "3.9", "3.9"] },
+    "Java 3.6": { kinds: ["zkpeer", "3.6", "3.6"] },
+    "Java 3.4": { kinds: ["zkpeer", "3.4", "3.4"] },
+    "an observer of Java": { observers: 1, kinds: ["3.9", "3.9", "3.9"] },
+  };
+  for (const [name, options] of Object.entries(JAVA_LEADERS)) {
+    it(`answers in order, or closes a writer, and keeps a reader: ${name}`, async () => {
+      const outcomes = new Set();
+      for (let seed = 1; seed <= 12; seed++) {
+        await new HeldClients({ seed, ...options }).run(async (sim) => {
+          const node = sim.cluster.nodes.at(options.observers ? -1 : 0);
+          const [zk, reader] = [await sim.at(node), await sim.at(node)];
+          await zk.create("/a");
+          await reader.addWatch("/a");
+          const asked = [1, 2, 3].flatMap((n) => [
+            zk.set("/a", `${n}`).then(({ version }) => version),
+            zk.get("/a").then(({ stat }) => stat.version),
+            zk.sync().then(() => "sync"),
+          ]).map((answer) => answer.catch(({ code }) => code));
+          await sim.sleep((seed - 1) / 2);
+          sim.leader.crash();
+          const answers = await Promise.all(asked);
+          const lostAt = answers.includes(LOST.code) ? answers.indexOf(LOST.code) : answers.length;
+          const wanted = [1, 2, 3].flatMap((n) => [n, n, "sync"]).fill(LOST.code, lostAt);
+          assert.deepEqual(answers, wanted, `seed ${seed}`);
+          outcomes.add(lostAt === answers.length ? "answered" : "closed");
+          const { version } = await zk.exists("/a");
+          await sim.sleep(1000);
+          assert.deepEqual(reader.seen, Array(version).fill("event 3 /a"), `seed ${seed}`);
+          assert.equal(node.peer.server.inspection.outstanding, 0);
+        });
+      }
+      assert.deepEqual(outcomes, new Set(["closed", "answered"]));
     });
   }
 
@@ -371,7 +407,8 @@ describe("a member closes a client", () => {
         await sim.until(() => node.peer.server === null);
         const unread = assert.rejects(late.create("/b"), LOST);
         await Promise.all([open, unread, reader.exists("/"), reader.sync()]);
-        assert.deepEqual(sim.holds.get(node), { kept: 1, closed: 2, unsafe_request: 2 });
+        assert.deepEqual(sim.holds.get(node), { kept: 2, closed: 1, unsafe_request: 1 });
+        assert.deepEqual([await reader.children("/"), reader.seen], [["zookeeper"], []]);
       });
     }
   });
@@ -391,6 +428,7 @@ describe("a member closes a client", () => {
       await assert.rejects(diesBeforeCommit(sim, 2, () => Promise.all(asked())), LOST);
       await modest.create("/a");
       assert.deepEqual(sim.holds.get(node), { kept: 1, closed: 1, too_much_output: 1 });
+      await greedy.exists("/"); // its move is an open request until then
       assert.equal(node.peer.server.inspection.outstanding, 0);
     }),
   );

@@ -75,7 +75,9 @@ describe("a silent leader is replaced after syncLimit, and the others keep their
           // An observer of a follower keeps only the clients that have no write open.
           const request = options.settings ? zk.sync() : zk.set("/a", "");
           const ms = await timeOf(sim, request);
-          assert.ok(ms > SYNC_MS - 1000 && ms < SYNC_MS + 1000, `${ms} ms`);
+          // It also needs two PINGs of its master to know that its report has reached the leader.
+          const reportMs = options.settings ? 2000 : 0;
+          assert.ok(ms > SYNC_MS - 1000 && ms < SYNC_MS + 1000 + reportMs, `${ms} ms`);
           assert.deepEqual(zk.seen, []);
         }, options),
       );

@@ -3,14 +3,13 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe } from "node:test";
-import { rivalledBy } from "../../lib/server/keeping.ts";
 import { expiryRequest, LOCAL } from "../../lib/server/request.ts";
-import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
+import { OpCode } from "../../lib/txn/opcodes.ts";
 import { decodeTxn } from "../../lib/txn/txn.ts";
-import { closePart, createPart, openPart, txnOf } from "../support/data/tree_txns.ts";
+import { createPart, txnOf } from "../support/data/tree_txns.ts";
 import { readers, setFrame } from "../support/fakes/crowd.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
-import { FakeServer } from "../support/fakes/server.ts";
+import { endTurn, FakeServer } from "../support/fakes/server.ts";
 import { it } from "../support/fakes/story.ts";
 import { createBody, frameOf } from "../support/safety/hazards.ts";
 
@@ -46,16 +45,15 @@ describe("a connection at the end of a role", () => {
     }
   });
 
-  for (const [silentMs, closed] of [[6000, []], [6300, ["timeout"]]]) {
-    it(`with a session of 10 s is ${closed.length ? "closed" : "kept"} ${silentMs} ms after its last reply`, () => {
+  for (const [unprovedMs, closed] of [[6000, []], [6300, ["timeout"]]]) {
+    it(`with a session of 10 s is ${closed.length ? "closed" : "kept"} ${unprovedMs} ms after the last proof`, () => {
       for (const hasAsked of [false, true]) {
         const learner = new FakeLearner();
         learner.mono += 60_000;
+        learner.prove();
         const client = learner.connect(10_000);
-        learner.mono += hasAsked ? 3000 : 0;
         if (hasAsked) client.raw(PING);
-        learner.server.inspection.resetConnections();
-        learner.mono += silentMs;
+        learner.mono += unprovedMs;
         assert.deepEqual(changeRole(learner).closed, closed);
       }
     });
@@ -182,6 +180,7 @@ describe("a connection at the end of a role", () => {
     session_moved: (leader, id) => {
       const moved = leader.dial();
       moved.connect(10_000, { id });
+      leader.tracker.setOwner(id, LOCAL);
       create(moved);
     },
     session_ended: (leader, id) => leader.server.backend.submit(expiryRequest(id, LOCAL)),
@@ -224,24 +223,22 @@ describe("a connection at the end of a role", () => {
   const PING = frameOf(-2, OpCode.ping, new Uint8Array());
   const WRITE = frameOf(7, OpCode.create, createBody("/a"));
   const UNREAD = [
-    ["nothing", [], []],
-    ["pings", [PING, PING], []],
-    ["a write behind a ping", [PING, WRITE], ["unsafe_request"]],
-    ["a ping without its last byte", [PING.subarray(0, -1)], ["unsafe_request"]],
-    ["a frame too short for an op", [Uint8Array.of(0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0)], [
-      "unsafe_request",
-    ]],
-    ["more pings than are read", [Buffer.concat(Array(100_000).fill(PING))], ["unsafe_request"]],
-    ["the beginning of a request", [PING.subarray(0, 6)], ["unsafe_request"]],
+    ["nothing", [], 0],
+    ["pings", [PING, PING], 2],
+    ["a write behind a ping", [PING, WRITE], 1, "closed"],
+    ["a ping without its last byte", [PING.subarray(0, -1)], 0],
+    ["a frame too short for an op", [Uint8Array.of(0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0)], 0, "closed"],
+    ["more pings than are read", [Buffer.concat(Array(100_000).fill(PING))], 100_000],
+    ["the beginning of a request", [PING.subarray(0, 6)], 0],
   ];
-  for (const [what, frames, closed] of UNREAD) {
-    const fate = closed.length === 0 ? "kept" : "closed";
+  for (const [what, frames, answered, fate = "kept"] of UNREAD) {
     it(`is ${fate} by an observer of a follower if it has sent ${what} meanwhile`, () => {
       const learner = new FakeLearner("observer");
       const client = learner.connect();
       const meanwhile = () => frames.forEach((one) => learner.server.bytes(client.conn, one));
-      assert.deepEqual(changeRole(learner, { meanwhile, sharesOwner: true }).closed, closed);
-      assert.equal(client.take().length, closed.length === 0 ? 20 * frames.length : 0);
+      assert.deepEqual(changeRole(learner, { meanwhile, hidesMoves: true }).forwarded, []);
+      endTurn(learner);
+      assert.deepEqual([client.isClosed, client.take().length], [fate === "closed", 20 * answered]);
     });
   }
 
@@ -282,8 +279,9 @@ describe("a hold", () => {
     }
   });
 
-  it("closes a client at once that may have given up, also if its request is newer", () => {
+  it("closes a client at once whose session may soon expire, also if its request is newer", () => {
     const learner = new FakeLearner();
+    learner.prove();
     const client = learner.connect();
     learner.mono += 6250;
     create(client);
@@ -340,6 +338,7 @@ describe("a hold", () => {
     const learner = new FakeLearner();
     const moved = learner.leader.dial();
     moved.connect(10_000, { id: learner.connect().sessionId });
+    learner.leader.tracker.setOwner(moved.sessionId, LOCAL);
     create(moved);
     learner.deliver();
     learner.server.hold(learner.mono, 5000);
@@ -403,20 +402,7 @@ describe("a hold", () => {
     for (const [ask, closed] of [[create, ["unsafe_request"]], [sync, []]]) {
       const learner = new FakeLearner("observer");
       ask(learner.connect());
-      assert.deepEqual(changeRole(learner, { sharesOwner: true, sync() {} }).closed, closed);
+      assert.deepEqual(changeRole(learner, { hidesMoves: true, sync() {} }).closed, closed);
     }
   });
-});
-
-it("only a write that was executed shows that a session uses another server", () => {
-  const rivalOf = (part, err = 0) =>
-    rivalledBy(txnOf(part, { zxid: 1n, session: 7n }), { err, parts: null });
-  const write = createPart("/a");
-  assert.deepEqual([rivalOf(write), rivalOf(write, ErrorCode.NODEEXISTS)], [7n, 7n]);
-  const others = [
-    rivalOf(openPart(4000)),
-    rivalOf(closePart([])),
-    rivalOf(write, ErrorCode.SESSIONMOVED),
-  ];
-  assert.deepEqual(others, [null, null, null]);
 });

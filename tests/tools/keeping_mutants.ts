@@ -86,7 +86,7 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
     file: "server/pending.ts",
     changes: [[
       "cxid === request.xid && clientId === request.sessionId &&\n" +
-      "    (type === request.op || type === OpCode.error)",
+      "    (type === request.op || (type === OpCode.error && !isMove(txn)))",
       "clientId === request.sessionId &&\n" +
       '    (request.conn.state === "kept" || cxid === request.xid && [request.op, -1].includes(type))',
     ]],
@@ -108,8 +108,8 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
       "this.#wire?.send(revalidatePacket(sessionId, timeoutMs));",
       "peer/roles/learner.ts",
     ], [
-      "PROBE_SESSION } from",
-      "PROBE_SESSION, revalidatePacket } from",
+      "URGENT_PROBE } from",
+      "URGENT_PROBE, revalidatePacket } from",
       "peer/roles/learner.ts",
     ]],
   },

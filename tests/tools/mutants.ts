@@ -533,10 +533,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "a reconnected session does not wait for its earlier requests",
     file: "server/handshake.ts",
-    changes: [[
-      "    state.pending.awaitOrphans(conn, id, state.mono);\n",
-      "    if (before !== undefined) state.pending.awaitOrphans(conn, id, state.mono);\n",
-    ]],
+    changes: [["this.#state.moves.holdRequests(conn);", ";"]],
   },
   {
     name: "a server continues to write for a session that has moved away",
@@ -546,7 +543,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "a learner does not report active sessions to its leader",
     file: "server/server.ts",
-    changes: [["    return this.#intake.touched();", "    return [];"]],
+    changes: [["leases.report(spareMs);", "leases.report(spareMs).slice(0, 0);"]],
   },
   {
     name: "setWatches forgets a child watch",

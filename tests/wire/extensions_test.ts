@@ -22,6 +22,7 @@ import { CLIENT_PORT, ELECTION_PORT } from "../../lib/sim/cluster.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
 import { SimClock } from "../../lib/sim/world.ts";
 import { PacketType } from "../../lib/txn/opcodes.ts";
+import { isMove } from "../../lib/txn/txn.ts";
 import { notificationFrame, readNotification } from "../../lib/wire/election.ts";
 import { FrameSplitter } from "../../lib/wire/frames.ts";
 import * as packets from "../../lib/wire/packets.ts";
@@ -333,6 +334,37 @@ const CHECKS = {
     assert.ok((await reported()).hasSent(sample));
     assert.deepEqual(packetOf(sample), packets.revalidatePacket(packets.PROBE_SESSION, 0));
   },
+  async "urgent probe"([sample]) {
+    const stage = new Stage();
+    await stage.run(async () => {
+      const [{ proc, peer }] = stage.others;
+      proc.run(() => peer.server.backend.renewLeases());
+      await stage.sleep(100);
+    });
+    assert.ok(stage.hasSent(sample));
+  },
+  async "age"([sample]) {
+    const heard = servingLearner();
+    const [effect] = heard.learner.step({ type: "packet", packet: packetOf(sample) }, at(0));
+    assert.deepEqual(effect, { type: "revalidated", sessionId: 0n, valid: false, ageMs: 3 });
+    const anyAge = new RegExp(sample.replace("0000000000000003", "0{14}.."));
+    assert.ok((await reported()).sent.some((chunk) => anyAge.test(chunk)));
+  },
+  async "move"([sample]) {
+    const txn = packets.txnOf(packetOf(sample), 0);
+    assert.ok(isMove(txn));
+    const stage = new Stage();
+    await stage.run(async () => {
+      const zk = await stage.at(stage.others[0]);
+      stage.reconnect(zk);
+      await stage.until(() => zk.seen.includes("connected"));
+      await zk.exists("/");
+    });
+    const [session, time] = [txn.header.clientId, txn.header.time]
+      .map((value) => written((out) => out.long(value)));
+    const ofAnySession = new RegExp(sample.replace(session, ".{16}").replace(time, ".{16}"));
+    assert.ok(stage.sent.some((chunk) => ofAnySession.test(chunk)));
+  },
   "low disk": hasId(payloads.saysDiskLow, pingReply(true, false)),
   "low memory": hasId(payloads.saysMemoryLow, pingReply(false, true)),
   "exact cuts": hasId(payloads.saysCutsExactly, () => ackEpochOf({ acceptedEpoch: 6n })),
@@ -344,7 +376,10 @@ const CHECKS = {
     assert.deepEqual(servingLearner().hear(packetOf(sample)), ["pong 0x500000007"]);
     const sent = [];
     const send = (_, packet) => sent.push(packetHex(packet));
-    new LeaderSizes({ followers: [{ takes: 0, pinged: 0 }], observers: [], send }).ask(8, zx(5, 7));
+    new LeaderSizes({ followers: [{ takes: 0, countPing: () => 1 }], observers: [], send }).ask(
+      8,
+      zx(5, 7),
+    );
     assert.deepEqual(sent, [sample]);
   },
   "mark"([sample]) {
@@ -379,8 +414,7 @@ describe("what zkpeer adds to the wire", () => {
   it('lacks the offer of 1.3.0, which a leader answers with "not valid", as Java does', async () => {
     const stage = new Stage();
     const OFFER = -1;
-    const answer = (valid) =>
-      `00000006ffffffffffffffff00000009${"00".repeat(8)}${valid ? "01" : "00"}ffffffff`;
+    const answer = (valid) => `00000009${"00".repeat(8)}${valid ? "01" : "00"}ffffffff`;
     await stage.run(async () => {
       const [{ proc, peer }] = stage.others;
       proc.run(() => (peer.server.backend.revalidate(packets.PROBE_SESSION, OFFER), peer.busy()));

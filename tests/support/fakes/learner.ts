@@ -6,7 +6,12 @@ import { DEFAULT_AUTH } from "../../../lib/auth/mod.ts";
 import { defaultServerOptions } from "./options.ts";
 import type { Limits } from "../../../lib/server/limits.ts";
 import { SessionIds } from "../../../lib/server/passwords.ts";
-import type { Backend, Request, RoleName } from "../../../lib/server/request.ts";
+import {
+  type Backend,
+  moveRequest,
+  type Request,
+  type RoleName,
+} from "../../../lib/server/request.ts";
 import { Server } from "../../../lib/server/server.ts";
 import { SessionTracker } from "../../../lib/server/sessions.ts";
 import { NO_METERS } from "../../../lib/server/stats.ts";
@@ -33,6 +38,10 @@ export class FakeLearner {
   /** How many txns of the leader's log have arrived here. */
   delivered = 0;
   readonly notes: string[] = [];
+  /** A test may change it. */
+  readonly backend: { -readonly [Key in keyof Backend]: Backend[Key] };
+  /** How often the server has asked for a proof at once. */
+  urgentProbes = 0;
   mono = 1_000_000;
   wall = 1_700_000_000_000;
 
@@ -46,8 +55,9 @@ export class FakeLearner {
     this.limits = { ...this.leader.limits };
     const note = (_level: string, _area: string, text: string) => void this.notes.push(text);
     this.tree = new Tree({ digest: true, extendedTypes: false, emulate353Ttl: false, note });
-    const backend: Backend = {
+    this.backend = {
       role,
+      renewLeases: () => void (this.urgentProbes += 1),
       submit: (request) => void this.sent.push({ kind: "request", request, id: request.sessionId }),
       sync: (request) => void this.sent.push({ kind: "sync", request, id: request.sessionId }),
       revalidate: (id) => void this.sent.push({ kind: "revalidate", request: null, id }),
@@ -56,7 +66,7 @@ export class FakeLearner {
     this.server = new Server({
       turns: this.turns,
       tree: this.tree,
-      backend,
+      backend: this.backend,
       options: {
         ...defaultServerOptions(DEFAULT_AUTH, TICK),
         ...options.server,
@@ -75,9 +85,15 @@ export class FakeLearner {
     });
   }
 
-  /** The leader receives everything sent so far. */
-  hear(): void {
-    for (const { kind, request, id } of this.sent.splice(0)) {
+  /** A probe of this time is answered. Clients that connect after the first call need leases. */
+  prove(at = this.mono): void {
+    this.backend.provedAt = () => at;
+    endTurn(this);
+  }
+
+  /** The leader receives everything sent so far, or the next `count`. */
+  hear(count = Infinity): void {
+    for (const { kind, request, id } of this.sent.splice(0, count)) {
       if (kind === "request" && request !== null) {
         this.leader.standalone.submit({ ...request, owner: this.owner });
       } else if (kind === "sync") {
@@ -87,6 +103,9 @@ export class FakeLearner {
         const { tracker } = this.leader;
         const valid = tracker.touch(id, 10_000, this.leader.mono);
         if (valid) tracker.setOwner(id, this.owner);
+        if (valid && this.backend.forgetsMoves !== true) {
+          this.leader.standalone.submit(moveRequest(id, this.owner));
+        }
         this.server.revalidated(id, valid);
       }
     }
@@ -102,12 +121,12 @@ export class FakeLearner {
     endTurn(this);
   }
 
-  dial(): FakeClient {
-    return new FakeClient(this, "10.0.0.1");
+  dial(host = "10.0.0.1"): FakeClient {
+    return new FakeClient(this, host);
   }
 
-  connect(timeoutMs = 10_000): FakeClient {
-    const client = this.dial();
+  connect(timeoutMs = 10_000, host?: string): FakeClient {
+    const client = this.dial(host);
     client.connect(timeoutMs);
     this.hear();
     this.deliver();

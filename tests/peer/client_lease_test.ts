@@ -1,0 +1,157 @@
+// A client learns that it is cut off before its session can expire, even if no close reaches it. A
+// pause of the leader, or a sound day, costs it nothing (quorum.md 7.16).
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { CLIENT_PORT, memberLine } from "../../lib/sim/cluster.ts";
+import { GuestMachine } from "../../lib/sim/guest_machine.ts";
+import { HeldClients } from "./held_clients.ts";
+
+const TICK_MS = 2000;
+const [OURS, JAVA] = ["zkpeer", "3.9"];
+
+async function guestOf(sim) {
+  const guest = new GuestMachine(sim.cluster, 1);
+  const list = [1n, 2n, 3n].map((sid) => memberLine(sid, false));
+  guest.start(list, { client: { host: guest.host, port: CLIENT_PORT }, tickTimeMs: TICK_MS });
+  await sim.until(() => guest.isJoined);
+  return guest;
+}
+
+const [first, last] = [({ others }) => others[0], ({ others }) => others.at(-1)];
+const SERVERS = {
+  "a leader": [{}, ({ leader }) => leader],
+  "a follower": [{}, first],
+  "a follower among five": [{ voters: 5 }, first],
+  "a follower of a Java leader": [{ kinds: [OURS, OURS, JAVA] }, first],
+  "an observer": [{ observers: 1 }, last],
+  "an observer of a follower": [{ observers: 1, settings: { observerMasterPort: "2191" } }, last],
+  "a guest of zkpeers": [{}, guestOf],
+  "a guest of Java voters": [{ kinds: [JAVA, JAVA, JAVA] }, guestOf],
+};
+
+/** Runs `story` for each timeout and several seeds. Every second client reads all the time. */
+async function stories([{ settings, ...options }, choose], timeouts, story, more = {}) {
+  for (const timeoutMs of timeouts) {
+    for (let seed = 1; seed <= 4; seed++) {
+      const all = { tickTime: String(TICK_MS), minSessionTimeout: "500", ...settings, ...more };
+      await new HeldClients({ seed, settings: all, ...options }).run(async (sim) => {
+        const server = await choose(sim);
+        const zk = Object.assign(await sim.at(server, { timeoutMs }), { timeoutMs });
+        await zk.create("/lock", "", { ephemeral: true });
+        let reading = false;
+        const read = () => {
+          if (!reading && zk.state === "connected") {
+            reading = true;
+            zk.exists("/").catch(() => {}).then(() => reading = false);
+          }
+          sim.own.after(150, read);
+        };
+        if (seed % 2 === 0) read();
+        const dice = sim.world.random(`story ${timeoutMs}`);
+        await sim.sleep(timeoutMs / 3 + dice.below(timeoutMs));
+        await story(sim, server, zk, dice);
+      }).catch((error) => assert.fail(`${timeoutMs} ms, seed ${seed}: ${error.stack}`));
+    }
+  }
+}
+
+/** Waits until the others have freed the lock. Its holder must have given up by then. */
+async function assertToldFirst(sim, server, zk, dice) {
+  // From some moment on, nothing reaches the client any more, so not a close either.
+  sim.own.after(
+    dice.below(zk.timeoutMs),
+    () => sim.cluster.internet.cut(server.host, sim.hostOf(zk)),
+  );
+  const isFree = ({ peer }) => peer.server !== null && peer.tree.get("/lock") === undefined;
+  await sim.until(() => sim.cluster.nodes.some(isFree), 90_000);
+  assert.equal(zk.seen[0], "suspended");
+}
+
+describe("the holder of a lock gives up before it is free, if its server is cut off", () => {
+  for (const [name, row] of Object.entries(SERVERS)) {
+    for (const way of ["in both directions", "and only hears"]) {
+      it(`${name}: ${way}`, () =>
+        stories(row, [4000, 6000, 13_000], async (sim, server, zk, dice) => {
+          const { internet, nodes } = sim.cluster;
+          for (const { host } of nodes) {
+            internet.cut(server.host, host);
+            if (way === "in both directions") internet.cut(host, server.host);
+          }
+          await assertToldFirst(sim, server, zk, dice);
+        }, { syncLimit: "10" }));
+    }
+  }
+});
+
+describe("and if the others elect at once, while its server stays with the old leader", () => {
+  const NAMES = ["a leader", "a follower among five", "an observer", "a guest of zkpeers"];
+  for (const name of NAMES) {
+    it(name, () =>
+      stories(SERVERS[name], [4000, 6000], async (sim, server, zk, dice) => {
+        const { internet, nodes } = sim.cluster;
+        const rest = nodes.filter((node) => node !== server && node !== sim.leader);
+        for (const node of rest) {
+          for (const { host } of [server, sim.leader]) {
+            internet.cut(host, node.host);
+            internet.cut(node.host, host);
+          }
+          node.crash();
+          node.start();
+        }
+        await assertToldFirst(sim, server, zk, dice);
+      }, { syncLimit: "10" }));
+  }
+});
+
+describe("a leader's pause of a third of the timeout disconnects nobody", () => {
+  for (const [name, row] of Object.entries(SERVERS)) {
+    // An observer of a follower needs a tick after the pause to renew its leases.
+    const timeouts = row[0].settings ? [10_000, 24_000] : [4000, 6000, 10_000, 24_000];
+    it(name, () =>
+      stories(row, timeouts, async (sim, _, zk) => {
+        sim.leader.pause();
+        await sim.sleep(zk.timeoutMs / 3 - 20);
+        sim.leader.resume();
+        await sim.sleep(2 * zk.timeoutMs);
+        assert.deepEqual(zk.seen, []);
+      }));
+  }
+});
+
+describe("on a sound day no read waits for a lease", () => {
+  for (const [name, row] of Object.entries(SERVERS)) {
+    // A zkpeer leader renews leases on demand, so there even a session of half a tick is served.
+    const isOnDemand = !name.includes("Java") && !row[0].settings && !name.includes("guest");
+    it(
+      name,
+      () =>
+        stories(
+          row,
+          isOnDemand ? [1000, 4000, 12_000] : [4000, 12_000],
+          async (sim, _, zk, dice) => {
+            for (let i = 0; i < 20; i++) {
+              await sim.sleep(dice.below(zk.timeoutMs / 2));
+              const began = sim.world.now;
+              await zk.exists("/");
+              assert.ok(sim.world.now - began < 25, `${sim.world.now - began} ms`);
+            }
+            assert.deepEqual(zk.seen, []);
+          },
+        ),
+    );
+  }
+});
+
+it("the lock of a dead client is free within its timeout and one and a half ticks, as in Java", async () => {
+  for (const name of ["a leader", "a follower", "a follower of a Java leader"]) {
+    await stories(SERVERS[name], [6000], async (sim, _, zk) => {
+      await zk.exists("/");
+      sim.cutOff(zk);
+      await sim.sleep(6000 - 50);
+      const isFree = () => sim.leader.peer.tree.get("/lock") === undefined;
+      assert.equal(isFree(), false);
+      await sim.until(isFree, 1.5 * TICK_MS + 100);
+    });
+  }
+});

@@ -1,0 +1,116 @@
+// After a reconnect, a client's first answer shows every earlier write of its session that will ever
+// be executed (quorum.md 7.17). The seeds of the simulator check that under all faults.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { GOOD_DISK } from "../../lib/sim/disk.ts";
+import { HeldClients } from "./held_clients.ts";
+
+const [OURS, JAVA] = ["zkpeer", "3.9"];
+const SESSION = { timeoutMs: 30_000 };
+
+const stories = (story, { settings, ...options }) => async () => {
+  for (let seed = 1; seed <= 4; seed++) {
+    await new HeldClients({ seed, settings: { tickTime: "2000", ...settings }, ...options })
+      .run((sim) => story(sim, seed))
+      .catch((error) => assert.fail(`seed ${seed}: ${error.stack}`));
+  }
+};
+
+describe("a client that moves while its write is being flushed finds it", () => {
+  // The members by their index; the third leads.
+  const WAYS = {
+    "from a follower to the other": [{}, 0, 1],
+    "from a follower to the leader": [{}, 0, 2],
+    "from the leader to a follower": [{}, 2, 0],
+    "to an observer": [{ observers: 1 }, 0, 3],
+    "to an observer of a follower": [
+      { observers: 1, settings: { observerMasterPort: "2191" } },
+      2,
+      3,
+    ],
+    "from a Java follower": [{ kinds: [JAVA] }, 0, 1],
+    "under a Java leader": [{ kinds: [OURS, OURS, JAVA] }, 0, 1],
+    "from a Java leader": [{ kinds: [OURS, OURS, JAVA] }, 2, 0],
+  };
+  for (const [name, [options, from, to]] of Object.entries(WAYS)) {
+    it(
+      name,
+      stories(async (sim) => {
+        const { nodes, internet } = sim.cluster;
+        assert.equal(sim.leader, nodes[2]);
+        const zk = await sim.at(nodes[from], { ...SESSION, nodes: [nodes[from], nodes[to]] });
+        for (const { storage } of nodes) storage.hold();
+        const write = zk.create("/a").catch(() => {});
+        await sim.sleep(50);
+        internet.separate(sim.hostOf(zk), nodes[from].host);
+        await write;
+        await sim.until(() => zk.seen.includes("connected"), 3000);
+        const found = zk.exists("/a");
+        await sim.sleep(100);
+        for (const { storage } of nodes) storage.release();
+        assert.notEqual(await found, null);
+      }, options),
+    );
+  }
+});
+
+describe("a write that its client has not found is not executed after an election", () => {
+  const ENSEMBLES = {
+    "zkpeers": [OURS, OURS, OURS],
+    "a Java follower takes the client": [OURS, JAVA, OURS],
+    "a Java leader": [OURS, OURS, JAVA],
+    "two Java voters": [OURS, JAVA, JAVA],
+  };
+  /** The write waits on this link until the leader is replaced. */
+  const DELAYS = {
+    "between the members": (sim, node) => [node.host, sim.leader.host],
+    "before the member, as in a proxy": (sim, node, zk) => [sim.hostOf(zk), node.host],
+  };
+  for (const [name, kinds] of Object.entries(ENSEMBLES)) {
+    for (const [where, linkOf] of Object.entries(DELAYS)) {
+      it(
+        `${name}: it waits ${where}`,
+        stories(async (sim, seed) => {
+          const { nodes: [node, other], internet } = sim.cluster;
+          const zk = await sim.at(node, { timeoutMs: 6000, nodes: [node, other] });
+          const idle = await sim.at(node, SESSION);
+          await zk.create("/order", "open");
+          internet.cut(...linkOf(sim, node, zk));
+          const write = zk.set("/order", "paid", { version: 0 }).catch(() => {});
+          await sim.sleep(50);
+          // The member does not see its client leave.
+          internet.cut(sim.hostOf(zk), node.host);
+          await write;
+          await zk.sync();
+          assert.equal(await zk.getText("/order"), "open");
+          sim.leader.crash();
+          internet.heal(node.host, sim.leader.host);
+          await sim.until(() => node.currentEpoch === 2n && node.peer.server);
+          await sim.sleep(300 * (seed - 1));
+          internet.healAll();
+          await sim.sleep(5000);
+          assert.deepEqual([await idle.getText("/order"), idle.seen], ["open", []]);
+        }, { kinds }),
+      );
+    }
+  }
+});
+
+it(
+  "a client that has moved is kept through the next election, with its open write",
+  stories(async (sim) => {
+    const [from, to] = sim.others;
+    const zk = await sim.at(from, { ...SESSION, nodes: [from, to] });
+    for (const node of [from, to]) node.health = { ...GOOD_DISK, slowOneIn: 1, flushSlow: 20 };
+    sim.cluster.internet.separate(sim.hostOf(zk), from.host);
+    await sim.until(() => zk.seen.includes("connected"));
+    await zk.exists("/");
+    zk.seen.length = 0;
+    sim.leader.pause();
+    const write = zk.set("/", "");
+    await sim.sleep(10);
+    sim.leader.crash();
+    assert.deepEqual([(await write).version, zk.seen], [1, []]);
+  }, {}),
+);

@@ -1,0 +1,180 @@
+// For how long a learner sends bytes to a client with a session of 9 s (quorum.md 7.16).
+// tests/peer/client_lease_test.ts has whole ensembles.
+
+import assert from "node:assert/strict";
+import { describe } from "node:test";
+import { OpCode } from "../../lib/txn/opcodes.ts";
+import { createPart, txnOf } from "../support/data/tree_txns.ts";
+import { FakeLearner } from "../support/fakes/learner.ts";
+import { endTurn } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
+import { createBody, frameOf } from "../support/safety/hazards.ts";
+
+const TIMEOUT_MS = 9000;
+
+function connected(options, isLocal) {
+  const learner = new FakeLearner("follower", options, isLocal, isLocal);
+  learner.prove();
+  return [learner, learner.connect(TIMEOUT_MS)];
+}
+
+const isAnswered = (client) => {
+  client.raw(frameOf(-2, OpCode.ping, new Uint8Array()));
+  return client.take().length > 0;
+};
+
+/** The learner answers a PING, and gets the receipt. Returns the timeouts that it has reported. */
+function report(learner, spareMs = 0) {
+  const sessions = learner.server.touched(spareMs);
+  learner.server.reportArrived();
+  learner.prove();
+  return sessions.map(([, timeoutMs]) => timeoutMs);
+}
+
+const watchAll = (client) => client.call(OpCode.addWatch, (out) => (out.ustring("/"), out.int(1)));
+function change(learner, path) {
+  learner.server.committed(txnOf(createPart(path), { zxid: learner.tree.lastZxid + 1n }));
+  endTurn(learner);
+}
+
+describe("a client is answered", () => {
+  const ROWS = [
+    ["for a third of its timeout after the last proof", (learner, client) => {
+      isAnswered(client);
+      report(learner, 5000);
+    }, 3000],
+    ["for a third after its last reported request, however new the proof is", (learner) => {
+      report(learner);
+      learner.prove(Infinity);
+    }, 3000],
+    ["for longer, if the report has asked for more time", (learner) => {
+      report(learner, 500);
+      learner.prove(Infinity);
+    }, 3500],
+    ["for no longer, if that report has no receipt", (learner) => {
+      learner.server.touched(500);
+      learner.prove(Infinity);
+    }, 3000],
+  ];
+  for (const [claim, arrange, lastMs] of ROWS) {
+    it(claim, () => {
+      const [learner, client] = connected();
+      arrange(learner, client);
+      learner.mono += lastMs;
+      assert.equal(isAnswered(client), true);
+      learner.mono += 1;
+      assert.deepEqual([isAnswered(client), client.isClosed], [false, false]);
+    });
+  }
+
+  it("as soon as the receipt comes, for which it has asked once", () => {
+    const [learner, client] = connected();
+    learner.mono += 4000;
+    assert.deepEqual([isAnswered(client), isAnswered(client)], [false, false]);
+    learner.prove();
+    assert.deepEqual([client.take().length, learner.urgentProbes], [0, 1]);
+    report(learner);
+    assert.equal(client.take().length, 40);
+  });
+
+  it("at any time while its session is local, but not after its upgrade", () => {
+    const [learner, client] = connected({}, true);
+    learner.mono += 5000;
+    assert.equal(isAnswered(client), true);
+    client.ask(OpCode.create, (out) => (out.raw(createBody("/a").subarray(0, -4)), out.int(1)));
+    learner.hear();
+    learner.deliver();
+    assert.equal(client.take().length, 0);
+    learner.prove();
+    assert.equal(client.replies().length, 1);
+  });
+
+  it("without a lease when it has closed its session", () => {
+    const [learner, client] = connected();
+    learner.mono += 4000;
+    client.ask(OpCode.closeSession, () => {});
+    learner.hear();
+    learner.deliver();
+    assert.deepEqual([client.replies().length, client.isClosed], [1, true]);
+  });
+});
+
+it("a client that pings late gets its events, but only while the proof is new", () => {
+  const [learner, client] = connected();
+  watchAll(client);
+  report(learner);
+  learner.mono += 5000;
+  change(learner, "/a");
+  assert.equal(client.replies().length, 0);
+  learner.prove();
+  assert.equal(client.replies().length, 1);
+});
+
+it("a report asks for the spare time from the last use on, and never for less than the timeout", () => {
+  const [learner, client] = connected();
+  const reported = [0, 200, 500, 4000].flatMap((agoMs) => {
+    isAnswered(client);
+    learner.mono += agoMs;
+    return report(learner, 500);
+  });
+  assert.deepEqual([reported, report(learner, 500)], [[9500, 9300, 9000, 9000], []]);
+});
+
+it("clients are closed 5/8 of their timeout after the last proof, without what has waited", () => {
+  const [learner, short] = connected();
+  const long = learner.connect(16_000);
+  const began = learner.mono;
+  learner.mono += 5500;
+  for (const client of [short, long]) isAnswered(client);
+  const closedAfter = (ms) => {
+    learner.mono = began + ms;
+    learner.server.tick();
+    endTurn(learner);
+    return [short, long].filter(({ isClosed }) => isClosed).length;
+  };
+  assert.equal(learner.server.deadline <= began + 5625, true);
+  assert.deepEqual([5624, 5625, 9999, 10_000].map(closedAfter), [0, 1, 1, 2]);
+  assert.deepEqual([short.take().length, long.take().length], [0, 0]);
+});
+
+it("the next leader hears of a client whose report had no receipt, and of no idle one", () => {
+  const [learner, active] = connected();
+  const idle = learner.connect(TIMEOUT_MS);
+  report(learner, 5000);
+  isAnswered(active);
+  learner.server.touched();
+  learner.server.hold(learner.mono, 5000);
+  learner.server.changeRole(1n, learner.backend, null);
+  learner.server.release();
+  assert.deepEqual(learner.server.touched().map(([id]) => id), [active.sessionId]);
+  // It counts from its own start, so the spare time of the old reports is void.
+  learner.mono += 3001;
+  learner.prove();
+  assert.equal(isAnswered(idle), false);
+});
+
+it("events that wait for a lease take no more than the memory for clients", () => {
+  const [learner, watcher] = connected({ limits: { inTransitBytes: 1 << 20 } });
+  const idle = learner.connect(TIMEOUT_MS);
+  watchAll(watcher);
+  learner.limits.budgetBytes = 0;
+  learner.mono += 4000;
+  const closed = [1, 2, 3, 4].map((i) => {
+    change(learner, `/${i}`.padEnd(600_000, "x"));
+    return watcher.isClosed;
+  });
+  assert.deepEqual([closed, idle.isClosed], [[false, false, false, true], false]);
+});
+
+it("a planned stop waits for the reply to a write that waits for its lease", () => {
+  const [learner, client] = connected();
+  learner.mono += 4000;
+  client.ask(OpCode.create, (out) => out.raw(createBody("/a")));
+  learner.hear();
+  learner.deliver();
+  const parting = learner.server.part();
+  assert.deepEqual([parting.closeAnswered(), parting.unansweredWrites], [false, 1]);
+  report(learner);
+  assert.deepEqual([parting.closeAnswered(), parting.unansweredWrites], [true, 0]);
+  assert.equal(client.replies().length, 1);
+});

@@ -1,0 +1,219 @@
+// Each decision about a session that moves, on one server (quorum.md 7.17).
+// tests/peer/moves_test.ts has whole ensembles.
+
+import assert from "node:assert/strict";
+import { describe } from "node:test";
+import { LOCAL, moveRequest } from "../../lib/server/request.ts";
+import { ErrorCode, MOVE_XID, OpCode } from "../../lib/txn/opcodes.ts";
+import { decodeTxn, isMove } from "../../lib/txn/txn.ts";
+import { openPart, txnOf } from "../support/data/tree_txns.ts";
+import { FakeLearner } from "../support/fakes/learner.ts";
+import { endTurn, FakeServer } from "../support/fakes/server.ts";
+import { it } from "../support/fakes/story.ts";
+import { createBody, frameOf } from "../support/safety/hazards.ts";
+
+const ELSEWHERE = { name: "another learner" };
+const create = (client, xid) => client.ask(OpCode.create, (out) => out.raw(createBody("/a")), xid);
+const exists = (client) =>
+  client.ask(OpCode.exists, (out) => (out.ustring("/a"), out.boolean(false)));
+const ping = (client) => client.raw(frameOf(-2, OpCode.ping, new Uint8Array()));
+const errorsOf = (client) => client.replies().map(({ header }) => header.err);
+
+/** A new connection of this session, whose handshake the leader has answered. */
+function arrive(learner, id) {
+  const client = learner.dial();
+  client.connect(10_000, { id });
+  learner.hear(1);
+  assert.ok(client.welcome(), "the handshake is answered at once");
+  return client;
+}
+
+/** Ends the role, and begins the next. Returns the reasons for closed connections. */
+function elect(learner, next = {}) {
+  const { server, backend } = learner;
+  server.hold(learner.mono, 5000);
+  learner.mono += 10;
+  learner.sent.length = 0;
+  server.changeRole(1n, Object.assign(backend, { forgetsMoves: false }, next), null);
+  const { closed } = server.release();
+  endTurn(learner);
+  return [...closed.keys()];
+}
+
+describe("the first read after a reconnect waits for a write of the old connection", () => {
+  it("at another member", () => {
+    const learner = new FakeLearner();
+    const old = learner.leader.connect();
+    learner.deliver();
+    create(old);
+    const client = arrive(learner, old.sessionId);
+    exists(client);
+    assert.deepEqual(errorsOf(client), []);
+    learner.hear();
+    assert.deepEqual(errorsOf(client), [0]);
+  });
+
+  it("at a standalone server whose flush is under way", () => {
+    const server = new FakeServer({ instant: false });
+    const old = server.connect();
+    create(old);
+    const client = server.dial();
+    client.connect(10_000, { id: old.sessionId });
+    exists(client);
+    assert.deepEqual([client.sessionId, errorsOf(client)], [old.sessionId, []]);
+    server.flush();
+    assert.deepEqual(errorsOf(client), [0]);
+  });
+
+  it("of a local session", () => {
+    const learner = new FakeLearner("follower", {}, true);
+    const old = learner.connect();
+    create(old);
+    const client = learner.dial();
+    client.connect(10_000, { id: old.sessionId });
+    exists(client);
+    assert.deepEqual(errorsOf(client), []);
+    learner.hear();
+    learner.deliver();
+    assert.equal(errorsOf(client).length, 1);
+  });
+});
+
+it("an expired session causes no sync and no txn", () => {
+  const learner = new FakeLearner();
+  learner.dial().connect(10_000, { id: 77n });
+  learner.hear();
+  assert.deepEqual([learner.sent, learner.leader.log], [[], []]);
+});
+
+it("a move is not the answer to a client's write with the same xid", () => {
+  const learner = new FakeLearner();
+  const client = learner.connect();
+  learner.leader.standalone.submit(moveRequest(client.sessionId, ELSEWHERE));
+  create(client, MOVE_XID);
+  create(client, MOVE_XID);
+  learner.hear();
+  learner.deliver();
+  assert.deepEqual(learner.leader.log.slice(1).map(isMove), [true, false, false]);
+  assert.deepEqual(errorsOf(client), [0, ErrorCode.NODEEXISTS]);
+});
+
+describe("at an election, a connection that has taken over its session", () => {
+  const submit = (learner, request) => learner.leader.standalone.submit(request);
+  const move = (learner, id) => submit(learner, moveRequest(id, ELSEWHERE));
+  const write = (owner) => (learner, sessionId) => {
+    const body = createBody("/a");
+    submit(learner, { sessionId, cxid: 1, op: OpCode.create, body, auth: [], owner });
+  };
+  const stale = (learner, id) => write(ELSEWHERE)(learner, id);
+  const failed = (learner, id) => {
+    const other = learner.leader.connect();
+    create(other);
+    write(learner.owner)(learner, id);
+  };
+  const upgrade = (learner, session) => {
+    learner.deliver();
+    learner.server.committed(txnOf(openPart(4000), { zxid: 99n, session }));
+  };
+  const nothing = () => {};
+  const MOVED = ["session_moved"];
+  const ROWS = [
+    ["is kept after its own move", nothing, nothing, []],
+    ["is kept if the old connection wrote before that", write(LOCAL), nothing, []],
+    ["is kept if a write of the old connection was refused", nothing, stale, []],
+    ["is kept after a createSession, which no client sends", nothing, upgrade, []],
+    ["is closed after a later move", nothing, move, MOVED],
+    ["is closed after two moves, because its own may be the first", move, nothing, MOVED],
+    ["is closed after a write that it has not sent", nothing, failed, MOVED],
+  ];
+  for (const [claim, before, after, closed] of ROWS) {
+    it(claim, () => {
+      const learner = new FakeLearner();
+      const { sessionId } = learner.leader.connect();
+      learner.deliver();
+      before(learner, sessionId);
+      arrive(learner, sessionId);
+      after(learner, sessionId);
+      learner.hear();
+      assert.deepEqual(elect(learner), closed);
+    });
+  }
+
+  it("is closed while its move is not known to be committed", () => {
+    const learner = new FakeLearner();
+    arrive(learner, learner.leader.connect().sessionId);
+    assert.deepEqual(elect(learner), ["handshake"]);
+  });
+
+  it("does not take a move of the next epoch for its own, if its leader logged none", () => {
+    const learner = new FakeLearner();
+    learner.backend.forgetsMoves = true;
+    const { sessionId } = learner.leader.connect();
+    arrive(learner, sessionId);
+    learner.hear();
+    assert.deepEqual(elect(learner), []);
+    move(learner, sessionId);
+    learner.server.committed(decodeTxn(learner.leader.log.at(-1).bytes));
+    assert.deepEqual(elect(learner), MOVED);
+  });
+});
+
+describe("after an election, a write", () => {
+  const JAVA = { forgetsMoves: true };
+  const SHIELD = { role: "observer", before: JAVA, host: "127.0.0.1", onLoopback: true };
+  const wait = (ms) => (_, learner) => learner.mono += ms;
+  const ROWS = [
+    ["is forwarded if the last leader has logged moves", {}, true],
+    ["is closed if it has not", { before: JAVA }, false],
+    ["is closed if the next role may have missed a move", { next: { hidesMoves: true } }, false],
+    ["is closed however late it comes alone", { before: JAVA, steps: [wait(9000)] }, false],
+    ["is closed soon after a ping", { before: JAVA, steps: [ping, wait(6666), ping] }, false],
+    ["is forwarded once a ping is 2/3 of the timeout old", {
+      before: JAVA,
+      steps: [ping, wait(6667)],
+    }, true],
+    ["of a local session is forwarded", { before: JAVA, isLocal: true }, true],
+    ["at an observer that listens only on loopback is forwarded", SHIELD, true],
+    [
+      "at an observer that listens elsewhere too is closed",
+      { ...SHIELD, onLoopback: false },
+      false,
+    ],
+    ["at such an observer is closed after its port moved", { ...SHIELD, host: "10.0.0.1" }, false],
+    ["at a follower on loopback is closed", { ...SHIELD, role: "follower" }, false],
+  ];
+  for (const [claim, row, isForwarded] of ROWS) {
+    it(claim, () => {
+      const { role = "follower", host, onLoopback = false, isLocal = false, steps = [] } = row;
+      const server = { listensOnLoopbackOnly: onLoopback };
+      const learner = new FakeLearner(role, { server }, isLocal);
+      const client = learner.connect(10_000, host);
+      Object.assign(learner.backend, row.before);
+      assert.deepEqual(elect(learner, row.next), []);
+      for (const step of steps) step(client, learner);
+      assert.equal(client.isClosed, false);
+      create(client);
+      assert.deepEqual([learner.sent.length, client.isClosed], [+isForwarded, !isForwarded]);
+      assert.equal(learner.notes.some((text) => /may be older/.test(text)), !isForwarded);
+    });
+  }
+
+  it("that closes the session is forwarded, open or new", () => {
+    const learner = new FakeLearner();
+    const [early, late] = [learner.connect(), learner.connect()];
+    learner.backend.forgetsMoves = true;
+    early.ask(OpCode.closeSession, () => {});
+    assert.deepEqual(elect(learner), []);
+    late.ask(OpCode.closeSession, () => {});
+    assert.deepEqual(learner.sent.map(({ id }) => id), [early.sessionId, late.sessionId]);
+  });
+
+  it("at an observer on loopback is closed if a close may wait unread in its socket", () => {
+    const learner = new FakeLearner("observer", { server: { listensOnLoopbackOnly: true } });
+    const client = learner.connect(10_000, "127.0.0.1");
+    learner.backend.forgetsMoves = true;
+    create(client);
+    client.conn.flow.isHeld = true;
+    assert.deepEqual(elect(learner), ["unsafe_request"]);
+  });
+});
