@@ -18,7 +18,7 @@ import { BARRIER } from "./pending.ts";
 import { LOCAL } from "./request.ts";
 import type { ServerState } from "./state.ts";
 
-/** Why a connection was not kept. docs/operate/leader_changes.md explains each. */
+/** Why a connection was not kept. docs/protocol/implementation.md explains each. */
 export const CLOSE_REASONS = [
   "timeout",
   "same_epoch",

@@ -7,6 +7,7 @@ import {
   counterOf,
   type Epoch,
   epochOf,
+  type SessionId,
   type Sid,
   type Zxid,
   zxidOf,
@@ -14,7 +15,7 @@ import {
 import { isFault } from "../../base/errors.ts";
 import { Input } from "../../codec/input.ts";
 import { configText, parseMembership } from "../../config/config.ts";
-import type { Clock, Closable, Link } from "../../ports.ts";
+import type { Clock, Closable, Link, Millis } from "../../ports.ts";
 import { listenAtAny } from "../../peer/links/listen_any.ts";
 import { PacketLink } from "../../peer/links/packet_link.ts";
 import { bindAddresses, quorumAddresses, recordLimit } from "../../peer/settings.ts";
@@ -27,7 +28,7 @@ import {
   readSessionTouch,
 } from "../../records/quorum.ts";
 import type { Prepare } from "../../server/prepare.ts";
-import type { Backend, Owner, Request } from "../../server/request.ts";
+import { type Backend, LOCAL, type Owner, type Request } from "../../server/request.ts";
 import type { Server } from "../../server/server.ts";
 import type { SessionTracker } from "../../server/sessions.ts";
 import { OpCode, PacketType } from "../../txn/opcodes.ts";
@@ -447,7 +448,14 @@ export class JavaLeader implements JavaRole, Backend {
     host.busy();
   }
 
-  revalidate(): void {}
+  /** A client of this leader's own has come back. Java remembers the owner, and logs nothing. */
+  revalidate(sessionId: SessionId, timeoutMs: Millis): void {
+    if (this.#serving === null) return;
+    const { tracker, server } = this.#serving;
+    const isValid = tracker.touch(sessionId, timeoutMs, this.#now());
+    if (isValid) tracker.setOwner(sessionId, LOCAL);
+    server.revalidated(sessionId, isValid);
+  }
 
   sync(): void {
     this.#ask(null);
