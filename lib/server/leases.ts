@@ -12,9 +12,10 @@
 
 import { Deque } from "../base/deque.ts";
 import type { SessionId } from "../base/ids.ts";
-import type { Millis } from "../ports.ts";
+import type { Millis, Trace } from "../ports.ts";
 import type { Connection } from "./connection.ts";
-import type { ServerState } from "./state.ts";
+import type { Backend } from "./request.ts";
+import type { SessionTracker } from "./sessions.ts";
 
 /** A client gives up when its server is silent for this share of its session's timeout. */
 export const PATIENCE_SHARE = 2 / 3;
@@ -31,10 +32,22 @@ interface Report {
   readonly untils: readonly Millis[];
 }
 
+export interface LeaseDeps {
+  readonly backend: Backend;
+  /** Null on a learner. */
+  readonly tracker: SessionTracker | null;
+  readonly connections: ReadonlySet<Connection>;
+  readonly options: { readonly tickTimeMs: Millis };
+  readonly note: Trace["note"];
+  /** Monotonic time of the turn. */
+  readonly mono: Millis;
+  close(conn: Connection): void;
+}
+
 export class Leases {
   /** Grows whenever a lease may have become longer. */
   renewals = 0;
-  readonly #state: ServerState;
+  readonly #state: LeaseDeps;
   /** Learners: the connections that were used since the last report. */
   #used: Connection[] = [];
   /** Reports that may not have arrived. They are numbered from 0. */
@@ -47,7 +60,7 @@ export class Leases {
   /** No connection that needs a lease has a shorter timeout. */
   #shortestMs: Millis = Infinity;
 
-  constructor(state: ServerState) {
+  constructor(state: LeaseDeps) {
     this.#state = state;
     this.#createdAt = this.#roleBeganAt = state.mono;
   }

@@ -10,26 +10,38 @@
 // A Java leader logs no move. After its epoch, a kept connection is in doubt, and a write closes it.
 
 import { isLoopback } from "../base/address.ts";
-import { hex } from "../base/ids.ts";
+import { hex, type SessionId } from "../base/ids.ts";
 import { Rarely } from "../base/rarely.ts";
+import type { Millis, Trace } from "../ports.ts";
 import type { Applied } from "../tree/tree.ts";
 import { OpCode } from "../txn/opcodes.ts";
 import { isMove, type Txn } from "../txn/txn.ts";
 import type { Connection } from "./connection.ts";
 import { PATIENCE_SHARE } from "./leases.ts";
 import { kindOf } from "./op_kinds.ts";
+import type { PendingRequests } from "./pending.ts";
 import { hasMoved } from "./replies.ts";
-import { LOCAL } from "./request.ts";
-import type { ServerState } from "./state.ts";
+import { type Backend, LOCAL } from "./request.ts";
 
 /** The body of a sync of "/". */
 const ROOT = new Uint8Array([0, 0, 0, 1, 0x2f]);
 
+export interface MoveDeps {
+  readonly backend: Backend;
+  readonly pending: PendingRequests;
+  readonly bySession: ReadonlyMap<SessionId, Connection>;
+  readonly options: { readonly listensOnLoopbackOnly: boolean };
+  readonly note: Trace["note"];
+  /** Monotonic time of the turn. */
+  readonly mono: Millis;
+  close(conn: Connection): void;
+}
+
 export class Moves {
-  readonly #state: ServerState;
+  readonly #state: MoveDeps;
   readonly #closings = new Rarely(60_000);
 
-  constructor(state: ServerState) {
+  constructor(state: MoveDeps) {
     this.#state = state;
   }
 
@@ -77,7 +89,7 @@ export class Moves {
    * A request has come on a connection in doubt. False: the connection was closed for it.
    *
    * A proxy may deliver old requests only now. But a client sends for no longer than its patience
-   * without a reply. So what comes that long after the first request is from a client that has stayed.
+   * without a reply. So whoever sends that long after the first request has stayed.
    */
   admits(conn: Connection, op: number): boolean {
     const state = this.#state;
