@@ -3,6 +3,7 @@
 // peer/planned_stop.ts decides how long that may take.
 
 import type { Connection } from "./connection.ts";
+import { BARRIER } from "./pending.ts";
 import type { ServerState } from "./state.ts";
 
 export class Parting {
@@ -50,8 +51,8 @@ function awaitsAnswer(conn: Connection): boolean {
   if (conn.withheldWrites > 0 && conn.out !== null) return true;
   if (!conn.isOpen) return false;
   if (conn.state === "deciding") return true;
-  for (const { waitsFor } of conn.waiting ?? []) {
-    if (waitsFor === "commit" || waitsFor === "sync") return true;
+  for (const { op, waitsFor } of conn.waiting ?? []) {
+    if (waitsFor === "commit" || (waitsFor === "sync" && op !== BARRIER)) return true;
   }
   return false;
 }

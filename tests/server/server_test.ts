@@ -7,6 +7,7 @@ import { Output } from "../../lib/codec/output.ts";
 import * as records from "../../lib/records/client.ts";
 import { DEFAULT_AUTH, digestIdOf } from "../../lib/auth/mod.ts";
 import { defaultServerOptions } from "../support/fakes/options.ts";
+import { LOCAL } from "../../lib/server/request.ts";
 import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
 import { writeConnectRequest } from "../../lib/wire/client.ts";
 import { isBrisk } from "../support/brisk.ts";
@@ -566,6 +567,7 @@ describe("a follower's client", () => {
     const moved = learner.leader.dial();
     moved.connect(5000, { id: client.sessionId });
     assert.equal(moved.sessionId, client.sessionId);
+    learner.leader.tracker.setOwner(client.sessionId, LOCAL);
     client.raw(FakeClient.frame(1, OpCode.exists, writePath("/")));
     assert.deepEqual(headers(client), ["1 0"], "reads on the old connection go on");
     client.raw(FakeClient.frame(2, OpCode.create, writeCreate("/x")));

@@ -12,7 +12,7 @@ import { VERSION } from "../../lib/base/version.ts";
 import { ownPath } from "../../lib/launch/paths.ts";
 import { connect, startServer } from "../../mod.ts";
 import { scripts } from "../support/clients/install.ts";
-import { installed } from "../support/clients/kazoo.ts";
+import { installed, kazooCommand } from "../support/clients/kazoo.ts";
 import { allWriteAgain, breaches, linesOf, startWriters } from "../support/clients/ledger.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { Seeded } from "../support/generate.ts";
@@ -149,6 +149,7 @@ async function layOut(launch) {
     clientPort: `${clientPort}`,
     "admin.enableServer": "true",
     "admin.serverPort": `${adminPort}`,
+    maxLeaderSilence: "3000", // the last release replaces a leader early, and this one does not
     snapCount: "500", // so that each release loads snapshots and logs of the other
   });
   return { made, admin: `${hosts[0]}:${adminPort}` };
@@ -173,7 +174,14 @@ async function upgradeAndGoBack(old) {
     },
   );
   const writers = await startWriters(made);
-  children.push(keeper, ...writers);
+  const contenders = ["first", "second"].map((name) =>
+    startChild(kazooCommand(installed.dir, "kazoo_holder.py", addressesOf(made)), {
+      logFile: join(made.dir, `${name}-contender.log`),
+    })
+  );
+  const holders = () => contenders.filter(({ log }) => log().includes("state: holds")).length;
+  children.push(keeper, ...writers, ...contenders);
+  await Promise.all(contenders.map((contender) => says(contender, "state: CONNECTED")));
   await allWriteAgain([keeper, ...writers]);
   const stranger = made.client(made.sids);
   const ring = async (text) => {
@@ -183,7 +191,7 @@ async function upgradeAndGoBack(old) {
   };
   const early = { lines: linesOf(keeper), zxid: await ring("early") };
   const sessions = await sessionsOf(made);
-  assert.equal(sessions.length, 4);
+  assert.equal(sessions.length, 6);
 
   const roll = async (checkout, name) => {
     await takeSnapshot(admin, join(made.dir, `${name}.backup`));
@@ -194,7 +202,7 @@ async function upgradeAndGoBack(old) {
       await ring(`${name} ${sid}`);
       await assert.rejects(unbroken(() => stranger.create("/keeper/stranger")), /NOAUTH/);
     }
-    assert.deepEqual(await sessionsOf(made), sessions);
+    assert.deepEqual([await sessionsOf(made), holders()], [sessions, 1]);
   };
   await roll(TODAY, "up");
   assert.equal((await oldBackup.stop()).code, 0, oldBackup.log());
@@ -326,7 +334,7 @@ describe(`release ${LAST_RELEASE.version}`, () => {
   before(() => unpackLastRelease(old));
   after(() => fs.rmSync(old, { recursive: true }));
 
-  it("is upgraded under load and back, and loses no write, session, watch or backup", {
+  it("is upgraded under load and back, and loses no write, session, lock, watch or backup", {
     skip: javaUnavailable(JAVA) ?? installed.why ?? false,
   }, () => upgradeAndGoBack(old));
 

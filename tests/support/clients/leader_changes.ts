@@ -89,34 +89,47 @@ export function testStepDowns(count) {
   );
 }
 
-/** Server 2 is ours. It becomes the leader of `java`, hands over to each of them, and outlives them. */
+/**
+ * Server 2 is ours. It becomes the leader of `java`, hands over to each of them, and outlives them.
+ * Writers stay through its own step-down. After a Java leader they may have to reconnect.
+ */
 export function testBesideJava(java, rounds) {
   it(
     `Apache's client stays with a zkpeer between two servers of ${java}`,
     { skip },
     () =>
       withMembers([java, OURS, java], async (mixed, stepDown) => {
-        await using writers = await startWriters(mixed, [2]);
-        const killLeader = async () => {
+        const reader = mixed.client([2], { timeoutMs: 30_000 });
+        await reader.exists("/");
+        const states = [];
+        reader.onStateChange((state) => states.push(state));
+        const killLeader = async (writers) => {
           const leader = await mixed.leader();
           await mixed.kill(leader);
-          await writers.allWrite();
+          await Promise.all([writers.allWrite(), reader.sync()]);
           await mixed.start(leader);
           await mixed.serving();
+          const isReconnect = (text) => /Disconnected|CONNECTIONLOSS|SyncConnected/.test(text);
+          assert.deepEqual(writers.report().troubles.filter((text) => !isReconnect(text)), []);
         };
         for (let round = 0; round < rounds; round++) {
-          while (await mixed.leader() !== 2) await killLeader();
+          if (await mixed.leader() !== 2) {
+            await using writers = await startWriters(mixed, [2]);
+            while (await mixed.leader() !== 2) await killLeader(writers);
+          }
+          await using writers = await startWriters(mixed, [2]);
           const to = round % 2 === 0 ? 1 : 3;
           await awaitSuccessors(mixed);
           const { code, err } = await stepDown("--to", `${to}`);
           assert.deepEqual([code, await mixed.leader()], [0, to], err);
           await writers.allWrite();
           await mixed.serving();
+          assert.deepEqual(writers.report().troubles, []);
           const refused = await stepDown();
           assert.deepEqual([refused.code, /it is a Java server/.test(refused.err)], [1, true]);
-          await killLeader();
+          await killLeader(writers);
         }
-        assert.deepEqual(writers.report().troubles, []);
+        assert.deepEqual(states, []);
       }),
   );
 }
