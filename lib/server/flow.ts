@@ -396,15 +396,24 @@ export class FlowControl {
     this.#handler.heard(conn);
   }
 
+  /** Those that go on after a pause come first. Else their bytes would stay while the tree grows. */
   #admitSenders(): void {
-    for (const conn of this.#needingRoom) {
+    for (const isForAll of [false, true]) {
       if (!this.#memory.hasRoomToReceive) return;
-      this.#needingRoom.delete(conn);
-      this.#incoming.admit(conn);
-      if (conn.flow.pausedFor !== "memory") continue;
-      if (this.#needingMemory.has(conn)) this.stopReading(conn);
-      else this.#awaitTurn(conn, Cost.read, true);
+      for (const conn of this.#needingRoom) {
+        if (!isForAll && this.#incoming.arrivalOf(conn)?.keepsPlace !== true) continue;
+        if (!this.#memory.hasRoomToReceive) return;
+        this.#admitSender(conn);
+      }
     }
+  }
+
+  #admitSender(conn: Connection): void {
+    this.#needingRoom.delete(conn);
+    this.#incoming.admit(conn);
+    if (conn.flow.pausedFor !== "memory") return;
+    if (this.#needingMemory.has(conn)) this.stopReading(conn);
+    else this.#awaitTurn(conn, Cost.read, true);
   }
 
   #joins(line: Set<Connection>, conn: Connection): void {

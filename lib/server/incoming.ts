@@ -24,6 +24,8 @@ export interface Arrival {
   hasRoom: boolean;
   /** How much of it was there when it gave its room back; 0 while it has room. */
   kept: number;
+  /** It gave its room back for a pause, and not because its turn was over. */
+  keepsPlace: boolean;
   /** Since when it has had its room. */
   roomSince: Millis;
   /** When it first had to wait; Infinity if it has not. */
@@ -76,6 +78,7 @@ export class Incoming {
       length,
       hasRoom: false,
       kept: 0,
+      keepsPlace: false,
       roomSince: mono,
       waitedAt: Infinity,
       heardAt: mono,
@@ -144,7 +147,7 @@ export class Incoming {
 
   /**
    * Takes the room back from senders that have sent nothing since the last call, or have had it for
-   * long. That costs them only their place in line. What they have sent stays, up to `keptMax` in all.
+   * long. What they have sent stays, up to `keptMax` in all.
    */
   takeRoomBack(keptMax: number): void {
     const { mono } = this.#clock;
@@ -156,6 +159,7 @@ export class Incoming {
       this.announced -= arrival.length;
       this.kept += size;
       arrival.kept = size;
+      arrival.keepsPlace = isSilent;
       arrival.hasRoom = false;
       this.count(conn);
     }

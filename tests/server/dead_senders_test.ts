@@ -164,6 +164,22 @@ describe("live senders", () => {
     });
   }
 
+  it("that pause go on before others begin, so their bytes do not pile up", () => {
+    const { world, fill, run } = stage();
+    const all = readers(world, 60);
+    fill();
+    for (const one of all) one.writes(WRITE);
+    const pump = (now) => (one, i) => (now / STEP + i) % 4 === 0 && one.pump(now < 40 ? 2e4 : 3e5);
+    let begun = 0;
+    run(6000, (now) => {
+      all.forEach(pump(now));
+      const sending = all.filter((one) => one.written > 100_000 && one.unwritten > 0);
+      begun = Math.max(begun, sending.length);
+    });
+    assert.deepEqual(all.map(answers), all.map(() => 1));
+    assert.ok(begun <= 3 * 4, `${begun}: three have room at once, and each pauses for three steps`);
+  });
+
   it("lose no connection when their network stands still for two seconds", () => {
     const { world, fill, run } = stage();
     const all = readers(world, 60);
