@@ -7,7 +7,6 @@ import { Fault } from "../base/errors.ts";
 import { hex, parseId, type SessionId } from "../base/ids.ts";
 import { HostClock } from "../host/clock.ts";
 import { HostHttp } from "../host/net/http.ts";
-import { LearnerRole } from "../peer/roles/learner.ts";
 import type { Address, Closable, Millis } from "../ports.ts";
 import { expiryRequest, LOCAL } from "../server/request.ts";
 import { answer } from "./control.ts";
@@ -373,13 +372,12 @@ export class Testbed implements Orders {
     return Math.max(1, Math.floor(Math.min(FORWARD_MAX, ...timeouts) / 4));
   }
 
-  /** Whether a learner has not got the ping that its leader sends every half tick. */
+  /** Whether a member still waits for the round of pings that its leader begins every half tick. */
   #isPingUnderWay(): boolean {
     return this.members.filter(({ isStopped }) => !isStopped).some(({ peer }) => {
-      const role = peer.server?.backend;
-      if (!(role instanceof LearnerRole)) return false;
       const now = peer.newClock().now().mono;
-      return now - (role.silentSince ?? now) > peer.config.tickTimeMs;
+      const provedAt = peer.server?.backend.provedAt?.(now) ?? now;
+      return now - provedAt > peer.config.tickTimeMs / 2;
     });
   }
 

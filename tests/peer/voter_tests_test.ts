@@ -118,18 +118,17 @@ describe("the quorum port of a voter", () => {
   ];
   for (const [when, side, fails] of ROWS) {
     it(`${fails ? "fails" : "passes"} if ${when}`, () => {
-      const { flaws, play, tests, dials } = voter(ZKPEER, side);
+      const { flaws, play, dials } = voter(ZKPEER, side);
       play(MINUTE);
       assert.deepEqual(flaws().map(({ code }) => code), fails ? ["quorum-port-unreachable"] : []);
-      assert.equal(tests.isQuorumPortBlocked, fails);
       if (typeof side === "function") assert.equal(dials(QUORUM)[0].link.state, "destroyed");
     });
   }
 
-  it("does not count as blocked if the whole voter is out of reach", () => {
-    const { flaws, play, tests } = voter(DROPPED, DROPPED);
+  it("fails beside the election port if the whole voter is out of reach", () => {
+    const { flaws, play } = voter(DROPPED, DROPPED);
     play(MINUTE);
-    assert.deepEqual([flaws().length, tests.isQuorumPortBlocked], [2, false]);
+    assert.equal(flaws().length, 2);
   });
 });
 

@@ -1127,7 +1127,7 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a stop closes a client whose write is open",
     "server/parting.ts",
-    'if (waitsFor === "commit" || waitsFor === "sync") return true;',
+    'if (waitsFor === "commit" || (waitsFor === "sync" && op !== BARRIER)) return true;',
     "",
     "peer/planned_stop",
   ],
