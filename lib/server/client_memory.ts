@@ -92,7 +92,7 @@ export class ClientMemory {
 
   /** Senders that are silent or slow give their room back. Their bytes may take half of the limit. */
   takeRoomBack(): void {
-    this.incoming.takeRoomBack(this.limit / 2);
+    this.incoming.takeRoomBack(this.limit / 2, this.#state.limits.inTransitBytes / 2);
   }
 
   /** Whether a reply may be written, or a request handled, that needs this much memory. */

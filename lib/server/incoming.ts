@@ -147,14 +147,17 @@ export class Incoming {
 
   /**
    * Takes the room back from senders that have sent nothing since the last call, or have had it for
-   * long. What they have sent stays, up to `keptMax` in all.
+   * long. What they have sent stays, up to `keptMax` in all. That limit falls as the tree grows. So
+   * senders whose next bytes may be under way get only `alwaysFree`, which does not.
    */
-  takeRoomBack(keptMax: number): void {
+  takeRoomBack(keptMax: number, alwaysFree: number): void {
     const { mono } = this.#clock;
     for (const [conn, arrival] of this.#withRoom) {
       const isSilent = arrival.heardAt < this.#lookedAt && !conn.isPaused;
       const size = Math.min(conn.frames.queue.size, arrival.length);
-      if (!(isSilent || arrival.roomSince <= mono - STALL) || this.kept + size > keptMax) continue;
+      const isDue = arrival.roomSince <= mono - STALL ||
+        (isSilent && arrival.heardAt <= mono - ROUND_TRIP);
+      if (this.kept + size > (isDue ? keptMax : isSilent ? alwaysFree : 0)) continue;
       this.#withRoom.delete(conn);
       this.announced -= arrival.length;
       this.kept += size;

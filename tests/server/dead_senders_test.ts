@@ -180,6 +180,17 @@ describe("live senders", () => {
     assert.ok(begun <= 3 * 4, `${begun}: three have room at once, and each pauses for three steps`);
   });
 
+  it("with short pauses leave no more bytes than a full tree has room for", () => {
+    const { world, run } = stage();
+    const all = readers(world, 200);
+    world.limits.budgetBytes = 64 * MIB;
+    for (const one of all) one.writes(WRITE);
+    run(2000, (now) => {
+      if (now % 100 === 0) all.forEach((one) => one.pump(now === 0 ? 20_000 : 60_000));
+      assert.ok(world.server.inspection.kept.stopped <= LIMIT / 2);
+    });
+  });
+
   it("lose no connection when their network stands still for two seconds", () => {
     const { world, fill, run } = stage();
     const all = readers(world, 60);
