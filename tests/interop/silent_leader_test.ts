@@ -43,7 +43,8 @@ for (const java of rows(["3.4.14", "3.5.10", "3.6.4", "3.9.5"], ["3.9.5"])) {
         const states = [];
         for (const zk of clients) zk.onStateChange((state) => states.push(state));
         mixed.pause(3);
-        await Promise.all(clients.map((zk) => zk.set("/", "")));
+        // A write would close its connection, because that leader has logged no moves.
+        await Promise.all(clients.map((zk) => zk.sync()));
         assert.deepEqual(states, []);
         await mixed.kill(3);
       }),

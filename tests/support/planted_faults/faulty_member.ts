@@ -108,6 +108,8 @@ export async function faultyMember(
   const ports = await freePorts(7, host);
   const overrides = [
     ...[1, 2, 3].map((sid) => `server.${sid}=${host}:${ports[2 * sid - 2]}:${ports[2 * sid - 1]}`),
+    // A short session would lose its lease before a planted fault shows.
+    "maxSessionTimeout=60000",
     ...["tickTime=200", `initLimit=${limitTicks}`, `syncLimit=${limitTicks}`],
     "admin.enableServer=false",
     ...[`dataDir=${join(dir, "data")}`, `clientPort=${ports[6]}`, `clientPortAddress=${host}`],

@@ -246,7 +246,8 @@ export const BROADCAST: PeerGroup = {
       async play(stage) {
         const learner = await inStep(stage);
         await session(learner);
-        for (const [id, isValid] of [[SESSION, true], [SESSION + 1n, false]] as const) {
+        // The living one comes last, because a leader may propose a txn for its move.
+        for (const [id, isValid] of [[SESSION + 1n, false], [SESSION, true]] as const) {
           learner.revalidates(id);
           const reply = readPayload(await learner.link.expect(PacketType.REVALIDATE), "leader");
           if (reply.kind !== "revalidated") {
