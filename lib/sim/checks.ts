@@ -29,6 +29,7 @@ import { type ConfigFiles, quorumOf } from "./config_files.ts";
 import type { SimFile } from "./file.ts";
 import { LeaseCheck } from "./lease_check.ts";
 import type { SimLink } from "./network.ts";
+import type { SessionChecks } from "./session_checks.ts";
 import type { Process, World } from "./world.ts";
 
 interface Seen {
@@ -57,6 +58,8 @@ interface Doubt {
 }
 
 export class Checks implements ClusterObserver {
+  /** Seeds have these, and scenarios do not. */
+  sessions: SessionChecks | null = null;
   readonly #world: World;
   /** The leader of each epoch: there may be only one. */
   readonly #leaders = new Map<Epoch, Node>();
@@ -257,6 +260,7 @@ export class Checks implements ClusterObserver {
   }
 
   #look(node: Node): void {
+    this.sessions?.look(node);
     this.#epochs(node);
     this.#holds(node);
     if (this.#cluster?.files) this.#members(this.#cluster.files, node);

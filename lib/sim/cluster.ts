@@ -45,7 +45,7 @@ export interface ClusterOptions {
 }
 
 export const INIT_LIMIT = 10;
-export const SYNC_LIMIT = 5;
+const SYNC_LIMIT = 5;
 
 /**
  * Small limits, so that every run starts new logs, takes snapshots and exceeds a leader's memory.
@@ -397,6 +397,10 @@ export class Cluster {
     const node = this.nodes.find((n) => n.sid === sid);
     assert(node !== undefined, `there is a member ${sid}`);
     return node;
+  }
+
+  get syncLimit(): number {
+    return Number(this.#settings.syncLimit);
   }
 
   get voters(): Node[] {

@@ -59,6 +59,8 @@ export class SimStorage {
   wipes = 0;
   /** The highest zxid on one of the replaced disks; its server had acknowledged it. */
   wipedUpTo: Zxid = -1n;
+  /** Gets a view of each txn that has become durable in a log, perhaps more than once. */
+  logged: ((txn: Uint8Array) => void) | null = null;
   #health: DiskHealth = GOOD_DISK;
   /** Since the current process began. */
   #wasIll = false;
@@ -257,6 +259,11 @@ export class SimStorage {
     return newest;
   }
 
+  /** An empty file that is not in a folder yet. */
+  newFile(path: string): SimFile {
+    return new SimFile(factsOf(path).isLog ? (txn) => this.logged?.(txn) : null);
+  }
+
   /** An operator writes a file. */
   put(path: string, text: string): void {
     const file = new SimFile();
@@ -361,7 +368,7 @@ export class SimDisk implements Disk {
     this.#storage.called();
     const fault = this.#noFolder(path) ?? this.#spaceFor(path, bytes.length);
     if (fault !== null) throw fault;
-    const file = new SimFile();
+    const file = this.#storage.newFile(path);
     file.write(0, bytes.slice());
     file.settled();
     this.#storage.files.set(path, file);
@@ -506,7 +513,7 @@ export class SimDisk implements Disk {
   /** The open file, or the one that has the path now, or a new one. */
   #opened(path: string, open: OpenFile): SimFile {
     const { files } = this.#storage;
-    const file = open.file ?? files.get(path) ?? new SimFile();
+    const file = open.file ?? files.get(path) ?? this.#storage.newFile(path);
     if (open.file === null && !files.has(path)) files.set(path, file);
     open.file = file;
     return file;

@@ -85,6 +85,12 @@ export class SimFile {
   #device: Image | null = null;
   readonly #rotten: { at: number; bit: number; was: number }[] = [];
   #scanned = LOG_HEADER;
+  readonly #logged: ((txn: Uint8Array) => void) | null;
+
+  /** `logged`: for a log. It gets a view of each txn that is durable, perhaps more than once. */
+  constructor(logged: ((txn: Uint8Array) => void) | null = null) {
+    this.#logged = logged;
+  }
 
   get length(): number {
     return this.#seen.length;
@@ -107,6 +113,7 @@ export class SimFile {
       if (length <= 0 || at + length + 13 > size) break;
       if (bytes[at + length + 12] !== ENTRY_END) break;
       this.tail = view.getBigInt64(at + 24);
+      this.#logged?.(bytes.subarray(at + 12, at + 12 + length));
       at += length + 13;
     }
     this.#scanned = at;

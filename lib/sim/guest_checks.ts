@@ -14,7 +14,7 @@ import { readNotification } from "../wire/election.ts";
 import { PacketReader } from "../wire/learner.ts";
 import { dataOf } from "../wire/packets.ts";
 import type { Checks } from "./checks.ts";
-import { CLIENT_PORT, type Cluster, ELECTION_PORT, type Node } from "./cluster.ts";
+import { CLIENT_NETWORK, CLIENT_PORT, type Cluster, ELECTION_PORT, type Node } from "./cluster.ts";
 import type { GuestMachine } from "./guest_machine.ts";
 import type { SimLink } from "./network.ts";
 
@@ -50,7 +50,10 @@ export class GuestChecks {
     const others = internet.tap;
     internet.tap = (link, bytes) => {
       const isFromGuest = hosts.has(link.local.host);
-      if (!isFromGuest && !hosts.has(link.remote.host)) return others?.(link, bytes);
+      const isFromClient = link.local.host.startsWith(CLIENT_NETWORK);
+      if (isFromClient || (!isFromGuest && !hosts.has(link.remote.host))) {
+        return others?.(link, bytes);
+      }
       const member = isFromGuest ? link.remote : link.local;
       const node = nodes.find(({ host }) => host === member.host);
       if (link.local.port === CLIENT_PORT && isFromGuest) return this.#answers(link, guests);

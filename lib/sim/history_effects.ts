@@ -101,8 +101,8 @@ export function judgeRefusals(ops: readonly Operation[], living: ReadonlySet<Ses
 
 /**
  * A write whose reply was lost was executed after every write that its session had seen before.
- * Later requests of the session come after it: writes in any case, reads if the same server
- * received them (another server need not know the write yet).
+ * Later requests of the session come after it: writes in any case, and reads at a zkpeer. A Java
+ * server need not know the write yet, unless it has received it itself.
  */
 export function judgeLost(ops: readonly Operation[], nodes: Iterable<EndNode>): string[] {
   const done = timesOf(ops, nodes);
@@ -151,7 +151,9 @@ class SessionOrder {
   readonly #lostAt = new Map<object, { op: Operation; zxid: Zxid }>();
 
   told(op: Operation): string[] {
-    const before = isWrite(op) ? this.#lost : op.server && this.#lostAt.get(op.server);
+    const before = isWrite(op) || op.isAtZkpeer === true
+      ? this.#lost
+      : op.server && this.#lostAt.get(op.server);
     if (this.#latest === null || op.zxid > this.#latest.zxid) this.#latest = { op, zxid: op.zxid };
     if (!before || op.zxid >= before.zxid) return [];
     return [`${name(op)} was answered at ${op.zxid}, before ${of(before)}, whose answer was lost`];

@@ -2,9 +2,11 @@
 // to keep a client: its member is cut off, or it has moved and its member cannot see that. These have
 // their own stream of random numbers, so a run without them does not change.
 
+import type { SessionId } from "../base/ids.ts";
 import { Peer } from "../peer/peer.ts";
 import type { Millis } from "../ports.ts";
 import { expiryRequest } from "../server/request.ts";
+import { lateWrite } from "./client_faults.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { valueAt } from "./script_end.ts";
 import type { SilentLeader } from "./silent_leader.ts";
@@ -27,6 +29,10 @@ export interface LeaderChangeOptions {
   /** Null: that story is not told. */
   readonly silent: SilentLeader | null;
   readonly skip: ReadonlySet<number>;
+  /** Some changes come while a proxy keeps a write. */
+  readonly hasLateWrites: boolean;
+  /** The run is about to end this session, whatever its client does. */
+  ending(session: SessionId): void;
   violation(what: string): void;
 }
 
@@ -62,6 +68,11 @@ export class LeaderChanges {
       const { silent } = this.#options;
       if (silent !== null && dice.oneIn(3)) {
         yield* silent.story(dice);
+        continue;
+      }
+      if (this.#options.hasLateWrites && dice.oneIn(4)) {
+        this.#cluster.world.count("leader change: before a late write");
+        yield* lateWrite(this.#cluster, dice.pick(this.#clients), dice, this.#replaceLeader(dice));
         continue;
       }
       const kind = dice.pick(["end", "end", "step down", "step down", "cut off", "move", "move"]);
@@ -108,6 +119,7 @@ export class LeaderChanges {
   #expire({ session }: SimClient): void {
     const { proc, peer } = this.#cluster.leader() ?? {};
     if (!peer?.tree?.sessions.has(session.id)) return;
+    this.#options.ending(session.id);
     proc?.run(() => peer.server?.backend.submit(expiryRequest(session.id, { name: "expiry" })));
   }
 
@@ -127,6 +139,7 @@ export class LeaderChanges {
     const node = dice.pick(this.#cluster.nodes);
     if (!(node.peer instanceof Peer) || node.roleName === "leading") return;
     const server = node.peer.server;
+    if (server?.role === "standalone") return;
     const rejoin = this.#isolate(node);
     yield timeoutMs / 4 + SLACK;
     // With its oracle, a member may lead alone.
@@ -160,10 +173,13 @@ export class LeaderChanges {
     yield* until(() => client.server !== null && client.server !== server);
     let wasAbsent = false;
     const isLater = (client.node?.currentEpoch ?? 0n) > (epoch ?? 0n);
-    if (!isLater || dice.oneIn(3)) client.burst();
+    // A Java server promises nothing about a write that may still reach the same leader.
+    const isPromised = client.isAtZkpeer;
+    if (!(isPromised || isLater) || dice.oneIn(3)) client.burst();
     else client.syncAndRead(marker, (found) => wasAbsent = found === "absent");
     yield* until(() => client.session.pending === 0);
-    const wasMissed = wasAbsent && client.session === session && node.currentEpoch === epoch;
+    const wasMissed = wasAbsent && client.session === session &&
+      (isPromised || node.currentEpoch === epoch);
     if (order !== "before") yield* this.#restartLeader();
     const isHeld = node.peer instanceof Peer && node.peer.hold.server !== null;
     if (wasMissed && isHeld) this.#cluster.world.count("leader change: a held write was missed");
@@ -175,6 +191,15 @@ export class LeaderChanges {
     const leader = this.#cluster.leader();
     if (!wasMissed || leader === null || valueAt(leader, marker) === null) return;
     this.#options.violation(`${marker} was created after its client had synced and not found it`);
+  }
+
+  /** Ends when all members serve again, or somewhere in the election. */
+  *#replaceLeader(dice: SimRandom): Story {
+    const leader = this.#cluster.leader();
+    leader?.crash();
+    leader?.start();
+    if (dice.oneIn(3)) yield dice.below(300);
+    else yield* until(() => this.#cluster.nodes.every(({ peer }) => peer?.server));
   }
 
   *#restartLeader(): Story {

@@ -45,6 +45,8 @@ const FIRST_PORT = 20_000;
 /** When TCP first repeats lost data, and a lost SYN. Each further wait is twice as long. */
 const FIRST_REPEAT = { data: 200, syn: 1000 } as const;
 const REPEAT_MAX: Millis = 120_000;
+/** A proxy that has delivered late bytes passes their close on after this time. */
+const PROXY_CLOSES_AFTER: Millis = 5000;
 
 interface Listener {
   readonly proc: Process;
@@ -75,6 +77,8 @@ export class SimInternet {
   tap: ((link: SimLink, bytes: Uint8Array) => void) | null = null;
   /** Bytes have reached the machine of this end. Its process may read them much later. */
   arrived: ((end: SimLink) => void) | null = null;
+  /** The process at this end is about to read bytes that the other end wrote at that time. */
+  read: ((end: SimLink, bytes: Uint8Array, writtenAt: Millis) => void) | null = null;
   sniffer: Sniffer | null = null;
   /**
    * After a cut, bytes and dials wait for TCP's next try, which comes 0.2, 0.6, 1.4, 3 … s after
@@ -94,6 +98,8 @@ export class SimInternet {
   readonly #blocks = new Map<string, "drop" | "reject">();
   readonly #separated = new Set<string>();
   readonly #ends = new Set<SimLink>();
+  /** The ends whose writes a proxy keeps. */
+  readonly #delayed = new Set<SimLink>();
   #nextPort = FIRST_PORT;
 
   constructor(world: World, weather: WeatherOptions = CALM_WEATHER) {
@@ -150,7 +156,25 @@ export class SimInternet {
     this.#separated.delete(`${other}>${host}`);
   }
 
+  /**
+   * A proxy keeps what a host writes on its open links, and their close. New links work. Returns
+   * the function that delivers it.
+   */
+  delayFrom(host: string): () => void {
+    const ends = [...this.#ends].filter(({ local }) => local.host === host);
+    for (const end of ends) {
+      end.delay();
+      this.#delayed.add(end);
+    }
+    return () => this.#deliver(ends);
+  }
+
+  #deliver(ends: readonly SimLink[]): void {
+    for (const end of ends) if (this.#delayed.delete(end)) end.deliver();
+  }
+
   healAll(): void {
+    this.#deliver([...this.#delayed]);
     this.#separated.clear();
     this.#blocks.clear();
     for (const cut of [...this.#cuts]) {
@@ -339,6 +363,7 @@ interface Parcel {
   readonly index: number;
   /** Null: the end of the stream. */
   readonly bytes: Uint8Array | null;
+  readonly writtenAt: Millis;
 }
 
 /** One end of a link. What it writes is delivered to `other`. */
@@ -352,6 +377,8 @@ export class SimLink implements Link {
   other: SimLink = this;
   /** How often this end has written. */
   writes = 0;
+  /** Its own process has destroyed it. */
+  isDropped = false;
   /** The direction in which this end writes, as `from>to`. */
   readonly #direction: string;
   readonly #internet: SimInternet;
@@ -364,6 +391,8 @@ export class SimLink implements Link {
   #isBackingOff = false;
   /** Written by this end, and waiting for their turn on a slow link. */
   readonly #paced: Parcel[] = [];
+  /** Written by this end, and kept by a proxy; null without one. */
+  #delayed: Parcel[] | null = null;
   #lastArrival: Millis = 0;
   #inFlight = 0;
   /** The oldest bytes in flight, which the system has copied. They do not count as queued. */
@@ -422,7 +451,7 @@ export class SimLink implements Link {
     this.#internet.sniffer?.wrote(this, bytes);
     const first = this.#internet.piece(bytes.length);
     if (this.#internet.bytesPerMs(this) < Infinity) this.#sendSlowly(bytes);
-    else if (first === bytes.length) this.#send({ index: this.#sent++, bytes });
+    else if (first === bytes.length) this.#send(this.#parcel(bytes));
     else this.#sendInPieces(bytes, first);
     if (this.#inFlight <= QUEUE_BYTES) return true;
     this.#wantsDrained = true;
@@ -440,12 +469,13 @@ export class SimLink implements Link {
     return bytes.slice();
   }
 
+  #parcel(bytes: Uint8Array | null): Parcel {
+    return { index: this.#sent++, bytes, writtenAt: this.#internet.world.now };
+  }
+
   #sendSlowly(bytes: Uint8Array): void {
     for (let from = 0; from < bytes.length; from += SLOW_PIECE_BYTES) {
-      this.#paced.push({
-        index: this.#sent++,
-        bytes: bytes.subarray(from, from + SLOW_PIECE_BYTES),
-      });
+      this.#paced.push(this.#parcel(bytes.subarray(from, from + SLOW_PIECE_BYTES)));
       if (this.#paced.length === 1) this.#pace();
     }
   }
@@ -471,7 +501,7 @@ export class SimLink implements Link {
     }
     let from = 0;
     for (const end of ends) {
-      this.#send({ index: this.#sent++, bytes: bytes.subarray(from, end) });
+      this.#send(this.#parcel(bytes.subarray(from, end)));
       from = end;
     }
   }
@@ -485,7 +515,7 @@ export class SimLink implements Link {
     if (this.#isClosed || this.#hasEnded) return;
     this.#hasEnded = true;
     this.#internet.sniffer?.ended(this, false);
-    const last = { index: this.#sent++, bytes: null };
+    const last = this.#parcel(null);
     if (this.#paced.length > 0) this.#paced.push(last);
     else this.#send(last);
     this.#closeWhenBothEnded();
@@ -493,8 +523,22 @@ export class SimLink implements Link {
 
   destroy(): void {
     if (this.#isClosed) return;
+    this.isDropped = true;
     this.vanish();
-    this.other.reset("reset by the other side");
+    if (this.#delayed === null) this.other.reset("reset by the other side");
+  }
+
+  /** See {@link SimInternet.delayFrom}. */
+  delay(): void {
+    this.#delayed ??= [];
+  }
+
+  deliver(): void {
+    const parcels = this.#delayed ?? [];
+    this.#delayed = null;
+    for (const parcel of parcels) this.#send(parcel);
+    if (!this.isDropped) return;
+    this.#internet.world.after(PROXY_CLOSES_AFTER, () => this.other.reset("reset by a proxy"));
   }
 
   /** Closes without calling its own handler. */
@@ -539,6 +583,11 @@ export class SimLink implements Link {
 
   #send(parcel: Parcel): void {
     const { world } = this.#internet;
+    if (this.#delayed !== null) {
+      // What a cut has kept may come here after later writes.
+      this.#delayed.push(parcel);
+      return void this.#delayed.sort((a, b) => a.index - b.index);
+    }
     if (this.#stuck.length > 0 || this.#internet.isDirectionCut(this.#direction)) {
       return this.#lose(parcel);
     }
@@ -599,6 +648,7 @@ export class SimLink implements Link {
       }
       this.#internet.world.mix(bytes.length, this.local.port ^ (this.remote.port << 16));
       this.other.#taken(bytes.length);
+      this.#internet.read?.(this, bytes, parcel.writtenAt);
       this.#handler.bytes(bytes);
     }
   };

@@ -31,13 +31,24 @@ export interface Operation {
   made: string | null;
   /** The server that was asked, in its role at that time; null: unknown. */
   readonly server: object | null;
+  /** That server is known to be a zkpeer. */
+  readonly isAtZkpeer?: boolean;
   /** A multi with a part that must fail. */
   isDoomed?: boolean;
 }
 
 type Asked = Pick<
   Operation,
-  "client" | "index" | "session" | "kind" | "path" | "value" | "began" | "afterSync" | "server"
+  | "client"
+  | "index"
+  | "session"
+  | "kind"
+  | "path"
+  | "value"
+  | "began"
+  | "afterSync"
+  | "server"
+  | "isAtZkpeer"
 >;
 
 /** An operation that was requested and has no reply yet. */

@@ -4,6 +4,7 @@
 import type { Node } from "./cluster.ts";
 import { Cluster, INIT_LIMIT } from "./cluster.ts";
 import { Checks } from "./checks.ts";
+import { ClientFaults } from "./client_faults.ts";
 import { Guests } from "./guests.ts";
 import { type FinalState, judge } from "./history.ts";
 import { judgeLost, judgeNodes, judgeRefusals } from "./history_effects.ts";
@@ -16,11 +17,13 @@ import { changeable, Reconfigs } from "./reconfigs.ts";
 import { BALLAST_BYTES, drawShape, type Shape } from "./shape.ts";
 import type { Operation } from "./operation.ts";
 import { endNodes, valueAt } from "./script_end.ts";
-import { OUTAGE_TICK_MIN, shortOutages } from "./short_outages.ts";
+import { SessionChecks } from "./session_checks.ts";
+import { OUTAGE_SYNC_MIN, shortOutages } from "./short_outages.ts";
 import { SHORT_SESSION_TICKS, SilentLeader } from "./silent_leader.ts";
 import {
   copyMs,
   drawStrains,
+  drawTimeout,
   leaveBareQuorum,
   slowCopies,
   strained,
@@ -77,6 +80,8 @@ export interface RunResult {
   readonly leaderChanges: number;
   /** Numbered from {@link FIRST_LOST_DISK} on. */
   readonly lostDisks: number;
+  /** Numbered from {@link FIRST_CLIENT_FAULT} on. */
+  readonly clientFaults: number;
   readonly ops: number;
   readonly acknowledged: number;
   readonly coverage: ReadonlyMap<string, number>;
@@ -94,7 +99,8 @@ export function runSeed(options: RunOptions): RunResult {
   world.onTraceLine = options.onTraceLine ?? null;
   const strains = { ...drawStrains(world.random("strains")), ...options.strains };
   const { memory, allowances } = strains;
-  const shape = strained(drawShape(world.random("shape"), options), strains);
+  const isPlain = options.java !== true && options.reconfig !== true && options.guests !== true;
+  const shape = strained(drawShape(world.random("shape"), options), strains, isPlain);
   const { voters, observers, profile, hasGroups, settings, bytesPerMs, favourite } = shape;
   const checks = new Checks(world);
   const weather = weatherOf(profile);
@@ -118,6 +124,7 @@ export function runSeed(options: RunOptions): RunResult {
     checks,
   );
   checks.watch(cluster);
+  checks.sessions = new SessionChecks(cluster, (what) => checks.violation(what));
   const run = new Run(world, cluster, checks, options, shape, strains);
   run.all();
   const ops = run.clients.flatMap((client) => client.ops);
@@ -137,6 +144,7 @@ export function runSeed(options: RunOptions): RunResult {
     reconfigs: run.reconfigs,
     leaderChanges: run.leaderChanges,
     lostDisks: run.lostDisks,
+    clientFaults: run.clientFaults,
     ops: ops.length,
     acknowledged: ops.filter((op) => op.outcome === "ok").length,
     coverage: world.coverage,
@@ -151,6 +159,7 @@ class Run {
   reconfigs = 0;
   leaderChanges = 0;
   lostDisks = 0;
+  clientFaults = 0;
   faultMs = 0;
   readonly #world: World;
   readonly #cluster: Cluster;
@@ -196,7 +205,7 @@ class Run {
 
   #bearOutages(): void {
     const { tickMs, settings } = this.#shape;
-    if (tickMs < OUTAGE_TICK_MIN) return;
+    if (this.#cluster.syncLimit * tickMs < OUTAGE_SYNC_MIN) return;
     const violation = (what: string): void => this.#checks.violation(what);
     // A paused member answers nobody.
     for (const client of this.clients) client.expectsAnswers = false;
@@ -313,8 +322,16 @@ class Run {
     const silent = this.#silent = isGentle
       ? new SilentLeader(this.#cluster, this.clients, lock, { tickMs, violation })
       : null;
-    const options = { tickMs, timeoutMs, isGentle, silent, skip, violation };
-    const changes = new LeaderChanges(this.#cluster, busy, options);
+    const changes = new LeaderChanges(this.#cluster, busy, {
+      tickMs,
+      timeoutMs,
+      isGentle,
+      silent,
+      skip,
+      violation,
+      hasLateWrites: this.#strains.troublesClients,
+      ending: (session) => this.#checks.sessions?.judge.endsByForce(session),
+    });
     changes.start();
     if (isGentle) {
       for (const client of busy) client.expectsAnswers = true;
@@ -328,8 +345,12 @@ class Run {
   }
 
   #rage(guests: Guests | null): void {
-    for (let i = 1; i <= this.#shape.workload.clients; i++) this.#client(i).start();
-    guests?.admit(this.clients.filter(({ isStopped }) => !isStopped));
+    for (let i = 1; i <= this.#shape.workload.clients; i++) {
+      this.#client(i, drawTimeout(this.#world.random("timeouts"), this.#shape, this.#strains))
+        .start();
+    }
+    const busy = this.clients.filter(({ isStopped }) => !isStopped);
+    guests?.admit(busy);
     if (this.#options.reconfig === true) this.#operator = this.#newOperator();
     const skip = {
       has: (fault: number): boolean =>
@@ -345,6 +366,10 @@ class Run {
     swaps?.start();
     const disks = new LostDisks(this.#cluster, tickMs, skip);
     if (this.#strains.losesDisks && !this.#isGentle) disks.start();
+    const troubles = new ClientFaults(this.#cluster, busy, tickMs, skip);
+    // The gentle changes of the leader expect that no link is cut but by themselves.
+    const isTaken = this.#isGentle && this.#strains.keepsClients;
+    if (this.#strains.troublesClients && !isTaken) troubles.start();
     this.#operator?.start();
     if (this.#strains.promotesLaggard) this.#operator?.promoteLaggard();
     const stopChanges = this.#strains.keepsClients ? this.#startLeaderChanges() : null;
@@ -357,6 +382,8 @@ class Run {
     stopChanges?.();
     disks.isStopped = true;
     this.lostDisks = disks.count;
+    troubles.isStopped = true;
+    this.clientFaults = troubles.count;
     if (swaps !== null) swaps.isStopped = true;
     this.swaps = swaps?.count ?? 0;
     if (this.#operator !== null) this.#operator.isStopped = true;
@@ -369,6 +396,7 @@ class Run {
   #bareQuorumCommits(): boolean {
     const cluster = this.#cluster;
     if (!this.#strains.isQuorumBare || cluster.files !== null) return true;
+    if (this.#shape.settings.standaloneEnabled === "true") return true;
     const voters = leaveBareQuorum(cluster, this.#world.random("bare quorum"));
     const asked = new Map<object, bigint>();
     const commits = (node: Node): boolean => {

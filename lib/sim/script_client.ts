@@ -256,6 +256,7 @@ export class ScriptClient {
       began: this.#cluster.world.now,
       afterSync: kind === "get" ? this.#syncedAt : null,
       server: this.#node.peer?.server ?? null,
+      isAtZkpeer: this.#node.lastKind === "zkpeer",
     });
     this.ops.push(op);
     if (session.state !== "connected") {

@@ -2,14 +2,14 @@
 // is paused. A Java ensemble does not notice them, so no member may leave its role (quorum.md 7.14).
 
 import type { Millis } from "../ports.ts";
-import { type Cluster, type Node, SYNC_LIMIT } from "./cluster.ts";
+import type { Cluster, Node } from "./cluster.ts";
 import type { Story } from "./story.ts";
 import type { SimClient } from "./workload.ts";
 import type { SimRandom } from "./world.ts";
 
 export const SHORT_OUTAGE_MS: Millis = 2000;
-/** With shorter ticks, syncLimit is over before TCP has recovered from such an outage. */
-export const OUTAGE_TICK_MIN: Millis = 1000;
+/** A shorter syncLimit is over before TCP has recovered from such an outage. */
+export const OUTAGE_SYNC_MIN: Millis = 5000;
 const OUTAGES = 3;
 /**
  * TCP's next try comes up to 1600 ms after such an outage, and then it travels. If the next outage
@@ -41,7 +41,7 @@ export function* shortOutages(
     repair();
     yield RECOVERED_AFTER;
   }
-  yield SYNC_LIMIT * tickMs;
+  yield cluster.syncLimit * tickMs;
   nodes.forEach(({ name, peer, currentEpoch }, i) => {
     if (peer?.server === servers[i] && currentEpoch === epochs[i]) return;
     violation(`${name} has left its role for outages of at most ${SHORT_OUTAGE_MS} ms`);

@@ -1,6 +1,7 @@
 // Makes a failing run smaller: shorter, with fewer observers and clients, and without unnecessary
 // faults. The result is still a seed with a few options, so that a command can repeat it.
 
+import { FIRST_CLIENT_FAULT } from "./client_faults.ts";
 import { FIRST_SWAP } from "./kinds.ts";
 import { FIRST_CHANGE } from "./leader_changes.ts";
 import { FIRST_LOST_DISK } from "./lost_disks.ts";
@@ -33,6 +34,7 @@ export function tryRun(options: RunOptions): RunResult {
       reconfigs: 0,
       leaderChanges: 0,
       lostDisks: 0,
+      clientFaults: 0,
       ops: 0,
       acknowledged: 0,
       coverage: new Map(),
@@ -78,6 +80,7 @@ export function shrink(
   leaveOut(FIRST_RECONFIG, best.result.reconfigs);
   leaveOut(FIRST_CHANGE, best.result.leaderChanges);
   leaveOut(FIRST_LOST_DISK, best.result.lostDisks);
+  leaveOut(FIRST_CLIENT_FAULT, best.result.clientFaults);
   leaveOut(0, best.result.faults);
   if (untilIt() < best.options.minutes) attempt({ minutes: untilIt() });
   return { ...best, tries };

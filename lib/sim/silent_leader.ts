@@ -5,14 +5,14 @@
 
 import { Peer } from "../peer/peer.ts";
 import type { Millis } from "../ports.ts";
-import { type Cluster, type Node, SYNC_LIMIT } from "./cluster.ts";
+import type { Cluster, Node } from "./cluster.ts";
 import { runInFits } from "./fits.ts";
 import type { Lock } from "./lock.ts";
 import { type Story, until } from "./story.ts";
 import type { SimClient } from "./workload.ts";
 import type { SimRandom } from "./world.ts";
 
-/** Shorter than syncLimit, so it could expire while the old leader still serves it. */
+/** Such a session could expire while the old leader still serves it. */
 export const SHORT_SESSION_TICKS = 3;
 /** For the election and the syncs, on links that are sometimes slow. */
 const ELECTED_WITHIN: Millis = 3000;
@@ -84,17 +84,20 @@ export class SilentLeader {
   }
 
   *#cutOff(leader: Node, behind: ReadonlySet<Node>, dice: SimRandom): Story {
-    const { world, nodes } = this.#cluster;
+    const { world, nodes, syncLimit } = this.#cluster;
     const others = nodes.filter((node) => !behind.has(node));
     const next = (): Node | undefined => others.find(({ peer }) => peer?.server?.role === "leader");
     // Of two voters with an oracle, only the oracle's favourite may go on alone.
     const isTimed = leader.peer instanceof Peer && this.#cluster.voters.length > 2 &&
       this.#isQuorum((node) => !behind.has(node) && node.peer instanceof Peer);
+    // A stall may already outlast the patience of a client with a short session.
+    const expecting = this.#clients.filter((client) => client.expectsAnswers);
+    for (const client of expecting) client.expectsAnswers = false;
     if (leader.peer instanceof Peer && dice.oneIn(2)) yield* this.#beginFits(leader, dice);
-    const limitMs = SYNC_LIMIT * this.#tickMs + ELECTED_WITHIN;
+    const limitMs = syncLimit * this.#tickMs + ELECTED_WITHIN;
     // The lock is free by then.
-    const end = world.now + (SYNC_LIMIT + SHORT_SESSION_TICKS + 2) * this.#tickMs;
-    const heal = this.#part(behind, others);
+    const end = world.now + (syncLimit + SHORT_SESSION_TICKS + 2) * this.#tickMs;
+    this.#part(behind, others);
     // A member that restarts knows nothing of the old leader, and may be the next leader.
     const restarted = dice.pick(["nobody", "a voter", "the new leader"]);
     if (restarted === "a voter") this.#restart(dice.pick(others));
@@ -107,7 +110,8 @@ export class SilentLeader {
     if (restarted === "the new leader") this.#restart(next());
     yield* until(() => !this.#lock.isSound(), end - world.now);
     this.endFits();
-    heal();
+    this.#cluster.internet.healAll();
+    for (const client of expecting) client.expectsAnswers = true;
     yield* until(() => this.#isCalm(), 10 * this.#tickMs);
   }
 
@@ -126,11 +130,9 @@ export class SilentLeader {
     node.start();
   }
 
-  /** Each client stays on the side of its member. Returns the repair. */
-  #part(behind: ReadonlySet<Node>, others: readonly Node[]): () => void {
+  /** Each client stays on the side of its member. */
+  #part(behind: ReadonlySet<Node>, others: readonly Node[]): void {
     const { internet } = this.#cluster;
-    const expecting = this.#clients.filter((client) => client.expectsAnswers);
-    for (const client of expecting) client.expectsAnswers = false;
     for (const { host } of behind) {
       for (const other of others) {
         internet.cut(host, other.host);
@@ -143,10 +145,6 @@ export class SilentLeader {
       return [...stays ? others : behind].map(({ host }) => [client.host, host] as const);
     });
     for (const [client, host] of refused) internet.separate(client, host);
-    return () => {
-      internet.healAll();
-      for (const client of expecting) client.expectsAnswers = true;
-    };
   }
 
   #isQuorum(counts: (node: Node) => boolean): boolean {

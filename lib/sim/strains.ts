@@ -1,7 +1,8 @@
 // Conditions that test progress: a tree whose copy outlasts initLimit, little memory, links that
 // break in their handshake, a bare quorum, a reconfig that stays open, clients that wait for a new
-// leader, stalls in fits, short outages, short turns, and lost disks. They have their own
-// stream of random numbers, so a run without them does not change.
+// leader, stalls in fits, short outages, short turns, lost disks, faults of clients,
+// other timeouts, and a standalone server. They have their own stream
+// of random numbers, so a run without them does not change.
 
 import { MIB } from "../base/memory.ts";
 import type { Millis } from "../ports.ts";
@@ -27,6 +28,8 @@ export interface Strains {
   readonly promotesLaggard: boolean;
   /** Zkpeers keep their clients through elections, and the leader changes often. */
   readonly keepsClients: boolean;
+  /** Unseen resets, late writes and cuts between clients and servers (client_faults.ts). */
+  readonly troublesClients: boolean;
   /** Half of the pauses are stalls in fits, and links recover from a cut as TCP does. */
   readonly isRough: boolean;
   /** The run ends with short outages. */
@@ -35,6 +38,12 @@ export interface Strains {
   readonly allowances: ClusterOptions["allowances"];
   /** Zkpeers get empty disks (lost_disks.ts). Otherwise they run with `db.autocreate=true`. */
   readonly losesDisks: boolean;
+  /** The longest session timeout. Clients take any from two ticks on. Null: all take the shape's. */
+  readonly timeoutTicks: number | null;
+  /** Null: the cluster's usual one. */
+  readonly syncLimit: number | null;
+  /** A server without other members or guests is a standalone one. */
+  readonly mayStandAlone: boolean;
 }
 
 export const NO_STRAINS: Strains = {
@@ -43,16 +52,23 @@ export const NO_STRAINS: Strains = {
   isQuorumBare: false,
   promotesLaggard: false,
   keepsClients: false,
+  troublesClients: false,
   isRough: false,
   hasOutages: false,
   allowances: undefined,
   losesDisks: false,
+  timeoutTicks: null,
+  syncLimit: null,
+  mayStandAlone: false,
 };
 
 /** With these, a link that is slow for the tree is still faster than the clients' writes. */
 const SLOW_COPY = { ballast: 12, tickMs: 500 } as const;
 
 const SHORT_TURNS = [{ turn: 10, step: 4, little: 1 }, { turn: 40, step: 16, little: 12 }] as const;
+
+/** What a server grants by default. */
+const TIMEOUT_TICKS = { least: 2, most: 20 } as const;
 
 export function drawStrains(dice: SimRandom): Strains {
   const copyLimits = dice.oneIn(6) ? dice.pick([1.3, 2, 3]) : null;
@@ -61,7 +77,7 @@ export function drawStrains(dice: SimRandom): Strains {
     : undefined;
   const isQuorumBare = copyLimits !== null || dice.oneIn(2);
   const promotesLaggard = dice.oneIn(2);
-  const keepsClients = !dice.oneIn(4);
+  const [keepsClients, troublesClients] = [!dice.oneIn(4), !dice.oneIn(3)];
   const [isRough, hasOutages] = [dice.oneIn(2), dice.oneIn(2)];
   const allowances = dice.oneIn(3) ? dice.pick(SHORT_TURNS) : undefined;
   return {
@@ -70,22 +86,38 @@ export function drawStrains(dice: SimRandom): Strains {
     isQuorumBare,
     promotesLaggard,
     keepsClients,
+    troublesClients,
     isRough,
     hasOutages,
     allowances,
     losesDisks: dice.oneIn(2),
+    timeoutTicks: dice.oneIn(3) ? null : dice.between(TIMEOUT_TICKS.least, TIMEOUT_TICKS.most),
+    syncLimit: dice.pick([null, null, 2, 3, 10]),
+    mayStandAlone: !dice.oneIn(3),
   };
 }
 
-export function strained(shape: Shape, strains: Strains): Shape {
-  const { copyLimits, keepsClients, losesDisks } = strains;
+/** `isPlain`: the run has no Java members, reconfigs or guests. */
+export function strained(shape: Shape, strains: Strains, isPlain: boolean): Shape {
+  const { copyLimits, keepsClients, losesDisks, syncLimit, timeoutTicks } = strains;
+  const { tickMs, ballast } = copyLimits === null ? shape : SLOW_COPY;
+  const standsAlone = strains.mayStandAlone && isPlain && shape.voters + shape.observers === 1;
   const settings = {
     ...shape.settings,
+    tickTime: String(tickMs),
     maxClientHoldTime: keepsClients ? "5000" : "0",
     ...losesDisks ? {} : { "db.autocreate": "true" },
+    ...syncLimit === null ? {} : { syncLimit: String(syncLimit) },
+    ...standsAlone ? { standaloneEnabled: "true" } : {},
   };
-  if (copyLimits === null) return { ...shape, settings };
-  return { ...shape, ...SLOW_COPY, settings: { ...settings, tickTime: String(SLOW_COPY.tickMs) } };
+  const timeoutMs = timeoutTicks === null ? shape.workload.timeoutMs : timeoutTicks * tickMs;
+  return { ...shape, tickMs, ballast, settings, workload: { ...shape.workload, timeoutMs } };
+}
+
+/** The session timeout of one client. */
+export function drawTimeout(dice: SimRandom, shape: Shape, { timeoutTicks }: Strains): Millis {
+  const [least, most] = [TIMEOUT_TICKS.least * shape.tickMs, shape.workload.timeoutMs];
+  return timeoutTicks === null ? most : dice.pick([least, dice.between(least, most), most]);
 }
 
 export const copyMs = ({ copyLimits }: Strains): Millis =>

@@ -75,6 +75,7 @@ export class SimClient {
   /** The server it is connected to. A member that closes its clients begins another one. */
   #server: object | null = null;
   #isAtZkpeer = false;
+  #readsAtOnce = false;
   readonly #watcher: Watcher;
   /** Nodes that this client created and may delete. */
   readonly #created: string[] = [];
@@ -130,6 +131,28 @@ export class SimClient {
     return this.isConnected ? this.#server : null;
   }
 
+  /** Of its latest connection. */
+  get serverHost(): string {
+    return (this.#guest ?? this.#node)?.host ?? "";
+  }
+
+  /** Its latest connection is not to a Java server. */
+  get isAtZkpeer(): boolean {
+    return this.#isAtZkpeer;
+  }
+
+  /** Sends a write, if it is connected. */
+  write(): void {
+    if (!this.isConnected) return;
+    if (this.#random.oneIn(2)) this.#set("/r0");
+    else this.#create("create", `/n/c${this.number}-${this.#index}`, 0);
+  }
+
+  /** Sets a persistent watch on the register that {@link write} sets. */
+  watchWrites(): void {
+    if (this.isConnected) this.#watcher.watch("/r0", false);
+  }
+
   /** Sends as many requests as it may have open. */
   burst(): void {
     for (let i = 0; i < PENDING_MAX; i++) this.#actIfFree();
@@ -152,6 +175,13 @@ export class SimClient {
   /** Connects to another member, as clients may at any time. */
   move(): void {
     this.#link.drop();
+  }
+
+  /** The same without a pause. It reads as soon as it is connected, with or without a sync. */
+  moveAndRead(): void {
+    this.#readsAtOnce = true;
+    this.move();
+    this.#dial();
   }
 
   /** Uses only members from now on. */
@@ -226,6 +256,11 @@ export class SimClient {
       this.#isAtZkpeer = this.#guest !== null || this.#node?.lastKind === "zkpeer";
       this.sessions.set(session.id, this.sessions.get(session.id) ?? false);
       this.#cluster.world.count("session connected");
+      if (this.#readsAtOnce && !this.isStopped) {
+        if (this.#random.oneIn(3)) this.#sync("/r0");
+        else this.#get("/r0");
+      }
+      this.#readsAtOnce = false;
     }
     if (state === "disconnected") this.#watcher.disconnected();
     if (state !== "expired" && state !== "closed") return;
@@ -313,6 +348,7 @@ export class SimClient {
       began: this.#cluster.world.now,
       afterSync: kind === "get" ? this.#syncedAt : null,
       server: this.#server,
+      isAtZkpeer: this.#isAtZkpeer,
     });
     this.ops.push(op);
     return op;

@@ -287,7 +287,16 @@ describe("a write whose reply was lost", () => {
       history(a, read(4n, { outcome: "error", stat: null })),
       /answered at 4, before/,
     ],
-    ["was executed after a later read elsewhere", history(a, read(4n, { server: OTHER })), null],
+    [
+      "was executed after a later read at another zkpeer",
+      history(a, read(4n, { server: OTHER, isAtZkpeer: true })),
+      /answered at 4, before/,
+    ],
+    [
+      "was executed after a later read at another Java server",
+      history(a, read(4n, { server: OTHER })),
+      null,
+    ],
     [
       "was executed after a later write elsewhere",
       history(a, set("b", 4n, 1, { server: OTHER })),

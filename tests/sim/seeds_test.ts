@@ -14,11 +14,15 @@ import { MUTANTS, sourcesOf } from "../tools/mutants.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const FIXED = [1, 3, 5, 7, 10, 12];
+const STANDALONE = { mayStandAlone: true, troublesClients: true };
 const STRAINED = [
   [14, { java: true }, "a snapshot outlasts initLimit"],
   [16, { java: true, reconfig: true }, "an open reconfig promotes a Java observer"],
   [323, {}, "an observer brings a kept client from a deposed leader"],
   [5, { profile: "calm" }, "the holder of a lock is cut off together with its leader"],
+  [2, {}, "a client moves while its write is under way, and reads at once"],
+  [24, {}, "short sessions at members that are cut off"],
+  [2, { members: 1, observers: 0, strains: STANDALONE }, "a standalone server flushes slowly"],
   [3143, {}, "the voter that an oracle does not favour dies after its vote"],
 ];
 
