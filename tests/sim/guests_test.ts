@@ -19,7 +19,7 @@ const ROWS = [
 for (const [members, options, reached] of ROWS) {
   it(`guests do no harm to ${members}`, () => {
     const result = tryRun({
-      seed: 2,
+      seed: 3,
       members: 3,
       minutes: 1,
       profile: "chaos",
