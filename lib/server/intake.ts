@@ -119,6 +119,7 @@ export class Intake {
   heard(conn: Connection): void {
     this.#notIdle(conn);
     this.#touch(conn);
+    this.#state.outbox.retry(conn);
   }
 
   #notIdle(conn: Connection): void {

@@ -1,11 +1,11 @@
-// Decides for how long a member may send anything to a client (quorum.md 7.16). A client believes
+// Decides for how long a server may send anything to a client (quorum.md 7.16). A client believes
 // that it has its session, and so its locks, for two thirds of its timeout after the last bytes that
 // it got. So it gets bytes only while its session is certain to last that long: it has a *lease*.
 // Without one its replies wait (outbox.ts), and it gives up by itself even if no close reaches it.
 //
 // Two servers could end the session sooner:
 //
-//   the leader       counts from the last report of that session that has arrived
+//   the leader       counts from the last request or report of that session that has arrived
 //   the next leader  counts from its start, which is after a quorum last followed the present one
 //
 // Java has no such rule. A learner's reports must agree with LearnerSessionTracker.
@@ -32,7 +32,11 @@ interface Report {
   readonly untils: readonly Millis[];
 }
 
+/** Why a client may get no bytes now: its server must hear of the leader, or of the client. */
+export type Lapse = "unproved" | "silent";
+
 export interface LeaseDeps {
+  readonly tree: { ephemeralCountOf(session: SessionId): number };
   readonly backend: Backend;
   /** Null on a learner. */
   readonly tracker: SessionTracker | null;
@@ -75,7 +79,7 @@ export class Leases {
     if (tracker === null) this.used(conn);
   }
 
-  /** Asks the role what it has proved. Call this before {@link covers}. */
+  /** Asks the role what it has proved. Call this before {@link lapseOf}. */
   look(now: Millis): void {
     const provedAt = this.#state.backend.provedAt?.(now) ?? -Infinity;
     if (provedAt <= this.#provedAt) return;
@@ -83,14 +87,19 @@ export class Leases {
     this.renewals += 1;
   }
 
-  /** Whether the client may get bytes now. */
-  covers(conn: Connection, now: Millis): boolean {
-    if (!conn.needsLease) return true;
+  /** Null: the client may get bytes now. */
+  lapseOf(conn: Connection, now: Millis): Lapse | null {
+    if (!conn.needsLease) return null;
     const believedUntil = now + PATIENCE_SHARE * conn.timeoutMs;
-    if (believedUntil > this.#provedAt + conn.timeoutMs) return false;
-    if (this.#state.tracker !== null || believedUntil <= conn.countedUntil) return true;
-    // The leader knows of all its requests. Some libraries ping late, and must still get events.
-    return conn.reportedIn < this.#nextReport - this.#reports.size;
+    if (believedUntil > this.#provedAt + conn.timeoutMs) return "unproved";
+    if (believedUntil <= (conn.session?.deadline ?? conn.countedUntil)) return null;
+    if (conn.reportedIn >= this.#arrivedCount) return "unproved";
+    // Its pings may be lost, or its library pings late. Without an ephemeral it holds no lock.
+    return this.#state.tree.ephemeralCountOf(conn.sessionId) > 0 ? "silent" : null;
+  }
+
+  get #arrivedCount(): number {
+    return this.#nextReport - this.#reports.size;
   }
 
   // ---- the reports of a learner -------------------------------------------------------------------
@@ -129,7 +138,7 @@ export class Leases {
   /** The next leader has given every session its timeout, and has had none of our reports. */
   roleChanged(): void {
     const { connections, tracker, mono } = this.#state;
-    const arrived = this.#nextReport - this.#reports.size;
+    const arrived = this.#arrivedCount;
     this.#roleBeganAt = mono;
     this.#used = [];
     this.#reports.clear();
@@ -151,7 +160,8 @@ export class Leases {
 
   /** When {@link tick} is due; null when never. */
   get deadline(): Millis | null {
-    return this.#shortestMs === Infinity ? null : this.#closesAt(this.#shortestMs);
+    const at = this.#closesAt(this.#shortestMs);
+    return at === Infinity ? null : at;
   }
 
   /** When this client must be closed, unless more is proved until then. */

@@ -19,7 +19,7 @@ import { OpCode } from "../txn/opcodes.ts";
 import type { Connection, ConnectionOutput, Splice } from "./connection.ts";
 import { Cost, costOfBytes } from "./costs.ts";
 import type { FlowControl } from "./flow.ts";
-import type { Leases } from "./leases.ts";
+import type { Lapse, Leases } from "./leases.ts";
 import { OpCounts } from "./op_counts.ts";
 import type { Backend } from "./request.ts";
 import { SharedEvents } from "./shared_events.ts";
@@ -86,7 +86,8 @@ export class Outbox implements ConnectionOutput {
   /** Connections whose bytes wait for a lease, with the size of their buffers, and the sum. */
   readonly #unleased = new Map<Connection, number>();
   #unleasedBytes = 0;
-  /** `Leases.renewals` when those connections were last tried. */
+  /** Those of them that wait for the leader, and `Leases.renewals` when they were last tried. */
+  readonly #unproved = new Set<Connection>();
   #renewals = 0;
   readonly #pool: Output[] = [];
   #pooledBytes = 0;
@@ -162,7 +163,7 @@ export class Outbox implements ConnectionOutput {
     this.#stats.responses.add(size - LENGTH_SIZE);
     this.#watchBytes.add(size - LENGTH_SIZE);
     this.#turnBytes += size;
-    if (this.#unleased.size > 0 && this.#unleased.has(conn)) this.#makeDue(conn); // to count it
+    this.retry(conn); // to count it
     const shared = this.#sharedEvents.written(conn, out, path, size);
     if (shared !== null) {
       this.splice(conn, [shared]);
@@ -170,6 +171,11 @@ export class Outbox implements ConnectionOutput {
       this.#turnBytes = Math.max(0, this.#turnBytes);
     }
     if (this.#turnBytes > TURN_BYTES) this.#sendEarly(conn, SHARED_SOON);
+  }
+
+  /** If the connection waits for its lease, it is looked at again in this turn. */
+  retry(conn: Connection): void {
+    if (this.#unleased.size > 0 && this.#unleased.has(conn)) this.#makeDue(conn);
   }
 
   countSent(conn: Connection): void {
@@ -209,8 +215,7 @@ export class Outbox implements ConnectionOutput {
   release(): void {
     this.#overflow = null;
     for (const conn of this.#unleased.keys()) this.#makeDue(conn);
-    this.#unleased.clear();
-    this.#unleasedBytes = 0;
+    this.#unproved.clear();
   }
 
   /** Closes the connection now, without the replies and events that wait here. */
@@ -223,12 +228,12 @@ export class Outbox implements ConnectionOutput {
 
   /** Without the lease of the role, all waits: the next packet of a member may renew it. */
   flush(): void {
-    if (this.#dirty.size + this.#unleased.size === 0) return;
+    if (this.#dirty.size + this.#unproved.size === 0) return;
     const now = this.#turn.freshMono();
     if (!this.#mayAnswer(now)) return;
     if (this.#renewals !== this.#leases.renewals) {
       this.#renewals = this.#leases.renewals;
-      for (const conn of this.#unleased.keys()) this.#makeDue(conn);
+      for (const conn of this.#unproved) this.#makeDue(conn);
     }
     if (this.#flush(true, now)) this.#turn.backend.renewLeases?.();
   }
@@ -244,34 +249,41 @@ export class Outbox implements ConnectionOutput {
     return this.#turn.backend.holdsLease?.(now) ?? true;
   }
 
-  /** True: a connection has begun to wait for its lease. */
+  /** True: a connection has begun to wait for the leader. */
   #flush(mayAnswer: boolean, now: Millis): boolean {
     assert(this.#overflow === null, "nothing is sent between two roles");
     const dirty = this.#dirty;
     this.#turnBytes = 0;
     this.#sharedEvents.forget();
-    let needsLease = false;
+    let needsProof = false;
     for (let conn = dirty.shift(); conn !== undefined; conn = dirty.shift()) {
       if (!mayAnswer) this.#turn.close(conn);
       conn.isDue = false;
-      const isCovered = mayAnswer && this.#leases.covers(conn, now);
-      if (!isCovered && conn.isOpen && conn.out !== null) {
-        needsLease ||= !this.#unleased.has(conn);
-        this.#awaitLease(conn, conn.out.size);
+      const lapse = mayAnswer ? this.#leases.lapseOf(conn, now) : "unproved";
+      if (lapse !== null && conn.isOpen && conn.out !== null) {
+        needsProof ||= lapse === "unproved" && !this.#unproved.has(conn);
+        this.#awaitLease(conn, lapse, conn.out.size);
         continue;
       }
-      this.#empty(conn, isCovered && conn.state !== "closed");
+      this.#empty(conn, lapse === null && conn.state !== "closed");
       if (conn.state === "closing") conn.client.close();
     }
-    return needsLease;
+    return needsProof;
   }
 
-  #awaitLease(conn: Connection, bytes: number): void {
+  #awaitLease(conn: Connection, lapse: Lapse, bytes: number): void {
     const more = bytes - (this.#unleased.get(conn) ?? 0);
     this.#unleased.set(conn, bytes);
     this.#unleasedBytes += more;
-    if (more > 0 && this.#turn.memory.isOverfull(this.#unleasedBytes)) {
-      this.#turn.disconnect(conn, "its replies wait for the leader, and others need the memory");
+    if (lapse === "unproved") this.#unproved.add(conn);
+    else this.#unproved.delete(conn);
+    // Overfull is twice the limit. Silent clients may be dead, and get half of it, as stalled ones do.
+    const weight = lapse === "silent" ? 4 : 1;
+    if (more > 0 && this.#turn.memory.isOverfull(weight * this.#unleasedBytes)) {
+      this.#turn.disconnect(
+        conn,
+        "its session may expire, and others need the memory of its replies",
+      );
     }
   }
 
@@ -301,7 +313,7 @@ export class Outbox implements ConnectionOutput {
       const { out } = conn;
       if (out === null || out.size <= keptMax || conn === current) continue;
       if (conn.state !== "open" || conn.isPaused || conn.client.queued > 0) continue;
-      if (this.#leases.covers(conn, now)) this.#empty(conn, true);
+      if (this.#leases.lapseOf(conn, now) === null) this.#empty(conn, true);
     }
   }
 
@@ -314,6 +326,7 @@ export class Outbox implements ConnectionOutput {
     if (this.#unleased.size > 0) {
       this.#unleasedBytes -= this.#unleased.get(conn) ?? 0;
       this.#unleased.delete(conn);
+      this.#unproved.delete(conn);
     }
     const isSent = sends && (out.size > 0 || splices !== null);
     const hasRoom = isSent &&

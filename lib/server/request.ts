@@ -61,8 +61,8 @@ export interface Backend {
    */
   holdsLease?(now: number): boolean;
   /**
-   * Members: the latest time at which the leader certainly heard this member, and a quorum followed
-   * that leader (leases.ts).
+   * The latest time at which the leader certainly heard this member, and a quorum followed that
+   * leader (leases.ts). Absent: its clients need no leases.
    */
   provedAt?(now: number): number;
   /** Members: replies wait for a lease, so the next proof and report are wanted at once. */

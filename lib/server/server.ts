@@ -242,6 +242,11 @@ export class Server {
     this.#handshake.revalidated(session, valid);
   }
 
+  /** An observer of this server takes the session. The leader cannot tell that from a reconnect. */
+  movesToObserver(session: SessionId): void {
+    this.#closeSession(session);
+  }
+
   /** Members: the answer to the oldest unanswered {@link Backend.sync}. */
   synced(): void {
     this.#state.readClock();
@@ -457,7 +462,7 @@ export class Server {
     if (conn !== null) this.#state.flow.answerWaiting(conn);
   }
 
-  /** A session has ended, and its own connection did not ask for it. */
+  /** A session has ended or moved, and its own connection did not ask for it. */
   #closeSession(session: SessionId): void {
     const conn = this.#state.bySession.get(session);
     if (conn !== undefined) this.#state.close(conn);

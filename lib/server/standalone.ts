@@ -76,6 +76,11 @@ export class Standalone implements Backend {
     this.#isCommitting = false;
   }
 
+  /** No other server can end a session. */
+  provedAt(): number {
+    return Infinity;
+  }
+
   revalidate(): void {
     assert(false, "a standalone server knows its sessions");
   }

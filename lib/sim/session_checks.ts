@@ -106,6 +106,7 @@ export class SessionChecks {
       const { id, timeoutMs } = connection.session;
       if (header !== null && isAtZkpeer) this.#replied(connection, id, header);
       if (header !== null && this.#tellsOfExpiry(id, header)) continue;
+      if (header?.xid === Xid.watchEvent && !this.#mayHoldLock(id)) continue;
       if (!isAtZkpeer || this.#isMisled(header, writtenAt, timeoutMs)) this.judge.unbound(id);
       else {
         const kind = header === null
@@ -140,6 +141,13 @@ export class SessionChecks {
     connection.earlierXid = null;
     this.#cluster.world.count("a first answer after a reconnect");
     this.judge.answered({ session, server, earlierXid, zxid });
+  }
+
+  /** Only a session with an ephemeral has something to lose, so any other gets its events. */
+  #mayHoldLock(id: SessionId): boolean {
+    return this.#cluster.nodes.every(({ peer }) =>
+      !peer?.server || peer.tree?.ephemeralCountOf(id) !== 0
+    );
   }
 
   /** The end of a session may fire its own watches, and fails its open writes. */

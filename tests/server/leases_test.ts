@@ -1,4 +1,4 @@
-// For how long a learner sends bytes to a client with a session of 9 s (quorum.md 7.16).
+// For how long a server sends bytes to a client with a session of 9 s (quorum.md 7.16).
 // tests/peer/client_lease_test.ts has whole ensembles.
 
 import assert from "node:assert/strict";
@@ -6,7 +6,7 @@ import { describe } from "node:test";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { createPart, txnOf } from "../support/data/tree_txns.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
-import { endTurn } from "../support/fakes/server.ts";
+import { endTurn, FakeServer } from "../support/fakes/server.ts";
 import { it } from "../support/fakes/story.ts";
 import { createBody, frameOf } from "../support/safety/hazards.ts";
 
@@ -99,7 +99,7 @@ describe("a client is answered", () => {
   });
 });
 
-it("a client that pings late gets its events, but only while the proof is new", () => {
+it("a client without an ephemeral that pings late gets its events, but only while the proof is new", () => {
   const [learner, client] = connected();
   watchAll(client);
   report(learner);
@@ -108,6 +108,60 @@ it("a client that pings late gets its events, but only while the proof is new", 
   assert.equal(client.replies().length, 0);
   learner.prove();
   assert.equal(client.replies().length, 1);
+});
+
+const createLock = (client) =>
+  client.ask(OpCode.create, (out) => (out.raw(createBody("/lock").subarray(0, -4)), out.int(1)));
+
+describe("a client with an ephemeral gets no event while its pings are missing", () => {
+  it("at a learner, until the next ping has its receipt", () => {
+    const [learner, client] = connected();
+    createLock(client);
+    learner.hear();
+    learner.deliver();
+    client.replies();
+    watchAll(client);
+    report(learner);
+    learner.mono += 3001;
+    learner.prove();
+    change(learner, "/a");
+    assert.deepEqual([client.take().length, learner.urgentProbes], [0, 0]);
+    assert.deepEqual([isAnswered(client), learner.urgentProbes], [false, 1]);
+    report(learner);
+    assert.deepEqual(client.replies().map(({ header }) => header.xid), [-1, -2]);
+  });
+
+  it("at a standalone server, until the next ping", () => {
+    const server = new FakeServer();
+    const [client, writer] = [server.connect(TIMEOUT_MS), server.connect(20_000)];
+    createLock(client);
+    client.replies();
+    watchAll(client);
+    const eventsAfter = (ms, path) => {
+      server.mono += ms;
+      writer.create(path);
+      return client.replies().length;
+    };
+    // The session expires at the next whole tick, so its lease is that much longer.
+    assert.deepEqual([eventsAfter(4000, "/a"), eventsAfter(1, "/b")], [1, 0]);
+    client.raw(frameOf(-2, OpCode.ping, new Uint8Array()));
+    assert.deepEqual(client.replies().map(({ header }) => header.xid), [-1, -2]);
+  });
+
+  it("and is closed if its events take half of the memory for clients", () => {
+    const server = new FakeServer({ limits: { inTransitBytes: 1 << 20 } });
+    const client = server.connect(TIMEOUT_MS);
+    createLock(client);
+    client.replies();
+    watchAll(client);
+    server.limits.budgetBytes = 0;
+    server.mono += 5000;
+    const closed = [1, 2].map((i) => {
+      change(server, `/${i}`.padEnd(300_000, "x"));
+      return client.isClosed;
+    });
+    assert.deepEqual(closed, [false, true]);
+  });
 });
 
 it("a report asks for the spare time from the last use on, and never for less than the timeout", () => {

@@ -710,15 +710,15 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a member sends replies without a lease",
     "server/leases.ts",
-    "if (!conn.needsLease) return true;",
-    "return true;",
+    "if (!conn.needsLease) return null;",
+    "return null;",
     "peer/client_lease",
   ],
   [
     "a lease does not depend on the reports of its session",
     "server/leases.ts",
-    "believedUntil <= conn.countedUntil",
-    "true",
+    "(conn.session?.deadline ?? conn.countedUntil)",
+    "Infinity",
     "server/leases",
   ],
   [
@@ -727,6 +727,27 @@ export const GUARD_MUTANTS = rows<string>(
     "this.#isAlone ? now : this.#provedAt;",
     "now;",
     "peer/client_lease",
+  ],
+  [
+    "events reach the holder of a lock whose pings are lost",
+    "server/leases.ts",
+    '> 0 ? "silent" : null',
+    "> 0 ? null : null",
+    "server/leases",
+  ],
+  [
+    "an observer master forwards the write of an observer that its client has left",
+    "peer/roles/observer_port.ts",
+    "isWrite && owner !== undefined",
+    "false",
+    "peer/moves",
+  ],
+  [
+    "an observer master keeps the connection of a client that has moved to its observer",
+    "peer/roles/learner.ts",
+    "this.#server?.movesToObserver(sessionId);",
+    "",
+    "peer/moves",
   ],
   [
     "a report asks for no spare time",

@@ -104,8 +104,8 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
       'conn.state = "open"; if (!tracker) backend.revalidate(conn.sessionId, conn.timeoutMs);',
     ], [
       // As an event of the machine, it would leave after the requests.
-      'this.#step({ type: "revalidate", sessionId, timeoutMs });',
-      "this.#wire?.send(revalidatePacket(sessionId, timeoutMs));",
+      'null);\n    this.#step({ type: "revalidate", sessionId, timeoutMs });',
+      "null);\n    this.#wire?.send(revalidatePacket(sessionId, timeoutMs));",
       "peer/roles/learner.ts",
     ], [
       "URGENT_PROBE } from",

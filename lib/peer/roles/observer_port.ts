@@ -7,7 +7,7 @@
 
 import { listenerText } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
-import type { Epoch, SessionId, Sid, Zxid } from "../../base/ids.ts";
+import { type Epoch, hex, type SessionId, type Sid, type Zxid } from "../../base/ids.ts";
 import type { Clock, Closable, Instant, Link, Millis } from "../../ports.ts";
 import { kindOf } from "../../server/op_kinds.ts";
 import { OpCode } from "../../txn/opcodes.ts";
@@ -51,6 +51,8 @@ export class ObserverPort {
   #touched = new Map<SessionId, Millis>();
   /** For each session with forwarded writes that are not committed yet: the cxid of the last. */
   readonly #lastWrites = new Map<SessionId, number>();
+  /** Where a session has moved through this server: an observer's link, or null for itself. */
+  readonly #owners = new Map<SessionId, number | null>();
   #takesRequests = true;
   #nextLink = 1;
 
@@ -128,6 +130,14 @@ export class ObserverPort {
     this.#takesRequests = false;
   }
 
+  /**
+   * The leader sees one owner for this server and all its observers. So this server must stop the
+   * writes that come late from a session's earlier connection (quorum.md 7.17).
+   */
+  moved(sessionId: SessionId, to: number | null): void {
+    if (this.#context.replica.tree.sessions.has(sessionId)) this.#owners.set(sessionId, to);
+  }
+
   // ---- what the leader sends --------------------------------------------------------------------
 
   /** `designated`: the next leader after a reconfig; else null. */
@@ -136,6 +146,7 @@ export class ObserverPort {
     const last = this.#lastWrites.size > 0 ? this.#lastWrites.get(clientId) : undefined;
     // A leader drops the requests of a session that it is ending.
     if (last === cxid || type === OpCode.closeSession) this.#lastWrites.delete(clientId);
+    if (type === OpCode.closeSession) this.#owners.delete(clientId);
     if (this.#observers.size > 0) this.#step({ type: "committed", txn, designated });
   }
 
@@ -256,6 +267,7 @@ export class ObserverPort {
         const asked = this.#revalidations.get(sessionId);
         if (asked === undefined) this.#revalidations.set(sessionId, [link]);
         else asked.push(link);
+        this.moved(sessionId, link);
         return this.#upstream.revalidate(sessionId, timeoutMs);
       }
       case "catchUp":
@@ -283,9 +295,14 @@ export class ObserverPort {
   }
 
   #forward(link: number, request: ForwardedRequest): void {
-    if (!this.#takesRequests) return;
+    if (!this.#takesRequests || !this.#observers.has(link)) return;
     const { sessionId, cxid, op } = request;
     const isWrite = op === OpCode.createSession || kindOf(op) === "write";
+    const owner = this.#owners.get(sessionId);
+    if (isWrite && owner !== undefined && owner !== link) {
+      // Only a leader can refuse a write, and the observer would wait for ever for a dropped one.
+      return this.#close(link, `it forwards a write of ${hex(sessionId)}, which has moved`);
+    }
     const hasRoom = this.#lastWrites.size < WRITERS_MAX || this.#lastWrites.has(sessionId);
     if (isWrite && hasRoom) this.#lastWrites.set(sessionId, cxid);
     this.#upstream.request(link, request);
