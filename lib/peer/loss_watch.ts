@@ -118,6 +118,11 @@ export class LossWatch {
     return this.#former !== null || this.#mayHaveHole;
   }
 
+  /** The zxids of the truncations since the history was last confirmed. */
+  get cuts(): readonly Zxid[] {
+    return this.#former?.cuts ?? [];
+  }
+
   get differs(): boolean {
     return this.#differs;
   }

@@ -1,24 +1,29 @@
-// Warns when the settings of a starting server would harm the data that it finds. A Java server
-// starts on such data without a word, so we do not refuse it.
+// Finds settings of a starting server that would harm the data that it has loaded. A Java server
+// starts on such data without a word.
 
+import { Fault } from "../base/errors.ts";
 import type { Config } from "../config/config.ts";
 import type { Disk, Trace } from "../ports.ts";
 import { kindOfOwner } from "../tree/owner.ts";
 import type { Tree } from "../tree/tree.ts";
 
-export function warnOfMisfits(config: Config, tree: Tree, disk: Disk, note: Trace["note"]): void {
+/** Fault CONFIG: the server would delete znodes. */
+export function judgeMisfits(config: Config, tree: Tree, disk: Disk, note: Trace["note"]): void {
   const has = (name: string): boolean => disk.size(`${config.dataDir}/${name}`) !== null;
+  // Java may have stood alone here for years. store/lone_start.ts refuses where it is sure.
   if (config.mode === "standalone" && has("version-2/currentEpoch") && has("myid")) {
     const text = "this server stands alone on the data of an ensemble's member, so its writes " +
       "would split the ensemble; unless you mean that, start it with the member's zoo.cfg";
     note("warn", "config", text, { file: config.configPath ?? "none", dataDir: config.dataDir });
   }
   const znodes = config.extendedTypesEnabled || config.isGuest ? 0 : countWithTtl(tree);
-  if (znodes > 0) {
-    const text = "znodes with a TTL are deleted when this server leads or stands alone; " +
-      "to keep them, set extendedTypesEnabled=true";
-    note("warn", "config", text, { znodes });
-  }
+  if (znodes === 0) return;
+  const claim = `this server would delete the znodes with a TTL in its data, ${znodes} of them`;
+  throw new Fault("CONFIG", claim, {
+    where: config.dataDir,
+    hint: "set extendedTypesEnabled=true in zoo.cfg; the server that wrote them had it, " +
+      "perhaps as -Dzookeeper.extendedTypesEnabled",
+  });
 }
 
 /** Without extended types, they look like the ephemerals of sessions that do not exist. */

@@ -59,7 +59,7 @@ import { CurrentRole } from "./current_role.ts";
 import { Guest } from "./guest/guest.ts";
 import { EnsembleMember, type MemberHandler } from "./member.ts";
 import { MemoryWatch } from "./memory_watch.ts";
-import { warnOfMisfits } from "./misfits.ts";
+import { judgeMisfits } from "./misfits.ts";
 import { inTurns } from "./operators/in_turns.ts";
 import { LateLoop } from "./operators/late_loop.ts";
 import { MetricsEndpoint } from "./operators/metrics_endpoint.ts";
@@ -260,6 +260,7 @@ export class Peer implements RoleContext {
       spaceChanged: (isLow, free) => this.#spaceChanged(isLow, free),
       lockAgain: () => this.#lock(this.store.dirs),
       hasLock: (dir) => this.#locks.get(dir)?.isInPlace() ?? ports.lockFolder === undefined,
+      doubtfulCuts: () => this.#replica?.losses.cuts ?? [],
       overrun: (bytes) => storeClock.soon(() => this.#overrun(bytes)),
     });
     this.operator = new Operator(
@@ -335,7 +336,7 @@ export class Peer implements RoleContext {
     this.tally("dbinittime").add(this.#clock.now().mono - began);
     this.#countRecovery(recovered);
     const { disk } = this.#ports;
-    warnOfMisfits(config, recovered.tree, disk, this.note);
+    judgeMisfits(config, recovered.tree, disk, this.note);
     this.#replica = new Replica(
       store,
       recovered,

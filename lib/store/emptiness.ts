@@ -1,5 +1,5 @@
 // Whether a member may have forgotten what it has acknowledged (quorum.md 9.5): its folders had no
-// data at its start, or its `dataLogDir` was on a disk of its own and is new. That lasts until its
+// data at its start, less than their mark says (mark.ts), or a new `dataLogDir`. That lasts until its
 // first sync is durable, or an operator allows it to go on with Java's file `initialize`.
 //
 // A snapshot without logs is also what a restore or a leader's SNAP leaves. So a member with two folders
@@ -58,10 +58,13 @@ export class Emptiness {
     }
   }
 
-  /** The folders were read, and `hasData` if they have a snapshot. Uses up the file `initialize`. */
-  recovered(hasData: boolean, note: StorePorts["note"]): void {
+  /**
+   * The folders were read. `hasData`: they have a snapshot. `isBehind`: they have less than their
+   * mark says. Uses up the file `initialize`.
+   */
+  recovered(hasData: boolean, note: StorePorts["note"], isBehind = false): void {
     if (this.isInitialized) this.#isEmpty = false;
-    else this.#isEmpty ||= this.#waits && (!hasData || this.#areLogsLost);
+    else this.#isEmpty ||= this.#waits && (!hasData || isBehind || this.#areLogsLost);
     if (this.#isEmpty && hasData && this.#areLogsLost) {
       note("warn", "store", `dataLogDir lacks ${PAIR}, so this server counts its logs as lost`, {
         hint: `if you have moved all logs there, create the file ${this.#pair[0]} and restart`,

@@ -5,6 +5,7 @@
 //
 // The order makes a crash in between harmless or loud. A new log after a hole makes a start refuse.
 // The epochs come last, because a member with a new epoch and an old tree could win an election.
+// After a failure, a standalone server logs nothing until there is room: a failed write would end it.
 
 import { Fault, isFault, orFault, plainReason } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
@@ -16,7 +17,7 @@ import type { Tree } from "../tree/tree.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import type { EpochFiles } from "./epochs.ts";
 import type { GroupCommit } from "./log/group_commit.ts";
-import { type DataFile, join, logName, SNAPSHOT, TEMPORARY } from "./names.ts";
+import { type DataFile, join, logName, SNAPSHOT } from "./names.ts";
 import type { Needed, NeededFiles } from "./needed_files.ts";
 import type { StorePorts } from "./options.ts";
 import { filesBeside, setAside } from "./set_aside.ts";
@@ -34,8 +35,6 @@ const LOG_ROOM = MIB;
 const PROBE = ".zkpeer-room";
 /** A warning names so many files. */
 const NAMED_MAX = 10;
-const STRANGERS_HINT = "a restart begins from that data, and loses this server's. To keep this " +
-  "server's, stop any other server there, and move all logs and snapshots out of the folder";
 
 /** An open store whose files are meant to give this tree. */
 export interface History {
@@ -52,6 +51,10 @@ export interface KeptStore {
   /** Creates and locks the folders. Faults: DATA_DIR. */
   claimFolders(): void;
   takeSnapshot(done: SnapshotDone): void;
+  /** Files were set aside for this zxid. */
+  trimSetAside(zxid: Zxid): void;
+  /** Nothing is logged until the returned function is called. Null: the log must go on. */
+  pauseLog(): (() => void) | null;
 }
 
 /** One attempt to write the files. */
@@ -77,6 +80,7 @@ export class FileKeeper {
   #attempt: Attempt | null = null;
   #attempts = 0;
   #failure: Fault | null = null;
+  #resumeLog: (() => void) | null = null;
   /** Changes when a look that has begun no longer counts. */
   #round = 0;
 
@@ -103,6 +107,10 @@ export class FileKeeper {
   /** An attempt waits for txns that are logged, but not applied. */
   get awaitsTree(): boolean {
     return Boolean(this.#attempt?.waiting);
+  }
+
+  get isLogPaused(): boolean {
+    return this.#resumeLog !== null;
   }
 
   get areLogsBroken(): boolean {
@@ -154,17 +162,26 @@ export class FileKeeper {
   /** Other files are the history now. */
   reset(): void {
     this.interrupt();
+    this.resumeLog();
     this.#areLogsBroken = false;
+  }
+
+  resumeLog(): void {
+    const resume = this.#resumeLog;
+    this.#resumeLog = null;
+    resume?.();
   }
 
   /** `done` gets null if the result does not count. */
   #find(done: (history: History | null) => void): void {
-    if (this.#store.history() === null) return done(null);
+    const dirs = this.#store.history()?.dirs;
+    if (dirs === undefined) return done(null);
     const round = this.#round;
-    this.#needed.findMissing((missing) => {
+    this.#needed.findMissing(dirs, (missing, listing) => {
       const history = this.#store.history();
       if (history === null || round !== this.#round) return done(null);
       this.#found(missing);
+      if (this.#missing.length === 0 && listing) this.#store.strangers.seenWhole(listing, dirs);
       done(history);
     });
   }
@@ -178,6 +195,7 @@ export class FileKeeper {
     if (wasWhole === (missing.length === 0)) return;
     this.#attempts = 0;
     this.#failure = null;
+    this.resumeLog();
     if (!wasWhole) return note("info", "store", FILES_WRITTEN);
     note("warn", "store", FILES_GONE, {
       files: missing.slice(0, NAMED_MAX).map(({ path }) => path).join(" "),
@@ -191,11 +209,15 @@ export class FileKeeper {
     const attempt: Attempt = { ...history, missing, closedAt: -1n, waiting: null, done };
     const needsSnapshot = this.#areLogsBroken || missing.some(({ kind }) => kind === "snapshot");
     const steps = [
-      ...needsSnapshot ? [this.#refuseStrangers] : [],
-      this.#claimFolders,
-      ...needsSnapshot ? [this.#findRoom] : [],
-      ...this.#areLogsBroken ? [this.#closeLog] : [],
-      ...needsSnapshot ? [this.#writeSnapshot] : [],
+      ...needsSnapshot
+        ? [
+          this.#refuseStrangers,
+          this.#claimFolders,
+          this.#findRoom,
+          this.#closeLog,
+          this.#writeSnapshot,
+        ]
+        : [this.#claimFolders],
       this.#writeEpoch("acceptedEpoch"), // a start refuses a current epoch above this one
       this.#writeEpoch("currentEpoch"),
       ...missing.filter(({ kind }) => kind === "pair").map(({ path }) => this.#writeEmpty(path)),
@@ -221,25 +243,24 @@ export class FileKeeper {
     if (fault.code !== this.#failure?.code) {
       this.#ports.note("error", "store", FILES_NOT_WRITTEN, {
         why: fault.message,
-        hint: fault.detail.hint === STRANGERS_HINT
-          ? "it tries again by itself"
-          : "do not stop this server; mend the disk or free some space, and it tries again",
+        hint: "it tries again by itself; until then, only its memory has all its data",
       });
     }
     this.#failure = fault;
+    this.#resumeLog ??= this.#store.pauseLog();
   }
 
   // ---- the steps ----------------------------------------------------------------------------------
 
-  readonly #refuseStrangers: Step = ({ dirs, commit, missing }, done) => {
-    const isOwnLog = (path: string): boolean =>
-      (path === commit.path || this.#needed.hasLog(path)) &&
-      !missing.some((file) => file.path === path);
-    const file = orFault(() => this.#store.strangers.find(dirs, isOwnLog));
+  readonly #refuseStrangers: Step = ({ dirs, missing }, done) => {
+    const spoiled = missing.map(({ path }) => path);
+    const file = orFault(() => this.#store.strangers.find(this.#ports.disk, dirs, spoiled));
     // The next step says what is wrong with a folder that cannot be read.
     if (file === undefined || isFault(file)) return done(null);
     const claim = "the folder has data that this server did not write";
-    done(new Fault("DATA_DIR", claim, { where: file.path, hint: STRANGERS_HINT }));
+    const hint = "a restart begins from that data, and loses this server's. To keep this " +
+      "server's, stop any other server there, and move all logs and snapshots out of the folder";
+    done(new Fault("DATA_DIR", claim, { where: file.path, hint }));
   };
 
   readonly #claimFolders: Step = ({ missing }, done) => {
@@ -260,7 +281,8 @@ export class FileKeeper {
       const free = typeof told === "number" ? told : Infinity;
       if (free + held < needed) {
         const claim = `a snapshot needs about ${sizeText(needed)}, and ${sizeText(free)} are free`;
-        return done(new Fault("DISK_FULL", claim, { where: dirs.snapshots }));
+        const hint = "do not stop this server; free some space";
+        return done(new Fault("DISK_FULL", claim, { where: dirs.snapshots, hint }));
       }
       if (free < needed) return done(null);
       const probe = join(dirs.logs, PROBE);
@@ -274,6 +296,7 @@ export class FileKeeper {
 
   /** The old logs may have txns that are not committed yet. The snapshot must have them too. */
   readonly #closeLog: Step = (attempt, done) => {
+    this.resumeLog();
     attempt.closedAt = attempt.commit.appended;
     attempt.commit.finishFile((fault) => {
       if (fault !== null) return done(fault);
@@ -293,19 +316,16 @@ export class FileKeeper {
           if (this.#isInTheWay(attempt, file)) setAside(disk, file, "sync", taken.zxid);
         }
         this.#areLogsBroken = false;
+        this.#store.trimSetAside(taken.zxid);
       }));
     });
   };
 
   /** A start would stumble over a spoiled file, and a Java leader would send logs with a hole. */
-  #isInTheWay({ missing, closedAt, commit }: Attempt, { name, zxid }: DataFile): boolean {
-    if (!name.startsWith(SNAPSHOT)) {
-      const isNew = name === logName(zxid) && zxid > closedAt && zxid <= commit.appended;
-      return this.#areLogsBroken && !isNew;
-    }
-    if (name.endsWith(TEMPORARY)) return false;
-    return this.#areLogsBroken ||
-      missing.some((one) => one.kind === "snapshot" && one.zxid <= zxid);
+  #isInTheWay({ missing, closedAt, commit }: Attempt, { path, name, zxid }: DataFile): boolean {
+    if (name.startsWith(SNAPSHOT)) return missing.some((file) => file.path === path);
+    const isNew = name === logName(zxid) && zxid > closedAt && zxid <= commit.appended;
+    return this.#areLogsBroken && !isNew;
   }
 
   #writeEmpty(path: string): Step {

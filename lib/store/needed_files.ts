@@ -9,6 +9,7 @@ import { equals } from "@std/bytes";
 import { isFault } from "../base/errors.ts";
 import type { Epoch, Zxid } from "../base/ids.ts";
 import type { Disk } from "../ports.ts";
+import type { DataDirs } from "./data_dirs.ts";
 import type { EpochName } from "./epochs.ts";
 import { LOG_MAGIC } from "./log/reader.ts";
 import { type FileEnd, type LogEnding, TAIL_BYTES } from "./file_end.ts";
@@ -25,6 +26,9 @@ export type Needed =
   }
   | { readonly kind: "pair"; readonly path: string }
   | { readonly kind: "myid"; readonly path: string; readonly bytes: Uint8Array };
+
+/** The names that the folders had when a look began. */
+export type Listing = Pick<Disk, "list">;
 
 type Of<Kind> = Extract<Needed, { kind: Kind }>;
 /** A file that cannot be read at this moment is not known to be missing. */
@@ -81,10 +85,6 @@ export class NeededFiles {
     this.#logs.set(end.path, end);
   }
 
-  hasLog(path: string): boolean {
-    return this.#logs.has(path);
-  }
-
   /** The newest snapshot is the whole history now. */
   forgetLogs(): void {
     this.#logs.clear();
@@ -103,8 +103,20 @@ export class NeededFiles {
     return this.#epochs.get(name)?.epoch ?? null;
   }
 
+  /** The listing is null if a folder cannot be read. */
+  findMissing(dirs: DataDirs, done: (missing: Needed[], listing: Listing | null) => void): void {
+    this.#disk.later("list", [dirs.snapshots], (snapshots) => {
+      this.#disk.later("list", [dirs.logs], (logs) => {
+        const listing = isFault(snapshots) || isFault(logs)
+          ? null
+          : { list: (dir: string) => dir === dirs.logs ? logs : snapshots };
+        this.#lookAtAll((missing) => done(missing, listing));
+      });
+    });
+  }
+
   /** Looks at one file after the other. What is no longer needed at the end does not count. */
-  findMissing(done: (missing: Needed[]) => void): void {
+  #lookAtAll(done: (missing: Needed[]) => void): void {
     const left = this.#all();
     const missing: Needed[] = [];
     const next = (): void => {

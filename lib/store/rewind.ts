@@ -30,8 +30,16 @@ import { NO_SINK, reachOfTail, readSnapshot, wholeSnapshots } from "./snapshot/r
  *
  * A snapshot that was written during transactions may contain some that are above `to`, although
  * its name is not. Java loads it, and then keeps the truncated transactions in its tree.
+ *
+ * `changing` is called before the first change.
  */
-export function truncateTo(disk: Disk, dirs: DataDirs, to: Zxid, note: Trace["note"]): void {
+export function truncateTo(
+  disk: Disk,
+  dirs: DataDirs,
+  to: Zxid,
+  note: Trace["note"],
+  changing: () => void = () => {},
+): void {
   const fuzzy: DataFile[] = [];
   const base = wholeSnapshots(disk, dirs.snapshots).find((file) => {
     if (file.zxid > to) return false;
@@ -43,6 +51,7 @@ export function truncateTo(disk: Disk, dirs: DataDirs, to: Zxid, note: Trace["no
     throw impossible(to, dirs.snapshots, "there is no snapshot that shows nothing above it");
   }
   if (base.zxid < to) requireTxn(disk, dirs, base, to, fuzzy, note);
+  changing();
   const count = fuzzy.length + takeAway(disk, dirs, to, fuzzy);
   if (count === 0) return;
   note("warn", "store", "truncated files were renamed", {

@@ -3,7 +3,7 @@
 // the new names, Java's included, so nobody can start from these files or send them to others.
 //
 //   before-restore-<zxid>.<name>   kept until somebody removes them
-//   before-sync-<zxid>.<name>      kept until snapshots of that age are purged (retention.ts)
+//   before-sync-<zxid>.<name>      kept for three zxids at most, and purged with snapshots (retention.ts)
 //   lost-history-<n>/<name>        committed data that a sync replaced; kept until somebody removes it
 
 import type { Fault } from "../base/errors.ts";
@@ -29,6 +29,8 @@ import { wholeSnapshots } from "./snapshot/reader.ts";
 export type Replacement = "restore" | "sync";
 
 const COPY_PIECE = 1 << 20;
+/** The files `before-sync-<zxid>.*` are kept for so many zxids. */
+const SETS_MAX = 3;
 
 const prefixOf = (by: Replacement): string => `before-${by}-`;
 
@@ -100,6 +102,14 @@ export function replacedFiles(disk: ReadingDisk, dirs: DataDirs): DataFile[] {
       zxid: zxidOfHex(name.slice(prefix.length).split(".", 1)[0]),
     }))
   ).filter(({ zxid }) => zxid !== -1n);
+}
+
+/** Removes the oldest sets, without waiting for that. The `needed` ones stay in any case. */
+export function trimSetAside(disk: Disk, dirs: DataDirs, needed: readonly Zxid[]): void {
+  const files = replacedFiles(disk, dirs);
+  const highestFirst = files.map(({ zxid }) => zxid).sort((a, b) => Number(b - a));
+  const kept = [...needed, ...[...new Set([...needed, ...highestFirst])].slice(0, SETS_MAX)];
+  for (const { path, zxid } of files) if (!kept.includes(zxid)) disk.discard(path, () => {});
 }
 
 /** The files `before-sync-<zxid>.*`. With `upTo`, only those whose own zxid is not above it. */

@@ -1,48 +1,50 @@
 // Finds data that somebody else has put into the folders of a running server: a restored copy, or the
 // files of another server. file_keeper.ts must not write over that, although its own files are gone.
 //
-// Names alone do not tell, because most folders have had a `snapshot.0` and a `log.1`. So a folder is
-// ours only while it has our lock's file.
+// Logs and snapshots have one rule. A file is ours if we have written it since the folders were last
+// seen whole. An older name proves nothing once our lock's file is gone too, because a copy of the
+// folder has the same names.
 
-import type { Zxid } from "../base/ids.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import { type DataFile, filesOf, LOG, SNAPSHOT, TEMPORARY } from "./names.ts";
 import type { ReadingDisk } from "./reading_disk.ts";
 
-/** Snapshots that are older than so many of ours count as ours too. */
-const REMEMBERED_MAX = 1000;
+type Lister = Pick<ReadingDisk, "list">;
+
+/** Files that a listing lacks are either newer than it, or were never finished. */
+const UNSEEN_MAX = 100;
 
 export class Strangers {
-  readonly #disk: Pick<ReadingDisk, "list">;
   readonly #hasLock: (dir: string) => boolean;
-  /** The zxids of the snapshots that this server has found at its start or begun, oldest first. */
-  #own: Zxid[] = [];
-  #forgottenUpTo: Zxid = -1n;
+  /** The paths that were there when the folders were last seen whole. */
+  #seen = new Set<string>();
+  #written = new Set<string>();
 
-  constructor(disk: Pick<ReadingDisk, "list">, hasLock: (dir: string) => boolean) {
-    this.#disk = disk;
+  constructor(hasLock: (dir: string) => boolean) {
     this.#hasLock = hasLock;
   }
 
-  /** The disk was read, so all that it has is ours. Waits for the disk. */
-  recovered(dirs: DataDirs): void {
-    this.#own = [];
-    this.#forgottenUpTo = -1n;
-    for (const { zxid } of filesOf(this.#disk, dirs.snapshots, SNAPSHOT)) this.snapshotBegan(zxid);
+  /** With this listing, a start would have given our tree. */
+  seenWhole(listing: Lister, dirs: DataDirs): void {
+    this.#seen = new Set(dataFiles(listing, dirs).map(({ path }) => path));
+    const unseen = [...this.#written].filter((path) => !this.#seen.has(path));
+    this.#written = new Set(unseen.slice(-UNSEEN_MAX));
   }
 
-  snapshotBegan(zxid: Zxid): void {
-    if (this.#own.push(zxid) > REMEMBERED_MAX) [this.#forgottenUpTo] = this.#own.splice(0, 1);
+  writes(path: string): void {
+    this.#written.add(path);
   }
 
-  /** One of their files. `isOwnLog`: this log has what we wrote to it. Waits for the disk. */
-  find({ snapshots, logs }: DataDirs, isOwnLog: (path: string) => boolean): DataFile | undefined {
-    const hasLock = this.#hasLock(snapshots);
-    const snapshot = filesOf(this.#disk, snapshots, SNAPSHOT).find(({ name, zxid }) =>
-      !name.endsWith(TEMPORARY) &&
-      !(hasLock && (zxid <= this.#forgottenUpTo || this.#own.includes(zxid)))
+  /** One of their files. The `spoiled` paths no longer have what we wrote. */
+  find(disk: Lister, dirs: DataDirs, spoiled: readonly string[]): DataFile | undefined {
+    return dataFiles(disk, dirs).find(({ path, name }) =>
+      this.#hasLock(name.startsWith(LOG) ? dirs.logs : dirs.snapshots)
+        ? !this.#written.has(path) && !this.#seen.has(path)
+        : !this.#written.has(path) || spoiled.includes(path)
     );
-    if (snapshot !== undefined || this.#hasLock(logs)) return snapshot;
-    return filesOf(this.#disk, logs, LOG).find(({ path }) => !isOwnLog(path));
   }
 }
+
+const dataFiles = (disk: Lister, { snapshots, logs }: DataDirs): DataFile[] =>
+  [...filesOf(disk, snapshots, SNAPSHOT), ...filesOf(disk, logs, LOG)]
+    .filter(({ name }) => !name.endsWith(TEMPORARY));

@@ -18,7 +18,13 @@ import { inServer } from "./server_folders.ts";
 
 const skip = process.platform !== "linux" && "it needs /proc";
 const [DATA, LOGS] = ["data/version-2", "logs/version-2"];
-const ALONE = ["dataDir=data", "dataLogDir=logs", "clientPort=0", "admin.enableServer=false"];
+const ALONE = [
+  "dataDir=data",
+  "dataLogDir=logs",
+  "extendedTypesEnabled=true",
+  "clientPort=0",
+  "admin.enableServer=false",
+];
 const member = (electionPort) => [
   ...["initLimit=5", "syncLimit=5", "standaloneEnabled=false"],
   `server.1=127.0.0.1:FREE:${electionPort}`,
@@ -165,7 +171,7 @@ it("a rehearsal that fails begins again while files come and go, up to ten times
     const config = defaultConfig({
       clientPort: 0,
       dataDir,
-      overrides: ["admin.enableServer=false"],
+      overrides: ["admin.enableServer=false", "extendedTypesEnabled=true"],
     });
     const lock = `${dir}/${DATA}/zkpeer.lock`;
     /** Each try copies the configuration. That is the moment at which this server writes a file. */

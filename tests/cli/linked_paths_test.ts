@@ -18,14 +18,17 @@ const withLink = (work) =>
     fs.symlinkSync(`${dir}/target`, `${dir}/other/link`);
     fs.writeFileSync(
       `${dir}/zoo.cfg`,
-      `dataDir=${UP}/data\ndataLogDir=${dir}/${UP}/logs\nadmin.enableServer=false\n`,
+      `dataDir=${UP}/data\ndataLogDir=${dir}/${UP}/logs\nextendedTypesEnabled=true\nadmin.enableServer=false\n`,
     );
     return work(run, dir);
   });
 
 const ROWS: [line: string, said: RegExp, made?: string][] = [
   [`serve ${UP}/zoo.cfg --dry-run`, /^0 .*last zxid +0x30\n/s],
-  [`serve 0 ${UP}/data --set dataLogDir=${UP}/logs --dry-run`, /^0 .*last zxid +0x30\n/s],
+  [
+    `serve 0 ${UP}/data --set dataLogDir=${UP}/logs --set extendedTypesEnabled=true --dry-run`,
+    /^0 .*last zxid +0x30\n/s,
+  ],
   [`inspect data ${UP}/zoo.cfg`, /^0 .*: 0x30,/],
   [`inspect data ${UP}/data --data-log-dir ${UP}/logs`, /^0 .*: 0x30,/],
   [`inspect log ${UP}/logs`, /^0 .*0x30/s],

@@ -26,7 +26,10 @@ describe("folders of another owner", { skip: plainUserProblem() }, () => {
       inServer(async (_run, dir) => {
         // The files are those of an earlier server, and only their owner may write them.
         fs.writeFileSync(`${dir}/data/version-2/zkpeer.lock`, "");
-        fs.writeFileSync(`${dir}/zoo.cfg`, `dataDir=${dir}/data\ndataLogDir=${dir}/logs\n`);
+        fs.writeFileSync(
+          `${dir}/zoo.cfg`,
+          `dataDir=${dir}/data\ndataLogDir=${dir}/logs\nextendedTypesEnabled=true\n`,
+        );
         const folders = ["data", "logs", "data/version-2", "logs/version-2"];
         execFileSync("chown", ["-R", `${STRANGER}:${group}`, "data", "logs"], { cwd: dir });
         execFileSync("chmod", [mode, ...folders], { cwd: dir });
@@ -51,7 +54,7 @@ describe("folders of another owner", { skip: plainUserProblem() }, () => {
     inServer(async (run, dir) => {
       fs.writeFileSync(
         `${dir}/zoo.cfg`,
-        "dataDir=data\ndataLogDir=logs\nadmin.enableServer=false\n",
+        "dataDir=data\ndataLogDir=logs\nextendedTypesEnabled=true\nadmin.enableServer=false\n",
       );
       fs.mkdirSync(`${dir}/new`);
       const check = "serve zoo.cfg --check-config";

@@ -69,6 +69,32 @@ it(
 );
 
 it(
+  "a server whose folder was emptied knows the snapshots and logs that it has written since",
+  { skip },
+  () =>
+    inPlace({ ...WITHOUT_FLUSHES, snapCount: "20", preAllocSize: "64" }, async (place) => {
+      const dir = `${place.dataDir}/version-2`;
+      const server = place.start();
+      await server.waitServing();
+      const zk = await place.client();
+      await until(() => server.log().includes("snapshot taken"));
+      await whileFrozen(server, () => filesIn(dir, "").forEach((path) => fs.rmSync(path)));
+      for (let i = 0; i < 60; i++) await create(zk, 1);
+      // Now a file that a start needs is missing, beside older ones from after the accident.
+      await eventually(async () => {
+        await create(zk, 1);
+        return filesIn(dir, "snapshot.").length > 1;
+      });
+      const count = (await zk.children("/")).length;
+      await whileFrozen(server, () => filesIn(dir, "log.").forEach((path) => fs.rmSync(path)));
+      await server.stop();
+      assert.match(server.log(), /Exiting with code 143/);
+      await place.start().waitServing();
+      assert.equal((await (await place.client()).children("/")).length, count);
+    }),
+);
+
+it(
   "a rehearsal fails beside a server whose logs are gone, and a stop saves them",
   { skip },
   () =>
@@ -158,7 +184,10 @@ for (const [how, swap] of Object.entries(SWAPS)) {
         await whileFrozen(server, () => swap(copy, dir));
         await server.stop();
         assert.deepEqual(dataFiles(dir), copied);
-        assert.match(server.log(), /ERROR .* data that this server did not write .*snapshot\.0/);
+        assert.match(
+          server.log(),
+          /ERROR .* data that this server did not write .*(snapshot\.0|log\.1)/,
+        );
         assert.equal((await server.exited).code, 10);
         await place.start().waitServing();
         const names = await (await place.client()).children("/");

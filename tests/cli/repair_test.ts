@@ -86,3 +86,27 @@ it("repair refuses a folder that is in use, or whose logs are elsewhere", () =>
     const lock = lockFolder(`${dir}/data/version-2`);
     assert.match(await run("repair zoo.cfg --yes").finally(() => lock.close()), /^3 .*uses this/);
   }));
+
+for (
+  const [gone, zxid] of [[/log\.21/, "0x20"], [/log\./, "0x20"], [
+    /(log|snapshot)\./,
+    "0x0",
+  ]] as const
+) {
+  it(`repair accepts the loss of the files ${gone.source}, which inspect reports`, () =>
+    inServer(async (run, dir) => {
+      const start = () =>
+        openStore(`${dir}/data`, { dataLogDir: `${dir}/logs`, mode: "standalone" });
+      await closeStore(start().store);
+      assert.match(await run("inspect data zoo.cfg"), /^0 /);
+      for (const name of Object.keys(filesIn(dir))) {
+        if (gone.test(name)) fs.rmSync(`${dir}/${name}`);
+      }
+      assert.throws(start, /logs are missing/);
+      if (zxid !== "0x0") assert.match(await run("inspect data zoo.cfg"), /^1 .*logs are missing/s);
+      assert.match(await run("repair zoo.cfg"), /^1 damage: .*up to 0x30 at least/s);
+      assert.throws(start, /logs are missing/);
+      assert.match(await run("repair zoo.cfg --yes"), new RegExp(`^0 .*starts at ${zxid}\n`, "s"));
+      await closeStore(start().store);
+    }));
+}

@@ -5,6 +5,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { main } from "../../lib/cli/main.ts";
+import { MARK } from "../../lib/store/mark.ts";
 import { Workload } from "../support/data/store_kit.ts";
 import { feed, newDisk, open } from "../support/data/store_open.ts";
 import { bytes } from "../support/data/tree_txns.ts";
@@ -26,11 +27,15 @@ function writeServer(dir: string, rounds: number): bigint {
   for (const folder of ["/data/version-2", "/logs/version-2"]) {
     fs.mkdirSync(dir + folder, { recursive: true });
     for (const name of disk.list(folder) ?? []) {
+      if (name === MARK) continue; // as in Java's folders, so that a test can end them anywhere
       fs.writeFileSync(join(dir, folder, name), disk.get(`${folder}/${name}`));
     }
   }
   fs.writeFileSync(join(dir, "data/version-2/acceptedEpoch"), "9");
-  fs.writeFileSync(join(dir, "zoo.cfg"), "dataDir=data\ndataLogDir = logs\nserver.1=a:1:2\n");
+  fs.writeFileSync(
+    join(dir, "zoo.cfg"),
+    "dataDir=data\ndataLogDir = logs\nextendedTypesEnabled=true\nserver.1=a:1:2\n",
+  );
   return work.tree.digest();
 }
 

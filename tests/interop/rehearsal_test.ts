@@ -145,6 +145,7 @@ it(
         fs.writeFileSync(`${dir}/meminfo`, `MemTotal: 9000000 kB\nMemAvailable: ${kibibytes} kB\n`);
         const inside = `mount --bind ${dir}/meminfo /proc/meminfo && exec "$@"`;
         const serve = ["serve", "0", `${dir}/data`, "--set", `dataLogDir=${dir}/logs`, "--dry-run"];
+        serve.push("--set", "extendedTypesEnabled=true");
         return runCommand([
           "unshare",
           "-m",

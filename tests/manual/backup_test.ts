@@ -79,5 +79,18 @@ it("a server's files are checked and repaired as data_directory.md shows", () =>
     CHANGES.damage(log);
     await shows(1, "repair zoo.cfg\n");
     await shows(0, "repair zoo.cfg --yes");
+
+    const folders = { dataDir: join(dir, "data"), dataLogDir: join(dir, "logs") };
+    const settings = [`dataLogDir=${folders.dataLogDir}`, "extendedTypesEnabled=true"];
+    const start = () => startServer({ dataDir: folders.dataDir, settings });
+    const server = await start();
+    const zk = connect(server.connectString);
+    await zk.connected();
+    await zk.close();
+    await server.stop();
+    fs.rmSync(folders.dataLogDir, { recursive: true });
+    page.sample("logs are missing").assertShows(await start().catch(({ message }) => message), {
+      names: { [folders.dataDir]: "/data", [folders.dataLogDir]: "/datalog" },
+    });
     page.assertAllCompared();
   }));

@@ -1,4 +1,4 @@
-// A start and a rehearsal warn of data that their settings would harm, and of no other.
+// A start and a rehearsal refuse or warn of data that their settings would harm, and of no other.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -24,24 +24,36 @@ async function folderWith(fill) {
   return dataDir;
 }
 
-async function warnings(dataDir, ...settings) {
+function rehearsed(dataDir, ...settings) {
   const overrides = ["admin.enableServer=false", ...settings];
-  const { notes, failure } = await rehearse(
-    defaultConfig({ clientPort: 0, dataDir, overrides }),
-    [],
-  );
+  return rehearse(defaultConfig({ clientPort: 0, dataDir, overrides }), []);
+}
+
+async function warnings(dataDir, ...settings) {
+  const { notes, failure } = await rehearsed(dataDir, ...settings);
   assert.equal(failure, null);
   return JSON.stringify(notes);
 }
 
-it("a server without extended types says how many znodes with a TTL it would delete", async () => {
+it("a server without extended types refuses the znodes with a TTL that it would delete", async () => {
   const dataDir = await folderWith(async (zk) => {
     await zk.create("/ephemeral", "", { ephemeral: true });
     await zk.create("/container", "", { container: true });
     for (const [i, ttlMs] of [1e6, 1e6, 2e6].entries()) await zk.create(`/${i}`, "", { ttlMs });
   });
-  assert.match(await warnings(dataDir), /with a TTL are deleted.*"znodes":3/);
+  const { failure } = await rehearsed(dataDir);
+  assert.match(failure.fault.message, /with a TTL in its data, 3 of them.*Enabled=true/);
+  assert.equal(failure.exitCode, 2);
+  await assert.rejects(startServer({ dataDir }), /with a TTL/);
   assert.doesNotMatch(await warnings(dataDir, TTL), /TTL/);
+});
+
+it("a server without extended types takes ephemerals and containers", async () => {
+  const dataDir = await folderWith(async (zk) => {
+    await zk.create("/ephemeral", "", { ephemeral: true });
+    await zk.create("/container", "", { container: true });
+  });
+  assert.doesNotMatch(await warnings(dataDir), /TTL/);
 });
 
 it("a server that stands alone warns of a member's folder, but not of half its signs", async () => {

@@ -3,157 +3,13 @@
 // number of cases. tests/cli/removed_files_test.ts has real disks.
 
 import assert from "node:assert/strict";
-import process from "node:process";
 import { it } from "node:test";
 import { atOnce } from "../../lib/base/steps.ts";
-import { loadConfig } from "../../lib/config/config.ts";
 import { GOOD_DISK, SimDisk } from "../../lib/sim/disk.ts";
-import { SimFile } from "../../lib/sim/file.ts";
-import { versionDirs } from "../../lib/store/data_dirs.ts";
 import { FILES_GONE, FILES_NOT_WRITTEN, FILES_WRITTEN } from "../../lib/store/file_keeper.ts";
 import { planPurge } from "../../lib/store/retention.ts";
 import { survey } from "../../lib/store/survey.ts";
-import { Trial } from "../sim/verdict_run.ts";
-
-const SEEDS = Number(process.env.SEEDS ?? 1);
-const TREE = { digest: true, extendedTypes: true, emulate353Ttl: false, note() {} };
-const ROLES = ["standalone", "leader", "follower", "observer"];
-
-class Story extends Trial {
-  acknowledged = [];
-  said = [];
-
-  constructor(seed, role, settings = {}) {
-    const dataLogDir = (seed + ROLES.indexOf(role)) % 2 === 0 ? "/data" : "/logs";
-    const all = { dataLogDir, snapCount: "100000", ...settings };
-    const [voters, observers] = role === "standalone" ? [1, 0] : [3, Number(role === "observer")];
-    super({ seed, voters, observers, isStarted: false, settings: all });
-    this.role = role;
-    this.dice = this.world.random("accident");
-    this.dirs = versionDirs("/data", all.dataLogDir);
-    this.cluster.observer.noted = (_, { text }) => this.said.push(text);
-    if (role !== "standalone") return;
-    const lines = {
-      dataDir: "/data",
-      clientPort: 2181,
-      preAllocSize: 8,
-      diskReserveSize: 0,
-      ...all,
-    };
-    const text = Object.entries(lines).map((line) => line.join("=")).join("\n");
-    const readFile = (path) => path === "/zoo.cfg" ? text : null;
-    const { config } = loadConfig({ path: "/zoo.cfg", readFile });
-    this.cluster.configOf = () => config;
-  }
-
-  /** The subject gets a snapshot with data, and two logs after it. */
-  async begin() {
-    for (const node of this.cluster.nodes) {
-      if (this.role !== "standalone") node.storage.put("/data/myid", `${node.sid}\n`);
-      node.start();
-    }
-    assert.ok(await this.allServe());
-    this.subject = this.cluster.nodes.find(({ peer }) => peer.server.role === this.role);
-    this.storage = this.subject.storage;
-    const { store } = this.subject.peer;
-    await this.write(5);
-    await this.fromServer((done) => store.takeSnapshot(false, done));
-    await this.write(5);
-    await this.fromServer((done) => store.settle(done));
-    await this.write(5);
-  }
-
-  fromServer(call) {
-    let isDone = false;
-    this.subject.proc.run(() => call(() => isDone = true));
-    return this.until(() => isDone);
-  }
-
-  async write(count, nodes = this.cluster.nodes.filter(({ isUp }) => isUp)) {
-    const zk = this.client({ timeoutMs: 10_000 }, nodes);
-    await zk.connected();
-    for (let i = 0; i < count; i++) {
-      this.acknowledged.push(await zk.create("/n", null, { sequential: true }));
-    }
-    await zk.close();
-    await this.sleep(100);
-  }
-
-  /** Bursts of writes, so that some are logged and not yet committed at most moments. */
-  async whileWriting(work) {
-    const zk = this.client({ timeoutMs: 10_000 });
-    let isOver = false;
-    const one = () =>
-      zk.create("/n", null, { sequential: true }).then((path) => this.acknowledged.push(path));
-    const writing = (async () => {
-      for (; !isOver; await this.sleep(200)) await Promise.all([one(), one()]);
-    })();
-    // A look that is asked for meets txns on their way.
-    const asking = this.sleep(this.dice.below(3000)).then(async () => {
-      if (this.dice.oneIn(2)) return;
-      const burst = Array.from({ length: 30 }, (_, i) => this.sleep(i / 4).then(one));
-      await this.sleep(3);
-      this.subject.proc.run(() => this.subject.peer.selfTest.renew(0));
-      await Promise.all(burst);
-    });
-    await work();
-    isOver = true;
-    await Promise.all([writing, asking]);
-    await zk.close();
-    await this.sleep(100);
-  }
-
-  files = (pattern) => [...this.storage.files.keys()].filter((path) => pattern.test(path));
-  logs = () => this.files(/\/log\.\w+$/);
-  snapshots = () => this.files(/\/snapshot\.\w+$/);
-  count = (text) => this.said.filter((one) => one === text).length;
-
-  remove(paths) {
-    for (const path of paths) this.storage.files.delete(path);
-    this.storage.touched();
-  }
-
-  /** Another file takes the name. `change` gets the bytes of the old one. */
-  replace(path, change, to = path) {
-    const old = this.storage.files.get(path);
-    const file = new SimFile();
-    file.write(0, change(old.read(0, old.length)));
-    file.settled();
-    this.remove([path]);
-    this.storage.files.set(to, file);
-  }
-
-  removeFolders(pattern) {
-    this.remove(this.files(pattern));
-    for (const dir of Object.values(this.dirs)) {
-      if (pattern.test(`${dir}/`)) this.storage.folders.delete(dir);
-    }
-  }
-
-  /** What a start would find on the disk of the subject. */
-  onDisk() {
-    const { damage, tree } = atOnce(survey(new SimDisk(this.storage, this.own), this.dirs, TREE));
-    return { damage, lost: this.acknowledged.filter((path) => tree.get(path) === undefined) };
-  }
-
-  async assertSurvivesCrash() {
-    const { subject, storage } = this;
-    const epochs = subject.peer?.ensemble?.epochs;
-    subject.crash();
-    assert.deepEqual(this.onDisk(), { damage: null, lost: [] });
-    if (epochs !== undefined) {
-      assert.deepEqual({ accepted: subject.acceptedEpoch, current: subject.currentEpoch }, epochs);
-      assert.equal(storage.text("/data/myid"), `${subject.sid}\n`);
-    }
-    subject.start();
-    assert.equal(subject.peer?.store.emptiness.isEmpty, false);
-    assert.ok(await this.allServe(), subject.fault?.message);
-    assert.deepEqual(
-      this.acknowledged.filter((path) => subject.peer.tree.get(path) === undefined),
-      [],
-    );
-  }
-}
+import { forEach, ROLES, SEEDS, Story } from "./file_story.ts";
 
 const junk = (bytes) => bytes.map((byte, at) => at < 16 ? byte : byte ^ 0x55);
 
@@ -181,21 +37,6 @@ const OF_MEMBERS = {
   "the epoch files are removed": (s) => s.remove(s.files(/Epoch$/)),
   "an epoch file is replaced": (s) => s.storage.put(`${s.dirs.snapshots}/acceptedEpoch`, "0"),
 };
-
-/** Runs `story` for each role, with each seed. */
-async function forEach(name, roles, story, settings) {
-  for (let round = 0; round < SEEDS; round++) {
-    for (const role of roles) {
-      const seed = name.length + round;
-      await new Story(seed, role, settings).run(async (s) => {
-        await s.begin();
-        await story(s);
-      }, Infinity).catch((error) => {
-        throw new Error(`${role}, seed ${seed}: ${error.message}`, { cause: error });
-      });
-    }
-  }
-}
 
 for (const [row, [name, accident]] of Object.entries({ ...ACCIDENTS, ...OF_MEMBERS }).entries()) {
   const all = name in OF_MEMBERS ? ROLES.slice(1) : ROLES;
@@ -238,7 +79,7 @@ it("a server leaves a restored snapshot alone, until somebody moves it away", ()
     const [own, restored] = [s.snapshots().at(-1), `${s.dirs.snapshots}/snapshot.3`];
     s.replace(own, (bytes) => bytes, restored);
     s.remove([...s.logs(), ...s.snapshots().filter((path) => path !== restored)]);
-    await s.whileWriting(() => s.sleep(30_000));
+    await s.whileStuck(30_000);
     assert.deepEqual([s.count(FILES_NOT_WRITTEN), s.snapshots()], [1, [restored]]);
     const [{ code, why }] = s.subject.peer.selfTest.outlook.flaws;
     assert.equal(code, "files-missing");
@@ -320,7 +161,7 @@ for (
     forEach(trouble, ROLES, async (s) => {
       s.remove(s.logs());
       s.subject.health = health(s);
-      await s.whileWriting(() => s.sleep(15_000));
+      await s.whileStuck(15_000);
       assert.deepEqual([s.count(FILES_GONE), s.count(FILES_NOT_WRITTEN)], [1, 1]);
       const flaw = s.subject.peer.selfTest.outlook.flaws.find(({ code }) =>
         code === "files-missing"
@@ -337,9 +178,38 @@ for (
       s.subject.health = GOOD_DISK;
       await s.sleep(12_000);
       assert.deepEqual(s.subject.peer.selfTest.outlook.flaws, []);
+      await s.write(3);
       await s.assertSurvivesCrash();
     }));
 }
+
+it("a server whose disk fills up after its logs were removed outlives a new session", () =>
+  forEach("no byte", ["standalone"], async (s) => {
+    s.remove(s.logs());
+    s.subject.health = { ...GOOD_DISK, capacity: 0 };
+    await s.sleep(11_000);
+    assert.equal(await s.writes(9000), false);
+    assert.equal(s.subject.fault, null);
+    s.subject.health = GOOD_DISK;
+    s.subject.stop();
+    assert.ok(await s.until(() => !s.subject.isUp));
+    await s.assertSurvivesCrash();
+  }));
+
+it("removed logs, night after night, leave three sets of renamed files and no renamed snapshot", () =>
+  forEach("nights", ["standalone", "follower"], async (s) => {
+    for (let night = 1; night <= 5; night++) {
+      await s.write(3);
+      await s.fromServer((done) => s.subject.peer.store.settle(done));
+      await s.write(3);
+      s.remove(s.logs().slice(-1));
+      await s.sleep(12_000);
+      const sets = new Set(s.files(/before-sync/).map((path) => /sync-\w+/.exec(path)[0]));
+      assert.equal(sets.size, Math.min(night, 3));
+    }
+    assert.deepEqual(s.files(/before-sync.*snapshot/), []);
+    await s.assertSurvivesCrash();
+  }));
 
 it("a crash at any step of the writing leaves all data, or no less than before", async () => {
   const outcomes = new Set();

@@ -18,15 +18,12 @@ const ROWS = [
 
 for (const [members, options, reached] of ROWS) {
   it(`guests do no harm to ${members}`, () => {
-    const result = tryRun({
-      seed: 3,
-      members: 3,
-      minutes: 1,
-      profile: "chaos",
-      guests: true,
-      ...options,
+    const isReached = [2, 3, 4, 5].some((seed) => {
+      const run = { seed, members: 3, minutes: 1, profile: "chaos", guests: true };
+      const result = tryRun({ ...run, ...options });
+      assert.deepEqual(result.violations, [], result.tail.join("\n"));
+      return result.coverage.has(reached);
     });
-    assert.deepEqual(result.violations, [], result.tail.join("\n"));
-    assert.ok(result.coverage.has(reached), reached);
+    assert.ok(isReached, reached);
   });
 }

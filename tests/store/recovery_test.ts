@@ -73,7 +73,7 @@ describe("recovery", () => {
     }
     assert.deepEqual(
       disk.list("/data/version-2"),
-      ["log.1", "log.15", "log.1f", "log.b", "snapshot.0"],
+      ["log.1", "log.15", "log.1f", "log.b", "snapshot.0", "zkpeer.mark"],
     );
     assert.equal(describeTree(open(disk).found.tree), describeTree(work.tree));
   });
@@ -215,7 +215,7 @@ describe("recovery", () => {
     disk.put("/data/version-2/snapshot.4.tmp", new Uint8Array(10));
     disk.put("/data/version-2/log.6", new Uint8Array(0));
     open(disk);
-    assert.deepEqual(disk.list("/data/version-2"), ["log.1", "snapshot.0"]);
+    assert.deepEqual(disk.list("/data/version-2"), ["log.1", "snapshot.0", "zkpeer.mark"]);
   });
 });
 
@@ -302,7 +302,7 @@ describe("a complete snapshot that still has its temporary name", () => {
       assert.equal(open(disk).found.snapshot?.name, "snapshot.0");
       assert.deepEqual(
         disk.list("/data/version-2"),
-        ["log.1", "log.100000001", "snapshot.0"],
+        ["log.1", "log.100000001", "snapshot.0", "zkpeer.mark"],
       );
     }
   });
@@ -467,7 +467,7 @@ describe("data folders", () => {
     const settings = { dataLogDir: "/logs" };
     const disk = diskWith(work.many(10), settings);
     assert.deepEqual(disk.list("/logs/version-2"), ["log.1"]);
-    assert.deepEqual(disk.list("/data/version-2"), ["snapshot.0"]);
+    assert.deepEqual(disk.list("/data/version-2"), ["snapshot.0", "zkpeer.mark"]);
     assert.equal(describeTree(open(disk, settings).found.tree), describeTree(work.tree));
   });
 });

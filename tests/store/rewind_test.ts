@@ -223,7 +223,7 @@ describe("truncation", () => {
     opened.settle();
     const names = opened.disk.list("/data/version-2") ?? [];
     const read = names.filter((name) => !name.startsWith("before-sync-37."));
-    assert.deepEqual(read, ["log.38", "snapshot.37"]);
+    assert.deepEqual(read, ["log.38", "snapshot.37", "zkpeer.mark"]);
     assert.equal(names.length > 8, true, "nothing is deleted");
   });
 
@@ -257,9 +257,19 @@ describe("truncation", () => {
     const opened = open(disk);
     assert.equal(opened.found.lastZxid, 30n);
     const names = [...opened.disk.files.keys()].map((path) => path.replace(/.*\//, "")).sort();
-    assert.deepEqual(names, ["before-sync-1e.log.1", "before-sync-1e.snapshot.0", "snapshot.1e"]);
+    assert.deepEqual(names, [
+      "before-sync-1e.log.1",
+      "before-sync-1e.snapshot.0",
+      "snapshot.1e",
+      "zkpeer.mark",
+    ]);
     const joined = open(other.disk.kill());
-    assert.deepEqual(joined.disk.list("/data/version-2"), ["log.1", "snapshot.0", "snapshot.1e"]);
+    assert.deepEqual(joined.disk.list("/data/version-2"), [
+      "log.1",
+      "snapshot.0",
+      "snapshot.1e",
+      "zkpeer.mark",
+    ]);
   });
 
   test("a leader's snapshot replaces one of the same zxid with another compression", () => {

@@ -227,7 +227,12 @@ describe("snapshots of a running store", () => {
     opened.store.takeSnapshot(true, hear("urgent"));
     opened.settle();
     assert.deepEqual(heard, ["first taken", "second taken", "third given up", "urgent taken"]);
-    assert.deepEqual(opened.disk.list("/data/version-2"), ["log.1", "snapshot.0", "snapshot.5"]);
+    assert.deepEqual(opened.disk.list("/data/version-2"), [
+      "log.1",
+      "snapshot.0",
+      "snapshot.5",
+      "zkpeer.mark",
+    ]);
   });
 });
 

@@ -529,9 +529,9 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a lost dataLogDir does not count as an empty disk",
     "store/emptiness.ts",
-    "!hasData || this.#areLogsLost",
-    "!hasData",
-    "peer/empty_voter",
+    " || this.#areLogsLost);",
+    ");",
+    "store/emptiness",
   ],
   [
     "an empty member serves read-only clients",
@@ -577,6 +577,34 @@ export const GUARD_MUTANTS = rows<string>(
     "sim/different_data",
   ],
   // status.md, "Self-tests"
+  [
+    "a standalone server starts with less than it had",
+    "store/lone_start.ts",
+    "if (!isBehind(mark, lastZxid)) return;",
+    "return;",
+    "peer/lost_files",
+  ],
+  [
+    "a member that has lost logs does not count as empty",
+    "store/emptiness.ts",
+    " || isBehind",
+    "",
+    "peer/lost_files",
+  ],
+  [
+    "the mark stays above a truncation",
+    "store/mark.ts",
+    "if (mark === null || mark.zxid <= zxid) return;",
+    "if (mark === null || mark.zxid >= 0n) return;",
+    "store/mark",
+  ],
+  [
+    "a server logs on while only its memory has the data",
+    "store/file_keeper.ts",
+    "this.#resumeLog ??= this.#store.pauseLog();",
+    "",
+    "peer/removed_files",
+  ],
   [
     "a removed file goes unnoticed",
     "store/needed_files.ts",

@@ -91,7 +91,10 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "TRUNC leaves the log as it is",
     file: "store/store.ts",
-    changes: [["truncateTo(this.#ports.disk, dirs, to, this.#ports.note);", ""]],
+    changes: [[
+      "truncateTo(this.#ports.disk, dirs, to, this.#ports.note, () => this.#marker.lowerTo(to));",
+      "",
+    ]],
   },
   {
     name: "a learner accepts an older epoch than it has accepted before",

@@ -5,6 +5,7 @@ import { dirsOf, isBackup } from "../../backup/histories.ts";
 import { damageIn, offlineTreeOptions } from "../../backup/rebuild.ts";
 import { hex } from "../../base/ids.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
+import { behindText, isBehind, type Mark, readMark } from "../../store/mark.ts";
 import type { Repair } from "../../store/mend.ts";
 import { type Survey, survey } from "../../store/survey.ts";
 import { readable, readableJson } from "../../text/safe.ts";
@@ -39,13 +40,14 @@ export async function inspectData(name: string, options: DataOptions, io: CliIo)
   let isWhole = true;
   for (const history of source.histories) {
     noteMissingLogs(disk, history, note);
+    const mark = readMark(disk, history.files);
     const found = await whileWritten(
       disk,
       () => finished(survey(disk, dirsOf(history), offlineTreeOptions(note)), io.signal),
     );
     if (found === null) return false;
     const damage = damageIn(disk, history, found);
-    const facts = factsOf(history.files, { ...found, damage });
+    const facts = factsOf(history.files, { ...found, damage }, mark);
     if (!options.isQuiet) {
       const start = isBackup(disk, history) ? "a server that starts on these files" : "a start";
       io.stdout.write(`${options.isJson ? readableJson(facts) : textOf(facts, start)}\n`);
@@ -66,7 +68,7 @@ type Facts = {
   readonly damage: string | null;
 };
 
-const factsOf = (folder: string, found: Survey): Facts => ({
+const factsOf = (folder: string, found: Survey, mark: Mark | null): Facts => ({
   folder,
   lastZxid: found.lastZxid === null ? null : hex(found.lastZxid),
   znodes: found.tree.nodeCount,
@@ -75,7 +77,8 @@ const factsOf = (folder: string, found: Survey): Facts => ({
   repairs: found.repairs.flatMap(({ kind, file }) =>
     REPAIRS[kind] === null ? [] : `${REPAIRS[kind]} ${file.name}`
   ),
-  damage: damageOf(found),
+  damage: damageOf(found) ??
+    (isBehind(mark, found.lastZxid) ? behindText(mark, found.lastZxid) : null),
 });
 
 /** A server starts in spite of the later ones, as Java's does. */

@@ -10,6 +10,7 @@ import { HostDisk } from "../../host/disk/disk.ts";
 import { lockFolder } from "../../host/disk/folder_lock.ts";
 import type { Closable, Disk } from "../../ports.ts";
 import { follows } from "../../store/log/history.ts";
+import { behindText, isBehind, readMark } from "../../store/mark.ts";
 import { filesOf, SNAPSHOT } from "../../store/names.ts";
 import { type Survey, survey } from "../../store/survey.ts";
 import { countText, znodesText } from "../../text/amounts.ts";
@@ -82,9 +83,13 @@ async function examine(
   if (history.logs === null && logsOf(disk, dirs.logs).length === 0) {
     throw new Refusal("name the folder of the logs with --data-log-dir, even if it is this one");
   }
+  const mark = readMark(disk, dirs.snapshots);
   const found = await finished(survey(disk, dirs, offlineTreeOptions(note)), io.signal);
   if (found === null) return 130;
   const problems = problemsOf(disk, history, found);
+  if (found.damage === null && isBehind(mark, found.lastZxid)) {
+    problems.unshift(behindText(mark, found.lastZxid));
+  }
   if (problems.length === 0) {
     say(`nothing to repair: ${hex(found.tree.lastZxid)}, ${znodesText(found.tree.nodeCount)}`);
     return 0;
@@ -92,13 +97,14 @@ async function examine(
   for (const problem of problems) say(`damage: ${problem}`);
   const saved = await finished(salvage(disk, history, note), io.signal);
   if (saved === null) return 130;
-  const { tree } = saved;
+  // With no file left, the state to go on from is the empty one.
+  const tree = saved.tree ?? (found.damage === null && found.lastZxid === null ? found.tree : null);
   say(
     `holds: ${
       tree === null ? "no complete state" : `${hex(tree.lastZxid)}, ${znodesText(tree.nodeCount)}`
     }`,
   );
-  const losses = lossesOf(saved, found.snapshot?.reach ?? 0n);
+  const losses = lossesOf(saved, found.snapshot?.reach ?? 0n, mark?.zxid ?? 0n);
   for (const loss of losses) say(`lost: ${loss}`);
   if (tree === null) {
     say(`This folder cannot be repaired: ${found.damage?.detail.hint ?? "restore a backup"}.`);
@@ -143,8 +149,8 @@ function problemsOf(disk: Disk, { files }: HistoryFolder, found: Survey): string
   ];
 }
 
-/** `reach`: a snapshot shows signs of the transactions up to this zxid. */
-function lossesOf({ tree, runs, ends, snapshots }: Salvage, reach: Zxid): string[] {
+/** `reach`: a snapshot shows signs of the transactions up to this zxid. `marked`: the logs had this one. */
+function lossesOf({ tree, runs, ends, snapshots }: Salvage, reach: Zxid, marked: Zxid): string[] {
   const range = (first: Zxid, last: Zxid): string =>
     `${countText(Number(last - first) + 1, "transaction")}, ${hex(first)}${
       last > first ? ` to ${hex(last)}` : ""
@@ -165,6 +171,9 @@ function lossesOf({ tree, runs, ends, snapshots }: Salvage, reach: Zxid): string
   const newest = snapshots.map(({ zxid }) => zxid).reduce(maxOf, reach);
   if (newest > (known ?? 0n)) {
     losses.push(`the transactions up to ${hex(newest)}, which only a snapshot had`);
+  }
+  if (marked > maxOf(newest, known ?? 0n)) {
+    losses.push(`the transactions up to ${hex(marked)} at least, whose logs are gone`);
   }
   return losses;
 }

@@ -11,6 +11,7 @@ import { diskFault } from "../../host/system_errors.ts";
 import type { Disk } from "../../ports.ts";
 import type { DataDirs } from "../../store/data_dirs.ts";
 import { type Epochs, readEpoch } from "../../store/epochs.ts";
+import { MARK } from "../../store/mark.ts";
 import { filesOf, LOG } from "../../store/names.ts";
 import { filesBeside } from "../../store/set_aside.ts";
 import type { Tree } from "../../tree/tree.ts";
@@ -98,6 +99,7 @@ export async function replaceFiles(
       disk.move(file.path, join(keptIn(dirname(file.path)), file.name));
       disk.remove(file.path); // a move flushes only the folder of the new name
     }
+    disk.remove(keepCopy(MARK));
     return foldersOf(dirs).map(keptIn);
   } catch (error) {
     throw isFault(error) ? error : diskFault(error, "repairing", dirs.snapshots);

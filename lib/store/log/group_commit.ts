@@ -23,7 +23,7 @@ export interface FlushInfo {
   readonly diskMs: Millis;
 }
 
-export interface CommitHandler extends Pick<LogWriterOptions, "logged" | "makeFolder"> {
+export interface CommitHandler extends Pick<LogWriterOptions, "begins" | "logged" | "makeFolder"> {
   /** Everything up to this zxid is on disk. */
   durable(upTo: Zxid): void;
   flushed(flush: FlushInfo): void;
@@ -66,6 +66,7 @@ export class GroupCommit {
       preallocate: options.preAllocSizeKb * 1024,
       sizeLimit: options.txnLogSizeLimitKb * 1024,
       flushes: options.forceSync,
+      begins: handler.begins,
       logged: handler.logged,
       makeFolder: handler.makeFolder,
     });

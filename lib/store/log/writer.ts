@@ -30,6 +30,8 @@ export interface LogWriterOptions {
   readonly flushes: boolean;
   /** Added to the name of every file. The caller renames the file when it is finished. */
   readonly ending?: string;
+  /** A new file is about to be created. */
+  readonly begins?: (path: string) => void;
   /** A batch is done, and its file ends like this now. */
   readonly logged?: (end: LogEnding) => void;
   /** A new file has found no folder. True: the folder exists again. */
@@ -244,6 +246,7 @@ export class LogWriter {
 
   #begin(first: Zxid): Segment {
     const path = join(this.#dir, logName(first)) + (this.#options.ending ?? "");
+    this.#options.begins?.(path);
     const out = new Output(SCRATCH);
     writeFileHeader(out, { magic: LOG_MAGIC, version: LOG_VERSION, dbid: 0n });
     const segment: Segment = {

@@ -105,6 +105,7 @@ function spoil(dir: string, random: Seeded) {
       "dataLogDir=ROOT/logs",
       "clientPort=CLIENT",
       "electionPortBindRetry=1",
+      "extendedTypesEnabled=true",
     ],
     ...["admin.serverAddress=127.0.0.1", "admin.serverPort=ADMIN", "initLimit=5", "syncLimit=5"],
   ];

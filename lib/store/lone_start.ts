@@ -1,0 +1,40 @@
+// When a standalone server refuses a folder whose files are undamaged (storage.md 7.6). No other
+// server can give it what it lacks, and none would hear of its writes. A Java server starts all the same.
+
+import { Fault } from "../base/errors.ts";
+import type { Zxid } from "../base/ids.ts";
+import { shellWord } from "../text/safe.ts";
+import type { DataDirs } from "./data_dirs.ts";
+import { behindText, isBehind, MARK, type Mark } from "./mark.ts";
+import { filesOf, join, LOG } from "./names.ts";
+import type { StoreOptions } from "./options.ts";
+import type { ReadingDisk } from "./reading_disk.ts";
+
+/** Fault CORRUPT: the files, which end at `lastZxid`, have less than they had. */
+export function refuseLess(
+  mark: Mark | null,
+  lastZxid: Zxid | null,
+  dirs: DataDirs,
+  { dataDir, dataLogDir }: StoreOptions,
+): void {
+  if (!isBehind(mark, lastZxid)) return;
+  throw new Fault("CORRUPT", behindText(mark, lastZxid), {
+    where: dirs.logs,
+    hint: "mount their volume, put them back, or restore a backup. To accept the loss, run: " +
+      `zkpeer repair ${shellWord(dataDir)} --data-log-dir ${shellWord(dataLogDir)} --yes`,
+  });
+}
+
+/** Fault CONFIG: the last server that wrote here was a member of an ensemble. */
+export function refuseMembersData(mark: Mark | null, disk: ReadingDisk, dirs: DataDirs): void {
+  if (mark === null || mark.by === "standalone") return;
+  // A later log is that of a Java server, which may have stood alone.
+  if (filesOf(disk, dirs.logs, LOG).some(({ zxid }) => zxid > mark.zxid)) return;
+  const claim = "this server would stand alone on the data of an ensemble's member, " +
+    "and its writes would split the ensemble";
+  throw new Fault("CONFIG", claim, {
+    where: dirs.snapshots,
+    hint: "start it with the member's zoo.cfg. If this folder will never be a member's again, " +
+      `remove the file ${join(dirs.snapshots, MARK)}`,
+  });
+}

@@ -1,0 +1,143 @@
+// The file `zkpeer.mark` beside the snapshots: a zxid that the logs had on disk (storage.md 7.6). A
+// start that loads less has lost logs. Java neither reads nor changes the file.
+//
+// The mark is never ahead of the files. It rises after a flush, and falls before a leader takes
+// txns back. No write waits for it, and it rises only when the loss of a whole file would not show.
+
+import { type Fault, isFault, orFault } from "../base/errors.ts";
+import { type Epoch, epochOf, hex, maxOf, type Zxid } from "../base/ids.ts";
+import type { Disk, Trace } from "../ports.ts";
+import { readEpoch } from "./epochs.ts";
+import { join } from "./names.ts";
+import type { ReadingDisk } from "./reading_disk.ts";
+
+export const MARK = "zkpeer.mark";
+const MARK_BYTES = 128;
+const FORM = /^zxid=(0x[\da-f]{1,16})\nepoch=(\d{1,19})\nby=(standalone|member|empty)\n/;
+
+export interface Mark {
+  readonly zxid: Zxid;
+  /** The folder's `currentEpoch` at that time. */
+  readonly epoch: Epoch;
+  /** `empty`: a member that has lost logs, and has only a part of its leader's so far. */
+  readonly by: "standalone" | "member" | "empty";
+}
+
+/**
+ * The mark of a folder, or null if it has none that counts. In a later epoch, a leader may have
+ * told a Java server to take txns back. Fault DISK.
+ */
+export function readMark(disk: ReadingDisk, dir: string): Mark | null {
+  const path = join(dir, MARK);
+  if (disk.size(path) === null) return null;
+  const found = FORM.exec(new TextDecoder().decode(disk.read(path, 0, MARK_BYTES)));
+  if (found === null || currentEpochIn(disk, dir) > BigInt(found[2])) return null;
+  return { zxid: BigInt(found[1]), epoch: BigInt(found[2]), by: found[3] as Mark["by"] };
+}
+
+/** Whether files that end at `lastZxid` have less than the folder once had. */
+export const isBehind = (mark: Mark | null, lastZxid: Zxid | null): mark is Mark =>
+  mark !== null && (mark.by === "empty" || (lastZxid ?? 0n) < mark.zxid);
+
+export const behindText = (mark: Mark, lastZxid: Zxid | null): string =>
+  mark.by === "empty"
+    ? "transaction logs were lost, and no leader has replaced them yet"
+    : `transaction logs are missing: the files end at zxid ${hex(lastZxid ?? 0n)}, ` +
+      `but this folder had at least ${hex(mark.zxid)}`;
+
+/** Only a member must have that file, and it reports a damaged one itself. */
+function currentEpochIn(disk: ReadingDisk, dir: string): Epoch {
+  const epoch = orFault(() => readEpoch(disk, join(dir, "currentEpoch")));
+  return isFault(epoch) ? 0n : epoch ?? 0n;
+}
+
+const bytesOf = ({ zxid, epoch, by }: Mark): Uint8Array =>
+  new TextEncoder().encode(`zxid=${hex(zxid)}\nepoch=${epoch}\nby=${by}\n`);
+
+/** Writes the mark of a running server, one write at a time. */
+export class Marker {
+  readonly #disk: Disk;
+  readonly #dir: string;
+  readonly #by: Mark["by"];
+  readonly #note: Trace["note"];
+  #epoch: Epoch = 0n;
+  /** What the disk had at the start, or was last asked to write. */
+  #mark: Mark | null = null;
+  #isWriting = false;
+  #waiting: (() => void)[] = [];
+
+  constructor(disk: Disk, dir: string, by: Mark["by"], note: Trace["note"]) {
+    this.#disk = disk;
+    this.#dir = dir;
+    this.#by = by;
+    this.#note = note;
+  }
+
+  /** Waits for the disk. Fault DISK. */
+  read(): Mark | null {
+    this.#epoch = currentEpochIn(this.#disk, this.#dir);
+    return this.#mark = readMark(this.#disk, this.#dir);
+  }
+
+  /** This `currentEpoch` is on disk. */
+  epochSaved(epoch: Epoch): void {
+    this.#epoch = epoch;
+  }
+
+  /** Marks `durable` if the mark is below `due`, which only the newest file has. */
+  raise(durable: Zxid, due: Zxid): void {
+    const mark = this.#mark;
+    const isValid = mark !== null && mark.by === this.#by && mark.epoch >= this.#epoch;
+    if (this.#isWriting || (isValid && (mark.zxid >= due || durable < due))) return;
+    if (mark !== null || durable > 0n) this.#write(this.#markOf(durable, this.#by));
+  }
+
+  /** The mark of a member that has lost logs must outlast the txns that its leader sends. */
+  keepBehind(done: () => void): void {
+    this.whenIdle(() => {
+      if (this.#mark !== null && this.#mark.by !== "empty") {
+        this.#write(this.#markOf(this.#mark.zxid, "empty"));
+      }
+      this.whenIdle(done);
+    });
+  }
+
+  /** The files are about to end at `zxid`. Waits for the disk; no write may be under way. */
+  lowerTo(zxid: Zxid): void {
+    const mark = readMark(this.#disk, this.#dir);
+    if (mark === null || mark.zxid <= zxid) return;
+    this.#mark = { ...mark, zxid };
+    this.#disk.replaceNow(join(this.#dir, MARK), bytesOf(this.#mark));
+  }
+
+  /** Waits for the disk. */
+  remove(): void {
+    this.#mark = null;
+    this.#disk.remove(join(this.#dir, MARK));
+  }
+
+  whenIdle(go: () => void): void {
+    if (this.#isWriting) this.#waiting.push(go);
+    else go();
+  }
+
+  #markOf(zxid: Zxid, by: Mark["by"]): Mark {
+    const known = maxOf(zxid, 0n);
+    return { zxid: known, epoch: maxOf(this.#epoch, epochOf(known)), by };
+  }
+
+  /** After a failure, the former mark stays, and is still true. */
+  #write(mark: Mark): void {
+    this.#mark = mark;
+    this.#isWriting = true;
+    this.#disk.later("replaceNow", [join(this.#dir, MARK), bytesOf(mark)], (result) => {
+      this.#isWriting = false;
+      if (isFault(result)) this.#failed(result);
+      for (const go of this.#waiting.splice(0)) this.whenIdle(go);
+    });
+  }
+
+  #failed({ message: why }: Fault): void {
+    this.#note("info", "store", `${MARK} could not be written`, { why });
+  }
+}

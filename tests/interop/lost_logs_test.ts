@@ -1,0 +1,120 @@
+// The mark of a folder (storage.md 7.6) beside real Java servers: nothing that they or an operator
+// ordinarily do causes an alarm, and they read a folder that has it.
+
+import assert from "node:assert/strict";
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import { connect, startServer } from "../../mod.ts";
+import { clientOf, startJava } from "../support/data/data_dir.ts";
+import { runHere } from "../support/fakes/io.ts";
+import { javaUnavailable, prepare } from "../support/servers/java.ts";
+import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { runCommand } from "../support/servers/run_command.ts";
+import { eventually } from "../support/until.ts";
+
+const SMALL = { snapCount: "10", preAllocSize: "64" };
+const settings = Object.entries(SMALL).map((line) => line.join("="));
+const logsIn = (dir) =>
+  fs.readdirSync(dir).filter((name) => name.startsWith("log.")).map((name) => join(dir, name));
+
+/** Returns how many znodes of earlier visits the server had. */
+async function visit(zk, server, writes) {
+  try {
+    const had = (await zk.children("/")).length - 1;
+    for (let i = 0; i < writes; i++) await zk.create("/n", "", { sequential: true });
+    return had;
+  } finally {
+    await zk.close();
+    await server.stop();
+  }
+}
+
+async function ours(dataDir, writes = 0) {
+  const server = await startServer({ dataDir, settings });
+  return await visit(connect(server.connectString), server, writes);
+}
+
+for (const version of ["3.4.14", "3.9.5"]) {
+  describe(
+    `a folder with a mark and Java ${version}`,
+    { skip: javaUnavailable(version) ?? false },
+    () => {
+      it("starts after Java, its purge, a copy, a restore and an accepted loss", async () => {
+        const dir = fs.mkdtempSync(join(tmpdir(), "zkpeer-lost-logs-"));
+        const [data, dist] = [join(dir, "data"), await prepare(version)];
+        const java = async (writes = 0) => {
+          const server = await startJava(dist, dir, [], SMALL);
+          return await visit(await clientOf(server), server, writes);
+        };
+        assert.deepEqual([await ours(data, 40), await java(40), await ours(data, 3)], [0, 40, 80]);
+
+        const purge = ["org.apache.zookeeper.server.PurgeTxnLog", data, "-n", "3"];
+        assert.equal((await runCommand(["java", "-cp", dist.classpath, ...purge])).code, 0);
+        assert.equal(fs.existsSync(join(data, "version-2/log.1")), false);
+        fs.cpSync(data, join(dir, "copy"), { recursive: true });
+        assert.deepEqual([await ours(data, 20), await ours(join(dir, "copy"))], [83, 83]);
+
+        const restore = [
+          "restore",
+          join(dir, "copy"),
+          "--to",
+          "latest",
+          "--data-dir",
+          `${dir}/new`,
+        ];
+        assert.equal((await runHere(restore)).code, 0);
+        fs.renameSync(join(data, "version-2"), join(dir, "away"));
+        fs.cpSync(join(dir, "new/version-2"), join(data, "version-2"), { recursive: true });
+        assert.deepEqual([await ours(data), await java(), await ours(data, 2)], [83, 83, 83]);
+
+        for (const path of logsIn(join(data, "version-2"))) fs.rmSync(path);
+        const refusal = await ours(data).catch(({ message }) => message);
+        const [, command] = /To accept the loss, run: zkpeer (.*)$/.exec(refusal);
+        assert.equal((await runHere(command.split(" "))).code, 0);
+        const left = await ours(data);
+        assert.deepEqual([left >= 83, await java()], [true, left]);
+        fs.rmSync(dir, { recursive: true });
+      });
+
+      it("is not empty after Java has had a TRUNC there, or was killed there", async () => {
+        const mixed = await MixedEnsemble.lay([version, version, OURS], { settings: SMALL });
+        const assertWhole = async () => {
+          await mixed.kill(3);
+          await mixed.become(3, OURS);
+          await mixed.serving();
+          assert.doesNotMatch(mixed.server(3).log(), /logs are missing/);
+          const zk = mixed.client([3]);
+          assert.deepEqual((await zk.children("/")).sort(), ["a", "zookeeper"]);
+        };
+        try {
+          await mixed.startFirst(3, 1, 2);
+          await mixed.serving();
+          await mixed.lead(3);
+          await mixed.align("/a");
+          const zk = mixed.client([3], { timeoutMs: 100_000 });
+          await zk.connected();
+          await mixed.align("/a/level");
+          for (const sid of [1, 2]) mixed.pause(sid);
+          zk.create("/tail").catch(() => {});
+          const hasTail = () =>
+            logsIn(mixed.versionDir(3)).some((path) => fs.readFileSync(path).includes("/tail"));
+          await eventually(hasTail);
+          zk.abandon();
+          await mixed.kill(1, 2);
+          await mixed.stop(3);
+          await mixed.start(1, 2);
+          await mixed.serving([1, 2]);
+          await mixed.become(3, version);
+          await mixed.serving();
+          assert.equal(hasTail(), false);
+          await assertWhole();
+        } finally {
+          await mixed.close();
+        }
+        fs.rmSync(mixed.dir, { recursive: true });
+      });
+    },
+  );
+}
