@@ -2,23 +2,21 @@
 // server can give it what it lacks, and none would hear of its writes. A Java server starts all the same.
 
 import { Fault } from "../base/errors.ts";
-import type { Zxid } from "../base/ids.ts";
 import { shellWord } from "../text/safe.ts";
 import type { DataDirs } from "./data_dirs.ts";
-import { behindText, isBehind, MARK, type Mark } from "./mark.ts";
+import { MARK, type Mark } from "./mark.ts";
 import { filesOf, join, LOG } from "./names.ts";
 import type { StoreOptions } from "./options.ts";
 import type { ReadingDisk } from "./reading_disk.ts";
 
-/** Fault CORRUPT: the files, which end at `lastZxid`, have less than they had. */
+/** Fault CORRUPT, unless the `shortfall` of the files (mark.ts) is null. */
 export function refuseLess(
-  mark: Mark | null,
-  lastZxid: Zxid | null,
+  shortfall: string | null,
   dirs: DataDirs,
   { dataDir, dataLogDir }: StoreOptions,
 ): void {
-  if (!isBehind(mark, lastZxid)) return;
-  throw new Fault("CORRUPT", behindText(mark, lastZxid), {
+  if (shortfall === null) return;
+  throw new Fault("CORRUPT", shortfall, {
     where: dirs.logs,
     hint: "mount their volume, put them back, or restore a backup. To accept the loss, run: " +
       `zkpeer repair ${shellWord(dataDir)} --data-log-dir ${shellWord(dataLogDir)} --yes`,

@@ -10,13 +10,23 @@ import type { Disk, Trace } from "../ports.ts";
 import { readEpoch } from "./epochs.ts";
 import { join } from "./names.ts";
 import type { ReadingDisk } from "./reading_disk.ts";
+import type { Survey } from "./survey.ts";
 
 export const MARK = "zkpeer.mark";
-const MARK_BYTES = 128;
-const FORM = /^zxid=(0x[\da-f]{1,16})\nepoch=(\d{1,19})\nby=(standalone|member|empty)\n/;
+const MARK_BYTES = 512;
+const ZXID = "0x[0-9a-f]{1,16}";
+const FORM = new RegExp(
+  `^zxid=(${ZXID})\nepoch=([0-9]{1,19})\nby=(standalone|member|empty)\n` +
+    `(?:earlier=(${ZXID}(?: ${ZXID})*)\n)?`,
+);
+const EARLIER_MAX = 16;
+
+type Found = Pick<Survey, "lastZxid" | "lacks">;
 
 export interface Mark {
   readonly zxid: Zxid;
+  /** The last marks of earlier epochs. A new epoch may follow any zxid, so it hides a lost log. */
+  readonly earlier: readonly Zxid[];
   /** The folder's `currentEpoch` at that time. */
   readonly epoch: Epoch;
   /** `empty`: a member that has lost logs, and has only a part of its leader's so far. */
@@ -32,18 +42,21 @@ export function readMark(disk: ReadingDisk, dir: string): Mark | null {
   if (disk.size(path) === null) return null;
   const found = FORM.exec(new TextDecoder().decode(disk.read(path, 0, MARK_BYTES)));
   if (found === null || currentEpochIn(disk, dir) > BigInt(found[2])) return null;
-  return { zxid: BigInt(found[1]), epoch: BigInt(found[2]), by: found[3] as Mark["by"] };
+  const earlier = found[4]?.split(" ").map(BigInt) ?? [];
+  return { zxid: BigInt(found[1]), earlier, epoch: BigInt(found[2]), by: found[3] as Mark["by"] };
 }
 
-/** Whether files that end at `lastZxid` have less than the folder once had. */
-export const isBehind = (mark: Mark | null, lastZxid: Zxid | null): mark is Mark =>
-  mark !== null && (mark.by === "empty" || (lastZxid ?? 0n) < mark.zxid);
-
-export const behindText = (mark: Mark, lastZxid: Zxid | null): string =>
-  mark.by === "empty"
-    ? "transaction logs were lost, and no leader has replaced them yet"
-    : `transaction logs are missing: the files end at zxid ${hex(lastZxid ?? 0n)}, ` +
+/** Why the files have less than the folder once had; null if they do not. */
+export function shortfall(mark: Mark | null, { lastZxid, lacks }: Found): string | null {
+  if (mark === null) return null;
+  if (mark.by === "empty") return "transaction logs were lost, and no leader has replaced them yet";
+  if ((lastZxid ?? 0n) < mark.zxid) {
+    return `transaction logs are missing: the files end at zxid ${hex(lastZxid ?? 0n)}, ` +
       `but this folder had at least ${hex(mark.zxid)}`;
+  }
+  const lost = [...mark.earlier, mark.zxid].find(lacks);
+  return lost === undefined ? null : `transaction logs are missing: none has zxid ${hex(lost)}`;
+}
 
 /** Only a member must have that file, and it reports a damaged one itself. */
 function currentEpochIn(disk: ReadingDisk, dir: string): Epoch {
@@ -51,8 +64,10 @@ function currentEpochIn(disk: ReadingDisk, dir: string): Epoch {
   return isFault(epoch) ? 0n : epoch ?? 0n;
 }
 
-const bytesOf = ({ zxid, epoch, by }: Mark): Uint8Array =>
-  new TextEncoder().encode(`zxid=${hex(zxid)}\nepoch=${epoch}\nby=${by}\n`);
+function bytesOf({ zxid, epoch, by, earlier }: Mark): Uint8Array {
+  const more = earlier.length === 0 ? "" : `earlier=${earlier.map(hex).join(" ")}\n`;
+  return new TextEncoder().encode(`zxid=${hex(zxid)}\nepoch=${epoch}\nby=${by}\n${more}`);
+}
 
 /** Writes the mark of a running server, one write at a time. */
 export class Marker {
@@ -106,7 +121,7 @@ export class Marker {
   lowerTo(zxid: Zxid): void {
     const mark = readMark(this.#disk, this.#dir);
     if (mark === null || mark.zxid <= zxid) return;
-    this.#mark = { ...mark, zxid };
+    this.#mark = { ...mark, zxid, earlier: mark.earlier.filter((one) => one < zxid) };
     this.#disk.replaceNow(join(this.#dir, MARK), bytesOf(this.#mark));
   }
 
@@ -123,7 +138,9 @@ export class Marker {
 
   #markOf(zxid: Zxid, by: Mark["by"]): Mark {
     const known = maxOf(zxid, 0n);
-    return { zxid: known, epoch: maxOf(this.#epoch, epochOf(known)), by };
+    const former = this.#mark === null ? [] : [...this.#mark.earlier, this.#mark.zxid];
+    const earlier = former.filter((one) => epochOf(one) < epochOf(known)).slice(-EARLIER_MAX);
+    return { zxid: known, earlier, epoch: maxOf(this.#epoch, epochOf(known)), by };
   }
 
   /** After a failure, the former mark stays, and is still true. */

@@ -78,6 +78,8 @@ export interface Survey {
   readonly tree: Tree;
   /** Zxid of the last transaction on disk; null when the disk is empty. */
   readonly lastZxid: Zxid | null;
+  /** Whether a transaction is neither in the snapshot nor replayed. */
+  readonly lacks: (zxid: Zxid) => boolean;
   /** The newest transactions, oldest first. */
   readonly recent: Txn[];
   readonly replayed: number;
@@ -199,6 +201,7 @@ class Surveyor {
       unreached: this.#skipped.filter(({ zxid }) => this.#lacks(tree, zxid)),
       tree,
       lastZxid: this.#snapshot === null && this.#replayed === 0 ? null : tree.lastZxid,
+      lacks: (zxid) => this.#lacks(tree, zxid),
       recent: [...this.#recent],
       replayed: this.#replayed,
       logs: [...this.#earlierLogs, ...this.#lastEnding(tree.lastZxid)],

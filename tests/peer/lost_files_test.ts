@@ -53,6 +53,18 @@ it("a start after the loss of any files has all data, refuses, or counts as empt
   }
 });
 
+it("a member counts as empty if the last log of an earlier epoch is gone", () =>
+  forEach("seam", ["leader"], async (s) => {
+    const last = s.logs().at(-1);
+    await s.assertSurvivesCrash();
+    await s.write(3);
+    await s.assertSurvivesCrash();
+    await end(s);
+    s.remove([last]);
+    s.subject.start();
+    assert.equal(s.subject.peer.store.emptiness.isEmpty, true);
+  }));
+
 it("a refusal names the command that accepts the loss, and ends when the logs are back", () =>
   forEach("back", ["standalone"], async (s) => {
     await end(s);

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { isBehind, readMark } from "../../lib/store/mark.ts";
+import { readMark, shortfall } from "../../lib/store/mark.ts";
 import { replacedFiles, trimSetAside } from "../../lib/store/set_aside.ts";
 import { Workload } from "../support/data/store_kit.ts";
 import { diskWith, feed, newDisk, open, treeAfter } from "../support/data/store_open.ts";
@@ -103,7 +103,7 @@ describe("the mark", () => {
       change(opened.store);
       opened.settle();
       const { found } = open(disk.kill(), MEMBER);
-      assert.deepEqual([found.lastZxid, isBehind(readMark(disk, DIR), 10n)], [10n, false]);
+      assert.deepEqual([found.lastZxid, shortfall(readMark(disk, DIR), found)], [10n, null]);
     });
   }
 

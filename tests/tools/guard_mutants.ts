@@ -580,7 +580,7 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a standalone server starts with less than it had",
     "store/lone_start.ts",
-    "if (!isBehind(mark, lastZxid)) return;",
+    "if (shortfall === null) return;",
     "return;",
     "peer/lost_files",
   ],

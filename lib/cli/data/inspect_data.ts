@@ -5,7 +5,7 @@ import { dirsOf, isBackup } from "../../backup/histories.ts";
 import { damageIn, offlineTreeOptions } from "../../backup/rebuild.ts";
 import { hex } from "../../base/ids.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
-import { behindText, isBehind, type Mark, readMark } from "../../store/mark.ts";
+import { type Mark, readMark, shortfall } from "../../store/mark.ts";
 import type { Repair } from "../../store/mend.ts";
 import { type Survey, survey } from "../../store/survey.ts";
 import { readable, readableJson } from "../../text/safe.ts";
@@ -77,8 +77,7 @@ const factsOf = (folder: string, found: Survey, mark: Mark | null): Facts => ({
   repairs: found.repairs.flatMap(({ kind, file }) =>
     REPAIRS[kind] === null ? [] : `${REPAIRS[kind]} ${file.name}`
   ),
-  damage: damageOf(found) ??
-    (isBehind(mark, found.lastZxid) ? behindText(mark, found.lastZxid) : null),
+  damage: damageOf(found) ?? shortfall(mark, found),
 });
 
 /** A server starts in spite of the later ones, as Java's does. */

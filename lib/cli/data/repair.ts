@@ -10,7 +10,7 @@ import { HostDisk } from "../../host/disk/disk.ts";
 import { lockFolder } from "../../host/disk/folder_lock.ts";
 import type { Closable, Disk } from "../../ports.ts";
 import { follows } from "../../store/log/history.ts";
-import { behindText, isBehind, readMark } from "../../store/mark.ts";
+import { readMark, shortfall } from "../../store/mark.ts";
 import { filesOf, SNAPSHOT } from "../../store/names.ts";
 import { type Survey, survey } from "../../store/survey.ts";
 import { countText, znodesText } from "../../text/amounts.ts";
@@ -87,9 +87,8 @@ async function examine(
   const found = await finished(survey(disk, dirs, offlineTreeOptions(note)), io.signal);
   if (found === null) return 130;
   const problems = problemsOf(disk, history, found);
-  if (found.damage === null && isBehind(mark, found.lastZxid)) {
-    problems.unshift(behindText(mark, found.lastZxid));
-  }
+  const less = found.damage === null ? shortfall(mark, found) : null;
+  if (less !== null) problems.unshift(less);
   if (problems.length === 0) {
     say(`nothing to repair: ${hex(found.tree.lastZxid)}, ${znodesText(found.tree.nodeCount)}`);
     return 0;
