@@ -117,6 +117,11 @@ export class Marker {
     });
   }
 
+  /** A member that had lost logs has its leader's history now, which may lack the marked txns. */
+  caughtUp(): void {
+    this.whenIdle(() => this.#write(this.#markOf(0n, this.#by)));
+  }
+
   /** The files are about to end at `zxid`. Waits for the disk; no write may be under way. */
   lowerTo(zxid: Zxid): void {
     const mark = readMark(this.#disk, this.#dir);

@@ -116,6 +116,19 @@ describe("the mark", () => {
     const { store, found } = open(disk.kill(), MEMBER);
     assert.deepEqual([found.lastZxid, store.emptiness.isEmpty], [5n, true]);
   });
+
+  it("forgets lost txns when a leader without them has synced the member", () => {
+    const disk = diskWith(TXNS);
+    put(disk, "zkpeer.mark", markText(21, "member"));
+    const opened = open(disk, MEMBER);
+    const work = new Workload(2, treeAfter(TXNS));
+    work.nextEpoch();
+    feed(opened, work.many(1));
+    opened.store.saveEpoch("currentEpoch", 1n, assert.ifError);
+    opened.settle();
+    const { store, found } = open(disk.kill(), MEMBER);
+    assert.deepEqual([found.lastZxid, store.emptiness.isEmpty], [0x100000001n, false]);
+  });
 });
 
 describe("files that were set aside", () => {
