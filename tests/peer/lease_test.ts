@@ -9,6 +9,8 @@ import { GuestMachine } from "../../lib/sim/guest_machine.ts";
 import { HeldClients } from "./held_clients.ts";
 
 const [TICK_MS, SYNC_MS] = [2000, 10_000];
+/** The lease of such a client outlasts that of the role. */
+const LONG_SESSION_MS = 120_000;
 const JAVA = ["3.9", "3.9", "3.9"];
 
 async function guestOf(sim) {
@@ -31,15 +33,15 @@ const SERVERS = {
   "a guest": [{ kinds: JAVA }, guestOf],
 };
 
-async function withServer([{ settings, ...options }, choose], seed, story) {
+async function withServer([{ settings, ...options }, choose], seed, story, timeoutMs = 40_000) {
   const sim = new HeldClients({
     seed,
-    settings: { tickTime: String(TICK_MS), ...settings },
+    settings: { tickTime: String(TICK_MS), maxSessionTimeout: String(timeoutMs), ...settings },
     ...options,
   });
   await sim.run(async () => {
     const server = await choose(sim);
-    const zk = await sim.at(server, { timeoutMs: 40_000 });
+    const zk = await sim.at(server, { timeoutMs });
     await sim.sleep(sim.world.random("start").below(TICK_MS));
     await story(sim, server, zk);
   }).catch((error) => assert.fail(`seed ${seed}: ${error.stack}`));
@@ -77,7 +79,7 @@ describe("a server that is cut off and runs in fits answers no client after sync
           await sim.sleep(60_000);
           assert.ok(answeredAt > stalledAt - 100, "it has answered before");
           assert.ok(answeredAt <= cutAt + SYNC_MS + TICK_MS, `${answeredAt - cutAt} ms`);
-        });
+        }, LONG_SESSION_MS);
       }
     });
   }

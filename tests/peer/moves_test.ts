@@ -62,25 +62,35 @@ describe("a write that its client has not found is not executed after an electio
     "a Java leader": [OURS, OURS, JAVA],
     "two Java voters": [OURS, JAVA, JAVA],
   };
-  /** The write waits on this link until the leader is replaced. */
+  /** The write waits there until the leader is replaced. Returns the proxy's delivery. */
   const DELAYS = {
-    "between the members": (sim, node) => [node.host, sim.leader.host],
-    "before the member, as in a proxy": (sim, node, zk) => [sim.hostOf(zk), node.host],
+    async "between the members"({ cluster: { internet }, leader, sleep, hostOf }, node, zk, write) {
+      internet.cut(node.host, leader.host);
+      write();
+      await sleep(50);
+      return internet.delayFrom(hostOf(zk)); // the member does not see its client leave
+    },
+    "before the member, as in a proxy"({ cluster: { internet }, hostOf }, _, zk, write) {
+      const deliver = internet.delayFrom(hostOf(zk));
+      write();
+      return deliver;
+    },
   };
   for (const [name, kinds] of Object.entries(ENSEMBLES)) {
-    for (const [where, linkOf] of Object.entries(DELAYS)) {
+    for (const [where, delay] of Object.entries(DELAYS)) {
       it(
         `${name}: it waits ${where}`,
         stories(async (sim, seed) => {
           const { nodes: [node, other], internet } = sim.cluster;
-          const zk = await sim.at(node, { timeoutMs: 6000, nodes: [node, other] });
+          const zk = await sim.at(node, { ...SESSION, nodes: [node, other] });
           const idle = await sim.at(node, SESSION);
+          let own; // the client's end of its connection
+          internet.tap = (end) => own = end.local.host === sim.hostOf(zk) ? end : own;
           await zk.create("/order", "open");
-          internet.cut(...linkOf(sim, node, zk));
-          const write = zk.set("/order", "paid", { version: 0 }).catch(() => {});
-          await sim.sleep(50);
-          // The member does not see its client leave.
-          internet.cut(sim.hostOf(zk), node.host);
+          let write;
+          const pay = () => write = zk.set("/order", "paid", { version: 0 }).catch(() => {});
+          const deliver = await delay(sim, node, zk, pay);
+          own.reset("reset by a proxy");
           await write;
           await zk.sync();
           assert.equal(await zk.getText("/order"), "open");
@@ -88,7 +98,7 @@ describe("a write that its client has not found is not executed after an electio
           internet.heal(node.host, sim.leader.host);
           await sim.until(() => node.currentEpoch === 2n && node.peer.server);
           await sim.sleep(300 * (seed - 1));
-          internet.healAll();
+          deliver();
           await sim.sleep(5000);
           assert.deepEqual([await idle.getText("/order"), idle.seen], ["open", []]);
         }, { kinds }),
