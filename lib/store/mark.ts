@@ -4,11 +4,11 @@
 // The mark is never ahead of the files. It rises after a flush, and falls before a leader takes
 // txns back. No write waits for it, and it rises only when the loss of a whole file would not show.
 
-import { type Fault, isFault, orFault } from "../base/errors.ts";
+import { isFault, orFault } from "../base/errors.ts";
 import { type Epoch, epochOf, hex, maxOf, type Zxid } from "../base/ids.ts";
 import type { Disk, Trace } from "../ports.ts";
 import { readEpoch } from "./epochs.ts";
-import { join } from "./names.ts";
+import { join, TEMPORARY } from "./names.ts";
 import type { ReadingDisk } from "./reading_disk.ts";
 import type { Survey } from "./survey.ts";
 
@@ -152,14 +152,15 @@ export class Marker {
   #write(mark: Mark): void {
     this.#mark = mark;
     this.#isWriting = true;
-    this.#disk.later("replaceNow", [join(this.#dir, MARK), bytesOf(mark)], (result) => {
+    const path = join(this.#dir, MARK);
+    const over = (): void => {
       this.#isWriting = false;
-      if (isFault(result)) this.#failed(result);
       for (const go of this.#waiting.splice(0)) this.whenIdle(go);
+    };
+    this.#disk.later("replaceNow", [path, bytesOf(mark)], (result) => {
+      if (!isFault(result)) return over();
+      this.#note("info", "store", `${MARK} could not be written`, { why: result.message });
+      this.#disk.later("remove", [path + TEMPORARY], over);
     });
-  }
-
-  #failed({ message: why }: Fault): void {
-    this.#note("info", "store", `${MARK} could not be written`, { why });
   }
 }
