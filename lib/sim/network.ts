@@ -398,6 +398,9 @@ export class SimLink implements Link {
   /** The oldest bytes in flight, which the system has copied. They do not count as queued. */
   #copied = 0;
   #sent = 0;
+  /** The index of the parcel that the other end gets next, and later ones that are there already. */
+  #due = 0;
+  readonly #early = new Map<number, Parcel>();
   #isHeld = false;
   #wantsDrained = false;
   #hasEnded = false;
@@ -600,8 +603,17 @@ export class SimLink implements Link {
         this.#stuck.sort((a, b) => a.index - b.index);
         return;
       }
-      this.other.#arrive(parcel);
+      this.#arriveInOrder(parcel);
     });
+  }
+
+  /** A cut may end while a parcel is on its way. That one must not overtake those that were lost. */
+  #arriveInOrder(parcel: Parcel): void {
+    this.#early.set(parcel.index, parcel);
+    for (let next = this.#early.get(this.#due); next; next = this.#early.get(this.#due)) {
+      this.#early.delete(this.#due++);
+      this.other.#arrive(next);
+    }
   }
 
   #lose(parcel: Parcel): void {

@@ -196,4 +196,14 @@ it("bytes wait in order until a cut is repaired, in one direction only", () => {
   dialled?.write(Uint8Array.of(4));
   world.runUntil(world.now + 1000);
   assert.deepEqual(heard.far, [1, 2, 3, 4]);
+
+  // A short cut takes the first of two writes, and ends while the second is on its way.
+  dialled?.write(Uint8Array.of(5));
+  internet.weather = { ...internet.weather, slowOneIn: 1, latencySlow: 200 };
+  dialled?.write(Uint8Array.of(6));
+  internet.cut(here, there);
+  world.runUntil(world.now + 10);
+  internet.heal(here, there);
+  world.runUntil(world.now + 1000);
+  assert.deepEqual(heard.far.slice(4), [5, 6]);
 });
