@@ -219,7 +219,10 @@ export class Prepare {
       case OpCode.deleteContainer:
         return this.#deleteContainer(request, txn, input);
       case OpCode.error:
-        return request.cxid === MOVE_XID ? ErrorCode.OK : ErrorCode.UNIMPLEMENTED;
+        if (request.cxid !== MOVE_XID) return ErrorCode.UNIMPLEMENTED;
+        // Not earlier: a session that comes back would let a waiting write of its old owner pass.
+        this.#sessions.setOwner(request.sessionId, request.owner);
+        return ErrorCode.OK;
       default:
         return ErrorCode.UNIMPLEMENTED; // a check outside a multi, or not a write
     }

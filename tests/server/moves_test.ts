@@ -86,10 +86,21 @@ it("an expired session causes no sync and no txn", () => {
   assert.deepEqual([learner.sent, learner.leader.log], [[], []]);
 });
 
+it("a session has its new owner from the txn of its move on", () => {
+  const leader = new FakeServer();
+  const { sessionId } = leader.connect();
+  const write = { sessionId, cxid: 1, op: OpCode.create, auth: [], owner: LOCAL };
+  leader.standalone.submit({ ...write, body: createBody("/before") });
+  leader.standalone.submit(moveRequest(sessionId, ELSEWHERE));
+  leader.standalone.submit({ ...write, body: createBody("/after") });
+  const errors = leader.log.slice(1).map(({ body }) => body.record.err);
+  assert.deepEqual(errors, [undefined, ErrorCode.OK, ErrorCode.SESSIONMOVED]);
+});
+
 it("a move is not the answer to a client's write with the same xid", () => {
   const learner = new FakeLearner();
   const client = learner.connect();
-  learner.leader.standalone.submit(moveRequest(client.sessionId, ELSEWHERE));
+  learner.leader.standalone.submit(moveRequest(client.sessionId, learner.owner));
   create(client, MOVE_XID);
   create(client, MOVE_XID);
   learner.hear();

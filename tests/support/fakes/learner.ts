@@ -102,10 +102,8 @@ export class FakeLearner {
       } else {
         const { tracker } = this.leader;
         const valid = tracker.touch(id, 10_000, this.leader.mono);
-        if (valid) tracker.setOwner(id, this.owner);
-        if (valid && this.backend.forgetsMoves !== true) {
-          this.leader.standalone.submit(moveRequest(id, this.owner));
-        }
+        if (valid && this.backend.forgetsMoves === true) tracker.setOwner(id, this.owner);
+        else if (valid) this.leader.standalone.submit(moveRequest(id, this.owner));
         this.server.revalidated(id, valid);
       }
     }
