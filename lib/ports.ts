@@ -84,6 +84,11 @@ export interface Link {
   end(): void;
   /** Closes at once; `closed` is not called. */
   destroy(): void;
+  /**
+   * The same with a reset, which also drops the bytes that the operating system has accepted and
+   * not sent yet. Real sockets that we have accepted have it.
+   */
+  abort?(): void;
 }
 
 export interface ListenOptions {

@@ -223,7 +223,17 @@ export class Outbox implements ConnectionOutput {
     this.#empty(conn, false);
     if (conn.state === "closed") return;
     conn.state = "closing";
-    conn.client.close();
+    const hasLapsed = this.#leases.lapseOf(conn, this.#turn.mono) !== null;
+    this.#hangUp(conn, hasLapsed || (conn.needsLease && conn.client.queued > 0));
+  }
+
+  /**
+   * A plain close follows all earlier replies, which a slow link may deliver for longer than the
+   * session lives. Each of them would tell the client that it still has its locks.
+   */
+  #hangUp({ client }: Connection, mayOutliveSession: boolean): void {
+    if (mayOutliveSession) client.abort?.();
+    client.close();
   }
 
   /** Without the lease of the role, all waits: the next packet of a member may renew it. */
@@ -266,7 +276,7 @@ export class Outbox implements ConnectionOutput {
         continue;
       }
       this.#empty(conn, lapse === null && conn.state !== "closed");
-      if (conn.state === "closing") conn.client.close();
+      if (conn.state === "closing") this.#hangUp(conn, lapse !== null && conn.needsLease);
     }
     return needsProof;
   }

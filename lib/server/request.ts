@@ -107,7 +107,7 @@ export interface ClientConn {
   readonly queued: number;
   /** Closes the socket after everything that was sent has left. `Server.closed` follows. */
   close(): void;
-  /** After {@link close}: drops what has not left yet. */
+  /** Before {@link close}: resets the connection, and so drops what has not left yet. */
   abort?(): void;
   /** True: read nothing more from the socket for now. */
   hold(on: boolean): void;

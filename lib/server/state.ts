@@ -219,7 +219,7 @@ export class ServerState {
     });
     if (conn.isOpen) this.forget(conn);
     this.memory.unsent.release(conn);
-    this.outbox.discard(conn);
     conn.client.abort?.();
+    this.outbox.discard(conn);
   }
 }

@@ -148,6 +148,11 @@ class ClientLink implements Link {
     this.#link.destroy();
   }
 
+  abort(): void {
+    this.#link.abort?.();
+    this.destroy();
+  }
+
   /** Closes the connection as if the network had failed. */
   cut(): void {
     this.destroy();

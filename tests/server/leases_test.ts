@@ -189,6 +189,18 @@ it("clients are closed 5/8 of their timeout after the last proof, without what h
   assert.equal(learner.server.deadline <= began + 5625, true);
   assert.deepEqual([5624, 5625, 9999, 10_000].map(closedAfter), [0, 1, 1, 2]);
   assert.deepEqual([short.take().length, long.take().length], [0, 0]);
+  assert.deepEqual([short.isReset, long.isReset], [true, true]);
+});
+
+it("a hold that fails resets the clients whose replies are still on their way, and no other", () => {
+  const [learner, slow] = connected();
+  const idle = learner.connect(TIMEOUT_MS);
+  slow.queued = 100;
+  learner.server.hold(learner.mono, 5000);
+  learner.mono += 2500;
+  learner.server.tick();
+  const states = [slow, idle].map(({ isClosed, isReset }) => [isClosed, isReset]);
+  assert.deepEqual(states, [[true, true], [true, false]]);
 });
 
 it("the next leader hears of a client whose report had no receipt, and of no idle one", () => {

@@ -40,7 +40,7 @@ networkContract("simulated network", () => {
     until: untilIn(world),
     close: () => {},
   };
-});
+}, false);
 
 it("a seeded generator gives the same numbers everywhere", () => {
   const random = new SimRandom(42, "test");

@@ -45,6 +45,7 @@ export class SocketLink implements Link {
   readonly releasesBytes: boolean;
   readonly isEncrypted: boolean;
   readonly #socket: Socket;
+  readonly #below: Socket;
   readonly #lingerMs: Millis;
   readonly #turns: ClientTurns | undefined;
   readonly #pieceBytes: number;
@@ -66,12 +67,13 @@ export class SocketLink implements Link {
   #isOver = false;
   #linger: Closable | null = null;
 
-  /** `socket` is connected and paused. */
+  /** `socket` is connected and paused. `below` is the plain socket under one of TLS. */
   constructor(
     socket: Socket,
     lingerMs: Millis,
     certificateName: string | null = null,
     turns?: ClientTurns,
+    below = socket,
   ) {
     if (certificateName !== null) this.certificateName = certificateName;
     this.isEncrypted = "encrypted" in socket;
@@ -79,6 +81,7 @@ export class SocketLink implements Link {
     this.#turns = turns;
     this.#pieceBytes = this.isEncrypted && turns !== undefined ? TLS_PIECE_BYTES : PIECE_BYTES;
     this.#socket = socket;
+    this.#below = below;
     this.#lingerMs = lingerMs;
     socket.setNoDelay(true);
     this.remote = { host: plainHost(socket.remoteAddress), port: socket.remotePort ?? 0 };
@@ -211,6 +214,12 @@ export class SocketLink implements Link {
     this.#rest = null;
     this.#socket.destroy();
     this.#linger?.close();
+  }
+
+  abort(): void {
+    // The runtime cannot reset a socket whose end it has begun to send.
+    if (!this.#socket.destroyed && !this.#socket.writableEnded) this.#below.resetAndDestroy();
+    this.destroy();
   }
 
   #closed(): void {

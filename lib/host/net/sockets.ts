@@ -71,7 +71,8 @@ export class Sockets implements Transport {
       const { turns } = options;
       const link = (secured: SecuredSocket): void => {
         if (isClosed) return void secured.socket.destroy();
-        accepted(new SocketLink(secured.socket, this.#lingerMs, secured.certificateName, turns));
+        const name = secured.certificateName;
+        accepted(new SocketLink(secured.socket, this.#lingerMs, name, turns, socket));
       };
       if (this.#security === null) link({ socket, certificateName: null });
       else this.#security.accept(socket, link, turns && { turns, lane: "handshakes" });

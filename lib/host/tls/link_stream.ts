@@ -18,11 +18,13 @@ export const secured = (
   listen(at, accepted, ready, options = {}) {
     const { turns } = options;
     let isClosed = false;
-    const shake = (link: Link): void =>
-      security.accept(socketOf(link), ({ socket, certificateName }) => {
+    const shake = (link: Link): void => {
+      const below = socketOf(link);
+      security.accept(below, ({ socket, certificateName }) => {
         if (isClosed) socket.destroy();
-        else accepted(new SocketLink(socket, lingerMs, certificateName, turns));
+        else accepted(new SocketLink(socket, lingerMs, certificateName, turns, below));
       }, turns && { turns, lane: "handshakes" });
+    };
     const listener = plain.listen(at, shake, ready, options);
     return {
       close() {
@@ -96,6 +98,11 @@ export class LinkStream extends Duplex {
 
   /** A link never delays short writes. */
   setNoDelay(): void {}
+
+  resetAndDestroy(): void {
+    this.#link.abort?.();
+    this.destroy();
+  }
 
   override _read(): void {
     this.#link.hold(false);

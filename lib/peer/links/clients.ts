@@ -245,6 +245,7 @@ export class ClientListener {
       },
       close: () => link.end(),
       abort: () => {
+        link.abort?.();
         link.destroy();
         this.#clock.soon(closed);
       },

@@ -269,9 +269,29 @@ const laws: Record<string, (harness: Harness) => void | Promise<void>> = {
   },
 };
 
+/** The simulated network has no receive window, so no bytes wait in its sockets. */
+const lawsOfSockets: typeof laws = {
+  "abort resets the link, so the other side does not get what was still on its way": async (
+    harness,
+  ) => {
+    const [near, far] = await harness.pair();
+    near.link.write(bytes(1));
+    await harness.under.until(() => far.received.length > 0);
+    near.link.hold(true);
+    for (let i = 0; i < 30; i++) far.link.write(new Uint8Array(100_000));
+    near.link.write(bytes(2));
+    await harness.under.until(() => far.received.length > 1);
+    far.link.abort();
+    near.link.hold(false);
+    await harness.under.until(() => near.closed.length > 0);
+    assert.ok(near.received.length < 1_000_000, `${near.received.length} bytes arrived`);
+    assert.deepEqual(far.closed, []);
+  },
+};
+
 /** Registers a test for each rule. `name` is the implementation. */
-export function networkContract(name: string, make: () => NetworkUnderTest): void {
-  for (const [claim, law] of Object.entries(laws)) {
+export function networkContract(name: string, make: () => NetworkUnderTest, isReal = true): void {
+  for (const [claim, law] of Object.entries({ ...laws, ...isReal && lawsOfSockets })) {
     test(`${name}: ${claim}`, async () => {
       const harness = new Harness(make());
       try {

@@ -201,6 +201,7 @@ export class FakeClient implements ClientConn {
   timeoutMs = 0;
   isClosed = false;
   isHeld = false;
+  isReset = false;
   writes = 0;
   queued = 0;
   conn: Connection | null = null;
@@ -227,6 +228,9 @@ export class FakeClient implements ClientConn {
   close(): void {
     this.isClosed = true;
     if (this.conn !== null) this.home.server.closed(this.conn);
+  }
+  abort(): void {
+    this.isReset = true;
   }
   hold(on: boolean): void {
     this.isHeld = on;

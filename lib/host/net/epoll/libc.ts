@@ -32,7 +32,7 @@ export const Option = {
 } as const;
 
 const [AF_INET, AF_INET6, SOCK_STREAM] = [2, 10, 1];
-const [SOL_SOCKET, SO_ERROR, SHUT_WR] = [1, 4, 1];
+const [SOL_SOCKET, SO_ERROR, SO_LINGER, SHUT_WR] = [1, 4, 13, 1];
 const [MSG_NOSIGNAL, MSG_MORE] = [0x4000, 0x8000];
 const [NONBLOCK, CLOEXEC] = [0x800, 0x80000];
 const [SOCKADDR_IN_BYTES, SOCKADDR_IN6_BYTES, INET6_ADDRSTRLEN] = [16, 28, 46];
@@ -149,6 +149,13 @@ export class Libc {
   set(handle: number, [level, name]: readonly [number, number], isOn: boolean): number {
     const value = this.#int.fill(Number(isOn));
     return this.#result(this.#c.setsockopt(handle, level, name, value, value.byteLength));
+  }
+
+  /** A linger time of 0 makes the close of this socket a reset. */
+  resetOnClose(handle: number): number {
+    const linger = Int32Array.of(1, 0);
+    const result = this.#c.setsockopt(handle, SOL_SOCKET, SO_LINGER, linger, linger.byteLength);
+    return this.#result(result);
   }
 
   /** The error that has ended a connection or its attempt, as minus its errno; 0 for none. */

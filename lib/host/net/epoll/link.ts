@@ -107,6 +107,11 @@ export class EpollLink implements Link {
     this.#close(0);
   }
 
+  abort(): void {
+    if (this.#handle !== CLOSED) this.#poller.libc.resetOnClose(this.#handle);
+    this.destroy();
+  }
+
   get #isReading(): boolean {
     return this.#handler !== null && !this.#isHeld && !this.#hasOtherEnded;
   }
