@@ -34,7 +34,8 @@ export class CounterWarnings {
     this.#state = state;
     const { full, near } = state.tree.highCounters;
     const never = { at: -Infinity, arrivals: 0 };
-    const isFull = "a sequence counter is full, so a lock can have two holders";
+    const isFull = "a sequence counter is full, so sequential creates fail, or repeat a number " +
+      "under a Java leader";
     this.#full = { level: full, text: isFull, ...never };
     this.#near = { level: near, text: "a sequence counter nears its end", ...never };
   }

@@ -15,6 +15,7 @@ import {
   type OwnerOptions,
   ttlOwner,
 } from "../tree/owner.ts";
+import { isFull } from "../tree/high_counters.ts";
 import { parentOf, sequenceSuffix, validatePartialPath, validatePath } from "../tree/paths.ts";
 import { freshStat } from "../tree/tree.ts";
 import { ErrorCode, OpCode } from "../txn/opcodes.ts";
@@ -107,9 +108,10 @@ export class OpPreparer {
     const parent = this.#parentOf(ask.path);
     if (parent === null) return ErrorCode.NONODE;
     if (!this.#may(parent, Perm.CREATE, txn)) return ErrorCode.NOAUTH;
-    const path = isSequentialMode(ask.flags)
-      ? ask.path + sequenceSuffix(parent.stat.cversion)
-      : ask.path;
+    const isNumbered = isSequentialMode(ask.flags);
+    // Java repeats the last number, so that a lock has two holders. No library retries this error.
+    if (isNumbered && isFull(parent.stat.cversion)) return ErrorCode.BADARGUMENTS;
+    const path = isNumbered ? ask.path + sequenceSuffix(parent.stat.cversion) : ask.path;
     if (validatePath(path) !== null || isNamelessQuota(path)) return ErrorCode.BADARGUMENTS;
     if (this.#outstanding.find(path) !== null) return ErrorCode.NODEEXISTS;
     if (this.#kind(parent.stat) === "ephemeral") return ErrorCode.NOCHILDRENFOREPHEMERALS;

@@ -8,9 +8,11 @@ import { it } from "node:test";
 import { promisify } from "node:util";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
+import { curatorCommand, installed as curator } from "../support/clients/curator.ts";
 import { installed, kazooCommand } from "../support/clients/kazoo.ts";
 import { acl, bytes, deletePart, Script } from "../support/data/tree_txns.ts";
 import { runHere } from "../support/fakes/io.ts";
+import { startChild } from "../support/servers/child.ts";
 import { freePorts, javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { startObserver } from "../support/servers/observer.ts";
@@ -21,10 +23,10 @@ const LOCK = "/locks/jobs";
 const HIGH = "high counter: /idle has used 93 % ";
 const FULL = `full counter: ${LOCK} has no sequence numbers left`;
 
-function writeSnapshot(dir: string): void {
+function writeSnapshot(dir: string, counters = { "/idle": 2_000_000_000, [LOCK]: 2147483646 }) {
   const script = new Script();
   script.create("/locks");
-  for (const [path, cversion] of [["/idle", 2_000_000_000], [LOCK, 2147483646]] as const) {
+  for (const [path, cversion] of Object.entries(counters)) {
     script.create(path, { data: bytes("mine"), acl: acl(15) });
     script.create(`${path}/gone`, { cversion });
     script.apply(deletePart(`${path}/gone`));
@@ -58,7 +60,7 @@ it("counters from a Java leader are named, and the manual's reset gives a lock o
 
     const zk = mixed.client([3]);
     await zk.delete(await zk.create(`${LOCK}/last`));
-    await logged(`is full, so a lock can have two holders path=${LOCK}`);
+    await logged(`repeat a number under a Java leader path=${LOCK}`);
     await observed(FULL);
     assert.ok((await top()).includes(FULL));
 
@@ -79,6 +81,29 @@ it("counters from a Java leader are named, and the manual's reset gives a lock o
     assert.deepEqual((await top()).match(/(?<=^\w+ counter: )\S+/gm), ["/idle"]);
   } finally {
     await observer?.child.stop();
+    await mixed.close();
+    rmSync(mixed.dir, { recursive: true });
+  }
+});
+
+it("under a zkpeer leader, kazoo's and Curator's locks fail at a full counter, and do not retry", {
+  skip: curator.why ?? installed.why ?? false,
+}, async () => {
+  const mixed = await MixedEnsemble.lay([OURS, OURS, OURS], { settings: WITHOUT_FLUSHES });
+  let contender;
+  try {
+    for (const sid of mixed.sids) writeSnapshot(mixed.versionDir(sid), { "/lock": 2147483647 });
+    await mixed.startAll();
+    const hosts = addressesOf(mixed);
+    const [python, ...words] = kazooCommand(installed.dir, "kazoo_counter.py", hosts, "/lock", "");
+    await assert.rejects(promisify(execFile)(python, words), /BadArgumentsError/);
+    contender = startChild(curatorCommand(curator.dir, "CuratorContender", hosts, mixed.dir), {
+      logFile: `${mixed.dir}/curator.log`,
+    });
+    await eventually(() => /BadArguments for \/lock\//.test(contender.log()), "Curator's error");
+    assert.doesNotMatch(contender.log(), /held lock/);
+  } finally {
+    await contender?.stop();
     await mixed.close();
     rmSync(mixed.dir, { recursive: true });
   }

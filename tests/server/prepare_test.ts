@@ -152,7 +152,7 @@ describe("sequences", () => {
     agrees(server);
   });
 
-  it("stay at 2147483647 when they overflow, and plain creates continue", () => {
+  it("are refused when the counter is full, and plain creates continue", () => {
     const server = new FakeServer();
     const client = server.connect();
     client.create("/q");
@@ -176,13 +176,13 @@ describe("sequences", () => {
     ));
     server.prepare.nextZxid = zxid + 1n;
     const names = [1, 2, 3].map(() => client.create("/q/s-", "", 2));
-    assert.deepEqual(names, [0, 0, 0]);
-    for (const last of ["2147483645", "2147483646", "2147483647"]) {
+    assert.deepEqual(names, [0, 0, E.BADARGUMENTS]);
+    for (const last of ["2147483645", "2147483646"]) {
       assert.notEqual(server.tree.get(`/q/s-${last}`), undefined, last);
     }
     const parent = server.tree.persisted(server.tree.get("/q") ?? 0);
     assert.equal(parent.cversion, 2147483647);
-    assert.equal(client.create("/q/s-", "", 2), E.NODEEXISTS);
+    assert.equal(client.create("/q/another-prefix-", "", 3), E.BADARGUMENTS);
     assert.equal(client.create("/q/plain"), 0);
     const after = server.tree.persisted(server.tree.get("/q") ?? 0);
     assert.equal(after.pzxid, parent.pzxid);

@@ -91,7 +91,7 @@ describe("top", () => {
     plant(server, "/", MAX - 1);
     const state = stateOf(server);
     assert.deepEqual(stateLines(state).slice(0, 5), [
-      "full counter: /full\\u202e has no sequence numbers left, so a lock there can have two holders",
+      "full counter: /full\\u202e has no sequence numbers left, so a lock there fails, or has two holders under a Java leader",
       "high counter: / has used 99 % of its sequence numbers, 1 left",
       "high counter: /p99 has used 90 % of its sequence numbers, 214,748,265 left; and 99 more",
       "to get new sequence numbers: when the znode has no children, delete it and create it again " +

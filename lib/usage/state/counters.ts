@@ -40,6 +40,7 @@ export function counterLines({ count, rows }: Counters, rowsMax: number): string
 
 const counterText = ({ path, counter, left }: CounterRow): string =>
   left === 0
-    ? `full counter: ${path} has no sequence numbers left, so a lock there can have two holders`
+    ? `full counter: ${path} has no sequence numbers left, so a lock there fails, or has two ` +
+      "holders under a Java leader"
     : `high counter: ${path} has used ${Math.floor(100 * counter / COUNTER_MAX)} % of its ` +
       `sequence numbers, ${numberText(left)} left`;
