@@ -25,7 +25,8 @@ export function refuseLess(
 
 /** Fault CONFIG: the last server that wrote here was a member of an ensemble. */
 export function refuseMembersData(mark: Mark | null, disk: ReadingDisk, dirs: DataDirs): void {
-  if (mark === null || mark.by === "standalone") return;
+  // In epoch 0 it has never had a leader, as after an attempt to grow that was given up.
+  if (mark === null || mark.by === "standalone" || mark.epoch === 0n) return;
   // A later log is that of a Java server, which may have stood alone.
   if (filesOf(disk, dirs.logs, LOG).some(({ zxid }) => zxid > mark.zxid)) return;
   const claim = "this server would stand alone on the data of an ensemble's member, " +
