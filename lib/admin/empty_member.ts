@@ -33,7 +33,7 @@ export function emptyStartText(
   return {
     reason: `${who} has no data, and does not vote before it hears ${members}`,
     advice: `start ${members} with the same server.N lines, and open the ports between members. ` +
-      `If that data is gone for good, let ${who} go on without it: create the file ${file}`,
+      `If that data is gone for good, or the ensemble is new, let ${who} go on without it: create the file ${file}`,
   };
 }
 

@@ -10,18 +10,15 @@ export interface ProcessMark {
   readonly start: string;
   /** Why its last role ended; empty if it has had none, or has served since. */
   readonly lastEnd: string;
-  /** These two travel in lines of their own. */
-  readonly hasHistory: boolean;
+  /** It travels in a line of its own. */
   readonly emptyStart: EmptyStart | null;
 }
 
-const NO_HISTORY = "History: none";
-
 /** Anybody may read the line, so it names no file. */
-export const processLine = ({ sid, start, lastEnd, hasHistory, emptyStart }: ProcessMark): string =>
+export const processLine = ({ sid, start, lastEnd, emptyStart }: ProcessMark): string =>
   `Process: sid=${sid} start=${start} lastEnd=${
     lastEnd.replace(/(?<![\w\]])\/[^\s)]+/g, "a file").replace(/\s+/g, " ")
-  }\n${hasHistory ? "" : `${NO_HISTORY}\n`}${emptyStartLine(emptyStart)}`;
+  }\n${emptyStartLine(emptyStart)}`;
 
 /** Null if the text has no such line. */
 export function processMarkIn(text: string): ProcessMark | null {
@@ -31,7 +28,6 @@ export function processMarkIn(text: string): ProcessMark | null {
       sid: BigInt(found[1]),
       start: found[2],
       lastEnd: found[3],
-      hasHistory: !text.split("\n").includes(NO_HISTORY),
       emptyStart: emptyStartIn(text),
     };
 }

@@ -3,9 +3,8 @@
 // for whom, and looks for the file `initialize`, with which an operator ends the wait.
 
 import { type EmptyStart, emptyStartText } from "../admin/empty_member.ts";
-import type { Sid } from "../base/ids.ts";
 import type { Config } from "../config/config.ts";
-import type { Clock, Closable, Millis, Network, Trace } from "../ports.ts";
+import type { Clock, Millis, Trace } from "../ports.ts";
 import { Question } from "../store/asking.ts";
 import { INITIALIZE } from "../store/data_dirs.ts";
 import type { Emptiness } from "../store/emptiness.ts";
@@ -13,15 +12,10 @@ import { join } from "../store/names.ts";
 import { Census, type CensusEvent, NO_HISTORY } from "../zab/election/census.ts";
 import { type Electorate, historyOf, type Vote } from "../zab/election/election.ts";
 import { type History, isAhead } from "../zab/leader/discovery.ts";
-import { clientPortOf, probeClientPort } from "./client_port_probe.ts";
 
-/** For so long, a first start waits for a voter whose packets are dropped. */
-const TRY_MS: Millis = 2000;
 const LOOK_EVERY: Millis = 1000;
 
 export interface EmptyVoterPorts {
-  /** Without TLS, also with `sslQuorum`: it dials client ports. */
-  readonly network: Network;
   readonly newClock: () => Clock;
   readonly note: Trace["note"];
   readonly emptiness: Pick<Emptiness, "lookForInitialize">;
@@ -41,9 +35,7 @@ export class EmptyVoter {
   readonly #member: EmptyMember;
   readonly #census: Census;
   readonly #clock: Clock;
-  readonly #probes: Closable[] = [];
   readonly #initialize: Question;
-  readonly #triesUntil: Millis;
   /** The wait that the log has told of last. */
   #told = "";
   /** The same for the latest look. A wait is told when two looks in a row have found it. */
@@ -58,22 +50,18 @@ export class EmptyVoter {
     const options = { mayBeginEmpty: config.dbAutocreate, hadLeader };
     this.#census = new Census(() => member.electorate(), options);
     this.#clock = ports.newClock();
-    this.#triesUntil = this.#clock.now().mono + TRY_MS;
     this.#initialize = new Question((_, answered) =>
       ports.emptiness.lookForInitialize((isThere) => {
         if (isThere) this.#initialized();
         answered();
       })
     );
-    const { isVoter, voters } = member.electorate();
-    for (const sid of isVoter ? voters : []) if (sid !== config.sid) this.#probe(sid);
     this.#lookLater();
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#clock.wakeAt(null, () => {});
-    for (const probe of this.#probes) probe.close();
   }
 
   /** The least history of a candidate that this member votes for. */
@@ -83,8 +71,7 @@ export class EmptyVoter {
 
   /** Null unless it waits for other members or for an operator. */
   get wait(): EmptyStart | null {
-    const isTrying = !this.#census.hasSeenHistory && this.#clock.now().mono < this.#triesUntil;
-    if (isTrying || !this.#member.abstains()) return null;
+    if (!this.#member.abstains()) return null;
     const { floor, awaited } = this.#census.verdict;
     return isAhead(floor, NO_HISTORY) ? { state: "waits", sids: awaited } : null;
   }
@@ -117,17 +104,9 @@ export class EmptyVoter {
     return voted;
   }
 
-  #probe(sid: Sid): void {
-    const at = clientPortOf(sid, this.#config);
-    if (at === null) return this.#census.step({ type: "probed", sid, hasWrites: false });
-    const done = (hasWrites: boolean): void => this.step({ type: "probed", sid, hasWrites });
-    this.#probes.push(probeClientPort(this.#ports, at, TRY_MS, done));
-  }
-
   #lookLater(): void {
     this.#clock.wakeAt(this.#clock.now().mono + LOOK_EVERY, () => {
       this.#lookLater();
-      if (this.#clock.now().mono >= this.#triesUntil) this.step({ type: "timedOut" });
       const { wait } = this;
       const before = this.#found;
       this.#found = wait === null ? "" : `members ${wait.sids}`;

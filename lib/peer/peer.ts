@@ -96,8 +96,6 @@ export interface PeerPorts extends Pick<SelfTestPorts, "certificates" | "hasHand
   readonly followMembers?: (memberships: () => readonly Membership[]) => void;
   /** Listens at `clientPort`. */
   readonly clientNetwork?: Network;
-  /** Dials the client ports of other members, without TLS. By default `network`. */
-  readonly plainNetwork?: Network;
   /** Listens at `secureClientPort`, with TLS. */
   readonly secureNetwork?: Network;
   readonly disk: Disk;

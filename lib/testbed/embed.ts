@@ -145,8 +145,8 @@ async function startMembers(
       "admin.enableServer=false",
       // Tests of an application want to see how it reconnects.
       "maxClientHoldTime=0",
-      // A test that empties a member's folder wants the ensemble back at once.
-      "db.autocreate=true",
+      // A test that empties a member's folder wants the ensemble back at once. Kept data needs care.
+      ...(folder.isKept ? [] : ["db.autocreate=true"]),
       // A single voter is a standalone server unless the configuration says otherwise.
       ...(count === 1 ? ["standaloneEnabled=false"] : []),
       ...lines,

@@ -116,7 +116,6 @@ export function hostPorts(
     newClock: () => new HostClock(),
     network: networkOf(members),
     clientNetwork: networkOf(clients),
-    plainNetwork: networkOf(null),
     secureNetwork: madeOnUse(() => networkOf(secureClients ??= security.addSecureClients())),
     disk: diskOf(config),
     lockFolder,

@@ -63,9 +63,7 @@ async function grow(mixed, settings) {
   await mixed.start(1);
   await mixed.serving([1]);
   await mixed.persist([1], "/a");
-  // The ports of a test are in no order, so the line must name the client port.
-  const named = lines.with(0, `${lines[0]};${mixed.seat(1).clientPort}`);
-  for (const sid of [2, 3]) configure(mixed, sid, named);
+  for (const sid of [2, 3]) configure(mixed, sid, lines);
   await mixed.start(2, 3);
   for (const sid of [2, 3]) await logs(mixed, sid, "does not vote before it hears member 1 ");
   await mixed.stop(1);
@@ -76,7 +74,7 @@ async function grow(mixed, settings) {
 
 for (const java of rows(SUPPORTED_RELEASES, ["3.4.14", "3.9.6"])) {
   describe(`an empty zkpeer beside Java ${java}`, { skip: javaUnavailable(java) ?? false }, () => {
-    it("begins an ensemble with one of them, follows their leader, and keeps their writes", () =>
+    it("begins an ensemble with one of them by its file initialize, follows their leader, and keeps their writes", () =>
       withEnsemble([java, OURS, java], async (mixed) => {
         await mixed.startFirst(3, 2);
         await mixed.serving([2, 3]);
@@ -102,7 +100,7 @@ for (const java of rows(SUPPORTED_RELEASES, ["3.4.14", "3.9.6"])) {
 }
 
 for (const unifies of [false, true]) {
-  it(`new members with sslQuorum find the standalone server, client.portUnification=${unifies}`, () =>
+  it(`new members with sslQuorum wait for the standalone server, client.portUnification=${unifies}`, () =>
     withEnsemble([OURS, OURS, OURS], (mixed) => {
       const { keyStore, trustStore } = secure(mixed);
       const stores = ["ssl", "ssl.quorum"].flatMap((prefix) => [

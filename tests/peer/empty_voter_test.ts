@@ -3,9 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { clientPortOf } from "../../lib/peer/client_port_probe.ts";
-import { parseMembership } from "../../lib/config/config.ts";
-import { CLIENT_PORT, ELECTION_PORT } from "../../lib/sim/cluster.ts";
+import { ELECTION_PORT } from "../../lib/sim/cluster.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
 import { prepareDisk } from "../../lib/sim/script_disk.ts";
 import { Process } from "../../lib/sim/world.ts";
@@ -388,26 +386,20 @@ describe("a quorum of lost disks", () => {
     }, { isStarted: false }),
   );
 
-  const ANSWERS = {
-    "serves a tree with writes": "Zxid: 0xc9\nMode: standalone\n",
-    "is that of a Java member": "This ZooKeeper instance is not currently serving requests\n",
-  };
-  for (const [what, answer] of Object.entries(ANSWERS)) {
-    it(
-      `waits for an absent voter whose client port ${what}`,
-      stories(async (sim) => {
-        const [a, b, c] = sim.nodes;
-        const srvr = new TextEncoder().encode(answer);
-        const network = new SimNetwork(sim.cluster.internet, new Process(sim.world, "old"), a.host);
-        network.listen({ host: a.host, port: CLIENT_PORT }, (link) => {
-          link.attach({ bytes: () => (link.write(srvr), link.end()), drained() {}, closed() {} });
-        }, () => {});
-        sim.start(b, c);
-        await sim.nobodyServes();
-        for (const node of [b, c]) assert.deepEqual(told(node), { state: "waits", sids: [1n] });
-      }, { isStarted: false, seeds: 1 }),
-    );
-  }
+  it(
+    "waits for the member with the data, however long that is silent",
+    stories(async (sim) => {
+      const [a, b, c] = sim.nodes;
+      await sim.write("/a");
+      a.crash();
+      sim.empty(b, c);
+      sim.start(b, c);
+      await sim.nobodyServes();
+      for (const node of [b, c]) assert.deepEqual(told(node), { state: "waits", sids: [1n] });
+      a.start();
+      await sim.allHave("/a");
+    }),
+  );
 
   it(
     "waits for a zkpeer with data whose election port is behind a firewall",
@@ -428,25 +420,15 @@ describe("a quorum of lost disks", () => {
 describe("a first start", () => {
   const STARTS = {
     "of three": [{}, (sim) => sim.nodes],
-    "of two of three": [{}, (sim) => sim.nodes.slice(1)],
-    "of three of five, and an observer": [{ voters: 5, observers: 1 }, (sim) => sim.nodes.slice(2)],
-    "of two of three, whose packets to the third are dropped": [{}, ({ nodes, cluster }) => {
-      for (const { host } of nodes.slice(1)) cluster.internet.cut(host, nodes[0].host);
-      return nodes.slice(1);
-    }],
-    "of two of three, beside an empty third behind a firewall": [{}, (sim) => {
-      blockElections(sim, sim.nodes[0]);
-      sim.start(sim.nodes[0]);
-      return sim.nodes.slice(1);
-    }],
-    "beside Java servers": [{ kinds: ["3.4", "zkpeer", "3.9"] }, (sim) => sim.nodes.slice(0, 2)],
+    "of five, and an observer": [{ voters: 5, observers: 1 }, (sim) => sim.nodes],
+    "beside Java servers": [{ kinds: ["3.4", "zkpeer", "3.9"] }, (sim) => sim.nodes],
     "with a new member for a reconfig": [
       { spares: 1, settings: { reconfigEnabled: "true" } },
       (sim) => sim.nodes,
     ],
   };
   for (const [which, [options, started]] of Object.entries(STARTS)) {
-    it(`${which} takes at most 2.5 s longer than with db.autocreate=true`, async () => {
+    it(`${which} takes at most a second longer than with db.autocreate=true`, async () => {
       for (let seed = 1; seed <= 5; seed++) {
         const times = [];
         for (const more of [{}, { "db.autocreate": "true" }]) {
@@ -455,35 +437,55 @@ describe("a first start", () => {
           times.push(await sim.run(() => sim.startMs(...started(sim))));
           assert.deepEqual(sim.warnings, []);
         }
-        assert.ok(times[0] < times[1] + 2500, `seed ${seed}: ${times}`);
+        assert.ok(times[0] < times[1] + 1000, `seed ${seed}: ${times}`);
       }
     });
   }
 
-  it(
-    "does not wait for a client port whose number is unknown",
-    stories(async (sim) => {
-      const { cluster } = sim;
-      const configOf = cluster.configOf.bind(cluster);
-      cluster.configOf = (node) => {
-        const config = configOf(node);
-        const members = new Map(config.membership.members);
-        members.set(1n, { ...members.get(1n), clientPort: null });
-        return { ...config, client: null, membership: { ...config.membership, members } };
-      };
-      assert.ok(await sim.startMs(...sim.nodes.slice(1)) < 1000);
-    }, { isStarted: false }),
-  );
+  const PARTS = {
+    "of two of three": [{}, (sim) => sim.nodes.slice(1)],
+    "of three of five, and an observer": [{ voters: 5, observers: 1 }, (sim) => sim.nodes.slice(2)],
+    "of two of three, whose packets to the third are dropped": [{}, ({ nodes, cluster }) => {
+      for (const { host } of nodes.slice(1)) cluster.internet.cut(host, nodes[0].host);
+      return nodes.slice(1);
+    }],
+    "beside one of two Java servers": [
+      { kinds: ["3.4", "zkpeer", "3.9"] },
+      (sim) => sim.nodes.slice(0, 2),
+    ],
+  };
+  for (const [which, [options, started]] of Object.entries(PARTS)) {
+    const ENDS = {
+      "the others come": (sim) => {
+        sim.cluster.internet.healAll();
+        sim.start(...sim.nodes.filter(({ isUp }) => !isUp));
+      },
+      "each has the file initialize": (sim) => {
+        for (const node of sim.nodes) if (node.isUp) node.storage.put(INITIALIZE, "");
+      },
+    };
+    for (const [until, end] of Object.entries(ENDS)) {
+      it(
+        `${which} waits until ${until}`,
+        stories(async (sim) => {
+          sim.start(...started(sim));
+          await sim.nobodyServes();
+          assert.match(sim.warnings[0].text, /does not vote before it hears members? \d/);
+          end(sim);
+          assert.ok(await sim.startMs() < 8000);
+        }, { ...options, isStarted: false, seeds: 2 }),
+      );
+    }
+  }
 
-  it("of two of three goes on after a crash at any moment", async () => {
-    for (let ms = 0; ms < 260; ms += ms < 195 ? 15 : 1) {
+  it("goes on after a crash of all members at any moment", async () => {
+    for (let ms = 0; ms < 260; ms += ms < 60 ? 1 : 15) {
       const sim = new Ensemble({ isStarted: false });
       await sim.run(async () => {
-        const [a, b] = sim.nodes;
-        sim.start(a, b);
+        sim.start(...sim.nodes);
         await sim.sleep(ms);
-        a.crash(), b.crash();
-        await sim.startMs(a, b);
+        for (const node of sim.nodes) node.crash();
+        await sim.startMs(...sim.nodes);
       });
     }
   });
@@ -499,23 +501,4 @@ describe("a first start", () => {
       await sim.allServe();
     }, { isStarted: false, settings: { "db.autocreate": "false" } }),
   );
-});
-
-describe("the client port of another voter", () => {
-  const ROWS = [
-    ["is in its line", "a:2888:3888;12181", "b:2888:3888", 2181, "a:12181"],
-    ["may have a host of its own", "a:2888:3888;c:12181", "b:2888:3888", 2181, "c:12181"],
-    ["is ours on another host", "a:2887:3887", "b:2888:3888", 2181, "a:2181"],
-    ["counts with its other ports on our host", "a:2888:3888", "a:2890:3890", 2183, "a:2181"],
-    ["is unknown if those do not count together", "a:2888:3888", "a:2890:3999", 2183, null],
-    ["is never a port between members", "a:11:21", "a:12:22", 13, null],
-    ["is unknown without a plain port of ours", "a:2888:3888", "b:2888:3888", null, null],
-  ];
-  for (const [claim, other, own, port, expected] of ROWS) {
-    it(claim, () => {
-      const membership = parseMembership(`server.1=${other}\nserver.2=${own}`);
-      const at = clientPortOf(1n, { membership, sid: 2n, client: port && { host: null, port } });
-      assert.equal(at && `${at.host}:${at.port}`, expected);
-    });
-  }
 });

@@ -494,8 +494,8 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "an empty voter takes a voter that it has not heard for absent",
     "zab/election/census.ts",
-    "!this.hasSeenHistory && awaited.every(isTried)",
-    "awaited.every(isTried)",
+    "const isFirstStart = awaited.length === 0;",
+    "const isFirstStart = !this.hasSeenHistory;",
     "peer/empty_voter",
   ],
   [
@@ -517,13 +517,6 @@ export const GUARD_MUTANTS = rows<string>(
     "zab/election/census.ts",
     "if (mayBeOld) return;",
     "",
-    "peer/empty_voter",
-  ],
-  [
-    "an empty voter ignores a client port with writes",
-    "zab/election/census.ts",
-    "event.hasWrites && ",
-    "false && ",
     "peer/empty_voter",
   ],
   [

@@ -213,7 +213,6 @@ const PROCESS = {
   sid: 2n,
   start: "1800000000000+41.5",
   lastEnd: "",
-  hasHistory: true,
   emptyStart: null,
 };
 const processes = (...parts) =>
@@ -264,7 +263,6 @@ const CHECKS = {
   "lateness": outlooks(late(true, "throttled"), late(true, "busy"), late(false, "held-up")),
   "admin port": means(adminPortIn, (port) => adminPortLine(port || null), 8080, 0),
   "process": processes({ lastEnd: "the leader is silent" }),
-  "no history": processes({ hasHistory: false }),
   "empty start": processes(
     { emptyStart: { state: "waits", sids: [1n, 3n] } },
     { emptyStart: { state: "waits", sids: [] } },

@@ -2,11 +2,11 @@
 // it lost its disk. Some other voter has each of them, but it is not known which. So it votes only
 // when it has heard all of them, and only for a history that is as good as the best of theirs.
 //
-//   trying --nobody has a history-----------------------> votes for anybody: a first start
-//      \----somebody has--> waits --all are heard-------> votes for the best history
-//                             \----the file initialize--> votes for anybody
+//   waits --all are heard, and none has a history--> votes for anybody: a first start
+//      \----all are heard, and some have one-------> votes for the best history
+//      \----the file initialize--------------------> votes for anybody
 //
-// election.ts casts the votes, and peer/empty_voter.ts has the clock, the disk and the client ports.
+// election.ts casts the votes, and peer/empty_voter.ts has the clock and the disk.
 // Java has nothing like this: its empty servers vote for anybody, or never.
 
 import { unreachable } from "../../base/assert.ts";
@@ -29,10 +29,6 @@ export type CensusEvent =
   }
   /** The election port of this voter cannot be reached. */
   | { readonly type: "absent"; readonly sid: Sid }
-  /** Its client port has answered, or has failed to. */
-  | { readonly type: "probed"; readonly sid: Sid; readonly hasWrites: boolean }
-  /** The voters that are still silent count as absent. */
-  | { readonly type: "timedOut" }
   /** An operator has allowed this server to vote. */
   | { readonly type: "initialized" };
 
@@ -64,11 +60,9 @@ export class Census {
   /** The other voters that have no data either. */
   readonly #empty = new Set<Sid>();
   readonly #absent = new Set<Sid>();
-  readonly #probed = new Set<Sid>();
   /** The servers that have shown a history, and have not said since that they have none. */
   readonly #witnesses = new Set<Sid>();
   readonly #hadLeader: boolean;
-  #isTimedOut = false;
   #isInitialized = false;
 
   constructor(electorate: () => Voters, { mayBeginEmpty, hadLeader }: CensusOptions) {
@@ -83,14 +77,6 @@ export class Census {
         return this.#notified(event.from, event.notification, event.mayBeOld);
       case "absent":
         return void this.#absent.add(event.sid);
-      case "probed":
-        this.#probed.add(event.sid);
-        // Its own vote counts for more: that port may be another server's.
-        if (event.hasWrites && !this.#claims.has(event.sid)) this.#witnesses.add(event.sid);
-        return;
-      case "timedOut":
-        this.#isTimedOut = true;
-        return;
       case "initialized":
         this.#isInitialized = true;
         return;
@@ -108,10 +94,8 @@ export class Census {
       const { holder, ...floor } = best;
       return { floor, awaited: [holder] };
     }
-    const isTried = (sid: Sid): boolean =>
-      this.#isTimedOut || (this.#absent.has(sid) && this.#probed.has(sid));
     const awaited = unheard.length > 0 ? unheard : [...this.#witnesses];
-    const isFirstStart = awaited.length === 0 || (!this.hasSeenHistory && awaited.every(isTried));
+    const isFirstStart = awaited.length === 0;
     return isFirstStart && this.#mayBeginEmpty ? anybody : { floor: UNKNOWN_HISTORY, awaited };
   }
 

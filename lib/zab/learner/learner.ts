@@ -333,7 +333,8 @@ export class Learner {
     const mayBeCut = acceptedEpoch > currentEpoch && !isObserver;
     const mayBePromoted = this.#options.votesUnder !== undefined;
     const authinfo = mayBeCut ? [CUTS_EXACTLY] : mayBePromoted ? [STORES_FIRST] : null;
-    const epoch = this.#options.isGuest === true ? -1n : reported;
+    // Java 3.4 and 3.5 count an answer with the zxid −1, but no release counts the epoch −1.
+    const epoch = this.#options.isGuest === true || reportedZxid === -1n ? -1n : reported;
     this.#send({ ...ackEpochPacket(reportedZxid ?? lastZxid, epoch), authinfo });
   }
 

@@ -3,7 +3,7 @@
 // members can go through proxies that a test can block in one or both directions.
 
 import { randomInt } from "node:crypto";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
@@ -86,6 +86,7 @@ export class MixedEnsemble {
   /** Read at each start of a member. */
   readonly #settings: Record<string, string>;
   readonly #options: MixedOptions;
+  #hasBegun = false;
   readonly #doors = new Map<string, Door>();
   /** `from>to`: bytes of `from` do not reach `to`. */
   readonly #cuts = new Set<string>();
@@ -231,6 +232,7 @@ export class MixedEnsemble {
 
   /** Starts stopped members, without waiting. */
   async start(...sids: number[]): Promise<void> {
+    this.#initializeIfFirst(sids);
     for (const sid of sids) {
       const seat = this.seat(sid);
       if (seat.server?.exit() === null) throw new Error(`server ${sid} is running`);
@@ -255,11 +257,22 @@ export class MixedEnsemble {
    * sid it wins, unless the others are a quorum without it.
    */
   async startFirst(first: number, ...others: number[]): Promise<void> {
+    this.#initializeIfFirst([first, ...others]);
     await this.start(first);
     const isLooking = (): Promise<boolean> =>
       Promise.resolve(this.server(first).log().includes("New election. My id"));
     await this.eventually(`server ${first} looks for a leader`, 60_000, isLooking);
     await this.start(...others);
+  }
+
+  /** New zkpeers wait for every voter, so an operator who begins with a part gives them this file. */
+  #initializeIfFirst(sids: readonly number[]): void {
+    if (this.#hasBegun) return;
+    this.#hasBegun = true;
+    if (sids.length === this.sids.length) return;
+    for (const { kind, dataDir } of sids.map((sid) => this.seat(sid))) {
+      if (kind === OURS) writeFileSync(join(dataDir, "initialize"), "");
+    }
   }
 
   /** Makes the member with the highest sid lead: among members with equal data it wins. */
