@@ -132,6 +132,8 @@ export class Keeping {
       this.#reasons.set(conn, reason);
       this.#state.forget(conn);
     }
+    // No leader has come, and these replies may arrive for longer than the session lives.
+    if (reason === "timeout" && conn.client.queued > 0) conn.client.abort?.();
     this.#state.outbox.discard(conn);
   }
 

@@ -223,8 +223,7 @@ export class Outbox implements ConnectionOutput {
     this.#empty(conn, false);
     if (conn.state === "closed") return;
     conn.state = "closing";
-    const hasLapsed = this.#leases.lapseOf(conn, this.#turn.mono) !== null;
-    this.#hangUp(conn, hasLapsed || (conn.needsLease && conn.client.queued > 0));
+    this.#hangUp(conn, this.#leases.lapseOf(conn, this.#turn.mono) !== null);
   }
 
   /**
