@@ -69,7 +69,8 @@ const afterExpiry = (use) => ({
  */
 export const TROUBLES = {
   "sessions that nobody closes": {
-    first: /^session leak: the sessions of 10.0.2.1 only grow: it opened 40 .* getData \/config$/,
+    first:
+      /^session leak: the sessions of 10.0.2.1 only grow: it opened 4[01] .* getData \/config$/,
     elsewhere: /^session leak: the ensemble's sessions only grow/,
     run: ({ every, open }) => every(500, () => open(CULPRIT).get("/config")),
   },

@@ -102,6 +102,7 @@ describe("a guest", () => {
       if (isAfterEmptyEpoch) reach(() => cluster.nodes.every(({ peer }) => peer?.server));
       for (const node of cluster.nodes) node.crash();
       const [, follower, leader] = cluster.nodes;
+      for (const node of [follower, leader]) node.storage.put("/data/initialize", "");
       leader.start();
       if (isAfterEmptyEpoch) guest.start(ALL);
       pass(1000);

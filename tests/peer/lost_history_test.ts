@@ -171,11 +171,17 @@ const FORMER_LIVES = {
   },
 };
 
+/** An operator lets the two others begin without the member that has the data. */
+function beginWithout(story) {
+  for (const node of story.others) node.storage.put("/data/initialize", "");
+  return story.start(...story.others);
+}
+
 /** The two others elect a leader, perhaps several times, and get data of their own. */
 async function foundAnew(story) {
   const kind = story.pick("zkpeer", "zkpeer", "3.9");
   for (const node of story.others) node.kind = kind;
-  await story.start(...story.others);
+  await beginWithout(story);
   const paths = story.pick(null, ["/new"], ["/app", "/app/n0", "/top0"], names(100, "/new"));
   if (paths !== null) await story.create(story.others, paths);
   // A member does not follow a leader of an older epoch than its own.
@@ -221,7 +227,7 @@ it("a digest that differs at every sync makes only three folders", () =>
 it("a truncation of more than any tail is reported before the next write", () =>
   new Story(1).run(async (story) => {
     const paths = await story.alone(ONE_MEMBER, () => someData(story, [story.subject], 10_100));
-    await story.start(...story.others);
+    await beginWithout(story);
     await story.create(story.others, ["/new"]);
     await story.start(story.subject);
     story.expectAlarm(paths);

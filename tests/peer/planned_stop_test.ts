@@ -88,6 +88,7 @@ const CASES = {
     stopped: follower,
     kinds: JAVA,
     after: (sim) => sim.leader.crash(),
+    closesWriters: true, // as after any Java leader (quorum.md 7.17)
   },
   "a leader that steps down": {
     stopped: leader,
@@ -103,8 +104,10 @@ const CASES = {
 
 // Deno stops early only between top-level tests. In a describe(), a planted bug would run all cases.
 for (const [name, row] of Object.entries(CASES)) {
-  const { stopped, clientsAt = stopped, idleMs = 0, before, after, ...options } = row;
-  it(`each write is either answered or not executed, at the stop of ${name}`, async () => {
+  const { stopped, clientsAt = stopped, idleMs = 0, before, after, closesWriters, ...options } =
+    row;
+  const fates = `answered${closesWriters ? ", counted in a warning," : ""} or not executed`;
+  it(`each write is either ${fates}, at the stop of ${name}`, async () => {
     for (const seed of SEEDS) {
       await new HeldClients({ seed, ...options }).run(async (sim) => {
         const dice = sim.world.random("stop");
@@ -123,7 +126,8 @@ for (const [name, row] of Object.entries(CASES)) {
         await sim.sleep(500);
         const found = new Set(await (await sim.at(node)).children("/"));
         const wrong = answers.filter(([path, is]) => is !== found.has(path.slice(1)));
-        assert.deepEqual([wrong, warnings], [[], {}], `seed ${seed}`);
+        if (closesWriters) assert.ok(wrong.length <= (warnings[IN_DOUBT]?.writes ?? 0), `${seed}`);
+        else assert.deepEqual([wrong, warnings], [[], {}], `seed ${seed}`);
         assert.ok(answers.some(([, isAnswered]) => isAnswered));
       });
     }

@@ -19,6 +19,7 @@ function page({ peer: { config, operator } }, name, method = "GET") {
 it("a member is ready from the end of its sync until it loses its quorum", () => {
   const world = new World(5);
   const [member, other] = new Cluster(world, { voters: 3, observers: 0 }).nodes;
+  for (const node of [member, other]) node.storage.put("/data/initialize", "");
   member.start();
   world.runFor(5000, () => false);
   const seen = new Set([page(member, "ready")]);

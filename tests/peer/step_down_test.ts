@@ -149,11 +149,13 @@ describe("a leader that is stopped", () => {
       for (const { storage } of sim.others) storage.hold();
       const create = zk.create("/a");
       await sim.sleep(50);
-      sim.leader.stop();
+      // The process lives on, as `zkpeer serve` does, because its end could overtake the reply.
+      let isStopped = false;
+      sim.leader.proc.run(() => sim.leader.peer.stop(() => isStopped = true));
       await sim.sleep(500);
       for (const { storage } of sim.others) storage.release();
       assert.equal(await create, "/a");
-      await sim.until(() => !sim.leader.isUp, 100);
+      await sim.until(() => isStopped, 100);
     }),
   );
 

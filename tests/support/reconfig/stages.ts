@@ -58,6 +58,7 @@ export function inSimulator(kinds, story, more = {}) {
   const settings = { ...SETTINGS, ...more };
   const sim = new SimClients({ kinds, observers: 1, spares: 0, settings, isStarted: false });
   const { nodes } = sim.cluster;
+  for (const sid of [2, 3]) nodes[sid - 1].storage.put("/data/initialize", ""); // they begin alone
   return sim.run(() =>
     story({
       start: (...sids) => sids.forEach((sid) => nodes[sid - 1].start()),
