@@ -31,6 +31,7 @@ import { LeaseCheck } from "./lease_check.ts";
 import type { SimLink } from "./network.ts";
 import type { SessionChecks } from "./session_checks.ts";
 import type { Process, World } from "./world.ts";
+import { ZXIDS_USED_UP } from "../zab/leader/traffic.ts";
 
 interface Seen {
   zxid: Zxid;
@@ -58,6 +59,8 @@ interface Doubt {
 }
 
 export class Checks implements ClusterObserver {
+  /** How often a leader has resigned because its epoch had no zxid left. */
+  usedUpEpochs = 0;
   /** Seeds have these, and scenarios do not. */
   sessions: SessionChecks | null = null;
   readonly #world: World;
@@ -117,6 +120,7 @@ export class Checks implements ClusterObserver {
 
   noted(node: Node, { text, detail }: LogLine): void {
     this.#world.count(coverageOf(text));
+    if (detail.why === ZXIDS_USED_UP) this.usedUpEpochs += 1;
     if (text === DATA_LOST) this.reportedLoss(node);
     if (!("heldMs" in detail)) return;
     for (const reason of ["kept", ...CLOSE_REASONS]) {

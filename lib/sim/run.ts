@@ -206,7 +206,11 @@ class Run {
   #bearOutages(): void {
     const { tickMs, settings } = this.#shape;
     if (this.#cluster.syncLimit * tickMs < OUTAGE_SYNC_MIN) return;
-    const violation = (what: string): void => this.#checks.violation(what);
+    const { usedUpEpochs } = this.#checks;
+    // A client that reconnects takes a zxid, which may be the last one of the epoch.
+    const violation = (what: string): void => {
+      if (this.#checks.usedUpEpochs === usedUpEpochs) this.#checks.violation(what);
+    };
     // A paused member answers nobody.
     for (const client of this.clients) client.expectsAnswers = false;
     // A write that uses up the epoch's zxids causes an election by itself, as in Java.

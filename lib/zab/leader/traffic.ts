@@ -15,6 +15,8 @@ import type { LeaderState } from "./state.ts";
 import { LeaderSyncs } from "./client_syncs.ts";
 import { commitPacket, txnPacket } from "../../wire/packets.ts";
 
+export const ZXIDS_USED_UP = "the zxids of this epoch are used up";
+
 export class LeaderTraffic {
   readonly #state: LeaderState;
   readonly #broadcast: Broadcast;
@@ -88,7 +90,7 @@ export class LeaderTraffic {
     assert(txn.header.type !== OpCode.check, "no server can read a check outside a multi (H-R9)");
     if (counterOf(txn.header.zxid) > COUNTER_MAX || this.isExhausted) {
       // Counters start again in a new epoch (quorum.md 7.7).
-      return this.#state.resign("the zxids of this epoch are used up");
+      return this.#state.resign(ZXIDS_USED_UP);
     }
     if (change !== null) this.#state.changeover.propose(change);
     this.#broadcast.propose(txn, this.#state.quorums);
@@ -107,7 +109,7 @@ export class LeaderTraffic {
    * next leader commits it.
    */
   favour(sid: Sid, txn: Txn): void {
-    if (this.isExhausted) return this.#state.resign("the zxids of this epoch are used up");
+    if (this.isExhausted) return this.#state.resign(ZXIDS_USED_UP);
     const { followers, now, effects, quorums } = this.#state;
     const favourite = followers.filter((learner) => learner.sid === sid);
     this.#isRetired = true;
