@@ -127,6 +127,8 @@ export class Node {
   /** Number of processes so far. */
   starts = 0;
   isStopping = false;
+  /** When its latest role began to serve. */
+  establishedAt = 0;
   /** Why the last process ended by itself; null when it did not. */
   fault: Fault | null = null;
   readonly #cluster: Cluster;
@@ -173,6 +175,13 @@ export class Node {
   get leader(): Sid | null {
     const { peer } = this;
     return peer instanceof JavaPeer ? peer.leader : peer?.ensemble?.leader ?? null;
+  }
+
+  /** It is a zkpeer that observes through an observer master. */
+  get isRelayed(): boolean {
+    const ensemble = this.peer instanceof JavaPeer ? null : this.peer?.ensemble;
+    const master = ensemble?.master ?? null;
+    return master !== null && master !== this.#cluster.leader()?.sid;
   }
 
   /**
@@ -239,7 +248,10 @@ export class Node {
     };
     const handler: PeerHandler = {
       failed: (fault, exitCode) => this.#failed(fault, exitCode ?? null),
-      established: (epoch, role) => observer.established?.(this, epoch, role),
+      established: (epoch, role) => {
+        this.establishedAt = this.#cluster.world.now;
+        observer.established?.(this, epoch, role);
+      },
       committed: ({ header }) => void (this.peer?.server && observer.served?.(header.zxid)),
       syncing: (by) => observer.syncing?.(this, by),
       roleEnded: (why) => observer.roleEnded?.(this, why),
@@ -397,6 +409,10 @@ export class Cluster {
     const node = this.nodes.find((n) => n.sid === sid);
     assert(node !== undefined, `there is a member ${sid}`);
     return node;
+  }
+
+  get tickMs(): number {
+    return Number(this.#settings.tickTime);
   }
 
   get syncLimit(): number {

@@ -289,11 +289,18 @@ export class SimClient {
 
   #lost(why: LinkLoss, fault: Fault | null): void {
     if (why === "nonsense") this.#handler.violation(`client ${this.number}: ${fault?.message}`);
-    if (why === "silent" && this.expectsAnswers && this.#isServed) {
+    if (why === "silent" && this.expectsAnswers && this.#isServed && !this.#awaitsFirstReceipt) {
       this.#handler.violation(`client ${this.number}: ${this.#node?.name} has stopped answering`);
     }
     this.#syncedAt = null;
     this.#later();
+  }
+
+  /** Behind an observer master, the first receipt of a role takes up to a tick (quorum.md 7.16). */
+  get #awaitsFirstReceipt(): boolean {
+    const { world, tickMs } = this.#cluster;
+    const node = this.#node;
+    return node !== null && node.isRelayed && world.now - node.establishedAt < tickMs;
   }
 
   /** Its member follows or leads, and a quorum works. */
