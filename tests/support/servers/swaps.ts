@@ -183,6 +183,11 @@ export async function swapSeed(seed: number, old: string, drifts: boolean, trait
     if (isMember) {
       const lines = { ...shared, dataDir: `${dir}/2/data`, "admin.enableServer": false };
       const cfg = cfgOf({ ...lines, clientPort: partnerPort, clientPortAddress: home });
+      // A new zkpeer would wait for the voter that never runs.
+      for (const own of old === ZKPEER ? [`${dir}/2`, dir] : [`${dir}/2`]) {
+        fs.mkdirSync(`${own}/data`, { recursive: true });
+        fs.writeFileSync(`${own}/data/initialize`, "");
+      }
       servers.push(startZkpeer({ ...options, dir: `${dir}/2`, cfg, myid: 2 }));
     }
     const jvmArgs = [...APACHE_FLAGS, ...isIpv4 ? [IPV4_FLAG] : []];
