@@ -1,6 +1,6 @@
 // Warns in a rehearsal if a server that has run alone is about to become one of several members.
-// New members without its data can elect a leader before it votes, if they are Java servers or cannot
-// reach it. Their empty history then replaces its own (peer/loss_watch.ts).
+// New members without its data can elect a leader before it votes, if they are Java servers or have
+// `db.autocreate=true`. Their empty history then replaces its own (peer/loss_watch.ts).
 
 import { ExitCode } from "../base/errors.ts";
 import { epochOf, hex } from "../base/ids.ts";
@@ -39,8 +39,8 @@ export async function growthComplaints(
       `elect a leader first, its ${znodesText(tree.nodeCount)} up to ${
         hex(tree.lastZxid)
       } are lost`,
-    hint: "keep it running while new zkpeers start, and give new Java servers a copy of its " +
-      "data; docs/operate/ensembles.md has the steps",
+    hint: "new zkpeers wait for it, but give new Java servers a copy of its data; " +
+      "docs/operate/ensembles.md has the steps",
   }];
 }
 

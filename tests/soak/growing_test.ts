@@ -135,7 +135,7 @@ for (const setup of SETUPS) {
       const rehearsal = await run(1, REHEARSE);
       assert.match(
         rehearsal,
-        /^warning: .* its 20,006 znodes up to 0x\w+ are lost; keep it running/m,
+        /^warning: .* its 20,006 znodes up to 0x\w+ are lost; new zkpeers wait for it/m,
       );
       await run(1, STOP);
       await Promise.all([2, 3].map((id) => run(id, START)));

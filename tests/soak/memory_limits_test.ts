@@ -2,7 +2,7 @@
 // member that passes its heap, and the test reads the peak of its resident memory.
 
 import assert from "node:assert/strict";
-import { rmSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { it } from "node:test";
 import { OPEN_ACL, part } from "../../mod.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
@@ -30,6 +30,7 @@ async function capped(kinds, settings, story) {
     mixed.configure(settings(3));
     await mixed.start(3);
     mixed.configure(settings(1));
+    writeFileSync(`${mixed.seat(1).dataDir}/initialize`, ""); // or it would wait for 2
     await mixed.start(1);
     await mixed.serving([1, 3]); // only now 2 starts, because 1 and 2 could elect without 3
     await mixed.start(2);
