@@ -183,7 +183,7 @@ export interface Disk {
   // asynchronous calls in progress on the same path: callers must not mix both kinds on one path.
   /** Names in a folder, sorted; null when there is no such folder. */
   list(dir: string): string[] | null;
-  /** Creates a folder with its parents. `isPrivate`: only the owner may enter the last one. */
+  /** Creates a folder with its parents. Other users cannot enter it; if `isPrivate`, nor can the group. */
   makeDir(dir: string, isPrivate?: boolean): void;
   /** Whether files can be created and changed in this folder. */
   isWritable(dir: string): boolean;

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { setTimeout } from "node:timers/promises";
 import { Fault } from "../base/errors.ts";
+import { FOLDER_MODE } from "../host/disk/modes.ts";
 import { diskFault, systemCode } from "../host/system_errors.ts";
 import { escapeValue } from "../config/properties.ts";
 import { denoEngineOptions } from "../host/system/engine.ts";
@@ -122,7 +123,8 @@ function layOut(
   const file = join(dir, "zoo.cfg");
   const clientPort = ports[sid - 1].client;
   try {
-    mkdirSync(dataDir, { recursive: true });
+    // This also covers the member's log, and the files that a Java member creates.
+    mkdirSync(dataDir, { recursive: true, mode: FOLDER_MODE });
     writeFileSync(join(dataDir, "myid"), `${sid}\n`);
     writeFileSync(file, configOf(plan, ports, clientPort, dataDir, java));
   } catch (error) {

@@ -146,7 +146,7 @@ export class MembershipFiles {
   #backUp(configPath: string, tried: Tried): void {
     const backup = backupFileOf(configPath);
     this.#ask("size", [backup], (size) => {
-      if (size === null) this.#replace(backup, this.#staticText, tried, configPath);
+      if (size === null) this.#replace(backup, this.#staticText, tried);
       else tried(this.#isDone(backup, size));
     });
   }
@@ -157,11 +157,12 @@ export class MembershipFiles {
     this.#replace(path, text, (isDone) => {
       if (isDone) this.#staticText = text;
       tried(isDone);
-    }, path);
+    });
   }
 
-  /** Files of the configuration are ISO-8859-1 (operations.md 1.1). */
-  #replace(path: string, text: string, tried: Tried, like?: string): void {
+  /** Files of the configuration are ISO-8859-1 (operations.md 1.1), with the rights of zoo.cfg. */
+  #replace(path: string, text: string, tried: Tried): void {
+    const like = this.#config.configPath ?? undefined;
     const bytes = Uint8Array.from(text, (unit) => unit.charCodeAt(0) & 0xff);
     this.#ask("replaceNow", [path, bytes, like], (result) => tried(this.#isDone(path, result)));
   }

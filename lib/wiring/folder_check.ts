@@ -7,7 +7,7 @@ import { isAnyHost } from "../base/address.ts";
 import { ExitCode, Fault, isFault } from "../base/errors.ts";
 import type { Complaint, Config } from "../config/config.ts";
 import { HostDisk } from "../host/disk/disk.ts";
-import { warningForRoot } from "../host/disk/ownership.ts";
+import { isOpenToAll, warningForRoot } from "../host/disk/ownership.ts";
 import { procText } from "../host/system/proc.ts";
 import { sandboxHint } from "../host/system/sandbox.ts";
 import { wholePath } from "../host/system/whole_path.ts";
@@ -27,6 +27,7 @@ export function folderComplaints(
     ...membershipComplaints(config, cwd, disk),
     ...auditComplaints(config, disk),
     ...ownerComplaints(config, cwd),
+    ...openDataComplaints(config, cwd),
     ...(isCheck ? dataComplaints(config, cwd, disk) : []),
   ];
 }
@@ -122,6 +123,21 @@ function* ownerComplaints(config: Config, cwd: string): Iterable<Complaint> {
   if (message === null) return;
   const exitCode = ExitCode.dataDir;
   yield { severity: "warning", exitCode, key: "dataDir", where: null, message, hint: null };
+}
+
+/** A program that copies the files as another user would miss the new ones. */
+function* openDataComplaints(config: Config, cwd: string): Iterable<Complaint> {
+  const dirs = [...new Set(Object.values(dirsOfConfig(config, cwd)))].filter(isOpenToAll);
+  if (dirs.length === 0) return;
+  yield {
+    severity: "warning",
+    exitCode: ExitCode.dataDir,
+    key: null,
+    where: null,
+    message: "every user of this machine can read the present data files, but not those that " +
+      "zkpeer creates",
+    hint: `add users that need them to the server's group, and run chmod -R o= ${dirs.join(" ")}`,
+  };
 }
 
 /** The whole paths of a server's `version-2` folders. */

@@ -5,13 +5,14 @@
 //   observer.stamp     the zxid and its stamp (feed/bookmark.ts), or the zxid and the word "ended".
 //                      It counts only if both files name the same zxid.
 
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { clearTimeout, setTimeout } from "node:timers";
 import { Fault } from "../base/errors.ts";
 import { hex, parseId } from "../base/ids.ts";
 import { type Bookmark, markAt } from "../feed/bookmark.ts";
 import { callsOffTheLoop } from "../host/disk/file_thread.ts";
+import { writeClosedFile } from "../host/disk/modes.ts";
 import { call, runLater, withFile } from "../host/disk/steps.ts";
 
 const ENDED = "ended";
@@ -133,6 +134,6 @@ export class Position {
 const lineOf = (path: string): string => readFileSync(path, "latin1").trim();
 
 function replace(path: string, line: string): void {
-  writeFileSync(`${path}.tmp`, `${line}\n`);
+  writeClosedFile(`${path}.tmp`, `${line}\n`);
   renameSync(`${path}.tmp`, path);
 }

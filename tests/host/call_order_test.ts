@@ -277,7 +277,8 @@ describe("a change is durable when its call ends", () => {
     const at = recorded(t, false);
     at.refuse("open", "EACCES");
     at.disk.truncate(at.old, 1);
-    const order = `open open fsync close rename ${FOLDER} open ftruncate fsync close`;
+    const copy = "stat rm open open read write close fsync close";
+    const order = `open ${copy} rename ${FOLDER} open ftruncate fsync close`;
     assert.equal(at.order().replaceAll("!", ""), order);
   });
 });

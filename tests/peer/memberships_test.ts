@@ -55,7 +55,7 @@ describe("a membership that is committed", () => {
   }
 });
 
-describe("a rewritten zoo.cfg and its backup", () => {
+describe("a rewritten zoo.cfg, its backup and its dynamic file", () => {
   const rows = [0o400, 0o640, 0o664].flatMap((mode) => [[mode, askNow], [mode, askLater]]);
   for (const [mode, asking] of rows) {
     it(`keep the mode ${mode.toString(8)} of the original (${asking.name})`, async () => {
@@ -71,7 +71,8 @@ describe("a rewritten zoo.cfg and its backup", () => {
           new Memberships({ ...configOf(STATIC), configPath }, disk, () => {}, store).commit(NEXT);
         });
         assert.match(readFileSync(configPath, "latin1"), /dynamicConfigFile=/);
-        for (const path of [configPath, `${configPath}.bak`]) {
+        const dynamic = /dynamicConfigFile=(.*)/.exec(readFileSync(configPath, "latin1"))[1];
+        for (const path of [configPath, `${configPath}.bak`, dynamic]) {
           assert.equal(statSync(path).mode & 0o777, mode, path);
         }
       } finally {

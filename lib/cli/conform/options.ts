@@ -1,10 +1,10 @@
 // What the tests of `zkpeer conform` share on the command line: options and results.
 
-import { writeFileSync } from "node:fs";
 import { Fault, isFault } from "../../base/errors.ts";
 import { REPEATS } from "../../conform/judge.ts";
 import { isRelease } from "../../conform/release.ts";
 import type { ConformResults, JudgeOptions } from "../../conform/results.ts";
+import { writeClosedFile } from "../../host/disk/modes.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
 import { USUAL_PORTS } from "../../remote/target.ts";
 import { PAINTED } from "../../text/palette.ts";
@@ -97,7 +97,7 @@ function write(file: string | null | undefined, text: () => string | Uint8Array,
   if (file === null || file === undefined) return;
   const content = text();
   try {
-    writeFileSync(wholePath(io.cwd, file), content);
+    writeClosedFile(wholePath(io.cwd, file), content);
   } catch (error) {
     throw new Fault("CONFIG", `cannot write ${file}: ${(error as Error).message}`);
   }

@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { adler32, ADLER32_START } from "../../base/adler32.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
-import { HostDisk } from "../../host/disk/disk.ts";
+import { copyFile, HostDisk } from "../../host/disk/disk.ts";
 import { diskFault } from "../../host/system_errors.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
 import { type LogEnd, LogReader, RECORD_END, RECORD_HEAD_SIZE } from "../../store/log/reader.ts";
@@ -155,8 +155,7 @@ function writeCopy(
 ): void {
   const draft = `${to}.part`;
   try {
-    fs.copyFileSync(from, draft);
-    fs.chmodSync(draft, fs.statSync(from).mode | fs.constants.S_IWUSR);
+    copyFile(from, draft);
     const handle = fs.openSync(draft, "r+");
     try {
       const bytes = Buffer.alloc(CHECKSUM_SIZE);

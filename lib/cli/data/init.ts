@@ -80,7 +80,8 @@ Exit codes: 0 done, 1 there is data, 2 arguments or configuration, 3 a server ru
     if (myid === null) {
       say(`No myid provided, be sure to specify it in ${idFile} if using non-standalone`);
     } else {
-      disk.replaceNow(idFile, new TextEncoder().encode(`${config.sid}\n`));
+      // Whoever may read zoo.cfg needs the id too, to find the server's port.
+      disk.replaceNow(idFile, new TextEncoder().encode(`${config.sid}\n`), wholePath(io.cwd, path));
       say(`Using myid of ${config.sid}`);
     }
     disk.replaceNow(join(data, INITIALIZE), new Uint8Array());

@@ -6,6 +6,7 @@ import * as fs from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { Fault, isFault } from "../../base/errors.ts";
 import { type Epoch, epochOf, maxOf, type Zxid } from "../../base/ids.ts";
+import { copyFile } from "../../host/disk/disk.ts";
 import { processThatWrites } from "../../host/system/open_files.ts";
 import { diskFault } from "../../host/system_errors.ts";
 import type { Disk } from "../../ports.ts";
@@ -68,10 +69,8 @@ export async function replaceFiles(
   while (foldersOf(dirs).some((dir) => disk.list(keptIn(dir)) !== null)) number += 1;
   const keepCopy = (name: string): string => {
     const [path, copy] = [join(dirs.snapshots, name), join(keptIn(dirs.snapshots), name)];
-    const size = disk.size(path);
-    if (size === null) return path;
-    fs.copyFileSync(path, `${copy}.part`);
-    disk.rewrite(`${copy}.part`, 0, size);
+    if (disk.size(path) === null) return path;
+    copyFile(path, `${copy}.part`);
     disk.move(`${copy}.part`, copy);
     return path;
   };

@@ -7,7 +7,6 @@ import { epochAfter } from "../../backup/epoch.ts";
 import { forgetMembership } from "../../backup/rebuild.ts";
 import type { Lookup, State } from "../../backup/state.ts";
 import { Fault } from "../../base/errors.ts";
-import { makePrivate } from "../../host/disk/claimed_folder.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
 import { versionDirs } from "../../store/data_dirs.ts";
@@ -166,10 +165,7 @@ async function writeFolder(
   warnRoot(dirs, io);
   const newest = epochAfter(disk, found.ranges, found.tree.lastZxid);
   forgetMembership(found.tree);
-  if (disk.list(dataDir) === null) {
-    disk.makeDir(dataDir);
-    makePrivate(dataDir);
-  }
+  disk.makeDir(dataDir, true);
   const { path } = await written(disk, dirs.snapshots, found.tree, newest);
   stdout.write(`restored: ${stateText(found)}written: ${path}\n${nextSteps(dataDir)}`);
   return 0;

@@ -276,8 +276,8 @@ start() {
   ! is_running || fail "already running as process $pid."
   mkdir -p "$ZOO_LOG_DIR"
   keep_old_log || echo "warning: the log of the last run cannot be kept: $out" >&2
+  (umask o= && true >"$out") || fail_to_start # The log names znodes and sessions.
   # Through cat, so that a full disk does not fail the check.
-  true >"$out" || fail_to_start
   "${serve[@]}" --check-config 2>&1 | { cat >"$out" || cat >/dev/null; }
   ((PIPESTATUS[0] == 0)) || fail_to_start
   mkdir -p "$(dirname "$ZOOPIDFILE")" # Only now, because the check refuses a misspelt dataDir.

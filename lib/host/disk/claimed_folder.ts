@@ -7,11 +7,9 @@ import { dirname, join } from "node:path";
 import process from "node:process";
 import { Fault, isFault } from "../../base/errors.ts";
 import { lockFile } from "./file_lock.ts";
+import { PRIVATE_FOLDER_MODE } from "./modes.ts";
 import { isAlive } from "../system/process.ts";
 import { diskFault } from "../system_errors.ts";
-
-/** The files have the data of all znodes, whatever their access lists say. */
-const PRIVATE = 0o700;
 
 export interface ClaimedFolder {
   readonly path: string;
@@ -32,7 +30,7 @@ export interface Claim {
 export function claimedFolder(path: string, { owner, whose, isOurs }: Claim): ClaimedFolder {
   try {
     fs.mkdirSync(dirname(path), { recursive: true });
-    fs.mkdirSync(path, { recursive: true, mode: PRIVATE });
+    fs.mkdirSync(path, { recursive: true, mode: PRIVATE_FOLDER_MODE });
     const files = fs.readdirSync(path);
     if (files.length > 0 && !files.includes(owner) && isOurs?.() !== true) {
       throw new Fault("DATA_DIR", `this folder is not empty, and not that of ${whose}`, {
@@ -44,15 +42,6 @@ export function claimedFolder(path: string, { owner, whose, isOurs }: Claim): Cl
   } catch (error) {
     if (isFault(error)) throw error;
     throw new Fault("DATA_DIR", diskFault(error, "using", path).message, { cause: error });
-  }
-}
-
-/** Lets only the owner into a folder. Fault DISK. */
-export function makePrivate(path: string): void {
-  try {
-    fs.chmodSync(path, PRIVATE);
-  } catch (error) {
-    throw diskFault(error, "setting the mode", path);
   }
 }
 

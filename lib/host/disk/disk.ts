@@ -11,12 +11,13 @@ import type { Calls, FileCalls } from "./file_calls.ts";
 import { FileQueue } from "./file_queue.ts";
 import { FlushWaiter } from "./flush_waiter.ts";
 import { keepHandles } from "./handles.ts";
+import { FILE_MODE, FOLDER_MODE, PRIVATE_FOLDER_MODE } from "./modes.ts";
 import { attempt, createProbe, flushFolder, Operations } from "./operations.ts";
 import { pooledCalls } from "./pool.ts";
 import { call, type FileSteps, runNow, runThen, withFile } from "./steps.ts";
 
-/** Bytes per read and write when a part of a file is rewritten. */
-const REWRITE_PIECE = 1 << 20;
+/** Bytes per read and write when a file is copied or rewritten. */
+const PIECE_BYTES = 1 << 20;
 
 export interface HostDiskOptions {
   /**
@@ -55,7 +56,7 @@ export class HostDisk implements Disk {
   }
 
   makeDir(dir: string, isPrivate = false): void {
-    const mode = isPrivate ? 0o700 : 0o777;
+    const mode = isPrivate ? PRIVATE_FOLDER_MODE : FOLDER_MODE;
     this.#run(attempt("creating the folder", dir, makeFolders(resolve(dir), mode)));
   }
 
@@ -175,11 +176,16 @@ export class HostDisk implements Disk {
   }
 }
 
+/** The copy is durable, but its name is not yet. Faults: DISK, DISK_FULL. */
+export const copyFile = (path: string, to: string): void =>
+  runNow(attempt(`copying to ${to}`, path, copy(path, to)));
+
 // The steps below always run at once, so they may also call node:fs.
 
 /**
  * Makes a folder and its parents, each one durable. The runtimes can do it in one call, but report
- * different results, and Node reports a missing folder for a read-only file system.
+ * different results, and Node reports a missing folder for a read-only file system. Only the last
+ * folder gets `mode`, because its parents may also be for other programs.
  */
 function* makeFolders(path: string, mode = 0o777): FileSteps<void> {
   try {
@@ -200,16 +206,31 @@ function* move(path: string, to: string): FileSteps<void> {
 }
 
 function* rewrite(path: string, from: number, to: number): FileSteps<void> {
-  yield* changeFile(path, function* (handle) {
-    const spare = new Uint8Array(Math.min(REWRITE_PIECE, to - from));
-    for (let at = from; at < to;) {
-      const piece = yield* call("read", handle, at, Math.min(spare.length, to - at), spare);
-      if (piece.length === 0) break;
-      yield* call("write", handle, piece, at, false);
-      at += piece.length;
-    }
-  });
+  yield* changeFile(path, (handle) => copyBytes(handle, handle, from, to));
   yield* flushFolder(dirname(path));
+}
+
+/** The runtimes' own call would give the copy the rights that other users have on the original. */
+function* copy(path: string, to: string): FileSteps<void> {
+  const { size, mode } = yield* call("stat", path);
+  yield* call("rm", to, { force: true }); // Only a new file gets the mode.
+  const target = yield* call("open", to, "wx", (mode | 0o600) & FILE_MODE);
+  try {
+    yield* withFile(path, "r", (source) => copyBytes(source, target, 0, size));
+    yield* call("fsync", target);
+  } finally {
+    yield* call("close", target);
+  }
+}
+
+function* copyBytes(source: number, target: number, from: number, to: number): FileSteps<void> {
+  const spare = new Uint8Array(Math.min(PIECE_BYTES, to - from));
+  for (let at = from; at < to;) {
+    const piece = yield* call("read", source, at, Math.min(spare.length, to - at), spare);
+    if (piece.length === 0) break;
+    yield* call("write", target, piece, at, false);
+    at += piece.length;
+  }
 }
 
 /** Changes an old file, and makes the change durable. */
@@ -231,14 +252,11 @@ function* ownFile(path: string): FileSteps<void> {
   } catch (error) {
     if (systemCode(error) !== "EACCES") throw error;
   }
-  const copy = `${dirname(path)}/.zkpeer-copy`;
+  const draft = `${dirname(path)}/.zkpeer-copy`;
   try {
-    fs.rmSync(copy, { force: true });
-    fs.copyFileSync(path, copy);
-    fs.chmodSync(copy, (fs.statSync(path).mode & 0o777) | 0o600);
-    yield* withFile(copy, "r+", (handle) => call("fsync", handle));
-    yield* move(copy, path);
+    yield* copy(path, draft);
+    yield* move(draft, path);
   } finally {
-    fs.rmSync(copy, { force: true });
+    fs.rmSync(draft, { force: true });
   }
 }

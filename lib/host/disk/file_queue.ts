@@ -13,6 +13,7 @@ import type { Done, Flushed, Millis } from "../../ports.ts";
 import type { Ended, FileCalls } from "./file_calls.ts";
 import type { FlushWaiter } from "./flush_waiter.ts";
 import { withHandleLater } from "./handles.ts";
+import { FILE_MODE } from "./modes.ts";
 import { soon } from "../loop_work.ts";
 import { flushFolder } from "./operations.ts";
 import { runThen } from "./steps.ts";
@@ -183,7 +184,7 @@ export class FileQueue {
     withHandleLater(this.#calls, "open", [this.#path, "r+"], (error, handle) => {
       if (error === null || systemCode(error) !== "ENOENT") return opened(error, handle);
       this.#isNew = true;
-      withHandleLater(this.#calls, "open", [this.#path, "w+"], opened);
+      withHandleLater(this.#calls, "open", [this.#path, "w+", FILE_MODE], opened);
     });
   }
 

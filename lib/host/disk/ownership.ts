@@ -2,7 +2,7 @@
 // groups, access lists, capabilities and read-only mounts all count.
 
 import * as fs from "node:fs";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import process from "node:process";
 import { runTool } from "../system/tools.ts";
 
@@ -17,6 +17,20 @@ export function checkWritable(path: string): void {
   fs.accessSync(path, fs.constants.W_OK);
 }
 
+/** Whether every user of this machine can read a snapshot or a log in this folder. */
+export function isOpenToAll(dir: string): boolean {
+  const grants = (path: string, right: number): boolean => (fs.statSync(path).mode & right) !== 0;
+  const mayEnter = (path: string): boolean =>
+    grants(path, fs.constants.S_IXOTH) && (path === dirname(path) || mayEnter(dirname(path)));
+  try {
+    const names = fs.readdirSync(dir).filter((name) => /^(snapshot|log)\./.test(name));
+    return mayEnter(fs.realpathSync(dir)) &&
+      names.some((name) => grants(join(dir, name), fs.constants.S_IROTH));
+  } catch {
+    return false; // A start reports a folder that it cannot read.
+  }
+}
+
 /** The warning for root before it writes into the folders of another user or group, else null. */
 export function warningForRoot(dirs: readonly string[]): string | null {
   if (process.getuid?.() !== 0) return null;
@@ -26,10 +40,10 @@ export function warningForRoot(dirs: readonly string[]): string | null {
     const isOfGroup = gid !== 0 && (mode & fs.constants.S_IWGRP) !== 0;
     if (uid === 0 && !isOfGroup) continue;
     const [owner, cure] = uid === 0
-      ? [`group ${gid}`, "chmod -R g+w"]
+      ? [`group ${gid}`, `chgrp -R ${gid} ${dir} && chmod -R g+w`]
       : [`user ${uid}`, `chown -R ${uid}`];
-    return `${dir} belongs to ${owner}, but new files will belong to root, and a Java server ` +
-      `could not write them later; run zkpeer as the server's user, or afterwards: ${cure} ${dir}`;
+    return `${dir} belongs to ${owner}, but new files will belong to root, and the server ` +
+      `could not use them later; run zkpeer as the server's user, or afterwards: ${cure} ${dir}`;
   }
   return null;
 }

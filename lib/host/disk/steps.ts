@@ -4,6 +4,7 @@
 import { callsNow } from "./calls_now.ts";
 import type { Calls, FileCalls } from "./file_calls.ts";
 import { keepHandles, withHandleLater, withSpare } from "./handles.ts";
+import { FILE_MODE } from "./modes.ts";
 
 type Step = readonly [name: keyof Calls, args: Parameters<Calls[keyof Calls]>];
 
@@ -22,7 +23,7 @@ export function* withFile<T>(
   flags: string,
   use: (handle: number) => FileSteps<T>,
 ): FileSteps<T> {
-  const handle = yield* call("open", path, flags);
+  const handle = yield* call("open", path, flags, FILE_MODE);
   try {
     return yield* use(handle);
   } finally {
