@@ -5,8 +5,9 @@ import { describe, it } from "node:test";
 import { guestConfig } from "../../lib/peer/guest/config.ts";
 import { SimRandom } from "../../lib/sim/world.ts";
 
-const bare = { host: null, port: 9 };
 const at = (host) => ({ host, port: 9 });
+/** What the options make of a bare port. */
+const bare = at("127.0.0.1");
 
 function configOf(lines, options = {}) {
   const warnings: string[] = [];
@@ -26,7 +27,7 @@ function configOf(lines, options = {}) {
 describe("the client port of a guest", () => {
   const rows = [
     ["is shut unless asked for", ["clientPort=1", "secureClientPort=2"], {}, null, null, /^$/],
-    ["warns of all addresses", [], { client: bare }, bare, null, /without TLS on all addresses/],
+    ["has all addresses if asked", [], { client: at("0.0.0.0") }, at(null), null, /^$/],
     [
       "has the address of the option",
       ["clientPortAddress=c"],
@@ -36,20 +37,20 @@ describe("the client port of a guest", () => {
       /^$/,
     ],
     [
-      "has the address of the file",
+      "does not take the address of the file",
       ["clientPort=1", "clientPortAddress=c"],
       { client: bare },
-      at("c"),
+      bare,
       null,
       /^$/,
     ],
     [
-      "has the address of --set",
+      "does not take the address of --set",
       [],
       { client: bare, settings: ["clientPortAddress=c"] },
-      at("c"),
+      bare,
       null,
-      /^$/,
+      /clientPortAddress has no effect on an observer; use --client-port ADDR:PORT/,
     ],
     [
       "stays on loopback if members serve on one address",
@@ -57,14 +58,14 @@ describe("the client port of a guest", () => {
       { client: bare },
       at("127.0.0.1"),
       null,
-      /127.0.0.1 only/,
+      /^$/,
     ],
     [
       "has TLS if the members have no other",
       ["secureClientPort=2", "secureClientPortAddress=c"],
       { client: bare },
       null,
-      at("c"),
+      bare,
       /^$/,
     ],
     [
@@ -76,12 +77,20 @@ describe("the client port of a guest", () => {
       /^$/,
     ],
     [
-      "has TLS with --set secureClientPort",
-      [],
+      "has TLS on loopback with --set secureClientPort",
+      ["secureClientPort=2", "secureClientPortAddress=0.0.0.0"],
       { settings: ["secureClientPort=9"] },
       null,
       bare,
-      /with TLS on all/,
+      /^$/,
+    ],
+    [
+      "has TLS at the address of --set",
+      [],
+      { settings: ["secureClientPort=9", "secureClientPortAddress=c"] },
+      null,
+      at("c"),
+      /^$/,
     ],
   ] as const;
   for (const [title, lines, options, client, secureClient, warned] of rows) {
@@ -113,16 +122,16 @@ it("a guest needs the users of a member that demands SASL only for clients of it
   }
 });
 
-it("the metrics port of a guest has the address and the TLS that are set", () => {
+it("the metrics port of a guest has the address of the option, and the TLS that is set", () => {
   const lines = ["metricsProvider.httpHost=c", "metricsProvider.httpsPort=1"];
   const { prometheus } = configOf(lines, { metrics: bare });
   assert.deepEqual([prometheus?.host, prometheus?.port, prometheus?.tls?.clientAuth], [
-    "c",
+    "127.0.0.1",
     9,
     "need",
   ]);
   assert.equal(configOf(lines, { metrics: at("b") }).prometheus?.host, "b");
-  assert.match(configOf([], { metrics: bare }).warned, /metrics without TLS on all addresses/);
+  assert.equal(configOf([], { metrics: at("::") }).prometheus?.host, "");
 });
 
 it("a guest uses no file of a member", () => {

@@ -20,18 +20,14 @@ import type { Certificate } from "../../tls/certificate.ts";
 import { pemRemarks } from "../../tls/pem_certificates.ts";
 import { readTrustStore } from "../../tls/stores.ts";
 import { command, Refusal } from "../frame/command.ts";
-import { kind, oneOf, PORT } from "../frame/kinds.ts";
+import { kind, oneOf, PORT, withLoopback } from "../frame/kinds.ts";
 import type { Options } from "../frame/options.ts";
 import { DecodeSession } from "./decode.ts";
 import { OUTPUT_OPTIONS } from "./options.ts";
 import type { CliIo } from "../frame/io.ts";
 import { TapPackets } from "./tap_packets.ts";
 
-const LISTENER = kind(
-  "[ADDR:]PORT",
-  "PORT or HOST:PORT",
-  (text) => endpointOf(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text),
-);
+const LISTENER = kind("[ADDR:]PORT", "PORT or HOST:PORT", (text) => endpointOf(withLoopback(text)));
 const SERVER = kind("HOST:PORT", "HOST:PORT", (text) => {
   const to = endpointOf(text.replace(/^tls:\/\//, ""));
   return to && { to, isTls: text.startsWith("tls://") };

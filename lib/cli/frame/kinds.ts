@@ -55,6 +55,10 @@ export const oneOf = <const T extends string>(names: readonly T[], value = "NAME
 export const address = (usualPort?: number): Kind<Address> =>
   kind("HOST:PORT", "HOST:PORT", (text) => parseAddress(text, usualPort));
 
+/** For an option `[ADDR:]PORT`: a tool is open to the network only if the user names an address. */
+export const withLoopback = (text: string): string =>
+  /^\d+$/.test(text) ? `127.0.0.1:${text}` : text;
+
 export const PORT = whole(0, 65535, "PORT");
 /** A session id or a zxid. */
 export const ID = kind("ID", "a number such as 0x100000002", parseId);

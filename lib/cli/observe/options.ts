@@ -2,20 +2,28 @@
 
 import { parseAddress } from "../../base/address.ts";
 import { parseId } from "../../base/ids.ts";
-import type { HostPort } from "../../config/config.ts";
 import { CATCH_UP_MAX } from "../../peer/guest/gap.ts";
+import type { Address } from "../../ports.ts";
 import { parsePlaces, USUAL_PORTS } from "../../remote/target.ts";
 import { parseDuration, parseSize } from "../../text/amounts.ts";
-import { type Kind, kind, LOG_LEVELS, matching, SIZE, whole } from "../frame/kinds.ts";
+import {
+  type Kind,
+  kind,
+  LOG_LEVELS,
+  matching,
+  SIZE,
+  whole,
+  withLoopback,
+} from "../frame/kinds.ts";
 import type { Option, Options, Values } from "../frame/options.ts";
 import { ACCESS_OPTIONS, withoutLastComma } from "../frame/target.ts";
 
-const LISTENER: Kind<HostPort> = {
+const LISTENER: Kind<Address> = {
   value: "[ADDR:]PORT",
   rule: "must be 1 to 65535, or ADDR:PORT",
   read: (text) => {
-    const at = /^\d+$/.test(text) ? { host: null, port: Number(text) } : parseAddress(text);
-    return at !== null && at.port >= 1 && at.port <= 65535 ? at : null;
+    const at = parseAddress(withLoopback(text));
+    return at !== null && at.port >= 1 ? at : null;
   },
 };
 
@@ -134,10 +142,10 @@ export const OPTIONS = {
   keep: withBackup(KEEPING.keep),
   "keep-size": withBackup(KEEPING["keep-size"]),
   "give-up": withBackup(KEEPING["give-up"]),
-  "client-port": { kind: LISTENER, help: "also serve clients on this port" },
+  "client-port": { kind: LISTENER, help: "also serve clients there; default ADDR: 127.0.0.1" },
   "metrics-port": {
     kind: LISTENER,
-    help: "serve metrics of the whole ensemble to Prometheus on this port",
+    help: "serve metrics of the whole ensemble to Prometheus; default ADDR: 127.0.0.1",
   },
   "data-dir": {
     value: "DIR",

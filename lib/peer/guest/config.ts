@@ -1,6 +1,6 @@
 // Makes the configuration of a guest from a member's file or from a list of members. The guest uses
-// none of a member's files and ports. It opens a port only when asked, and then with the address,
-// TLS and SASL that the configuration sets for such a port.
+// none of a member's files and ports. It opens a port only when asked, and then with the TLS and
+// SASL that the configuration sets for such a port.
 
 import { isAnyHost } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
@@ -12,7 +12,7 @@ import {
   type HostPort,
   loadConfig,
 } from "../../config/config.ts";
-import type { Random } from "../../ports.ts";
+import type { Address, Random } from "../../ports.ts";
 import { drawGuestId } from "./ids.ts";
 
 /** Like any default, a file and `--set` override these. */
@@ -24,6 +24,8 @@ const SET = "--set";
 /** Keys that a guest does not use, with a hint for each. */
 const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   clientPort: "use --client-port",
+  clientPortAddress: "use --client-port ADDR:PORT",
+  "metricsProvider.httpHost": "use --metrics-port ADDR:PORT",
   "metricsProvider.httpPort": "use --metrics-port",
   dataDir: "use --data-dir",
   dataLogDir: "use --data-dir",
@@ -41,9 +43,9 @@ export interface GuestOptions {
   /** Whether the folder stays, so that the next start needs only the newest transactions. */
   readonly isKept: boolean;
   readonly catchUpMax?: number;
-  /** Where to listen. Without a host, the configuration decides. */
-  readonly client?: HostPort | null;
-  readonly metrics?: HostPort | null;
+  /** Where to listen. */
+  readonly client?: Address | null;
+  readonly metrics?: Address | null;
   /** What the user needs on the members' client ports. The guest's clients need it as well. */
   readonly demands?: { readonly tls: boolean; readonly sasl: boolean };
   /** `key=value`. */
@@ -80,7 +82,7 @@ export function guestConfig(options: GuestOptions): Config {
     dynamicConfigPath: null,
     nextMembership: null,
     clientPortUnification: read.clientPortUnification && ports.client !== null,
-    prometheus: metrics === null ? null : metricsPort(read, metrics, options),
+    prometheus: metrics === null ? null : metricsPort(read, metrics),
     readOnlyModeEnabled: false,
     observerMasterPort: 0,
     // Writes of its own clients go to its own log.
@@ -143,45 +145,32 @@ export function servesOnlyTls({ membership, clientPort, secureClientPort, tls }:
 
 function clientPorts(read: Config, options: GuestOptions): Pick<Config, "client" | "secureClient"> {
   const { client: asked = null, demands, warn } = options;
-  const members = [...read.membership.members.values()];
-  const listener = (at: HostPort, set: string | null, what: string): HostPort => {
-    // An address in a member's line is of that machine, so the guest cannot use it.
-    const isNarrowed = members.some(({ clientHost, secureClientHost }) =>
-      !isAnyHost(clientHost ?? secureClientHost ?? "::")
-    );
-    const host = at.host ?? set ?? (isNarrowed ? "127.0.0.1" : null);
-    if (at.host === null && set === null) warn?.(unnamedAddress(what, at.port, host));
-    return { host: host === null || isAnyHost(host) ? null : host, port: at.port };
-  };
-  const secure = (at: HostPort): HostPort =>
-    listener(at, read.secureClientPortAddress ?? read.clientPortAddress, "clients with TLS");
-  const given = isGiven(options, "secureClientPort") ? read.secureClient : null;
+  const given = givenSecurePort(read, options);
   if (asked !== null && (demands?.tls === true || servesOnlyTls(read))) {
     if (given !== null && given.port !== asked.port) {
       warn?.(`${SET}: secureClientPort is not opened, because --client-port is the port for TLS`);
     }
-    return { client: null, secureClient: secure(asked) };
+    return { client: null, secureClient: listener(asked) };
   }
-  return {
-    client: asked && listener(asked, read.clientPortAddress, "clients without TLS"),
-    secureClient: given && secure(given),
-  };
+  return { client: asked && listener(asked), secureClient: given && listener(given) };
 }
 
-function metricsPort(read: Config, asked: HostPort, { warn }: GuestOptions): Config["prometheus"] {
-  const { host: set = "", tls = null } = read.prometheus ?? {};
-  const host = asked.host ?? set;
-  if (host === "" && tls === null) warn?.(unnamedAddress("metrics without TLS", asked.port, null));
-  return {
-    host: isAnyHost(host) ? "" : host,
-    port: asked.port,
-    tls,
-    exportsProcess: true,
-    naming: "total",
-  };
+/** That of `--set`. An address in a member's file is for that member, so it does not count. */
+function givenSecurePort(read: Config, options: GuestOptions): Address | null {
+  if (read.secureClient === null || !isGiven(options, "secureClientPort")) return null;
+  const named = isGiven(options, "secureClientPortAddress") ? read.secureClientPortAddress : null;
+  return { host: named ?? "127.0.0.1", port: read.secureClient.port };
 }
 
-const unnamedAddress = (what: string, port: number, host: string | null): string =>
-  `port ${port} serves ${what} on ` +
-  (host === null ? "all addresses" : `${host} only, because the members serve on one address`) +
-  `; write ADDR:${port} to choose the address`;
+const listener = ({ host, port }: Address): HostPort => ({
+  host: isAnyHost(host) ? null : host,
+  port,
+});
+
+const metricsPort = (read: Config, { host, port }: Address): Config["prometheus"] => ({
+  host: isAnyHost(host) ? "" : host,
+  port,
+  tls: read.prometheus?.tls ?? null,
+  exportsProcess: true,
+  naming: "total",
+});
