@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { spansOf } from "../../lib/capture/output/fields.ts";
+import { FORMATS } from "../../lib/capture/output/formats.ts";
 import { hideSecrets } from "../../lib/capture/output/secrets.ts";
 import { loginOf } from "../../lib/capture/protocols/client_messages.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
@@ -98,27 +99,26 @@ describe("decode", () => {
   writeFileSync(file, CAPTURE);
   /** Tildes as text, in hexadecimal and in base64. */
   const LEAK = /~~~|7e ?7e ?7e|fn5\+/;
-  const ROWS = [
-    ["-v", false],
-    ["-x", false],
-    ["-f html", false],
-    ["-f jsonl --hide-secrets", false],
-    ["-v --show-secrets", true],
-    ["-x --show-secrets", true],
-    ["-f html --show-secrets", true],
-    ["-f jsonl", true],
-  ];
-  for (const [args, isShown] of ROWS) {
-    it(`${args} ${isShown ? "shows" : "hides"} secrets`, async () => {
-      const { code, out } = await runHere(["decode", ...args.split(" "), file]);
-      assert.deepEqual([code, out.includes("setACL"), LEAK.test(out)], [0, true, isShown]);
+  const STYLES = ["-v", "-x", "--json", ...[...FORMATS.keys()].map((name) => `-v -x -f ${name}`)];
+  for (const style of STYLES) {
+    it(`${style} shows secrets only with --show-secrets`, async () => {
+      const hidden = await runHere(["decode", ...style.split(" "), file]);
+      const { code, out, err } = hidden;
+      const isWhole = out.includes(style.includes("summary-json") ? "10.0.0.1" : "setACL");
+      assert.deepEqual([code, isWhole, LEAK.test(out + err)], [0, true, false]);
+      const shown = await runHere(["decode", ...style.split(" "), "--show-secrets", file]);
+      // A summary has no messages.
+      assert.deepEqual([shown.code, LEAK.test(shown.out)], [0, !style.includes("summary")]);
     });
   }
 
-  it("refuses to both show and hide secrets", async () => {
-    const { code, err } = await runHere(["decode", "--show-secrets", "--hide-secrets", file]);
-    assert.equal(code, 2);
-    assert.match(err, /--show-secrets.*--hide-secrets/);
+  it("prints no hash of the traffic of a Java ensemble, in any format", async () => {
+    writeFileSync(join(folder, "java.pcap"), captureBytes("3.9.5"));
+    const outOf = async (...args) =>
+      (await runHere(["decode", "-v", ...args, join(folder, "java.pcap")])).out;
+    const HASH = /:[\w+/]{27}=/;
+    assert.match(await outOf("--json", "--show-secrets"), HASH);
+    for (const name of FORMATS.keys()) assert.ok(!HASH.test(await outOf("-f", name)), name);
   });
 });
 

@@ -12,7 +12,6 @@ import type { Output, OutputContext } from "./output.ts";
 import { readableJson } from "../../text/safe.ts";
 
 export const jsonlOutput = (context: OutputContext): Output => ({
-  isForPrograms: true,
   show: (decoded) => readableJson(toJsonl(decoded, context.origin)) + "\n",
   end: () => "",
 });

@@ -21,8 +21,6 @@ export interface Output {
   readonly wantsMessages?: boolean;
   /** Whether the result itself contains the losses. */
   readonly hasLosses?: boolean;
-  /** Programs read the result, so it keeps secrets unless the user asks to hide them. */
-  readonly isForPrograms?: boolean;
 }
 
 /** The options of a format. */

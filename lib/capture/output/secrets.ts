@@ -3,7 +3,7 @@
 // are found by their place, because a message that is cut or malformed has no fields.
 
 import { Buffer } from "node:buffer";
-import { digestIdOf } from "../../auth/mod.ts";
+import { isNameSecret, SECRET_SCHEMES } from "../../auth/secret_ids.ts";
 import { OpCode } from "../../txn/opcodes.ts";
 import type { Decoded, Message } from "../message.ts";
 import { i32 } from "../packets/bytes.ts";
@@ -83,11 +83,10 @@ function sessionPassword(bytes: Uint8Array, at: number): Range[] {
 const asBuffer = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/**
- * Schemes, as Jute writes them, whose ids have a secret after the user's name. That of `digest` is
- * a hash without a salt. With `auth`, many people write the password itself.
- */
-const SCHEMES = ["\0\0\0\x06digest", "\0\0\0\x04auth"].map((text) => Buffer.from(text));
+/** As Jute writes them. */
+const SCHEMES = SECRET_SCHEMES.map((name) =>
+  Buffer.from([0, 0, 0, name.length, ...Buffer.from(name)])
+);
 
 /** The secrets in access lists, and in the ids that a learner sends with a client's request. */
 function secretsOfIds(bytes: Uint8Array): Range[] {
@@ -97,20 +96,12 @@ function secretsOfIds(bytes: Uint8Array): Range[] {
     for (let at = buffer.indexOf(scheme); at >= 0;) {
       const [start, end] = contentAt(bytes, at + scheme.length);
       const colon = bytes.subarray(start, end).indexOf(COLON);
-      const isWhole = colon >= 0 && isOwnHash(buffer.subarray(start, end), colon);
+      const isWhole = colon >= 0 && isNameSecret(buffer.toString("utf8", start, end));
       if (colon >= 0) ranges.push([isWhole ? start : start + colon + 1, end]);
       at = buffer.indexOf(scheme, end);
     }
   }
   return ranges;
-}
-
-/** The hashes that `DigestAuthenticationProvider.digestAlg` usually names. */
-const HASHES = ["SHA1", "SHA-256", "SHA3-256"];
-
-/** Without a colon in a credential, a server takes all of it for the user's name. */
-function isOwnHash(id: Buffer, colon: number): boolean {
-  return HASHES.some((name) => digestIdOf(id.toString("utf8", 0, colon), name) === id.toString());
 }
 
 /** A header with the lines that continue it. */

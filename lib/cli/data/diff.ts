@@ -28,7 +28,7 @@ import { warnOfLosses } from "../frame/losses.ts";
 import { MOMENT, MOMENT_BEFORE, pointText } from "../frame/moment.ts";
 import type { Values } from "../frame/options.ts";
 import { SOURCE_OPTIONS } from "../frame/saved_state.ts";
-import { aclJson, aclText, dataJson, dataText } from "../frame/show.ts";
+import { aclJson, aclText, dataJson, dataText, SHOW_SECRETS } from "../frame/show.ts";
 import { ACCESS_OPTIONS, remoteWithFlags, targetNamed } from "../frame/target.ts";
 import { withProgress, type Working } from "../frame/progress.ts";
 import { stateOf, ZNODE_PATH } from "./states.ts";
@@ -50,6 +50,7 @@ const OPTIONS = {
   to: { kind: MOMENT, fallback: "latest", help: "the second state" },
   path: { kind: ZNODE_PATH, fallback: "/", help: "compare only this subtree" },
   json: { short: "j", help: "print one JSON object per znode, with all of its data" },
+  "show-secrets": SHOW_SECRETS,
   "exit-code": { help: "exit with 4 if the states differ" },
   ...SOURCE_OPTIONS,
   ...ACCESS_OPTIONS,
@@ -103,7 +104,9 @@ that a source does not have; 10 disk.`,
       if (from.get(path) === undefined && to.get(path) === undefined) {
         throw new Refusal(`neither state has a znode ${readable(path)}`);
       }
-      const counts = await print(from, to, path, options.json ? jsonOf : textOf, io);
+      const lineOf = (pair: Pair): string =>
+        (options.json ? jsonOf : textOf)(pair, options["show-secrets"]);
+      const counts = await print(from, to, path, lineOf, io);
       if (counts === null) return 130;
       const { deleted, created, changed, unknown } = counts;
       if (unknown === 0) return deleted + created + changed > 0 && options["exit-code"] ? 4 : 0;
@@ -177,9 +180,9 @@ async function print(
   return counts;
 }
 
-const FIELD_TEXTS: Readonly<Record<Field, (content: Content) => string>> = {
+const FIELD_TEXTS: Readonly<Record<Field, (content: Content, showsSecrets: boolean) => string>> = {
   data: ({ data }) => dataText(data),
-  acl: ({ acl }) => aclText(acl),
+  acl: ({ acl }, showsSecrets) => `acl ${aclText(acl, showsSecrets)}`,
   kind: (content) => Object.values(kindJson(content)).join(" "),
 };
 
@@ -188,10 +191,10 @@ function kindJson({ kind, owner }: Content): Record<string, Json> {
   return kind === "ttl" ? { kind, ttl: ttlOf(owner) } : { kind };
 }
 
-function textOf({ path, change, fields, from, to }: Pair): string {
+function textOf({ path, change, fields, from, to }: Pair, showsSecrets: boolean): string {
   if (change === "unknown") return readable(`? ${path}`);
   const shown = (field: Field, content: Content | null): string =>
-    FIELD_TEXTS[field](present(content, "this side has the znode"));
+    FIELD_TEXTS[field](present(content, "this side has the znode"), showsSecrets);
   if (change === "changed") {
     const changes = fields.map((field) => `${shown(field, from)} -> ${shown(field, to)}`);
     return readable(`~ ${path} ${changes.join("; ")}`);
@@ -202,8 +205,9 @@ function textOf({ path, change, fields, from, to }: Pair): string {
   return readable(`${sign} ${path} ${shown("data", content)}${isUsual ? "" : ` (${kind})`}`);
 }
 
-function jsonOf({ path, change, fields, from, to }: Pair): string {
+function jsonOf({ path, change, fields, from, to }: Pair, showsSecrets: boolean): string {
   const side = (content: Content | null): Json =>
-    content && { ...dataJson(content.data), acl: aclJson(content.acl), ...kindJson(content) };
+    content &&
+    { ...dataJson(content.data), acl: aclJson(content.acl, showsSecrets), ...kindJson(content) };
   return readableJson({ change, path, fields: [...fields], from: side(from), to: side(to) });
 }

@@ -24,7 +24,17 @@ import { ID, ZXID_RANGE } from "../frame/kinds.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
 import { inspectData } from "./inspect_data.ts";
 import { adviceFor, kindOfFile } from "../frame/file_kinds.ts";
-import { nodeJson, nodeText, txnJson, txnPaths, txnSummary, txnText } from "../frame/show.ts";
+import {
+  aclJson,
+  aclText,
+  nodeJson,
+  nodeText,
+  SHOW_SECRETS,
+  txnJson,
+  txnPaths,
+  txnSummary,
+  txnText,
+} from "../frame/show.ts";
 import type { CliIo } from "../frame/io.ts";
 
 export const inspect = command({
@@ -42,6 +52,7 @@ export const inspect = command({
       help: "only matching paths: * within a segment, ** across segments",
     },
     full: { help: "print every part of a large multi, as --json does" },
+    "show-secrets": SHOW_SECRETS,
     quiet: { short: "q", help: "only check the files; print no transactions and no znodes" },
     ...SOURCE_OPTIONS,
   },
@@ -78,6 +89,7 @@ stopped while it wrote it), 1 a file is damaged, 2 wrong arguments.
       isJson,
       isQuiet,
       isFull: options.full,
+      showsSecrets: options["show-secrets"],
     };
     let isWhole = true;
     for (const name of kind === "data" ? names : names.flatMap((each) => filesIn(each, kind, io))) {
@@ -102,6 +114,7 @@ interface Wanted {
   readonly isJson: boolean;
   readonly isQuiet: boolean;
   readonly isFull: boolean;
+  readonly showsSecrets: boolean;
 }
 
 /** The files of a kind in a data directory, its version-2 or a backup; a file stands for itself. */
@@ -188,12 +201,13 @@ class Inspector {
   }
 
   #record(at: number, entry: Uint8Array): void {
-    const { sessions, paths, isJson } = this.#wanted;
+    const { sessions, paths, isJson, showsSecrets } = this.#wanted;
     const txn = this.#decoded(at, entry);
     if (sessions.size > 0 && !sessions.has(txn.header.clientId)) return;
     if (paths.length > 0 && !txnPaths(txn.body).some((path) => this.#isPath(path))) return;
     const textOf = this.#wanted.isFull ? txnText : txnSummary;
-    this.#show(isJson ? { file: this.#name, at, ...txnJson(txn) } : textOf(txn));
+    if (isJson) this.#show({ file: this.#name, at, ...txnJson(txn, true, showsSecrets) });
+    else this.#show(textOf(txn, showsSecrets));
   }
 
   #decoded(at: number, entry: Uint8Array): Txn {
@@ -209,7 +223,7 @@ class Inspector {
   }
 
   async #snapshot(size: number): Promise<boolean> {
-    const { sessions, paths, isJson } = this.#wanted;
+    const { sessions, paths, isJson, showsSecrets } = this.#wanted;
     const isAll = paths.length === 0 && this.#wanted.from === null && this.#wanted.to === null;
     let sessionCount = 0;
     let aclCount = 0;
@@ -224,13 +238,9 @@ class Inspector {
       acl: (id, list) => {
         aclCount += 1;
         if (!isAll || sessions.size > 0) return;
-        const acl = (list ?? []).map(({ perms, id }) => ({
-          perms,
-          scheme: id.scheme,
-          id: id.id,
-        }));
-        const text = acl.map((each) => `${each.scheme}:${each.id}=${each.perms}`).join(", ");
-        this.#show(isJson ? { kind: "acl", acl: Number(id), list: acl } : `acl ${id} ${text}`);
+        const acl = list ?? [];
+        if (isJson) this.#show({ kind: "acl", acl: Number(id), list: aclJson(acl, showsSecrets) });
+        else this.#show(`acl ${id} ${aclText(acl, showsSecrets, ", ")}`);
       },
       node: (path, data, acl, stat) => {
         this.#total += 1;

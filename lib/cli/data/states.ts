@@ -72,7 +72,7 @@ export function stateText(state: Lookup & State): string {
   const after = next === null
     ? endText(state)
     : follows(point.zxid, next.header.zxid)
-    ? readable(txnSummary(next, tree))
+    ? readable(txnSummary(next, false, tree))
     // The tree does not tell which znodes were protected after the gap.
     : `a gap in the logs, and then ${pointText(pointOf(next))}`;
   const folder = history !== null && hasHistories(ranges)

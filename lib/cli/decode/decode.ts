@@ -161,12 +161,10 @@ export class DecodeSession {
         return origin();
       },
     });
-    const showsSecrets = options["show-secrets"] ||
-      (this.#output.isForPrograms === true && !options["hide-secrets"]);
     const show = (decoded: Decoded): void => {
       if (!isOpen && !this.#given().accepts(decoded)) return;
       this.#isEmpty = false;
-      this.#text += this.#order.add(showsSecrets ? decoded : hideSecrets(decoded));
+      this.#text += this.#order.add(options["show-secrets"] ? decoded : hideSecrets(decoded));
     };
     const { counter = null, wantsMessages = counter === null } = this.#output;
     const listener = wantsMessages ? { message: show, incident: show } : null;

@@ -38,11 +38,7 @@ export const OUTPUT_OPTIONS = {
   json: { excludes: "format", help: "the same as --format jsonl" },
   verbose: { short: "v", help: "text: the fields of each message, and connections" },
   hex: { short: "x", help: "text: every byte with its field" },
-  "show-secrets": {
-    excludes: "hide-secrets",
-    help: "text, html: show passwords, their hashes and tokens, which are hidden by default",
-  },
-  "hide-secrets": { help: "jsonl: hide them too; by default jsonl keeps all values" },
+  "show-secrets": { help: "show passwords, their hashes and tokens in place of stars" },
   limit: { kind: whole(1, 1e9), fallback: 5000, help: "html: how many messages at most" },
   op: { value: "NAME", many: true, help: "only this op, packet type or word" },
   path: { value: "GLOB", many: true, help: "only these paths: * is any name, ** any path" },

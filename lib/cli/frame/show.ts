@@ -1,8 +1,9 @@
 // Prints a transaction or a znode as a line of text or as a JSON object. Data is printed as text if
-// it is text, otherwise as base64.
+// it is text, otherwise as base64. The hashes of passwords are hidden unless `showsSecrets`.
 
 import { Buffer } from "node:buffer";
 import { Perm } from "../../auth/acl.ts";
+import { withoutSecret } from "../../auth/secret_ids.ts";
 import { hex } from "../../base/ids.ts";
 import { parentPath } from "../../client/values.ts";
 import type { Json } from "../../codec/json.ts";
@@ -12,6 +13,9 @@ import { errorName, opName } from "../../txn/opcodes.ts";
 import { isMove, type Txn, type TxnBody, txnName } from "../../txn/txn.ts";
 
 type JsonObject = { readonly [key: string]: Json };
+
+/** The option of each command that prints access lists. */
+export const SHOW_SECRETS = { help: "show the hashes of passwords in access lists" } as const;
 
 /** In text output, longer data is cut. */
 const TEXT_MAX = 120;
@@ -23,7 +27,10 @@ const time = (millis: bigint): string => {
   return Number.isNaN(date.getTime()) ? `${millis} ms` : date.toISOString();
 };
 
-export function txnText(txn: Txn, what: string = bodyText(txn.body)): string {
+export const txnText = (txn: Txn, showsSecrets = false): string =>
+  txnLine(txn, bodyText(txn.body, showsSecrets));
+
+function txnLine(txn: Txn, what: string): string {
   const { header, digest } = txn;
   const sum = digest === null ? "" : ` digest ${hex(digest.treeDigest)}`;
   return `${time(header.time)} zxid ${hex(header.zxid)} session ${hex(header.clientId)} ` +
@@ -34,17 +41,18 @@ export function txnText(txn: Txn, what: string = bodyText(txn.body)): string {
  * As {@link txnText}, but a large multi is `of 1000 parts: 1000 delete in /app`. A write to a
  * protected znode of `tree` shows only its path, for output that may end up in logs and mails.
  */
-export function txnSummary(txn: Txn, tree?: TreeView): string {
+export function txnSummary(txn: Txn, showsSecrets: boolean, tree?: TreeView): string {
   const { body } = txn;
   if (body.kind !== "multi" || body.parts.length <= PARTS_MAX) {
-    return txnText(txn, tree && isSecret(body, tree) ? txnPaths(body).join(" ") : bodyText(body));
+    if (tree && isSecret(body, tree)) return txnLine(txn, txnPaths(body).join(" "));
+    return txnText(txn, showsSecrets);
   }
   const counts = new Map<number, number>();
   for (const { type } of body.parts) counts.set(type, (counts.get(type) ?? 0) + 1);
   const ops = [...counts].map(([type, count]) => `${count} ${opName(type)}`).join(", ");
   const paths = txnPaths(body);
   const where = paths.length === 0 ? "" : ` in ${paths.reduce(commonSubtree)}`;
-  return txnText(txn, `of ${body.parts.length} parts: ${ops}${where}`);
+  return txnLine(txn, `of ${body.parts.length} parts: ${ops}${where}`);
 }
 
 function isSecret(body: TxnBody, tree: TreeView): boolean {
@@ -66,7 +74,7 @@ function commonSubtree(one: string, other: string): string {
 }
 
 /** Without data, its length takes its place. */
-export function txnJson(txn: Txn, withData = true): JsonObject {
+export function txnJson(txn: Txn, withData: boolean, showsSecrets: boolean): JsonObject {
   const { header, body, digest } = txn;
   return {
     zxid: hex(header.zxid),
@@ -74,7 +82,7 @@ export function txnJson(txn: Txn, withData = true): JsonObject {
     cxid: header.cxid,
     time: time(header.time),
     type: txnName(txn),
-    ...(isMove(txn) ? {} : bodyJson(body, withData)),
+    ...(isMove(txn) ? {} : bodyJson(body, withData, showsSecrets)),
     digest: digest === null ? null : hex(digest.treeDigest),
   };
 }
@@ -94,7 +102,7 @@ export function txnPaths(body: TxnBody): readonly string[] {
   }
 }
 
-function bodyText(body: TxnBody): string {
+function bodyText(body: TxnBody, showsSecrets: boolean): string {
   switch (body.kind) {
     case "create":
     case "createContainer":
@@ -102,12 +110,14 @@ function bodyText(body: TxnBody): string {
       const { path, data, acl } = body.record;
       const kind = body.kind === "create" && body.record.ephemeral ? " ephemeral" : "";
       const ttl = body.kind === "createTTL" ? ` ttl ${body.record.ttl}` : "";
-      return `${path}${kind}${ttl} ${dataText(data)} ${aclText(acl)}`;
+      return `${path}${kind}${ttl} ${dataText(data)} acl ${aclText(acl, showsSecrets)}`;
     }
     case "setData":
       return `${body.record.path} version ${body.record.version} ${dataText(body.record.data)}`;
-    case "setACL":
-      return `${body.record.path} version ${body.record.version} ${aclText(body.record.acl)}`;
+    case "setACL": {
+      const { path, acl, version } = body.record;
+      return `${path} version ${version} acl ${aclText(acl, showsSecrets)}`;
+    }
     case "check":
       return `${body.record.path} version ${body.record.version}`;
     case "delete":
@@ -119,11 +129,12 @@ function bodyText(body: TxnBody): string {
     case "error":
       return errorName(body.record.err);
     case "multi":
-      return body.parts.map((part) => `[${opName(part.type)} ${bodyText(part.body)}]`).join(" ");
+      return body.parts.map(({ type, body }) => `[${opName(type)} ${bodyText(body, showsSecrets)}]`)
+        .join(" ");
   }
 }
 
-function bodyJson(body: TxnBody, withData: boolean): JsonObject {
+function bodyJson(body: TxnBody, withData: boolean, showsSecrets: boolean): JsonObject {
   switch (body.kind) {
     case "create":
     case "createContainer":
@@ -132,7 +143,7 @@ function bodyJson(body: TxnBody, withData: boolean): JsonObject {
       return {
         path,
         ...(withData ? dataJson(data) : { dataLength: data?.length ?? 0 }),
-        acl: aclJson(acl),
+        acl: aclJson(acl, showsSecrets),
         parentCVersion,
         ...(body.kind === "create" ? { ephemeral: body.record.ephemeral } : {}),
         ...(body.kind === "createTTL" ? { ttl: Number(body.record.ttl) } : {}),
@@ -148,7 +159,7 @@ function bodyJson(body: TxnBody, withData: boolean): JsonObject {
     }
     case "setACL": {
       const { path, acl, version } = body.record;
-      return { path, acl: aclJson(acl), version };
+      return { path, acl: aclJson(acl, showsSecrets), version };
     }
     case "check":
       return { path: body.record.path, version: body.record.version };
@@ -164,7 +175,7 @@ function bodyJson(body: TxnBody, withData: boolean): JsonObject {
       return {
         parts: body.parts.map((part) => ({
           type: opName(part.type),
-          ...bodyJson(part.body, withData),
+          ...bodyJson(part.body, withData, showsSecrets),
         })),
       };
   }
@@ -206,14 +217,24 @@ export function nodeJson(
   };
 }
 
-export function aclText(acl: readonly ACL[] | null): string {
-  if (acl === null) return "acl none";
-  return `acl ${acl.map(({ perms, id }) => `${id.scheme}:${id.id}=${perms}`).join(",")}`;
+export function aclText(
+  acl: readonly ACL[] | null,
+  showsSecrets: boolean,
+  separator = ",",
+): string {
+  const entries = aclJson(acl, showsSecrets);
+  return entries?.map(({ perms, scheme, id }) => `${scheme}:${id}=${perms}`).join(separator) ??
+    "none";
 }
 
-export function aclJson(acl: readonly ACL[] | null): Json {
-  if (acl === null) return null;
-  return acl.map(({ perms, id }) => ({ perms, scheme: id.scheme, id: id.id }));
+type AclJson = {
+  readonly perms: number;
+  readonly scheme: string | null;
+  readonly id: string | null;
+};
+
+export function aclJson(acl: readonly ACL[] | null, showsSecrets: boolean): AclJson[] | null {
+  return acl?.map(({ perms, id }) => ({ perms, ...showsSecrets ? id : withoutSecret(id) })) ?? null;
 }
 
 /** The data as text if all of it is printable, else null. */

@@ -19,6 +19,7 @@ const LAST_LINES_MS = 1000;
 
 export interface ChangesOptions {
   readonly withData: boolean;
+  readonly showsSecrets: boolean;
   /** Only transactions with a matching path are printed. Empty: all are. */
   readonly paths: readonly RegExp[];
   /** How many bytes of lines may wait for the reader. */
@@ -108,9 +109,9 @@ export class ChangesView implements View {
   }
 
   #print(txn: Txn, mark: Bookmark): void {
-    const { withData, bytesMax, paths } = this.#options;
+    const { withData, showsSecrets, bytesMax, paths } = this.#options;
     if (paths.length > 0 && !mayTouch(txn, paths)) return this.#lines.skipTo(mark);
-    if (this.#lines.push(readableJson(txnJson(txn, withData)), mark)) return;
+    if (this.#lines.push(readableJson(txnJson(txn, withData, showsSecrets)), mark)) return;
     this.#feed?.close();
     this.#end(
       `the reader of standard output is too slow: ${bytesMax / 2 ** 20} MiB wait for it, ` +

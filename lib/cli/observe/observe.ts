@@ -150,6 +150,7 @@ function viewOf(
   if (!options.changes) return new StatusView(context, options.every);
   return new ChangesView(context, {
     withData: options.data,
+    showsSecrets: options["show-secrets"],
     paths: options.path.map(globToRegExp),
     bytesMax: options.buffer,
     after: options.after,

@@ -16,6 +16,7 @@ import {
   withLoopback,
 } from "../frame/kinds.ts";
 import type { Option, Options, Values } from "../frame/options.ts";
+import { SHOW_SECRETS } from "../frame/show.ts";
 import { ACCESS_OPTIONS, withoutLastComma } from "../frame/target.ts";
 
 const LISTENER: Kind<Address> = {
@@ -112,6 +113,7 @@ export const OPTIONS = {
     help: "with --changes: only matching paths: * within a segment, ** across segments",
   },
   data: { needs: "changes", help: "with --changes: print the data of znodes, not only its length" },
+  "show-secrets": { needs: "changes", help: `with --changes: ${SHOW_SECRETS.help}` },
   buffer: {
     kind: BUFFER,
     fallback: "64M",
