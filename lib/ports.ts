@@ -131,6 +131,11 @@ export interface Network {
   ): Closable;
 }
 
+/** Where a listener listens. `host` is as it was asked for; if that is a name, `ip` is its address. */
+export interface BoundAddress extends Address {
+  readonly ip?: string;
+}
+
 /** One request over HTTP and its answer. Head first, then bytes, then `end`. */
 export interface HttpExchange {
   readonly method: string;
@@ -139,6 +144,8 @@ export interface HttpExchange {
   /** Names in lower case; values of repeated headers are joined. */
   readonly headers: ReadonlyMap<string, string>;
   readonly remote: Address;
+  /** The address of this machine that was called. */
+  readonly localHost: string;
   /** Owner of the caller's certificate, as in ids of the scheme x509. */
   readonly certificateName?: string;
   /**

@@ -63,6 +63,8 @@ export interface AdminView {
   /** Null while the server has no role. */
   readonly serving: ServingView | null;
   readonly metrics: Metrics;
+  /** Why words must show no paths: they have no login. Null if they may. */
+  whyHidden(): string | null;
   /** Names without `zk_`; the gauges and texts of the current role. */
   gauges(): Iterable<readonly [string, MetricValue | Double]>;
   environment(): Iterable<readonly [string, string]>;
@@ -154,13 +156,13 @@ function answerServing(word: string, view: AdminView, serving: ServingView): str
       view.metrics.reset();
       return "Server stats reset.\n";
     case "dump":
-      return dump(serving);
+      return dump(serving, withheld(word, view) ?? ephemeralText(serving));
     case "wchs":
       return wchs(serving);
     case "wchc":
-      return wchc(serving.watches());
+      return withheld(word, view) ?? wchc(serving.watches());
     case "wchp":
-      return wchp(serving.watches());
+      return withheld(word, view) ?? wchp(serving.watches());
     case "dirs": {
       const { data, log } = view.sizes();
       return `datadir_size: ${data}\nlogdir_size: ${log}\n`;
@@ -173,6 +175,12 @@ function answerServing(word: string, view: AdminView, serving: ServingView): str
     default:
       return "";
   }
+}
+
+/** The line that takes the place of a list of paths; null if the list may be shown. */
+function withheld(word: string, view: AdminView): string | null {
+  const why = view.whyHidden();
+  return why && `Paths are not shown, because ${why}. Ask the AdminServer's command ${word}.\n`;
 }
 
 function versionLines(view: AdminView, serving: ServingView): string {
@@ -237,10 +245,9 @@ function envi(view: AdminView): string {
   return `Environment:\n${lines(view.environment(), ([key, value]) => `${key}=${value}\n`)}`;
 }
 
-function dump(serving: ServingView): string {
-  return `SessionTracker dump:\n${sessionText(serving)}ephemeral nodes dump:\n${
-    ephemeralText(serving)
-  }Connections dump:\n${connectionText(serving)}`;
+function dump(serving: ServingView, ephemerals: string): string {
+  return `SessionTracker dump:\n${sessionText(serving)}ephemeral nodes dump:\n${ephemerals}` +
+    `Connections dump:\n${connectionText(serving)}`;
 }
 
 function sessionText(serving: ServingView): string {

@@ -1,55 +1,139 @@
-// Who may use the commands that change a server or copy its tree: a caller with all permissions on
-// `/`. It identifies itself by the header `Authorization: SCHEME CREDENTIAL` (operations.md 3.3).
-// While `/` is open to the world, any made-up credential is accepted, as in Java: so set an ACL on
-// `/` first.
+// Who may use the guarded commands of the AdminServer. An administrator always may: the super user,
+// or an id that `/` names with all permissions. Others may if hiding.ts finds nothing to hide from
+// them. A caller logs in by the header `Authorization: SCHEME CREDENTIAL` (operations.md 3.3).
 //
-// Must agree with handleAuthentication and handleAuthorization of Java's Commands.
+// Reads that header as Java's Commands does. Java also takes `world:anyone` for an administrator.
 
 import { authenticate, type AuthOptions, ipIdOf, Perm, permits, x509Ids } from "../auth/mod.ts";
+import { isLoopback, parseAddress } from "../base/address.ts";
 import type { ACL, Id } from "../records/data.ts";
+import { type ClientPort, whyHidden, whyShutOut } from "./hiding.ts";
+
+export interface Guard {
+  /** Even if nothing is hidden, the header must be there. So a link on a web page has no effect. */
+  readonly needsLogin: boolean;
+  /** A caller on the server's machine needs no rights. */
+  readonly admitsLoopback: boolean;
+}
+
+export interface Sender {
+  readonly headers: ReadonlyMap<string, string>;
+  /** The addresses of the connection's two ends. */
+  readonly remote: string;
+  readonly local: string;
+  readonly certificateName?: string;
+}
+
+export interface AccessOptions {
+  readonly auth: AuthOptions;
+  readonly useForwardedFor: boolean;
+  /** The hosts that the configuration gives this server. Such a name may mean loopback here. */
+  readonly ownHosts: readonly string[];
+}
+
+export interface AccessView {
+  /** Without a quorum, as last seen. Null: the server has no data. */
+  readonly lists: {
+    readonly rootAcl: readonly ACL[];
+    readonly hasProtectedZnodes: boolean;
+  } | null;
+  readonly clientPorts: readonly ClientPort[];
+}
 
 export interface Refusal {
   readonly status: number;
   readonly error: string;
 }
 
-const NOT_AUTHENTICATED: Refusal = { status: 401, error: "Not authenticated" };
+/** Keeps what the world may do below `/`, but takes its right to name administrators. */
+const NAME_ONE = "zkpeer shell --auth admin:PASSWORD setAcl / auth::cdrwa,world:anyone:cdrw";
+const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip)$/;
+const NOBODY: ACL = { perms: 0, id: { scheme: "world", id: "anyone" } };
 
-/** Null: allowed. `remote` is the address of the caller, `certificateName` its subject. */
+/** Null: allowed. */
 export function refusalOf(
-  authorization: string | undefined,
-  remote: string,
-  rootAcl: readonly ACL[] | null,
-  options: AuthOptions,
-  certificateName?: string,
+  guard: Guard,
+  sender: Sender,
+  { lists, clientPorts }: AccessView,
+  options: AccessOptions,
 ): Refusal | null {
-  if (authorization === undefined) {
-    return { status: 401, error: "Auth info is missing for the command" };
+  const { headers, local: calledHost } = sender;
+  const fromElsewhere = originRefusal(headers);
+  if (fromElsewhere !== null) return fromElsewhere;
+  const isLocal = isOnThisMachine(sender, options.ownHosts);
+  if (isLocal && guard.admitsLoopback) return null;
+  if (lists === null) {
+    return { status: 503, error: "this server has no data yet by which to check the caller" };
   }
-  const certified = certificateName === undefined ? [] : x509Ids(certificateName, options);
-  const ids = idsOf(authorization, remote, certified, options);
-  if (ids.length === 0) return NOT_AUTHENTICATED;
-  for (let bit = 1; bit <= Perm.ALL; bit <<= 1) {
-    if (!permits(rootAcl, bit, ids, options)) return { status: 403, error: "Not authorized" };
+  const ids = idsOf(sender, isLocal, options);
+  if (isAdministrator(ids, lists.rootAcl, options.auth)) return null;
+
+  const hasCertificate = ids.some(({ scheme }) => scheme === "x509");
+  const why = whyHidden(lists, options.auth) ??
+    whyShutOut(clientPorts, { isLocal, calledHost, hasCertificate });
+  if (why !== null) {
+    const error = `${why}, so only an administrator may do this; ${
+      adviceFor(guard, lists.rootAcl)
+    }`;
+    return { status: ids.length === 0 ? 401 : 403, error };
   }
-  return null;
+  if (ids.length > 0 || !guard.needsLogin) return null;
+  const isMissing = !headers.has("authorization");
+  return {
+    status: 401,
+    error: isMissing ? "Auth info is missing for the command" : "Not authenticated",
+  };
 }
 
-function idsOf(
-  authorization: string,
-  remote: string,
-  certified: readonly Id[],
-  options: AuthOptions,
-): readonly Id[] {
-  const words = authorization.split(" ");
+function isAdministrator(ids: readonly Id[], rootAcl: readonly ACL[], auth: AuthOptions): boolean {
+  // An empty list would be open to everybody.
+  const named = [NOBODY, ...rootAcl.filter(({ id }) => id.scheme !== "world")];
+  for (let bit = 1; bit <= Perm.ALL; bit <<= 1) {
+    if (!permits(named, bit, ids, { ...auth, skipACL: false })) return false;
+  }
+  return true;
+}
+
+/** The shortest way in. It tells nothing of `/` but whether anybody may set its access list. */
+function adviceFor({ admitsLoopback }: Guard, rootAcl: readonly ACL[]): string {
+  const isOpen = rootAcl.some(({ perms, id }) => id.scheme === "world" && perms & Perm.ADMIN);
+  const login = isOpen
+    ? `name one with "${NAME_ONE}", and log in as that user`
+    : "log in as an id that / names with all permissions, or as the super user, but not by SASL";
+  return admitsLoopback ? `call localhost on the server's machine, or ${login}` : login;
+}
+
+/**
+ * A proxy and a browser also connect from loopback, but for somebody else. A proxy says so in a
+ * header. A site that points its own name at loopback has that name in `Host`.
+ */
+function isOnThisMachine({ remote, headers }: Sender, ownHosts: readonly string[]): boolean {
+  if (!isLoopback(remote) || [...headers.keys()].some((name) => PROXY_HEADER.test(name))) {
+    return false;
+  }
+  const host = parseAddress(headers.get("host") ?? "localhost", 80)?.host.toLowerCase();
+  if (host === undefined) return false;
+  return isLoopback(host) || ownHosts.some((own) => own.toLowerCase() === host);
+}
+
+/** Empty without a valid login. Its address or certificate counts only if it uses that scheme. */
+function idsOf(sender: Sender, isLocal: boolean, options: AccessOptions): readonly Id[] {
+  const { headers, remote, certificateName } = sender;
+  const words = (headers.get("authorization") ?? "").split(" ");
   while (words.length > 1 && words.at(-1) === "") words.pop(); // as Java's split does
   const [scheme, credential] = words;
   if (words.length > 2) return [];
+  const known: Id[] = [];
+  if (scheme === "ip") {
+    const forwardedFor = options.useForwardedFor ? headers.get("x-forwarded-for") : undefined;
+    const address = callerOf(remote, forwardedFor);
+    // An entry for loopback does not mean those who only come through it.
+    known.push({ scheme, id: isLoopback(address) && !isLocal ? "" : ipIdOf(address) });
+  } else if (scheme === "x509" && certificateName !== undefined) {
+    known.push(...x509Ids(certificateName, options.auth));
+  }
   const bytes = credential === undefined ? null : new TextEncoder().encode(credential);
-  // A caller has its address or its certificate as an id only when it uses that scheme.
-  const known: Id[] = scheme === "ip" ? [{ scheme: "ip", id: ipIdOf(remote) }] : [];
-  if (scheme === "x509") known.push(...certified);
-  const { ok, ids } = authenticate(scheme, bytes, known, options);
+  const { ok, ids } = authenticate(scheme, bytes, known, options.auth);
   return ok ? ids : [];
 }
 

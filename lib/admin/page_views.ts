@@ -4,15 +4,13 @@
 import type { DiskObstacle } from "../base/errors.ts";
 import type { SessionId, Sid, Zxid } from "../base/ids.ts";
 import type { Address } from "../ports.ts";
-import type { ACL } from "../records/data.ts";
 import type { UsagePage } from "../usage/report.ts";
 import type { AdminView, ServingView } from "./four_letter.ts";
 import type { Flaw } from "./outlook.ts";
+import type { AccessView } from "./page_auth.ts";
 
 /** What a serving server reports on pages. */
 export interface ServingPages extends ServingView {
-  /** The ACL of `/`: a caller with all permissions on it may take and restore snapshots. */
-  rootAcl(): readonly ACL[] | null;
   /**
    * Monotonic ms to the sessions that expire then; empty on a server that does not expire sessions.
    */
@@ -75,8 +73,7 @@ export interface PagesView extends AdminView {
   readonly serving: ServingPages | null;
   /** Null for a standalone server. */
   readonly member: MemberView | null;
-  /** The access list of `/`, also without a quorum. Null: open to all. Unknown: it has no data. */
-  lastRootAcl(): readonly ACL[] | null | "unknown";
+  access(): AccessView;
   /** Rows of `configuration`, with the names on that page. */
   configuration(): Iterable<readonly [string, string | number]>;
   /** The file as read at start, without secrets; null when there was no file. */

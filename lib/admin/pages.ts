@@ -6,7 +6,7 @@
 // code but no reason, we give the reason.
 
 import type { FourLetterWords } from "./four_letter.ts";
-import { callerOf, originRefusal, refusalOf } from "./page_auth.ts";
+import { refusalOf, type Sender } from "./page_auth.ts";
 import type { PagesView } from "./page_views.ts";
 import {
   type Asked,
@@ -65,29 +65,23 @@ export class AdminPages {
     return this.#run(route, name, { request, parameters, view, nowMono, options, words, limits });
   }
 
+  /**
+   * Why a visitor of the console may not see the page `usage`; null if it may. The console asks the
+   * members from this machine, so they cannot tell from where the visitor has come.
+   */
+  usageRefusal(visitor: Sender, login: string, view: PagesView): string | null {
+    const headers = new Map(visitor.headers).set("authorization", login);
+    const guard = { needsLogin: false, admitsLoopback: false };
+    return refusalOf(guard, { ...visitor, headers }, view.access(), this.#options)?.error ?? null;
+  }
+
   #run(route: Route, name: string, asked: Asked): Page {
-    const { request, view: { serving, lastRootAcl } } = asked;
-    const { needs } = route;
-    if (serving === null && (needs === "serving" || needs === "rights")) {
+    const { request, view } = asked;
+    if (view.serving === null && route.needs === "serving") {
       return failed(route.isOwn ? 503 : 200, name, NOT_SERVING);
     }
-    if (needs === "rights" || needs === "last rights") {
-      const rootAcl = serving === null ? lastRootAcl() : serving.rootAcl();
-      if (rootAcl === "unknown") {
-        return failed(503, name, "this server has no data yet by which to check the caller");
-      }
-      const { headers, remote } = request;
-      const { useForwardedFor, auth } = this.#options;
-      const forwarded = useForwardedFor ? headers.get("x-forwarded-for") : undefined;
-      const refusal = originRefusal(headers) ?? refusalOf(
-        headers.get("authorization"),
-        callerOf(remote, forwarded),
-        rootAcl,
-        auth,
-        request.certificateName,
-      );
-      if (refusal !== null) return failed(refusal.status, name, refusal.error);
-    }
+    const refusal = route.guard && refusalOf(route.guard, request, view.access(), this.#options);
+    if (refusal) return failed(refusal.status, name, refusal.error);
     const { names: [primary], method } = route;
     if (method !== null && (request.method === "POST") !== (method === "POST")) {
       return failed(405, primary, `${primary} needs the method ${method}`);

@@ -1,11 +1,11 @@
 // What the AdminServer serves: a row for each page, with its names, method, guard and handler. A
 // handler that needs the disk or the body of the request returns an order.
 
-import type { AuthOptions } from "../auth/mod.ts";
 import type { Sid } from "../base/ids.ts";
 import { SECONDS_KEPT } from "../usage/report.ts";
 import type { FourLetterWords } from "./four_letter.ts";
 import { fields, fieldsOf, type Json } from "./json.ts";
+import type { AccessOptions, Guard, Sender } from "./page_auth.ts";
 import {
   addConnections,
   addStats,
@@ -18,25 +18,20 @@ import {
 import type { PagesView, ServingPages } from "./page_views.ts";
 import { LIVE, type Probe, readinessOf } from "./readiness.ts";
 
-export interface PagesOptions {
+export interface PagesOptions extends AccessOptions {
   /** The path of the commands, for example `/commands`. */
   readonly commandUrl: string;
-  readonly auth: AuthOptions;
   readonly snapshotEnabled: boolean;
   readonly restoreEnabled: boolean;
   /** A snapshot without its zxid inside cannot be restored. */
   readonly serializeLastZxid: boolean;
   readonly rateLimitIntervalMs: number;
-  readonly useForwardedFor: boolean;
 }
 
-export interface PageRequest {
+export interface PageRequest extends Sender {
   readonly method: string;
   /** Path and query as sent. */
   readonly target: string;
-  readonly headers: ReadonlyMap<string, string>;
-  readonly remote: string;
-  readonly certificateName?: string;
 }
 
 /** The result of a request: a response, or an order for the code that has the disk. */
@@ -65,11 +60,9 @@ export interface Route {
   readonly names: readonly string[];
   /** Null: both. */
   readonly method: "GET" | "POST" | null;
-  /**
-   * `rights`: the server serves, and the caller has all permissions on `/`. `last rights`: without
-   * a quorum, the last access list that the server has seen counts.
-   */
-  readonly needs: "nothing" | "serving" | "rights" | "last rights";
+  readonly needs: "nothing" | "serving";
+  /** Without one, anybody may ask. Then the page must show no path and change nothing. */
+  readonly guard?: Guard;
   readonly answer: (asked: Asked) => Page;
   /** Java has no such page, so its refusal without a quorum need not have Java's status 200. */
   readonly isOwn?: boolean;
@@ -85,6 +78,13 @@ const route = (
 ): Route => ({ names, method, needs, answer });
 
 const own = (row: Route): Route => ({ ...row, isOwn: true });
+
+const guarded = (guard: Guard) => (row: Route): Route => ({ ...row, guard });
+/** Java gives these to anybody, so its callers send no login. */
+const hidden = guarded({ needsLogin: false, admitsLoopback: false });
+const withLogin = guarded({ needsLogin: true, admitsLoopback: false });
+/** These show no data and change none, and whoever runs the server needs them. */
+const withLoginOrLocal = guarded({ needsLogin: true, admitsLoopback: true });
 
 const getAlways = (names: string[], fill: (page: Map<string, Json>, view: PagesView) => void) =>
   route(names, "GET", "nothing", ({ view }) => {
@@ -106,8 +106,10 @@ export const ROUTES: readonly Route[] = [
   route(["/health/live"], null, "nothing", () => probed(LIVE)),
   route(["/health/ready"], null, "nothing", ready),
   route(["get_trace_mask", "gtmk"], "GET", "nothing", getTraceMask),
-  route(["set_trace_mask", "stmk"], "GET", "nothing", setTraceMask),
-  get(["connection_stat_reset", "crst"], (_page, _view, serving) => serving.resetConnections()),
+  hidden(route(["set_trace_mask", "stmk"], "GET", "nothing", setTraceMask)),
+  hidden(get(["connection_stat_reset", "crst"], (_page, _view, serving) => {
+    serving.resetConnections();
+  })),
   get(["configuration", "conf", "config"], (page, view) => {
     for (const [key, value] of view.configuration()) page.set(key, value);
   }),
@@ -122,7 +124,7 @@ export const ROUTES: readonly Route[] = [
     page.set("datadir_size", data);
     page.set("logdir_size", log);
   }),
-  get(["dump"], (page, _view, serving) => {
+  hidden(get(["dump"], (page, _view, serving) => {
     const expiries = fields();
     for (const [mono, ids] of serving.expiries()) expiries.set(String(Math.floor(mono)), ids);
     const ephemerals = fields();
@@ -132,7 +134,7 @@ export const ROUTES: readonly Route[] = [
     }
     page.set("expiry_time_to_session_ids", expiries);
     page.set("session_id_to_ephemeral_paths", ephemerals);
-  }),
+  })),
   getAlways(["environment", "env", "envi"], (page, view) => {
     for (const [key, value] of view.environment()) page.set(key, value);
   }),
@@ -169,38 +171,38 @@ export const ROUTES: readonly Route[] = [
     page.set("synced_observers", observers.filter(({ isSynced }) => isSynced).length);
     page.set("observers", observers.filter(({ isSynced }) => isSynced).map(observerRow));
   }),
-  get(["observer_connection_stat_reset", "orst"], (_page, { member }) => {
+  hidden(get(["observer_connection_stat_reset", "orst"], (_page, { member }) => {
     member?.resetObservers();
-  }),
-  route(["reload"], "POST", "last rights", () => ({ kind: "reload" })),
-  route(["restore", "rest"], "POST", "rights", restore),
+  })),
+  withLoginOrLocal(route(["reload"], "POST", "nothing", () => ({ kind: "reload" }))),
+  withLogin(route(["restore", "rest"], "POST", "serving", restore)),
   get(["ruok"], () => {}),
   get(["server_stats", "srvr"], addStats),
-  own(route(["set_observer_master"], "POST", "rights", moveObserver)),
-  route(["shed_connections", "shed"], "POST", "rights", () => ({ kind: "shed" })),
-  route(["snapshot", "snap"], "GET", "rights", snapshot),
-  own(route(["step_down"], "POST", "rights", stepDown)),
+  withLogin(own(route(["set_observer_master"], "POST", "serving", moveObserver))),
+  withLogin(route(["shed_connections", "shed"], "POST", "serving", () => ({ kind: "shed" }))),
+  withLogin(route(["snapshot", "snap"], "GET", "serving", snapshot)),
+  withLoginOrLocal(own(route(["step_down"], "POST", "serving", stepDown))),
   get(["stats", "stat"], (page, view, serving) => {
     addStats(page, view, serving);
     addConnections(page, serving, true);
   }),
   // The word `srst` also resets metrics and proposal sizes; Java's page does not.
-  get(["stat_reset", "srst"], (_page, _view, serving) => serving.resetCounts()),
+  hidden(get(["stat_reset", "srst"], (_page, _view, serving) => serving.resetCounts())),
   getAlways(["system_properties", "sysp"], (page, view) => {
     const sorted = [...view.properties()].sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
     for (const [key, value] of sorted) page.set(key, value);
   }),
-  own(route(["usage"], "GET", "rights", usage)),
+  withLogin(own(route(["usage"], "GET", "serving", usage))),
   get(["voting_view"], (page, { member }) => void page.set("current_config", votersRow(member))),
-  get(["watches", "wchc"], (page, _view, serving) => {
+  hidden(get(["watches", "wchc"], (page, _view, serving) => {
     const bySession = fields();
     const room = new PathRoom(page);
     for (const [id, paths] of room.open(serving.watches())) {
       bySession.set(idKey(id), paths.filter((path) => room.takes(path)));
     }
     page.set("session_id_to_watched_paths", bySession);
-  }),
-  get(["watches_by_path", "wchp"], (page, _view, serving) => {
+  })),
+  hidden(get(["watches_by_path", "wchp"], (page, _view, serving) => {
     const byPath = new Map<string, Json[]>();
     const room = new PathRoom(page);
     for (const [id, paths] of room.open(serving.watches())) {
@@ -211,7 +213,7 @@ export const ROUTES: readonly Route[] = [
       }
     }
     page.set("path_to_session_ids", byPath);
-  }),
+  })),
   get(["watch_summary", "wchs"], (page, _view, serving) => {
     const { connections, paths, total } = serving.watchCounts();
     page.set("num_connections", connections);

@@ -29,8 +29,9 @@ export const stepDown = command({
         `port of the leader's AdminServer; by default that in the zoo.cfg, or ${USUAL_PORTS.admin}`,
     },
   },
-  more: "The leader must be a zkpeer with an AdminServer, and the caller needs all permissions " +
-    "on /, which --sasl cannot show. The exit code is 0 only when the wanted member leads.",
+  more: "The leader must be a zkpeer with an AdminServer. If the ensemble hides anything, " +
+    "name localhost on the leader's machine, or be an administrator, which --sasl cannot show. " +
+    "The exit code is 0 only when the wanted member leads.",
   async run(options, io, words) {
     const end = (code: number, text: string): number => {
       if (code === 0) io.stdout.write(`${text}\n`);

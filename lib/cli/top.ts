@@ -41,8 +41,8 @@ export const top = command({
     json: { excludes: "once", help: "print all rows as JSON and end" },
     ...ENSEMBLE_OPTIONS,
   },
-  more: "zkpeer members need their AdminServer, and the caller needs all permissions on /, " +
-    "which --sasl cannot show. Java members tell only their connections. " +
+  more: "zkpeer members need their AdminServer. If the ensemble hides anything, the caller must " +
+    "be an administrator, which --sasl cannot show. Java members tell only their connections. " +
     "The exit code is 0 if every member has told what it can, and else 1.",
   async run(options, io, words) {
     const target = ensembleOf(options, io, words);

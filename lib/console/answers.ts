@@ -4,6 +4,7 @@
 import { nameOf } from "../admin/sight.ts";
 import { type Status, statusOf } from "../admin/status.ts";
 import { isZkError } from "../client/errors.ts";
+import type { UsageRefusal } from "../peer/operators/admin.ts";
 import type { Millis } from "../ports.ts";
 import { sessionsOf } from "../remote/facts.ts";
 import type { Monitor } from "../remote/monitor.ts";
@@ -62,8 +63,8 @@ export class Answerer {
     this.#sessions = shared(target, () => this.#allSessions());
   }
 
-  /** Rejects with {@link Declined}. */
-  async answer(question: Question): Promise<Answers[keyof Answers]> {
+  /** Rejects with {@link Declined}. `usageRefusal` is that of the AdminServer that was visited. */
+  async answer(question: Question, usageRefusal?: UsageRefusal): Promise<Answers[keyof Answers]> {
     switch (question.ask) {
       case "status":
         return await this.#status();
@@ -74,7 +75,7 @@ export class Answerer {
         return { rows: found.slice(0, SESSION_ROWS), count: found.length, unknown };
       }
       case "usage":
-        return await this.#usageFor(question);
+        return await this.#usageFor(question, usageRefusal);
       case "znode":
         return await this.#visit(question, (visit) => readZnode(visit, question));
       case "search":
@@ -103,12 +104,14 @@ export class Answerer {
   }
 
   /** The members check the visitor's login at each question. */
-  async #usageFor({ login }: Question): Promise<UsageView> {
+  async #usageFor({ login }: Question, usageRefusal?: UsageRefusal): Promise<UsageView> {
     if (login?.scheme === "sasl") {
       throw new Declined(403, "an AdminServer takes no SASL login; log in with digest");
     }
+    const digest = login ?? ANONYMOUS;
+    const refusal = usageRefusal?.(`digest ${digest.user}:${digest.password}`);
     const { members } = await this.#status();
-    const caller = { digest: login ?? ANONYMOUS, hasCertificate: false, advice: "log in above" };
+    const caller = { digest, hasCertificate: false, advice: "log in above", refusal };
     const usage = await this.#counted(() =>
       this.#usage.read(members, this.#monitor.serving, caller, USAGE_SECONDS)
     );

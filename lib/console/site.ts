@@ -4,6 +4,7 @@
 import * as z from "zod/mini";
 import { originRefusal } from "../admin/page_auth.ts";
 import { parseAddress } from "../base/address.ts";
+import type { UsageRefusal } from "../peer/operators/admin.ts";
 import { smallBody } from "../peer/operators/small_body.ts";
 import type { HttpExchange } from "../ports.ts";
 import { Monitor } from "../remote/monitor.ts";
@@ -25,7 +26,7 @@ export interface SiteOptions extends ConsoleData {
   readonly failed: (error: unknown) => void;
 }
 
-const QUESTION = z.object({
+export const QUESTION = z.object({
   ask: z.enum(["status", "sessions", "usage", "znode", "search"]),
   path: z.prefault(z.string(), "/"),
   find: z.prefault(z.string(), ""),
@@ -41,7 +42,7 @@ const QUESTION = z.object({
 export function consoleSite(
   target: Target,
   options: SiteOptions,
-): (exchange: HttpExchange) => void {
+): (exchange: HttpExchange, usageRefusal?: UsageRefusal) => void {
   const { asking, charts, treeRefusal } = options;
   const answerer = new Answerer(target, new Monitor(target, asking), treeRefusal);
   const page = htmlPage({
@@ -52,7 +53,7 @@ export function consoleSite(
     data: { treeRefusal } satisfies ConsoleData,
     isLive: true,
   });
-  const respond = async (exchange: HttpExchange): Promise<void> => {
+  const respond = async (exchange: HttpExchange, usageRefusal?: UsageRefusal): Promise<void> => {
     checkSender(exchange, options);
     const { method, target } = exchange;
     if (!/^\/(console)?(\?|$)/.test(target)) {
@@ -67,10 +68,11 @@ export function consoleSite(
     if (question === undefined) {
       throw new Declined(400, 'the body must be a question such as {"ask":"status"}');
     }
-    send(exchange, 200, "application/json", JSON.stringify(await answerer.answer(question)));
+    const answer = await answerer.answer(question, usageRefusal);
+    send(exchange, 200, "application/json", JSON.stringify(answer));
   };
-  return (exchange) =>
-    void respond(exchange).catch((error) => {
+  return (exchange, usageRefusal) =>
+    void respond(exchange, usageRefusal).catch((error) => {
       if (error instanceof Declined) {
         return send(exchange, error.status, "text/plain", `${error.message}\n`);
       }

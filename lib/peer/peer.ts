@@ -16,7 +16,7 @@ import type { Zxid } from "../base/ids.ts";
 import { assert } from "../base/assert.ts";
 import { atOnce, type Steps } from "../base/steps.ts";
 import type {
-  Address,
+  BoundAddress,
   Clock,
   Disk,
   Done,
@@ -170,7 +170,8 @@ export class Peer implements RoleContext {
   readonly #ports: PeerPorts;
   /** Alarm of the server and the store. */
   readonly #clock: Clock;
-  clientAddress: Address | null = null;
+  clientAddress: BoundAddress | null = null;
+  secureClientAddress: BoundAddress | null = null;
   /** Null before the start, and on a guest. */
   selfTest: SelfTest | null = null;
   /** One for plain connections and one for TLS. Each listens only if it has an address. */
@@ -728,7 +729,8 @@ export class Peer implements RoleContext {
         bound: (bound) => {
           const at = listenerText(bound);
           this.note("info", "client", `listening for clients${secure ? " with TLS" : ""}`, { at });
-          if (!secure) this.clientAddress = bound;
+          if (secure) this.secureClientAddress = bound;
+          else this.clientAddress = bound;
           if (secure) this.#handler.secureBound?.(bound.port);
           else this.#handler.bound?.(bound.port);
         },

@@ -49,10 +49,8 @@ export async function askToStepDown(remote: Remote, asked: StepDownAsked): Promi
   if (typeof error !== "string") {
     return { kind: "unknown", why: trouble?.why ?? "its answer has no result" };
   }
-  if (status === 401 || status === 403) {
-    return refused("the caller needs all permissions on /; log in with --auth or --key-store");
-  }
-  return refused(error);
+  const advice = status === 401 || status === 403 ? " (log in with --auth or --key-store)" : "";
+  return refused(error + advice);
 }
 
 /** The leader's AdminServer, or why it was not found and what to do. */

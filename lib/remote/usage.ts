@@ -1,5 +1,5 @@
-// Asks all members who does what. A zkpeer gives its account on the page `usage`, to a caller with
-// all permissions on `/`. Any other member is asked for `cons` and `wchs`.
+// Asks all members who does what. A zkpeer gives its account on the page `usage`, which is guarded
+// (admin/page_auth.ts). Any other member is asked for `cons` and `wchs`.
 
 import { gaugeOf } from "../admin/facts.ts";
 import { adminPortIn } from "../admin/outlook.ts";
@@ -27,6 +27,8 @@ export interface Caller {
   readonly hasCertificate: boolean;
   /** How this caller can give a login. */
   readonly advice: string;
+  /** Why it gets no account, if that is known before a member is asked. */
+  readonly refusal?: string | null;
 }
 
 type ServingMember = SeenMember & { readonly probe: Probe };
@@ -120,6 +122,7 @@ export class UsageReader {
     caller: Caller,
     seconds: number,
   ): Promise<UsagePage | string> {
+    if (caller.refusal) return `it gave no account: ${caller.refusal} (${caller.advice})`;
     const found = await this.#findAdmin(seen);
     if (typeof found === "string") return found;
     const { admin, network } = found;
@@ -129,11 +132,10 @@ export class UsageReader {
     const request = { page: `usage?seconds=${seconds}`, login, within: this.#within };
     const { status, body, trouble } = await askAdmin({ ...remote, network }, admin, request);
     if (trouble !== null) return `its AdminServer gave no account: ${trouble.why}`;
-    if (status === 401 || status === 403) {
-      return `its account needs a login with all permissions on /; ${caller.advice}`;
-    }
     const page = readUsagePage(body);
-    return typeof page === "string" ? `it gave no account: ${page}` : page;
+    if (typeof page !== "string") return page;
+    const advice = status === 401 || status === 403 ? ` (${caller.advice})` : "";
+    return `it gave no account: ${page}${advice}`;
   }
 
   /** The port that the member names comes first. The given one may lead there through a proxy. */

@@ -3,8 +3,6 @@
 
 import type { ConnectionLine } from "../base/connection_line.ts";
 import type { SessionId, Zxid } from "../base/ids.ts";
-import type { ACL } from "../records/data.ts";
-import { ROOT } from "../tree/nodes.ts";
 import type { UsagePage } from "../usage/report.ts";
 import { Connection } from "./connection.ts";
 import type { TrackedSession } from "./sessions.ts";
@@ -155,11 +153,6 @@ export class Inspection {
   usage(lastMs: number): UsagePage | null {
     const report = this.#state.accounting.report(lastMs);
     return report && { ...report, state: this.#state.surveys.report() };
-  }
-
-  rootAcl(): readonly ACL[] | null {
-    const { tree } = this.#state;
-    return tree.acl(ROOT);
   }
 
   /** Sessions that this server expires, by the monotonic time at which they end. */

@@ -13,6 +13,7 @@ import { type HeapTable, keyBytes, TextMap } from "./text_map.ts";
 /** The number that means "no list": open to the world. */
 export const OPEN_ACL_ID = -1;
 const ID_MAX = 0x7ffffffe;
+const ALL_PERMS = 31;
 
 /** The list of a node whose real list is missing: only a super user has access. */
 const LOST: readonly ACL[] = [{ perms: 0, id: { scheme: "world", id: "anyone" } }];
@@ -26,6 +27,7 @@ interface Entry extends NumberedList {
   /** How many lists were added before it. */
   readonly serial: number;
   readonly key: string;
+  readonly isProtective: boolean;
   uses: number;
 }
 
@@ -33,6 +35,8 @@ export class AclStore implements HeapTable {
   heapBytes = 0;
   /** How many lists were ever added. */
   added = 0;
+  /** How many znodes have a list that refuses the world something. */
+  protectedCount = 0;
   readonly #byId = new LargeMap<number, Entry>();
   readonly #byKey = new TextMap<Entry>();
   #last: Entry | null = null;
@@ -49,12 +53,12 @@ export class AclStore implements HeapTable {
     if (list === null) return OPEN_ACL_ID;
     const last = this.#last;
     if (last !== null && last.uses > 0 && isSame(last.list, list)) {
-      last.uses += 1;
+      this.#count(last, 1);
       return last.id;
     }
     const key = keyOf(list);
     const entry = this.#byKey.get(key) ?? this.#add(this.#freeNumber(), list, key);
-    entry.uses += 1;
+    this.#count(entry, 1);
     this.#last = entry;
     return entry.id;
   }
@@ -64,7 +68,7 @@ export class AclStore implements HeapTable {
     if (id === OPEN_ACL_ID) return;
     const entry = this.#byId.get(id);
     assert(entry !== undefined, "the list of a used number is known");
-    entry.uses += 1;
+    this.#count(entry, 1);
   }
 
   /** Counts one use less. An unused list is removed. */
@@ -72,7 +76,7 @@ export class AclStore implements HeapTable {
     if (id === OPEN_ACL_ID) return;
     const entry = this.#byId.get(id);
     assert(entry !== undefined && entry.uses > 0, "a list is dropped as often as it was used");
-    entry.uses -= 1;
+    this.#count(entry, -1);
     if (entry.uses === 0) this.#forget(entry);
   }
 
@@ -126,13 +130,20 @@ export class AclStore implements HeapTable {
     for (const entry of this.#byId.values()) if (entry.uses === 0) this.#forget(entry);
   }
 
+  #count(entry: Entry, change: number): void {
+    entry.uses += change;
+    if (entry.isProtective) this.protectedCount += change;
+  }
+
   #freeNumber(): number {
     do this.#highest = this.#highest % ID_MAX + 1; while (this.#byId.has(this.#highest));
     return this.#highest;
   }
 
   #add(id: number, list: readonly ACL[], key: string): Entry {
-    const entry: Entry = { id, list: list.map(copyOf), serial: this.added++, key, uses: 0 };
+    const isProtective = worldPerms(list) !== ALL_PERMS;
+    const serial = this.added++;
+    const entry: Entry = { id, list: list.map(copyOf), serial, key, isProtective, uses: 0 };
     this.heapBytes += bytesOf(entry);
     this.#byId.set(id, entry);
     this.#byKey.set(key, entry);
@@ -146,6 +157,14 @@ export class AclStore implements HeapTable {
     this.#byKey.delete(entry.key);
     if (this.#last === entry) this.#last = null;
   }
+}
+
+/** What a list allows everybody. A null or empty one allows all. */
+export function worldPerms(list: readonly ACL[] | null): number {
+  if (list === null || list.length === 0) return ALL_PERMS;
+  let all = 0;
+  for (const { perms, id } of list) if (id.scheme === "world" && id.id === "anyone") all |= perms;
+  return all & ALL_PERMS;
 }
 
 /** The objects of one element of a list, without its text. */

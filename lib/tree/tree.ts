@@ -13,6 +13,7 @@ import type { ACL, StatPersisted } from "../records/data.ts";
 import type { TxnHeader } from "../records/txn.ts";
 import { ErrorCode, OpCode } from "../txn/opcodes.ts";
 import { isRefusedMulti, type Txn, type TxnBody, type TxnPart } from "../txn/txn.ts";
+import { worldPerms } from "./acl_store.ts";
 import { NodeStore } from "./node_store.ts";
 import { TreeDump } from "./dump.ts";
 import { DigestCheck, type TreeDifference } from "./digest_check.ts";
@@ -93,6 +94,13 @@ export class Tree extends TreeView {
     const store = this.store;
     store.locate(path);
     store.make(path, new Uint8Array(0), store.acls.use(acl), freshStat(0n, 0n, 0n, aversion));
+  }
+
+  /** Whether the world lacks a permission somewhere. The config is read-only in every tree. */
+  get hasProtectedZnodes(): boolean {
+    const config = this.get(CONFIG_PATH);
+    const isUsual = config !== undefined && worldPerms(this.acl(config)) === worldPerms(READ_ONLY);
+    return this.store.acls.protectedCount > (isUsual ? 1 : 0);
   }
 
   /** What the present znodes need, with their access lists and quotas. */

@@ -5,7 +5,7 @@ import { hostname } from "node:os";
 import { FourLetterWords } from "../admin/four_letter.ts";
 import { isAnyHost } from "../base/address.ts";
 import { consoleSite, send } from "../console/site.ts";
-import type { AdministeredServer } from "../peer/operators/admin.ts";
+import type { AdministeredServer, UsageRefusal } from "../peer/operators/admin.ts";
 import type { Address, HttpExchange, Trace } from "../ports.ts";
 import { askMember } from "../remote/words.ts";
 import { chartLibrary } from "./chart_library.ts";
@@ -19,6 +19,7 @@ const sites = new WeakMap<Address, Site>();
 export function serveConsole(
   exchange: HttpExchange,
   server: AdministeredServer,
+  usageRefusal: UsageRefusal,
   note: Trace["note"],
 ): void {
   const bound = server.clientAddress;
@@ -28,7 +29,7 @@ export function serveConsole(
   }
   const site = sites.get(bound) ?? siteOf(server, bound, note);
   sites.set(bound, site);
-  site(exchange);
+  site(exchange, usageRefusal);
 }
 
 function siteOf(server: AdministeredServer, bound: Address, note: Trace["note"]): Site {

@@ -13,16 +13,18 @@ const INSTEAD = "zkpeer console shows the same";
 let loading: Promise<typeof import("./admin_console.ts")> | null = null;
 
 export function consoleOnDemand(note: Trace["note"]): PeerPorts["console"] {
-  return (exchange, server) => {
+  return (exchange, server, usageRefusal) => {
     if (loading === null && !hasHandles(HANDLES_NEEDED)) {
       return refuse(exchange, 503, "too few file handles are free for the console now");
     }
     // Without `as string`, Deno would read the modules at each start.
     loading ??= import("./admin_console.ts" as string);
-    loading.then(({ serveConsole }) => serveConsole(exchange, server, note)).catch((error) => {
-      note("error", "admin", "the console cannot be loaded", { why: String(error) });
-      refuse(exchange, 500, "the console cannot be loaded, and the server's log says why");
-    });
+    loading.then((loaded) => loaded.serveConsole(exchange, server, usageRefusal, note)).catch(
+      (error) => {
+        note("error", "admin", "the console cannot be loaded", { why: String(error) });
+        refuse(exchange, 500, "the console cannot be loaded, and the server's log says why");
+      },
+    );
   };
 }
 

@@ -23,6 +23,7 @@ function viewOf(server: FakeServer | null): AdminView {
     version: VERSION,
     serving: server?.server.inspection ?? null,
     metrics: new Metrics(),
+    whyHidden: () => null,
     gauges: () => server?.server.inspection.gauges() ?? [],
     environment: () => [["zookeeper.version", VERSION], ["host.name", "here"]],
     settings: () => [["clientPort", 2181], ["serverId", 0]],

@@ -1,4 +1,4 @@
-// The AdminServer's pages as text: commands and aliases, layout, permissions, limits.
+// The AdminServer's pages as text: commands and aliases, layout, limits.
 // peer/admin_test.ts tests a real server over HTTP, soak/admin_test.ts compares it with Java's.
 
 import assert from "node:assert/strict";
@@ -6,15 +6,13 @@ import { describe } from "node:test";
 import { FourLetterWords } from "../../lib/admin/four_letter.ts";
 import { fields, jsonText } from "../../lib/admin/json.ts";
 import { Metrics } from "../../lib/admin/metrics.ts";
-import { callerOf, refusalOf } from "../../lib/admin/page_auth.ts";
 import type { MemberView, PagesView } from "../../lib/admin/page_views.ts";
 import { AdminPages } from "../../lib/admin/pages.ts";
 import { type Page, type PageRequest, type PagesOptions, ROUTES } from "../../lib/admin/routes.ts";
-import { DEFAULT_AUTH, digestIdOf } from "../../lib/auth/mod.ts";
+import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
 import { withoutSecrets } from "../../lib/config/secrets.ts";
-import type { ACL } from "../../lib/records/data.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
-import { FakeServer } from "../support/fakes/server.ts";
+import { FakeServer, OPEN } from "../support/fakes/server.ts";
 import { it } from "../support/fakes/story.ts";
 
 const OPTIONS: PagesOptions = {
@@ -25,6 +23,7 @@ const OPTIONS: PagesOptions = {
   serializeLastZxid: true,
   rateLimitIntervalMs: 300_000,
   useForwardedFor: false,
+  ownHosts: [],
 };
 const ANYBODY = { authorization: "digest a:b" };
 const BODY = { ...ANYBODY, "content-length": "9" };
@@ -50,7 +49,11 @@ class World {
       metrics: this.metrics,
       member: this.member,
       slowFlushes: 3,
-      lastRootAcl: () => "unknown",
+      whyHidden: () => null,
+      access: () => ({
+        lists: serving && { rootAcl: OPEN, hasProtectedZnodes: false },
+        clientPorts: [{ host: "", needsCertificate: false }],
+      }),
       gauges: () => serving?.gauges() ?? [["peer_state", "looking"]],
       environment: () => [["host.name", "here"]],
       settings: () => [],
@@ -69,6 +72,7 @@ class World {
       target,
       headers: new Map(Object.entries(headers)),
       remote: "10.0.0.7",
+      local: "10.0.0.1",
     };
     return this.pages.answer(request, this.view(), this.now);
   }
@@ -400,7 +404,7 @@ describe("while nobody serves", () => {
     }
   });
   it("a guarded page refuses with 503, unless it is Java's and must answer as there", () => {
-    const guarded = ROUTES.filter(({ needs }) => needs.endsWith("rights"));
+    const guarded = ROUTES.filter(({ guard }) => guard?.needsLogin);
     const statuses = guarded.map(({ names: [name], method }) => {
       const page = new World(null).ask(`/commands/${name}`, ANYBODY, method);
       assert.ok(page.body.get("error"), name);
@@ -425,49 +429,6 @@ describe("while nobody serves", () => {
       error: null,
     });
     assert.equal((server.json("env") as Record<string, unknown>)["host.name"], "here");
-  });
-});
-
-describe("who may take and restore snapshots", () => {
-  const anyone: ACL[] = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
-  const owner: ACL[] = [{ perms: 31, id: { scheme: "digest", id: digestIdOf("root:pw") } }];
-  const net: ACL[] = [{ perms: 31, id: { scheme: "ip", id: "10.0.0.0/24" } }];
-  const partly: ACL[] = [{ perms: 15, id: { scheme: "world", id: "anyone" } }];
-  const rows: [string, string | undefined, readonly ACL[], number | null][] = [
-    ["no header", undefined, anyone, 401],
-    ["any invented user, if the root is open", "digest a:b", anyone, null],
-    ["three parts", "digest a b", anyone, 401],
-    ["two spaces", "digest  a:b", anyone, 401],
-    ["a space at the end", "digest a:b ", anyone, null],
-    ["a scheme without a credential", "digest", anyone, 401],
-    ["an unknown scheme", "nope a:b", anyone, 401],
-    ["world", "world anyone", anyone, 401],
-    ["a certificate over plain HTTP", "x509", anyone, 401],
-    ["the address", "ip", anyone, null],
-    ["another user", "digest a:b", owner, 403],
-    ["the owner", "digest root:pw", owner, null],
-    ["an address in the list", "ip", net, null],
-    ["a name, if only addresses are listed", "digest root:pw", net, 403],
-    ["all but one permission", "digest a:b", partly, 403],
-  ];
-  for (const [who, header, acl, status] of rows) {
-    it(`${who}: ${status ?? "allowed"}`, () => {
-      const refusal = refusalOf(header, "10.0.0.7", acl, DEFAULT_AUTH);
-      assert.equal(refusal?.status ?? null, status);
-    });
-  }
-  it("a super user is always allowed, and so is everybody when lists are skipped", () => {
-    const superDigest = digestIdOf("super:pw");
-    const options = { ...DEFAULT_AUTH, superDigest };
-    assert.equal(refusalOf("digest super:pw", "1.2.3.4", owner, options), null);
-    const open = { ...DEFAULT_AUTH, skipACL: true };
-    assert.equal(refusalOf("digest a:b", "1.2.3.4", owner, open), null);
-  });
-  it("the last address of X-Forwarded-For counts if the proxy is trusted", () => {
-    assert.equal(callerOf("9.9.9.9", undefined), "9.9.9.9");
-    assert.equal(callerOf("9.9.9.9", "1.1.1.1, 10.0.0.3"), "10.0.0.3");
-    const headers = { authorization: "ip", "x-forwarded-for": "10.0.0.3" };
-    assert.equal(world({ useForwardedFor: true }).ask("/commands/snap", headers).kind, "snapshot");
   });
 });
 

@@ -11,6 +11,8 @@ import { inPlace } from "../support/servers/zkpeer_process.ts";
 import { eventually } from "../support/until.ts";
 
 const HOST = "127.0.0.1";
+/** Such a request has none of the rights of loopback. */
+const PROXIED = { via: "1.1 proxy" };
 
 async function withServer(work, { settings = {}, ...start } = {}) {
   const [adminPort] = await freePorts(1, HOST);
@@ -25,8 +27,8 @@ async function withServer(work, { settings = {}, ...start } = {}) {
       const isKept = (old) => !lines.some((line) => line.split("=")[0] === old.split("=")[0]);
       fs.writeFileSync(place.cfgFile, [...first.split("\n").filter(isKept), ...lines].join("\n"));
     };
-    const reload = async (authorization = "digest ann:pw", method = "POST") => {
-      const headers = authorization === null ? {} : { authorization };
+    const reload = async (authorization = "digest ann:pw", method = "POST", more = {}) => {
+      const headers = authorization === null ? more : { authorization, ...more };
       const answer = await fetch(`http://${HOST}:${adminPort}/commands/reload`, {
         method,
         headers,
@@ -111,9 +113,9 @@ describe("reload", () => {
       assert.match((await reload()).error, /zoo.cfg is missing/);
       edit("maxClientCnxns=7");
       await (await client()).setAcl("/", [digestAcl("ann", "pw")]);
-      const callers = [[null], ["digest bob:pw"], [undefined, "GET"]];
+      const callers = [[null, "POST"], ["digest bob:pw", "POST"], [undefined, "GET"]];
       for (const [at, caller] of callers.entries()) {
-        assert.equal((await reload(...caller)).status, [401, 403, 405][at]);
+        assert.equal((await reload(...caller, PROXIED)).status, [401, 403, 405][at]);
       }
       assert.match(await word("conf"), /^maxClientCnxns=60$/m);
       assert.equal((await reload()).applied.length, 1);
@@ -162,6 +164,7 @@ describe("reload", () => {
       const member = ["initLimit=5", "syncLimit=5"].concat(
         [1, 2].map((sid) => `server.${sid}=${HOST}:${ports.pop()}:${ports.pop()}`),
       );
+      const fromAfar = (login) => reload(login, "POST", PROXIED);
       const startAlone = async () => {
         edit(...member);
         const alone = start({ args: ["--myid", "1"] });
@@ -170,8 +173,9 @@ describe("reload", () => {
         return alone;
       };
       const open = await startAlone();
-      assert.equal((await reload(null)).status, 401);
-      assert.equal((await reload("digest bob:pw")).status, 200, "the default list lets anybody");
+      assert.equal((await fromAfar(null)).status, 401);
+      assert.equal((await reload(null)).status, 200, "loopback needs no login");
+      assert.equal((await fromAfar("digest bob:pw")).status, 403, "the client port is on loopback");
       await open.stop();
 
       fs.writeFileSync(cfgFile, standalone);
@@ -180,13 +184,14 @@ describe("reload", () => {
       await (await client()).setAcl("/", [digestAcl("ann", "pw")]);
       await again.stop();
       const alone = await startAlone();
-      assert.equal((await reload("digest bob:pw")).status, 403);
-      const { applied, needs_restart } = await reload();
+      assert.equal((await fromAfar("digest bob:pw")).status, 403);
+      const { applied, needs_restart } = await fromAfar();
       assert.deepEqual([applied.length, needs_restart], [1, []]);
       await eventually(() => alone.log().includes("DEBUG"));
       await alone.stop();
       fs.rmSync(`${dataDir}/version-2`, { recursive: true });
       await startAlone();
-      assert.equal((await reload()).status, 503);
+      assert.equal((await fromAfar()).status, 503);
+      assert.equal((await reload(null)).status, 200);
     }));
 });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http";
+import { createServer, request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
@@ -108,11 +108,11 @@ describe("zkpeer step-down", () => {
 
   it("sends no password to the same member of another ensemble", async () => {
     const heard = [];
-    const other = createServer((request, response) => {
-      heard.push(request.headers.authorization);
+    const other = createServer((asked, response) => {
+      heard.push(asked.headers.authorization);
       const own = `"client_port": ${leader().port}, "server_id": ${sidOf(leader())}`;
       const voters = `"server_addresses": ["127.0.0.1:1"]`;
-      response.end(`{${request.url.endsWith("/conf") ? own : voters}, "error": null}`);
+      response.end(`{${asked.url.endsWith("/conf") ? own : voters}, "error": null}`);
     });
     await new Promise((done) => other.listen(0, "127.0.0.1", done));
     const more = ["--admin-port", `${other.address().port}`, "--auth", "admin:secret"];
@@ -120,14 +120,26 @@ describe("zkpeer step-down", () => {
     assert.deepEqual([...new Set(heard)], [undefined]);
   });
 
-  it("needs all permissions on the root, and makes the named member lead", async () => {
+  it("needs an administrator beyond loopback, and makes the named member lead", async () => {
     await zk.auth("digest", "admin:secret");
     await zk.setAcl("/", [{ perms: 31, id: { scheme: "auth", id: "" } }]);
-    await refuses(1, /needs all permissions on \/; log in with --auth/);
-    await refuses(1, /needs all permissions/, "--auth", "admin:wrong");
-    await refuses(1, /printable ASCII/, "--auth", "admin:a\r\nb");
-    const { code, out } = await run("--auth", "admin:secret", "--to", "1");
-    assert.deepEqual([code, sidOf(leader()), states], [0, 1, []], out);
+    const proxy = createServer(({ method, url: path, headers }, response) => {
+      const to = { host: "127.0.0.1", port: leader().adminPort, method, path, agent: false };
+      request({ ...to, headers: { ...headers, via: "1.0 proxy" } }, (answer) => {
+        answer.pipe(response.writeHead(answer.statusCode));
+      }).end();
+    });
+    await new Promise((done) => proxy.listen(0, "127.0.0.1", done));
+    const afar = ["--admin-port", `${proxy.address().port}`];
+    try {
+      await refuses(1, /only an administrator .*; call localhost .*log in with --auth/, ...afar);
+      await refuses(1, /only an administrator/, ...afar, "--auth", "admin:wrong");
+      await refuses(1, /printable ASCII/, "--auth", "admin:a\r\nb");
+      const { code, out } = await run(...afar, "--auth", "admin:secret", "--to", "1");
+      assert.deepEqual([code, sidOf(leader()), states], [0, 1, []], out);
+    } finally {
+      proxy.close();
+    }
   });
 
   it("refuses when the others could not take over", async () => {

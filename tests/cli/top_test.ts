@@ -89,7 +89,11 @@ describe("top of three members on one host", () => {
   it("gets no path without all permissions on /, and says how to log in", async () => {
     for (const { code, out } of await Promise.all([top(), top("--auth", "ann:wrong")])) {
       assert.equal(code, 1);
-      assert.match(out, /member 2: its account needs a login with all permissions on \/; log in/);
+      assert.match(
+        out,
+        /member 2: it gave no account: some znodes are protected, so only an admin/,
+      );
+      assert.match(out.replaceAll(/\s+/g, " "), /log in with --auth or --key-store/);
       assert.doesNotMatch(out, /private/);
     }
     const page = (head: string) => http(ensemble.adminPorts[0], `GET /commands/${head}`);
@@ -106,7 +110,7 @@ describe("top of three members on one host", () => {
       const ask = (login) => http(port, "POST / HTTP/1.0", JSON.stringify({ ask: "usage", login }));
       assert.match(await ask(login), /"name":"\/private"/);
       const anonymous = await ask(null);
-      assert.match(anonymous, /needs a login/);
+      assert.match(anonymous, /only an administrator may do this; log in as/);
       assert.doesNotMatch(anonymous, /private/);
     }));
   });

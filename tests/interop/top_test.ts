@@ -89,7 +89,7 @@ describe("top of a mixed ensemble", { skip: javaUnavailable() ?? false }, () => 
     try {
       await page.shows("#verdict", "healthy");
       await page.enter("[href='#top']");
-      await page.shows("#top-gaps", "needs a login with all permissions on /");
+      await page.shows("#top-gaps", "log in as an id that / names with all permissions");
       assert.equal(await page.run("document.body.textContent.includes('onerror=alert')"), false);
       await page.type("#top-user", "ann");
       await page.enter("#top-password", "pw");
@@ -102,7 +102,7 @@ describe("top of a mixed ensemble", { skip: javaUnavailable() ?? false }, () => 
       await page.emulate(400, 800, "dark");
       await eventually(() => page.run("document.documentElement.scrollWidth <= 400"));
       await page.enter("#top-login [type=reset]");
-      await page.shows("#top-gaps", "needs a login");
+      await page.shows("#top-gaps", "only an administrator");
       assert.equal(await page.run("document.body.textContent.includes('onerror=alert')"), false);
       const troubles = ["Runtime.exceptionThrown", "Page.javascriptDialogOpening"];
       assert.deepEqual(troubles.flatMap(page.events), []);

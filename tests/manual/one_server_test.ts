@@ -20,8 +20,7 @@ it("settings.md shows the answer to a reload, and what --check-config prints", (
     await server.waitServing();
     const [url] = await eventually(() => /http:\S+\/commands/.exec(server.log()), server.log);
     writeFileSync(cfgFile, "log.level=info,election=debug\ntickTime=600\n", { flag: "a" });
-    const headers = { authorization: "digest admin:secret" };
-    const answer = await fetch(`${url}/reload`, { method: "POST", headers });
+    const answer = await fetch(`${url}/reload`, { method: "POST" });
     page.sample("needs_restart").assertShows(await answer.text());
     await server.stop();
 

@@ -203,6 +203,7 @@ describe("a snapshot whose client has disconnected", () => {
     const exchange: HttpExchange & { pieces: number; hasEnded: boolean } = {
       method: "GET",
       target: "/commands/snapshot",
+      localHost: "127.0.0.1",
       headers: new Map(Object.entries(AUTH)),
       remote: { host: "127.0.0.1", port: 1 },
       onDrained: () => {},
@@ -237,6 +238,7 @@ describe("a snapshot whose client has disconnected", () => {
     try {
       peer.start();
       await until(() => peer.store.lastSnapshot !== null, "the snapshot of the start");
+      await until(() => peer.clientAddress !== null, "the client port");
       const [gone, patient] = [asking(), asking()];
       asked(gone);
       gone.onGone();

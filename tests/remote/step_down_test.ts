@@ -93,8 +93,8 @@ describe("a request to step down", () => {
 
   const ANSWERS = [
     ["the leader's reason", httpAnswer({ error: "no quorum" }), /^refused: no quorum$/],
-    ["a wrong login", httpAnswer({ error: "" }, 401), /^refused: the caller needs all/],
-    ["too few rights", httpAnswer({ error: "" }, 403), /^refused: the caller needs all/],
+    ["a wrong login", httpAnswer({ error: "no" }, 401), /^refused: no \(log in with --auth/],
+    ["too few rights", httpAnswer({ error: "no" }, 403), /^refused: no \(log in with --auth/],
     ["an answer without a result", httpAnswer({}), /^unknown: its answer has no result/],
     ["a missing answer", null, /^unknown: .*in time/],
   ];

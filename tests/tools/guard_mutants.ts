@@ -14,9 +14,37 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "the account of usage is public",
     "admin/routes.ts",
-    'route(["usage"], "GET", "rights", usage)',
-    'route(["usage"], "GET", "serving", usage)',
-    "cli/top",
+    'withLogin(own(route(["usage"], "GET", "serving", usage)))',
+    'own(route(["usage"], "GET", "serving", usage))',
+    "cli/admin_access",
+  ],
+  [
+    "the world counts as an administrator",
+    "admin/page_auth.ts",
+    'rootAcl.filter(({ id }) => id.scheme !== "world")',
+    "rootAcl",
+    "cli/admin_access",
+  ],
+  [
+    "four-letter words show protected paths",
+    "admin/four_letter.ts",
+    "withheld(word, view) ?? wchc(",
+    "wchc(",
+    "cli/admin_access",
+  ],
+  [
+    "the console lends its way to the client port",
+    "remote/usage.ts",
+    "if (caller.refusal) return",
+    "if (false) return",
+    "cli/admin_access",
+  ],
+  [
+    "a site that points its name at loopback has the rights of loopback",
+    "admin/page_auth.ts",
+    "return isLoopback(host) || ",
+    "return true || ",
+    "admin/page_auth",
   ],
   [
     "the console lends its login for the account of usage",
@@ -860,8 +888,8 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "anybody may reload a member that has no quorum",
     "admin/pages.ts",
-    'needs === "rights" || needs === "last rights"',
-    'needs === "rights" || (needs === "last rights" && serving !== null)',
+    "route.guard && refusalOf(",
+    "view.serving && route.guard && refusalOf(",
     "cli/reload",
   ],
   [

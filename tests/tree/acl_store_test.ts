@@ -105,6 +105,21 @@ describe("loading", () => {
     assert.deepEqual(readDump(dumpWhole(tree)).acls[2], [10n, acl(2)]);
   });
 
+  test("knows whether a znode is protected, apart from a read-only config", () => {
+    const isProtected = (...nodes: [string, bigint][]) =>
+      load([[1n, OPEN], [2n, acl(1)], [3n, acl(15)]], [["/zookeeper", 1n], ...nodes])
+        .hasProtectedZnodes;
+    assert.equal(isProtected(["/a", 1n]), false);
+    assert.equal(isProtected(["/zookeeper/config", 2n]), false);
+    assert.equal(isProtected(["/zookeeper/config", 3n]), true);
+    assert.equal(isProtected(["/zookeeper/config", 2n], ["/a", 2n]), true);
+    assert.equal(isProtected(["/zookeeper/config", 1n], ["/a", 2n]), true);
+    assert.equal(isProtected(["/a", 9n]), true, "a missing list");
+    const tree = load([[2n, acl(1)]], [["/a", 2n]]);
+    tree.apply(txnOf(deletePart("/a"), { zxid: 1n }), false);
+    assert.equal(tree.hasProtectedZnodes, false);
+  });
+
   test("two numbers for one list become one, and any number is accepted", () => {
     const tree = load(
       [[1n, OPEN], [2n, OPEN], [1n << 40n, acl(1)], [-7n, acl(2)], [3n, null]],

@@ -29,7 +29,8 @@ spec:
   selector:
     matchLabels: { app: zk }
 ---
-# The admin, quorum and election ports each give the whole tree to a caller without a login.
+# The quorum and election ports give the whole tree to a caller without a login. So does the admin
+# port, while no znode is protected.
 # A port that is not listed here is closed too. The kubelet's probes always pass.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

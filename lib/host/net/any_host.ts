@@ -4,14 +4,14 @@
 import process from "node:process";
 import { addressText, isAnyHost } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
-import type { Address, Closable } from "../../ports.ts";
+import type { Address, BoundAddress, Closable } from "../../ports.ts";
 import { procText } from "../system/proc.ts";
 import { listenFault } from "../system_errors.ts";
 import { type IpFlags, listenerAddress } from "./address_order.ts";
 
 export const ALL_IPV4 = "0.0.0.0";
 
-type Ready = (bound: Address | Fault) => void;
+type Ready = (bound: BoundAddress | Fault) => void;
 
 /** Empty: IPv4 and IPv6. On a machine without IPv6, the runtimes then listen on IPv4. */
 export function boundHost(host: string, isIpv4Only: boolean): string {
@@ -37,6 +37,7 @@ export function listenAsJava(
   listen: (at: Address, ready: Ready) => Closable,
 ): Closable {
   const opened: Closable[] = [];
+  const isForAll = boundHost(at.host, false) === "";
   let isClosed = false;
   const close = (): void => {
     isClosed = true;
@@ -48,10 +49,11 @@ export function listenAsJava(
         close();
         ready(bound);
       } else if (others.length > 0) open(others, bound.port);
-      else ready({ host: at.host, port: bound.port });
+      else if (isForAll || host === at.host) ready({ host: at.host, port: bound.port });
+      else ready({ host: at.host, port: bound.port, ip: host });
     }));
   };
-  if (boundHost(at.host, false) === "") open(anyHosts, at.port);
+  if (isForAll) open(anyHosts, at.port);
   else {
     listenerAddress(at.host, flags, (address) => {
       if (isClosed) return;

@@ -142,6 +142,7 @@ class NodeExchange implements HttpExchange {
   readonly target: string;
   readonly headers: ReadonlyMap<string, string>;
   readonly remote: Address;
+  readonly localHost: string;
   readonly certificateName?: string;
   onDrained: () => void = () => {};
   onGone: () => void = () => {};
@@ -167,8 +168,9 @@ class NodeExchange implements HttpExchange {
         Array.isArray(value) ? value.join(", ") : value ?? "",
       ]),
     );
-    const { remoteAddress, remotePort } = request.socket;
+    const { localAddress, remoteAddress, remotePort } = request.socket;
     this.remote = { host: plainHost(remoteAddress), port: remotePort ?? 0 };
+    this.localHost = plainHost(localAddress);
     this.certificateName = certificateNames.get(request.socket);
     awaitUntilClosed(response);
     response.on("drain", () => this.onDrained());

@@ -30,12 +30,19 @@ import { removeUploads, Upload } from "./restore.ts";
 import { smallBody } from "./small_body.ts";
 import { adminPagesOptions } from "../settings.ts";
 
+/** Why the visitor may not see the page `usage` with this header `Authorization`; null if it may. */
+export type UsageRefusal = (login: string) => string | null;
+
 export interface AdminServers {
   readonly http: Http;
   readonly disk: Disk;
   readonly note: Trace["note"];
   /** Serves the console, which is a client of the ensemble and so lives outside the server. */
-  readonly console?: (exchange: HttpExchange, server: AdministeredServer) => void;
+  readonly console?: (
+    exchange: HttpExchange,
+    server: AdministeredServer,
+    usageRefusal: UsageRefusal,
+  ) => void;
   /** Absent if the server was not started from a file. */
   readonly configSource?: ConfigSource;
   newClock(): Clock;
@@ -136,10 +143,10 @@ export class AdminServer {
   };
 
   #answer(exchange: HttpExchange): void {
-    const { method, target, headers, remote, certificateName } = exchange;
-    const request = { method, target, headers, remote: remote.host, certificateName };
-    const view = this.#server.operator.pagesView();
-    const page = this.#pages.answer(request, view, this.#clock.now().mono);
+    const { method, target, headers, remote, localHost: local, certificateName } = exchange;
+    const request = { method, target, headers, remote: remote.host, local, certificateName };
+    const { operator } = this.#server;
+    const page = this.#pages.answer(request, operator.pagesView(), this.#clock.now().mono);
     switch (page.kind) {
       case "snapshot":
         return this.#snapshot(exchange, page.streams);
@@ -153,8 +160,12 @@ export class AdminServer {
       case "stepDown":
         return this.#stepDown(exchange, page.successor);
       case "console":
-        if (this.#ports.console !== undefined) return this.#ports.console(exchange, this.#server);
-        return send(exchange, text(404, "this server has no console\n"));
+        if (!this.#ports.console) return send(exchange, text(404, "this server has no console\n"));
+        return this.#ports.console(
+          exchange,
+          this.#server,
+          (login) => this.#pages.usageRefusal(request, login, operator.pagesView()),
+        );
       default:
         return send(exchange, page);
     }

@@ -3,6 +3,7 @@
 // do so themselves.
 
 import { type AdminView, FourLetterWords } from "../../admin/four_letter.ts";
+import { whyHidden } from "../../admin/hiding.ts";
 import { buildDate } from "../../admin/java_text.ts";
 import { lostLine } from "../../admin/lost_history.ts";
 import { Metrics } from "../../admin/metrics.ts";
@@ -11,9 +12,10 @@ import { hex } from "../../base/ids.ts";
 import { VERSION as OWN_VERSION, ZOOKEEPER_VERSION } from "../../base/version.ts";
 import { processLine } from "../../admin/process_mark.ts";
 import type { ProcessFamily, PrometheusView } from "../../admin/prometheus.ts";
+import type { AccessView } from "../../admin/page_auth.ts";
 import type { PagesView } from "../../admin/page_views.ts";
 import { treeLine } from "../../admin/tree_mark.ts";
-import type { Address } from "../../ports.ts";
+import type { BoundAddress } from "../../ports.ts";
 import type { Inspection } from "../../server/inspect.ts";
 import type { Server } from "../../server/server.ts";
 import type { Tally } from "../../server/stats.ts";
@@ -27,6 +29,7 @@ import type { ClientHold } from "../client_hold.ts";
 import type { EnsembleMember } from "../member.ts";
 import type { MemoryWatch } from "../memory_watch.ts";
 import type { SelfTest } from "../self_test/self_test.ts";
+import { authOptions, clientPortsAt } from "../settings.ts";
 import type { LateLoop } from "./late_loop.ts";
 import { memberGauges, memberView } from "./member_view.ts";
 
@@ -63,7 +66,8 @@ export interface ShownServer {
   readonly tree: Tree | null;
   /** Null on a standalone server. */
   readonly ensemble: EnsembleMember | null;
-  readonly clientAddress?: Address | null;
+  readonly clientAddress?: BoundAddress | null;
+  readonly secureClientAddress?: BoundAddress | null;
   readonly guest?: Guest | null;
   readonly selfTest?: SelfTest | null;
 }
@@ -151,13 +155,13 @@ export class Operator {
 
   /** For the AdminServer. */
   pagesView(): PagesView {
-    const { config, ensemble, store, server, tree } = this.#shown;
+    const { config, ensemble, store, server } = this.#shown;
     server?.inspection.readClock();
     return {
       ...this.#view(),
       serving: this.#serving(),
       member: ensemble === null ? null : memberView(ensemble, config),
-      lastRootAcl: () => tree !== null && tree.lastZxid > 0n ? tree.acl(ROOT) : "unknown",
+      access: () => this.#access(),
       diskObstacle: () => store.diskObstacle,
       flaws: () => this.#shown.selfTest?.outlook.flaws ?? [],
       slowFlushes: this.#slowFlushes,
@@ -171,6 +175,18 @@ export class Operator {
           ? null
           : { zxid: last.zxid, seconds: Math.floor(wall / 1000) };
       },
+    };
+  }
+
+  #access(): AccessView {
+    const { config, server, clientAddress: plain, secureClientAddress: secure } = this.#shown;
+    const tree = server?.tree ?? this.#shown.tree;
+    const hasData = tree !== null && (server !== null || tree.lastZxid > 0n);
+    return {
+      lists: hasData
+        ? { rootAcl: tree.aclShown(ROOT), hasProtectedZnodes: tree.hasProtectedZnodes }
+        : null,
+      clientPorts: clientPortsAt(config, plain?.ip ?? plain?.host, secure?.ip ?? secure?.host),
     };
   }
 
@@ -206,12 +222,13 @@ export class Operator {
 
   #view(): AdminView {
     this.#catchUp();
-    const { store } = this.#shown;
+    const { config, server, store } = this.#shown;
     const serving = this.#serving();
     return {
       version: VERSION,
       serving,
       metrics: this.meters,
+      whyHidden: () => server && whyHidden(server.tree, authOptions(config)),
       gauges: () => this.#gauges(serving),
       environment: () => this.#facts?.environment(VERSION) ?? [],
       settings: () => this.#settings(),

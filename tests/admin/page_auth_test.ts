@@ -1,0 +1,159 @@
+// Who may use a guarded command of the AdminServer. cli/admin_access_test.ts asks real servers.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { callerOf, refusalOf } from "../../lib/admin/page_auth.ts";
+import { ROUTES } from "../../lib/admin/routes.ts";
+import { DEFAULT_AUTH, digestIdOf } from "../../lib/auth/mod.ts";
+
+const entry = (scheme, id, perms = 31) => ({ perms, id: { scheme, id } });
+const ANYONE = [entry("world", "anyone")];
+const OWNER = [entry("digest", digestIdOf("root:pw"))];
+const NET = [entry("ip", "10.0.0.0/24")];
+const PARTLY = [entry("world", "anyone", 15)];
+const ALL_ADDRESSES = { host: "", needsCertificate: false };
+const ON_LOOPBACK = { remote: "127.0.0.1", local: "127.0.0.1" };
+
+/** By default: a snapshot from another machine, of an ensemble that hides nothing. */
+function refusal(authorization, {
+  command = "snapshot",
+  rootAcl = ANYONE,
+  isProtected = rootAcl !== ANYONE,
+  lists = { rootAcl, hasProtectedZnodes: isProtected },
+  clientPorts = [ALL_ADDRESSES],
+  auth = {},
+  headers = {},
+  useForwardedFor = false,
+  ...sender
+} = {}) {
+  const all = new Map(Object.entries({ ...headers, ...authorization && { authorization } }));
+  return refusalOf(
+    ROUTES.find(({ names }) => names.includes(command)).guard,
+    { remote: "10.0.0.7", local: "10.0.0.1", ...sender, headers: all },
+    { lists, clientPorts },
+    { auth: { ...DEFAULT_AUTH, x509Enabled: true, ...auth }, useForwardedFor, ownHosts: ["ZK1"] },
+  );
+}
+
+function rows(title, all) {
+  describe(title, () => {
+    for (const [who, authorization, facts, status] of all) {
+      it(`${who}: ${status ?? "allowed"}`, () =>
+        assert.equal(refusal(authorization, facts)?.status ?? null, status));
+    }
+  });
+}
+
+rows("a snapshot of an ensemble that hides nothing", [
+  ["no header", undefined, {}, 401],
+  ["any invented user", "digest a:b", {}, null],
+  ["three parts", "digest a b", {}, 401],
+  ["two spaces", "digest  a:b", {}, 401],
+  ["a space at the end", "digest a:b ", {}, null],
+  ["a scheme without a credential", "digest", {}, 401],
+  ["an unknown scheme", "nope a:b", {}, 401],
+  ["world", "world anyone", {}, 401],
+  ["a certificate over plain HTTP", "x509", {}, 401],
+  ["the address", "ip", {}, null],
+  [
+    "anybody, if lists are skipped",
+    "digest a:b",
+    { rootAcl: OWNER, auth: { skipACL: true } },
+    null,
+  ],
+]);
+
+const superDigest = digestIdOf("super:pw");
+const SASL_ONLY = { enforcedSchemes: ["sasl"] };
+
+rows("a snapshot of protected znodes", [
+  ["an invented user, if the root is open", "digest a:b", { isProtected: true }, 403],
+  ["an invented user, if the root has an empty list", "digest a:b", { rootAcl: [] }, 403],
+  ["loopback", "ip", { isProtected: true, ...ON_LOOPBACK }, 403],
+  ["another user", "digest a:b", { rootAcl: OWNER }, 403],
+  ["the owner", "digest root:pw", { rootAcl: OWNER }, null],
+  ["the owner beside the world", "digest root:pw", { rootAcl: [...PARTLY, ...OWNER] }, null],
+  ["the super user", "digest super:pw", { rootAcl: OWNER, auth: { superDigest } }, null],
+  ["an address in the list", "ip", { rootAcl: NET }, null],
+  ["a name, if only addresses are listed", "digest root:pw", { rootAcl: NET }, 403],
+  ["all but one permission", "digest a:b", { rootAcl: PARTLY }, 403],
+  ["a user whom the world gives the rest", "digest a:b", {
+    rootAcl: [...PARTLY, entry("digest", digestIdOf("a:b"), 16)],
+  }, 403],
+]);
+
+rows("a snapshot where clients must log in", [
+  ["an invented user", "digest a:b", { auth: SASL_ONLY }, 403],
+  ["an invented user of that scheme", "digest a:b", { auth: { enforcedSchemes: ["digest"] } }, 403],
+  ["anybody, if lists are skipped", "digest a:b", { auth: { ...SASL_ONLY, skipACL: true } }, 403],
+  ["the owner", "digest root:pw", { auth: SASL_ONLY, rootAcl: OWNER }, null],
+]);
+
+const at = (host) => ({ clientPorts: [{ host, needsCertificate: false }] });
+const TLS = { host: "", needsCertificate: true };
+
+rows("a snapshot by the reach of the client port", [
+  ["on loopback, from outside", "ip", at("127.0.0.1"), 403],
+  ["on loopback, from there", "ip", { ...at("127.0.0.1"), ...ON_LOOPBACK }, null],
+  ["on the address that was called", "ip", at("10.0.0.1"), null],
+  ["on another address", "ip", at("10.9.0.1"), 403],
+  ["on another address, from loopback", "ip", { ...at("10.9.0.1"), ...ON_LOOPBACK }, null],
+  ["only with a certificate, without one", "ip", { clientPorts: [TLS] }, 403],
+  ["only with a certificate, from loopback", "ip", { clientPorts: [TLS], ...ON_LOOPBACK }, 403],
+  ["only with a certificate", "x509", { clientPorts: [TLS], certificateName: "CN=a" }, null],
+  ["also without a certificate", "ip", { clientPorts: [TLS, ALL_ADDRESSES] }, null],
+  ["without one only on loopback", "ip", { clientPorts: [TLS, ...at("::1").clientPorts] }, 403],
+]);
+
+rows("a list of paths", [
+  ["no header, if nothing is hidden", undefined, { command: "dump" }, null],
+  ["the header of a proxy, if nothing is hidden", "Basic YTpi", { command: "dump" }, null],
+  ["no header", undefined, { command: "dump", isProtected: true }, 401],
+]);
+
+for (const command of ["reload", "step_down"]) {
+  const local = (headers) => ({ command, rootAcl: OWNER, ...ON_LOOPBACK, headers });
+  rows(command, [
+    ["anybody, if nothing is hidden", "digest a:b", { command }, null],
+    ["another machine", "ip", { command, rootAcl: OWNER, headers: { host: "localhost" } }, 403],
+    ["loopback", undefined, local({ host: "localhost:8080" }), null],
+    ["loopback of IPv6", undefined, { ...local({ host: "[::1]:8080" }), remote: "::1" }, null],
+    ["loopback under the server's name", undefined, local({ host: "zk1:8080" }), null],
+    ["loopback, without data", undefined, { ...local({}), lists: null }, null],
+    ["the owner, without data", "digest root:pw", { command, lists: null }, 503],
+    ["a page of another site", "ip", local({ host: "localhost", origin: "http://site" }), 403],
+    ["a site whose name means loopback", "ip", local({ host: "site", origin: "http://site" }), 403],
+    ["a proxy on loopback", "ip", local({ host: "localhost", "x-forwarded-proto": "http" }), 403],
+    ["a caller that claims loopback", "ip", {
+      command,
+      rootAcl: OWNER,
+      useForwardedFor: true,
+      headers: { "x-forwarded-for": "127.0.0.1" },
+    }, 403],
+  ]);
+}
+
+const LOCAL_OWNER = { rootAcl: [entry("ip", "127.0.0.1")], ...ON_LOOPBACK };
+const AS_SITE = { headers: { host: "site:8080" } };
+
+rows("a snapshot from loopback, where a page sends no origin", [
+  ["a program, if / names loopback", "ip", LOCAL_OWNER, null],
+  ["a site, if / names loopback", "ip", { ...LOCAL_OWNER, ...AS_SITE }, 403],
+  ["a site, if the client port is there", "ip", { ...at("::1"), ...ON_LOOPBACK, ...AS_SITE }, 403],
+]);
+
+it("the last address of X-Forwarded-For counts if the proxy is trusted", () => {
+  assert.equal(callerOf("9.9.9.9", undefined), "9.9.9.9");
+  assert.equal(callerOf("9.9.9.9", "1.1.1.1, 10.0.0.3"), "10.0.0.3");
+  const proxied = { rootAcl: NET, ...ON_LOOPBACK, headers: { "x-forwarded-for": "10.0.0.3" } };
+  assert.equal(refusal("ip", { ...proxied, useForwardedFor: true }), null);
+  assert.equal(refusal("ip", proxied).status, 403);
+});
+
+it("a refusal says why, and the shortest way in", () => {
+  const advice = (facts) => refusal("ip", facts).error.split("; ")[1];
+  assert.match(refusal("ip", { auth: SASL_ONLY }).error, /^clients must log in, so only an admin/);
+  assert.match(advice({ isProtected: true }), /^name one with "zkpeer shell /);
+  assert.match(advice({ rootAcl: OWNER }), /^log in as an id that \/ names/);
+  assert.match(advice({ rootAcl: OWNER, command: "reload" }), /^call localhost/);
+});

@@ -1,0 +1,215 @@
+// What real servers give to a caller without rights, and whether the way in that they name works.
+// admin/page_auth_test.ts has each rule.
+
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { describe, it } from "node:test";
+import { allowedWords } from "../../lib/admin/four_letter.ts";
+import { ROUTES } from "../../lib/admin/routes.ts";
+import { digestIdOf } from "../../lib/auth/mod.ts";
+import { QUESTION } from "../../lib/console/site.ts";
+import { connect, digestAcl, startServer } from "../../mod.ts";
+import { http } from "../support/clients/http.ts";
+import { runHere } from "../support/fakes/io.ts";
+import { fourLetter, freePorts } from "../support/servers/java.ts";
+import { becomes, findableEnsemble } from "../support/status.ts";
+
+const ADMIN = [
+  "admin.enableServer=true",
+  "admin.serverPort=0",
+  "admin.serverAddress=127.0.0.1",
+  "admin.rateLimiterIntervalInMS=0",
+];
+const [SECRET, NAME] = ["planted-secret", "planted-name"];
+const PLANTED = /planted-/;
+const SUPER = { scheme: "digest", user: "super", password: "pw" };
+const STRANGER = { scheme: "digest", user: "made", password: "up" };
+const THROUGH_PROXY = { "x-forwarded-for": "192.0.2.7" };
+
+const loginOf = ({ user, password }) => ({ authorization: `digest ${user}:${password}` });
+
+const askConsole = (port, question, headers = {}) =>
+  http({ port, path: "/", method: "POST", headers, body: Buffer.from(JSON.stringify(question)) });
+
+/** Returns a client that owns, reads and watches a znode below a protected one. */
+async function plant(address, acl = [digestAcl("app", "pw")]) {
+  const zk = connect(address);
+  await zk.auth("digest", "app:pw");
+  await zk.create("/vault", SECRET, { acl });
+  await zk.create(`/vault/${NAME}`, SECRET, { acl, ephemeral: true });
+  await zk.get(`/vault/${NAME}`, { watch: true });
+  return zk;
+}
+
+/** The answers of every route under each name and method, by "METHOD PATH". */
+async function allPages(port, headers, body, routes = ROUTES) {
+  const answers = new Map();
+  for (const name of routes.flatMap(({ names }) => names)) {
+    const path = name.startsWith("/") ? name : `/commands/${name}`;
+    answers.set(`GET ${path}`, await http({ port, path, headers }));
+    answers.set(`POST ${path}`, await http({ port, path, headers, method: "POST", body }));
+  }
+  return answers;
+}
+
+async function allQuestions(port, login) {
+  const answers = new Map();
+  for (const ask of QUESTION.shape.ask.options) {
+    for (const path of ["/", "/vault"]) {
+      const { text } = await askConsole(port, { ask, path, login });
+      const data = /"base64":"(.*?)"/.exec(text)?.[1] ?? "";
+      answers.set(`console ${ask} ${path}`, { text: text + Buffer.from(data, "base64") });
+    }
+  }
+  return answers;
+}
+
+async function allWords(address) {
+  const answers = new Map();
+  for (const word of allowedWords("*", true)) {
+    if (word.length !== 4) continue;
+    const request = word === "stmk" ? word + "\0".repeat(8) : word;
+    answers.set(word, { text: await fourLetter(Number(address.split(":")[1]), request) });
+  }
+  return answers;
+}
+
+const leaks = (answers) =>
+  [...answers].filter(([, { text }]) => PLANTED.test(text)).map(([at]) => at);
+
+describe("a caller without rights", () => {
+  const OPEN = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
+  const ENSEMBLES = {
+    "a znode is protected": [[], undefined],
+    "clients must log in": [["enforce.auth.enabled=true", "enforce.auth.schemes=digest"], OPEN],
+  };
+  for (const [name, [settings, acl]] of Object.entries(ENSEMBLES)) {
+    it(`gets no secret and no path from any page or word, and replaces nothing: ${name}`, async () => {
+      const [metricsPort] = await freePorts(1);
+      await using server = await startServer({
+        settings: [
+          ...ADMIN,
+          ...settings,
+          "4lw.commands.whitelist=*",
+          // Where any password opens the client port, the tree of the console is open too.
+          `admin.console.tree=${acl === undefined}`,
+          `DigestAuthenticationProvider.superDigest=${digestIdOf("super:pw")}`,
+          "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+          `metricsProvider.httpPort=${metricsPort}`,
+        ],
+      });
+      const port = server.adminPort;
+      const empty = await http({ port, path: "/commands/snapshot", headers: loginOf(SUPER) });
+      await using zk = await plant(server.connectString, acl);
+
+      for (const headers of [{}, loginOf(STRANGER), { authorization: "ip" }]) {
+        assert.deepEqual(leaks(await allPages(port, headers, empty.bytes)), []);
+      }
+      for (const login of [null, STRANGER]) {
+        assert.deepEqual(leaks(await allQuestions(port, login)), []);
+      }
+      assert.deepEqual(leaks(await allWords(server.connectString)), []);
+      assert.doesNotMatch((await http({ port: metricsPort, path: "/metrics" })).text, PLANTED);
+      assert.notEqual(await zk.exists("/vault"), null);
+
+      // The same search finds what is there.
+      const reads = ROUTES.filter(({ method }) => method === "GET");
+      const found = leaks(await allPages(port, loginOf(SUPER), undefined, reads));
+      for (const name of ["dump", "snapshot", "usage", "watches", "watches_by_path"]) {
+        assert.ok(found.includes(`GET /commands/${name}`), name);
+      }
+      assert.ok(leaks(await allQuestions(port, SUPER)).includes("console usage /"));
+    });
+  }
+
+  it("gets all again when the last protected znode is gone", async () => {
+    await using server = await startServer({ settings: [...ADMIN, "4lw.commands.whitelist=*"] });
+    await using zk = await plant(server.connectString);
+    const dump = () => http({ port: server.adminPort, path: "/commands/dump" });
+    await zk.setAcl("/vault", OPEN);
+    assert.equal((await dump()).status, 401);
+    assert.equal(
+      (await allWords(server.connectString)).get("wchp").text,
+      "Paths are not shown, because some znodes are protected. Ask the AdminServer's command wchp.\n",
+    );
+    await zk.setAcl(`/vault/${NAME}`, OPEN);
+    assert.match((await dump()).text, PLANTED);
+    assert.deepEqual(leaks(await allWords(server.connectString)), ["dump", "wchc", "wchp"]);
+  });
+
+  it("does not inherit the console's way to a client port on loopback", async () => {
+    await using server = await startServer({ settings: ADMIN });
+    await using _ = await plant(server.connectString, OPEN);
+    assert.match((await askConsole(server.adminPort, { ask: "usage" })).text, PLANTED);
+    const { text } = await askConsole(server.adminPort, { ask: "usage" }, THROUGH_PROXY);
+    assert.doesNotMatch(text, PLANTED);
+    assert.match(text, /the client port listens on another address, so only an administrator/);
+  });
+});
+
+describe("an ensemble", () => {
+  async function start() {
+    const ensemble = await findableEnsemble(ADMIN);
+    const { members } = await becomes(ensemble.addresses.join(), "healthy");
+    const at = members.findIndex(({ role }) => role === "leader");
+    const [address, port] = [ensemble.addresses[at], ensemble.adminPorts[at]];
+    const more = ["--admin-port", `${port}`, "--timeout", "30"];
+    const run = (command, ...args) =>
+      runHere([command, ensemble.addresses.join(), ...more, ...args]);
+    return { address, port, run, [Symbol.asyncDispose]: () => ensemble.close() };
+  }
+
+  it("without access lists needs no login for status, top, the console and step-down", async () => {
+    await using ensemble = await start();
+    const { port, run } = ensemble;
+    assert.deepEqual(JSON.parse((await askConsole(port, { ask: "usage" })).text).gaps, []);
+    for (const command of ["status", "top", "step-down"]) {
+      const { code, out, err } = await run(command);
+      assert.equal(code, 0, out + err);
+    }
+  });
+
+  it("with a protected znode needs none for probes, status and a local step-down", async () => {
+    await using ensemble = await start();
+    const { address, port, run } = ensemble;
+    await using _ = await plant(address);
+    for (const path of ["/health/live", "/health/ready", "/commands/monitor"]) {
+      assert.equal((await http({ port, path, headers: THROUGH_PROXY })).status, 200, path);
+    }
+    const headers = { ...THROUGH_PROXY, authorization: "ip" };
+    const path = "/commands/step_down";
+    assert.equal((await http({ port, path, method: "POST", headers })).status, 403);
+    for (const command of [["status"], ["status", "--may-stop", "1"], ["step-down"]]) {
+      const { code, out, err } = await run(...command);
+      assert.equal(code, 0, out + err);
+    }
+  });
+
+  it("admits top, the console and a snapshot by the command that its refusal names", async () => {
+    await using ensemble = await start();
+    const { address, port, run } = ensemble;
+    await using zk = await plant(address);
+    const admin = { scheme: "digest", user: "admin", password: "PASSWORD" };
+    const snapshot = () => http({ port, path: "/commands/snapshot", headers: loginOf(admin) });
+    const top = () => run("top", "--auth", "admin:PASSWORD");
+    const usage = () => askConsole(port, { ask: "usage", login: admin });
+
+    const refusals = [
+      JSON.parse((await snapshot()).text).error,
+      (await top()).out,
+      JSON.parse((await usage()).text).gaps.join(),
+    ];
+    const [advice, ...others] = refusals.map((text) =>
+      /"zkpeer shell (.*?)"/.exec(text.replaceAll(/\s+/g, " "))[1]
+    );
+    assert.deepEqual(others, [advice, advice]);
+    const named = await runHere(["shell", "--server", address, ...advice.split(" ")]);
+    assert.equal(named.code, 0, named.err);
+
+    for (const text of [(await snapshot()).text, (await top()).out, (await usage()).text]) {
+      assert.match(text, PLANTED);
+    }
+    await zk.create("/applications-go-on");
+    await assert.rejects(zk.setAcl("/", [digestAcl("app", "pw")]), { code: -102 });
+  });
+});
