@@ -5,13 +5,16 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs";
+import { createServer } from "node:http";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { changedDefaults, isNewerThanKnown } from "../../lib/cli/serve/java_defaults.ts";
 import { loadConfig } from "../../lib/config/config.ts";
 import { KEYS } from "../../lib/config/keys_access.ts";
 import { isSecurity, mayConcernSecurity } from "../../lib/config/security_names.ts";
+import { digestAcl } from "../../mod.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
+import { freePorts } from "../support/servers/java.ts";
 import { BIN, scriptEnv } from "../support/servers/plain_user.ts";
 import { runCommand } from "../support/servers/run_command.ts";
 import { partOf, rehearsalOf } from "../support/servers/swaps.ts";
@@ -48,6 +51,37 @@ it(
       assert.equal(code, 0, said);
       assert.match(said, new RegExp(`^runs there +zkpeer, process ${server.pid}$`, "m"));
       assert.doesNotMatch(said, /would (open|lose)|not compared|warning/);
+    }),
+);
+
+it(
+  "a rehearsal names what a swap would close at the AdminServer",
+  { skip },
+  () =>
+    inPlace({ "4lw.commands.whitelist": "srvr,dump" }, async (place) => {
+      const [own, older] = await freePorts(2);
+      const adminAt = (port, address = "127.0.0.1") =>
+        ["enableServer=true", `serverAddress=${address}`, `serverPort=${port}`]
+          .map((setting) => `-Dadmin.${setting}`);
+      await place.start({ args: adminAt(own) }).waitServing();
+      // Java and zkpeer 1.3.0 answer anybody.
+      const open = createServer((_, answer) => answer.end("{}")).listen(older, "127.0.0.1");
+      const closed = async (...args) => partOf((await rehearse(place, ...args)).said, "close");
+      try {
+        assert.deepEqual(await closed(...adminAt(older)), []);
+        const [ofReach] = await closed(...adminAt(older, "0.0.0.0"));
+        assert.match(
+          ofReach,
+          /snapshot, restore.* the client port listens on another address; log/,
+        );
+        await (await place.client()).create("/vault", "", { acl: [digestAcl("ann", "pw")] });
+        const [pages, words] = await closed(...adminAt(older));
+        assert.match(pages, /snapshot, restore.* some znodes are protected; log in as an admin/);
+        assert.match(words, /the paths in the answer to dump +some znodes are protected/);
+        assert.deepEqual(await closed(...adminAt(own)), []);
+      } finally {
+        open.close();
+      }
     }),
 );
 

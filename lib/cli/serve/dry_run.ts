@@ -26,6 +26,7 @@ import { isEpochStart, type Served, servedAt } from "../../wiring/served_data.ts
 import { printComplaints } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
 import { warningsTo } from "../frame/saved_state.ts";
+import { closingsOf } from "./closings.ts";
 import { changedDefaults, isNewerThanKnown } from "./java_defaults.ts";
 import { argumentsOf, type Loss, lossesOf, worstFirst } from "./losses.ts";
 import { settleMemory } from "./memory.ts";
@@ -67,6 +68,7 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
     : changedDefaults(config, release, javaFlags, own !== null, names?.checked.length === 2);
   const flags = lossesOf(config, pid, options.readsScripts, io, isJava);
   const changes = worstFirst([...flags, ...ports, ...defaults]);
+  const closed = running === null || loaded === null ? [] : await closingsOf(config, loaded.tree);
 
   const show = (rows: readonly (Row | Loss)[], indent = ""): string =>
     columns(rows.map(([name, text]) => [readable(name), readable(text)]), indent);
@@ -81,6 +83,7 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
   if (release !== null && isNewerThanKnown(release)) note("warn", "serve", newerText(release));
   for (const line of [...notes, ...ofMemory]) note(...line);
   printComplaints(io, warnings);
+  section("A swap would close:", closed);
   section("A swap would lose:", changes.filter((change) => !opened.includes(change)));
   io.stdout.write(show([
     ["settings", `${config.configPath ?? "no file"}: ${roleOf(config)}`],

@@ -65,7 +65,7 @@ export const rehearsalOf = (cfgFile: string): string[] => [
 ];
 
 /** The lines of one part of a rehearsal's output. */
-export const partOf = (said: string, verb: "open" | "lose"): string[] =>
+export const partOf = (said: string, verb: "open" | "close" | "lose"): string[] =>
   new RegExp(`^A swap would ${verb}:\n((?:  .*\n)+)`, "m").exec(said)?.[1].trimEnd().split("\n") ??
     [];
 
