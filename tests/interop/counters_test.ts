@@ -6,6 +6,7 @@ import { execFile } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { it } from "node:test";
 import { promisify } from "node:util";
+import { digestIdOf } from "../../lib/auth/mod.ts";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
 import { curatorCommand, installed as curator } from "../support/clients/curator.ts";
@@ -39,7 +40,11 @@ it("counters from a Java leader are named, and the manual's reset gives a lock o
   skip: javaUnavailable("3.9.6") ?? installed.why ?? false,
 }, async () => {
   const [port] = await freePorts(1);
-  const settings = { "admin.enableServer": "true", "admin.serverPort": `${port}` };
+  const settings = {
+    "admin.enableServer": "true",
+    "admin.serverPort": `${port}`,
+    "DigestAuthenticationProvider.superDigest": digestIdOf("super:pw"),
+  };
   const mixed = await MixedEnsemble.lay(["3.9.6", "3.9.6", { version: OURS, settings }], {
     settings: WITHOUT_FLUSHES,
   });
@@ -54,7 +59,8 @@ it("counters from a Java leader are named, and the manual's reset gives a lock o
     const hosts = addressesOf(mixed);
     observer = await startObserver(mixed.dir, hosts, "--top", "--every", "1");
     const observed = (text) => eventually(() => observer.child.log().includes(text), text);
-    const top = async () => (await runHere(["top", hosts, "--admin-port", `${port}`])).out;
+    const top = async () =>
+      (await runHere(["top", hosts, "--admin-port", `${port}`, "--auth", "super:pw"])).out;
     await observed(HIGH);
     assert.ok((await top()).includes(HIGH));
 
