@@ -90,6 +90,12 @@ if (isDeno) {
       assert.deepEqual([socket.destroyed, secure.destroyed], [true, false]);
     });
 
+    it("closes TLS when TCP is destroyed after only the other side has ended", async () => {
+      const stack = await after(({ socket }) => socket.push(null));
+      assert.equal(stack.secure.destroyed, false);
+      assert.equal((await after(({ socket }) => socket.destroy(), stack)).secure.destroyed, true);
+    });
+
     for (const part of ["socket", "below", "secure"]) {
       it(`closes both TLS and TCP when "${part}" is destroyed, with an error or without`, async () => {
         for (const error of [undefined, new Error("broken")]) {

@@ -35,8 +35,9 @@ export function tlsAbove(socket: Socket, start: (below: Socket) => TLSSocket): T
   socket.setNoDelay(true);
   socket.on("end", () => feed.push(null));
   for (const below of [socket, feed]) below.on("error", (error) => secure.destroy(error));
-  // After a normal end, the TLS socket may still have bytes that its reader has not taken.
-  socket.on("close", () => socket.readableEnded || secure.destroy());
+  // Deno keeps a TLS socket until it is destroyed. Only after both sides have ended normally may it
+  // still have bytes that its reader has not taken.
+  socket.on("close", () => (socket.readableEnded && socket.writableEnded) || secure.destroy());
   // Deno does not end the stream below TLS, and Java's client notices only the end of TCP.
   secure.on("finish", () => feed.end());
   secure.on("close", () => socket.destroy());
