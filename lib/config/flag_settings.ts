@@ -8,7 +8,7 @@ import type { Flag, JvmFlags } from "./jvm_flags.ts";
 import { keyNamed, KEYS } from "./keys_access.ts";
 import { allowedText } from "./protections.ts";
 import { isSecret } from "./secrets.ts";
-import { isSecurity, mayConcernSecurity } from "./security_names.ts";
+import { isSecurity, isStrictSwitch, mayConcernSecurity } from "./security_names.ts";
 import { isKnown } from "./shell_script.ts";
 import { shown } from "./values.ts";
 
@@ -24,11 +24,12 @@ const FAMILY = /^zookeeper\.((?:authProvider|superUser)\..*)/;
 const keyOf = (property: string): string | null =>
   BY_PROPERTY.get(property) ?? FAMILY.exec(property)?.[1] ?? null;
 
-/** Null if neither Java's reading nor ours gives a value. */
+/** Null if neither Java's reading nor ours gives a value, and the flag need not be refused. */
 function entryOf(key: string, { value, untrimmed, where }: Flag): Entry | null {
   const entry = asInJava({ key, value, where, line: 0, isFlag: true }, untrimmed);
   const isValid = keyNamed(key)?.kind.schema.safeParse(entry.value).success ?? true;
-  return isValid || entry.reading !== undefined ? entry : null;
+  const isRefused = isStrictSwitch(key) && value !== "";
+  return isValid || isRefused || entry.reading !== undefined ? entry : null;
 }
 
 const valueText = (key: string, { value }: Flag): string =>

@@ -1,10 +1,12 @@
 // Takes a value of zoo.cfg or of a -D flag as Java 3.9.5 does, and writes it in the strict form of
 // values.ts. Java has no one rule: each class reads its own properties, and most of them use a
 // default for what they do not understand (operations.md 1.1). Each such reading gets a warning.
+// A switch of security is not read that way: its value stays as it is, and is refused later.
 
 import type { Entry } from "./entries.ts";
 import { keyNamed } from "./keys_access.ts";
 import { allowedText, protectionOf } from "./protections.ts";
+import { isStrictSwitch } from "./security_names.ts";
 import { bool, honoured, type Key, type NumberRange, shown } from "./values.ts";
 
 const EXPORT_JVM_INFO = honoured("metricsProvider.exportJvmInfo", bool, true, "S", "");
@@ -56,6 +58,7 @@ export function asInJava(entry: Entry, untrimmed: string = entry.value): Entry {
 function readingOf(key: Key, entry: Entry, text: string): Reading | null {
   const strict = key.kind.schema.safeParse(entry.value);
   const isFlag = entry.isFlag === true;
+  if (!strict.success && entry.value !== "" && isStrictSwitch(key.name)) return null;
   if (entry.unknownToJava !== undefined) {
     return strict.success || text === "" ? null : { value: "", what: "has no effect, as in Java" };
   }

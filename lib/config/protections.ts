@@ -1,7 +1,7 @@
 // The switches that protect a server, and what a complaint advises for a key. Advice never names a
 // value that switches a protection off.
 
-import { type Key, shown } from "./values.ts";
+import { bool, type Key, shown } from "./values.ts";
 
 export interface Protection {
   /** The value with which it is on. */
@@ -40,7 +40,8 @@ export function protectionOf(key: string): Protection | null {
 export function allowedText(key: Key, value: string): string {
   const protection = protectionOf(key.name);
   if (protection !== null) {
-    return `for ${protection.subject}, write ${key.name}=${shown(key, protection.value)}`;
+    const advice = `for ${protection.subject}, write ${key.name}=${shown(key, protection.value)}`;
+    return key.kind === bool ? `allowed: ${bool.allowed}; ${advice}` : advice;
   }
   // Java takes these for a part of the value.
   if (/^(["']).*\1$/.test(value)) return "remove the quotes";

@@ -3,7 +3,7 @@
 
 import { keyNamed, nearestKey } from "./keys_access.ts";
 import { protectionOf } from "./protections.ts";
-import { type Key, shown } from "./values.ts";
+import { bool, type Key, shown } from "./values.ts";
 
 const SECURITY = new RegExp(
   "^ssl|sasl|auth|secur|kerberos|realm|superUser|skipACL|fips|portUnification|^4lw|^audit\\.|" +
@@ -14,6 +14,12 @@ const SECURITY = new RegExp(
 /** For a key of our table. */
 export const isSecurity = (key: string): boolean =>
   SECURITY.test(key) && keyNamed(key)?.verdict !== "ignored";
+
+/** A switch that takes only `true` and `false`. Java takes `yes` for off, which nobody means. */
+export function isStrictSwitch(name: string): boolean {
+  const key = keyNamed(name);
+  return key?.kind === bool && (isSecurity(key.name) || protectionOf(key.name) !== null);
+}
 
 /** These count at the start of a word only, because "oracle" has "acl" and "classLoader" "ssl". */
 const WORDS = new RegExp(

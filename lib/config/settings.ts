@@ -6,6 +6,7 @@ import { isOfUnusedTls } from "./java_values.ts";
 import { METRICS_PROVIDERS } from "./keys.ts";
 import { AUTH_PROVIDERS, keyNamed, KEYS, type PLAIN, type Values } from "./keys_access.ts";
 import { allowedText } from "./protections.ts";
+import { isStrictSwitch } from "./security_names.ts";
 import { type Key, shown } from "./values.ts";
 
 /** One resulting setting, for `--check-config` and the pages of the AdminServer. */
@@ -97,7 +98,7 @@ export class SettingReader {
   }
 
   #complain({ key, where, line, isFlag }: Entry, message: string, hint: string | null): void {
-    if ((line > 0 || isFlag) && isOfUnusedTls(key, this.#entries)) {
+    if ((line > 0 || isFlag) && !isStrictSwitch(key) && isOfUnusedTls(key, this.#entries)) {
       this.#report.warn(key, where, `${message}, which matters only with TLS`, hint);
     } else this.#report.error(key, where, message, hint);
   }

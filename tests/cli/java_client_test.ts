@@ -98,6 +98,16 @@ describe("CLIENT_JVMFLAGS", () => {
     "a store of another type": [keys, trust, "ssl.keyStore.type=JKS"],
     "an unknown type of store": [keys, trust, "ssl.keyStore.type=BCFKS"],
   };
+  it("refuses a switch that is neither true nor false, and sends nothing", async () => {
+    const secure = ["client.secure=TRUE", keys, trust];
+    for (const name of ["client.secure", "ssl.crl", "ssl.ocsp", "ssl.hostnameVerification"]) {
+      const flags = [...secure, `${name}=yes`].map((flag) => `zookeeper.${flag}`);
+      const { code, err } = await run(flags, "diff", "saved", server.connectString);
+      assert.equal(code, 2, err);
+      assert.ok(err.includes(`zookeeper.${name} must be true or false, not yes`), err);
+    }
+  });
+
   for (const [what, settings] of Object.entries(UNUSABLE_TLS)) {
     const flags = ["client.secure=true", ...settings].map((flag) => `zookeeper.${flag}`);
     const parent = `/${what.replaceAll(" ", "-")}`;

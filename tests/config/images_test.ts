@@ -108,7 +108,7 @@ describe("the variables of the images", () => {
     [{ ZOO_SERVER_PASSWORDS_FILE: "gone" }, /^error: .*gone cannot be read/],
     [{ ZOOKEEPER_REQUIRE_CLIENT_AUTH_SCHEME: "sasl" }, /^error: .* no such variable/],
     [{ ZOOKEEPER_SASL_ENABLED: "false", ZOO_COLOUR: "red" }, /^warning: .*\nwarning: .*no effect$/],
-    [{ ZOO_TLS_QUORUM_ENABLE: "on" }, /^warning: .*on counts as no/],
+    [{ ZOO_TLS_QUORUM_ENABLE: "on" }, /^error: .*on is neither yes nor no/],
     [{ ZOOKEEPER_SERVERS: "a:2181,b:2181" }, /^warning: .* names no members/],
   ];
   for (const [env, why] of COMPLAINTS) {

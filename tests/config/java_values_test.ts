@@ -4,6 +4,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { complaintText, loadConfig } from "../../lib/config/config.ts";
+import { variableOf } from "../../lib/config/entries.ts";
+import { KEYS } from "../../lib/config/keys_access.ts";
+import { isSecurity } from "../../lib/config/security_names.ts";
 
 function load(lines, more = {}) {
   const text = `dataDir=/data\nclientPort=2181\n${lines}`;
@@ -38,12 +41,17 @@ describe("a value that Java takes in an odd way", () => {
     ["admin.enableServer=no", "false"],
   ];
   for (const [line, advice] of OFF) {
-    it(`says that a protection is off: ${line}`, () => {
-      const wanted = new RegExp(`^warning: .* is OFF; .*, write ${line.split("=")[0]}=${advice}$`);
+    it(`is refused where it would leave a protection off: ${line}`, () => {
+      const wanted = new RegExp(
+        `^error: .*true or false; .*, write ${line.split("=")[0]}=${advice}$`,
+      );
       assert.match(load(line).said, wanted);
       assert.match(load("", flags(`'-Dzookeeper.${line}'`)).said, wanted);
     });
   }
+
+  it("says that a protection is off if its flag is empty", () =>
+    assert.match(load("", flags("-Dzookeeper.audit.enable")).said, /^warning: .* is OFF; /));
 
   it("says that a limit is off", () => assert.match(load("maxCnxns=5k").said, /limit is OFF/));
 
@@ -75,5 +83,43 @@ describe("a value that Java takes in an odd way", () => {
     );
     assert.equal(load("ssl.clientAuth=required\nsecureClientPort=1").exitCode, 2);
     assert.equal(load("sslQuorum=true", flags("-Dzookeeper.ssl.quorum.clientAuth=x")).exitCode, 2);
+  });
+});
+
+describe("each switch of security", () => {
+  const switches = KEYS.filter(({ name, kind }) =>
+    isSecurity(name) && kind.allowed === "true or false"
+  );
+  const SOURCES = {
+    "zoo.cfg": ({ name }, value) => load(`${name}=${value}\r\n`),
+    "zoo.cfg with the prefix": ({ name }, value) => load(`zookeeper.${name}=${value}`),
+    "a flag": ({ property }, value) => property && load("", flags(`'-D${property}=${value}'`)),
+    "a variable": ({ name }, value) => load("", { env: { [variableOf(name)]: value } }),
+    "--set": ({ name }, value) => load("", { overrides: [`${name}=${value}`] }),
+  };
+  for (const [source, loadWith] of Object.entries(SOURCES)) {
+    it(`in ${source} is refused once, unless it is true or false`, () => {
+      assert.ok(switches.length > 30);
+      for (const key of switches) {
+        for (const value of ["yes", "no", "on", "1", '"true"', "ture"]) {
+          const result = loadWith(key, value);
+          if (result === null) continue;
+          const errors = result.said.split("\n").filter((line) => line.startsWith("error"));
+          assert.deepEqual([result.exitCode, errors.length], [2, 1], `${key.name}=${value}`);
+          assert.ok(errors[0].includes(`${key.name}=${value}`), errors[0]);
+          assert.match(errors[0], /true or false|remove the quotes/);
+        }
+        for (const value of ["true", "TRUE", "False", "false  "]) {
+          assert.doesNotMatch(loadWith(key, value)?.said ?? "", /Invalid option/);
+        }
+      }
+    });
+  }
+
+  it("may have any value where another source overrides it", () => {
+    assert.equal(load("audit.enable=false", flags("-Dzookeeper.audit.enable=yes")).said, "");
+    const twice = flags("-Dzookeeper.audit.enable=yes -Dzookeeper.audit.enable=false");
+    assert.equal(load("", twice).said, "");
+    assert.equal(load("audit.enable=yes", { overrides: ["audit.enable=false"] }).said, "");
   });
 });

@@ -222,6 +222,7 @@ describe("a security flag", () => {
     [{ ZOO_OPTS: FLAG }, /ZOO_OPTS: .* reads no flags from this variable/],
     [{ KAFKA_OPTS: FLAG, JVMFLAGS: OTHER }, /KAFKA_OPTS: .* JVMFLAGS gives another launcher/],
     [{ JVMFLAGS: "-Dzookeeper.sslQuorum=true" }, /--set sslQuorum=true/],
+    [{ JVMFLAGS: "-Dzookeeper.enforce.auth.enabled=yes" }, /write enforce.auth.enabled=true/],
     [{ A: "-Dzookeeper.ssl.keyStore.password=hunter" }, /^(?!.*hunter).*password=\*\*\*/],
     [
       {
@@ -235,7 +236,6 @@ describe("a security flag", () => {
   }
 
   const ODD = [
-    ["-Dzookeeper.enforce.auth.enabled=yes", "enforceAuthEnabled"],
     ["-Dzookeeper.skipACL=yes -Dzookeeper.skipACL=false", "skipAcl"],
     ["-Dzookeeper.admin.restore.enabled=", "adminRestoreEnabled"],
   ];

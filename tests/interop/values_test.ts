@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 import { it } from "node:test";
 import { loadConfig } from "../../lib/config/config.ts";
 import { KEYS } from "../../lib/config/keys_access.ts";
+import { isStrictSwitch } from "../../lib/config/security_names.ts";
 import { rows } from "../support/rows.ts";
 import { javaUnavailable, prepare, runJava } from "../support/servers/java.ts";
 
@@ -146,6 +147,7 @@ const PROTECTS =
   /^(enforce\.auth\.en|sessionRequire|audit\.en|enforceQuota|digest\.en|admin\.(force|need))/;
 const isRefusalListed = ({ key: { name }, text }) =>
   (/^data(Log)?Dir$/.test(name) && /^$| #/.test(text)) ||
+  (isStrictSwitch(name) && !/^(true|false|)$/i.test(text.trim())) ||
   (name === "tickTime" && text.startsWith("-")) ||
   (name === "kerberos.canonicalizeHostNames" && /^true$/i.test(text.trim()));
 

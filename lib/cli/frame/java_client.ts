@@ -17,10 +17,15 @@ import { read } from "./options.ts";
 /** In the order in which zkCli.sh gives them to Java. The last flag counts. */
 const VARIABLES = ["JAVA_TOOL_OPTIONS", "CLIENT_JVMFLAGS", "JVMFLAGS"];
 const STORE_TYPE = oneOf(["PEM", "JKS", "PKCS12"]);
+const SWITCH = oneOf(["true", "false"]);
 
 export type Property = (name: string) => string | null;
 
-const isOn = (value: string | null): boolean => value?.toLowerCase() === "true";
+/** Java takes `yes` for false, and would then send the password without TLS. We refuse it. */
+function isOn(property: Property, name: string, fallback = false): boolean {
+  const value = property(name)?.trim().toLowerCase();
+  return value ? read(name, SWITCH, value) === "true" : fallback;
+}
 
 function textOf(path: string, io: CliIo, encoding: "latin1" | "utf8"): string {
   const text = readLatin1(io, path);
@@ -45,11 +50,11 @@ export function propertiesOf(
   return (name) => values.get(name) || null;
 }
 
-export const isSecure = (property: Property): boolean => isOn(property("zookeeper.client.secure"));
+export const isSecure = (property: Property): boolean => isOn(property, "zookeeper.client.secure");
 
 export function tlsOf(property: Property, io: CliIo): ClientTls {
   const ssl: Property = (name) => property(`zookeeper.ssl.${name}`);
-  const unknown = ["crl", "ocsp"].find((name) => isOn(ssl(name)));
+  const unknown = ["crl", "ocsp"].find((name) => isOn(property, `zookeeper.ssl.${name}`));
   if (unknown !== undefined) {
     throw new Fault("CONFIG", `zookeeper.ssl.${unknown}: this client cannot check revocations`, {
       hint: "to use TLS without that check, remove the setting or give --trust-store",
@@ -78,13 +83,13 @@ export function tlsOf(property: Property, io: CliIo): ClientTls {
     keyStore: key.path,
     keyStoreType: key.type,
     keyStorePassword: key.password,
-    checksHost: ssl("hostnameVerification")?.toLowerCase() !== "false",
+    checksHost: isOn(property, "zookeeper.ssl.hostnameVerification", true),
   };
 }
 
 export function saslOf(property: Property, io: CliIo): Login | undefined {
   const setting = property("java.security.auth.login.config");
-  if (setting === null || !isOn(property("zookeeper.sasl.client") ?? "true")) return undefined;
+  if (setting === null || !isOn(property, "zookeeper.sasl.client", true)) return undefined;
   const where = jaasPath(setting, property);
   const named = property("zookeeper.sasl.clientconfig");
   const section = named ?? "Client";

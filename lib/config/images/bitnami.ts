@@ -142,8 +142,7 @@ function switchOf(asked: Asked, variable: string): boolean | null {
   if (value === null) return null;
   const isOn = /^(yes|true|1)$/i.test(value);
   if (!isOn && !/^(no|false|0)$/i.test(value)) {
-    const message = `${value} counts as no, as in Bitnami's image`;
-    asked.report.warn(null, variable, message, "its switches take yes or no");
+    asked.report.error(null, variable, `${value} is neither yes nor no`, "write yes or no");
   }
   return isOn;
 }
