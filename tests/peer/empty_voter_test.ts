@@ -130,6 +130,38 @@ describe("a voter that has lost its disk", () => {
     }, { voters: 5, seeds: 6 }),
   );
 
+  // The first member has the only copy. It votes for the last, which then loses its disk.
+  const OLD_VOTES = {
+    "of a zkpeer": { kinds: ["zkpeer", "zkpeer", "zkpeer", "zkpeer", "3.9"], downMs: 0 },
+    "of a zkpeer, if that Java is 3.4": {
+      kinds: ["zkpeer", "zkpeer", "zkpeer", "zkpeer", "3.4"],
+      downMs: 0,
+    },
+    "of a Java member": { kinds: ["3.9", "zkpeer", "zkpeer", "zkpeer", "3.9"], downMs: 3000 },
+    "of a zkpeer, if empty Java members are a quorum": {
+      kinds: ["zkpeer", "zkpeer", "3.9", "3.9", "3.9"],
+      downMs: 3000,
+      isHolderHeardFirst: true,
+    },
+  };
+  for (const [whose, { kinds, downMs, isHolderHeardFirst }] of Object.entries(OLD_VOTES)) {
+    it(
+      `does not let an empty Java member lead by the old vote ${whose}`,
+      stories(async (sim) => {
+        const others = sim.nodes.slice(1);
+        await sim.write("/a");
+        await sim.sleep(1000);
+        sim.empty(...others.slice(0, -1));
+        await sim.sleep(20_000);
+        sim.empty(others.at(-1));
+        await sim.sleep(downMs);
+        // Empty Java members that start together may elect one of them before they hear anybody.
+        for (const node of others) node.start(), await sim.sleep(isHolderHeardFirst ? 100 : 0);
+        await sim.allHave("/a");
+      }, { voters: 5, kinds, seeds: 6 }),
+    );
+  }
+
   it(
     "loses that write with db.autocreate=true, as Java does",
     stories(async (sim) => {

@@ -310,9 +310,7 @@ export class Election {
         this.#leave();
         return [];
       case "absent":
-        if (!this.#looking || this.#isEnsembleStarting) return [];
-        this.#absent.add(event.sid);
-        return this.#tryToDecide(now);
+        return this.#voterAbsent(event.sid, now);
       case "established":
         this.#isEnsembleStarting = false;
         this.#current = { ...this.#current, peerEpoch: event.epoch };
@@ -519,6 +517,20 @@ export class Election {
     if (vote.state === ServerState.looking) effects.push(...this.#heardLooking(from, vote, now));
     else if (vote.state !== ServerState.observing) effects.push(...this.#heardSettled(from, vote));
     return effects;
+  }
+
+  /**
+   * A candidate that has voted in this round and is gone may come back without its data. Only a new
+   * round takes back the votes for it, also those of Java servers (quorum.md 9.5).
+   */
+  #voterAbsent(sid: Sid, now: Instant): readonly ElectionEffect[] {
+    if (!this.#looking) return [];
+    if (!this.#isEnsembleStarting) this.#absent.add(sid);
+    if (sid !== this.#proposal.leader || !this.#received.has(sid)) {
+      return this.#isEnsembleStarting ? [] : this.#tryToDecide(now);
+    }
+    this.#enterRound(BigInt.asIntN(64, this.#round + 1n));
+    return this.#tellAllAnew();
   }
 
   /**

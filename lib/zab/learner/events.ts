@@ -28,6 +28,8 @@ export interface LearnerOptions {
   readonly lastZxid: Zxid;
   /** The zxid to report to the leader instead; 0 requests a whole snapshot. */
   readonly reportedZxid?: Zxid;
+  /** The current epoch to report instead. A leader with an older one refuses this learner. */
+  readonly reportedEpoch?: Epoch;
   /** The disk may have no snapshot, and a log without one cannot be read. */
   readonly isEmpty?: boolean;
   /** Version of the committed membership; 0 for a static one. */

@@ -345,7 +345,7 @@ export class Learner {
     assert(epoch === this.#epoch, "only the leader's epoch is saved");
     if (file === "accepted") {
       assert(this.#phase === "promising", "an epoch is promised once");
-      return this.#acceptEpoch(this.#options.currentEpoch);
+      return this.#acceptEpoch(this.#options.reportedEpoch ?? this.#options.currentEpoch);
     }
     assert(this.#phase === "storing" && this.#isEpochStored, "currentEpoch is saved once");
     this.#phase = "acked";
