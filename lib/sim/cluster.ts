@@ -127,6 +127,8 @@ export class Node {
   /** Number of processes so far. */
   starts = 0;
   isStopping = false;
+  /** An operator has removed its logs, and it has not served since. */
+  lacksLogs = false;
   /** When its latest role began to serve. */
   establishedAt = 0;
   /** Why the last process ended by itself; null when it did not. */
@@ -206,9 +208,9 @@ export class Node {
     return lastSeen === null ? [committed] : [committed, lastSeen];
   }
 
-  /** It has finished no sync on its present disk. */
+  /** It has finished no sync on its present disk, or none since it lost its logs. */
   get isEmpty(): boolean {
-    return (this.currentEpoch ?? 0n) === 0n;
+    return this.lacksLogs || (this.currentEpoch ?? 0n) === 0n;
   }
 
   /** The accepted epoch on its disk; null when the file is missing or incomplete. */
@@ -250,6 +252,7 @@ export class Node {
       failed: (fault, exitCode) => this.#failed(fault, exitCode ?? null),
       established: (epoch, role) => {
         this.establishedAt = this.#cluster.world.now;
+        this.lacksLogs = false;
         observer.established?.(this, epoch, role);
       },
       committed: ({ header }) => void (this.peer?.server && observer.served?.(header.zxid)),
@@ -421,6 +424,11 @@ export class Cluster {
 
   get voters(): Node[] {
     return this.nodes.filter((node) => !node.isObserver);
+  }
+
+  /** A voter without weight is never elected. */
+  hasWeight(sid: Sid): boolean {
+    return this.#settings[`weight.${sid}`] !== "0";
   }
 
   /** The member that leads and serves, if there is one. */

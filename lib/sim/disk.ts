@@ -199,6 +199,13 @@ export class SimStorage {
     this.#isRotten = false;
   }
 
+  /** An operator removes the files of these names, while no process runs. */
+  lose(isLost: (path: string) => boolean): void {
+    if (this.durable > this.wipedUpTo) this.wipedUpTo = this.durable;
+    this.#durable = null;
+    for (const path of [...this.files.keys()].filter(isLost)) this.files.delete(path);
+  }
+
   /** The process dies at a disk call, after `calls` more. */
   dieAfter(calls: number, die: () => void): void {
     this.#callsLeft = calls;

@@ -1,8 +1,11 @@
-// An operator who gives zkpeer members an empty disk: at any moment, and at those in which it is most
-// dangerous. The empty voters are never a quorum, so no acknowledged write may be lost. It has its
-// own stream of random numbers, so that runs without it do not change.
+// An operator who gives zkpeer members an empty disk, or removes their files: at any moment, and at
+// those in which it is most dangerous. Some voter keeps each acknowledged write, so none may be lost.
+// It has its own stream of random numbers, so that runs without it do not change.
 
+import { hex } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
+import { MARK } from "../store/mark.ts";
+import { type History, isAhead } from "../zab/leader/discovery.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { quorumOf } from "./config_files.ts";
 import { type Story, until } from "./story.ts";
@@ -19,6 +22,9 @@ const MOMENTS = [
   "beside a member that lags",
   "while an epoch is founded",
   "during its sync",
+  "in part, while its member is stopped",
+  "of all but one, whose name is stale",
+  "of all but one, which comes late",
 ] as const;
 type Moment = (typeof MOMENTS)[number];
 
@@ -79,13 +85,15 @@ export class LostDisks {
         return yield* lose(node);
       case "of the leader":
         return yield* lose(cluster.leader() ?? node);
-      case "beside a member that lags": {
+      case "beside a member that lags":
+      case "in part, while its member is stopped": {
         // Only the third has all writes then, and it is the last to come back.
         other.crash();
         yield 4 * this.#tickMs * share;
         const third = cluster.voters.find((one) => one !== node && one !== other);
         third?.crash();
-        yield* lose(node);
+        const isWhole = moment === "beside a member that lags";
+        yield* isWhole ? lose(node) : this.#loseFiles(node, moment, share);
         start(other);
         yield 8 * this.#tickMs * share;
         return start(third ?? node);
@@ -106,7 +114,60 @@ export class LostDisks {
         for (const one of [node, other]) one.crash();
         yield this.#tickMs * share;
         return [node, other].forEach(start);
+      case "of all but one, whose name is stale":
+      case "of all but one, which comes late":
+        return yield* this.#loseAllButOne(moment, share);
     }
+  }
+
+  *#loseFiles(node: Node, moment: Moment, share: number): Story {
+    const { world } = this.#cluster;
+    const { storage } = node;
+    node.stop();
+    yield* until(() => !node.isUp);
+    // Only a stop that has ended well notes the last zxid (storage.md 7.6).
+    const isNoted = storage.text(`/data/version-2/${MARK}`)?.includes(`=${hex(storage.durable)}\n`);
+    const isOurs = node.kind === "zkpeer" && node.lastKind === "zkpeer";
+    if (!node.isUp && isOurs && isNoted && !this.#areEmptyAQuorumWith(node)) {
+      world.count(`a disk is lost ${moment}`);
+      const lost = share < 0.7 ? /\/log\.[^/]+$/ : /\/(log|snapshot)\.[^/]+$/;
+      world.note(node.name, "loses files", { names: lost.source });
+      storage.lose((path) => lost.test(path));
+      node.lacksLogs = true;
+    }
+    yield this.#tickMs * share;
+    start(node);
+  }
+
+  /** To the empty voters, that looks like a first start for which one voter is missing. */
+  *#loseAllButOne(moment: Moment, share: number): Story {
+    const cluster = this.#cluster;
+    const { world, internet, voters } = cluster;
+    if (cluster.files !== null || voters.some(({ isEmpty }) => isEmpty)) return;
+    for (const node of voters) node.crash();
+    const historyOf = (node: Node): History => ({
+      currentEpoch: node.currentEpoch ?? 0n,
+      lastZxid: node.durable,
+    });
+    const holder = voters.filter(({ sid }) => cluster.hasWeight(sid))
+      .reduce((best, one) => isAhead(historyOf(one), historyOf(best)) ? one : best);
+    const others = voters.filter((one) => one !== holder);
+    for (const node of others.filter(({ kind }) => kind === "zkpeer")) {
+      world.count(`a disk is lost ${moment}`);
+      world.note(node.name, "gets an empty disk");
+      cluster.emptyDisk(node);
+    }
+    if (moment === "of all but one, whose name is stale") {
+      // All have moved. The holder is up first, but it and the others dial old addresses.
+      for (const { host } of others) internet.staleNames.add(`${holder.host}>${host}`);
+      for (const { host } of others) internet.staleNames.add(`${host}>${holder.host}`);
+      start(holder);
+      yield this.#tickMs;
+    }
+    others.forEach(start);
+    yield 30 * this.#tickMs * share;
+    internet.staleNames.clear();
+    start(holder);
   }
 
   *#lose(node: Node, moment: Moment, { share, forgetsMembers }: Dice): Story {

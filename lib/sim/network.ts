@@ -92,6 +92,8 @@ export class SimInternet {
   listenMs = 0;
   readonly #listeners = new Map<string, Listener>();
   readonly #names = new Map<string, string>();
+  /** As `from>to`: that dial gets an old address, where nobody listens. */
+  readonly staleNames = new Set<string>();
   /** The directions that are cut off, as `from>to`. */
   readonly #cuts = new Set<string>();
   /** What a firewall does with new connections, by `from>host:port`. */
@@ -177,6 +179,7 @@ export class SimInternet {
     this.#deliver([...this.#delayed]);
     this.#separated.clear();
     this.#blocks.clear();
+    this.staleNames.clear();
     for (const cut of [...this.#cuts]) {
       const [from = "", to = ""] = cut.split(">");
       this.heal(from, to);
@@ -273,7 +276,8 @@ export class SimInternet {
       timeout?.cancel();
       done(result);
     };
-    const host = this.resolve(to.host);
+    const isStale = this.staleNames.has(`${fromHost}>${to.host}`);
+    const host = isStale ? "10.255.255.255" : this.resolve(to.host);
     if (host === null) {
       const fault = new Fault("RESOLVE", `${to.host} does not resolve`, { where });
       proc.after(this.latency(), () => over(fault));
