@@ -8,15 +8,28 @@ export type EmptyStart =
   /** It does not vote before these voters are there. Without any, it needs the file `initialize`. */
   | { readonly state: "waits"; readonly sids: readonly Sid[] }
   /** It has helped to elect a leader, although these voters were a quorum and none gave its data. */
-  | { readonly state: "voted"; readonly sids: readonly Sid[] };
+  | { readonly state: "voted"; readonly sids: readonly Sid[] }
+  /** It is no new member, and these voters were a quorum without logs. Nobody has accepted that. */
+  | { readonly state: "lost"; readonly sids: readonly Sid[] };
 
-/** `who` is the member's name, and `file` says where its file `initialize` belongs. */
+/** `who` is the member's name. Its folder `dataDir` is known only on the member itself. */
 export function emptyStartText(
   { state, sids }: EmptyStart,
   who: string,
-  file = "initialize in its dataDir",
+  dataDir?: string,
 ): { readonly reason: string; readonly advice: string } {
+  const inDataDir = (name: string): string =>
+    dataDir === undefined ? `${name} in its dataDir` : `${dataDir.replace(/\/$/, "")}/${name}`;
+  const file = inDataDir("initialize");
   const members = `member${sids.length === 1 ? "" : "s"} ${sids.join(", ")}`;
+  if (state === "lost") {
+    return {
+      reason: `acknowledged writes may be missing: ${who} began without its transaction logs, ` +
+        `and a write that only ${members} had is lost`,
+      advice: "check the data of your applications, and restore what is missing from a backup. " +
+        `Then accept the loss on ${who}: remove the file ${inDataDir("version-2/lost-logs")}`,
+    };
+  }
   if (state === "voted") {
     return {
       reason: `acknowledged writes may be missing: ${who} has voted without data, and a write ` +
@@ -42,8 +55,8 @@ export const emptyStartLine = (start: EmptyStart | null): string =>
 
 /** Null if the text has no such line. */
 export function emptyStartIn(text: string): EmptyStart | null {
-  const found = /^Empty: (waits|voted) members=((?:\d{1,19},)*\d{1,19})?$/m.exec(text);
+  const found = /^Empty: (waits|voted|lost) members=((?:\d{1,19},)*\d{1,19})?$/m.exec(text);
   if (found === null) return null;
-  const state = found[1] === "waits" ? "waits" : "voted";
+  const state = found[1] as EmptyStart["state"];
   return { state, sids: found[2]?.split(",").map(BigInt) ?? [] };
 }

@@ -6,7 +6,7 @@ import { differingMembers } from "./different_data.ts";
 import { emptyStartText } from "./empty_member.ts";
 import { gaugeOf } from "./facts.ts";
 import { lateMembers } from "./lateness.ts";
-import { provenLosses } from "./losses.ts";
+import { lostLogs, provenLosses } from "./losses.ts";
 import { flawFindings, notChecked, whyNoSuccession } from "./next_election.ts";
 import { type FlawCode, isGrave } from "./outlook.ts";
 import {
@@ -35,6 +35,7 @@ export interface Finding {
     | "two-leaders"
     | "wrong-id"
     | "data-lost"
+    | "logs-lost"
     | "digests-differ"
     | "memberships-differ"
     | "member-down"
@@ -77,6 +78,7 @@ const CHECKS = [
   ids,
   quorum,
   provenLosses,
+  lostLogs,
   digests,
   memberships,
   outdated,

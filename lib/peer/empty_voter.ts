@@ -6,9 +6,9 @@ import { type EmptyStart, emptyStartText } from "../admin/empty_member.ts";
 import type { Config } from "../config/config.ts";
 import type { Clock, Millis, Trace } from "../ports.ts";
 import { Question } from "../store/asking.ts";
-import { INITIALIZE } from "../store/data_dirs.ts";
 import type { Emptiness } from "../store/emptiness.ts";
-import { join } from "../store/names.ts";
+import type { LostLogs } from "../store/lost_logs.ts";
+import type { Epochs } from "../store/store.ts";
 import { Census, type CensusEvent, NO_HISTORY } from "../zab/election/census.ts";
 import { type Electorate, historyOf, type Vote } from "../zab/election/election.ts";
 import { type History, isAhead } from "../zab/leader/discovery.ts";
@@ -19,6 +19,7 @@ export interface EmptyVoterPorts {
   readonly newClock: () => Clock;
   readonly note: Trace["note"];
   readonly emptiness: Pick<Emptiness, "lookForInitialize">;
+  readonly lostLogs: Pick<LostLogs, "record">;
 }
 
 /** The member that has no data. */
@@ -36,18 +37,20 @@ export class EmptyVoter {
   readonly #census: Census;
   readonly #clock: Clock;
   readonly #initialize: Question;
+  /** Its epoch files show that it has had data. Without them, it may be a new member. */
+  readonly #hadData: boolean;
   /** The wait that the log has told of last. */
   #told = "";
   /** The same for the latest look. A wait is told when two looks in a row have found it. */
   #found = "";
   #isStopped = false;
 
-  /** `hadLeader`: see CensusOptions. */
-  constructor(ports: EmptyVoterPorts, config: Config, hadLeader: boolean, member: EmptyMember) {
+  constructor(ports: EmptyVoterPorts, config: Config, epochs: Epochs, member: EmptyMember) {
     this.#ports = ports;
     this.#config = config;
     this.#member = member;
-    const options = { mayBeginEmpty: config.dbAutocreate, hadLeader };
+    this.#hadData = epochs.current > 0n;
+    const options = { mayBeginEmpty: config.dbAutocreate, hadLeader: epochs.accepted > 0n };
     this.#census = new Census(() => member.electorate(), options);
     this.#clock = ports.newClock();
     this.#initialize = new Question((_, answered) =>
@@ -95,9 +98,18 @@ export class EmptyVoter {
     return this.#member.electorate().isVoter && !isAhead(this.floor, NO_HISTORY);
   }
 
-  /** This member backs a leader. Warns, and returns why, if that leader may lack writes. */
-  warnOfMissingWrites(): EmptyStart | null {
-    const sids = this.#census.missing;
+  /**
+   * This member has found a leader. Warns if that leader may lack writes. A loss of which this member
+   * is sure goes on its disk, and a doubt is returned. Fault DISK.
+   */
+  warnOfMissingWrites(vote: Vote): EmptyStart | null {
+    const lost = this.#hadData ? this.#census.emptyQuorum : [];
+    if (lost.length > 0) {
+      this.#ports.lostLogs.record(lost);
+      this.#warn({ state: "lost", sids: lost });
+      return null;
+    }
+    const sids = this.backs(vote) ? this.#census.missing : [];
     if (sids.length === 0) return null;
     const voted = { state: "voted", sids } as const;
     this.#warn(voted);
@@ -125,8 +137,7 @@ export class EmptyVoter {
   }
 
   #warn(start: EmptyStart): void {
-    const file = join(this.#config.dataDir, INITIALIZE);
-    const { reason, advice: hint } = emptyStartText(start, "this server", file);
+    const { reason, advice: hint } = emptyStartText(start, "this server", this.#config.dataDir);
     this.#ports.note("warn", "election", reason, { hint });
   }
 }

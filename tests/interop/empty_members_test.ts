@@ -1,7 +1,7 @@
 // A zkpeer on an empty disk beside real Java members (quorum.md 9.5).
 
 import assert from "node:assert/strict";
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { rows } from "../support/rows.ts";
@@ -12,8 +12,9 @@ import { statusWith, WITHOUT_FLUSHES } from "../support/status.ts";
 import { lineWith, Samples } from "../support/samples.ts";
 import { eventually } from "../support/until.ts";
 
-async function withEnsemble(kinds, story) {
-  const mixed = await MixedEnsemble.lay(kinds, { settings: WITHOUT_FLUSHES, keepsCfg: true });
+async function withEnsemble(kinds, story, more = {}) {
+  const options = { settings: WITHOUT_FLUSHES, keepsCfg: true, ...more };
+  const mixed = await MixedEnsemble.lay(kinds, options);
   try {
     await story(mixed);
   } finally {
@@ -42,6 +43,13 @@ function configure(mixed, sid, members) {
 
 const logs = (mixed, sid, text) =>
   eventually(() => mixed.server(sid).log().includes(text), () => mixed.server(sid).log());
+
+/** Java logs each vote that it gets, and 3.4 puts the values before their names. */
+const hasVoteOf1For5 = (log) =>
+  [
+    /n\.sid:1, n\.state:LOOKING, n\.leader:5, .*n\.zxid:0x[1-9]/,
+    /5 \(n\.leader\), 0x[1-9]\w* \(n\.zxid\), .*LOOKING \(n\.state\), 1 \(n\.sid\)/,
+  ].some((line) => line.test(log));
 
 /** Member 2 has had /b together with member 1, which is down. Member 3 lacks it. */
 async function loseSecondCopy(mixed) {
@@ -93,6 +101,22 @@ for (const java of rows(SUPPORTED_RELEASES, ["3.4.14", "3.9.6"])) {
         await assertAllHave(mixed, ["a", "b"]);
         assert.doesNotMatch(mixed.server(2).log(), /may be missing/);
       }));
+
+    for (const holder of [OURS, java]) {
+      it(`does not make an empty one leader by an old vote of ${holder}`, () =>
+        withEnsemble([holder, OURS, OURS, OURS, java], async (mixed) => {
+          await mixed.startAll();
+          await mixed.align("/a");
+          await mixed.kill(2, 3, 4);
+          for (const sid of [2, 3, 4]) mixed.wipe(sid);
+          // Two of five are no quorum, so the first member goes on voting for the last.
+          await eventually(() => hasVoteOf1For5(mixed.server(5).log()), () => "a vote of 1 for 5");
+          await mixed.kill(5);
+          mixed.wipe(5);
+          await mixed.start(2, 3, 4, 5);
+          await assertAllHave(mixed, ["a"]);
+        }));
+    }
 
     it("two of them wait for the standalone server that they join, and then elect it", () =>
       withEnsemble([java, OURS, OURS], (mixed) => grow(mixed, [])));
@@ -149,3 +173,23 @@ it("status names the awaited member, and the file that ends the wait without a r
     assert.match(notes[0].what, /^acknowledged writes may be missing: .* only members 1, 2 had /);
     page.assertAllCompared();
   }));
+
+it("status is degraded after all members have lost their logs, until each record is removed", () =>
+  withEnsemble([OURS, OURS, OURS], async (mixed) => {
+    const isLoss = ({ code }) => code === "logs-lost";
+    await mixed.startAll();
+    await mixed.align("/a");
+    await mixed.stop(...mixed.sids);
+    for (const dir of mixed.sids.map((sid) => mixed.versionDir(sid))) {
+      for (const name of readdirSync(dir)) if (name.startsWith("log.")) rmSync(join(dir, name));
+    }
+    await mixed.start(...mixed.sids);
+    await assertAllHave(mixed, []);
+    const { verdict, findings } = await statusWith(mixed, ({ findings }) => findings.some(isLoss));
+    assert.equal(verdict, "degraded");
+    for (const { advice } of findings.filter(isLoss)) {
+      const [, sid, file] = /member (\d).*: remove the file (\S+) in its dataDir$/.exec(advice);
+      rmSync(join(mixed.seat(Number(sid)).dataDir, file));
+    }
+    await statusWith(mixed, ({ findings }) => !findings.some(isLoss));
+  }, { settings: {} }));

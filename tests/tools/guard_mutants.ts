@@ -541,6 +541,27 @@ export const GUARD_MUTANTS = rows<string>(
     "peer/empty_voter",
   ],
   [
+    "an empty voter helps a leader that has lost the data of its vote",
+    "peer/member.ts",
+    "backs && !isObserver ? this.#empty?.floor.currentEpoch : undefined",
+    "undefined",
+    "peer/empty_voter",
+  ],
+  [
+    "a vote outlives its candidate's link",
+    "zab/election/election.ts",
+    "sid !== this.#proposal.leader || !this.#received.has(sid)",
+    "true",
+    "peer/empty_voter",
+  ],
+  [
+    "a quorum without logs is called healthy",
+    "peer/empty_voter.ts",
+    "this.#hadData ? this.#census.emptyQuorum : []",
+    "[]",
+    "sim/lost_logs",
+  ],
+  [
     "an empty voter believes a vote from before its loss",
     "zab/election/census.ts",
     "if (mayBeOld) return;",

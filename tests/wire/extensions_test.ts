@@ -267,6 +267,7 @@ const CHECKS = {
     { emptyStart: { state: "waits", sids: [1n, 3n] } },
     { emptyStart: { state: "waits", sids: [] } },
     { emptyStart: { state: "voted", sids: [1n, 3n] } },
+    { emptyStart: { state: "lost", sids: [1n, 2n] } },
   ),
   "tree": means(
     treeMarkIn,

@@ -64,6 +64,7 @@ export class Census {
   readonly #witnesses = new Set<Sid>();
   readonly #hadLeader: boolean;
   #isInitialized = false;
+  #emptyQuorum: Sid[] = [];
 
   constructor(electorate: () => Voters, { mayBeginEmpty, hadLeader }: CensusOptions) {
     this.#electorate = electorate;
@@ -99,6 +100,14 @@ export class Census {
     return isFirstStart && this.#mayBeginEmpty ? anybody : { floor: UNKNOWN_HISTORY, awaited };
   }
 
+  /**
+   * A quorum, this server included, whose members were without data at one moment. None if there was
+   * no such moment, or if an operator has accepted the loss with the file `initialize`.
+   */
+  get emptyQuorum(): readonly Sid[] {
+    return this.#isInitialized ? [] : this.#emptyQuorum;
+  }
+
   get hasSeenHistory(): boolean {
     return this.#hadLeader || this.#witnesses.size > 0;
   }
@@ -118,7 +127,7 @@ export class Census {
       ? [best.holder]
       : [];
     const sids = new Set([sid, ...this.#empty, ...unheard, ...overruled]);
-    return isQuorum(sids) ? [...sids].sort((a, b) => Number(a - b)) : [];
+    return isQuorum(sids) ? sorted(sids) : [];
   }
 
   /** A voter without weight is in no quorum, so no write depends on it. */
@@ -142,7 +151,7 @@ export class Census {
   }
 
   #notified(from: Sid, n: Notification, mayBeOld: boolean): void {
-    const { sid, voters } = this.#electorate();
+    const { sid, voters, isQuorum } = this.#electorate();
     if (from === sid || !voters.has(from)) return;
     // A voter that stands aside has the epoch −1. It hides its history, so it may have one.
     const showsHistory = n.zxid > 0n || n.peerEpoch > 0n || n.peerEpoch === -1n;
@@ -159,9 +168,13 @@ export class Census {
       this.#witnesses.delete(from);
       this.#empty.add(from);
       this.#claims.set(from, { ...NO_HISTORY, holder: from });
+      const empty = new Set([sid, ...this.#empty]);
+      if (isQuorum(empty)) this.#emptyQuorum = sorted(empty);
     } else if (showsHistory && n.zxid >= 0n && n.peerEpoch >= 0n) {
       if (n.leader === from) this.#empty.delete(from);
       this.#claims.set(from, { currentEpoch: n.peerEpoch, lastZxid: n.zxid, holder: n.leader });
     }
   }
 }
+
+const sorted = (sids: ReadonlySet<Sid>): Sid[] => [...sids].sort((a, b) => Number(a - b));
