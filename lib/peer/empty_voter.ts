@@ -99,8 +99,8 @@ export class EmptyVoter {
   }
 
   /**
-   * This member has found a leader. Warns if that leader may lack writes. A loss of which this member
-   * is sure goes on its disk, and a doubt is returned. Fault DISK.
+   * This member has found a leader. Warns if that leader may lack writes. A loss of which this
+   * member is sure goes on its disk, and a doubt is returned. Fault DISK.
    */
   warnOfMissingWrites(vote: Vote): EmptyStart | null {
     const lost = this.#hadData ? this.#census.emptyQuorum : [];

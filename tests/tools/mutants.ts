@@ -313,7 +313,7 @@ export const MUTANTS: readonly Mutant[] = [
       ],
       [
         'assert(this.#phase === "promising", "an epoch is promised once");\n' +
-        "      return this.#acceptEpoch(this.#options.currentEpoch);",
+        "      return this.#acceptEpoch(this.#options.reportedEpoch ?? this.#options.currentEpoch);",
         "return;",
       ],
     ],

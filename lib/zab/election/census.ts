@@ -101,8 +101,8 @@ export class Census {
   }
 
   /**
-   * A quorum, this server included, whose members were without data at one moment. None if there was
-   * no such moment, or if an operator has accepted the loss with the file `initialize`.
+   * A quorum, this server included, whose members were without data at one moment. None if there
+   * was no such moment, or if an operator has accepted the loss with the file `initialize`.
    */
   get emptyQuorum(): readonly Sid[] {
     return this.#isInitialized ? [] : this.#emptyQuorum;
