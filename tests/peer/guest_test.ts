@@ -2,6 +2,7 @@
 // what it costs that leader.
 
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
 import { parseMembership } from "../../lib/config/config.ts";
 import { sourceOf } from "../../lib/feed/peer_source.ts";
@@ -9,9 +10,11 @@ import { missedCount } from "../../lib/peer/guest/gap.ts";
 import { freeSessionByte } from "../../lib/peer/guest/ids.ts";
 import { LAG_MAX, PAUSE_MAX, Pauses } from "../../lib/peer/guest/pace.ts";
 import { Cluster, ELECTION_PORT, memberLine, QUORUM_PORT } from "../../lib/sim/cluster.ts";
+import { SimDisk } from "../../lib/sim/disk.ts";
 import { GuestMachine } from "../../lib/sim/guest_machine.ts";
 import { SimClient } from "../../lib/sim/workload.ts";
 import { SimRandom, World } from "../../lib/sim/world.ts";
+import { filesOf } from "../../lib/store/names.ts";
 import { HeldClients } from "./held_clients.ts";
 
 const ALL = [1n, 2n, 3n].map((sid) => memberLine(sid, false));
@@ -82,6 +85,19 @@ describe("a guest", () => {
     assert.deepEqual([...new Set(texts)], [
       `0000002800000000${nobody}${nobody}${"0".repeat(16)}${nobody}00000001`,
     ]);
+  });
+
+  it("greets the leader with one id in every run, and election ports with another each time", () => {
+    const { sent, join } = stage();
+    const idsOfRun = () => {
+      sent.length = 0;
+      join();
+      const greeting = (wanted) => Buffer.from(sent.find(({ port }) => port === wanted).bytes);
+      return [greeting(QUORUM_PORT).readBigInt64BE(16), greeting(ELECTION_PORT).toString("hex")];
+    };
+    const [first, second] = [idsOfRun(), idsOfRun()];
+    assert.deepEqual([first[0], second[0]], [9n * 10n ** 18n, 9n * 10n ** 18n]);
+    assert.notEqual(first[1], second[1]);
   });
 
   it("learns the members from one of them, and says how its list differs", () => {
@@ -310,6 +326,41 @@ describe("a guest beside members that keep their clients", () => {
     });
     return sim.syncs;
   }
+
+  it("is synced by what it has, whatever gap another guest has met", async () => {
+    const sim = new HeldClients({ settings: { snapCount: "500", snapshotSizeFactor: "1000" } });
+    await sim.run(async () => {
+      const [early, late] = [1, 2].map((number) => new GuestMachine(sim.cluster, number));
+      const zk = await sim.at(sim.others[0]);
+      const write = (count) => Promise.all(Array.from({ length: count }, () => zk.set("/a", "b")));
+      const leader = sim.cluster.leader();
+      const isLevel = ({ peer }) => peer.tree?.lastZxid === leader.peer.tree.lastZxid;
+      const visit = async (guest) => {
+        sim.syncs.length = 0;
+        guest.start(ALL, { isKept: true });
+        await sim.until(() => guest.isJoined && isLevel(guest));
+        await sim.sleep(1000);
+        guest.kill();
+        return [...sim.syncs];
+      };
+      await zk.create("/a");
+      await visit(early);
+      for (let batch = 0; batch < 40; batch++) await write(50);
+      await visit(late);
+      await write(10);
+      const disk = new SimDisk(leader.storage, leader.proc);
+      disk.remove(filesOf(disk, "/data/version-2", "log")[1].path);
+      let hasMetGap = false;
+      sim.cluster.observer.noted = (_, { text, detail }) =>
+        hasMetGap ||= `${text} ${Object.values(detail ?? {})}`.includes("the logs have a gap");
+      early.start(ALL, { isKept: true });
+      await sim.until(() => hasMetGap);
+      early.kill();
+      const syncs = await visit(late);
+      assert.ok(syncs.at(-1) === "diff" && !syncs.includes("snap"), `${syncs}`);
+      assert.equal((await visit(early)).at(-1), "snap");
+    });
+  });
 
   it("misses no txn, although a snapshot would be smaller", async () => {
     assert.deepEqual(await syncsAfterStepDown({}), ["diff"]);

@@ -10,6 +10,29 @@ const rows = <Finder>(...all: Row<Finder>[]): (Mutant & { by: Finder })[] =>
 
 /** tests/soak/guards_test.ts runs `tests/BY_test.ts` with each. */
 export const GUARD_MUTANTS = rows<string>(
+  // SECURITY.md
+  ["other users can read new files", "host/disk/modes.ts", "0o660", "0o666", "cli/file_modes"],
+  [
+    "a bare port listens on all addresses",
+    "cli/frame/kinds.ts",
+    "`127.0.0.1:${text}`",
+    "`0.0.0.0:${text}`",
+    "cli/listeners",
+  ],
+  [
+    "outputs show the hashes of passwords",
+    "cli/frame/show.ts",
+    "showsSecrets ? id : withoutSecret(id)",
+    "id",
+    "cli/secrets",
+  ],
+  [
+    "yes leaves a switch of security off",
+    "config/java_values.ts",
+    "&& isStrictSwitch(key.name)",
+    "&& false",
+    "config/java_values",
+  ],
   // top.md, "What it needs"
   [
     "the account of usage is public",

@@ -679,8 +679,8 @@ export const MUTANTS: readonly Mutant[] = [
     file: "peer/guest/guest.ts",
     hasGuests: true,
     changes: [[
-      "isGuest: true,",
-      "isGuest: true, sid: [...this.#config.membership.members.keys()].sort().at(-1) + 1n,",
+      "sid: GUEST_SID,",
+      "sid: [...this.#config.membership.members.keys()].sort().at(-1) + 1n,",
     ]],
   },
   {

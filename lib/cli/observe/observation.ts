@@ -11,6 +11,7 @@ import { hex, type Zxid } from "../../base/ids.ts";
 import type { Config } from "../../config/config.ts";
 import { exitCodeOf, exitWithin } from "../../host/system/process.ts";
 import { onQuitSignal } from "../../host/system/harmless_signals.ts";
+import { GUEST_SID } from "../../peer/guest/ids.ts";
 import { STATE_TEXT, stateOf } from "../../peer/operators/state_report.ts";
 import { Peer } from "../../peer/peer.ts";
 import type { PeerPorts } from "../../peer/peer.ts";
@@ -150,7 +151,7 @@ export class Observation {
     this.#isJoined = true;
     this.#stopHint();
     this.#say(
-      `joined ${leader} as observer ${this.#config.sid}, zxid ${hex(tree.lastZxid)}`,
+      `joined ${leader} as observer ${GUEST_SID}, zxid ${hex(tree.lastZxid)}`,
     );
     this.#metrics?.joined(this.#peer);
     this.#view.joined(this.#peer);

@@ -6,13 +6,14 @@
 // one. To a zxid shortly before that, it answers with its newest txns, which show their size.
 
 import { Fault } from "../../base/errors.ts";
-import { COUNTER_MAX, counterOf, epochOf, type Sid, type Zxid, zxidOf } from "../../base/ids.ts";
+import { COUNTER_MAX, counterOf, epochOf, type Zxid, zxidOf } from "../../base/ids.ts";
 import type { Closable, Link } from "../../ports.ts";
 import type { QuorumPacket } from "../../records/quorum.ts";
 import { PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
 import { ackEpochPacket, helloPacket } from "../../wire/packets.ts";
 import { PacketLink, PEER_PACKET_MAX } from "../links/packet_link.ts";
+import { GUEST_SID } from "./ids.ts";
 
 /** The default limit for missed txns: about one log file of small ones. */
 export const CATCH_UP_MAX = 32 << 20;
@@ -30,7 +31,6 @@ export interface GapQuestion {
   /** The newest txns that the guest has seen. */
   readonly seen: readonly Txn[];
   readonly bytesMax: number;
-  readonly sid: Sid;
   connect(done: (link: Link | Fault) => void): Closable;
 }
 
@@ -76,7 +76,7 @@ export function weighGap(
 
 /** Begins a sync from a zxid, or from the end of the leader's epoch, and hands on its packets. */
 function peek(
-  { sid, connect }: GapQuestion,
+  { connect }: GapQuestion,
   from: Zxid | null,
   failed: (fault: Fault) => void,
   received: (packet: QuorumPacket) => void,
@@ -98,7 +98,7 @@ function peek(
       closed: (why) => failed(new Fault("LINK", why)),
     });
     wire.attach();
-    send(helloPacket(true, 0n, sid, 0n));
+    send(helloPacket(true, 0n, GUEST_SID, 0n));
   });
   return {
     close: () => {

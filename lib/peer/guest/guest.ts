@@ -27,7 +27,7 @@ import type { LearnerContext, Role, RoleContext } from "../roles/role.ts";
 import { learnerRoleOptions } from "../settings.ts";
 import { differences, isWith, misnumbered, toldMembership } from "./answers.ts";
 import { CATCH_UP_MAX, weighGap } from "./gap.ts";
-import { freeSessionByte, usesGuestId, usesSessionByte } from "./ids.ts";
+import { freeSessionByte, GUEST_SID, isGuestId, usesSessionByte } from "./ids.ts";
 import { LeaderTick } from "./leader_tick.ts";
 import { LAG_MAX, Pace, Pauses, PROBE_FOR_CLIENTS_MS, PROBE_MS, RETRY_MIN } from "./pace.ts";
 import { type FoundLeader, LeaderSearch } from "./search.ts";
@@ -194,8 +194,7 @@ export class Guest implements LearnerContext, Succession {
     if (this.#stay === null || this.#stay.servedSince === null) return null;
     const { leader, address } = this.#stay;
     return {
-      // An id of its own: a leader may remember that this learner needs a snapshot.
-      options: { ...this.#optionsFor(leader, address), sid: this.#config.sid + 1n },
+      options: this.#optionsFor(leader, address),
       network: { dial: (to, _within, done) => this.#linkFor(after, leader, to, done) },
       limit: (cut) => {
         const clock = this.#context.newClock();
@@ -358,7 +357,7 @@ export class Guest implements LearnerContext, Succession {
     // Leaders of 3.4 do not read their logs for learners.
     if (after <= 0n || leader.membership === null) return connect(done);
     const { tree, log } = this.#context.replica;
-    const { sid, catchUpMax: bytesMax = CATCH_UP_MAX } = this.#config;
+    const { catchUpMax: bytesMax = CATCH_UP_MAX } = this.#config;
     const clock = this.#context.newClock();
     const proceed = (isTooLarge: boolean | Fault): void => {
       current.close();
@@ -375,7 +374,6 @@ export class Guest implements LearnerContext, Succession {
       elected: leader.answer.zxid,
       seen: log.after(0n),
       bytesMax,
-      sid: sid + 2n,
       connect,
     }, (result) => clock.wakeAt(clock.now().mono, () => proceed(result)));
     return {
@@ -421,7 +419,7 @@ export class Guest implements LearnerContext, Succession {
 
   #optionsFor({ sid }: FoundLeader, address: Address): LearnerRoleOptions {
     const options = learnerRoleOptions(this.#config, this.#membership, sid, true);
-    return { ...options, isGuest: true, addresses: [address] };
+    return { ...options, sid: GUEST_SID, isGuest: true, addresses: [address] };
   }
 
   get #syncMaxMs(): Millis {
@@ -462,9 +460,10 @@ export class Guest implements LearnerContext, Succession {
     this.#membership = membership;
     this.#configText = text;
     this.#search.learned(membership);
-    if (usesGuestId(membership, this.#config.sid)) {
-      const hint = "start the observer again: it draws another id";
-      this.#context.fatal(new Fault("CONFIG", "a member was given this observer's id", { hint }));
+    const twin = [...membership.members.keys()].find(isGuestId);
+    if (twin !== undefined) {
+      const hint = `give it an id below ${GUEST_SID}`;
+      this.#context.fatal(new Fault("CONFIG", `server ${twin} has an observer's id`, { hint }));
     } else if (this.#sessions !== null && usesSessionByte(membership, this.#sessions.byte)) {
       this.#sessions = null;
       this.#leave("a new member makes session ids like those of this observer");

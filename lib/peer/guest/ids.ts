@@ -6,9 +6,12 @@ import { makerOf, type SessionId, type Sid } from "../../base/ids.ts";
 import type { Membership } from "../../config/config.ts";
 import type { Random } from "../../ports.ts";
 
-/** Operators know a guest in a member's log by its 19 digits, which begin with 9. */
-const FIRST_ID: Sid = 9n * 10n ** 18n;
-/** A guest owns this many consecutive ids, because each of its links needs another. */
+/**
+ * Every guest greets a leader with this id, because Java keeps metrics for each id until its JVM
+ * ends. A leader accepts several observers with one id (quorum.md 5.3). No guest has a lower id.
+ */
+export const GUEST_SID: Sid = 9n * 10n ** 18n;
+/** An election port keeps one link for each id, so there a guest has this many ids of its own. */
 export const IDS_OF_A_GUEST = 1000;
 const DRAWS = 10_000_000;
 
@@ -16,17 +19,13 @@ const DRAWS = 10_000_000;
 const SESSION_BYTE_SAFE = 127;
 const SESSION_BYTE_MAX = 254;
 
-/** The first id of a guest. Two guests draw the same one with a chance of 1 in 10^14. */
+/** The first of a guest's own ids. Two guests draw the same one with a chance of 1 in 10^14. */
 export function drawGuestId(random: Random): Sid {
   const draw = (): number => random.below(DRAWS, "a guest's id");
-  return FIRST_ID + BigInt(draw() * DRAWS + draw()) * BigInt(IDS_OF_A_GUEST);
+  return GUEST_SID + BigInt(draw() * DRAWS + draw()) * BigInt(IDS_OF_A_GUEST);
 }
 
-export const isGuestId = (sid: Sid): boolean => sid >= FIRST_ID;
-
-/** Whether a member has one of the ids of this guest. */
-export const usesGuestId = ({ members }: Membership, guest: Sid): boolean =>
-  [...members.keys()].some((sid) => sid >= guest && sid < guest + BigInt(IDS_OF_A_GUEST));
+export const isGuestId = (sid: Sid): boolean => sid >= GUEST_SID;
 
 /** Whether the session ids of a member begin with this byte. */
 export const usesSessionByte = ({ members }: Membership, byte: number): boolean =>

@@ -40,9 +40,6 @@ const ROUND_MAX: Millis = 2000;
 /** The pause while clients may be waiting for the next leader. */
 const ROUND_HURRIED: Millis = 100;
 const REPEAT_WARNING_MS: Millis = 60_000;
-/** The first three ids of a guest are for its links to the leader. */
-const LEARNER_IDS = 3;
-const ADDRESSES_MAX = IDS_OF_A_GUEST - LEARNER_IDS;
 
 export interface FoundLeader {
   readonly sid: Sid;
@@ -185,9 +182,9 @@ export class LeaderSearch {
   #informantAt(address: Address): Informant | undefined {
     const key = addressText(address);
     const { size } = this.#informants;
-    if (!this.#informants.has(key) && size < ADDRESSES_MAX) {
+    if (!this.#informants.has(key) && size < IDS_OF_A_GUEST) {
       const { sid, electionConnectTimeoutMs: withinMs, tcpKeepAlive } = this.#config;
-      const id = sid + BigInt(LEARNER_IDS + size);
+      const id = sid + BigInt(size);
       this.#informants.set(key, new Informant(address, id, withinMs, this.#ports, tcpKeepAlive));
     }
     return this.#informants.get(key);

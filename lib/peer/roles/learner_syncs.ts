@@ -3,7 +3,7 @@
 //
 // Must agree with the sync that Java's LearnerHandler does (quorum.md 6).
 
-import { hex, type Sid, type Zxid } from "../../base/ids.ts";
+import { hex, maxOf, type Sid, type Zxid } from "../../base/ids.ts";
 import type { Clock, Millis } from "../../ports.ts";
 import type { Txn } from "../../txn/txn.ts";
 import {
@@ -55,6 +55,8 @@ const BYTES_IN_ROW = 8 * SLICE_BYTES;
 /** A learner waits for our log for this share of the time that its sync may take. */
 const DISK_SHARE = 1 / 4;
 
+const isGuest = ({ sid }: ConnectedLearner): boolean => sid !== null && isGuestId(sid);
+
 export class LearnerSyncs {
   readonly #context: RoleContext;
   readonly #clock: Clock;
@@ -65,6 +67,8 @@ export class LearnerSyncs {
   readonly #logged = new WeakMap<CatchUpPlan, LoggedTxns>();
   /** The reads of the log that were given up, and that the disk has still not answered. */
   #overdue = 0;
+  /** Our logs have a gap after this zxid. Guests share one sid, so only their zxid tells them apart. */
+  #gapForGuests: Zxid = -1n;
   #bytesInRow = 0;
   #pause: Clock | null = null;
 
@@ -90,6 +94,7 @@ export class LearnerSyncs {
     const { replica } = this.#context;
     const sid = this.#handler.learners().find((view) => view.link === link)?.sid ?? null;
     learner.sid = sid;
+    learner.syncedFrom = peerLastZxid;
     const input: CatchUpInput = {
       peerLastZxid,
       lastProcessed: replica.tree.lastZxid,
@@ -98,7 +103,8 @@ export class LearnerSyncs {
       mayDropDiff,
       log: replica.log,
       disk: null,
-      forceSnapshot: this.#options.forceSnapshot,
+      forceSnapshot: this.#options.forceSnapshot ||
+        (isGuest(learner) && peerLastZxid <= this.#gapForGuests),
       snapshotDue: sid === null ? null : replica.snapshotDue.get(sid) ?? null,
       mayCut: sid !== null && this.#handler.membership().members.has(sid),
     };
@@ -121,8 +127,8 @@ export class LearnerSyncs {
   #planWithDisk(learner: ConnectedLearner, input: CatchUpInput, snap: CatchUpPlan): void {
     const { peerLastZxid } = input;
     // For a guest, a snapshot is no substitute: its backup or feed needs each txn.
-    const isGuest = learner.sid !== null && isGuestId(learner.sid);
-    if (this.#overdue > 0 && !isGuest) return this.#planned(learner, peerLastZxid, snap);
+    const needsEach = isGuest(learner);
+    if (this.#overdue > 0 && !needsEach) return this.#planned(learner, peerLastZxid, snap);
     const log = new CommittedLog(Infinity, Infinity);
     for (const txn of input.log.after(-1n)) log.push(txn);
     const isLinked = (): boolean => this.#learners.get(learner.link) === learner;
@@ -137,8 +143,8 @@ export class LearnerSyncs {
       this.#planned(learner, peerLastZxid, snap);
     };
     const { initLimit, tickMs } = this.#options;
-    if (!isGuest) alarm.wakeAt(alarm.now().mono + DISK_SHARE * initLimit * tickMs, giveUp);
-    this.#context.replica.readLog(peerLastZxid, isGuest ? CATCH_UP_MAX : 0, (logged) => {
+    if (!needsEach) alarm.wakeAt(alarm.now().mono + DISK_SHARE * initLimit * tickMs, giveUp);
+    this.#context.replica.readLog(peerLastZxid, needsEach ? CATCH_UP_MAX : 0, (logged) => {
       alarm.wakeAt(null, () => {});
       if (isGivenUp) this.#overdue -= 1;
       if (isGivenUp || !isLinked()) return;
@@ -210,7 +216,8 @@ export class LearnerSyncs {
       case "waiting":
         return; // `drained`, `durable` or the disk's answer makes the next turn
       case "gap":
-        this.#snapshotIsDue(learner.sid, 0n);
+        if (isGuest(learner)) this.#gapForGuests = maxOf(this.#gapForGuests, learner.syncedFrom);
+        else this.#snapshotIsDue(learner.sid, 0n);
         return this.#handler.close(
           link,
           "the logs have a gap; it gets a snapshot when it comes back",
