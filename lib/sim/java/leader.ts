@@ -473,6 +473,7 @@ export class JavaLeader implements JavaRole, Backend {
       const proposal = this.#broadcast.takeCommitted();
       if (proposal === null || this.#serving === null) return;
       this.#commit(proposal, this.#serving);
+      this.#answer((question) => this.#isConfirmed(question));
     }
   }
 
