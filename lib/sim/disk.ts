@@ -204,6 +204,7 @@ export class SimStorage {
     if (this.durable > this.wipedUpTo) this.wipedUpTo = this.durable;
     this.#durable = null;
     for (const path of [...this.files.keys()].filter(isLost)) this.files.delete(path);
+    this.gone.clear();
   }
 
   /** The process dies at a disk call, after `calls` more. */
