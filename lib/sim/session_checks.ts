@@ -22,6 +22,8 @@ interface Connection {
   readonly isAtZkpeer: boolean;
   readonly requests: FrameSplitter;
   readonly replies: FrameSplitter;
+  /** When each request without a reply was sent, by its xid. */
+  readonly sentAt: Map<number, Millis>;
   /** Null until the server has accepted the handshake. */
   session: { readonly id: SessionId; readonly timeoutMs: Millis } | null;
   /** Null once the first answer has come. */
@@ -72,11 +74,13 @@ export class SessionChecks {
   }
 
   #sent(end: SimLink, bytes: Uint8Array): void {
-    const { requests, session } = this.#connections.get(end) ?? this.#opened(end);
+    const { requests, session, sentAt } = this.#connections.get(end) ?? this.#opened(end);
     requests.push(bytes);
     for (let frame = requests.next(); frame !== null; frame = requests.next()) {
       const xid = new Input(frame).int();
-      if (session !== null && xid > 0) this.#lastXids.set(session.id, xid);
+      if (session === null || xid <= 0) continue;
+      this.#lastXids.set(session.id, xid);
+      sentAt.set(xid, this.#cluster.world.now);
     }
   }
 
@@ -87,6 +91,7 @@ export class SessionChecks {
       isAtZkpeer: node === undefined || node.peer instanceof Peer,
       requests: new FrameSplitter(FRAME_MAX),
       replies: new FrameSplitter(FRAME_MAX),
+      sentAt: new Map<number, Millis>(),
       session: null,
       earlierXid: null,
     };
@@ -97,7 +102,7 @@ export class SessionChecks {
   #received(end: SimLink, bytes: Uint8Array, writtenAt: Millis): void {
     const connection = this.#connections.get(end);
     if (connection === undefined) return;
-    const { replies, server, isAtZkpeer } = connection;
+    const { replies, server, isAtZkpeer, sentAt } = connection;
     replies.push(bytes.slice());
     for (let frame = replies.next(); frame !== null; frame = replies.next()) {
       const header = connection.session === null ? null : readReplyHeader(new Input(frame));
@@ -106,7 +111,10 @@ export class SessionChecks {
       const { id, timeoutMs } = connection.session;
       if (header !== null && isAtZkpeer) this.#replied(connection, id, header);
       if (header !== null && this.#tellsOfExpiry(id, header)) continue;
-      if (header?.xid === Xid.watchEvent && !this.#mayHoldLock(id)) continue;
+      const waitedMs = writtenAt - (sentAt.get(header?.xid ?? 0) ?? writtenAt);
+      sentAt.delete(header?.xid ?? 0);
+      const mayFollowSilence = header?.xid === Xid.watchEvent || waitedMs > timeoutMs / 3;
+      if (mayFollowSilence && !this.#mayHoldLock(id)) continue;
       if (!isAtZkpeer || this.#isMisled(header, writtenAt, timeoutMs)) this.judge.unbound(id);
       else {
         const kind = header === null
@@ -143,7 +151,10 @@ export class SessionChecks {
     this.judge.answered({ session, server, earlierXid, zxid });
   }
 
-  /** Only a session with an ephemeral has something to lose, so any other gets its events. */
+  /**
+   * Only a session with an ephemeral has something to lose. Any other gets its events and slow
+   * replies even while its pings are missing (quorum.md 7.18).
+   */
   #mayHoldLock(id: SessionId): boolean {
     return this.#cluster.nodes.every(({ peer }) =>
       !peer?.server || peer.tree?.ephemeralCountOf(id) !== 0
