@@ -55,6 +55,7 @@ export interface AccessFields {
   adminCommandUrl: string;
   adminConsoleTree: boolean;
   adminConsoleHosts: string;
+  quorumAllowedNames: readonly string[];
   adminPortUnification: boolean;
   adminForceHttps: boolean;
   adminNeedClientAuth: boolean;

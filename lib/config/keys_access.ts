@@ -10,6 +10,7 @@ import { SYSTEM } from "./keys_system.ts";
 import { tlsKeys } from "./keys_tls.ts";
 import {
   bool,
+  certificateNames,
   honoured,
   ignored,
   int,
@@ -67,6 +68,14 @@ export const ACCESS: Table<AccessFields> = {
     "S",
     "visitors of the console may read the tree",
     { own: "Java has no console" },
+  ),
+  quorumAllowedNames: honoured(
+    "ssl.quorum.allowedNames",
+    certificateNames,
+    [],
+    "S",
+    "names in certificates that the members' ports admit, besides the listed hosts",
+    { own: "Java admits every trusted certificate, or each that names its caller", isLive: true },
   ),
   adminConsoleHosts: honoured(
     "admin.console.hosts",
@@ -236,7 +245,7 @@ export const ACCESS: Table<AccessFields> = {
     bool,
     true,
     "S",
-    "false: members check each other's names, whatever their own certificates name",
+    "false: each member's certificate must name its host, as with hostnameVerification=true",
     { remark: "the default of Java 3.9; in 3.8 it is false" },
   ),
 };

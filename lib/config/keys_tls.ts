@@ -96,9 +96,7 @@ export function tlsKeys(prefix: "ssl" | "ssl.quorum"): Table<TlsFields> {
       true,
       "S",
       "check the names in certificates",
-      prefix === "ssl"
-        ? {}
-        : { shown: "true if its own certificate names its host, or if fips-mode=false" },
+      prefix === "ssl" ? {} : { shown: "false; true if fips-mode=false" },
     ),
     clientHostnameVerification: honoured(
       `${prefix}.clientHostnameVerification`,

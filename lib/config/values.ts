@@ -150,9 +150,19 @@ export const maybePort: Kind<number | null> = kind(port.allowed, (value) => {
   return parsed.success ? parsed.data : undefined;
 });
 
-export const list: Kind<readonly string[]> = kind("names separated by commas", (value) => {
-  return value.split(",").map((part) => part.trim()).filter((part) => part !== "");
-});
+const partsOf = (value: string): string[] =>
+  value.split(",").map((part) => part.trim()).filter((part) => part !== "");
+
+export const list: Kind<readonly string[]> = kind("names separated by commas", partsOf);
+
+/** A subject or a pattern would match no certificate. Only an IPv6 address has a colon. */
+export const certificateNames: Kind<readonly string[]> = kind(
+  "host names, addresses or common names, separated by commas, without * or CN=",
+  (value) => {
+    const names = partsOf(value);
+    return names.every((one) => /^([^*=:]+|[\da-f:.]+)$/i.test(one)) ? names : undefined;
+  },
+);
 
 export const levels: Kind<string> = kind(
   "error, warn, info or debug, or per area as in info,zab=debug",

@@ -92,8 +92,10 @@ export interface PeerPorts extends Pick<SelfTestPorts, "certificates" | "hasHand
   readonly newRealClock?: () => Clock;
   /** For links between members, and for clients unless `clientNetwork` is given. */
   readonly network: Network;
-  /** Tells `network` how to ask for the memberships, by which it judges certificates. */
-  readonly followMembers?: (memberships: () => readonly Membership[]) => void;
+  /** Tells `network` how to ask who is listed, by which it judges callers. */
+  readonly followMembers?: (
+    roster: () => { memberships: readonly Membership[]; allowedNames: readonly string[] },
+  ) => void;
   /** Listens at `clientPort`. */
   readonly clientNetwork?: Network;
   /** Listens at `secureClientPort`, with TLS. */
@@ -366,7 +368,10 @@ export class Peer implements RoleContext {
       this.#handler,
     );
     this.#current = this.#ensemble.current;
-    this.#ports.followMembers?.(() => this.#ensemble?.memberships ?? []);
+    this.#ports.followMembers?.(() => ({
+      memberships: this.#ensemble?.memberships ?? [],
+      allowedNames: this.config.quorumAllowedNames,
+    }));
     this.#ensemble.start();
     this.#schedule();
   }

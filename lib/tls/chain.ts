@@ -41,7 +41,7 @@ export type Decision =
   | { readonly kind: "accepted"; readonly certificate: Certificate | null }
   | { readonly kind: "refused"; readonly why: string }
   /** Only the names are wrong; the caller may know one more name. */
-  | { readonly kind: "other host"; readonly why: string; readonly certificate: Certificate }
+  | { readonly kind: "other host"; readonly why: string }
   /** Ask again with what these URLs return: revocation lists and answers of responders. */
   | { readonly kind: "proof wanted"; readonly urls: readonly string[] };
 
@@ -100,7 +100,7 @@ function decideParsed(
   const { hosts } = rules;
   if (hosts !== null && !hosts.some((host) => namesHost(leaf, host))) {
     const why = `${of} is for ${hostsOf(leaf)}, not for ${hosts.join(" or ")}`;
-    return { kind: "other host", why, certificate: leaf };
+    return { kind: "other host", why };
   }
   return { kind: "accepted", certificate: leaf };
 }

@@ -120,7 +120,7 @@ export function hostPorts(
     disk: diskOf(config),
     lockFolder,
     certificates,
-    followMembers: security.followMembers,
+    followMembers: (roster) => security.memberNames?.follow(roster),
     hasHandles,
     memoryLimit: memoryLimit(),
     heapLimit: engineHeapLimit(),

@@ -1,6 +1,7 @@
-// Tells a rehearsal who would be refused for the names in a certificate (member_names.ts). It
-// reads the certificates of the running members at their election ports, as a self-test does. An
-// observer that is not listed has no port, so only the AdminServer of its leader knows of it.
+// Tells a rehearsal whom the members' ports would refuse, by our rule (member_names.ts) or by Java's
+// check of names. It reads the certificates of the running members at their election ports, as a
+// self-test does. An observer that is not listed has no port, so only the AdminServer of its leader
+// knows of it.
 
 import { isIP } from "node:net";
 import type { TLSSocket } from "node:tls";
@@ -9,7 +10,6 @@ import { ExitCode, Fault } from "../base/errors.ts";
 import type { Sid } from "../base/ids.ts";
 import type { Complaint, Config, Member } from "../config/config.ts";
 import { HostClock } from "../host/clock.ts";
-import { ownAddress } from "../host/net/listeners.ts";
 import { HostNetwork } from "../host/net/network.ts";
 import { nameOf } from "../host/net/reverse_names.ts";
 import { plainHost } from "../host/net/socket_link.ts";
@@ -23,17 +23,21 @@ import { pageOf, partsOf } from "../remote/page.ts";
 import { getPage } from "../remote/words.ts";
 import { type Certificate, parseCertificate, type Side } from "../tls/certificate.ts";
 import { hostsOf } from "../tls/host_names.ts";
-import { listedHosts, NAMES_KEY, namesAny } from "../tls/member_names.ts";
+import { ALLOWED_KEY, listedHosts, type MemberNames, namesAny } from "../tls/member_names.ts";
 import { hostRemote } from "./connect.ts";
 import { kerberosOf } from "./kerberos.ts";
-import { hasNoKeyForNames, membersUseTls, serverSecurity } from "./tls_settings.ts";
+import { membersUseTls, namedSides, NAMES_KEY, serverSecurity } from "./tls_settings.ts";
 
 /** A busy member may need seconds for a handshake. */
 const ANSWER_MS: Millis = 10_000;
 
+type Closing = readonly [who: string, advice: string];
+
 export interface NameFindings {
-  /** The sides on which this member would check the names of the others. */
-  readonly checked: readonly Side[];
+  /** Whom the ports would admit, in a few words. */
+  readonly summary: string;
+  /** Those whom our rule may refuse, each with what to do. */
+  readonly closings: readonly Closing[];
   /** About those whom this member would surely refuse. */
   readonly errors: readonly Complaint[];
   readonly warnings: readonly Complaint[];
@@ -44,6 +48,7 @@ export interface NameFindings {
 /** A member, as the others see it. */
 interface Seen {
   readonly sid: Sid;
+  readonly isObserver: boolean;
   readonly hosts: readonly string[];
   readonly certificate: Certificate;
   readonly address: string;
@@ -52,38 +57,87 @@ interface Seen {
 /** Null: the members use no TLS. */
 export async function nameFindings(config: Config): Promise<NameFindings | null> {
   if (!membersUseTls(config)) return null;
-  const { checksNames, memberCertificate } = serverSecurity(config, () => {});
-  const checked = (["server", "client"] as const).filter(checksNames);
+  const { memberNames } = serverSecurity(config, () => {});
+  const checked = namedSides(config);
+  const summary = summaryOf(memberNames !== null, checked);
   // In the first step from plain links to TLS, the others may not speak TLS yet.
-  if (!config.quorumTls.hostnameVerification || !config.sslQuorum) {
-    return { checked, errors: [], warnings: [], gaps: [] };
-  }
+  if (!config.sslQuorum) return { summary, closings: [], errors: [], warnings: [], gaps: [] };
+  const checksCallers = memberNames !== null || checked.includes("client");
   const others = [...config.membership.members.values()].filter(({ sid }) => sid !== config.sid);
-  const [found, own, observers] = await Promise.all([
+  const [found, observers] = await Promise.all([
     lookAt(config, others),
-    ownSeen(config, memberCertificate("server")),
-    checked.includes("client") ? unlistedObservers(config) : [],
+    checksCallers ? unlistedObservers(config) : [],
   ]);
   const seen = found.filter((one) => typeof one !== "string");
   const gaps = found.filter((one) => typeof one === "string");
   const complaints = await Promise.all([
-    ...seen.map((other) => ourRefusal(config, checked, other)),
-    own === null || !hasNoKeyForNames(config) ? null : theirRefusal(config, own, seen),
-    ...(observers ?? []).map((observer) => observerWarning(config, observer)),
+    ...seen.map((other) => refusalByName(config, checked, other)),
+    ...checked.includes("client")
+      ? (observers ?? []).map((one) => observerWarning(config, one))
+      : [],
   ]);
   if (observers === null) {
     gaps.push(
-      "The leader's AdminServer was not reached, so observers that are not listed were not seen. " +
-        `They need a certificate for ${hasNoKeyForNames(config) ? "a member or " : ""}their host.`,
+      "The leader's AdminServer did not tell its observers, so those that are not listed were not " +
+        `seen. They may need their names in ${ALLOWED_KEY}.`,
     );
   }
-  if (checked.includes("client") && config.quorumTls.clientKeyStoreLocation !== null) {
-    gaps.push("The certificates with which the others dial were not seen. They need names too.");
+  if (checksCallers && hasStoreForDialling(config)) {
+    gaps.push("The certificates with which the others dial were not seen.");
   }
+  const closings = memberNames === null
+    ? []
+    : await closingsOf(config, memberNames, seen, observers ?? []);
   const of = (severity: Complaint["severity"]): Complaint[] =>
     complaints.flatMap((one) => one?.severity === severity ? one : []);
-  return { checked, errors: of("error"), warnings: of("warning"), gaps };
+  return { summary, closings, errors: of("error"), warnings: of("warning"), gaps };
 }
+
+function summaryOf(admitsOnlyMembers: boolean, checked: readonly Side[]): string {
+  const admitted = admitsOnlyMembers ? "admit only members" : "admit callers without a certificate";
+  const whose = checked.map((side) => side === "server" ? "dialled members" : "callers");
+  return whose.length === 0
+    ? admitted
+    : `${admitted}; ${whose.join(" and ")} must name their hosts`;
+}
+
+const hasStoreForDialling = ({ quorumTls }: Config): boolean =>
+  quorumTls.clientKeyStoreLocation !== null;
+
+// ---- our rule ---------------------------------------------------------------------------------
+
+/** A member dials each voter, and so learns its certificate, unless that one dials with another. */
+async function closingsOf(
+  config: Config,
+  names: MemberNames,
+  members: readonly Seen[],
+  observers: readonly Observer[],
+): Promise<Closing[]> {
+  const closings: Closing[] = [];
+  for (const { sid, isObserver, certificate } of members) {
+    const who = `the members' ports to server.${sid}, if it dials through NAT`;
+    if (hasStoreForDialling(config)) {
+      closings.push([
+        who,
+        advice("the name in its client.keyStore, unless that is a listed host,"),
+      ]);
+    } else if (isObserver && !names.knows(certificate)) {
+      closings.push([who, advice(hostsOf(certificate))]);
+    }
+  }
+  for (const { sid, address } of observers) {
+    if (await new Promise((done) => names.isListedAddress(address, done))) continue;
+    closings.push([
+      `the members' ports to the observer ${sid} at ${address}, which is not listed`,
+      `unless it has a member's key store, ${advice("the name in its certificate")}`,
+    ]);
+  }
+  return closings;
+}
+
+const advice = (name: string): string => `add ${name} to ${ALLOWED_KEY}`;
+
+// ---- Java's check of names --------------------------------------------------------------------
 
 const complaint = (severity: Complaint["severity"], message: string): Complaint => ({
   severity,
@@ -97,50 +151,36 @@ const complaint = (severity: Complaint["severity"], message: string): Complaint 
 const mismatch = ({ certificate }: Seen, wanted: readonly string[]): string =>
   `its certificate is for ${hostsOf(certificate)}, not for ${wanted.join(" or ")}`;
 
-async function ourRefusal(
+async function refusalByName(
   config: Config,
   checked: readonly Side[],
   other: Seen,
 ): Promise<Complaint | null> {
-  const isByDefault = hasNoKeyForNames(config);
-  const shared = isByDefault ? listedHosts(config.membership.members.get(config.sid)) : [];
   const refused = `this member would refuse server.${other.sid}`;
-  if (checked.includes("server") && !await passesDialled(config, other, shared)) {
+  if (checked.includes("server") && !await passesDialled(config, other)) {
     return complaint("error", `${refused}: ${mismatch(other, other.hosts)}`);
   }
-  const showsSame = config.quorumTls.clientKeyStoreLocation === null;
-  if (isByDefault || !checked.includes("client") || !showsSame) return null;
+  if (!checked.includes("client") || hasStoreForDialling(config)) return null;
   const wanted = await withName(config, other.address);
   if (namesAny(other.certificate, wanted)) return null;
   const when = `when that dials from ${other.address}`;
   return complaint("warning", `${refused} ${when}: ${mismatch(other, wanted)}`);
 }
 
-/** The others may have the key, or may list this member by another host, so this is a warning. */
-async function theirRefusal(
-  config: Config,
-  own: Seen,
-  others: readonly Seen[],
-): Promise<Complaint | null> {
-  const refusing: string[] = [];
-  for (const { sid, certificate, hosts } of others) {
-    if (!namesAny(certificate, hosts) || await passesDialled(config, own, hosts)) continue;
-    refusing.push(`server.${sid}`);
-  }
-  if (refusing.length === 0) return null;
-  const who = `${refusing.join(" and ")} would refuse this member`;
-  return complaint("warning", `with this release, ${who}: ${mismatch(own, own.hosts)}`);
-}
-
-/** `shared`: the hosts of the dialling member, if a certificate for them counts. */
 async function passesDialled(
   config: Config,
   { certificate, hosts, address }: Seen,
-  shared: readonly string[],
 ): Promise<boolean> {
-  if (namesAny(certificate, [address, ...hosts, ...shared])) return true;
+  if (namesAny(certificate, [address, ...hosts])) return true;
   return hosts.some((host) => isIP(host) !== 0) &&
     namesAny(certificate, await withName(config, address));
+}
+
+async function observerWarning(config: Config, { sid, address }: Observer): Promise<Complaint> {
+  const wanted = isIP(address) === 0 ? [address] : await withName(config, address);
+  const who = `the observer ${sid} at ${address}, which is not listed`;
+  const unless = `unless its certificate names ${wanted.join(" or ")}`;
+  return complaint("warning", `this member would refuse ${who}, ${unless}`);
 }
 
 /** An address, and its name if that counts. */
@@ -168,7 +208,14 @@ function lookAt(config: Config, members: readonly Member[]): Promise<(Seen | str
           if (secured instanceof Fault) return done(secured);
           const { raw } = (secured.socket as TLSSocket).getPeerCertificate();
           const certificate = parseCertificate(new Uint8Array(raw));
-          seen.push({ sid: member.sid, hosts: listedHosts(member), certificate, address });
+          const isObserver = member.role === "observer";
+          seen.push({
+            sid: member.sid,
+            isObserver,
+            hosts: listedHosts(member),
+            certificate,
+            address,
+          });
           done(secured);
         });
       },
@@ -180,15 +227,6 @@ function lookAt(config: Config, members: readonly Member[]): Promise<(Seen | str
     );
     return seen.at(0) ?? `The names of server.${member.sid} were not compared: ${fault?.message}.`;
   }));
-}
-
-/** Null: our own line does not tell how the others list us. */
-async function ownSeen(config: Config, certificate: Certificate | undefined): Promise<Seen | null> {
-  const { sid, membership } = config;
-  const hosts = listedHosts(membership.members.get(sid));
-  if (certificate === undefined || hosts.length === 0) return null;
-  const address = await ownAddress(hosts[0]);
-  return { sid, hosts, certificate, address: address instanceof Fault ? hosts[0] : address };
 }
 
 interface Observer {
@@ -219,12 +257,4 @@ async function unlistedObservers(config: Config): Promise<Observer[] | null> {
     found.set(sid, { sid, address: at.replace(/^.*\/\[?|\]?:\d+$/g, "") });
   }
   return [...found.values()];
-}
-
-async function observerWarning(config: Config, { sid, address }: Observer): Promise<Complaint> {
-  const wanted = isIP(address) === 0 ? [address] : await withName(config, address);
-  if (hasNoKeyForNames(config)) wanted.push("the host of a member");
-  const who = `the observer ${sid} at ${address}, which is not listed`;
-  const unless = `unless its certificate names ${wanted.join(" or ")}`;
-  return complaint("warning", `this member would refuse ${who}, ${unless}`);
 }

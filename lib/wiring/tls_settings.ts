@@ -5,7 +5,8 @@
 // Must agree with Java's X509Util, ClientX509Util and QuorumX509Util.
 
 import { Fault } from "../base/errors.ts";
-import type { Config, Membership, TlsSettings } from "../config/config.ts";
+import type { Config, TlsSettings } from "../config/config.ts";
+import { currentAddresses } from "../host/net/names.ts";
 import {
   CredentialFiles,
   type CredentialOptions,
@@ -15,9 +16,9 @@ import {
 import { RevocationProofs } from "../host/tls/revocation_proofs.ts";
 import { type TlsPolicy, TlsSecurity } from "../host/tls/tls.ts";
 import type { CertificateEnd, Certificates, Trace } from "../ports.ts";
-import type { Certificate, Side } from "../tls/certificate.ts";
+import type { Side } from "../tls/certificate.ts";
 import type { RevocationCheck } from "../tls/chain.ts";
-import { MemberNames, NAMES_KEY } from "../tls/member_names.ts";
+import { MemberNames } from "../tls/member_names.ts";
 import { typeBySuffix } from "../tls/stores.ts";
 
 /** Null: plain TCP. */
@@ -30,12 +31,8 @@ export interface ServerSecurity {
   readonly admin: TlsSecurity | null;
   readonly metrics: TlsSecurity | null;
   readonly certificates: Certificates;
-  /** Gets the means to ask for the memberships whose hosts may connect. */
-  readonly followMembers: (memberships: () => readonly Membership[]) => void;
-  /** Whether the names of other members are checked when they are this side. */
-  readonly checksNames: (side: Side) => boolean;
-  /** The certificate that other members see on this side. */
-  readonly memberCertificate: (side: Side) => Certificate | undefined;
+  /** Null: the members' ports also admit callers without a certificate. */
+  readonly memberNames: MemberNames | null;
 }
 
 type Prefix = "ssl" | "ssl.quorum" | "metricsProvider.ssl";
@@ -107,7 +104,7 @@ export function serverSecurity(config: Config, note: Trace["note"]): ServerSecur
     handshakesMax: config.outstandingHandshakeLimit,
   });
   const sides = namedSides(config);
-  const memberNames = forMembers && memberNamesOf(config, forMembers, note);
+  const memberNames = forMembers && memberNamesOf(config, forMembers);
   // Java's x509 provider checks a caller of the AdminServer against the clients' trust store too.
   const forCallers = hasAdminTls && config.adminNeedClientAuth
     ? forClients ?? providerFiles(config, note)
@@ -121,11 +118,8 @@ export function serverSecurity(config: Config, note: Trace["note"]): ServerSecur
         ["metrics", forMetrics],
       ],
       sslQuorum && quorumTls.clientAuth === "need" ? forMembers : null,
-      memberNames,
     ),
-    followMembers: (memberships) => memberNames?.follow(memberships),
-    checksNames: (side) => memberNames?.checks(side) ?? sides.includes(side),
-    memberCertificate: (side) => forMembers?.shownAs(side),
+    memberNames,
     members: secure(forMembers, {
       ...policyOf(quorumTls),
       accepts: portUnification ? "any" : "tls",
@@ -168,7 +162,6 @@ export function serverSecurity(config: Config, note: Trace["note"]): ServerSecur
 function certificatesOf(
   uses: () => readonly (readonly [CertificateEnd["use"], CredentialFiles | null])[],
   dialling: CredentialFiles | null,
-  memberNames: MemberNames | null,
 ): Certificates {
   return {
     ends: () => uses().flatMap(([use, files]) => files === null ? [] : { use, lives: files.lives }),
@@ -182,33 +175,28 @@ function certificatesOf(
         const why = await files?.whyNotLoadedLater() ?? null;
         if (why !== null) first ??= `its stores for ${use} ${why}`;
       }
-      memberNames?.look();
       done(first);
     },
   };
 }
 
-/** The sides on which the other members show a certificate whose names no key leaves unchecked. */
-function namedSides({ quorumTls, sslQuorum }: Config): Side[] {
-  const { hostnameVerification, clientHostnameVerification, clientAuth } = quorumTls;
-  if (!hostnameVerification) return [];
+/** The sides on which a key asks for Java's check of the other members' names. */
+export function namedSides(config: Config): Side[] {
+  const { hostnameVerification, clientHostnameVerification, clientAuth } = config.quorumTls;
+  if (!hostnameVerification || hasNoKeyForNames(config)) return [];
   const hasCallers = clientHostnameVerification && clientAuth !== "none";
-  return [...sslQuorum ? ["server" as const] : [], ...hasCallers ? ["client" as const] : []];
+  return [...config.sslQuorum ? ["server" as const] : [], ...hasCallers ? ["client" as const] : []];
 }
 
-/** Null: a key decides about the names of members. */
-function memberNamesOf(
-  config: Config,
-  files: CredentialFiles,
-  note: Trace["note"],
-): MemberNames | null {
-  if (!hasNoKeyForNames(config)) return null;
-  // While we do not dial with TLS, the store for dialling is not loaded.
-  const isUnknown = !config.sslQuorum && config.quorumTls.clientKeyStoreLocation !== null;
-  return new MemberNames(config.sid, config.membership, {
-    sides: namedSides(config),
-    shownAs: (side) => isUnknown ? undefined : files.shownAs(side),
-  }, note);
+/** Where a caller may leave its certificate out, it would protect nothing to refuse one. */
+function memberNamesOf(config: Config, files: CredentialFiles): MemberNames | null {
+  if (config.portUnification || config.quorumTls.clientAuth !== "need") return null;
+  const roster = { memberships: [config.membership], allowedNames: config.quorumAllowedNames };
+  return new MemberNames(roster, {
+    ownCertificates: () =>
+      [files.shownAs("client"), files.shownAs("server")].flatMap((own) => own ?? []),
+    addressesOf: currentAddresses,
+  });
 }
 
 /**
@@ -221,6 +209,7 @@ export const hasNoKeyForNames = ({ quorumTls, fipsMode, effective }: Config): bo
     isSet && value === "true" && NAME_CHECKS.includes(key.name)
   );
 
+export const NAMES_KEY = "ssl.quorum.hostnameVerification";
 const NAME_CHECKS = [NAMES_KEY, "ssl.quorum.clientHostnameVerification"];
 
 /** The trust store of an x509 provider on a server that has no TLS port for clients. */

@@ -16,6 +16,7 @@ import { freePorts } from "../support/servers/java.ts";
 const dir = mkdtempSync(join(tmpdir(), "zkpeer-rehearsed-names-"));
 after(() => rmSync(dir, { recursive: true }));
 const KEY = "ssl.quorum.hostnameVerification";
+const ALLOWED = "ssl.quorum.allowedNames";
 const HOSTS = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
 const [ONE, TWO, THREE] = HOSTS.map((host) => [host]);
 const root = issue({ name: "Root", isCa: true });
@@ -24,7 +25,7 @@ const listen = (server, port, host) =>
   new Promise((done) => server.listen(port, host, () => done(server)));
 
 /** Rehearses member 1. Each list has the names in a certificate; null: that member is down. */
-async function rehearse([own, ...others], lines = [], observers = null) {
+async function rehearse([own, ...others], lines = [], observers = null, lastRole = "participant") {
   const [quorum, election, client, admin] = await freePorts(4);
   const running = others.flatMap((hosts, at) => {
     if (hosts === null) return [];
@@ -42,7 +43,8 @@ async function rehearse([own, ...others], lines = [], observers = null) {
   const cfg = [
     `dataDir=${dir}/data\nclientPort=${client}\ninitLimit=5\nsyncLimit=5\nsslQuorum=true`,
     `admin.serverAddress=${HOSTS[0]}\nadmin.serverPort=${admin}`,
-    ...HOSTS.map((host, at) => `server.${at + 1}=${host}:${quorum}:${election}`),
+    ...["participant", "participant", lastRole]
+      .map((role, at) => `server.${at + 1}=${HOSTS[at]}:${quorum}:${election}:${role}`),
     `ssl.quorum.keyStore.location=${keys}`,
     `ssl.quorum.trustStore.location=${pemTrust(join(dir, "ca.pem"), root)}`,
     "ssl.quorum.allowReverseDnsLookup=false",
@@ -59,43 +61,65 @@ async function rehearse([own, ...others], lines = [], observers = null) {
 
 describe("a rehearsal with TLS between the members", () => {
   const HARMLESS = {
-    "a certificate for each host": [[ONE, TWO, THREE], /^host names +checked/m],
-    "one certificate for all hosts": [[HOSTS, HOSTS, HOSTS], /^host names +checked/m],
-    "one certificate for this host only": [[ONE, ONE, ONE], /^host names +checked/m],
-    "certificates for no host": [[[], [], []], /^warning: .*CVE-2026-59969/m],
+    "a certificate for each host": [ONE, TWO, THREE],
+    "one certificate for all hosts": [HOSTS, HOSTS, HOSTS],
+    "one certificate for this host only": [ONE, ONE, ONE],
+    "certificates for no host": [[], [], []],
+    "a certificate for one host, and others for none": [[], [], THREE],
+    "a certificate for another host": [ONE, TWO, ["app.test"]],
   };
-  for (const [title, [names, text]] of Object.entries(HARMLESS)) {
+  for (const [title, names] of Object.entries(HARMLESS)) {
     it(`sees no refusal with ${title}`, async () => {
       const { code, said } = await rehearse(names);
       assert.equal(code, 0, said);
-      assert.match(said, text);
-      assert.doesNotMatch(said, /would refuse|names of server/);
+      assert.match(said, /^members' ports +admit only members$/m);
+      assert.doesNotMatch(said, /would refuse|would close|names of server/);
     });
   }
 
-  it("fails for a member that would be refused, and names the key that ends that", async () => {
-    for (const lines of [[], [`${KEY}=true`]]) {
-      const { code, said } = await rehearse([ONE, TWO, ["app.test"]], lines);
-      assert.equal(code, 2, said);
-      assert.match(said, RegExp(`^error: .*would refuse server.3: .*app.test.*${KEY}=false`));
-      assert.doesNotMatch(said, /refuse server.2/);
-    }
-    const { code, said } = await rehearse([ONE, TWO, ["app.test"]], [`${KEY}=false`]);
-    assert.equal(code, 0, said);
-    assert.doesNotMatch(said, /would refuse|CVE/);
+  it("fails for a member that Java's check would refuse, and names the key", async () => {
+    const { code, said } = await rehearse([ONE, TWO, ["app.test"]], [`${KEY}=true`]);
+    assert.equal(code, 2, said);
+    assert.match(said, RegExp(`^error: .*would refuse server.3: .*app.test.*${KEY}=false`));
+    assert.match(said, /^members' ports .*; dialled members and callers must name their hosts$/m);
+    assert.doesNotMatch(said, /refuse server.2/);
+    const without = await rehearse([ONE, TWO, ["app.test"]], [`${KEY}=false`]);
+    assert.equal(without.code, 0, without.said);
+    assert.doesNotMatch(without.said, /would refuse/);
   });
 
-  it("names the members that would refuse this one", async () => {
-    const { code, said } = await rehearse([[], [], THREE]);
-    assert.equal(code, 0, said);
-    assert.match(said, RegExp(`^warning: [^.]*server.3 would refuse this member.*${KEY}`, "m"));
+  it("says that the ports stay open while they take plain links", async () => {
+    const { said } = await rehearse([ONE, TWO, THREE], ["portUnification=true"]);
+    assert.match(said, /^members' ports +admit callers without a certificate$/m);
+  });
+
+  it("names the members whose certificates this one would not learn", async () => {
+    const closed = async (lines) => {
+      const { code, said } = await rehearse([ONE, TWO, ["app.test"]], lines, null, "observer");
+      assert.equal(code, 0, said);
+      return said.match(/(?<=^ +the members' ports to )server.*/gm) ?? [];
+    };
+    const [observer, ...others] = await closed([]);
+    assert.match(
+      observer,
+      RegExp(`^server.3, if it dials through NAT +add app.test to ${ALLOWED}`),
+    );
+    assert.deepEqual([others, await closed([`${ALLOWED}=app.test`])], [[], []]);
+    const split = await closed([`ssl.quorum.client.keyStore.location=${dir}/own.pem`]);
+    assert.deepEqual(split.map((line) => line.slice(0, 8)), ["server.2", "server.3"]);
   });
 
   it("names an observer that is not listed, or says that it could not look", async () => {
-    const observers = [2, 77].map((sid) => ({ sid, remote_socket_address: "/127.0.0.9:4000" }));
+    const observers = [[2, "127.0.0.9"], [77, "127.0.0.9"], [78, HOSTS[2]]]
+      .map(([sid, host]) => ({ sid, remote_socket_address: `/${host}:4000` }));
     const { said } = await rehearse([ONE, TWO, THREE], [], observers);
-    assert.match(said, RegExp(`^warning: .*observer 77 at 127.0.0.9, .*unless.*${KEY}`, "m"));
-    assert.doesNotMatch(said, /observer 2 |were not seen/);
+    assert.match(said, RegExp(`would close:\n.*observer 77 at 127.0.0.9, .*unless.*${ALLOWED}`));
+    assert.doesNotMatch(said, /observer (2|78) |were not seen/);
+    const strict = await rehearse([ONE, TWO, THREE], [`${KEY}=true`], observers);
+    assert.match(
+      strict.said,
+      RegExp(`^warning: .*observer 77 at 127.0.0.9, .*unless.*${KEY}`, "m"),
+    );
     assert.match((await rehearse([ONE, TWO, THREE])).said, /not listed were not seen/);
   });
 

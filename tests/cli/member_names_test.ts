@@ -1,4 +1,4 @@
-// Real members that check names by default, and callers that no line lists. All connections come
+// Real members with TLS, and callers that no line lists. All connections come
 // from 127.0.0.1, which is in no certificate. tests/host/member_names_test.ts has the rules.
 
 import assert from "node:assert/strict";
@@ -7,12 +7,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, it } from "node:test";
 import { connect } from "../../mod.ts";
+import { breakOff, SILENCE, STAGES } from "../support/clients/endings.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { withAllPorts } from "../support/servers/all_ports.ts";
 import { startChild } from "../support/servers/child.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { loopback } from "../support/servers/mixed_ensemble.ts";
 import { runCommand } from "../support/servers/run_command.ts";
+import { using } from "../support/servers/secured.ts";
 import { startZkpeer, zkpeerCommand } from "../support/servers/zkpeer.ts";
 import { eventually } from "../support/until.ts";
 
@@ -60,7 +63,7 @@ function backupOf(cfgFile, ...more) {
 it("a new member without reverse DNS gets in once a reconfig has listed it", async () => {
   await using site = await voterAndJoiner();
   const { first, joiner, hosts, lines, clientPort, adminPort } = site;
-  await says(first, /a connection is refused.*not for /);
+  await says(first, /a connection is refused.*no server.N line has/);
   await using zk = connect(`${hosts[0]}:${clientPort}`);
   await zk.reconfig({ add: [lines[1]] });
   assert.equal(await joiner.waitServing(), "observer");
@@ -71,19 +74,39 @@ it("a new member without reverse DNS gets in once a reconfig has listed it", asy
   assert.deepEqual((await answer.json()).needs_restart, []);
 });
 
-it("a backup gets in with a member's key store, and not with that of another host", async () => {
+it("a backup gets in with a member's key store, or once a reload has allowed its name", async () => {
   await using site = await voterAndJoiner();
-  const { first } = site;
+  const { first, hosts, adminPort } = site;
   await first.waitServing();
   const cfgFile = join(first.dir, "zoo.cfg");
   await using backup = backupOf(cfgFile);
   await says(backup, /joined server/);
   const { code, said } = await runCommand([...zkpeerCommand(), "serve", cfgFile, "--dry-run"]);
   assert.equal(code, 0, said);
-  assert.match(said, /would refuse the observer \S+ at 127\.[\d.]+, which is not listed/);
+  assert.match(said, /would close:\n.* the observer \S+ at 127\.[\d.]+, which is not listed/);
 
   const otherKeys = `ssl.quorum.keyStore.location=${keysFor(["app.test"])}`;
   await using stranger = backupOf(cfgFile, "--set", otherKeys);
-  await says(first, /is for app.test, not for /);
+  await says(first, /is for app.test, .*ssl.quorum.allowedNames/);
   assert.doesNotMatch(stranger.log(), /joined server/);
+
+  fs.appendFileSync(cfgFile, "\nssl.quorum.allowedNames=app.test\n");
+  const answer = await fetch(`http://${hosts[0]}:${adminPort}/commands/reload`, { method: "POST" });
+  const { applied, needs_restart } = await answer.json();
+  assert.deepEqual([applied.map(({ to }) => to), needs_restart], [["app.test"], []]);
+  await says(stranger, /joined server/);
+});
+
+it("the election port, the quorum port and an observer master's port refuse a client", async () => {
+  const { mixed, ports, contextFor } = await withAllPorts({});
+  await using(mixed, async () => {
+    await mixed.startFirst(2, 1);
+    assert.deepEqual(await mixed.serving(), ["follower", "leader"]);
+    const rows = [["election port", 1], ["quorum port", 2], ["observer master's port", 1]];
+    for (const [name, sid] of rows) {
+      const port = { ...ports[name], known: contextFor(name) };
+      await breakOff(port, STAGES["after a request"], SILENCE);
+      await says(mixed.server(sid), RegExp(`is refused.*is for ${name}, and no server.N line`));
+    }
+  });
 });

@@ -6,6 +6,7 @@ import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { loadConfig } from "../../lib/config/config.ts";
 import { KEYS } from "../../lib/config/keys_access.ts";
+import { certificateNames } from "../../lib/config/values.ts";
 
 const PAGE = readFileSync(new URL("../../docs/operate/settings.md", import.meta.url), "utf8");
 
@@ -30,7 +31,8 @@ describe("a key that Java lacks", () => {
   for (const { name, kind } of KEYS.filter(({ isOwn }) => isOwn)) {
     if (kind.allowed === "text") continue;
     it(`refuses a value that Java would take for the default: ${name}`, () => {
-      const text = `dataDir=/data\nclientPort=2181\n${name}=4m`;
+      const value = kind === certificateNames ? "CN=backup" : "4m";
+      const text = `dataDir=/data\nclientPort=2181\nsslQuorum=true\n${name}=${value}`;
       const readFile = (path) => path === "zoo.cfg" ? text : null;
       const { exitCode, complaints } = loadConfig({ path: "zoo.cfg", readFile });
       assert.deepEqual([exitCode, complaints?.map(({ key }) => key)], [2, [name]]);

@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { loadConfig, parseMembership } from "../../lib/config/config.ts";
+import { SYSTEM_NAMES } from "../../lib/host/net/names.ts";
 import { serverSecurity } from "../../lib/wiring/tls_settings.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
@@ -19,10 +20,15 @@ let files = 0;
 const fresh = () => join(dir, `${files++}.pem`);
 
 const KEY = "ssl.quorum.hostnameVerification";
+const ALLOWED = "ssl.quorum.allowedNames";
 const CALLERS = "ssl.quorum.clientHostnameVerification";
 /** All connections come from here, which is no member's address: as behind NAT. */
 const HERE = "127.0.0.1";
 const [ZK1, ZK2, ZK3, ZK4] = [1, 2, 3, 4].map((n) => `zk${n}.test`);
+/** A host whose address is {@link HERE}, and one whose last address it was. */
+const [NEAR, GONE] = ["near.test", "gone.test"];
+SYSTEM_NAMES.addressesOf = (host, answer) =>
+  answer([NEAR, GONE].includes(host) ? [HERE] : ["192.0.2.1"], host === GONE);
 const root = issue({ name: "Root", isCa: true });
 const trust = pemTrust(fresh(), root);
 const keysFor = (hosts, path = fresh()) =>
@@ -51,7 +57,7 @@ function member(keyStore, settings = {}, more = {}) {
     log.push(`${level} ${text} ${Object.values(detail).join(" ")}`);
   return { ...serverSecurity(result.config, note), log };
 }
-const lenient = (keyStore) => member(keyStore, { [KEY]: false });
+const lenient = (keyStore) => member(keyStore, { portUnification: true });
 
 async function connects(dialler, host, listener) {
   const sockets = [];
@@ -74,7 +80,8 @@ async function connects(dialler, host, listener) {
 }
 const admits = (own, keyStore) => connects(lenient(keyStore), ZK1, own);
 const dials = (own, keyStore) => connects(own, ZK2, lenient(keyStore));
-const warnsOfCve = ({ log }) => log.some((line) => /^warn .*CVE-2026-59969/.test(line));
+const listing = (...sids) =>
+  parseMembership(sids.map((sid) => `server.${sid}=zk${sid}.test:1:2`).join("\n"), {});
 
 describe("a member checks names as the manual says", () => {
   /** What a certificate has, and the hosts that this stands for. */
@@ -87,62 +94,82 @@ describe("a member checks names as the manual says", () => {
     [["*.test"], [ZK1, ZK2, ZK3]],
     [["*.other.test", "app.test"], []],
     [[HERE], [HERE]],
+    [[HERE, ZK2], [HERE, ZK2]],
   ].map(([written, hosts]) => ({ written, hosts, keys: keysFor(written) }));
 
-  /** The hosts of which a dialled member 2, and a caller, must name one; null: none. */
-  const strict = () => ({ dialled: [ZK2, HERE], caller: [HERE] });
-  const usual = (own) =>
-    own.includes(ZK1)
-      ? { dialled: [ZK2, HERE, ZK1], caller: [ZK1, ZK2, ZK3, HERE] }
-      : { dialled: null, caller: null };
+  /** Java's check: the hosts of which a dialled member 2, and a caller, must name one; null: none. */
+  const STRICT = { dialled: [ZK2, HERE], caller: [HERE] };
+  const NONE = { dialled: null, caller: null };
   const MODELS = [
-    [{}, usual],
-    [{ "fips-mode": true }, usual],
-    [{ [CALLERS]: false }, (own) => ({ ...usual(own), caller: null })],
-    [{ [KEY]: false }, () => ({ dialled: null, caller: null })],
-    [{ [KEY]: true }, strict],
-    [{ "fips-mode": false }, strict],
+    [{}, NONE],
+    [{ "fips-mode": true }, NONE],
+    [{ [CALLERS]: false }, NONE],
+    [{ [KEY]: false }, NONE],
+    [{ [KEY]: true }, STRICT],
+    [{ [KEY]: true, [CALLERS]: false }, { ...STRICT, caller: null }],
+    [{ "fips-mode": false }, STRICT],
   ];
-  for (const [settings, model] of MODELS) {
+  for (const [settings, { dialled, caller }] of MODELS) {
     it(`with ${Object.entries(settings).flat().join("=") || "no key"}`, async () => {
       for (const own of [0, 1, 2, 5].map((at) => KINDS[at])) {
-        const checker = member(own.keys, settings);
-        const { dialled, caller } = model(own.hosts);
-        const isOpen = dialled === null && settings[KEY] !== false;
-        assert.equal(warnsOfCve(checker), isOpen, `the warning for [${own.written}]`);
+        const [far, near] = [ZK3, HERE].map((host) =>
+          member(own.keys, { ...settings, "server.4": `${host}:3:4` })
+        );
+        const dialler = member(own.keys, settings);
         for (const { written, hosts, keys } of KINDS) {
           const passes = (wanted) => wanted?.some((host) => hosts.includes(host)) ?? true;
           const pair = `[${own.written}] meets [${written}]`;
-          assert.equal(await dials(checker, keys), passes(dialled), `${pair}, which it dials`);
-          assert.equal(await admits(checker, keys), passes(caller), `${pair}, which calls`);
+          const isMember = passes([ZK1, ZK2, ZK3]) || keys === own.keys;
+          assert.equal(await dials(dialler, keys), passes(dialled), `${pair}, which it dials`);
+          assert.equal(await admits(far, keys), isMember && passes(caller), `${pair} through NAT`);
+          assert.equal(await admits(near, keys), passes(caller), `${pair} from a listed address`);
         }
       }
     });
   }
 });
 
-describe("without the key, a member", () => {
+describe("a member", () => {
   const nameless = keysFor([]);
 
   it("names the key when it refuses a certificate", async () => {
     const own = member(keysFor([ZK1]));
     assert.equal(await admits(own, keysFor(["app.test"])), false);
-    assert.match(own.log.at(-1), RegExp(`is for app.test, not for ${HERE}.*${KEY}=false`));
+    assert.match(own.log.at(-1), RegExp(`${HERE}.*is for app.test, .*add its name to ${ALLOWED}`));
   });
 
-  it("asks the name server only for a caller that is not listed", async () => {
-    const own = member(keysFor([ZK1]), { "ssl.quorum.allowReverseDnsLookup": true });
+  it("admits the names of that key, and a common name only without alternative ones", async () => {
+    const own = member(keysFor([ZK1]), { [ALLOWED]: `backup.test, Nightly Job, ::1, ${NEAR}` });
+    const job = (hosts) => pemStore(fresh(), issue({ name: "Nightly Job", issuer: root, hosts }));
+    for (const keys of [keysFor(["backup.test"]), keysFor(["::1"]), job([])]) {
+      assert.equal(await admits(own, keys), true);
+    }
+    for (const keys of [job(["app.test"]), nameless]) assert.equal(await admits(own, keys), false);
+  });
+
+  it("admits any certificate from the address of a listed name, while it has that", async () => {
+    const beside = (host) =>
+      admits(member(keysFor([ZK1]), { "server.3": `${host}:1:2` }), nameless);
+    assert.deepEqual([await beside(NEAR), await beside(GONE)], [true, false]);
+  });
+
+  it("asks for the name of a caller's address only for Java's check", async () => {
     const { lookupService } = await import("node:dns/promises");
     const { hostname } = await lookupService(HERE, 0);
-    assert.equal(await admits(own, keysFor([hostname])), true);
-    assert.equal(await admits(member(keysFor([ZK1])), keysFor([hostname])), false);
+    const keys = keysFor([hostname]);
+    const strict = { [KEY]: true, [ALLOWED]: hostname };
+    const reverse = { "ssl.quorum.allowReverseDnsLookup": true };
+    assert.equal(await admits(member(keysFor([ZK1]), { ...strict, ...reverse }), keys), true);
+    assert.equal(await admits(member(keysFor([ZK1]), strict), keys), false);
+    assert.equal(await admits(member(keysFor([ZK1]), reverse), keys), false);
   });
 
-  it("checks nobody if its own line has no host, or if it has no line", async () => {
+  it("dials the members if its own line has no host, or if it has no line", async () => {
     const keys = keysFor([ZK1, "0.0.0.0"]);
     const unbound = member(keys, { "server.1": "0.0.0.0:1:2" });
     const guest = member(keys, {}, { guestId: () => 77n });
-    for (const own of [unbound, guest]) assert.ok(await dials(own, nameless) && warnsOfCve(own));
+    assert.equal(await admits(unbound, nameless), false);
+    for (const own of [unbound, guest]) assert.ok(await dials(own, nameless));
   });
 
   it("takes no line with 0.0.0.0 for the host of a member", async () => {
@@ -152,30 +179,27 @@ describe("without the key, a member", () => {
 
   it("accepts any host of a member that has several", async () => {
     const lines = { "multiAddress.enabled": true, "server.2": `${ZK2}:1:2|${ZK4}:1:2` };
-    assert.equal(await dials(member(keysFor([ZK1]), lines), keysFor([ZK4])), true);
+    assert.equal(await admits(member(keysFor([ZK1]), lines), keysFor([ZK4])), true);
   });
 
-  it("checks each direction only if its own certificate for that one has its host", async () => {
-    const split = (listening, dialling) =>
-      member(keysFor(listening), { "ssl.quorum.client.keyStore.location": keysFor(dialling) });
-    const fate = async (own) => [await dials(own, nameless), await admits(own, nameless)];
-    assert.deepEqual(await fate(split([ZK1], [])), [false, true]);
-    assert.deepEqual(await fate(split([], [ZK1])), [true, false]);
-    assert.deepEqual([split([ZK1], []), split([ZK1], [ZK1])].map(warnsOfCve), [true, false]);
-    const firstStep = member(keysFor([ZK1]), {
-      sslQuorum: false,
-      portUnification: true,
-      "ssl.quorum.client.keyStore.location": nameless,
-    });
-    assert.equal(await admits(firstStep, nameless), true);
+  it("admits its own certificates for both directions", async () => {
+    const [listening, dialling] = [keysFor([]), keysFor([])];
+    const own = member(listening, { "ssl.quorum.client.keyStore.location": dialling });
+    const admitted = [listening, dialling, nameless].map((keys) => admits(own, keys));
+    assert.deepEqual(await Promise.all(admitted), [true, true, false]);
+  });
+
+  it("refuses no trusted certificate while a caller may leave it out", async () => {
+    const firstStep = { sslQuorum: false, portUnification: true };
+    for (const settings of [firstStep, { "ssl.quorum.clientAuth": "want" }]) {
+      assert.equal(await admits(member(keysFor([ZK1]), settings), nameless), true);
+    }
   });
 
   it("follows the members of a reconfig, and keeps checking when it is removed", async () => {
     const own = member(keysFor([ZK1]));
-    const listing = (...sids) =>
-      parseMembership(sids.map((sid) => `server.${sid}=zk${sid}.test:1:2`).join("\n"), {});
     let memberships = [listing(1, 2, 3)];
-    own.followMembers(() => memberships);
+    own.memberNames.follow(() => ({ memberships, allowedNames: [] }));
     const callers = [keysFor([ZK3]), keysFor([ZK4]), nameless];
     const admitted = () => Promise.all(callers.map((keys) => admits(own, keys)));
     assert.deepEqual(await admitted(), [true, false, false]);
@@ -194,15 +218,17 @@ describe("without the key, a member", () => {
     return own;
   }
 
-  it("begins to check after a renewal, and still accepts those whom it knows", async () => {
-    const own = await renewed([], [ZK1], (own) => dials(own, nameless));
+  it("admits a member that it has dialled, also after its own renewal", async () => {
+    const own = await renewed([], [ZK1], async (own) => {
+      assert.equal(await admits(own, nameless), false);
+      await dials(own, nameless);
+    });
     assert.equal(await admits(own, keysFor([])), false);
-    assert.ok(await dials(own, nameless) && await admits(own, nameless));
-    assert.equal(own.log.filter((line) => /^warn .*until the next start/.test(line)).length, 1);
+    assert.ok(await admits(own, nameless) && await dials(own, nameless));
   });
 
-  it("stops checking, with the warning, when a renewed certificate lacks its host", async () => {
-    const own = await renewed([ZK1], [], (own) => assert.ok(!warnsOfCve(own)));
-    assert.ok(warnsOfCve(own) && await admits(own, nameless));
+  it("keeps checking when a renewed certificate lacks its host", async () => {
+    const own = await renewed([ZK1], [], () => {});
+    assert.equal(await admits(own, nameless), false);
   });
 });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { Names } from "../../lib/host/net/names.ts";
+import { currentAddresses, Names } from "../../lib/host/net/names.ts";
 
 /** Sources that answer when the test says so. `byServer` knows the names in `zone`. */
 function sources(zone = {}) {
@@ -45,6 +45,18 @@ describe("names", () => {
     for (const host of ["hangs1", "hangs2", "hangs3", "hangs1"]) names.addressesOf(host, () => {});
     assert.deepEqual(await ask(names, "good"), ["10.0.0.9"]);
     assert.deepEqual(source.asked, ["hangs1", "hangs2"]);
+  });
+
+  it("that are gone have no current address", async () => {
+    const source = sources();
+    const names = new Names(source);
+    const current = (answer) => {
+      const found = new Promise((done) => currentAddresses("a", done, names));
+      source.answer("a", answer);
+      return found;
+    };
+    assert.deepEqual(await current(["10.0.0.1"]), ["10.0.0.1"]);
+    assert.deepEqual(await current(new Error("unknown")), []);
   });
 
   it("that hang or fail later keep their last address", async () => {

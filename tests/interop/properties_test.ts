@@ -34,7 +34,7 @@ for (const release of rows(RELEASES, ["3.7.2", "3.8.7", "3.10.0"])) {
     assert.deepEqual(wronglyOwn.map(({ name }) => name), [], "Java has these, so they are not own");
     if (compareVersions(release, "3.10.0") < 0) return;
     // Java puts these names together while it runs, so the search could miss them most easily.
-    const tls = KEYS.filter(({ name }) => name.startsWith("ssl."));
+    const tls = KEYS.filter(({ name, isOwn }) => name.startsWith("ssl.") && !isOwn);
     assert.deepEqual(tls.filter(({ property }) => !names.has(property)), []);
     const unmarked = KEYS.filter((key) => key.verdict === "honoured" && !key.isOwn && !isFound(key))
       .map(({ name }) => name).filter((name) => !OUTSIDE_THE_JARS.test(name));

@@ -42,6 +42,8 @@ for (const [kind, start] of Object.entries(STARTS)) {
         "server.1": `${HOST}:${ports[2]}:${election}`,
         "server.2": `${HOST}:${ports[3]}:${ports[4]}:observer`,
         sslQuorum: "true",
+        // Without the key, zkpeer admits any trusted certificate from a listed address.
+        ...kind === "zkpeer" && { "ssl.quorum.hostnameVerification": "true" },
         "ssl.quorum.keyStore.location": pemStore(
           join(dir, "own.pem"),
           issue({ issuer: members, hosts: [HOST] }),

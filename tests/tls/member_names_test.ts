@@ -1,4 +1,4 @@
-// What a member remembers and logs about names. tests/host/member_names_test.ts has real handshakes.
+// What a member remembers and looks up to judge a caller. tests/host/member_names_test.ts has real handshakes.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -6,39 +6,61 @@ import { parseCertificate } from "../../lib/tls/certificate.ts";
 import { MemberNames } from "../../lib/tls/member_names.ts";
 import { issue } from "../support/pki/certificates.ts";
 
-const HOST = "zk1.test";
-const [named, nameless] = [[HOST], []]
-  .map((hosts) => parseCertificate(issue({ name: "member", hosts }).der));
+const [first, second] = [1, 2].map(() => parseCertificate(issue({ name: "member" }).der));
 
-/** `shown` has the member's own certificate for each side. */
-function member(shown) {
-  const reasons = [];
-  const membership = { members: new Map([[1n, { addresses: [{ host: HOST }] }]]) };
-  const own = { sides: ["client", "server"], shownAs: (side) => shown[side] };
-  const note = (_level, _area, _text, { why }) => reasons.push(why);
-  return { names: new MemberNames(1n, membership, own, note), reasons };
+/** `lookUps` has the answers that the name server still owes. */
+function member(...hosts) {
+  const lookUps = new Map();
+  const roster = { memberships: [], allowedNames: [] };
+  const list = (...hosts) => {
+    const lines = hosts.map((host, at) => [BigInt(at), { addresses: [{ host }] }]);
+    roster.memberships = [{ members: new Map(lines) }];
+  };
+  list(...hosts);
+  const addressesOf = (host, done) => lookUps.set(host, done);
+  const names = new MemberNames(roster, { ownCertificates: () => [], addressesOf });
+  const verdictsFor = (address) => {
+    const verdicts = [];
+    names.judge(first, address, (why) => verdicts.push(why === null));
+    return verdicts;
+  };
+  return { names, list, lookUps, verdictsFor };
 }
 
-for (
-  const [which, shown] of [
-    ["certificate for dialling", { client: nameless, server: named }],
-    ["certificate for listening", { client: named, server: nameless }],
-    ["certificate", { client: nameless, server: nameless }],
-  ]
-) {
-  it(`a member says that its ${which} lacks its host`, () => {
-    const { names, reasons } = member(shown);
-    names.look();
-    assert.deepEqual(reasons, [`our own ${which} does not name ${HOST}`]);
-  });
-}
+it("a member remembers the latest certificate at each port of a listed host", () => {
+  const { names } = member("zk1");
+  const known = () => [first, second].map((one) => names.knows(one));
+  names.sawAt({ host: "zk1", port: 1 }, first);
+  assert.deepEqual(known(), [true, false]);
+  names.sawAt({ host: "zk1", port: 1 }, second);
+  assert.deepEqual(known(), [false, true]);
+  names.sawAt({ host: "zk1", port: 2 }, first);
+  assert.deepEqual(known(), [true, true]);
+});
 
-it("a renewed member still accepts the first 100 certificates that it had not checked", () => {
-  const shown = { client: nameless, server: nameless };
-  const { names } = member(shown);
-  const callers = Array.from({ length: 102 }, (_, n) => ({ ...nameless, der: Uint8Array.of(n) }));
-  const firstRefused = () => callers.findIndex((caller) => !names.accepts(caller, null));
-  assert.equal(firstRefused(), -1);
-  Object.assign(shown, { client: named, server: named });
-  assert.equal(firstRefused(), 100);
+it("a member forgets the certificate of a host that is not listed", () => {
+  const { names, list } = member("zk1");
+  names.sawAt({ host: "zk1", port: 1 }, first);
+  names.sawAt({ host: "zk2", port: 1 }, second);
+  list("zk2");
+  assert.deepEqual([first, second].map((one) => names.knows(one)), [false, false]);
+});
+
+it("a caller from a listed address does not wait for the names of other members", () => {
+  const { lookUps, verdictsFor } = member("zk1", "zk2", "zk3");
+  const verdicts = verdictsFor("fe80::1%eth0");
+  lookUps.get("zk2")(["192.0.2.2", "fe80:0:0::1"]);
+  assert.deepEqual(verdicts, [true]);
+  for (const host of ["zk1", "zk3"]) lookUps.get(host)([]);
+  assert.deepEqual(verdicts, [true]);
+});
+
+it("a caller is refused only when all names are looked up", () => {
+  const { lookUps, verdictsFor } = member("zk1", "zk2", "zk2");
+  const verdicts = verdictsFor("192.0.2.9");
+  lookUps.get("zk1")(["192.0.2.1"]);
+  assert.deepEqual(verdicts, []);
+  lookUps.get("zk2")([]);
+  assert.deepEqual(verdicts, [false]);
+  assert.deepEqual(member("0.0.0.0").verdictsFor("192.0.2.9"), [false]);
 });

@@ -12,7 +12,6 @@ import type { Trace } from "../../ports.ts";
 import { numberText, sizeText } from "../../text/amounts.ts";
 import { readable } from "../../text/safe.ts";
 import { columns } from "../../text/table.ts";
-import type { Side } from "../../tls/certificate.ts";
 import { growthComplaints } from "../../wiring/growth_check.ts";
 import { nameFindings } from "../../wiring/name_check.ts";
 import { type Loaded, rehearse } from "../../wiring/rehearsal.ts";
@@ -65,14 +64,14 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
   const ports = own === null ? [] : await portChanges(config, own, others);
   const defaults = release === null
     ? []
-    : changedDefaults(config, release, javaFlags, own !== null, names?.checked.length === 2);
+    : changedDefaults(config, release, javaFlags, own !== null);
   const flags = lossesOf(config, pid, options.readsScripts, io, isJava);
   const changes = worstFirst([...flags, ...ports, ...defaults]);
   const closed = running === null || loaded === null ? [] : await closingsOf(config, loaded.tree);
 
   const show = (rows: readonly (Row | Loss)[], indent = ""): string =>
     columns(rows.map(([name, text]) => [readable(name), readable(text)]), indent);
-  const section = (title: string, rows: readonly Loss[]): void => {
+  const section = (title: string, rows: readonly (Row | Loss)[]): void => {
     if (rows.length > 0) io.stdout.write(`${title}\n${show(rows, "  ")}\n`);
   };
   const opened = changes.filter(([, , weight]) => weight === "opens");
@@ -83,14 +82,14 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
   if (release !== null && isNewerThanKnown(release)) note("warn", "serve", newerText(release));
   for (const line of [...notes, ...ofMemory]) note(...line);
   printComplaints(io, warnings);
-  section("A swap would close:", closed);
+  section("A swap would close:", [...closed, ...names?.closings ?? []]);
   section("A swap would lose:", changes.filter((change) => !opened.includes(change)));
   io.stdout.write(show([
     ["settings", `${config.configPath ?? "no file"}: ${roleOf(config)}`],
     ["data", [...new Set([dataDir, dataLogDir])].join(" and ")],
     ["runs there", running?.name ?? "no server was found"],
     ...release === null ? [] : [["its release", release] as const],
-    ...names === null ? [] : [["host names", checkedText(names.checked)] as const],
+    ...names === null ? [] : [["members' ports", names.summary] as const],
     ...loaded === null ? [] : factsOf(loaded, config),
   ]));
   const gaps = [...gapsOf(running, own !== null, served), ...names?.gaps ?? []];
@@ -107,11 +106,6 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
 
 const roleOf = ({ mode, sid }: Config): string =>
   mode === "quorum" ? `member ${sid} of an ensemble` : "a server that stands alone";
-
-function checkedText(sides: readonly Side[]): string {
-  if (sides.length !== 1) return `${sides.length === 0 ? "not " : ""}checked between members`;
-  return `checked only for ${sides[0] === "server" ? "members that it dials" : "callers"}`;
-}
 
 const newerText = (release: string): string =>
   `ZooKeeper ${release} is newer than the releases that zkpeer ${VERSION} knows, so it may have ` +

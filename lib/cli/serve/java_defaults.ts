@@ -34,8 +34,6 @@ interface Situation {
   isSet(key: string): boolean;
   /** Whether the ports were compared by their sockets, which tell more than a default. */
   readonly hasSockets: boolean;
-  /** Whether zkpeer would check the names of members in both directions. */
-  readonly checksNames: boolean;
 }
 
 interface Default {
@@ -75,16 +73,9 @@ const DEFAULTS: readonly Default[] = [
   {
     key: "ssl.quorum.hostnameVerification",
     value: "true",
-    what: "the members' ports to certificates for other hosts",
+    what: "the members' ports to certificates that do not name their sender",
     weight: "opens",
-    applies: (now) => checksAllNames(now) && !now.checksNames,
-  },
-  {
-    key: "ssl.quorum.hostnameVerification",
-    value: "true",
-    what: "the members' ports to a member's certificate from any address",
-    weight: "opens",
-    applies: (now) => checksAllNames(now) && now.checksNames,
+    applies: checksAllNames,
   },
   {
     key: "ssl.quorum.allowReverseDnsLookup",
@@ -138,14 +129,13 @@ export function changedDefaults(
   release: string,
   javaFlags: readonly string[],
   hasSockets: boolean,
-  checksNames = false,
 ): Loss[] {
   const isOurs = (name: string): boolean =>
     config.effective.some(({ key, isSet }) => isSet && key.name === name);
   const isSet = (name: string): boolean =>
     isOurs(name) || valueIn(javaFlags, keyNamed(name)?.property ?? null) !== undefined;
   const since = (first: string): boolean => compareVersions(release, first) >= 0;
-  const situation = { config, since, isSet, hasSockets, checksNames };
+  const situation = { config, since, isSet, hasSockets };
   const defaults = DEFAULTS.filter(({ key, applies }) => !isSet(key) && applies(situation))
     .map(({ key, value, what, weight }): Loss => [
       what.replace("PORT", String(config.adminPort)),

@@ -4,10 +4,12 @@
 // known address, or an answer directly from the name server, which needs no thread.
 
 import { lookup, resolve4, resolve6 } from "node:dns";
+import { isIP } from "node:net";
 import { clearTimeout, setTimeout } from "node:timers";
 import type { Millis } from "../../ports.ts";
 
-export type Answer = (result: readonly string[] | Error) => void;
+/** `isOld`: the look-up has failed, and these are the last known addresses. */
+export type Answer = (result: readonly string[] | Error, isOld?: boolean) => void;
 
 /** The two ways to resolve names: by the system with its files, and directly by a name server. */
 export interface NameSources {
@@ -78,7 +80,7 @@ export class Names {
       const waiting = this.#waiting.get(host) ?? [];
       this.#waiting.delete(host);
       const found = this.#learn(host, result);
-      for (const one of waiting) this.#tell(one, found);
+      for (const one of waiting) this.#tell(one, found, result instanceof Error);
       this.#next();
     });
     this.#next();
@@ -105,8 +107,20 @@ export class Names {
     return result;
   }
 
-  #tell({ answer, timer }: Waiting, result: readonly string[] | Error): void {
+  #tell({ answer, timer }: Waiting, result: readonly string[] | Error, isOld: boolean): void {
     clearTimeout(timer);
-    answer(result);
+    answer(result, isOld);
   }
+}
+
+export const SYSTEM_NAMES: Names = new Names();
+
+/** None for a name that is gone, because another machine may have its last address by now. */
+export function currentAddresses(
+  host: string,
+  done: (found: readonly string[]) => void,
+  names: Names = SYSTEM_NAMES,
+): void {
+  if (isIP(host) !== 0) return done([host]);
+  names.addressesOf(host, (found, isOld) => done(found instanceof Error || isOld ? [] : found));
 }

@@ -16,13 +16,11 @@ import type {
   Network,
 } from "../../ports.ts";
 import { LONGEST_TIMER } from "../clock.ts";
-import { Names } from "./names.ts";
+import { type Names, SYSTEM_NAMES } from "./names.ts";
 import type { SocketSecurity } from "../tls/security.ts";
 import { LINGER } from "./socket_link.ts";
 import { type Attempt, Sockets, type Transport } from "./sockets.ts";
 import { linkFault, listenFault } from "../system_errors.ts";
-
-const SYSTEM_NAMES = new Names();
 
 export class HostNetwork implements Network {
   readonly #sockets: Transport;

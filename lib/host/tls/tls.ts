@@ -12,7 +12,7 @@ import { Fault } from "../../base/errors.ts";
 import type { Millis, Trace } from "../../ports.ts";
 import { type Certificate, parseCertificate, type Side } from "../../tls/certificate.ts";
 import { decideChain, type RevocationCheck } from "../../tls/chain.ts";
-import { type MemberNames, NAMES_KEY } from "../../tls/member_names.ts";
+import type { MemberNames } from "../../tls/member_names.ts";
 import { livesOf } from "../../tls/stores.ts";
 import { type CredentialFiles, type Credentials, isDeno } from "./credentials.ts";
 import { pauseReading } from "../net/reading.ts";
@@ -32,7 +32,7 @@ export interface TlsPolicy {
   /** Whose names are checked. */
   readonly checksServerName: boolean;
   readonly checksClientName: boolean;
-  /** Between members, while no key asks for the check: which other names pass it. */
+  /** On the ports of members: which callers with a trusted certificate are admitted. */
   readonly memberNames?: MemberNames | null;
   /** Whether the name may be asked of the name server by the address. */
   readonly reverseLookup: boolean;
@@ -170,7 +170,7 @@ export class TlsSecurity implements SocketSecurity {
     refuse: (why: string) => void,
     done: (secured: SecuredSocket) => void,
   ): void {
-    const { clientAuth, checksClientName } = this.#policy;
+    const { clientAuth, checksClientName, memberNames } = this.#policy;
     const credentials = this.#files.current("server");
     const secure = tlsAbove(socket, (below) =>
       new TLSSocket(below, {
@@ -183,12 +183,16 @@ export class TlsSecurity implements SocketSecurity {
     closeAtErrors(secure);
     const left = (): void => refuse("closed during the TLS handshake");
     secure.on("close", left).on("end", left);
+    const admit = (shown: Certificate | null): void =>
+      this.#name(secure, shown, (certificateName) => done({ socket: secure, certificateName }));
     const check = (): void => {
       if (secure.destroyed) return;
-      const hosts = checksClientName ? [plainHost(socket.remoteAddress)] : null;
+      const address = plainHost(socket.remoteAddress);
+      const hosts = checksClientName ? [address] : null;
       this.#decide(secure, credentials, "client", hosts, (outcome) => {
         if (outcome instanceof Fault) return refuse(outcome.message);
-        this.#name(secure, outcome, (certificateName) => done({ socket: secure, certificateName }));
+        if (outcome === null || !memberNames) return admit(outcome);
+        memberNames.judge(outcome, address, (why) => why === null ? admit(outcome) : refuse(why));
       });
     };
     secure.once("secure", () => {
@@ -200,19 +204,20 @@ export class TlsSecurity implements SocketSecurity {
     });
   }
 
-  #name(secure: TLSSocket, name: string | null, done: (name: string | null) => void): void {
+  #name(secure: TLSSocket, shown: Certificate | null, done: (name: string | null) => void): void {
     const { namedBy } = this.#policy;
-    if (namedBy === undefined) return done(name);
+    if (namedBy === undefined) return done(shown?.name ?? null);
     if (namedBy === null) return done(null);
     namedBy.#decide(secure, namedBy.#files.current("server"), "client", null, (outcome) => {
-      done(outcome instanceof Fault ? null : outcome);
+      done(outcome instanceof Fault ? null : outcome?.name ?? null);
     });
   }
 
   dialled(socket: Socket, host: string, done: (secured: SecuredSocket | Fault) => void): void {
     if (this.#policy.dials === "plain") return done({ socket, certificateName: null });
     const address = plainHost(socket.remoteAddress);
-    const where = `${bracketed(address)}:${socket.remotePort}`;
+    const port = socket.remotePort ?? 0;
+    const where = `${bracketed(address)}:${port}`;
     const credentials = this.#files.current("client");
     const secure = tlsAbove(socket, (below) =>
       connect({
@@ -243,24 +248,25 @@ export class TlsSecurity implements SocketSecurity {
             new Fault("LINK", outcome.message, { isHandshake: true, isOurRefusal: true }),
           );
         }
+        if (outcome !== null) this.#policy.memberNames?.sawAt({ host, port }, outcome);
         const certificateLives = livesOf(
           shownBy(secure).map(parseCertificate),
           credentials.anchors,
         );
-        finish({ socket: secure, certificateName: outcome, certificateLives });
+        finish({ socket: secure, certificateName: outcome?.name ?? null, certificateLives });
       });
     });
   }
 
-  /** `done` hears the name in the certificate, or null when there is none and none is needed. */
+  /** `done` hears the accepted certificate, or null when there is none and none is needed. */
   #decide(
     secure: TLSSocket,
     { anchors }: Credentials,
     side: Side,
     hosts: readonly string[] | null,
-    done: (outcome: string | null | Fault) => void,
+    done: (outcome: Certificate | null | Fault) => void,
   ): void {
-    const { clientAuth, revocation, reverseLookup, memberNames } = this.#policy;
+    const { clientAuth, revocation, reverseLookup } = this.#policy;
     const isOptional = side === "client" && clientAuth === "want";
     const refuse = (why: string): void => done(new Fault("LINK", why));
     let shown: Uint8Array[];
@@ -282,18 +288,13 @@ export class TlsSecurity implements SocketSecurity {
         needsStrictForm: isDeno,
       };
       const decision = decideChain(shown, rules, Date.now(), this.#proofs);
-      if (decision.kind === "accepted") return done(decision.certificate?.name ?? null);
+      if (decision.kind === "accepted") return done(decision.certificate);
       if (decision.kind === "proof wanted" && tries > 0) {
         return this.#proofs.fetch(decision.urls, () => decide(known, tries - 1));
       }
       if (decision.kind === "proof wanted") return refuse("revocation lists change too fast");
-      if (decision.kind === "refused") return refuse(decision.why);
-      const dialled = side === "server" ? hosts?.at(-1) ?? null : null;
-      if (memberNames?.accepts(decision.certificate, dialled)) {
-        return done(decision.certificate.name);
-      }
-      const why = decision.why + (memberNames ? `; ${NAMES_KEY}=false would accept it` : "");
-      if (known !== hosts || !mayLookUp) return refuse(why);
+      const { kind, why } = decision;
+      if (kind === "refused" || known !== hosts || !mayLookUp) return refuse(why);
       nameOf(hosts[0], (name) => name === null ? refuse(why) : decide([...hosts, name], tries));
     };
     decide(hosts, 3);

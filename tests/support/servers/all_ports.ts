@@ -82,7 +82,7 @@ export async function withAllPorts(launch: Launch, settings: Record<string, stri
     "AdminServer": at(admin, get("/commands/ruok")),
     "metrics port": at(metrics, get("/metrics")),
   };
-  return { mixed, ports };
+  return { mixed, ports, contextFor: (name: string) => contextOf(issue({ name, issuer: root })) };
 }
 
 const contextOf = ({ pem, keyPem }: Issued) => createSecureContext({ cert: pem, key: keyPem });
