@@ -6,8 +6,10 @@ import {
   cpSync,
   existsSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
@@ -46,6 +48,11 @@ describe("beside a running original", () => {
   after(async () => {
     await script("zkServer", ["--config", real, "stop"]);
     rmSync(dir, { recursive: true, force: true });
+  });
+
+  it("give other users no rights on the log that they create", () => {
+    const [log] = readdirSync(`${real}/logs`).filter((name) => name.endsWith(".out"));
+    assert.equal(statSync(`${real}/logs/${log}`).mode & 0o007, 0);
   });
 
   async function assertUnharmed() {
