@@ -4,10 +4,9 @@
 import { Fault } from "../base/errors.ts";
 import type { Config } from "../config/config.ts";
 import type { Disk, Trace } from "../ports.ts";
-import { kindOfOwner } from "../tree/owner.ts";
 import type { Tree } from "../tree/tree.ts";
 
-/** Fault CONFIG: the server would delete znodes. */
+/** Fault CONFIG: the server would take znodes with a TTL for ephemerals. */
 export function judgeMisfits(config: Config, tree: Tree, disk: Disk, note: Trace["note"]): void {
   const has = (name: string): boolean => disk.size(`${config.dataDir}/${name}`) !== null;
   // Java may have stood alone here for years. store/lone_start.ts refuses where it is sure.
@@ -16,23 +15,12 @@ export function judgeMisfits(config: Config, tree: Tree, disk: Disk, note: Trace
       "would split the ensemble; unless you mean that, start it with the member's zoo.cfg";
     note("warn", "config", text, { file: config.configPath ?? "none", dataDir: config.dataDir });
   }
-  const znodes = config.extendedTypesEnabled || config.isGuest ? 0 : countWithTtl(tree);
+  const znodes = config.isGuest ? 0 : tree.unexpiringCount;
   if (znodes === 0) return;
-  const claim = `this server would delete the znodes with a TTL in its data, ${znodes} of them`;
+  const claim = `this server cannot expire the znodes with a TTL in its data, ${znodes} of them`;
   throw new Fault("CONFIG", claim, {
     where: config.dataDir,
     hint: "set extendedTypesEnabled=true in zoo.cfg; the server that wrote them had it, " +
       "perhaps as -Dzookeeper.extendedTypesEnabled",
   });
-}
-
-/** Without extended types, they look like the ephemerals of sessions that do not exist. */
-function countWithTtl(tree: Tree): number {
-  const extended = { extendedTypes: true, emulate353Ttl: false };
-  let count = 0;
-  for (const owner of tree.sessionsWithEphemerals()) {
-    const isTtl = !tree.sessions.has(owner) && kindOfOwner(owner, extended) === "ttl";
-    if (isTtl) count += tree.ephemeralCountOf(owner);
-  }
-  return count;
 }

@@ -42,6 +42,10 @@ export function kindOfWords(hi: number, lo: number, options: OwnerOptions): Node
   return isContainer ? "container" : "ephemeral";
 }
 
+/** Whether an owner stands for a time to live, if the server that wrote it had extended types. */
+export const mayBeTtl = (owner: SessionId): boolean =>
+  kindOfOwner(owner, { extendedTypes: true, emulate353Ttl: false }) === "ttl";
+
 export function kindOfOwner(owner: SessionId, options: OwnerOptions): NodeKind {
   return kindOfWords(
     Number(BigInt.asIntN(32, owner >> 32n)),

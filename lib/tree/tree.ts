@@ -14,6 +14,7 @@ import type { TxnHeader } from "../records/txn.ts";
 import { ErrorCode, OpCode } from "../txn/opcodes.ts";
 import { isRefusedMulti, type Txn, type TxnBody, type TxnPart } from "../txn/txn.ts";
 import { worldPerms } from "./acl_store.ts";
+import { mayBeTtl } from "./owner.ts";
 import { NodeStore } from "./node_store.ts";
 import { TreeDump } from "./dump.ts";
 import { DigestCheck, type TreeDifference } from "./digest_check.ts";
@@ -373,14 +374,28 @@ export class Tree extends TreeView {
     return this.watches.data.size > 0 || this.watches.child.size > 0;
   }
 
+  /** The sessions that have ended, and still have ephemerals. */
+  endedOwners(): SessionId[] {
+    return this.#unknownOwners().filter((owner) => !mayBeTtl(owner));
+  }
+
+  /** Without extended types, znodes with a TTL look like ephemerals of sessions that do not exist. */
+  get unexpiringCount(): number {
+    return this.#unknownOwners().filter(mayBeTtl)
+      .reduce((count, owner) => count + this.ephemeralCountOf(owner), 0);
+  }
+
+  #unknownOwners(): SessionId[] {
+    return [...this.sessionsWithEphemerals()].filter((owner) => !this.sessions.has(owner));
+  }
+
   /**
    * Deletes ephemeral nodes whose session does not exist. Done after loading, on this server only
    * and without a transaction (client.md 7.6). Returns their paths.
    */
   killOrphanEphemerals(): string[] {
     const orphans: string[] = [];
-    for (const session of [...this.store.ephemerals.keys()]) {
-      if (this.sessions.has(session)) continue;
+    for (const session of this.endedOwners()) {
       for (const path of this.ephemeralsOf(session)) {
         this.#delete(this.lastZxid, path);
         orphans.push(path);

@@ -118,3 +118,24 @@ for (const version of ["3.4.14", "3.9.5"]) {
     },
   );
 }
+
+it("a leader without extended types keeps the znodes with a TTL that Java has created", {
+  skip: javaUnavailable("3.9.5") ?? false,
+}, async () => {
+  const java = { version: "3.9.5", settings: { extendedTypesEnabled: "true" } };
+  const mixed = await MixedEnsemble.lay([java, java, OURS]);
+  try {
+    await mixed.start(1, 2);
+    await mixed.serving([1, 2]);
+    await mixed.start(3);
+    await mixed.serving();
+    await mixed.client([1]).create("/ttl", "", { ttlMs: 90_000_000 });
+    await mixed.lead(3);
+    await mixed.align("/later");
+    assert.ok((await mixed.client([1]).children("/")).includes("ttl"));
+    assert.match(mixed.server(3).log(), /do not expire while this server leads.*znodes=1/);
+  } finally {
+    await mixed.close();
+  }
+  fs.rmSync(mixed.dir, { recursive: true });
+});

@@ -35,7 +35,7 @@ async function warnings(dataDir, ...settings) {
   return JSON.stringify(notes);
 }
 
-it("a server without extended types refuses the znodes with a TTL that it would delete", async () => {
+it("a server without extended types refuses the znodes with a TTL", async () => {
   const dataDir = await folderWith(async (zk) => {
     await zk.create("/ephemeral", "", { ephemeral: true });
     await zk.create("/container", "", { container: true });
