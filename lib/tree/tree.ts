@@ -100,7 +100,8 @@ export class Tree extends TreeView {
   /** Whether the world lacks a permission somewhere. The config is read-only in every tree. */
   get hasProtectedZnodes(): boolean {
     const config = this.get(CONFIG_PATH);
-    const isUsual = config !== undefined && worldPerms(this.acl(config)) === worldPerms(READ_ONLY);
+    const acl = config === undefined ? null : this.acl(config);
+    const isUsual = acl?.length === 1 && worldPerms(acl) === worldPerms(READ_ONLY);
     return this.store.acls.protectedCount > (isUsual ? 1 : 0);
   }
 

@@ -106,12 +106,14 @@ describe("loading", () => {
   });
 
   test("knows whether a znode is protected, apart from a read-only config", () => {
+    const granted = [{ perms: 31, id: { scheme: "digest", id: "app:hash" } }, ...acl(1)];
     const isProtected = (...nodes: [string, bigint][]) =>
-      load([[1n, OPEN], [2n, acl(1)], [3n, acl(15)]], [["/zookeeper", 1n], ...nodes])
+      load([[1n, OPEN], [2n, acl(1)], [3n, acl(15)], [4n, granted]], [["/zookeeper", 1n], ...nodes])
         .hasProtectedZnodes;
     assert.equal(isProtected(["/a", 1n]), false);
     assert.equal(isProtected(["/zookeeper/config", 2n]), false);
     assert.equal(isProtected(["/zookeeper/config", 3n]), true);
+    assert.equal(isProtected(["/zookeeper/config", 4n]), true);
     assert.equal(isProtected(["/zookeeper/config", 2n], ["/a", 2n]), true);
     assert.equal(isProtected(["/zookeeper/config", 1n], ["/a", 2n]), true);
     assert.equal(isProtected(["/a", 9n]), true, "a missing list");
