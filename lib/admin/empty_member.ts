@@ -26,7 +26,9 @@ export function emptyStartText(
     return {
       reason: `acknowledged writes may be missing: ${who} began without its transaction logs, ` +
         `and a write that only ${members} had is lost`,
-      advice: "check the data of your applications, and restore what is missing from a backup. " +
+      advice:
+        "check the data of your applications, and restore what is missing, from a backup or " +
+        "from the old logs (docs/recover/lost_disk.md). " +
         `Then accept the loss on ${who}: remove the file ${inDataDir("version-2/lost-logs")}`,
     };
   }

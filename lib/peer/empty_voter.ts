@@ -3,6 +3,7 @@
 // for whom, and looks for the file `initialize`, with which an operator ends the wait.
 
 import { type EmptyStart, emptyStartText } from "../admin/empty_member.ts";
+import type { Epoch } from "../base/ids.ts";
 import type { Config } from "../config/config.ts";
 import type { Clock, Millis, Trace } from "../ports.ts";
 import { Question } from "../store/asking.ts";
@@ -37,8 +38,8 @@ export class EmptyVoter {
   readonly #census: Census;
   readonly #clock: Clock;
   readonly #initialize: Question;
-  /** Its epoch files show that it has had data. Without them, it may be a new member. */
-  readonly #hadData: boolean;
+  /** Above 0, it shows that the member has had data. Otherwise it may be a new member. */
+  readonly #lastEpoch: Epoch;
   /** The wait that the log has told of last. */
   #told = "";
   /** The same for the latest look. A wait is told when two looks in a row have found it. */
@@ -49,7 +50,7 @@ export class EmptyVoter {
     this.#ports = ports;
     this.#config = config;
     this.#member = member;
-    this.#hadData = epochs.current > 0n;
+    this.#lastEpoch = epochs.current;
     const options = { mayBeginEmpty: config.dbAutocreate, hadLeader: epochs.accepted > 0n };
     this.#census = new Census(() => member.electorate(), options);
     this.#clock = ports.newClock();
@@ -103,9 +104,9 @@ export class EmptyVoter {
    * member is sure goes on its disk, and a doubt is returned. Fault DISK.
    */
   warnOfMissingWrites(vote: Vote): EmptyStart | null {
-    const lost = this.#hadData ? this.#census.emptyQuorum : [];
+    const lost = this.#lastEpoch > 0n ? this.#census.emptyQuorum : [];
     if (lost.length > 0) {
-      this.#ports.lostLogs.record(lost);
+      this.#ports.lostLogs.record(lost, this.#lastEpoch);
       this.#warn({ state: "lost", sids: lost });
       return null;
     }

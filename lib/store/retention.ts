@@ -7,6 +7,7 @@ import { hex, minOf, type Zxid } from "../base/ids.ts";
 import type { Disk, Millis, Random, Trace } from "../ports.ts";
 import { type Ask, askNow, sizeOfAll } from "./asking.ts";
 import type { DataDirs } from "./data_dirs.ts";
+import { beforeLoss } from "./lost_logs.ts";
 import {
   copiesOf,
   type DataFile,
@@ -18,7 +19,7 @@ import {
 } from "./names.ts";
 import { ReadAhead } from "./read_ahead.ts";
 import type { ReadingDisk } from "./reading_disk.ts";
-import { replacedFiles } from "./set_aside.ts";
+import { removableFiles } from "./set_aside.ts";
 import { NO_SINK, readSnapshot, wholeSnapshots } from "./snapshot/reader.ts";
 
 /** At least this many snapshots are kept. */
@@ -153,12 +154,15 @@ function filesBefore(
   const limit = neededFrom === null
     ? oldest.zxid
     : minOf(oldest.zxid, filesFrom(logs, neededFrom)[0]?.zxid ?? neededFrom);
+  const isKept = beforeLoss(disk, dirs.snapshots);
   return [
-    ...replacedFiles(disk, dirs).filter(({ zxid }) => zxid < limit),
+    ...removableFiles(disk, dirs).filter(({ zxid }) => zxid < limit),
     ...[...copiesOf(disk, dirs.logs, LOG), ...logs].filter(({ zxid }) =>
       zxid < limit && !needed.has(zxid)
     ),
-    ...filesAndCopiesOf(disk, dirs.snapshots, SNAPSHOT).filter(({ zxid }) => zxid < limit),
+    ...filesAndCopiesOf(disk, dirs.snapshots, SNAPSHOT).filter(({ zxid }) =>
+      zxid < limit && !isKept(zxid)
+    ),
   ];
 }
 

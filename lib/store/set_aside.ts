@@ -11,6 +11,7 @@ import { maxOf, type Zxid } from "../base/ids.ts";
 import type { Disk, Done } from "../ports.ts";
 import type { ReadingDisk } from "./reading_disk.ts";
 import type { DataDirs } from "./data_dirs.ts";
+import { beforeLoss } from "./lost_logs.ts";
 import {
   type DataFile,
   filesAndCopiesOf,
@@ -104,9 +105,19 @@ export function replacedFiles(disk: ReadingDisk, dirs: DataDirs): DataFile[] {
   ).filter(({ zxid }) => zxid !== -1n);
 }
 
+/** Those of them that may be removed at some time. */
+export function removableFiles(disk: ReadingDisk, dirs: DataDirs): DataFile[] {
+  const isKept = beforeLoss(disk, dirs.snapshots);
+  return replacedFiles(disk, dirs).filter(({ name }) =>
+    !isKept(ownZxid(name.slice(name.indexOf(".") + 1)))
+  );
+}
+
+const ownZxid = (name: string): Zxid => maxOf(zxidOfName(name, LOG), zxidOfName(name, SNAPSHOT));
+
 /** Removes the oldest sets, without waiting for that. The `needed` ones stay in any case. */
 export function trimSetAside(disk: Disk, dirs: DataDirs, needed: readonly Zxid[]): void {
-  const files = replacedFiles(disk, dirs);
+  const files = removableFiles(disk, dirs);
   const highestFirst = files.map(({ zxid }) => zxid).sort((a, b) => Number(b - a));
   const kept = [...needed, ...[...new Set([...needed, ...highestFirst])].slice(0, SETS_MAX)];
   for (const { path, zxid } of files) if (!kept.includes(zxid)) disk.discard(path, () => {});
@@ -158,8 +169,7 @@ export function keepAsLost(disk: Disk, dirs: DataDirs, sets: readonly SetAside[]
       const prefix = asideName("sync", zxid, "");
       for (const name of (disk.list(dir) ?? []).filter((name) => name.startsWith(prefix))) {
         const former = name.slice(prefix.length);
-        const own = maxOf(zxidOfName(former, LOG), zxidOfName(former, SNAPSHOT));
-        if (upTo === null || own <= upTo) disk.move(join(dir, name), join(to, former));
+        if (upTo === null || ownZxid(former) <= upTo) disk.move(join(dir, name), join(to, former));
       }
     }
   }

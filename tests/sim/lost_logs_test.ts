@@ -74,6 +74,21 @@ for (const [how, [settings, files]] of Object.entries(ACCIDENTS)) {
       );
     }
 
+    it("of a sole voter is degraded", async () => {
+      const sim = new Trial({
+        seed: 1,
+        settings: { ...settings, standaloneEnabled: false },
+        voters: 1,
+      });
+      const { nodes } = sim.cluster;
+      await sim.run(async () => {
+        await accident(sim, { stopped: nodes, hit: [], files });
+        assert.deepEqual((await seen(sim)).codes, []);
+        await accident(sim, { stopped: nodes, hit: nodes, files });
+        assert.deepEqual((await seen(sim)).codes, ["logs-lost"]);
+      }, Infinity);
+    });
+
     it(
       "of each member in turn is healthy",
       trials(async (sim, nodes) => {

@@ -10,6 +10,8 @@ import {
   type PurgeResult,
   SnapshotSchedule,
 } from "../../lib/store/retention.ts";
+import { LostLogs } from "../../lib/store/lost_logs.ts";
+import { removableFiles } from "../../lib/store/set_aside.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { SeededRandom, silent } from "../support/data/store_kit.ts";
 
@@ -40,6 +42,18 @@ describe("purging", () => {
     assert.deepEqual(removed(disk, 3), ["log.1", "log.11", "snapshot.0", "snapshot.10"]);
     assert.deepEqual(removed(disk, 4), ["snapshot.0"]);
     assert.deepEqual(removed(disk, 9), []);
+  });
+
+  test("keeps the files from before a loss of logs, until the loss is accepted", () => {
+    const old = ["before-sync-200000000.log.100000001", "before-sync-200000000.snapshot.0"];
+    const later = ["before-sync-200000090.log.200000001", "log.200000091", "snapshot.200000090"];
+    const newest = ["snapshot.300000000", "snapshot.400000000", "snapshot.500000000"];
+    const disk = folder(...old, "snapshot.100000020", ...later, "log.300000000", ...newest);
+    new LostLogs(disk, "/d").record([1n, 2n], 1n);
+    assert.deepEqual(removed(disk, 3), later);
+    assert.deepEqual(removableFiles(disk, DIRS).map(({ name }) => name), [later[0]]);
+    disk.remove("/d/lost-logs");
+    assert.deepEqual(removed(disk, 3), [...old, ...later, "snapshot.100000020"].sort());
   });
 
   test("a log with the zxid of the oldest snapshot is needed, the previous one is not", () => {

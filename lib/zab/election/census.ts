@@ -105,7 +105,9 @@ export class Census {
    * was no such moment, or if an operator has accepted the loss with the file `initialize`.
    */
   get emptyQuorum(): readonly Sid[] {
-    return this.#isInitialized ? [] : this.#emptyQuorum;
+    if (this.#isInitialized) return [];
+    const { sid, isQuorum } = this.#electorate();
+    return this.#emptyQuorum.length === 0 && isQuorum(new Set([sid])) ? [sid] : this.#emptyQuorum;
   }
 
   get hasSeenHistory(): boolean {
