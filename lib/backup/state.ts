@@ -6,6 +6,7 @@ import { hex } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import type { Millis, Trace } from "../ports.ts";
 import { refuseNewerStrays } from "../store/copies.ts";
+import { readMark, shortfall } from "../store/mark.ts";
 import type { DataFile } from "../store/names.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import { loadSnapshot } from "../store/survey.ts";
@@ -99,8 +100,13 @@ function* latest(
     );
   }
   const { toZxid } = readCovers(disk, history); // before the logs, which may grow
+  const mark = readMark(disk, history.files);
   const tree = yield* rebuildSteps(disk, history, null, note);
   refuseNewerStrays(disk, logs, tree.lastZxid);
+  const less = shortfall(mark, { lastZxid: tree.lastZxid, lacks: () => false });
+  if (less !== null) {
+    note("warn", "backup", less, { in: logs, hint: "another member or a backup may have them" });
+  }
   if (toZxid !== null && toZxid > tree.lastZxid) {
     note("warn", "backup", "the backup has saved newer states than these files have", {
       in: logs,

@@ -102,7 +102,9 @@ function folderAt(
   if (logs !== below && logsOf(disk, logs).length === 0) {
     throw new Fault("CONFIG", "there is no transaction log in this folder", {
       where: dataLogDir,
-      hint: "name the dataLogDir of the server",
+      hint:
+        "name the dataLogDir of the server, or mount its volume. If its logs are gone for good, " +
+        `create the folder ${below}`,
     });
   }
   const misplaced = logs === history.files ? undefined : logsOf(disk, history.files).at(-1);

@@ -104,9 +104,23 @@ for (
       }
       assert.throws(start, /logs are missing/);
       if (zxid !== "0x0") assert.match(await run("inspect data zoo.cfg"), /^1 .*logs are missing/s);
+      if (zxid !== "0x0") {
+        assert.match(await run("restore zoo.cfg --to latest --check"), /had at least 0x30/);
+      }
       assert.match(await run("repair zoo.cfg"), /^1 damage: .*up to 0x30 at least/s);
       assert.throws(start, /logs are missing/);
       assert.match(await run("repair zoo.cfg --yes"), new RegExp(`^0 .*starts at ${zxid}\n`, "s"));
       await closeStore(start().store);
     }));
 }
+
+it("repair says how to go on from a dataLogDir that is a new volume", () =>
+  inServer(async (run, dir) => {
+    await closeStore(openStore(`${dir}/data`, { dataLogDir: `${dir}/logs` }).store);
+    fs.rmSync(`${dir}/logs/version-2`, { recursive: true });
+    const [, folder] = /^2 .*mount its volume.*create the folder (\S+)/s.exec(
+      await run("repair zoo.cfg"),
+    );
+    fs.mkdirSync(folder);
+    assert.match(await run("repair zoo.cfg --yes"), /^0 .*starts at 0x20\n/s);
+  }));

@@ -172,7 +172,9 @@ function lossesOf({ tree, runs, ends, snapshots }: Salvage, reach: Zxid, marked:
     losses.push(`the transactions up to ${hex(newest)}, which only a snapshot had`);
   }
   if (marked > maxOf(newest, known ?? 0n)) {
-    losses.push(`the transactions up to ${hex(marked)} at least, whose logs are gone`);
+    losses.push(
+      `an unknown number of transactions, whose logs are gone: up to ${hex(marked)} at least`,
+    );
   }
   return losses;
 }
