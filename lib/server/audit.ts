@@ -15,6 +15,7 @@ import {
   readSetACLRequest,
   readSetDataRequest,
 } from "../records/client.ts";
+import { withoutSecret } from "../auth/secret_ids.ts";
 import type { ACL, Id } from "../records/data.ts";
 import type { Applied } from "../tree/tree.ts";
 import { OpCode } from "../txn/opcodes.ts";
@@ -191,7 +192,9 @@ const LETTERS: readonly (readonly [number, string])[] = [
   [16, "a"],
 ];
 
-function aclText({ perms, id: { scheme, id } }: ACL): string {
+/** With the scheme `auth`, many people write their password as the id, which a server ignores. */
+function aclText({ perms, id: given }: ACL): string {
+  const { scheme, id } = given.scheme === "auth" ? withoutSecret(given) : given;
   const letters = LETTERS.filter(([bit]) => (perms & bit) !== 0).map(([, letter]) => letter);
   return `${scheme}:${id}:${letters.join("")}`;
 }

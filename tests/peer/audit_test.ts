@@ -40,6 +40,14 @@ describe("the audit log", () => {
   );
 
   it(
+    "hides a password that was written as the id of the scheme auth",
+    audited(async ({ zk, lines }) => {
+      await assert.rejects(zk.setAcl("/", [{ perms: 31, id: { scheme: "auth", id: "ann:pw" } }]));
+      assert.match(lines[0], /acl=auth:ann:\*\*:cdrwa/);
+    }),
+  );
+
+  it(
     "lets no client forge a line or a field",
     audited(async ({ zk, lines }) => {
       const request = { path: "/a\tb\nc", data: null, acl: [...OPEN_ACL], flags: 0 };
