@@ -45,8 +45,6 @@ export interface Refusal {
   readonly error: string;
 }
 
-/** Keeps what the world may do below `/`, but takes its right to name administrators. */
-const NAME_ONE = "zkpeer shell --auth admin:PASSWORD setAcl / auth::cdrwa,world:anyone:cdrw";
 const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip)$/;
 const NOBODY: ACL = { perms: 0, id: { scheme: "world", id: "anyone" } };
 
@@ -73,7 +71,7 @@ export function refusalOf(
     whyShutOut(clientPorts, { isLocal, calledHost, hasCertificate });
   if (why !== null) {
     const error = `${why}, so only an administrator may do this; ${
-      adviceFor(guard, lists.rootAcl)
+      adviceFor(guard, lists.rootAcl, options.auth)
     }`;
     return { status: ids.length === 0 ? 401 : 403, error };
   }
@@ -94,11 +92,19 @@ function isAdministrator(ids: readonly Id[], rootAcl: readonly ACL[], auth: Auth
   return true;
 }
 
-/** The shortest way in. It tells nothing of `/` but whether anybody may set its access list. */
-function adviceFor({ admitsLoopback }: Guard, rootAcl: readonly ACL[]): string {
-  const isOpen = rootAcl.some(({ perms, id }) => id.scheme === "world" && perms & Perm.ADMIN);
-  const login = isOpen
-    ? `name one with "${NAME_ONE}", and log in as that user`
+/**
+ * Keeps what the world may do below `/`, but takes its right to name administrators. `auth::cdrwa`
+ * would be shorter, but it also names the certificate of the connection, which clients may share.
+ */
+const nameOne = ({ digestAlg }: AuthOptions): string =>
+  "zkpeer shell -s HOST:PORT setAcl / digest:admin:$(printf %s admin:PASSWORD | " +
+  `openssl dgst -${digestAlg.toLowerCase()} -binary | openssl base64 -A):cdrwa,world:anyone:cdrw`;
+
+/** The shortest way in. It tells nothing of `/` but whether it still has its first access list. */
+function adviceFor({ admitsLoopback }: Guard, rootAcl: readonly ACL[], auth: AuthOptions): string {
+  const isUntouched = rootAcl.every(({ perms, id }) => id.scheme === "world" && perms === Perm.ALL);
+  const login = isUntouched
+    ? `name one with "${nameOne(auth)}" and your options for TLS or SASL, and log in as that user`
     : "log in as an id that / names with all permissions, or as the super user, but not by SASL";
   return admitsLoopback ? `call localhost on the server's machine, or ${login}` : login;
 }

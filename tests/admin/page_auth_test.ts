@@ -154,6 +154,8 @@ it("a refusal says why, and the shortest way in", () => {
   const advice = (facts) => refusal("ip", facts).error.split("; ")[1];
   assert.match(refusal("ip", { auth: SASL_ONLY }).error, /^clients must log in, so only an admin/);
   assert.match(advice({ isProtected: true }), /^name one with "zkpeer shell /);
+  const closedToWrites = [entry("world", "anyone", 17)];
+  assert.doesNotMatch(advice({ rootAcl: closedToWrites }), /setAcl/, "that would open the root");
   assert.match(advice({ rootAcl: OWNER }), /^log in as an id that \/ names/);
   assert.match(advice({ rootAcl: OWNER, command: "reload" }), /^call localhost/);
 });

@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
+import { execFileSync } from "node:child_process";
 import { describe, it } from "node:test";
 import { allowedWords } from "../../lib/admin/four_letter.ts";
 import { ROUTES } from "../../lib/admin/routes.ts";
@@ -203,7 +204,9 @@ describe("an ensemble", () => {
       /"zkpeer shell (.*?)"/.exec(text.replaceAll(/\s+/g, " "))[1]
     );
     assert.deepEqual(others, [advice, advice]);
-    const named = await runHere(["shell", "--server", address, ...advice.split(" ")]);
+    const typed = `printf '%s\\n' ${advice.replace("HOST:PORT", address)}`;
+    const words = execFileSync("sh", ["-c", typed], { encoding: "utf8" }).trim().split("\n");
+    const named = await runHere(["shell", ...words]);
     assert.equal(named.code, 0, named.err);
 
     for (const text of [(await snapshot()).text, (await top()).out, (await usage()).text]) {
