@@ -129,7 +129,7 @@ async function closingsOf(
     if (await new Promise((done) => names.isListedAddress(address, done))) continue;
     closings.push([
       `the members' ports to the observer ${sid} at ${address}, which is not listed`,
-      `unless it has a member's key store, ${advice("the name in its certificate")}`,
+      advice("the name in its certificate, unless that is a listed host,"),
     ]);
   }
   return closings;

@@ -189,7 +189,8 @@ export class Observation {
     this.#log.note("warn", "observe", "no leader was found for 15 seconds", {
       members: members.join(","),
       hint:
-        "check that the ensemble has a quorum, and that these addresses can be reached from here",
+        "check that the ensemble has a quorum, and that these addresses can be reached from here. " +
+        "With TLS, a member's log says if it refuses this certificate",
     });
   }
 }
