@@ -112,6 +112,14 @@ describe("decode", () => {
     });
   }
 
+  it("hides secrets with --hide-secrets too, and refuses to both show and hide them", async () => {
+    const hidden = await runHere(["decode", "-f", "jsonl", "--hide-secrets", file]);
+    assert.deepEqual([hidden.code, LEAK.test(hidden.out)], [0, false]);
+    const { code, err } = await runHere(["decode", "--show-secrets", "--hide-secrets", file]);
+    assert.equal(code, 2);
+    assert.match(err, /--hide-secrets.*--show-secrets/);
+  });
+
   it("prints no hash of the traffic of a Java ensemble, in any format", async () => {
     writeFileSync(join(folder, "java.pcap"), captureBytes("3.9.5"));
     const outOf = async (...args) =>

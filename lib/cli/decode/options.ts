@@ -39,6 +39,7 @@ export const OUTPUT_OPTIONS = {
   verbose: { short: "v", help: "text: the fields of each message, and connections" },
   hex: { short: "x", help: "text: every byte with its field" },
   "show-secrets": { help: "show passwords, their hashes and tokens in place of stars" },
+  "hide-secrets": { excludes: "show-secrets", help: "hide them, which is the default" },
   limit: { kind: whole(1, 1e9), fallback: 5000, help: "html: how many messages at most" },
   op: { value: "NAME", many: true, help: "only this op, packet type or word" },
   path: { value: "GLOB", many: true, help: "only these paths: * is any name, ** any path" },
