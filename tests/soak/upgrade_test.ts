@@ -10,7 +10,7 @@ import { after, before, describe, it } from "node:test";
 import { pathToFileURL } from "node:url";
 import { VERSION } from "../../lib/base/version.ts";
 import { ownPath } from "../../lib/launch/paths.ts";
-import { connect, startServer } from "../../mod.ts";
+import { connect, digestAcl, startServer } from "../../mod.ts";
 import { scripts } from "../support/clients/install.ts";
 import { installed, kazooCommand } from "../support/clients/kazoo.ts";
 import { allWriteAgain, breaches, linesOf, startWriters } from "../support/clients/ledger.ts";
@@ -184,6 +184,9 @@ async function upgradeAndGoBack(old) {
   await Promise.all(contenders.map((contender) => says(contender, "state: CONNECTED")));
   await allWriteAgain([keeper, ...writers]);
   const stranger = made.client(made.sids);
+  // The step of upgrading.md, because the keeper protects a znode.
+  const world = { perms: 15, id: { scheme: "world", id: "anyone" } };
+  await stranger.setAcl("/", [digestAcl("backup", "secret"), world]);
   const ring = async (text) => {
     const stat = await unbroken(() => stranger.set("/bell", text));
     await says(keeper, `heard ${text}\n`);
