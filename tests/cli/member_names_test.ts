@@ -10,6 +10,7 @@ import { connect } from "../../mod.ts";
 import { breakOff, SILENCE, STAGES } from "../support/clients/endings.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { Samples } from "../support/samples.ts";
 import { withAllPorts } from "../support/servers/all_ports.ts";
 import { startChild } from "../support/servers/child.ts";
 import { freePorts } from "../support/servers/java.ts";
@@ -83,7 +84,9 @@ it("a backup gets in with a member's key store, or once a reload has allowed its
   await says(backup, /joined server/);
   const { code, said } = await runCommand([...zkpeerCommand(), "serve", cfgFile, "--dry-run"]);
   assert.equal(code, 0, said);
-  assert.match(said, /would close:\n.* the observer \S+ at 127\.[\d.]+, which is not listed/);
+  const closings = /^A swap would close:\n( .*\n)+/m.exec(said)?.[0] ?? said;
+  new Samples("docs/start/swapping.md").sample("A swap would close")
+    .assertShows(closings, { varying: [/\b(127|10)(\.\d+){3}/g] });
 
   const otherKeys = `ssl.quorum.keyStore.location=${keysFor(["app.test"])}`;
   await using stranger = backupOf(cfgFile, "--set", otherKeys);

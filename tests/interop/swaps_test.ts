@@ -80,5 +80,7 @@ it("swapping.md shows what rehearsals print", { skip }, async () => {
     const { out } = await runHere(["serve", cfgFile, "--dry-run"]);
     page.sample("cannot be read").assertShows(out);
   });
+  // cli/member_names_test.ts compares this one, because it has members with TLS.
+  page.sample("A swap would close").isCompared = true;
   page.assertAllCompared();
 });
