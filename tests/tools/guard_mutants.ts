@@ -580,7 +580,7 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a quorum without logs is called healthy",
     "peer/empty_voter.ts",
-    "this.#hadData ? this.#census.emptyQuorum : []",
+    "this.#lastEpoch > 0n ? this.#census.emptyQuorum : []",
     "[]",
     "sim/lost_logs",
   ],
