@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { Moves } from "../../lib/server/moves.ts";
 import {
   CREATOR_ACL,
   ErrorCode,
@@ -280,9 +281,8 @@ describe("after a refusal that an operator mends", () => {
   );
 });
 
-it(
-  "a protected create finds its znode on a server that lags",
-  simulated(async (sim) => {
+describe("a protected create finds its znode on a server that lags", () => {
+  const story = simulated(async (sim) => {
     const zk = sim.client();
     await zk.create("/q");
     // The create is proposed, but no server has applied it when the client asks again.
@@ -295,5 +295,15 @@ it(
     for (const { storage } of sim.cluster.nodes) storage.release();
     assert.deepEqual([(await created).slice("/q/".length)], await zk.children("/q"));
     assert.match(await created, /-0{10}$/, "it keeps its number");
-  }),
-);
+  });
+
+  it("and holds the requests of a client that has moved", story);
+
+  // Java does not hold them, so the client must wait by itself.
+  it("and answers such a client at once", async (t) => {
+    const { holdRequests } = Moves.prototype;
+    t.after(() => (Moves.prototype.holdRequests = holdRequests));
+    Moves.prototype.holdRequests = () => {};
+    await story();
+  });
+});
