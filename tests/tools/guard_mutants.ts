@@ -780,6 +780,20 @@ export const GUARD_MUTANTS = rows<string>(
     "peer/dead_leader",
   ],
   [
+    "a member keeps its clients after an epoch that it has missed",
+    "server/keeping.ts",
+    "epoch === this.#epoch + 1n",
+    "epoch > this.#epoch",
+    "server/keeping",
+  ],
+  [
+    "a member keeps a client whose session has ended in the sync",
+    "server/server.ts",
+    "if (conn !== undefined) this.#state.close(conn);",
+    'if (conn?.state === "open") this.#state.close(conn);',
+    "server/keeping",
+  ],
+  [
     "a leader logs no move",
     "peer/roles/leader.ts",
     "if (valid) this.#ordering.order(",

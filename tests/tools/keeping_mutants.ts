@@ -114,11 +114,6 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
     ]],
   },
   {
-    name: "a member keeps its clients after an epoch that it has missed",
-    file: "server/keeping.ts",
-    changes: [["epoch === this.#epoch + 1n", "epoch > this.#epoch"]],
-  },
-  {
     name: "open writes are forwarded again in another order",
     file: "server/pending.ts",
     changes: [["    return again;", "    return again.reverse();"]],
@@ -127,14 +122,6 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
     name: "an open sync is not sent again",
     file: "server/keeping.ts",
     changes: [["backend.sync(forwarded(request));", "continue;"]],
-  },
-  {
-    name: "a member keeps a client whose session has ended in the sync",
-    file: "server/server.ts",
-    changes: [[
-      "if (conn !== undefined) this.#state.close(conn);",
-      'if (conn?.state === "open") this.#state.close(conn);',
-    ]],
   },
   {
     name: "a new leader does not track the sessions of its kept clients",
