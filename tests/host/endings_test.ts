@@ -5,10 +5,11 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
+import { HostHttp } from "../../lib/host/net/http.ts";
 import { LINGER } from "../../lib/host/net/socket_link.ts";
 import { CredentialFiles } from "../../lib/host/tls/credentials.ts";
 import { RevocationProofs } from "../../lib/host/tls/revocation_proofs.ts";
@@ -121,5 +122,31 @@ it("a dial keeps nothing of a handshake that the other side ends in any way", as
   );
   let left;
   const isEmpty = async () => (left = (await weighOwn()).streams) === 0;
+  await eventually(isEmpty, () => `${left} streams are alive`);
+});
+
+it("work that outlasts a page's request keeps nothing of that request", async (t) => {
+  const weighOwn = watchHeap();
+  // As the poller, which a request may wake, and which then waits again.
+  const [wait, woken, waits] = [new Promise(() => {}), () => {}, []];
+  const asked = (exchange) => {
+    waits.push(wait.then(woken));
+    exchange.answer(200, {});
+    exchange.end();
+  };
+  // Deno keeps only a request whose first bytes we have read before it, as with portUnification.
+  const policy = { accepts: "any", handshakesMax: -1, detectionMs: 10_000 };
+  const http = new HostHttp(new TlsSecurity(null, policy, new RevocationProofs(), () => {}));
+  const { host, port } = await new Promise((ready) => {
+    const server = http.listen({ host: "127.0.0.1", port: 0 }, asked, ready, { idleMs: 10_000 });
+    t.after(() => server.close());
+  });
+  for (let i = 0; i < 10; i++) {
+    await once(connect(port, host).end("GET / HTTP/1.0\r\n\r\n").resume(), "close");
+  }
+  assert.equal(waits.length, 10);
+  let left;
+  // The test reporter of Node 20 may begin to read a stream of its own.
+  const isEmpty = async () => (left = (await weighOwn()).streams) <= 1;
   await eventually(isEmpty, () => `${left} streams are alive`);
 });

@@ -1,6 +1,7 @@
 // An HTTP/1.1 server for operators, through node:http. lib/admin decides what requests mean.
 // Headers and times are limited here, because anybody may be able to reach this port.
 
+import { AsyncResource } from "node:async_hooks";
 import {
   createServer,
   type IncomingMessage,
@@ -48,9 +49,12 @@ export class HostHttp implements Http {
     ready: (bound: Address | Fault) => void,
     options: HttpOptions,
   ): Closable {
-    const server = createServer({ maxHeaderSize: HEAD_BYTES }, (request, response) => {
+    // On Deno, a timer or wait that begins within a request keeps that request and its connection
+    // alive, and so does each one that follows from it. So ours begin in the listener's context.
+    const handle = AsyncResource.bind((request: IncomingMessage, response: ServerResponse) => {
       asked(new NodeExchange(request, response, options.idleMs));
     });
+    const server = createServer({ maxHeaderSize: HEAD_BYTES }, handle);
     server.maxConnections = CONNECTIONS_MAX;
     server.headersTimeout = HEAD_WITHIN;
     server.requestTimeout = 0; // a snapshot may take long to upload; an idle connection is closed
