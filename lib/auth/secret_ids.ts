@@ -16,11 +16,9 @@ const HASHES = ["SHA1", "SHA-256", "SHA3-256"];
 export const isNameSecret = (id: string): boolean =>
   HASHES.some((name) => digestIdOf(id.split(":", 1)[0], name) === id);
 
-/** The id with `*` for each character of its secret. */
+/** The id with `*` for each character of its secret. Without a colon, all may be a password. */
 export function withoutSecret({ scheme, id }: Id): Id {
-  if (id === null || !id.includes(":") || !SECRET_SCHEMES.includes(scheme ?? "")) {
-    return { scheme, id };
-  }
+  if (id === null || !SECRET_SCHEMES.includes(scheme ?? "")) return { scheme, id };
   const kept = isNameSecret(id) ? "" : id.slice(0, id.indexOf(":") + 1);
   return { scheme, id: kept.padEnd(id.length, "*") };
 }

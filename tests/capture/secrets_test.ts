@@ -71,6 +71,20 @@ describe("secrets of a capture", () => {
     assert.ok(!latin1(hideSecrets(last).bytes).includes("~"));
   });
 
+  it("include an id without a colon, but not what follows data with the name of a scheme", () => {
+    const bare = put(b32(1), b32(31), text("digest"), text(SECRET));
+    const open = put(b32(1), b32(31), text("world"), text("anyone"));
+    const { frames } = new Conversation(["10.0.0.1", 7], ["10.0.0.2", 2181]).open()
+      .send(0, connect).send(1, sized(b32(0), b32(9000), long(7), text(SECRET), [0]))
+      .send(0, sized(b32(1), b32(OpCode.setACL), text("/a"), bare, b32(-1)))
+      .send(0, sized(b32(2), b32(OpCode.create), text("/a"), text("auth"), open, b32(0)))
+      .send(0, sized(b32(3), b32(OpCode.getChildren), text("/a"), [0]))
+      .send(1, sized(b32(3), long(1), b32(0), b32(2), text("auth"), text("other")));
+    for (const message of decodeAll(pcapFile(frames)).messages) {
+      assert.equal(latin1(hideSecrets(message).bytes), latin1(message.bytes).replaceAll("~", "*"));
+    }
+  });
+
   it("include the SASL tokens of members", () => {
     const bytes = put(long(1), b32(1), text(SECRET));
     const hidden = hideSecrets({ ...messages[0], layout: { of: "auth" }, bytes });

@@ -96,6 +96,7 @@ it("an id keeps all but its secret", () => {
     ["digest", ID, HIDDEN],
     ["digest", own, "*".repeat(own.length)],
     ["auth", "ann:pass:word", "ann:*********"],
+    ["digest", "password", "********"],
     ["auth", "", ""],
     ["auth", null, null],
     ["ip", "::1", "::1"],

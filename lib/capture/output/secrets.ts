@@ -3,6 +3,7 @@
 // are found by their place, because a message that is cut or malformed has no fields.
 
 import { Buffer } from "node:buffer";
+import { Perm } from "../../auth/mod.ts";
 import { isNameSecret, SECRET_SCHEMES } from "../../auth/secret_ids.ts";
 import { OpCode } from "../../txn/opcodes.ts";
 import type { Decoded, Message } from "../message.ts";
@@ -45,7 +46,7 @@ function secretsOf({ layout, bytes, kind }: Message): Range[] {
       if (layout.op === null && isConnectResponse(bytes, 0, bytes.length)) {
         return sessionPassword(bytes, CONNECT_RESPONSE_PASSWORD);
       }
-      return layout.op === OpCode.sasl ? lastField(bytes, REPLY_HEADER) : secretsOfIds(bytes);
+      return layout.op === OpCode.sasl ? lastField(bytes, REPLY_HEADER) : secretsOfIds(bytes, true);
     case "auth":
       return lastField(bytes, MEMBER_TOKEN);
     default:
@@ -89,7 +90,7 @@ const SCHEMES = SECRET_SCHEMES.map((name) =>
 );
 
 /** The secrets in access lists, and in the ids that a learner sends with a client's request. */
-function secretsOfIds(bytes: Uint8Array): Range[] {
+function secretsOfIds(bytes: Uint8Array, isReply = false): Range[] {
   const buffer = asBuffer(bytes);
   const ranges: Range[] = [];
   for (const scheme of SCHEMES) {
@@ -98,6 +99,11 @@ function secretsOfIds(bytes: Uint8Array): Range[] {
       const colon = bytes.subarray(start, end).indexOf(COLON);
       const isWhole = colon >= 0 && isNameSecret(buffer.toString("utf8", start, end));
       if (colon >= 0) ranges.push([isWhole ? start : start + colon + 1, end]);
+      // An id without a colon may be a bare password. No server returns one, and the permissions
+      // before it tell it from data or a child with the name of a scheme.
+      else if (!isReply && at >= 4 && i32(bytes, at - 4) >>> 0 <= Perm.ALL) {
+        ranges.push([start, end]);
+      }
       at = buffer.indexOf(scheme, end);
     }
   }
