@@ -127,14 +127,14 @@ it("a dial keeps nothing of a handshake that the other side ends in any way", as
 
 it("work that outlasts a page's request keeps nothing of that request", async (t) => {
   const weighOwn = watchHeap();
-  // As the poller, which a request may wake, and which then waits again.
+  // The handler leaves a promise waiting, as the poller does after a request has woken it.
   const [wait, woken, waits] = [new Promise(() => {}), () => {}, []];
   const asked = (exchange) => {
     waits.push(wait.then(woken));
     exchange.answer(200, {});
     exchange.end();
   };
-  // Deno keeps only a request whose first bytes we have read before it, as with portUnification.
+  // The leak needs portUnification, where we read a connection's first bytes before Deno does.
   const policy = { accepts: "any", handshakesMax: -1, detectionMs: 10_000 };
   const http = new HostHttp(new TlsSecurity(null, policy, new RevocationProofs(), () => {}));
   const { host, port } = await new Promise((ready) => {

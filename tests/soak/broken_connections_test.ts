@@ -12,7 +12,6 @@ import { using } from "../support/servers/secured.ts";
 
 const MINUTES = Number(process.env.BROKEN_MINUTES ?? 10);
 const PER_MINUTE = 840;
-/** The first half warms the compiler and the allocator up. */
 const GROWTH_MIB_MAX = 12;
 
 const residentMib = ({ pid }) =>
@@ -39,6 +38,7 @@ it(`${MINUTES * PER_MINUTE} broken connections leave the memory of a TLS member 
       sizes.push(residentMib(server));
       console.log(`# minute ${minute + 1}: ${sizes.at(-1)} MiB, of which ${bytes >> 20} are alive`);
     }
+    // The first half warms the compiler and the allocator up.
     const warm = Math.max(...sizes.slice(0, MINUTES / 2));
     assert.ok(sizes.at(-1) <= warm + GROWTH_MIB_MAX, `MiB after each minute: ${sizes.join(" ")}`);
   });
