@@ -7,7 +7,8 @@
 import type { ConnectionLine } from "../base/connection_line.ts";
 import { hex, type SessionId, type Zxid } from "../base/ids.ts";
 import { javaAddress, javaDate, javaDouble } from "./java_text.ts";
-import { type Double, type Metrics, metricText, type MetricValue } from "./metrics.ts";
+import { namesZnode } from "./metric_names.ts";
+import { type Double, type Metrics, metricText, type MetricValue, type Visit } from "./metrics.ts";
 
 /** Sessions with their expiry times or, on a learner, with their timeouts. */
 export type SessionDump =
@@ -65,6 +66,8 @@ export interface AdminView {
   readonly metrics: Metrics;
   /** Why words must show no paths: they have no login. Null if they may. */
   whyHidden(): string | null;
+  /** Whether a client without a login may list `/`. */
+  isRootListable(): boolean;
   /** Names without `zk_`; the gauges and texts of the current role. */
   gauges(): Iterable<readonly [string, MetricValue | Double]>;
   environment(): Iterable<readonly [string, string]>;
@@ -228,11 +231,18 @@ const counts = ({ host, port, interest, queued, received, sent }: ConnectionLine
 
 function mntr(view: AdminView, serving: ServingView): string {
   const rows: string[] = [`zk_version\t${view.version}`, `zk_server_state\t${serving.mode}`];
-  const row = (name: string, value: MetricValue | Double): void =>
-    void rows.push(`zk_${name}\t${metricText(value)}`);
+  const row: Visit = (name, value) => void rows.push(`zk_${name}\t${metricText(value)}`);
+  eachMetric(view, view.isRootListable(), row);
+  return `${rows.join("\n")}\n`;
+}
+
+/** `showsNames`: with the metrics that name a znode. */
+export function eachMetric(view: AdminView, showsNames: boolean, visit: Visit): void {
+  const row: Visit = (name, value) => {
+    if (showsNames || !namesZnode(name)) visit(name, value);
+  };
   for (const [name, value] of view.gauges()) row(name, value);
   view.metrics.dump(row);
-  return `${rows.join("\n")}\n`;
 }
 
 function conf(view: AdminView): string {

@@ -1,8 +1,17 @@
 // Decides whether the client ports would refuse a caller anything. If they would not, there is
 // nothing to hide from that caller. The AdminServer, four-letter words and the rehearsal ask here.
 
-import type { AuthOptions } from "../auth/mod.ts";
+import { type AuthOptions, Perm } from "../auth/mod.ts";
 import { isAnyHost, isLoopback, javaHost } from "../base/address.ts";
+import type { ACL } from "../records/data.ts";
+import { worldPerms } from "../tree/acl_store.ts";
+
+/** What the access lists say of the znodes that an answer would show. */
+export interface Protection {
+  readonly hasProtectedZnodes: boolean;
+  /** The statistics of usage may have the path of one that is gone. */
+  readonly remembersProtectedZnodes?: boolean;
+}
 
 export interface ClientPort {
   /** The address at which it listens; empty for all. */
@@ -21,13 +30,22 @@ export interface Caller {
 
 /** Why even a caller at a client port may not have everything; null if it may. */
 export function whyHidden(
-  tree: { readonly hasProtectedZnodes: boolean },
+  tree: Protection,
   { skipACL, enforcedSchemes }: AuthOptions,
+  showsPast = false,
 ): string | null {
   if (tree.hasProtectedZnodes && !skipACL) return "some znodes are protected";
+  if (showsPast && tree.remembersProtectedZnodes && !skipACL) {
+    return "some znodes were protected until a moment ago";
+  }
   // Also for the scheme digest: every made-up password is accepted, so it proves nothing.
   return enforcedSchemes === null ? null : "clients must log in";
 }
+
+/** For an answer that shows only the names of the children of a znode with this access list. */
+export const namesBelow = (acl: readonly ACL[]): Protection => ({
+  hasProtectedZnodes: (worldPerms(acl) & Perm.READ) === 0,
+});
 
 /** Why no client port would admit this caller; null if one would. */
 export function whyShutOut(ports: readonly ClientPort[], caller: Caller): string | null {

@@ -118,3 +118,6 @@ function namesOfKind(kind: MetricKind): string[] {
   const ownRows = OWN_METRICS.filter((row) => row.kind === kind);
   return [...namesIn(BY_KIND[kind]), ...ownRows.flatMap((row) => row.names)];
 }
+
+/** Such a metric has a value for each znode directly below `/`, under the name of that znode. */
+export const namesZnode = (metric: string): boolean => metric.endsWith("_per_namespace");

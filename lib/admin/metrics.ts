@@ -12,7 +12,7 @@ export type MetricValue = number | bigint | string;
 export interface Double {
   readonly double: number;
 }
-type Visit = (name: string, value: MetricValue | Double) => void;
+export type Visit = (name: string, value: MetricValue | Double) => void;
 
 export class Counter {
   value = 0;

@@ -7,13 +7,15 @@
 import { authenticate, type AuthOptions, ipIdOf, Perm, permits, x509Ids } from "../auth/mod.ts";
 import { isLoopback, parseAddress } from "../base/address.ts";
 import type { ACL, Id } from "../records/data.ts";
-import { type ClientPort, whyHidden, whyShutOut } from "./hiding.ts";
+import { type ClientPort, namesBelow, type Protection, whyHidden, whyShutOut } from "./hiding.ts";
 
 export interface Guard {
   /** Even if nothing is hidden, the header must be there. So a link on a web page has no effect. */
   readonly needsLogin: boolean;
   /** A caller on the server's machine needs no rights. */
   readonly admitsLoopback: boolean;
+  /** The page also has the paths of znodes that are gone. */
+  readonly showsPast?: boolean;
 }
 
 export interface Sender {
@@ -33,10 +35,7 @@ export interface AccessOptions {
 
 export interface AccessView {
   /** Without a quorum, as last seen. Null: the server has no data. */
-  readonly lists: {
-    readonly rootAcl: readonly ACL[];
-    readonly hasProtectedZnodes: boolean;
-  } | null;
+  readonly lists: (Protection & { readonly rootAcl: readonly ACL[] }) | null;
   readonly clientPorts: readonly ClientPort[];
 }
 
@@ -67,7 +66,7 @@ export function refusalOf(
   if (isAdministrator(ids, lists.rootAcl, options.auth)) return null;
 
   const hasCertificate = ids.some(({ scheme }) => scheme === "x509");
-  const why = whyHidden(lists, options.auth) ??
+  const why = whyHidden(lists, options.auth, guard.showsPast) ??
     whyShutOut(clientPorts, { isLocal, calledHost, hasCertificate });
   if (why !== null) {
     const error = `${why}, so only an administrator may do this; ${
@@ -81,6 +80,13 @@ export function refusalOf(
     status: 401,
     error: isMissing ? "Auth info is missing for the command" : "Not authenticated",
   };
+}
+
+/** Whether metrics may name the znodes directly below `/` to this caller. */
+export function mayListRoot(sender: Sender, view: AccessView, options: AccessOptions): boolean {
+  const lists = view.lists && { ...view.lists, ...namesBelow(view.lists.rootAcl) };
+  const guard = { needsLogin: false, admitsLoopback: false };
+  return refusalOf(guard, sender, { ...view, lists }, options) === null;
 }
 
 function isAdministrator(ids: readonly Id[], rootAcl: readonly ACL[], auth: AuthOptions): boolean {

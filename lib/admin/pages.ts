@@ -71,7 +71,7 @@ export class AdminPages {
    */
   usageRefusal(visitor: Sender, login: string, view: PagesView): string | null {
     const headers = new Map(visitor.headers).set("authorization", login);
-    const guard = { needsLogin: false, admitsLoopback: false };
+    const guard = { needsLogin: false, admitsLoopback: false, showsPast: true };
     return refusalOf(guard, { ...visitor, headers }, view.access(), this.#options)?.error ?? null;
   }
 

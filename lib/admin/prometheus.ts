@@ -4,6 +4,7 @@
 // next release, in which the names of counters end in `_total`.
 
 import { javaDouble } from "./java_text.ts";
+import { namesZnode } from "./metric_names.ts";
 import {
   Counter,
   type Metric,
@@ -41,6 +42,8 @@ export interface PrometheusView {
   readonly metrics: Metrics;
   readonly gauges: Iterable<Gauge>;
   readonly process: Iterable<ProcessFamily>;
+  /** The caller may not list `/`, so the metrics that name a znode have no samples. */
+  readonly hidesNames?: boolean;
 }
 
 /** `wanted`: only these families, as in `/metrics?name[]=znode_count`; empty for all. */
@@ -60,6 +63,7 @@ export function prometheusText(
       text.family(name, "gauge", [[{}, number]]);
       continue;
     }
+    if (view.hidesNames) continue;
     const key = name.slice(0, -set.length - 1);
     const rows = sets.get(set) ?? [];
     sets.set(set, rows);
@@ -68,7 +72,8 @@ export function prometheusText(
   for (const [name, rows] of sets) text.family(name, "gauge", rows);
   for (const [name, metric] of view.metrics.single) text.metrics(name, [[{}, metric]]);
   for (const [name, { kind, byKey }] of view.metrics.sets) {
-    if (byKey.size === 0) text.family(name, kind === "counterSet" ? "counter" : "summary", []);
+    const isEmpty = byKey.size === 0 || (view.hidesNames && namesZnode(name));
+    if (isEmpty) text.family(name, kind === "counterSet" ? "counter" : "summary", []);
     else text.metrics(name, [...byKey].map(([key, metric]) => [{ key }, metric]));
   }
   for (const { name, type, samples } of view.process) {

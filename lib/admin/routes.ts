@@ -3,9 +3,9 @@
 
 import type { Sid } from "../base/ids.ts";
 import { SECONDS_KEPT } from "../usage/report.ts";
-import type { FourLetterWords } from "./four_letter.ts";
+import { eachMetric, type FourLetterWords } from "./four_letter.ts";
 import { fields, fieldsOf, type Json } from "./json.ts";
-import type { AccessOptions, Guard, Sender } from "./page_auth.ts";
+import { type AccessOptions, type Guard, mayListRoot, type Sender } from "./page_auth.ts";
 import {
   addConnections,
   addStats,
@@ -83,6 +83,7 @@ const guarded = (guard: Guard) => (row: Route): Route => ({ ...row, guard });
 /** Java gives these to anybody, so its callers send no login. */
 const hidden = guarded({ needsLogin: false, admitsLoopback: false });
 const withLogin = guarded({ needsLogin: true, admitsLoopback: false });
+const withLoginForPast = guarded({ needsLogin: true, admitsLoopback: false, showsPast: true });
 /** These show no data and change none, and whoever runs the server needs them. */
 const withLoginOrLocal = guarded({ needsLogin: true, admitsLoopback: true });
 
@@ -159,12 +160,14 @@ export const ROUTES: readonly Route[] = [
     page.set("leader_ip", member.leaderHosts.join("|"));
   }),
   // Java needs a serving server here and otherwise fails with a null pointer. We show what we have.
-  getAlways(["monitor", "mntr"], (page, view) => {
+  route(["monitor", "mntr"], "GET", "nothing", ({ request, view, options }) => {
+    const page = fields();
     page.set("version", view.version);
     page.set("server_state", view.serving?.mode ?? "not serving");
-    for (const [name, value] of view.gauges()) page.set(name, value);
-    view.metrics.dump((name, value) => void page.set(name, value));
+    const showsNames = mayListRoot(request, view.access(), options);
+    eachMetric(view, showsNames, (name, value) => void page.set(name, value));
     if (view.serving === null) page.set("error", NOT_SERVING);
+    return done("monitor", page);
   }),
   get(["observers", "obsr"], (page, { member }) => {
     const observers = [...member?.observers() ?? []];
@@ -192,7 +195,7 @@ export const ROUTES: readonly Route[] = [
     const sorted = [...view.properties()].sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
     for (const [key, value] of sorted) page.set(key, value);
   }),
-  withLogin(own(route(["usage"], "GET", "serving", usage))),
+  withLoginForPast(own(route(["usage"], "GET", "serving", usage))),
   get(["voting_view"], (page, { member }) => void page.set("current_config", votersRow(member))),
   hidden(get(["watches", "wchc"], (page, _view, serving) => {
     const bySession = fields();

@@ -446,7 +446,8 @@ export class Peer implements RoleContext {
     const { newClock, http } = this.#ports;
     const settings = this.config.prometheus;
     if (settings === null || http === undefined) return;
-    this.#metrics = new MetricsEndpoint(newClock(), settings, () => this.operator.prometheusView());
+    const view = this.operator.prometheusView.bind(this.operator);
+    this.#metrics = new MetricsEndpoint(newClock(), settings, view);
     this.#metrics.listen(inTurns(http, this.turns), {
       bound: (at) => {
         this.note("info", "metrics", "Prometheus can scrape", {

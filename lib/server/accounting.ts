@@ -22,6 +22,8 @@ import type { SlowRequests } from "./slow_requests.ts";
 
 /** The period that is under way comes on top of the whole ones. */
 const LIVE = { periodMs: 5000, periods: SECONDS_KEPT / 5 + 1, rowsMax: 2000 };
+/** For so long a request stays in the account. */
+export const REMEMBERED_MS: Millis = LIVE.periodMs * LIVE.periods;
 const SAMPLING_INTERVAL: Millis = 200;
 /** Bytes of a request besides its body: xid and op. */
 const HEADER_SIZE = 8;

@@ -155,6 +155,11 @@ export class Inspection {
     return report && { ...report, state: this.#state.surveys.report() };
   }
 
+  /** Whether {@link usage} may show the path of a protected znode that is gone. */
+  get remembersProtectedZnodes(): boolean {
+    return this.#state.surveys.remembersProtectedZnodes;
+  }
+
   /** Sessions that this server expires, by the monotonic time at which they end. */
   *expiries(): IterableIterator<[number, SessionId[]]> {
     for (const [mono, sessions] of this.#state.tracker?.dump() ?? []) {

@@ -7,7 +7,7 @@ import type { Applied, Tree } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import { type StateReport, withClients } from "../usage/state/report.ts";
 import { TreeState, WORK_PER_MS } from "../usage/state/tree_state.ts";
-import type { Accounting } from "./accounting.ts";
+import { type Accounting, REMEMBERED_MS } from "./accounting.ts";
 import type { Waiting } from "./connection.ts";
 import type { ServerOptions } from "./options.ts";
 import type { SessionTroubles } from "./session_troubles.ts";
@@ -31,16 +31,29 @@ export class Surveys {
   /** Null: usage is not counted, or the server has stopped. */
   #tree: TreeState | null;
   #isQueued = false;
+  /** How many znodes were protected after the last txn, and when they last became fewer. */
+  #protectedCount: number;
+  #fewerAt: Millis = -Infinity;
 
   constructor(state: SurveysDeps) {
     const { options, tree, instant } = this.#state = state;
     this.#tree = options.countsUsage ? new TreeState(tree, ROWS_MAX, instant) : null;
+    this.#protectedCount = tree.protectedCount;
   }
 
   /** `write`: the request, if a client of this server has sent it. */
   committed(txn: Txn, { node }: Applied, write: Waiting | null): void {
-    const { accounting, mono } = this.#state;
+    const { accounting, mono, tree } = this.#state;
     this.#tree?.committed(txn, node, write && accounting.nameOf(write.conn), mono);
+    const { protectedCount } = tree;
+    if (protectedCount < this.#protectedCount) this.#fewerAt = mono;
+    this.#protectedCount = protectedCount;
+  }
+
+  /** Whether a survey, or the account of the last minute, may have a protected znode that is gone. */
+  get remembersProtectedZnodes(): boolean {
+    if (this.#tree === null || this.#fewerAt === -Infinity) return false;
+    return this.#fewerAt >= Math.min(this.#state.mono - REMEMBERED_MS, this.#tree.lookedAt);
   }
 
   get deadline(): Millis | null {

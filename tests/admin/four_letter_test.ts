@@ -24,6 +24,7 @@ function viewOf(server: FakeServer | null): AdminView {
     serving: server?.server.inspection ?? null,
     metrics: new Metrics(),
     whyHidden: () => null,
+    isRootListable: () => true,
     gauges: () => server?.server.inspection.gauges() ?? [],
     environment: () => [["zookeeper.version", VERSION], ["host.name", "here"]],
     settings: () => [["clientPort", 2181], ["serverId", 0]],

@@ -50,6 +50,7 @@ class World {
       member: this.member,
       slowFlushes: 3,
       whyHidden: () => null,
+      isRootListable: () => true,
       access: () => ({
         lists: serving && { rootAcl: OPEN, hasProtectedZnodes: false },
         clientPorts: [{ host: "", needsCertificate: false }],

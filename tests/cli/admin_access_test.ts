@@ -42,6 +42,18 @@ async function plant(address, acl = [digestAcl("app", "pw")]) {
   return zk;
 }
 
+/** Closes `/`, and gives a znode directly below it each kind of metric that has its name. */
+async function plantBelowRoot(zk, acl = [digestAcl("app", "pw")]) {
+  await zk.create(`/${NAME}`, SECRET, { acl });
+  await zk.get(`/${NAME}`);
+  for (const path of ["", "/zookeeper_limits", "/zookeeper_stats"]) {
+    const data = path.endsWith("limits") ? "countHardLimit=1" : "count=1,bytes=14";
+    await zk.create(`/zookeeper/quota/${NAME}${path}`, data, { acl });
+  }
+  await assert.rejects(zk.create(`/${NAME}/more`), { code: -125 });
+  await zk.setAcl("/", acl);
+}
+
 /** The answers of every route under each name and method, by "METHOD PATH". */
 async function allPages(port, headers, body, routes = ROUTES) {
   const answers = new Map();
@@ -92,6 +104,7 @@ describe("a caller without rights", () => {
           ...ADMIN,
           ...settings,
           "4lw.commands.whitelist=*",
+          "enforceQuota=true",
           // Where any password opens the client port, the tree of the console is open too.
           `admin.console.tree=${acl === undefined}`,
           `DigestAuthenticationProvider.superDigest=${digestIdOf("super:pw")}`,
@@ -102,26 +115,57 @@ describe("a caller without rights", () => {
       const port = server.adminPort;
       const empty = await http({ port, path: "/commands/snapshot", headers: loginOf(SUPER) });
       await using zk = await plant(server.connectString, acl);
+      await plantBelowRoot(zk, acl);
+      const scrape = async (headers) =>
+        (await http({ port: metricsPort, path: "/metrics", headers })).text;
 
       for (const headers of [{}, loginOf(STRANGER), { authorization: "ip" }]) {
         assert.deepEqual(leaks(await allPages(port, headers, empty.bytes)), []);
+        assert.doesNotMatch(await scrape(headers), PLANTED);
       }
       for (const login of [null, STRANGER]) {
         assert.deepEqual(leaks(await allQuestions(port, login)), []);
       }
       assert.deepEqual(leaks(await allWords(server.connectString)), []);
-      assert.doesNotMatch((await http({ port: metricsPort, path: "/metrics" })).text, PLANTED);
       assert.notEqual(await zk.exists("/vault"), null);
 
       // The same search finds what is there.
       const reads = ROUTES.filter(({ method }) => method === "GET");
       const found = leaks(await allPages(port, loginOf(SUPER), undefined, reads));
-      for (const name of ["dump", "snapshot", "usage", "watches", "watches_by_path"]) {
+      for (const name of ["dump", "monitor", "snapshot", "usage", "watches", "watches_by_path"]) {
         assert.ok(found.includes(`GET /commands/${name}`), name);
       }
       assert.ok(leaks(await allQuestions(port, SUPER)).includes("console usage /"));
+      const families = (await scrape(loginOf(SUPER))).match(/^\w+(?=\{key="planted-name"\})/gm);
+      for (const name of ["read_per", "write_per", "quota_count_limit", "quota_exceeded"]) {
+        assert.ok(families.some((family) => family.startsWith(name)), name);
+      }
     });
   }
+
+  it("gets the metrics of each namespace if it could list /", async () => {
+    await using server = await startServer({ settings: [...ADMIN, "4lw.commands.whitelist=*"] });
+    await using _ = await plant(server.connectString);
+    const monitor = async (headers) =>
+      (await http({ port: server.adminPort, path: "/commands/monitor", headers })).text;
+    assert.match(await monitor({}), /vault_write_per_namespace/);
+    assert.match((await allWords(server.connectString)).get("mntr").text, /vault_write_per/);
+    // The client port listens on loopback.
+    assert.doesNotMatch(await monitor(THROUGH_PROXY), /vault/);
+  });
+
+  it("gets no statistics that still have the path of a deleted protected znode", async () => {
+    await using server = await startServer({ settings: ADMIN });
+    await using zk = await plant(server.connectString);
+    await zk.delete(`/vault/${NAME}`);
+    await zk.delete("/vault");
+    const port = server.adminPort;
+    assert.deepEqual(leaks(await allQuestions(port, STRANGER)), []);
+    const reads = ROUTES.filter(({ method }) => method === "GET");
+    const pages = await allPages(port, loginOf(STRANGER), undefined, reads);
+    assert.deepEqual(leaks(pages), []);
+    assert.match(pages.get("GET /commands/usage").text, /were protected until a moment ago/);
+  });
 
   it("gets all again when the last protected znode is gone", async () => {
     await using server = await startServer({ settings: [...ADMIN, "4lw.commands.whitelist=*"] });

@@ -27,6 +27,7 @@ import type { Tree, TreeOptions } from "../../tree/tree.ts";
 import type { Operator, ShownServer } from "./operator.ts";
 import { type ConfigSource, Reload, type ReloadedServer } from "./reload.ts";
 import { removeUploads, Upload } from "./restore.ts";
+import { senderOf } from "./sender.ts";
 import { smallBody } from "./small_body.ts";
 import { adminPagesOptions } from "../settings.ts";
 
@@ -143,8 +144,7 @@ export class AdminServer {
   };
 
   #answer(exchange: HttpExchange): void {
-    const { method, target, headers, remote, localHost: local, certificateName } = exchange;
-    const request = { method, target, headers, remote: remote.host, local, certificateName };
+    const request = { method: exchange.method, target: exchange.target, ...senderOf(exchange) };
     const { operator } = this.#server;
     const page = this.#pages.answer(request, operator.pagesView(), this.#clock.now().mono);
     switch (page.kind) {

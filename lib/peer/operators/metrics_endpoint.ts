@@ -2,11 +2,13 @@
 //
 // Must agree with Java's PrometheusMetricsProvider and its servlet.
 
+import type { Sender } from "../../admin/page_auth.ts";
 import { prometheusText, type PrometheusView } from "../../admin/prometheus.ts";
 import { addressText } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import type { PrometheusSettings } from "../../config/prometheus.ts";
 import type { Address, Clock, Closable, Http, HttpExchange, Millis } from "../../ports.ts";
+import { senderOf } from "./sender.ts";
 
 const IDLE_MS: Millis = 30_000;
 /** Quantiles cover the values of the last one to two periods of this length. */
@@ -21,11 +23,15 @@ export interface MetricsEndpointHandler {
 export class MetricsEndpoint {
   readonly #clock: Clock;
   readonly #settings: PrometheusSettings;
-  readonly #view: () => PrometheusView;
+  readonly #view: (sender?: Sender) => PrometheusView;
   #listener: Closable | null = null;
 
   /** `clock` must be this endpoint's own: a clock has one alarm. */
-  constructor(clock: Clock, settings: PrometheusSettings, view: () => PrometheusView) {
+  constructor(
+    clock: Clock,
+    settings: PrometheusSettings,
+    view: (sender?: Sender) => PrometheusView,
+  ) {
     this.#clock = clock;
     this.#settings = settings;
     this.#view = view;
@@ -73,7 +79,8 @@ export class MetricsEndpoint {
       return send(exchange, 405, `${method} is not allowed here\n`, { allow: "GET, HEAD" });
     }
     const wanted = new Set(new URLSearchParams(query).getAll("name[]"));
-    send(exchange, 200, prometheusText(this.#view(), this.#settings.naming, wanted));
+    const view = this.#view(senderOf(exchange));
+    send(exchange, 200, prometheusText(view, this.#settings.naming, wanted));
   }
 }
 

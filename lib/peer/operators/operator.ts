@@ -3,7 +3,7 @@
 // do so themselves.
 
 import { type AdminView, FourLetterWords } from "../../admin/four_letter.ts";
-import { whyHidden } from "../../admin/hiding.ts";
+import { namesBelow, whyHidden } from "../../admin/hiding.ts";
 import { buildDate } from "../../admin/java_text.ts";
 import { lostLine } from "../../admin/lost_history.ts";
 import { Metrics } from "../../admin/metrics.ts";
@@ -12,7 +12,7 @@ import { hex } from "../../base/ids.ts";
 import { VERSION as OWN_VERSION, ZOOKEEPER_VERSION } from "../../base/version.ts";
 import { processLine } from "../../admin/process_mark.ts";
 import type { ProcessFamily, PrometheusView } from "../../admin/prometheus.ts";
-import type { AccessView } from "../../admin/page_auth.ts";
+import { type AccessView, mayListRoot, type Sender } from "../../admin/page_auth.ts";
 import type { PagesView } from "../../admin/page_views.ts";
 import { treeLine } from "../../admin/tree_mark.ts";
 import type { BoundAddress } from "../../ports.ts";
@@ -29,7 +29,7 @@ import type { ClientHold } from "../client_hold.ts";
 import type { EnsembleMember } from "../member.ts";
 import type { MemoryWatch } from "../memory_watch.ts";
 import type { SelfTest } from "../self_test/self_test.ts";
-import { authOptions, clientPortsAt } from "../settings.ts";
+import { adminPagesOptions, authOptions, clientPortsAt } from "../settings.ts";
 import type { LateLoop } from "./late_loop.ts";
 import { memberGauges, memberView } from "./member_view.ts";
 
@@ -142,7 +142,8 @@ export class Operator {
     return this.#gauges(this.#serving());
   }
 
-  prometheusView(): PrometheusView {
+  /** `sender`: who will read it, unless that is this process. */
+  prometheusView(sender?: Sender): PrometheusView {
     this.#shown.server?.inspection.readClock();
     this.#catchUp();
     const isProcessShown = this.#shown.config.prometheus?.exportsProcess === true;
@@ -150,6 +151,8 @@ export class Operator {
       metrics: this.meters,
       gauges: this.#gauges(this.#serving()),
       process: isProcessShown ? this.#facts?.processFamilies() ?? [] : [],
+      hidesNames: sender &&
+        !mayListRoot(sender, this.#access(), adminPagesOptions(this.#shown.config)),
     };
   }
 
@@ -184,7 +187,11 @@ export class Operator {
     const hasData = tree !== null && (server !== null || tree.lastZxid > 0n);
     return {
       lists: hasData
-        ? { rootAcl: tree.aclShown(ROOT), hasProtectedZnodes: tree.hasProtectedZnodes }
+        ? {
+          rootAcl: tree.aclShown(ROOT),
+          hasProtectedZnodes: tree.hasProtectedZnodes,
+          remembersProtectedZnodes: server?.inspection.remembersProtectedZnodes,
+        }
         : null,
       clientPorts: clientPortsAt(config, plain?.ip ?? plain?.host, secure?.ip ?? secure?.host),
     };
@@ -229,6 +236,9 @@ export class Operator {
       serving,
       metrics: this.meters,
       whyHidden: () => server && whyHidden(server.tree, authOptions(config)),
+      isRootListable: () =>
+        server !== null &&
+        whyHidden(namesBelow(server.tree.aclShown(ROOT)), authOptions(config)) === null,
       gauges: () => this.#gauges(serving),
       environment: () => this.#facts?.environment(VERSION) ?? [],
       settings: () => this.#settings(),

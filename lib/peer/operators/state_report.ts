@@ -1,6 +1,7 @@
 // What a server logs where a JVM would dump its threads: its role, its log, and the gauges of
 // `mntr`. It asks no disk and no other member, because those may be the trouble.
 
+import { namesZnode } from "../../admin/metric_names.ts";
 import type { Peer } from "../peer.ts";
 
 export const STATE_TEXT = "received SIGQUIT, and going on";
@@ -12,7 +13,7 @@ export function stateOf(peer: Peer | null): Record<string, unknown> {
   const { ensemble, guest, server, store, tree } = peer;
   const now = peer.newClock().now().mono;
   const gauges = [...peer.operator.gauges()]
-    .filter(([name]) => !name.endsWith("_per_namespace"))
+    .filter(([name]) => !namesZnode(name))
     .map(([name, value]) => [name, typeof value === "object" ? value.double : value]);
   return {
     role: server?.role ?? ensemble?.roleName ?? "looking",

@@ -58,6 +58,11 @@ export class TreeState {
     this.#writers.committed(txn, node, client, now);
   }
 
+  /** A report shows the tree of this time, or of a later one. */
+  get lookedAt(): Millis {
+    return this.#changedAt === null && this.#survey === null ? Infinity : this.#addedAt;
+  }
+
   /** When {@link step} is due. Null while the tree stays as it is. */
   get deadline(): Millis | null {
     if (this.#survey !== null) return this.#slicedAt + SLICE_PAUSE;
