@@ -31,7 +31,7 @@ import { addsData } from "./op_kinds.ts";
 import { Outstanding } from "./outstanding.ts";
 import { type CreateAsk, OpPreparer, type Preparing, type Refused } from "./prepare_op.ts";
 import { QuotaGuard } from "./quota_guard.ts";
-import { LOCAL, type ReconfigPlanner, type Request } from "./request.ts";
+import { LOCAL, type ReconfigPlanner, REFUSAL, type Request } from "./request.ts";
 import type { SessionTracker } from "./sessions.ts";
 import type { Meters } from "./stats.ts";
 import { Usage } from "./usage.ts";
@@ -219,6 +219,7 @@ export class Prepare {
       case OpCode.deleteContainer:
         return this.#deleteContainer(request, txn, input);
       case OpCode.error:
+        if (request.body.length === REFUSAL.body.length) return ErrorCode.SESSIONMOVED;
         if (request.cxid !== MOVE_XID) return ErrorCode.UNIMPLEMENTED;
         // Not earlier: a session that comes back would let a waiting write of its old owner pass.
         this.#sessions.setOwner(request.sessionId, request.owner);

@@ -40,6 +40,16 @@ export function moveRequest(sessionId: SessionId, owner: Owner): Request {
   return { sessionId, cxid: MOVE_XID, op: OpCode.error, body: new Uint8Array(0), auth: [], owner };
 }
 
+/**
+ * What an observer master sends in place of a write whose session has moved within its group. The
+ * leader answers it with SESSIONMOVED. Its body tells it from a move.
+ */
+export const REFUSAL: Pick<Request, "op" | "body" | "auth"> = {
+  op: OpCode.error,
+  body: new Uint8Array(1),
+  auth: [],
+};
+
 /** The role in which a server serves clients. */
 export type RoleName = "standalone" | "leader" | "follower" | "observer" | "read-only";
 

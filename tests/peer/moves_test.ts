@@ -110,24 +110,30 @@ describe("a write that its client has not found is not executed after an electio
 describe("a write that comes late through an observer master is not executed", () => {
   const options = { observers: 1, settings: { observerMasterPort: "2191" } };
   const WAYS = {
-    "from the master to its observer": (master, observer) => [master, observer],
-    "from the observer to its master": (master, observer) => [observer, master],
+    "from the master to its observer": [(master, observer) => [master, observer]],
+    "from the observer to its master": [(master, observer) => [observer, master]],
+    "the same under a Java leader": [(master, observer) => [observer, master], [OURS, OURS, JAVA]],
   };
-  for (const [name, order] of Object.entries(WAYS)) {
+  for (const [name, [order, kinds]] of Object.entries(WAYS)) {
     it(
       name,
       stories(async (sim) => {
         const { nodes, internet } = sim.cluster;
-        const master = nodes.find(({ peer }) => peer.ensemble.observerPort?.learners().length > 0);
+        const master = nodes.find(({ peer }) => peer?.ensemble.observerPort?.learners().length > 0);
         const [from, to] = order(master, nodes.at(-1));
         const zk = await sim.at(from, { timeoutMs: 6000, nodes: [from, to] });
+        const bystander = await sim.at(nodes.at(-1), SESSION);
+        const { server } = nodes.at(-1).peer;
         const deliver = internet.delayFrom(sim.hostOf(zk));
         await zk.create("/late").catch(() => {});
         assert.equal(await zk.exists("/late"), null);
         deliver();
         await sim.sleep(5000);
         assert.equal(await zk.exists("/late"), null);
-      }, options),
+        await bystander.create("/after");
+        // Only under a Java leader does the observer pay with its link.
+        assert.equal(nodes.at(-1).peer.server === server, kinds === undefined);
+      }, { ...options, kinds }),
     );
   }
 });

@@ -19,6 +19,7 @@ import { readQuorumPacket, writeQuorumPacket } from "../../lib/records/quorum.ts
 import { readFacts } from "../../lib/remote/facts.ts";
 import { wordOf } from "../../lib/server/words.ts";
 import { CLIENT_PORT, ELECTION_PORT } from "../../lib/sim/cluster.ts";
+import { REFUSAL } from "../../lib/server/request.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
 import { SimClock } from "../../lib/sim/world.ts";
 import { PacketType } from "../../lib/txn/opcodes.ts";
@@ -30,6 +31,7 @@ import * as payloads from "../../lib/wire/payloads.ts";
 import { Election, isQuestion } from "../../lib/zab/election/election.ts";
 import { LeaderSizes } from "../../lib/zab/leader/sizes.ts";
 import { Learner } from "../../lib/zab/learner/learner.ts";
+import { requestOf } from "../../lib/zab/serving/requests.ts";
 import { HeldClients } from "../peer/held_clients.ts";
 import { at, LEARNER, LearnerHarness, zx } from "../support/fakes/zab.ts";
 import { fromHex, toHex } from "../support/golden.ts";
@@ -363,6 +365,11 @@ const CHECKS = {
       .map((value) => written((out) => out.long(value)));
     const ofAnySession = new RegExp(sample.replace(session, ".{16}").replace(time, ".{16}"));
     assert.ok(stage.sent.some((chunk) => ofAnySession.test(chunk)));
+  },
+  "refusal"([sample]) {
+    const ids = { sessionId: 0x01a3185c50000000n, cxid: 7 };
+    const { body, ...rest } = requestOf(packetOf(sample));
+    assert.deepEqual({ ...rest, body: Uint8Array.from(body) }, { ...ids, ...REFUSAL });
   },
   "low disk": hasId(payloads.saysDiskLow, pingReply(true, false)),
   "low memory": hasId(payloads.saysMemoryLow, pingReply(false, true)),

@@ -10,6 +10,7 @@ import { Fault } from "../../base/errors.ts";
 import { type Epoch, hex, type SessionId, type Sid, type Zxid } from "../../base/ids.ts";
 import type { Clock, Closable, Instant, Link, Millis } from "../../ports.ts";
 import { kindOf } from "../../server/op_kinds.ts";
+import { REFUSAL } from "../../server/request.ts";
 import { OpCode } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
 import type { ForwardedRequest, LeaderEffect, LearnerView } from "../../zab/leader/events.ts";
@@ -35,6 +36,8 @@ export interface Upstream {
   /** A sync is answered by {@link ObserverPort.synced}, in the order of the requests. */
   request(link: number, request: ForwardedRequest): void;
   revalidate(sessionId: SessionId, timeoutMs: Millis): void;
+  /** Whether the leader knows {@link REFUSAL}. */
+  canRefuse(): boolean;
 }
 
 export class ObserverPort {
@@ -299,13 +302,14 @@ export class ObserverPort {
     const { sessionId, cxid, op } = request;
     const isWrite = op === OpCode.createSession || kindOf(op) === "write";
     const owner = this.#owners.get(sessionId);
-    if (isWrite && owner !== undefined && owner !== link) {
+    const isLate = isWrite && owner !== undefined && owner !== link;
+    if (isLate && !this.#upstream.canRefuse()) {
       // Only a leader can refuse a write, and the observer would wait for ever for a dropped one.
       return this.#close(link, `it forwards a write of ${hex(sessionId)}, which has moved`);
     }
     const hasRoom = this.#lastWrites.size < WRITERS_MAX || this.#lastWrites.has(sessionId);
     if (isWrite && hasRoom) this.#lastWrites.set(sessionId, cxid);
-    this.#upstream.request(link, request);
+    this.#upstream.request(link, isLate ? { ...request, ...REFUSAL } : request);
   }
 
   #now(): Instant {
