@@ -196,6 +196,8 @@ export interface Disk {
   isWritable(dir: string): boolean;
   /** Length in bytes; null when there is no such file. */
   size(path: string): number | null;
+  /** A word that an existing folder keeps for life, and that no copy of it has. */
+  identity?(dir: string): string;
   /**
    * Bytes of a file or of a part of it; fewer than requested at its end. The caller owns them. The
    * disk may put them into `spare`, which must have room for them.

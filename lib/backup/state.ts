@@ -100,7 +100,7 @@ function* latest(
     );
   }
   const { toZxid } = readCovers(disk, history); // before the logs, which may grow
-  const mark = readMark(disk, history.files);
+  const mark = readMark(disk, { snapshots: history.files, logs });
   const tree = yield* rebuildSteps(disk, history, null, note);
   refuseNewerStrays(disk, logs, tree.lastZxid);
   const less = shortfall(mark, { lastZxid: tree.lastZxid, lacks: () => false });

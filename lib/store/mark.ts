@@ -7,8 +7,9 @@
 import { isFault, orFault } from "../base/errors.ts";
 import { type Epoch, epochOf, hex, maxOf, type Zxid } from "../base/ids.ts";
 import type { Disk, Trace } from "../ports.ts";
+import type { DataDirs } from "./data_dirs.ts";
 import { readEpoch } from "./epochs.ts";
-import { join, TEMPORARY } from "./names.ts";
+import { filesOf, join, LOG, TEMPORARY } from "./names.ts";
 import type { ReadingDisk } from "./reading_disk.ts";
 import type { Survey } from "./survey.ts";
 
@@ -17,7 +18,7 @@ const MARK_BYTES = 512;
 const ZXID = "0x[0-9a-f]{1,16}";
 const FORM = new RegExp(
   `^zxid=(${ZXID})\nepoch=([0-9]{1,19})\nby=(standalone|member|empty)\n` +
-    `(?:earlier=(${ZXID}(?: ${ZXID})*)\n)?`,
+    `(?:earlier=(${ZXID}(?: ${ZXID})*)\n)?(?:running=(.+)\n)?`,
 );
 const EARLIER_MAX = 16;
 
@@ -31,19 +32,30 @@ export interface Mark {
   readonly epoch: Epoch;
   /** `empty`: a member that has lost logs, and has only a part of its leader's so far. */
   readonly by: "standalone" | "member" | "empty";
+  /** The identity of the folder, if a standalone server wrote the mark while it ran there. */
+  readonly runningIn: string | null;
 }
 
 /**
  * The mark of a folder, or null if it has none that counts. In a later epoch, a leader may have
  * told a Java server to take txns back. Fault DISK.
  */
-export function readMark(disk: ReadingDisk, dir: string): Mark | null {
+export function readMark(disk: ReadingDisk, { snapshots: dir, logs }: DataDirs): Mark | null {
   const path = join(dir, MARK);
   if (disk.size(path) === null) return null;
   const found = FORM.exec(new TextDecoder().decode(disk.read(path, 0, MARK_BYTES)));
   if (found === null || currentEpochIn(disk, dir) > BigInt(found[2])) return null;
-  const earlier = found[4]?.split(" ").map(BigInt) ?? [];
-  return { zxid: BigInt(found[1]), earlier, epoch: BigInt(found[2]), by: found[3] as Mark["by"] };
+  const [, zxid, epoch, by, earlier, runningIn = null] = found;
+  // `cp` and `tar` list a folder first, so they can miss the log that a later mark is about.
+  const isLiveCopy = runningIn !== null && runningIn !== (disk.identity?.(dir) ?? runningIn);
+  if (isLiveCopy && filesOf(disk, logs, LOG).length > 0) return null;
+  return {
+    zxid: BigInt(zxid),
+    earlier: earlier?.split(" ").map(BigInt) ?? [],
+    epoch: BigInt(epoch),
+    by: by as Mark["by"],
+    runningIn,
+  };
 }
 
 /** Why the files have less than the folder once had; null if they do not. */
@@ -64,34 +76,41 @@ function currentEpochIn(disk: ReadingDisk, dir: string): Epoch {
   return isFault(epoch) ? 0n : epoch ?? 0n;
 }
 
-function bytesOf({ zxid, epoch, by, earlier }: Mark): Uint8Array {
-  const more = earlier.length === 0 ? "" : `earlier=${earlier.map(hex).join(" ")}\n`;
+function bytesOf({ zxid, epoch, by, earlier, runningIn }: Mark): Uint8Array {
+  const more = (earlier.length === 0 ? "" : `earlier=${earlier.map(hex).join(" ")}\n`) +
+    (runningIn === null ? "" : `running=${runningIn}\n`);
   return new TextEncoder().encode(`zxid=${hex(zxid)}\nepoch=${epoch}\nby=${by}\n${more}`);
 }
 
 /** Writes the mark of a running server, one write at a time. */
 export class Marker {
   readonly #disk: Disk;
-  readonly #dir: string;
+  readonly #dirs: DataDirs;
+  readonly #path: string;
   readonly #by: Mark["by"];
   readonly #note: Trace["note"];
   #epoch: Epoch = 0n;
+  /** Null for a member, which a copy that lacks a log only makes wait, and after a stop. */
+  #runningIn: string | null = null;
   /** What the disk had at the start, or was last asked to write. */
   #mark: Mark | null = null;
   #isWriting = false;
   #waiting: (() => void)[] = [];
 
-  constructor(disk: Disk, dir: string, by: Mark["by"], note: Trace["note"]) {
+  constructor(disk: Disk, dirs: DataDirs, by: Mark["by"], note: Trace["note"]) {
     this.#disk = disk;
-    this.#dir = dir;
+    this.#dirs = dirs;
+    this.#path = join(dirs.snapshots, MARK);
     this.#by = by;
     this.#note = note;
   }
 
   /** Waits for the disk. Fault DISK. */
   read(): Mark | null {
-    this.#epoch = currentEpochIn(this.#disk, this.#dir);
-    return this.#mark = readMark(this.#disk, this.#dir);
+    const { snapshots } = this.#dirs;
+    this.#epoch = currentEpochIn(this.#disk, snapshots);
+    if (this.#by === "standalone") this.#runningIn = this.#disk.identity?.(snapshots) ?? null;
+    return this.#mark = readMark(this.#disk, this.#dirs);
   }
 
   /** This `currentEpoch` is on disk. */
@@ -105,6 +124,13 @@ export class Marker {
     const isValid = mark !== null && mark.by === this.#by && mark.epoch >= this.#epoch;
     if (this.#isWriting || (isValid && (mark.zxid >= due || durable < due))) return;
     if (mark !== null || durable > 0n) this.#write(this.#markOf(durable, this.#by));
+  }
+
+  /** The server stops, and its logs end at `zxid`. No write may be under way. */
+  markLast(zxid: Zxid): void {
+    this.#runningIn = null;
+    if (this.#mark?.runningIn) this.#write(this.#markOf(zxid, this.#by));
+    else this.raise(zxid, zxid);
   }
 
   /** The mark of a member that has lost logs must outlast the txns that its leader sends. */
@@ -124,16 +150,16 @@ export class Marker {
 
   /** The files are about to end at `zxid`. Waits for the disk; no write may be under way. */
   lowerTo(zxid: Zxid): void {
-    const mark = readMark(this.#disk, this.#dir);
+    const mark = readMark(this.#disk, this.#dirs);
     if (mark === null || mark.zxid <= zxid) return;
     this.#mark = { ...mark, zxid, earlier: mark.earlier.filter((one) => one < zxid) };
-    this.#disk.replaceNow(join(this.#dir, MARK), bytesOf(this.#mark));
+    this.#disk.replaceNow(this.#path, bytesOf(this.#mark));
   }
 
   /** Waits for the disk. */
   remove(): void {
     this.#mark = null;
-    this.#disk.remove(join(this.#dir, MARK));
+    this.#disk.remove(this.#path);
   }
 
   whenIdle(go: () => void): void {
@@ -145,14 +171,15 @@ export class Marker {
     const known = maxOf(zxid, 0n);
     const former = this.#mark === null ? [] : [...this.#mark.earlier, this.#mark.zxid];
     const earlier = former.filter((one) => epochOf(one) < epochOf(known)).slice(-EARLIER_MAX);
-    return { zxid: known, earlier, epoch: maxOf(this.#epoch, epochOf(known)), by };
+    const epoch = maxOf(this.#epoch, epochOf(known));
+    return { zxid: known, earlier, epoch, by, runningIn: this.#runningIn };
   }
 
   /** After a failure, the former mark stays, and is still true. */
   #write(mark: Mark): void {
     this.#mark = mark;
     this.#isWriting = true;
-    const path = join(this.#dir, MARK);
+    const path = this.#path;
     const over = (): void => {
       this.#isWriting = false;
       for (const go of this.#waiting.splice(0)) this.whenIdle(go);

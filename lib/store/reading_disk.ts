@@ -2,4 +2,4 @@
 
 import type { Disk } from "../ports.ts";
 
-export type ReadingDisk = Pick<Disk, "list" | "size" | "read">;
+export type ReadingDisk = Pick<Disk, "list" | "size" | "read" | "identity">;

@@ -25,6 +25,7 @@ export function followingRenames(disk: ReadingDisk): ReadingDisk {
     path.endsWith(TEMPORARY) ? path.slice(0, -TEMPORARY.length) : path;
   return {
     list: (dir) => disk.list(dir),
+    identity: disk.identity?.bind(disk),
     size: (path) => disk.size(path) ?? disk.size(renamed(path)),
     read(path, ...part) {
       try {

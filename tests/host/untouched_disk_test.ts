@@ -40,6 +40,10 @@ const CALLS = {
   },
   size: (disk, at) => assert.deepEqual([disk.size(at("log")), disk.size(at("new"))], [9, null]),
   read: (disk, at) => assert.equal(new TextDecoder().decode(disk.read(at("log"), 4, 2)), "by"),
+  identity(disk, at) {
+    assert.equal(disk.identity(at("folder")), new HostDisk().identity(at("folder")));
+    assert.notEqual(disk.identity(at("folder")), disk.identity(at("epoch.tmp")));
+  },
   free: (disk, at) => assert.ok(disk.free(at("new/version-2")) > 0),
   obstacle: (disk, at) => assert.equal(disk.obstacle(at("")), null),
   isWritable(disk, at) {

@@ -15,6 +15,7 @@ import { runCommand } from "../support/servers/run_command.ts";
 import { eventually } from "../support/until.ts";
 
 const SMALL = { snapCount: "10", preAllocSize: "64" };
+const ALL = { recursive: true };
 const settings = Object.entries(SMALL).map((line) => line.join("="));
 const logsIn = (dir) =>
   fs.readdirSync(dir).filter((name) => name.startsWith("log.")).map((name) => join(dir, name));
@@ -75,6 +76,42 @@ for (const version of ["3.4.14", "3.9.5"]) {
         assert.equal((await runHere(command.split(" "))).code, 0);
         const left = await ours(data);
         assert.deepEqual([left >= 83, await java()], [true, left]);
+        fs.rmSync(dir, { recursive: true });
+      });
+
+      it("starts on a copy of a running server that has begun a log meanwhile", async () => {
+        const dir = fs.mkdtempSync(join(tmpdir(), "zkpeer-lost-logs-"));
+        const [live, copy] = ["live", "data"].map((name) => join(dir, name, "version-2"));
+        const server = await startServer({ dataDir: join(dir, "live"), settings });
+        const zk = connect(server.connectString);
+        const write = async () => {
+          for (let i = 0; i < 40; i++) await zk.create("/n", "", { sequential: true });
+        };
+        await write();
+        // As cp and tar do: they list the folder first, and read each file later.
+        const names = fs.readdirSync(live).filter((name) => /^(log|snapshot)\.\w+$/.test(name));
+        await write();
+        for (const name of [...names, "zkpeer.mark"]) fs.cpSync(join(live, name), join(copy, name));
+        for (const name of ["newest", "all"]) fs.cpSync(copy, join(dir, name, "version-2"), ALL);
+        const mark = fs.readFileSync(join(live, "zkpeer.mark"));
+        await visit(zk, server, 0);
+
+        const had = await ours(join(dir, "data"));
+        assert.ok(had >= 40 && had < 80, `${had}`);
+        const java = await startJava(await prepare(version), dir, [], SMALL);
+        assert.equal(await visit(await clientOf(java), java, 0), had);
+        assert.equal(await ours(join(dir, "data")), had);
+
+        // A copy without any log, that of a stopped server, and the folder itself after a crash
+        for (const path of logsIn(join(dir, "all/version-2"))) fs.rmSync(path);
+        fs.cpSync(join(live, "zkpeer.mark"), join(dir, "newest/version-2/zkpeer.mark"));
+        for (const name of fs.readdirSync(live)) {
+          if (!names.includes(name)) fs.rmSync(join(live, name));
+        }
+        fs.writeFileSync(join(live, "zkpeer.mark"), mark);
+        for (const name of ["all", "newest", "live"]) {
+          await assert.rejects(ours(join(dir, name)), /logs are missing/, name);
+        }
         fs.rmSync(dir, { recursive: true });
       });
 

@@ -9,6 +9,7 @@ import { Workload } from "../support/data/store_kit.ts";
 import { diskWith, feed, newDisk, open, treeAfter } from "../support/data/store_open.ts";
 
 const DIR = "/data/version-2";
+const DIRS = { snapshots: DIR, logs: DIR };
 const [ALONE, MEMBER] = [{ mode: "standalone" }, { mode: "quorum", waitsWhenEmpty: true }];
 const TXNS = new Workload(1).many(20);
 
@@ -78,14 +79,14 @@ describe("the mark", () => {
   }
 
   it("rises with a new log and at a stop, and not with each write", () => {
-    assert.equal(readMark(written().disk, DIR).zxid, 2n);
-    assert.equal(readMark(closed(), DIR).zxid, 20n);
+    assert.equal(readMark(written().disk, DIRS).zxid, 2n);
+    assert.equal(readMark(closed(), DIRS).zxid, 20n);
   });
 
   it("rises only at a stop without forceSync", () => {
     const options = { ...MEMBER, forceSync: false };
-    assert.equal(readMark(written(options).disk, DIR).zxid, 1n);
-    assert.equal(readMark(closed(options), DIR).zxid, 20n);
+    assert.equal(readMark(written(options).disk, DIRS).zxid, 1n);
+    assert.equal(readMark(closed(options), DIRS).zxid, 20n);
   });
 
   const CHANGES = {
@@ -102,14 +103,14 @@ describe("the mark", () => {
       for (const call of ["move", "truncate"]) {
         const real = disk[call].bind(disk);
         disk[call] = (...args) => {
-          assert.equal(readMark(disk, DIR).zxid, 10n);
+          assert.equal(readMark(disk, DIRS).zxid, 10n);
           real(...args);
         };
       }
       change(opened.store);
       opened.settle();
       const { found } = open(disk.kill(), MEMBER);
-      assert.deepEqual([found.lastZxid, shortfall(readMark(disk, DIR), found)], [10n, null]);
+      assert.deepEqual([found.lastZxid, shortfall(readMark(disk, DIRS), found)], [10n, null]);
     });
   }
 

@@ -37,7 +37,7 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "the account of usage is public",
     "admin/routes.ts",
-    'withLogin(own(route(["usage"], "GET", "serving", usage)))',
+    'withLoginForPast(own(route(["usage"], "GET", "serving", usage)))',
     'own(route(["usage"], "GET", "serving", usage))',
     "cli/admin_access",
   ],

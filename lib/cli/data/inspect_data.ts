@@ -40,7 +40,7 @@ export async function inspectData(name: string, options: DataOptions, io: CliIo)
   let isWhole = true;
   for (const history of source.histories) {
     noteMissingLogs(disk, history, note);
-    const mark = readMark(disk, history.files);
+    const mark = readMark(disk, dirsOf(history));
     const found = await whileWritten(
       disk,
       () => finished(survey(disk, dirsOf(history), offlineTreeOptions(note)), io.signal),

@@ -83,7 +83,7 @@ async function examine(
   if (history.logs === null && logsOf(disk, dirs.logs).length === 0) {
     throw new Refusal("name the folder of the logs with --data-log-dir, even if it is this one");
   }
-  const mark = readMark(disk, dirs.snapshots);
+  const mark = readMark(disk, dirs);
   const found = await finished(survey(disk, dirs, offlineTreeOptions(note)), io.signal);
   if (found === null) return 130;
   const problems = problemsOf(disk, history, found);

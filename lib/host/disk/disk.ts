@@ -5,7 +5,7 @@ import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
 import type { DiskObstacle } from "../../base/errors.ts";
 import type { Disk, Done, Flushed, Later, LaterName } from "../../ports.ts";
-import { systemCode } from "../system_errors.ts";
+import { diskFault, systemCode } from "../system_errors.ts";
 import { callsNow } from "./calls_now.ts";
 import type { Calls, FileCalls } from "./file_calls.ts";
 import { FileQueue } from "./file_queue.ts";
@@ -79,6 +79,16 @@ export class HostDisk implements Disk {
 
   size(path: string): number | null {
     return this.#run(this.#operations.size(path));
+  }
+
+  identity(dir: string): string {
+    try {
+      const { ino, birthtimeMs } = fs.statSync(dir);
+      // A new folder often gets the inode of one that was just removed.
+      return `${ino}@${Math.floor(birthtimeMs)}`;
+    } catch (error) {
+      throw diskFault(error, "reading the folder", dir);
+    }
   }
 
   read(path: string, from?: number, length?: number, spare?: Uint8Array): Uint8Array {

@@ -38,6 +38,7 @@ export function untouchedDisk(): Disk {
   return {
     list: (dir) => real.list(dir) ?? (made.has(dir) ? [] : null),
     size: (path) => real.size(path),
+    identity: (dir) => made.has(dir) ? "" : real.identity(dir),
     read: (...asked) => real.read(...asked),
     obstacle: (dir) => shortageIn(nearest(dir)), // the real check would create a file
     free: (path) => real.free(nearest(path)),
