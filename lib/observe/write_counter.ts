@@ -2,14 +2,16 @@
 
 import { hex, type Zxid } from "../base/ids.ts";
 import { opName } from "../txn/opcodes.ts";
-import type { Txn } from "../txn/txn.ts";
+import { isMove, type Txn } from "../txn/txn.ts";
 
 export class WriteCounter {
   readonly #counts = new Map<string, number>();
   #isQuiet = false;
 
-  /** A multi counts as its parts. */
-  count({ header, body }: Txn): void {
+  /** A multi counts as its parts. A move of a session is no write. */
+  count(txn: Txn): void {
+    if (isMove(txn)) return;
+    const { header, body } = txn;
     for (const { type } of body.kind === "multi" && body.parts.length > 0 ? body.parts : [header]) {
       const kind = opName(type);
       this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);

@@ -21,7 +21,7 @@ import { main } from "../../lib/cli/main.ts";
 import { memberLines } from "../../lib/remote/target.ts";
 import { LineQueue } from "../../lib/cli/observe/output.ts";
 import { WriteCounter } from "../../lib/observe/write_counter.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { MOVE_XID, OpCode } from "../../lib/txn/opcodes.ts";
 import { makeTxn } from "../../lib/txn/txn.ts";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { connect, type EmbeddedEnsemble, part, startEnsemble } from "../../mod.ts";
@@ -436,6 +436,8 @@ it("status lines show the kinds of writes, and an idle ensemble only once", () =
   const txn = makeTxn(header, { kind: "delete", record: { path: "/a" } }, null);
   for (let i = 0; i < 15; i++) counter.count(txn);
   counter.count({ ...txn, header: { ...header, type: OpCode.create } });
+  const move = { ...header, cxid: MOVE_XID, type: OpCode.error };
+  counter.count(makeTxn(move, { kind: "error", record: { err: 0 } }, null));
   assert.equal(counter.line(16n, 10), "zxid 0x10  1.6 writes/s: delete 1.5, create 0.1");
   assert.equal(counter.line(16n, 10), "zxid 0x10  no writes");
   assert.equal(counter.line(16n, 10), null);
