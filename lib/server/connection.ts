@@ -74,7 +74,7 @@ export interface ConnectionOutput {
 
 /** Why a connection is paused, and what it has used and may use. Only flow.ts writes these. */
 export class Flow {
-  pausedFor: "turn" | "memory" | "socket" | null = null;
+  pausedFor: "turn" | "memory" | "socket" | "move" | null = null;
   isThrottled = false;
   /** The socket is not read. */
   isHeld = false;
@@ -117,6 +117,8 @@ export class Connection implements Watcher, Expiring {
   hasRival = false;
   /** It has taken over its session, and the txn of that move has not come yet. */
   awaitsMove = false;
+  /** The same until the leader has answered the sync behind that move. */
+  isBehindMove = false;
   /** Until then its writes may be stale; 0: they are not. Set by moves.ts. */
   doubtedUntil = 0;
   /** The client gave a digest user or password beyond ASCII. Java may make another id from it. */

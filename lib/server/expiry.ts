@@ -43,8 +43,9 @@ export class Expiry {
 
   /** When {@link run} is due; null when never. */
   get deadline(): Millis | null {
-    const { tracker, local, idle } = this.#state;
-    const next = earlier(earlier(tracker?.deadline, local?.deadline), idle.deadline);
+    const { tracker, local, idle, leases: { silenceAt } } = this.#state;
+    const connections = earlier(idle.deadline, silenceAt === Infinity ? null : silenceAt);
+    const next = earlier(earlier(tracker?.deadline, local?.deadline), connections);
     return this.#graceEnd ?? this.#nextSlice ?? next;
   }
 
@@ -66,6 +67,7 @@ export class Expiry {
     this.#graceEnd = null;
     this.#graces = 0;
     if (this.#nextSlice !== null && state.mono < this.#nextSlice) return;
+    for (const conn of state.leases.silentHolders()) this.#connections.push(conn);
     for (const session of state.tracker?.expire(state.mono) ?? []) this.#sessions.push(session);
     const work = this.#endSessions();
     this.#sessionsExpired.add(this.#locals.expire());

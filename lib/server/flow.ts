@@ -5,6 +5,7 @@
 //   for memory       its next reply or request is large, and the sum is full (client_memory.ts),
 //                    or there is no room to receive the rest of that request (incoming.ts)
 //   for its socket   it has not taken its replies: more than UNREAD_MAX, or any if memory is tight
+//   for its move     its write may follow a handshake that its client has given up (quorum.md 7.17)
 //   while throttled  too many requests are pending (throttle.ts), or too many large reads
 //
 // A client that waits for its socket is still read while the sum has room, because it may take no
@@ -138,7 +139,12 @@ export class FlowControl {
     return false;
   }
 
-  /** The same for a long reply, which also needs these bytes of memory until it is sent. */
+  /** The connection's next request is a write, and its session's move is not committed yet. */
+  awaitMove(conn: Connection): void {
+    if (!conn.isPaused) this.#pause(conn, "move");
+  }
+
+  /** Like {@link hasTime} for a long reply, which also needs these bytes of memory until it is sent. */
   admits(conn: Connection, cost: Micros, bytes: number): boolean {
     if (conn === this.#forced) return true;
     if (!this.#hasMemory(conn, bytes) || !this.hasTime(conn, cost)) return false;
@@ -299,6 +305,14 @@ export class FlowControl {
   drained(conn: Connection): void {
     this.#unsent.release(conn);
     if (conn.flow.pausedFor !== "socket") return;
+    this.#resume(conn);
+    this.goOn(conn);
+  }
+
+  /** The leader has answered a sync. The first one of a session that has moved is ours. */
+  synced(conn: Connection): void {
+    conn.isBehindMove = false;
+    if (conn.flow.pausedFor !== "move") return this.answerWaiting(conn);
     this.#resume(conn);
     this.goOn(conn);
   }

@@ -1,5 +1,5 @@
 // From a connect request to its answer (client.md 2.3 to 2.6): whether the client is accepted, with
-// which session and which timeout. Nothing more is read from the connection until then.
+// which session and which timeout. No request of the connection is handled until then.
 //
 // Must agree with ZooKeeperServer.processConnectRequest and finishSessionInit. Unlike Java we check
 // the password before we close the session's other connection.
@@ -68,7 +68,8 @@ export class Handshake {
     conn.timeoutMs = Math.min(Math.max(request.timeOut, minSessionTimeoutMs), maxSessionTimeoutMs);
     conn.state = "deciding";
     conn.usedAt = state.mono;
-    state.flow.hold(conn, true);
+    // The socket of a session that moves is still read, so that a close behind its requests shows.
+    state.flow.hold(conn, request.sessionId === 0n);
     if (request.sessionId === 0n) this.#begin(conn);
     else this.#resume(conn, request.sessionId, request.passwd);
   }

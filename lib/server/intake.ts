@@ -103,7 +103,7 @@ export class Intake {
       return conn.frames.queue.size > 0 ? this.readOn(conn) : undefined;
     }
     conn.frames.push(chunk);
-    if (conn.state !== "kept") this.readOn(conn);
+    if (conn.state !== "kept" && conn.state !== "deciding") this.readOn(conn);
     else if (conn.frames.queue.size > LARGE_BYTES) this.#state.flow.hold(conn, true);
   }
 
@@ -170,7 +170,7 @@ export class Intake {
       const end = conn.frames.endIn(chunk, at);
       if (end < 0 || end - at > LARGE_BYTES) break;
       const op = end - at < OP_AT + 4 ? 0 : intAt(chunk, at + OP_AT);
-      if (!this.#takes(conn, costOfRequest(op, end - at))) break;
+      if (!this.#takes(conn, costOfRequest(op, end - at), op)) break;
       this.#frame(conn, chunk, at + 4, end);
       at = end;
       flow.answered(conn);
@@ -180,8 +180,9 @@ export class Intake {
   }
 
   /** Whether the next request is handled now. */
-  #takes(conn: Connection, cost: Micros): boolean {
+  #takes(conn: Connection, cost: Micros, op = 0): boolean {
     const { flow } = this.#state;
+    if (conn.isBehindMove && kindOf(op) === "write") flow.awaitMove(conn);
     const takes = !conn.flow.isThrottled && flow.hasTime(conn, cost);
     if (takes) flow.charge(conn, cost);
     return takes;
@@ -195,7 +196,9 @@ export class Intake {
       const length = frames.queue.size < 4 ? 0 : 4 + frames.queue.intAt(0);
       if (flow.admitsFrame(conn, length) && isWhole) {
         const op = length < OP_AT + 4 ? 0 : frames.queue.intAt(OP_AT);
-        if (this.#takes(conn, conn.state === "fresh" ? Cost.session : costOfRequest(op, length))) {
+        if (
+          this.#takes(conn, conn.state === "fresh" ? Cost.session : costOfRequest(op, length), op)
+        ) {
           memory.incoming.complete(conn);
           return frames.next();
         }

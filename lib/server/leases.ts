@@ -25,6 +25,8 @@ export const PATIENCE_SHARE = 2 / 3;
  * tick between two reports, are together less.
  */
 const UNPROVED_SHARE = 5 / 8;
+/** A silent holder is closed this share of its timeout before its session can expire. */
+const WARNING_SHARE = 1 / 8;
 
 /** The sessions in one answer to a PING, and until when the leader is asked to count each. */
 interface Report {
@@ -63,6 +65,8 @@ export class Leases {
   #roleBeganAt: Millis;
   /** No connection that needs a lease has a shorter timeout. */
   #shortestMs: Millis = Infinity;
+  /** When {@link silentHolders} is due. */
+  silenceAt: Millis = Infinity;
 
   constructor(state: LeaseDeps) {
     this.#state = state;
@@ -77,6 +81,7 @@ export class Leases {
     conn.countedUntil = askedAt + conn.timeoutMs;
     this.#shortestMs = Math.min(this.#shortestMs, conn.timeoutMs);
     if (tracker === null) this.used(conn);
+    this.silenceAt = Math.min(this.silenceAt, warningOf(conn));
   }
 
   /** Asks the role what it has proved. Call this before {@link lapseOf}. */
@@ -199,10 +204,48 @@ export class Leases {
     });
   }
 
+  /**
+   * The clients with an ephemeral whose sessions are about to expire. If only its own packets are
+   * lost, kazoo learns that from nothing but a reset.
+   */
+  silentHolders(): Connection[] {
+    const { connections, tree, mono, note } = this.#state;
+    if (mono < this.silenceAt) return [];
+    const silent: Connection[] = [];
+    this.silenceAt = Infinity;
+    for (const conn of connections) {
+      if (!conn.isOpen || !conn.needsLease) continue;
+      const at = warningOf(conn);
+      if (at <= mono && tree.ephemeralCountOf(conn.sessionId) > 0) silent.push(conn);
+      // Many clients share one look, which may take half of their warning time.
+      else {this.silenceAt = Math.min(
+          this.silenceAt,
+          Math.max(at, mono + WARNING_SHARE * conn.timeoutMs / 2),
+        );}
+    }
+    if (silent.length > 0) {
+      note(
+        "info",
+        "server",
+        "closing silent clients, because their ephemerals are about to expire",
+        {
+          closed: silent.length,
+        },
+      );
+    }
+    return silent;
+  }
+
   /** Proofs come every half tick, and a new role needs time for its first. */
   #closesAt(timeoutMs: Millis): Millis {
     const since = Math.max(this.#provedAt, this.#createdAt);
     const earliest = Math.max(since, this.#roleBeganAt) + this.#state.options.tickTimeMs;
     return Math.max(since + UNPROVED_SHARE * timeoutMs, earliest);
   }
+}
+
+/** When a client must be told that it is not heard. */
+function warningOf({ session, countedUntil, usedAt, timeoutMs }: Connection): Millis {
+  const expiresAt = session?.deadline ?? Math.max(countedUntil, usedAt + timeoutMs);
+  return expiresAt - WARNING_SHARE * timeoutMs;
 }

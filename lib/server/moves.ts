@@ -52,6 +52,7 @@ export class Moves {
   holdRequests(conn: Connection): void {
     const { backend, pending, mono } = this.#state;
     const { sessionId } = conn;
+    conn.isBehindMove = true;
     pending.awaitSync(conn, mono);
     backend.sync({ sessionId, cxid: 0, op: OpCode.sync, body: ROOT, auth: [], owner: LOCAL });
   }

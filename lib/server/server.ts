@@ -181,6 +181,10 @@ export class Server {
   ended(conn: Connection): boolean {
     conn.hasLeft = true;
     this.#keeping?.close(conn, "client_left");
+    // Its client may have moved on, and have found none of the writes that it sent here.
+    if (conn.isBehindMove || (conn.awaitsMove && conn.state === "deciding")) {
+      this.#state.close(conn);
+    }
     return !conn.isPaused;
   }
 
@@ -250,7 +254,8 @@ export class Server {
   /** Members: the answer to the oldest unanswered {@link Backend.sync}. */
   synced(): void {
     this.#state.readClock();
-    this.#goOn(this.#state.pending.synced());
+    const conn = this.#state.pending.synced();
+    if (conn !== null) this.#state.flow.synced(conn);
   }
 
   /** At the end of each turn: one write per connection that has replies. */

@@ -104,6 +104,23 @@ describe("and if the others elect at once, while its server stays with the old l
   }
 });
 
+describe("a holder whose own packets are lost is closed before its lock is free", () => {
+  for (const [name, row] of Object.entries(SERVERS)) {
+    it(name, () =>
+      stories(row, [4000, 13_000], async (sim, server, zk) => {
+        const { internet, nodes } = sim.cluster;
+        // kazoo takes its own requests for signs of life, so only the server can tell it.
+        const isOpen = () => server.peer.server.inspection.connectionCount > 0;
+        const cutAt = sim.world.now;
+        internet.cut(sim.hostOf(zk), server.host);
+        await sim.until(() => !isOpen(), 90_000);
+        assert.ok(sim.world.now - cutAt > zk.timeoutMs / 2);
+        await sim.sleep(zk.timeoutMs / 16 - 1);
+        assert.ok(nodes.every(({ peer }) => !peer?.tree || peer.tree.get("/lock") !== undefined));
+      }));
+  }
+});
+
 describe("a leader's pause of a third of the timeout disconnects nobody", () => {
   for (const [name, row] of Object.entries(SERVERS)) {
     // An observer of a follower needs a tick after the pause to renew its leases.

@@ -3,7 +3,13 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { Output } from "../../lib/codec/output.ts";
+import { CLIENT_PORT } from "../../lib/sim/cluster.ts";
 import { GOOD_DISK } from "../../lib/sim/disk.ts";
+import { SimNetwork } from "../../lib/sim/network.ts";
+import { OpCode } from "../../lib/txn/opcodes.ts";
+import { writeConnectRequest } from "../../lib/wire/client.ts";
+import { createBody, frameOf } from "../support/safety/hazards.ts";
 import { HeldClients } from "./held_clients.ts";
 
 const [OURS, JAVA] = ["zkpeer", "3.9"];
@@ -104,6 +110,44 @@ describe("a write that its client has not found is not executed after an electio
         }, { kinds }),
       );
     }
+  }
+});
+
+describe("a write behind a handshake that its client has given up is not executed", () => {
+  const WAYS = {
+    "at a follower": [{}, 0],
+    "at the leader": [{}, 2],
+    "at an observer": [{ observers: 1 }, 3],
+    "under a Java leader": [{ kinds: [OURS, OURS, JAVA] }, 0],
+  };
+  for (const [name, [options, at]] of Object.entries(WAYS)) {
+    it(
+      name,
+      stories(async (sim) => {
+        const { nodes, internet } = sim.cluster;
+        const zk = await sim.at(nodes[1], SESSION);
+        const { id: sessionId, password: passwd } = zk.session;
+        const out = new Output();
+        const length = out.reserve();
+        const hello = { protocolVersion: 0, lastZxidSeen: 0n, timeOut: 20_000, sessionId, passwd };
+        writeConnectRequest(out, hello, false);
+        out.patchLength(length);
+        // The Java client does this with Netty: its requests do not wait for the answer.
+        out.raw(frameOf(1, OpCode.create, createBody("/late")));
+        nodes[at].pause();
+        const network = new SimNetwork(internet, sim.own, "10.0.1.99");
+        network.dial({ host: nodes[at].host, port: CLIENT_PORT }, 1000, (link) => {
+          link.attach({ bytes() {}, drained() {}, closed() {} });
+          link.write(out.take());
+          link.end();
+        });
+        await sim.sleep(100);
+        assert.equal(await zk.exists("/late"), null);
+        nodes[at].resume();
+        await sim.sleep(3000);
+        assert.equal(nodes[1].peer.tree.get("/late"), undefined);
+      }, options),
+    );
   }
 });
 
