@@ -27,6 +27,8 @@ export const PATIENCE_SHARE = 2 / 3;
 const UNPROVED_SHARE = 5 / 8;
 /** A silent holder is closed this share of its timeout before its session can expire. */
 const WARNING_SHARE = 1 / 8;
+/** A session of fewer ticks is reported when it is used, but only so often within its timeout. */
+const [SHORT_TICKS, EARLY_REPORTS_MAX] = [3, 16];
 
 /** The sessions in one answer to a PING, and until when the leader is asked to count each. */
 interface Report {
@@ -59,6 +61,8 @@ export class Leases {
   /** Reports that may not have arrived. They are numbered from 0. */
   readonly #reports = new Deque<Report>();
   #nextReport = 0;
+  #wantsRenewal = false;
+  #nextEarlyAt: Millis = -Infinity;
   /** See `Backend.provedAt`. What an earlier role has proved stays true. */
   #provedAt: Millis = -Infinity;
   readonly #createdAt: Millis;
@@ -111,8 +115,22 @@ export class Leases {
 
   /** The client has shown that it is alive. */
   used(conn: Connection): void {
-    conn.usedAt = this.#state.mono;
+    const { mono, options } = this.#state;
+    conn.usedAt = mono;
     this.#include(conn);
+    if (conn.timeoutMs >= SHORT_TICKS * options.tickTimeMs || mono < this.#nextEarlyAt) return;
+    this.#nextEarlyAt = mono + conn.timeoutMs / EARLY_REPORTS_MAX;
+    this.#wantsRenewal = true;
+  }
+
+  /**
+   * Whether a short session was used since the last call. If its report waited half a tick, a pause
+   * of the leader could hold up its next ping for longer than its client waits.
+   */
+  takeWish(): boolean {
+    const wants = this.#wantsRenewal;
+    this.#wantsRenewal = false;
+    return wants;
   }
 
   /**

@@ -244,7 +244,8 @@ export class Outbox implements ConnectionOutput {
       this.#renewals = this.#leases.renewals;
       for (const conn of this.#unproved) this.#makeDue(conn);
     }
-    if (this.#flush(true, now)) this.#turn.backend.renewLeases?.();
+    const needsProof = this.#flush(true, now);
+    if (this.#leases.takeWish() || needsProof) this.#turn.backend.renewLeases?.();
   }
 
   /** At the end of a role. Without its lease, the connections that have replies are closed. */

@@ -31,9 +31,15 @@ const SERVERS = {
 };
 
 /** Runs `story` for each timeout and several seeds. Every second client reads all the time. */
-async function stories([{ settings, ...options }, choose], timeouts, story, more = {}) {
+async function stories(
+  [{ settings, ...options }, choose],
+  timeouts,
+  story,
+  more = {},
+  seeds = [1, 2, 3, 4],
+) {
   for (const timeoutMs of timeouts) {
-    for (let seed = 1; seed <= 4; seed++) {
+    for (const seed of seeds) {
       const all = { tickTime: String(TICK_MS), minSessionTimeout: "500", ...settings, ...more };
       await new HeldClients({ seed, settings: all, ...options }).run(async (sim) => {
         const server = await choose(sim);
@@ -135,6 +141,30 @@ describe("a leader's pause of a third of the timeout disconnects nobody", () => 
       }));
   }
 });
+
+it("a leader's pause of a third of the shortest timeout takes at most half of kazoo's patience", () =>
+  stories(
+    SERVERS["a follower"],
+    [4000],
+    async (sim, _, zk, dice) => {
+      // kazoo pings after a third of its timeout less up to 400 ms, and waits as long for the answer.
+      const patienceMs = 4000 / 3 - 400;
+      for (let i = 0; i < 60; i++) {
+        if (i % 4 === 1) {
+          sim.own.after(dice.below(1333), () => {
+            sim.leader.pause();
+            sim.own.after(1333, () => sim.leader.resume());
+          });
+        }
+        await sim.sleep(patienceMs + dice.below(400));
+        const began = sim.world.now;
+        await zk.exists("/");
+        assert.ok(sim.world.now - began < patienceMs / 2, `${sim.world.now - began} ms`);
+      }
+    },
+    {},
+    [1, 3],
+  ));
 
 describe("on a sound day no read waits for a lease", () => {
   for (const [name, row] of Object.entries(SERVERS)) {
