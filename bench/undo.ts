@@ -62,6 +62,7 @@ async function measure(znodes: number): Promise<Record<string, Cost>> {
       dataDir,
       "--to",
       "latest",
+      "--confirm",
       "--path",
       TOP,
       "--into",

@@ -45,7 +45,7 @@ export function restoreCommand(
 ): string {
   const logDir = logs === snapshots ? "" : ` --data-log-dir ${shellWord(logs)}`;
   return `zkpeer restore ${shellWord(snapshots)}${logDir} --to ${zxid ?? "latest"} --path / ` +
-    `--into ${shellWord(servers ?? "HOST:PORT")}`;
+    `--confirm --into ${shellWord(servers ?? "HOST:PORT")}`;
 }
 
 export const foldersOf = ({ snapshots, logs }: Pick<LostMark, "snapshots" | "logs">): string =>

@@ -89,9 +89,6 @@ export function historiesAround(disk: ReadingDisk, { files }: HistoryFolder): Hi
 export const numberInName = ({ files }: HistoryFolder): number =>
   Number(FILES_IN_BACKUP.exec(files)?.[2] ?? 0);
 
-export const hasSuccessor = (disk: ReadingDisk, history: HistoryFolder): boolean =>
-  historiesAround(disk, history).some(({ number }) => number > numberInName(history));
-
 export const dirsOf = ({ files, logs }: HistoryFolder): DataDirs => ({
   snapshots: files,
   logs: logs ?? files,

@@ -1,132 +1,108 @@
-// Decides whether a saved state lies within a fall, so that it lacks a part of its
-// subtree. That needs a deletion before the state and one after it. A gap can hide either:
-//
-//                             the later one is logged    the later one may be in a gap
-//   the earlier is logged     inside                     beforeGap
-//   it may be in a gap        afterGap                   afterGap
+// Finds the deletions around one saved state. A log does not say which of them were the accident,
+// so the state may be too late for those before it, and too early for some of those after it.
 
-import { counterOf, epochOf, maxOf, type Zxid } from "../base/ids.ts";
+import { maxOf, type Zxid } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import type { Millis } from "../ports.ts";
-import { follows } from "../store/log/history.ts";
-import { filesOf, SNAPSHOT } from "../store/names.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import { ROOT, type Znode } from "../tree/nodes.ts";
 import { CONFIG_PATH, type Tree } from "../tree/tree.ts";
-import { type Fall, STALL_MS } from "./falls.ts";
-import { endsEarly, isBrokenSeam, isStartOfAll, isStartOfEnsemble, type Stop } from "./gaps.ts";
-import { hasSuccessor, type HistoryFolder } from "./histories.ts";
-import { isAfter, isBefore, type Nearby, nearbyRuns } from "./nearby_runs.ts";
-import { type Cut, isAllLogged, mayResume, PAUSE_MS } from "./runs.ts";
-import { sizeOf, treeBefore } from "./sizes.ts";
-
-/** Where the logs give no times, a deletion within so many transactions counts as recent. */
-export const RECENT_TXNS = 1000n;
+import { DOUBTED_MS, type Fall, type Run } from "./falls.ts";
+import { isBrokenSeam, isStartOfAll, isStartOfEnsemble, type Stop, txnsWithStops } from "./gaps.ts";
+import type { HistoryFolder } from "./histories.ts";
+import { Runs } from "./runs.ts";
 
 export interface SavedSubtree {
-  readonly history: HistoryFolder;
+  /** Null for one snapshot. */
+  readonly history: HistoryFolder | null;
   readonly tree: Tree;
   readonly path: string;
   /** The newest change of each list of children, where that was a deletion. */
   readonly deletions: readonly Zxid[];
 }
 
-/** The subtree in the state before a fall, and how many of those znodes a later state lacks. */
-export interface Loss {
-  readonly size: number;
-  readonly lacking: number;
+export interface Place {
+  /** The fall that took the most znodes which the state lacks, shortly before it or around it. */
+  readonly earlier: Fall | null;
+  /** No fall did, but a gap in the logs may hide one. */
+  readonly isAfterGap: boolean;
+  /** The fall that begins or goes on with the next transaction. */
+  readonly next: Fall | null;
+  /** If there is one: the largest run that begins later, within that fall or within a day. */
+  readonly later: Run | null;
 }
 
-export type Place =
-  /** `loss` is null if the files do not have the state before the fall. */
-  | { readonly kind: "inside"; readonly fall: Fall; readonly loss: Loss | null }
-  | { readonly kind: "beforeGap"; readonly fall: Fall }
-  | { readonly kind: "afterGap" }
-  /** `fall` is the last one before the state, and `next` the first one after it, if that is near. */
-  | { readonly kind: "outside"; readonly fall: Fall | null; readonly next: Fall | null };
-
-/** Builds a second tree if the state is inside a fall, or deletions are next to a change of epoch. */
+/** Builds a second tree if deletions may hide in a change of epoch. */
 export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
   const { history, path, tree } = saved;
   const zxid = tree.lastZxid;
-  const nearby = yield* nearbyRuns(disk, history, path, zxid);
-  const { fall, next, stops } = nearby;
-  if (fall !== null && fall.last > zxid) {
-    const before = yield* treeBefore(disk, history, fall.first);
-    const loss = before && { size: sizeOf(before, path), lacking: sizeOf(before, path, tree) };
-    // So far the fall may have deleted only ephemerals, which no undo brings back.
-    if (loss?.lacking !== 0) return { kind: "inside", fall, loss };
+  const stops: Stop[] = [];
+  /** Each took more than all later ones, so the first that is recent enough took the most. */
+  const lacked: Fall[] = [];
+  const found: { next: Fall | null; later: Run | null } = { next: null, later: null };
+  /** The first transaction after the state, and its time. Without one, the time of the state. */
+  let [nextZxid, time]: [Zxid | null, Millis] = [null, -Infinity];
+  const hasBegun = ({ first }: Run): boolean => first <= (nextZxid ?? zxid);
+  if (history !== null) {
+    const runs = new Runs(history, path, (fall) => {
+      if (fall.last > zxid && hasBegun(fall)) found.next = fall;
+      const isNear = found.next !== null && fall.from - time <= DOUBTED_MS;
+      for (const run of isNear ? fall.runs : []) {
+        if (!hasBegun(run) && run.count > (found.later?.count ?? 0)) found.later = run;
+      }
+      while ((lacked.at(-1)?.lacked ?? Infinity) <= fall.lacked) lacked.pop();
+      if (fall.lacked > 0) lacked.push(fall);
+    });
+    runs.falls.isLacked = (path, at) => at <= zxid && tree.get(path) === undefined;
+    yield* runs.read(txnsWithStops(disk, history, (stop) => stops.push(stop)), ({ header }) => {
+      if (nextZxid === null) time = Number(header.time);
+      if (header.zxid <= zxid) return false;
+      nextZxid ??= header.zxid;
+      const isNear = found.next !== null && Number(header.time) - time <= DOUBTED_MS;
+      return !isNear && !runs.falls.recent.some(hasBegun);
+    });
   }
-  for (const stop of stops.filter((stop) => isAfter(stop, zxid))) {
-    const cut = fallInto(stop, nearby, zxid);
-    if (cut && (yield* isGapAfter(disk, stop, zxid))) return { kind: "beforeGap", fall: cut };
-  }
-  for (const stop of stops.filter((stop) => isBefore(stop, zxid) && !isStartOfEnsemble(stop))) {
-    if (yield* mayGoOn(disk, stop, saved, nearby)) return { kind: "afterGap" };
-  }
-  return { kind: "outside", fall: fall !== null && fall.last <= zxid ? fall : null, next };
+  const earlier = lacked.find(({ until }) => time - until <= DOUBTED_MS) ?? null;
+  const isAfterGap = earlier === null && (yield* mayHideDeletions(disk, stops, saved, time));
+  return { earlier, isAfterGap, ...found };
 }
 
-/** A fall that began before the state, and may go on in a later stop. */
-function fallInto(stop: Cut, { time, next }: Nearby, zxid: Zxid): Fall | undefined {
-  const open = stop.open.filter(({ first }) => first <= zxid);
-  const sweeping = open.find((fall) => !fall.isRoutine && stop.from - fall.until <= PAUSE_MS);
-  // Consumers and pauses are common. They count only if the logs show no accident before the stop.
-  if (sweeping !== undefined || (next !== null && !isBefore(stop, next.first))) return sweeping;
-  return open.find((fall) => !fall.isRoutine || stop.from - time <= PAUSE_MS);
-}
-
-/** Whether an earlier stop may have deletions that go on after the state. */
-function* mayGoOn(
+/** Whether the stats of the state allow a deletion in a stop shortly before `time`. */
+function* mayHideDeletions(
   disk: ReadingDisk,
-  stop: Stop,
-  saved: SavedSubtree,
-  { next, stops }: Nearby,
-): Steps<boolean> {
-  const { tree: { lastZxid: zxid } } = saved;
-  if (isStartOfAll(stop)) {
-    // No older state could help, so only the clearest signs count.
-    if (next === null || isAllLogged(next) || next.from - stop.until > PAUSE_MS) return false;
-    const old = lastOldWrite(saved.tree, next.from, PAUSE_MS);
-    return shownDeletions(stop, saved, old).some((each) => isNearEnd(stop, each));
-  }
-  for (const later of stops.filter((each) => isAfter(each, zxid))) {
-    if (next !== null && !isBefore(later, next.first)) break;
-    if (!(yield* mayHaveDeleted(disk, stop, saved, later.from, STALL_MS))) break;
-    if (yield* isGapAfter(disk, later, zxid)) return true;
-  }
-  if (next === null) return false;
-  const pauseMs = mayResume(next, stop) ? STALL_MS : PAUSE_MS;
-  return yield* mayHaveDeleted(disk, stop, saved, next.from, pauseMs);
-}
-
-/** Whether the stats allow a deletion in `stop`, at most `pauseMs` before `time`. */
-function* mayHaveDeleted(
-  disk: ReadingDisk,
-  stop: Stop,
-  saved: SavedSubtree,
+  stops: readonly Stop[],
+  { history, tree, path, deletions }: SavedSubtree,
   time: Millis,
-  pauseMs: Millis,
 ): Steps<boolean> {
-  if (time - stop.until > pauseMs) return false;
-  const { tree, path } = saved;
-  const old = maxOf(stop.last?.zxid ?? 0n, lastOldWrite(tree, time, pauseMs));
-  if (shownDeletions(stop, saved, old).length > 0) return true;
-  // A later change of a list overwrites the zxid of its deletion.
-  const top = tree.get(path);
-  let isOverwritten = false;
+  const near = stops.filter((stop) =>
+    (stop.last?.zxid ?? -1n) < tree.lastZxid && time - stop.until <= DOUBTED_MS &&
+    !isStartOfEnsemble(stop)
+  );
+  if (near.length === 0 && history !== null) return false;
+  const [top, oldWrite] = [tree.get(path), lastOldWrite(tree, time)];
+  const shrunk: Znode[] = [];
   tree.forEachFromLeaves((node) => {
-    isOverwritten ||= hasLostChild(tree, node) && tree.pzxidOf(node) > old &&
-      isAfter(stop, tree.czxidOf(node)) && isWithin(tree, node, top);
+    if (hasLostChild(tree, node) && isWithin(tree, node, top)) shrunk.push(node);
   });
-  return isOverwritten && (yield* isGap(disk, stop));
+  const isNew = top !== undefined && top !== ROOT && tree.czxidOf(top) > oldWrite;
+  const parents = isNew ? [tree.parentOf(top)].filter((node) => hasLostChild(tree, node)) : [];
+  if (history === null) return shrunk.some((node) => tree.pzxidOf(node) > oldWrite);
+  for (const stop of near) {
+    const { kind, last, next } = stop;
+    const [after, before] = [maxOf(last?.zxid ?? 0n, oldWrite), next?.zxid ?? Infinity];
+    // The whole subtree may have gone, and an older state would have it.
+    const lists = isStartOfAll(stop) ? shrunk : [...shrunk, ...parents];
+    if (!lists.some((node) => tree.pzxidOf(node) > after && tree.czxidOf(node) < before)) continue;
+    if (kind !== "seam" || !last || !next) return true;
+    // A later change of a list overwrites the zxid of its deletion, but the digest still shows it.
+    const isShown = deletions.some((zxid) => last.zxid < zxid && zxid < next.zxid);
+    if (isShown || (yield* isBrokenSeam(disk, history, last, next))) return true;
+  }
+  return false;
 }
 
-const shownDeletions = (stop: Stop, { deletions }: SavedSubtree, old: Zxid): Zxid[] =>
-  deletions.filter((zxid) => old < zxid && isAfter(stop, zxid));
-
-/** The last write that is over `ageMs` before `time`, or before the newest write of the tree. */
-function lastOldWrite(tree: Tree, time: Millis, ageMs: Millis): Zxid {
+/** The last write that is too long before `time`, or before the newest write of the tree. */
+function lastOldWrite(tree: Tree, time: Millis): Zxid {
   const config = tree.get(CONFIG_PATH); // each member writes it with its own time
   const lastBefore = (limit: Millis): { zxid: Zxid; time: Millis } => {
     let last = { zxid: 0n, time: 0 };
@@ -136,7 +112,7 @@ function lastOldWrite(tree: Tree, time: Millis, ageMs: Millis): Zxid {
     });
     return last;
   };
-  return lastBefore(Math.max(time, lastBefore(Infinity).time) - ageMs).zxid;
+  return lastBefore(Math.max(time, lastBefore(Infinity).time) - DOUBTED_MS).zxid;
 }
 
 /** The counter of the root does not include /zookeeper. */
@@ -146,27 +122,4 @@ const hasLostChild = (tree: Tree, node: Znode): boolean =>
 function isWithin(tree: Tree, node: Znode, top: Znode | undefined): boolean {
   while (node !== top && node !== ROOT) node = tree.parentOf(node);
   return node === top;
-}
-
-/** The zxids do not tell how long an older epoch went on. */
-const isNearEnd = ({ next }: Stop, zxid: Zxid): boolean =>
-  next !== null &&
-  (epochOf(zxid) === epochOf(next.zxid) ? next.zxid - zxid : counterOf(next.zxid)) < RECENT_TXNS;
-
-/** The end of the newest logs is no gap, unless a file shows later transactions. */
-function* isGap(disk: ReadingDisk, stop: Stop): Steps<boolean> {
-  const { kind, history, last, next } = stop;
-  if (kind === "seam" && last && next) return yield* isBrokenSeam(disk, history, last, next);
-  if (kind !== "end" || last === null) return true;
-  return hasSuccessor(disk, history) || (yield* endsEarly(disk, stop));
-}
-
-/** The same for the part of a stop that follows a state. */
-function* isGapAfter(disk: ReadingDisk, stop: Stop, zxid: Zxid): Steps<boolean> {
-  const { history, next } = stop;
-  if (!isBefore(stop, zxid)) return yield* isGap(disk, stop);
-  if (next === null ? hasSuccessor(disk, history) : !follows(zxid, next.zxid)) return true;
-  const hasLater = filesOf(disk, history.files, SNAPSHOT)
-    .some((file) => file.zxid > zxid && isAfter(stop, file.zxid));
-  return hasLater && (yield* isGap(disk, stop));
 }

@@ -18,14 +18,13 @@ export type Sizes = ReadonlyMap<Zxid, { readonly before: number; readonly after:
 const REPLAYED_MAX = 200_000n;
 const STEP_TXNS = 1000;
 
-/** The size of the subtree. With `other`, only those of its znodes count that this tree lacks. */
-export function sizeOf(tree: Tree, top: string, other: Tree | null = null): number {
+export function sizeOf(tree: Tree, top: string): number {
   const stack = [top];
   let size = 0;
   for (let path = stack.pop(); path !== undefined; path = stack.pop()) {
     const node = tree.get(path);
     if (node === undefined || path === "/zookeeper" || tree.kindOf(node) === "ephemeral") continue;
-    if (other?.get(path) === undefined) size += 1;
+    size += 1;
     const prefix = path === "/" ? "/" : `${path}/`;
     tree.forEachChild(node, (name) => stack.push(prefix + name));
   }

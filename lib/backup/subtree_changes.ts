@@ -1,17 +1,13 @@
-// Tells what each transaction of a log does to one subtree. A log does not say of a deleted znode
-// whether it was ephemeral or sequential, or when it was created, so this file remembers that.
+// Tells what each transaction of a log does to one subtree, without its ephemerals: no undo brings
+// those back. A log does not say of a deleted znode whether it was ephemeral, or when it was
+// created, so this file remembers that. An ephemeral that is older than the logs counts as lasting.
 
 import type { SessionId, Zxid } from "../base/ids.ts";
-import { isSequential } from "../tree/paths.ts";
 import { OpCode } from "../txn/opcodes.ts";
-import { isRefusedMulti, type Txn } from "../txn/txn.ts";
+import { isRefusedMulti, type Txn, type TxnPart } from "../txn/txn.ts";
 
 export interface Changed {
   readonly path: string;
-  /** False also for an ephemeral that is older than the logs. */
-  readonly isEphemeral: boolean;
-  /** Its name ends in a number that its parent's counter may have given. */
-  readonly isSequential: boolean;
   /** 0 if the znode is older than the logs, or than the last call of `forgetAges`. */
   readonly czxid: Zxid;
 }
@@ -25,17 +21,23 @@ export interface Change {
   readonly expired: Changed[];
 }
 
-/** A parent's counter has 32 bits, with a sign. */
-const SEQUENCE_MAX = 2 ** 31 - 1;
-
-const endsAbove = (path: string, max: number): boolean => Number(path.slice(-10)) > max;
+/** The parts of a transaction that were applied, each with its path. */
+export function partsOf({ header: { type }, body }: Txn): (TxnPart & { path: string })[] {
+  const parts = body.kind === "multi" ? body.parts : [{ type, body }];
+  // A log has the parts before the one that failed, although none of them was applied.
+  return isRefusedMulti(parts) ? [] : parts.map(({ type, body }) => {
+    return {
+      type,
+      body,
+      path: "record" in body && "path" in body.record ? body.record.path ?? "" : "",
+    };
+  });
+}
 
 export class SubtreeChanges {
   readonly #path: string;
   readonly #prefix: string;
   readonly #czxids = new Map<string, Zxid>();
-  /** The znodes whose names end in ten digits that their parent's counter had not reached. */
-  readonly #namedByHand = new Set<string>();
   readonly #owners = new Map<string, SessionId>();
   readonly #ephemerals = new Map<SessionId, Set<string>>();
 
@@ -44,32 +46,28 @@ export class SubtreeChanges {
     this.#prefix = path === "/" ? "/" : `${path}/`;
   }
 
-  /** Null if the transaction names no znode of the subtree. Call it for each one, in order. */
-  of({ header: { clientId: session, zxid, type }, body }: Txn): Change | null {
+  /** Null if the transaction names no lasting znode of the subtree. Call it for each one, in order. */
+  of(txn: Txn): Change | null {
+    const { clientId: session, zxid, type } = txn.header;
     if (type === OpCode.closeSession) {
       for (const path of this.#ephemerals.get(session) ?? []) this.#forget(path);
       this.#ephemerals.delete(session);
     }
-    const parts = body.kind === "multi" ? body.parts : [{ type, body }];
-    // A log has the parts before the one that failed, although none of them was applied.
-    if (isRefusedMulti(parts)) return null;
     let change: Change | null = null;
-    for (const { type, body } of parts) {
-      const path = "record" in body && "path" in body.record ? body.record.path ?? "" : "";
+    for (const { type, body, path } of partsOf(txn)) {
       if (path !== this.#path && !path.startsWith(this.#prefix)) continue;
-      change ??= { created: [], set: [], deleted: [], expired: [] };
-      if (body.kind.startsWith("create")) {
-        this.#czxids.set(path, zxid);
-        if (body.kind === "create" && body.record.ephemeral) this.#own(path, session);
-        if ("record" in body && "parentCVersion" in body.record) {
-          this.#checkNumber(path, body.record.parentCVersion);
-        }
-        change.created.push(this.#known(path));
-      } else if (type === OpCode.setData) change.set.push(this.#known(path));
-      else if (body.kind === "delete") {
-        (type === OpCode.delete ? change.deleted : change.expired).push(this.#known(path));
-        this.#forget(path);
+      const isCreated = body.kind.startsWith("create");
+      if (body.kind === "create" && body.record.ephemeral) this.#own(path, session);
+      else if (isCreated) this.#czxids.set(path, zxid);
+      if (!this.#owners.has(path)) {
+        const znode = { path, czxid: this.#czxids.get(path) ?? 0n };
+        change ??= { created: [], set: [], deleted: [], expired: [] };
+        if (isCreated) change.created.push(znode);
+        else if (type === OpCode.setData) change.set.push(znode);
+        else if (type === OpCode.delete) change.deleted.push(znode);
+        else if (body.kind === "delete") change.expired.push(znode);
       }
+      if (body.kind === "delete") this.#forget(path);
     }
     return change;
   }
@@ -77,21 +75,6 @@ export class SubtreeChanges {
   /** Frees memory. All present znodes then count as older than any later transaction. */
   forgetAges(): void {
     if (this.#czxids.size > 0) this.#czxids.clear();
-  }
-
-  #known(path: string): Changed {
-    return {
-      path,
-      isEphemeral: this.#owners.has(path),
-      isSequential: isSequential(path) && !endsAbove(path, SEQUENCE_MAX) &&
-        !this.#namedByHand.has(path),
-      czxid: this.#czxids.get(path) ?? 0n,
-    };
-  }
-
-  /** `counter` is negative if it has overflowed, or if the transaction does not have it. */
-  #checkNumber(path: string, counter: number): void {
-    if (counter >= 0 && isSequential(path) && endsAbove(path, counter)) this.#namedByHand.add(path);
   }
 
   #own(path: string, session: SessionId): void {
@@ -103,7 +86,6 @@ export class SubtreeChanges {
     const owner = this.#owners.get(path);
     if (owner !== undefined) this.#ephemerals.get(owner)?.delete(path);
     this.#owners.delete(path);
-    this.#namedByHand.delete(path);
     this.#czxids.delete(path);
   }
 }

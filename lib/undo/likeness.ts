@@ -1,5 +1,6 @@
 // Compares one saved znode with the one that the ensemble has in its place.
 
+import { isSequential } from "../tree/paths.ts";
 import { needsHold } from "./hold.ts";
 import type { Live } from "./live.ts";
 import { isPlain, isProtected, type Saved } from "./saved.ts";
@@ -7,7 +8,7 @@ import { isPlain, isProtected, type Saved } from "./saved.ts";
 /**
  * `parent`: it is above the subtree, and differs. `changed`: others have changed it after it was
  * settled. `container`: the server may soon delete it. `unknown`: the server hides the password
- * hashes of its list.
+ * hashes of its list. `item`: a queue that counts from 0 again has given its name to a new item.
  */
 export type Likeness =
   | "same"
@@ -16,6 +17,7 @@ export type Likeness =
   | "changed"
   | "ephemeral"
   | "container"
+  | "item"
   | "data"
   | "acl"
   | "unreadable"
@@ -38,6 +40,8 @@ export function likenessOf(saved: Saved, live: Live | "unreadable", isSettled: b
   }
   if (isSettled) return differs || live.isEphemeral ? "changed" : "same";
   if (live.isEphemeral) return "ephemeral";
+  const isOther = live.isAnew && saved.czxid !== null && !live.hasSameData;
+  if (isOther && isSequential(saved.path)) return "item";
   if (mayBeContainer(saved, live, differs)) return "container";
   if (differs) return live.hasSameData ? "acl" : "data";
   return live.acl === "same" ? "same" : "unknown";

@@ -15,7 +15,9 @@ export const WEIGHTS = {
   ephemeral: "not restored",
   data: "not restored",
   acl: "not restored",
+  item: "not restored",
   counter: "not restored",
+  unanswered: "not confirmed",
   container: "not confirmed",
   unreadable: "not confirmed",
   unknown: "not confirmed",
@@ -45,13 +47,15 @@ export interface Past {
   readonly doubtful: ReadonlySet<Saved>;
   /** Their lists could not be compared, whatever data was written to them. */
   readonly unknown: ReadonlySet<Saved>;
+  /** They count as settled, but may never have been created. */
+  readonly unanswered?: ReadonlySet<Saved>;
 }
 
 export function differencesOf(
   znodes: readonly Saved[],
   tree: LiveTree,
   extras: Extras,
-  { settled, doubtful, unknown }: Past,
+  { settled, doubtful, unknown, unanswered }: Past,
 ): Difference[] {
   const differences: Difference[] = [];
   /** A consumer takes an item with its children. */
@@ -64,6 +68,7 @@ export function differencesOf(
     if (live === undefined || isReplaced) {
       if (isSequential(saved.path) || consumed.has(saved.parent)) consumed.add(saved);
       if (since === undefined) add("missing");
+      else if (unanswered?.has(saved)) add("unanswered");
       else add(consumed.has(saved) ? "consumed" : isPlain(saved) ? "deleted" : "expired");
       continue;
     }

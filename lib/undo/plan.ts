@@ -4,11 +4,10 @@
 import { Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
 import { readable } from "../text/safe.ts";
-import { isSequential } from "../tree/paths.ts";
 import { needsHold } from "./hold.ts";
 import { type Likeness, likenessOf } from "./likeness.ts";
 import type { Live, LiveTree } from "./live.ts";
-import { isProtected, type Saved } from "./saved.ts";
+import { canBeUsedUp, isProtected, type Saved } from "./saved.ts";
 
 /** The write fails if somebody has changed the znode since it had this version. */
 export interface Update {
@@ -44,10 +43,10 @@ export interface Plan {
 
   /**
    * Existing znodes, by what happens to them. `unknown` ones could not be compared, `doubtful` ones
-   * may be containers, and `parents` are above the subtree and differ.
+   * may be containers, `items` are new ones of a queue, and `parents` are above the subtree and differ.
    */
   readonly existing: Record<
-    "unfinished" | "overwritten" | "kept" | "unknown" | "doubtful" | "parents" | "same",
+    "unfinished" | "overwritten" | "kept" | "items" | "unknown" | "doubtful" | "parents" | "same",
     Saved[]
   >;
   /** Znodes that the restore must read, and may not. */
@@ -78,7 +77,7 @@ export function planOf(znodes: readonly Saved[], tree: LiveTree, options: PlanOp
     lists: [],
     existing: {
       ...{ unfinished: [], overwritten: [], kept: [], unknown: [] },
-      ...{ doubtful: [], parents: [], same: [] },
+      ...{ items: [], doubtful: [], parents: [], same: [] },
     },
     unreadable: [],
   };
@@ -121,9 +120,9 @@ function missingOf(
 ): Set<Saved> {
   const missing = new Set<Saved>();
   for (const saved of znodes) {
-    const { parent, children } = saved;
+    const { parent } = saved;
     // For example, a consumer has taken this item of a queue. It must not get it twice.
-    const isUsedUp = (children === 0 || isSequential(saved.path)) && settled.has(saved);
+    const isUsedUp = canBeUsedUp(saved) && settled.has(saved);
     if (parent === null || tree.has(saved) || isUsedUp || denied.has(parent)) continue;
     if (tree.has(parent) || missing.has(parent)) missing.add(saved);
   }
@@ -161,6 +160,7 @@ function planExisting(
   if (likeness === "same" || likeness === "unknown") {
     return void plan.existing[likeness].push(saved);
   }
+  if (likeness === "item") return void plan.existing.items.push(saved);
   if (likeness === "container") plan.existing.doubtful.push(saved);
   if (hasSameData && acl !== "other" && likeness !== "ephemeral") return;
   if (!overwrites || likeness === "ephemeral") return void plan.existing.kept.push(saved);

@@ -3,7 +3,7 @@
 
 import { Perm } from "../auth/acl.ts";
 import { Fault } from "../base/errors.ts";
-import { maxOf, type Zxid } from "../base/ids.ts";
+import type { SessionId, Zxid } from "../base/ids.ts";
 import type { ZnodeOptions } from "../client/parts.ts";
 import { type Acl, childPath, parentPath } from "../client/values.ts";
 import { nearest } from "../text/nearest.ts";
@@ -26,6 +26,7 @@ export interface Saved {
   readonly counter: number;
   /** Null: unknown. */
   readonly czxid: Zxid | null;
+  readonly version: number;
   /** These count only children that are restored. */
   children: number;
   hasSequentialChild: boolean;
@@ -35,7 +36,8 @@ export interface Saved {
 type Own = Omit<Saved, "depth" | "children" | "hasSequentialChild" | "hasPlainChild">;
 
 /** Also counts the znode at its parent. */
-export function newSaved({ path, parent, isAbove, data, acl, kind, counter, czxid }: Own): Saved {
+export function newSaved(own: Own): Saved {
+  const { path, parent, isAbove, data, acl, kind, counter, czxid, version } = own;
   const saved: Saved = {
     path,
     parent,
@@ -46,6 +48,7 @@ export function newSaved({ path, parent, isAbove, data, acl, kind, counter, czxi
     kind,
     counter,
     czxid,
+    version,
     children: 0,
     hasSequentialChild: false,
     hasPlainChild: false,
@@ -61,9 +64,8 @@ export function newSaved({ path, parent, isAbove, data, acl, kind, counter, czxi
 export interface Subtree {
   /** Each parent is directly before its first child, so it is empty only for a moment. */
   readonly znodes: readonly Saved[];
-  readonly ephemerals: number;
-  /** The newest change of the subtree, if that was a deletion. */
-  readonly lastDeletion: Zxid | null;
+  /** Their owners, by path. */
+  readonly ephemerals: ReadonlyMap<string, SessionId>;
   /** The newest change of each list of children, where that was a deletion. */
   readonly deletions: readonly Zxid[];
 }
@@ -72,6 +74,10 @@ export const isReserved = (path: string): boolean => /^\/zookeeper(\/|$)/.test(p
 
 /** A server never deletes such a znode by itself. */
 export const isPlain = ({ kind }: Saved): boolean => !kind.container && kind.ttlMs === undefined;
+
+/** An application may delete such a znode when it has used it, as a consumer does with an item. */
+export const canBeUsedUp = ({ children, path }: Saved): boolean =>
+  children === 0 || isSequential(path);
 
 export const isProtected = ({ acl }: Saved): boolean =>
   !acl.some(({ perms, id }) => id.scheme === "world" && perms === Perm.ALL);
@@ -88,17 +94,13 @@ export function subtreeOf(tree: TreeView, top: string, withCounters: boolean): S
   const znodes: Saved[] = [];
   const stack: [path: string, parent: Saved | null][] = [["/", null]];
   const deletions = new Map<Saved | null, Zxid>();
-  let [ephemerals, written, listed] = [0, 0n, 0n];
+  const ephemerals = new Map<string, SessionId>();
   for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
     const [path, parent] = next;
     const node = tree.get(path);
     if (node === undefined) throw noSuchZnode(tree, path);
     const depth = parent === null ? 0 : parent.depth + 1;
     const isAbove = depth < names.length;
-    if (!isAbove) {
-      written = maxOf(written, tree.mzxidOf(node));
-      listed = maxOf(listed, tree.pzxidOf(node));
-    }
     const czxid = tree.czxidOf(node);
     if (deletions.get(parent) === czxid) deletions.delete(parent);
     const kind = tree.kindOf(node);
@@ -109,7 +111,7 @@ export function subtreeOf(tree: TreeView, top: string, withCounters: boolean): S
           `${readable(path)} is ephemeral; only its owner can create it again`,
         );
       }
-      ephemerals += 1;
+      ephemerals.set(path, tree.ownerOf(node));
       continue;
     }
     const saved = newSaved({
@@ -121,6 +123,7 @@ export function subtreeOf(tree: TreeView, top: string, withCounters: boolean): S
       kind: kind === "ttl" ? { ttlMs: tree.ttlOf(node) } : { container: kind === "container" },
       counter: withCounters ? tree.createdChildren(node) : 0,
       czxid,
+      version: tree.persisted(node).version,
     });
     znodes.push(saved);
     if (!isAbove && tree.pzxidOf(node) > czxid) deletions.set(saved, tree.pzxidOf(node));
@@ -129,8 +132,7 @@ export function subtreeOf(tree: TreeView, top: string, withCounters: boolean): S
       if (!isReserved(child)) stack.push([child, saved]);
     }
   }
-  const lastDeletion = listed > written ? listed : null;
-  return { znodes, ephemerals, lastDeletion, deletions: [...deletions.values()] };
+  return { znodes, ephemerals, deletions: [...deletions.values()] };
 }
 
 function noSuchZnode(tree: TreeView, path: string): Fault {

@@ -1,8 +1,9 @@
 // Brings saved znodes back into a live ensemble, as a client: read, plan, rehearse, write, and
-// compare. A lost connection or another client's write begins the next round, exactly as a second
-// run would.
+// compare. A lost connection or another client's write begins the next round.
 
 import { Fault } from "../base/errors.ts";
+import type { SessionId } from "../base/ids.ts";
+import { pipelined } from "../client/async/pipeline.ts";
 import type { ZkClient } from "../client/client.ts";
 import { isZkError, nullOn, PASSING_ERRORS } from "../client/errors.ts";
 import { readable } from "../text/safe.ts";
@@ -20,11 +21,16 @@ import { type Difference, differencesOf } from "./outcome.ts";
 import { type Plan, planOf, type Settled, writesNothing } from "./plan.ts";
 import { checkSupport, missingRights } from "./rehearsal.ts";
 import type { Saved } from "./saved.ts";
+import { goneSince } from "./unanswered.ts";
 import { Writer } from "./writer.ts";
+
+type Owned = readonly [path: string, owner: SessionId];
 
 export interface UndoOptions extends ReadOptions {
   readonly overwrites: boolean;
   readonly isDry: boolean;
+  /** The saved ephemerals whose sessions may still live. */
+  readonly owned?: readonly Owned[];
   /** Gives the password of the own user. It is called only if a znode may have to be held. */
   readonly password: () => string;
   /** Gets the plan of each round before its first write. */
@@ -40,6 +46,10 @@ export interface Outcome {
   readonly differences: readonly Difference[];
   /** So many more znodes that the saved state lacks could not be listed. */
   readonly unlisted: number;
+  /** Those of `owned` that are gone. */
+  readonly orphans: readonly Owned[];
+  /** Their versions are below the saved ones. */
+  readonly restarted: readonly Saved[];
 }
 
 /** The restore gives up after so many rounds in a row without a write. */
@@ -56,6 +66,8 @@ export async function undo(
   const { settled } = writer;
   const doubtful = new Set<Saved>();
   const unknown = new Set<Saved>();
+  const unanswered = new Set<Saved>();
+  let before: LiveTree = new Map();
   let isLoggedIn = false;
   const logInIf = async (isNeeded: boolean): Promise<void> => {
     if (!isNeeded || isLoggedIn) return;
@@ -74,6 +86,11 @@ export async function undo(
     try {
       await logInIf(mayHold);
       let sight = await look(zk, znodes, options);
+      for (const [saved, isCertain] of goneSince(before, sight.tree, writer.unanswered)) {
+        if (!settled.has(saved)) writer.settle(saved);
+        if (!isCertain) unanswered.add(saved);
+      }
+      [before, writer.unanswered] = [sight.tree, null];
       const { plan, denial } = await rehearsedPlan(zk, znodes, sight, settled, options);
       await logInIf(plan.holds.length > 0);
       options.planned(plan);
@@ -85,15 +102,21 @@ export async function undo(
       isWriting = !options.isDry && !writesNothing(plan);
       if (isWriting) await writer.write(plan);
       if (denial !== null) throw denial;
-      if (options.isDry) return { plan, differences: [], unlisted: 0 };
       const hasWritten = isWriting;
       isWriting = false;
       if (hasWritten) sight = await look(zk, znodes, options);
       const { tree, extras } = sight;
-      const differences = differencesOf(znodes, tree, extras, { settled, doubtful, unknown });
-      return { plan, differences, unlisted: extras.unlisted };
+      const lost = {
+        orphans: await orphansOf(zk, options.owned ?? []),
+        restarted: znodes.filter((saved) => hasRestarted(saved, tree, plan.creates.length > 0)),
+      };
+      if (options.isDry) return { plan, differences: [], unlisted: 0, ...lost };
+      const past = { settled, doubtful, unknown, unanswered };
+      const differences = differencesOf(znodes, tree, extras, past);
+      return { plan, differences, unlisted: extras.unlisted, ...lost };
     } catch (error) {
       if (zk.state === "closed" || !isZkError(error, ...PASSING_ERRORS, ...RACES)) throw error;
+      if (!isZkError(error, ...PASSING_ERRORS) && isWriting) writer.unanswered = null; // it was refused
       idleRounds = writer.requests > requests ? 0 : idleRounds + 1;
       if (idleRounds === IDLE_ROUNDS_MAX) throw error;
       if (isWriting && idleRounds > 0 && error.code === ErrorCode.CONNECTIONLOSS) writer.shrink();
@@ -101,6 +124,20 @@ export async function undo(
       await zk.connected();
     }
   }
+}
+
+async function orphansOf(zk: ZkClient, owned: readonly Owned[]): Promise<Owned[]> {
+  const present = new Set<string>();
+  await pipelined(owned, async ([path]) => {
+    if (await nullOn(zk.exists(path), ErrorCode.NOAUTH) !== null) present.add(path);
+  });
+  return owned.filter(([path]) => !present.has(path));
+}
+
+/** Of a znode that cannot be read, that is known only if this run creates znodes. */
+function hasRestarted(saved: Saved, tree: LiveTree, creates: boolean): boolean {
+  const live = tree.get(saved);
+  return saved.version > 0 && (typeof live === "object" ? live.version < saved.version : creates);
 }
 
 interface Sight {

@@ -1,7 +1,7 @@
 // The plan and the outcome of a restore as lines for people.
 
+import { hex, type SessionId } from "../base/ids.ts";
 import { countText, numberText, znodesText } from "../text/amounts.ts";
-import { isSequential } from "../tree/paths.ts";
 import { type Difference, WEIGHTS, type Why } from "./outcome.ts";
 import { type Plan, raisesOf, stepsOf } from "./plan.ts";
 import type { Saved } from "./saved.ts";
@@ -11,6 +11,8 @@ const HARMLESS_MAX = 20;
 
 const CONTAINER = "that a client has created again, perhaps as a container that the server will " +
   "delete; to be sure, delete it while it is not in use, and run the restore again";
+const ITEM = "that a client has created under the name of a saved item; " +
+  "to get the saved one too, restore below another root";
 const PARENT = "above the subtree, with another access list or other data than was saved; " +
   "a restore changes no existing parent";
 
@@ -21,6 +23,9 @@ const REASONS: Readonly<Record<Why, string>> = {
   held: "still with the temporary access list of a restore; run the restore again",
   data: "with other data; --overwrite replaces it",
   acl: "with another access list; --overwrite replaces it",
+  item: ITEM,
+  unanswered: "whose creation got no answer, and that a client may have taken since; " +
+    "a second run would create them",
   ephemeral: "now ephemeral, and owned by a live session",
   counter: "with a sequence counter below the saved one",
   container: CONTAINER,
@@ -47,7 +52,7 @@ export function planLines(
   isVerbose: boolean,
   real: (path: string) => string = (path) => path,
 ): string[] {
-  const { unfinished, overwritten, kept, unknown, doubtful, parents, same } = plan.existing;
+  const { unfinished, overwritten, kept, items, unknown, doubtful, parents, same } = plan.existing;
   const most = isVerbose ? Infinity : PLANNED_MAX;
   const some = (verb: string, znodes: readonly Saved[], rest = ""): string[] =>
     group(
@@ -57,7 +62,6 @@ export function planLines(
     );
   const replaced = new Set(overwritten);
   const isOverwritten = (saved: Saved): boolean => replaced.has(saved);
-  const items = [...overwritten, ...kept].filter(({ path }) => isSequential(path));
   const raises = raisesOf(plan).sort((a, b) => b.by - a.by);
   const writes = [
     ...some("create", plan.creates),
@@ -73,11 +77,7 @@ export function planLines(
   return [
     ...writes.length > 0 ? writes : ["write nothing"],
     ...some("keep", kept, " with other content (see --overwrite)"),
-    ...some(
-      "warning: --overwrite destroys",
-      items,
-      " that may be new items of a queue; to keep them, restore below another root",
-    ),
+    ...some("keep", items, ` ${ITEM}`),
     ...some("keep", unknown.filter((saved) => !isOverwritten(saved)), ` ${REASONS.unreadable}`),
     ...some("keep the access list of", unknown.filter(isOverwritten), ` ${REASONS.unknown}`),
     ...some("keep", doubtful, ` ${CONTAINER}`),
@@ -94,4 +94,26 @@ export function differenceLines(differences: readonly Difference[], isVerbose: b
     const most = isVerbose || WEIGHTS[reason] !== "restored" ? Infinity : HARMLESS_MAX;
     return group(`${znodesText(paths.length)} ${REASONS[reason]}`, paths, most);
   });
+}
+
+/** What no restore can bring back: `lines` name the znodes, and `sums` are for the last line. */
+export function leftOut(
+  orphans: readonly (readonly [string, SessionId])[],
+  restarted: readonly string[],
+  isVerbose: boolean,
+): { lines: string[]; sums: string[] } {
+  const sessions = countText(new Set(orphans.map(([, id]) => id)).size, "live session");
+  const groups = [
+    [
+      `${countText(orphans.length, "ephemeral")} of ${sessions}, whose clients need a restart`,
+      orphans.map(([path, id]) => `${path} of session ${hex(id)}`),
+    ],
+    [`the versions of ${znodesText(restarted.length)}, which begin again at 0`, restarted],
+  ] as const;
+  return {
+    lines: groups.flatMap(([title, items]) =>
+      group(title, items, isVerbose ? Infinity : HARMLESS_MAX)
+    ),
+    sums: groups.filter(([, items]) => items.length > 0).map(([title]) => `not back: ${title}`),
+  };
 }

@@ -14,6 +14,7 @@ import { firstAcl, holdAcl, isHeldParent, ownIdIn } from "./hold.ts";
 import type { Progress } from "./live.ts";
 import { type Hold, type Plan, type Raise, type Settled, stepsOf, type Update } from "./plan.ts";
 import { isProtected, type Saved } from "./saved.ts";
+import type { Unanswered } from "./unanswered.ts";
 
 /** An eighth of the usual packet limit, because the txn is larger than its request. */
 const MULTI_BYTES_MAX = 128 << 10;
@@ -38,6 +39,8 @@ export class Writer {
   readonly #settled = new Map<Saved, Zxid>();
   /** The number of confirmed requests that have brought the work forward. */
   requests = 0;
+  /** The multi of creations that is under way, or whose answer was lost. */
+  unanswered: Unanswered | null = null;
   readonly #zk: ZkClient;
   readonly #progress: Progress;
   #multiBytes = MULTI_BYTES_MAX;
@@ -45,6 +48,8 @@ export class Writer {
   #own: Acl["id"] | null = null;
   /** The versions of the temporary lists that the current plan has set. */
   readonly #held = new Map<Saved, number>();
+  /** By how much the current plan has raised the counter of each parent. */
+  readonly #raised = new Map<Saved | null, number>();
 
   constructor(zk: ZkClient, progress: Progress) {
     this.#zk = zk;
@@ -69,6 +74,7 @@ export class Writer {
   async write(plan: Plan): Promise<void> {
     const zk = this.#zk;
     this.#held.clear();
+    this.#raised.clear();
     await this.#holdAll(plan.holds);
     await this.#update("overwriting data", plan.sets, async ({ saved, version }) => {
       await zk.set(saved.path, saved.data, { version });
@@ -146,11 +152,14 @@ export class Writer {
     const zk = this.#zk;
     for (const batch of this.#batches(creates, bytesOf)) {
       const [first] = batch;
+      this.unanswered = { batch, raised: this.#raised };
       // The largest znodes leave no room for the headers of a multi.
       await (batch.length === 1
         ? zk.create(first.path, first.data, optionsOf(first))
         : zk.transaction(batch.map((one) => part.create(one.path, one.data, optionsOf(one)))));
+      this.unanswered = null;
       for (const saved of batch) {
+        this.#countChild(saved.parent);
         this.settle(saved);
         if (saved.parent?.isAbove) this.settle(saved.parent);
       }
@@ -164,9 +173,14 @@ export class Writer {
     let done = 0;
     for (const batch of this.#batches(eachStep(raises), (each) => 2 * partBytes(fillerOf(each)))) {
       await this.#zk.transaction(batch.flatMap(counterStep));
+      for (const saved of batch) this.#countChild(saved);
       this.requests += 1;
       this.#progress("raising counters", done += batch.length, total);
     }
+  }
+
+  #countChild(parent: Saved | null): void {
+    this.#raised.set(parent, (this.#raised.get(parent) ?? 0) + 1);
   }
 
   *#batches(znodes: Iterable<Saved>, bytesOf: (saved: Saved) => number): Generator<Saved[]> {

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { gapsSince, lastFalls } from "../../lib/backup/deletions.ts";
 import { endsEarly } from "../../lib/backup/gaps.ts";
-import { nearbyRuns } from "../../lib/backup/nearby_runs.ts";
 import { placeOf } from "../../lib/backup/place_of_state.ts";
 import { atOnce } from "../../lib/base/steps.ts";
 import { filesOf, logName } from "../../lib/store/names.ts";
@@ -59,17 +58,21 @@ function logged(story: string) {
   return folder;
 }
 
-const runText = ({ session, isShared, first, last, count, top, isRoutine }) =>
-  `${isShared ? "shared " : ""}${session.toString(16)} ${first}-${last}: ${count} ` +
-  (isRoutine ? "routine" : top);
+const runText = ({ session, isShared, first, last, count, top }) =>
+  `${isShared ? "shared " : ""}${session.toString(16)} ${first}-${last}: ${count} ${top}`;
+
+const placeIn = ({ disk, histories: [history] }, zxid, deletions = []) => {
+  const tree = Object.assign(treeAfter([]), { lastZxid: BigInt(zxid) });
+  return atOnce(placeOf(disk, { history, tree, path: "/", deletions }));
+};
 
 const RUNS = [
   ["a-/x 9000 b-/y-/z!102", "a 1-1: 1 /x"],
   ["a-/x a+/y!110 a-/z", "a 1-3: 2 /x"],
-  ["b~/y a-/x 9000 b-/y", "a 2-2: 1 /x, b 3-3: 1 routine"],
+  ["b~/y a-/x 9000 b-/y", "a 2-2: 1 /x"],
   ["b~/y b-/y b=/x a-/x", "a 4-4: 1 /x"],
-  ["b~/y a-/y a-/x", "a 2-3: 2 /y"],
-  ["b~/y b-/y a+/y b-/y", "b 2-4: 2 /y"],
+  ["b~/y a-/y a-/x", "a 3-3: 1 /x"],
+  ["b~/y b-/y a+/y b-/y", "b 4-4: 1 /y"],
   ["a+/x a=/x a-/x+/y", ""],
   ["a-/x/y/z a-/x/long a=/x a-/x/y a-/x/w/z", "a 1-5: 4 /x/long"],
   ["a-/x/y a-/xy a+/z a-/x a-/w", "a 1-4: 2 /x", "/x"],
@@ -78,38 +81,38 @@ const RUNS = [
   ["a-/x 5001 a-/y", "a 1-2: 2 /x"],
   ["a-/x a+/z a-/y", "a 3-3: 1 /y, a 1-1: 1 /x"],
   ["a-/x b+/z a-/y", "a 1-3: 2 /x"],
-  ["a-/x b-/y c-/z d#1", "shared c 1-3: 3 /x, d 4-4: 1 routine"],
+  ["a-/x b-/y c-/z d#1", "shared d 1-4: 4 /x"],
   ["a-/x b-/y c-/z a#1", "shared a 1-4: 4 /x"],
   ["a-/x c+/z b-/y", "b 3-3: 1 /y, a 1-1: 1 /x"],
   ["a-/x c+/z b-/y a-/w", "shared a 1-4: 3 /x"],
-  ["c#1 3000 a-/x 3000 b-/y", "shared b 2-3: 2 /x"],
-  ["a#1 b-/x", "b 2-2: 1 /x"],
-  ["a#1 b-/x 3000 a#1 3000 b-/y", "b 2-4: 2 /x"],
-  ["a-/x-/y 6000 b-/z 6000 c#9", "shared b 1-2: 3 /x, c 3-3: 9 routine"],
+  ["c#1 3000 a-/x 3000 b-/y", "shared b 1-3: 3 /x"],
+  ["a#1 b-/x", "shared b 1-2: 2 /x"],
+  ["a#1 b-/x 3000 a#1 3000 b-/y", "shared b 1-4: 4 /x"],
+  ["a-/x-/y 6000 b-/z 6000 c#9", "shared c 1-3: 12 /x"],
   ["a-/x c+/z b-/y b+/y", "b 3-3: 1 /y, a 1-1: 1 /x"],
-  ["a#1 a#99", "a 1-2: 100 routine"],
+  ["a#1 a#99", "a 1-2: 100 /q/0000000001"],
   ["a#100", "a 1-1: 100 /q/0000000001"],
   ["a#2 a#1 a#1-/q a#1", "a 1-4: 6 /q"],
-  ["a#2 a#2-/q", "a 2-2: 3 /q"],
+  ["a#2 a#2-/q", "a 1-2: 5 /q"],
   ["a-/x a-/y-/z", "a 1-2: 3 /x"],
   ["a-/x-/y+/z", "a 1-1: 2 /x"],
-  // A sequence number has 31 bits, and is not above its parent's counter.
-  ["a-/t/2147483647", "a 1-1: 1 routine"],
+  // Names do not matter.
+  ["a-/t/2147483647", "a 1-1: 1 /t/2147483647"],
   ["a-/t/2147483648 b-/t/4915100000", "shared b 1-2: 2 /t/2147483648"],
-  ["c@/q/0000000007 a-/q/0000000007", "a 2-2: 1 routine"],
+  ["c@/q/0000000007 a-/q/0000000007", "a 2-2: 1 /q/0000000007"],
   ["c@/d2026120100 c@/d2026120101 a-/d2026120100 b-/d2026120101", "shared b 3-4: 2 /d2026120100"],
   ["a-/x c@/d2026120100 b-/y", "b 3-3: 1 /y, a 1-1: 1 /x"],
-  // A fall ends when the subtree is as large as before. Ephemerals and new items do not fill it.
+  // A fall ends when the subtree is as large as before. Ephemerals do not fill it.
   ["a-/x-/y c+/z b-/w", "shared b 1-3: 3 /x"],
   ["a-/x-/y c+/z c+/v b-/w", "b 4-4: 1 /w, a 1-1: 2 /x"],
   ["a-/x c~/z b-/y", "shared b 1-3: 2 /x"],
-  ["a-/x c+/q/0000000002 b-/y", "shared b 1-3: 2 /x"],
+  ["a-/x c+/q/0000000002 b-/y", "b 3-3: 1 /y, a 1-1: 1 /x"],
   ["a-/x c+/z c+/v-/z b-/y", "b 4-4: 1 /y, a 1-1: 1 /x"],
   ["a-/x-/y c+/z c+/v-/z b-/w", "shared b 1-4: 3 /x"],
   ["a#1-/x c+/z b-/y", "shared b 1-3: 3 /x"],
   ["a#1-/x c+/z c+/q/0000000002 b-/y", "b 4-4: 1 /y, a 1-1: 2 /x"],
-  ["a#1-/x-/w c+/z c+/v b-/y", "b 4-4: 1 /y, a 1-1: 3 /x"],
-  ["a-/x c+/z d#1 b-/y", "b 4-4: 1 /y, a 1-1: 1 /x"],
+  ["a#1-/x-/w c+/z c+/v b-/y", "shared b 1-4: 4 /x"],
+  ["a-/x c+/z d#1 b-/y", "shared b 3-4: 2 /y, a 1-1: 1 /x"],
   // Or when clients have gone on writing for long enough.
   ["a-/x 999999999 b-/y", "shared b 1-2: 2 /x"],
   ["a-/x c=/z 599999 b-/y", "shared b 1-3: 2 /x"],
@@ -123,8 +126,8 @@ const RUNS = [
   // A worker that goes on to newer znodes begins a new run.
   ["a-/x b+/y a-/y", "a 3-3: 1 /y, a 1-1: 1 /x"],
   ["a-/x-/z b+/y a-/y", "a 1-3: 3 /x"],
-  ["a#1 40000 a#1 b+/q/0000000002 40000 a-/q/0000000002 a-/x", "a 4-5: 2 /x"],
-  ["a#1 b+/q/0000000002 a-/q/0000000002 a-/x", "a 1-4: 3 /x"],
+  ["a#1 40000 a#1 b+/q/0000000002 40000 a-/q/0000000002 a-/x", "a 1-5: 4 /x"],
+  ["a#1 b+/q/0000000002 a-/q/0000000002 a-/x", "a 3-4: 2 /x, a 1-1: 1 /q/0000000001"],
 ];
 for (const [story, runs, path = "/"] of RUNS) {
   it(`the finder sees ${runs || "no run"} in ${story}`, () => {
@@ -136,9 +139,9 @@ for (const [story, runs, path = "/"] of RUNS) {
 // The last column names the logs that are too far away to be read.
 const AROUND = [
   ["b~/y | b=/x | 90000 b-/y a-/x", 3, null],
-  ["a#1 b=/x b-/x", 2, null],
+  ["a#1 b=/x b-/x", 2, "shared b 1-3: 2 /x"],
   ["a-/x c+/z b-/y b+/y", 4, "b 3-3: 1 /y"],
-  ["a#1 b-/x", 1, null],
+  ["a#1 b-/x", 1, "shared b 1-2: 2 /x"],
   ["a-/x b=/x | b=/x a-/y", 1, "a 1-4: 2 /x"],
   ["a-/x 6000 b=/x b-/y b=/x", 4, "shared b 1-3: 2 /x"],
   ["a-/x c+/z b-/y a-/w b-/v", 3, "shared b 1-5: 4 /x"],
@@ -153,9 +156,9 @@ const AROUND = [
 ];
 for (const [story, zxid, expected, far = /^$/] of AROUND) {
   it(`the run around ${zxid} in ${story} is ${expected}`, () => {
-    const { disk, histories } = logged(story);
-    breakDisk(disk, "read", far, BUG);
-    const { fall: run } = atOnce(nearbyRuns(disk, histories[0], "/", BigInt(zxid)));
+    const folder = logged(story);
+    breakDisk(folder.disk, "read", far, BUG);
+    const { earlier: run } = placeIn(folder, zxid);
     assert.equal(run && runText(run), expected);
   });
 }
@@ -195,8 +198,7 @@ for (let last = 1; last < 9; last++) {
 }
 
 function gapsIn({ disk, histories }, isFromRun = false): string {
-  const stops = [];
-  const [run] = atOnce(lastFalls(disk, histories, "/", (stop) => stops.push(stop))).falls;
+  const { falls: [run], stops } = atOnce(lastFalls(disk, histories, "/"));
   const gaps = atOnce(gapsSince(disk, stops, isFromRun ? run : null));
   return gaps.map(({ last }) => last ? numberOf(last.zxid) : "none").join(" ");
 }
@@ -210,9 +212,11 @@ for (const [files, expected] of GAPS) {
 // The last column has the gaps that can hide a part of the run, or a later run.
 const HIDING = [
   ["a=/x | a=/x | a*30 5000 a-/x", "1"],
-  ["a=/x | a=/x | a*30 5001 a-/x", ""],
+  ["a=/x | a=/x | a*30 5001 a-/x", "1"],
+  ["a=/x | a=/x | a*30 86400000 a-/x", "1"],
+  ["a=/x | a=/x | a*30 86400001 a-/x", ""],
   ["a=/x | a=/x | a=/x 60000 a-/x", "1"],
-  ["a=/x | a=/x | a=/x 60001 a-/x", ""],
+  ["a=/x | a=/x | a=/x 60001 a-/x", "1"],
   ["a=/x | a=/x | a*30 a-/x a-/y 9000 a-/z", "1"],
   ["a=/x | a=/x | a=/x 5000 a-/x", "1"],
   ["a-/x | a-/y | a-/z", "1"],
@@ -227,8 +231,8 @@ for (const [story, expected] of HIDING) {
   });
 }
 
-it("the finder follows gaps back while they are a minute apart at most", () => {
-  const gaps = [60_000, 60_001].map((ms) => {
+it("the finder names the gaps of the day before the last run", () => {
+  const gaps = [86_391_000, 86_391_001].map((ms) => {
     const folder = logged(`a=/x | a-/y | b=/x ${ms} b=/x | a-/z | 9000 a-/x`);
     for (const name of ["log.2", "log.5"]) folder.disk.remove(`/saved/version-2/${name}`);
     return gapsIn(folder, true);
@@ -238,44 +242,46 @@ it("the finder follows gaps back while they are a minute apart at most", () => {
 
 it("the next run is the first that begins after a state, whichever ends first", () => {
   for (const end of ["b+/v", "c+/v"]) {
-    const { disk, histories } = logged(`a=/x b-/x a+/v c-/y ${end}`);
-    assert.equal(atOnce(nearbyRuns(disk, histories[0], "/", 1n)).next.first, 2n);
+    assert.equal(placeIn(logged(`a=/x b-/x a+/v c-/y ${end}`), 1).next.first, 2n);
   }
 });
 
 it("the finder does not hide a fault of the disk while it checks the end of the logs", () => {
   for (const error of [DISK_FAULT, BUG]) {
     const { disk, histories } = saved("s0 1-4 s10");
-    const stops = [];
-    atOnce(lastFalls(disk, histories, "/", (stop) => stops.push(stop)));
+    const { stops } = atOnce(lastFalls(disk, histories, "/"));
     breakDisk(disk, "read", /log/, error);
     assert.throws(() => atOnce(endsEarly(disk, stops.at(-1))), error);
   }
 });
 
-// The first log is lost, and the state is its last transaction. The last column is the first zxid
-// of a run that may have begun in it.
+// The first log is lost, and the state is its last transaction, which was a deletion.
 const FROM_HOLE = [
-  ["a=/x | a-/x a-/y", 2],
-  ["a=/x | b=/x 5000 a-/x", 3],
-  ["a=/x | b=/x 5001 a-/x", null],
-  ["a=/x | a*30 a-/x a-/y", null],
-  ["a=/x | b*30 a-/x", 3],
-  ["a=/x | a*30 a-/x b*30 b-/y", 3],
-  ["a=/x | a#1 a#1", null],
-  ["a=/x | a#1 4000 a#1 | 4000 a#1 | 4000 a-/q", 2],
+  "a=/x | a-/x a-/y",
+  "a=/x | b=/x 5000 a-/x",
+  "a=/x | b=/x 5001 a-/x",
+  "a=/x | a*30 a-/x a-/y",
+  "a=/x | b*30 a-/x",
+  "a=/x | a*30 a-/x b*30 b-/y",
+  "a=/x | a#1 a#1",
+  "a=/x | a#1 4000 a#1 | 4000 a#1 | 4000 a-/q",
 ];
-for (const [story, expected] of FROM_HOLE) {
-  it(`${expected ? "a" : "no"} run may have begun in the lost first log of ${story}`, () => {
-    const { disk, histories } = logged(story);
+for (const story of FROM_HOLE) {
+  it(`a run may have begun in the lost first log of ${story}`, () => {
+    const { disk, histories: [history] } = logged(story);
     disk.remove("/saved/version-2/log.1");
-    const [history, tree] = [histories[0], Object.assign(treeAfter([]), { lastZxid: 1n })];
-    const { kind } = atOnce(placeOf(disk, { history, tree, path: "/", deletions: [1n] }));
-    const { next } = atOnce(nearbyRuns(disk, history, "/", 1n));
-    assert.equal(kind === "afterGap" ? Number(next.first) : null, expected);
-    assert.equal(gapsIn({ disk, histories }, true), story.endsWith("#1") || expected ? "none" : "");
+    const parts = [createPart("/old"), deletePart("/old")];
+    const txns = parts.map((part, at) => txnOf(part, { zxid: BigInt(at), time: 1_000_000n }));
+    const saved = { history, tree: treeAfter(txns), path: "/", deletions: [1n] };
+    assert.equal(atOnce(placeOf(disk, saved)).isAfterGap, true);
   });
 }
+
+it("a fall keeps its first run, its last, and the largest between them", () => {
+  const { disk, histories } = logged("1#1 2#1 3#9 4#2 5#8 6#1 7#7 8#6 9#1");
+  const [{ runs, runCount }] = atOnce(lastFalls(disk, histories, "/")).falls;
+  assert.deepEqual([runs.map(({ session }) => session).join(" "), runCount], ["1 3 5 7 8 9", 9]);
+});
 
 // The model knows which epochs it has cut short. Each transaction creates a znode.
 for (let seed = 0; seed < 40; seed++) {

@@ -153,7 +153,10 @@ story("the finder orders runs by their history first", async ({ run, write }) =>
     await zk.create("/app/item-0000000001");
     await zk.delete("/app/item-0000000001"); // 0x4 as well
   });
-  assert.match(await run("restore backup --path /app"), /\na later run .*\n.*history-003 --before/);
+  assert.match(
+    await run("restore backup --path /app"),
+    /^0 the last run .*\n.*history-003 --before/,
+  );
 });
 
 story("the finder names each gap in which a later accident may lie", async (given) => {
@@ -174,7 +177,11 @@ story("the finder names each gap in which a later accident may lie", async (give
   assert.deepEqual(await gaps("restore backup/history-002 --path /app"), ["--to 0x2"]);
 
   await write("history-003", (zk) => zk.delete("/app"));
-  assert.deepEqual(await gaps("restore backup --path /app"), []);
+  // The accident may have begun in a gap of the same day.
+  assert.deepEqual(await gaps("restore backup --path /app"), [
+    ...both,
+    "backup/history-002 --to 0x9",
+  ]);
   fs.rmSync(join(dir, "backup/history-003/version-2/log.1"));
   await write("history-004", () => {});
   assert.deepEqual(await gaps("restore backup --path /app"), [

@@ -11,16 +11,15 @@ import { assertRuns, besideEnsemble, nextMillisecond } from "./recovery.ts";
 const page = new Samples("docs/recover/undo.md");
 const TOP = "/prod/billing";
 
-/** A queue whose first two items were consumed. Resolves to the paths of the others. */
+/** Resolves to the paths of the queue's items. */
 async function fill(zk): Promise<string[]> {
   await zk.create(`${TOP}/config`, "rate=5", { parents: true });
   await zk.create(`${TOP}/worker-1`, "10.0.4.17", { ephemeral: true });
   const items = [];
-  for (const job of [1, 2, 3, 4]) {
+  for (const job of [1, 2]) {
     const options = { parents: true, sequential: true };
     items.push(await zk.create(`${TOP}/queue/item-`, `invoice ${job}`, options));
   }
-  for (const item of items.splice(0, 2)) await zk.delete(item);
   return items;
 }
 
@@ -42,31 +41,57 @@ it("an accident is found and undone as the page shows", () =>
       assertRuns(page.sample(...texts), code, dir, { ...names, [zxid]: zxidIn(finder.output) });
 
     await shows(0, "zkpeer diff");
-    await shows(2, "--to latest --path", "--into");
-    await shows(4, "--to 0x", "in the middle");
+    const into = ["--path", TOP, "--into", ensemble.connectString];
+    const restore = (...args) =>
+      runHere(["restore", "backup", ...args, ...into], fakeIo({ HOME: dir }, dir));
+    const { code, err } = await restore("--to", "latest");
+    assert.deepEqual([code, /has no znode .* choose a moment before/.test(err)], [2, true]);
     const { acl } = await zk.getAcl("/prod");
     await zk.auth("digest", "owner:secret");
     await zk.setAcl("/prod", [digestAcl("owner", "secret"), { ...acl[0], perms: 1 }]);
     await shows(2, "this login may not");
     await zk.setAcl("/prod", acl);
 
-    await shows(0, "--dry-run", "plan for");
+    assert.equal((await restore("--before", zxid, "--dry-run")).code, 0);
     assert.deepEqual(await zk.children("/prod"), []);
     await shows(0, "--before", "no difference");
     await zk.sync();
     await zk.set(`${TOP}/config`, "rate=1");
-    await shows(4, "\nnot restored");
+    await shows(4, "with other data");
 
     // After a real run with --to, one with --before brings the rest.
     const doomed = [...items, `${TOP}/queue`, `${TOP}/config`, TOP];
     await zk.transaction(doomed.map((path) => part.delete(path)));
-    const into = ["--path", TOP, "--into", ensemble.connectString];
     for (const [option, code] of [["--to", 4], ["--before", 0]]) {
-      const args = ["restore", "backup", option, zxid, ...into];
-      assert.equal((await runHere(args, fakeIo({ HOME: dir }, dir))).code, code, option);
+      assert.equal((await restore(option, zxid)).code, code, option);
     }
     await zk.sync();
     assert.equal((await zk.children(`${TOP}/queue`)).length, items.length);
+  }));
+
+it("a consumer before the accident makes the restore ask for the right state", () =>
+  besideEnsemble(async ({ dir, ensemble, zk, names, backingUp }) => {
+    await backingUp(async () => {
+      const [taken, item] = await fill(zk);
+      await zk.delete(taken);
+      await using operator = connect(ensemble.connectString);
+      const doomed = [item, `${TOP}/queue`, `${TOP}/worker-1`, `${TOP}/config`, TOP];
+      await operator.transaction(doomed.map((path) => part.delete(path)));
+    });
+    const run = (...args) =>
+      runHere(["restore", "backup", "--path", TOP, ...args], fakeIo({ HOME: dir }, dir));
+    const zxidsIn = (text) => [...text.matchAll(/--before (\w+)/g)].map(([, zxid]) => zxid);
+    const [first, second] = zxidsIn((await run()).out);
+    const sample = page.sample("add --confirm");
+    const [shownFirst, shownSecond] = zxidsIn(sample.command + sample.output);
+    await assertRuns(sample, 4, dir, { ...names, [first]: shownFirst, [second]: shownSecond });
+    assert.deepEqual(await zk.children("/prod"), []);
+    assert.equal(
+      (await run("--before", second, "--into", ensemble.connectString, "--confirm")).code,
+      0,
+    );
+    await zk.sync();
+    assert.deepEqual(await zk.children(`${TOP}/queue`), ["item-0000000001"]);
   }));
 
 it("an accident in a gap is not found, but the state before the gap undoes it", () =>

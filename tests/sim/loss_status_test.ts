@@ -71,7 +71,7 @@ it("a doubt, and a folder without a readable record, are notes", () =>
     }
     assert.match(
       command,
-      /^zkpeer restore \S+history-1 --to 0x1\w+ --path \/ --into 10.0.0.1:2181$/,
+      /^zkpeer restore \S+history-1 --to 0x1\w+ --path \/ --confirm --into 10.0.0.1:2181$/,
     );
   }, Infinity));
 

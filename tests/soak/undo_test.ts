@@ -22,7 +22,7 @@ it("exit code 0 means the whole subtree, wherever the gaps are, under 3,000 seed
   }
 });
 
-it("the first offer brings back all that an accident took, under 1,000 seeds", async () => {
+it("an undo that ends with 0 has all that an accident took, under 1,000 seeds", async () => {
   await using server = await startServer({ settings: ["forceSync=no"] });
   await using zk = connect(server.connectString);
   for (let seed = 1; seed <= 1000; seed++) {

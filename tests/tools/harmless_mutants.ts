@@ -4,7 +4,6 @@
 export const HARMLESS: Readonly<Record<string, string>> = {
   "backup/state.ts: toZxid !== null → true":
     "the next comparison takes null for 0, and no zxid of a tree is below 0",
-  "backup/deletions.ts: () => false → () => undefined": "Runs.read only tests the result",
   "backup/fuzziness.ts: default: return false; → default:": "the callers only test the result",
   "capture/incidents/applications/registrations.ts: host !== null → true":
     "null is no key of #dropped, and does not equal an old host that is known",

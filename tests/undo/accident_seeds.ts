@@ -1,5 +1,5 @@
-// Generates an accident in a live subtree, takes the finder's first offer, and undoes it in a real
-// server. The judge is a plain set of paths, which it copies just before the first deletion.
+// Generates an accident in a live subtree, follows each offer of the finder, and undoes it in a real
+// server. The judge is a plain model that knows which sessions were the operator's.
 
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
@@ -24,6 +24,11 @@ const isIn = (path: string, top: string) => path === top || path.startsWith(`${t
 class Site {
   txns = [];
   znodes = new Map();
+  /** The lasting znodes after each transaction, and those that the operator or the consumer took. */
+  states = new Map();
+  doomed = new Set();
+  consumed = new Set();
+  isQuiet = false;
   time = 1_800_000_000_000;
   #tree = treeAfter([]);
   #sessions = 10n;
@@ -34,6 +39,7 @@ class Site {
 
   commit(part, session) {
     const zxid = (1n << 32n) + BigInt(this.txns.length + 1);
+    this.states.set(zxid - 1n, new Set(this.lasting()));
     const txn = parts.txnOf(part, { zxid, time: BigInt(++this.time), session });
     this.#tree.apply(txn, false);
     const digest = { version: DIGEST_VERSION, treeDigest: this.#tree.digest() };
@@ -65,7 +71,13 @@ class Site {
       return false;
     }
     this.commit(paths.length > 1 ? parts.multiPart(...deletions) : deletions[0], session);
-    for (const path of paths) this.znodes.delete(path);
+    for (const path of paths) {
+      if (session > LOCKER && isIn(path, TOP) && this.znodes.get(path) === 0n) {
+        this.doomed.add(path);
+      }
+      if (session === CONSUMER) this.consumed.add(path);
+      this.znodes.delete(path);
+    }
     return true;
   }
 
@@ -88,6 +100,7 @@ class Site {
       if (first !== undefined) this.delete([first], session);
     };
     for (; steps > 0; steps--) {
+      // The first three change the queue.
       this.random.pick([
         () => this.create(`${TOP}/queue/item-#`),
         () => takeFirst(`${TOP}/queue`, CONSUMER),
@@ -96,7 +109,7 @@ class Site {
         () => takeFirst(`${TOP}/lock`, LOCKER),
         () => this.create(`${TOP}/ids/worker-#-up`, PRODUCER, true),
         () => this.znodes.has(TOP) && this.commit(parts.setDataPart(TOP, null, 1), PRODUCER),
-      ])();
+      ].slice(this.isQuiet ? 3 : 0))();
     }
   }
 
@@ -110,6 +123,16 @@ class Site {
     }
     this.commit({ type: OpCode.closeSession, body: { kind: "closeSession", paths: [] } }, session);
   }
+
+  /** As kazoo's: it lists each znode when it gets there, and stops at one that has a new child. */
+  *deleteRecursively(top: string, session = this.open()) {
+    for (const child of this.below(top).filter((path) => parentOf(path) === top)) {
+      if (!(yield* this.deleteRecursively(child, session))) return false;
+    }
+    if (this.znodes.has(top) && !this.delete([top], session)) return false;
+    yield;
+    return true;
+  }
 }
 
 /** What happened long before the accident. It ends with a filled subtree. */
@@ -122,7 +145,7 @@ function past(site: Site, random: Seeded): void {
   }
   site.fill("t", { "refilled less": 3, "one topic less": 0 }[kind] ?? 8);
   site.work(10);
-  site.time += kind === "refilled" ? 0 : 24 * HOUR;
+  site.time += kind === "refilled" && !site.isQuiet ? 0 : 24 * HOUR;
 }
 
 /** Each yields after a transaction of the operator, or yields the length of a pause. */
@@ -143,6 +166,17 @@ const ACCIDENTS = {
     while (site.lasting().length > size / 2 && !first.next().done) yield;
     yield random.pick([10_000, 300_000]);
     yield* site.deleteAll(top, batch);
+  },
+  *recursive(site, top, _batch, random) {
+    const first = random.pick([top, `${TOP}/queue`]);
+    for (let tries = 0; tries < 4 && site.znodes.has(first); tries++) {
+      yield* site.deleteRecursively(first);
+      // Producers may fill the queue again before the command is typed again.
+      for (let items = random.pick([0, 1, 15]); items > 0; items--) {
+        site.create(`${TOP}/queue/item-#`);
+      }
+      yield random.pick([2000, 90_000, 3 * HOUR]);
+    }
   },
   *parallel(site, top, batch, random) {
     const topics = site.below(TOP).filter((path) => parentOf(path) === `${TOP}/topics`);
@@ -165,38 +199,59 @@ const ACCIDENTS = {
 
 function generate(random: Seeded) {
   const site = new Site(random);
+  site.isQuiet = random.below(4) === 0;
   past(site, random);
+  site.consumed.clear();
+  const today = site.txns.at(-1).header.zxid;
   site.work(20);
-  const quiet = site.txns.at(-1).header.zxid;
+  const calm = site.txns.at(-1).header.zxid;
   site.work(10);
   const whole = site.lasting();
-  const kind = random.pick(Object.keys(ACCIDENTS));
+  site.doomed.clear();
+  const kinds = [
+    ...Object.keys(ACCIDENTS),
+    "recursive",
+    ...site.isQuiet ? Array(6).fill("plain") : [],
+  ];
+  const kind = random.pick(kinds);
   const top = random.pick([TOP, TOP, "/prod", `${TOP}/topics`]);
   const isCreating = kind !== "plain" && random.below(2) === 0;
-  // The states after each transaction that deleted one of those znodes. A deleteall that stops
-  // after a few items of the queue cannot be told from a consumer, so items do not count here.
+  // The states after each transaction in which the operator deleted a lasting znode.
   const partial = [];
-  let [present, created] = [new Set(whole), 0];
+  let [count, created] = [0, 0];
   for (const pauseMs of ACCIDENTS[kind](site, top, random.pick([1, 3, 10, 1000]), random)) {
-    if ([...present].some((path) => !site.znodes.has(path) && !path.includes("/item-"))) {
-      partial.push(site.txns.at(-1).header.zxid);
-    }
+    if (site.doomed.size > count) partial.push(site.txns.at(-1).header.zxid);
+    count = site.doomed.size;
     site.work(random.below(pauseMs ? 6 : 2));
     // The application creates znodes, but fewer than the operator deletes.
     if (isCreating && created + 1 < partial.length && random.below(pauseMs ? 1 : 8) === 0) {
       site.create(`${TOP}/ids/broker${created++}`);
     }
     site.time += pauseMs ?? random.below(20);
-    present = new Set(whole.filter((path) => site.znodes.has(path)));
   }
   site.work(10);
-  return { txns: site.txns, whole, kind, quiet, partial };
+  site.open();
+  const { txns, states, consumed, doomed, isQuiet } = site;
+  return {
+    txns,
+    states,
+    consumed,
+    doomed: [...doomed],
+    whole,
+    kind,
+    today,
+    calm,
+    partial,
+    isQuiet,
+  };
 }
 
 /** What was wrong, and whether the first offer ended with 0. The undo goes below `/SEED`. */
 export async function undoOfAccident(seed: number, zk, server: string) {
   const random = new Seeded(seed);
-  const { txns, whole, kind, quiet, partial } = generate(random);
+  const { txns, states, consumed, doomed, whole, kind, today, calm, partial, isQuiet } = generate(
+    random,
+  );
   const dir = fs.mkdtempSync(join(tmpdir(), "zkpeer-accidents-"));
   const run = async (more: string) => {
     const line = `restore saved --path ${TOP} ${more}`.trim();
@@ -209,28 +264,42 @@ export async function undoOfAccident(seed: number, zk, server: string) {
     await zk.create(`/${seed}`);
     const into = `--into ${server}/${seed} --skip-counters`;
     const found = await run("");
-    const offer = /--before \w+/.exec(found.text)?.[0];
-    if (!found.text.includes(`had ${whole.length} znodes in that state`)) wrong.push(found.text);
-
-    const calm = await run(`--to ${hex(quiet)} ${into} --dry-run`);
-    if (calm.code !== 0) wrong.push(calm.text);
-    if (partial.length > 1) {
-      const { code, text } = await run(
-        `--to ${hex(random.pick(partial.slice(0, -1)))} ${into} --dry-run`,
-      );
-      if (code !== 4 || !text.includes(`${whole.length}: use ${offer}`)) {
-        wrong.push(text);
-      }
+    const offers = [...found.text.matchAll(/--before (\w+)/g)].map(([, zxid]) => BigInt(zxid) - 1n);
+    const has = (zxid, paths) => paths.every((path) => states.get(zxid).has(path));
+    if (doomed.length === 0) return { wrong, isRestored: false };
+    if (!found.text.includes(`had ${states.get(offers[0]).size} znodes in that state`)) {
+      wrong.push(found.text);
     }
 
-    const { code, text } = await run(`${offer} ${into}`);
-    const stats = await Promise.all(whole.map((path) => zk.exists(`/${seed}${path}`)));
-    const lacking = whole.filter((_, at) => stats[at] === null);
-    if (lacking.length > 0) wrong.push(`${text}lacks ${lacking}`);
-    // Only znodes that were created during the accident, and lost in it, allow a doubt.
-    const mayDoubt = kind !== "plain" && /not confirmed: .* that clients created/.test(text);
-    if (code !== 0 && !mayDoubt) wrong.push(text);
-    return { wrong, isRestored: code === 0 };
+    // Exit code 0 has no excuse. The offers for what happened days ago are not about this accident.
+    const recent = offers.filter((zxid) => zxid >= today);
+    const codes = new Map();
+    for (const zxid of new Set([offers[0], ...recent, random.pick(partial)])) {
+      const { code, text } = await run(`--to ${hex(zxid)} ${into} --dry-run`);
+      const isLate = !states.get(zxid).has(TOP);
+      const hasTaken = [...states.get(zxid)].some((path) => consumed.has(path));
+      const isRight = has(zxid, doomed) && !hasTaken;
+      if (isLate ? code !== 2 : code === 0 ? !isRight : code !== 4) wrong.push(text);
+      const size = `this state has ${states.get(zxid).size} znode`;
+      if (code === 4 && !text.includes(size)) wrong.push(text);
+      for (const [, other, size] of text.matchAll(/--before (\w+) has (\d+)/g)) {
+        if (states.get(BigInt(other) - 1n).size !== Number(size)) wrong.push(text);
+      }
+      codes.set(zxid, code);
+    }
+    if (isQuiet && kind === "plain") {
+      const { code, text } = await run(`--to ${hex(calm)} ${into} --dry-run`);
+      if (code !== 0 || codes.get(offers[0]) !== 0) wrong.push(text, found.text);
+    }
+
+    // One offer has all that the accident took from the subtree as it was before.
+    const taken = doomed.filter((path) => whole.includes(path));
+    const best = offers.find((zxid) => has(zxid, taken));
+    if (best === undefined) return { wrong: [...wrong, `no offer is whole: ${found.text}`] };
+    const { code, text } = await run(`--to ${hex(best)} ${into} --confirm`);
+    const stats = await Promise.all(taken.map((path) => zk.exists(`/${seed}${path}`)));
+    if (code !== 0 || stats.includes(null)) wrong.push(text);
+    return { wrong, isRestored: codes.get(offers[0]) === 0 };
   } finally {
     fs.rmSync(dir, { recursive: true });
   }

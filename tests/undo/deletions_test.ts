@@ -64,19 +64,31 @@ for (const [seed, batch] of [1, 1, 7, 50, 120].entries()) {
 
       const found = await run("restore live --path /app");
       const told = `session ${hex(operator.sessionId)} deleted ${doomed.length} znodes`;
-      assert.match(found, new RegExp(`^0 the last run .* ${told}, such as /app/queue, .*\n`));
-      assert.match(found.split("\n")[1], new RegExp(`--before ${hex(zxids[0])}$`));
-      assert.match(found, /a later run .* consumer or a lock\n/);
+      const offer = `the state before that session: --before ${hex(zxids[0])}`;
+      assert.match(
+        found,
+        new RegExp(`^0 .* ${told}, such as /app/queue, [^\n]*\n[^\n]*\n +${offer}\n`, "s"),
+      );
       assert.match(await restore(""), /^2 the last run .*no znode was changed/s);
 
-      assert.match(await restore(`--to ${consumed - 2n} --overwrite --dry-run`), /^0 /);
-      assert.match(await restore(`--to ${zxids.at(-1)} --dry-run`), /note: shortly before/);
+      // The consumer's items must not come back unasked.
+      const early = new RegExp(
+        `^4 .*\nnot confirmed: no znode was .* --before ${hex(zxids[0])} has`,
+        "s",
+      );
+      assert.match(await restore(`--to ${consumed - 2n} --overwrite`), early);
+      assert.equal(await app.exists("/app/queue"), null);
+      assert.match(
+        await restore(`--to ${zxids.at(-1)} --dry-run`),
+        /^4 .*may belong to the accident/s,
+      );
       const middle = zxids[1 + random.below(zxids.length - 1)];
       assert.match(
         await restore(`--before ${middle} --overwrite`),
-        new RegExp(`^4 .*\nnot restored: .*middle of a run.* --before ${hex(zxids[0])}\n`, "s"),
+        /^4 .*\nnot confirmed: .*this state has \d+ znodes?, --before \w+ has \d+.*--confirm\n/s,
       );
-      assert.match(await restore(`--before ${zxids[0]} --overwrite`), /^0 .*\nrestored: \/app/s);
+      const confirmed = await restore(`--before ${zxids[0]} --overwrite --confirm`);
+      assert.match(confirmed, /^0 .*\nrestored: \/app/s);
       assert.equal((await app.children("/app/queue")).length, items.length);
     } finally {
       rmSync(dir, { recursive: true });
@@ -101,8 +113,12 @@ it("the finder tells an accident from the deletions of a worker just before it",
     const found = await run("restore live --path /app");
     assert.match(found, /that state lacks 1 write that this subtree got during the run\n/);
     const [, hint] = /the state before that session: (.*)/.exec(found);
-    const undone = await run(`restore live ${hint} --path /app --into ${server.connectString}`);
-    assert.match(undone, /^4 .*\nnot restored: .*it has 4 znodes, .* has 5: use --before/s);
+    const line = `restore live ${hint} --path /app --into ${server.connectString}`;
+    assert.match(
+      await run(line),
+      /^4 .*\nnot confirmed: .*state has 4 znodes, --before \w+ has 5/s,
+    );
+    assert.match(await run(`${line} --confirm`), /^0 /);
     assert.deepEqual((await worker.children("/app")).sort(), ["b", "c", "d"]);
     assert.equal(new TextDecoder().decode((await worker.get("/app")).data), "new");
   } finally {
@@ -154,10 +170,13 @@ for (let seed = 0; seed < 6; seed++) {
       const hints = all.filter((hint) => hint !== whole);
       assert.equal(hints.length, began === "in" ? 1 : 2);
       for (const hint of hints) {
-        assert.match(await run(`restore ${hint} ${into} --dry-run`), /^4 .*warning: .*may be in/s);
+        assert.match(
+          await run(`restore ${hint} ${into} --dry-run`),
+          /^4 .*warning: this state (may lack|lacks)/s,
+        );
         assert.match(
           await run(`restore ${hint} ${into} --overwrite`),
-          /^4 .*\nnot confirmed: .*middle of a/s,
+          /^4 .*\nnot confirmed: .*add --confirm/s,
         );
       }
       assert.match(await run(`restore ${whole} ${into} --overwrite`), /^0 .*\nrestored: \/app/s);

@@ -42,7 +42,7 @@ function ensemble(random: Seeded) {
   const filled = txns.length;
   commit(deletePart("/app/0/old"));
   work();
-  time += 3_600_000;
+  time += 25 * 3_600_000;
   rest();
   const style = random.pick(["one session", "a session each", "beside a producer"]);
   if (style !== "beside a producer") doomed.splice(5, 0, "/app/0");
@@ -99,16 +99,17 @@ export async function undoWithGaps(seed: number, server: string): Promise<string
     return { code, text: `${line}: ${code}\n${out}${err}` };
   };
   const wrong = [];
-  /** Whether the undo brings all back, with exit code 0. */
+  /** Whether the undo brings all back, with exit code 0 when it is confirmed. */
   const undo = async (state: string, mayDoubt = true): Promise<boolean> => {
-    const { code, text } = await run(`restore ${state} --path /app --into ${server} --dry-run`);
+    const line = `restore ${state} --path /app --into ${server} --dry-run`;
+    const { code, text } = await run(line);
     const zxid = BigInt(/^from: (\w+)/m.exec(text)?.[1] ?? -1);
     const isWhole = zxid >= zxidOf(txns[filled]) && zxid < zxidOf(txns[first]);
-    const isPart = zxid >= zxidOf(txns[first]) && zxid < zxidOf(txns[last]);
+    const isPart = zxid >= zxidOf(txns[first]) && zxid <= zxidOf(txns[last]);
     if (zxid < 0n || (isPart && code !== 4) || (isWhole && code !== 0 && !mayDoubt)) {
       wrong.push(text);
     }
-    return isWhole && code === 0;
+    return isWhole && (code === 0 || (await run(`${line} --confirm`)).code === 0);
   };
   try {
     const states = new Map();
@@ -119,10 +120,10 @@ export async function undoWithGaps(seed: number, server: string): Promise<string
       const logged = txns.slice(Math.max(from, filled), to).map(zxidOf);
       const zxids = logged.length > 0 ? [logged[0], random.pick(logged), logged.at(-1)] : [];
       if (from > 0) zxids.push(zxidOf(txns[from]) - 1n);
-      // Deletions within 5 s of a gap allow a doubt, and so does another gap within a minute.
-      const msTo = (at) => timeOf(txns[at]) - timeOf(txns[from]);
-      const mayDoubt = from > 0 && (first < to ? msTo(first) <= 5000 : msTo(to - 1) <= 60_000);
-      for (const zxid of zxids) states.set(`${folder} --to ${hex(zxid)}`, mayDoubt);
+      // A gap allows a doubt, and so do a deletion of the same day and a loop of sessions.
+      const mayDoubt = (zxid) =>
+        from > 0 || zxid < zxidOf(txns[filled + 2]) || zxid === zxidOf(txns[first - 1]);
+      for (const zxid of zxids) states.set(`${folder} --to ${hex(zxid)}`, mayDoubt(zxid));
     }
     for (const [state, mayDoubt] of states) await undo(state, mayDoubt);
     const { text } = await run("restore saved --path /app");

@@ -80,6 +80,7 @@ export async function undoInJava(version: string, items: number, kills: number):
       backup,
       "--before",
       zxid,
+      "--confirm", // a consumer has taken items just before
       "--path",
       TOP,
       "--into",

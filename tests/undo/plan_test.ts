@@ -33,7 +33,7 @@ describe("the saved subtree", () => {
       ["/a/ttl", false, { ttlMs: 5 }, 0],
       ["/a/zookeeper", false, { container: false }, 0],
     ]);
-    assert.equal(ephemerals, 1);
+    assert.equal(ephemerals.size, 1);
     const tops = subtreeOf(tree, "/", false).znodes.filter(({ depth }) => depth === 1);
     assert.deepEqual(tops.map(({ path, counter }) => [path, counter]), [["/a", 0], [
       "/zookeepers",
@@ -43,7 +43,7 @@ describe("the saved subtree", () => {
 
   it("knows whether its own last change was a deletion", () => {
     const script = filled();
-    const last = (top) => subtreeOf(script.tree, top, true).lastDeletion;
+    const last = (top) => subtreeOf(script.tree, top, true).deletions.at(-1) ?? null;
     assert.equal(last("/a"), null);
     script.apply(deletePart("/a/ttl"));
     assert.deepEqual([last("/a"), last("/a/box")], [script.zxid, null]);
@@ -179,11 +179,13 @@ describe("a plan", () => {
     check({ "/a": ["settled"], [ITEM]: gone, [`${ITEM}/part`]: gone }, "");
   });
 
-  it("warns before an overwrite of an item, which may be a new one with the same number", () => {
+  it("keeps a new item that has the number of a saved one, but overwrites the saved one", () => {
     for (const overwrites of [false, true]) {
-      const { plan } = sceneOf({ "/a": ["data"], [ITEM]: ["data"] }, overwrites);
-      assert.match(planLines(plan, 0, false).join(""), RegExp(`destroys 1 znode [^/]*${ITEM}$`));
+      const { plan } = sceneOf({ "/a": ["data"], [ITEM]: ["data anew"] }, overwrites);
+      assert.match(planLines(plan, 0, false).join(""), RegExp(`keep 1 znode [^/]*${ITEM}$`));
+      assert.ok(plan.sets.every(({ saved }) => saved.path !== ITEM));
     }
+    assert.equal(sceneOf({ "/a": ["same"], [ITEM]: ["data"] }, true).plan.sets.length, 1);
   });
 
   it("is shown with each kind of znode, and the largest raise first", () => {

@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { ZkError } from "../../lib/client/errors.ts";
 import { OPEN_ACL } from "../../lib/client/values.ts";
+import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { holdAcl } from "../../lib/undo/hold.ts";
 import { verdictOf } from "../../lib/undo/outcome.ts";
 import { simulated } from "../client/sim_clients.ts";
@@ -77,6 +79,39 @@ describe("an undo", () => {
     assert.deepEqual(reasons(outcome), [`consumed ${ITEM}`]);
     assert.equal(verdictOf(outcome.differences), "restored");
   });
+
+  // What else happens while the answer to its multi is lost, and what the undo then says.
+  const LOST_ANSWERS = {
+    "a consumer takes one item": [true, (app) => app.delete(ITEM), [`consumed ${ITEM}`]],
+    "consumers take all": [
+      true,
+      (app) => Promise.all([ITEM, "/app/config"].map((path) => app.delete(path))),
+      ["unanswered /app/config", `unanswered ${ITEM}`],
+    ],
+    "the multi was lost too": [false, () => {}, []],
+    "the multi was lost, and a lock was taken": [
+      false,
+      async (app) => app.delete(await app.create("/app/lock")),
+      [],
+    ],
+  };
+  for (const [what, [isApplied, meanwhile, expected]] of Object.entries(LOST_ANSWERS)) {
+    story(`creates no znode twice after a lost answer: ${what}`, async (sim, app, znodes) => {
+      await Promise.all([ITEM, "/app/config"].map((path) => app.delete(path)));
+      const zk = sim.client();
+      const real = zk.transaction.bind(zk);
+      zk.transaction = async (parts) => {
+        if (!parts.some(({ record }) => record.path === ITEM)) return await real(parts);
+        zk.transaction = real;
+        if (isApplied) await real(parts);
+        await meanwhile(app);
+        throw new ZkError(ErrorCode.CONNECTIONLOSS, null);
+      };
+      assert.deepEqual(reasons(await undoWith(zk, znodes)), expected);
+      await app.sync();
+      assert.equal((await app.children("/app")).length, 2 - expected.length);
+    });
+  }
 
   story("notices that the accident goes on", async (sim, app, znodes) => {
     await app.deleteTree("/app");

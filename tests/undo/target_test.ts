@@ -124,6 +124,25 @@ for (const [title, prepare] of Object.entries(FOREIGN)) {
 }
 
 story(
+  "--overwrite replaces the data of another ensemble only if that is confirmed",
+  1,
+  async (t) => {
+    await t.other.create(PATHS[1], "theirs", { parents: true });
+    for (const dry of [["--dry-run"], []]) {
+      const { code, err } = await t.restore(PATHS[1], t.foreign, "--overwrite", ...dry);
+      assert.equal(code, 2);
+      assert.match(err, /would replace 1 znode .* add --other-ensemble\nno znode was changed/);
+    }
+    assert.deepEqual([await t.other.getText(PATHS[1]), await t.other.children(PATHS[1])], [
+      "theirs",
+      [],
+    ]);
+    assert.equal((await t.restore(PATHS[1], t.foreign, "--overwrite", "--other-ensemble")).code, 0);
+    assert.equal(await t.other.getText(PATHS[1]), "v");
+  },
+);
+
+story(
   "parents that an application has created again do not make another ensemble",
   0,
   async (t) => {

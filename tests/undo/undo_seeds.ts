@@ -37,6 +37,10 @@ class UndoRun {
   wrong = [];
   /** What consumers have deleted, or may have: path and data. */
   #taken = new Set();
+  /** Where each run of the restore began, and the items of each run that a consumer took. */
+  #starts = [];
+  #takenOfRuns = new Set();
+  #wasUnanswered = false;
   /** What producers were told that they have created. */
   #produced = new Map();
   #isOver = false;
@@ -86,6 +90,7 @@ class UndoRun {
     let verdict = null;
     for (let run = 0; verdict === null && run < RUNS_MAX; run++) {
       if (run > 0) zk = await this.#owner();
+      this.#starts.push(leader.peer.tree.lastZxid);
       verdict = await this.#restore(zk, znodes, run < this.kills);
     }
     await sim.sleep(300);
@@ -123,7 +128,9 @@ class UndoRun {
     // A lost password must not leave anything locked either.
     const password = random.pick(["pw", "pw", "other"]);
     try {
-      return verdictOf((await undoWith(zk, znodes, { password: () => password })).differences);
+      const { differences } = await undoWith(zk, znodes, { password: () => password });
+      this.#wasUnanswered = differences.some(({ why }) => why === "unanswered");
+      return verdictOf(differences);
     } catch (error) {
       if (!isZkError(error, ...PASSING_ERRORS)) throw error;
       return null;
@@ -152,11 +159,15 @@ class UndoRun {
     const [name] = (await zk.children(QUEUE)).sort();
     if (name === undefined) return;
     const path = `${QUEUE}/${name}`;
-    const item = `${path} ${await zk.getText(path)}`;
+    const { data, stat: { czxid } } = await zk.get(path);
+    const item = `${path} ${textOf(data)}`;
     await zk.delete(path).catch((error) => {
       if (isZkError(error, ...PASSING_ERRORS)) this.#taken.add(item);
       throw error;
     });
+    const ofRun = `${item.trim()} of run ${this.#starts.findLastIndex((zxid) => zxid < czxid)}`;
+    if (this.#takenOfRuns.has(ofRun)) this.wrong.push(`${ofRun} was taken twice`);
+    this.#takenOfRuns.add(ofRun);
     this.#taken.add(item);
   }
 
@@ -172,7 +183,9 @@ class UndoRun {
         (node !== undefined && textOf(tree.dataOf(node)) === data);
     };
     if (verdict === null) this.wrong.push("no run has finished");
-    if (verdict !== "restored" && !this.remakes) this.wrong.push(`${verdict} without a cause`);
+    if (verdict !== "restored" && !this.remakes && !this.#wasUnanswered) {
+      this.wrong.push(`${verdict} without a cause`);
+    }
     for (const { path, data, acl } of znodes) {
       const node = tree.get(path);
       const now = node === undefined ? acl : tree.aclShown(node);

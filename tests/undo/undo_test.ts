@@ -53,7 +53,10 @@ function story(
       fs.cpSync(join(dir, "live"), join(dir, "backup"), { recursive: true });
       const zxid = BigInt(accidentIn(await run("inspect log backup")) ?? "no accident");
       const restore = (more = "") =>
-        run(`restore backup --before ${zxid} --path ${TOP} --into ${server.connectString} ${more}`);
+        // A consumer has taken items just before the accident.
+        run(
+          `restore backup --before ${zxid} --confirm --path ${TOP} --into ${server.connectString} ${more}`,
+        );
       /** Ends a restore without any cleanup after so many writes. False if it finishes before. */
       const dieAfter = async (writes: number, overwrites = false): Promise<boolean> => {
         const { signal } = new AbortController();
@@ -194,6 +197,47 @@ story("restore writes below a root path, and can skip the counters", async (t) =
   assert.equal(await zk.exists("/prod"), null);
 });
 
+it("the last line names the ephemerals of live sessions, and the versions that begin again", async () => {
+  const dir = fs.mkdtempSync(join(tmpdir(), "zkpeer-undo-"));
+  await using server = await startServer({ dataDir: join(dir, "live"), settings: SETTINGS });
+  const open = () => connect(server.connectString);
+  const clients = { lost: open(), ended: open(), left: open(), back: open() };
+  await using operator = open();
+  for (const [name, zk] of Object.entries(clients)) {
+    await zk.create(`/registry/${name}`, null, { parents: true, ephemeral: true });
+  }
+  const { mzxid } = await operator.set("/registry", "epoch 1");
+  await clients.left.delete("/registry/left");
+  await operator.deleteTree("/registry");
+  await clients.ended.close();
+  const restore = async (...more) => {
+    const line = `restore live --to ${mzxid} --path /registry --into ${server.connectString}`;
+    const { code, out } = await runHere([...line.split(" "), ...more], fakeIo({ HOME: dir }, dir));
+    assert.equal(code, 0, out);
+    return [
+      out.trimEnd().split("\n").at(-1),
+      [...out.matchAll(/registry\/(\w+) of session/g)].map((m) => m[1]),
+    ];
+  };
+  const rest = (count) =>
+    `; not back: ${count}, whose clients need a restart` +
+    "; not back: the versions of 1 znode, which begin again at 0";
+  const two = rest("2 ephemerals of 2 live sessions");
+  assert.deepEqual(await restore("--dry-run"), [`dry run: no znode was changed${two}`, [
+    "back",
+    "lost",
+  ]]);
+  assert.deepEqual(await restore(), [`restored: /registry${two}`, ["back", "lost"]]);
+  await clients.back.create("/registry/back", null, { ephemeral: true });
+  assert.deepEqual(await restore(), [
+    `restored: /registry${rest("1 ephemeral of 1 live session")}`,
+    ["lost"],
+  ]);
+  await Promise.all(Object.values(clients).map((zk) => zk.close()));
+  await server.stop();
+  fs.rmSync(dir, { recursive: true });
+});
+
 story("restore keeps later writes unless it is told to overwrite them", async (t) => {
   await t.zk.create(`${TOP}/config`, "newer", { parents: true });
   await t.zk.create(`${TOP}/queue/item-`, "new job", { parents: true, sequential: true });
@@ -259,6 +303,8 @@ story("restore names each saved item whose number a new one has taken", async (t
   assert.ok(text.includes(taken), text);
   assert.match(text, /7 znodes that the saved state lacks/);
   assert.match(await t.restore("--dry-run"), /^4 /);
+  assert.match(await t.restore(`--overwrite --auth ${OWNER}`), /^4 .*name of a saved item/s);
+  for (const n of [0, 1]) assert.equal(await t.zk.getText(itemPath(CONSUMED + n)), "new");
 });
 
 story("restore does not trust a znode that a lock may have made as a container", async (t) => {
@@ -284,7 +330,8 @@ story("restore finds a loop that has a session for each deletion", async (t) => 
     await using zk = connect(t.servers);
     await zk.delete(`${TOP}/${name}`);
   }
-  assert.match(await t.run(`restore live --path ${TOP}`), /^0 the last .* and others deleted 2 /);
+  const steps = /^0 the last .* and others .*then .* 1 znode, such as \S+config.*then .*notice/s;
+  assert.match(await t.run(`restore live --path ${TOP}`), steps);
 });
 
 story("restore names a parent that has lost its access list", async (t) => {

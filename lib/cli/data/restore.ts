@@ -77,8 +77,8 @@ subtree. It deletes no znode. If it is interrupted, run the same command again.
 
 Exit codes: 0 done; 1 SOURCE is damaged, or --into did not finish; 2 wrong arguments, missing
 rights, or a state that SOURCE does not have; 3 the new data directory has data or a server;
-4 --into did its writes, but znodes differ or cannot be compared, or the state may be in the middle
-of the accident; 5 the ensemble has or may have lost data, and nobody has accepted that; 10 disk.`,
+4 after --into, znodes differ or cannot be compared, or the logs allow another state and --confirm
+is missing; 5 the ensemble has or may have lost data, and nobody has accepted that; 10 disk.`,
   run(options, io, [source]) {
     if (source === undefined) {
       throw new Refusal("name a backup, a data directory, a zoo.cfg or a snapshot");

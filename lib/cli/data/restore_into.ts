@@ -2,6 +2,7 @@
 // lib/undo does the work.
 
 import type { Target as Moment } from "../../backup/contents.ts";
+import { stillOwned } from "../../backup/live_owners.ts";
 import type { Lookup, State } from "../../backup/state.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { hex } from "../../base/ids.ts";
@@ -17,12 +18,12 @@ import { type Difference, verdictOf, type Why } from "../../undo/outcome.ts";
 import type { Plan } from "../../undo/plan.ts";
 import { isReserved, subtreeOf } from "../../undo/saved.ts";
 import { type Outcome, undo } from "../../undo/undo.ts";
-import { differenceLines, planLines } from "../../undo/words.ts";
+import { differenceLines, leftOut, planLines } from "../../undo/words.ts";
 import type { CliIo } from "../frame/io.ts";
 import { type Options, Refusal, type Values } from "../frame/options.ts";
 import { ACCESS_OPTIONS, remoteWithFlags, targetNamed } from "../frame/target.ts";
 import { ownPassword } from "../frame/own_password.ts";
-import { doubtOf } from "./accident.ts";
+import { doubtOf, fromLogs } from "./accident.ts";
 import type { Working } from "../frame/progress.ts";
 import { hasHistories, stateText, ZNODE_PATH } from "./states.ts";
 
@@ -39,6 +40,11 @@ export const INTO_OPTIONS = {
   },
   "dry-run": { needs: "into", help: "show the plan and check the rights, but change no znode" },
   overwrite: { needs: "into", help: "also replace the data and access lists of existing znodes" },
+  confirm: { needs: "into", help: "this is the right state, although the logs allow another" },
+  "other-ensemble": {
+    needs: "overwrite",
+    help: "overwrite also in another ensemble than the saved one",
+  },
   "skip-counters": { needs: "into", help: "do not raise sequence counters to their saved values" },
   "repeat-chroot": {
     needs: "into",
@@ -93,39 +99,50 @@ export async function restoreInto(
   const { name, path, target } = destination;
   const root = new PathRoot(target.root);
   const real = (path: string): string => root.outer(path);
-  const { "dry-run": isDry, overwrite: overwrites, verbose } = options;
+  const { overwrite: overwrites, verbose } = options;
   const subtree = subtreeOf(state.tree, path, !options["skip-counters"]);
   const { znodes, ephemerals } = subtree;
-  const doubt = await doubtOf(state, path, subtree, io);
-  const atBest = doubt?.verdict ?? "restored";
+  const doubt = options.confirm ? null : await doubtOf(state, path, subtree, io);
+  // A second run can add what this state lacks, but none takes back what it has too much.
+  const isDry = options["dry-run"] || doubt?.mayBeEarly === true;
   const password = (): string => options["own-password"] || ownPassword(io, isDry);
   const say = (line: string): void => io.stderr.write(`${readable(line)}\n`);
   const print = (title: string, lines: readonly string[] = []): void =>
     io.stdout.write([title, ...lines].map((line) => `${readable(line)}\n`).join("  "));
   let isPlanned = false;
   let elsewhere: string[] = [];
+  let mayOverwrite = true;
   const planned = (plan: Plan): void => {
+    if (!mayOverwrite && plan.existing.overwritten.length > 0) throw foreignData(name, plan);
     if (!isPlanned) io.stdout.write(`from: ${stateText(state)}`);
     const title = isPlanned
       ? "plan for the rest:"
       : `${[`plan for ${real(path)} in ${name}`, ...elsewhere].join("; ")}:`;
-    print(title, planLines(plan, ephemerals, verbose, real));
-    if (!isPlanned && doubt !== null) {
-      say(`${atBest === "restored" ? "note" : "warning"}: ${doubt.text}`);
-    }
+    print(title, planLines(plan, ephemerals.size, verbose, real));
+    if (!isPlanned) { for (const reason of doubt?.reasons ?? []) say(`warning: ${reason}`); }
     isPlanned = true;
   };
   const interrupted = (why: string): Promise<void> => {
     say(`comparing again after ${why}`);
     return pause(target, ROUND_PAUSE_MS);
   };
-  const report = ({ plan, differences, unlisted }: Outcome): number => {
-    const { kept, unknown, doubtful } = plan.existing;
-    const remarks = [...doubt?.sum ? [doubt.sum] : [], ...elsewhere];
+  const report = ({ plan, differences, unlisted, restarted, orphans }: Outcome): number => {
+    const { kept, items, unknown, doubtful } = plan.existing;
+    const remarks = [...elsewhere, ...doubt === null ? [] : [doubt.sum]];
+    const left = leftOut(
+      orphans.map(([path, id]) => [real(path), id]),
+      restarted.map(({ path }) => real(path)),
+      verbose,
+    );
+    const ends = (...sums: string[]): void => {
+      if (doubt?.mayBeEarly) return print([...sums, ...remarks].join("; "));
+      if (left.lines.length > 0) print("not back:", left.lines);
+      print([...sums, ...left.sums, ...remarks].join("; "));
+    };
     if (isDry) {
       if (unknown.length > 0) say(UNKNOWN_WARNING);
-      print(["dry run: no znode was changed", ...remarks].join("; "));
-      const isWhole = atBest === "restored" && kept.length + unknown.length + doubtful.length === 0;
+      ends(`${options["dry-run"] ? "dry run" : "not confirmed"}: no znode was changed`);
+      const isWhole = doubt === null && [kept, items, unknown, doubtful].flat().length === 0;
       return isWhole ? 0 : EXIT_NOT_BACK;
     }
     const named = differences.map(({ why, path }) => ({ why, path: real(path) }));
@@ -138,8 +155,8 @@ export async function restoreInto(
     if (differences.some(({ why }) => why === "unreadable")) say(UNKNOWN_WARNING);
     print(`compared with the saved state:${lines.length > 0 ? "" : " no difference"}`, lines);
     const found = verdictOf(differences);
-    const verdict = atBest === "not restored" || found === "restored" ? atBest : found;
-    print([`${verdict}: ${real(path)}`, ...sumsOf(differences), ...remarks].join("; "));
+    const verdict = found === "restored" && doubt !== null ? "not confirmed" : found;
+    ends(`${verdict}: ${real(path)}`, ...sumsOf(differences));
     return verdict === "restored" ? 0 : EXIT_NOT_BACK;
   };
   progress(`connecting to ${readable(name)}`);
@@ -153,7 +170,11 @@ export async function restoreInto(
     );
     if (repeatsRoot && !options["repeat-chroot"]) throw repeatedRoot(state, destination, options);
     elsewhere = elsewhereText(origin, path, real(path));
-    const settings = { overwrites, isDry, password, progress, planned, interrupted };
+    mayOverwrite = origin !== "other" || options["other-ensemble"];
+    // A copy in another place is of no concern to the owners of the saved ephemerals.
+    const owners = elsewhere.length > 0 ? new Map() : ephemerals;
+    const owned = await fromLogs(io, (disk) => stillOwned(disk, state, owners)) ?? [];
+    const settings = { overwrites, isDry, owned, password, progress, planned, interrupted };
     return await inSession(
       target,
       target.root,
@@ -202,6 +223,14 @@ function elsewhereText(origin: Origin, saved: string, real: string): string[] {
   ];
 }
 
+function foreignData(name: string, { existing: { overwritten } }: Plan): Fault {
+  const claim = `--overwrite would replace ${znodesText(overwritten.length)} in ${name}, such as ` +
+    `${
+      overwritten[0].path
+    }, but that is another ensemble than the saved one, or it has lost its data`;
+  return new Fault("CONFIG", claim, { hint: "check --into; if it is right, add --other-ensemble" });
+}
+
 /** The command has no logins, because they would print passwords. */
 function repeatedRoot(
   { point, history, ranges }: Lookup & State,
@@ -209,7 +238,7 @@ function repeatedRoot(
   options: IntoOptions,
 ): Fault {
   const { before, "data-log-dir": logs } = options;
-  const flags = ["dry-run", "overwrite", "skip-counters", "verbose"] as const;
+  const flags = ["dry-run", "overwrite", "confirm", "skip-counters", "verbose"] as const;
   const command = [
     history !== null && hasHistories(ranges) ? history.path : source,
     ...logs === null ? [] : ["--data-log-dir", logs],
@@ -237,8 +266,9 @@ function sumsOf(differences: readonly Difference[]): string[] {
   };
   return [
     ...sum((znodes) => `lacks ${znodes}`, "missing", "deleted"),
+    ...sum((znodes) => `may lack ${znodes}`, "unanswered"),
     ...sum((znodes) => `did not finish ${znodes}`, "held", "counter"),
-    ...sum((znodes) => `kept ${znodes} with other content`, "data", "acl", "ephemeral"),
+    ...sum((znodes) => `kept ${znodes} with other content`, "data", "acl", "ephemeral", "item"),
     ...sum((znodes) => `could not compare ${znodes}`, "unreadable", "unknown", "container"),
     ...sum((znodes) => `kept ${znodes} above it with other content`, "parent"),
   ];

@@ -23,7 +23,7 @@ export interface TreeOptions {
 /** Parents come first. Missing znodes above the top become open ones without data. */
 export function savedOf(exported: readonly Exported[], options: TreeOptions): Saved[] {
   const { top, hasLists, hasCounters } = options;
-  const plain = { kind: {}, czxid: null };
+  const plain = { kind: {}, czxid: null, version: 0 };
   const above: Saved[] = [];
   let way = "/";
   for (const name of top === "/" ? [] : top.slice(1).split("/")) {
