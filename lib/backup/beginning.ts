@@ -40,8 +40,8 @@ export interface Restore {
   readonly newer: Size | null;
   /** The open losses whose good state was restored. */
   readonly recovered: readonly Loss[];
-  /** The open losses that end because a state from before their good one was restored. */
-  readonly givenUp: readonly Loss[];
+  /** The others. They stay open. */
+  readonly open: readonly Loss[];
 }
 
 /** What a verdict needs of the newest saved state that can be rebuilt. */
@@ -84,11 +84,15 @@ export function* beginningSteps(
   const restored = epoch >= skipped ? yield* restoredState(disk, newestFirst, tree, upTo) : null;
   if (restored !== null) {
     const recovered = yield* recoveredOf(disk, earlier, open, tree, upTo);
-    const givenUp = open.filter((loss) =>
-      loss.history.number > restored.history && !recovered.includes(loss)
-    );
+    const rest = open.filter((loss) => !recovered.includes(loss));
     const isOlder = restored.history !== state.history || restored.zxid < newest.written;
-    return { kind: "restore", from: restored, newer: isOlder ? state : null, recovered, givenUp };
+    return {
+      kind: "restore",
+      from: restored,
+      newer: isOlder ? state : null,
+      recovered,
+      open: rest,
+    };
   }
 
   // A tree that only grew from a state after the loss may hide that loss, but has not undone it.

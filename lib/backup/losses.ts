@@ -5,7 +5,6 @@
 //   history-002/loss.json        the ensemble lacked writes of an earlier history
 //   history-002/not-compared     the earlier history was damaged, so a loss would not have shown
 //   history-002/loss-accepted    a person has accepted one of those two
-//   history-003/restored.json    an operator had restored a state of this backup
 //   history-003/recovered.json   the ensemble had the good states of these losses again
 
 import * as z from "zod/mini";
@@ -25,6 +24,7 @@ const LOSS = "loss.json";
 const UNCOMPARED = "not-compared";
 const RECOVERED = "recovered.json";
 const ACCEPTED = "loss-accepted";
+/** Release 1.3.0 wrote this after any restore. It does not show that the data is back. */
 const RESTORED = "restored.json";
 /** In the order in which they may be removed. */
 const MARKS = [LOSS, UNCOMPARED, ACCEPTED, RESTORED, RECOVERED];
@@ -56,8 +56,6 @@ export function openLosses(disk: ReadingDisk, histories: readonly HistoryFolder[
   for (const history of histories) {
     const has = (name: string): boolean => disk.size(join(history.path, name)) !== null;
     if (!MARKS.some(has) || !hasBegun(disk, history)) continue;
-    const from = has(RESTORED) ? read(disk, history, RESTORED, RESTORED_FORM)?.from : undefined;
-    if (from !== undefined) open = open.filter((loss) => numberInName(loss.history) <= from);
     const over = has(RECOVERED) ? read(disk, history, RECOVERED, RECOVERED_FORM)?.losses ?? [] : [];
     open = open.filter((loss) => !over.includes(numberInName(loss.history)));
     if (has(ACCEPTED)) continue;
@@ -73,11 +71,6 @@ export const isAfter = (history: HistoryFolder, loss: Loss): boolean =>
 
 export function recordLoss(disk: Disk, history: HistoryFolder, facts: LossFacts): void {
   write(disk, history, LOSS, { ...facts, good: { ...facts.good, zxid: hex(facts.good.zxid) } });
-}
-
-/** `from` is the number of the history that has the restored state. */
-export function recordRestore(disk: Disk, history: HistoryFolder, from: number): void {
-  write(disk, history, RESTORED, { from });
 }
 
 export function recordUncompared(disk: Disk, history: HistoryFolder): void {
@@ -98,7 +91,6 @@ export const lossFilesOf = (disk: ReadingDisk, { path }: HistoryFolder): string[
   MARKS.map((name) => join(path, name))
     .filter((file) => disk.size(file) !== null);
 
-const RESTORED_FORM = z.object({ from: z.int() });
 const RECOVERED_FORM = z.object({ losses: z.array(z.int()) });
 const LOSS_FORM = z.object({
   good: z.object({

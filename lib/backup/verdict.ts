@@ -9,7 +9,6 @@ import {
   LOSS_TEXT,
   recordLoss,
   recordRecovered,
-  recordRestore,
   recordUncompared,
   UNCOMPARED_TEXT,
 } from "./losses.ts";
@@ -29,7 +28,6 @@ export function recordVerdict(
     recordUncompared(disk, folder);
     noteLoss(ports, backup, { isProven: false, facts: null });
   } else if (beginning.kind === "restore") {
-    recordRestore(disk, folder, beginning.from.history);
     recordRecovered(disk, folder, beginning.recovered);
     noteRestore(ports, backup, beginning);
   } else if (beginning.kind === "return") {
@@ -57,19 +55,20 @@ export function noteLoss(
   });
 }
 
-function noteRestore({ note }: BackupPorts, backup: string, restore: Restore): void {
-  const { from, newer, givenUp } = restore;
+function noteRestore({ note }: BackupPorts, backup: string, { from, newer, open }: Restore): void {
   const pathOf = ({ history }: Size): string => historyFolder(backup, history).path;
-  const warn = (text: string, saved: Size): void =>
-    note("warn", "backup", text, {
-      znodesRestored: from.znodes,
-      znodesSaved: saved.znodes,
-      savedIn: pathOf(saved),
-    });
+  const sizes = (saved?: Size) =>
+    saved && { znodesRestored: from.znodes, znodesSaved: saved.znodes, savedIn: pathOf(saved) };
   note("info", "backup", "the ensemble was restored from this backup", { from: pathOf(from) });
-  if (newer !== null) warn("the restored state is older than the last saved one", newer);
-  for (const { facts } of givenUp) {
-    if (facts === null) continue;
-    warn("the restore ends the alarm of a loss, but is not of its last good state", facts.good);
+  if (newer !== null) {
+    note("warn", "backup", "the restored state is older than the last saved one", sizes(newer));
+  }
+  for (const { facts } of open) {
+    note("error", "backup", "the restored state lacks data from before a loss, which stays open", {
+      ...sizes(facts?.good),
+      hint: `restore the last good state, or run: zkpeer restore ${
+        shellWord(backup)
+      } --accept-loss`,
+    });
   }
 }

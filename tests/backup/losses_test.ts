@@ -167,7 +167,6 @@ function play(seed, seen) {
     saved.set(newest, [...ensemble.writes]);
 
     const event = dice.pick(["gap", "emptied", "old volume", "restore", "right volume"]);
-    let origin = Infinity;
     if (event === "right volume" && open.length > 0) {
       ensemble = new Ensemble(saved.get(dice.pick(open).good));
     }
@@ -181,14 +180,6 @@ function play(seed, seen) {
       const { history, first } = dice.pick(ranges);
       const all = saved.get(history.number);
       const state = dice.oneIn(2) && all.at(-2)?.header.zxid > first.zxid ? all.slice(0, -1) : all;
-      // Several histories may have this state. The newest one undoes the fewest losses.
-      origin = Math.max(
-        ...ranges.filter((range) => {
-          const has = saved.get(range.history.number);
-          const next = has[state.length]?.header.zxid ?? range.last.zxid + 1n;
-          return has[state.length - 1] === state.at(-1) && next > range.first.zxid;
-        }).map((range) => range.history.number),
-      );
       ensemble = new Ensemble(state, epochAfter(site.disk, ranges, 0n));
     }
     site.backup.follow(null);
@@ -213,8 +204,9 @@ function play(seed, seen) {
     open = open.filter(({ good }) => lacks(good));
     if (isBack) seen.add(`back by ${event}`);
     const isLost = lacks(newest) && !isBack;
-    if (event === "restore") open = open.filter(({ after }) => after <= origin);
-    else if (isLost) open.push({ good: newest, after: begun > newest ? begun : number });
+    if (event !== "restore" && isLost) {
+      open.push({ good: newest, after: begun > newest ? begun : number });
+    }
     newest = number;
     seen.add(`${event}, ${Math.min(open.length, 2)} open`);
 
@@ -322,14 +314,26 @@ describe("a backup", () => {
     assert.deepEqual(goodOf(site), []);
   });
 
-  it("warns with both sizes if the restore of an older state ends a loss", () => {
-    const site = new Site();
-    const { writes } = save(site, new Ensemble(), "/a", "/b", "/c");
-    save(site, new Ensemble());
-    save(site, new Ensemble(writes.slice(0, 1), 10_001n));
-    assert.match(site.log.notes(), /^warn: the restore ends the alarm.* 6 8 .*history-001$/m);
-    assert.deepEqual(goodOf(site), []);
-  });
+  for (const isOfRelease of [false, true]) {
+    const by = isOfRelease ? ", which 1.3.0 has recorded" : "";
+    it(`keeps a loss and its good state after the restore of an older one${by}`, () => {
+      const site = new Site();
+      const { writes, tree } = save(site, new Ensemble(), "/a", "/b", "/c");
+      save(site, new Ensemble());
+      save(site, new Ensemble(writes.slice(0, 1), 10_001n), "/new");
+      const record = "/backup/history-003/restored.json";
+      if (isOfRelease) site.disk.put(record, txns.bytes('{\n  "from": 1\n}\n'));
+      assert.match(site.log.notes(), /^error: the restored state lacks .* 6 8 .*--accept-loss/m);
+      site.wait(3);
+      assert.deepEqual(goodOf(site), [1]);
+      assert.equal(site.rebuild(1, null).digest(), tree.digest());
+      save(site, new Ensemble(writes, 20_002n));
+      assert.deepEqual(goodOf(site), []);
+      site.wait(3);
+      assert.deepEqual(rangesIn(site.disk, "/backup").map((r) => r.history.number), [4]);
+      assert.equal(site.disk.size(record), null);
+    });
+  }
 
   const DAMAGES = {
     "a flipped bit in its snapshot": ["snapshot.100000000", (bytes) => (bytes[200] ^= 1, bytes)],

@@ -1475,6 +1475,13 @@ export const GUARD_MUTANTS = rows<string>(
     "backup/losses",
   ],
   [
+    "the restore of an older state ends a loss",
+    "backup/verdict.ts",
+    "recordRecovered(disk, folder, beginning.recovered);\n    noteRestore",
+    "recordRecovered(disk, folder, [...beginning.recovered, ...beginning.open]);\n    noteRestore",
+    "backup/losses",
+  ],
+  [
     "a history gets its snapshot before its verdict",
     "backup/backup.ts",
     "this.#isJudged = number === 1;",
