@@ -177,9 +177,9 @@ function firstStateOf(
   }
 }
 
-/** A copy of a running backup may have times that are newer than its logs. */
+/** A copy may have times that are newer than its logs. Without `toZxid`, `to` may be in a gap. */
 const untilOf = ({ to, toZxid }: Covers, last: Point): Millis | null =>
-  to === null || last.zxid < (toZxid ?? 0n) ? last.time : Math.max(to, last.time ?? to);
+  to === null || toZxid === null || last.zxid < toZxid ? last.time : Math.max(to, last.time ?? to);
 
 export const pointOf = ({ header }: Txn): Point => ({
   zxid: header.zxid,

@@ -45,6 +45,8 @@ export interface State {
   readonly until: Millis | null;
   /** False only for a snapshot without its logs that may mix several states. */
   readonly isExact: boolean;
+  /** For `latest`: the proof that the folder once had a newer state. */
+  readonly shortfall?: string | null;
 }
 
 /** `ranges` is what the source has; empty for one snapshot. */
@@ -121,7 +123,8 @@ function* latest(
   const { point, next } = "point" in found
     ? found
     : { point: { zxid: tree.lastZxid, time: null }, next: null };
-  return { tree, point, history, next, until: own.at(-1)?.until ?? null, isExact: true, ranges };
+  const until = own.at(-1)?.until ?? null;
+  return { tree, point, history, next, until, isExact: true, ranges, shortfall: less };
 }
 
 function hasBegunOrWarn(disk: ReadingDisk, history: HistoryFolder, note: Trace["note"]): boolean {

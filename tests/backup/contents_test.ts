@@ -20,6 +20,7 @@ describe("the ranges of saved data", () => {
     ["s0@5 1-3 to=25", "0@5 to 3@30 until 30"],
     ["s0@5 1-3 to=99 toZxid=3", "0@5 to 3@30 until 99"],
     ["s0@5 1-3 to=99 toZxid=4", "0@5 to 3@30 until 30"],
+    ["s0@5 1-3 to=99 toZxid=none", "0@5 to 3@30 until 30"], // as release 0.1.0 wrote it
     ["s3 to=99", "3@? to 3@? until 99"],
     [["s3", "", "s1@15 2"], "3@? to 3@? until ?, 1@15 to 2@20 until 20"],
     ["s0 1-9 s10", "0@? to 9@90 until 90, 10@? to 10@? until ?"],

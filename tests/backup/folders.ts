@@ -74,11 +74,12 @@ export function saved(lines: string | string[]) {
   disk.list = (dir) => list(dir.replace(/\/$/, "")); // a real disk ignores a last slash
   for (const [index, line] of [lines].flat().entries()) {
     const dir = isBackup ? `/saved/history-00${index + 1}` : "/saved";
-    const covers = { snapshots: {} };
+    const covers = { snapshots: {}, toZxid: "0x0" };
     disk.makeDir(`${dir}/version-2`);
     for (const word of line.match(/\S+/g) ?? []) {
       const [key, value] = word.split("=");
       if (key.endsWith("Epoch")) disk.put(`${dir}/version-2/${key}`, bytes(value));
+      else if (value === "none") delete covers[key];
       else if (value) covers[key] = key === "toZxid" ? hex(zxidOf(value)) : Number(value);
       if (value) continue;
       const [, isSnapshot, first, last = first, ending = "", flaw, at, time] = FILE.exec(word);

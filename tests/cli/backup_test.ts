@@ -15,9 +15,11 @@ import { nodeIo } from "../../lib/cli/frame/io.ts";
 import { main } from "../../lib/cli/main.ts";
 import { parseTarget } from "../../lib/cli/frame/moment.ts";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
+import { startChild } from "../../lib/launch/child.ts";
 import { connect, type EmbeddedEnsemble, startEnsemble, startServer } from "../../mod.ts";
 import { listOf, startObserver } from "../support/servers/observer.ts";
 import { fourTimes, unbroken, until } from "../support/until.ts";
+import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 import { runZkpeer } from "../support/servers/zkpeer_process.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -61,6 +63,22 @@ const snapshotIn = (backup: string): boolean =>
   readdirSync(join(backup, "history-001/version-2")).some((name) => /^snapshot\.\w+$/.test(name));
 
 describe("zkpeer observe --backup", () => {
+  it("ends with 1 if it is stopped before it has saved anything", () =>
+    beside(async (ensemble, dir) => {
+      const [list, backup] = [listOf(ensemble), join(dir, "backup")];
+      for (const member of [2, 3]) await ensemble.stopMember(member);
+      const child = startChild([...zkpeerCommand(), "backup", list, backup], {
+        logFile: join(dir, "log"),
+      });
+      try {
+        await until(() => existsSync(join(backup, "backup.pid")), "the backup has begun");
+      } finally {
+        await child.stop();
+      }
+      assert.match(child.log(), /stopped before it had saved/);
+      assert.equal(child.exit().code, 1);
+    }));
+
   it("can restore any write, after an election and after a stop and a kill of the observer", () =>
     beside(async (ensemble, dir) => {
       const backup = join(dir, "backup");

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
+import { MARK } from "../../lib/store/mark.ts";
 import { CONFIG_PATH } from "../../lib/tree/tree.ts";
 import { followingRenames } from "../../lib/wiring/while_written.ts";
 import { closeStore, openStore } from "../support/data/data_dir.ts";
@@ -106,6 +107,40 @@ function writeBackup(dir: string): string {
   fs.writeFileSync(join(history, "covers.json"), '{"from":1,"to":2,"toZxid":"0x30"}');
   return join(history, "version-2/log.21");
 }
+
+it("--max-age fails a check if the backup has saved nothing for that long", () =>
+  inServer(async (run, dir) => {
+    writeBackup(dir);
+    const check = `restore backup ${LATEST} --max-age`;
+    const covers = (text) => fs.writeFileSync(join(dir, "backup/history-001/covers.json"), text);
+    // The last write of these files has a fixed time, so the clock is set to an hour after it.
+    const lastWrite = Date.parse("2027-01-15T08:00:00.048Z");
+    const { now } = Date;
+    Date.now = () => lastWrite + 3_600_000;
+    try {
+      assert.match(await run(`${check} 59m`), /^2 check failed: nothing was saved after 2027.*48Z/);
+      assert.match(await run(`${check} 61m`), /^0 can be restored/);
+      covers(`{"from":1,"to":${Date.now() - 90_000},"toZxid":"0x30"}`);
+      assert.match(await run(`${check} 10m`), /^0 /, "an idle ensemble");
+      covers(`{"from":1,"to":${Date.now()},"toZxid":"0x31"}`);
+      assert.match(await run(`${check} 10m`), /^2 /, "a copy without the newest log");
+    } finally {
+      Date.now = now;
+    }
+    const snapshot = `restore data/version-2/snapshot.20 ${LATEST} --max-age 1d`;
+    assert.match(await run(snapshot), /^2 .*do not tell when they end/);
+    assert.match(await run("restore backup --to 0x30 --check --max-age 1d"), /^2 .*--to latest/);
+  }));
+
+it("latest is refused if a server's folder once had more, and a zxid gives what is left", () =>
+  inServer(async (run, dir) => {
+    fs.writeFileSync(join(dir, "data/version-2", MARK), "zxid=0x35\nepoch=0\nby=standalone\n");
+    for (const work of ["--check", "--data-dir out"]) {
+      const said = await run(`restore zoo.cfg --to latest ${work}`);
+      assert.match(said, /^1 .*logs are missing.* at least 0x35.* --to 0x30/s);
+      assert.match(await run(`restore zoo.cfg --to 0x30 ${work}`), /^0 /);
+    }
+  }));
 
 for (const size of [0, 16, 500]) {
   it(`a finished log of a backup that is cut to ${size} bytes is damage`, () =>

@@ -18,6 +18,8 @@ import {
   prepare,
   standalone,
 } from "../support/servers/java.ts";
+import { listOf } from "../support/servers/observer.ts";
+import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 import { eventually } from "../support/until.ts";
 
 const debian = await debianFiles("prometheus");
@@ -53,7 +55,7 @@ describe("monitoring", { skip: debian.why ?? javaUnavailable() ?? false }, () =>
   });
 
   it("has data for each query of the dashboard and each metric of the alerts", async () => {
-    const [metrics, web] = await freePorts(2);
+    const [metrics, web, backupMetrics] = await freePorts(3);
     await using ensemble = await startEnsemble({
       members: 1,
       settings: [
@@ -80,7 +82,17 @@ describe("monitoring", { skip: debian.why ?? javaUnavailable() ?? false }, () =>
       scrape_interval: "500ms",
       static_configs: [{ targets: [`127.0.0.1:${metrics}`] }],
     };
-    writeFileSync(`${dir}/prometheus.yaml`, JSON.stringify({ scrape_configs: [job] }));
+    const backupJob = {
+      ...job,
+      job_name: "zookeeper-backup",
+      static_configs: [{ targets: [`127.0.0.1:${backupMetrics}`] }],
+    };
+    writeFileSync(`${dir}/prometheus.yaml`, JSON.stringify({ scrape_configs: [job, backupJob] }));
+    const backup = startChild(
+      [...zkpeerCommand(), "backup", listOf(ensemble), `${dir}/backup`]
+        .concat("--metrics-port", `${backupMetrics}`),
+      { logFile: `${dir}/backup.log` },
+    );
     const prometheus = startChild([
       `${debian.dir}/usr/bin/prometheus`,
       `--config.file=${dir}/prometheus.yaml`,
@@ -106,6 +118,7 @@ describe("monitoring", { skip: debian.why ?? javaUnavailable() ?? false }, () =>
     } finally {
       prometheus.kill("SIGKILL");
       await prometheus.exited;
+      await backup.stop();
     }
   });
 

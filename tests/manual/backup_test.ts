@@ -9,6 +9,7 @@ import { connect, startEnsemble, startServer } from "../../mod.ts";
 import { CHANGES, inServer } from "../cli/server_folders.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { Samples } from "../support/samples.ts";
+import { freePorts } from "../support/servers/java.ts";
 import { listOf } from "../support/servers/observer.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 import { eventually } from "../support/until.ts";
@@ -49,12 +50,17 @@ it("a backup is made, checked and restored as backup.md shows", () =>
     await shows(0, ["has the states", "history-002"]);
 
     await using emptied = await startEnsemble({ members: 1 });
-    const args = ["backup", listOf(emptied), join(dir, "backup")];
+    const [port] = await freePorts(1);
+    const args = ["backup", listOf(emptied), join(dir, "backup"), "--metrics-port", `${port}`];
     const child = startChild([...zkpeerCommand(), ...args], { logFile: join(dir, "emptied.log") });
     try {
       const check = ["restore", join(dir, "backup"), "--to", "latest", "--check"];
       await eventually(async () => (await runHere(check)).code !== 0, "the check fails");
       await shows(5, ["check failed"]);
+      const metrics = async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+      assert.match(await metrics(), /^backup_open_losses 1(\.0)?$/m);
+      assert.equal((await runHere(["restore", join(dir, "backup"), "--accept-loss"])).code, 0);
+      assert.match(await metrics(), /^backup_open_losses 0(\.0)?$/m);
     } finally {
       await child.stop();
     }

@@ -94,12 +94,13 @@ it("the units of the backup are valid, and their commands run", { skip: noSystem
   for (const [i, name] of names.entries()) {
     assert.deepEqual(await verify(units[i], `zkpeer-${name}`), [0, ""]);
   }
-  assert.match((await verify(units[2].replace("03:00", "25:00"), "spoiled.timer"))[1], /25:00/);
+  assert.match((await verify(units[2].replace("*:17", "*:77"), "spoiled.timer"))[1], /:77/);
 
   const own = mkdtempSync(join(dir, "backup-"));
-  const [backup, latest, recent] = [...units.join("").matchAll(/^ExecStart=(.*)$/gm)].map((line) =>
+  const [port] = await freePorts(1);
+  const [backup, check] = [...units.join("").matchAll(/^ExecStart=(.*)$/gm)].map((line) =>
     line[1].match(/(?<=")\w[^"]*|[^\s"]+/g)
-      .map((word) => word.replace(/\/etc\/zookeeper|\/var\/lib/, own))
+      .map((word) => word.replace(/\/etc\/zookeeper|\/var\/lib/, own).replace(/^7001$/, `${port}`))
   );
   await using ensemble = await startEnsemble();
   const lines = configText(ensemble.members[0].peer.config.membership);
@@ -107,14 +108,16 @@ it("the units of the backup are valid, and their commands run", { skip: noSystem
   const env = { DENO: denoPath() };
   const child = startChild(backup, { logFile: join(own, "log"), env });
   try {
-    await eventually(async () => (await run(latest, env)).code === 0, child.log);
-    const { code, stderr } = await run(recent, env);
-    assert.equal(code, 2, "the backup is not an hour old");
-    assert.match(stderr, /does not have the state at/);
+    await eventually(async () => (await run(check, env)).code === 0, child.log);
+    const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+    const [, saved] = /^backup_saved_timestamp_seconds (\S+)$/m.exec(metrics);
+    assert.ok(Math.abs(Date.now() / 1000 - Number(saved)) < 600, saved);
   } finally {
     await child.stop();
   }
   assert.equal(child.exit().code, 0, child.log());
+  const hasty = check.map((word) => word === "10m" ? "1s" : word);
+  await eventually(async () => (await run(hasty, env)).code === 2, "the check sees the stop");
 });
 
 it("systemd-analyze finds nothing in the unit", { skip: noSystemd }, async () => {

@@ -7,9 +7,11 @@ import { epochAfter } from "../../backup/epoch.ts";
 import { forgetMembership } from "../../backup/rebuild.ts";
 import type { Lookup, State } from "../../backup/state.ts";
 import { Fault } from "../../base/errors.ts";
+import { hex } from "../../base/ids.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
 import { versionDirs } from "../../store/data_dirs.ts";
+import { parseDuration } from "../../text/amounts.ts";
 import { refuseJavaServer } from "../../wiring/java_servers.ts";
 import { sourceAt, type StateOptions, written } from "../../wiring/saved_state.ts";
 import { whileWritten } from "../../wiring/while_written.ts";
@@ -17,7 +19,8 @@ import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
 import { warnOfLosses } from "../frame/losses.ts";
-import { MOMENT, MOMENT_BEFORE } from "../frame/moment.ts";
+import { kind } from "../frame/kinds.ts";
+import { MOMENT, MOMENT_BEFORE, timeText } from "../frame/moment.ts";
 import { showAccident } from "./accident.ts";
 import { withProgress } from "../frame/progress.ts";
 import { destinationOf, INTO_OPTIONS, restoreInto } from "./restore_into.ts";
@@ -50,6 +53,11 @@ export const restore = command({
       excludes: "data-dir",
       help: "write nothing, only check that the state can be restored",
     },
+    "max-age": {
+      kind: kind("TIME", "a time such as 10m or 2h", parseDuration),
+      needs: "check",
+      help: "with --to latest --check: also fail if the files end longer ago than this",
+    },
     "accept-loss": {
       excludes: ["to", "at", "before", "data-dir", "check", "path", "into"],
       help: "accept that the ensemble has lost data that the backup has saved; --check then " +
@@ -63,7 +71,7 @@ export const restore = command({
   zkpeer restore /backup --path /billing                       # the accident
   zkpeer restore /backup --before 0x10000075e --path /billing --into zk1:2181
   zkpeer restore /backup --to 14:03 --data-dir /var/lib/zookeeper/restored
-  zkpeer restore /backup --to latest --check
+  zkpeer restore /backup --to latest --check --max-age 10m
   zkpeer restore zoo.cfg --to latest --data-dir /var/lib/zookeeper/restored
 
 SOURCE is the folder of zkpeer backup or a copy of it, the dataDir or zoo.cfg of a server
@@ -111,9 +119,14 @@ is missing; 5 the ensemble has or may have lost data, and nobody has accepted th
         "name a new folder: --data-dir DIR, or an ensemble: --into SERVERS; or use --check",
       );
     }
+    const { "max-age": maxAgeMs } = options;
+    if (maxAgeMs !== null && target.kind !== "latest") {
+      throw new Refusal("--max-age needs --to latest");
+    }
     if (out !== null) refuseBackup(wholePath(io.cwd, out), wholePath(io.cwd, source));
     // A reader such as `head` must not end the writes halfway.
     io.stdout.closed = () => {};
+    const began = Date.now();
     return withProgress(io, "rebuilding the state", async (working) => {
       const wanted = { ...target, isStrict: !options.check };
       const found = await stateOf(source, wanted, dataLogDir, working.io);
@@ -127,6 +140,17 @@ is missing; 5 the ensemble has or may have lost data, and nobody has accepted th
           hint: "name its data directory, which has the logs",
         });
       }
+      if (found.shortfall) {
+        throw new Fault("CORRUPT", found.shortfall, {
+          where: source,
+          hint: "another member or a backup may have them; to restore what is left, use " +
+            `--to ${hex(found.point.zxid)}`,
+        });
+      }
+      if (maxAgeMs !== null && (found.until ?? -Infinity) < began - maxAgeMs) {
+        working.io.stderr.write(staleText(found));
+        return 2;
+      }
 
       return destination === null
         ? writeFolder(found, out, working.io)
@@ -134,6 +158,13 @@ is missing; 5 the ensemble has or may have lost data, and nobody has accepted th
     });
   },
 });
+
+const staleText = ({ until }: State): string =>
+  `check failed: ${
+    until === null
+      ? "the files do not tell when they end"
+      : `nothing was saved after ${timeText(until)}, which is longer ago than --max-age`
+  }\nCheck that zkpeer backup runs, and that the ensemble has a leader.\n`;
 
 async function list(name: string, options: StateOptions, io: CliIo): Promise<number> {
   const disk = new HostDisk();

@@ -2,10 +2,12 @@
 // observer starts with the newest state of the backup, so the leader sends only what came after it.
 
 import { join } from "node:path";
-import { BACKUP_PID, historiesOf } from "../../backup/histories.ts";
+import type { ProcessFamily } from "../../admin/prometheus.ts";
+import { BACKUP_PID, hasBegun, historiesOf, readCovers } from "../../backup/histories.ts";
+import { openLosses } from "../../backup/losses.ts";
 import { Recorder, type RecorderOptions } from "../../backup/recorder.ts";
 import { resumeSteps, type Resumption } from "../../backup/resume.ts";
-import type { Fault } from "../../base/errors.ts";
+import { Fault, isFault } from "../../base/errors.ts";
 import { epochOf, type Zxid } from "../../base/ids.ts";
 import { sourceOf } from "../../feed/peer_source.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
@@ -27,6 +29,7 @@ export class BackupView implements View {
   #folder: ClaimedFolder | null = null;
   #resumption: Omit<Resumption, "tree"> | null = null;
   #recorder: Recorder | null = null;
+  #hasJoined = false;
 
   constructor(context: ViewContext, options: RecorderOptions, shown: View) {
     this.ownsOutput = shown.ownsOutput;
@@ -70,6 +73,7 @@ export class BackupView implements View {
   }
 
   joined(peer: Peer): void {
+    this.#hasJoined = true;
     this.#shown.joined(peer);
     this.#recorder?.feed.joined();
   }
@@ -89,6 +93,25 @@ export class BackupView implements View {
     this.#shown.treeReplaced?.(zxid);
   }
 
+  /** They are read from the files, so they promise no more than a restore would find. */
+  families(): ProcessFamily[] {
+    const gauge = (name: string, value: number): ProcessFamily => (
+      { name, type: "gauge", samples: [{ labels: {}, value }] }
+    );
+    try {
+      const histories = historiesOf(this.#disk, this.#options.path);
+      const newest = histories.findLast((history) => hasBegun(this.#disk, history));
+      const until = newest === undefined ? null : readCovers(this.#disk, newest).to;
+      return [
+        gauge("backup_saved_timestamp_seconds", Math.floor((until ?? 0) / 1000)),
+        gauge("backup_open_losses", openLosses(this.#disk, histories).length),
+      ];
+    } catch (error) {
+      if (!isFault(error)) throw error;
+      return [gauge("backup_saved_timestamp_seconds", 0)];
+    }
+  }
+
   /** Completes the files, and lets the next observer use the folder. */
   async finish(asked: Promise<void>): Promise<void> {
     const recorder = this.#recorder;
@@ -96,6 +119,16 @@ export class BackupView implements View {
     this.#folder?.release();
     await this.#shown.finish?.(asked);
     if (fault !== null) throw fault;
+    if (!this.#context.io.signal.aborted || this.#hasSaved()) return;
+    throw new Fault("TIMEOUT", "the backup was stopped before it had saved the ensemble's data", {
+      where: this.#options.path,
+      hint: "start it again, and let it run",
+    });
+  }
+
+  #hasSaved(): boolean {
+    const newest = this.#hasJoined ? historiesOf(this.#disk, this.#options.path).at(-1) : undefined;
+    return newest !== undefined && hasBegun(this.#disk, newest);
   }
 
   #failed(fault: Fault): void {

@@ -54,6 +54,8 @@ export interface View {
   /** See HistoryHandler in peer/replica.ts: until `joined`, a leader may still fail. */
   committed(txn: Txn): void;
   treeReplaced?(zxid: Zxid): void;
+  /** Its own metrics, for --metrics-port. */
+  families?(): readonly ProcessFamily[];
   /** The observer has left the ensemble. `asked` resolves if the command was asked to end. */
   finish?(asked: Promise<void>): Promise<void>;
 }
@@ -86,7 +88,9 @@ export class Observation {
       now: () => Date.now(),
     });
     const hosted = hostPorts(config, (...line) => this.#log.note(...line));
-    const ports = metrics === null ? hosted : withFamilies(hosted, () => metrics.families());
+    const ports = metrics === null
+      ? hosted
+      : withFamilies(hosted, () => [...metrics.families(), ...this.#view.families?.() ?? []]);
     this.#metrics = metrics;
     const view = makeView({ config, io, log: this.#log, ports, end: (code) => this.#end(code) });
     this.#view = view;

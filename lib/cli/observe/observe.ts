@@ -69,8 +69,9 @@ states that it can bring back.
 
 SERVERS is HOST:2181,..., a zoo.cfg, or HOST:2888:3888,...
 
-Exit codes: 0 asked to stop; 1 the backup cannot continue; 2 wrong arguments or configuration;
-3 the folder is in use or has other files; 10 disk.`,
+Exit codes: 0 asked to stop; 1 the backup cannot continue, or was stopped before it had saved the
+ensemble's data; 2 wrong arguments or configuration; 3 the folder is in use or has other files;
+10 disk.`,
   run(options, io, words) {
     if (options.server === null && words.length < 2) {
       throw new Refusal("name the ensemble and a folder: zkpeer backup HOST:2181 DIR");
@@ -111,7 +112,7 @@ async function run(options: ObserveOptions, io: CliIo, words: readonly string[])
       if (io.signal.aborted) return null;
       throw error;
     });
-    if (plan === null) return stoppedCode;
+    if (plan === null) return backup === null ? stoppedCode : 1;
     const { config, members } = plan;
     const quiet = options.top && io.isTerminal.stdout ? new QuietIo(io) : null;
     const view = (context: ViewContext): View => {

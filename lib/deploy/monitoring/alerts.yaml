@@ -1,5 +1,5 @@
-# Alert rules for Prometheus. They expect a scrape job with the name "zookeeper". They know the
-# names of ZooKeeper 3.9 and those of 3.10.
+# Alert rules for Prometheus. They expect a scrape job with the name "zookeeper" for the servers, and
+# "zookeeper-backup" for zkpeer backup. They know the names of ZooKeeper 3.9 and those of 3.10.
 groups:
   - name: zookeeper
     rules:
@@ -91,3 +91,22 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Few file descriptors are left. Raise the limit.
+  - name: zookeeper-backup
+    rules:
+      - alert: ZooKeeperBackupDown
+        expr: up{job="zookeeper-backup"} == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The backup does not answer. Read its log, and start it.
+      - alert: ZooKeeperBackupStale
+        expr: time() - backup_saved_timestamp_seconds{job="zookeeper-backup"} > 600
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The backup runs, but has saved nothing for 10 minutes. Read its log.
+      - alert: ZooKeeperBackupFoundLoss
+        expr: backup_open_losses{job="zookeeper-backup"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: The ensemble has lost data that the backup has. Run zkpeer restore on the backup's folder.
