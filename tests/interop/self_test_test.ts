@@ -35,8 +35,6 @@ it("status warns of certificates, and says no when they have expired behind open
       /no: .*unable to elect and commit: member \d: its certificate .* expired/,
     );
     assert.equal(late.code, 1);
-    // A new connection may get stores that are a second old. If the leader's test of a port has passed
-    // with those, it finds the fault in its next round.
     let counts = "";
     await eventually(async () => {
       const gauges = await mixed.gauges(leader);

@@ -72,7 +72,6 @@ describe("tests of ports", { skip }, () => {
         await mixed.start(2);
         await mixed.serving();
         renew({ issuer: stranger }, own);
-        await wait(1100); // stores are looked at once a second
         const { code, out } = await runStatus(addressesOf(mixed), "--may-stop", "1");
         assert.match(out, /member 2: it cannot reach the election port of member 3/);
         assert.equal(code, 1);

@@ -134,7 +134,11 @@ export class CredentialFiles {
   /** For the next connection, in which we are `side`. */
   current(side: Side): Credentials {
     const now = Date.now();
-    if (this.#options.reloads && Math.abs(now - this.#lookedAt) >= LOOK_EVERY) {
+    const isDue = (): boolean =>
+      Math.abs(now - this.#lookedAt) >= LOOK_EVERY ||
+      // Members connect rarely, and a test of their ports must not pass with stores that are gone.
+      (this.#options.isMember === true && this.#fingerprint() !== this.#seen);
+    if (this.#options.reloads && isDue()) {
       this.#lookedAt = now;
       this.#look();
     }
