@@ -2,6 +2,13 @@
 // docs/protocol/heuristics.md lists their codes.
 
 import { counterOf, hex, type Sid } from "../base/ids.ts";
+import {
+  differenceText,
+  failedDifferences,
+  hindersWithout,
+  moveAdvice,
+  withoutFlawsOf,
+} from "./addresses.ts";
 import { differingMembers } from "./different_data.ts";
 import { emptyStartText } from "./empty_member.ts";
 import { gaugeOf } from "./facts.ts";
@@ -17,6 +24,7 @@ import {
   linksOfLeader,
   nameOf,
   namesOf,
+  type Rule,
   type SeenMember,
   sidsOf,
   type Sight,
@@ -38,6 +46,7 @@ export interface Finding {
     | "logs-lost"
     | "digests-differ"
     | "memberships-differ"
+    | "addresses-differ"
     | "member-down"
     | "member-waits"
     | "member-syncing"
@@ -82,6 +91,7 @@ const CHECKS = [
   digests,
   memberships,
   outdated,
+  addresses,
   graveFlaws,
   absent,
   dropped,
@@ -108,18 +118,23 @@ export function healthOf(sight: Sight): Health {
   };
 }
 
+export interface StopAnswer {
+  readonly isSafe: boolean;
+  readonly reason: string;
+}
+
 /**
- * Whether the others could elect and commit without this member, and no data would be replaced. In
- * doubt, the answer is no.
+ * Whether the others could elect and commit without this member, and no data would be replaced.
+ * Each of them counts by its own list of voters. In doubt, the answer is no.
  */
 export function mayStop(
   sight: Sight,
   sid: Sid,
   { acceptsDifferentData = false }: { readonly acceptsDifferentData?: boolean } = {},
-): { isSafe: boolean; reason: string } {
+): StopAnswer {
   const no = (reason: string) => ({ isSafe: false, reason });
   const { members, rule } = sight;
-  const [grave] = [leaders, quorum, memberships, outdated, dropped, ahead]
+  const [grave] = [leaders, quorum, outdated, dropped, ahead]
     .flatMap((check) => [...check(sight)]);
   if (grave !== undefined) return no(grave.reason);
   const leader = leaderOf(members);
@@ -139,21 +154,45 @@ export function mayStop(
     code === "files-missing" && sidsOf(members).has(sid)
   );
   if (unsaved !== undefined) return no(unsaved.reason);
-  if (!rule.voters.has(sid)) return { isSafe: true, reason: "it does not vote" };
-  const voters = servingVoters(sight);
-  const rest = voters.filter((voter) =>
-    voter.sid !== sid && !voter.isLagging && !voter.facts.isDiskFull
+  const others = withRole(members, "leader", "follower").filter((one) => one.sid !== sid);
+  const differences = failedDifferences(sight);
+  // A member ignores votes for one that its lines lack, and cannot follow one at a wrong address.
+  if (leader.sid === sid) {
+    const [discord] = [
+      ...Array.from(memberships({ members: others, rule }), ({ reason }) => reason),
+      ...differences.filter((one) => hindersWithout(sid, one)).map(differenceText),
+    ];
+    if (discord !== undefined) return no(`it leads, and ${discord}; restart the leader last`);
+  }
+  // Its restart is the cure for its own wrong line, and the open links do not need that address.
+  const cured = differences.filter(({ holders }) => sidsOf(holders).has(sid));
+  const rules = new Map(others.map((one) => [one.membership, one.rule]));
+  const answers = [...rules.size > 0 ? rules.values() : [rule]].map((own) =>
+    remainsQuorum({ ...withoutFlawsOf(cured, sight), rule: own ?? rule }, sid)
   );
+  const refusal = answers.find((answer) => answer?.isSafe === false);
+  if (refusal) return refusal;
+  const yes = answers.find((answer) => answer !== null);
+  if (!yes) return { isSafe: true, reason: "it does not vote" };
+  const election = leader.sid === sid ? "; it leads, so clients will wait for an election" : "";
+  return { isSafe: true, reason: `${yes.reason}${election}${notChecked(sight)}` };
+}
+
+/** The answer by one list of voters. Null if the stop changes nothing for that list. */
+function remainsQuorum(sight: Sight & { rule: Rule }, sid: Sid): StopAnswer | null {
+  const no = (reason: string): StopAnswer => ({ isSafe: false, reason });
+  const { rule } = sight;
+  if (!rule.voters.has(sid) && leaderOf(sight.members)?.sid !== sid) return null;
+  const voters = servingVoters(sight).filter((voter) => voter.sid !== sid);
+  const rest = voters.filter((voter) => !voter.isLagging && !voter.facts.isDiskFull);
   if (!rule.holds(sidsOf(rest))) {
     return no(
       `${rest.length} of ${rule.voters.size} voters would remain in good order, which is not a quorum`,
     );
   }
-  const obstacle = whyNoSuccession(sight, voters.filter((voter) => voter.sid !== sid), rest, true);
+  const obstacle = whyNoSuccession(sight, voters, rest, true);
   if (obstacle !== null) return no(`the others may be unable to elect and commit: ${obstacle}`);
-  const election = leader.sid === sid ? "; it leads, so clients will wait for an election" : "";
-  const reason = `a quorum remains with ${namesOf(rest)}${election}${notChecked(sight)}`;
-  return { isSafe: true, reason };
+  return { isSafe: true, reason: `a quorum remains with ${namesOf(rest)}` };
 }
 
 const servingVoters = ({ members, rule }: Sight) =>
@@ -269,7 +308,7 @@ function* memberships({ members }: Sight): Iterable<Finding> {
     members: [],
     reason: `the members disagree on the membership: ${sides.join(" against ")}`,
     advice: "if these addresses are of one ensemble, give all members the same server.N lines, " +
-      "and restart the changed ones one at a time",
+      "and restart the changed ones one at a time, the leader last",
   };
 }
 
@@ -288,6 +327,15 @@ function* outdated({ members, rule }: Sight): Iterable<Finding> {
       `the leader counts ${least} voters, but the given server.N lines name ${rule.voters.size}`,
     advice: "give the zoo.cfg that the leader uses",
   };
+}
+
+function addresses(sight: Sight): Finding[] {
+  return failedDifferences(sight).map((one) => ({
+    code: "addresses-differ",
+    members: one.holders,
+    reason: differenceText(one),
+    advice: `${moveAdvice(one)}; otherwise check the way to that address`,
+  }));
 }
 
 function* absent(sight: Sight): Iterable<Finding> {
@@ -319,8 +367,8 @@ function* absent(sight: Sight): Iterable<Finding> {
           lastEndOf(member)
         }`,
         advice: lastEndOf(member) === ""
-          ? "if this lasts, read its log, and check its myid, initLimit and its way to the quorum " +
-            "and election ports"
+          ? "if this lasts, read its log, and check its myid, its server.N lines, initLimit and " +
+            "its way to the quorum and election ports"
           : "if this lasts, read its log and that of the leader",
       };
     }
@@ -455,10 +503,11 @@ function* spare(sight: Sight): Iterable<Finding> {
 /** Voters that are needed only because of what the tests have found. */
 function* succession(sight: Sight): Iterable<Finding> {
   if (sight.rule === null || flawFindings(sight).length === 0) return;
-  const voters = servingVoters(sight);
+  const mended = withoutFlawsOf(failedDifferences(sight), sight);
+  const voters = servingVoters(mended);
   const needed = voters.filter((one) => {
     const rest = voters.filter((other) => other !== one);
-    return isQuorum(sight, rest) && whyNoSuccession(sight, rest, rest, false) !== null;
+    return isQuorum(sight, rest) && whyNoSuccession(mended, rest, rest, false) !== null;
   });
   if (needed.length === 0) return;
   yield {

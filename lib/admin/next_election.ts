@@ -2,6 +2,7 @@
 // found, what that means for a stop, and what nobody has checked. health.ts has the rest.
 
 import type { Sid } from "../base/ids.ts";
+import { failedDifferences } from "./addresses.ts";
 import { type Flaw, type FlawCode, flawText, isBetween, isDisabling, isGrave } from "./outlook.ts";
 import { obstacleOf } from "./prospects.ts";
 import {
@@ -43,8 +44,10 @@ interface FlawFinding {
   readonly advice: string;
 }
 
-/** The gravest come first. */
-export function flawFindings({ members }: Sight): FlawFinding[] {
+/** The gravest come first. Those at an address that differs are left to addresses.ts. */
+export function flawFindings(sight: Sight): FlawFinding[] {
+  const { members } = sight;
+  const explained = failedDifferences(sight).flatMap(({ flaws }) => flaws);
   const rank = (flaw: Flaw): number => isGrave(flaw.code) ? 0 : isBetween(flaw) ? 1 : 2;
   const areLooking = (member: SeenMember, { other }: Flaw): boolean =>
     [member, members.find(({ sid }) => sid === other)].every((one) =>
@@ -52,6 +55,7 @@ export function flawFindings({ members }: Sight): FlawFinding[] {
     );
   const found = members.flatMap((member) =>
     [...member.outlook?.flaws ?? [], ...member.outside]
+      .filter((flaw) => !explained.includes(flaw))
       .filter((flaw) => isCurrent(flaw, members) || areLooking(member, flaw)).map((flaw) => ({
         member,
         flaw,

@@ -11,7 +11,12 @@ import type { TreeMark } from "./tree_mark.ts";
 export interface Sight {
   readonly members: readonly SeenMember[];
   /** Null if neither a member nor a zoo.cfg names the voters. */
-  readonly rule: { readonly voters: ReadonlySet<Sid>; holds(sids: Iterable<Sid>): boolean } | null;
+  readonly rule: Rule | null;
+}
+
+export interface Rule {
+  readonly voters: ReadonlySet<Sid>;
+  holds(sids: Iterable<Sid>): boolean;
 }
 
 export interface SeenMember {
@@ -21,6 +26,10 @@ export interface SeenMember {
   readonly facts: MemberFacts;
   /** Its own idea of who votes, as text that is equal for equal ideas. */
   readonly membership: string | null;
+  /** The `server.N` lines that it runs with. */
+  readonly lines: { readonly members: ReadonlyMap<Sid, Line> } | null;
+  /** The quorums by those lines. */
+  readonly rule: Rule | null;
   readonly digests: ReadonlyMap<Zxid, bigint> | null;
   /** These two are null unless it is a zkpeer that tells them. */
   readonly processMark: ProcessMark | null;
@@ -41,9 +50,23 @@ export interface SeenMember {
   /** Null: it does not test itself. */
   readonly outlook: Outlook | null;
   /** What was found from outside. */
-  readonly outside: readonly Flaw[];
+  readonly outside: readonly SeenFlaw[];
   /** Its ports for members were tried from outside. */
   readonly isKnockedAt: boolean;
+}
+
+/** Where other members reach a member. */
+export interface Line {
+  readonly addresses: readonly {
+    readonly host: string;
+    readonly quorumPort: number;
+    readonly electionPort: number;
+  }[];
+}
+
+export interface SeenFlaw extends Flaw {
+  /** The address that was tried, if it is not the member's own, and the own one works. */
+  readonly at?: string;
 }
 
 export type ServingMember = SeenMember & { readonly facts: Serving };

@@ -2,6 +2,7 @@
 // show it. Ids are strings, because JSON numbers lose bits. Null always means "unknown".
 
 import { hex } from "../base/ids.ts";
+import { untestedDifferences } from "./addresses.ts";
 import { type Finding, healthOf, type Verdict } from "./health.ts";
 import { recentPauses } from "./lateness.ts";
 import { doubtedLosses, type Note, possibleLosses } from "./losses.ts";
@@ -94,7 +95,8 @@ export function statusOf(sight: Sight, wallMs: number): Status {
     reason,
     findings: findings.map(({ members: _, ...finding }) => finding),
     unknown,
-    notes: [...possibleLosses(sight), ...doubtedLosses(sight), ...recentPauses(sight)],
+    notes: [possibleLosses, doubtedLosses, untestedDifferences, recentPauses]
+      .flatMap((notesOf) => [...notesOf(sight)]),
     members,
   };
 }

@@ -10,6 +10,7 @@ import {
   type Sight,
   withRole,
 } from "../admin/sight.ts";
+import { isSilent } from "../admin/silence.ts";
 import { addressText, isAnyHost } from "../base/address.ts";
 import type { Membership } from "../config/dynamic_config.ts";
 import type { Millis } from "../ports.ts";
@@ -153,6 +154,20 @@ export class Monitor {
         !rows.some((row) => row.sid === place.sid || isAt(row, place))
       );
       rows = named([...rows, ...await Promise.all(missing.map((place) => ask(place)))], places);
+    }
+    // While the lines are being changed, only some members know a new member or a new address.
+    const isFound = ({ sid }: Place): boolean =>
+      rows.some((row) => row.sid === sid && !isSilent(row.facts));
+    for (const { probe } of [...rows]) {
+      const news = this.#placesIn(probe.membership).filter((place) =>
+        !isFound(place) && !asked.has(keyOf(place))
+      );
+      for (const [i, row] of (await Promise.all(news.map((place) => ask(place)))).entries()) {
+        const { sid } = news[i];
+        if (row.sid === sid && row.facts.state === "serving") {
+          rows = [...rows.filter((old) => old.sid !== sid), row];
+        }
+      }
     }
     for (const key of this.#probes.keys()) if (!asked.has(key)) this.#probes.delete(key);
     return rows;

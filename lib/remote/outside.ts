@@ -2,8 +2,16 @@
 // servers: whether they accept a connection, and when their certificates end. Each check costs lines
 // in the member's log, so only the question whether a member may stop makes it.
 
+import { addressesText, differencesIn } from "../admin/addresses.ts";
 import { certificateFlaw, type Flaw } from "../admin/outlook.ts";
-import { active, leaderOf, type SeenMember, testersOf } from "../admin/sight.ts";
+import {
+  active,
+  leaderOf,
+  type Line,
+  type SeenFlaw,
+  type SeenMember,
+  testersOf,
+} from "../admin/sight.ts";
 import { isAnyHost } from "../base/address.ts";
 import { Fault, plainReason } from "../base/errors.ts";
 import type { Membership } from "../config/dynamic_config.ts";
@@ -29,33 +37,59 @@ export async function withOutside<Row extends SeenMember & { readonly probe: Pro
   rows: readonly Row[],
   { members }: Membership,
 ): Promise<Row[]> {
-  const portsOf = ({ sid, probe }: Row, kind: "electionPort" | "quorumPort"): Address[] => {
-    const member = sid === null ? undefined : members.get(sid);
-    if (member?.role !== "participant") return [];
-    return member.addresses.map((address) => ({
-      host: isAnyHost(address.host) ? probe.place.client.host : address.host,
-      port: address[kind],
-    }));
-  };
-  const untested = rows.filter((row) =>
-    active([row]).length > 0 && portsOf(row, "electionPort").length > 0 &&
-    testersOf(row, rows).length === 0
-  );
-  const results = await Promise.all(untested.map(async (row) => {
+  const differences = differencesIn(rows);
+  const checkAt = async (row: Row, { addresses }: Line): Promise<Flaw[]> => {
+    const portsOf = (kind: "electionPort" | "quorumPort"): Address[] =>
+      addresses.map((address) => ({
+        host: isAnyHost(address.host) ? row.probe.place.client.host : address.host,
+        port: address[kind],
+      }));
     // A leader would log errors, and its followers show that its port is open.
-    const quorum = row === leaderOf(rows) ? [] : portsOf(row, "quorumPort");
+    const quorum = row === leaderOf(rows) ? [] : portsOf("quorumPort");
     return (await Promise.all([
-      checkElectionPort(target, portsOf(row, "electionPort")),
+      checkElectionPort(target, portsOf("electionPort")),
       check(target, "quorum", quorum),
     ])).flat();
+  };
+  /** A failure is due to the address only if the member can be reached at its own. */
+  const blamed = async (row: Row, line: Line): Promise<SeenFlaw[]> => {
+    const [flaws, at] = [await checkAt(row, line), addressesText(line)];
+    const found = differences.find((one) => one.member === row && addressesText(one.other) === at);
+    if (found === undefined || !flaws.some(isUnreachable)) return flaws;
+    const atOwn = await checkAt(row, found.own);
+    return atOwn.some(isUnreachable)
+      ? flaws
+      : [...flaws.map((flaw) => ({ ...flaw, at })), ...atOwn];
+  };
+  const results = await Promise.all(rows.map(async (row) => {
+    // The leader's lines may lack a new member.
+    const [line] = [members, row.probe.membership?.members]
+      .flatMap((lines) => row.sid === null ? [] : lines?.get(row.sid) ?? []);
+    const isUntested = active([row]).length > 0 && line?.role === "participant" &&
+      testersOf(row, rows).length === 0;
+    const others = differences.filter(({ member, other, holders }) =>
+      member === row && holders.every(({ outlook }) => outlook === null) &&
+      !(isUntested && addressesText(other) === addressesText(line))
+    );
+    const [usual, ...more] = await Promise.all([
+      isUntested ? blamed(row, line) : null,
+      ...others.map(({ other }) => blamed(row, other)),
+    ]);
+    return { usual, more: more.flat().filter(({ at }) => at !== undefined) };
   }));
   // A firewall may rightly keep this machine from all election ports.
-  const isAdmitted = results.length === 0 || results.some((flaws) => !flaws.some(isUnreachable)) ||
+  const tried = results.flatMap(({ usual }) => usual === null ? [] : [usual]);
+  const isAdmitted = tried.length === 0 ||
+    tried.some((flaws) => flaws.every((flaw) => !isUnreachable(flaw) || flaw.at !== undefined)) ||
     await isOnAny(target, [...members.values()].flatMap(({ addresses }) => addresses));
-  return rows.map((row) => {
-    const flaws = results[untested.indexOf(row)];
-    if (flaws === undefined || !isAdmitted) return row;
-    return { ...row, isKnockedAt: true, outside: [...row.outside, ...flaws] };
+  return rows.map((row, i) => {
+    const { usual, more } = results[i];
+    const flaws = isAdmitted ? usual : null;
+    return {
+      ...row,
+      isKnockedAt: flaws !== null,
+      outside: [...row.outside, ...flaws ?? [], ...more],
+    };
   });
 }
 

@@ -9,6 +9,7 @@ import { addressText } from "../base/address.ts";
 import type { Sid, Zxid } from "../base/ids.ts";
 import type { Membership } from "../config/dynamic_config.ts";
 import type { Millis } from "../ports.ts";
+import { QuorumRule } from "../zab/quorums.ts";
 import { digestsOf, gaugesOf, readFacts } from "./facts.ts";
 import { flushInProgress, FlushTimes } from "./flush_times.ts";
 import { type Identity, identityBySession, identityInConf, votersText } from "./identity.ts";
@@ -88,6 +89,8 @@ export class Probe {
       ...measured,
       sid: this.sid,
       membership: this.membership && votersText(this.membership),
+      lines: this.membership,
+      rule: this.membership && new QuorumRule(this.membership),
       digests: hash === null ? null : digestsOf(hash),
       silences: new Map([...this.#silences, ...this.#isSessionLate ? [LATE_SESSION] : []]),
     };
@@ -220,8 +223,14 @@ export function unknownMember(
   address: string | null,
   facts: MemberFacts,
 ): SeenMember {
-  const unknown = { membership: null, digests: null, flushes: null, outlook: null, outside: [] };
-  const unseen = { isLagging: false, isAhead: false, isKnockedAt: false };
+  const unknown = { membership: null, lines: null, rule: null, digests: null, flushes: null };
+  const unseen = {
+    isLagging: false,
+    isAhead: false,
+    isKnockedAt: false,
+    outlook: null,
+    outside: [],
+  };
   const uncompared = { processMark: null, tree: null, fitsLeader: null, sameAs: new Map() };
   return { sid, address, facts, ...unknown, ...unseen, ...uncompared, silences: new Map() };
 }

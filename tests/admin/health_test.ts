@@ -6,10 +6,15 @@ import { describe, it } from "node:test";
 import { servingFacts } from "../../lib/admin/facts.ts";
 import { healthOf, mayStop } from "../../lib/admin/health.ts";
 import { lagOf } from "../../lib/admin/sight.ts";
+import { statusOf } from "../../lib/admin/status.ts";
+import { skippedChecks } from "../../lib/admin/unknowns.ts";
 import { parseMembership } from "../../lib/config/dynamic_config.ts";
 import { FlushTimes } from "../../lib/remote/flush_times.ts";
+import { votersText } from "../../lib/remote/identity.ts";
 import { unknownMember } from "../../lib/remote/probe.ts";
 import { QuorumRule } from "../../lib/zab/quorums.ts";
+import { outlook } from "../support/fakes/outlooks.ts";
+import { Seeded } from "../support/generate.ts";
 
 const facts = (mode: string, gauges = {}) =>
   servingFacts("3.9.5", { mode, lastZxid: 1n }, new Map(Object.entries(gauges)));
@@ -377,6 +382,113 @@ describe("the stop of a member", () => {
       mayStop(having(wrong, sight(letters)), 1n, { acceptsDifferentData: true }).isSafe;
     assert.deepEqual([isSafe("LFF"), isSafe("LFx")], [true, false]);
   });
+});
+
+describe("members with different lines", () => {
+  const linesOf = (hosts) =>
+    parseMembership(hosts.map((host, i) => host && `server.${i + 1}=${host}:2:3\n`).join(""));
+  /** For each member, the hosts in its lines. */
+  const listing = (seen, lists) => {
+    const own = lists.map(linesOf).map((lines) => ({
+      lines,
+      rule: new QuorumRule(lines),
+      membership: votersText(lines),
+    }));
+    return { ...having([{}, ...own], seen), rule: own[0].rule };
+  };
+
+  it("may stop a follower exactly if each other list keeps a majority", () => {
+    const answers = new Set();
+    for (let seed = 1; seed <= 500; seed++) {
+      const dice = new Seeded(seed);
+      const letters = `LFF${dice.pick(["F", "x"])}${dice.pick(["F", "x"])}`;
+      const lists = [...letters].map((_, own) =>
+        [...letters].map((_, i) => i === 0 || i === own || dice.pick([0, 1, 1]) ? `h${i}` : "")
+      );
+      const up = [0, 1, 2, 3, 4].filter((i) => letters[i] !== "x");
+      const keeps = (list, some) =>
+        2 * some.filter((i) => list[i]).length > list.filter(Boolean).length;
+      if (!up.every((i) => keeps(lists[i], up))) continue;
+      const rest = up.filter((i) => i !== 1);
+      const { isSafe } = mayStop(listing(sight(letters), lists), 2n);
+      assert.equal(isSafe, rest.every((i) => keeps(lists[i], rest)), `seed ${seed}`);
+      answers.add(isSafe);
+    }
+    assert.equal(answers.size, 2);
+  });
+
+  const [OLD, MOVED] = [["a", "b", "c"], ["a", "b", "new"]];
+  const unreached = (kind) => ({ outlook: outlook({ [kind]: ["election 3"] }) });
+  const stoppable = (seen) => [1n, 2n, 3n].filter((sid) => mayStop(seen, sid).isSafe).join("");
+
+  it("name an address whose test fails, and let its holders restart, the leader last", () => {
+    const moved = having({ 1: unreached("flaws"), 2: unreached("flaws") });
+    const seen = listing(moved, [OLD, OLD, MOVED]);
+    const { findings } = healthOf(seen);
+    assert.deepEqual(findings.map(({ code }) => code), ["addresses-differ"]);
+    assert.match(
+      findings[0].reason,
+      /^member 3 has the address new:2:3, but members 1, 2 .* c:2:3/,
+    );
+    assert.equal(stoppable(seen), "23");
+    const next = listing(having({ 1: unreached("flaws"), 2: PASSED }), [OLD, MOVED, MOVED]);
+    assert.equal(stoppable(next), "13");
+    const besideJava = listing(having({ 1: unreached("flaws") }), [OLD, OLD, MOVED]);
+    assert.equal(stoppable(besideJava), "23");
+    const onlyLeader = listing(having({ 1: unreached("flaws"), 2: PASSED }), [OLD, OLD, MOVED]);
+    assert.equal(mayStop(onlyLeader, 1n).isSafe, true, "the address works for the other");
+  });
+
+  it("are healthy if the other address works, is still being tested, or has no test", () => {
+    const notesOf = (change, own = MOVED) => {
+      const seen = listing(having({ 1: change, 2: change }), [OLD, OLD, own]);
+      const { verdict, notes } = statusOf(seen, 0);
+      assert.equal(verdict, "healthy");
+      return notes.map(({ what }) => what).join();
+    };
+    assert.deepEqual([notesOf(PASSED), notesOf(unreached("doubts"))], ["", ""]);
+    assert.equal(notesOf({}, ["a", "b", "0.0.0.0"]), "");
+    assert.match(notesOf({}), /^member 3 has the address new:2:3, but .* c:2:3$/);
+  });
+});
+
+describe("a check for a stop counts as skipped", () => {
+  const ALL = { ...gauge("uptime", 1), membership: "a", fitsLeader: true, isKnockedAt: true };
+  const OLD = { facts: { release: "3.4.14" }, fitsLeader: null, membership: null };
+  const TERSE = { facts: { gauges: new Map() } };
+  const STRANGER = gauge("synced_non_voting_followers", 1);
+  const rows = [
+    ["never if all have run", {}, ""],
+    ["if another voter has no mntr", { 3: TERSE }, "the disks and links of member 3"],
+    ["not if only the stopping follower has none", { 2: TERSE }, ""],
+    ["if data was not compared", { 2: { fitsLeader: null } }, "the data of member 2"],
+    [
+      "if a voter's lines are unknown",
+      { 3: { membership: null } },
+      "the server.N lines of member 3",
+    ],
+    ["if nobody has tried a port", { 3: { isKnockedAt: false } }, "the ports of member 3"],
+    ["not if a zkpeer tries it", { 1: PASSED, 3: { isKnockedAt: false } }, ""],
+    [
+      "if its files are in doubt",
+      { 2: tested("doubts", "files-missing") },
+      "the files of member 2",
+    ],
+    ["not if the release lacks it", { 3: OLD }, ""],
+    [
+      "for the leader of an unseen follower",
+      { 1: STRANGER },
+      "a follower that no server.N line names",
+      1n,
+    ],
+    ["not for another follower of it", { 1: STRANGER }, ""],
+  ];
+  for (const [when, changes, wanted, sid = 2n] of rows) {
+    it(when, () => {
+      const seen = having(changes, having({ 1: ALL, 2: ALL, 3: ALL }));
+      assert.equal([...skippedChecks(seen, sid)].map(({ what }) => what).join(), wanted);
+    });
+  }
 });
 
 describe("the speed of a disk", () => {

@@ -224,7 +224,9 @@ describe("an ensemble", () => {
     const headers = { ...THROUGH_PROXY, authorization: "ip" };
     const path = "/commands/step_down";
     assert.equal((await http({ port, path, method: "POST", headers })).status, 403);
-    for (const command of [["status"], ["status", "--may-stop", "1"], ["step-down"]]) {
+    // The members share a host, so status finds the AdminServer of only one.
+    const mayStop = ["status", "--may-stop", "1", "--accept-unchecked"];
+    for (const command of [["status"], mayStop, ["step-down"]]) {
       const { code, out, err } = await run(...command);
       assert.equal(code, 0, out + err);
     }

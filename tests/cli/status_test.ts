@@ -90,6 +90,17 @@ describe("zkpeer status", () => {
     }
   });
 
+  it("ends with 4 if a check for a stop could not run, until that is accepted", async () => {
+    await becomes(addresses[0], "healthy");
+    const unsure = await runStatus(addresses[0], "--may-stop", "1", "--json");
+    const { isSafe, unchecked } = JSON.parse(unsure.out).mayStop;
+    assert.deepEqual([unsure.code, isSafe], [4, false]);
+    assert.match(unchecked[0].advice, /^add mntr/);
+    const { code, out } = await runStatus(addresses[0], "--may-stop", "1", "--accept-unchecked");
+    assert.match(out, /^yes: member 1 may stop now/m);
+    assert.equal(code, 0);
+  });
+
   it("refuses a member that does not exist", async () => {
     const { code, out, err } = await runStatus(addresses[0], "--may-stop", "7");
     assert.deepEqual([code, out], [2, ""]);

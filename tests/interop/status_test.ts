@@ -162,7 +162,8 @@ describe("status of three Java servers", { skip }, () => {
   it("sees members that disagree on the membership, and two leaders", async () => {
     await misconfigure((cfg) => `${cfg}group.1=1:2:3\nweight.${leader}=5\n`);
     await becomes(all, "degraded memberships-differ");
-    assert.equal(await mayStop(other), false);
+    // By the weights that one member has, the leader alone is a quorum, and none exists without it.
+    assert.deepEqual([await mayStop(other), await mayStop(leader)], [true, false]);
     const others = new RegExp(`^(server\\.[^${one}]|group|weight).*\n`, "gm");
     java.sever(one, leader);
     java.sever(one, other);
@@ -198,10 +199,13 @@ for (const release of rows(["3.4.14", "3.5.10", "3.9.7", "3.10.0"], ["3.4.14"]))
         `${host}:${clientPort}`,
         release === "3.4.14" ? "degraded not-asked" : "healthy",
       );
-      assert.equal((await runStatus(cfg, "--may-stop", "2")).code, 0);
+      const unsure = await runStatus(cfg, "--may-stop", "2");
+      assert.match(unsure.out, /^unsure: .*could not be checked: add mntr.*--accept-unchecked$/m);
+      assert.equal(unsure.code, 4);
+      assert.equal((await runStatus(cfg, "--may-stop", "2", "--accept-unchecked")).code, 0);
       await java.kill(1);
       await becomes(addressesOf(java), "degraded member-down no-spare-voter");
-      assert.equal((await runStatus(cfg, "--may-stop", "2")).code, 1);
+      assert.equal((await runStatus(cfg, "--may-stop", "2", "--accept-unchecked")).code, 1);
     } finally {
       await java.close();
       rmSync(java.dir, { recursive: true });

@@ -103,7 +103,9 @@ export async function trySetup(setup: ReturnType<typeof drawSetup>) {
     const { out, err } = await runStatus(target, ...more);
     assert.equal(err, "");
     const { verdict, members, unknown, mayStop } = JSON.parse(out);
-    assert.deepEqual([verdict, members.length, mayStop.isSafe], ["healthy", 3, true], out);
+    // Without `mntr`, checks cannot run. A no would have none that are unchecked.
+    const isUnsure = setup.words !== "*" && mayStop.unchecked.length > 0;
+    assert.deepEqual([verdict, members.length, mayStop.isSafe], ["healthy", 3, !isUnsure], out);
     if (setup.words === "*") assert.doesNotMatch(JSON.stringify(unknown), /whitelist/);
 
     if (clients === "only TLS") {

@@ -1413,9 +1413,37 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "--may-stop counts a voter that lags",
     "admin/health.ts",
-    " && !voter.isLagging",
+    "!voter.isLagging && ",
     "",
     "admin/health",
+  ],
+  [
+    "--may-stop counts only by the leader's list",
+    "admin/health.ts",
+    "rule: own ?? rule }",
+    "rule }",
+    "admin/health",
+  ],
+  [
+    "--may-stop lets the leader stop while the others disagree",
+    "admin/health.ts",
+    "if (discord !== undefined) return no(",
+    "if (false) return no(",
+    "admin/health",
+  ],
+  [
+    "--may-stop ends with 0 although a check could not run",
+    "cli/status/status.ts",
+    "if (unchecked.length === 0) return answer;",
+    "return answer;",
+    "cli/status",
+  ],
+  [
+    "a test of a member's ports may pass with stores that were replaced",
+    "host/tls/credentials.ts",
+    "this.#options.isMember === true && this.#fingerprint() !== this.#seen",
+    "false",
+    "host/credentials",
   ],
   [
     "--may-stop ignores a grave finding",

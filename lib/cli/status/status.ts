@@ -2,9 +2,10 @@
 
 import process from "node:process";
 import { setTimeout as wait } from "node:timers/promises";
-import { mayStop } from "../../admin/health.ts";
+import { mayStop, type StopAnswer } from "../../admin/health.ts";
 import type { Sight } from "../../admin/sight.ts";
 import { type Status, statusOf } from "../../admin/status.ts";
+import { skippedChecks, type Unknown } from "../../admin/unknowns.ts";
 import type { Sid } from "../../base/ids.ts";
 import { Monitor, TESTS_MS } from "../../remote/monitor.ts";
 import { readableJson } from "../../text/safe.ts";
@@ -17,6 +18,16 @@ import { ENSEMBLE_OPTIONS, ENSEMBLE_WORD, ensembleOf } from "../frame/target.ts"
 import { labelled, statusLines } from "./lines.ts";
 
 const EXIT_CODES = { healthy: 0, degraded: 1, down: 2 } as const;
+const ANSWERS = {
+  yes: { verb: "may", code: 0 },
+  no: { verb: "must not", code: 1 },
+  unsure: { verb: "should not", code: 4 },
+} as const;
+
+interface Answer extends StopAnswer {
+  /** If there are any, only these checks keep the answer from being yes. */
+  readonly unchecked: readonly Unknown[];
+}
 
 export const status = command({
   name: "status",
@@ -35,11 +46,16 @@ export const status = command({
       kind: SID,
       single: "answers for one member at a time",
       excludes: "watch",
-      help: "exit with 0 if the others could elect and commit without member N, else with 1",
+      help: "exit with 0 if the others could elect and commit without member N, else with 1, " +
+        "or with 4 if a check could not run",
     },
     "accept-different-data": {
       needs: "may-stop",
       help: "answer about the quorum alone, although a restart may replace a member's data",
+    },
+    "accept-unchecked": {
+      needs: "may-stop",
+      help: "answer by the checks that could run",
     },
     ...ENSEMBLE_OPTIONS,
   },
@@ -54,25 +70,20 @@ export const status = command({
     if (options.watch) return await watch(monitor, options.every, options.json, io);
     const sight = await monitor.look();
     const found = statusOf(sight, Date.now());
-    const accepts = options["accept-different-data"];
-    const answer = sid === null ? undefined : stopAnswer(sight, sid, accepts);
+    const answer = sid === null ? undefined : stopAnswer(sight, sid, {
+      acceptsDifferentData: options["accept-different-data"],
+      acceptsUnchecked: options["accept-unchecked"],
+    });
     const lines = linesOf(found, io);
+    const word = answer?.isSafe ? "yes" : answer?.unchecked.length ? "unsure" : "no";
     if (answer !== undefined) {
-      const text = `member ${sid} ${answer.isSafe ? "may" : "must not"} stop now: ${answer.reason}`;
-      lines.push(
-        "",
-        ...labelled(
-          answer.isSafe ? "yes:" : "no:",
-          text,
-          widthFor(io),
-          coloursFor(io, "stdout").bold,
-        ),
-      );
+      const text = `member ${sid} ${ANSWERS[word].verb} stop now: ${answer.reason}`;
+      lines.push("", ...labelled(`${word}:`, text, widthFor(io), coloursFor(io, "stdout").bold));
     }
     io.stdout.write(
       `${options.json ? readableJson({ ...found, mayStop: answer }, 2) : lines.join("\n")}\n`,
     );
-    return answer === undefined ? EXIT_CODES[found.verdict] : Number(!answer.isSafe);
+    return answer === undefined ? EXIT_CODES[found.verdict] : ANSWERS[word].code;
   },
 });
 
@@ -84,8 +95,8 @@ const linesOf = (found: Status, io: CliIo): string[] =>
 function stopAnswer(
   sight: Sight,
   sid: Sid,
-  acceptsDifferentData: boolean,
-): ReturnType<typeof mayStop> {
+  accepted: { readonly acceptsDifferentData: boolean; readonly acceptsUnchecked: boolean },
+): Answer {
   const sids = new Set([
     ...sight.members.flatMap(({ sid }) => sid ?? []),
     ...sight.rule?.voters ?? [],
@@ -93,8 +104,15 @@ function stopAnswer(
   if (sight.rule !== null && !sids.has(sid)) {
     throw new Refusal(`there is no member ${sid}; the members are ${[...sids].join(", ")}`);
   }
-  const answer = mayStop(sight, sid, { acceptsDifferentData });
-  if (answer.isSafe || !mayStop(sight, sid, { acceptsDifferentData: true }).isSafe) return answer;
+  const answer = { ...mayStop(sight, sid, accepted), unchecked: [] };
+  if (answer.isSafe) {
+    const unchecked = accepted.acceptsUnchecked ? [] : [...skippedChecks(sight, sid, accepted)];
+    if (unchecked.length === 0) return answer;
+    const checks = unchecked.map(({ what, advice }) => `${what} could not be checked: ${advice}`);
+    const reason = `${checks.join("; ")}; to stop it all the same, add --accept-unchecked`;
+    return { isSafe: false, reason, unchecked };
+  }
+  if (!mayStop(sight, sid, { acceptsDifferentData: true }).isSafe) return answer;
   const wayOut = "to stop it all the same, add --accept-different-data";
   return { ...answer, reason: `${answer.reason}; ${wayOut}` };
 }
