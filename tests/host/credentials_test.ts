@@ -48,10 +48,16 @@ for (const [kind, words = kind] of [["ed448"], ["rsa-pss"], ["secp256k1", SECP25
 
 it("a member's next connection has a renewed store at once", { skip }, () => {
   const { files } = load(storeOf("own", "ed25519"));
-  const { context } = files.current("client");
-  assert.equal(files.current("client").context, context);
-  storeOf("own", "rsa:2048");
-  assert.notEqual(files.current("client").context, context);
+  const [{ now }, time] = [Date, Date.now()];
+  Date.now = () => time;
+  try {
+    const { context } = files.current("client");
+    assert.equal(files.current("client").context, context);
+    storeOf("own", "rsa:2048");
+    assert.notEqual(files.current("client").context, context);
+  } finally {
+    Date.now = now;
+  }
 });
 
 it("a member warns if it would refuse the signature of its own certificate", { skip }, () => {

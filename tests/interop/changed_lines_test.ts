@@ -11,7 +11,7 @@ import { createInterface } from "node:readline";
 import { it } from "node:test";
 import { rows } from "../support/rows.ts";
 import { freePorts, javaUnavailable } from "../support/servers/java.ts";
-import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { loopback, MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { BIN, scriptEnv } from "../support/servers/plain_user.ts";
 import { becomes, PATIENT, runStatus, WITHOUT_FLUSHES } from "../support/status.ts";
 import { eventually } from "../support/until.ts";
@@ -32,16 +32,15 @@ for (const kinds of rows(KINDS, KINDS.slice(0, 2))) {
   }, async () => {
     const mixed = await MixedEnsemble.lay(kinds, { keepsCfg: true });
     const file = join(mixed.dir, "zoo.cfg");
-    const addresses = new Map(mixed.seats.map((seat) => [seat.sid, { ...seat }]));
 
-    /** Writes these members into the files of `into`, and into the operator's. */
-    function edit(sids, into = sids) {
+    /** Writes the lines of `sids` into the files of those members, and into the operator's. */
+    function edit(sids) {
       const lines = sids.map((sid) => {
-        const { host, quorumPort, electionPort, clientPort } = addresses.get(sid);
+        const { host, quorumPort, electionPort, clientPort } = mixed.seat(sid);
         return `server.${sid}=${host}:${quorumPort}:${electionPort};${host}:${clientPort}\n`;
       }).join("");
       fs.writeFileSync(file, lines);
-      for (const { dir, dataDir } of into.map((sid) => mixed.seat(sid))) {
+      for (const { dir, dataDir } of sids.map((sid) => mixed.seat(sid))) {
         const settings = `dataDir=${dataDir}\ntickTime=500\ninitLimit=30\nsyncLimit=24\n` +
           `forceSync=${WITHOUT_FLUSHES.forceSync}\nadmin.enableServer=false\n` +
           "4lw.commands.whitelist=*\n";
@@ -122,10 +121,11 @@ for (const kinds of rows(KINDS, KINDS.slice(0, 2))) {
       assert.equal((await becomes(file, "healthy")).members.length, 3);
 
       const [moved, ...others] = rest;
-      const [quorumPort, electionPort] = await freePorts(2, host);
-      Object.assign(addresses.get(moved), { quorumPort, electionPort });
-      edit(rest);
+      const newHost = await loopback();
+      const [quorumPort, electionPort] = await freePorts(2, newHost);
       await stopAfterYes(moved);
+      Object.assign(mixed.seat(moved), { host: newHost, quorumPort, electionPort });
+      edit(rest);
       await start(moved);
       const named = RegExp(
         `member ${moved} has the address \\S+:${electionPort}, but members? \\d`,

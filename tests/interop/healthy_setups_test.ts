@@ -27,3 +27,20 @@ for (const isIpv6 of rows([false, true], [false])) {
       given: "zoo.cfg",
     }));
 }
+
+it(
+  "all checks for a stop can run with the default words and an AdminServer",
+  { skip },
+  () =>
+    trySetup({
+      ...drawSetup(1, [JAVA]),
+      kinds: [JAVA, OURS, JAVA],
+      words: null,
+      hasAdmin: true,
+      clients: "plain",
+      hasMemberTls: false,
+      isIpv6: false,
+      isSlow: false,
+      given: "one address",
+    }),
+);

@@ -59,3 +59,20 @@ it("a look names the given addresses that serve without telling their id", async
   const why = "it may be at h:2 or h:3, where the server did not tell its id";
   assert.deepEqual(await reasons("h:1,h:2,h:3"), [why, why]);
 });
+
+it("a look finds a member at the address that only another member's lines name", async () => {
+  const linesWith = (host) =>
+    ["h1", "h2", host].map((one, i) => `server.${i + 1}=${one}:2888:3888;2181\n`).join("");
+  const sids = { h1: 1, h2: 2, moved: 3 };
+  const answerOf = (host, word) =>
+    !(host in sids)
+      ? { state: "unreachable", why: "connection refused" }
+      : word === "srvr"
+      ? `${SRVR}Mode: ${host === "h1" ? "leader" : "follower"}\n`
+      : `serverId=${sids[host]}\nmembership: \n${
+        linesWith(host === "h1" ? "h3" : "moved")
+      }version=0\n`;
+  const ask = (_remote, { client: { host } }, word) => Promise.resolve(answerOf(host, word));
+  const { members } = await new Monitor(findTarget("h1", remote, () => null), { ask }).look();
+  assert.deepEqual(members.map(({ address }) => address), ["h1:2181", "h2:2181", "moved:2181"]);
+});

@@ -103,8 +103,9 @@ export async function trySetup(setup: ReturnType<typeof drawSetup>) {
     const { out, err } = await runStatus(target, ...more);
     assert.equal(err, "");
     const { verdict, members, unknown, mayStop } = JSON.parse(out);
-    // Without `mntr`, checks cannot run. A no would have none that are unchecked.
-    const isUnsure = setup.words !== "*" && mayStop.unchecked.length > 0;
+    // Checks need `mntr`, or an AdminServer at a known port. A no has no unchecked ones.
+    const isUnsure = setup.words !== "*" && (!setup.hasAdmin || isIpv6) &&
+      mayStop.unchecked.length > 0;
     assert.deepEqual([verdict, members.length, mayStop.isSafe], ["healthy", 3, !isUnsure], out);
     if (setup.words === "*") assert.doesNotMatch(JSON.stringify(unknown), /whitelist/);
 
