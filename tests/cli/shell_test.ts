@@ -80,12 +80,14 @@ describe("the shell", () => {
       ["printwatches yes", "old", /means off/],
     ]
   ) {
-    it(`warns of ${JSON.stringify(line)}, and refuses it with --strict`, async () => {
+    it(`refuses ${JSON.stringify(line)}, and only warns of it in place of zkCli`, async () => {
       await zk.deleteTree("/v");
       await zk.create("/v", "old");
-      await fails(Buffer.from(line, "latin1"), why, "--strict");
+      for (const args of [[], ["--strict"], ["--zkcli", "--strict"]]) {
+        await fails(Buffer.from(line, "latin1"), why, ...args);
+      }
       assert.equal(await zk.getText("/v"), "old");
-      const { code, err } = await run([], Buffer.from(line, "latin1"));
+      const { code, err } = await run(["--zkcli"], Buffer.from(line, "latin1"));
       assert.match(err, why);
       assert.deepEqual([code, await zk.getText("/v")], [0, stored]);
     });
@@ -95,6 +97,23 @@ describe("the shell", () => {
     await fails("delete /t/b 7", /drops the rest/, "--strict", "--zkcli");
     await fails("", /not UTF-8/, "--strict", "set", "/t/b", "gr\ufffdn");
   });
+
+  for (
+    const [script, why] of [
+      ["deleteall /", /Failed to delete/],
+      ["setAcl -R -v 7 /t world:anyone:cdrwa", /BadVersion/],
+      ["listquota /t", /does not exist/],
+      ["setquota -n 0 /t", /greater than zero/],
+      ["close\nls /", /Not connected/],
+      ["get /missing\nls /t", /does not exist[^]*\[a, b\]|\[a, b\][^]*does not exist/],
+      ["create /half x world:anyone:cdrwa,junk", /junk/],
+    ]
+  ) {
+    it(`ends ${JSON.stringify(script)} with 1, and with 0 only in place of zkCli`, async () => {
+      await fails(script, why);
+      assert.equal((await run(["--zkcli"], script)).code, 0);
+    });
+  }
 
   it("knows of each command how many words it reads", () => {
     const open = [...COMMANDS].filter(([, row]) => (row.wordsMax ?? row.wordsRead) === undefined);

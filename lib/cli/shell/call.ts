@@ -22,7 +22,7 @@ export interface ShellCommand {
   readonly wordsMin?: number;
   /** No limit by default, because zkCli ignores further words. */
   readonly wordsMax?: number;
-  /** How many words a command without `wordsMax` reads. The rest get a warning (dropped.ts). */
+  /** How many words a command without `wordsMax` reads. dropped.ts refuses the rest. */
   readonly wordsRead?: number | ((call: Call) => number);
   /** The index of the word that is free text. There, `#` does not begin a comment. */
   readonly textAt?: number;
@@ -65,9 +65,9 @@ export class Call {
     return new Failure(this.#usage);
   }
 
-  /** Warns that some input is dropped or changed. With --strict, the command fails instead. */
+  /** Refuses input that would be dropped or changed. In place of zkCli, it only warns. */
   doubt(text: string): void {
-    if (this.shell.settings.isStrict) throw new Failure(`refused by --strict: ${text}`);
+    if (!this.shell.isLenient) throw new Failure(`refused: ${text}`);
     this.out.note(`warning: ${text}`);
   }
 

@@ -1,5 +1,5 @@
 // Finds what a command would drop or change of its input. zkCli does that in silence. The shell
-// warns of it, and with --strict it refuses the command before anything is sent.
+// refuses the command before anything is sent, and only warns if it stands in for zkCli.
 
 import type { Call, ShellCommand } from "./call.ts";
 import type { Arguments, Line } from "./syntax.ts";

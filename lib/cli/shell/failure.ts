@@ -26,7 +26,7 @@ export class Failure extends Error {
   }
 }
 
-/** A failure after which zkCli exits with 0. */
+/** A failure after which zkCli exits with 0, and so does a lenient shell. */
 export const mild = (message: string, stream?: "stdout"): Failure =>
   new Failure(message, { exitCode: 0, stream });
 

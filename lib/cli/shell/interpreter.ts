@@ -106,12 +106,13 @@ async function attempt(
   });
   try {
     await work(end.signal);
-    if (!shell.isOver) shell.exitCode = 0; // quit keeps the code of the command before it
+    // A script keeps the code of its last failure, and quit that of the command before it.
+    if (!shell.isOver && (shell.isLenient || settings.input === "terminal")) shell.exitCode = 0;
   } catch (error) {
     const failure = failureOf(error);
     const { exitCode = Exit.failed, endsScript } = failure.options;
     out.failure(failure);
-    shell.exitCode = settings.isStrict || out.isJson ? exitCode || Exit.failed : exitCode;
+    shell.exitCode = shell.isLenient && !out.isJson ? exitCode : exitCode || Exit.failed;
     if (settings.input !== "terminal" && (endsScript || settings.isStrict)) shell.isOver = true;
   } finally {
     forget();

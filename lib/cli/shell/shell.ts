@@ -39,8 +39,8 @@ const OPTIONS = {
   },
   "data-log-dir": { ...SOURCE_OPTIONS["data-log-dir"], needs: "from" },
   json: { help: "print results and errors as JSON lines" },
-  strict: { help: "end a script at its first error or dropped input, never with 0" },
-  zkcli: { help: "print zkCli's greeting and connection events too; -server implies it" },
+  strict: { help: "end a script at its first failure" },
+  zkcli: { help: "print and exit as zkCli does, and accept its input; -server implies it" },
 } as const satisfies Options;
 
 const ZKCLI_SPELLINGS: ReadonlyMap<string, readonly string[]> = new Map([
@@ -68,7 +68,8 @@ These options come before the command. zkCli's spellings work too: ${
 
 Commands: ${[...COMMANDS.keys()].join(", ")}. "zkpeer shell help COMMAND" describes one.
 
-The exit code is that of the last command: 0 done, 1 failed, 127 unknown. Wrong options give 2.`,
+Exit codes: 0 all commands were done, 1 one has failed, 127 one is unknown, 2 wrong options. At a
+prompt and with --zkcli, only the last command counts.`,
   async run(options, io, words) {
     const { from, server } = options;
     if (!options.zkcli) refuseLateServer(words);

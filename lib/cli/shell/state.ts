@@ -61,6 +61,11 @@ export class ShellState {
     return this.source instanceof Session ? this.source : null;
   }
 
+  /** As in zkCli, dropped input is no failure, and the exit code hides some failures. */
+  get isLenient(): boolean {
+    return this.settings.isZkCli && !this.settings.isStrict;
+  }
+
   /** The session, for a command that cannot work without one. */
   get live(): Session {
     const { session } = this;

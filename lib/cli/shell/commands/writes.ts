@@ -116,8 +116,7 @@ export const WRITES: ShellCommands = {
     flags: VERSION_FLAG,
     wordsMin: 1,
     // The old form with a version ignores it. zkCli's own notice is the warning there.
-    wordsRead: ({ words, shell: { settings } }) =>
-      settings.isZkCli && !settings.isStrict && /^-?\d+$/.test(words.at(1) ?? "") ? 2 : 1,
+    wordsRead: ({ words, shell }) => shell.isLenient && /^-?\d+$/.test(words.at(1) ?? "") ? 2 : 1,
     async run(call) {
       const { zk, out, signal } = call;
       if (call.words.length > 1) out.note(deprecation("delete", "version", "[-v version]"));
@@ -140,7 +139,7 @@ const versionOf = ({ flags }: Call): number => requireInt("-v", flags.get("v") ?
 
 function aclOf({ out, shell }: Call, text: string): Acl[] {
   const acl = parseAcl(text, (warning) => {
-    if (shell.settings.isStrict) throw new Failure(warning);
+    if (!shell.isLenient) throw new Failure(warning);
     out.note(warning);
   });
   if (acl.length === 0) throw new ZkError(ErrorCode.INVALIDACL, null);
