@@ -333,8 +333,8 @@ export class ZkClient {
   }
 
   /**
-   * Several reads in one request, or in several if the server refuses so many. Each succeeds or
-   * fails by itself. Needs ZooKeeper 3.6.
+   * Several reads of one state of the tree. Each succeeds or fails by itself, but the call fails
+   * with BADARGUMENTS if the server refuses so many. Needs ZooKeeper 3.6.
    */
   async readMany(reads: readonly ReadPart[], options: CallOptions = {}): Promise<ReadResult[]> {
     check("readMany", "reads", reads, READS);

@@ -1,5 +1,5 @@
-// Several reads in one request: the protocol's multiRead (client.md 4.8). They are split over
-// several requests only if the server refuses one, because one request shows one state of the tree.
+// Several reads in one request: the protocol's multiRead (client.md 4.8). One request shows one
+// state of the tree, so a request that the server refuses is never split.
 
 import { ErrorCode, OpCode } from "../txn/opcodes.ts";
 import { partHeader } from "../wire/multi.ts";
@@ -25,27 +25,9 @@ export const READS: Kind = listOf([
     typeof (Object(read).get ?? Object(read).children) === "string",
 ]);
 
-/** The default of `multiRead.maxOps` in Java 3.9.7 and later. */
-const USUAL_PARTS_MAX = 1000;
-
-export async function readMany(
-  connection: Connection,
-  reads: readonly ReadPart[],
-  signal?: AbortSignal,
-): Promise<ReadResult[]> {
-  const results: ReadResult[] = [];
-  let size = reads.length;
-  do {
-    const batch = reads.slice(results.length, results.length + size);
-    const found = await readAtOnce(connection, batch, signal);
-    if (found === null && batch.length > 1) {
-      size = batch.length > USUAL_PARTS_MAX ? USUAL_PARTS_MAX : Math.ceil(batch.length / 2);
-      continue;
-    }
-    for (const result of found ?? [failure(batch[0], ErrorCode.BADARGUMENTS)]) results.push(result);
-  } while (results.length < reads.length);
-  return results;
-}
+/** The server does not say which of its limits it means. */
+const TOO_LARGE = "the reads exceed the server's multiRead.maxOps or multiRead.maxResponseBytes; " +
+  "raise that limit, or read in smaller groups if writes may happen between them";
 
 const kindOf = (read: ReadPart) => "get" in read ? "getData" : "getChildren";
 const pathOf = (read: ReadPart): string => "get" in read ? read.get : read.children;
@@ -53,12 +35,11 @@ const failure = (read: ReadPart, code: number): ReadResult => ({
   error: new ZkError(code, pathOf(read), "", kindOf(read)),
 });
 
-/** Null: the server refuses. It does not say whether the parts are too many or too long. */
-async function readAtOnce(
+export async function readMany(
   connection: Connection,
   reads: readonly ReadPart[],
   signal?: AbortSignal,
-): Promise<ReadResult[] | null> {
+): Promise<ReadResult[]> {
   const parts = reads.map((read) => {
     const kind = kindOf(read);
     const record = { path: pathOf(read), watch: false };
@@ -68,10 +49,8 @@ async function readAtOnce(
   const reply = multi(connection, OpCode.multiRead, parts, signal);
   const results = await reply.catch((error: unknown) => {
     const isRefusal = error instanceof ZkError && error.code === ErrorCode.BADARGUMENTS;
-    if (isRefusal && reads.length > 0) return null;
-    throw error;
+    throw isRefusal ? new ZkError(error.code, null, TOO_LARGE, error.operation) : error;
   });
-  if (results === null) return null;
   return reads.map((read, at) => {
     if (at >= results.length) return failure(read, ErrorCode.MARSHALLINGERROR);
     const { kind, record } = results[at];

@@ -23,12 +23,17 @@ it("readMany sends one request to a server that takes it", async () => {
   assert.deepEqual(await read([], []), [[], 1]);
 });
 
-it("readMany is refused only once by a server with Java's limit of parts", async () => {
-  const seen = await read(["multiRead.maxOps=1000"], many("/a", "/no"));
-  assert.deepEqual(seen, [many("a", ErrorCode.NONODE), 4]);
+const REFUSED = { code: ErrorCode.BADARGUMENTS, message: /multiRead\.maxOps.*smaller groups/ };
+
+it("readMany fails above Java's limit of parts, because groups would show several states", async () => {
+  const [limit, paths] = [["multiRead.maxOps=1000"], many("/a", "/no")];
+  await assert.rejects(read(limit, paths), REFUSED);
+  const fitting = await read(limit, paths.slice(0, 1000));
+  assert.deepEqual(fitting, [many("a", ErrorCode.NONODE).slice(0, 1000), 1]);
 });
 
-it("readMany fails only the read that is too long by itself", async () => {
-  const [results] = await read(["multiRead.maxResponseBytes=5"], ["/bb", "/a", "/cccccc", "/bb"]);
-  assert.deepEqual(results, ["bb", "a", ErrorCode.BADARGUMENTS, "bb"]);
+it("readMany fails if its answer would be too long", async () => {
+  const limit = ["multiRead.maxResponseBytes=5"];
+  await assert.rejects(read(limit, ["/bb", "/a", "/cccccc", "/bb"]), REFUSED);
+  assert.deepEqual(await read(limit, ["/bb", "/a", "/bb"]), [["bb", "a", "bb"], 1]);
 });

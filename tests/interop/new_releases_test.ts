@@ -59,16 +59,20 @@ async function on(kind, settings, work, flags = []) {
 
 describe("readMany", { skip }, () => {
   for (const release of rows(["3.9.7", "3.10.0"], ["3.9.7"])) {
-    it(`reads more parts and more bytes than Java ${release} gives at once`, () =>
+    it(`fails for more parts or more bytes than Java ${release} gives at once`, () =>
       on(release, {}, async (zk) => {
         await zk.create("/small", "x");
         await zk.create("/large", new Uint8Array(70_000));
         const paths = Array.from({ length: 2500 }, (_, at) => at % 7 === 0 ? `/no${at}` : "/small");
-        const results = await zk.readMany(paths.map((get) => ({ get })));
-        assert.deepEqual(results.map(({ error }) => error?.path ?? "/small"), paths);
+        const refused = { code: ErrorCode.BADARGUMENTS, message: /smaller groups/ };
+        await assert.rejects(zk.readMany(paths.map((get) => ({ get }))), refused);
+        const fitting = paths.slice(0, 1000);
+        const results = await zk.readMany(fitting.map((get) => ({ get })));
+        assert.deepEqual(results.map(({ error }) => error?.path ?? "/small"), fitting);
         // The refusal comes with the results that fitted, so it has a little more than 64 MiB.
-        const large = await zk.readMany(Array(1000).fill({ get: "/large" }));
-        assert.deepEqual(large.map(({ data }) => data.length), Array(1000).fill(70_000));
+        await assert.rejects(zk.readMany(Array(1000).fill({ get: "/large" })), refused);
+        const large = await zk.readMany(Array(900).fill({ get: "/large" }));
+        assert.deepEqual(large.map(({ data }) => data.length), Array(900).fill(70_000));
       }));
   }
 
@@ -84,15 +88,15 @@ describe("readMany", { skip }, () => {
       }
       const seen = [];
       for (let round = 0; round < 100; round++) {
-        const asked = Array.from({ length: random.below(15) }, () => random.pick(reads));
-        const results = await zk.readMany(asked);
-        const codes = asked.map(({ get, children = get }) =>
-          ({ "/no": ErrorCode.NONODE, "/41": ErrorCode.BADARGUMENTS })[children]
-        );
-        assert.deepEqual(results.map(({ error }) => error?.code), codes);
-        // The number of requests shows which of them the server has refused.
+        const asked = Array.from({ length: random.below(9) }, () => random.pick(reads));
+        const results = await zk.readMany(asked).catch((error) => {
+          assert.equal(error.code, ErrorCode.BADARGUMENTS);
+          return null;
+        });
+        const codes = asked.map(({ get }) => get === "/no" ? ErrorCode.NONODE : undefined);
+        if (results !== null) assert.deepEqual(results.map(({ error }) => error?.code), codes);
         seen.push([
-          results.map(({ data, children }) => children ?? data?.length),
+          results?.map(({ data, children }) => children ?? data?.length),
           (await counts()).multi_read,
         ]);
       }
