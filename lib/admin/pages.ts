@@ -78,7 +78,8 @@ export class AdminPages {
   #run(route: Route, name: string, asked: Asked): Page {
     const { request, view } = asked;
     if (view.serving === null && route.needs === "serving") {
-      return failed(route.isOwn ? 503 : 200, name, NOT_SERVING);
+      // Java always says 200, and probes rely on that. But an order must not seem to be done.
+      return failed(route.guard?.needsLogin ? 503 : 200, name, NOT_SERVING);
     }
     const refusal = route.guard && refusalOf(route.guard, request, view.access(), this.#options);
     if (refusal) return failed(refusal.status, name, refusal.error);

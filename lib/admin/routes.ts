@@ -64,8 +64,6 @@ export interface Route {
   /** Without one, anybody may ask. Then the page must show no path and change nothing. */
   readonly guard?: Guard;
   readonly answer: (asked: Asked) => Page;
-  /** Java has no such page, so its refusal without a quorum need not have Java's status 200. */
-  readonly isOwn?: boolean;
 }
 
 export const NOT_SERVING = "This ZooKeeper instance is not currently serving requests";
@@ -76,8 +74,6 @@ const route = (
   needs: Route["needs"],
   answer: Route["answer"],
 ): Route => ({ names, method, needs, answer });
-
-const own = (row: Route): Route => ({ ...row, isOwn: true });
 
 const guarded = (guard: Guard) => (row: Route): Route => ({ ...row, guard });
 /** Java gives these to anybody, so its callers send no login. */
@@ -181,10 +177,10 @@ export const ROUTES: readonly Route[] = [
   withLogin(route(["restore", "rest"], "POST", "serving", restore)),
   get(["ruok"], () => {}),
   get(["server_stats", "srvr"], addStats),
-  withLogin(own(route(["set_observer_master"], "POST", "serving", moveObserver))),
+  withLogin(route(["set_observer_master"], "POST", "serving", moveObserver)),
   withLogin(route(["shed_connections", "shed"], "POST", "serving", () => ({ kind: "shed" }))),
   withLogin(route(["snapshot", "snap"], "GET", "serving", snapshot)),
-  withLoginOrLocal(own(route(["step_down"], "POST", "serving", stepDown))),
+  withLoginOrLocal(route(["step_down"], "POST", "serving", stepDown)),
   get(["stats", "stat"], (page, view, serving) => {
     addStats(page, view, serving);
     addConnections(page, serving, true);
@@ -195,7 +191,7 @@ export const ROUTES: readonly Route[] = [
     const sorted = [...view.properties()].sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
     for (const [key, value] of sorted) page.set(key, value);
   }),
-  withLoginForPast(own(route(["usage"], "GET", "serving", usage))),
+  withLoginForPast(route(["usage"], "GET", "serving", usage)),
   get(["voting_view"], (page, { member }) => void page.set("current_config", votersRow(member))),
   hidden(get(["watches", "wchc"], (page, _view, serving) => {
     const bySession = fields();

@@ -400,19 +400,18 @@ describe("while nobody serves", () => {
   const error = "This ZooKeeper instance is not currently serving requests";
   it("commands about the server return an error with 200, also ruok", () => {
     const server = new World(null);
-    for (const name of ["ruok", "stats", "leader", "snapshot", "voting_view"]) {
+    for (const name of ["ruok", "stats", "leader", "voting_view"]) {
       assert.deepEqual(server.json(name), { command: name, error });
     }
   });
-  it("a guarded page refuses with 503, unless it is Java's and must answer as there", () => {
+  it("a page that needs a login refuses with 503, so that curl -f fails for a restore", () => {
     const guarded = ROUTES.filter(({ guard }) => guard?.needsLogin);
     const statuses = guarded.map(({ names: [name], method }) => {
       const page = new World(null).ask(`/commands/${name}`, ANYBODY, method);
       assert.ok(page.body.get("error"), name);
       return [name, page.status];
     });
-    const ofJava = { restore: 200, shed_connections: 200, snapshot: 200 };
-    assert.deepEqual(statuses, statuses.map(([name]) => [name, ofJava[name] ?? 503]));
+    assert.deepEqual(statuses, statuses.map(([name]) => [name, 503]));
   });
   it("monitor shows what is available, with an error", () => {
     const body = new World(null).json("monitor") as Record<string, unknown>;

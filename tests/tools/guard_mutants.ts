@@ -37,8 +37,8 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "the account of usage is public",
     "admin/routes.ts",
-    'withLoginForPast(own(route(["usage"], "GET", "serving", usage)))',
-    'own(route(["usage"], "GET", "serving", usage))',
+    'withLoginForPast(route(["usage"], "GET", "serving", usage))',
+    'route(["usage"], "GET", "serving", usage)',
     "cli/admin_access",
   ],
   [
