@@ -59,6 +59,15 @@ export function changesOf(
   };
 }
 
+/** What the running server has and `fresh` lacks, although only a restart could drop it. */
+export function lostKeys(running: Config, members: Membership, fresh: Config): string[] {
+  const isLost = (name: string): boolean =>
+    fresh.effective.some(({ key, isSet }) => key.name === name && !isSet) &&
+    running.effective.some(({ key, isSet }) => key.name === name && isSet);
+  const sids = [...members.members.keys()].filter((sid) => !fresh.membership.members.has(sid));
+  return [...changedRows(running, fresh).filter(isLost), ...sids.map((sid) => `server.${sid}`)];
+}
+
 const isWord = (word: string): boolean => WORD.test(word);
 
 /** A list of words takes any text, such as the next line after a stray backslash. */

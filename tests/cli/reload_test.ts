@@ -122,6 +122,18 @@ describe("reload", () => {
       assert.doesNotMatch(server.log(), /hunter2/);
     }));
 
+  it("changes nothing for a file that is half written", () =>
+    withServer(async ({ edit, reload, word, cfgFile }) => {
+      const whole = fs.readFileSync(cfgFile, "utf8");
+      fs.writeFileSync(cfgFile, whole.slice(0, whole.indexOf("maxClientCnxns=7")));
+      const { status, error } = await reload();
+      assert.equal(status, 422);
+      assert.match(error, /the file no longer sets snapCount, so it may be half written/);
+      assert.match(await word("conf"), /^maxClientCnxns=7$/m);
+      edit("snapCount=100000", "maxClientCnxns=8");
+      assert.deepEqual((await reload()).needs_restart, ["snapCount"]);
+    }, { settings: { maxClientCnxns: "7", snapCount: "50" } }));
+
   it("keeps the order of options, variables, the file and the flags in a script", () =>
     withServer(async ({ dir, edit, reload }) => {
       const flags = "-Dzookeeper.slowRequestThreshold=9 -Dzookeeper.4lw.commands.whitelist=ruok";

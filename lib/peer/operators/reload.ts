@@ -6,7 +6,7 @@ import { done, failed, type Page } from "../../admin/routes.ts";
 import { parseNameRules } from "../../auth/kerberos_names.ts";
 import { checkAuthOptions } from "../../auth/mod.ts";
 import { Fault, isFault } from "../../base/errors.ts";
-import { changesOf, placeText } from "../../config/changes.ts";
+import { changesOf, lostKeys, placeText } from "../../config/changes.ts";
 import type { Config, ConfigResult } from "../../config/config.ts";
 import type { Clock, Millis, Trace } from "../../ports.ts";
 import { authOptions } from "../settings.ts";
@@ -76,6 +76,14 @@ export class Reload {
     }
     const { config: running, ensemble } = this.#server;
     const { membership } = ensemble ?? running;
+    const lost = lostKeys(running, membership, result.config).join(", ");
+    if (lost !== "") {
+      const advice = "write it whole, or restart the server to do without that";
+      return this.#refusal(
+        422,
+        `the file no longer sets ${lost}, so it may be half written; ${advice}`,
+      );
+    }
     const { config, applied, needsRestart, warnings } = changesOf(
       running,
       membership,
