@@ -85,6 +85,8 @@ export const ExitCode = {
   invocation: 2,
   dataDir: 3,
   admin: 4,
+  /** Not Java's, and never a server's: a check has found no error, but cannot say yes. */
+  doubt: 5,
   disk: 10,
   commitMismatch: 12,
   quorumPacket: 13,

@@ -3,7 +3,7 @@
 // meantime.
 
 import type { Zxid } from "../base/ids.ts";
-import type { Stat } from "../records/data.ts";
+import type { ACL, Stat } from "../records/data.ts";
 
 /** Tree digests by zxid. A member keeps the digest of every 128th transaction since its start. */
 export type Digests = ReadonlyMap<Zxid, bigint>;
@@ -55,6 +55,10 @@ export function judge(before: Seen, theirs: Seen, after: Seen): Verdict {
     const how = contentDifference(theirs, same);
     if (how !== null) return different(how);
   }
+  // No zxid tells of a setACL.
+  if (stat.aversion < before.stat.aversion || stat.aversion > after.stat.aversion) {
+    return different(`has aversion ${stat.aversion}, not ${after.stat.aversion}`);
+  }
   // A member that has missed a delete has an older pzxid, and one child more.
   const family = stat.pzxid < before.stat.pzxid
     ? before
@@ -77,6 +81,16 @@ function contentDifference(theirs: NonNullable<Seen>, ours: NonNullable<Seen>): 
     }
   }
   return null;
+}
+
+/** A server shows `x` for the hash of a password to a reader without the permission `a`. */
+export function isSameAcl(theirs: readonly ACL[], ours: readonly ACL[]): boolean {
+  return theirs.length === ours.length && theirs.every(({ perms, id }, at) => {
+    const our = ours[at];
+    const hidden = our.id?.scheme === "digest" ? our.id.id?.replace(/:.*/s, ":x") : our.id?.id;
+    return perms === our.perms && id?.scheme === our.id?.scheme &&
+      [our.id?.id, hidden].some((text) => (text ?? "") === (id?.id ?? ""));
+  });
 }
 
 /** The deepest znode that has all of `paths` at or below it. */

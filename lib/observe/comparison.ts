@@ -1,6 +1,6 @@
 // Compares all members with the leader, whose tree the observer has. It first finds out who answers
-// at each address. Then it compares digests. If a member differs or has no digest, it reads the
-// member's znodes. A member that has not answered as itself is never called equal.
+// at each address. Then it compares digests, and reads each member's znodes, because a digest knows
+// neither the newest writes nor the access lists. A member that has not answered as itself is never called equal.
 
 import { addressText } from "../base/address.ts";
 import { isFault } from "../base/errors.ts";
@@ -23,10 +23,12 @@ export interface Comparison extends ReadingOptions {
 
 const nameOf = ({ sid, client }: Place): string => `server ${sid} (${addressText(client)})`;
 
-/** True if every member has answered, and none differs. */
-export async function compareMembers(comparison: Comparison): Promise<boolean> {
+/** "failed": a member differs or cannot be read. "partial": none differs in what was compared. */
+export type Outcome = "equal" | "partial" | "failed";
+
+export async function compareMembers(comparison: Comparison): Promise<Outcome> {
   const { guest: { leader }, members, tree, say, signal } = comparison;
-  const { found, isComplete } = await rollCall(comparison, leader);
+  const { found, outcome } = await rollCall(comparison, leader);
   const answers = await Promise.all(found.map((place) => askMember(members.remote, place, "hash")));
   const digests = answers.map((answer) => digestsOf(typeof answer === "string" ? answer : ""));
   // Each transaction contains the leader's digest after it.
@@ -36,32 +38,35 @@ export async function compareMembers(comparison: Comparison): Promise<boolean> {
   const leaders = digests[found.findIndex(({ sid }) => sid === leader)];
   const reference: Digests = new Map([...leaders ?? [], ...ours]);
   if (leaders === undefined) say(`server ${leader}: leads, the others are compared with it`);
-  let areEqual = isComplete;
+  const outcomes = [outcome];
   for (const [i, place] of found.entries()) {
-    if (signal.aborted) return false;
+    if (signal.aborted) return "failed";
     const agreement = digestsAgree(digests[i], reference);
     if (place.sid === leader) {
       say(`${nameOf(place)}: leads, the others are compared with it`);
-    } else if (agreement?.isEqual === true) {
-      say(`${nameOf(place)}: equal at zxid ${hex(agreement.zxid)}, by its digest`);
     } else {
       const answer = answers[i];
       const why = agreement === null
         ? `no digest to compare${typeof answer === "string" ? "" : ` (${readable(answer.why)})`}`
+        : agreement.isEqual
+        ? `equal at zxid ${hex(agreement.zxid)}, by its digest`
         : `DIFFERS: its digest at zxid ${hex(agreement.zxid)} is another`;
       say(`${nameOf(place)}: ${why}; reading its znodes`);
-      const isEqual = await hasSameZnodes(place, comparison);
-      areEqual &&= isEqual && agreement === null;
+      outcomes.push(await compareZnodes(place, comparison));
+      if (agreement?.isEqual === false) outcomes.push("failed");
     }
   }
-  return areEqual;
+  if (outcomes.includes("failed")) return "failed";
+  if (!outcomes.includes("partial")) return "equal";
+  say("not all was compared, so the members may still differ");
+  return "partial";
 }
 
 /** The members that answer, under their own numbers. Says who is missing. */
 async function rollCall(
   { guest: { membership, knowsMembers }, members, say, signal }: Comparison,
   leader: Sid | null,
-): Promise<{ found: Place[]; isComplete: boolean }> {
+): Promise<{ found: Place[]; outcome: Outcome }> {
   const candidates = members.candidates(membership);
   const answers = await Promise.all(
     candidates.map((at) => members.identify(at, membership, signal)),
@@ -91,30 +96,33 @@ async function rollCall(
     for (const sid of absent) say(`server ${sid}: not compared, because --ask does not name it`);
   }
   const hasOthers = [...found.keys()].some((sid) => sid !== leader);
+  const isComplete = missing.length === 0 && (hasOthers || (knowsMembers && absent.length === 0));
   return {
     found: [...found.values()].sort((a, b) => Number(a.sid - b.sid)),
-    isComplete: missing.length === 0 && (hasOthers || (knowsMembers && absent.length === 0)),
+    outcome: !isComplete ? "failed" : knowsMembers && absent.length > 0 ? "partial" : "equal",
   };
 }
 
-/** Reads a member and says what differs. Also false if the member cannot be read. */
-async function hasSameZnodes(place: Place, comparison: Comparison): Promise<boolean> {
+/** Reads a member and says what differs. */
+async function compareZnodes(place: Place, comparison: Comparison): Promise<Outcome> {
   const { members, say } = comparison;
   try {
     const reading = await readMember(members.remote, place.client, comparison);
     for (const line of linesOf(nameOf(place), reading)) say(line);
-    return reading.different.size === 0;
+    const { different, isWhole, hidden, changing } = reading;
+    if (different.size > 0) return "failed";
+    return isWhole && hidden + changing === 0 ? "equal" : "partial";
   } catch (error) {
     if (!(error instanceof ZkError) && !isFault(error)) throw error;
     say(`${nameOf(place)}: cannot be read: ${error.message}`);
-    return false;
+    return "failed";
   }
 }
 
 function linesOf(name: string, { different, read, hidden, changing, isWhole }: Reading): string[] {
   const limits = [
     ...(isWhole ? [] : ["the others were not read"]),
-    ...(hidden > 0 ? [`${hidden} may not be read by everybody`] : []),
+    ...(hidden > 0 ? [`${hidden} may not be read; log in with --auth or --sasl`] : []),
     ...(changing > 0 ? [`${changing} changed all the time`] : []),
   ];
   const of = `${read} znodes read${limits.length > 0 ? ` (${limits.join("; ")})` : ""}`;

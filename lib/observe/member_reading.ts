@@ -3,17 +3,17 @@
 
 import { Fault } from "../base/errors.ts";
 import { counterOf } from "../base/ids.ts";
-import { type ZkClient, ZkError } from "../client/client.ts";
+import { OPEN_ACL, type ZkClient, ZkError } from "../client/client.ts";
 import { Input } from "../codec/input.ts";
 import { Output } from "../codec/output.ts";
 import { LAG_MAX } from "../peer/guest/pace.ts";
 import type { Address, Clock, Millis } from "../ports.ts";
-import { readStat } from "../records/data.ts";
+import { type ACL, readStat, type Stat } from "../records/data.ts";
 import { openSession, type Remote } from "../remote/remote.ts";
 import { sameMember } from "../remote/turns.ts";
 import type { Tree } from "../tree/tree.ts";
 import { ErrorCode } from "../txn/opcodes.ts";
-import { judge, type Seen } from "./compare.ts";
+import { isSameAcl, judge, type Seen } from "./compare.ts";
 import { CONNECT_MS } from "./members.ts";
 
 /** Znodes that are read between two syncs. */
@@ -113,7 +113,10 @@ async function compareOnce(reader: Reader, paths: readonly string[]): Promise<st
   const { tree, client, reading } = reader;
   const before = paths.map((path) => seenIn(tree, path));
   await client.sync();
-  const answers = await Promise.all(paths.map((path) => seenBy(client, path)));
+  const [answers, lists] = await Promise.all([
+    Promise.all(paths.map((path) => answerTo(client.get(path)))),
+    Promise.all(paths.map((path) => answerTo(client.getAcl(path)))),
+  ]);
   await catchUp(reader);
   const changing: string[] = [];
   for (const [i, path] of paths.entries()) {
@@ -128,6 +131,8 @@ async function compareOnce(reader: Reader, paths: readonly string[]): Promise<st
       const extra = names.filter((name) => tree.get(childOf(path, name)) === undefined);
       const only = extra.length === 0 ? "" : `; only there: ${extra.slice(0, SHOWN).join(", ")}`;
       reading.different.set(path, verdict.how + only);
+    } else if (hasOtherAcl(tree, path, lists[i])) {
+      reading.different.set(path, "has another access list");
     }
   }
   return changing;
@@ -153,9 +158,21 @@ function seenIn(tree: Tree, path: string): Seen {
   return { data: tree.dataOf(node)?.slice() ?? null, stat: readStat(new Input(out.take())) };
 }
 
-async function seenBy(client: ZkClient, path: string): Promise<Seen | "hidden"> {
+/** Only lists of the same version are compared. `judge` has compared the versions. */
+function hasOtherAcl(
+  tree: Tree,
+  path: string,
+  theirs: { acl: readonly ACL[]; stat: Stat } | "hidden" | null,
+): boolean {
+  const [node, stat] = [tree.get(path), seenIn(tree, path)?.stat];
+  if (theirs === null || theirs === "hidden" || node === undefined) return false;
+  return theirs.stat.czxid === stat?.czxid && theirs.stat.aversion === stat.aversion &&
+    !isSameAcl(theirs.acl, tree.acl(node) ?? OPEN_ACL);
+}
+
+async function answerTo<T>(read: Promise<T>): Promise<T | "hidden" | null> {
   try {
-    return await client.get(path);
+    return await read;
   } catch (error) {
     if (error instanceof ZkError && error.code === ErrorCode.NONODE) return null;
     if (error instanceof ZkError && error.code === ErrorCode.NOAUTH) return "hidden";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { it } from "node:test";
 import { configText } from "../../lib/config/config.ts";
 import { startChild } from "../../lib/launch/child.ts";
-import { connect, startEnsemble } from "../../mod.ts";
+import { connect, digestAcl, Perm, READ_ACL, startEnsemble } from "../../mod.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { freePorts } from "../support/servers/java.ts";
@@ -71,6 +71,35 @@ it("--compare names members by who answers, and never calls a stopped one equal"
     } finally {
       await ensemble.stop();
     }
+  }));
+
+it("--compare finds a difference behind equal digests, and ends with 0 only if it has read all", () =>
+  inFolder(async ({ compare }) => {
+    await using ensemble = await startEnsemble({ settings: ["4lw.commands.whitelist=*"] });
+    const { connectString, members } = ensemble;
+    const [odd, other] = members.filter(({ peer }) => !peer.ensemble?.leaderRole);
+    const all = ["--client", connectString];
+    await using zk = connect(odd.connectString);
+    await Promise.all(Array.from({ length: 130 }, (_, at) => zk.create(`/${at}`, "x")));
+    await zk.create("/late", "x");
+    assert.match(await compare(0, ...all), /equal at zxid 0x\w+80, by its digest[^]*no difference/);
+
+    assert.match(await compare(5, ...all, "--read-max", "9"), /^not all was compared/m);
+    const some = members.filter((member) => member !== other).map((one) => one.connectString);
+    assert.match(await compare(5, odd.connectString, "--ask", some.join()), /not compared/);
+
+    const { tree } = odd.peer;
+    tree.dataOf(tree.get("/late"))[0] += 1;
+    tree.store.setAcl(tree.get("/7"), READ_ACL);
+    const found = await compare(1, ...all);
+    assert.match(found, /\/late has other data/);
+    assert.match(found, /\/7 has another access list/);
+    await zk.delete("/late");
+    await zk.delete("/7");
+
+    await zk.create("/hidden", "x", { acl: [digestAcl("ann", "pw", Perm.READ)] });
+    assert.match(await compare(5, ...all), /1 may not be read; log in/);
+    await compare(0, ...all, "--auth", "ann:pw");
   }));
 
 it("--client and --compare use TLS and SASL, from options or from a member's file", () =>

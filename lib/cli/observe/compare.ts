@@ -1,10 +1,13 @@
 // `zkpeer observe --compare`: compares the members once, prints the result and ends. If the leader
 // changes meanwhile, it begins again.
 
+import { ExitCode } from "../../base/errors.ts";
 import { compareMembers } from "../../observe/comparison.ts";
 import type { Members } from "../../observe/members.ts";
 import type { Peer } from "../../peer/peer.ts";
 import type { View, ViewContext } from "./observation.ts";
+
+const CODES = { equal: ExitCode.done, partial: ExitCode.doubt, failed: ExitCode.unexpected };
 
 export class CompareView implements View {
   readonly ownsOutput = true;
@@ -29,7 +32,7 @@ export class CompareView implements View {
       if (!signal.aborted) io.stdout.write(`${line}\n`);
     };
     compareMembers({ guest, tree, members: this.#members, znodesMax: this.#znodesMax, signal, say })
-      .then((areEqual) => signal.aborted || end(areEqual ? 0 : 1));
+      .then((outcome) => signal.aborted || end(CODES[outcome]));
   }
 
   left(): void {

@@ -48,7 +48,7 @@ The log goes to standard error.
 
 Exit codes: 0 asked to stop, or the output was closed; 1 the changes cannot continue, or an
 unexpected error, or --compare was stopped or found a member that differs or cannot be read; 2 wrong
-arguments or configuration; 3 data folder; 10 disk.`,
+arguments or configuration; 3 data folder; 5 --compare could not compare all; 10 disk.`,
   run,
 });
 
@@ -146,7 +146,7 @@ function viewOf(
   members: Members,
   quiet: QuietIo | null,
 ): View {
-  if (options.compare) return new CompareView(context, members, options["read-max"]);
+  if (options.compare) return new CompareView(context, members, options["read-max"] ?? Infinity);
   if (options.top) return new TopView(context, { members, everySeconds: options.every }, quiet);
   if (!options.changes) return new StatusView(context, options.every);
   return new ChangesView(context, {

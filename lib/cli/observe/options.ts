@@ -133,9 +133,8 @@ export const OPTIONS = {
   },
   "read-max": {
     kind: whole(1, 999_999, "ZNODES"),
-    fallback: 100_000,
     needs: "compare",
-    help: "with --compare: read at most this many znodes of a member",
+    help: "with --compare: read at most this many znodes of a member, not all",
   },
   backup: {
     value: "DIR",
