@@ -53,7 +53,7 @@ export interface EmbeddedEnsemble extends Orders {
   readonly members: readonly EmbeddedServer[];
   /** The client ports of all members, for any client library. */
   readonly connectString: string;
-  /** Shuts all members down. */
+  /** Shuts all members down. Rejects if one of them could not save its data in your `dataDir`. */
   stop(): Promise<void>;
   /** {@link stop}, for `await using ensemble = await startEnsemble()`. */
   [Symbol.asyncDispose](): Promise<void>;
@@ -165,7 +165,7 @@ async function startMembers(
     return new Testbed(members, around);
   } catch (error) {
     // The remaining members may be too few, and would search for a leader for ever.
-    await Promise.all(members.map((member) => member.stop()));
+    await Promise.allSettled(members.map((member) => member.stop()));
     throw error;
   }
 }

@@ -30,7 +30,10 @@ export interface EmbeddedServer {
   readonly connectString: string;
   /** For tests that examine the server's state. A server that was started again has another. */
   readonly peer: Peer;
-  /** Shuts the server down; everything it accepted is on disk. May be called again. */
+  /**
+   * Shuts the server down. Rejects with a `Fault` if your `dataDir` lacks something that the server
+   * accepted. May be called again.
+   */
   stop(): Promise<void>;
   /** {@link stop}, for `await using server = await startServer()`. */
   [Symbol.asyncDispose](): Promise<void>;
@@ -111,8 +114,9 @@ export class TestMember implements EmbeddedServer {
 
   async stop(): Promise<void> {
     this.clients.finish(); // or the stop would wait for the replies that are delayed
-    await this.#run.stop();
+    const fault = await this.#run.stop();
     this.clients.finish();
+    if (fault !== null && this.#hasCallersFolder) throw fault;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -134,9 +138,14 @@ export class TestMember implements EmbeddedServer {
 
   #begin(config: Config): ServerRun {
     const run = new ServerRun(config, this.#ports(config));
-    const { path, isKept } = this.#around.folder;
-    run.start(isKept || [config.dataDir, config.dataLogDir].some((dir) => !dir.startsWith(path)));
+    run.start(this.#hasCallersFolder);
     return run;
+  }
+
+  get #hasCallersFolder(): boolean {
+    const { path, isKept } = this.#around.folder;
+    const { dataDir, dataLogDir } = this.#config;
+    return isKept || [dataDir, dataLogDir].some((dir) => !dir.startsWith(path));
   }
 
   #ports(config: Config): PeerPorts {

@@ -24,7 +24,7 @@ export class ServerRun {
   #port = 0; // known after binding
   #adminPort: number | null;
   #isServing = false;
-  #ended: Promise<void> | null = null;
+  #ended: Promise<Fault | null> | null = null;
 
   constructor(config: Config, ports: PeerPorts) {
     this.serves = new Promise((resolve, reject) => {
@@ -69,9 +69,9 @@ export class ServerRun {
     }
   }
 
-  /** Resolves when everything that the server accepted is on disk. May be called again. */
-  stop(): Promise<void> {
-    return this.#ended ??= new Promise<void>((stopped) => this.peer.stop(() => stopped()));
+  /** Resolves to a Fault if the files lack something that the server accepted. May be called again. */
+  stop(): Promise<Fault | null> {
+    return this.#ended ??= new Promise((stopped) => this.peer.stop(stopped));
   }
 
   /** If the start fails halfway, some listeners exist already. */

@@ -57,15 +57,18 @@ export class Testbed implements Orders {
   }
 
   async #stop(): Promise<void> {
-    await Promise.all(this.members.map((member) => member.stop()));
+    const stops = this.members.map((member) => member.stop());
+    await Promise.allSettled(stops);
     await removeFolder(this.#around.folder);
     this.#tellEnd();
     const close = (): void => {
       for (const control of this.#controls) control.close();
     };
-    if (!this.#isEndOrdered) return close();
-    const clock = new HostClock();
-    clock.wakeAt(clock.now().mono + LAST_ANSWER_MS, close);
+    if (this.#isEndOrdered) {
+      const clock = new HostClock();
+      clock.wakeAt(clock.now().mono + LAST_ANSWER_MS, close);
+    } else close();
+    await Promise.all(stops); // a member may have failed to save its data
   }
 
   control(port = 0): Promise<string> {

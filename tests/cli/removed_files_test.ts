@@ -3,12 +3,14 @@
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
+import { tmpdir } from "node:os";
 import { basename, dirname } from "node:path";
 import process from "node:process";
 import { it } from "node:test";
 import { crc32 } from "node:zlib";
 import { lockHolder } from "../../lib/host/disk/folder_lock.ts";
 import { FILES_GONE, FILES_NOT_WRITTEN, FILES_WRITTEN } from "../../lib/store/file_keeper.ts";
+import { connect, startServer } from "../../mod.ts";
 import { LossTrial } from "../sim/loss_run.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { whileFrozen } from "../support/servers/frozen.ts";
@@ -145,6 +147,34 @@ it(
       assert.match(server.log(), /ERROR .* stopping without all files.*Exiting with code 10\n/s);
       assert.equal((await server.exited).code, 10);
     }),
+);
+
+it(
+  "an embedded server's stop() rejects if it cannot write the missing files",
+  { skip },
+  async () => {
+    const dataDir = fs.mkdtempSync(`${tmpdir()}/zkpeer-unsaved-`);
+    const spoiled = async (options) => {
+      const server = await startServer(options);
+      await using zk = connect(server.connectString);
+      await create(zk, 20);
+      await zk.close();
+      const dir = `${server.peer.config.dataDir}/version-2`;
+      fs.rmSync(dir, { recursive: true });
+      fs.writeFileSync(dir, "");
+      return server;
+    };
+    try {
+      const server = await spoiled({ dataDir });
+      const control = await server.control();
+      await assert.rejects(server.stop(), { name: "Fault", message: /next start will lack data/ });
+      await assert.rejects(fetch(control));
+      // Nobody misses the data of a temporary folder.
+      await (await spoiled({})).stop();
+    } finally {
+      fs.rmSync(dataDir, { recursive: true });
+    }
+  },
 );
 
 /** Ways to put the data of the folder `from` into `dir`, whose server runs. */
