@@ -19,6 +19,13 @@ const ROWS: [line: string, output: RegExp, removed: string, change?: (dir: strin
     (dir) => [30, 40, 50].forEach((at) => CHANGES.damage(`${dir}/data/version-2/snapshot.${at}`)),
   ],
   ["zoo.cfg -n 2", /^2 .*--keep/, ""],
+  ["data -n 3", /^2 .*--data-log-dir/s, ""],
+  [
+    "alone.cfg -n 9",
+    /^0 freed 0/,
+    "",
+    (dir) => fs.writeFileSync(`${dir}/alone.cfg`, `dataDir=${dir}/data\nclientPort=0\n`),
+  ],
   ["data logs -n 3", /^2 .*dataDir has log files/, ""],
   [
     "data/version-2 -n 3",

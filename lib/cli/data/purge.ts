@@ -1,7 +1,6 @@
 // `zkpeer purge`: removes old snapshots and logs, by the rule of a server's own purge
 // (store/retention.ts). It takes the arguments of Java's PurgeTxnLog, which zkCleanup.sh starts.
 
-import { noteMissingLogs } from "../../backup/contents.ts";
 import { dirsOf } from "../../backup/histories.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { planPurgeBefore, readableSnapshots, SNAPSHOTS_MIN } from "../../store/retention.ts";
@@ -10,7 +9,7 @@ import { readable } from "../../text/safe.ts";
 import { command, Refusal } from "../frame/command.ts";
 import { whole } from "../frame/kinds.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
-import { serverFolders } from "./server_folders.ts";
+import { requireLogs, serverFolders } from "./server_folders.ts";
 
 export const purge = command({
   name: "purge",
@@ -44,7 +43,7 @@ Exit codes: 0 done; 2 wrong arguments; 10 disk.`,
     const advice = "zkpeer observe --keep removes its old files";
     const history = serverFolders(disk, dataDir, { cwd: io.cwd, dataLogDir }, advice);
     const note = warningsTo(io);
-    noteMissingLogs(disk, history, note);
+    requireLogs(disk, history, note);
     const oldest = readableSnapshots(disk, history.files, keep, note).at(-1) ?? null;
     const { remove, bytes } = planPurgeBefore(disk, dirsOf(history), oldest);
     io.stdout.closed = () => {};

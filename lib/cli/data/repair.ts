@@ -1,8 +1,7 @@
 // `zkpeer repair`: says what a damaged data directory still holds and what is lost. With --yes, it
 // makes that state the one on which a server starts.
 
-import { noteMissingLogs } from "../../backup/contents.ts";
-import { dirsOf, type HistoryFolder, logsOf } from "../../backup/histories.ts";
+import { dirsOf, type HistoryFolder } from "../../backup/histories.ts";
 import { offlineTreeOptions } from "../../backup/rebuild.ts";
 import { type Salvage, salvage } from "../../backup/salvage.ts";
 import { epochOf, hex, maxOf, type Zxid } from "../../base/ids.ts";
@@ -16,13 +15,13 @@ import { type Survey, survey } from "../../store/survey.ts";
 import { countText, znodesText } from "../../text/amounts.ts";
 import { readable } from "../../text/safe.ts";
 import { finished } from "../../wiring/saved_state.ts";
-import { command, Refusal } from "../frame/command.ts";
+import { command } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
 import { damageOf } from "./inspect_data.ts";
 import { withProgress } from "../frame/progress.ts";
 import { epochsOf, fingerprint, foldersOf, replaceFiles } from "./repair_files.ts";
-import { refuseRunning, serverFolders, warnRoot } from "./server_folders.ts";
+import { refuseRunning, requireLogs, serverFolders, warnRoot } from "./server_folders.ts";
 
 const FOR_MEMBERS = "This is a member of an ensemble. If the others have a leader, do not repair " +
   "it: stop it, and move version-2 away from its dataDir and dataLogDir. At its next start, it " +
@@ -79,10 +78,7 @@ async function examine(
   const [dirs, note] = [dirsOf(history), warningsTo(io)];
   const say = (line: string): void => io.stdout.write(`${readable(line)}\n`);
   const seen = fingerprint(dirs);
-  noteMissingLogs(disk, history, note);
-  if (history.logs === null && logsOf(disk, dirs.logs).length === 0) {
-    throw new Refusal("name the folder of the logs with --data-log-dir, even if it is this one");
-  }
+  requireLogs(disk, history, note);
   const mark = readMark(disk, dirs);
   const found = await finished(survey(disk, dirs, offlineTreeOptions(note)), io.signal);
   if (found === null) return 130;

@@ -2,16 +2,20 @@
 
 import { existsSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { noteMissingLogs } from "../../backup/contents.ts";
 import {
   BACKUP_PID,
   COVERS,
+  dirsOf,
   historiesOf,
   type HistoryFolder,
   isBackup,
+  logsOf,
 } from "../../backup/histories.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { warningForRoot } from "../../host/disk/ownership.ts";
 import { isSameFile } from "../../host/system/whole_path.ts";
+import type { Trace } from "../../ports.ts";
 import type { DataDirs } from "../../store/data_dirs.ts";
 import type { ReadingDisk } from "../../store/reading_disk.ts";
 import { readable } from "../../text/safe.ts";
@@ -38,6 +42,14 @@ export function serverFolders(
     throw new Refusal(`${name} is a backup; ${forBackups}`);
   }
   return history;
+}
+
+/** A folder without logs may be the dataDir of a server whose logs are elsewhere. */
+export function requireLogs(disk: ReadingDisk, history: HistoryFolder, note: Trace["note"]): void {
+  noteMissingLogs(disk, history, note);
+  if (history.logs === null && logsOf(disk, dirsOf(history).logs).length === 0) {
+    throw new Refusal("name the folder of the logs with --data-log-dir, even if it is this one");
+  }
 }
 
 /** Refuses a new data directory in a backup. Both paths are absolute. Fault DISK. */
