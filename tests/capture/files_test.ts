@@ -19,6 +19,8 @@ import {
   put,
   WELCOME,
 } from "./capture_build.ts";
+import { runCommand } from "../support/servers/run_command.ts";
+import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 
 const folder = mkdtempSync(`${tmpdir()}/zkpeer-files-`);
 after(() => rmSync(folder, { recursive: true }));
@@ -70,6 +72,17 @@ describe("several files", () => {
       assert.equal(out, expected.out);
       assert.match(err, /begins before .* ends: their packets are merged by time/);
     }
+  });
+
+  it("fail if a pipe has put them in a wrong order", async () => {
+    const piped = (FIRST, SECOND) =>
+      runCommand(["sh", "-c", 'cat "$SECOND" | "$@" decode "$FIRST" -', "sh", ...zkpeerCommand()], {
+        env: { FIRST, SECOND },
+      });
+    assert.equal((await piped(parts[0], parts[1])).code, 0);
+    const { code, said } = await piped(parts[1], parts[0]);
+    assert.match(said, /a pipe cannot be sorted/);
+    assert.equal(code, 1);
   });
 
   it("keep the given order beside a pipe, and a wrong one is noticed", async () => {

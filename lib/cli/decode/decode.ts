@@ -87,7 +87,7 @@ async function run(options: OutputOptions, io: CliIo, words: readonly string[]):
     io.stderr.write(`zkpeer decode: ${overlap[1]} begins before ${overlap[0]} ends: ${effect}\n`);
   }
   if (failure !== null) throw failure;
-  return 0;
+  return isPiped && overlap !== null ? 1 : 0;
 }
 
 /** `total` is the size of all files; null for a pipe. */
