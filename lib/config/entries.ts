@@ -11,8 +11,8 @@ import { parseProperties, type PropertyLines } from "./properties.ts";
 import { isSecret } from "./secrets.ts";
 import { isMembershipKey } from "./dynamic_config.ts";
 
-/** 2: invalid arguments or configuration; 1 and 3: errors that Java finds later. */
-export type ExitCode = 1 | 2 | 3;
+/** 2: invalid arguments or configuration; 1 and 3: errors that Java finds later; 5: a doubt. */
+export type ExitCode = 1 | 2 | 3 | 5;
 
 export interface Complaint {
   readonly severity: "error" | "warning";

@@ -9,13 +9,7 @@ import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { Buffer } from "node:buffer";
 import type { CertificateLife } from "../base/certificate_life.ts";
 import { Fault, isFault } from "../base/errors.ts";
-import {
-  type Certificate,
-  parseCertificate,
-  type Side,
-  signatureProblem,
-  useProblem,
-} from "./certificate.ts";
+import { type Certificate, parseCertificate, type Side, useProblem } from "./certificate.ts";
 import { Der } from "./der.ts";
 import { isJks, readJks } from "./jks.ts";
 import { decryptKey } from "./password_encryption.ts";
@@ -109,22 +103,6 @@ export function livesOf(
   const last = chain.findIndex(({ issuer }) => anchors.some(({ subject }) => subject === issuer));
   return chain.slice(0, last < 0 ? undefined : last + 1)
     .map((one, at) => ({ beginsAt: one.notBefore, endsAt: one.notAfter, isIssuer: at > 0 }));
-}
-
-/** Why a signature of our own chain does not count, as far as its issuers are known; or null. */
-export function chainSignatureProblem(
-  chain: readonly Certificate[],
-  anchors: readonly Certificate[],
-): string | null {
-  for (const one of chain) {
-    if (anchors.some(({ subject }) => subject === one.subject)) break;
-    const problems = [...anchors, ...chain].filter((other) =>
-      other !== one && other.subject === one.issuer
-    )
-      .map(({ publicKey }) => signatureProblem(one.signed, publicKey));
-    if (problems.length > 0 && !problems.includes(null)) return `${one.name}: ${problems[0]}`;
-  }
-  return null;
 }
 
 interface KeyEntry {

@@ -3,9 +3,10 @@
 
 import { parseNameRules } from "../auth/kerberos_names.ts";
 import { checkAuthOptions } from "../auth/mod.ts";
-import { isFault } from "../base/errors.ts";
+import { ExitCode, isFault } from "../base/errors.ts";
 import type { Complaint, Config } from "../config/config.ts";
 import { whyNotWritable } from "../host/disk/rolling_file.ts";
+import { REFUSALS } from "../host/tls/credentials.ts";
 import { authOptions } from "../peer/settings.ts";
 import { auditPath } from "./audit_log.ts";
 import { kerberosOf } from "./kerberos.ts";
@@ -18,15 +19,22 @@ const complaint = (
   key: string | null = null,
 ): Complaint => ({ severity, exitCode: 2, key, where: null, message, hint });
 
+/** A server starts in spite of such a warning, but a check does not pass. */
+const doubt = (warning: Complaint): Complaint => ({ ...warning, exitCode: ExitCode.doubt });
+export const isDoubt = ({ exitCode }: Complaint): boolean => exitCode === ExitCode.doubt;
+
 /** Reads the key stores, as the start will. */
 function tlsComplaints(config: Config): Complaint[] {
   const complaints: Complaint[] = [];
   try {
     serverSecurity(config, (level, _area, text, detail) => {
       if (level !== "warn") return;
-      complaints.push(
-        complaint("warning", `${text} (${Object.values(detail ?? {}).join(", ")})`, null),
+      const found = complaint(
+        "warning",
+        `${text} (${Object.values(detail ?? {}).join(", ")})`,
+        null,
       );
+      complaints.push(REFUSALS.includes(text) ? doubt(found) : found);
     });
   } catch (error) {
     if (!isFault(error, "CONFIG")) throw error;
@@ -46,7 +54,7 @@ function unreadStores(config: Config): Complaint[] {
   return config.effective
     .filter(({ key, source }) => source === "--set" && isUsed.get(key.name) === false)
     .map(({ key: { name } }) =>
-      complaint("warning", `${name} is not read, because no port uses it`, hint, name)
+      doubt(complaint("warning", `${name} is not read, because no port uses it`, hint, name))
     );
 }
 

@@ -66,6 +66,7 @@ export function serverSecurity(config: Config, note: Trace["note"]): ServerSecur
       ...memberStores(config),
       reloads: config.sslQuorumReloadCertFiles,
       isMember: true,
+      checkedAs: checkedSides(config),
     }, note)
     : null;
   // Java's AdminServer reads its stores once, and 3.10 does not give it `server.trustStore`.
@@ -349,3 +350,9 @@ export const clientsUseTls = (config: Config): boolean =>
 
 export const adminUsesTls = (config: Config): boolean =>
   config.adminEnabled && (config.adminForceHttps || config.adminPortUnification);
+
+/** Nobody dials a guest, and it does not know by which trust store the members check it. */
+function checkedSides({ isGuest, sslQuorum, quorumTls }: Config): Side[] {
+  if (isGuest) return [];
+  return sslQuorum && quorumTls.clientAuth !== "none" ? ["server", "client"] : ["server"];
+}

@@ -71,7 +71,7 @@ describe("a rehearsal with TLS between the members", () => {
   for (const [title, names] of Object.entries(HARMLESS)) {
     it(`sees no refusal with ${title}`, async () => {
       const { code, said } = await rehearse(names);
-      assert.equal(code, 0, said);
+      assert.equal(code, 5, said);
       assert.match(said, /^members' ports +admit only members$/m);
       assert.doesNotMatch(said, /would refuse|would close|names of server/);
     });
@@ -84,7 +84,7 @@ describe("a rehearsal with TLS between the members", () => {
     assert.match(said, /^members' ports .*; dialled members and callers must name their hosts$/m);
     assert.doesNotMatch(said, /refuse server.2/);
     const without = await rehearse([ONE, TWO, ["app.test"]], [`${KEY}=false`]);
-    assert.equal(without.code, 0, without.said);
+    assert.equal(without.code, 5, without.said);
     assert.doesNotMatch(without.said, /would refuse/);
   });
 
@@ -96,7 +96,7 @@ describe("a rehearsal with TLS between the members", () => {
   it("names the members whose certificates this one would not learn", async () => {
     const closed = async (lines) => {
       const { code, said } = await rehearse([ONE, TWO, ["app.test"]], lines, null, "observer");
-      assert.equal(code, 0, said);
+      assert.equal(code, 5, said);
       return said.match(/(?<=^ +the members' ports to )server.*/gm) ?? [];
     };
     const [observer, ...others] = await closed([]);
@@ -125,7 +125,7 @@ describe("a rehearsal with TLS between the members", () => {
 
   it("says whose certificate it could not see", async () => {
     const { code, said } = await rehearse([ONE, null, THREE]);
-    assert.equal(code, 0, said);
+    assert.equal(code, 5, said);
     assert.match(said, /^The names of server.2 were not compared: /m);
   });
 });

@@ -1,5 +1,6 @@
 // `serve --dry-run` ends with the exit code that a start would have, and changes no file
-// (swapping.md, "Rehearse"). tests/interop/rehearsal_test.ts compares it with real starts.
+// (swapping.md, "Rehearse"). tests/interop/rehearsal_test.ts compares it with real starts. No
+// server runs here, so nothing is compared, and a start that would succeed gives 5.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -68,24 +69,30 @@ describe("a dry run", { skip }, () => {
 
   /** More lines of zoo.cfg, changes of the files, the exit code and a part of the output. */
   const ROWS = [
-    ["sound data", [], [], 0, /last zxid +0x30\n.*Nothing was found/s],
-    ["a log with a torn end", [], [tear], 0, /last zxid +0x2f\n/],
+    [
+      "sound data",
+      [],
+      [],
+      5,
+      /last zxid +0x30\n.*Nothing was found.*\nBut not everything could be checked/s,
+    ],
+    ["a log with a torn end", [], [tear], 5, /last zxid +0x2f\n/],
     [
       "logs that a start sets aside",
       [],
       [remove(`${LOGS}/log.11`, `${LOGS}/log.21`)],
-      0,
+      5,
       /would be renamed/,
     ],
     [
       "an epoch that a start stores",
       member("SPARE"),
       [MEMBER_FILES[0], lateEpoch],
-      0,
+      5,
       /would store/,
     ],
-    ["folders that do not exist yet", [], [remove("data", "logs")], 0, /has no writes/],
-    ["a member", member("SPARE"), MEMBER_FILES, 0, /member 1 of an ensemble/],
+    ["folders that do not exist yet", [], [remove("data", "logs")], 5, /has no writes/],
+    ["a member", member("SPARE"), MEMBER_FILES, 5, /member 1 of an ensemble/],
     ["data that does not fit into the free memory", [], [inflate], 1, /not have the memory/],
     ["a wrong value", ["tickTime=soon"], [], 2, /tickTime/],
     ["an unknown key for security", ["ssl.new=a"], [], 2, /has failed.*--accept-unknown ssl.new/s],

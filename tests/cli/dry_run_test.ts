@@ -38,6 +38,9 @@ async function besideJava({ dir, cfgFile }, release, flags, work) {
   }
 }
 
+/** The exit code if the start would succeed, but there is no server to compare with. */
+const NO_SERVER = 5;
+
 const rehearse = ({ cfgFile }, ...args) => runCommand([...rehearsalOf(cfgFile), ...args]);
 
 it(
@@ -94,7 +97,7 @@ it(
       // As in another container: only the client port tells of the server.
       fs.rmSync(`${place.dataDir}/version-2/zkpeer.lock`);
       const { code, said } = await rehearse(place);
-      assert.equal(code, 0, said);
+      assert.equal(code, 5, said);
       assert.match(said, /the server on port \d+\n[^]*its ports were not compared/);
       assert.doesNotMatch(said, /Java|its release/);
     }),
@@ -134,7 +137,7 @@ describe("an unknown key", () => {
         assert.match(refused.err, new RegExp(`^error: .*add --accept-unknown ${name}\n`));
         for (const args of [["--dry-run", "--accept-unknown", name], ["--check-config"]]) {
           const { code, err } = await serve(...args);
-          assert.equal(code, 0, err);
+          assert.equal(code, args[0] === "--dry-run" ? NO_SERVER : 0, err);
           assert.match(err, new RegExp(`^warning: .*${name}`));
         }
       }));
@@ -143,7 +146,7 @@ describe("an unknown key", () => {
   it("for something else only gets a warning", () =>
     inPlace({ oracleRetries: "3" }, async ({ cfgFile }) => {
       const { code, err } = await runHere(["serve", cfgFile, "--dry-run"]);
-      assert.equal(code, 0);
+      assert.equal(code, NO_SERVER);
       assert.match(err, /^warning: .*unknown key oracleRetries/);
     }));
 
@@ -160,7 +163,7 @@ describe("an unknown key", () => {
           await codeOf(),
           await codeOf(...accept),
           await codeOf("zoo.cfg", ...accept),
-        ], [2, 0, 0]);
+        ], [2, NO_SERVER, NO_SERVER]);
       }),
   );
 
@@ -182,7 +185,7 @@ describe("beside Java, a rehearsal", { skip }, () => {
           assert.equal(code, 2, said);
           assert.match(said, /^error: the running server: unknown flag -Dzookeeper.tls.pins;/m);
           assert.doesNotMatch(said, /SECRET|zookeeper\.x|is newer/);
-          assert.equal((await rehearse(place, "--accept-unknown", "zookeeper.tls.pins")).code, 0);
+          assert.equal((await rehearse(place, "--accept-unknown", "zookeeper.tls.pins")).code, 5);
         }),
     ));
 
@@ -215,7 +218,7 @@ describe("beside Java, a rehearsal", { skip }, () => {
     inPlace({}, (place) =>
       besideJava(place, "3.11.0", [], async () => {
         const { code, said } = await rehearse(place);
-        assert.equal(code, 0, said);
+        assert.equal(code, 5, said);
         assert.match(said, /^warning: .*ZooKeeper 3.11.0 is newer than/m);
         const known = ["3.3.6", "3.4.14", "3.8.7", "3.9.7", "3.10.0"];
         assert.deepEqual(known.filter(isNewerThanKnown), []);

@@ -74,7 +74,7 @@ describe("a member on a volume without free", { skip: mountProblem() }, () => {
         assert.equal((await rehearse()).code, 10);
         fs.appendFileSync(`${conf}/zoo.cfg`, "autopurge.purgeInterval=1\ndiskReserveSize=0\n");
         const rehearsal = await rehearse();
-        assert.equal(rehearsal.code, 0, rehearsal.said);
+        assert.equal(rehearsal.code, 5, rehearsal.said); // it would start, and no server runs
         assert.deepEqual(snapshotsIn(dir), before);
         try {
           const start = await script("start");

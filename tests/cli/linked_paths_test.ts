@@ -24,10 +24,10 @@ const withLink = (work) =>
   });
 
 const ROWS: [line: string, said: RegExp, made?: string][] = [
-  [`serve ${UP}/zoo.cfg --dry-run`, /^0 .*last zxid +0x30\n/s],
+  [`serve ${UP}/zoo.cfg --dry-run`, /^5 .*last zxid +0x30\n/s],
   [
     `serve 0 ${UP}/data --set dataLogDir=${UP}/logs --set extendedTypesEnabled=true --dry-run`,
-    /^0 .*last zxid +0x30\n/s,
+    /^5 .*last zxid +0x30\n/s,
   ],
   [`inspect data ${UP}/zoo.cfg`, /^0 .*: 0x30,/],
   [`inspect data ${UP}/data --data-log-dir ${UP}/logs`, /^0 .*: 0x30,/],

@@ -66,7 +66,8 @@ describe("folders of another owner", { skip: plainUserProblem() }, () => {
         const line of [check, "serve zoo.cfg --dry-run", "repair zoo.cfg --yes", restore, init]
       ) {
         const said = await run(line);
-        assert.ok(said.startsWith("0 ") && WARNING.test(said), `${line}: ${said}`);
+        const code = line.endsWith("--dry-run") ? 5 : 0; // no server runs
+        assert.ok(said.startsWith(`${code} `) && WARNING.test(said), `${line}: ${said}`);
       }
       fs.chownSync(`${dir}/logs`, 0, STRANGER);
       fs.chmodSync(`${dir}/logs`, 0o775);

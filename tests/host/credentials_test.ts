@@ -26,7 +26,8 @@ function load(keyStore, trustStore = null, isMember = true) {
   const notes = [];
   const options = { keyStore, trustStore, versions: ["TLSv1.3"], ciphers: null, reloads: true };
   const note = (level, _area, _text, { why }) => notes.push(`${level}: ${why}`);
-  return { files: new CredentialFiles({ ...options, isMember }, note), notes };
+  const checkedAs = isMember ? ["server", "client"] : [];
+  return { files: new CredentialFiles({ ...options, isMember, checkedAs }, note), notes };
 }
 
 const SECP256K1 = "ec -pkeyopt ec_paramgen_curve:secp256k1";
@@ -67,9 +68,15 @@ it("a member warns if it would refuse the signature of its own certificate", { s
     const parts = trusted.parts.filter((part) => part.endsWith(".crt"));
     return load(own, { ...trusted, parts }).notes.join();
   };
-  assert.match(warnings("sha256", ca), isDeno ? /^warn: CN=own: .*P-521 only with SHA-384/ : /^$/);
+  assert.match(
+    warnings("sha256", ca),
+    isDeno ? /^warn: the certificate of CN=own: .*P-521 only with SHA-384/ : /^$/,
+  );
   assert.equal(warnings("sha384", ca), "");
-  assert.equal(warnings("sha256", storeOf("other", "ed25519")), "");
+  assert.match(
+    warnings("sha256", storeOf("other", "ed25519")),
+    /no certificate of the trust store/,
+  );
   // A certificate that is itself trusted needs no signature.
   assert.equal(warnings("sha256", { ...ca, parts: [ca.path, `${dir}/own.crt`] }), "");
 });

@@ -157,7 +157,7 @@ it(
           ...serve,
         ]);
       };
-      assert.equal((await rehearse(200_000)).code, 0);
+      assert.equal((await rehearse(200_000)).code, 5);
       // The newest snapshot gets a hole of 1 GiB. It still looks complete, but cannot be loaded.
       const path = `${dir}/data/version-2/snapshot.20`;
       const bytes = fs.readFileSync(path);
@@ -178,7 +178,7 @@ it(
       onSmallDisk(`${dir}/data`, "1m", async ({ remount }) => {
         fs.mkdirSync(`${dir}/data/version-2`);
         const rehearse = () => run("serve 0 data --dry-run");
-        assert.match(await rehearse(), /^0 .*the disk is nearly full/s);
+        assert.match(await rehearse(), /^5 .*the disk is nearly full/s);
         assert.throws(() => fs.writeFileSync(`${dir}/data/filler`, new Uint8Array(2 << 20)));
         assert.match(await rehearse(), /^10 .*no space left/s);
         remount("ro");

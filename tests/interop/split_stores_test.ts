@@ -139,14 +139,14 @@ describe(`stores for each direction beside ${JAVA}`, { skip: javaUnavailable() ?
   });
 
   it("the commands dial with the keys for dialling", async () => {
-    const zkpeer = async (words, env = {}) => {
-      const { code, said } = await runCommand([...zkpeerCommand(), ...words], { env });
-      assert.equal(code, 0, said);
+    const zkpeer = async (words, wanted = 0) => {
+      const { code, said } = await runCommand([...zkpeerCommand(), ...words]);
+      assert.equal(code, wanted, said);
       return said;
     };
     const file = join(mixed.seat(3).dir, "zoo.cfg");
     assert.doesNotMatch(await zkpeer(["serve", file, "--check-config"]), /unknown key|may refuse/);
-    const rehearsal = await zkpeer(["serve", join(mixed.seat(1).dir, "zoo.cfg"), "--dry-run"]);
+    const rehearsal = await zkpeer(["serve", join(mixed.seat(1).dir, "zoo.cfg"), "--dry-run"], 5);
     assert.doesNotMatch(rehearsal, /unknown key|may refuse/);
     assert.match(rehearsal, /Verification=true\n.*set ssl.quorum.allowReverseDnsLookup=false\n/);
     const flags = Object.entries({
@@ -161,6 +161,8 @@ describe(`stores for each direction beside ${JAVA}`, { skip: javaUnavailable() ?
     const listed = await zkpeer(["shell", "--server", server, ...flags, "ls", "/"]);
     assert.match(listed, /they-lead/);
     const ask = ["--ask", `${HOST}:${mixed.seat(1).clientPort}`];
-    assert.match(await zkpeer(["observe", file, "--compare", ...ask]), /no difference/);
+    const compared = await zkpeer(["observe", file, "--compare", ...ask], 5);
+    assert.match(compared, /no difference/);
+    assert.doesNotMatch(compared, /trust store refuses/);
   });
 });

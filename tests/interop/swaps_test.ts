@@ -63,7 +63,7 @@ it("swapping.md shows what rehearsals print", { skip }, async () => {
       // The process id, the digest, the port of JMX, and the memory of this machine.
       const varying = [/(?<=process |digest +)\d+/g, /\d+(?=[a-z ]+chose)/g, /\w+ allows .*/g];
       page.sample("A swap would open").assertShows(said, { names, varying });
-      assert.equal(code, 0);
+      assert.equal(code, 5);
 
       appendFileSync(cfgFile, "ssl.pinnedKeys=a\n");
       const unknown = await runHere(["serve", cfgFile, "--dry-run"]);

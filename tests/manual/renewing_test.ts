@@ -38,9 +38,14 @@ for (const [use, prefix, settings] of USES) {
         return `${code} ${err}`;
       };
       assert.match(await check(prefix, store("new", [-1, 300])), /^0 (?![^]*(store|certificate))/i);
-      assert.match(await check(prefix, store("new", [-9, -1])), /^0 [^]*warning: .*expired/);
+      assert.match(await check(prefix, store("new", [-9, -1])), /^5 [^]*warning: .*expired/);
+      assert.match(await check(prefix, store("new", [1, 9])), /^5 [^]*warning: .*not valid yet/);
+      // Only members check each other by the same trust store.
+      const foreign = pemStore(`${dir}/foreign.pem`, issue({ issuer: issue({ isCa: true }) }));
+      const expected = use === "members" ? /^5 [^]*trust store refuses our own/ : /^0 /;
+      assert.match(await check(prefix, foreign), expected);
       assert.match(await check(prefix, `${dir}/none.pem`), /^2 /);
       const other = prefix === "ssl" ? "ssl.quorum" : "ssl";
-      assert.match(await check(other, `${dir}/none.pem`), /^0 [^]*warning: .* is not read/);
+      assert.match(await check(other, `${dir}/none.pem`), /^5 [^]*warning: .* is not read/);
     }));
 }

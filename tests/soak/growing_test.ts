@@ -132,7 +132,8 @@ for (const setup of SETUPS) {
     withLoneServer(setup, async ({ dir, run, log, asOneOfThree, serves, at, count, server }) => {
       asOneOfThree(1);
       for (const id of [2, 3]) asOneOfThree(id, AS_JAVA);
-      const rehearsal = await run(1, REHEARSE);
+      // A standalone server opens an election port when it becomes a member.
+      const rehearsal = await run(1, `${REHEARSE} || [ $? = ${setup.isMember ? 0 : 5} ]`);
       assert.match(
         rehearsal,
         /^warning: .* its 20,006 znodes up to 0x\w+ are lost; new zkpeers wait for it/m,

@@ -65,7 +65,7 @@ it("a member whose name is 127.0.1.1 names that, and the remedies work", { skip 
     done
     check() { zkpeer serve 1/zoo.cfg --check-config "$@" >/dev/null; }
     section check; check
-    section rehearsal; zkServer.sh --config 1 --dry-run
+    section rehearsal; zkServer.sh --config 1 --dry-run || [[ $? == 5 ]]
     section six; hosts ::1; check
     section mended; hosts 10.9.0.1; check
     section oneMachine; hosts 127.0.1.1 10.9.0.1; check

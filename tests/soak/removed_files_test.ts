@@ -49,7 +49,9 @@ for (const version of ["3.4.14", "3.9.5"]) {
           ...rehearsalOf(`${member.dir}/zoo.cfg`),
           ...TRUST,
         ]);
-        assert.equal(code, wanted, said);
+        // A swap opens the AdminServer, which 3.4 lacks.
+        const isInDoubt = version.startsWith("3.4") || /no write in its epoch/.test(said);
+        assert.equal(code, wanted === 0 && isInDoubt ? 5 : wanted, said);
         assert.match(said, pattern);
         assert.doesNotMatch(said, /was not compared with the files/);
       }

@@ -219,6 +219,13 @@ export const GUARD_MUTANTS = rows<string>(
     "cli/dry_run_outcomes",
   ],
   [
+    "a rehearsal that has compared nothing ends with 0",
+    "cli/serve/dry_run.ts",
+    "doubts.length > 0 ? ExitCode.doubt : 0",
+    "0",
+    "cli/dry_run_outcomes",
+  ],
+  [
     "a rehearsal is skipped for --check-config",
     "cli/serve/options.ts",
     '["check-config", "json"]',

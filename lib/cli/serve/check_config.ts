@@ -2,22 +2,26 @@
 // the keys that have no effect here. It only reads the configuration files and starts nothing.
 
 import { listenerText } from "../../base/address.ts";
+import { ExitCode } from "../../base/errors.ts";
 import { type Config, configText, type Effective } from "../../config/config.ts";
 import { isSecret } from "../../config/secrets.ts";
 import { columns } from "../../text/table.ts";
+import { isDoubt } from "../../wiring/start_check.ts";
 import { coloursFor } from "../frame/colour.ts";
 import { printComplaints } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
 import type { ServeOptions } from "./options.ts";
 
-/** Prints the configuration of `options`. Returns 0, because errors have been reported before. */
+/** Prints the configuration of `options`. Errors have been reported before. */
 export function checkConfig(options: ServeOptions, io: CliIo): number {
   if (options.isJson) io.stdout.write(jsonOf(options));
   else {
     io.stdout.write(textOf(options, io));
     printComplaints(io, options.warnings);
   }
-  return 0;
+  if (!options.warnings.some(isDoubt)) return 0;
+  io.stderr.write("The server would start, but its key store has not passed the check.\n");
+  return ExitCode.doubt;
 }
 
 function textOf(options: ServeOptions, io: CliIo): string {
@@ -103,7 +107,7 @@ function jsonOf({ config, warnings }: ServeOptions): string {
     remark: key.remark,
   }));
   const result = {
-    ok: true,
+    ok: !warnings.some(isDoubt),
     file: config.configPath,
     dynamicFile: config.dynamicConfigPath,
     mode: config.mode,

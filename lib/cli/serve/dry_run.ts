@@ -22,6 +22,7 @@ import {
   runningOn,
 } from "../../wiring/running_server.ts";
 import { isEpochStart, type Served, servedAt } from "../../wiring/served_data.ts";
+import { isDoubt } from "../../wiring/start_check.ts";
 import { printComplaints } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
 import { warningsTo } from "../frame/saved_state.ts";
@@ -35,7 +36,7 @@ import { judgeUnknown } from "./unknown_keys.ts";
 
 type Row = readonly [name: string, text: string];
 
-/** Returns the exit code that a start would have, or 0 if it would serve. */
+/** Returns the exit code that a start would have, or 0 if it would serve as the running server does. */
 export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> {
   await tuneEngine();
   const [dataDir, dataLogDir] = [options.config.dataDir, options.config.dataLogDir]
@@ -79,7 +80,8 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
   printComplaints(io, [...errors, ...await growthComplaints(config, loaded?.tree)]);
   section("A swap would open:", opened);
   const note = warningsTo(io);
-  if (release !== null && isNewerThanKnown(release)) note("warn", "serve", newerText(release));
+  const isNewer = release !== null && isNewerThanKnown(release);
+  if (isNewer) note("warn", "serve", newerText(release));
   for (const line of [...notes, ...ofMemory]) note(...line);
   printComplaints(io, warnings);
   section("A swap would close:", [...closed, ...names?.closings ?? []]);
@@ -100,8 +102,13 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
   }
   const after = running === null ? "" : ", after the running server has stopped";
   io.stdout.write(`\nNothing was found that would stop the start${after}.\n`);
-  if (opened.length > 0) io.stdout.write("But read first what the swap would open, at the top.\n");
-  return 0;
+  const doubts = [
+    opened.length > 0 && "But read first what the swap would open, at the top.\n",
+    options.warnings.some(isDoubt) && "But its key store has not passed the check.\n",
+    (gaps.length > 0 || isNewer) && "But not everything could be checked; see above.\n",
+  ].filter(Boolean);
+  io.stdout.write(doubts.join(""));
+  return doubts.length > 0 ? ExitCode.doubt : 0;
 }
 
 const roleOf = ({ mode, sid }: Config): string =>
@@ -124,7 +131,8 @@ function gapsOf(running: Running | null, hasSockets: boolean, served: Served | n
     );
   } else if (isEpochStart(served) && served.digest === null) {
     gaps.push(
-      "The running server has had no write in its epoch, so only the numbers of znodes were compared.",
+      "The running server has had no write in its epoch, so only the numbers of znodes were " +
+        "compared. Open a session, as with zkpeer shell ls /, and rehearse again.",
     );
   }
   if (!hasSockets) {

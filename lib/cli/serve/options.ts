@@ -95,11 +95,14 @@ the file overrides -D.) ZKPEER_MYID sets --myid.
 
 Exit codes: 1 unexpected error, 2 arguments or configuration,
   3 data directory, 4 AdminServer port, 10 disk, 13 truncating the log,
-  14 election port, 128+N ended by signal N. With --check-config: 0, or
-  1, 2 or 3 if the configuration has errors. With --dry-run: 0, the code
-  that a start would have, 1 if the free memory is too small to find out,
-  or 2 for an unknown key that may concern security, and for a member
-  whose certificate would be refused for its names.`,
+  14 election port, 128+N ended by signal N. With --check-config: 0,
+  1, 2 or 3 if the configuration has errors, or 5 for a certificate that
+  others would refuse. With --dry-run: 0, the code that a start would have,
+  1 if the free memory is too small to find out, 2 for an unknown key that
+  may concern security and for a member whose certificate would be refused
+  for its names, or 5 if the server would start, but something was not
+  compared, a swap would open something, or others would refuse its
+  certificate.`,
 };
 
 export interface ServeOptions {

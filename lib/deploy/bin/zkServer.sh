@@ -279,7 +279,8 @@ start() {
   (umask o= && true >"$out") || fail_to_start # The log names znodes and sessions.
   # Through cat, so that a full disk does not fail the check.
   "${serve[@]}" --check-config 2>&1 | { cat >"$out" || cat >/dev/null; }
-  ((PIPESTATUS[0] == 0)) || fail_to_start
+  # 5 is for a certificate that others would refuse. The server can still serve its other ports.
+  [[ ${PIPESTATUS[0]} == [05] ]] || fail_to_start
   mkdir -p "$(dirname "$ZOOPIDFILE")" # Only now, because the check refuses a misspelt dataDir.
   # A full disk refuses the file too, but the server may purge.
   true >"$ZOOPIDFILE" || [[ ! -e $ZOOPIDFILE && ! -L $ZOOPIDFILE && -w $(dirname "$ZOOPIDFILE") ]] ||

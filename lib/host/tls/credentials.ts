@@ -12,11 +12,11 @@ import type { CertificateLife } from "../../base/certificate_life.ts";
 import { Fault } from "../../base/errors.ts";
 import type { Millis, Trace } from "../../ports.ts";
 import { type Certificate, keyWeakness, type Side, useProblem } from "../../tls/certificate.ts";
+import { decideChain } from "../../tls/chain.ts";
 import { opensslCipher } from "../../tls/ciphers.ts";
 import { pemText } from "../../tls/pem.ts";
 import { pemRemarks, type PemUse } from "../../tls/pem_certificates.ts";
 import {
-  chainSignatureProblem,
   chooseKey,
   type KeyMaterial,
   livesOf,
@@ -60,6 +60,8 @@ export interface CredentialOptions {
   readonly reloads: boolean;
   /** Whether other members see the certificate. Then the log tells if they must refuse it. */
   readonly isMember?: boolean;
+  /** The sides in which others check our certificate by a trust store like ours. */
+  readonly checkedAs?: readonly Side[];
 }
 
 export interface Credentials {
@@ -92,9 +94,23 @@ interface Loaded extends Readonly<Record<Side, Prepared>> {
 
 const OTHER = { server: "client", client: "server" } as const;
 
+/** What can be checked of a chain without a connection. */
+const PLAIN_RULES = {
+  needsStrictForm: false,
+  isOptional: false,
+  revocation: "none",
+  hosts: null,
+} as const;
+
 const NEWLINE = Uint8Array.of(10);
 const LOOK_EVERY: Millis = 1000;
 export const LEFT_OUT = "a part of this store is left out";
+const EXPIRED = "our own certificate has expired; others will refuse it";
+const TOO_EARLY = "our own certificate is not valid yet; others will refuse it";
+const UNTRUSTED =
+  "our trust store refuses our own certificate, and so will members that have it too";
+/** The warnings of a certificate that is of no use. */
+export const REFUSALS: readonly string[] = [EXPIRED, TOO_EARLY, UNTRUSTED];
 const UNUSABLE = "cannot be used as they are now, so the next start would fail";
 /** Node's own default has RSA key exchange too. Deno has only suites with forward secrecy. */
 const FORWARD_SECRET = "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES:!AESCCM";
@@ -324,14 +340,15 @@ export class CredentialFiles {
       };
       const unfit = keyWeakness(own.publicKey) ?? useProblem(own, side);
       if (unfit !== null) warn("others may refuse our own certificate", { why: unfit });
-      if (own.notAfter < Date.now()) {
-        warn("our own certificate has expired; others will refuse it", { expired: own.lastDay });
+      const now = Date.now();
+      if (own.notAfter < now) warn(EXPIRED, { expired: own.lastDay });
+      else if (now < own.notBefore) warn(TOO_EARLY, { begins: own.firstDay });
+      else if (this.#options.checkedAs?.includes(side) && anchors.length > 0) {
+        const rules = { ...PLAIN_RULES, anchors, side };
+        const decision = decideChain(chain.map(({ der }) => der), rules, now);
+        if (decision.kind === "refused") warn(UNTRUSTED, { why: decision.why });
       }
       if (this.#options.isMember !== true) continue;
-      const why = chainSignatureProblem(chain, anchors);
-      if (why !== null) {
-        warn("this member refuses certificates that are signed like its own", { why });
-      }
       const form = formProblem(own);
       if (form === null) continue;
       warn("members that run zkpeer on Deno will refuse our own certificate", {

@@ -79,18 +79,20 @@ export async function rehearseSeed(seed: number): Promise<number> {
       assert.equal(stateOf(dir), before, `seed ${seed} changes files: ${story}`);
       const real = await startOutcome([...serve, `${copy}/zoo.cfg`], top, CLIENT);
       const what = `seed ${seed}: ${story}\n${dry.said}\n${real.said}`;
+      // No server runs, so a rehearsal that finds nothing has compared nothing.
+      assert.notEqual(dry.code, 0, what);
+      agreed = dry.code === 5 ? 0 : dry.code;
       // Of two faults, each may meet another one first.
-      if (story.length > 2) assert.equal(dry.code === 0, real.code === 0, what);
-      else assert.equal(dry.code, real.code, what);
+      if (story.length > 2) assert.equal(agreed === 0, real.code === 0, what);
+      else assert.equal(agreed, real.code, what);
       assert.doesNotMatch(dry.said, /^\s+at /m, what);
-      if (dry.code === 0) {
+      if (agreed === 0) {
         const counts = [
           ...real.said.matchAll(/(?:directory was read|serving alone).* znodes=(\d+)/g),
         ];
         const count = counts.at(-1)?.[1];
         assert.match(dry.said, new RegExp(`^znodes +${count}$`, "m"), what);
       }
-      agreed = dry.code;
     } finally {
       for (const stranger of strangers) stranger.close();
     }

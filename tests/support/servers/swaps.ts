@@ -162,8 +162,10 @@ export async function swapSeed(seed: number, old: string, drifts: boolean, trait
     const words = [...rehearsalOf(`${dir}/zoo.cfg`), ...args];
     const { code, said } = await runCommand(words, { env });
     const what = `${story}${JSON.stringify(launch())}\n${said}`;
-    assert.equal(code, 0, what);
     const hidesData = isTls || has("frozen");
+    const isInDoubt = hidesData || partOf(said, "open").length > 0 ||
+      /no write in its epoch/.test(said);
+    assert.equal(code, isInDoubt ? 5 : 0, what);
     assert.equal(NO_DATA.test(said), hidesData, what);
     assert.doesNotMatch(said.replace(NO_DATA, ""), /^(warning|error)|not compared/m, what);
     assert.match(said, new RegExp(`^runs there +\\w+, process ${pid}$`, "m"), what);
