@@ -14,6 +14,7 @@ import { connect, startServer } from "../../mod.ts";
 import { LossTrial } from "../sim/loss_run.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { whileFrozen } from "../support/servers/frozen.ts";
+import { BIN, scriptEnv } from "../support/servers/plain_user.ts";
 import { runCommand } from "../support/servers/run_command.ts";
 import { rehearsalOf } from "../support/servers/swaps.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
@@ -146,6 +147,37 @@ it(
       await server.stop();
       assert.match(server.log(), /ERROR .* stopping without all files.*Exiting with code 10\n/s);
       assert.equal((await server.exited).code, 10);
+    }),
+);
+
+it(
+  "zkServer.sh stop fails only if the server could not save its data",
+  { skip },
+  () =>
+    inPlace({ ...WITHOUT_FLUSHES, "log.level": "error" }, async (place) => {
+      const env = { ...scriptEnv(), ZOO_LOG_DIR: `${place.dir}/logs` };
+      const script = (verb) =>
+        runCommand([`${BIN}/zkServer.sh`, "--config", place.dir, verb], { env });
+      try {
+        for (const verb of ["start", "stop", "start"]) {
+          const { code, said } = await script(verb);
+          assert.equal(code, 0, said);
+        }
+        const zk = await place.client();
+        await create(zk, 20);
+        await zk.close();
+        const dir = `${place.dataDir}/version-2`;
+        const pid = lockHolder(dir);
+        await whileFrozen({ pid, kill: (signal) => process.kill(pid, signal) }, () => {
+          fs.rmSync(dir, { recursive: true });
+          fs.writeFileSync(dir, "");
+        });
+        const { code, said } = await script("stop");
+        assert.match(said, /the next start will lack data[^]*ended with code 10/);
+        assert.equal(code, 1);
+      } finally {
+        await script("stop");
+      }
     }),
 );
 

@@ -350,7 +350,9 @@ describe("the log of a server", () => {
       const server = place.start({ args: ["--log-level", "error,store=info"] });
       await server.waitServing();
       await server.stop();
-      const areas = server.log().trim().split("\n").map((line) => / \[(\w+)\] - /.exec(line)?.[1]);
+      const lines = server.log().trim().split("\n");
+      assert.match(lines.pop(), /Exiting with code 143/); // zkServer.sh stop needs it
+      const areas = lines.map((line) => / \[(\w+)\] - /.exec(line)?.[1]);
       assert.ok(areas.length > 0);
       assert.deepEqual([...new Set(areas)], ["store"]);
     });

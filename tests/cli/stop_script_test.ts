@@ -45,7 +45,8 @@ async function beside(words, work, env = {}) {
   }
   fs.copyFileSync(`${dir}/copy.cfg`, `${dir}/copy.properties`);
   const lock = '[[ $2 != 2181 ]] || { mkdir "$3/version-2"; exec 3>"$3/version-2/zkpeer.lock"; }';
-  const loop = ["-c", `${lock}; echo up; while sleep 0.1; do :; done`];
+  const last = `trap 'echo "\${LAST_LINES-Exiting with code 143}" >&2; exit' TERM`;
+  const loop = ["-c", `${lock}; ${last}; echo up; while sleep 0.1; do :; done`];
   const child = startChild(["bash", "-c", 'exec -a runtime bash "$@"', "-", ...loop, ...words], {
     logFile: `${dir}/log`,
     cwd: dir,
@@ -82,6 +83,25 @@ describe("zkServer.sh", { skip: process.platform !== "linux" && "it reads /proc"
       assert.match((await script("stop")).said, /STOPPED/);
       assert.equal(runs(), false);
     }, { ZOOPIDFILE: "data/zookeeper_server.pid" }));
+
+  const UNSAVED =
+    "ERROR [serve] - the next start will lack data\nINFO [serve] - Exiting with code 10";
+  for (
+    const [verb, words, LAST_LINES, code, why] of [
+      ["stop", OURS, UNSAVED, 1, /next start will lack data[^]*ended with code 10/],
+      ["restart", OURS, UNSAVED, 1, /ended with code 10[^\n]*\n$/],
+      ["stop", OURS, "", 1, /does not say whether it has saved/],
+      ["stop", JAVA, "", 0, /STOPPED\n$/],
+    ]
+  ) {
+    it(`${verb} ends with ${code} if ${words.at(-1)} logs ${JSON.stringify(LAST_LINES)}`, () =>
+      beside([...words, "zoo.cfg"], async ({ dir, script, runs }) => {
+        fs.writeFileSync(`${dir}/zoo.cfg`, "clientPort=0\n", { flag: "a" });
+        const ended = await script(verb);
+        assert.deepEqual([ended.code, runs()], [code, false], ended.said);
+        assert.match(ended.said, why);
+      }, { LAST_LINES, ZOOPIDFILE: "data/zookeeper_server.pid" }));
+  }
 
   it("restart does not take a server away from its supervisor", () =>
     beside([...OURS, "zoo.cfg"], async ({ script, runs }) => {

@@ -124,7 +124,8 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
     const over = (code: number): void => {
       isOver = true;
       for (const stop of quiet) stop();
-      log.note("info", "serve", `Exiting with code ${code}`);
+      // zkServer.sh stop reads this line.
+      log.always("info", "serve", `Exiting with code ${code}`);
       exitWithin(LINGER_MS, code);
       done(code);
     };

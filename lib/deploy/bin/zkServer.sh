@@ -318,17 +318,46 @@ stop() {
     echo "no zookeeper to stop (could not find file $ZOOPIDFILE)"
     return
   fi
-  ! is_running || kill "$pid" || fail "FAILED TO STOP"
+  local log_size=
+  if is_running; then
+    open_log
+    kill "$pid" || fail "FAILED TO STOP"
+  fi
   SECONDS=0
   while is_running; do
     ((SECONDS < STOP_SECONDS)) || fail "FAILED TO STOP: process $pid still runs"
     sleep 0.1
   done
   rm -f "$ZOOPIDFILE"
+  [[ ! $log_size ]] || check_end || return
   echo STOPPED
 }
 
-# Fails, and leaves the server running, if `start` would refuse. The server's log is not touched.
+# Only its parent gets the exit code of a server, but ours also logs it. This opens that log as
+# descriptor 8 and sets log_size, unless the log goes to a supervisor, which then has the code too.
+open_log() {
+  local log=/proc/$pid/fd/2
+  grep -qsazx serve "/proc/$pid/cmdline" && [[ -f $log && -r $log ]] || return 0
+  log_name=$(readlink "$log")
+  exec 8<"$log" && log_size=$(stat -Lc %s "$log")
+}
+
+# Ends the script if the server has failed, because a start could then lose data for good.
+check_end() {
+  local lines
+  lines=$(tail -c "+$((log_size + 1))" <&8 | grep -aE 'ERROR|"error"|Exiting with code')
+  exec 8<&-
+  if [[ ! $lines =~ Exiting\ with\ code\ ([0-9]+) ]]; then
+    echo "STOPPED, but $log_name does not say whether it has saved its data. Is the disk full?"
+    return 1
+  fi
+  ((BASH_REMATCH[1] > 128)) || fail "FAILED
+$lines
+The server has ended with code ${BASH_REMATCH[1]}, and may not have saved its data. See $log_name"
+}
+
+# Fails, and leaves the server running, if `start` would refuse, or others its certificate.
+# The server's log is not touched.
 check_restart() {
   find_server 2>/dev/null # `stop` says what it ignores.
   is_running || return 0
@@ -347,7 +376,11 @@ was started, such as with systemctl restart."
 case $1 in
   start) start ;;
   stop) stop ;;
-  restart) check_restart && stop && start ;;
+  restart)
+    check_restart
+    stop
+    start
+    ;;
   start-foreground)
     check_folders
     mkdir -p "$ZOO_LOG_DIR" 2>/dev/null # Only log files need it, and the server reports their errors.
