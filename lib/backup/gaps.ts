@@ -83,7 +83,8 @@ export function* txnsWithStops(
       next === null || (zxid < next.zxid && follows(zxid, next.zxid))
     );
     const idleFrom = last === null && base ? covers.snapshots.get(base.name) : null;
-    const idleUntil = kind === "end" && covers.to !== covers.from ? covers.to : null;
+    const isKnown = kind === "end" && covers.toZxid !== null && covers.to !== covers.from;
+    const idleUntil = isKnown ? covers.to : null;
     const from = Math.max(last?.time ?? -Infinity, idleUntil ?? -Infinity);
     const until = Math.min(next?.time ?? Infinity, idleFrom ?? Infinity);
     const hasSnapshot = base !== undefined && base.zxid > (last?.zxid ?? -1n);
