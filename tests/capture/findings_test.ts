@@ -365,7 +365,7 @@ describe("findings", () => {
     assert.deepEqual(of(expiry(90)), ["expired session: unknown"]);
   });
 
-  it("guess the client of an unknown session from a silent connection that closes after it", () => {
+  it("guess the client of an unknown session from a silent connection that closes around it", () => {
     const [ping, pong] = [framed(b32(-2), b32(11)), framed(b32(-2), new Uint8Array(12))];
     // The capture lacks the handshake, and the session expires after 9 s.
     const guessed = (heard, closed) => {
@@ -379,7 +379,8 @@ describe("findings", () => {
     };
     assert.equal(guessed(1e9, 9.2e9), true);
     assert.equal(guessed(8.5e9, 9.2e9), false, "it was not silent");
-    assert.equal(guessed(1e9, 7e9), false, "it was closed before");
+    assert.equal(guessed(1e9, 7e9), true, "a zkpeer closes a silent holder early");
+    assert.equal(guessed(1e9, 5e9), false, "it was closed long before");
   });
 
   it("name a host that is refused or opens sessions in a loop", () => {

@@ -220,7 +220,7 @@ export class Clients {
   }
 
   /** What had happened to the client of a closed connection. */
-  before({ name, session, client, time, tally }: Fate): Sign["after"] {
+  before({ name, session, client, clientHeard, time, tally }: Fate): Sign["after"] {
     if (name !== "closed by the server" && name !== "closed by the client") return null;
     const op = tally?.large?.op ?? 0;
     const isLarge = [session ?? client, hostOf(client)].some((who) => {
@@ -228,7 +228,7 @@ export class Clients {
       return series !== undefined && series.count >= series.least;
     });
     if (isLarge) return "large packet";
-    return this.expired.explainsClose(session, time) ? "expired session" : null;
+    return this.expired.explainsClose(session, time, time - clientHeard) ? "expired session" : null;
   }
 
   /** `ownedBy`: the ephemeral znodes that an expired session is known to have had. */

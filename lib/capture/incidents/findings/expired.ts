@@ -10,7 +10,14 @@ import { added, counted, type Draft, listed, span } from "./finding.ts";
 import { nameOf, type Visit } from "./visit.ts";
 
 const SHORT_NS = 1e9;
+/** A zkpeer closes a silent holder of ephemerals at most so many seconds before the expiry. */
+const EARLY_SECONDS = 8;
 const SESSIONS_MAX = 100_000;
+
+/** By how much the close of a connection with this silence may precede its session's expiry. */
+const leadOf = (silence: number): number =>
+  silence < Infinity ? Math.min(silence / 2, EARLY_SECONDS * SHORT_NS) : 0;
+const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
 
 /** What the capture shows of the client of one session. */
 interface Traces {
@@ -18,7 +25,7 @@ interface Traces {
   readonly last: Visit | undefined;
   /** The first connection that asked for the session and did not get it. */
   readonly attempt: Visit | undefined;
-  /** A silent connection with an unknown session, which its server closed after the expiry. */
+  /** A silent connection with an unknown session, which its server closed around the expiry. */
   readonly likely: Visit | undefined;
   /** The session timeout, in words. */
   readonly timeout: Timeout;
@@ -82,10 +89,12 @@ export class ExpiredSessions {
   }
 
   /** A server closes the connection of an expired session. That session may be unknown. */
-  explainsClose(session: SessionId | null, time: number): boolean {
+  explainsClose(session: SessionId | null, time: number, silence: number): boolean {
     const own = session === null ? undefined : this.#incidents.get(session);
-    if (session !== null) return own?.what === "expired" && own.time <= time + SHORT_NS;
-    return [0, 1].some((earlier) => this.#seconds.has(Math.floor(time / SHORT_NS) - earlier));
+    const lead = leadOf(silence);
+    if (session !== null) return own?.what === "expired" && own.time <= time + SHORT_NS + lead;
+    return [-1, 0, ...upTo(Math.floor(lead / SHORT_NS))]
+      .some((later) => this.#seconds.has(Math.floor(time / SHORT_NS) + later));
   }
 
   /**
@@ -95,9 +104,10 @@ export class ExpiredSessions {
   findings(unnamed: readonly Visit[], ownedBy: (session: SessionId) => readonly string[]): Draft[] {
     const bySecond = grouped(unnamed, ({ closed }) => Math.floor(closed / SHORT_NS));
     const closedAfter = (time: number, host: string | null): Visit | undefined =>
-      [0, 1].flatMap((later) =>
+      [0, 1, ...upTo(EARLY_SECONDS).map((second) => -second)].flatMap((later) =>
         bySecond.get(Math.floor(time / SHORT_NS) + later)?.find(({ closed, heard, address }) =>
-          closed >= time && time - heard > SHORT_NS && (host === null || host === hostOf(address))
+          closed + leadOf(closed - heard) >= time && time - heard > SHORT_NS &&
+          (host === null || host === hostOf(address))
         ) ?? []
       ).at(0);
     const all = [...this.#incidents.values()].map((incident) => {
