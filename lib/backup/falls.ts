@@ -29,7 +29,7 @@ export interface Fall extends Run {
   runCount: number;
   /** How many znodes of the subtree were created or set meanwhile. */
   writes: number;
-  /** How many znodes it has deleted that were created meanwhile, so that the state before lacks them. */
+  /** How many znodes it has deleted that were created meanwhile. */
   unsaved: number;
   /** How many of its deletions count for `isLacked`. */
   lacked: number;
@@ -60,8 +60,8 @@ export const topOf = (a: string, b: string): string =>
   b.split("/").length < a.split("/").length ? b : a;
 
 export class Falls {
-  /** Whether a state that the caller has in mind lacks the znode because of this deletion. */
-  isLacked: (path: string, zxid: Zxid) => boolean = () => false;
+  /** Whether a state that the caller has in mind lacks what was deleted. */
+  isLacked: (znode: Changed) => boolean = () => false;
   readonly #ended: (fall: Fall) => void;
   /** Oldest first. All but the last are over, unless one of their sessions goes on deleting. */
   readonly #recent: Balance[] = [];
@@ -136,10 +136,10 @@ export class Falls {
     [fall.session, fall.last, fall.until] = [run.session, zxid, now];
     fall.count += deleted.length;
     fall.writes = this.#writes - balance.writesBefore;
-    for (const { path, czxid } of deleted) {
-      fall.top = topOf(fall.top, path);
-      if (this.isLacked(path, zxid)) fall.lacked += 1;
-      if (czxid > fall.first) fall.unsaved += 1;
+    for (const znode of deleted) {
+      fall.top = topOf(fall.top, znode.path);
+      if (this.isLacked(znode)) fall.lacked += 1;
+      if (znode.czxid > fall.first) fall.unsaved += 1;
       else balance.lostAt = now;
     }
   }

@@ -1,12 +1,13 @@
 // Finds the deletions around one saved state. A log does not say which of them were the accident,
 // so the state may be too late for those before it, and too early for some of those after it.
 
-import { maxOf, type Zxid } from "../base/ids.ts";
+import { maxOf, type SessionId, type Zxid } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
 import type { Millis } from "../ports.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import { ROOT, type Znode } from "../tree/nodes.ts";
 import { CONFIG_PATH, type Tree } from "../tree/tree.ts";
+import { OpCode } from "../txn/opcodes.ts";
 import { DOUBTED_MS, type Fall, type Run } from "./falls.ts";
 import { isBrokenSeam, isStartOfAll, isStartOfEnsemble, type Stop, txnsWithStops } from "./gaps.ts";
 import type { HistoryFolder } from "./histories.ts";
@@ -22,13 +23,11 @@ export interface SavedSubtree {
 }
 
 export interface Place {
-  /** The fall that took the most znodes which the state lacks, shortly before it or around it. */
-  readonly earlier: Fall | null;
+  /** The fall within a day of the state that took the most znodes, or writes, which it lacks. */
+  readonly lacked: Fall | null;
   /** No fall did, but a gap in the logs may hide one. */
   readonly isAfterGap: boolean;
-  /** The fall that begins or goes on with the next transaction. */
-  readonly next: Fall | null;
-  /** If there is one: the largest run that begins later, within that fall or within a day. */
+  /** If several runs delete in the day after the state: the largest but the first. */
   readonly later: Run | null;
 }
 
@@ -38,33 +37,37 @@ export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
   const zxid = tree.lastZxid;
   const stops: Stop[] = [];
   /** Each took more than all later ones, so the first that is recent enough took the most. */
-  const lacked: Fall[] = [];
-  const found: { next: Fall | null; later: Run | null } = { next: null, later: null };
-  /** The first transaction after the state, and its time. Without one, the time of the state. */
-  let [nextZxid, time]: [Zxid | null, Millis] = [null, -Infinity];
-  const hasBegun = ({ first }: Run): boolean => first <= (nextZxid ?? zxid);
+  const falls: Fall[] = [];
+  const after: { first?: Run; later?: Run } = {};
+  /** The sessions that began in these logs, and had not ended before the state. */
+  const opened = new Set<SessionId>();
+  /** That of the first transaction after the state. Without one, that of the state. */
+  let [time, isPast]: [Millis, boolean] = [-Infinity, false];
+  const isNear = ({ from }: Fall): boolean => from - time <= DOUBTED_MS;
   if (history !== null) {
     const runs = new Runs(history, path, (fall) => {
-      if (fall.last > zxid && hasBegun(fall)) found.next = fall;
-      const isNear = found.next !== null && fall.from - time <= DOUBTED_MS;
-      for (const run of isNear ? fall.runs : []) {
-        if (!hasBegun(run) && run.count > (found.later?.count ?? 0)) found.later = run;
+      if (!isNear(fall)) return;
+      for (const run of fall.runs.filter(({ last }) => last > zxid)) {
+        after.first ??= run;
+        if (run !== after.first && run.count > (after.later?.count ?? 0)) after.later = run;
       }
-      while ((lacked.at(-1)?.lacked ?? Infinity) <= fall.lacked) lacked.pop();
-      if (fall.lacked > 0) lacked.push(fall);
+      while ((falls.at(-1)?.lacked ?? Infinity) <= fall.lacked) falls.pop();
+      if (fall.lacked > 0) falls.push(fall);
     });
-    runs.falls.isLacked = (path, at) => at <= zxid && tree.get(path) === undefined;
+    runs.falls.isLacked = ({ path, mzxid }) => mzxid > zxid || tree.get(path) === undefined;
     yield* runs.read(txnsWithStops(disk, history, (stop) => stops.push(stop)), ({ header }) => {
-      if (nextZxid === null) time = Number(header.time);
-      if (header.zxid <= zxid) return false;
-      nextZxid ??= header.zxid;
-      const isNear = found.next !== null && Number(header.time) - time <= DOUBTED_MS;
-      return !isNear && !runs.falls.recent.some(hasBegun);
+      if (!isPast) [time, isPast] = [Number(header.time), header.zxid > zxid];
+      if (header.type === OpCode.createSession && !after.first) opened.add(header.clientId);
+      if (header.type === OpCode.closeSession && !isPast) opened.delete(header.clientId);
+      return Number(header.time) - time > DOUBTED_MS && !runs.falls.recent.some(isNear);
     });
   }
-  const earlier = lacked.find(({ until }) => time - until <= DOUBTED_MS) ?? null;
-  const isAfterGap = earlier === null && (yield* mayHideDeletions(disk, stops, saved, time));
-  return { earlier, isAfterGap, ...found };
+  const lacked = falls.find(({ until }) => time - until <= DOUBTED_MS) ?? null;
+  // The oldest logs have all that a session deleted if they have its beginning.
+  const isAllLogged = after.first === undefined || opened.has(after.first.session);
+  const gaps = stops.filter((stop) => !isAllLogged || !isStartOfAll(stop));
+  const isAfterGap = lacked === null && (yield* mayHideDeletions(disk, gaps, saved, time));
+  return { lacked, isAfterGap, later: after.later ?? null };
 }
 
 /** Whether the stats of the state allow a deletion in a stop shortly before `time`. */

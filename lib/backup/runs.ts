@@ -41,11 +41,10 @@ export class Runs {
     this.#expire(now);
     const change = this.#changes.of(txn);
     if (change === null) return;
-    const { created, deleted } = change;
+    const { deleted } = change;
     const own = this.#open.get(session);
     if (own !== undefined && this.#isOtherWork(own, change, now)) this.#open.delete(session);
-    // A transaction that creates as much as it deletes is a move, or a restore that raises a counter.
-    if (deleted.length > created.length) {
+    if (deleted.length > 0) {
       const start = { history: this.#history, session, first: zxid, from: now };
       const run = this.#open.get(session) ??
         { ...start, last: zxid, until: now, count: 0, top: deleted[0].path };

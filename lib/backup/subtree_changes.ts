@@ -10,6 +10,8 @@ export interface Changed {
   readonly path: string;
   /** 0 if the znode is older than the logs, or than the last call of `forgetAges`. */
   readonly czxid: Zxid;
+  /** The same for its last write of data or of an access list. */
+  readonly mzxid: Zxid;
 }
 
 export interface Change {
@@ -37,7 +39,7 @@ export function partsOf({ header: { type }, body }: Txn): (TxnPart & { path: str
 export class SubtreeChanges {
   readonly #path: string;
   readonly #prefix: string;
-  readonly #czxids = new Map<string, Zxid>();
+  readonly #known = new Map<string, Changed>();
   readonly #owners = new Map<string, SessionId>();
   readonly #ephemerals = new Map<SessionId, Set<string>>();
 
@@ -56,16 +58,19 @@ export class SubtreeChanges {
     let change: Change | null = null;
     for (const { type, body, path } of partsOf(txn)) {
       if (path !== this.#path && !path.startsWith(this.#prefix)) continue;
-      const isCreated = body.kind.startsWith("create");
       if (body.kind === "create" && body.record.ephemeral) this.#own(path, session);
-      else if (isCreated) this.#czxids.set(path, zxid);
       if (!this.#owners.has(path)) {
-        const znode = { path, czxid: this.#czxids.get(path) ?? 0n };
         change ??= { created: [], set: [], deleted: [], expired: [] };
-        if (isCreated) change.created.push(znode);
-        else if (type === OpCode.setData) change.set.push(znode);
-        else if (type === OpCode.delete) change.deleted.push(znode);
-        else if (body.kind === "delete") change.expired.push(znode);
+        const znode = this.#known.get(path) ?? { path, czxid: 0n, mzxid: 0n };
+        if (body.kind.startsWith("create")) {
+          change.created.push(this.#written({ path, czxid: zxid, mzxid: zxid }));
+        } else if (type === OpCode.setData || type === OpCode.setACL) {
+          change.set.push(this.#written({ ...znode, mzxid: zxid }));
+        } else if (body.kind === "delete") {
+          // A restore raises a counter by a child that the same multi deletes.
+          if (change.created.at(-1) === znode) change.created.pop();
+          else (type === OpCode.delete ? change.deleted : change.expired).push(znode);
+        }
       }
       if (body.kind === "delete") this.#forget(path);
     }
@@ -74,7 +79,12 @@ export class SubtreeChanges {
 
   /** Frees memory. All present znodes then count as older than any later transaction. */
   forgetAges(): void {
-    if (this.#czxids.size > 0) this.#czxids.clear();
+    if (this.#known.size > 0) this.#known.clear();
+  }
+
+  #written(znode: Changed): Changed {
+    this.#known.set(znode.path, znode);
+    return znode;
   }
 
   #own(path: string, session: SessionId): void {
@@ -86,6 +96,6 @@ export class SubtreeChanges {
     const owner = this.#owners.get(path);
     if (owner !== undefined) this.#ephemerals.get(owner)?.delete(path);
     this.#owners.delete(path);
-    this.#czxids.delete(path);
+    this.#known.delete(path);
   }
 }

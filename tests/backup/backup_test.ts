@@ -8,7 +8,7 @@ import { find, type Range, rangesIn, type Target } from "../../lib/backup/conten
 import { epochAfter } from "../../lib/backup/epoch.ts";
 import { historyFolder, readCovers } from "../../lib/backup/histories.ts";
 import { planKeep, removeAll } from "../../lib/backup/keep.ts";
-import { nearbyRuns } from "../../lib/backup/nearby_runs.ts";
+import { placeOf } from "../../lib/backup/place_of_state.ts";
 import { forgetMembership, rebuildSteps, writeDataDir } from "../../lib/backup/rebuild.ts";
 import { finishRemains } from "../../lib/backup/remains.ts";
 import { Fault, isFault } from "../../lib/base/errors.ts";
@@ -20,6 +20,7 @@ import { CONFIG_PATH, type Tree } from "../../lib/tree/tree.ts";
 import { makeTxn } from "../../lib/txn/txn.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { silent, Workload } from "../support/data/store_kit.ts";
+import { treeAfter } from "../support/data/store_open.ts";
 import { bytes, createPart, deletePart, text, txnOf } from "../support/data/tree_txns.ts";
 import { breakDisk, BUG, DISK_FAULT, notebook, saved, treeAt } from "./folders.ts";
 import { Time } from "./time.ts";
@@ -351,12 +352,18 @@ describe("a backup", () => {
     for (const [at, part] of parts.entries()) {
       backup.append(txnOf(part, { zxid: BigInt(at + 1), time: BigInt(time.now) }));
       settle();
-      wait(5 * MINUTE);
+      wait(at === 4 ? 25 * 60 * MINUTE : 5 * MINUTE);
     }
     const [{ history }] = rangesIn(disk, BACKUP);
     const read = disk.read.bind(disk);
     disk.read = (path, ...part) => path.endsWith("log.8") ? assert.fail(path) : read(path, ...part);
-    assert.equal(atOnce(nearbyRuns(disk, history, "/", 4n)).fall.top, "/a");
+    const tree = treeAfter(
+      parts.slice(0, 4).map((part, at) => txnOf(part, { zxid: BigInt(at + 1) })),
+    );
+    assert.equal(
+      atOnce(placeOf(disk, { history, tree, path: "/", deletions: [] })).lacked.top,
+      "/a",
+    );
   });
 
   it("has the state of a snapshot that is newer than its logs", () => {

@@ -73,7 +73,8 @@ const RUNS = [
   ["b~/y b-/y b=/x a-/x", "a 4-4: 1 /x"],
   ["b~/y a-/y a-/x", "a 3-3: 1 /x"],
   ["b~/y b-/y a+/y b-/y", "b 4-4: 1 /y"],
-  ["a+/x a=/x a-/x+/y", ""],
+  ["a+/x a=/x a-/x+/y", "a 3-3: 1 /x"],
+  ["a+/x-/x+/x-/x", ""],
   ["a-/x/y/z a-/x/long a=/x a-/x/y a-/x/w/z", "a 1-5: 4 /x/long"],
   ["a-/x/y a-/xy a+/z a-/x a-/w", "a 1-4: 2 /x", "/x"],
   ["a=/x-/y", "a 1-1: 1 /y"],
@@ -107,8 +108,8 @@ const RUNS = [
   ["a-/x-/y c+/z c+/v b-/w", "b 4-4: 1 /w, a 1-1: 2 /x"],
   ["a-/x c~/z b-/y", "shared b 1-3: 2 /x"],
   ["a-/x c+/q/0000000002 b-/y", "b 3-3: 1 /y, a 1-1: 1 /x"],
-  ["a-/x c+/z c+/v-/z b-/y", "b 4-4: 1 /y, a 1-1: 1 /x"],
-  ["a-/x-/y c+/z c+/v-/z b-/w", "shared b 1-4: 3 /x"],
+  ["a-/x c+/z c+/v-/z b-/y", "b 4-4: 1 /y, c 3-3: 1 /z, a 1-1: 1 /x"],
+  ["a-/x-/y c+/z c+/v-/z b-/w", "shared b 1-4: 4 /x"],
   ["a#1-/x c+/z b-/y", "shared b 1-3: 3 /x"],
   ["a#1-/x c+/z c+/q/0000000002 b-/y", "b 4-4: 1 /y, a 1-1: 2 /x"],
   ["a#1-/x-/w c+/z c+/v b-/y", "shared b 1-4: 4 /x"],
@@ -136,9 +137,9 @@ for (const [story, runs, path = "/"] of RUNS) {
   });
 }
 
-// The last column names the logs that are too far away to be read.
+// The state has no znodes. The last column names the logs that are too far away to be read.
 const AROUND = [
-  ["b~/y | b=/x | 90000 b-/y a-/x", 3, null],
+  ["b~/y | b=/x | 90000 b-/y a-/x", 3, "a 4-4: 1 /x"],
   ["a#1 b=/x b-/x", 2, "shared b 1-3: 2 /x"],
   ["a-/x c+/z b-/y b+/y", 4, "b 3-3: 1 /y"],
   ["a#1 b-/x", 1, "shared b 1-2: 2 /x"],
@@ -150,7 +151,7 @@ const AROUND = [
   ["a-/x | b=/x | 5000 a-/y", 3, "a 1-3: 2 /x"],
   ["a-/x | b=/x | 60001 a-/y | 6000 b-/z | b-/w", 3, "shared b 1-5: 4 /x"],
   ["a-/x | b=/x | 60001 b=/x", 3, "a 1-1: 1 /x"],
-  ["a-/x b+/x | 60001 b=/x b=/x b=/x | b-/x", 2, "a 1-1: 1 /x", /log.6/],
+  ["a-/x b+/x | b=/x 86400001 b=/x b=/x | b-/x", 2, "a 1-1: 1 /x", /log.6/],
   ["a-/x | b=/x | b=/x", 3, "a 1-1: 1 /x"],
   ["a-/x | b=/x | b=/x a-/y", 3, "a 1-4: 2 /x"],
 ];
@@ -158,7 +159,7 @@ for (const [story, zxid, expected, far = /^$/] of AROUND) {
   it(`the run around ${zxid} in ${story} is ${expected}`, () => {
     const folder = logged(story);
     breakDisk(folder.disk, "read", far, BUG);
-    const { earlier: run } = placeIn(folder, zxid);
+    const { lacked: run } = placeIn(folder, zxid);
     assert.equal(run && runText(run), expected);
   });
 }
@@ -240,9 +241,9 @@ it("the finder names the gaps of the day before the last run", () => {
   assert.deepEqual(gaps, ["1 4", "4"]);
 });
 
-it("the next run is the first that begins after a state, whichever ends first", () => {
+it("the first run after a state is the one that begins first, whichever ends first", () => {
   for (const end of ["b+/v", "c+/v"]) {
-    assert.equal(placeIn(logged(`a=/x b-/x a+/v c-/y ${end}`), 1).next.first, 2n);
+    assert.equal(placeIn(logged(`a=/x b-/x a+/v c-/y ${end}`), 1).later.first, 4n);
   }
 });
 
@@ -267,13 +268,18 @@ const FROM_HOLE = [
   "a=/x | a#1 4000 a#1 | 4000 a#1 | 4000 a-/q",
 ];
 for (const story of FROM_HOLE) {
-  it(`a run may have begun in the lost first log of ${story}`, () => {
+  it(`a session that is older than the logs may have deleted before them: ${story}`, () => {
     const { disk, histories: [history] } = logged(story);
     disk.remove("/saved/version-2/log.1");
-    const parts = [createPart("/old"), deletePart("/old")];
-    const txns = parts.map((part, at) => txnOf(part, { zxid: BigInt(at), time: 1_000_000n }));
+    const paths = ["/x", "/y", "/q", "/q/0000000001", "/old"];
+    const parts = [
+      ...paths.map((path, at) => createPart(path, { cversion: at + 1 })),
+      deletePart("/old"),
+    ];
+    const txns = parts.map((part, at) => txnOf(part, { zxid: BigInt(at - 4), time: 1_000_000n }));
     const saved = { history, tree: treeAfter(txns), path: "/", deletions: [1n] };
-    assert.equal(atOnce(placeOf(disk, saved)).isAfterGap, true);
+    const { isAfterGap, lacked } = atOnce(placeOf(disk, saved));
+    assert.deepEqual([isAfterGap, lacked], [!story.includes("a*30"), null]);
   });
 }
 

@@ -26,8 +26,8 @@ const PARTS = {
   ".": () => closePart([]),
   "*": () => openPart(30_000),
 };
-const kindOf = ({ earlier, isAfterGap, later }) =>
-  [earlier && "late", isAfterGap && "afterGap", later && "early"].filter(Boolean).join(" ") ||
+const kindOf = ({ lacked, isAfterGap, later }) =>
+  [lacked && "late", isAfterGap && "afterGap", later && "early"].filter(Boolean).join(" ") ||
   "certain";
 const pathOf = (name: string) =>
   name.startsWith("/") ? name : `/app/${name.replace(/^\d$/, "000000000$&")}`;
@@ -157,12 +157,17 @@ const PLACES = [
   ["a-1 S b-x a-2 c-y", "late early"],
   ["S a-1 b+v 86400000 b-x", "early"],
   ["S a-1 b+v 86400001 b-x", "certain"],
-  ["S b=w a-1 b-x", "certain"],
+  ["S b=w a-1 b-x", "early"],
+  ["S b=w a-1 a-x", "certain"],
+  // What came after the state, and was deleted
+  ["S b+v a-v", "late"],
+  ["S a-x b=y a-y", "late"],
+  ["S a-x b=w a-y", "certain"],
   // The start of all logs
   ["( a-x ) S a-y", "afterGap"],
-  ["( a-x ) c* S c-y", "afterGap"],
+  ["( a-x ) c* S c-y", "certain"],
   ["( a-x b+v ) S a-y", "afterGap"],
-  ["( a-x ) S b=w ( a-y ] b=w", "afterGap"],
+  ["( a-x ) S b=w ( a-y ] b=w", "certain"],
 ];
 for (const [story, kind, path = "/app"] of PLACES) {
   it(`the place of the state in ${story} is ${kind}`, () =>

@@ -1312,7 +1312,7 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a state that lacks deleted znodes needs no confirmation",
     "backup/place_of_state.ts",
-    "if (fall.lacked > 0) lacked.push(fall);",
+    "if (fall.lacked > 0) falls.push(fall);",
     "",
     "undo/accidents",
   ],

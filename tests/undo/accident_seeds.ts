@@ -100,7 +100,7 @@ class Site {
       if (first !== undefined) this.delete([first], session);
     };
     for (; steps > 0; steps--) {
-      // The first three change the queue.
+      // A quiet subtree has only its ephemerals.
       this.random.pick([
         () => this.create(`${TOP}/queue/item-#`),
         () => takeFirst(`${TOP}/queue`, CONSUMER),
@@ -109,7 +109,7 @@ class Site {
         () => takeFirst(`${TOP}/lock`, LOCKER),
         () => this.create(`${TOP}/ids/worker-#-up`, PRODUCER, true),
         () => this.znodes.has(TOP) && this.commit(parts.setDataPart(TOP, null, 1), PRODUCER),
-      ].slice(this.isQuiet ? 3 : 0))();
+      ].slice(...this.isQuiet ? [3, -1] : []))();
     }
   }
 
@@ -274,7 +274,7 @@ export async function undoOfAccident(seed: number, zk, server: string) {
     // Exit code 0 has no excuse. The offers for what happened days ago are not about this accident.
     const recent = offers.filter((zxid) => zxid >= today);
     const codes = new Map();
-    for (const zxid of new Set([offers[0], ...recent, random.pick(partial)])) {
+    for (const zxid of new Set([offers[0], ...recent, random.pick(partial), calm])) {
       const { code, text } = await run(`--to ${hex(zxid)} ${into} --dry-run`);
       const isLate = !states.get(zxid).has(TOP);
       const hasTaken = [...states.get(zxid)].some((path) => consumed.has(path));

@@ -80,7 +80,7 @@ for (const [seed, batch] of [1, 1, 7, 50, 120].entries()) {
       assert.equal(await app.exists("/app/queue"), null);
       assert.match(
         await restore(`--to ${zxids.at(-1)} --dry-run`),
-        /^4 .*may belong to the accident/s,
+        /^4 .*the accident may have deleted/s,
       );
       const middle = zxids[1 + random.below(zxids.length - 1)];
       assert.match(

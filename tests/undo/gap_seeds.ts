@@ -58,7 +58,13 @@ function ensemble(random: Seeded) {
     for (let count = random.below(3); count > 0; count--) work();
   }
   rest();
-  return { txns, filled, first: deletions[0], last: deletions.at(-1) };
+  return {
+    txns,
+    filled,
+    isLoop: style === "a session each",
+    first: deletions[0],
+    last: deletions.at(-1),
+  };
 }
 
 /** Saves the transactions from `from` to before `to`, and the state to which they apply. */
@@ -86,7 +92,7 @@ export function save(folder: string, txns, [from, to]: number[], random: Seeded)
 /** What was wrong. The server has no /app, and is not changed. */
 export async function undoWithGaps(seed: number, server: string): Promise<string[]> {
   const random = new Seeded(seed);
-  const { txns, filled, first, last } = ensemble(random);
+  const { txns, filled, isLoop, first, last } = ensemble(random);
   const cuts = Array.from(
     { length: 2 * (1 + random.below(3)) },
     () => filled + 3 + random.below(txns.length - filled - 3),
@@ -121,8 +127,7 @@ export async function undoWithGaps(seed: number, server: string): Promise<string
       const zxids = logged.length > 0 ? [logged[0], random.pick(logged), logged.at(-1)] : [];
       if (from > 0) zxids.push(zxidOf(txns[from]) - 1n);
       // A gap allows a doubt, and so do a deletion of the same day and a loop of sessions.
-      const mayDoubt = (zxid) =>
-        from > 0 || zxid < zxidOf(txns[filled + 2]) || zxid === zxidOf(txns[first - 1]);
+      const mayDoubt = (zxid) => from > 0 || zxid < zxidOf(txns[filled + 2]) || isLoop;
       for (const zxid of zxids) states.set(`${folder} --to ${hex(zxid)}`, mayDoubt(zxid));
     }
     for (const [state, mayDoubt] of states) await undo(state, mayDoubt);

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { it } from "node:test";
 import { connect, part, startServer } from "../../mod.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
+import { freePorts } from "../support/servers/java.ts";
 
 const SETTINGS = ["preAllocSize=64", "forceSync=no"];
 const PATHS = ["/kafka", "/kafka/brokers", "/kafka/brokers/topics", "/kafka/brokers/topics/a"];
@@ -139,6 +140,23 @@ story(
     ]);
     assert.equal((await t.restore(PATHS[1], t.foreign, "--overwrite", "--other-ensemble")).code, 0);
     assert.equal(await t.other.getText(PATHS[1]), "v");
+  },
+);
+
+story(
+  "a list of servers from two ensembles is refused, and one with a dead server is not",
+  1,
+  async (t) => {
+    await t.other.create(PATHS[1], "theirs", { parents: true });
+    const { code, err } = await t.restore(PATHS[1], `${t.own},${t.foreign}`, "--overwrite");
+    assert.equal(code, 2);
+    assert.match(err, /servers of the saved ensemble and of another.*\nno znode was changed/);
+    const [port] = await freePorts(1);
+    assert.equal((await t.restore(PATHS[1], `127.0.0.1:${port},${t.own}`)).code, 0);
+    assert.deepEqual([await t.zk.getText(PATHS[1]), await t.other.getText(PATHS[1])], [
+      "v",
+      "theirs",
+    ]);
   },
 );
 

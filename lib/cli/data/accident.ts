@@ -160,30 +160,29 @@ export interface Doubt {
 
 /** Null: the logs show one run of deletions after the state at most, and none that it lacks. */
 export async function doubtOf(
-  { history, ranges, tree }: Lookup & State,
+  { history, next, ranges, tree }: Lookup & State,
   path: string,
   { deletions }: Subtree,
   io: CliIo,
 ): Promise<Doubt | null> {
   const found = await fromLogs(io, function* (disk) {
     const place = yield* placeOf(disk, { history, tree, path, deletions });
-    const others = [place.earlier, place.later].filter((run) => run !== null);
+    const isOther = (run: Run | null): run is Run =>
+      run !== null && run.first !== next?.header.zxid;
+    const others = [place.lacked, place.later].filter(isOther)
+      .filter((run, at, all) => at === 0 || run.first !== all[0].first);
     const zxids = others.map(({ first }) => first);
     return { ...place, others, sizes: history && (yield* sizesAround(disk, history, path, zxids)) };
   });
   if (found === null) return null; // a signal came, and ends the restore
-  const { earlier, later, next, isAfterGap, others, sizes } = found;
+  const { lacked, later, isAfterGap, others, sizes } = found;
   const reasons = [
-    earlier &&
-    `this state lacks ${znodesText(earlier.lacked)} that may belong to the accident: ${
-      runText(earlier)
-    }`,
+    lacked && `this state lacks ${znodesText(lacked.lacked)} that the accident may have deleted, ` +
+      `or their last writes: ${runText(lacked)}`,
     isAfterGap && "this state may lack znodes that were deleted where these files have no log; " +
-      "to look for an earlier state, run zkpeer restore on the whole backup with only --path",
+      "an earlier history or a member's files may have an earlier state",
     later && "the accident may be only a part of the deletions after this state, and a restore " +
       `would also undo the others: ${runText(later)}`,
-    next?.unsaved && `this state lacks ${znodesText(next.unsaved)} that clients created during ` +
-      "the run of deletions, and that it deleted too",
   ].filter((reason) => typeof reason === "string");
   if (reasons.length === 0) return null;
   const choices = others.map((run) => {

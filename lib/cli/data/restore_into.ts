@@ -13,7 +13,7 @@ import { openSession, pause } from "../../remote/remote.ts";
 import type { Target } from "../../remote/target.ts";
 import { znodesText } from "../../text/amounts.ts";
 import { readable, shellWord } from "../../text/safe.ts";
-import { compareTarget, type Origin } from "../../undo/origin.ts";
+import { compareTarget, type Origin, type Place, type SavedState } from "../../undo/origin.ts";
 import { type Difference, verdictOf, type Why } from "../../undo/outcome.ts";
 import type { Plan } from "../../undo/plan.ts";
 import { isReserved, subtreeOf } from "../../undo/saved.ts";
@@ -78,6 +78,8 @@ const UNKNOWN_WARNING = "warning: znodes that this login cannot compare may diff
 const EXIT_NOT_BACK = 4;
 const ROUND_PAUSE_MS = 200;
 const CONNECT_WITHIN_MS = 30_000;
+/** When one member has answered, the others get so long. */
+const MEMBER_MS = 5000;
 
 /** Null without `--into`. Fault CONFIG. */
 export function destinationOf(source: string, options: IntoOptions, io: CliIo): Destination | null {
@@ -162,12 +164,7 @@ export async function restoreInto(
   progress(`connecting to ${readable(name)}`);
   try {
     const saved = { tree: state.tree, ...state.point };
-    const { origin, repeatsRoot } = await inSession(
-      target,
-      "",
-      io,
-      (zk) => compareTarget(zk, saved, target.root, path),
-    );
+    const { origin, repeatsRoot, members } = await compareMembers(destination, saved, io);
     if (repeatsRoot && !options["repeat-chroot"]) throw repeatedRoot(state, destination, options);
     elsewhere = elsewhereText(origin, path, real(path));
     mayOverwrite = origin !== "other" || options["other-ensemble"];
@@ -176,7 +173,7 @@ export async function restoreInto(
     const owned = await fromLogs(io, (disk) => stillOwned(disk, state, owners)) ?? [];
     const settings = { overwrites, isDry, owned, password, progress, planned, interrupted };
     return await inSession(
-      target,
+      { ...target, members },
       target.root,
       io,
       async (zk) => report(await undo(zk, znodes, settings)),
@@ -192,17 +189,46 @@ export async function restoreInto(
   }
 }
 
+/** A session may move to any server of a list, so the writes go only to those that were compared. */
+async function compareMembers(
+  { name, path, target }: Destination,
+  saved: SavedState,
+  io: CliIo,
+): Promise<Place & Pick<Target, "members">> {
+  const compare = (members: Target["members"], withinMs?: number): Promise<Place> =>
+    inSession(
+      { ...target, members },
+      "",
+      io,
+      (zk) => compareTarget(zk, saved, target.root, path),
+      withinMs,
+    );
+  const place = await compare(target.members);
+  if (target.members.length === 1) return { ...place, members: target.members };
+  const each = await Promise.allSettled(target.members.map((one) => compare([one], MEMBER_MS)));
+  const members = target.members.filter((_, at) => each[at].status === "fulfilled");
+  const origins = each.flatMap((one) => one.status === "fulfilled" ? [one.value.origin] : []);
+  if (origins.some((origin) => (origin === "other") !== (place.origin === "other"))) {
+    throw new Fault("CONFIG", `${name} has servers of the saved ensemble and of another`, {
+      hint: "zkpeer status shows which; correct the list",
+    });
+  }
+  if (members.length === 0) throw (each[0] as PromiseRejectedResult).reason;
+  return { ...place, members };
+}
+
 async function inSession<T>(
   target: Target,
   root: string,
   { signal }: CliIo,
   work: (zk: ZkClient) => Promise<T>,
+  connectWithinMs = CONNECT_WITHIN_MS,
 ): Promise<T> {
   const zk = await openSession(target, {
     servers: target.members.map(({ client }) => client),
     root,
     renewSession: true,
-    connectWithinMs: CONNECT_WITHIN_MS,
+    connectWithinMs,
   }, signal);
   const abandon = (): void => zk.abandon();
   signal.addEventListener("abort", abandon);
