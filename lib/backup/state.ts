@@ -45,8 +45,6 @@ export interface State {
   readonly until: Millis | null;
   /** False only for a snapshot without its logs that may mix several states. */
   readonly isExact: boolean;
-  /** For `latest`: the proof that the folder once had a newer state. */
-  readonly shortfall?: string | null;
 }
 
 /** `ranges` is what the source has; empty for one snapshot. */
@@ -89,25 +87,17 @@ function* latest(
 ): Steps<Lookup> {
   const history = histories.findLast((each) => hasBegunOrWarn(disk, each, note)) ?? histories[0];
   const { logs } = dirsOf(history);
-  const lacksLogs = logsOf(disk, logs).length === 0 && !isBackup(disk, history);
-  if (lacksLogs && history.logs === null && (isStrict || !looksRestored(disk, history))) {
-    throw new Fault(
-      "CONFIG",
-      "this folder has no transaction log, so its newest state is unknown",
-      {
-        where: logs,
-        hint: "name the server's zoo.cfg, or its dataLogDir with --data-log-dir; " +
-          "if there are no logs, name the newest snapshot file",
-      },
-    );
-  }
+  refuseUnknownLogs(disk, history, isStrict);
   const { toZxid } = readCovers(disk, history); // before the logs, which may grow
   const mark = readMark(disk, { snapshots: history.files, logs });
   const tree = yield* rebuildSteps(disk, history, null, note);
   refuseNewerStrays(disk, logs, tree.lastZxid);
   const less = shortfall(mark, { lastZxid: tree.lastZxid, lacks: () => false });
   if (less !== null) {
-    note("warn", "backup", less, { in: logs, hint: "another member or a backup may have them" });
+    const left = hex(tree.lastZxid);
+    const hint = "another member or a backup may have them; " +
+      `for the state that is left, use --to ${left}, or in the shell --at ${left}`;
+    throw new Fault("CORRUPT", less, { where: logs, hint });
   }
   if (toZxid !== null && toZxid > tree.lastZxid) {
     note("warn", "backup", "the backup has saved newer states than these files have", {
@@ -124,7 +114,19 @@ function* latest(
     ? found
     : { point: { zxid: tree.lastZxid, time: null }, next: null };
   const until = own.at(-1)?.until ?? null;
-  return { tree, point, history, next, until, isExact: true, ranges, shortfall: less };
+  return { tree, point, history, next, until, isExact: true, ranges };
+}
+
+/** Fault CONFIG for a folder that may be the dataDir of a server whose logs are elsewhere. */
+export function refuseUnknownLogs(disk: ReadingDisk, history: HistoryFolder, isStrict = false) {
+  const { logs } = dirsOf(history);
+  if (history.logs !== null || logsOf(disk, logs).length > 0 || isBackup(disk, history)) return;
+  if (!isStrict && looksRestored(disk, history)) return;
+  throw new Fault("CONFIG", "this folder has no transaction log, so its newest state is unknown", {
+    where: logs,
+    hint: "name the server's zoo.cfg, or its dataLogDir with --data-log-dir; " +
+      "if there are no logs, name the newest snapshot file",
+  });
 }
 
 function hasBegunOrWarn(disk: ReadingDisk, history: HistoryFolder, note: Trace["note"]): boolean {

@@ -43,6 +43,8 @@ const ROWS: [changes: string[], line: string, expected: RegExp][] = [
     /^2 .*nearest: 0x10 .* or 0x21/s,
   ],
   [[], "inspect data zoo.cfg", /^0 .*: 0x30, \d+ znodes, from snapshot.20 and 16 transactions\n$/],
+  [[], "inspect data data", /^2 .*no transaction log.*--data-log-dir/],
+  [[], "inspect data data --data-log-dir data", /^0 .*: 0x20, /],
   [["remove log.11", "remove snapshot.20"], "inspect data zoo.cfg", /^1 .*0x10.*hole.*log\.21/s],
   [["copy log.21"], "inspect log -q logs", /^0 warning: .*log\.21\.bak.*\n(logs.*\n){3}$/],
 ];
@@ -78,6 +80,7 @@ it("a restored folder can be read until it shows that a server has run on it", (
   inServer(async (run, dir) => {
     await run("restore zoo.cfg --to latest --data-dir out");
     const lines = ["shell --from out stat /", "diff out zoo.cfg", `restore out ${LATEST}`];
+    lines.push("inspect data out");
     for (const line of lines) assert.match(await run(line), /^0 .*0x30.*/s);
     assert.match(await run(lines[0]), /a restore wrote.*--data-log-dir/);
     // A standalone server with a dataLogDir may have run without changing these files.
@@ -139,6 +142,12 @@ it("latest is refused if a server's folder once had more, and a zxid gives what 
       const said = await run(`restore zoo.cfg --to latest ${work}`);
       assert.match(said, /^1 .*logs are missing.* at least 0x35.* --to 0x30/s);
       assert.match(await run(`restore zoo.cfg --to 0x30 ${work}`), /^0 /);
+    }
+    for (const line of ["diff zoo.cfg --from 0x20 --to AT", "shell --from zoo.cfg --at AT ls /"]) {
+      const said = await run(line.replace(/ --\w+ AT/, ""));
+      assert.match(said, /^1 [^\n]*logs are missing.* --to 0x30.* --at 0x30[^\n]*\n$/);
+      assert.match(await run(line.replace("AT", "0x30")), /^0 /);
+      assert.match(await run(line.replace("AT", "2027-01-15T09:00Z")), /^2 .*nearest/s);
     }
   }));
 

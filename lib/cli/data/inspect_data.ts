@@ -3,6 +3,7 @@
 
 import { dirsOf, isBackup } from "../../backup/histories.ts";
 import { damageIn, offlineTreeOptions } from "../../backup/rebuild.ts";
+import { refuseUnknownLogs } from "../../backup/state.ts";
 import { hex } from "../../base/ids.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { type Mark, readMark, shortfall } from "../../store/mark.ts";
@@ -39,6 +40,7 @@ export async function inspectData(name: string, options: DataOptions, io: CliIo)
   const note = warningsTo(io);
   let isWhole = true;
   for (const history of source.histories) {
+    refuseUnknownLogs(disk, history);
     noteMissingLogs(disk, history, note);
     const mark = readMark(disk, dirsOf(history));
     const found = await whileWritten(

@@ -7,7 +7,6 @@ import { epochAfter } from "../../backup/epoch.ts";
 import { forgetMembership } from "../../backup/rebuild.ts";
 import type { Lookup, State } from "../../backup/state.ts";
 import { Fault } from "../../base/errors.ts";
-import { hex } from "../../base/ids.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
 import { versionDirs } from "../../store/data_dirs.ts";
@@ -138,13 +137,6 @@ is missing; 5 the ensemble has or may have lost data, and nobody has accepted th
         throw new Fault("CORRUPT", "this snapshot may mix several states, so it needs its logs", {
           where: source,
           hint: "name its data directory, which has the logs",
-        });
-      }
-      if (found.shortfall) {
-        throw new Fault("CORRUPT", found.shortfall, {
-          where: source,
-          hint: "another member or a backup may have them; to restore what is left, use " +
-            `--to ${hex(found.point.zxid)}`,
         });
       }
       if (maxAgeMs !== null && (found.until ?? -Infinity) < began - maxAgeMs) {
