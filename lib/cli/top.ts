@@ -32,9 +32,9 @@ export const top = command({
   ...ENSEMBLE_WORD,
   options: {
     last: {
-      kind: timeUpTo(3600),
+      kind: timeUpTo(SECONDS_KEPT),
       fallback: "10s",
-      help: "how far back to count; members keep only 1m",
+      help: "how far back to count, at most 1m",
     },
     once: { help: "print the tables and end, as when the output is not a terminal" },
     rows: { kind: whole(1, 1000), fallback: 5, help: "rows of each printed table" },
@@ -53,15 +53,12 @@ export const top = command({
       hasCertificate: options["key-store"] !== null,
       advice: "log in with --auth or --key-store",
     };
-    if (options.last > 1000 * SECONDS_KEPT) {
-      io.stderr.write("zkpeer top: members keep only 1m, so --last counts as 1m\n");
-    }
     let status: Status | null = null;
     const read = async (): Promise<EnsembleUsage> => {
       if (status === null || Date.now() - status.time > LOOK_MS) {
         status = statusOf(await monitor.look(), Date.now());
       }
-      const seconds = Math.min(SECONDS_KEPT, Math.ceil(options.last / 1000));
+      const seconds = Math.ceil(options.last / 1000);
       const usage = await reader.read(status.members, monitor.serving, caller, seconds);
       if (usage.members.some(({ source }) => source === null)) status = null;
       return usage;

@@ -175,18 +175,16 @@ describe("top of a standalone server", { concurrency: true }, () => {
     return await top(server, `127.0.0.1:${port}`, "--trust-store", trust);
   };
 
-  it("counts it once under two names, and says that it keeps only a minute", async () => {
+  it("counts it once under two names, and refuses more than the minute that it keeps", async () => {
     await using server = await startServer({ settings: ADMIN });
     const port = server.connectString.split(":").at(-1);
-    const { code, out, err } = await top(
-      server,
-      `127.0.0.1:${port},localhost:${port}`,
-      "--last",
-      "1h",
-    );
+    const names = `127.0.0.1:${port},localhost:${port}`;
+    const { code, out } = await top(server, names, "--last", "1m");
     assert.match(out, /^accounts of 1 of 2 members .* it is not counted, because it is standalone/);
-    assert.match(err, /members keep only 1m/);
     assert.equal(code, 1);
+    const refused = await top(server, names, "--last", "61s");
+    assert.match(refused.err, /--last .*at most 60s/);
+    assert.deepEqual([refused.code, refused.out], [2, ""]);
   });
 
   it("finds its AdminServer from the port for TLS", async () => {
