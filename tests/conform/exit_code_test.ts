@@ -31,11 +31,12 @@ describe("zkpeer conform", () => {
     }
   });
 
-  it("warns when a server is compared with itself", async () => {
+  it("refuses to compare a server with itself", async () => {
     const at = server.connectString;
     for (const option of ["--like", "--second"]) {
-      const { err } = await runConform(["server", at, option, at, "--only", "create/1"]);
-      assert.match(err, new RegExp(`warning: ${option} names the tested server`));
+      const { code, err } = await runConform(["server", at, option, at, "--only", "create/1"]);
+      assert.match(err, new RegExp(`${option} names the tested server`));
+      assert.equal(code, 2);
     }
   });
 

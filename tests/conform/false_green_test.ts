@@ -97,7 +97,7 @@ describe("the program of a client", () => {
 });
 
 describe("--like", () => {
-  it("gets a warning when it is the tested server under another name", async () => {
+  it("is refused when it is the tested server under another name", async () => {
     const like = ["--like", `localhost:${server.port}`, ...only("create/1")];
     const { err } = await runConform(["server", server.connectString, ...like]);
     assert.match(err, /--like names the tested server/);

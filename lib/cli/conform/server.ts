@@ -8,7 +8,7 @@ import { PATIENCE_SECONDS } from "../../conform/run.ts";
 import type { Address } from "../../ports.ts";
 import { conformServer } from "../../wiring/conform.ts";
 import { LOGIN } from "../frame/kinds.ts";
-import type { Options, Values } from "../frame/options.ts";
+import { type Options, Refusal, type Values } from "../frame/options.ts";
 import {
   isUnreached,
   judgeOptions,
@@ -57,9 +57,7 @@ export async function testServer(
   for (const option of ["like", "second"] as const) {
     const other = plan[option];
     if (other === null || !await isSameAddress(other, address)) continue;
-    io.stderr.write(
-      `zkpeer conform: warning: --${option} names the tested server, so it compares nothing\n`,
-    );
+    throw new Refusal(`--${option} names the tested server, so it compares nothing; name another`);
   }
   const [like, second, minority] = [plan.like, plan.second, plan.minority]
     .map((other) => other === null ? undefined : addressText(other));
