@@ -11,7 +11,7 @@ import type { RunOptions, RunResult } from "../sim/run.ts";
 import { parseScript, runScript, scriptText } from "../sim/script.ts";
 import { shrink, tryRun } from "../sim/shrink.ts";
 import { parseDuration } from "../text/amounts.ts";
-import { command } from "./frame/command.ts";
+import { command, Refusal } from "./frame/command.ts";
 import type { CliIo } from "./frame/io.ts";
 import { kind, oneOf, whole } from "./frame/kinds.ts";
 
@@ -74,7 +74,7 @@ A seed always gives the same run, on every runtime. When a seed fails, smaller r
 up to a minute, and the command for the smallest one that fails in the same way is printed. With
 --trace, the run is printed instead.
 
-Exit codes: 0 no failure, 1 a seed failed, 2 wrong arguments.
+Exit codes: 0 no failure, 1 a seed failed, 2 wrong arguments, 130 stopped before the last seed.
 `,
   async run(given, io) {
     if (given.script !== null) {
@@ -109,7 +109,10 @@ Exit codes: 0 no failure, 1 a seed failed, 2 wrong arguments.
       for (const [what, count] of rows) io.stdout.write(`${String(count).padStart(10)} ${what}\n`);
     }
     io.stdout.write(`${totals.line()}\n`);
-    return totals.failed > 0 ? 1 : 0;
+    if (totals.failed > 0) return 1;
+    if (from + totals.seeds > to) return 0;
+    io.stderr.write(`zkpeer sim: stopped; seeds ${from + totals.seeds}..${to} did not run\n`);
+    return 130;
   },
 });
 
@@ -171,6 +174,7 @@ function runScenario(io: CliIo, path: string, isTraced: boolean): number {
     io.stderr.write(`zkpeer sim: ${where}${error instanceof Error ? error.message : error}\n`);
     return 2;
   }
+  if (!/^\s*[^#\s]/m.test(text)) throw new Refusal(`${path} has no command; name a scenario file`);
   const onTraceLine = isTraced ? (line: string) => io.stdout.write(`${line}\n`) : undefined;
   const result = runScript(text, onTraceLine);
   if (!isTraced) io.stdout.write(result.text);

@@ -271,6 +271,12 @@ describe("decode says why it printed nothing", () => {
     assert.match((await command("--sid", "99", file)).err, /none of \d+ messages matches\n$/);
   });
 
+  it("when a signal stops the reading of a file", async () => {
+    const said: Said = { out: "", err: "" };
+    assert.equal(await decode.run([file], terminal(said, AbortSignal.abort())), 130);
+    assert.match(said.err, /^zkpeer decode: stopped before the end[^\n]*\n$/);
+  });
+
   it("when the capture is empty or has other traffic only", async () => {
     const empty = join(folder, "empty.pcap");
     writeFileSync(empty, new Uint8Array(0));

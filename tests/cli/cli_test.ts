@@ -414,6 +414,23 @@ describe("sim", () => {
     });
   });
 
+  it("does not end with 0 if a signal leaves seeds out, or a scenario is empty", async () => {
+    const stopped = (seeds: string) =>
+      run(
+        ["sim", "--seeds", seeds, "--minutes", "1s"],
+        fakeIo({}, "/", false, AbortSignal.abort()),
+      );
+    const { code, io } = await stopped("1..3");
+    assert.equal(code, 130);
+    assert.match(io.err(), /stopped; seeds 2\.\.3 did not run/);
+    assert.equal((await stopped("1..1")).code, 0);
+    await inDirectory({ empty: "# nothing\n" }, async (directory) => {
+      const empty = await run(["sim", "--script", join(directory, "empty")]);
+      assert.equal(empty.code, 2);
+      assert.match(empty.io.err(), /empty has no command/);
+    });
+  });
+
   it("rejects a range without a seed", async () => {
     const { code, io } = await run(["sim", "--seeds", "10..1"]);
     assert.equal(code, 2);

@@ -76,9 +76,11 @@ async function run(options: OutputOptions, io: CliIo, words: readonly string[]):
   }
   clearInterval(live);
   progress.erase();
+  // A signal is the usual end of a pipe, but a file has more.
+  const isCut = !isPiped && io.signal.aborted;
   // Without a packet there is nothing to report besides the error.
   if (failure !== null && session.decoder.facts().packets === 0) throw failure;
-  session.end(failure !== null);
+  session.end(failure !== null || isCut);
   const { overlap } = merge;
   if (overlap !== null) {
     const effect = isPiped
@@ -87,6 +89,12 @@ async function run(options: OutputOptions, io: CliIo, words: readonly string[]):
     io.stderr.write(`zkpeer decode: ${overlap[1]} begins before ${overlap[0]} ends: ${effect}\n`);
   }
   if (failure !== null) throw failure;
+  if (isCut) {
+    io.stderr.write(
+      "zkpeer decode: stopped before the end of the capture, so this is only a part\n",
+    );
+    return 130;
+  }
   return isPiped && overlap !== null ? 1 : 0;
 }
 
