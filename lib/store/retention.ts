@@ -20,10 +20,12 @@ import {
 import { ReadAhead } from "./read_ahead.ts";
 import type { ReadingDisk } from "./reading_disk.ts";
 import { removableFiles } from "./set_aside.ts";
+import { checkLastSeal } from "./snapshot/last_seal.ts";
 import { NO_SINK, readSnapshot, wholeSnapshots } from "./snapshot/reader.ts";
 
 /** At least this many snapshots are kept. */
 export const SNAPSHOTS_MIN = 3;
+const DAMAGED = "a damaged snapshot does not count";
 
 export interface ScheduleOptions {
   /**
@@ -105,8 +107,8 @@ export function planPurge(
   return planPurgeBefore(disk, dirs, oldestKept(disk, dirs, keep), neededFrom);
 }
 
-const oldestKept = (disk: ReadingDisk, dirs: DataDirs, keep: number): DataFile | null =>
-  wholeSnapshots(disk, dirs.snapshots, Math.max(SNAPSHOTS_MIN, keep)).at(-1) ?? null;
+const oldestKept = (disk: ReadingDisk, dirs: DataDirs, keep: number, more = 0): DataFile | null =>
+  wholeSnapshots(disk, dirs.snapshots, Math.max(SNAPSHOTS_MIN, keep) + more).at(-1) ?? null;
 
 /** Newest first. A damaged snapshot can look complete, and must not displace the last good one. */
 export function readableSnapshots(
@@ -123,7 +125,7 @@ export function readableSnapshots(
       files.push(file);
     } catch (error) {
       if (!isFault(error) || error.code === "DISK") throw error;
-      note("warn", "store", "a damaged snapshot does not count", { why: error.message });
+      note("warn", "store", DAMAGED, { why: error.message });
     }
   }
   return files;
@@ -233,7 +235,7 @@ export class Autopurge {
 
   /** Bytes that a purge would free; null when the folders cannot be read now. */
   reclaimable(done: (bytes: number | null) => void): void {
-    this.#plan(null, (plan) => done(plan?.bytes ?? null));
+    this.#plan(null, 0, (plan) => done(plan?.bytes ?? null));
   }
 
   /** `neededFrom`: as in {@link planPurge}. */
@@ -242,9 +244,22 @@ export class Autopurge {
     this.#next = now + this.#options.purgeIntervalMs;
     if (this.#isRunning) return;
     this.#isRunning = true;
-    this.#plan(neededFrom, (plan) => {
-      if (plan !== null && plan.remove.length > 0) this.#carryOut(plan);
-      else this.#isRunning = false;
+    this.#run(neededFrom, []);
+  }
+
+  /** The oldest kept snapshot and its logs give the whole state, so only that one is read. */
+  #run(neededFrom: Zxid | null, damaged: readonly string[]): void {
+    this.#plan(neededFrom, damaged.length, (plan) => {
+      if (!plan?.oldest || plan.remove.length === 0 || damaged.includes(plan.oldest.path)) {
+        this.#isRunning = false;
+        return;
+      }
+      const { path } = plan.oldest;
+      checkLastSeal(this.#disk, path, (fault) => {
+        if (fault === null) return this.#carryOut(plan);
+        this.#note("warn", "store", DAMAGED, { why: fault.message });
+        this.#run(neededFrom, [...damaged, path]);
+      });
     });
   }
 
@@ -261,10 +276,10 @@ export class Autopurge {
   }
 
   /** Null when the folders cannot be read now. Old files can wait. */
-  #plan(neededFrom: Zxid | null, done: (plan: PurgePlan | null) => void): void {
+  #plan(neededFrom: Zxid | null, damaged: number, done: (plan: PurgePlan | null) => void): void {
     const disk = new ReadAhead(this.#ask);
     disk.run(() => {
-      const oldest = oldestKept(disk, this.#dirs, this.#options.snapRetainCount);
+      const oldest = oldestKept(disk, this.#dirs, this.#options.snapRetainCount, damaged);
       return { oldest, remove: filesBefore(disk, this.#dirs, oldest, neededFrom) };
     }, (found) => {
       if (isFault(found)) {

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { adler32 } from "../../lib/base/adler32.ts";
 import { isFault } from "../../lib/base/errors.ts";
 import {
   Autopurge,
@@ -12,12 +13,21 @@ import {
 } from "../../lib/store/retention.ts";
 import { LostLogs } from "../../lib/store/lost_logs.ts";
 import { removableFiles } from "../../lib/store/set_aside.ts";
+import { PIECE } from "../../lib/store/window.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { SeededRandom, silent } from "../support/data/store_kit.ts";
 
 const DIRS = { snapshots: "/d", logs: "/d" };
-const WHOLE = Uint8Array.of(1, 2, 3, 4, 5, 6, 0, 0, 0, 1, 0x2f);
+const WHOLE = sealed(6);
 const BROKEN = new Uint8Array(20);
+
+/** So many bytes, and the seal that ends a snapshot. */
+function sealed(length: number): Uint8Array {
+  const bytes = new Uint8Array(length + 13).fill(7, 0, length);
+  new DataView(bytes.buffer).setBigInt64(length, BigInt(adler32(1, bytes, 0, length)));
+  bytes.set([0, 0, 0, 1, 0x2f], length + 8);
+  return bytes;
+}
 
 /** A folder with these files. A snapshot whose name ends in `!` is broken. */
 function folder(...names: string[]): MemoryDisk {
@@ -145,6 +155,22 @@ describe("purging", () => {
     auto.tick(2500);
     disk.run();
     assert.deepEqual(disk.list("/d"), ["snapshot.3", "snapshot.4", "snapshot.5"]);
+  });
+
+  test("keeps the last good snapshot if the newer ones are damaged in the middle", () => {
+    for (const length of [6, PIECE - 5, PIECE, 2 * PIECE + 1]) {
+      const disk = folder("snapshot.1", "log.1", "log.2", "log.3");
+      disk.put("/d/snapshot.2", sealed(length));
+      for (const n of [3, 4, 5]) disk.put(`/d/snapshot.${n}`, sealed(length).fill(0, 2, 3));
+      const said: string[] = [];
+      const options = { snapRetainCount: 3, purgeIntervalMs: 1000 };
+      new Autopurge(disk, DIRS, options, (_level, _area, text) => said.push(text), 0).tick(0);
+      assert.deepEqual(said, [], "the server does not wait for the reading");
+      disk.run();
+      const kept = ["log.2", "log.3", "snapshot.2", "snapshot.3", "snapshot.4", "snapshot.5"];
+      assert.deepEqual(disk.list("/d")?.sort(), kept);
+      assert.match(said.join(), /^a damaged snapshot does not count,old .* were purged$/);
+    }
   });
 
   test("never runs with an interval of 0", () => {
