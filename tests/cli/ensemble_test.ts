@@ -2,7 +2,7 @@
 // ensemble, and nothing is left behind, however it ends.
 
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -129,6 +129,23 @@ describe("ensemble command", () => {
         assert.match(made.child.log(), /stopping 3 of 3 members\nall members have ended\n$/);
         await made.gone();
         assert.ok(!existsSync(data), "the temporary folder still exists");
+      } finally {
+        await made.child.stop();
+      }
+    }));
+
+  it("ends with 1 if a member cannot save its data in --dir at the stop", () =>
+    inFolder(async (dir) => {
+      const made = await running(dir, "--dir", dir);
+      try {
+        await made.serving();
+        await writeAndRead(made.ports, "/a");
+        const files = join(dir, "member-2/data/version-2");
+        renameSync(files, `${files}-gone`);
+        writeFileSync(files, ""); // so that the folder cannot be made again
+        made.child.kill("SIGINT");
+        assert.equal((await made.child.exited).code, 1, made.child.log());
+        assert.match(made.child.log(), /member 2 failed .* read \S+member-2.server.log\n/);
       } finally {
         await made.child.stop();
       }

@@ -16,6 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { adopt, startChild } from "../../lib/launch/child.ts";
+import { ownPath } from "../../lib/launch/paths.ts";
 import { nodeIo } from "../../lib/cli/frame/io.ts";
 import { main } from "../../lib/cli/main.ts";
 import { memberLines } from "../../lib/remote/target.ts";
@@ -154,6 +155,23 @@ describe("zkpeer observe", () => {
       assert.ok(again.from > first.from);
       assert.equal((await again.child.stop()).code, 0);
       await zk.close();
+    }));
+
+  it("ends with 10 if its stop cannot save a named folder, and with 0 for a temporary one", () =>
+    beside(async (ensemble, dir) => {
+      const script = ownPath("tests/support/servers/failing_stop.ts");
+      for (const [args, code] of [[[], 0], [["--data-dir", join(dir, "kept")], 10]] as const) {
+        const command = [
+          ...zkpeerCommand(undefined, [], undefined, script),
+          "observe",
+          listOf(ensemble),
+          ...args,
+        ];
+        const child = startChild(command, { logFile: join(dir, `${code}.log`), cwd: ownPath(".") });
+        await until(() => /joined/.test(child.log()) || child.exit() !== null, "it joins");
+        assert.equal((await child.stop()).code, code, child.log());
+        assert.equal(/the last flush failed/.test(child.log()), code !== 0);
+      }
     }));
 
   it("shows with --top who writes where, with addresses that the members report", () =>

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { setTimeout } from "node:timers/promises";
+import { ExitCode } from "../../base/errors.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
 import { checkSystem } from "../../host/system/runtime.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
@@ -75,7 +76,8 @@ DIR/member-N contains zoo.cfg, the data and server.log. The next run with the sa
 with that data, even if a member changes between zkpeer and Java. Java servers need a Java runtime
 on the PATH, and Maven to download their jars.
 
-Exit codes: 0 asked to stop, 1 all members ended by themselves, 2 wrong arguments or no Java.`,
+Exit codes: 0 asked to stop, 1 all members ended by themselves or one could not save its data in
+DIR, 2 wrong arguments or no Java.`,
   async run(options, io) {
     const { members: count, java: javaCount } = options;
     const { "java-version": javaVersion, "base-port": basePort } = options;
@@ -132,6 +134,7 @@ class Terminal {
       async (member) => signal.aborted || (await statusOf(member, null)).serving !== null,
     );
     this.#statuses = this.#members.map(() => null);
+    let running: MemberProcess[];
     try {
       this.#greet();
       while (!signal.aborted && this.#members.some(({ child }) => child.exit() === null)) {
@@ -140,18 +143,28 @@ class Terminal {
       }
       if (!signal.aborted) await this.#refresh();
     } finally {
-      const running = this.#members.filter(({ child }) => child.exit() === null).length;
+      running = this.#members.filter(({ child }) => child.exit() === null);
       if (signal.aborted) {
-        stdout.write(`\nstopping ${running} of ${this.#members.length} members\n`);
+        stdout.write(`\nstopping ${running.length} of ${this.#members.length} members\n`);
       }
       await Promise.all(this.#members.map(({ child }) => child.stop()));
     }
     if (signal.aborted) {
       stdout.write("all members have ended\n");
-      return 0;
+      return this.#isKept ? this.#codeOfStop(running) : 0;
     }
     this.#showLastLines();
     return 1;
+  }
+
+  /** A member that cannot save its data at the stop says so by its exit code. */
+  #codeOfStop(stopped: readonly MemberProcess[]): number {
+    const failed = stopped.filter(({ child }) => child.exit()?.code === ExitCode.disk);
+    for (const { sid } of failed) {
+      const log = join(this.#plan.dir, `member-${sid}`, "server.log");
+      this.#io.stderr.write(`member ${sid} failed to save its data; read ${log}\n`);
+    }
+    return failed.length > 0 ? 1 : 0;
   }
 
   #greet(): void {

@@ -6,7 +6,7 @@ import process from "node:process";
 import { clearTimeout, setTimeout } from "node:timers";
 import type { ProcessFamily } from "../../admin/prometheus.ts";
 import { addressText } from "../../base/address.ts";
-import { isFault } from "../../base/errors.ts";
+import { type Fault, isFault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
 import type { Config } from "../../config/config.ts";
 import { exitCodeOf, exitWithin } from "../../host/system/process.ts";
@@ -111,8 +111,8 @@ export class Observation {
     });
   }
 
-  /** Resolves to the exit code. */
-  async run(codeIfStopped: number): Promise<number> {
+  /** Resolves to the exit code. `isKept`: the data folder outlasts the command. */
+  async run(codeIfStopped: number, isKept: boolean): Promise<number> {
     const { signal } = this.#io;
     const over = new Promise<number>((done) => void (this.#end = done));
     const asked = new Promise<void>((done) => {
@@ -132,11 +132,15 @@ export class Observation {
       this.#log.note("error", "observe", error.message);
       this.#end(exitCodeOf(error));
     }
-    const code = await over;
+    let code = await over;
     if (CAN_SUSPEND) process.off("SIGTSTP", this.#suspend);
     this.#stopHint();
     this.#metrics?.stop();
-    await new Promise<void>((stopped) => this.#peer.stop(() => stopped()));
+    const fault = await new Promise<Fault | null>((stopped) => this.#peer.stop(stopped));
+    if (fault !== null && isKept) {
+      this.#log.note("error", "observe", fault.message);
+      code ||= exitCodeOf(fault);
+    }
     await this.#view.finish?.(asked);
     exitWithin(LINGER_MS, code);
     return code;

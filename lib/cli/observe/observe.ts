@@ -133,7 +133,7 @@ async function run(options: ObserveOptions, io: CliIo, words: readonly string[])
       view,
       metrics,
     );
-    return await observation.run(stoppedCode);
+    return await observation.run(stoppedCode, dataDir !== null);
   } finally {
     process.off("exit", folder.release);
     folder.release();
