@@ -41,7 +41,7 @@ async function inFolder(work) {
 
 describe("the table of commands", () => {
   it("gives every time and size a unit", () => {
-    const spellings = { TIME: ["2m", "120s", "120000ms"], SIZE: ["1G", "1024M", "1048576K"] };
+    const spellings = { TIME: ["1m", "60s", "60000ms"], SIZE: ["1G", "1024M", "1048576K"] };
     for (const [value, texts] of Object.entries(spellings)) {
       assert.ok(named(value).length > 3, value);
       for (const name of named(value)) {
