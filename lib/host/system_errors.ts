@@ -96,9 +96,14 @@ export function listenFault(error: unknown, where: string): Fault {
   );
 }
 
+const ERRNO_NAMES = new Map(
+  // Of two names for one number, the first counts: EAGAIN, not EWOULDBLOCK.
+  Object.entries(constants.errno).reverse().map(([name, number]) => [number, name]),
+);
+
 /** The error that the runtime would give for a native call that returned minus an errno. */
 export function errorOf(result: number): Error {
-  const code = Object.entries(constants.errno).find(([, number]) => number === -result)?.[0];
+  const code = ERRNO_NAMES.get(-result);
   return Object.assign(new Error(code ?? `error ${-result} of the system`), { code });
 }
 

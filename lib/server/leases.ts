@@ -127,7 +127,7 @@ export class Leases {
    * Whether a short session was used since the last call. If its report waited half a tick, a pause
    * of the leader could hold up its next ping for longer than its client waits.
    */
-  takeWish(): boolean {
+  takeRenewalRequest(): boolean {
     const wants = this.#wantsRenewal;
     this.#wantsRenewal = false;
     return wants;
@@ -234,23 +234,13 @@ export class Leases {
     for (const conn of connections) {
       if (!conn.isOpen || !conn.needsLease) continue;
       const at = warningOf(conn);
-      if (at <= mono && tree.ephemeralCountOf(conn.sessionId) > 0) silent.push(conn);
       // Many clients share one look, which may take half of their warning time.
-      else {this.silenceAt = Math.min(
-          this.silenceAt,
-          Math.max(at, mono + WARNING_SHARE * conn.timeoutMs / 2),
-        );}
+      const nextLook = Math.max(at, mono + WARNING_SHARE * conn.timeoutMs / 2);
+      if (at <= mono && tree.ephemeralCountOf(conn.sessionId) > 0) silent.push(conn);
+      else this.silenceAt = Math.min(this.silenceAt, nextLook);
     }
-    if (silent.length > 0) {
-      note(
-        "info",
-        "server",
-        "closing silent clients, because their ephemerals are about to expire",
-        {
-          closed: silent.length,
-        },
-      );
-    }
+    const text = "closing silent clients, because their ephemerals are about to expire";
+    if (silent.length > 0) note("info", "server", text, { closed: silent.length });
     return silent;
   }
 

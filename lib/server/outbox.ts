@@ -245,7 +245,7 @@ export class Outbox implements ConnectionOutput {
       for (const conn of this.#unproved) this.#makeDue(conn);
     }
     const needsProof = this.#flush(true, now);
-    if (this.#leases.takeWish() || needsProof) this.#turn.backend.renewLeases?.();
+    if (this.#leases.takeRenewalRequest() || needsProof) this.#turn.backend.renewLeases?.();
   }
 
   /** At the end of a role. Without its lease, the connections that have replies are closed. */

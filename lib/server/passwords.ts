@@ -9,7 +9,6 @@ import type { SessionId } from "../base/ids.ts";
 const SECRET = 0xb3415c00n;
 const MULTIPLIER = 0x5deece66dn;
 const ADDEND = 0xbn;
-const MASK_48 = (1n << 48n) - 1n;
 const CONTAINER_OWNER = -(1n << 63n);
 
 export const PASSWORD_SIZE = 16;
@@ -42,10 +41,11 @@ export class SessionIds {
 /** The 16 bytes of the password for a session id, in a new array that the caller may keep. */
 export function passwordOf(session: SessionId): Uint8Array {
   const bytes = new Uint8Array(PASSWORD_SIZE);
-  let state = ((session ^ SECRET) ^ MULTIPLIER) & MASK_48;
+  // Java's generator has 48 bits. Higher ones never reach them, and V8 is fast with exactly 64.
+  let state = BigInt.asUintN(64, session ^ SECRET ^ MULTIPLIER);
   for (let at = 0; at < PASSWORD_SIZE; at += 4) {
-    state = (state * MULTIPLIER + ADDEND) & MASK_48;
-    const word = Number((state >> 16n) & 0xffffffffn);
+    state = BigInt.asUintN(64, state * MULTIPLIER + ADDEND);
+    const word = Number(BigInt.asUintN(32, state >> 16n));
     for (let i = 0; i < 4; i++) bytes[at + i] = (word >>> (8 * i)) & 0xff;
   }
   return bytes;
