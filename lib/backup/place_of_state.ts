@@ -12,6 +12,7 @@ import { DOUBTED_MS, type Fall, type Run } from "./falls.ts";
 import { isBrokenSeam, isStartOfAll, isStartOfEnsemble, type Stop, txnsWithStops } from "./gaps.ts";
 import type { HistoryFolder } from "./histories.ts";
 import { Runs } from "./runs.ts";
+import { partsOf } from "./subtree_changes.ts";
 
 export interface SavedSubtree {
   /** Null for one snapshot. */
@@ -29,6 +30,8 @@ export interface Place {
   readonly isAfterGap: boolean;
   /** If several runs delete in the day after the state: the largest but the first. */
   readonly later: Run | null;
+  /** The znodes of the state whose deletion the logs show in the day after it. */
+  readonly deleted: ReadonlySet<string>;
 }
 
 /** Builds a second tree if deletions may hide in a change of epoch. */
@@ -41,6 +44,7 @@ export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
   const after: { first?: Run; later?: Run } = {};
   /** The sessions that began in these logs, and had not ended before the state. */
   const opened = new Set<SessionId>();
+  const deleted = new Set<string>();
   /** That of the first transaction after the state. Without one, that of the state. */
   let [time, isPast]: [Millis, boolean] = [-Infinity, false];
   const isNear = ({ from }: Fall): boolean => from - time <= DOUBTED_MS;
@@ -55,8 +59,12 @@ export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
       if (fall.lacked > 0) falls.push(fall);
     });
     runs.falls.isLacked = ({ path, mzxid }) => mzxid > zxid || tree.get(path) === undefined;
-    yield* runs.read(txnsWithStops(disk, history, (stop) => stops.push(stop)), ({ header }) => {
+    yield* runs.read(txnsWithStops(disk, history, (stop) => stops.push(stop)), (txn) => {
+      const { header } = txn;
       if (!isPast) [time, isPast] = [Number(header.time), header.zxid > zxid];
+      for (const { body, path } of isPast ? partsOf(txn) : []) {
+        if (body.kind === "delete" && tree.get(path) !== undefined) deleted.add(path);
+      }
       if (header.type === OpCode.createSession && !after.first) opened.add(header.clientId);
       if (header.type === OpCode.closeSession && !isPast) opened.delete(header.clientId);
       return Number(header.time) - time > DOUBTED_MS && !runs.falls.recent.some(isNear);
@@ -67,7 +75,7 @@ export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
   const isAllLogged = after.first === undefined || opened.has(after.first.session);
   const gaps = stops.filter((stop) => !isAllLogged || !isStartOfAll(stop));
   const isAfterGap = lacked === null && (yield* mayHideDeletions(disk, gaps, saved, time));
-  return { lacked, isAfterGap, later: after.later ?? null };
+  return { lacked, isAfterGap, later: after.later ?? null, deleted };
 }
 
 /** Whether the stats of the state allow a deletion in a stop shortly before `time`. */

@@ -28,7 +28,8 @@ type Owned = readonly [path: string, owner: SessionId];
 
 export interface UndoOptions extends ReadOptions {
   readonly overwrites: boolean;
-  readonly isDry: boolean;
+  /** Asked after `planned`. */
+  readonly isDry: () => boolean;
   /** The saved ephemerals whose sessions may still live. */
   readonly owned?: readonly Owned[];
   /** Gives the password of the own user. It is called only if a znode may have to be held. */
@@ -99,7 +100,8 @@ export async function undo(
       }
       for (const saved of plan.existing.doubtful) doubtful.add(saved);
       for (const saved of plan.existing.unknown) unknown.add(saved);
-      isWriting = !options.isDry && !writesNothing(plan);
+      const isDry = options.isDry();
+      isWriting = !isDry && !writesNothing(plan);
       if (isWriting) await writer.write(plan);
       if (denial !== null) throw denial;
       const hasWritten = isWriting;
@@ -110,7 +112,7 @@ export async function undo(
         orphans: await orphansOf(zk, options.owned ?? []),
         restarted: znodes.filter((saved) => hasRestarted(saved, tree, plan.creates.length > 0)),
       };
-      if (options.isDry) return { plan, differences: [], unlisted: 0, ...lost };
+      if (isDry) return { plan, differences: [], unlisted: 0, ...lost };
       const past = { settled, doubtful, unknown, unanswered };
       const differences = differencesOf(znodes, tree, extras, past);
       return { plan, differences, unlisted: extras.unlisted, ...lost };

@@ -179,7 +179,9 @@ for (let seed = 0; seed < 6; seed++) {
           /^4 .*\nnot confirmed: .*add --confirm/s,
         );
       }
-      assert.match(await run(`restore ${whole} ${into} --overwrite`), /^0 .*\nrestored: \/app/s);
+      const undo = `restore ${whole} ${into} --overwrite`;
+      assert.match(await run(undo), /^4 .*do not show who deleted/s);
+      assert.match(await run(`${undo} --confirm`), /^0 .*\nrestored: \/app/s);
       assert.equal((await operator.children("/app/0")).length, 10);
     } finally {
       rmSync(dir, { recursive: true });

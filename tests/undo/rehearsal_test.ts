@@ -66,7 +66,7 @@ describe("an undo", () => {
       await zk.create("/a", "live", without(Perm.WRITE | Perm.CREATE));
       const paths = { "/a": DATA, "/a/b": TTL };
       const before = await zk.get("/a");
-      const { differences, unlisted } = await restore(paths, { ...OVERWRITE, isDry: true });
+      const { differences, unlisted } = await restore(paths, { ...OVERWRITE, isDry: () => true });
       assert.deepEqual([differences, unlisted, await zk.get("/a")], [[], 0, before]);
       assert.deepEqual((await restore(paths, OVERWRITE)).differences, []);
     },
@@ -75,7 +75,7 @@ describe("an undo", () => {
   story("tries an overwrite without harm, at any version", async (zk, restore) => {
     await zk.create("/a", "live");
     for (let version = 0; version < 4; version++) {
-      await restore({ "/a": DATA }, { ...OVERWRITE, isDry: true });
+      await restore({ "/a": DATA }, { ...OVERWRITE, isDry: () => true });
       await assert.doesNotReject(zk.set("/a", "live", version));
     }
   });

@@ -25,7 +25,7 @@ export function savedIn(sim, top) {
 export const undoWith = (zk, znodes, more = {}) =>
   undo(zk, znodes, {
     overwrites: false,
-    isDry: false,
+    isDry: () => false,
     password: () => "pw",
     progress() {},
     planned() {},

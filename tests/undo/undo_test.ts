@@ -75,7 +75,7 @@ function story(
         });
         const options = {
           overwrites,
-          isDry: false,
+          isDry: () => false,
           password: () => "pw",
           progress() {},
           planned: () => void (left = writes),

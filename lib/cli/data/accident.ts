@@ -14,7 +14,7 @@ import type { ReadingDisk } from "../../store/reading_disk.ts";
 import { replacedFiles } from "../../store/set_aside.ts";
 import { countText, numberText, znodesText } from "../../text/amounts.ts";
 import { readable } from "../../text/safe.ts";
-import type { Subtree } from "../../undo/saved.ts";
+import { isPlain, type Saved, type Subtree } from "../../undo/saved.ts";
 import { finished, sourceAt } from "../../wiring/saved_state.ts";
 import { followingRenames, whileWritten } from "../../wiring/while_written.ts";
 import type { CliIo } from "../frame/io.ts";
@@ -158,13 +158,19 @@ export interface Doubt {
   readonly mayBeEarly: boolean;
 }
 
-/** Null: the logs show one run of deletions after the state at most, and none that it lacks. */
-export async function doubtOf(
+/**
+ * `missing` are the saved znodes that are gone from the ensemble. Null: one run of deletions after
+ * the state took them all, and the logs show no other.
+ */
+export type DoubtOf = (missing: readonly Saved[]) => Doubt | null;
+
+/** Null if a signal came. */
+export async function doubtsAbout(
   { history, next, ranges, tree }: Lookup & State,
   path: string,
   { deletions }: Subtree,
   io: CliIo,
-): Promise<Doubt | null> {
+): Promise<DoubtOf | null> {
   const found = await fromLogs(io, function* (disk) {
     const place = yield* placeOf(disk, { history, tree, path, deletions });
     const isOther = (run: Run | null): run is Run =>
@@ -174,17 +180,8 @@ export async function doubtOf(
     const zxids = others.map(({ first }) => first);
     return { ...place, others, sizes: history && (yield* sizesAround(disk, history, path, zxids)) };
   });
-  if (found === null) return null; // a signal came, and ends the restore
-  const { lacked, later, isAfterGap, others, sizes } = found;
-  const reasons = [
-    lacked && `this state lacks ${znodesText(lacked.lacked)} that the accident may have deleted, ` +
-      `or their last writes: ${runText(lacked)}`,
-    isAfterGap && "this state may lack znodes that were deleted where these files have no log; " +
-      "an earlier history or a member's files may have an earlier state",
-    later && "the accident may be only a part of the deletions after this state, and a restore " +
-      `would also undo the others: ${runText(later)}`,
-  ].filter((reason) => typeof reason === "string");
-  if (reasons.length === 0) return null;
+  if (found === null) return null;
+  const { lacked, later, isAfterGap, deleted, others, sizes } = found;
   const choices = others.map((run) => {
     const size = sizes?.get(run.first)?.before;
     const state = beforeText(run, hasHistories(ranges));
@@ -192,7 +189,25 @@ export async function doubtOf(
       ? `these files cannot give ${state}`
       : `${state} has ${numberText(size)}`;
   });
-  const sum = [`this state has ${znodesText(sizeOf(tree, path))}`, ...choices].join(", ") +
-    "; if this is the right state, add --confirm";
-  return { reasons, sum, mayBeEarly: later !== null };
+  return (missing) => {
+    // The server removes containers and znodes with a TTL by itself.
+    const unlogged = missing.filter((one) =>
+      !one.isAbove && isPlain(one) && !deleted.has(one.path)
+    );
+    const reasons = [
+      lacked && `this state lacks ${znodesText(lacked.lacked)} that the accident may have ` +
+        `deleted, or their last writes: ${runText(lacked)}`,
+      isAfterGap && "this state may lack znodes that were deleted where these files have no log; " +
+        "an earlier history or a member's files may have an earlier state",
+      later && "the accident may be only a part of the deletions after this state, and a restore " +
+        `would also undo the others: ${runText(later)}`,
+      unlogged.length > 0 && "in the day after this state, these files do not show who deleted " +
+        `${znodesText(unlogged.length)}, such as ${unlogged[0].path}; a consumer may have, and ` +
+        "the state may lack later writes",
+    ].filter((reason) => typeof reason === "string");
+    if (reasons.length === 0) return null;
+    const sum = [`this state has ${znodesText(sizeOf(tree, path))}`, ...choices].join(", ") +
+      "; if this is the right state, add --confirm";
+    return { reasons, sum, mayBeEarly: later !== null || unlogged.length > 0 };
+  };
 }

@@ -23,7 +23,7 @@ import type { CliIo } from "../frame/io.ts";
 import { type Options, Refusal, type Values } from "../frame/options.ts";
 import { ACCESS_OPTIONS, remoteWithFlags, targetNamed } from "../frame/target.ts";
 import { ownPassword } from "../frame/own_password.ts";
-import { doubtOf, fromLogs } from "./accident.ts";
+import { type Doubt, doubtsAbout, fromLogs } from "./accident.ts";
 import type { Working } from "../frame/progress.ts";
 import { hasHistories, stateText, ZNODE_PATH } from "./states.ts";
 
@@ -104,10 +104,11 @@ export async function restoreInto(
   const { overwrite: overwrites, verbose } = options;
   const subtree = subtreeOf(state.tree, path, !options["skip-counters"]);
   const { znodes, ephemerals } = subtree;
-  const doubt = options.confirm ? null : await doubtOf(state, path, subtree, io);
+  const doubtOf = options.confirm ? null : await doubtsAbout(state, path, subtree, io);
+  let doubt: Doubt | null = null;
   // A second run can add what this state lacks, but none takes back what it has too much.
-  const isDry = options["dry-run"] || doubt?.mayBeEarly === true;
-  const password = (): string => options["own-password"] || ownPassword(io, isDry);
+  const isDry = (): boolean => options["dry-run"] || doubt?.mayBeEarly === true;
+  const password = (): string => options["own-password"] || ownPassword(io, options["dry-run"]);
   const say = (line: string): void => io.stderr.write(`${readable(line)}\n`);
   const print = (title: string, lines: readonly string[] = []): void =>
     io.stdout.write([title, ...lines].map((line) => `${readable(line)}\n`).join("  "));
@@ -121,8 +122,11 @@ export async function restoreInto(
       ? "plan for the rest:"
       : `${[`plan for ${real(path)} in ${name}`, ...elsewhere].join("; ")}:`;
     print(title, planLines(plan, ephemerals.size, verbose, real));
-    if (!isPlanned) { for (const reason of doubt?.reasons ?? []) say(`warning: ${reason}`); }
+    if (isPlanned) return;
     isPlanned = true;
+    // Nobody has deleted what a copy in another place lacks.
+    doubt = doubtOf?.(elsewhere.length > 0 ? [] : plan.creates) ?? null;
+    for (const reason of doubt?.reasons ?? []) say(`warning: ${reason}`);
   };
   const interrupted = (why: string): Promise<void> => {
     say(`comparing again after ${why}`);
@@ -141,7 +145,7 @@ export async function restoreInto(
       if (left.lines.length > 0) print("not back:", left.lines);
       print([...sums, ...left.sums, ...remarks].join("; "));
     };
-    if (isDry) {
+    if (isDry()) {
       if (unknown.length > 0) say(UNKNOWN_WARNING);
       ends(`${options["dry-run"] ? "dry run" : "not confirmed"}: no znode was changed`);
       const isWhole = doubt === null && [kept, items, unknown, doubtful].flat().length === 0;
@@ -180,7 +184,7 @@ export async function restoreInto(
     );
   } catch (error) {
     if (!isZkError(error) && !isFault(error)) throw error;
-    const hasBegun = isPlanned && !isDry;
+    const hasBegun = isPlanned && !isDry();
     const why = isZkError(error) ? `${name}: ${error.message}` : error.message;
     say(`zkpeer restore: ${io.signal.aborted ? "interrupted" : why}`);
     say(hasBegun ? "the restore is incomplete; run it again to finish it" : "no znode was changed");

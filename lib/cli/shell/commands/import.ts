@@ -109,7 +109,7 @@ async function write(
     const { differences } = await undo(zk, znodes, {
       overwrites: flags.has("overwrite"),
       keepsLists: flags.has("no-acl"),
-      isDry: false,
+      isDry: () => false,
       password: () => passwordOf(call),
       planned(plan) {
         const steps = stepsOf(raisesOf(plan));
