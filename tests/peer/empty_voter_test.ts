@@ -143,6 +143,11 @@ describe("a voter that has lost its disk", () => {
       downMs: 3000,
       isHolderHeardFirst: true,
     },
+    "of a zkpeer, if they are back before its next vote": {
+      kinds: ["zkpeer", "zkpeer", "3.9", "3.9", "3.9"],
+      downMs: 200,
+      isHolderHeardFirst: true,
+    },
   };
   for (const [whose, { kinds, downMs, isHolderHeardFirst }] of Object.entries(OLD_VOTES)) {
     it(

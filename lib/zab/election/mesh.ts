@@ -110,6 +110,7 @@ export class Mesh {
   readonly #sidOf = new Map<LinkId, Sid>();
   /** Accepted links without a first message, and the time until when it must arrive. */
   readonly #unidentified = new Map<LinkId, Millis>();
+  #isLooking = false;
 
   constructor(options: MeshOptions) {
     this.#options = options;
@@ -150,6 +151,7 @@ export class Mesh {
       case "say":
         return this.#say(event.to, event.notification, now);
       case "settled":
+        this.#isLooking = false;
         for (const n of this.#neighbours.values()) n.askedAt = null;
         return [];
       case "time":
@@ -303,16 +305,21 @@ export class Mesh {
     const neighbour = this.#neighbour(sid);
     if (neighbour.link !== link) return [];
     neighbour.link = null;
-    if (neighbour.isProven) neighbour.redialAt = now.mono;
-    else this.#failed(neighbour, now); // a proxy may accept connections for a stopped server
     // An unanswered vote may have been lost with the link.
-    if (neighbour.askedAt !== null) neighbour.waiting ??= neighbour.last;
+    const isAsked = neighbour.askedAt !== null;
+    // Only a dial shows that a candidate has stopped. It waits, as Java may be replacing the link.
+    const isProbed = !isAsked && this.#isLooking && this.#options.isMember(sid);
+    if (isAsked || isProbed) neighbour.waiting ??= neighbour.last;
+    const waitMs = isProbed ? this.#options.redialMinMs : 0;
+    if (neighbour.isProven) neighbour.redialAt = now.mono + waitMs;
+    else this.#failed(neighbour, now); // a proxy may accept connections for a stopped server
     neighbour.askedAt = null;
     return [];
   }
 
   #say(to: Sid, notification: Notification, now: Instant): readonly MeshEffect[] {
     if (to === this.#options.sid) {
+      this.#isLooking = notification.state === 0; // a voter that looks also tells itself
       return [{ type: "received", from: to, notification, mayBeOld: false }];
     }
     const neighbour = this.#neighbour(to);
