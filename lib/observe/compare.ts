@@ -4,6 +4,7 @@
 
 import type { Zxid } from "../base/ids.ts";
 import type { ACL, Stat } from "../records/data.ts";
+import { mayBeTtl } from "../tree/owner.ts";
 
 /** Tree digests by zxid. A member keeps the digest of every 128th transaction since its start. */
 export type Digests = ReadonlyMap<Zxid, bigint>;
@@ -75,9 +76,12 @@ function contentDifference(theirs: NonNullable<Seen>, ours: NonNullable<Seen>): 
   if (a.length !== b.length) return `has ${a.length} bytes of data, not ${b.length}`;
   const at = a.findIndex((byte, i) => byte !== b[i]);
   if (at !== -1) return `has other data from byte ${at} on`;
+  // A server hides a TTL. If only the members have extendedTypesEnabled, we take it for an owner.
+  const isTtl = theirs.stat.ephemeralOwner === 0n && mayBeTtl(ours.stat.ephemeralOwner);
+  const own = isTtl ? { ...ours.stat, ephemeralOwner: 0n } : ours.stat;
   for (const field of ["version", "ctime", "mtime", "ephemeralOwner"] as const) {
-    if (theirs.stat[field] !== ours.stat[field]) {
-      return `has ${field} ${theirs.stat[field]}, not ${ours.stat[field]}`;
+    if (theirs.stat[field] !== own[field]) {
+      return `has ${field} ${theirs.stat[field]}, not ${own[field]}`;
     }
   }
   return null;

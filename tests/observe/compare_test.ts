@@ -22,6 +22,7 @@ const seen = (changes: Partial<typeof stat> = {}, data = "x"): Seen => ({
   data: new TextEncoder().encode(data),
   stat: { ...stat, ...changes },
 });
+const [TTL, OWNED] = [{ ephemeralOwner: -(1n << 56n) + 600_000n }, { ephemeralOwner: 7n }];
 
 it("a changing znode is read again, and a different one is reported", () => {
   const rows: [title: string, before: Seen, theirs: Seen, after: Seen, expected: string][] = [
@@ -34,6 +35,8 @@ it("a changing znode is read again, and a different one is reported", () => {
       "has other data from byte 0 on",
     ],
     ["longer data", seen(), seen({}, "xy"), seen(), "has 2 bytes of data, not 1"],
+    ["a TTL that we take for an owner", seen(TTL), seen(), seen(TTL), "equal"],
+    ["a lost owner", seen(OWNED), seen(), seen(OWNED), "has ephemeralOwner 0, not 7"],
     ["another version", seen(), seen({ version: 3 }), seen(), "has version 3, not 2"],
     [
       "a missed setACL",
