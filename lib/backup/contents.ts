@@ -90,7 +90,11 @@ export function rangesOf(
 }
 
 /** What the logs lead to, and then each snapshot that is newer than the logs. */
-function rangesOfOne(disk: ReadingDisk, history: HistoryFolder, note: Trace["note"]): Range[] {
+export function rangesOfOne(
+  disk: ReadingDisk,
+  history: HistoryFolder,
+  note: Trace["note"],
+): Range[] {
   const dirs = dirsOf(history);
   const covers = readCovers(disk, history);
   const snapshots = filesOf(disk, dirs.snapshots, SNAPSHOT);

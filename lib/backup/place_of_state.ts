@@ -8,11 +8,12 @@ import type { ReadingDisk } from "../store/reading_disk.ts";
 import { ROOT, type Znode } from "../tree/nodes.ts";
 import { CONFIG_PATH, type Tree } from "../tree/tree.ts";
 import { OpCode } from "../txn/opcodes.ts";
+import { rangesOfOne } from "./contents.ts";
 import { DOUBTED_MS, type Fall, type Run } from "./falls.ts";
 import { isBrokenSeam, isStartOfAll, isStartOfEnsemble, type Stop, txnsWithStops } from "./gaps.ts";
-import type { HistoryFolder } from "./histories.ts";
+import { historiesAround, type HistoryFolder, numberInName } from "./histories.ts";
 import { Runs } from "./runs.ts";
-import { partsOf } from "./subtree_changes.ts";
+import type { Change } from "./subtree_changes.ts";
 
 export interface SavedSubtree {
   /** Null for one snapshot. */
@@ -21,6 +22,8 @@ export interface SavedSubtree {
   readonly path: string;
   /** The newest change of each list of children, where that was a deletion. */
   readonly deletions: readonly Zxid[];
+  /** Their owners, by path. */
+  readonly ephemerals?: ReadonlyMap<string, SessionId>;
 }
 
 export interface Place {
@@ -30,8 +33,22 @@ export interface Place {
   readonly isAfterGap: boolean;
   /** If several runs delete in the day after the state: the largest but the first. */
   readonly later: Run | null;
-  /** The znodes of the state whose deletion the logs show in the day after it. */
-  readonly deleted: ReadonlySet<string>;
+  readonly next: NextWork;
+}
+
+/** What the session that first changes the subtree after the state does to it within a day. */
+export class NextWork {
+  /** Also what the server has removed, as an empty container or at the end of a TTL. */
+  readonly deleted = new Set<string>();
+  readonly set = new Set<string>();
+  #session: SessionId | null = null;
+
+  add(session: SessionId, { deleted, set, expired }: Change): void {
+    for (const { path } of expired) this.deleted.add(path);
+    if (expired.length > 0 || session !== (this.#session ??= session)) return;
+    for (const { path } of deleted) this.deleted.add(path);
+    for (const { path } of set) this.set.add(path);
+  }
 }
 
 /** Builds a second tree if deletions may hide in a change of epoch. */
@@ -44,7 +61,7 @@ export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
   const after: { first?: Run; later?: Run } = {};
   /** The sessions that began in these logs, and had not ended before the state. */
   const opened = new Set<SessionId>();
-  const deleted = new Set<string>();
+  const next = new NextWork();
   /** That of the first transaction after the state. Without one, that of the state. */
   let [time, isPast]: [Millis, boolean] = [-Infinity, false];
   const isNear = ({ from }: Fall): boolean => from - time <= DOUBTED_MS;
@@ -59,12 +76,11 @@ export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
       if (fall.lacked > 0) falls.push(fall);
     });
     runs.falls.isLacked = ({ path, mzxid }) => mzxid > zxid || tree.get(path) === undefined;
-    yield* runs.read(txnsWithStops(disk, history, (stop) => stops.push(stop)), (txn) => {
-      const { header } = txn;
+    for (const [path, owner] of saved.ephemerals ?? []) runs.changes.own(path, owner);
+    const txns = txnsWithStops(disk, history, (stop) => stops.push(stop));
+    yield* runs.read(txns, ({ header }, change) => {
       if (!isPast) [time, isPast] = [Number(header.time), header.zxid > zxid];
-      for (const { body, path } of isPast ? partsOf(txn) : []) {
-        if (body.kind === "delete" && tree.get(path) !== undefined) deleted.add(path);
-      }
+      if (isPast && change !== null) next.add(header.clientId, change);
       if (header.type === OpCode.createSession && !after.first) opened.add(header.clientId);
       if (header.type === OpCode.closeSession && !isPast) opened.delete(header.clientId);
       return Number(header.time) - time > DOUBTED_MS && !runs.falls.recent.some(isNear);
@@ -75,7 +91,7 @@ export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
   const isAllLogged = after.first === undefined || opened.has(after.first.session);
   const gaps = stops.filter((stop) => !isAllLogged || !isStartOfAll(stop));
   const isAfterGap = lacked === null && (yield* mayHideDeletions(disk, gaps, saved, time));
-  return { lacked, isAfterGap, later: after.later ?? null, deleted };
+  return { lacked, isAfterGap, later: after.later ?? null, next };
 }
 
 /** Whether the stats of the state allow a deletion in a stop shortly before `time`. */
@@ -95,14 +111,16 @@ function* mayHideDeletions(
   tree.forEachFromLeaves((node) => {
     if (hasLostChild(tree, node) && isWithin(tree, node, top)) shrunk.push(node);
   });
-  const isNew = top !== undefined && top !== ROOT && tree.czxidOf(top) > oldWrite;
-  const parents = isNew ? [tree.parentOf(top)].filter((node) => hasLostChild(tree, node)) : [];
   if (history === null) return shrunk.some((node) => tree.pzxidOf(node) > oldWrite);
+  const isOld = top === undefined || top === ROOT ||
+    tree.persisted(top).ctime < endBefore(disk, history);
+  const parents = isOld ? [] : [tree.parentOf(top)];
   for (const stop of near) {
     const { kind, last, next } = stop;
     const [after, before] = [maxOf(last?.zxid ?? 0n, oldWrite), next?.zxid ?? Infinity];
     // The whole subtree may have gone, and an older state would have it.
-    const lists = isStartOfAll(stop) ? shrunk : [...shrunk, ...parents];
+    const isNew = !isStartOfAll(stop) && top !== undefined && tree.czxidOf(top) > after;
+    const lists = [...shrunk, ...parents.filter((node) => isNew && hasLostChild(tree, node))];
     if (!lists.some((node) => tree.pzxidOf(node) > after && tree.czxidOf(node) < before)) continue;
     if (kind !== "seam" || !last || !next) return true;
     // A later change of a list overwrites the zxid of its deletion, but the digest still shows it.
@@ -110,6 +128,13 @@ function* mayHideDeletions(
     if (isShown || (yield* isBrokenSeam(disk, history, last, next))) return true;
   }
   return false;
+}
+
+/** The time of the last write in the backup's previous history. */
+function endBefore(disk: ReadingDisk, history: HistoryFolder): Millis {
+  const number = numberInName(history);
+  const previous = historiesAround(disk, history).findLast((one) => one.number < number);
+  return (previous && rangesOfOne(disk, previous, () => {}).at(-1)?.last.time) ?? -Infinity;
 }
 
 /** The last write that is too long before `time`, or before the newest write of the tree. */

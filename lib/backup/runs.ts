@@ -13,34 +13,33 @@ const STEP_TXNS = 5000;
 
 export class Runs {
   readonly falls: Falls;
+  readonly changes: SubtreeChanges;
   readonly #history: HistoryFolder;
-  readonly #changes: SubtreeChanges;
   /** The one with the oldest deletion comes first. */
   readonly #open = new Map<SessionId, Run>();
 
   /** `ended` hears of each fall, oldest first. */
   constructor(history: HistoryFolder, path: string, ended: (fall: Fall) => void) {
     this.#history = history;
-    this.#changes = new SubtreeChanges(path);
+    this.changes = new SubtreeChanges(path);
     this.falls = new Falls(ended);
   }
 
-  *read(txns: Iterable<Txn>, isOver: (txn: Txn) => boolean = () => false): Steps<void> {
+  *read(txns: Iterable<Txn>, isOver?: (txn: Txn, change: Change | null) => boolean): Steps<void> {
     let count = 0;
     for (const txn of txns) {
-      this.#add(txn);
-      if (isOver(txn)) break;
+      this.#expire(Number(txn.header.time));
+      const change = this.changes.of(txn);
+      if (change !== null) this.#add(txn, change);
+      if (isOver?.(txn, change)) break;
       if (++count % STEP_TXNS === 0) yield;
     }
     this.falls.end();
   }
 
-  #add(txn: Txn): void {
+  #add(txn: Txn, change: Change): void {
     const { clientId: session, zxid, time } = txn.header;
     const now = Number(time);
-    this.#expire(now);
-    const change = this.#changes.of(txn);
-    if (change === null) return;
     const { deleted } = change;
     const own = this.#open.get(session);
     if (own !== undefined && this.#isOtherWork(own, change, now)) this.#open.delete(session);
@@ -69,6 +68,6 @@ export class Runs {
       if (now - run.until <= STALL_MS) break;
       this.#open.delete(run.session);
     }
-    if (this.falls.expire(now)) this.#changes.forgetAges();
+    if (this.falls.expire(now)) this.changes.forgetAges();
   }
 }

@@ -1,6 +1,7 @@
 // Tells what each transaction of a log does to one subtree, without its ephemerals: no undo brings
 // those back. A log does not say of a deleted znode whether it was ephemeral, or when it was
-// created, so this file remembers that. An ephemeral that is older than the logs counts as lasting.
+// created, so this file remembers that. An ephemeral that is older than the logs counts as lasting,
+// unless the caller names it.
 
 import type { SessionId, Zxid } from "../base/ids.ts";
 import { OpCode } from "../txn/opcodes.ts";
@@ -58,7 +59,7 @@ export class SubtreeChanges {
     let change: Change | null = null;
     for (const { type, body, path } of partsOf(txn)) {
       if (path !== this.#path && !path.startsWith(this.#prefix)) continue;
-      if (body.kind === "create" && body.record.ephemeral) this.#own(path, session);
+      if (body.kind === "create" && body.record.ephemeral) this.own(path, session);
       if (!this.#owners.has(path)) {
         change ??= { created: [], set: [], deleted: [], expired: [] };
         const znode = this.#known.get(path) ?? { path, czxid: 0n, mzxid: 0n };
@@ -77,6 +78,12 @@ export class SubtreeChanges {
     return change;
   }
 
+  /** The znode is an ephemeral of this session, until one of the two ends. */
+  own(path: string, session: SessionId): void {
+    this.#owners.set(path, session);
+    this.#ephemerals.set(session, (this.#ephemerals.get(session) ?? new Set<string>()).add(path));
+  }
+
   /** Frees memory. All present znodes then count as older than any later transaction. */
   forgetAges(): void {
     if (this.#known.size > 0) this.#known.clear();
@@ -85,11 +92,6 @@ export class SubtreeChanges {
   #written(znode: Changed): Changed {
     this.#known.set(znode.path, znode);
     return znode;
-  }
-
-  #own(path: string, session: SessionId): void {
-    this.#owners.set(path, session);
-    this.#ephemerals.set(session, (this.#ephemerals.get(session) ?? new Set<string>()).add(path));
   }
 
   #forget(path: string): void {

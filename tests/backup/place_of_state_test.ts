@@ -22,6 +22,7 @@ import { logOf, saved, zxidOf } from "./folders.ts";
 const PARTS = {
   "-": deletePart,
   "+": (path) => createPart(path),
+  "~": (path) => createPart(path, { ephemeral: true }),
   "=": (path) => setDataPart(path, null, 1),
   ".": () => closePart([]),
   "*": () => openPart(30_000),
@@ -33,8 +34,9 @@ const pathOf = (name: string) =>
   name.startsWith("/") ? name : `/app/${name.replace(/^\d$/, "000000000$&")}`;
 
 /**
- * `a-x` deletes /app/x in session a, `a+x` creates it, `a=x` sets it. `a*` begins the session, and
- * `a.` ends it. A digit as a name is a sequential znode. A number is a pause in ms. `S` marks the
+ * `a-x` deletes /app/x in session a, `a+x` creates it, `a=x` sets it, `a~x` creates an ephemeral.
+ * `a*` begins the session, and `a.` ends it.
+ * A digit as a name is a sequential znode. A number is a pause in ms. `S` marks the
  * state. The logs lack what is between `(` and `)`. With `]` for `)`, a new history follows.
  * `@` is a snapshot.
  */
@@ -67,8 +69,8 @@ function placeIn(story: string, path: string): string {
   }
   // A member writes this znode when it starts, so its time says nothing about the state.
   state.tree.setConfigNode(bytes(""), 1n << 40n, time + 60_000);
-  const { deletions } = subtreeOf(state.tree, path, false);
-  return kindOf(atOnce(placeOf(disk, { ...state, path, deletions })));
+  const { deletions, ephemerals } = subtreeOf(state.tree, path, false);
+  return kindOf(atOnce(placeOf(disk, { ...state, path, deletions, ephemerals })));
 }
 
 const PLACES = [
@@ -132,6 +134,7 @@ const PLACES = [
   ["b+/x ( a-/x b+/v ] S a-y", "afterGap", "/"],
   ["b=w ( b+/v ] S a-y", "certain", "/"],
   ["b=w ( a-/other/x a-/other ] b+/other S a-/other", "afterGap", "/other"],
+  ["b+/x b=w ( a-/x ) S a-y", "certain"],
   // Between two gaps
   ["b=w ( a-x ] S b=w 60000 ( a-y ] b=w", "afterGap"],
   ["b=w ( a-x ] S b=w 60001 ( a-y ] b=w", "afterGap"],
@@ -159,6 +162,9 @@ const PLACES = [
   ["S a-1 b+v 86400001 b-x", "certain"],
   ["S b=w a-1 b-x", "early"],
   ["S b=w a-1 a-x", "certain"],
+  // An ephemeral that is older than the logs
+  ["( a~e ) c* S a-e c-x", "certain"],
+  ["( a~e ) c* S a-e a+e a-e c-x", "early"],
   // What came after the state, and was deleted
   ["S b+v a-v", "late"],
   ["S a-x b=y a-y", "late"],

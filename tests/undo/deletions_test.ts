@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { it } from "node:test";
 import { hex } from "../../lib/base/ids.ts";
 import { connect, part, startServer } from "../../mod.ts";
+import { besideEnsemble, nextMillisecond } from "../manual/recovery.ts";
 import { SeededRandom } from "../support/data/store_kit.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { eventually } from "../support/until.ts";
@@ -180,7 +181,7 @@ for (let seed = 0; seed < 6; seed++) {
         );
       }
       const undo = `restore ${whole} ${into} --overwrite`;
-      assert.match(await run(undo), /^4 .*do not show who deleted/s);
+      assert.match(await run(undo), /^4 .*do not show that the accident deleted/s);
       assert.match(await run(`${undo} --confirm`), /^0 .*\nrestored: \/app/s);
       assert.equal((await operator.children("/app/0")).length, 10);
     } finally {
@@ -197,3 +198,21 @@ for (const [first, last] of [[1, 20], [21, 40], [41, 60]]) {
     }
   });
 }
+
+it("a gap between two histories causes no doubt about an older subtree that lost nothing", () =>
+  besideEnsemble(async ({ dir, ensemble, zk, backingUp }) => {
+    await backingUp(async () => {
+      for (const path of ["/app", "/app/a", "/again", "/again/a"]) await zk.create(path);
+      await nextMillisecond();
+      await zk.create("/other");
+    });
+    await zk.deleteTree("/again");
+    await zk.create("/again");
+    await backingUp(() => Promise.all(["/app", "/again"].map((path) => zk.deleteTree(path))));
+    const run = runnerIn(dir);
+    for (const [path, code] of [["/app", 0], ["/again", 4]]) {
+      const [state] = /\S+ --before \w+/.exec(await run(`restore backup --path ${path}`));
+      const said = await run(`restore ${state} --path ${path} --into ${ensemble.connectString}`);
+      assert.ok(said.startsWith(`${code} `), said);
+    }
+  }));

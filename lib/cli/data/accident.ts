@@ -4,7 +4,7 @@
 import { type Cut, gapsSince, lastFalls } from "../../backup/deletions.ts";
 import type { Fall, Run } from "../../backup/falls.ts";
 import { dirsOf, type HistoryFolder } from "../../backup/histories.ts";
-import { placeOf } from "../../backup/place_of_state.ts";
+import { type NextWork, placeOf } from "../../backup/place_of_state.ts";
 import { sizeOf, type Sizes, sizesAround } from "../../backup/sizes.ts";
 import type { Lookup, State } from "../../backup/state.ts";
 import { hex } from "../../base/ids.ts";
@@ -14,7 +14,8 @@ import type { ReadingDisk } from "../../store/reading_disk.ts";
 import { replacedFiles } from "../../store/set_aside.ts";
 import { countText, numberText, znodesText } from "../../text/amounts.ts";
 import { readable } from "../../text/safe.ts";
-import { isPlain, type Saved, type Subtree } from "../../undo/saved.ts";
+import type { Plan } from "../../undo/plan.ts";
+import type { Saved, Subtree } from "../../undo/saved.ts";
 import { finished, sourceAt } from "../../wiring/saved_state.ts";
 import { followingRenames, whileWritten } from "../../wiring/while_written.ts";
 import type { CliIo } from "../frame/io.ts";
@@ -159,20 +160,20 @@ export interface Doubt {
 }
 
 /**
- * `missing` are the saved znodes that are gone from the ensemble. Null: one run of deletions after
- * the state took them all, and the logs show no other.
+ * Null: the first session after the state has done all that `plan` would take back, and the logs
+ * show no other deletions. A copy in another place takes nothing back, and has null as its plan.
  */
-export type DoubtOf = (missing: readonly Saved[]) => Doubt | null;
+export type DoubtOf = (plan: Plan | null) => Doubt | null;
 
 /** Null if a signal came. */
 export async function doubtsAbout(
   { history, next, ranges, tree }: Lookup & State,
   path: string,
-  { deletions }: Subtree,
+  { deletions, ephemerals }: Subtree,
   io: CliIo,
 ): Promise<DoubtOf | null> {
   const found = await fromLogs(io, function* (disk) {
-    const place = yield* placeOf(disk, { history, tree, path, deletions });
+    const place = yield* placeOf(disk, { history, tree, path, deletions, ephemerals });
     const isOther = (run: Run | null): run is Run =>
       run !== null && run.first !== next?.header.zxid;
     const others = [place.lacked, place.later].filter(isOther)
@@ -181,7 +182,7 @@ export async function doubtsAbout(
     return { ...place, others, sizes: history && (yield* sizesAround(disk, history, path, zxids)) };
   });
   if (found === null) return null;
-  const { lacked, later, isAfterGap, deleted, others, sizes } = found;
+  const { lacked, later, isAfterGap, others, sizes } = found;
   const choices = others.map((run) => {
     const size = sizes?.get(run.first)?.before;
     const state = beforeText(run, hasHistories(ranges));
@@ -189,11 +190,8 @@ export async function doubtsAbout(
       ? `these files cannot give ${state}`
       : `${state} has ${numberText(size)}`;
   });
-  return (missing) => {
-    // The server removes containers and znodes with a TTL by itself.
-    const unlogged = missing.filter((one) =>
-      !one.isAbove && isPlain(one) && !deleted.has(one.path)
-    );
+  return (plan) => {
+    const unexplained = plan === null ? [] : notDoneBy(found.next, plan);
     const reasons = [
       lacked && `this state lacks ${znodesText(lacked.lacked)} that the accident may have ` +
         `deleted, or their last writes: ${runText(lacked)}`,
@@ -201,13 +199,20 @@ export async function doubtsAbout(
         "an earlier history or a member's files may have an earlier state",
       later && "the accident may be only a part of the deletions after this state, and a restore " +
         `would also undo the others: ${runText(later)}`,
-      unlogged.length > 0 && "in the day after this state, these files do not show who deleted " +
-        `${znodesText(unlogged.length)}, such as ${unlogged[0].path}; a consumer may have, and ` +
-        "the state may lack later writes",
+      !later && unexplained.length > 0 && "these files do not show that the accident deleted or " +
+        `changed ${znodesText(unexplained.length)}, such as ${unexplained[0].path}; ` +
+        "a restore may undo the work of a consumer or an application",
     ].filter((reason) => typeof reason === "string");
     if (reasons.length === 0) return null;
     const sum = [`this state has ${znodesText(sizeOf(tree, path))}`, ...choices].join(", ") +
       "; if this is the right state, add --confirm";
-    return { reasons, sum, mayBeEarly: later !== null || unlogged.length > 0 };
+    return { reasons, sum, mayBeEarly: later !== null || unexplained.length > 0 };
   };
 }
+
+/** An empty container does no harm, and the server may have removed it after the end of the files. */
+const notDoneBy = ({ deleted, set }: NextWork, { creates, existing }: Plan): Saved[] =>
+  [
+    ...creates.filter(({ isAbove, kind }) => !isAbove && !kind.container),
+    ...existing.overwritten.filter(({ path }) => !set.has(path)),
+  ].filter(({ path }) => !deleted.has(path));

@@ -124,8 +124,7 @@ export async function restoreInto(
     print(title, planLines(plan, ephemerals.size, verbose, real));
     if (isPlanned) return;
     isPlanned = true;
-    // Nobody has deleted what a copy in another place lacks.
-    doubt = doubtOf?.(elsewhere.length > 0 ? [] : plan.creates) ?? null;
+    doubt = doubtOf?.(elsewhere.length > 0 ? null : plan) ?? null;
     for (const reason of doubt?.reasons ?? []) say(`warning: ${reason}`);
   };
   const interrupted = (why: string): Promise<void> => {
