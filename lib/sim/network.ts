@@ -94,6 +94,8 @@ export class SimInternet {
   readonly #names = new Map<string, string>();
   /** As `from>to`: that dial gets an old address, where nobody listens. */
   readonly staleNames = new Set<string>();
+  /** By `from>to`: when the bytes that were sent last arrive. */
+  readonly arrivals = new Map<string, Millis>();
   /** The directions that are cut off, as `from>to`. */
   readonly #cuts = new Set<string>();
   /** What a firewall does with new connections, by `from>host:port`. */
@@ -600,6 +602,7 @@ export class SimLink implements Link {
     }
     const due = Math.max(this.#lastArrival, world.now + this.#internet.latency());
     this.#lastArrival = due;
+    this.#internet.arrivals.set(this.#direction, due);
     world.at(due, () => {
       if (this.#isBackingOff || this.#internet.isDirectionCut(this.#direction)) {
         // Cut off while it was being sent: it waits before everything that was sent later.

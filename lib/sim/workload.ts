@@ -289,7 +289,8 @@ export class SimClient {
 
   #lost(why: LinkLoss, fault: Fault | null): void {
     if (why === "nonsense") this.#handler.violation(`client ${this.number}: ${fault?.message}`);
-    if (why === "silent" && this.expectsAnswers && this.#isServed && !this.#awaitsFirstReceipt) {
+    const isOwed = why === "silent" && this.expectsAnswers && this.#isServed;
+    if (isOwed && !this.#awaitsFirstReceipt && !this.#isAnswerOnItsWay) {
       this.#handler.violation(`client ${this.number}: ${this.#node?.name} has stopped answering`);
     }
     this.#syncedAt = null;
@@ -301,6 +302,12 @@ export class SimClient {
     const { world, tickMs } = this.#cluster;
     const node = this.#node;
     return node !== null && node.isRelayed && world.now - node.establishedAt < tickMs;
+  }
+
+  /** A slow ping and a slow reply together take longer than the shortest session waits. */
+  get #isAnswerOnItsWay(): boolean {
+    const { world, internet } = this.#cluster;
+    return (internet.arrivals.get(`${this.#node?.host}>${this.host}`) ?? 0) > world.now;
   }
 
   /** Its member follows or leads, and a quorum works. */
