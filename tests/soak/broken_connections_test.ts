@@ -38,7 +38,7 @@ it(`${MINUTES * PER_MINUTE} broken connections leave the memory of a TLS member 
       sizes.push(residentMib(server));
       console.log(`# minute ${minute + 1}: ${sizes.at(-1)} MiB, of which ${bytes >> 20} are alive`);
     }
-    // The first half warms the compiler and the allocator up.
+    // The first half warms up. V8 goes on compiling rare paths, which adds some MiB in the first hour.
     const warm = Math.max(...sizes.slice(0, MINUTES / 2));
     assert.ok(sizes.at(-1) <= warm + GROWTH_MIB_MAX, `MiB after each minute: ${sizes.join(" ")}`);
   });
