@@ -38,6 +38,7 @@ describe("CLIENT_JVMFLAGS", () => {
       "saved",
       "--to",
       "latest",
+      "--confirm", // these files cannot show that nobody has consumed /a
       "--path",
       "/a",
       "--into",
