@@ -2,7 +2,7 @@
 // that tree and not the member's, so it also gets below a znode that it may not read.
 
 import { Fault } from "../base/errors.ts";
-import { counterOf } from "../base/ids.ts";
+import { counterOf, type Zxid } from "../base/ids.ts";
 import { OPEN_ACL, type ZkClient, ZkError } from "../client/client.ts";
 import { Input } from "../codec/input.ts";
 import { Output } from "../codec/output.ts";
@@ -88,10 +88,11 @@ async function readAll(reader: Reader): Promise<void> {
   while (reading.read < queue.length && reading.different.size < DIFFERENCES_MAX) {
     const batch = queue.slice(reading.read, reading.read + BATCH);
     reading.read += batch.length;
+    const since = tree.lastZxid;
     let left = batch;
     for (let tries = 0; tries < TRIES && left.length > 0; tries++) {
       if (tries > 0) await sleep(reader.clock, AGAIN_MS);
-      left = await compareOnce(reader, left);
+      left = await compareOnce(reader, left, since);
     }
     reading.changing += left.length;
     for (const path of batch) {
@@ -108,10 +109,19 @@ async function readAll(reader: Reader): Promise<void> {
   reading.isWhole &&= reading.read === queue.length;
 }
 
-/** Returns the paths that have changed meanwhile. */
-async function compareOnce(reader: Reader, paths: readonly string[]): Promise<string[]> {
+/**
+ * Returns the paths that have changed meanwhile. A znode that was created after `since` is not the
+ * listed one, and counts as absent. Else a lock that is taken again and again would never be settled.
+ */
+async function compareOnce(
+  reader: Reader,
+  paths: readonly string[],
+  since: Zxid,
+): Promise<string[]> {
   const { tree, client, reading } = reader;
-  const before = paths.map((path) => seenIn(tree, path));
+  const listed = (seen: Seen): Seen => seen !== null && seen.stat.czxid <= since ? seen : null;
+  const ours = (path: string): Seen => listed(seenIn(tree, path));
+  const before = paths.map(ours);
   await client.sync();
   const [answers, lists] = await Promise.all([
     Promise.all(paths.map((path) => answerTo(client.get(path)))),
@@ -121,7 +131,7 @@ async function compareOnce(reader: Reader, paths: readonly string[]): Promise<st
   const changing: string[] = [];
   for (const [i, path] of paths.entries()) {
     const theirs = answers[i];
-    const verdict = theirs === "hidden" ? null : judge(before[i], theirs, seenIn(tree, path));
+    const verdict = theirs === "hidden" ? null : judge(before[i], listed(theirs), ours(path));
     if (verdict === null) reading.hidden += 1;
     else if (verdict.kind === "changing") changing.push(path);
     else if (verdict.kind === "different") reading.different.set(path, verdict.how);

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { it } from "node:test";
 import { configText } from "../../lib/config/config.ts";
 import { startChild } from "../../lib/launch/child.ts";
-import { connect, digestAcl, Perm, READ_ACL, startEnsemble } from "../../mod.ts";
+import { connect, digestAcl, part, Perm, READ_ACL, startEnsemble } from "../../mod.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { freePorts } from "../support/servers/java.ts";
@@ -44,10 +44,15 @@ it("--compare names members by who answers, and never calls a stopped one equal"
       const [alive, stopped] = ensemble.members.filter(({ peer }) => !peer.ensemble?.leaderRole);
       const nameOf = ({ peer, connectString }) => `server ${peer.config.sid} (${connectString})`;
       const zk = connect(alive.connectString);
-      // Znodes that vanish during the comparison are no difference.
+      // Znodes that come and go during the comparison are no difference, and leave nothing open.
+      await zk.create("/anew", null);
+      const renewal = [part.delete("/anew"), part.create("/anew", null)];
       let isChurning = true;
       const churn = (async () => {
-        while (isChurning) await zk.delete(await zk.create("/brief", null));
+        while (isChurning) {
+          await Promise.all([zk.create("/brief", null), zk.multi(renewal)]);
+          await Promise.all([zk.delete("/brief"), zk.multi(renewal)]);
+        }
       })();
       const rotated = [1, 2, 0].map((i) => ensemble.members[i].connectString).join(",");
       const whole = await compare(0, alive.connectString, "--ask", rotated).finally(() =>
