@@ -167,6 +167,37 @@ describe("a voter that has lost its disk", () => {
     );
   }
 
+  // A proxy accepts each dial. Java keeps its epoch, so no learner seems to be ahead of it.
+  for (const [sid, downMs] of [[5, 200], [5, 3000], [3, 200], [3, 3000]]) {
+    const kinds = [1, 2, 3, 4, 5].map((each) => each === sid ? "3.9" : "zkpeer");
+    it(
+      `does not let Java member ${sid} lead after ${downMs} ms behind a proxy, without its logs`,
+      stories(async (sim) => {
+        const [holder, java] = [sim.nodes[sid === 5 ? 0 : 3], sim.nodes[sid - 1]];
+        const emptied = sim.nodes.filter((node) => node !== holder && node !== java);
+        await sim.write("/a");
+        await sim.sleep(1000);
+        holder.crash();
+        await sim.write("/b"); // so that Java is the candidate, also with the lower number
+        sim.empty(...emptied);
+        holder.start();
+        await sim.sleep(20_000);
+        java.crash();
+        forget(java, /\/(log|snapshot)\./);
+        const proxy = new Process(sim.world, "proxy");
+        const listener = new SimNetwork(sim.cluster.internet, proxy, java.host)
+          .listen({ host: java.host, port: ELECTION_PORT }, (link) => {
+            link.attach({ bytes() {}, drained() {}, closed() {} });
+            link.end();
+          }, () => {});
+        await sim.sleep(downMs);
+        listener.close();
+        sim.start(java, ...emptied);
+        await sim.allHave("/a");
+      }, { voters: 5, kinds, seeds: 4 }),
+    );
+  }
+
   it(
     "loses that write with db.autocreate=true, as Java does",
     stories(async (sim) => {

@@ -516,6 +516,20 @@ describe("links", () => {
     assert.deepEqual(later, [{ type: "dial", sid: 1n, advertised: [] }]);
   });
 
+  it("a server that accepts dials for a second and says nothing is absent, as behind a proxy", () => {
+    for (const sid of [1n, 5n]) {
+      const m = mesh(3n);
+      const isAbsent = (link) =>
+        m.step({ type: "dialled", link, sid }, at(link)).some(({ type }) => type === "absent");
+      assert.deepEqual([1, 1000, 1001].map(isAbsent), [false, false, true]);
+      const link = sid === 1n ? 1001 : 1002;
+      if (sid === 5n) m.step({ type: "introduced", link, sid, addresses: [] }, at(1002));
+      m.step({ type: "heard", link, notification: heard({}) }, at(1003));
+      m.step({ type: "closed", link }, at(1004));
+      assert.equal(isAbsent(5000), false);
+    }
+  });
+
   it("unknown servers with ever new sids are forgotten, oldest first; members are not", () => {
     const m = mesh(3n);
     const introduce = (link: number, sid: bigint): string[] => {

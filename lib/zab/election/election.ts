@@ -499,6 +499,7 @@ export class Election {
     if (from !== this.#electorate.sid) this.#otherHeardAt = now.mono;
     const vote = voteOf(n);
     if (this.#namesLostData(vote)) return effects;
+    if (this.#isCandidate(from) && this.#tellsLess(from, vote)) return this.#takeBackVotes();
     if (vote.state === ServerState.looking && this.abstains) {
       return this.#heardWhileAbstaining(from, vote, now);
     }
@@ -519,16 +520,29 @@ export class Election {
     return effects;
   }
 
-  /**
-   * A candidate that has voted in this round and is gone may come back without its data. Only a new
-   * round takes back the votes for it, also those of Java servers (quorum.md 9.5).
-   */
   #voterAbsent(sid: Sid, now: Instant): readonly ElectionEffect[] {
     if (!this.#looking) return [];
     if (!this.#isEnsembleStarting) this.#absent.add(sid);
-    if (sid !== this.#proposal.leader || !this.#received.has(sid)) {
-      return this.#isEnsembleStarting ? [] : this.#tryToDecide(now);
-    }
+    if (this.#isCandidate(sid)) return this.#takeBackVotes();
+    return this.#isEnsembleStarting ? [] : this.#tryToDecide(now);
+  }
+
+  /** We vote for this other server, and it has voted in this round. */
+  #isCandidate(sid: Sid): boolean {
+    return sid === this.#proposal.leader && sid !== this.#electorate.sid && this.#received.has(sid);
+  }
+
+  /** The candidate votes for itself with less history than our vote gives it. */
+  #tellsLess(from: Sid, vote: Vote): boolean {
+    return vote.state === ServerState.looking && vote.leader === from &&
+      vote.round <= this.#round && isAhead(historyOf(this.#proposal), historyOf(vote));
+  }
+
+  /**
+   * A candidate that is gone may come back without its data. Only a new round takes back the votes
+   * for it, also those of Java servers (quorum.md 9.5).
+   */
+  #takeBackVotes(): readonly ElectionEffect[] {
     this.#enterRound(BigInt.asIntN(64, this.#round + 1n));
     return this.#tellAllAnew();
   }

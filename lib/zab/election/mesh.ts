@@ -80,7 +80,7 @@ export type MeshEffect =
     /** The first message on a link may have waited for it, or be a repetition (quorum.md 1.7). */
     readonly mayBeOld: boolean;
   }
-  /** There is no link to this server, and it cannot be dialled. */
+  /** This server cannot be dialled, or accepts dials and says nothing, as its proxy does. */
   | { readonly type: "absent"; readonly sid: Sid };
 
 interface Neighbour {
@@ -88,6 +88,8 @@ interface Neighbour {
   /** Something was received on that link, so the other end really is this sid. */
   isProven: boolean;
   dialling: boolean;
+  /** When it accepted the first dial after its last message. */
+  muteSince: Millis | null;
   /** Waits for a link; a newer message replaces it. */
   waiting: Notification | null;
   /**
@@ -168,6 +170,7 @@ export class Mesh {
         link: null,
         isProven: false,
         dialling: false,
+        muteSince: null,
         waiting: null,
         last: null,
         redialAt: null,
@@ -241,15 +244,19 @@ export class Mesh {
     const neighbour = this.#neighbour(sid);
     neighbour.dialling = false;
     const introduce: MeshEffect = { type: "introduce", link };
+    neighbour.muteSince ??= now.mono;
+    // One link that closes early is no sign, because a live server may replace it.
+    const isMute = now.mono >= neighbour.muteSince + this.#options.nudgeMs;
+    const absent: MeshEffect[] = isMute ? [{ type: "absent", sid }] : [];
     if (sid > this.#options.sid) {
       const close: MeshEffect = { type: "close", link, why: `sid ${sid} dials this server` };
       if (neighbour.link !== null) return [close]; // it has dialled in the meantime; keep that link
       // This only asks the server with the larger sid to dial back. Ask again if it does not.
       this.#backOff(neighbour, now, this.#options.nudgeMs);
-      return [introduce, close];
+      return [introduce, close, ...absent];
     }
     const dropped = this.#dropLink(sid, neighbour, "replaced by a newer link");
-    return [introduce, ...dropped, ...this.#adopt(link, sid, neighbour, now)];
+    return [introduce, ...dropped, ...this.#adopt(link, sid, neighbour, now), ...absent];
   }
 
   #adopt(link: LinkId, sid: Sid, neighbour: Neighbour, now: Instant): readonly MeshEffect[] {
@@ -292,6 +299,7 @@ export class Mesh {
     const neighbour = this.#neighbour(from);
     const mayBeOld = !neighbour.isProven;
     neighbour.isProven = true;
+    neighbour.muteSince = null;
     neighbour.redialWait = this.#options.redialMinMs;
     neighbour.askedAt = null;
     return [{ type: "received", from, notification, mayBeOld }];
