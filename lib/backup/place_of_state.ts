@@ -34,6 +34,8 @@ export interface Place {
   /** If several runs delete in the day after the state: the largest but the first. */
   readonly later: Run | null;
   readonly next: NextWork;
+  /** The last transaction that was read: at the end of the files, or a day after the state. */
+  readonly end: Zxid;
 }
 
 /** What the session that first changes the subtree after the state does to it within a day. */
@@ -62,6 +64,7 @@ export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
   /** The sessions that began in these logs, and had not ended before the state. */
   const opened = new Set<SessionId>();
   const next = new NextWork();
+  let end = zxid;
   /** That of the first transaction after the state. Without one, that of the state. */
   let [time, isPast]: [Millis, boolean] = [-Infinity, false];
   const isNear = ({ from }: Fall): boolean => from - time <= DOUBTED_MS;
@@ -79,6 +82,7 @@ export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
     for (const [path, owner] of saved.ephemerals ?? []) runs.changes.own(path, owner);
     const txns = txnsWithStops(disk, history, (stop) => stops.push(stop));
     yield* runs.read(txns, ({ header }, change) => {
+      end = maxOf(end, header.zxid);
       if (!isPast) [time, isPast] = [Number(header.time), header.zxid > zxid];
       if (isPast && change !== null) next.add(header.clientId, change);
       if (header.type === OpCode.createSession && !after.first) opened.add(header.clientId);
@@ -91,7 +95,7 @@ export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
   const isAllLogged = after.first === undefined || opened.has(after.first.session);
   const gaps = stops.filter((stop) => !isAllLogged || !isStartOfAll(stop));
   const isAfterGap = lacked === null && (yield* mayHideDeletions(disk, gaps, saved, time));
-  return { lacked, isAfterGap, later: after.later ?? null, next };
+  return { lacked, isAfterGap, later: after.later ?? null, next, end };
 }
 
 /** Whether the stats of the state allow a deletion in a stop shortly before `time`. */

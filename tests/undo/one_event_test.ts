@@ -31,6 +31,8 @@ const ROWS = [
   ["a=conf b-x b-y |", 4],
   ["b-x a=conf |", 4, "--overwrite"],
   ["a+new b-x |", 4],
+  ["a-x | b+x b-x", 4],
+  ["a-x a-y | b+x b+y b-y", 4],
 ];
 
 for (const [story, wanted, ...flags] of ROWS) {
@@ -70,6 +72,44 @@ for (const [story, wanted, ...flags] of ROWS) {
         assert.equal((await restore("", "--confirm", "--overwrite")).code, 0);
       }
       assert.deepEqual(await texts(), Object.keys(ZNODES).map(() => "saved"));
+    } finally {
+      rmSync(dir, { recursive: true });
+    }
+  });
+}
+
+// The accident deletes the queue. Between two undos from one copy, others do `then`.
+const REPEATS = {
+  "nothing was consumed": { then: (zk) => zk.create("/app/queue/new"), wanted: 0 },
+  "an item was consumed": { then: (zk) => zk.delete("/app/queue/item-0000000001"), wanted: 4 },
+  "the queue was deleted again": { then: (zk) => zk.deleteTree("/app/queue"), wanted: 4 },
+  "the emptied container is gone": {
+    path: "/app/queue",
+    then: (zk) => zk.deleteTree("/app/queue"),
+    wanted: 4,
+  },
+};
+
+for (const [name, { path = "/app", then, wanted }] of Object.entries(REPEATS)) {
+  it(`a repeated undo from an old copy ends with ${wanted} if ${name}`, async () => {
+    const dir = mkdtempSync(join(tmpdir(), "zkpeer-one-event-"));
+    try {
+      await using server = await startServer({ dataDir: join(dir, "live"), settings: SETTINGS });
+      await using zk = connect(server.connectString);
+      await zk.create("/app/queue", "", { parents: true, container: true });
+      for (const data of "abc") await zk.create("/app/queue/item-", data, { sequential: true });
+      const { zxid } = await zk.sync();
+      await zk.deleteTree("/app/queue");
+      cpSync(join(dir, "live"), join(dir, "copy"), { recursive: true });
+      const line = `restore copy --to ${zxid} --path ${path} --into ${server.connectString}`;
+      const restore = () => runHere(line.split(" "), fakeIo({ HOME: dir }, dir));
+      assert.equal((await restore()).code, 0);
+      await then(zk);
+      const items = () => zk.children("/app/queue").catch(() => null);
+      const before = await items();
+      const { code, out, err } = await restore();
+      assert.equal(code, wanted, out + err);
+      assert.deepEqual(await items(), before);
     } finally {
       rmSync(dir, { recursive: true });
     }

@@ -14,7 +14,8 @@ export const TTL = { kind: { ttlMs: 60_000 } };
 /** A live znode that is the saved one, and the ways to differ from it. */
 export const SAME = {
   ...{ isHeld: false, isEphemeral: false, isAnew: false, isBare: false, hasSameData: true },
-  ...{ acl: "same", czxid: 1n, version: 0, aversion: 0, counter: 0, children: 0, names: null },
+  ...{ acl: "same", version: 0, aversion: 0, counter: 0, children: 0, names: null },
+  ...{ czxid: 1n, pzxid: 1n },
 };
 const DIFFERENCES = {
   data: { hasSameData: false },

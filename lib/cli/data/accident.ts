@@ -7,13 +7,14 @@ import { dirsOf, type HistoryFolder } from "../../backup/histories.ts";
 import { type NextWork, placeOf } from "../../backup/place_of_state.ts";
 import { sizeOf, type Sizes, sizesAround } from "../../backup/sizes.ts";
 import type { Lookup, State } from "../../backup/state.ts";
-import { hex } from "../../base/ids.ts";
+import { hex, type Zxid } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import type { ReadingDisk } from "../../store/reading_disk.ts";
 import { replacedFiles } from "../../store/set_aside.ts";
 import { countText, numberText, znodesText } from "../../text/amounts.ts";
 import { readable } from "../../text/safe.ts";
+import type { LiveTree } from "../../undo/live.ts";
 import type { Plan } from "../../undo/plan.ts";
 import type { Saved, Subtree } from "../../undo/saved.ts";
 import { finished, sourceAt } from "../../wiring/saved_state.ts";
@@ -163,7 +164,7 @@ export interface Doubt {
  * Null: the first session after the state has done all that `plan` would take back, and the logs
  * show no other deletions. A copy in another place takes nothing back, and has null as its plan.
  */
-export type DoubtOf = (plan: Plan | null) => Doubt | null;
+export type DoubtOf = (plan: Plan | null, live: LiveTree) => Doubt | null;
 
 /** Null if a signal came. */
 export async function doubtsAbout(
@@ -190,8 +191,9 @@ export async function doubtsAbout(
       ? `these files cannot give ${state}`
       : `${state} has ${numberText(size)}`;
   });
-  return (plan) => {
+  return (plan, live) => {
     const unexplained = plan === null ? [] : notDoneBy(found.next, plan);
+    const again = plan?.creates.find((saved) => mayHaveReturned(saved, live, found.end));
     const reasons = [
       lacked && `this state lacks ${znodesText(lacked.lacked)} that the accident may have ` +
         `deleted, or their last writes: ${runText(lacked)}`,
@@ -202,11 +204,18 @@ export async function doubtsAbout(
       !later && unexplained.length > 0 && "these files do not show that the accident deleted or " +
         `changed ${znodesText(unexplained.length)}, such as ${unexplained[0].path}; ` +
         "a restore may undo the work of a consumer or an application",
+      !later && unexplained.length === 0 && again !== undefined &&
+      `${again.path} may have come back and been consumed, because the children of its parent ` +
+        `have changed since ${hex(found.end)}, the last transaction that was read`,
     ].filter((reason) => typeof reason === "string");
     if (reasons.length === 0) return null;
     const sum = [`this state has ${znodesText(sizeOf(tree, path))}`, ...choices].join(", ") +
       "; if this is the right state, add --confirm";
-    return { reasons, sum, mayBeEarly: later !== null || unexplained.length > 0 };
+    return {
+      reasons,
+      sum,
+      mayBeEarly: later !== null || unexplained.length > 0 || again !== undefined,
+    };
   };
 }
 
@@ -216,3 +225,15 @@ const notDoneBy = ({ deleted, set }: NextWork, { creates, existing }: Plan): Sav
     ...creates.filter(({ isAbove, kind }) => !isAbove && !kind.container),
     ...existing.overwritten.filter(({ path }) => !set.has(path)),
   ].filter(({ path }) => !deleted.has(path));
+
+/**
+ * Whether an earlier restore may have created this missing znode after `end`, and a client has
+ * deleted it again. A parent above the subtree changes for other reasons, so it counts only for a
+ * container, which goes with its last child.
+ */
+function mayHaveReturned({ parent, isAbove, kind }: Saved, live: LiveTree, end: Zxid): boolean {
+  if (parent === null || isAbove || (parent.isAbove && !kind.container)) return false;
+  const list = live.get(parent);
+  return typeof list === "object" && !list.isHeld && list.pzxid > end &&
+    list.counter > list.children;
+}

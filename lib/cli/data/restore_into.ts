@@ -13,6 +13,7 @@ import { openSession, pause } from "../../remote/remote.ts";
 import type { Target } from "../../remote/target.ts";
 import { znodesText } from "../../text/amounts.ts";
 import { readable, shellWord } from "../../text/safe.ts";
+import type { LiveTree } from "../../undo/live.ts";
 import { compareTarget, type Origin, type Place, type SavedState } from "../../undo/origin.ts";
 import { type Difference, verdictOf, type Why } from "../../undo/outcome.ts";
 import type { Plan } from "../../undo/plan.ts";
@@ -115,7 +116,7 @@ export async function restoreInto(
   let isPlanned = false;
   let elsewhere: string[] = [];
   let mayOverwrite = true;
-  const planned = (plan: Plan): void => {
+  const planned = (plan: Plan, tree: LiveTree): void => {
     if (!mayOverwrite && plan.existing.overwritten.length > 0) throw foreignData(name, plan);
     if (!isPlanned) io.stdout.write(`from: ${stateText(state)}`);
     const title = isPlanned
@@ -124,7 +125,7 @@ export async function restoreInto(
     print(title, planLines(plan, ephemerals.size, verbose, real));
     if (isPlanned) return;
     isPlanned = true;
-    doubt = doubtOf?.(elsewhere.length > 0 ? null : plan) ?? null;
+    doubt = doubtOf?.(elsewhere.length > 0 ? null : plan, tree) ?? null;
     for (const reason of doubt?.reasons ?? []) say(`warning: ${reason}`);
   };
   const interrupted = (why: string): Promise<void> => {
