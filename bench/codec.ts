@@ -1,6 +1,6 @@
-// The cost of a record, in ns: decoding and encoding the records that every request and every write
-// need, compared with the Jute code of the npm package node-zookeeper-client in the same run.
-// Records that it does not have are defined with its generic record class.
+// The cost of a message in the public codecs, beside Apache's Jute. Then that of the records that a
+// server reads and writes, beside the npm package node-zookeeper-client. Records that it does not
+// have are defined with its generic record class.
 
 import { Buffer } from "node:buffer";
 import process from "node:process";
@@ -8,16 +8,17 @@ import { Input } from "../lib/codec/input.ts";
 import { Output } from "../lib/codec/output.ts";
 import { type Codec, type FieldType, isShape, isVector } from "../lib/codec/shape.ts";
 import { CreateRequestCodec, GetDataResponseCodec } from "../lib/records/client.ts";
-import type { Stat } from "../lib/records/data.ts";
 import { NotificationCodec } from "../lib/records/election.ts";
 import { QuorumPacketCodec } from "../lib/records/quorum.ts";
 import { TxnHeaderCodec } from "../lib/records/txn.ts";
 import { PacketReader } from "../lib/wire/learner.ts";
+import { besideJute } from "./codec/beside_jute.ts";
+import { acl, notification, stat } from "./codec/messages.ts";
 import { optionsOf } from "./support/options.ts";
 
 optionsOf({
   name: "codec",
-  summary: "The cost of a record, next to the npm package node-zookeeper-client",
+  summary: "The cost of a message beside Jute, and of a record beside node-zookeeper-client",
   options: {},
 });
 
@@ -129,26 +130,11 @@ function compare<T>(name: string, codec: Codec<T>, record: T): void {
   );
 }
 
-const stat: Stat = {
-  czxid: 0x500000007n,
-  mzxid: 0x500000009n,
-  ctime: 1795252542327n,
-  mtime: 1795252542399n,
-  version: 2,
-  cversion: 5,
-  aversion: 0,
-  ephemeralOwner: 0x0100001c59390000n,
-  dataLength: 1024,
-  numChildren: 3,
-  pzxid: 0x500000008n,
-};
-const acl = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
-const config = [1, 2, 3].map((n) => `server.${n}=10.0.0.${n}:2888:3888:participant`).join("\n");
-
 const { v8, deno } = process.versions as Readonly<Record<string, string | undefined>>;
-console.log(`${isDeno ? `Deno ${deno}` : `Node ${process.version}`}, V8 ${v8}; ns per record`);
+console.log(`${isDeno ? `Deno ${deno}` : `Node ${process.version}`}, V8 ${v8}`);
+console.log(await besideJute());
 console.log(
-  `${"".padEnd(24)}   decode    other            encode    other`,
+  `${"ns per record".padEnd(24)}   decode    other            encode    other`,
 );
 compare("TxnHeader", TxnHeaderCodec, {
   clientId: 0x0100001c59390000n,
@@ -170,15 +156,7 @@ compare("CreateRequest", CreateRequestCodec, {
   acl,
   flags: 3,
 });
-compare("Notification", NotificationCodec, {
-  state: 0,
-  leader: 3n,
-  zxid: 0x500000007n,
-  electionEpoch: 9n,
-  peerEpoch: 5n,
-  version: 2,
-  config: `${config}\nversion=0`,
-});
+compare("Notification", NotificationCodec, notification);
 
 /** The stream of a busy link: the time for one ACK, read by bare() and as a record. */
 function compareLane(): void {

@@ -125,6 +125,13 @@ export class Output {
     this.#size = stop;
   }
 
+  /** Like {@link ustring}, but with four bytes for a character outside the basic plane. */
+  utf8(value: string): void {
+    const at = this.run(4 + 3 * value.length);
+    this.#size = at + 4 + writeUtf8(this.bytes, value, at + 4, 3 * value.length);
+    this.patchLength(at);
+  }
+
   /** A count and the items. Null is the count −1. */
   vector<T>(items: readonly T[] | null, item: (out: Output, value: T) => void): void {
     if (items === null) return this.int(-1);

@@ -102,11 +102,19 @@ export const isRefusedMulti = (parts: readonly TxnPart[]): boolean =>
 
 /** Encodes a txn. Its bytes never change afterwards. */
 export function makeTxn(header: TxnHeader, body: TxnBody, digest: TxnDigest | null): Txn {
-  const block = blocks.begin();
-  writeTxnHeader(block, header);
-  writeTxnBody(block, body);
-  if (digest !== null) writeTxnDigest(block, digest);
+  writeTxn(blocks.begin(), header, body, digest);
   return { header, body, digest, bytes: blocks.end() };
+}
+
+export function writeTxn(
+  out: Output,
+  header: TxnHeader,
+  body: TxnBody,
+  digest: TxnDigest | null,
+): void {
+  writeTxnHeader(out, header);
+  writeTxnBody(out, body);
+  if (digest !== null) writeTxnDigest(out, digest);
 }
 
 /**

@@ -4,7 +4,7 @@
 // originals: servers call the plain readers and writers. A vote has its version twice as well,
 // because its form implies one.
 
-import { equals } from "@std/bytes";
+import { Buffer } from "node:buffer";
 import { isFault } from "../base/errors.ts";
 import { Output } from "../codec/output.ts";
 import type { Notification } from "../records/election.ts";
@@ -22,6 +22,11 @@ const txnOriginals = new WeakMap<object, Uint8Array>();
 /** The data of a packet as it came, by the packet, its data and its payload. */
 const dataOriginals = new WeakMap<object, Original>();
 const voteForms = new WeakMap<Notification, NotificationForm>();
+
+/** For bytes that are only compared, or copied into the message. */
+const [txnScratch, payloadScratch] = [new Output(), new Output()];
+
+const equals = (a: Uint8Array, b: Uint8Array): boolean => Buffer.compare(a, b) === 0;
 
 interface Original {
   readonly packet: QuorumPacket & { readonly data: Uint8Array };
@@ -79,17 +84,12 @@ export function versionToWrite(vote: Notification, form: NotificationForm): numb
   return isOfSomeForm && voteForms.get(vote) !== form ? VERSIONS[form] : version;
 }
 
-/** The data to send. Throws a TypeError if two changes contradict each other. */
+/** The data to send, valid until the next call. Throws a TypeError if two changes conflict. */
 export function dataToWrite(packet: QuorumPacket, payload: Payload): Uint8Array | null {
   if (payload.kind === "none") return null;
   if (payload.kind === "raw" && !dataOriginals.has(payload)) return payload.bytes;
   const data = ArrayBuffer.isView(packet.data) ? packet.data : null;
-  const txnData = data?.subarray(payload.kind === "activateTxn" ? SID_BYTES : 0);
-  const written = payloadBytes(
-    "txn" in payload
-      ? { ...payload, txn: { ...payload.txn, bytes: txnToWrite(payload.txn, txnData) } }
-      : payload,
-  );
+  const written = payloadToWrite(payload, data ?? undefined);
   if (data === null || equals(data, written)) return written;
   const original = dataOriginals.get(packet) ?? dataOriginals.get(data) ??
     copiedFrom(packet, payload);
@@ -102,6 +102,13 @@ export function dataToWrite(packet: QuorumPacket, payload: Payload): Uint8Array 
     "message.packet.data and message.payload were both changed, and they differ: " +
       "set data to null to send the payload",
   );
+}
+
+function payloadToWrite(payload: Payload, data: Uint8Array | undefined): Uint8Array {
+  if (payload.kind === "txn") return txnToWrite(payload.txn, data);
+  if (payload.kind !== "activateTxn") return payloadBytes(payload, payloadScratch);
+  const bytes = txnToWrite(payload.txn, data?.subarray(SID_BYTES));
+  return payloadBytes({ ...payload, txn: { ...payload.txn, bytes } }, payloadScratch);
 }
 
 /** The packet that a payload came in, unless the payload has moved to another one. */
@@ -117,7 +124,9 @@ export const hasFields = ({ header, body }: Partial<Txn>): boolean => Boolean(he
 function txnToWrite(txn: Txn, data: Uint8Array | undefined): Uint8Array {
   const { header, body, digest, bytes } = txn;
   if (!hasFields(txn)) return bytes;
-  const written = txns.makeTxn(header, body, digest).bytes;
+  txnScratch.reset();
+  txns.writeTxn(txnScratch, header, body, digest);
+  const written = txnScratch.view();
   if (bytes === undefined || equals(bytes, written)) return written;
   const hasTheseFields = (other: Uint8Array): boolean => {
     const read = orNull(() => txns.decodeTxn(other));
@@ -163,10 +172,10 @@ function buffersIn(value: unknown): Uint8Array[] {
   return typeof value === "object" && value !== null ? Object.values(value).flatMap(buffersIn) : [];
 }
 
-function payloadBytes(payload: Payload): Uint8Array {
-  const out = new Output();
+function payloadBytes(payload: Payload, out: Output = new Output()): Uint8Array {
+  out.reset();
   writePayload(out, payload);
-  return out.take();
+  return out.view();
 }
 
 function orNull<T>(read: () => T): T | null {

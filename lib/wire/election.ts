@@ -127,7 +127,6 @@ export const VERSIONS = { 28: 0, 36: 0, 40: 1, 44: 2 } as const;
 const STATE_MAX = 3;
 
 /** The config text is plain UTF-8, unlike the strings of records. */
-const encoder = new TextEncoder();
 
 /** The form of a payload, from its length and its version field. */
 export function notificationForm(payload: Uint8Array): NotificationForm {
@@ -187,7 +186,7 @@ export function writeNotification(
   out.long(notification.electionEpoch);
   if (form >= 36) out.long(notification.peerEpoch);
   if (form >= 40) out.int(version);
-  if (form === 44) out.buffer(encoder.encode(notification.config ?? ""));
+  if (form === 44) out.utf8(notification.config ?? "");
 }
 
 /** A notification with its length, ready to be sent. */

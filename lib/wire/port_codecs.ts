@@ -4,6 +4,7 @@
 // bytes. It is for programs that use the package; servers use the readers of their port directly.
 
 import { concat } from "@std/bytes";
+import { Deque } from "../base/deque.ts";
 import { Fault, isFault, plainReason } from "../base/errors.ts";
 import { Input } from "../codec/input.ts";
 import { Output } from "../codec/output.ts";
@@ -312,7 +313,9 @@ class Direction {
 class Exchanges {
   /** The connection began with a four-letter word, so both sides send plain text. */
   isText = false;
-  readonly #unanswered: { readonly xid: number; readonly type: number }[] = [];
+  /** Of the unanswered requests, oldest first. */
+  readonly #xids = new Deque<number>();
+  readonly #ops = new Deque<number>();
 
   note(message: Message): void {
     if (message.kind === "word") this.isText = true;
@@ -323,23 +326,33 @@ class Exchanges {
   asked({ xid, type }: RequestHeader): void {
     // The reply to a ping has a fixed xid, whatever xid the ping had.
     if (type === OpCode.ping) return;
-    if (this.#unanswered.length === UNANSWERED_MAX) this.#unanswered.shift();
-    this.#unanswered.push({ xid, type });
+    if (this.#xids.size === UNANSWERED_MAX) this.#forget(0);
+    this.#xids.push(xid);
+    this.#ops.push(type);
   }
 
   answered(xid: number): void {
     const at = this.#indexOf(xid);
-    if (at >= 0) this.#unanswered.splice(at, 1);
+    if (at >= 0) this.#forget(at);
   }
 
   opOf(xid: number): number | null {
-    return this.#unanswered[this.#indexOf(xid)]?.type ?? null;
+    const at = this.#indexOf(xid);
+    return at < 0 ? null : this.#ops.at(at) ?? null;
   }
 
   /** Not always the oldest request: auth and sasl are answered out of turn (client.md 3.3). */
   #indexOf(xid: number): number {
     if (xid === Xid.watchEvent || xid === Xid.ping) return -1;
-    return this.#unanswered.findIndex((request) => request.xid === xid);
+    for (let at = 0; at < this.#xids.size; at++) if (this.#xids.at(at) === xid) return at;
+    return -1;
+  }
+
+  #forget(index: number): void {
+    for (const list of [this.#xids, this.#ops]) {
+      for (let at = index; at > 0; at--) list.set(at, list.at(at - 1) as number);
+      list.shift();
+    }
   }
 }
 
