@@ -8,12 +8,12 @@ import type { ReadingDisk } from "../store/reading_disk.ts";
 import { ROOT, type Znode } from "../tree/nodes.ts";
 import { CONFIG_PATH, type Tree } from "../tree/tree.ts";
 import { OpCode } from "../txn/opcodes.ts";
+import { Aftermath } from "./aftermath.ts";
 import { rangesOfOne } from "./contents.ts";
 import { DOUBTED_MS, type Fall, type Run } from "./falls.ts";
 import { isBrokenSeam, isStartOfAll, isStartOfEnsemble, type Stop, txnsWithStops } from "./gaps.ts";
 import { historiesAround, type HistoryFolder, numberInName } from "./histories.ts";
 import { Runs } from "./runs.ts";
-import type { Change } from "./subtree_changes.ts";
 
 export interface SavedSubtree {
   /** Null for one snapshot. */
@@ -33,24 +33,7 @@ export interface Place {
   readonly isAfterGap: boolean;
   /** If several runs delete in the day after the state: the largest but the first. */
   readonly later: Run | null;
-  readonly next: NextWork;
-  /** The last transaction that was read: at the end of the files, or a day after the state. */
-  readonly end: Zxid;
-}
-
-/** What the session that first changes the subtree after the state does to it within a day. */
-export class NextWork {
-  /** Also what the server has removed, as an empty container or at the end of a TTL. */
-  readonly deleted = new Set<string>();
-  readonly set = new Set<string>();
-  #session: SessionId | null = null;
-
-  add(session: SessionId, { deleted, set, expired }: Change): void {
-    for (const { path } of expired) this.deleted.add(path);
-    if (expired.length > 0 || session !== (this.#session ??= session)) return;
-    for (const { path } of deleted) this.deleted.add(path);
-    for (const { path } of set) this.set.add(path);
-  }
+  readonly aftermath: Aftermath;
 }
 
 /** Builds a second tree if deletions may hide in a change of epoch. */
@@ -63,8 +46,7 @@ export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
   const after: { first?: Run; later?: Run } = {};
   /** The sessions that began in these logs, and had not ended before the state. */
   const opened = new Set<SessionId>();
-  const next = new NextWork();
-  let end = zxid;
+  const aftermath = new Aftermath(tree);
   /** That of the first transaction after the state. Without one, that of the state. */
   let [time, isPast]: [Millis, boolean] = [-Infinity, false];
   const isNear = ({ from }: Fall): boolean => from - time <= DOUBTED_MS;
@@ -81,10 +63,10 @@ export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
     runs.falls.isLacked = ({ path, mzxid }) => mzxid > zxid || tree.get(path) === undefined;
     for (const [path, owner] of saved.ephemerals ?? []) runs.changes.own(path, owner);
     const txns = txnsWithStops(disk, history, (stop) => stops.push(stop));
-    yield* runs.read(txns, ({ header }, change) => {
-      end = maxOf(end, header.zxid);
+    yield* runs.read(txns, (txn, change) => {
+      const { header } = txn;
       if (!isPast) [time, isPast] = [Number(header.time), header.zxid > zxid];
-      if (isPast && change !== null) next.add(header.clientId, change);
+      if (isPast) aftermath.add(txn, change);
       if (header.type === OpCode.createSession && !after.first) opened.add(header.clientId);
       if (header.type === OpCode.closeSession && !isPast) opened.delete(header.clientId);
       return Number(header.time) - time > DOUBTED_MS && !runs.falls.recent.some(isNear);
@@ -95,7 +77,7 @@ export function* placeOf(disk: ReadingDisk, saved: SavedSubtree): Steps<Place> {
   const isAllLogged = after.first === undefined || opened.has(after.first.session);
   const gaps = stops.filter((stop) => !isAllLogged || !isStartOfAll(stop));
   const isAfterGap = lacked === null && (yield* mayHideDeletions(disk, gaps, saved, time));
-  return { lacked, isAfterGap, later: after.later ?? null, next, end };
+  return { lacked, isAfterGap, later: after.later ?? null, aftermath };
 }
 
 /** Whether the stats of the state allow a deletion in a stop shortly before `time`. */

@@ -26,6 +26,7 @@ export interface Live {
   /** It is not known to be the very znode that was saved. */
   readonly isAnew: boolean;
   readonly czxid: Zxid;
+  readonly mzxid: Zxid;
   readonly pzxid: Zxid;
   /** It has no data and was never changed, like a parent that a recipe has made. */
   readonly isBare: boolean;
@@ -162,13 +163,14 @@ async function compared(
       hint: "run the import without --no-acl, so that it gets its saved access list",
     });
   }
-  const { version, numChildren, ephemeralOwner, czxid, pzxid } = znode.stat;
+  const { version, numChildren, ephemeralOwner, czxid, mzxid, pzxid } = znode.stat;
   const isListed = numChildren < Math.min(saved.children, LISTED_MAX);
   return {
     isHeld: holder === "us",
     isEphemeral: ephemeralOwner !== 0n,
     isAnew: saved.czxid !== czxid,
     czxid,
+    mzxid,
     pzxid,
     isBare: !znode.data?.length && version === 0 && list.stat.aversion === 0,
     hasSameData: sameData(znode.data, saved.data),

@@ -35,7 +35,7 @@ export interface UndoOptions extends ReadOptions {
   /** Gives the password of the own user. It is called only if a znode may have to be held. */
   readonly password: () => string;
   /** Gets the plan of each round before its first write. */
-  readonly planned: (plan: Plan, tree: LiveTree) => void;
+  readonly planned: (plan: Plan, tree: LiveTree) => void | Promise<void>;
   /** Hears why another round begins, and may delay it. */
   readonly interrupted: (why: string) => Promise<void>;
 }
@@ -94,7 +94,7 @@ export async function undo(
       [before, writer.unanswered] = [sight.tree, null];
       const { plan, denial } = await rehearsedPlan(zk, znodes, sight, settled, options);
       await logInIf(plan.holds.length > 0);
-      options.planned(plan, sight.tree);
+      await options.planned(plan, sight.tree);
       for (const saved of [...plan.existing.same, ...plan.existing.unfinished]) {
         writer.settle(saved);
       }

@@ -21,7 +21,8 @@ function clientOf(paths) {
     if (typeof znode === "string") await refuse(znode);
     const names = Object.keys(all).slice(1).filter((one) => parentPath(one) === path).map(nameOf);
     const { data = null, acl = OPEN, ...own } = znode;
-    const stat = { czxid: 1n, pzxid: 1n, version: 0, aversion: 0, cversion: 0, ephemeralOwner: 0n };
+    const zxids = { czxid: 1n, mzxid: 1n, pzxid: 1n };
+    const stat = { ...zxids, version: 0, aversion: 0, cversion: 0, ephemeralOwner: 0n };
     if (call === "children") return znode.isDeleted ? refuse("NONODE") : names;
     return { data, acl, stat: { ...stat, numChildren: names.length, ...own } };
   };

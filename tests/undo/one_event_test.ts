@@ -31,6 +31,12 @@ const ROWS = [
   ["a=conf b-x b-y |", 4],
   ["b-x a=conf |", 4, "--overwrite"],
   ["a+new b-x |", 4],
+  ["a=conf b=conf |", 4, "--overwrite"],
+  ["a=conf | b=conf", 4, "--overwrite"],
+  ["a-conf b+conf b=conf |", 0, "--overwrite"],
+  ["a-conf | b+conf b=conf", 4, "--overwrite"],
+  ["a-x | b+new", 0],
+  ["a-x a-lock | b+new", 0],
   ["a-x | b+x b-x", 4],
   ["a-x a-y | b+x b+y b-y", 4],
 ];
@@ -78,40 +84,69 @@ for (const [story, wanted, ...flags] of ROWS) {
   });
 }
 
-// The accident deletes the queue. Between two undos from one copy, others do `then`.
-const REPEATS = {
-  "nothing was consumed": { then: (zk) => zk.create("/app/queue/new"), wanted: 0 },
-  "an item was consumed": { then: (zk) => zk.delete("/app/queue/item-0000000001"), wanted: 4 },
-  "the queue was deleted again": { then: (zk) => zk.deleteTree("/app/queue"), wanted: 4 },
-  "the emptied container is gone": {
-    path: "/app/queue",
-    then: (zk) => zk.deleteTree("/app/queue"),
-    wanted: 4,
-  },
+// The accident deletes the queue. After a first undo, others do the steps. `-q` deletes the queue with
+// its items, as a consumer and the server's removal of a container do.
+const STEPS = {
+  "+item": (zk) => zk.create("/app/q/new-", "", { sequential: true }),
+  "-item": (zk) => zk.delete("/app/q/item-0000000001"),
+  "-q": (zk) => zk.deleteTree("/app/q"),
+  "+q": (zk) => zk.create("/app/q", "", { container: true, parents: true }),
+  "-app": (zk) => zk.deleteTree("/app"),
+  "+app": (zk) => zk.create("/app"),
+  "=item": (zk) => zk.set("/app/q/item-0000000001", "later"),
 };
+const REPEATS = [
+  ["+item", 0],
+  ...["-item", "-q", "-q +q", "-q +q +item", "-app", "-app +app", "-app +q"].map((one) => [one, 4]),
+  ["=item", 4, "--overwrite"],
+];
 
-for (const [name, { path = "/app", then, wanted }] of Object.entries(REPEATS)) {
-  it(`a repeated undo from an old copy ends with ${wanted} if ${name}`, async () => {
-    const dir = mkdtempSync(join(tmpdir(), "zkpeer-one-event-"));
-    try {
-      await using server = await startServer({ dataDir: join(dir, "live"), settings: SETTINGS });
-      await using zk = connect(server.connectString);
-      await zk.create("/app/queue", "", { parents: true, container: true });
-      for (const data of "abc") await zk.create("/app/queue/item-", data, { sequential: true });
-      const { zxid } = await zk.sync();
-      await zk.deleteTree("/app/queue");
-      cpSync(join(dir, "live"), join(dir, "copy"), { recursive: true });
-      const line = `restore copy --to ${zxid} --path ${path} --into ${server.connectString}`;
-      const restore = () => runHere(line.split(" "), fakeIo({ HOME: dir }, dir));
-      assert.equal((await restore()).code, 0);
-      await then(zk);
-      const items = () => zk.children("/app/queue").catch(() => null);
-      const before = await items();
-      const { code, out, err } = await restore();
-      assert.equal(code, wanted, out + err);
-      assert.deepEqual(await items(), before);
-    } finally {
-      rmSync(dir, { recursive: true });
-    }
-  });
+async function withDeletedQueue(work) {
+  const dir = mkdtempSync(join(tmpdir(), "zkpeer-one-event-"));
+  try {
+    await using server = await startServer({ dataDir: join(dir, "live"), settings: SETTINGS });
+    await using zk = connect(server.connectString);
+    await STEPS["+q"](zk);
+    for (const data of "abc") await zk.create("/app/q/item-", data, { sequential: true });
+    const { zxid } = await zk.sync();
+    await STEPS["-q"](zk);
+    const copy = () => cpSync(join(dir, "live"), join(dir, "copy"), { recursive: true });
+    const restore = (source, path, ...flags) => {
+      const line = `restore ${source} --to ${zxid} --path ${path} --into ${server.connectString}`;
+      return runHere([...line.split(" "), ...flags], fakeIo({ HOME: dir }, dir));
+    };
+    await using other = connect(server.connectString);
+    await work({ zk: other, copy, restore });
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
 }
+
+for (const [steps, wanted, ...flags] of REPEATS) {
+  it(`an undo that is repeated after ${steps} ends with ${wanted}, and changes nothing`, () =>
+    withDeletedQueue(async ({ zk, copy, restore }) => {
+      copy();
+      assert.equal((await restore("copy", "/app/q")).code, 0);
+      for (const step of steps.split(" ")) await STEPS[step](zk);
+      const before = await zk.exists("/app/q");
+      for (const source of ["copy", "live"]) {
+        for (const path of ["/app", "/app/q"]) {
+          const { code, out, err } = await restore(source, path, ...flags);
+          assert.equal(code, wanted, `${source} ${path}\n${out}${err}`);
+        }
+      }
+      assert.deepEqual(await zk.exists("/app/q"), before);
+    }));
+}
+
+it("a first undo ends with 0 if the files have all deletions beside the subtree", () =>
+  withDeletedQueue(async ({ zk, copy, restore }) => {
+    await zk.delete(await zk.create("/app/sibling"));
+    await zk.delete(await zk.create("/top"));
+    copy();
+    for (const path of ["/app/later", "/later"]) await zk.create(path);
+    assert.equal((await restore("copy", "/app/q", "--dry-run")).code, 0);
+    await zk.delete("/app/later");
+    assert.equal((await restore("copy", "/app/q")).code, 4);
+    assert.equal((await restore("live", "/app/q")).code, 0);
+  }));

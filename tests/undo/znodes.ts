@@ -15,7 +15,7 @@ export const TTL = { kind: { ttlMs: 60_000 } };
 export const SAME = {
   ...{ isHeld: false, isEphemeral: false, isAnew: false, isBare: false, hasSameData: true },
   ...{ acl: "same", version: 0, aversion: 0, counter: 0, children: 0, names: null },
-  ...{ czxid: 1n, pzxid: 1n },
+  ...{ czxid: 1n, mzxid: 1n, pzxid: 1n },
 };
 const DIFFERENCES = {
   data: { hasSameData: false },

@@ -1,13 +1,14 @@
 // Finds an accident for `zkpeer restore`: the last falls of a subtree, and whether a chosen state
 // is certainly the one before the accident.
 
+import type { Aftermath } from "../../backup/aftermath.ts";
 import { type Cut, gapsSince, lastFalls } from "../../backup/deletions.ts";
 import type { Fall, Run } from "../../backup/falls.ts";
 import { dirsOf, type HistoryFolder } from "../../backup/histories.ts";
-import { type NextWork, placeOf } from "../../backup/place_of_state.ts";
+import { placeOf } from "../../backup/place_of_state.ts";
 import { sizeOf, type Sizes, sizesAround } from "../../backup/sizes.ts";
 import type { Lookup, State } from "../../backup/state.ts";
-import { hex, type Zxid } from "../../base/ids.ts";
+import { hex } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import type { ReadingDisk } from "../../store/reading_disk.ts";
@@ -160,19 +161,24 @@ export interface Doubt {
   readonly mayBeEarly: boolean;
 }
 
-/**
- * Null: the first session after the state has done all that `plan` would take back, and the logs
- * show no other deletions. A copy in another place takes nothing back, and has null as its plan.
- */
-export type DoubtOf = (plan: Plan | null, live: LiveTree) => Doubt | null;
+/** What a restore would do in the saved place. A copy in another place takes nothing back. */
+export interface Intent {
+  readonly plan: Plan;
+  /** Read before the logs, so that those of a running backup are at least as new. */
+  readonly live: LiveTree;
+}
 
-/** Null if a signal came. */
-export async function doubtsAbout(
+/**
+ * Null if the first session after the state has done all that `intent` would take back, and the logs
+ * show no other deletions. Also null if a signal came.
+ */
+export async function doubtAbout(
   { history, next, ranges, tree }: Lookup & State,
   path: string,
   { deletions, ephemerals }: Subtree,
+  intent: Intent | null,
   io: CliIo,
-): Promise<DoubtOf | null> {
+): Promise<Doubt | null> {
   const found = await fromLogs(io, function* (disk) {
     const place = yield* placeOf(disk, { history, tree, path, deletions, ephemerals });
     const isOther = (run: Run | null): run is Run =>
@@ -183,7 +189,7 @@ export async function doubtsAbout(
     return { ...place, others, sizes: history && (yield* sizesAround(disk, history, path, zxids)) };
   });
   if (found === null) return null;
-  const { lacked, later, isAfterGap, others, sizes } = found;
+  const { lacked, later, isAfterGap, others, sizes, aftermath } = found;
   const choices = others.map((run) => {
     const size = sizes?.get(run.first)?.before;
     const state = beforeText(run, hasHistories(ranges));
@@ -191,49 +197,58 @@ export async function doubtsAbout(
       ? `these files cannot give ${state}`
       : `${state} has ${numberText(size)}`;
   });
-  return (plan, live) => {
-    const unexplained = plan === null ? [] : notDoneBy(found.next, plan);
-    const again = plan?.creates.find((saved) => mayHaveReturned(saved, live, found.end));
-    const reasons = [
-      lacked && `this state lacks ${znodesText(lacked.lacked)} that the accident may have ` +
-        `deleted, or their last writes: ${runText(lacked)}`,
-      isAfterGap && "this state may lack znodes that were deleted where these files have no log; " +
-        "an earlier history or a member's files may have an earlier state",
-      later && "the accident may be only a part of the deletions after this state, and a restore " +
-        `would also undo the others: ${runText(later)}`,
-      !later && unexplained.length > 0 && "these files do not show that the accident deleted or " +
-        `changed ${znodesText(unexplained.length)}, such as ${unexplained[0].path}; ` +
-        "a restore may undo the work of a consumer or an application",
-      !later && unexplained.length === 0 && again !== undefined &&
-      `${again.path} may have come back and been consumed, because the children of its parent ` +
-        `have changed since ${hex(found.end)}, the last transaction that was read`,
-    ].filter((reason) => typeof reason === "string");
-    if (reasons.length === 0) return null;
-    const sum = [`this state has ${znodesText(sizeOf(tree, path))}`, ...choices].join(", ") +
-      "; if this is the right state, add --confirm";
-    return {
-      reasons,
-      sum,
-      mayBeEarly: later !== null || unexplained.length > 0 || again !== undefined,
-    };
-  };
+  const early = later
+    ? "the accident may be only a part of the deletions after this state, and a restore " +
+      `would also undo the others: ${runText(later)}`
+    : intent && workOfOthers(aftermath, intent);
+  const reasons = [
+    lacked && `this state lacks ${znodesText(lacked.lacked)} that the accident may have ` +
+      `deleted, or their last writes: ${runText(lacked)}`,
+    isAfterGap && "this state may lack znodes that were deleted where these files have no log; " +
+      "an earlier history or a member's files may have an earlier state",
+    early,
+  ].filter((reason) => typeof reason === "string");
+  if (reasons.length === 0) return null;
+  const sum = [`this state has ${znodesText(sizeOf(tree, path))}`, ...choices].join(", ") +
+    "; if this is the right state, add --confirm";
+  return { reasons, sum, mayBeEarly: early !== null };
 }
 
-/** An empty container does no harm, and the server may have removed it after the end of the files. */
-const notDoneBy = ({ deleted, set }: NextWork, { creates, existing }: Plan): Saved[] =>
-  [
-    ...creates.filter(({ isAbove, kind }) => !isAbove && !kind.container),
-    ...existing.overwritten.filter(({ path }) => !set.has(path)),
-  ].filter(({ path }) => !deleted.has(path));
+/** Why the plan may take back more than the accident, or null. */
+function workOfOthers(aftermath: Aftermath, { plan, live }: Intent): string | null {
+  // An empty container does no harm, and the server may have removed it after the end of the files.
+  const missing = plan.creates.filter(({ isAbove, kind }) => !isAbove && !kind.container);
+  const unexplained = [
+    ...missing.filter(({ path }) => !aftermath.deleted.has(path)),
+    ...plan.existing.overwritten.filter((saved) => {
+      const znode = live.get(saved);
+      return typeof znode !== "object" || !aftermath.explains(saved.path, znode);
+    }),
+  ];
+  if (unexplained.length > 0) {
+    return "these files do not show that the accident was the last to delete or change " +
+      `${znodesText(unexplained.length)}, such as ${unexplained[0].path}; ` +
+      "a restore may undo the work of a consumer or an application";
+  }
+  const again = missing.find((saved) => mayHaveReturned(saved, live, aftermath));
+  if (again === undefined) return null;
+  return `an earlier restore may have brought ${again.path} back for a consumer: a znode above ` +
+    `it has lost a child since ${hex(aftermath.end)}, the last transaction that was read`;
+}
 
 /**
- * Whether an earlier restore may have created this missing znode after `end`, and a client has
- * deleted it again. A parent above the subtree changes for other reasons, so it counts only for a
- * container, which goes with its last child.
+ * A znode that came back and went again has left a deletion in a list above it. That list is of the
+ * nearest znode that the logs know, or of a younger one.
  */
-function mayHaveReturned({ parent, isAbove, kind }: Saved, live: LiveTree, end: Zxid): boolean {
-  if (parent === null || isAbove || (parent.isAbove && !kind.container)) return false;
-  const list = live.get(parent);
-  return typeof list === "object" && !list.isHeld && list.pzxid > end &&
-    list.counter > list.children;
+function mayHaveReturned(saved: Saved, live: LiveTree, aftermath: Aftermath): boolean {
+  for (let above = saved.parent; above !== null; above = above.parent) {
+    const list = live.get(above);
+    if (typeof list !== "object") continue;
+    const losses = list.counter - list.children;
+    if (list.czxid <= aftermath.end) {
+      return list.pzxid > aftermath.end && losses > aftermath.lossesOf(above.path);
+    }
+    if (losses > 0) return true;
+  }
+  return false;
 }

@@ -24,7 +24,7 @@ import type { CliIo } from "../frame/io.ts";
 import { type Options, Refusal, type Values } from "../frame/options.ts";
 import { ACCESS_OPTIONS, remoteWithFlags, targetNamed } from "../frame/target.ts";
 import { ownPassword } from "../frame/own_password.ts";
-import { type Doubt, doubtsAbout, fromLogs } from "./accident.ts";
+import { type Doubt, doubtAbout, fromLogs } from "./accident.ts";
 import type { Working } from "../frame/progress.ts";
 import { hasHistories, stateText, ZNODE_PATH } from "./states.ts";
 
@@ -105,7 +105,6 @@ export async function restoreInto(
   const { overwrite: overwrites, verbose } = options;
   const subtree = subtreeOf(state.tree, path, !options["skip-counters"]);
   const { znodes, ephemerals } = subtree;
-  const doubtOf = options.confirm ? null : await doubtsAbout(state, path, subtree, io);
   let doubt: Doubt | null = null;
   // A second run can add what this state lacks, but none takes back what it has too much.
   const isDry = (): boolean => options["dry-run"] || doubt?.mayBeEarly === true;
@@ -116,7 +115,7 @@ export async function restoreInto(
   let isPlanned = false;
   let elsewhere: string[] = [];
   let mayOverwrite = true;
-  const planned = (plan: Plan, tree: LiveTree): void => {
+  const planned = async (plan: Plan, live: LiveTree): Promise<void> => {
     if (!mayOverwrite && plan.existing.overwritten.length > 0) throw foreignData(name, plan);
     if (!isPlanned) io.stdout.write(`from: ${stateText(state)}`);
     const title = isPlanned
@@ -124,8 +123,10 @@ export async function restoreInto(
       : `${[`plan for ${real(path)} in ${name}`, ...elsewhere].join("; ")}:`;
     print(title, planLines(plan, ephemerals.size, verbose, real));
     if (isPlanned) return;
+    const intent = elsewhere.length > 0 ? null : { plan, live };
+    if (!options.confirm) doubt = await doubtAbout(state, path, subtree, intent, io);
+    if (io.signal.aborted) throw new Fault("CONFIG", "interrupted");
     isPlanned = true;
-    doubt = doubtOf?.(elsewhere.length > 0 ? null : plan, tree) ?? null;
     for (const reason of doubt?.reasons ?? []) say(`warning: ${reason}`);
   };
   const interrupted = (why: string): Promise<void> => {
