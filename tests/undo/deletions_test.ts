@@ -181,7 +181,7 @@ for (let seed = 0; seed < 6; seed++) {
         );
       }
       const undo = `restore ${whole} ${into} --overwrite`;
-      assert.match(await run(undo), /^4 .*do not show that the accident deleted/s);
+      assert.match(await run(undo), /^4 .*do not show that the accident was the last to delete/s);
       assert.match(await run(`${undo} --confirm`), /^0 .*\nrestored: \/app/s);
       assert.equal((await operator.children("/app/0")).length, 10);
     } finally {
