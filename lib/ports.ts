@@ -4,7 +4,7 @@
 
 import type { AddressOrder } from "./base/address.ts";
 import type { CertificateLife } from "./base/certificate_life.ts";
-import type { ClientTurns } from "./base/client_turns.ts";
+import type { ClientTurns, Pace } from "./base/client_turns.ts";
 import type { DiskObstacle, Fault } from "./base/errors.ts";
 
 /** A duration in milliseconds. */
@@ -97,6 +97,8 @@ export interface ListenOptions {
    * links also report a short queue, so that the server can count what is unsent.
    */
   readonly turns?: ClientTurns;
+  /** For another port: only its handshakes take turns. */
+  readonly handshakes?: Pace;
   readonly backlog?: number;
   readonly keepAlive?: boolean;
   /** A problem of a listener that continues to listen, for example no free file handles. */

@@ -17,3 +17,9 @@ export interface ClientTurns {
   /** The same, but at once if the turn is young and nothing waits. */
   run(lane: Lane, task: () => void): void;
 }
+
+/** Where the costly steps of a handshake wait for their turn. */
+export interface Pace {
+  readonly turns: ClientTurns;
+  readonly lane: Lane;
+}

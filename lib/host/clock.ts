@@ -1,39 +1,25 @@
-// Time for one peer: the monotonic clock, the wall clock and one alarm. The runtime's timers may
-// fire a little early and cannot wait longer than 2^31 ms. Both are corrected here, so that `wake`
-// is never called before the requested instant.
+// Time for one peer: the monotonic clock, the wall clock and one alarm. `wake` is never called before
+// the requested instant.
 
 import { performance } from "node:perf_hooks";
-import { clearTimeout, setTimeout } from "node:timers";
+import type { Alarm } from "../base/alarms.ts";
 import type { Clock, Instant, Millis } from "../ports.ts";
-import { type Alarm, clearAlarm, setAlarm, soon } from "./loop_work.ts";
+import { setAlarm, soon } from "./loop_work.ts";
 
-/** The longest timeout of the runtime's timers. With a longer one they fire at once. */
-export const LONGEST_TIMER: Millis = 0x7fffffff;
+const nothing = (): void => {};
 
 export class HostClock implements Clock {
   lateMs: Millis = 0;
-  #alarm: Alarm | null = null;
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  #wake = nothing;
+  readonly #alarm: Alarm = { due: Infinity, place: 0, ring: () => this.#ring() };
 
   now(): Instant {
     return { mono: performance.now(), wall: Date.now() };
   }
 
-  /** The runtime's timer rings the alarm, or the poller if it comes first. */
   wakeAt(mono: Millis | null, wake: () => void): void {
-    clearTimeout(this.#timer);
-    if (this.#alarm !== null) clearAlarm(this.#alarm);
-    this.#alarm = null;
-    if (mono === null) return;
-    const now = performance.now();
-    const due = Math.max(mono, now);
-    const ring = (): void => {
-      this.lateMs = performance.now() - due;
-      this.wakeAt(this.lateMs < 0 ? mono : null, wake);
-      if (this.lateMs >= 0) wake();
-    };
-    setAlarm(this.#alarm = { due, ring });
-    this.#timer = setTimeout(ring, Math.min(Math.ceil(due - now), LONGEST_TIMER));
+    this.#wake = mono === null ? nothing : wake;
+    setAlarm(this.#alarm, mono === null ? Infinity : Math.max(mono, performance.now()));
   }
 
   /** Runs after all events that are ready now, so that one turn flushes once for many links. */
@@ -43,5 +29,12 @@ export class HostClock implements Clock {
 
   afterEvent(task: () => void): void {
     queueMicrotask(task);
+  }
+
+  #ring(): void {
+    const wake = this.#wake;
+    this.lateMs = performance.now() - this.#alarm.due;
+    this.wakeAt(null, wake);
+    wake();
   }
 }

@@ -1,49 +1,66 @@
 // What the event loop has to do soon. The epoll transport (epoll/poller.ts) holds up the runtime's
 // loop while it waits for its sockets. So it runs these tasks and alarms itself, and it does not wait
-// while something is expected from the runtime.
+// while something is expected from the runtime. Otherwise one timer serves all alarms.
 
-import { setImmediate } from "node:timers";
+import { performance } from "node:perf_hooks";
+import { clearTimeout, setImmediate, setTimeout } from "node:timers";
+import { type Alarm, Alarms } from "../base/alarms.ts";
 import type { Millis } from "../ports.ts";
 
-export interface Alarm {
-  readonly due: Millis;
-  /** Takes the alarm out of {@link alarms}, unless it sets it again. */
-  ring(): void;
-}
+/** The longest timeout of the runtime's timers. With a longer one they fire at once. */
+export const LONGEST_TIMER: Millis = 0x7fffffff;
 
 export const loopWork = {
-  /** Things whose events come through the runtime: calls on files, and sockets of node:net. */
+  /** Things whose events come through the runtime: calls on files, look-ups, and its own sockets. */
   awaited: 0,
   /** The poller replaces this. */
   queue: (task: () => void): void => void setImmediate(task),
-  /** No alarm is due before this time. */
-  alarmAt: Infinity,
 };
 
 /** Runs `task` after all events that are ready now. */
 export const soon = (task: () => void): void => loopWork.queue(task);
 
-const alarms = new Set<Alarm>();
-
-export function setAlarm(alarm: Alarm): void {
-  alarms.add(alarm);
-  loopWork.alarmAt = Math.min(loopWork.alarmAt, alarm.due);
-}
-
-export const clearAlarm = (alarm: Alarm): void => void alarms.delete(alarm);
-
-export function ringAlarms(now: Millis): void {
-  if (now < loopWork.alarmAt) return;
-  // An alarm may clear or move a later one.
-  for (const alarm of [...alarms].filter(({ due }) => due <= now).sort((a, b) => a.due - b.due)) {
-    if (alarms.has(alarm) && alarm.due <= now) alarm.ring();
-  }
-  loopWork.alarmAt = Infinity;
-  for (const alarm of alarms) setAlarm(alarm);
-}
-
-/** Counts a socket or an answer over HTTP until it is closed. */
-export function awaitUntilClosed(stream: { once(event: "close", then: () => void): void }): void {
+/** Counts as awaited until the returned function is called, once. That function calls `then`. */
+export function awaited<A extends unknown[]>(then: (...args: A) => void): (...args: A) => void {
   loopWork.awaited += 1;
-  stream.once("close", () => loopWork.awaited -= 1);
+  return (...args) => {
+    loopWork.awaited -= 1;
+    then(...args);
+  };
+}
+
+const alarms = new Alarms();
+let timer: ReturnType<typeof setTimeout> | undefined;
+let timerAt: Millis = Infinity;
+let isTimerNeeded = true;
+
+export const nextAlarmAt = (): Millis => alarms.first?.due ?? Infinity;
+
+export function setAlarm(alarm: Alarm, due: Millis): void {
+  alarms.set(alarm, due);
+  if (isTimerNeeded) needTimer(true);
+}
+
+/** False while the poller rings the alarms. A timer may fire early, and is then set again. */
+export function needTimer(isNeeded: boolean): void {
+  isTimerNeeded = isNeeded;
+  if (!isNeeded || timerAt === nextAlarmAt()) return;
+  clearTimeout(timer);
+  timerAt = nextAlarmAt();
+  const ms = Math.min(Math.ceil(timerAt - performance.now()), LONGEST_TIMER);
+  if (timerAt < Infinity) timer = setTimeout(fired, Math.max(0, ms));
+}
+
+function fired(): void {
+  timerAt = NaN;
+  try {
+    ringAlarms(performance.now());
+  } finally {
+    needTimer(isTimerNeeded);
+  }
+}
+
+/** An alarm that is set meanwhile is not due before `now`, so it waits for the next call. */
+export function ringAlarms(now: Millis): void {
+  while (nextAlarmAt() < now) alarms.first?.ring();
 }

@@ -25,7 +25,7 @@ import { checkSystem } from "../host/system/runtime.ts";
 import type { SocketSecurity } from "../host/tls/security.ts";
 import type { TlsCounts } from "../peer/operators/operator.ts";
 import type { PeerPorts } from "../peer/peer.ts";
-import type { Disk, Http, Network, Trace } from "../ports.ts";
+import type { Disk, Network, Trace } from "../ports.ts";
 import { versionDirs } from "../store/data_dirs.ts";
 import { auditSink } from "./audit_log.ts";
 import { consoleOnDemand } from "./console_loader.ts";
@@ -99,19 +99,6 @@ export function hostPorts(
         ),
     };
   };
-  const httpOf = (security: SocketSecurity | null): Http => {
-    const http = new HostHttp(security);
-    return {
-      listen: (at, asked, ready, options) =>
-        listenAsJava(
-          anyHosts,
-          config,
-          at,
-          ready,
-          (to, done) => http.listen(to, asked, done, options),
-        ),
-    };
-  };
   return {
     newClock: () => new HostClock(),
     network: networkOf(members),
@@ -125,8 +112,8 @@ export function hostPorts(
     memoryLimit: memoryLimit(),
     heapLimit: engineHeapLimit(),
     releaseMemory,
-    http: httpOf(metrics),
-    adminHttp: httpOf(admin),
+    http: new HostHttp(networkOf(metrics)),
+    adminHttp: new HostHttp(networkOf(admin)),
     console: consoleOnDemand(note),
     random: new HostRandom(),
     facts: {

@@ -6,6 +6,7 @@
 
 import { Fault } from "../base/errors.ts";
 import type { Config, TlsSettings } from "../config/config.ts";
+import { CONNECTIONS_MAX } from "../host/net/http.ts";
 import { currentAddresses } from "../host/net/names.ts";
 import {
   CredentialFiles,
@@ -144,6 +145,7 @@ export function serverSecurity(config: Config, note: Trace["note"]): ServerSecur
       namedBy: secure(forCallers, clientPolicy("tls")),
       checksServerName: false,
       checksClientName: false,
+      handshakesMax: CONNECTIONS_MAX,
     }),
     metrics: secure(forMetrics, {
       accepts: metricsTls?.isShared === true ? "any" : "tls",
@@ -154,7 +156,7 @@ export function serverSecurity(config: Config, note: Trace["note"]): ServerSecur
       checksClientName: false,
       reverseLookup: false,
       detectionMs: quorumTls.handshakeDetectionTimeoutMs,
-      handshakesMax: -1,
+      handshakesMax: CONNECTIONS_MAX,
     }),
   };
 }

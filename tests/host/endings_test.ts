@@ -10,6 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { HostHttp } from "../../lib/host/net/http.ts";
+import { HostNetwork } from "../../lib/host/net/network.ts";
 import { LINGER } from "../../lib/host/net/socket_link.ts";
 import { CredentialFiles } from "../../lib/host/tls/credentials.ts";
 import { RevocationProofs } from "../../lib/host/tls/revocation_proofs.ts";
@@ -136,7 +137,9 @@ it("work that outlasts a page's request keeps nothing of that request", async (t
   };
   // The leak needs portUnification, where we read a connection's first bytes before Deno does.
   const policy = { accepts: "any", handshakesMax: -1, detectionMs: 10_000 };
-  const http = new HostHttp(new TlsSecurity(null, policy, new RevocationProofs(), () => {}));
+  const http = new HostHttp(
+    new HostNetwork(new TlsSecurity(null, policy, new RevocationProofs(), () => {})),
+  );
   const { host, port } = await new Promise((ready) => {
     const server = http.listen({ host: "127.0.0.1", port: 0 }, asked, ready, { idleMs: 10_000 });
     t.after(() => server.close());

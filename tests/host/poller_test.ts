@@ -16,6 +16,9 @@ import { callsOffTheLoop } from "../../lib/host/disk/file_thread.ts";
 import { call, runLater } from "../../lib/host/disk/steps.ts";
 import { loopWork, soon } from "../../lib/host/loop_work.ts";
 import { loadPoller, mayHaveEpoll, nativeCallsBound } from "../../lib/host/net/epoll/load.ts";
+import { HostHttp } from "../../lib/host/net/http.ts";
+import { Names } from "../../lib/host/net/names.ts";
+import { RevocationProofs } from "../../lib/host/tls/revocation_proofs.ts";
 import { diskContract } from "../support/contracts/disk.ts";
 import { Seeded } from "../support/generate.ts";
 import { TRANSPORTS } from "../support/transports.ts";
@@ -75,30 +78,59 @@ describe("while events and tasks never stop", () => {
   });
 
   // A timer that is due rings once each time that the runtime gets its loop back, so it counts those.
-  it("a connection and its request wait for the runtime's loop only a few times", async (t) => {
-    await busyLinks(t);
-    endlessTasks(t);
-    let holds = 0;
-    const timer = setInterval(() => holds += 1, 15);
-    t.after(() => clearInterval(timer));
-    const server = createServer().listen(0, HOST);
-    t.after(() => server.close());
-    await once(server, "listening");
-    const waits = [];
-    for (let round = 0; round < 9; round++) {
-      const accepted = once(server, "connection");
-      const link = await new Promise((done) =>
-        network.dial({ host: HOST, port: server.address().port }, 10_000, done)
-      );
-      const before = holds;
-      link.write(Uint8Array.of(1));
-      const [socket] = await accepted;
-      await once(socket, "data");
-      waits.push(holds - before);
-      for (const end of [socket, link]) end.destroy();
-    }
-    assert.ok(Math.max(...waits) <= 3, `${waits}`);
-  });
+  const SOON_DONE = {
+    "a page": async (t) => {
+      const page = (exchange) => (exchange.answer(200, {}), exchange.end());
+      const at = await new Promise((done) => {
+        const listener = new HostHttp(network).listen({ host: HOST, port: 0 }, page, done, {
+          idleMs: 0,
+        });
+        t.after(() => listener.close());
+      });
+      return () =>
+        new Promise((bytes) =>
+          network.dial(at, 10_000, (link) => {
+            t.after(() => link.destroy());
+            link.attach({ bytes, drained() {}, closed() {} });
+            link.write(new TextEncoder().encode("GET / HTTP/1.0\r\n\r\n"));
+          })
+        );
+    },
+    "a signal": () => () => {
+      process.kill(process.pid, "SIGWINCH");
+      return once(process, "SIGWINCH");
+    },
+    "the look-up of a name": () => () =>
+      new Promise((done) => new Names().addressesOf("localhost", done)),
+    "a list of revoked certificates": async (t) => {
+      const server = createServer((socket) => socket.end("HTTP/1.0 404 No\r\n\r\n").resume())
+        .listen(0, HOST);
+      t.after(() => server.close());
+      await once(server, "listening");
+      const url = `http://${HOST}:${server.address().port}/`;
+      return () => new Promise((done) => new RevocationProofs().fetch([url], done));
+    },
+  };
+  for (const [what, prepare] of Object.entries(SOON_DONE)) {
+    it(`${what} waits for the runtime's loop only a few times`, async (t) => {
+      await busyLinks(t);
+      endlessTasks(t);
+      const ask = await prepare(t);
+      const ignore = () => {};
+      process.on("SIGWINCH", ignore);
+      let holds = 0;
+      const timer = setInterval(() => holds += 1, 15);
+      t.after(() => (clearInterval(timer), process.off("SIGWINCH", ignore)));
+      const waits = [];
+      for (let round = 0; round < 9; round++) {
+        const before = holds;
+        await ask();
+        waits.push(holds - before);
+      }
+      // Other threads do a part of the work, and a busy machine may delay some of them.
+      assert.ok(waits.toSorted((a, b) => a - b)[4] <= 3, `${waits}`);
+    });
+  }
 
   it("alarms ring once, never early, and not after they were cleared", async (t) => {
     await busyLinks(t);

@@ -882,7 +882,7 @@ describe("HTTP over TLS", () => {
       const { security } = side({ accepts, clientAuth: "none" });
       let listener = null;
       const port = await new Promise((done) => {
-        listener = new HostHttp(security).listen(
+        listener = new HostHttp(new HostNetwork(security)).listen(
           { host: HOST, port: 0 },
           (exchange) => {
             exchange.answer(200, {});

@@ -8,7 +8,7 @@
 
 import process from "node:process";
 import { Worker } from "node:worker_threads";
-import { loopWork } from "../loop_work.ts";
+import { awaited } from "../loop_work.ts";
 import type { Bell } from "../net/epoll/poller.ts";
 import type { Calls, Driver, Ended, FileCalls } from "./file_calls.ts";
 import { FlushMailbox, MAILBOX_LAYOUT } from "./flush_mailbox.ts";
@@ -126,11 +126,7 @@ class FileThread {
   #post(name: Request[1], args: unknown[], ended: Ended<unknown>, moved?: ArrayBuffer[]): void {
     this.#quickWay?.mailbox.dismissThread();
     this.#worker.ref();
-    loopWork.awaited += 1;
-    this.#open.set(++this.#lastId, (...result) => {
-      loopWork.awaited -= 1;
-      ended(...result);
-    });
+    this.#open.set(++this.#lastId, awaited(ended));
     this.#worker.postMessage([this.#lastId, name, args] satisfies Request, moved);
   }
 

@@ -33,8 +33,7 @@ function lookLater(): void {
 
 function look(): void {
   lostMs = performance.now() - witnessed();
-  if (callsUnderWay > 0) lookLater();
-  else due = null;
+  lookLater();
 }
 
 /**
@@ -46,8 +45,9 @@ export function startStopwatch(): (callMs?: Millis) => Millis {
   if (due === null) lookLater();
   const begun = witnessed();
   return (callMs = Infinity) => {
-    callsUnderWay -= 1;
-    return Math.min(callMs, witnessed() - begun);
+    const took = Math.min(callMs, witnessed() - begun);
+    if (--callsUnderWay === 0) clock.wakeAt(due = null, look);
+    return took;
   };
 }
 

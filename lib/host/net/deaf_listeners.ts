@@ -1,7 +1,8 @@
-// On Deno, a listener of node:net or node:http never accepts again once an accept has failed for
+// On Deno, a listener of node:net never accepts again once an accept has failed for
 // lack of file handles, and it reports no error. So all of them are bound anew after a shortage.
+// A server on epoll has none.
 
-import { type ListenOptions, Server } from "node:net";
+import type { ListenOptions, Server } from "node:net";
 import process from "node:process";
 import { clearInterval, setInterval } from "node:timers";
 import type { Closable, Millis } from "../../ports.ts";
@@ -13,19 +14,10 @@ export const HANDLES_MIN = 3;
 
 const listeners = new Set<{ mayBeDeaf: boolean }>();
 
-/** Call this after each accept at any port: a shortage may be over before the next regular look. */
-export function lookForShortage(): void {
-  if (listeners.size === 0 || hasHandles(HANDLES_MIN)) return;
+/** Runs after each accept at any port: a shortage may be over before the next regular look. */
+function lookForShortage(): void {
+  if (hasHandles(HANDLES_MIN)) return;
   for (const listener of listeners) listener.mayBeDeaf = true;
-}
-
-/**
- * The `close` of node:http also cuts idle connections, and a client that returns at once finds the
- * port closed. On Deno 2.6, a server of node:http is not one of node:net, and has only that way.
- */
-function closePort(server: Server): Server {
-  const { close }: Server = server instanceof Server ? Server.prototype : server;
-  return close.call(server);
 }
 
 /** `server` listens, and `bound` has its real port. Its owner must ignore `listening` from now on. */
@@ -39,7 +31,7 @@ export function keepAccepting(server: Server, bound: ListenOptions): Closable {
     if (!hasHandles(HANDLES_MIN)) listener.mayBeDeaf = true;
     else if (listener.mayBeDeaf) {
       listener.mayBeDeaf = false;
-      closePort(server).listen(bound);
+      server.close().listen(bound);
     }
   }, LOOK_EVERY).unref();
   return {

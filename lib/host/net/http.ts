@@ -1,46 +1,37 @@
-// An HTTP/1.1 server for operators, through node:http. lib/admin decides what requests mean.
-// Headers and times are limited here, because anybody may be able to reach this port.
+// An HTTP/1.1 server for operators, above the same links as the other ports. node:http reads and
+// writes the messages, and lib/admin decides what they mean. Headers and times are limited here,
+// because anybody may be able to reach this port.
 
 import { AsyncResource } from "node:async_hooks";
-import {
-  createServer,
-  type IncomingMessage,
-  METHODS,
-  type Server,
-  type ServerResponse,
-} from "node:http";
-import { createServer as createTcpServer, type Socket } from "node:net";
-import { TLSSocket } from "node:tls";
-import { addressText } from "../../base/address.ts";
-import { assert } from "../../base/assert.ts";
+import { createServer, type IncomingMessage, METHODS, type ServerResponse } from "node:http";
 import type { Fault } from "../../base/errors.ts";
-import type { Address, Closable, Http, HttpExchange, HttpOptions } from "../../ports.ts";
-import { awaitUntilClosed } from "../loop_work.ts";
-import { resumeReading } from "./reading.ts";
-import { keepAccepting } from "./deaf_listeners.ts";
-import type { SocketSecurity } from "../tls/security.ts";
-import { plainHost } from "./socket_link.ts";
-import { LONGEST_BACKLOG } from "./sockets.ts";
-import { listenFault } from "../system_errors.ts";
+import type {
+  Address,
+  Closable,
+  Http,
+  HttpExchange,
+  HttpOptions,
+  Link,
+  Network,
+} from "../../ports.ts";
+import { awaited } from "../loop_work.ts";
+import { LinkStream } from "../tls/link_stream.ts";
+import { HostNetwork } from "./network.ts";
 
 /** Java's server allows 8 KiB for all headers. */
 const HEAD_BYTES = 8192;
 const HEAD_WITHIN = 30_000;
 /** Connections at the same time. This port serves people and monitors. */
-const CONNECTIONS_MAX = 200;
+export const CONNECTIONS_MAX = 200;
 
 /** Java's server sends this over HTTPS. */
 const ONLY_SECURE = { "Strict-Transport-Security": "max-age=86400; includeSubDomains" };
 
-/** The owners of the certificates that connections have shown. */
-const certificateNames = new WeakMap<Socket, string>();
-
 export class HostHttp implements Http {
-  readonly #security: SocketSecurity | null;
+  readonly #network: Network;
 
-  /** `security` decides about each connection before it is read from; null: plain HTTP. */
-  constructor(security: SocketSecurity | null = null) {
-    this.#security = security;
+  constructor(network: Network = new HostNetwork()) {
+    this.#network = network;
   }
 
   listen(
@@ -55,41 +46,30 @@ export class HostHttp implements Http {
       asked(new NodeExchange(request, response, options.idleMs));
     });
     const server = createServer({ maxHeaderSize: HEAD_BYTES }, handle);
-    server.maxConnections = CONNECTIONS_MAX;
     server.headersTimeout = HEAD_WITHIN;
     server.requestTimeout = 0; // a snapshot may take long to upload; an idle connection is closed
     server.keepAliveTimeout = options.idleMs;
     server.setTimeout(options.idleMs);
-    let isClosed = false;
-    let isListening = false;
-    server.on("error", (error: Error) => {
-      if (!isClosed && !isListening) ready(listenFault(error, addressText(at)));
-    });
     server.on("clientError", (error: ParserError, socket) => {
       if (!socket.writable) return;
       socket.end(`HTTP/1.1 ${refusalOf(error)}\r\nConnection: close\r\n\r\n`);
     });
-    const front = this.#security === null ? null : frontOf(server, this.#security, options);
-    const listener = front?.listener ?? server;
-    front?.listener.on("error", (error) => server.emit("error", error));
-    const host = at.host === "" ? undefined : at.host;
-    const place = { host, port: at.port, backlog: LONGEST_BACKLOG };
-    let accepting: Closable | null = null;
-    listener.listen(place, () => {
-      isListening = true;
-      const bound = listener.address();
-      assert(bound !== null && typeof bound === "object", "a TCP listener has an address");
-      if (isClosed) return;
-      accepting = keepAccepting(listener, { ...place, port: bound.port });
-      ready({ host: at.host, port: bound.port });
-    });
+    server.emit("listening"); // begins to watch the time limits of requests
+    const open = new Set<LinkStream>();
+    const accepted = (link: Link): void => {
+      if (open.size === CONNECTIONS_MAX) return link.destroy();
+      const stream = new LinkStream(link).on("close", () => open.delete(stream));
+      open.add(stream);
+      server.emit("connection", stream);
+    };
+    const { turns } = options; // a probe must not wait behind a wave of clients
+    const handshakes = turns && { turns, lane: "pages" as const };
+    const listener = this.#network.listen(at, accepted, ready, { handshakes });
     return {
       close() {
-        isClosed = true;
-        accepting?.close();
-        front?.close();
+        listener.close();
         server.close();
-        server.closeAllConnections();
+        for (const stream of open) stream.destroy();
       },
     };
   }
@@ -118,29 +98,6 @@ const pathOf = (target: string): string => {
   return path.startsWith("/") || path === target ? path : `/${path}`;
 };
 
-/** A listener that hands connections to `server` when they have passed `security`. */
-function frontOf(server: Server, security: SocketSecurity, { turns }: HttpOptions) {
-  const open = new Set<Socket>();
-  const listener = createTcpServer({ allowHalfOpen: true, pauseOnConnect: true }, (socket) => {
-    open.add(socket);
-    socket.on("close", () => open.delete(socket));
-    security.accept(socket, (secured) => {
-      if (secured.certificateName !== null) {
-        certificateNames.set(secured.socket, secured.certificateName);
-      }
-      server.emit("connection", secured.socket);
-      resumeReading(secured.socket);
-    }, turns && { turns, lane: "pages" }); // a probe must not wait behind a wave of clients
-  });
-  listener.maxConnections = CONNECTIONS_MAX;
-  server.emit("listening"); // begins to watch the time limits of requests
-  const close = (): void => {
-    listener.close();
-    for (const socket of open) socket.destroy();
-  };
-  return { listener, close };
-}
-
 class NodeExchange implements HttpExchange {
   readonly method: string;
   readonly target: string;
@@ -153,6 +110,7 @@ class NodeExchange implements HttpExchange {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #idleMs: number;
+  readonly #ownHeaders: Readonly<Record<string, string>>;
   /** The exchange has ended; nothing can be answered any more. */
   #isOver = false;
   #isDestroyed = false;
@@ -172,13 +130,13 @@ class NodeExchange implements HttpExchange {
         Array.isArray(value) ? value.join(", ") : value ?? "",
       ]),
     );
-    const { localAddress, remoteAddress, remotePort } = request.socket;
-    this.remote = { host: plainHost(remoteAddress), port: remotePort ?? 0 };
-    this.localHost = plainHost(localAddress);
-    this.certificateName = certificateNames.get(request.socket);
-    awaitUntilClosed(response);
+    const { link } = request.socket as unknown as LinkStream;
+    this.remote = link.remote;
+    this.localHost = link.local.host;
+    this.certificateName = link.certificateName;
+    this.#ownHeaders = link.isEncrypted === true ? ONLY_SECURE : {};
+    response.once("close", awaited(() => this.#gone()));
     response.on("drain", () => this.onDrained());
-    response.on("close", () => this.#gone());
     response.on("error", () => this.#gone());
   }
 
@@ -211,8 +169,7 @@ class NodeExchange implements HttpExchange {
     if (this.#isOver) return;
     this.#request.socket.setTimeout(this.#idleMs);
     this.#request.resume(); // an unread body would block the connection
-    const isSecure = this.#request.socket instanceof TLSSocket;
-    this.#response.writeHead(status, { ...headers, ...(isSecure ? ONLY_SECURE : {}) });
+    this.#response.writeHead(status, { ...headers, ...this.#ownHeaders });
   }
 
   write(bytes: Uint8Array): boolean {

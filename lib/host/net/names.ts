@@ -7,6 +7,7 @@ import { lookup, resolve4, resolve6 } from "node:dns";
 import { isIP } from "node:net";
 import { clearTimeout, setTimeout } from "node:timers";
 import type { Millis } from "../../ports.ts";
+import { awaited } from "../loop_work.ts";
 
 /** `isOld`: the look-up has failed, and these are the last known addresses. */
 export type Answer = (result: readonly string[] | Error, isOld?: boolean) => void;
@@ -24,9 +25,13 @@ const KNOWN_MAX = 1000;
 
 const SOURCES: NameSources = {
   bySystem: (host, answer) =>
-    lookup(host, { all: true, verbatim: true }, (error, found) => {
-      answer(error ?? [...new Set(found.map(({ address }) => address))]);
-    }),
+    lookup(
+      host,
+      { all: true, verbatim: true },
+      awaited((error, found) => {
+        answer(error ?? [...new Set(found.map(({ address }) => address))]);
+      }),
+    ),
   byServer: (host, answer) => {
     let isAnswered = false;
     let left = 2;
@@ -36,8 +41,8 @@ const SOURCES: NameSources = {
       isAnswered = true;
       answer(error ?? found);
     };
-    resolve4(host, answered);
-    resolve6(host, answered);
+    resolve4(host, awaited(answered));
+    resolve6(host, awaited(answered));
   },
 };
 

@@ -15,7 +15,7 @@ import type {
   Millis,
   Network,
 } from "../../ports.ts";
-import { LONGEST_TIMER } from "../clock.ts";
+import { LONGEST_TIMER } from "../loop_work.ts";
 import { type Names, SYSTEM_NAMES } from "./names.ts";
 import type { SocketSecurity } from "../tls/security.ts";
 import { LINGER } from "./socket_link.ts";

@@ -3,6 +3,7 @@
 
 import * as dns from "node:dns"; // Deno before 2.6 has no export `lookupService`
 import { isIP } from "node:net";
+import { awaited } from "../loop_work.ts";
 import { plainHost } from "./socket_link.ts";
 
 type Done = (name: string | null) => void;
@@ -22,10 +23,11 @@ export function nameOf(address: string, done: Done): void {
   if (waiting.size >= ADDRESSES_MAX) return done(null);
   const all = [done];
   waiting.set(address, all);
-  lookUp(address, (name) => {
+  const found = (name: string | null): void => {
     waiting.delete(address);
     for (const tell of all) tell(name);
-  });
+  };
+  lookUp(address, awaited(found));
 }
 
 function lookUp(address: string, done: Done): void {

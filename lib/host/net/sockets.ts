@@ -14,10 +14,10 @@ import type {
   Millis,
   Network,
 } from "../../ports.ts";
-import { awaitUntilClosed } from "../loop_work.ts";
+import { awaited } from "../loop_work.ts";
 import { keepAccepting } from "./deaf_listeners.ts";
 import { pauseReading } from "./reading.ts";
-import type { SecuredSocket, SocketSecurity } from "../tls/security.ts";
+import { paceOf, type SecuredSocket, type SocketSecurity } from "../tls/security.ts";
 import { SocketLink } from "./socket_link.ts";
 import { linkFault, listenFault } from "../system_errors.ts";
 
@@ -66,7 +66,7 @@ export class Sockets implements Transport {
     let isClosed = false;
     server.on("connection", (socket) => {
       if (isClosed) return void socket.destroy();
-      awaitUntilClosed(socket);
+      socket.once("close", awaited(() => {}));
       if (options.keepAlive) socket.setKeepAlive(true);
       const { turns } = options;
       const link = (secured: SecuredSocket): void => {
@@ -75,7 +75,7 @@ export class Sockets implements Transport {
         accepted(new SocketLink(secured.socket, this.#lingerMs, name, turns, socket));
       };
       if (this.#security === null) link({ socket, certificateName: null });
-      else this.#security.accept(socket, link, turns && { turns, lane: "handshakes" });
+      else this.#security.accept(socket, link, paceOf(options));
     });
     server.on("error", (error) => {
       const fault = listenFault(error, addressText(at));
@@ -110,7 +110,7 @@ export class Sockets implements Transport {
     options: DialOptions = {},
   ): Attempt {
     const socket = new Socket({ allowHalfOpen: true });
-    awaitUntilClosed(socket);
+    socket.once("close", awaited(() => {}));
     let isOver = false;
     let isConnected = false;
     const close = (): void => {

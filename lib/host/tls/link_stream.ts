@@ -3,11 +3,12 @@
 
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
+import { clearTimeout, setTimeout } from "node:timers";
 import { Fault } from "../../base/errors.ts";
 import type { Link, Millis } from "../../ports.ts";
 import { SocketLink } from "../net/socket_link.ts";
 import type { Transport } from "../net/sockets.ts";
-import type { SocketSecurity } from "./security.ts";
+import { paceOf, type SocketSecurity } from "./security.ts";
 
 /** A link of `plain` must call `drained` whenever its queue has run empty. */
 export const secured = (
@@ -23,7 +24,7 @@ export const secured = (
       security.accept(below, ({ socket, certificateName }) => {
         if (isClosed) socket.destroy();
         else accepted(new SocketLink(socket, lingerMs, certificateName, turns, below));
-      }, turns && { turns, lane: "handshakes" });
+      }, paceOf(options));
     };
     const listener = plain.listen(at, shake, ready, options);
     return {
@@ -61,7 +62,7 @@ export const secured = (
 
 const socketOf = (link: Link): Socket => new LinkStream(link) as unknown as Socket;
 
-/** A stream with what tls.ts and SocketLink use of a socket. */
+/** A stream with what tls.ts, SocketLink and node:http use of a socket. */
 export class LinkStream extends Duplex {
   readonly remoteAddress: string;
   readonly remotePort: number;
@@ -69,23 +70,26 @@ export class LinkStream extends Duplex {
   readonly localPort: number;
   /** The only listener for `data`. It gets a chunk directly, unless that has to wait. */
   reader: ((chunk: Uint8Array) => void) | null = null;
-  readonly #link: Link;
+  readonly link: Link;
+  #idle: ReturnType<typeof setTimeout> | undefined;
   #written: (() => void) | null = null;
 
   constructor(link: Link) {
     // A paused reader leaves the rest to the system, because thousands may be paused at once.
     super({ readableHighWaterMark: 4096 });
-    this.#link = link;
+    this.link = link;
     this.on("pause", () => link.hold(true)).on("resume", () => link.hold(false));
     ({ host: this.remoteAddress, port: this.remotePort } = link.remote);
     ({ host: this.localAddress, port: this.localPort } = link.local);
     link.attach({
       bytes: (chunk) => {
+        this.#idle?.refresh();
         const isNext = this.readableFlowing && this.readableLength === 0;
         if (isNext && this.reader !== null) this.reader(chunk);
         else if (!this.push(chunk)) link.hold(true);
       },
       drained: () => {
+        this.#idle?.refresh();
         const written = this.#written;
         this.#written = null;
         written?.();
@@ -99,27 +103,35 @@ export class LinkStream extends Duplex {
   /** A link never delays short writes. */
   setNoDelay(): void {}
 
+  setTimeout(ms: Millis): void {
+    clearTimeout(this.#idle);
+    this.#idle = ms > 0 ? setTimeout(() => this.emit("timeout"), ms).unref() : undefined;
+  }
+
   resetAndDestroy(): void {
-    this.#link.abort?.();
+    this.link.abort?.();
     this.destroy();
   }
 
   override _read(): void {
-    this.#link.hold(false);
+    this.link.hold(false);
   }
 
   override _write(chunk: Uint8Array, _encoding: string, written: () => void): void {
-    if (this.#link.write(chunk)) written();
+    this.#idle?.refresh();
+    if (this.link.write(chunk)) written();
     else this.#written = written;
   }
 
   override _final(ended: () => void): void {
-    this.#link.end();
+    this.link.end();
     ended();
   }
 
   override _destroy(error: Error | null, destroyed: (error: Error | null) => void): void {
-    this.#link.destroy();
+    this.setTimeout(0);
+    // After both sides have ended, the link still sends its queue, and then closes by itself.
+    if (!this.writableFinished || !this.readableEnded) this.link.destroy();
     destroyed(error);
   }
 }

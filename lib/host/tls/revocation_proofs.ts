@@ -10,6 +10,7 @@ import type { Proof, Proofs } from "../../tls/chain.ts";
 import { Der, Tag } from "../../tls/der.ts";
 import { isOcspAnswer, parseOcspAnswer } from "../../tls/ocsp.ts";
 import { parseRevocationList } from "../../tls/revocation.ts";
+import { awaited } from "../loop_work.ts";
 
 const FRESH: Millis = 30_000;
 const WITHIN: Millis = 5_000;
@@ -52,11 +53,12 @@ export class RevocationProofs implements Proofs {
   }
 
   #fetchOne(url: string, kept: Kept): void {
-    download(url, AbortSignal.timeout(WITHIN), REDIRECTS_MAX, (result) => {
+    const fetched = (result: Proof): void => {
       kept.proof = result;
       kept.fetchedAt = Date.now();
       for (const tell of kept.waiting.splice(0)) tell();
-    });
+    };
+    download(url, AbortSignal.timeout(WITHIN), REDIRECTS_MAX, awaited(fetched));
   }
 }
 

@@ -3,7 +3,8 @@
 import type { Socket } from "node:net";
 import type { CertificateLife } from "../../base/certificate_life.ts";
 import type { Fault } from "../../base/errors.ts";
-import type { ClientTurns, Lane } from "../../base/client_turns.ts";
+import type { Pace } from "../../base/client_turns.ts";
+import type { ListenOptions } from "../../ports.ts";
 
 export interface SecuredSocket {
   /** Connected and paused. */
@@ -14,11 +15,8 @@ export interface SecuredSocket {
   readonly certificateLives?: readonly CertificateLife[];
 }
 
-/** Where the costly steps of a handshake wait for their turn. */
-export interface Pace {
-  readonly turns: ClientTurns;
-  readonly lane: Lane;
-}
+export const paceOf = ({ turns, handshakes }: ListenOptions): Pace | undefined =>
+  handshakes ?? (turns && { turns, lane: "handshakes" });
 
 export interface SocketSecurity {
   /** `done` is not called for a connection that was refused. `socket` is connected and paused. */

@@ -8,6 +8,7 @@ import { isIP, type Socket } from "node:net";
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { connect, type PeerCertificate, TLSSocket } from "node:tls";
 import { bracketed } from "../../base/address.ts";
+import type { Pace } from "../../base/client_turns.ts";
 import { Fault } from "../../base/errors.ts";
 import type { Millis, Trace } from "../../ports.ts";
 import { type Certificate, parseCertificate, type Side } from "../../tls/certificate.ts";
@@ -18,7 +19,7 @@ import { type CredentialFiles, type Credentials, isDeno } from "./credentials.ts
 import { pauseReading } from "../net/reading.ts";
 import { nameOf } from "../net/reverse_names.ts";
 import type { RevocationProofs } from "./revocation_proofs.ts";
-import type { Pace, SecuredSocket, SocketSecurity } from "./security.ts";
+import type { SecuredSocket, SocketSecurity } from "./security.ts";
 import { plainHost } from "../net/socket_link.ts";
 import { tlsAbove } from "./tls_feed.ts";
 

@@ -3,10 +3,10 @@
 //
 //   wait, events, alarms, microtasks, the tasks of `soon`, microtasks
 //
-// The runtime's own loop stands still meanwhile, with its signals, timers and admin pages. So it gets
-// the main thread back after 20 ms. If nothing is to do, another thread takes over the wait until the
-// next event, which costs two more wake-ups. An idle server rests there. And while loop_work.ts
-// expects something from the runtime, the main thread does not wait at all.
+// The runtime's own loop stands still meanwhile, with its signals and timers. So it gets one pass
+// after 20 ms. If no further event is likely, another thread takes over the wait, which costs a
+// further wake-up. An idle server rests there. And while loop_work.ts expects something from the
+// runtime, the main thread does not wait at all.
 //
 // The events of clients are handled while their server's turn has time. The rest wait in their order.
 // The sockets of members do not wait behind them: they are then tried in each turn.
@@ -16,7 +16,7 @@ import { setImmediate } from "node:timers";
 import { assert } from "../../../base/assert.ts";
 import type { ClientTurns } from "../../../base/client_turns.ts";
 import type { Millis } from "../../../ports.ts";
-import { loopWork, ringAlarms } from "../../loop_work.ts";
+import { loopWork, needTimer, nextAlarmAt, ringAlarms } from "../../loop_work.ts";
 import { Change, Events, EVENTS_MAX, type Libc } from "./libc.ts";
 
 /** An event may be out of date, or meant for an earlier socket with the same handle. */
@@ -32,15 +32,10 @@ export interface Bell {
   expect(isExpected: boolean): void;
 }
 
-/** The longest time for which the runtime's loop is held up, apart from the work of one turn. */
+/** The runtime's loop is held up for this time, and for the wait or the turn that is then under way. */
 const HOLD: Millis = 20;
-/**
- * Deno 2.9 looks at its own sockets when it rests, or else in every 61st pass of its loop. A page
- * needs two looks, for its connection and its request. An empty pass takes 2 µs.
- */
-const PASSES = 128;
-/** After a shorter rest, the runtime may not have had both looks. */
-const REST: Millis = 1;
+/** Its `then` costs less than `queueMicrotask`. */
+const RESOLVED = Promise.resolve();
 /** The most that one socket gives at a time. */
 const READ_BYTES = 128 * 1024;
 /** The same for a client of a crowded server, whose requests may have to wait in memory. */
@@ -71,12 +66,12 @@ export class Poller {
   #tasks: (() => void)[] = [];
   /** When the runtime must have its loop back. */
   #holdUntil: Millis = 0;
-  /** The passes that the runtime gets before the next turn. */
-  #passes = 0;
+  #eventAt: Millis = -Infinity;
+  /** Without an event until then, a thread takes over the wait. */
+  #restAt: Millis = 0;
   /** A turn is under way, or is scheduled. */
   #isTurning = false;
   #isThreadWaiting = false;
-  #restingSince: Millis = 0;
   readonly #incoming = new Uint8Array(READ_BYTES);
   readonly #incomingHead = this.#incoming.subarray(0, CROWDED_READ_BYTES);
   /** Thousands of clients may each have to wait with what one read has brought. */
@@ -176,20 +171,14 @@ export class Poller {
   #schedule(): void {
     if (this.#isTurning) return;
     this.#isTurning = true;
-    setImmediate(this.#afterPass);
+    setImmediate(this.#hold);
   }
 
-  readonly #afterPass = (): void => {
-    if (this.#passes === 0) return this.#turn(0);
-    this.#passes -= 1;
-    setImmediate(this.#afterPass);
+  readonly #hold = (): void => {
+    needTimer(false);
+    this.#holdUntil = performance.now() + HOLD;
+    this.#turn(0);
   };
-
-  /** If the runtime's loop was held up for long enough, it gets these passes before the next hold. */
-  #goOnAfter(passes: number, now: Millis): void {
-    if (now >= this.#holdUntil) [this.#passes, this.#holdUntil] = [passes, now + HOLD];
-    this.#schedule();
-  }
 
   #turn(waitMs: Millis): void {
     const hasOldEvents = this.#next < this.#count;
@@ -199,8 +188,14 @@ export class Poller {
     }
     if (hasOldEvents || this.#count === EVENTS_MAX) this.#tryUrgent();
     this.#handleEvents();
-    ringAlarms(performance.now());
-    queueMicrotask(this.#beforeTasks);
+    const now = performance.now();
+    if (this.#count > 0) {
+      // An event that comes alone is not worth a wait for the next.
+      if (now - this.#eventAt < HOLD) this.#restAt = now + HOLD;
+      this.#eventAt = now;
+    }
+    ringAlarms(now);
+    RESOLVED.then(this.#beforeTasks);
   }
 
   /** A tick that a microtask asks for runs when no microtask is left. */
@@ -212,19 +207,22 @@ export class Poller {
     if (tasks.length === 0) return this.#goOn();
     this.#tasks = [];
     for (const task of tasks) task();
-    queueMicrotask(this.#afterTasks);
+    RESOLVED.then(this.#afterTasks);
   };
 
   readonly #goOn = (): void => {
     const now = performance.now();
     const hasWork = this.#tasks.length > 0 || this.#next < this.#count;
-    if (now < this.#holdUntil && this.#sockets > 0 && loopWork.awaited === 0) {
-      const waitMs = Math.ceil(Math.min(this.#holdUntil, loopWork.alarmAt) - now);
+    const mayHold = this.#sockets > 0 && loopWork.awaited === 0;
+    const goesOn = hasWork || this.#count === EVENTS_MAX || (mayHold && now < this.#restAt);
+    if (goesOn && mayHold && now < this.#holdUntil) {
+      const waitMs = Math.ceil(Math.min(this.#restAt, nextAlarmAt()) - now);
       return this.#turn(hasWork ? 0 : Math.max(0, waitMs));
     }
     this.#isTurning = false;
-    if (hasWork || (this.#count > 0 && this.#sockets > 0)) this.#goOnAfter(PASSES, now);
-    else this.#waitInThread(now);
+    if (goesOn) return this.#schedule();
+    needTimer(true);
+    this.#waitInThread();
   };
 
   /** The events that do not fit into this turn come first in the next, so no socket is left out. */
@@ -244,8 +242,7 @@ export class Poller {
     }
   }
 
-  #waitInThread(now: Millis): void {
-    this.#restingSince = now;
+  #waitInThread(): void {
     if (this.#isThreadWaiting || this.#sockets === 0) return;
     this.#isThreadWaiting = true;
     this.libc.waitInThread(this.#epoll).then(this.#woken);
@@ -253,8 +250,7 @@ export class Poller {
 
   readonly #woken = (): void => {
     this.#isThreadWaiting = false;
-    const now = performance.now();
-    this.#goOnAfter(now - this.#restingSince < REST ? PASSES : 0, now);
+    this.#schedule();
   };
 }
 

@@ -15,7 +15,7 @@ import type {
   Millis,
 } from "../../../ports.ts";
 import { ALL_IPV4 } from "../any_host.ts";
-import { HANDLES_MIN, LOOK_EVERY, lookForShortage } from "../deaf_listeners.ts";
+import { HANDLES_MIN, LOOK_EVERY } from "../deaf_listeners.ts";
 import { hasHandles } from "../../disk/handles.ts";
 import { soon } from "../../loop_work.ts";
 import { secured } from "../../tls/link_stream.ts";
@@ -196,7 +196,6 @@ class Listener implements Closable {
     const { turns } = this.#options;
     for (let i = 0; i < ACCEPTS_MAX && this.#handle !== null && this.#pause === undefined; i++) {
       const next = libc.accept(this.#handle);
-      if (next === -Errno.EAGAIN && i === 0) return;
       if (next === -Errno.EAGAIN) break;
       if (typeof next === "number") {
         // Any other error is that of one connection, which is gone.
@@ -209,7 +208,6 @@ class Listener implements Closable {
       else this.#accepted(handle, next.remote);
       if (turns?.hasTime === false) break;
     }
-    lookForShortage();
   };
 
   /**
