@@ -3,8 +3,8 @@
 
 import { equals } from "@std/bytes";
 import { maxOf, type SessionId, type Zxid } from "../base/ids.ts";
-import { parentPath } from "../client/values.ts";
 import type { Stat } from "../records/data.ts";
+import { parentOf } from "../tree/paths.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import { type Change, partsOf } from "./subtree_changes.ts";
@@ -65,7 +65,7 @@ export class Aftermath {
   }
 
   #lose(path: string): void {
-    const parent = parentPath(path);
+    const parent = parentOf(path) || "/";
     if (this.#tree.get(parent) !== undefined) this.#losses.set(parent, this.lossesOf(parent) + 1);
     if (this.#tree.get(path) !== undefined) this.#losses.set(path, 0);
   }

@@ -111,7 +111,7 @@ async function readAll(reader: Reader): Promise<void> {
 
 /**
  * Returns the paths that have changed meanwhile. A znode that was created after `since` is not the
- * listed one, and counts as absent. Else a lock that is taken again and again would never be settled.
+ * listed one, and counts as absent. Otherwise a lock that is taken all the time would stay open.
  */
 async function compareOnce(
   reader: Reader,

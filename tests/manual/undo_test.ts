@@ -59,11 +59,14 @@ it("an accident is found and undone as the page shows", () =>
     await zk.set(`${TOP}/config`, "rate=1");
     await shows(4, "with other data");
 
-    // After a real run with --to, one with --before brings the rest.
+    // After a real run with --to, one with --before brings the rest. The backup has not seen this
+    // second accident, so that needs --confirm.
     const doomed = [...items, `${TOP}/queue`, `${TOP}/config`, TOP];
     await zk.transaction(doomed.map((path) => part.delete(path)));
-    for (const [option, code] of [["--to", 4], ["--before", 0]]) {
-      assert.equal((await restore(option, zxid)).code, code, option);
+    for (
+      const [option, code, ...more] of [["--to", 4], ["--before", 4], ["--before", 0, "--confirm"]]
+    ) {
+      assert.equal((await restore(option, zxid, ...more)).code, code, option);
     }
     await zk.sync();
     assert.equal((await zk.children(`${TOP}/queue`)).length, items.length);

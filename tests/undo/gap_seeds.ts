@@ -62,6 +62,7 @@ function ensemble(random: Seeded) {
     txns,
     filled,
     isLoop: style === "a session each",
+    deletions,
     first: deletions[0],
     last: deletions.at(-1),
   };
@@ -92,12 +93,16 @@ export function save(folder: string, txns, [from, to]: number[], random: Seeded)
 /** What was wrong. The server has no /app, and is not changed. */
 export async function undoWithGaps(seed: number, server: string): Promise<string[]> {
   const random = new Seeded(seed);
-  const { txns, filled, isLoop, first, last } = ensemble(random);
+  const { txns, filled, isLoop, deletions, first, last } = ensemble(random);
   const cuts = Array.from(
     { length: 2 * (1 + random.below(3)) },
     () => filled + 3 + random.below(txns.length - filled - 3),
   );
   const edges = [0, ...cuts.sort((a, b) => a - b), txns.length];
+  const isSaved = (at) => edges.findLastIndex((edge) => edge <= at) % 2 === 0;
+  const times = deletions.filter(isSaved).map((at) => timeOf(txns[at]));
+  // If a gap makes a pause longer than a minute, the logs show two runs.
+  const seemsTwo = times.some((time, at) => time - times[at - 1] > 60_000);
   const isBackup = random.below(2) === 0;
   const dir = fs.mkdtempSync(join(tmpdir(), "zkpeer-gaps-"));
   const run = async (line: string) => {
@@ -127,7 +132,7 @@ export async function undoWithGaps(seed: number, server: string): Promise<string
       const zxids = logged.length > 0 ? [logged[0], random.pick(logged), logged.at(-1)] : [];
       if (from > 0) zxids.push(zxidOf(txns[from]) - 1n);
       // A gap allows a doubt, and so do a deletion of the same day and a loop of sessions.
-      const mayDoubt = (zxid) => from > 0 || zxid < zxidOf(txns[filled + 2]) || isLoop;
+      const mayDoubt = (zxid) => from > 0 || zxid < zxidOf(txns[filled + 2]) || isLoop || seemsTwo;
       for (const zxid of zxids) states.set(`${folder} --to ${hex(zxid)}`, mayDoubt(zxid));
     }
     for (const [state, mayDoubt] of states) await undo(state, mayDoubt);
