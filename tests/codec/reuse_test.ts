@@ -29,6 +29,21 @@ it("bytes in blocks never change, and keep no more than a block or their own len
   }
 });
 
+it("long strings share the memory in which they are written, also with short ones between", () => {
+  const blocks = new Blocks(1024);
+  const memoryFor = (length) => {
+    const out = blocks.begin();
+    out.raw(new Uint8Array(length));
+    assert.equal(blocks.end().length, length);
+    return out.bytes;
+  };
+  const first = memoryFor(3000);
+  blocks.begin().int(1); // a writer that throws leaves this behind
+  for (const length of [3000, 10, 10, 2000]) assert.equal(memoryFor(length), first);
+  for (let count = 0; count < 64; count++) memoryFor(10);
+  assert.equal(memoryFor(10).length, 1024);
+});
+
 it("a short text does not depend on the texts before it", () => {
   for (const text of ["\0\0", "ab", "ab", "é", "é", "ab", "aa", "ba", "\0\0", ""]) {
     const bytes = new TextEncoder().encode(text);
