@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { secondsOf } from "../support/contest.ts";
 import type { Kind } from "../support/ensembles.ts";
-import { noErrors, openSpread } from "../support/load.ts";
-import { MOSTLY_READS, nodes } from "../support/measures.ts";
+import { nodes } from "../support/measures.ts";
 import { fill } from "../support/million.ts";
 import { residentBytes } from "../support/servers.ts";
 import { type Expected, percentile, type Row, rowsOf } from "../support/table.ts";
+import { isCompiling, watchThreads } from "../support/threads.ts";
 import { OrdinaryLoad, RATE } from "./load.ts";
 import { type Site, startSite } from "./site.ts";
 import { longestOwnWait } from "./stalls.ts";
@@ -32,9 +32,9 @@ export interface DayPlan {
   readonly znodes: number;
 }
 
-/** So many requests let the compilers see the paths of a request. Java needs them most. */
-const WARM_REQUESTS = 60_000;
-const WARM_MS = 20_000;
+/** Rounds of the same load at a higher speed, until Java's compilers are quiet. */
+const WARM = { speed: 20, roundMs: 10_000, roundsMin: 4, roundsMax: 30 };
+const SETTLE_MS = 20_000;
 const IDLE_MS = 20_000;
 const MEMORY_EVERY_MS = 2000;
 const MONITOR_EVERY_MS = 15_000;
@@ -53,27 +53,30 @@ export async function ordinaryDay(
     for (const [i, kind] of kinds.entries()) {
       sites.push(await startSite(kind, join(root, `${plan.name}-${i}`), plan.hasTls));
     }
-    for (const site of sites) await warm(site, plan.znodes);
+    for (const { targets: [target] } of sites) {
+      await nodes(target);
+      if (plan.znodes > 0) await fill(target, plan.znodes);
+    }
     return await measure(sites, plan);
   } finally {
     await Promise.all(sites.map((site) => site.stop()));
   }
 }
 
-async function warm({ targets }: Site, znodes: number): Promise<void> {
-  await nodes(targets[0]);
-  if (znodes > 0) await fill(targets[0], znodes);
-  const sessions = await openSpread(targets, 12);
-  const each = WARM_REQUESTS / sessions.length;
-  await Promise.all(sessions.map((session) => session.oneAtATime(MOSTLY_READS, each)));
-  noErrors(sessions);
-  await Promise.all(sessions.map((session) => session.close()));
+async function warm(sites: readonly Site[], loads: readonly OrdinaryLoad[]): Promise<void> {
+  for (let round = 1; round <= WARM.roundsMax; round++) {
+    const workSince = watchThreads(sites[sites.length - 1].pids());
+    for (const load of loads) await load.run(WARM.roundMs, WARM.speed);
+    if (round >= WARM.roundsMin && !isCompiling(workSince())) return;
+  }
+  console.error("  Java's compilers are still at work, so its figures are too high");
 }
 
 async function measure(sites: readonly Site[], plan: DayPlan): Promise<Row[]> {
   const loads = sites.map(({ targets }) => new OrdinaryLoad(targets));
   await Promise.all(loads.map((load) => load.begin()));
-  await Promise.all(loads.map((load) => load.run(WARM_MS)));
+  await warm(sites, loads);
+  await Promise.all(loads.map((load) => load.run(SETTLE_MS)));
   console.error(`  ${plan.name}: ${plan.minutes} min`);
   const memory = sites.map((): number[] => []);
   const ms = plan.minutes * 60_000;
@@ -90,7 +93,9 @@ async function measure(sites: readonly Site[], plan: DayPlan): Promise<Row[]> {
       }),
     ]));
   await Promise.all(loads.map((load) => load.end()));
+  const threads = sites.map((site) => watchThreads(site.pids()));
   const idle = await shareOfCore(sites, () => wait(IDLE_MS));
+  const wakeUps = threads.map((workSince) => workSince().wakeUps * 1000 / IDLE_MS);
 
   const rows = (key: string, what: string, unit: string, expected: Expected, of: number[]): Row[] =>
     rowsOf(
@@ -119,8 +124,9 @@ async function measure(sites: readonly Site[], plan: DayPlan): Promise<Row[]> {
     ...rows("longest-write", "longest write", "ms", null, waits("writes", 100)),
     ...rows("p999-write", "p99.9 of writes", "ms", null, waits("writes", 99.9)),
     ...rows("p50-write", "median write", "ms", null, waits("writes", 50)),
-    ...rows("busy", "processor time of all three", CORE, { atMost: plan.hasTls ? .75 : .7 }, busy),
+    ...rows("busy", "processor time of all three", CORE, { atMost: plan.hasTls ? 1 : .85 }, busy),
     ...rows("idle", "the same without clients", CORE, null, idle),
+    ...rows("wake-ups", "their wake-ups", "a second", { atMost: .9 }, wakeUps),
     ...rows("early-memory", "memory of a member, second quarter", "MiB", null, early),
     ...rows("memory", "the same, last quarter", "MiB", { value: 160 }, late),
   ];

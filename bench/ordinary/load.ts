@@ -42,16 +42,19 @@ export class OrdinaryLoad {
     while (this.#opened < SESSIONS) await Promise.all(times(10, () => this.#open()));
   }
 
-  /** Sends the load for so long. {@link reads} and {@link writes} then have only its waits. */
-  async run(ms: number): Promise<void> {
+  /**
+   * Sends the load for so long, `speed` times as fast as usual. {@link reads} and {@link writes} then
+   * have only its waits.
+   */
+  async run(ms: number, speed = 1): Promise<void> {
     [this.reads, this.writes] = times(2, () => ({ ms: [], sentAt: [] }));
     const begun = performance.now();
     let [requestAt, sessionAt] = [0, 0];
     for (let now = 0; now < ms && this.#failure === null; now = performance.now() - begun) {
-      for (; requestAt <= now; requestAt += randomGapMs()) {
+      for (; requestAt <= now; requestAt += randomGapMs() / speed) {
         this.#withSession((session) => this.#request(session));
       }
-      for (; sessionAt <= now; sessionAt += NEW_SESSION_EVERY_MS) {
+      for (; sessionAt <= now; sessionAt += NEW_SESSION_EVERY_MS / speed) {
         this.#withSession((session) => this.#close(session).then(() => this.#open()));
       }
       await wait(requestAt - now);

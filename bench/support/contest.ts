@@ -6,6 +6,7 @@ import type { Target } from "./load.ts";
 import type { Measure, Scene } from "./measures.ts";
 import { type Contender, processorSeconds, type Running } from "./servers.ts";
 import { type Row, rowsOf, type Tuning } from "./table.ts";
+import { isCompiling, watchThreads } from "./threads.ts";
 
 /** One server or one ensemble. */
 export interface Side {
@@ -23,7 +24,7 @@ export function sideOf({ label, isServer, tuning }: Contender, { server, target 
 export interface Rounds {
   /** These come first and are not counted: they warm up the compilers. */
   readonly warm: number;
-  /** The warm-up also lasts until the last side has worked this long. */
+  /** It also lasts until the last side has worked this long, or thrice that while it compiles. */
   readonly warmMs?: number;
   readonly counted: number;
 }
@@ -64,9 +65,10 @@ export async function inTurn<S extends Side, T>(
   const scenes: Scene<T>[] = [];
   for (const side of sides) scenes.push(await prepare(side));
   const results: Results<T> = { figures: sides.map(() => []), seconds: sides.map(() => 0) };
-  let workedMs = 0;
+  let [workedMs, compiles, isWarm] = [0, true, false];
   for (let round = 0; results.figures[0].length < counted; round++) {
-    const isWarm = round >= warm && workedMs >= warmMs;
+    isWarm ||= round >= warm && workedMs >= (compiles ? 3 : 1) * warmMs;
+    const workOfLast = watchThreads(sides[sides.length - 1].pids());
     for (const [i, scene] of scenes.entries()) {
       await scene.ready?.();
       const before = scene.ready === undefined ? secondsOf(sides[i]) : await whenQuiet(sides[i]);
@@ -78,6 +80,7 @@ export async function inTurn<S extends Side, T>(
       results.figures[i].push(figure);
       results.seconds[i] += used;
     }
+    compiles = isCompiling(workOfLast());
   }
   for (const scene of scenes) await scene.end();
   return results;

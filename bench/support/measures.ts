@@ -289,6 +289,18 @@ export const MEASURES: readonly Measure[] = [
     }),
   },
   {
+    name: "set-100k",
+    title: "setData of 100 kB, pipelined (8 connections)",
+    unit: "/s",
+    expected: { atLeast: 1 },
+    rounds: 15,
+    prepare: flood({
+      connections: 8,
+      requests: 800,
+      bursts: bursts(1, 2, () => setAsk(LARGE_PATH, LARGE)),
+    }),
+  },
+  {
     name: "set-pipelined",
     title: "setData, pipelined (8 connections)",
     unit: "/s",
