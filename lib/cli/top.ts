@@ -16,6 +16,7 @@ import {
 } from "../usage/ensemble.ts";
 import { SECONDS_KEPT } from "../usage/report.ts";
 import type { Frame } from "../usage/screen.ts";
+import { OLD_SECONDS } from "../usage/state/members.ts";
 import { command } from "./frame/command.ts";
 import type { CliIo } from "./frame/io.ts";
 import { timeUpTo, whole } from "./frame/kinds.ts";
@@ -25,6 +26,8 @@ import { ENSEMBLE_OPTIONS, ENSEMBLE_WORD, ensembleOf } from "./frame/target.ts";
 const REFRESH_MS: Millis = 1000;
 /** While all members answer, they are looked for again after this time. */
 const LOOK_MS: Millis = 15_000;
+/** For so many seconds, a single report waits for a new survey of the tree. */
+const SURVEY_WAITS = 3;
 
 export const top = command({
   name: "top",
@@ -65,7 +68,16 @@ export const top = command({
     };
     const hasScreen = io.isTerminal.stdout && io.env.TERM !== "dumb";
     if (hasScreen && !options.once && !options.json) return await show(read, io);
-    const usage = await read();
+    let usage = await read();
+    // A member surveys a large tree seldom until somebody asks.
+    for (
+      let left = SURVEY_WAITS;
+      left > 0 && (usage.state?.ageSeconds ?? 0) >= OLD_SECONDS;
+      left--
+    ) {
+      await wait(1000);
+      usage = await read();
+    }
     const text = options.json ? readableJson(usage, 2) : linesOf(usage, options.rows).join("\n");
     io.stdout.write(`${text}\n`);
     return exitCodeOf(usage);

@@ -14,7 +14,9 @@ export const loopWork = {
   /** Things whose events come through the runtime: calls on files, look-ups, and its own sockets. */
   awaited: 0,
   /** The poller replaces this. */
-  queue: (task: () => void): void => void setImmediate(task),
+  queue: (task: () => void): void => void setImmediate(() => (task(), loopWork.afterWork())),
+  /** For upkeep that only work makes necessary. Called after tasks, alarms and received bytes. */
+  afterWork: (): void => {},
 };
 
 /** Runs `task` after all events that are ready now. */
@@ -55,6 +57,7 @@ function fired(): void {
   timerAt = NaN;
   try {
     ringAlarms(performance.now());
+    loopWork.afterWork();
   } finally {
     needTimer(isTimerNeeded);
   }

@@ -25,6 +25,8 @@ const LIVE = { periodMs: 5000, periods: SECONDS_KEPT / 5 + 1, rowsMax: 2000 };
 /** For so long a request stays in the account. */
 export const REMEMBERED_MS: Millis = LIVE.periodMs * LIVE.periods;
 const SAMPLING_INTERVAL: Millis = 200;
+/** One by one, each use would find the tables gone from the processor's caches. */
+const BATCH = 128;
 /** Bytes of a request besides its body: xid and op. */
 const HEADER_SIZE = 8;
 const LENGTH_SIZE = 4;
@@ -55,6 +57,8 @@ export class Accounting {
   /** Added to the monotonic time, so that the periods of all members begin together. */
   readonly #offset: Millis;
   #nextCensus: Millis = 0;
+  /** Not in the account yet. */
+  readonly #batch: { use: Use; parts: readonly UsePart[]; at: Millis; times: number }[] = [];
 
   constructor(state: AccountingDeps) {
     this.#state = state;
@@ -81,7 +85,7 @@ export class Accounting {
     const { bytes, end } = this.#state.input;
     const ms = cost < COSTLY ? waited : waited + this.#state.sinceClock();
     const use = this.#useOf(conn, op, this.#input.reset(bytes, start, end), err, size, ms);
-    if (times > 0) this.#account?.add(use, this.#now, times);
+    if (times > 0) this.#add(use, times);
     this.#slow.answered(conn, use, waited, cost >= COSTLY);
   }
 
@@ -98,7 +102,7 @@ export class Accounting {
     const node = op === OpCode.create || op === OpCode.create2 ? applied?.node ?? null : null;
     const isPersistent = node !== null && this.#state.tree.kindOf(node) === "persistent";
     const counted = isPersistent ? { ...use, createsPersistent: true } : use;
-    if (times > 0) this.#account?.addParts(counted, parts, this.#now, times);
+    if (times > 0) this.#add(counted, times, parts);
     const shown = parts.length === 0 ? use : { ...use, path: shortPath(parts[0].path) };
     this.#slow.answered(conn, shown, waited, false);
   }
@@ -109,7 +113,7 @@ export class Accounting {
     if (times === 0) return;
     const client = this.nameOf(conn);
     const use = { client, op, path, err, requestBytes: 0, replyBytes, ms: 0, setsWatch: false };
-    this.#account?.add(use, this.#now, times);
+    this.#add(use, times);
   }
 
   /**
@@ -129,7 +133,7 @@ export class Accounting {
     const path = hasPath ? pathIn(this.#input.reset(body)) : "";
     const use = { client: this.nameOf(conn), op, path, err: ErrorCode.CONNECTIONLOSS };
     const sizes = { requestBytes, replyBytes: 0, wholeBytes: length };
-    this.#account?.add({ ...use, ...sizes, ms: 0, setsWatch: false }, this.#now);
+    this.#add({ ...use, ...sizes, ms: 0, setsWatch: false }, 1);
     return { ...isKnown && { op: opName(op) }, ...path !== "" && { path } };
   }
 
@@ -144,6 +148,18 @@ export class Accounting {
     return this.#account?.report(this.#now, lastMs) ?? null;
   }
 
+  /** The parts of a multi may be many, so they do not wait. */
+  #add(use: Use, times: number, parts: readonly UsePart[] = []): void {
+    const count = this.#batch.push({ use, parts, at: this.#now, times });
+    if (count === BATCH || parts.length > 0) this.#addBatch();
+  }
+
+  #addBatch(): void {
+    for (const { use, parts, at, times } of this.#batch.splice(0)) {
+      this.#account?.addParts(use, parts, at, times);
+    }
+  }
+
   get #now(): Millis {
     return this.#state.mono + this.#offset;
   }
@@ -155,6 +171,7 @@ export class Accounting {
   #census(): void {
     const { bySession, tree, mono } = this.#state;
     this.#nextCensus = mono + CENSUS_EVERY;
+    this.#addBatch();
     if (this.#account === null) return;
     const byClient = new Map<string, Held>();
     for (const conn of bySession.values()) {

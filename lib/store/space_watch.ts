@@ -11,6 +11,8 @@ import { type Ask, askNow, Question } from "./asking.ts";
 import type { DataDirs } from "./data_dirs.ts";
 
 const EVERY: Millis = 1000;
+/** While we write nothing, a look waits this long, unless others could fill the disk sooner. */
+const IDLE = { ms: 10_000, bytesPerMs: 1 << 20 };
 /** Clients and probes wait for the end of a shortage. */
 const EVERY_WHILE_LOW: Millis = 250;
 /** Writes are accepted again when the free space is this many times the reserve. */
@@ -37,6 +39,8 @@ export class SpaceWatch {
   #obstacle: DiskObstacle | null = null;
   #isLow = false;
   #next: Millis = 0;
+  /** By how much the next look is put off until we write. */
+  #idleMs: Millis = 0;
 
   constructor(disk: Disk, reserve: number, ask: Ask = askNow(disk)) {
     this.#disk = disk;
@@ -54,17 +58,24 @@ export class SpaceWatch {
   }
 
   get deadline(): Millis {
-    return this.#next;
+    return this.#next + this.#idleMs;
+  }
+
+  wrote(): void {
+    this.#idleMs = 0;
   }
 
   /** Checks the space when it is time, and calls `changed` when the result has changed. */
   tick(now: Millis, dirs: DataDirs, changed: (isLow: boolean, free: number) => void): void {
-    if (now < this.#next) return;
+    if (now < this.deadline) return;
+    this.#idleMs = 0;
     this.#next = now + (this.#isLow ? EVERY_WHILE_LOW : EVERY);
     // While the folder of the snapshots hangs, the log goes on, and may fill its own disk.
     const isHeldUp = this.#freeQuestion.isOpen && dirs.snapshots !== dirs.logs;
     (isHeldUp ? this.#logsQuestion : this.#freeQuestion).renew(dirs, () => {
       const free = this.#least;
+      const safeMs = Math.min(IDLE.ms, (free - this.relief) / IDLE.bytesPerMs);
+      this.#idleMs = Number.isFinite(free) ? Math.max(0, safeMs - EVERY) : 0;
       const isLow = this.#isLow ? free < this.relief : free < this.reserve;
       if (isLow === this.#isLow) return;
       this.#isLow = isLow;

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { setTimeout as wait } from "node:timers/promises";
 import { UsageReader } from "../../lib/remote/usage.ts";
 import { exchange } from "../../lib/remote/words.ts";
 import { hostRemote } from "../../lib/wiring/connect.ts";
@@ -295,4 +296,22 @@ describe("top of a zkpeer whose AdminServer gives no account", () => {
       assert.equal(source, "connections");
     });
   }
+});
+
+it("a single report of a large tree waits for a new survey, in place of an old one", async () => {
+  const [port] = await freePorts(1);
+  const settings = [...ADMIN.with(1, `admin.serverPort=${port}`), "forceSync=no"];
+  await using server = await startServer({ settings });
+  await using zk = connect(server.connectString);
+  const fill = async (top, count) => {
+    await zk.create(top);
+    await Promise.all(Array.from({ length: count }, (_, at) => zk.create(`${top}/${at}`)));
+  };
+  await fill("/old", 120_000);
+  await wait(2500); // for a survey of that size, after which the next is not due for long
+  await fill("/new", 2000);
+  await wait(6000);
+  const { out } = await runHere(["top", server.connectString, "--admin-port", `${port}`, "--json"]);
+  const { ageSeconds, subtrees } = JSON.parse(out).state;
+  assert.ok(ageSeconds < 5 && subtrees.some(({ path }) => path === "/new"), out.slice(-2000));
 });

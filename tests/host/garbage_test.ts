@@ -63,3 +63,17 @@ describe("the watch of garbage", () => {
     assert.deepEqual(seen, [0, 0.1, 0.9, "a turn", 0.2]);
   });
 });
+
+it("looks follow the work, and are the closer the less memory is spare", () => {
+  const gapsAt = (resident) => {
+    const times = [];
+    let now = 0;
+    const use = () => (times.push(now), { resident, heapUsed: 0, heapTotal: 0, external: 0 });
+    const watch = new GarbageWatch({ use, collect: assert.fail });
+    for (; times.length < 2; now++) watch.worked(now);
+    return times[1] - times[0];
+  };
+  const alarming = memoryLimit() * 2 / 3;
+  assert.equal(gapsAt(alarming), 50);
+  assert.equal(gapsAt(Math.ceil(alarming) - 400 * MIB), 200);
+});

@@ -112,6 +112,23 @@ describe("the space watch", () => {
     assert.deepEqual(heard, [true, false]);
   });
 
+  it("looks seldom only while nothing is written and the disk cannot fill up in between", () => {
+    for (
+      const [gib, writes, nextMs] of [[100, false, 10_000], [100, true, 1000], [4, false, 4096], [
+        0.5,
+        false,
+        1000,
+      ]]
+    ) {
+      const disk = new MemoryDisk();
+      disk.freeBytes = gib * 2 ** 30 + 1250;
+      const watch = new SpaceWatch(disk, 1000);
+      watch.tick(0, dirs, assert.fail);
+      if (writes) watch.wrote();
+      assert.equal(watch.deadline, nextMs);
+    }
+  });
+
   it("notices a low disk of the log while the folder of the snapshots hangs", () => {
     const disk = new MemoryDisk();
     const asked = [];

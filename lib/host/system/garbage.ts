@@ -5,17 +5,21 @@
 // not. So we force one only near the limit.
 
 import process from "node:process";
-import { setInterval, setTimeout } from "node:timers";
+import { setTimeout } from "node:timers";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Steps } from "../../base/steps.ts";
 import type { Millis } from "../../ports.ts";
+import { loopWork } from "../loop_work.ts";
 import { collectQuickly, releaseMemory } from "./engine.ts";
-import { memoryLimit, memorySource } from "./memory_limit.ts";
+import { memoryLimit } from "./memory_limit.ts";
 import { type MemoryUse, memoryUse } from "./process.ts";
 
 /** V8 frees the buffers of a collection on another thread. */
 const FREED_WITHIN: Millis = 20;
 const SIGNAL_WITHIN: Millis = 10;
+/** Looks are at least so far apart, and further while this rate cannot use up the spare memory. */
+const LOOKS_APART: Millis = 50;
+const BYTES_PER_MS = 2 << 20;
 
 /** With this variable, Deno gives freed buffers back to the system at each SIGUSR2. */
 const trims = (): boolean =>
@@ -44,6 +48,9 @@ export class GarbageWatch {
   readonly #process: Collected;
   /** The least that was allocated since the last collection. */
   #least = Infinity;
+  /** What the process may take before a look has anything to do. */
+  #spare = 0;
+  #due: Millis = 0;
 
   constructor(collected: Collected = THIS_PROCESS) {
     this.#process = collected;
@@ -51,7 +58,14 @@ export class GarbageWatch {
 
   start(): void {
     if (trims()) process.on("SIGUSR2", () => {}); // the signal must never end the process
-    setInterval(this.look, memorySource() === "the machine" ? 250 : 50).unref();
+    loopWork.afterWork = () => this.worked(performance.now());
+  }
+
+  /** Only work makes garbage, so the watch needs no timer. */
+  worked(now: Millis): void {
+    if (now < this.#due) return;
+    this.look();
+    this.#due = now + Math.max(LOOKS_APART, this.#spare / BYTES_PER_MS);
   }
 
   /**
@@ -75,7 +89,8 @@ export class GarbageWatch {
     this.#least = Math.min(this.#least, allocatedOf(use));
     const growth = allocatedOf(use) - this.#least;
     const left = limit - use.resident;
-    if (left > limit / 3 || growth < Math.max(limit / 24, left / 2)) return false;
+    this.#spare = left - limit / 3;
+    if (this.#spare > 0 || growth < Math.max(limit / 24, left / 2)) return false;
     const isHeapLoose = use.heapTotal - use.heapUsed > limit / 16;
     this.#process.collect(isHeapLoose);
     this.#least = allocatedOf(this.#process.use());

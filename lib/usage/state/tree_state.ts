@@ -23,7 +23,7 @@ export const WORK_PER_MS = 16_000;
 export const SLICE_WORK = 6000;
 const SLICE_PAUSE: Millis = 1;
 /** The share of the time for surveys: always, and for a while after somebody has asked. */
-const SHARE = { unasked: 0.005, asked: 0.1 };
+const SHARE = { unasked: 0.0005, asked: 0.1 };
 const ASKED_FOR: Millis = 120_000;
 
 export class TreeState {

@@ -211,6 +211,7 @@ export class Poller {
   };
 
   readonly #goOn = (): void => {
+    loopWork.afterWork();
     const now = performance.now();
     const hasWork = this.#tasks.length > 0 || this.#next < this.#count;
     const mayHold = this.#sockets > 0 && loopWork.awaited === 0;
