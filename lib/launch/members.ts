@@ -173,8 +173,9 @@ function configOf(
     java === null || compareVersions(java.version, first) >= 0;
   // The status of each member is read by four-letter words. Before 3.4.10 they needed no whitelist.
   if (since("3.4.10")) lines.push("4lw.commands.whitelist=*");
-  // All members would use the same port.
-  if (since("3.5.0")) lines.push("admin.enableServer=false");
+  // `top` needs a zkpeer's AdminServer, and learns its port. That of Java ignores access lists.
+  if (java === null) lines.push(`admin.serverAddress=${HOST}`, "admin.serverPort=0");
+  else if (since("3.5.0")) lines.push("admin.enableServer=false");
   // With the client ports in the lines, `status` finds all members from one. Java 3.4 cannot read them.
   const namesClients = !plan.settings.some((line) => line.startsWith("clientPort")) &&
     (plan.javaCount === 0 || !plan.javaVersion.startsWith("3.4"));

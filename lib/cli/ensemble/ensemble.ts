@@ -70,7 +70,8 @@ Ctrl-C ends all members. Each member is a process. The first member listens for 
 port, the second on the next port, and so on. The quorum port of a member is 1000 above its client
 port, the election port 2000 above. On a terminal, a table shows for each member its role, epoch,
 zxid, how many transactions it is behind the leader, sessions and znodes. Otherwise a line is
-printed whenever a role changes.
+printed whenever a role changes. Each zkpeer has an AdminServer on a free port of loopback, for top
+and the console.
 
 DIR/member-N contains zoo.cfg, the data and server.log. The next run with the same DIR continues
 with that data, even if a member changes between zkpeer and Java. Java servers need a Java runtime
