@@ -11,11 +11,14 @@ import type { Millis } from "../ports.ts";
 import type { Stat } from "../records/data.ts";
 import { ErrorCode } from "../txn/opcodes.ts";
 import type { Question, SearchResult, VisitorLogin, ZnodeView } from "../web/console_data.ts";
+import { type Branch, nextBatch } from "./turns.ts";
 
 const PAGE_NAMES = 200;
 const DATA_MAX = 1 << 20;
 /** A search lists at most this many znodes, and so many at once. */
 const SEARCH = { listsMax: 10_000, together: 16 };
+/** A search keeps this many children for later. Beyond that, it keeps only a few of each znode. */
+const KEPT = { max: 100_000, few: 100 };
 const RIGHTS = ["READ", "WRITE", "CREATE", "DELETE", "ADMIN"] as const;
 
 export interface Visit {
@@ -50,16 +53,15 @@ export async function readZnode(visit: Visit, { path, find, after }: Question): 
   };
 }
 
-/** Goes level by level, so that one large subtree does not hide the others. */
 export async function search(
   visit: Visit,
   { path, find }: Question,
   left: () => Millis,
 ): Promise<SearchResult> {
   const matches = containing(find);
-  const parents = [path];
+  const top: Branch = { path, open: null };
   const paths: string[] = [];
-  let [shut, listed, isCut] = [0, 0, false];
+  let [shut, listed, kept, seen] = [0, 0, 0, 1];
   const namesBelow = async (parent: string): Promise<string[]> => {
     const found = await nullOn(visit.zk.childrenWithStat(parent), ErrorCode.NONODE);
     if (found === null || found.children.length === 0) return [];
@@ -67,20 +69,23 @@ export async function search(
       ? found.children
       : [];
   };
-  while (listed < parents.length && paths.length <= PAGE_NAMES && left() > 0) {
-    const batch = parents.slice(listed, listed + SEARCH.together);
+  while (listed < SEARCH.listsMax && paths.length <= PAGE_NAMES && left() > 0) {
+    const batch = nextBatch(top, Math.min(SEARCH.together, SEARCH.listsMax - listed));
+    if (batch.length === 0) break;
     listed += batch.length;
-    await Promise.all(batch.map(async (parent) => {
-      const names = await nullOn(namesBelow(parent), ErrorCode.NOAUTH);
-      if (names === null) shut += 1;
-      for (const name of names ?? []) {
-        if (paths.length <= PAGE_NAMES && matches(name)) paths.push(childPath(parent, name));
-        if (parents.length < SEARCH.listsMax) parents.push(childPath(parent, name));
-        else isCut = true;
-      }
+    await Promise.all(batch.map(async (branch) => {
+      const found = await nullOn(namesBelow(branch.path), ErrorCode.NOAUTH);
+      if (found === null) shut += 1;
+      const names = found ?? [];
+      const pathOf = (name: string): string => childPath(branch.path, name);
+      paths.push(...names.filter(matches).slice(0, PAGE_NAMES + 1).map(pathOf));
+      const room = Math.min(SEARCH.listsMax, Math.max(KEPT.few, KEPT.max - kept));
+      branch.open = names.slice(0, room).map((name) => ({ path: pathOf(name), open: null }));
+      kept += branch.open.length;
+      seen += names.length;
     }));
   }
-  const isComplete = !isCut && listed === parents.length && paths.length <= PAGE_NAMES;
+  const isComplete = listed === seen && paths.length <= PAGE_NAMES;
   return { paths: firstPage(paths), shut, isComplete };
 }
 
