@@ -13,14 +13,10 @@ import type { EnsembleUsage, HostConnections, UsageMember } from "../usage/ensem
 import { sumOfReports, type UsagePage } from "../usage/report.ts";
 import { joinedState } from "../usage/state/members.ts";
 import { adminLogin } from "./admin_login.ts";
-import { type ConnectedSession, sessionsOf } from "./facts.ts";
 import type { Probe } from "./probe.ts";
-import { type Login, pause, type Remote } from "./remote.ts";
+import type { Login, Remote } from "./remote.ts";
+import { busiestFirst, type RatedSession, SessionRates } from "./session_rates.ts";
 import { adminOf, askAdmin, countdown } from "./words.ts";
-
-/** `cons` has counts since each connection began, so a rate needs two answers this far apart. */
-const SAMPLE_MS: Millis = 1000;
-const SAMPLE_AGE_MAX: Millis = 60_000;
 
 export interface Caller {
   readonly digest: Login | undefined;
@@ -35,23 +31,19 @@ type ServingMember = SeenMember & { readonly probe: Probe };
 
 interface Told extends UsageMember {
   readonly report: UsagePage | null;
-  readonly connections: readonly HostConnections[];
-}
-
-interface Sample {
-  readonly at: Millis;
-  readonly sessions: readonly ConnectedSession[];
+  readonly sessions: readonly RatedSession[];
 }
 
 export class UsageReader {
   readonly #remote: Remote;
   readonly #within: Millis;
-  readonly #samples = new WeakMap<Probe, Sample>();
+  readonly #rates: SessionRates;
 
   /** `within`: how long a member may take for each answer. */
   constructor(remote: Remote, within: Millis) {
     this.#remote = remote;
     this.#within = within;
+    this.#rates = new SessionRates(remote, within);
   }
 
   /** `all` and `serving` are from the same look. Never rejects. */
@@ -82,13 +74,13 @@ export class UsageReader {
       ...sumOfReports(told.flatMap(({ report }) => report ?? [])),
       state: joinedState(
         told.flatMap(({ report }) => report?.state ?? []),
-        serving.flatMap(({ probe }) => this.#samples.get(probe)?.sessions ?? []).map((
-          { id, client },
-        ) => [id, hostOf(client)] as const),
+        told.flatMap(({ sessions }) =>
+          sessions.map(({ id, client }) => [id, hostOf(client)] as const)
+        ),
       ),
-      members: told.map(({ report: _, connections: __, ...member }) => member),
+      members: told.map(({ report: _, sessions: __, ...member }) => member),
       unlistedObservers: alone === undefined ? unlistedAmong(serving, all.length) : 0,
-      connections: told.flatMap(({ connections }) => connections)
+      connections: told.flatMap(hostsOf)
         .sort((a, b) => b.requestsPerSecond - a.requestsPerSecond || b.sessions - a.sessions),
     };
   }
@@ -101,9 +93,10 @@ export class UsageReader {
       const lacksState = report.state === null ? "first look" : null;
       return { ...NOTHING, member, source: "account", lacksState, report };
     }
-    const connections = await this.#connections(probe, member);
-    if (typeof connections === "string") {
-      return { ...NOTHING, member, isJava, trouble: report ?? connections };
+    const sessions = await this.#rates.read(probe);
+    if ("why" in sessions) {
+      const trouble = report ?? `it does not tell its connections: ${sessions.why}`;
+      return { ...NOTHING, member, isJava, trouble };
     }
     const wchs = await probe.ask("wchs", this.#within);
     const count = typeof wchs === "string"
@@ -113,7 +106,7 @@ export class UsageReader {
     const why = typeof wchs === "string" ? "its answer to wchs has no count" : wchs.why;
     const trouble = report ?? (count === null ? `it does not tell its watches: ${why}` : null);
     const source = "connections";
-    return { ...NOTHING, member, source, isJava, trouble, dataWatches, connections };
+    return { ...NOTHING, member, source, isJava, trouble, dataWatches, sessions };
   }
 
   /** Or why there is none. */
@@ -161,24 +154,6 @@ export class UsageReader {
     }
     return why;
   }
-
-  async #connections(probe: Probe, member: string): Promise<HostConnections[] | string> {
-    const now = this.#remote.newClock().now().mono;
-    const kept = this.#samples.get(probe);
-    const before = kept && now - kept.at < SAMPLE_AGE_MAX ? kept : await this.#sample(probe);
-    if (typeof before === "string") return before;
-    await pause(this.#remote, Math.max(0, Math.min(SAMPLE_MS, before.at + SAMPLE_MS - now)));
-    const after = await this.#sample(probe);
-    if (typeof after === "string") return after;
-    this.#samples.set(probe, after);
-    return hostsOf(member, before, after);
-  }
-
-  async #sample(probe: Probe): Promise<Sample | string> {
-    const cons = await probe.ask("cons", this.#within);
-    if (typeof cons !== "string") return `it does not tell its connections: ${cons.why}`;
-    return { at: this.#remote.newClock().now().mono, sessions: sessionsOf(cons) };
-  }
 }
 
 const isStandalone = ({ facts }: SeenMember): boolean =>
@@ -200,29 +175,23 @@ const NOTHING = {
   dataWatches: null,
   lacksState: null,
   report: null,
-  connections: [],
+  sessions: [],
 } as const;
 
 /** Java writes an IPv6 address with or without brackets. */
 const hostOf = (client: string): string =>
   parseAddress(client)?.host ?? client.replace(/:\d+$/, "");
 
-function hostsOf(member: string, before: Sample, after: Sample): HostConnections[] {
-  const earlier = new Map(before.sessions.map(({ client, received }) => [client, received]));
-  const seconds = Math.max(1, after.at - before.at) / 1000;
-  const sessions = after.sessions.map(({ client, received, lastOp }) => ({
-    host: hostOf(client),
-    rate: Math.max(0, received - (earlier.get(client) ?? 0)) / seconds || 0,
-    lastOp,
-  })).sort((a, b) => b.rate - a.rate);
+function hostsOf({ member, sessions }: Told): HostConnections[] {
   const hosts = new Map<string, HostConnections>();
-  for (const { host, rate, lastOp } of sessions) {
+  for (const { client, requestsPerSecond, lastOp } of sessions.toSorted(busiestFirst)) {
+    const host = hostOf(client);
     const sum = hosts.get(host);
     hosts.set(host, {
       client: host,
       member,
       sessions: (sum?.sessions ?? 0) + 1,
-      requestsPerSecond: (sum?.requestsPerSecond ?? 0) + rate,
+      requestsPerSecond: (sum?.requestsPerSecond ?? 0) + requestsPerSecond,
       lastOp: sum?.lastOp ?? lastOp,
     });
   }

@@ -136,6 +136,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   [["server/slow_requests.ts", "server/long_lists.ts"], ["server/slow_requests"]],
   [["server/session_troubles.ts"], ["server/session_troubles"]],
   [["remote/usage.ts", "admin/usage_page.ts", "cli/top.ts"], ["cli/top"]],
+  [["remote/session_rates.ts"], ["remote/session_rates", "cli/top"]],
   // The causes of a member's silence
   [
     ["admin/silence.ts", "admin/unknowns.ts", "remote/tls_mismatch.ts"],
