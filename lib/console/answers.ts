@@ -6,16 +6,23 @@ import { type Status, statusOf } from "../admin/status.ts";
 import { isZkError } from "../client/errors.ts";
 import type { UsageRefusal } from "../peer/operators/admin.ts";
 import type { Millis } from "../ports.ts";
-import { sessionsOf } from "../remote/facts.ts";
 import type { Monitor } from "../remote/monitor.ts";
 import { type Remote, usesTls, withSession } from "../remote/remote.ts";
+import { busiestFirst, SessionRates } from "../remote/session_rates.ts";
 import type { Target } from "../remote/target.ts";
 import { UsageReader } from "../remote/usage.ts";
 import { ANSWER_MS, countdown } from "../remote/words.ts";
+import { readable } from "../text/safe.ts";
 import { validatePath } from "../tree/paths.ts";
 import { ErrorCode } from "../txn/opcodes.ts";
 import { gapsOf, summaryOf, tablesOf } from "../usage/ensemble.ts";
-import type { Answers, Question, SessionList, UsageView } from "../web/console_data.ts";
+import type {
+  Answers,
+  Question,
+  SessionList,
+  UsageView,
+  VisitorLogin,
+} from "../web/console_data.ts";
 import { containing, readZnode, search, type Visit } from "./tree.ts";
 
 const FRESH_MS: Millis = 700;
@@ -27,6 +34,8 @@ const USAGE_ROWS = 15;
 const USAGE_SECONDS = 10;
 /** Without any login, the members would judge the console's address. This one has no rights. */
 const ANONYMOUS = { user: "console-visitor", password: "none" };
+/** A server accepts every digest login, so nobody can tell which of the two it is. */
+const MAY_BE_WRONG = "the password is wrong, or this user lacks the right";
 
 /** A question that gets no answer, with the status of HTTP. */
 export class Declined extends Error {
@@ -45,6 +54,7 @@ export class Answerer {
   readonly #status: () => Promise<Status>;
   readonly #sessions: () => Promise<SessionList>;
   readonly #usage: UsageReader;
+  readonly #rates: SessionRates;
   #visits = 0;
 
   constructor(target: Target, monitor: Monitor, treeRefusal: string | null) {
@@ -60,6 +70,7 @@ export class Answerer {
       },
     );
     this.#usage = new UsageReader(target, ANSWER_MS);
+    this.#rates = new SessionRates(target);
     this.#sessions = shared(target, () => this.#allSessions());
   }
 
@@ -93,30 +104,36 @@ export class Answerer {
         `member ${id ?? address} has not answered${silence === "slow" ? " in time" : ""}`
       );
     const lists = await Promise.all(this.#monitor.serving.map(async (seen) => {
-      const cons = await seen.probe.ask("cons");
+      const sessions = await this.#rates.read(seen.probe);
       const member = `${seen.sid ?? seen.address}`;
-      if (typeof cons === "string") return sessionsOf(cons).map((row) => ({ ...row, member }));
-      unknown.push(`${nameOf(seen)}: ${cons.why}`);
+      if (!("why" in sessions)) return sessions.map((row) => ({ ...row, member }));
+      unknown.push(`${nameOf(seen)}: ${sessions.why}`);
       return [];
     }));
-    const rows = lists.flat().sort((a, b) => b.received - a.received);
+    // Members list their sessions in any order, and idle ones should keep their places.
+    const rows = lists.flat().sort((a, b) => busiestFirst(a, b) || (a.id < b.id ? -1 : 1));
     return { rows, count: rows.length, unknown };
   }
 
   /** The members check the visitor's login at each question. */
   async #usageFor({ login }: Question, usageRefusal?: UsageRefusal): Promise<UsageView> {
-    if (login?.scheme === "sasl") {
-      throw new Declined(403, "an AdminServer takes no SASL login; log in with digest");
-    }
-    const digest = login ?? ANONYMOUS;
+    const digest = login?.scheme === "digest" ? login : ANONYMOUS;
     const refusal = usageRefusal?.(`digest ${digest.user}:${digest.password}`);
     const { members } = await this.#status();
-    const caller = { digest, hasCertificate: false, advice: "log in above", refusal };
+    const advice = login === null ? "log in above" : "try another login";
+    const caller = { digest, hasCertificate: false, advice, refusal };
     const usage = await this.#counted(() =>
       this.#usage.read(members, this.#monitor.serving, caller, USAGE_SECONDS)
     );
     const tables = tablesOf(usage).map((one) => ({ ...one, rows: one.rows.slice(0, USAGE_ROWS) }));
-    return { summary: summaryOf(usage), gaps: gapsOf(usage), tables };
+    const gaps = gapsOf(usage);
+    if (login !== null && gaps.some((gap) => gap.endsWith(`(${advice})`))) {
+      const why = digest === login
+        ? MAY_BE_WRONG
+        : "an AdminServer takes no SASL login, so use digest";
+      gaps.unshift(readable(`${doesNotOpen(login, "the accounts")}: ${why}`));
+    }
+    return { summary: summaryOf(usage), gaps, tables };
   }
 
   async #counted<T>(read: () => Promise<T>): Promise<T> {
@@ -151,18 +168,26 @@ export class Answerer {
         withSession(remote, options, VISIT_MS, (zk) => read({ zk, login, isTls: usesTls(remote) }))
       );
     } catch (error) {
-      throw declined(error, path);
+      throw declined(error, path, login);
     }
   }
 }
 
-function declined(error: unknown, path: string): unknown {
+const doesNotOpen = ({ user }: VisitorLogin, what: string): string =>
+  `the login ${user} does not open ${what}`;
+
+function declined(error: unknown, path: string, login: VisitorLogin | null): unknown {
   if (!isZkError(error)) return error;
   switch (error.code) {
     case ErrorCode.NONODE:
       return new Declined(404, `${path} does not exist`);
     case ErrorCode.NOAUTH:
-      return new Declined(403, `${path} is protected; log in as a user who may read it`);
+      return new Declined(
+        403,
+        login === null
+          ? `${path} is protected; log in as a user who may read it`
+          : doesNotOpen(login, path) + (login.scheme === "digest" ? `: ${MAY_BE_WRONG}` : ""),
+      );
     case ErrorCode.AUTHFAILED:
       return new Declined(403, "the server refused this login");
     default:

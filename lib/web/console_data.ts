@@ -33,12 +33,14 @@ export interface Answers {
 }
 
 export interface SessionList {
-  /** The busiest ones. */
+  /** Those with the highest present rate. */
   readonly rows: readonly {
     readonly id: string;
     readonly client: string;
     readonly member: string;
     readonly timeoutMs: number;
+    readonly requestsPerSecond: number;
+    /** Since the connection began. */
     readonly received: number;
     readonly lastOp: string;
     readonly latencyMs: number;

@@ -101,11 +101,12 @@ describe("the console in a browser", { skip }, () => {
     }
     await open("/big");
     await page.shows("#children", "1 to 200 of 100,000");
-    await page.enter("#children button");
+    await page.enter("#next");
     await page.shows("#children", "201 to 400 of 100,000");
     assert.equal(await page.run("document.querySelectorAll('#children a').length"), 200);
     await page.enter("#find", "n77777");
-    await page.shows("#children", "1 to 1 of 1n77777");
+    await page.shows("#range", "1 to 1 of 1");
+    assert.equal(await page.run("document.querySelector('#names').textContent"), "n77777");
     await page.enter("#search");
     await page.shows("#children a", "/big/n77777");
   });

@@ -91,8 +91,9 @@ describe("top of a mixed ensemble", { skip: javaUnavailable() ?? false }, () => 
       await page.enter("[href='#top']");
       await page.shows("#top-gaps", "log in as an id that / names with all permissions");
       assert.equal(await page.run("document.body.textContent.includes('onerror=alert')"), false);
-      await page.type("#top-user", "ann");
-      await page.enter("#top-password", "pw");
+      await page.enter("#who");
+      await page.type("#user", "ann");
+      await page.enter("#password", "pw");
       await page.shows("#top-tables [aria-label=paths] tr:nth-of-type(2)", LARGE);
       await page.shows("#top-tables [aria-label=connections]", "member 1");
       await page.shows("#top-gaps", "member 1 runs Java");
@@ -101,7 +102,7 @@ describe("top of a mixed ensemble", { skip: javaUnavailable() ?? false }, () => 
       assert.equal(await page.run("document.images.length"), 0);
       await page.emulate(400, 800, "dark");
       await eventually(() => page.run("document.documentElement.scrollWidth <= 400"));
-      await page.enter("#top-login [type=reset]");
+      await page.enter("#login [type=reset]");
       await page.shows("#top-gaps", "only an administrator");
       assert.equal(await page.run("document.body.textContent.includes('onerror=alert')"), false);
       const troubles = ["Runtime.exceptionThrown", "Page.javascriptDialogOpening"];

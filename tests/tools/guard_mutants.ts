@@ -72,8 +72,8 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "the console lends its login for the account of usage",
     "console/answers.ts",
-    "login ?? ANONYMOUS",
-    "login ?? this.#target.digest",
+    "login : ANONYMOUS",
+    "login : this.#target.digest",
     "cli/top",
   ],
   [

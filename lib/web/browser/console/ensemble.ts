@@ -3,7 +3,8 @@
 import type { MemberStatus, Status } from "../../../admin/status.ts";
 import { sizeText } from "../../../text/amounts.ts";
 import { byId, colour, tag } from "../dom.ts";
-import { facts, update } from "./parts.ts";
+import { facts } from "./parts.ts";
+import { update } from "./update.ts";
 
 const TONES = { healthy: "good", degraded: "warn", down: "bad", unknown: "dim" };
 const SVG = "http://www.w3.org/2000/svg";
@@ -54,7 +55,12 @@ function card(member: MemberStatus): HTMLElement {
   const latency = latencyMs && `${latencyMs.average.toFixed(1)} ms`;
   return tag(
     "article",
-    { class: `member panel ${tone}`, "data-role": role, "data-tone": tone },
+    {
+      class: `member panel ${tone}`,
+      "data-key": labelOf(member),
+      "data-role": role,
+      "data-tone": tone,
+    },
     tag("h2", {}, tag("span", {}, labelOf(member)), " ", role),
     tag(
       "p",

@@ -23,12 +23,6 @@ export async function ask<K extends keyof Answers>(
   }
 }
 
-/** Leaves equal content alone, so that a selection stays and a screen reader does not repeat it. */
-export function update(parent: HTMLElement, ...children: Child[]): void {
-  const fresh = tag("div", {}, ...children);
-  if (fresh.innerHTML !== parent.innerHTML) parent.replaceChildren(...fresh.childNodes);
-}
-
 /** Names with their values; an unknown value is left out. */
 export const facts = (rows: Record<string, Child | number | null>): HTMLElement =>
   tag(

@@ -1,9 +1,11 @@
 // The table of the sessions that are connected.
 
+import { rateText } from "../../../usage/table.ts";
 import { byId, tag } from "../dom.ts";
-import { ask, count, update } from "./parts.ts";
+import { ask, count } from "./parts.ts";
+import { update } from "./update.ts";
 
-const TITLES = ["session", "client", "member", "requests", "last", "latency", "timeout"];
+const TITLES = ["session", "client", "member", "reqs/s", "requests", "last", "latency", "timeout"];
 const finder = byId<HTMLInputElement>("session-find");
 finder.oninput = showSessions;
 
@@ -13,16 +15,17 @@ export async function showSessions(): Promise<void> {
   if (find !== finder.value) return;
   const list = typeof answer === "string" ? { rows: [], count: 0, unknown: [answer] } : answer;
   const line = (cell: string, texts: string[]): HTMLElement =>
-    tag("tr", {}, ...texts.map((text) => tag(cell, {}, text)));
-  const lines = list.rows.map(({ id, client, member, received, lastOp, latencyMs, timeoutMs }) =>
+    tag("tr", { "data-key": texts[0] }, ...texts.map((text) => tag(cell, {}, text)));
+  const lines = list.rows.map((row) =>
     line("td", [
-      id,
-      client,
-      member,
-      count(received),
-      lastOp,
-      `${latencyMs} ms`,
-      `${timeoutMs / 1000} s`,
+      row.id,
+      row.client,
+      row.member,
+      rateText(row.requestsPerSecond),
+      count(row.received),
+      row.lastOp,
+      `${row.latencyMs} ms`,
+      `${row.timeoutMs / 1000} s`,
     ])
   );
   const part = lines.length < list.count ? `; these are the ${lines.length} busiest` : "";

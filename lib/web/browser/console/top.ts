@@ -1,29 +1,15 @@
-// The tables of `zkpeer top`: who does what. The login is only in memory.
+// The tables of `zkpeer top`: who does what.
 
 import { readable } from "../../../text/safe.ts";
 import { cellText, type Table } from "../../../usage/table.ts";
-import type { VisitorLogin } from "../../console_data.ts";
 import { byId, tag } from "../dom.ts";
-import { ask, update } from "./parts.ts";
+import { login } from "./login.ts";
+import { ask } from "./parts.ts";
+import { update } from "./update.ts";
 
-const field = byId<HTMLInputElement>;
-let login: VisitorLogin | null = null;
-
-byId("top-login").onsubmit = (event) => {
-  event.preventDefault();
-  login = {
-    scheme: "digest",
-    user: field("top-user").value,
-    password: field("top-password").value,
-  };
-  field("top-password").value = "";
-  showTop();
-};
-byId("top-login").onreset = () => {
-  login = null;
-  update(byId("top-tables"));
-  showTop();
-};
+export function clearTop(): void {
+  for (const id of ["top-summary", "top-gaps", "top-tables"]) update(byId(id));
+}
 
 export async function showTop(): Promise<void> {
   const asker = login;
@@ -32,7 +18,10 @@ export async function showTop(): Promise<void> {
   const { summary, gaps, tables } = typeof answer === "string"
     ? { summary: [], gaps: [readable(answer)], tables: [] }
     : answer;
-  update(byId("top-summary"), ...summary.flatMap((line) => [line, tag("br", {})]));
+  update(
+    byId("top-summary"),
+    ...summary.map((line) => tag("li", { "data-key": line.replace(/[\d.,]/g, "") }, line)),
+  );
   update(byId("top-gaps"), ...gaps.map((gap) => tag("li", {}, gap)));
   update(byId("top-tables"), ...tables.filter(({ rows }) => rows.length > 0).map(panelOf));
 }
@@ -41,7 +30,7 @@ function panelOf({ title, numbers: heads, name, note, rows }: Table): HTMLElemen
   const line = (cell: string, numbers: readonly string[], ...texts: string[]): HTMLElement =>
     tag(
       "tr",
-      {},
+      { "data-key": texts[0], "data-detail": texts[1] },
       ...numbers.map((text) => tag(cell, { class: "number" }, text)),
       ...texts.map((text) => tag(cell, {}, text)),
     );
@@ -50,7 +39,7 @@ function panelOf({ title, numbers: heads, name, note, rows }: Table): HTMLElemen
   );
   return tag(
     "div",
-    { class: "panel", tabindex: "0", role: "group", "aria-label": title },
+    { class: "panel", tabindex: "0", role: "group", "aria-label": title, "data-key": title },
     tag("table", {}, tag("caption", {}, title), line("th", heads, name, note), ...lines),
   );
 }

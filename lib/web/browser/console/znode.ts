@@ -8,11 +8,12 @@ import { ask, facts } from "./parts.ts";
 
 const INDENT_MAX = 20;
 
-export function znodeParts(znode: ZnodeView): Child[] {
+/** `wanted` is the form of the data that the user has chosen before. */
+export function znodeParts(znode: ZnodeView, wanted: string): Child[] {
   const moment = ({ zxid, time }: ZnodeView["created"]): string | null =>
     time === 0 ? null : `${new Date(time).toLocaleString("sv")}, zxid ${zxid}`;
   return [
-    ...dataParts(znode),
+    ...dataParts(znode, wanted),
     facts({
       size: sizeText(znode.dataLength),
       version: znode.version,
@@ -39,7 +40,7 @@ function ownerOf(session: string): Child {
   return shown;
 }
 
-function dataParts({ base64, dataLength }: ZnodeView): Child[] {
+function dataParts({ base64, dataLength }: ZnodeView, wanted: string): Child[] {
   if (dataLength === 0) return [tag("p", { class: "dim" }, "no data")];
   const bytes = Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
   const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
@@ -55,7 +56,8 @@ function dataParts({ base64, dataLength }: ZnodeView): Child[] {
     shown.textContent = forms[form]().replace(/[^\n\t]+/g, readable);
     for (const each of buttons) each.setAttribute("aria-pressed", `${each.textContent === form}`);
   };
-  show(/\ufffd|[^\P{Cc}\s]/u.test(text) ? "hex" : "JSON" in forms ? "JSON" : "text");
+  const usual = /\ufffd|[^\P{Cc}\s]/u.test(text) ? "hex" : "JSON" in forms ? "JSON" : "text";
+  show(wanted in forms ? wanted : usual);
   const cut = bytes.length < dataLength ? `only the first ${sizeText(bytes.length)}` : "";
   return [tag("div", { class: "row" }, ...buttons, cut), shown];
 }
