@@ -16,6 +16,7 @@ import { decideChain, type RevocationCheck } from "../../tls/chain.ts";
 import type { MemberNames } from "../../tls/member_names.ts";
 import { livesOf } from "../../tls/stores.ts";
 import { type CredentialFiles, type Credentials, isDeno } from "./credentials.ts";
+import { awaited } from "../loop_work.ts";
 import { pauseReading } from "../net/reading.ts";
 import { nameOf } from "../net/reverse_names.ts";
 import type { RevocationProofs } from "./revocation_proofs.ts";
@@ -102,13 +103,13 @@ export class TlsSecurity implements SocketSecurity {
         return refuse("Blocked insecure connection attempt: no TLS on a port that wants it");
       }
       // The runtime looks after a removed listener in its next turn, and would begin to read.
-      setImmediate(() => {
+      setImmediate(awaited(() => {
         if (socket.destroyed) return void settle();
         pauseReading(socket);
         if (!settle()) return;
         this.counts.plain += 1;
         done({ socket, certificateName: null });
-      });
+      }));
     };
     this.counts.handshakes += 1;
     let alarm = setTimeout(() => {
