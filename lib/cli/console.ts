@@ -1,17 +1,18 @@
 // `zkpeer console`: serves the console of any ensemble on this machine's loopback address.
 
 import { once } from "node:events";
+import type { AddressInfo } from "node:net";
 import { addressText } from "../base/address.ts";
-import { Fault } from "../base/errors.ts";
 import { consoleSite } from "../console/site.ts";
-import { HostHttp } from "../host/net/http.ts";
-import type { Address, Closable } from "../ports.ts";
+import { httpServer } from "../host/net/http.ts";
+import { listenFault } from "../host/system_errors.ts";
 import { readable } from "../text/safe.ts";
 import { chartLibrary } from "../wiring/chart_library.ts";
 import { command, Refusal } from "./frame/command.ts";
 import { PORT } from "./frame/kinds.ts";
 import { ENSEMBLE_OPTIONS, ENSEMBLE_WORD, ensembleOf } from "./frame/target.ts";
 
+const HOST = "127.0.0.1";
 const IDLE_MS = 30_000;
 
 export const webConsole = command({
@@ -33,16 +34,16 @@ export const webConsole = command({
       charts: chartLibrary(),
       failed: (error) => io.stderr.write(`zkpeer console: ${readable(String(error))}\n`),
     });
-    let listener: Closable | undefined;
-    const bound = await new Promise<Address | Fault>((ready) => {
-      listener = new HostHttp().listen({ host: "127.0.0.1", port: options.port }, site, ready, {
-        idleMs: IDLE_MS,
-      });
+    const server = httpServer(site, IDLE_MS).listen(options.port, HOST);
+    await once(server, "listening").catch((error) => {
+      const { message } = listenFault(error, addressText({ host: HOST, port: options.port }));
+      throw new Refusal(`--port ${options.port}: ${message}`);
     });
-    if (bound instanceof Fault) throw new Refusal(`--port ${options.port}: ${bound.message}`);
-    io.stdout.write(`the console is at http://${addressText(bound)}/ until Ctrl-C\n`);
+    const { port } = server.address() as AddressInfo;
+    io.stdout.write(`the console is at http://${HOST}:${port}/ until Ctrl-C\n`);
     if (!io.signal.aborted) await once(io.signal, "abort");
-    listener?.close();
+    server.close();
+    server.closeAllConnections();
     return 0;
   },
 });

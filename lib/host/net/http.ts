@@ -3,7 +3,13 @@
 // because anybody may be able to reach this port.
 
 import { AsyncResource } from "node:async_hooks";
-import { createServer, type IncomingMessage, METHODS, type ServerResponse } from "node:http";
+import {
+  createServer,
+  type IncomingMessage,
+  METHODS,
+  type Server,
+  type ServerResponse,
+} from "node:http";
 import type { Fault } from "../../base/errors.ts";
 import type {
   Address,
@@ -12,6 +18,7 @@ import type {
   HttpExchange,
   HttpOptions,
   Link,
+  Millis,
   Network,
 } from "../../ports.ts";
 import { awaited } from "../loop_work.ts";
@@ -40,20 +47,7 @@ export class HostHttp implements Http {
     ready: (bound: Address | Fault) => void,
     options: HttpOptions,
   ): Closable {
-    // On Deno, a timer or wait that begins within a request keeps that request and its connection
-    // alive, and so does each one that follows from it. So ours begin in the listener's context.
-    const handle = AsyncResource.bind((request: IncomingMessage, response: ServerResponse) => {
-      asked(new NodeExchange(request, response, options.idleMs));
-    });
-    const server = createServer({ maxHeaderSize: HEAD_BYTES }, handle);
-    server.headersTimeout = HEAD_WITHIN;
-    server.requestTimeout = 0; // a snapshot may take long to upload; an idle connection is closed
-    server.keepAliveTimeout = options.idleMs;
-    server.setTimeout(options.idleMs);
-    server.on("clientError", (error: ParserError, socket) => {
-      if (!socket.writable) return;
-      socket.end(`HTTP/1.1 ${refusalOf(error)}\r\nConnection: close\r\n\r\n`);
-    });
+    const server = httpServer(asked, options.idleMs);
     server.emit("listening"); // begins to watch the time limits of requests
     const open = new Set<LinkStream>();
     const accepted = (link: Link): void => {
@@ -73,6 +67,25 @@ export class HostHttp implements Http {
       },
     };
   }
+}
+
+/** `zkpeer console` lets it listen by itself, because before Deno 2.7 it takes no other streams. */
+export function httpServer(asked: (exchange: HttpExchange) => void, idleMs: Millis): Server {
+  // On Deno, a timer or wait that begins within a request keeps that request and its connection
+  // alive, and so does each one that follows from it. So ours begin in the listener's context.
+  const handle = AsyncResource.bind((request: IncomingMessage, response: ServerResponse) => {
+    asked(new NodeExchange(request, response, idleMs));
+  });
+  const server = createServer({ maxHeaderSize: HEAD_BYTES }, handle);
+  server.headersTimeout = HEAD_WITHIN;
+  server.requestTimeout = 0; // a snapshot may take long to upload; an idle connection is closed
+  server.keepAliveTimeout = idleMs;
+  server.setTimeout(idleMs);
+  server.on("clientError", (error: ParserError, socket) => {
+    if (!socket.writable) return;
+    socket.end(`HTTP/1.1 ${refusalOf(error)}\r\nConnection: close\r\n\r\n`);
+  });
+  return server;
 }
 
 interface ParserError extends Error {
@@ -130,11 +143,13 @@ class NodeExchange implements HttpExchange {
         Array.isArray(value) ? value.join(", ") : value ?? "",
       ]),
     );
-    const { link } = request.socket as unknown as LinkStream;
-    this.remote = link.remote;
-    this.localHost = link.local.host;
-    this.certificateName = link.certificateName;
-    this.#ownHeaders = link.isEncrypted === true ? ONLY_SECURE : {};
+    const { link, remoteAddress, remotePort, localAddress } = request.socket as unknown as Partial<
+      LinkStream
+    >;
+    this.remote = { host: remoteAddress ?? "", port: remotePort ?? 0 };
+    this.localHost = localAddress ?? "";
+    this.certificateName = link?.certificateName;
+    this.#ownHeaders = link?.isEncrypted === true ? ONLY_SECURE : {};
     response.once("close", awaited(() => this.#gone()));
     response.on("drain", () => this.onDrained());
     response.on("error", () => this.#gone());
