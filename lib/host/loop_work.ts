@@ -8,7 +8,7 @@ import { type Alarm, Alarms } from "../base/alarms.ts";
 import type { Millis } from "../ports.ts";
 
 /** The longest timeout of the runtime's timers. With a longer one they fire at once. */
-export const LONGEST_TIMER: Millis = 0x7fffffff;
+const LONGEST_TIMER: Millis = 0x7fffffff;
 
 export const loopWork = {
   /** Things whose events come through the runtime: calls on files, look-ups, and its own sockets. */

@@ -3,7 +3,6 @@
 // receives its answer. This file dials names; sockets.ts knows only IP addresses.
 
 import { createServer, isIP } from "node:net";
-import { clearTimeout, setTimeout } from "node:timers";
 import { type AddressOrder, addressText } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import type {
@@ -15,7 +14,7 @@ import type {
   Millis,
   Network,
 } from "../../ports.ts";
-import { LONGEST_TIMER } from "../loop_work.ts";
+import { HostClock } from "../clock.ts";
 import { type Names, SYSTEM_NAMES } from "./names.ts";
 import type { SocketSecurity } from "../tls/security.ts";
 import { LINGER } from "./socket_link.ts";
@@ -64,25 +63,17 @@ export class HostNetwork implements Network {
   }
 }
 
-/**
- * Calls `done` with the reason why we cannot listen there, or null when we can. Frees the port
- * again.
- */
-export function probePort(at: Address, done: (fault: Fault | null) => void): void {
-  tryToListen(at, (error) => done(error === null ? null : listenFault(error, addressText(at))));
+/** Resolves to the system's reason why we cannot listen there, or to null. Frees the port again. */
+export function listenError({ host, port }: Address): Promise<Error | null> {
+  return new Promise((done) => {
+    const server = createServer((socket) => void socket.destroy()).on("error", done);
+    server.listen({ host: host || undefined, port }, () => void server.close(() => done(null)));
+  });
 }
 
-/** Like {@link probePort}, but resolves to the system's own error. */
-export const listenError = (at: Address): Promise<Error | null> =>
-  new Promise((done) => tryToListen(at, done));
-
-function tryToListen(at: Address, done: (error: Error | null) => void): void {
-  const server = createServer((socket) => void socket.destroy());
-  server.on("error", done);
-  server.listen(
-    { host: at.host === "" ? undefined : at.host, port: at.port },
-    () => void server.close(() => done(null)),
-  );
+/** The same with a Fault. */
+export function probePort(at: Address, done: (fault: Fault | null) => void): void {
+  listenError(at).then((error) => done(error && listenFault(error, addressText(at))));
 }
 
 /**
@@ -94,9 +85,8 @@ class Dialing implements Closable {
   readonly #deadline: Millis;
   readonly #done: (link: Link | Fault) => void;
   readonly #options: DialOptions;
-  readonly #alarm: ReturnType<typeof setTimeout>;
+  readonly #clock = new HostClock();
   #attempt: Attempt | null = null;
-  #share: ReturnType<typeof setTimeout> | null = null;
   #isOver = false;
 
   constructor(
@@ -110,9 +100,8 @@ class Dialing implements Closable {
     this.#sockets = sockets;
     this.#to = to;
     this.#done = done;
-    this.#deadline = Date.now() + within;
-    const wait = Math.min(within, LONGEST_TIMER);
-    this.#alarm = setTimeout(() => this.#finish(this.#timeout()), wait);
+    this.#deadline = performance.now() + within;
+    this.#clock.wakeAt(this.#deadline, () => this.#finish(this.#timeout()));
   }
 
   start(names: Names, order?: AddressOrder): void {
@@ -129,7 +118,7 @@ class Dialing implements Closable {
 
   close(): void {
     this.#isOver = true;
-    clearTimeout(this.#alarm);
+    this.#clock.wakeAt(null, () => {});
     this.#endAttempt();
   }
 
@@ -147,14 +136,12 @@ class Dialing implements Closable {
       if (result instanceof Fault) this.#tryNext(others, result);
       else this.#finish(result);
     }, this.#options);
-    if (others.length === 0) return;
-    const share = Math.max(1, (this.#deadline - Date.now()) / addresses.length);
-    const next = (): void => this.#tryNext(others, this.#timeout());
-    this.#share = setTimeout(next, Math.min(share, LONGEST_TIMER));
+    const now = performance.now();
+    const share = Math.max(1, (this.#deadline - now) / addresses.length);
+    this.#clock.wakeAt(now + share, () => this.#tryNext(others, this.#timeout()));
   }
 
   #endAttempt(): void {
-    if (this.#share !== null) clearTimeout(this.#share);
     this.#attempt?.close();
     this.#attempt = null;
   }
