@@ -3,7 +3,7 @@
 
 import { ErrorCode } from "../txn/opcodes.ts";
 import { isUnrun, type Outcome } from "./outcome.ts";
-import { areAlike, errorsIn, hasTimedOut, type Wrong } from "./wrong.ts";
+import { areAlike, errorsIn, hasTimedOut, isAside, type Wrong } from "./wrong.ts";
 
 /** Ends the name of a case's node at the second try. */
 export const AGAIN = "-again";
@@ -31,9 +31,10 @@ export class Retries {
       this.#unrun = second;
       return first;
     }
+    const [before, now] = [first, second].map(({ wrong }) => wrong.filter((one) => !isAside(one)));
     const isOther = second.end === "failed" &&
-      !areAlike([second.wrong[0]], [first.wrong[0]], (value) => value.replaceAll(AGAIN, ""));
-    const more: Wrong[] = isOther ? [{ kind: "first try", inner: first.wrong[0] }] : [];
+      !areAlike([now[0]], [before[0]], (value) => value.replaceAll(AGAIN, ""));
+    const more: Wrong[] = isOther ? [{ kind: "first try", inner: before[0] }] : [];
     return { ...second, wrong: [...second.wrong, ...more], isSecondTry: true };
   }
 }

@@ -13,7 +13,7 @@ import { type ExpectFile, knownIn, type Mode, readExpect, rewritten, testedOf } 
 import { likeText } from "./like.ts";
 import { isJudged, isTested, isUnrun, type Outcome } from "./outcome.ts";
 import { pageOf } from "./page.ts";
-import { jsonLine, junitReport, textReport } from "./report.ts";
+import { jsonLine, junitReport, textReport, untestedText } from "./report.ts";
 import type { CaseResult, ConformResults, JudgeOptions } from "./results.ts";
 import { testedLines } from "./tested.ts";
 import { counts, hasPassed, PLAIN_RULES, type Rules, verdictOf } from "./verdict.ts";
@@ -104,6 +104,7 @@ export async function judge<C extends CaseFacts>(
         textReport(outcomes, groups, release, palette, undefined, rules);
       const opening = changes.map((line, at) => `${at === 0 ? palette.bold(line) : line}\n`);
       return opening.join("") + (read === null ? "" : "\n") + report +
+        (suite.mode === "client" ? untestedText(outcomes) : "") +
         (reference === null ? "" : likeText(outcomes, reference, palette)) +
         (isServer ? applicationsText(outcomes, palette) : "");
     },

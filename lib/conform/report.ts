@@ -14,7 +14,7 @@ import type { CaseFacts, GroupOf, Level } from "./case.ts";
 import { type Cause, causesOf, NOT_YET } from "./causes.ts";
 import type { Said } from "./conversation.ts";
 import { nameOf, read, type Shown } from "./message.ts";
-import { isJudged, isUnrun, type Outcome, resultOf } from "./outcome.ts";
+import { isJudged, isTested, isUnrun, type Outcome, resultOf } from "./outcome.ts";
 import { sentencesOf } from "./sentences.ts";
 import { transcriptOf } from "./transcript.ts";
 import { isDropped, PLAIN_RULES, type Rules, type Verdict, verdictOf } from "./verdict.ts";
@@ -24,10 +24,10 @@ type Group = GroupOf<CaseFacts>;
 
 /** How many bytes of a message a report shows. */
 const BYTES_MAX = 256;
-/** How many ids stand beside a cause, how many sentences below a case, how many parts of a multi. */
-const [IDS_MAX, SENTENCES_MAX, PARTS_MAX] = [6, 8, 12];
-/** How many characters of a part a report shows. */
-const PART_MAX = 200;
+/** How many ids stand beside a cause, how many sentences below a case, how many items of a list. */
+const [IDS_MAX, SENTENCES_MAX, ITEMS_MAX] = [6, 8, 12];
+/** How many characters of an item a report shows. */
+const ITEM_MAX = 200;
 
 /** `docs/protocol/client.md, section 3.7`. */
 export const reference = (one: CaseFacts): string =>
@@ -85,6 +85,11 @@ export function textReport(
     `${detailsText(causes, palette)}\n` +
     `compared with Java ${release}: ${total}\n${more.join("")}`;
 }
+
+/** The rules that the tested program has left untested, because it cannot do what they need. */
+export const untestedText = (outcomes: readonly Outcome[]): string =>
+  outcomes.filter((outcome) => !isTested(outcome))
+    .map(({ case: { id, level, title } }) => `untested: ${id} (${level}): ${title}\n`).join("");
 
 /** The first ids of a list. */
 export const idList = (ids: readonly string[]): string =>
@@ -179,9 +184,11 @@ function line(entry: Said, palette: Palette): string {
     case "sent":
     case "came": {
       const name = message === null ? "" : nameOf(message);
-      const parts = message === null ? [] : longPartsOf(message);
-      if (parts.length > 0) {
-        return `${on} ${what}  ${name} with ${parts.length} parts\n${partsText(parts)}`;
+      const lists = message === null ? [] : longListsOf(message);
+      if (lists.length > 0) {
+        const counts = lists.map(([field, items]) => `${items.length} ${field}`).join(", ");
+        const items = lists.map((list) => listText(...list)).join("");
+        return `${on} ${what}  ${name} with ${counts}\n${items}`;
       }
       const fields = message === null ? "\n" : fieldsText(cut(message), palette).trimStart();
       return `${on} ${what}  ${name} ${fields === "" ? "\n" : fields}`;
@@ -197,26 +204,29 @@ function line(entry: Said, palette: Palette): string {
   }
 }
 
-/** The parts of a multi or its reply that is too long to be shown whole; else none. */
-function longPartsOf(message: Shown): readonly Json[] {
+/** The lists of a message that is too long to be shown whole, such as parts or watched paths. */
+function longListsOf(message: Shown): (readonly [field: string, items: readonly Json[]])[] {
   if (message.bytes.length <= BYTES_MAX) return [];
-  const { parts } = read(message).fields;
-  return Array.isArray(parts) ? parts : [];
+  const lists = Object.entries(read(message).fields).flatMap(([field, items]) =>
+    Array.isArray(items) && items.length > 0 ? [[field, items] as const] : []
+  );
+  return lists.filter(([field, [first]]) => field === "parts" || typeof first === "string");
 }
 
-/** A line for each of the first parts, and for the part that made the multi fail. */
-function partsText(parts: readonly Json[]): string {
-  const lines = parts.flatMap((part, i) => {
-    const { header, ...fields } = isJsonObject(part) ? part : { header: null };
+/** A line for each of the first items, and for the part that made a multi fail. */
+function listText(field: string, items: readonly Json[]): string {
+  const lines = items.flatMap((item, i) => {
+    const { header, ...fields } = isJsonObject(item) ? item : { header: null };
     const { type, err } = isJsonObject(header) ? header : { type: null, err: null };
     const hasFailed = type === OpCode.error && err !== 0 && err !== ErrorCode.RUNTIMEINCONSISTENCY;
-    if (i >= PARTS_MAX && !hasFailed) return [];
-    const text = JSON.stringify(fields);
-    const shown = text.length > PART_MAX ? `${text.slice(0, PART_MAX)}…` : text;
-    return [`    parts[${i}] ${opName(Number(type))} ${readable(shown)}\n`];
-  }).slice(0, 2 * PARTS_MAX);
-  const left = parts.length - lines.length;
-  return lines.join("") + (left === 0 ? "" : `    … ${left} more parts\n`);
+    if (i >= ITEMS_MAX && !hasFailed) return [];
+    const text = JSON.stringify(type === null ? item : fields);
+    const shown = text.length > ITEM_MAX ? `${text.slice(0, ITEM_MAX)}…` : text;
+    const op = type === null ? "" : `${opName(Number(type))} `;
+    return [`    ${field}[${i}] ${op}${readable(shown)}\n`];
+  }).slice(0, 2 * ITEMS_MAX);
+  const left = items.length - lines.length;
+  return lines.join("") + (left === 0 ? "" : `    … ${left} more ${field}\n`);
 }
 
 const bytesText = (message: Shown | null, palette: Palette): string =>

@@ -113,6 +113,7 @@ export function sentenceOf(wrong: Wrong, isShort = false): string {
       return `not judged, because the server lacks ${wrong.operation}`;
     case "needs":
       return `they need ${wrong.options.join(" and ")}`;
+    case "harm":
     case "reason":
       return wrong.text;
     case "rule":

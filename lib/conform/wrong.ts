@@ -55,6 +55,8 @@ type OfAnswer =
 
 /** About the program of a client library. */
 type OfClient =
+  /** What the failure does to the library's users. It stands before what the kit has seen. */
+  | { readonly kind: "harm"; readonly text: string }
   | {
     readonly kind: "program's answer";
     readonly command: string;
@@ -143,8 +145,9 @@ export const errorsIn = (all: readonly Wrong[]): (Json | undefined)[] =>
     return "awaited" in one && one.awaited.what === "reply" ? [one.awaited.error] : [];
   });
 
-/** It only says how a try went, and the same failure may come without it. */
-export const isAside = ({ kind }: Wrong): boolean => kind === "first try" || kind === "unchanged";
+/** It only explains a failure or says how a try went, so it does not tell two failures apart. */
+export const isAside = ({ kind }: Wrong): boolean =>
+  kind === "harm" || kind === "first try" || kind === "unchanged";
 
 /** A copy in which `mask` has changed each text, such as a path or an id. */
 export const withMasked = (wrong: Wrong, mask: (text: string) => string): Wrong =>

@@ -10,24 +10,29 @@ import { after, before, describe, it } from "node:test";
 import { SET_WATCHES } from "../../lib/conform/client/case.ts";
 import { CLIENT } from "../../lib/conform/client/cases.ts";
 import type { StartProgram } from "../../lib/conform/client/program.ts";
-import { ownClient } from "../../lib/conform/client/programs/zkpeer.ts";
 import { runClientCases } from "../../lib/conform/client/run.ts";
 import { askWord } from "../../lib/conform/connection.ts";
 import { resultOf } from "../../lib/conform/outcome.ts";
 import { failureText } from "../../lib/conform/report.ts";
 import type { Outcome } from "../../lib/conform/run.ts";
 import { sentencesOf } from "../../lib/conform/sentences.ts";
-import { HostClock } from "../../lib/host/clock.ts";
-import { HostNetwork } from "../../lib/host/net/network.ts";
+import { symptomsOf } from "../../lib/conform/symptoms.ts";
+import { ownPath } from "../../lib/launch/paths.ts";
 import { UNPAINTED } from "../../lib/text/palette.ts";
 import { errorName } from "../../lib/txn/opcodes.ts";
-import { CLIENT_FAULTS } from "../support/planted_faults/client_faults.ts";
+import {
+  changes,
+  CLIENT_FAULTS,
+  DROPS_SESSION,
+  having,
+  hidesReturn,
+  own,
+  ports,
+  saying,
+  withErrors,
+} from "../support/planted_faults/client_faults.ts";
 import { runConform } from "../support/conform.ts";
 import { fakeIo } from "../support/fakes/io.ts";
-import { type ClientFault, faultyNetwork } from "../support/planted_faults/faulty_client.ts";
-
-const ports = { network: new HostNetwork(), newClock: () => new HostClock() };
-const own = ownClient(ports);
 
 const run = (start: StartProgram, ids: readonly string[], patienceMs: number) =>
   runClientCases(CLIENT.cases.filter(({ id }) => ids.length === 0 || ids.includes(id)), {
@@ -38,19 +43,23 @@ const run = (start: StartProgram, ids: readonly string[], patienceMs: number) =>
     casesAtOnce: CLIENT.cases.length,
   });
 
+/** Our client, which does not see that a connection ends. It notices the silence after 6.7 s. */
+const unaware = having(() => ({ isUnaware: true }));
+
 describe("zkpeer conform client", () => {
   // Most cases wait for something, so all of them run at the same time.
   let correct: Promise<readonly Outcome[]>;
-  const faulty = new Map<number, Promise<readonly Outcome[]>>();
+  let late: Promise<readonly Outcome[]>;
+  let faulty: Promise<readonly Outcome[]>[];
   before(() => {
     correct = run(own, [], 60_000);
-    for (const [, number, , fault] of CLIENT_FAULTS) {
-      const start = typeof fault === "function"
-        ? fault
-        : ownClient({ ...ports, network: faultyNetwork(ports.network, fault) });
-      faulty.set(number, run(start, [`client/${number}`], 3_000));
-    }
+    late = run(unaware, ["client/12", "client/27", "client/35"], 2_000);
+    faulty = CLIENT_FAULTS.map(([, number, , fault]) =>
+      run(typeof fault === "function" ? fault : having(() => fault), [`client/${number}`], 3_000)
+    );
   });
+  const outcomeOf = async (name) =>
+    (await faulty[CLIENT_FAULTS.findIndex(([what]) => what === name)])[0];
 
   it("passes our own client in every must case", async () => {
     const failed = (await correct).filter((one) => one.end !== "passed");
@@ -59,52 +68,55 @@ describe("zkpeer conform client", () => {
   });
 
   it("passes our own client in the cases about a root path and about recovery", async () => {
-    const outcomes = (await correct).filter((one) => /\/(23|28|29|30)$/.test(one.case.id));
-    assert.deepEqual(outcomes.map(({ end }) => end), Array(4).fill("passed"));
+    const outcomes = (await correct).filter((one) => /\/(23|28|29|30|34)$/.test(one.case.id));
+    assert.deepEqual(outcomes.map(({ end }) => end), Array(5).fill("passed"));
   });
 
-  for (const [what, number, says] of CLIENT_FAULTS) {
+  it("gives a client its session timeout to notice a cut, beyond the kit's patience", async () => {
+    assert.deepEqual((await late).flatMap(sentencesOf), []);
+  });
+
+  for (const [what, , says] of CLIENT_FAULTS) {
     it(`finds a client that ${what}`, async () => {
-      const [outcome] = await faulty.get(number) ?? [];
+      const outcome = await outcomeOf(what);
       assert.equal(outcome.end, "failed");
       assert.match(sentencesOf(outcome).join("\n"), says);
     });
   }
 
   it("shows the messages that a verdict is about, and no pings", async () => {
-    const textOf = async (number) => failureText((await faulty.get(number))[0], UNPAINTED);
-    const [persistent, many] = [await textOf(14), await textOf(15)];
+    const textOf = async (what) => failureText(await outcomeOf(what), UNPAINTED);
+    const persistent = await textOf("forgets persistent watches");
+    const many = await textOf("sets only some watches again");
     assert.match(persistent, /came {2}addWatch [^]*cut by this test[^]*came {2}connect request/);
-    assert.match(many, /left out: .*getData ×400[^]*came {2}setWatches .*\n {4}000000 /);
+    assert.match(many, /left out: .*getData ×400[^]*came {2}setWatches [^]*\n {4}000000 /);
+    assert.match(many, /setWatches with \d+ dataWatches\n {4}dataWatches\[0\] "\/0-xxx/);
     assert.doesNotMatch(persistent + many, /came {2}ping/);
   });
 
-  it("has a planted fault for every case", () => {
-    const found = CLIENT_FAULTS.map(([, number]) => `client/${number}`);
-    assert.deepEqual(CLIENT.cases.map(({ id }) => id), found);
+  it("has a planted fault for every case, and for every harm that a case names", async () => {
+    const outcomes = (await Promise.all(faulty)).flat();
+    const found = outcomes.map((one) => `${one.case.id}: ${sentencesOf(one)[0]}`);
+    const named = CLIENT.cases.flatMap(({ id, steps }) => {
+      const harms = steps.filter(({ kind }) => kind === "harm");
+      assert.notDeepEqual(harms, [], `${id} names no harm`);
+      return harms.map(({ text }) => `${id}: ${text}`);
+    });
+    assert.deepEqual(new Set(found), new Set(named));
+  });
+
+  it("says the harm first, and leaves it out of a file of known failures", async () => {
+    const outcome = await outcomeOf("forgets its watches of missing znodes");
+    const symptom = 'existWatches lacks "/b"; Java sends it';
+    assert.deepEqual(sentencesOf(outcome), ["its watches are lost", symptom]);
+    assert.deepEqual(symptomsOf(outcome), [symptom]);
   });
 });
-
-/** A client whose program says what `change` makes of each line. Null drops a line. */
-const saying = (change, start = own): StartProgram => (servers, timeoutMs, handler) =>
-  start(servers, timeoutMs, {
-    ...handler,
-    line(text) {
-      const line = change(JSON.parse(text));
-      if (line !== null) handler.line(JSON.stringify(line));
-    },
-  });
-
-/** Our client, with a new fault for each start. */
-const having = (fault: () => ClientFault): StartProgram => (...args) =>
-  ownClient({ ...ports, network: faultyNetwork(ports.network, fault()) })(...args);
 
 // Files of known failures hold these sentences.
 describe("zkpeer conform client still fails a client that", () => {
   const failures = async (start: StartProgram, number: number) =>
-    sentencesOf((await run(start, [`client/${number}`], 5_000))[0]);
-  const withErrors = (errorOf) =>
-    saying((line) => line.error === undefined ? line : { ...line, error: errorOf(line) });
+    symptomsOf((await run(start, [`client/${number}`], 5_000))[0]);
 
   it("takes the body of an error for another error", async () => {
     const start = withErrors(({ to }) => to === 1 ? "bytes are left over" : "no node");
@@ -133,12 +145,8 @@ describe("zkpeer conform client still fails a client that", () => {
   });
 
   it("sets a removed watch again", async () => {
-    const request = (one) => {
-      if (!SET_WATCHES.includes(one.header.type)) return [one];
-      const record = { ...one.body.record, dataWatches: ["/a", "/b"] };
-      return [{ ...one, body: { ...one.body, record } }];
-    };
-    assert.deepEqual(await failures(having(() => ({ request })), 30), [
+    const fault = changes(SET_WATCHES, { dataWatches: ["/a", "/b"] });
+    assert.deepEqual(await failures(having(() => fault), 30), [
       "dataWatches has 2 entries; Java sends 1",
     ]);
   });
@@ -165,7 +173,7 @@ describe("zkpeer conform client accepts a client that", () => {
 
   it("sends a short password for a new session", async () => {
     const fault = { connect: (request) => ({ ...request, passwd: new Uint8Array(1) }) };
-    const start = ownClient({ ...ports, network: faultyNetwork(ports.network, fault) });
+    const start = having(() => fault);
     assert.deepEqual(await results(start, 1), ["passed"]);
   });
 
@@ -183,9 +191,10 @@ describe("zkpeer conform client accepts a client that", () => {
       const program = own(...args);
       return { ...program, tell: (line) => program.tell(line.replace(/ (auth|close)/, " none")) };
     };
-    assert.deepEqual(await results(start, 19, 20), [
+    assert.deepEqual(await results(start, 19, 20, 31, 32, 33), [
       "skipped: the program has no command close",
       "skipped: the program has no command auth",
+      ...Array(3).fill("passed"),
     ]);
   });
 
@@ -202,19 +211,9 @@ describe("zkpeer conform client accepts a client that", () => {
     assert.deepEqual(await results(start, 9, 10, 12, 20, 21, 22), Array(6).fill("passed"));
   });
 
-  it("has one code for all errors of a server, where the code is not the subject", async () => {
-    const start = saying((line) => line.error === undefined ? line : { ...line, error: -1 });
-    assert.deepEqual(await results(start, 9, 21), ["passed", "passed"]);
-  });
-
   it("hides that it has connected again, or has taken a new session", async () => {
-    const connect = (request) => ({ ...request, sessionId: 0n, lastZxidSeen: 0n });
-    const start: StartProgram = (...args) => {
-      let count = 0;
-      const hide = (line) => line.state === "connected" && count++ > 0 ? null : line;
-      return saying(hide, having(() => ({ connect })))(...args);
-    };
-    const outcomes = await run(start, ["client/2", "client/12", "client/28"], 2_000);
+    const start = hidesReturn(having(() => DROPS_SESSION));
+    const outcomes = await run(start, ["client/2", "client/12"], 2_000);
     assert.deepEqual(outcomes.flatMap(sentencesOf), []);
   });
 
@@ -237,20 +236,16 @@ describe("zkpeer conform client accepts a client that", () => {
   });
 
   it("takes a new session as soon as it is turned away", async () => {
-    const connect = (request) => ({ ...request, sessionId: 0n, lastZxidSeen: 0n });
-    const [{ end }] = await run(having(() => ({ connect })), ["client/27"], 1_000);
+    const [{ end }] = await run(having(() => DROPS_SESSION), ["client/27"], 1_000);
     assert.equal(end, "passed");
   });
 
   it("has only the fault of another case", async () => {
-    const dropsWatches = ({ header }) => SET_WATCHES.includes(header.type);
     const found = await Promise.all([
-      results((...args) => ({ ...own(...args), tell() {} }), 1),
       results(saying((line) => line.event === undefined ? line : null), 11),
-      results(having(() => ({ isOnce: true })), 17, 21),
-      results(having(() => ({ request: (one) => dropsWatches(one) ? [] : [one] })), 30),
+      results(having(() => ({ isOnce: true })), 17),
     ]);
-    assert.deepEqual(found.flat(), Array(5).fill("passed"));
+    assert.deepEqual(found.flat(), Array(2).fill("passed"));
   });
 
   it("is late once, and tries that case again", async () => {
@@ -291,6 +286,18 @@ describe("zkpeer conform client on the command line", () => {
     const { code, out } = await conform("--only", "client/23", "--json", ...command);
     const { result, why } = JSON.parse(out);
     assert.deepEqual([code, result, why], [2, "skipped", "the program cannot do this"]);
+  });
+
+  it("names the rules that a missing command leaves untested", async () => {
+    const node = `node ${ownPath("lib/conform/client/programs/node_program.cjs")} "$0" "$1"`;
+    const args = ["client", "--only", "client/1", "--only", "client/14", "--wait", "60"];
+    const io = fakeIo(process.env, ownPath("."));
+    const { code, out } = await runConform([...args, "--", "sh", "-c", node], io);
+    assert.match(
+      out,
+      /no command watch\nuntested: client\/14 \(must\): .* persistent watches.*\n$/,
+    );
+    assert.equal(code, 0);
   });
 
   it("stops at once when the program does not connect, and says why", async () => {

@@ -22,7 +22,8 @@ it("conformance.md shows the report of a server with a wrong error code", async 
 });
 
 it("conformance_clients.md shows the report of node-zookeeper-client", async () => {
-  const args = ["client", "--program", "node-zookeeper-client"];
+  // Four cases wait in vain, twice each. A case that is only late passes at its second try.
+  const args = ["client", "--program", "node-zookeeper-client", "--wait", "5"];
   const { out } = await runConform(args, fakeIo(process.env, process.cwd()));
   new Samples("docs/test/conformance_clients.md").sample("crashes in").assertShows(out, {
     varying: [/\d+ left out: ping ×\d+/g],

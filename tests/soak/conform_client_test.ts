@@ -41,6 +41,7 @@ const LIBRARIES: readonly Library[] = [
       "client/13": "setWatches was taken back (kazoo pull request 450)",
       "client/15": "the same",
       "client/28": "it asks for its session for ever",
+      "client/31": "as client/13",
     },
   },
   {
@@ -56,6 +57,7 @@ const LIBRARIES: readonly Library[] = [
       "client/17": "it has no read timeout",
       "client/26": "its first request has xid 0 (its issue 100)",
       "client/28": "it asks for its session for ever",
+      "client/35": "as client/17",
     },
   },
   {
@@ -108,7 +110,15 @@ const LIBRARIES: readonly Library[] = [
     env: (dir) => ({ CLASSPATH: `${join(dir, "jars")}/*` }),
     fails: {},
     // Each case starts a JVM.
-    only: ["client/7", "client/13", "client/14", "client/22", "client/23", "client/28"],
+    only: [
+      "client/7",
+      "client/13",
+      "client/14",
+      "client/22",
+      "client/23",
+      "client/28",
+      "client/35",
+    ],
   },
 ];
 

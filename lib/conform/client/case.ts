@@ -3,8 +3,8 @@
 // data; trial.ts carries them out. The functions here only make steps shorter to write.
 
 import type { Json } from "../../codec/json.ts";
-import { OpCode } from "../../txn/opcodes.ts";
-import { type CaseFacts, text, type Value } from "../case.ts";
+import { ErrorCode, OpCode } from "../../txn/opcodes.ts";
+import { type CaseFacts, same, text, type Value } from "../case.ts";
 
 export interface ClientCase extends CaseFacts {
   /** How the program is started, where it matters. */
@@ -57,6 +57,8 @@ export interface Manner {
   readonly isSlow: boolean;
   /** The address that was dialled first closes all connections, like a member without a quorum. */
   readonly isFirstCutOff: boolean;
+  /** The server lacks what its client has seen, so it closes a connect request that has a zxid. */
+  readonly isBehind: boolean;
 }
 
 export const MANNER: Manner = {
@@ -68,12 +70,15 @@ export const MANNER: Manner = {
   isBytewise: false,
   isSlow: false,
   isFirstCutOff: false,
+  isBehind: false,
 };
 
 /** What a client does on the wire: dials, asks for a session, or sends a request with this op. */
 export type Act = "dial" | "connect" | number;
 
 export type ClientStep =
+  /** What it does to the library's users if one of the following steps goes wrong. */
+  | { readonly kind: "harm"; readonly text: string }
   /** The server behaves like this from now on. */
   | { readonly kind: "serve"; readonly manner: Partial<Manner> }
   /** Gives the program a command. */
@@ -106,18 +111,16 @@ export type ClientStep =
     readonly as?: string;
     /** For what a client must do by itself in this time. */
     readonly withinMs?: number;
-    /** The client need not do it at all. */
-    readonly isOptional?: boolean;
     /** The client may spread the lists of the request over several requests. */
     readonly isDivisible?: boolean;
   }
-  /** The client may do this so many times while the time passes, and must do it like `wanted`. */
+  /** The client may do this so many times while the time passes, each time like one of `wanted`. */
   | {
     readonly kind: "atMost";
     readonly times: number;
-    readonly act: Act;
+    readonly acts: readonly Act[];
     readonly ms: number;
-    readonly wanted: Value;
+    readonly wanted: readonly Value[];
   }
   /** The client must close its connection in this time. */
   | { readonly kind: "leaves"; readonly withinMs: number }
@@ -140,8 +143,6 @@ export type ClientStep =
   | { readonly kind: "mute" }
   /** The server cuts the connection; the session stays. */
   | { readonly kind: "cut" }
-  /** The server loses its data. It then closes the connection of a client that has seen more. */
-  | { readonly kind: "forget" }
   /** Of so many clients, one at least must try another server first than the others. */
   | { readonly kind: "differ"; readonly starts: number };
 
@@ -149,8 +150,6 @@ export type StepOf<Kind extends ClientStep["kind"]> = Extract<ClientStep, { read
 
 /** Stands for any value in what a program must answer. */
 export const ANY = "*";
-/** Stands for any error code but 0, and for any text of an error. */
-export const ANY_ERROR = "an error";
 /** The data of every node. */
 export const DATA = "data";
 /** Some clients ask for the Stat as well. */
@@ -158,6 +157,7 @@ export const CREATES: readonly number[] = [OpCode.create, OpCode.create2];
 /** Some clients use the newer request for all watches. */
 export const SET_WATCHES: readonly number[] = [OpCode.setWatches, OpCode.setWatches2];
 
+export const harm = (text: string): ClientStep => ({ kind: "harm", text });
 export const serve = (manner: Partial<Manner>): ClientStep => ({ kind: "serve", manner });
 export const reply = (op: number, instead: Reply): ClientStep =>
   serve({ replies: { [op]: instead } });
@@ -171,11 +171,11 @@ export const ask = (command: string, ...wanted: readonly Json[]): readonly Clien
   tell(command),
   answered(command, ...wanted),
 ];
-/** The command must fail. Java's client has one of these codes, but any error will do. */
-export const fails = (command: string, ...codes: readonly number[]): readonly ClientStep[] => [
-  tell(command),
-  { ...answered(command, ...codes.map((error) => ({ error }))), tolerated: [{ error: ANY_ERROR }] },
-];
+/** The command must fail with one of these codes. A timeout also says that the outcome is unknown. */
+export const fails = (command: string, ...codes: readonly number[]): ClientStep => ({
+  ...answered(command, ...codes.map((error) => ({ error }))),
+  tolerated: [{ error: ErrorCode.OPERATIONTIMEOUT }],
+});
 export const reported = (...wanted: readonly Json[]): StepOf<"reported"> => ({
   kind: "reported",
   wanted,
@@ -186,12 +186,13 @@ export const connects = (...wanted: readonly Value[]): StepOf<"does"> => ({
   wanted,
 });
 export const sends = (
-  op: number | readonly number[],
+  act: Act | readonly Act[],
   ...wanted: readonly Value[]
-): StepOf<"does"> => ({
-  kind: "does",
-  acts: typeof op === "number" ? [op] : op,
-  wanted,
+): StepOf<"does"> => ({ kind: "does", acts: [act].flat(), wanted });
+/** The client sets these watches again, in one request or in several. */
+export const setsWatches = (wanted: Value, ops = SET_WATCHES): ClientStep => ({
+  ...sends(ops, wanted),
+  isDivisible: true,
 });
 export const sendsAs = (as: string, op: number, ...wanted: readonly Value[]): ClientStep => ({
   kind: "does",
@@ -205,16 +206,18 @@ export const pings = (withinMs: number): ClientStep => ({
   wanted: [],
   withinMs,
 });
-export const atMost = (times: number, act: Act, ms: number, wanted: Value = {}): ClientStep => ({
-  kind: "atMost",
-  times,
-  act,
-  ms,
-  wanted,
-});
-/** The client need not do this. But each time that it does, it must do it like `wanted`. */
-export const eachTime = (act: Act, ms: number, wanted: Value): ClientStep =>
-  atMost(Infinity, act, ms, wanted);
+export const atMost = (
+  times: number,
+  act: Act | readonly Act[],
+  ms: number,
+  ...wanted: readonly Value[]
+): ClientStep => ({ kind: "atMost", times, acts: [act].flat(), ms, wanted });
+/** The client need not do this. But each time that it does, it must do it like one of `wanted`. */
+export const eachTime = (
+  act: Act | readonly Act[],
+  ms: number,
+  ...wanted: readonly Value[]
+): ClientStep => atMost(Infinity, act, ms, ...wanted);
 export const leaves = (withinMs: number): ClientStep => ({ kind: "leaves", withinMs });
 export const stays = (ms: number): ClientStep => ({ kind: "stays", ms });
 export const pause = (ms: number): ClientStep => ({ kind: "pause", ms });
@@ -233,9 +236,10 @@ export const recovers: ClientStep = { kind: "recovers" };
 export const release: ClientStep = { kind: "release" };
 export const mute: ClientStep = { kind: "mute" };
 export const cut: ClientStep = { kind: "cut" };
-export const forget: ClientStep = { kind: "forget" };
 export const differ = (starts: number): ClientStep => ({ kind: "differ", starts });
 
+/** A connect request for the session that the client has. */
+export const resumed = { sessionId: same("server.sessionId"), passwd: same("server.passwd") };
 /** The client gets a session, and its program knows. */
 export const session: readonly ClientStep[] = [connects(), reported({ state: "connected" })];
 /** The client connects again. Some libraries hide that from their callers. */
@@ -245,4 +249,11 @@ export const reconnects: readonly ClientStep[] = [
 ];
 /** The connection works. */
 export const works: readonly ClientStep[] = ask("get /works", { data: DATA });
+
+// Harms that several cases find.
+export const NEVER_CONNECTS = harm("it does not get a working connection");
+export const NEVER_RETURNS = harm("it does not work again after it has lost a connection");
+export const DROPS_SESSION = harm("it does not resume its session, so its locks are lost");
+export const LOSES_WATCHES = harm("its watches are lost");
+export const LOSES_EVENT = harm("its callers miss an event");
 export { text };

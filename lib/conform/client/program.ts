@@ -2,7 +2,7 @@
 // docs/test/conformance_clients.md describes both for people who write such a program.
 
 import { isJsonObject, type Json } from "../../codec/json.ts";
-import { ANY, ANY_ERROR } from "./case.ts";
+import { ANY } from "./case.ts";
 
 export interface ProgramHandler {
   /** A line of the program's standard output. */
@@ -64,7 +64,6 @@ export function isSameError(left: Json, right: Json): boolean {
 function fits(json: Json | undefined, wanted: Json): boolean {
   if (json === undefined) return false;
   if (wanted === ANY) return true;
-  if (wanted === ANY_ERROR) return isText(json) || typeof json === "number" && json !== 0;
   if (wanted === null || typeof wanted !== "object") return json === wanted;
   if (Array.isArray(wanted)) {
     return Array.isArray(json) && json.length === wanted.length &&

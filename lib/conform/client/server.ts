@@ -76,15 +76,13 @@ export class ScriptedServer {
   readonly deeds: Deed[] = [];
   readonly said: Said[] = [];
   manner: Manner = MANNER;
-  /** The highest zxid in an ordinary reply. */
-  zxid = FIRST_ZXID;
   readonly #ports: ConnectionPorts;
   readonly #release: string;
   readonly #clock: Clock;
   readonly #happened: () => void;
   readonly #listeners: Closable[] = [];
   readonly #peers: Peer[] = [];
-  #hasForgotten = false;
+  #zxid = FIRST_ZXID;
   #held: { readonly peer: Peer; readonly bytes: Uint8Array; readonly isLast: boolean }[] = [];
 
   /** `happened` is called after every deed of the client. */
@@ -118,13 +116,19 @@ export class ScriptedServer {
     keep(this.said, entry);
   }
 
+  /** The zxid of ordinary replies. */
+  get zxid(): bigint {
+    return this.manner.isBehind ? 0n : this.#zxid;
+  }
+
   /** The newest connection that is open and has asked for a session. */
   get #peer(): Peer | undefined {
     return this.#peers.findLast((peer) => peer.isGreeted && !peer.isOver);
   }
 
+  /** The client has a connection on which the server answers. */
   get isConnected(): boolean {
-    return this.#peer !== undefined;
+    return this.#peer?.isMute === false;
   }
 
   cut(): void {
@@ -144,12 +148,6 @@ export class ScriptedServer {
       message: null,
       text: "the server falls silent",
     });
-  }
-
-  forget(): void {
-    this.zxid = 0n;
-    this.#hasForgotten = true;
-    this.cut();
   }
 
   /** Sends the held replies in one segment. */
@@ -273,8 +271,8 @@ export class ScriptedServer {
     const message = shownOf({ of: "connectRequest" }, framed(frame));
     this.say({ on: peer.name, what: "came", message });
     peer.isGreeted = true;
-    const { welcome, flag, timeoutMs } = this.manner;
-    if (this.#hasForgotten && request.lastZxidSeen > this.zxid) this.#end(peer);
+    const { welcome, flag, timeoutMs, isBehind } = this.manner;
+    if (isBehind && request.lastZxidSeen > this.zxid) this.#end(peer);
     else if (typeof welcome === "object") {
       this.#send(peer, framed(fromHex(welcome.hex)), null);
       this.#end(peer);
@@ -332,7 +330,7 @@ export class ScriptedServer {
   #replyTo(request: RequestFrame, instead: Reply): Uint8Array {
     const { xid, type } = request.header;
     const { err = 0 } = instead;
-    if (WRITES.has(type)) this.zxid += 1n;
+    if (WRITES.has(type)) this.#zxid += 1n;
     const zxid = instead.zxid ?? (type === OpCode.auth ? 0n : this.zxid);
     const out = new Output();
     const at = out.reserve();

@@ -100,6 +100,8 @@ export class Trial {
   readonly #accepted = new Map<string, readonly [answer: Line, wanted: readonly Json[]]>();
   /** The first command that the program does not have. */
   #unknown: string | null = null;
+  /** The harm of the present step; none while a case is being prepared. */
+  #harm: readonly Wrong[] = [];
   #wake: () => void = () => {};
 
   constructor(one: ClientCase, options: TrialOptions) {
@@ -117,11 +119,13 @@ export class Trial {
       const { steps } = this.#case;
       for (const [at, step] of steps.entries()) {
         // What the server does from the beginning is decided before the client can connect.
-        if (this.#program === null && step.kind !== "serve") this.#start();
+        if (this.#program === null && step.kind !== "serve" && step.kind !== "harm") this.#start();
         const wrong = await this.#step(step);
         if (wrong.length === 0) continue;
         // Without a connection, nothing was said that explains it.
-        const found = { wrong, said: this.#server.deeds.length === 0 ? [] : said, ...this.#crash };
+        const found = this.#server.deeds.length === 0
+          ? { wrong, said: [], ...this.#crash }
+          : { wrong: [...this.#harm, ...wrong], said, ...this.#crash };
         // An ordinary first session is only the set-up of a case.
         return step === session[at] && steps[0] === session[0]
           ? { ...found, end: "set-up failed" }
@@ -199,6 +203,9 @@ export class Trial {
   async #step(step: ClientStep): Promise<Wrong[]> {
     const server = this.#server;
     switch (step.kind) {
+      case "harm":
+        this.#harm = [step];
+        return [];
       case "serve":
         server.manner = { ...server.manner, ...step.manner };
         return [];
@@ -239,7 +246,6 @@ export class Trial {
         return [];
       case "mute":
       case "cut":
-      case "forget":
         server[step.kind]();
         mark([server.said.at(-1)]); // whatever the client does wrong later, it does after this
         return [];
@@ -254,7 +260,7 @@ export class Trial {
   }
 
   /** The first line of the program that `isMeant`. */
-  #line(isMeant: (line: Line) => boolean, ms = this.#patienceMs) {
+  #line(isMeant: (line: Line) => boolean, ms: Millis) {
     return this.#until(() => {
       const at = this.#lines.findIndex(isMeant);
       if (at < 0) return null;
@@ -269,10 +275,11 @@ export class Trial {
     tolerated: readonly Json[] = [],
   ): Promise<Wrong[]> {
     const to = this.#commands.get(command) ?? 0;
-    const answer = await this.#line((line) => line.to === to);
+    const ms = this.#patienceMs;
+    const answer = await this.#line((line) => line.to === to, ms);
     const right = [...wanted, ...tolerated];
     if (answer === null || right.length > 0 && !right.some((one) => isLike(answer, one))) {
-      return this.#wrongAnswer(command, answer, wanted);
+      return this.#wrongAnswer(command, answer, wanted, ms);
     }
     this.#accepted.set(command, [answer, wanted]);
     return [];
@@ -291,10 +298,10 @@ export class Trial {
     return this.#wrongAnswer(command, answer, wanted);
   }
 
-  #wrongAnswer(command: string, answer: Line | null, wanted: readonly Json[]): Wrong[] {
+  #wrongAnswer(command: string, answer: Line | null, wanted: readonly Json[], ms = 0): Wrong[] {
     const short = command.slice(0, LINE_MAX);
     mark([this.#entries.get(this.#commands.get(command) ?? 0)]);
-    if (answer === null) return [this.#nothing(`the program does not answer "${short}"`)];
+    if (answer === null) return [this.#nothing(`the program does not answer "${short}"`, ms)];
     mark([this.#entries.get(answer)]);
     const { to: _, ...rest } = answer;
     return [{ kind: "program's answer", command: short, answer: rest, right: wanted }];
@@ -310,7 +317,7 @@ export class Trial {
     mark([...earlier, ...others].map((line) => this.#entries.get(line)));
     const again = earlier.length === 0 ? "" : " again";
     const right = wanted.map((one) => JSON.stringify(one)).join(" or ");
-    return [this.#nothing(`the program does not report ${right}${again}`)];
+    return [this.#nothing(`the program does not report ${right}${again}`, ms)];
   }
 
   /** Asks once, since the client has had its time to connect. */
@@ -349,10 +356,10 @@ export class Trial {
   }
 
   async #does(step: StepOf<"does">): Promise<Wrong[]> {
-    // Some clients notice a lost connection only when a ping stays unanswered.
-    const ms = step.withinMs ?? (step.acts.includes("connect") ? this.#startMs : this.#patienceMs);
+    const isConnecting = step.acts.includes("connect") || step.acts.includes("dial");
+    const ms = step.withinMs ?? (isConnecting ? this.#startMs : this.#patienceMs);
     const deed = await this.#deed(step.acts, ms);
-    if (deed === null) return step.isOptional === true ? [] : this.#missing(step.acts, ms);
+    if (deed === null) return this.#missing(step.acts, ms);
     if (step.as !== undefined) this.#answers.set(step.as, deed.fields);
     const wrong = deed.wrong !== null ? [brokenRule(deed.wrong)] : await this.#judge(deed, step);
     if (wrong.length > 0) mark([deed.entry]);
@@ -386,14 +393,14 @@ export class Trial {
   }
 
   async #atMost(step: StepOf<"atMost">): Promise<Wrong[]> {
-    const { act, times, ms, wanted } = step;
+    const { acts, times, ms, wanted } = step;
     const until = this.#clock.now().mono + ms;
     const came: Deed[] = [];
     for (;;) {
-      const deed = await this.#deed([act], Math.max(0, until - this.#clock.now().mono));
+      const deed = await this.#deed(acts, Math.max(0, until - this.#clock.now().mono));
       if (deed === null) break;
       came.push(deed);
-      const wrong = this.#compare(deed.fields, [wanted]);
+      const wrong = this.#compare(deed.fields, wanted);
       if (wrong.length === 0) continue;
       mark([deed.entry]);
       return wrong;
@@ -402,7 +409,7 @@ export class Trial {
     mark(came.map(({ entry }) => entry));
     const most = times === 0 ? "none" : `at most ${times}`;
     const after = ms === 0 ? "" : ` in ${ms / 1000} s`;
-    return [brokenRule(`${nameOf(act)}: ${came.length} came${after}; ${most} may come`)];
+    return [brokenRule(`${nameOf(acts[0])}: ${came.length} came${after}; ${most} may come`)];
   }
 
   /** The next connection may be noticed first, so what came before is looked at again. */
@@ -436,16 +443,19 @@ export class Trial {
     ];
   }
 
+  /** Some clients notice a lost connection only when a ping stays unanswered. */
   get #patienceMs(): Millis {
-    return this.#options.patienceMs;
+    const hasLostConnection = this.#takenLines.length > 0 && !this.#server.isConnected;
+    const timeoutMs = this.#case.start?.timeoutMs ?? START.timeoutMs;
+    return this.#options.patienceMs + (hasLostConnection ? timeoutMs : 0);
   }
 
   get #startMs(): Millis {
-    return this.#patienceMs * START_FACTOR;
+    return Math.max(this.#options.patienceMs * START_FACTOR, this.#patienceMs);
   }
 
   /** Why something is missing: the program has ended, or the time is over. */
-  #nothing(missing: string, ms = this.#patienceMs): Wrong {
+  #nothing(missing: string, ms: Millis): Wrong {
     return this.#end === null
       ? { kind: "program late", missing, ms }
       : { kind: "program ended", missing, why: this.#end.why };

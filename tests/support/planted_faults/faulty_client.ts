@@ -38,6 +38,8 @@ export interface ClientFault {
   readonly isOnce?: boolean;
   /** The client does not close its connections. */
   readonly isSticky?: boolean;
+  /** The client does not notice that the server has closed a connection with a session. */
+  readonly isUnaware?: boolean;
 }
 
 export const frameOf = (write: (out: Output) => void): Uint8Array => {
@@ -121,7 +123,7 @@ function faultyLink(link: Link, fault: ClientFault): Link {
           }
         },
         drained: () => handler.drained(),
-        closed: (why) => handler.closed(why),
+        closed: (why) => fault.isUnaware === true && isGreeted ? undefined : handler.closed(why),
       });
     },
     write(bytes) {

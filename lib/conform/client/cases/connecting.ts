@@ -9,8 +9,10 @@ import {
   CREATES,
   cut,
   differ,
-  eachTime,
+  DROPS_SESSION,
   event,
+  harm,
+  NEVER_CONNECTS,
   reconnects,
   recovers,
   reported,
@@ -19,6 +21,7 @@ import {
   serve,
   session,
   tell,
+  text,
   works,
 } from "../case.ts";
 import { same } from "../../case.ts";
@@ -28,9 +31,14 @@ export const CONNECTING: readonly ClientCase[] = [
   {
     id: "client/1",
     level: "must",
-    title: "the first connect request asks for session 0 and has seen no zxid",
+    title: "the first connect request asks for session 0 and has seen no zxid; its session works",
     see: "client.md 2.2",
-    steps: [connects({ sessionId: "0x0", lastZxidSeen: "0x0" })],
+    steps: [
+      harm("a server may refuse its first session"),
+      connects({ sessionId: "0x0", lastZxidSeen: "0x0" }),
+      NEVER_CONNECTS,
+      recovers,
+    ],
   },
   {
     id: "client/2",
@@ -38,6 +46,7 @@ export const CONNECTING: readonly ClientCase[] = [
     title: "connect responses with and without the read-only flag are understood",
     see: "client.md 2.2",
     steps: [
+      harm("it cannot use the servers of some releases"),
       serve({ flag: "never" }),
       ...session,
       ...works,
@@ -50,16 +59,20 @@ export const CONNECTING: readonly ClientCase[] = [
   {
     id: "client/3",
     level: "must",
-    title: "a connect response with timeout 0 ends the session, and the program learns of it",
+    title:
+      "a connect response with timeout 0 is reported as an expiry, and few new sessions follow",
     see: "client.md 2.6",
     steps: [
       ...session,
       serve({ welcome: "expired" }),
       cut,
+      DROPS_SESSION,
       connects({ sessionId: same("server.sessionId") }),
       serve({ welcome: "session" }),
+      harm("its callers go on with locks that they have lost"),
       reported({ state: "expired" }),
-      eachTime("connect", 1_500, { sessionId: "0x0" }),
+      harm("it floods the servers with connect requests after an expiry"),
+      atMost(5, "connect", 1_500, { sessionId: "0x0" }),
     ],
   },
   {
@@ -68,6 +81,7 @@ export const CONNECTING: readonly ClientCase[] = [
     title: "after an answer that is no connect response, the client tries again",
     see: "client.md 2.8",
     steps: [
+      NEVER_CONNECTS,
       // The header of an error, as read-only servers of Java send it.
       serve({ welcome: { hex: "000000000000000100000001ffffff89" } }),
       connects(),
@@ -85,7 +99,9 @@ export const CONNECTING: readonly ClientCase[] = [
     steps: [
       serve({ welcome: "nothing" }),
       tell("get /a"), // some clients connect only when they are used
+      harm("it floods servers that cannot serve it"),
       atMost(100, "dial", 3_000),
+      NEVER_CONNECTS,
       serve({ welcome: "session" }),
       ...session,
       recovers,
@@ -94,15 +110,16 @@ export const CONNECTING: readonly ClientCase[] = [
   {
     id: "client/23",
     level: "should",
-    title: "a root path in the connect string is added to paths and taken off again",
+    title: "a root path is added to paths and taken off again, and changes nothing else",
     see: "client.md 6.2",
     start: { root: ROOT },
     steps: [
       ...session,
+      harm("its callers get wrong paths, data or watches below a root path"),
       ...ask("create /a x", { path: "/a" }),
-      sends(CREATES, { path: "/root/a" }),
+      sends(CREATES, { path: "/root/a", data: text("x") }),
       ...ask("get /a watch", { data: ANY }),
-      sends(OpCode.getData, { path: "/root/a" }),
+      sends(OpCode.getData, { path: "/root/a", watch: true }),
       event(3, "/root/a"),
       reported({ event: 3, path: "/a" }),
     ],
@@ -113,7 +130,7 @@ export const CONNECTING: readonly ClientCase[] = [
     title: "clients with the same three servers do not all begin with the same one",
     see: "client.md 2.6",
     start: { servers: 3 },
-    steps: [differ(12)],
+    steps: [harm("one server gets all clients"), differ(12)],
   },
   {
     id: "client/29",
@@ -121,6 +138,23 @@ export const CONNECTING: readonly ClientCase[] = [
     title: "a client leaves an address that accepts connections and closes them",
     see: "client.md 2.1",
     start: { servers: 2 },
-    steps: [serve({ isFirstCutOff: true }), ...session, recovers],
+    steps: [NEVER_CONNECTS, serve({ isFirstCutOff: true }), ...session, recovers],
+  },
+  {
+    id: "client/34",
+    level: "should",
+    title: "a client reports that it is connected again, and its next request works",
+    see: "client.md 2.6",
+    steps: [
+      ...session,
+      serve({ welcome: "nothing" }),
+      cut,
+      sends("dial"),
+      serve({ welcome: "session" }),
+      connects(),
+      harm("its callers cannot tell when to go on"),
+      reported({ state: "connected" }),
+      ...works,
+    ],
   },
 ];

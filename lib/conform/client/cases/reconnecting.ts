@@ -1,31 +1,67 @@
 // What a client remembers when its connection is cut: its session, its login and its watches.
 
-import { above, having, same } from "../../case.ts";
+import { hex } from "../../../base/ids.ts";
+import { above, having, not, same } from "../../case.ts";
 import {
   answered,
   ask,
   atMost,
   type ClientCase,
+  type ClientStep,
   connects,
   cut,
+  DROPS_SESSION,
+  eachTime,
   event,
-  forget,
+  fails,
+  harm,
+  LOSES_EVENT,
+  LOSES_WATCHES,
+  NEVER_RETURNS,
   pause,
   reconnects,
+  recovers,
   reply,
   reported,
+  resumed,
   sends,
   serve,
   session,
   SET_WATCHES,
+  setsWatches,
   tell,
   text,
+  works,
 } from "../case.ts";
 import { ErrorCode, OpCode } from "../../../txn/opcodes.ts";
 
-const { CONNECTIONLOSS, NONODE, OPERATIONTIMEOUT } = ErrorCode;
-const resumed = { sessionId: same("server.sessionId"), passwd: same("server.passwd") };
-const keepsZxid = connects({ lastZxidSeen: above(0) }, { sessionId: "0x0" });
+const { CONNECTIONLOSS, NONODE } = ErrorCode;
+const READS_OLDER = harm("a server that lags may show it older data than it has seen");
+/** It may also give up its session. */
+const KEEPS_ZXID = [{ ...resumed, lastZxidSeen: above(0) }, { sessionId: "0x0" }];
+/** Above the zxids of all replies. */
+const EVENT_ZXID = 0x1_0000_1000n;
+const NOT_OF_EVENT = not(hex(EVENT_ZXID));
+const SETS_THREE_WATCHES = [
+  ...ask("get /a watch"),
+  ...ask("children /c watch"),
+  reply(OpCode.exists, { err: NONODE }),
+  ...ask("exists /b watch", { exists: false }),
+];
+const SETS_THEM_AGAIN = setsWatches({
+  relativeZxid: same("server.zxid"),
+  dataWatches: having("/a"),
+  existWatches: having("/b"),
+  childWatches: having("/c"),
+});
+/** The write is for libraries that report an event only if the znode's Stat has changed. */
+const deliversEvent = (zxid: bigint): readonly ClientStep[] => [
+  ...ask("get /a watch"),
+  ...ask("create /c x", { path: "/c" }),
+  event(3, "/a", zxid),
+  LOSES_EVENT,
+  reported({ event: 3, path: "/a" }),
+];
 /** 200 KiB of paths. */
 const MANY = Array.from({ length: 400 }, (_, i) => `get /${`${i}-`.padEnd(511, "x")} watch`);
 
@@ -33,7 +69,7 @@ export const RECONNECTING: readonly ClientCase[] = [
   {
     id: "client/11",
     level: "must",
-    title: "the next connect request carries the highest zxid of ordinary replies",
+    title: "after a login, the next connect request carries the highest zxid of ordinary replies",
     see: "client.md 3.5",
     steps: [
       ...session,
@@ -44,13 +80,15 @@ export const RECONNECTING: readonly ClientCase[] = [
       event(3, "/a", -1n),
       { ...reported({ event: 3, path: "/a" }), silence: "allowed" }, // it has read the event then
       cut,
+      READS_OLDER,
       connects({ lastZxidSeen: same("server.zxid") }),
     ],
   },
   {
     id: "client/12",
     level: "must",
-    title: "a write whose connection is cut has an unknown outcome and is not repeated",
+    title:
+      "a write whose connection is cut has an unknown outcome and is not repeated; reads go on",
     see: "client.md 2.7",
     steps: [
       ...session,
@@ -58,41 +96,35 @@ export const RECONNECTING: readonly ClientCase[] = [
       tell("set /a x"),
       sends(OpCode.setData, { path: "/a" }),
       cut,
-      {
-        ...answered("set /a x", { error: CONNECTIONLOSS }),
-        tolerated: [{ error: OPERATIONTIMEOUT }],
-      },
+      harm("its callers do not learn that a write may have been executed"),
+      fails("set /a x", CONNECTIONLOSS),
       serve({ held: [] }),
+      NEVER_RETURNS,
       ...reconnects,
+      harm("a write may be executed twice"),
       atMost(0, OpCode.setData, 1_500),
+      NEVER_RETURNS,
+      ...works,
     ],
   },
   {
     id: "client/13",
     level: "must",
-    title: "a client that reconnects resumes its session, logs in again, then sets its watches",
+    title: "a client that reconnects logs in again, and then sets its watches",
     see: "client.md 6.4",
     steps: [
       ...session,
-      ...ask("get /a watch"),
-      ...ask("children /c watch"),
-      reply(OpCode.exists, { err: NONODE }),
-      ...ask("exists /b watch", { exists: false }),
+      ...SETS_THREE_WATCHES,
       ...ask("auth digest user:secret"),
       sends(OpCode.auth),
       cut,
+      DROPS_SESSION,
       connects(resumed),
-      // Before the login, a missed event of a protected node would be lost (client.md 6.4).
+      harm("it loses its rights with its connection"),
       sends(OpCode.auth, { scheme: "digest", auth: text("user:secret") }),
-      {
-        ...sends(SET_WATCHES, {
-          relativeZxid: same("server.zxid"),
-          dataWatches: having("/a"),
-          existWatches: having("/b"),
-          childWatches: having("/c"),
-        }),
-        isDivisible: true,
-      },
+      // Before the login, a missed event of a protected node would be lost (client.md 6.4).
+      LOSES_WATCHES,
+      SETS_THEM_AGAIN,
     ],
   },
   {
@@ -107,13 +139,10 @@ export const RECONNECTING: readonly ClientCase[] = [
       ...ask("watch /b recursive", {}),
       cut,
       connects(resumed),
-      {
-        ...sends(OpCode.setWatches2, {
-          persistentWatches: ["/a"],
-          persistentRecursiveWatches: ["/b"],
-        }),
-        isDivisible: true,
-      },
+      LOSES_WATCHES,
+      setsWatches({ persistentWatches: ["/a"], persistentRecursiveWatches: ["/b"] }, [
+        OpCode.setWatches2,
+      ]),
     ],
   },
   {
@@ -127,7 +156,9 @@ export const RECONNECTING: readonly ClientCase[] = [
       ...MANY.map((command) => answered(command)),
       cut,
       connects(resumed),
+      LOSES_WATCHES,
       sends(SET_WATCHES),
+      harm("with very many watches it never connects again, because a server refuses the request"),
       sends(SET_WATCHES),
     ],
   },
@@ -141,54 +172,107 @@ export const RECONNECTING: readonly ClientCase[] = [
       reply(OpCode.auth, { err: ErrorCode.AUTHFAILED, closes: true }),
       tell("auth digest user:wrong"),
       sends(OpCode.auth),
+      harm("its callers do not learn that their login is wrong"),
       reported({ state: "authFailed" }, { error: ErrorCode.AUTHFAILED }),
+      harm("it floods the servers with a wrong login"),
       atMost(3, OpCode.auth, 2_000),
     ],
   },
   {
     id: "client/27",
     level: "must",
-    title: "a client that is turned away does not ask for its session with a lower zxid",
+    title: "a client that is turned away tries again, with its password and not with a lower zxid",
     see: "client.md 2.3",
-    start: { timeoutMs: 30_000 },
     steps: [
       ...session,
       ...ask("create /a x", { path: "/a" }),
-      forget,
-      keepsZxid,
-      { ...keepsZxid, isOptional: true }, // it may give up, or have a new session by now
+      serve({ isBehind: true }),
+      cut,
+      harm("a server that lags ends its session, or shows it older data than it has seen"),
+      connects(...KEEPS_ZXID),
+      serve({ isBehind: false }),
+      recovers,
+      eachTime("connect", 0, ...KEEPS_ZXID),
     ],
   },
   {
     id: "client/28",
     level: "should",
-    title: "a client whose server has lost its data reports an expiry or opens a new session",
+    title: "a client whose server has lost its data reports an expiry or a new session",
     see: "client.md 2.3",
     start: { timeoutMs: 3_000 },
     steps: [
       ...session,
       ...ask("create /a x", { path: "/a" }),
-      forget,
+      serve({ isBehind: true }),
+      cut,
       pause(3_000),
-      { ...reported({ state: "expired" }, { state: "connected" }), silence: "if it works" },
+      harm("its callers do not learn that their session is gone"),
+      reported({ state: "expired" }, { state: "connected" }),
     ],
   },
   {
     id: "client/30",
     level: "should",
     since: "3.5",
-    title: "a removed watch is taken from the server, and is not set again",
+    title: "a removed watch is taken from the server, and only the others are set again",
     see: "client.md 6.5",
     steps: [
       ...session,
       ...ask("get /a watch"),
       ...ask("get /b watch"),
+      harm("a removed watch stays on the server, or another one is lost"),
       ...ask("unwatch /a", {}),
       sends(OpCode.removeWatches, { path: "/a" }),
       cut,
       connects(resumed),
-      // Whether it sets the other watch again is the subject of client/13.
-      { ...sends(SET_WATCHES, { dataWatches: ["/b"] }, { dataWatches: [] }), isOptional: true },
+      setsWatches({ dataWatches: ["/b"] }),
+    ],
+  },
+  {
+    id: "client/31",
+    level: "must",
+    title: "a client asks for its watches, and sets them again when it has resumed its session",
+    see: "client.md 6.4",
+    steps: [
+      ...session,
+      ...SETS_THREE_WATCHES,
+      LOSES_WATCHES,
+      sends(OpCode.getData, { path: "/a", watch: true }),
+      cut,
+      DROPS_SESSION,
+      connects(resumed),
+      LOSES_WATCHES,
+      SETS_THEM_AGAIN,
+    ],
+  },
+  {
+    id: "client/32",
+    level: "must",
+    title: "an event with the zxid -1 is delivered, and the client keeps the zxid of its replies",
+    see: "client.md 3.5",
+    steps: [
+      ...session,
+      ...deliversEvent(-1n),
+      cut,
+      READS_OLDER,
+      connects({ lastZxidSeen: same("server.zxid") }),
+    ],
+  },
+  {
+    id: "client/33",
+    level: "must",
+    since: "3.9",
+    title: "an event with a zxid is delivered, and the client does not take that zxid for its own",
+    see: "client.md 3.5",
+    steps: [
+      ...session,
+      ...ask("get /b watch"),
+      ...deliversEvent(EVENT_ZXID),
+      cut,
+      harm("if a connection breaks between two events of one transaction, the second is lost"),
+      connects({ lastZxidSeen: NOT_OF_EVENT }),
+      eachTime(SET_WATCHES, 500, { relativeZxid: NOT_OF_EVENT }),
     ],
   },
 ];

@@ -12,6 +12,9 @@ import {
   DATA,
   event,
   fails,
+  harm,
+  LOSES_EVENT,
+  NEVER_RETURNS,
   pause,
   recovers,
   release,
@@ -32,6 +35,8 @@ const { NODEEXISTS, NONODE, RUNTIMEINCONSISTENCY, UNIMPLEMENTED } = ErrorCode;
 const TEN = Array.from({ length: 10 }, (_, i) => `get /${i}`);
 /** More than a socket takes at once. */
 const LONG = "0123456789abcdef".repeat(20_000);
+const LOSES_REPLY = harm("its callers do not get their answers");
+const WRONG_ERROR = harm("its callers cannot tell what went wrong");
 
 export const REPLIES: readonly ClientCase[] = [
   {
@@ -42,6 +47,7 @@ export const REPLIES: readonly ClientCase[] = [
     start: { timeoutMs: 60_000 }, // on a busy machine, the bytes of one reply take seconds
     steps: [
       ...session,
+      LOSES_REPLY,
       serve({ isBytewise: true }),
       ...ask("create /a x", { path: "/a" }),
       ...ask("get /a", { data: DATA }),
@@ -73,7 +79,9 @@ export const REPLIES: readonly ClientCase[] = [
       sends(OpCode.setData, { path: "/b" }),
       event(3, "/a"),
       release,
+      LOSES_EVENT,
       reported({ event: 3, path: "/a" }),
+      LOSES_REPLY,
       answered("set /b x", { version: 0 }),
     ],
   },
@@ -84,6 +92,7 @@ export const REPLIES: readonly ClientCase[] = [
     see: "client.md 2.1",
     steps: [
       ...session,
+      harm("one bad frame stops it"),
       bytes("00000000"),
       pause(300),
       ...ask("get /a"), // some clients look at a frame when more bytes have come
@@ -93,12 +102,14 @@ export const REPLIES: readonly ClientCase[] = [
   {
     id: "client/9",
     level: "must",
-    title: "an error code that nobody knows is an error of that request only",
+    title: "a known error keeps its code, and an unknown one is an error of that request only",
     see: "client.md 3.4",
     steps: [
       ...session,
       reply(OpCode.getData, { err: NONODE }),
-      ...fails("get /b", NONODE),
+      WRONG_ERROR,
+      ...ask("get /b", { error: NONODE }),
+      harm("an error of a newer server stops or disconnects it"),
       reply(OpCode.getData, { err: -999 }),
       ...ask("get /a", { error: ANY }),
       serve({ replies: {} }),
@@ -113,11 +124,13 @@ export const REPLIES: readonly ClientCase[] = [
     see: "client.md 3.1",
     steps: [
       ...session,
+      WRONG_ERROR,
       reply(OpCode.getData, { err: NONODE, body: "00000004abcdef01" }),
       ...ask("get /a", { error: NONODE }),
       reply(OpCode.getData, { err: NONODE }),
       ...ask("get /b", { error: NONODE }),
       sameError("get /a", "get /b"),
+      harm("one error breaks other requests"),
       serve({ replies: {} }),
       ...works,
       atMost(0, "connect", 0),
@@ -127,15 +140,21 @@ export const REPLIES: readonly ClientCase[] = [
     id: "client/21",
     level: "must",
     since: "3.5",
-    title: "an operation that the server does not know fails once and is not repeated",
+    title:
+      "an operation that the server does not know fails once with -6 or -4; the client goes on",
     see: "client.md 2.7",
     steps: [
       ...session,
       reply(OpCode.getData, { err: UNIMPLEMENTED, zxid: -1n, closes: true }),
-      ...fails("get /a", UNIMPLEMENTED, ErrorCode.CONNECTIONLOSS),
+      tell("get /a"),
+      WRONG_ERROR,
+      fails("get /a", UNIMPLEMENTED, ErrorCode.CONNECTIONLOSS),
       sends(OpCode.getData),
       serve({ replies: {} }),
+      harm("an older server disconnects it again and again"),
       atMost(0, OpCode.getData, 1_500),
+      NEVER_RETURNS,
+      recovers,
     ],
   },
   {
@@ -147,6 +166,7 @@ export const REPLIES: readonly ClientCase[] = [
     steps: [
       ...session,
       reply(OpCode.multi, { errors: [0, NODEEXISTS, RUNTIMEINCONSISTENCY] }),
+      WRONG_ERROR,
       ...ask("multi create:/a create:/b delete:/c", { errors: [ANY, NODEEXISTS, ANY] }),
     ],
   },
@@ -157,6 +177,7 @@ export const REPLIES: readonly ClientCase[] = [
     see: "client.md 2.1",
     steps: [
       ...session,
+      harm("its large writes are damaged or lost"),
       serve({ isSlow: true }),
       tell(`create /a ${LONG}`),
       sends(CREATES, { path: "/a", data: text(LONG) }),
@@ -172,6 +193,7 @@ export const REPLIES: readonly ClientCase[] = [
     steps: [
       ...session,
       ...ask("get /a", { data: DATA }),
+      harm("a server may count its requests wrongly, and stop reading them"),
       sendsAs("first", OpCode.getData, { header: { xid: above(0) } }),
       ...ask("exists /b", { exists: true }),
       sends(OpCode.exists, { header: { xid: above("first.header.xid") } }),

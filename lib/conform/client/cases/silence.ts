@@ -4,11 +4,17 @@
 import {
   answered,
   type ClientCase,
+  connects,
+  DROPS_SESSION,
+  harm,
   leaves,
   mute,
+  NEVER_RETURNS,
   pause,
   pings,
+  recovers,
   release,
+  resumed,
   sends,
   serve,
   session,
@@ -21,6 +27,7 @@ import { OpCode } from "../../../txn/opcodes.ts";
 const TIMEOUT_MS = 6_000;
 /** Clients leave after two thirds of the timeout. */
 const SILENT_MS = 4_500;
+const EXPIRES = harm("its session expires while it is idle");
 
 export const SILENCE: readonly ClientCase[] = [
   {
@@ -29,7 +36,7 @@ export const SILENCE: readonly ClientCase[] = [
     title: "a client with nothing to do pings before the session timeout is over",
     see: "client.md 7.5",
     start: { timeoutMs: TIMEOUT_MS },
-    steps: [...session, ...works, pings(TIMEOUT_MS), pings(TIMEOUT_MS)],
+    steps: [...session, ...works, EXPIRES, pings(TIMEOUT_MS), pings(TIMEOUT_MS)],
   },
   {
     id: "client/17",
@@ -41,6 +48,7 @@ export const SILENCE: readonly ClientCase[] = [
       ...session,
       ...works,
       mute,
+      harm("its callers go on with locks that may have expired"),
       leaves(SILENT_MS),
       pause(500), // a program that crashes closes its connection too
     ],
@@ -51,7 +59,7 @@ export const SILENCE: readonly ClientCase[] = [
     title: "a client that gets a shorter session timeout than it asked for uses that one",
     see: "client.md 2.2",
     start: { timeoutMs: 60_000 },
-    steps: [serve({ timeoutMs: TIMEOUT_MS }), ...session, ...works, pings(TIMEOUT_MS)],
+    steps: [serve({ timeoutMs: TIMEOUT_MS }), ...session, ...works, EXPIRES, pings(TIMEOUT_MS)],
   },
   {
     id: "client/19",
@@ -62,11 +70,28 @@ export const SILENCE: readonly ClientCase[] = [
       ...session,
       ...works,
       serve({ held: [OpCode.closeSession] }),
+      harm("its locks may stay until its session expires"),
       tell("close"),
       sends(OpCode.closeSession),
       stays(200),
       release,
       answered("close"),
+    ],
+  },
+  {
+    id: "client/35",
+    level: "must",
+    title: "after a silent server, a client resumes its session and works again",
+    see: "client.md 2.6",
+    // With the short timeout of client/17, a sound client's pause would outlast its session.
+    steps: [
+      ...session,
+      ...works,
+      mute,
+      DROPS_SESSION,
+      connects(resumed),
+      NEVER_RETURNS,
+      recovers,
     ],
   },
 ];
