@@ -161,4 +161,5 @@ export { PROTOCOLS } from "./lib/capture/message.ts";
 export type { Skipped } from "./lib/capture/packets/link.ts";
 export { jsonOf, spansOf } from "./lib/capture/output/fields.ts";
 export { hideSecrets } from "./lib/capture/output/secrets.ts";
-export { type Criteria, Filter } from "./lib/capture/output/filter.ts";
+export type { Criteria } from "./lib/capture/output/criteria.ts";
+export { Filter } from "./lib/capture/output/filter.ts";

@@ -1,46 +1,15 @@
 // Which messages and incidents are shown: those for which every given criterion holds. An incident
-// without the field of a criterion, such as a path, is not shown.
+// without the field of a criterion, such as a path, is not shown. criteria.ts has the comparisons.
 
-import { longOf, type SessionId, type Sid, type Zxid } from "../../base/ids.ts";
+import { longOf, type Sid } from "../../base/ids.ts";
 import { opName } from "../../txn/opcodes.ts";
 import type { Connection } from "../connection.ts";
-import {
-  type Decoded,
-  type Incident,
-  type Message,
-  type MessagePart,
-  PART_FAILED,
-} from "../message.ts";
+import { type Decoded, type Incident, type Message, PART_FAILED } from "../message.ts";
 import { NO_PATH } from "../paths.ts";
 import { CONNECT_OP } from "../protocols/client_messages.ts";
 import { namedParts } from "../protocols/parts.ts";
 import type { CaptureState, Exchange } from "../state.ts";
-
-/** What a {@link Filter} accepts. Every criterion that is given must hold. */
-export interface Criteria {
-  /** Op, packet or word names, lower case. */
-  readonly ops?: ReadonlySet<string>;
-  /** Globs: `*` within a path segment, `**` across, `?` for one character. */
-  readonly paths?: readonly string[];
-  /** Only these sessions. */
-  readonly sessions?: ReadonlySet<SessionId>;
-  /** Only from or to these servers. */
-  readonly sids?: ReadonlySet<Sid>;
-  /** `address` or `address:port`. */
-  readonly clients?: readonly string[];
-  /** The lowest zxid. */
-  readonly zxidFrom?: Zxid;
-  /** The highest zxid. */
-  readonly zxidTo?: Zxid;
-  /** Only what has failed. */
-  readonly errors?: boolean;
-  /** Nanoseconds. */
-  readonly slower?: number;
-  /** Nanoseconds after the first packet. */
-  readonly since?: number;
-  /** The latest time, in nanoseconds after the first packet. */
-  readonly until?: number;
-}
+import { type Criteria, matcherOf, type Subject } from "./criteria.ts";
 
 /** The same questions for messages that were only counted and have no object. */
 export interface Wanted {
@@ -49,25 +18,15 @@ export interface Wanted {
   other(conn: Connection, name: string, time: number): boolean;
 }
 
-/** A path glob as a regular expression over the whole path. */
-export function globToRegExp(glob: string): RegExp {
-  const source = glob.replace(
-    /\*\*|[*?]|[.+^${}()|[\]\\]/g,
-    (token) =>
-      token === "**" ? ".*" : token === "*" ? "[^/]*" : token === "?" ? "[^/]" : `\\${token}`,
-  );
-  return new RegExp(`^${source}$`, "u");
-}
-
 /** Chooses messages and incidents of a capture, as the options of `zkpeer decode` do. */
 export class Filter {
   readonly #criteria: Criteria;
-  readonly #paths: readonly RegExp[];
+  readonly #meets: (subject: Subject) => boolean;
 
   /** Without any criterion, it accepts everything. */
   constructor(criteria: Criteria) {
     this.#criteria = criteria;
-    this.#paths = (criteria.paths ?? []).map(globToRegExp);
+    this.#meets = matcherOf(criteria);
   }
 
   /** True when it accepts everything. */
@@ -77,124 +36,80 @@ export class Filter {
 
   /** Whether a message or an incident meets all criteria. */
   accepts(decoded: Decoded): boolean {
-    if (!this.#isInTime(decoded.type === "finding" ? decoded.from : decoded.time)) return false;
-    return decoded.type === "message" ? this.message(decoded) : this.#incident(decoded);
+    return this.#meets(subjectOf(decoded));
   }
 
   /** Whether a message meets all criteria but those of time. */
   message(message: Message): boolean {
-    const { sessions, errors, slower } = this.#criteria;
-    // A packet that carries an op (REQUEST, PROPOSAL) counts by either name.
-    const names = message.kind === "packet" ? [message.name, message.note] : [message.name];
-    if (!this.#isAbout(names, message.path, message.parts)) return false;
-    if (sessions !== undefined && (message.session === null || !sessions.has(message.session))) {
-      return false;
-    }
-    if (!this.#isSid([message.fromSid, message.toSid])) return false;
-    if (!this.#isClient([message.from, message.to])) return false;
-    if (!this.#isZxid(message.zxid)) return false;
-    if (errors === true && !message.error && !message.note.startsWith(PART_FAILED)) return false;
-    // An event's latency is the age of its watch.
-    return slower === undefined ||
-      (message.kind !== "event" && message.latency !== null && message.latency >= slower);
+    const { since, until } = this.#criteria;
+    return this.accepts({ ...message, time: since ?? until ?? 0 });
   }
 
   /** The same for a request and its reply that were only counted. */
   exchange(state: CaptureState, conn: Connection, exchange: Exchange): boolean {
-    const { ops, sessions, errors, slower, zxidFrom, zxidTo, sids } = this.#criteria;
-    const { op, error, latency, path, time, zxidHigh, zxidLow } = exchange;
-    if (!this.#isInTime(time)) return false;
-    if (errors === true && error === 0) return false;
-    if (slower !== undefined && !(latency >= slower)) return false;
-    if (ops !== undefined || this.#paths.length > 0) {
-      const name = op === CONNECT_OP ? "connect" : opName(op);
-      const text = path === NO_PATH || this.#paths.length === 0 ? null : state.paths.text(path);
-      if (!this.#isAbout([name], text, namedParts(exchange.parts ?? []))) return false;
-    }
-    if (sessions !== undefined) {
-      const session = conn.conversation?.session ?? null;
-      if (session === null || !sessions.has(session)) return false;
-    }
-    if (sids !== undefined && !this.#isSid([state.members.sidOf(conn, conn.serverSide)])) {
-      return false;
-    }
-    if (!this.#isClient(conn.names)) return false;
-    if (zxidFrom === undefined && zxidTo === undefined) return true;
-    return this.#isZxid(longOf(zxidHigh, zxidLow));
+    const { op, error, latency, path, parts, time, zxidHigh, zxidLow } = exchange;
+    // Finding these values takes time, so only a criterion that asks for them gets them.
+    const { paths, sids, zxidFrom, zxidTo } = this.#criteria;
+    return this.#meets({
+      time,
+      names: [op === CONNECT_OP ? "connect" : opName(op)],
+      path: paths === undefined || path === NO_PATH ? null : state.paths.text(path),
+      parts: namedParts(parts ?? []),
+      session: conn.conversation?.session ?? null,
+      sids: sids === undefined ? [] : [state.members.sidOf(conn, conn.serverSide)],
+      addresses: conn.names,
+      zxid: (zxidFrom ?? zxidTo) === undefined ? null : longOf(zxidHigh, zxidLow),
+      hasFailed: error !== 0,
+      took: latency,
+    });
   }
 
   /** The same for anything else that was only counted. */
-  other(state: CaptureState, conn: Connection, name: string, time: number): boolean {
-    const { ops, sids, sessions, errors, slower, zxidFrom, zxidTo } = this.#criteria;
-    if (!this.#isInTime(time)) return false;
-    if (errors === true || slower !== undefined || sessions !== undefined) return false;
-    if (zxidFrom !== undefined || zxidTo !== undefined || this.#paths.length > 0) return false;
-    if (ops !== undefined && !ops.has(name.toLowerCase())) return false;
-    return this.#isClient(conn.names) &&
-      (sids === undefined ||
-        this.#isSid([state.members.sidOf(conn, 0), state.members.sidOf(conn, 1)]));
-  }
-
-  #isInTime(time: number): boolean {
-    const { since, until } = this.#criteria;
-    return !(since !== undefined && time < since) && !(until !== undefined && time > until);
-  }
-
-  /** Whether op and path match. A multi counts as its parts, and one part must match both. */
-  #isAbout(names: string[], path: string | null, parts: readonly MessagePart[] = []): boolean {
-    const { ops } = this.#criteria;
-    const isOp = (name: string): boolean => ops === undefined || ops.has(name.toLowerCase());
-    const isPath = (path: string | null): boolean => this.#paths.length === 0 || this.#isPath(path);
-    const isNamed = ops === undefined || names.some(isOp);
-    return (isNamed && isPath(path)) ||
-      parts.some((part) => (isNamed || isOp(part.op)) && isPath(part.path));
-  }
-
-  #isPath(path: string | null): boolean {
-    return path !== null && this.#paths.some((glob) => glob.test(path));
-  }
-
-  #isSid(sids: readonly (Sid | null)[]): boolean {
-    const wanted = this.#criteria.sids;
-    return wanted === undefined || sids.some((sid) => sid !== null && wanted.has(sid));
-  }
-
-  #isClient(names: readonly string[]): boolean {
-    const wanted = this.#criteria.clients;
-    return wanted === undefined ||
-      names.some((name) =>
-        wanted.some((one) =>
-          name === one || name.startsWith(`${one}:`) || name.startsWith(`[${one}]`)
-        )
-      );
-  }
-
-  #isZxid(zxid: Zxid | null): boolean {
-    const { zxidFrom, zxidTo } = this.#criteria;
-    if (zxidFrom === undefined && zxidTo === undefined) return true;
-    return zxid !== null && (zxidFrom === undefined || zxid >= zxidFrom) &&
-      (zxidTo === undefined || zxid <= zxidTo);
-  }
-
-  #incident(incident: Incident): boolean {
-    const { sessions, sids, clients, errors, slower } = this.#criteria;
-    const zxid = "zxid" in incident ? incident.zxid : null;
-    if (!this.#isZxid(zxid)) return false;
-    const names = "op" in incident ? [incident.op] : [];
-    const parts = "parts" in incident ? incident.parts : [];
-    if (!this.#isAbout(names, "path" in incident ? incident.path : null, parts)) return false;
-    if (
-      sessions !== undefined &&
-      !("session" in incident && incident.session !== null && sessions.has(incident.session))
-    ) {
-      return false;
-    }
-    if (sids !== undefined && !this.#isSid(sidsOf(incident))) return false;
-    if (clients !== undefined && !this.#isClient(namesOf(incident))) return false;
-    if (errors === true && !(incident.type === "write" && incident.error !== 0)) return false;
-    return slower === undefined || tookOf(incident) >= slower;
+  other({ members }: CaptureState, conn: Connection, name: string, time: number): boolean {
+    const sids = this.#criteria.sids === undefined
+      ? []
+      : [members.sidOf(conn, 0), members.sidOf(conn, 1)];
+    return this.#meets({ ...BLANK, time, names: [name], sids, addresses: conn.names });
   }
 }
+
+const BLANK = { path: null, parts: [], session: null, zxid: null, hasFailed: false, took: null };
+
+export const subjectOf = (decoded: Decoded): Subject =>
+  decoded.type === "message" ? ofMessage(decoded) : ofIncident(decoded);
+
+function ofMessage(message: Message): Subject {
+  const { time, kind, name, note, path, parts = [], session, zxid } = message;
+  return {
+    time,
+    // A packet that carries an op (REQUEST, PROPOSAL) counts by either name.
+    names: kind === "packet" ? [name, note] : [name],
+    path,
+    parts,
+    session,
+    sids: [message.fromSid, message.toSid],
+    addresses: [message.from, message.to],
+    zxid,
+    hasFailed: Boolean(message.error) || note.startsWith(PART_FAILED),
+    // An event's latency is the age of its watch.
+    took: kind === "event" ? null : message.latency,
+  };
+}
+
+const ofIncident = (incident: Incident): Subject => ({
+  time: incident.type === "finding" ? incident.from : incident.time,
+  names: "op" in incident ? [incident.op] : [],
+  path: "path" in incident ? incident.path : null,
+  parts: "parts" in incident ? incident.parts ?? [] : [],
+  session: "session" in incident ? incident.session : null,
+  sids: sidsOf(incident),
+  addresses: addressesOf(incident),
+  zxid: "zxid" in incident ? incident.zxid : null,
+  hasFailed: incident.type === "write"
+    ? incident.error !== 0
+    : incident.type === "connection" && incident.fate !== null,
+  took: tookOf(incident),
+});
 
 function sidsOf(incident: Incident): (Sid | null)[] {
   switch (incident.type) {
@@ -213,7 +128,7 @@ function sidsOf(incident: Incident): (Sid | null)[] {
   }
 }
 
-function namesOf(incident: Incident): string[] {
+function addressesOf(incident: Incident): string[] {
   if (incident.type === "finding") return incident.address === null ? [] : [incident.address];
   if (incident.type === "session") return incident.client === null ? [] : [incident.client];
   return "from" in incident && typeof incident.from === "string" && "to" in incident
@@ -221,9 +136,9 @@ function namesOf(incident: Incident): string[] {
     : [];
 }
 
-function tookOf(incident: Incident): number {
+function tookOf(incident: Incident): number | null {
   if (incident.type !== "write" || incident.requested === null || incident.replied === null) {
-    return -1;
+    return null;
   }
   return incident.replied - incident.requested;
 }

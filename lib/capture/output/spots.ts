@@ -4,6 +4,7 @@
 import { MARGIN_NS } from "../incidents/findings/findings.ts";
 import type { Decoded, Finding } from "../message.ts";
 import { SLOW_NS } from "../protocols/handler.ts";
+import { isAt } from "./criteria.ts";
 import type { Spot } from "./selection.ts";
 
 /** Of each kind of sign, this many of the first and of the last are remembered. */
@@ -31,9 +32,7 @@ function isAbout(row: Decoded, { sid, session, address, path }: Finding): boolea
   if (path !== null) return "path" in row && row.path === path;
   if (sid !== null) return row.type === "message" && (row.fromSid === sid || row.toSid === sid);
   if (address === null || (row.type !== "message" && row.type !== "connection")) return false;
-  return [row.from, row.to].some((end) =>
-    end === address || end.startsWith(`${address}:`) || end.startsWith(`[${address}]`)
-  );
+  return isAt([row.from, row.to], address);
 }
 
 /** A busy ensemble has thousands of other rows for each of these. */

@@ -8,7 +8,7 @@ import { relative } from "node:path";
 import { historiesIn } from "../../backup/histories.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
-import { globToRegExp } from "../../capture/output/filter.ts";
+import { globToRegExp } from "../../capture/output/criteria.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
 import { readable, readableJson } from "../../text/safe.ts";
 import type { Json } from "../../codec/json.ts";

@@ -16,7 +16,8 @@ import { ProgressLine } from "../frame/progress.ts";
 import { sizeOf } from "./files.ts";
 import { type CaptureFile, inTimeOrder, Merge } from "./merge.ts";
 import { coloursFor } from "../frame/colour.ts";
-import { criteriaOf, formatOf, OUTPUT_OPTIONS, type OutputOptions, unknownOp } from "./options.ts";
+import { criteriaOf, unknownOp } from "./filter_options.ts";
+import { formatOf, OUTPUT_OPTIONS, type OutputOptions } from "./options.ts";
 import type { CliIo } from "../frame/io.ts";
 
 export const decode = command({

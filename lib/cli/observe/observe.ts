@@ -5,7 +5,7 @@
 import { existsSync, statSync } from "node:fs";
 import process from "node:process";
 import { assert } from "../../base/assert.ts";
-import { globToRegExp } from "../../capture/output/filter.ts";
+import { globToRegExp } from "../../capture/output/criteria.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
 import type { Members } from "../../observe/members.ts";
 import { MetricsKeeper } from "../../observe/metrics_keeper.ts";
