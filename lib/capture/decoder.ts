@@ -84,6 +84,7 @@ export class Decoder implements TcpSink {
   #connections = 0;
   #bytes = 0;
   #now = 0;
+  #backwards = 0;
   /** No packet is known to be missing. One of several files may end before the others. */
   #isWhole = true;
   #packets = 0;
@@ -158,7 +159,7 @@ export class Decoder implements TcpSink {
     if (time > this.#now) {
       this.#now = time;
       this.correlator.tick(time);
-    }
+    } else if (this.#now - time > this.#backwards) this.#backwards = this.#now - time;
     const why = this.#ip.read(packet);
     if (why === null) return this.#copies.take(packet);
     this.#skip(why);
@@ -203,6 +204,7 @@ export class Decoder implements TcpSink {
     return {
       origin: this.#reader.origin ?? 0n,
       end: this.#now,
+      backwards: this.#backwards,
       packets: this.#packets,
       bytes: this.#bytes,
       connections: this.#connections,

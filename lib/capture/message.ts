@@ -493,6 +493,8 @@ export interface CaptureFacts {
   readonly origin: bigint;
   /** Time of the last packet, nanoseconds after the first. */
   readonly end: number;
+  /** The most that a packet was older than one before it, in nanoseconds. */
+  readonly backwards?: number;
   /** How many packets were read. */
   readonly packets: number;
   /** The bytes of these packets. */

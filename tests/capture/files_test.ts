@@ -127,8 +127,72 @@ describe("a compressed file", () => {
 it("decode names the packets that it passed over", async () => {
   const bytes = ethernet(ipBytes("10.0.0.1", "10.0.0.2", 50, new Uint8Array(40)));
   const capture = file("esp", pcapFile([{ time: 0, bytes }]));
-  assert.match((await decode(capture)).err, /in 1 packets \(passed over: 1 encrypted by IPsec\)/);
+  assert.match(
+    (await decode(capture)).err,
+    /: all packets were passed over: 1 encrypted by IPsec\n/,
+  );
   for (const format of ["summary", "html"]) {
     assert.match((await decode("-f", format, capture)).out, /passed over\W+1 encrypted by IPsec/);
   }
+});
+
+/** What each format says first about the capture as a whole. */
+async function openingsOf(capture) {
+  const said = async (format) => await decode("-f", format, capture);
+  const page = JSON.parse(/id="data">(.*?)<\/script>/s.exec((await said("html")).out)[1]);
+  return [
+    (await said("text")).err.replace("zkpeer decode: ", ""),
+    (await said("summary")).out.replace("findings, worst first", "").replace(/\s+/g, " ").trim(),
+    JSON.parse((await said("summary-json")).out).loss ?? "",
+    page.loss || page.verdict,
+  ].map((text) => text.replace("Some findings may be missing: ", ""));
+}
+
+it("decode says first that it passed over all packets", async () => {
+  const gre = (...parts) => ethernet(ipBytes("10.9.0.1", "10.9.0.2", 47, put(...parts)));
+  const WRAPS = {
+    "ERSPAN II": (frame) => gre([0x10, 0, 0x88, 0xbe], b32(1), b32(1 << 28), b32(0), frame),
+    "ERSPAN III": (frame) => gre([0, 0, 0x22, 0xeb], b32(2 << 28), b32(0), b32(0), frame),
+    MPLS: (frame) => put(frame.subarray(0, 12), [0x88, 0x47, 0, 1, 1, 64], frame.subarray(14)),
+    UDP: (frame) => frame.with(23, 17),
+  };
+  for (const [name, wrap] of Object.entries(WRAPS)) {
+    const wrapped = frames.slice(0, 20).map(({ time, bytes }) => ({ time, bytes: wrap(bytes) }));
+    for (const text of await openingsOf(file("wrapped", pcapFile(wrapped)))) {
+      assert.match(text, /^all packets were passed over: 20 not (IP;.* ERSPAN, MPLS|TCP)/, name);
+      assert.doesNotMatch(text, /no ZooKeeper messages/, name);
+    }
+    for (const text of await openingsOf(file("mixed", pcapFile([frames[0], ...wrapped])))) {
+      assert.match(text, /^(?!all ).*passed over: 20 not/, name);
+    }
+  }
+});
+
+describe("files that were joined into one", () => {
+  const joined = (all, order) => {
+    const size = Math.ceil(all.length / order.length);
+    return file("joined", pcapFile(order.flatMap((i) => all.slice(i * size, (i + 1) * size))));
+  };
+
+  it("in a wrong order are said to run backwards, with what to do", async () => {
+    const quick = frames.map(({ time, bytes }) => ({ time: Math.round(time / 400), bytes }));
+    const orders = [[1, 0], [0, 2, 1], [2, 1, 0], [0, 1, 10, 11, 2, 3, 4, 5, 6, 7, 8, 9]];
+    for (const [all, order] of [...orders.map((one) => [frames, one]), [quick, [0, 2, 1]]]) {
+      for (const text of await openingsOf(joined(all, order))) {
+        assert.match(text, /^time runs backwards by .* reordercap/, `${order}`);
+      }
+    }
+  });
+
+  it("in the right order are not, even if their interfaces are 0.3 s apart", async () => {
+    const late = ({ time, bytes }) => ({
+      time: time - (bytes[35] === 0x41 || bytes[37] === 0x41 ? 3e8 : 0),
+      bytes,
+    });
+    for (const all of [frames, merged(one, session(40_001, 1e6)).map(late)]) {
+      for (const text of await openingsOf(joined(all, [0, 1, 2]))) {
+        assert.doesNotMatch(text, /backwards/);
+      }
+    }
+  });
 });

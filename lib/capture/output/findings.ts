@@ -5,7 +5,7 @@ import type { Palette } from "../../text/palette.ts";
 import { readable } from "../../text/safe.ts";
 import { wrapped } from "../../text/table.ts";
 import { RISE_MIN_NS } from "../incidents/applications/growth.ts";
-import { counted } from "../incidents/findings/finding.ts";
+import { counted, span } from "../incidents/findings/finding.ts";
 import type { CaptureFacts, Finding } from "../message.ts";
 import { type Skipped, skippedText } from "../packets/link.ts";
 import { clock, incidentWords } from "./text.ts";
@@ -13,6 +13,8 @@ import { clock, incidentWords } from "./text.ts";
 const OF_A_KIND_MAX = 5;
 /** Such packets may have been ZooKeeper's. */
 const UNREAD: readonly Skipped[] = ["link type", "cut", "encrypted", "wireguard"];
+/** Packets of several interfaces or processors can be out of order by less than this. */
+const DISORDER_NS = 1e9;
 const INDENT = " ".repeat(16);
 const WIDTH = 100;
 
@@ -28,15 +30,36 @@ export function headlines(facts: CaptureFacts): [shown: Finding[], rest: string]
   return [[], verdictOf(facts)];
 }
 
+/** Why the file as a whole cannot be decoded, and what to do; empty if it can. */
+export function flawOf({ packets, skipped, lost, backwards = 0 }: CaptureFacts): string {
+  if (packets > 0 && [...skipped.values()].reduce((sum, count) => sum + count, 0) >= packets) {
+    const advice = skipped.has("not ip")
+      ? "; capture where no ERSPAN, MPLS or the like wraps them"
+      : "";
+    return `all packets were passed over: ${skippedText(skipped)}${advice}`;
+  }
+  // Files of a busy server may be shorter than that, but in the wrong order they leave a gap.
+  if (backwards < (lost > 0 ? DISORDER_NS / 10 : DISORDER_NS)) return "";
+  return `time runs backwards by ${
+    span(backwards)
+  } in this capture, so the results may be wrong; ` +
+    "name the files without joining them, or sort the capture with reordercap";
+}
+
 /** All that could not be read, as one clause; empty if nothing was lost. */
 export function lossOf(facts: CaptureFacts): string {
-  const { encrypted, lost, isPartial, skipped } = facts;
+  const flaw = flawOf(facts);
+  const { encrypted, lost, isPartial, skipped, messages } = facts;
   const unreadable = facts.unreadable + (facts.unrecognised ?? 0);
+  const isUnread = messages === 0
+    ? flaw === "" && skipped.size > 0
+    : UNREAD.some((why) => skipped.has(why));
   return [
+    flaw,
     isPartial && "only a part of the capture could be read",
     encrypted > 0 && "connections with TLS could not be read",
-    UNREAD.some((why) => skipped.has(why)) && `packets were passed over: ${skippedText(skipped)}`,
-    lost > 0 && `the capture lacks ${counted(lost, "byte")}`,
+    isUnread && `packets were passed over: ${skippedText(skipped)}`,
+    lost > 0 && flaw === "" && `the capture lacks ${counted(lost, "byte")}`,
     unreadable > 0 && `${counted(unreadable, "byte")} could not be read as messages`,
     facts.isStatePartial &&
     "the capture names more znodes or longer paths than the tables of state can follow",
@@ -52,6 +75,7 @@ export function lossLine(facts: CaptureFacts): string {
 function verdictOf(facts: CaptureFacts): string {
   const { messages, hasQuorum, isPartial } = facts;
   const loss = lossOf(facts);
+  if (flawOf(facts) !== "") return loss;
   if (messages === 0 && !isPartial) {
     return `no findings: the capture has no ZooKeeper messages${loss && `; ${loss}`}`;
   }

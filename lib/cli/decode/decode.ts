@@ -5,6 +5,7 @@ import { Decoder, type KnownEnds } from "../../capture/decoder.ts";
 import { FirstPass } from "../../capture/first_pass.ts";
 import type { CaptureFacts, Decoded } from "../../capture/message.ts";
 import { Filter, type Wanted } from "../../capture/output/filter.ts";
+import { flawOf } from "../../capture/output/findings.ts";
 import { FORMATS } from "../../capture/output/formats.ts";
 import type { Output } from "../../capture/output/output.ts";
 import { hideSecrets } from "../../capture/output/secrets.ts";
@@ -190,15 +191,16 @@ export class DecodeSession {
     this.#text += this.#order.release(Infinity) + this.#output.end(facts, this.decoder.state);
     this.flush(0);
     if (this.#output.hasLosses === true) return;
-    const parts: string[] = [];
+    const flaw = flawOf(facts);
+    const parts = flaw === "" ? [] : [flaw];
     if (facts.messages === 0 && !hasFailed) {
       const skipped = skippedText(facts.skipped);
       const passed = skipped && ` (passed over: ${skipped})`;
-      parts.push(`no ZooKeeper messages in ${facts.packets} packets${passed}`);
+      if (flaw === "") parts.push(`no ZooKeeper messages in ${facts.packets} packets${passed}`);
     } else if (this.#isEmpty && !hasFailed) {
       parts.push(`none of ${facts.messages} messages matches${unknownOp(this.#options.op)}`);
     }
-    if (facts.lost > 0) parts.push(`${facts.lost} bytes are not in the capture`);
+    if (facts.lost > 0 && flaw === "") parts.push(`${facts.lost} bytes are not in the capture`);
     if (facts.unreadable > 0) parts.push(`${facts.unreadable} bytes belong to no whole message`);
     if (facts.leftOver > 0) parts.push("the file ends within a packet");
     if (parts.length > 0) this.#io.stderr.write(`zkpeer decode: ${parts.join("; ")}\n`);
