@@ -21,13 +21,21 @@ import {
   merged,
   pcapFile,
   put,
+  seeded,
   TCP_FLAGS,
   WELCOME,
 } from "./capture_build.ts";
 import { decodeAll } from "./capture_damage.ts";
+import { record } from "./host_workload.ts";
 
 /** These were recorded by hand beside Java 3.9.5. sick.ts records the others. */
-const BY_HAND = ["unread_request", "frozen_leader", "pausing_leader"];
+const BY_HAND = [
+  "unread_request",
+  "frozen_leader",
+  "pausing_leader",
+  "tls_jobs",
+  "tls_large_writes",
+];
 const fileOf = (name) =>
   new URL(
     `../../fixtures/captures/${BY_HAND.includes(name) ? "by_hand" : "sick"}/${name}.pcap.gz`,
@@ -72,6 +80,10 @@ describe("a recording of Java servers has its cause first", () => {
       "error reply: UNIMPLEMENTED",
       "closed before a reply: zxid",
     ],
+    tls_large_writes: [
+      /closed 3 connections .* jute.maxbuffer/,
+      "closed connection: by the server",
+    ],
     tls_handshakes: [
       /this port expects TLS/,
       "wrong protocol: client",
@@ -88,6 +100,10 @@ describe("a recording of Java servers has its cause first", () => {
       assert.match(`${first.text}. ${first.guess}`, words);
     });
   }
+
+  it("and has no finding for jobs that close their sessions under TLS", () => {
+    assert.deepEqual(decodeAll(readFileSync(fileOf("tls_jobs"))).facts.findings, []);
+  });
 
   it("and says which end of a TLS handshake has broken it off", () => {
     const texts = decodeAll(readFileSync(fileOf("tls_handshakes"))).facts.findings.slice(2);
@@ -292,6 +308,16 @@ describe("a working connection that is closed", () => {
     ]);
   });
 
+  it("shows no limit on its age if each close is in place of a reply", () => {
+    const rejected = (i) =>
+      ping(session({ at: 2 + 7 * i }).wait(3 * SECOND)).send(0, watch(1, "/a"));
+    const closed = many(
+      3,
+      (i) => rejected(i).wait(i * 1e8).flags(1, TCP_FLAGS.fin | TCP_FLAGS.ack),
+    );
+    assert.deepEqual(of(...closed), ["closed connection: by the server"]);
+  });
+
   it("shows a firewall that has forgotten it, or that sends resets", () => {
     const forgotten = session().wait(9 * SECOND).send(0, framed(b32(-2), b32(11)), false).reset(1);
     assert.deepEqual(of(forgotten), ["closed connection: forgotten"]);
@@ -305,6 +331,51 @@ describe("a working connection that is closed", () => {
     assert.deepEqual(of(large(2)), ["closed connection: by the server"]);
     assert.deepEqual(of(large(2), large(4)), ["large packet"]);
   });
+});
+
+describe("connections under TLS that are closed at the same age", () => {
+  const MS = 1e6;
+  /** What a client does last, and the findings that are true then. */
+  const ENDS = {
+    "closeSession": [(say, wait) => [say(0, 12), wait(400), say(1, 20), wait(20)], []],
+    "closeSession that fires its own watch": [(say) => [say(0, 12), say(1, 90), say(1, 20)], []],
+    "a write that is too large": [
+      (say, wait) => [say(0, 9000), wait(400)],
+      ["closed connection: by the server"],
+    ],
+    "a read that gets its data": [
+      (say, wait) => [say(0, 20), say(1, 200), wait(20)],
+      ["closed connection: by the server"],
+    ],
+    "a ping some time before": [
+      (say, wait, one) => [say(0, 12), say(1, 20), one.wait(60 * MS), wait(400)],
+      ["closed connection: age"],
+    ],
+  };
+  for (const [name, [end, wanted]] of Object.entries(ENDS)) {
+    it(`have ${wanted[0] ?? "no finding"} after ${name}`, () => {
+      for (let seed = 1; seed <= 20; seed++) {
+        const random = seeded(seed);
+        // What ciphers add to a record: ChaCha20, TLS 1.3, GCM, and Java's padding.
+        const [added, hasAlert, age] = [[16, 17, 24, 33][seed % 4], random(2), 3 + random(5)];
+        const jobs = many(2 + random(3), (i) => {
+          const one = talk({ at: 2 + 9 * i, port: 2281 });
+          const say = (side, length) => one.send(side, record(length + added, random));
+          one.send(0, record(200, random, 22, [1, 0, 0, 196])).send(
+            1,
+            record(90, random, 22, [2, 0, 0, 86]),
+          );
+          say(0, 49);
+          say(1, 41).wait(age * SECOND);
+          end(say, (ms) => one.wait(random(ms) * MS), one);
+          if (hasAlert) say(1, 2);
+          one.flags(1, TCP_FLAGS.fin | TCP_FLAGS.ack);
+          return say(0, 2).flags(0, TCP_FLAGS.fin | TCP_FLAGS.ack);
+        });
+        assert.deepEqual(of(...jobs), wanted, `seed ${seed}`);
+      }
+    });
+  }
 });
 
 describe("a multi that is too large", () => {

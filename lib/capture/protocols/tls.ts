@@ -83,6 +83,8 @@ export interface TlsFailure {
 
 /** An encrypted alert has 19 bytes, or 35 with Java's padding. Other records are longer. */
 const ALERT_MAX = 35;
+/** A record with a bare header, as of closeSession and its reply, is no longer with any cipher. */
+const BARE_MAX = 80;
 const FATAL = 2;
 
 export class TlsConversation extends FramedConversation {
@@ -98,6 +100,8 @@ export class TlsConversation extends FramedConversation {
   #hasClientFinished = false;
   /** Encrypted bytes of the server after that. */
   #answeredBytes = 0;
+  /** Before the close: the client's last record, and the server's last one that is no alert. */
+  readonly last = { client: { time: NaN, isBare: false }, server: { time: NaN, isBare: false } };
 
   /** At the end of a connection without losses: why its handshake has failed, or null. */
   get failure(): TlsFailure | null {
@@ -138,7 +142,7 @@ export class TlsConversation extends FramedConversation {
     if (type === RecordType.changeCipherSpec || type === RecordType.applicationData) {
       this.#isEncrypted[side] = true;
     }
-    if (this.#isEncrypted[side]) this.#encrypted(side, size - RECORD_HEADER);
+    if (this.#isEncrypted[side]) this.#encrypted(side, size - RECORD_HEADER, time);
     if (this.state.wantsMessages) {
       const isHidden = !isOpen && type === RecordType.handshake;
       this.state.emit(this.conn, {
@@ -158,9 +162,14 @@ export class TlsConversation extends FramedConversation {
     }
   }
 
-  #encrypted(side: Side, length: number): void {
-    if (side === this.conn.clientSide) this.#hasClientFinished ||= length > ALERT_MAX;
+  #encrypted(side: Side, length: number, time: number): void {
+    const isClient = side === this.conn.clientSide;
+    if (isClient) this.#hasClientFinished ||= length > ALERT_MAX;
     else if (this.#hasClientFinished) this.#answeredBytes += length;
+    if (time > this.conn.flow.closeTime || (!isClient && length <= ALERT_MAX)) return;
+    const last = isClient ? this.last.client : this.last.server;
+    last.time = time;
+    last.isBare = length <= BARE_MAX;
   }
 
   #handshakes(side: Side, bytes: Uint8Array, time: number): void {

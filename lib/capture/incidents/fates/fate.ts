@@ -74,6 +74,8 @@ export interface Fate {
   readonly heard: number;
   /** The time from the server's last bytes to those of the client. */
   readonly idle: number;
+  /** It was closed just after bytes of the client. */
+  readonly isAnswer: boolean;
   /** `unread`: a reset followed the FIN, because the closing side had not read all. */
   readonly end: "open" | "fin" | "unread" | "reset" | "foreign reset";
 }
@@ -106,6 +108,7 @@ export function fateOf(conn: Connection, now: number): Fate | null {
     clientHeard: heard[clientSide],
     heard: Math.max(...heard),
     idle: heard[clientSide] - Math.max(heard[conn.serverSide], flow.firstTime),
+    isAnswer: isAnswer(conn, time),
     end: endOf(conn),
   };
 }
@@ -177,7 +180,9 @@ function ofMessages(conn: Connection): Verdict | null {
   }
   if (conversation instanceof ClientConversation) return ofSession(conversation, time);
   if (conn.protocol === "election") return ofIdleElection(conn, time);
-  return isByServer && isLasting(conn) ? { name: "closed by the server", time } : null;
+  return isByServer && isLasting(conn) && !hasSaidGoodbye(conn, time)
+    ? { name: "closed by the server", time }
+    : null;
 }
 
 /** The client has spoken, and the server never has. */
@@ -209,8 +214,30 @@ function ofSession({ conn, tally }: ClientConversation, time: number): Verdict |
 function ofIdleElection({ flow, heard }: Connection, time: number): Verdict | null {
   const { opener, resetter: side, resetTime, closeTime } = flow;
   if (opener !== null || side === null || resetTime !== closeTime) return null;
-  const isAnswer = time - heard[side ^ 1] < ANSWER_NS && heard[side] === -Infinity;
-  return isAnswer ? { name: "forgotten", time, side } : null;
+  const isForgotten = time - heard[side ^ 1] < ANSWER_NS && heard[side] === -Infinity;
+  return isForgotten ? { name: "forgotten", time, side } : null;
+}
+
+/** Under TLS, a closeSession shows as a short request, a short reply, and a close right after it. */
+function hasSaidGoodbye({ conversation }: Connection, time: number): boolean {
+  if (!(conversation instanceof TlsConversation)) return false;
+  const { client, server } = conversation.last;
+  return client.isBare && server.isBare && time - server.time < ANSWER_NS &&
+    time - client.time < CLOSURE_NS;
+}
+
+/** Whether the close has come in place of a reply. TLS hides whether each request has had one. */
+function isAnswer(
+  { conversation, heard, clientSide, serverSide }: Connection,
+  time: number,
+): boolean {
+  const asked = heard[clientSide];
+  if (time - asked >= AT_ONCE_NS) return false;
+  if (conversation instanceof TlsConversation) {
+    return time - asked < ANSWER_NS || conversation.last.server.time < asked;
+  }
+  return heard[serverSide] < asked ||
+    (conversation instanceof ClientConversation && conversation.pending.size > 0);
 }
 
 /** A server closes a connection with one question. findings/link.ts judges those of learners. */

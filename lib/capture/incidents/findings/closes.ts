@@ -34,15 +34,18 @@ export function closeFindings(all: readonly Fate[], facts: Facts): Draft[] {
   const judged = [...byPort.values()].flatMap((fates) =>
     [...grouped(fates, (fate) => signOf(fate, fates, facts))].map(([sign, some]) => ({
       fates: some,
-      ...sign === "other" && isClosedByMember(some[0], facts) ? BY_MEMBER : causeOf(sign, some),
+      sign,
+      ...(sign === "other" || sign === "answer") && isClosedByMember(some[0], facts)
+        ? BY_MEMBER
+        : causeOf(sign, some),
     }))
   );
   const alike = grouped(
     judged,
-    ({ fates: [{ server, isOfServer }], cause, times = [] }) =>
+    ({ fates: [{ server, isOfServer }], sign, cause, times = [] }) =>
       `${facts.ports.purposeOf(server)} ${isOfServer || cause === "forgotten"} ${cause} ${
-        times.map(span)
-      }`,
+        sign === "answer"
+      } ${times.map(span)}`,
   );
   return [...alike.values()].map((groups) => {
     const fates = groups.flatMap((one) => one.fates).sort((a, b) => a.time - b.time);
@@ -75,7 +78,15 @@ const BY_MEMBER: Cause = {
   check: "its log at that time, and dmesg for a lack of memory",
 };
 
-type Sign = "foreign" | "auth" | "together" | "forgotten" | "silent" | "waiting" | "other";
+type Sign =
+  | "foreign"
+  | "auth"
+  | "together"
+  | "forgotten"
+  | "silent"
+  | "waiting"
+  | "answer"
+  | "other";
 
 function signOf(fate: Fate, alike: readonly Fate[], { ports }: Facts): Sign {
   const { end, time, server, clientHeard, tally, isOfServer } = fate;
@@ -96,7 +107,9 @@ function signOf(fate: Fate, alike: readonly Fate[], { ports }: Facts): Sign {
   if (end === "reset" && silence < ANSWER_NS && fate.idle > TIMER_MIN_NS) return "forgotten";
   const hasTimer = isEven(alike, idleOf) || isEven(alike, ageOf);
   const isOnce = alike[alike.length - 1].time - alike[0].time < AT_ONCE_NS;
-  return !isAlone && isLast && (isOnce || !hasTimer) ? "together" : "other";
+  if (!isAlone && isLast && (isOnce || !hasTimer)) return "together";
+  // Jobs that do the same are also closed at the same age.
+  return fate.isAnswer ? "answer" : "other";
 }
 
 const idleOf = ({ time, heard }: Fate): number => time - heard;
@@ -170,6 +183,14 @@ function causeOf(sign: Sign, fates: readonly Fate[]): Cause {
           "the client waited in silence until its session timed out",
         check:
           "globalOutstandingLimit and the server's log, and whether the client's xids begin at 1",
+      };
+    case "answer":
+      return {
+        cause: "by the server",
+        more: ", just after bytes of the client",
+        guess: "the server rejected a request, such as one above jute.maxbuffer, or the session " +
+          "had expired or moved; a busy client's bytes also precede any other close",
+        check: "the server's log at that time",
       };
     case "other":
       return otherCause(fates);
