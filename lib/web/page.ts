@@ -1,6 +1,7 @@
 // Makes one self-contained HTML page. Its content security policy forbids requests to other hosts.
 // Styles and scripts come from built.ts, which `deno task web` generates from browser/.
 
+import { readableJson } from "../text/safe.ts";
 import { THEME_CSS } from "./built.ts";
 
 export interface Page {
@@ -23,7 +24,7 @@ export function htmlPage({ title, body, style, script, data = null, isLive }: Pa
   const policy = "default-src 'none'; base-uri 'none'; form-action 'none'; " +
     `style-src 'unsafe-inline'; script-src '${script === undefined ? "none" : "unsafe-inline"}'` +
     (isLive === true ? "; connect-src 'self'" : "");
-  const json = JSON.stringify(data).replaceAll("<", "\\u003c");
+  const json = readableJson(data).replaceAll("<", "\\u003c");
   const scripts =
     `<script type="application/json" id="data">${json}</script><script>${script}</script>`;
   return `<!doctype html>

@@ -32,9 +32,8 @@ export interface FindingRow {
   readonly severity: "critical" | "warning" | "notice";
   readonly time: number;
   readonly words: string;
-  /** Its messages, for the command line and for the page. */
+  /** The options that show its messages, as they are typed. */
   readonly filter: string;
-  readonly shows: { readonly from: number; readonly to: number; readonly find: string };
 }
 
 export interface HostsTable {
@@ -60,8 +59,8 @@ export interface BarRow {
   readonly cells: readonly string[];
   /** The length of its bar, from 0 to 1. */
   readonly share: number;
-  /** The words that find its messages. */
-  readonly find: string;
+  /** The options that show its messages; none if no filter can. */
+  readonly filter: readonly string[];
   /** It keeps growing, or nears a limit. */
   readonly isNamed: boolean;
 }
@@ -73,21 +72,41 @@ export interface Lane {
   readonly isClient: boolean;
 }
 
+/** A `Subject` of the decoder's filter as JSON, with ids in hex. Its texts are not escaped. */
+export interface SubjectRow {
+  readonly time: number;
+  readonly names: readonly string[];
+  readonly path: string | null;
+  readonly parts: readonly { readonly op: string; readonly path: string }[];
+  readonly session: string | null;
+  readonly sids: readonly (string | null)[];
+  readonly addresses: readonly string[];
+  readonly zxid: string | null;
+  readonly hasFailed: boolean;
+  readonly took: number | null;
+}
+
 export interface MessageRow
   extends
-    Readonly<Record<"n" | "time" | "connection" | "size" | "lost", number>>,
-    Readonly<Record<"protocol" | "kind" | "name" | "from" | "to" | "note" | "base64", string>>,
+    SubjectRow,
+    Readonly<Record<"n" | "connection" | "size" | "lost", number>>,
+    Readonly<Record<"protocol" | "kind" | "name" | "note" | "base64", string>>,
     Readonly<Record<"xid" | "latency" | "about", number | null>>,
-    Readonly<Record<"session" | "zxid" | "path" | "result", string | null>> {
+    Readonly<Record<"result", string | null>> {
+  /** Its path or its parts, as they are shown. */
+  readonly target: string | null;
+  /** It is a multi with more parts than the page has. */
+  readonly lacksParts?: true;
+  /** The place in `incidents` of the write that it is a step of. */
+  readonly write?: number;
   readonly lanes: readonly [from: number, to: number];
   readonly spans: readonly (readonly [start: number, end: number, field: number, value: string])[];
 }
 
-export interface IncidentRow {
+export interface IncidentRow extends SubjectRow {
   /** Of the type "connection" there are only those that failed. */
   readonly type: string;
   readonly from: number;
-  readonly time: number;
   readonly words: string;
   /** The stretches of a write. */
   readonly hops: readonly (readonly [name: string, from: number, to: number])[];

@@ -457,7 +457,11 @@ describe("the HTML report", () => {
       `file://${page}#find=setData&n=${account.messages.find((one) => one.name === "setData")?.n}`,
     ], { maxBuffer: 1 << 28, stdio: ["ignore", "pipe", "ignore"] }).toString();
     const shown = account.messages.filter((one) =>
-      one.name === "setData" || one.note.includes("setData")
+      [
+        one.name,
+        one.note,
+        ...(one.parts ?? []).map(({ op }) => op),
+      ].includes("setData")
     ).length;
     const rows = Number(/data-ready="(\d+)"/.exec(dom)?.[1]);
     assert.ok(rows >= shown && rows < account.messages.length, `${rows} rows for ${shown}`);

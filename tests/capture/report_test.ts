@@ -29,9 +29,9 @@ const foundAt = (...times: number[]) => ({
 describe("a report that cannot hold all messages", () => {
   it("keeps those of a file around its finding", async () => {
     const data = dataOf((await runHere(["decode", "-f", "html", "--limit", "20", FILE])).out);
-    const [{ shows }] = data.findings;
+    const [from, to] = data.findings[0].filter.match(/[\d.]+/g).map((seconds) => seconds * 1000);
     assert.equal(data.messages.length, 20);
-    assert.ok(data.messages.every(({ time }) => time >= shows.from && time <= shows.to));
+    assert.ok(data.messages.every(({ time }) => time >= from && time <= to));
     assert.ok(data.messages.some(({ protocol }) => protocol === "election"));
     assert.match(data.more, /around the findings/);
   });

@@ -26,7 +26,7 @@ it(
       const whole = await each("#count");
       assert.deepEqual(await each("#hosts tbody button"), ["127.0.0.1"]);
       await page.enter("#hosts button");
-      assert.deepEqual(await each("#find", "one.value"), ["127.0.0.1:"]);
+      assert.deepEqual(await each("#find", "one.value"), ["--client 127.0.0.1"]);
       await page.enter("#reset");
       for (const width of [1400, 900, 400]) {
         await page.emulate(width, 900, "dark");
@@ -53,7 +53,7 @@ it(
         await page.press("0");
         assert.deepEqual(await each("#count"), whole);
       }
-      await page.type("#find", "setData reply");
+      await page.type("#find", "setData --slower 1us");
       await page.type("#scroll", "");
       await page.press("End");
       const bars = await each(

@@ -91,6 +91,10 @@ const PORT_FACTS = new Set(["Instant", "Millis", "Address", "Trace", "Random"]);
 const DRIVERS =
   /^lib\/(peer\/(?!settings)[\w/]+|admin\/exchange|client\/(client|connection|session_link|async\/alarms))\.ts$/;
 
+/** The script of the report runs the command's filter. Nothing imports that script. */
+const FILTER_OF_DECODE =
+  /^lib\/(capture\/output\/criteria|cli\/decode\/filter_options|cli\/frame\/options)\.ts$/;
+
 /** Packages, and the places that may use them. */
 const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] = [
   [
@@ -184,6 +188,7 @@ export function importFindings(path: string, source: string, code = blank(source
     ) {
       say(`${specifier} belongs to the command ${other}; what commands share is in lib/cli/frame`);
     }
+    if (path.startsWith("lib/web/browser/report/") && FILTER_OF_DECODE.test(target)) continue;
     const allowed = MAY_IMPORT[room];
     if (allowed === undefined) say(`lib/${room} has no row in the import table`);
     else if (to === room || allowed.includes("*") || allowed.includes(to)) continue;

@@ -1,6 +1,7 @@
 // The tables of the HTML report: the state, the errors, and the load by path and client. The bar of
 // a row shows its first number.
 
+import { isRest, OTHER_CLIENTS } from "../../usage/names.ts";
 import type { UsageReport } from "../../usage/report.ts";
 import { stateFindings } from "../../usage/state/findings.ts";
 import type { StateReport, StateRow, StateTable } from "../../usage/state/report.ts";
@@ -8,7 +9,8 @@ import { cellText, type Row, type Table } from "../../usage/table.ts";
 import { usageTables } from "../../usage/tables.ts";
 import type { BarTable } from "../../web/report_data.ts";
 import type { CaptureFacts } from "../message.ts";
-import { shownTables } from "./state_tables.ts";
+import { globOf } from "./criteria.ts";
+import { HEADINGS, shownTables } from "./state_tables.ts";
 
 const ROWS_MAX = 20;
 
@@ -49,9 +51,21 @@ function withBars(table: Table, named: readonly Row[]): BarTable {
       note,
       cells: numbers.map((value, i) => cellText(value, table.numbers[i])),
       share: numbers[0] / full,
-      // Messages have neither the wildcards of a path nor the login of a client.
-      find: table.name === "path" ? name.split(/\/?\*/)[0] : name.slice(name.lastIndexOf("@") + 1),
+      filter: filterOf(table, name),
       isNamed: named.some((row) => row.name === name && row.note === note),
     })),
   };
+}
+
+/** A row is named by a path, or by `login@host`, which may be followed by a session. */
+function filterOf(table: Table, name: string): string[] {
+  if (name === "" || name === OTHER_CLIENTS) return [];
+  if (table.name !== "path") {
+    const [last] = name.split(/[@ ]/).slice(-1);
+    return [last.startsWith("0x") ? "--session" : "--client", last];
+  }
+  const isSubtree = isRest(name) || [HEADINGS.queues, HEADINGS.subtrees].includes(table.title);
+  if (!isSubtree) return ["--path", globOf(name)];
+  const top = globOf(name).replace(/\/(\*\*)?$/, "");
+  return ["--path", top || "/", "--path", `${top}/**`];
 }

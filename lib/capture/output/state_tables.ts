@@ -6,7 +6,7 @@ import type { Table } from "../../usage/table.ts";
 
 export const STATE_TITLE = "state at the end, as far as the capture shows it";
 
-const HEADINGS: Readonly<Record<string, string>> = {
+export const HEADINGS: Readonly<Record<string, string>> = {
   queues: "queues of locks and elections",
   owners: "ephemerals by session",
   subtrees: "znodes by subtree",

@@ -103,13 +103,13 @@ function paintName(message: Message, palette: Palette): (text: string) => string
 }
 
 /** A recursive delete ends with its root, so the last part is always shown. */
+export const shownParts = (parts: readonly MessagePart[]): readonly MessagePart[] =>
+  parts.length <= PARTS_MAX ? parts : [...parts.slice(0, PARTS_MAX - 2), ...parts.slice(-1)];
+
 export function partsText(parts: readonly MessagePart[]): string {
-  const words = ({ op, path }: MessagePart): string => `${op} ${path}`.trimEnd();
-  if (parts.length <= PARTS_MAX) return parts.map(words).join(", ");
-  const first = parts.slice(0, PARTS_MAX - 2).map(words);
-  return [...first, `${parts.length - first.length - 1} more`, ...parts.slice(-1).map(words)].join(
-    ", ",
-  );
+  const words = shownParts(parts).map(({ op, path }) => `${op} ${path}`.trimEnd());
+  if (words.length < parts.length) words.splice(-1, 0, `${parts.length - words.length} more`);
+  return words.join(", ");
 }
 
 function details(message: Message, palette: Palette): string {

@@ -76,6 +76,7 @@ export async function openBrowser(url: string) {
   };
   return {
     run,
+    send,
     type,
     events: (method: string) =>
       events.filter((event) => event.method === method).map(({ params }) => params),

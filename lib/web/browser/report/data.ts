@@ -10,16 +10,14 @@ export const byNumber = new Map(data.messages.map((message) => [message.n, messa
 export const protocols = [...new Set(data.messages.map(({ protocol }) => protocol))].sort();
 
 const TOPICS: Record<string, string> = { session: "client", sync: "quorum", epoch: "quorum" };
-export const protocolOf = (row: Row): string =>
-  "n" in row ? row.protocol : TOPICS[row.type] ?? row.type;
+const protocolOf = (row: Row): string => "n" in row ? row.protocol : TOPICS[row.type] ?? row.type;
 export const isBad = (row: Row): boolean =>
-  "n" in row ? (row.result ?? "OK") !== "OK" || row.lost > 0 : /loss|connection/.test(row.type);
+  row.hasFailed || ("n" in row ? row.lost > 0 : row.type === "loss");
 export const colourOf = (row: Row): string =>
   isBad(row) ? "bad" : "type" in row && row.type === "epoch" ? "warn" : protocolOf(row);
 
-/** 0 if there is none. The latency of an event is only the age of its watch. */
-export const waitOf = (row: Row): number =>
-  "n" in row && row.kind !== "event" ? row.latency ?? 0 : 0;
+/** 0 if there is none. */
+export const waitOf = (row: Row): number => "n" in row ? row.took ?? 0 : 0;
 
 export function clock(time: number): string {
   const micros = Number((BigInt(data.origin) / 1000n) % 86_400_000_000n) + Math.round(time * 1000);
@@ -32,7 +30,7 @@ export const duration = (ms: number): string =>
 export const labelOf = (message: MessageRow): string =>
   [
     message.name,
-    message.path,
+    message.target,
     message.result !== "OK" && message.result,
     message.protocol === "quorum" && message.zxid !== "0xffffffffffffffff" && message.zxid,
     (message.protocol === "election" || message.name === "connect") && message.note,

@@ -1,47 +1,50 @@
 // Shows one message with its fields and bytes, or one incident.
 
+import { globOf } from "../../../capture/output/criteria.ts";
 import type { IncidentRow, MessageRow } from "../../report_data.ts";
 import { button, type Child, tag } from "../dom.ts";
 import { byNumber, clock, data, duration, labelOf, type Row } from "./data.ts";
-import { narrow, select } from "./filter.ts";
+import { select, show, zoom } from "./filter.ts";
 
 export const linkTo = (row: MessageRow): Child => button("link", () => select(row), labelOf(row));
-const finder = (find: string | null): Child | null =>
-  find && button("link", () => narrow({ find }), find);
+const finder = (option: string, text: string | null): Child | null =>
+  text && button("link", () => show(option, globOf(text)), text);
 export const tableRow = (...cells: Child[]): HTMLElement =>
   tag("tr", {}, ...cells.map((cell) => tag("td", {}, cell)));
 
 export function zoomTo(incident: IncidentRow): void {
   const margin = Math.max(2, (incident.time - incident.from) / 5);
-  narrow({ from: incident.from - margin, to: incident.time + margin });
+  zoom(incident.from - margin, incident.time + margin);
   select(incident);
 }
 
 export function detailsOf(row: Row): Child[] {
   if ("words" in row) {
-    const zoom = button("link", () => zoomTo(row), "zoom to it");
-    return [tag("h2", {}, row.type), tag("p", {}, row.words), zoom, ...barsOf(row)];
+    const link = button("link", () => zoomTo(row), "zoom to it");
+    return [tag("h2", {}, row.type), tag("p", {}, row.words), link, ...barsOf(row)];
   }
   const isEvent = row.kind === "event";
   const request = byNumber.get(row.about ?? 0);
   const answers = data.messages.filter(({ about }) => about === row.n);
-  const [from, to] = row.lanes.map((lane) => data.lanes[lane].name);
+  const [from, to] = row.addresses.map((address, i) => {
+    const { name } = data.lanes[row.lanes[i]];
+    return name === address ? name : `${address} (${name})`;
+  });
   const facts: (readonly [string, Child | null | undefined])[] = [
     [row.kind, `#${row.n} at ${clock(row.time)}, +${(row.time / 1000).toFixed(6)} s`],
-    ["from", from === row.from ? from : `${row.from} (${from})`],
-    ["to", to === row.to ? to : `${row.to} (${to})`],
+    ["from", from],
+    ["to", to],
     ["connection", `${row.connection} (${row.protocol})`],
-    ...(["session", "zxid", "path"] as const).map((key) => [key, finder(row[key])] as const),
+    ["session", finder("--session", row.session)],
+    ["zxid", finder("--zxid", row.zxid)],
+    ["path", row.parts.length > 0 ? row.target : finder("--path", row.target)],
     ...(["xid", "result", "note"] as const).map((key) => [key, row[key]?.toString()] as const),
     [isEvent ? "watch's age" : "latency", row.latency === null ? null : duration(row.latency)],
     [isEvent ? "armed by" : "answers", request && linkTo(request)],
     ...answers.map((answer) => [answer.kind, linkTo(answer)] as const),
     ["size", `${row.size} bytes${row.lost > 0 ? `, ${row.lost} of them lost` : ""}`],
   ];
-  const start = `write ${row.zxid ?? answers[0]?.zxid} ${
-    row.protocol === "quorum" ? "" : row.name
-  }`;
-  const write = data.incidents.find(({ words }) => words.startsWith(start));
+  const write = row.write === undefined ? undefined : data.incidents[row.write];
   return [
     tag("h2", {}, row.name),
     tag("table", {}, ...facts.flatMap(([name, value]) => value ? [tableRow(name, value)] : [])),

@@ -1,10 +1,12 @@
 // Starts the report: fills its fixed parts, and connects the controls with the filter and the panes.
 
+import { FILTER_OPTIONS } from "../../../cli/decode/filter_options.ts";
+import { valueName } from "../../../cli/frame/options.ts";
 import { button, byId, colour, tag } from "../dom.ts";
 import { byNumber, clock, data, duration, protocols, waitOf } from "./data.ts";
 import { detailsOf, linkTo, tableRow, zoomTo } from "./details.ts";
 import { layOut, revealSelected } from "./diagram.ts";
-import { changes, filter, narrow, OPEN, select, view } from "./filter.ts";
+import { change, changes, filter, isCut, narrow, select, view } from "./filter.ts";
 import { drawTables } from "./tables.ts";
 import { drawTimeline } from "./timeline.ts";
 
@@ -14,14 +16,13 @@ for (const [name, value] of data.facts) {
 }
 byId("more").textContent = data.more;
 if (data.loss !== "") byId("findings").append(tag("div", { class: "bad" }, data.loss));
-for (const { severity, time, words, filter, shows } of data.findings) {
-  const isCut = data.gaps.some(([from, to]) => from < shows.to && to > shows.from);
+for (const { severity, time, words, filter } of data.findings) {
   const show = (): void => {
-    narrow({ ...OPEN, ...shows });
+    narrow(filter);
     select(view.rows.find((row) => row.time >= time) ?? view.rows.at(-1));
     byId("scroll").focus();
   };
-  const way = isCut
+  const way = isCut(filter)
     ? tag(
       "span",
       { class: "dim" },
@@ -66,11 +67,8 @@ function showPane(shown: string): void {
 
 const swatch = (name: string): Node =>
   tag("i", { class: "swatch", style: `color:${colour(name)}` });
-const toggle = (name: string): void =>
-  narrow({ hidden: protocols.filter((one) => filter.hidden.includes(one) !== (one === name)) });
-const switches = protocols.map((name) => button("", () => toggle(name), swatch(name), name));
 byId("legend").append(
-  ...switches,
+  ...protocols.map((name) => tag("span", {}, swatch(name), name)),
   tag("span", {}, swatch("bad"), "error, loss or failed connection"),
   tag("span", {}, swatch("warn"), "new epoch"),
   data.left > 0 ? tag("span", {}, swatch("line"), "messages left out") : "",
@@ -78,16 +76,22 @@ byId("legend").append(
 );
 
 const [find, slower] = ["find", "slower"].map((id) => byId<HTMLInputElement>(id));
-find.oninput = () => narrow({ find: find.value });
-slower.oninput = () => narrow({ slower: Number(slower.value) });
-byId("errors").onclick = () => narrow({ errors: !filter.errors });
-byId("reset").onclick = () => narrow(OPEN);
+find.oninput = () => narrow(find.value);
+slower.oninput = () => change({ slower: Number(slower.value) > 0 && `${Number(slower.value)}ms` });
+byId("errors").onclick = () => change({ errors: filter.criteria.errors !== true });
+byId("reset").onclick = () => narrow("");
+for (const [name, option] of Object.entries(FILTER_OPTIONS)) {
+  byId("options").append(
+    tag("code", { title: option.help }, `--${name} ${valueName(option) ?? ""}`),
+  );
+}
 
 function draw(): void {
-  find.value = filter.find;
-  if (Number(slower.value) !== filter.slower) slower.value = String(filter.slower || "");
-  byId("errors").ariaPressed = String(filter.errors);
-  switches.forEach((one, i) => one.ariaPressed = String(!filter.hidden.includes(protocols[i])));
+  find.value = filter.text;
+  const slowerMs = (filter.criteria.slower ?? 0) / 1e6;
+  if (Number(slower.value) !== slowerMs) slower.value = String(slowerMs || "");
+  byId("errors").ariaPressed = String(filter.criteria.errors === true);
+  byId("doubt").textContent = filter.doubt;
   const count = `${view.rows.filter((row) => "n" in row).length} of ${data.messages.length}`;
   byId("count").textContent = `${count} messages in ${duration(filter.to - filter.from)}`;
   drawTimeline();
@@ -103,11 +107,21 @@ changes.addEventListener("selected", () => {
 addEventListener("resize", draw);
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", draw);
 
-// A link may name what to show: #n=12, #find=words, #range=from,to (milliseconds).
-const link = new URLSearchParams(location.hash.slice(1));
-const [from, to] = link.get("range")?.split(",").map(Number) ?? [];
-if (link.size > 0) byId("state").removeAttribute("open");
+// The address keeps the filter for a reload, as #find=options. A link may add a message: &n=12.
+function followLink(): void {
+  const link = new URLSearchParams(location.hash.slice(1));
+  narrow(link.get("find") ?? "");
+  select(byNumber.get(Number(link.get("n"))));
+}
+if (location.hash !== "") byId("state").removeAttribute("open");
 showPane("details");
-narrow({ from: from || 0, to: to || OPEN.to, find: link.get("find") ?? "" });
-select(byNumber.get(Number(link.get("n"))));
+followLink();
+addEventListener("hashchange", followLink);
+let saving: ReturnType<typeof setTimeout> | undefined;
+changes.addEventListener("rows", () => {
+  // Browsers ignore a page that changes its address too often, as it would for a key that is held.
+  clearTimeout(saving);
+  const hash = filter.text && new URLSearchParams({ find: filter.text });
+  saving = setTimeout(() => history.replaceState(null, "", `#${hash}`), 100);
+});
 document.documentElement.dataset.ready = String(view.rows.length);

@@ -1,9 +1,9 @@
 // Draws the tables of hosts, of state and of load. Each row leads to the messages of its host or path.
 
 import type { BarRow, BarTable, HostsTable } from "../../report_data.ts";
-import { button, byId, tag } from "../dom.ts";
+import { button, byId, type Child, tag } from "../dom.ts";
 import { data } from "./data.ts";
-import { narrow, OPEN } from "./filter.ts";
+import { show } from "./filter.ts";
 
 export function drawTables(): void {
   if (data.hosts !== null) drawHosts(data.hosts);
@@ -18,7 +18,7 @@ function drawHosts({ title, groups, heads, rows, notes }: HostsTable): void {
     tag(
       "tr",
       {},
-      tag("td", {}, linkOf(host, `${host}:`)),
+      tag("td", {}, linkOf(host, ["--client", host])),
       ...cells.map((text) => tag("td", {}, text)),
     )
   );
@@ -31,12 +31,12 @@ function drawHosts({ title, groups, heads, rows, notes }: HostsTable): void {
   byId("hosts").hidden = false;
 }
 
-function linkOf(name: string, find: string): HTMLElement {
-  const show = (): void => {
-    narrow({ ...OPEN, find });
+function linkOf(name: string, filter: readonly string[]): Child {
+  const follow = (): void => {
+    show(...filter);
     byId("scroll").focus();
   };
-  return button("link", show, name);
+  return filter.length === 0 ? name : button("link", follow, name);
 }
 
 function panelOf({ title, heads, rows }: BarTable): HTMLElement {
@@ -45,12 +45,12 @@ function panelOf({ title, heads, rows }: BarTable): HTMLElement {
   return tag("section", { class: "panel" }, tag("h3", {}, title), tag("div", {}, table));
 }
 
-function barRow({ name, note, cells, share, find, isNamed }: BarRow): HTMLElement {
+function barRow({ name, note, cells, share, filter, isNamed }: BarRow): HTMLElement {
   const bar = tag("div", { class: "track" }, tag("i", { style: `width:${100 * share}%` }));
   return tag(
     "tr",
     { class: isNamed ? "named" : "" },
-    tag("td", {}, linkOf(name, find), tag("span", { class: "dim" }, ` ${note}`), bar),
+    tag("td", {}, linkOf(name, filter), tag("span", { class: "dim" }, ` ${note}`), bar),
     ...cells.map((text) => tag("td", {}, text)),
   );
 }

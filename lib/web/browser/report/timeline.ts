@@ -3,7 +3,7 @@
 
 import { byId, canvasColour } from "../dom.ts";
 import { clock, colourOf, data, isBad, labelOf, protocols, type Row, waitOf } from "./data.ts";
-import { filter, narrow, select, view, WHOLE } from "./filter.ts";
+import { END, filter, select, view, zoom } from "./filter.ts";
 
 const [LEFT, BARS_BOTTOM, DOTS_BOTTOM, DOTS_HEIGHT, AXIS, HEIGHT] = [52, 78, 150, 58, 158, 176];
 const BAR_WIDTH = 4;
@@ -96,9 +96,6 @@ function nearest({ offsetX: x, offsetY: y }: MouseEvent): Row | undefined {
   return view.rows.filter((row) => distance(row) < 12).sort((a, b) => distance(a) - distance(b))[0];
 }
 
-const zoom = (at: number, factor: number): void =>
-  narrow({ from: at - (at - filter.from) * factor, to: at + (filter.to - at) * factor });
-
 let dragged = 0;
 box.onpointerdown = ({ offsetX, pointerId }) => {
   dragged = offsetX;
@@ -119,20 +116,18 @@ box.onpointerup = (event) => {
   if (!box.hasPointerCapture(event.pointerId)) return;
   brush.hidden = true;
   const [left, right] = [dragged, event.offsetX].sort((a, b) => a - b);
-  if (right - left > 4) narrow({ from: timeOf(left), to: timeOf(right) });
+  if (right - left > 4) zoom(timeOf(left), timeOf(right));
   else select(nearest(event));
 };
 box.onpointerleave = () => tip.hidden = brush.hidden = true;
-box.ondblclick = () => narrow(WHOLE);
-box.onwheel = (event) => {
-  event.preventDefault();
-  zoom(timeOf(event.offsetX), event.deltaY > 0 ? 1.25 : 0.8);
-};
+box.ondblclick = () => zoom();
 box.onkeydown = ({ key }) => {
   const { from, to } = filter;
-  const move = (by: number): void => narrow({ from: from + by, to: to + by });
-  if (key === "+" || key === "-") zoom((from + to) / 2, key === "+" ? 0.5 : 2);
-  if (key === "0") narrow(WHOLE);
-  if (key === "ArrowLeft") move(-Math.min((to - from) / 4, from));
-  if (key === "ArrowRight") move(Math.min((to - from) / 4, WHOLE.to - to));
+  const quarter = (to - from) / 4;
+  const move = (by: number): void => zoom(from + by, to + by);
+  if (key === "+") zoom(from + quarter, to - quarter);
+  if (key === "-") zoom(from - 2 * quarter, to + 2 * quarter);
+  if (key === "0") zoom();
+  if (key === "ArrowLeft") move(-Math.min(quarter, from));
+  if (key === "ArrowRight") move(Math.min(quarter, END - to));
 };
