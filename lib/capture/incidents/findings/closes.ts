@@ -34,7 +34,6 @@ export function closeFindings(all: readonly Fate[], facts: Facts): Draft[] {
   const judged = [...byPort.values()].flatMap((fates) =>
     [...grouped(fates, (fate) => signOf(fate, fates, facts))].map(([sign, some]) => ({
       fates: some,
-      sign,
       ...(sign === "other" || sign === "answer") && isClosedByMember(some[0], facts)
         ? BY_MEMBER
         : causeOf(sign, some),
@@ -42,10 +41,10 @@ export function closeFindings(all: readonly Fate[], facts: Facts): Draft[] {
   );
   const alike = grouped(
     judged,
-    ({ fates: [{ server, isOfServer }], sign, cause, times = [] }) =>
+    ({ fates: [{ server, isOfServer }], cause, times = [] }) =>
       `${facts.ports.purposeOf(server)} ${isOfServer || cause === "forgotten"} ${cause} ${
-        sign === "answer"
-      } ${times.map(span)}`,
+        times.map(span)
+      }`,
   );
   return [...alike.values()].map((groups) => {
     const fates = groups.flatMap((one) => one.fates).sort((a, b) => a.time - b.time);
@@ -76,6 +75,14 @@ const BY_MEMBER: Cause = {
   more: "",
   guess: "that member ended or was restarted, or a proxy closed it",
   check: "its log at that time, and dmesg for a lack of memory",
+};
+
+const BY_SERVER: Cause = {
+  cause: "by the server",
+  more: "",
+  guess: "the server ended or lost its leader, the session expired or moved, the server " +
+    "rejected a request such as one above jute.maxbuffer, or a proxy closed it",
+  check: "the server's log at that time",
 };
 
 type Sign =
@@ -185,13 +192,7 @@ function causeOf(sign: Sign, fates: readonly Fate[]): Cause {
           "globalOutstandingLimit and the server's log, and whether the client's xids begin at 1",
       };
     case "answer":
-      return {
-        cause: "by the server",
-        more: ", just after bytes of the client",
-        guess: "the server rejected a request, such as one above jute.maxbuffer, or the session " +
-          "had expired or moved; a busy client's bytes also precede any other close",
-        check: "the server's log at that time",
-      };
+      return BY_SERVER;
     case "other":
       return otherCause(fates);
   }
@@ -238,20 +239,11 @@ function otherCause(fates: readonly Fate[]): Cause {
   const isIdle = fates.every((fate) => idleOf(fate) >= TIMER_MIN_NS && idleOf(fate) < Infinity);
   const idle = isIdle ? `, after ${usual(fates, idleOf)} without any bytes` : "";
   const times = isIdle ? rangeOf(fates, idleOf) : [];
-  return isOfServer
-    ? {
-      cause: "by the server",
-      times,
-      more: idle,
-      guess: "the server ended or lost its leader, the session expired or moved, the server " +
-        "rejected a request, or a proxy closed it",
-      check: "the server's log at that time",
-    }
-    : {
-      cause: "by the client",
-      times,
-      more: idle + sessions,
-      guess: "the client was paused, got no reply in time, or rejected one; or a proxy closed it",
-      check: "the client's log at that time",
-    };
+  return isOfServer ? { ...BY_SERVER, times, more: idle } : {
+    cause: "by the client",
+    times,
+    more: idle + sessions,
+    guess: "the client was paused, got no reply in time, or rejected one; or a proxy closed it",
+    check: "the client's log at that time",
+  };
 }
