@@ -12,7 +12,8 @@ import { after, describe, it } from "node:test";
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
 import { isFault } from "../../lib/base/errors.ts";
-import { Filter, globToRegExp } from "../../lib/capture/output/filter.ts";
+import { globToRegExp } from "../../lib/capture/output/criteria.ts";
+import { Filter } from "../../lib/capture/output/filter.ts";
 import { isoTime } from "../../lib/capture/output/json.ts";
 import { Histogram } from "../../lib/capture/histogram.ts";
 import { decodeCapture } from "../../lib/capture/iterate.ts";
@@ -456,7 +457,11 @@ describe("the HTML report", () => {
       `file://${page}#find=setData&n=${account.messages.find((one) => one.name === "setData")?.n}`,
     ], { maxBuffer: 1 << 28, stdio: ["ignore", "pipe", "ignore"] }).toString();
     const shown = account.messages.filter((one) =>
-      one.name === "setData" || one.note.includes("setData")
+      [
+        one.name,
+        one.note,
+        ...(one.parts ?? []).map(({ op }) => op),
+      ].includes("setData")
     ).length;
     const rows = Number(/data-ready="(\d+)"/.exec(dom)?.[1]);
     assert.ok(rows >= shown && rows < account.messages.length, `${rows} rows for ${shown}`);

@@ -34,7 +34,9 @@ export function closeFindings(all: readonly Fate[], facts: Facts): Draft[] {
   const judged = [...byPort.values()].flatMap((fates) =>
     [...grouped(fates, (fate) => signOf(fate, fates, facts))].map(([sign, some]) => ({
       fates: some,
-      ...sign === "other" && isClosedByMember(some[0], facts) ? BY_MEMBER : causeOf(sign, some),
+      ...(sign === "other" || sign === "answer") && isClosedByMember(some[0], facts)
+        ? BY_MEMBER
+        : causeOf(sign, some),
     }))
   );
   const alike = grouped(
@@ -75,7 +77,23 @@ const BY_MEMBER: Cause = {
   check: "its log at that time, and dmesg for a lack of memory",
 };
 
-type Sign = "foreign" | "auth" | "together" | "forgotten" | "silent" | "waiting" | "other";
+const BY_SERVER: Cause = {
+  cause: "by the server",
+  more: "",
+  guess: "the server ended or lost its leader, the session expired or moved, the server " +
+    "rejected a request such as one above jute.maxbuffer, or a proxy closed it",
+  check: "the server's log at that time",
+};
+
+type Sign =
+  | "foreign"
+  | "auth"
+  | "together"
+  | "forgotten"
+  | "silent"
+  | "waiting"
+  | "answer"
+  | "other";
 
 function signOf(fate: Fate, alike: readonly Fate[], { ports }: Facts): Sign {
   const { end, time, server, clientHeard, tally, isOfServer } = fate;
@@ -96,7 +114,9 @@ function signOf(fate: Fate, alike: readonly Fate[], { ports }: Facts): Sign {
   if (end === "reset" && silence < ANSWER_NS && fate.idle > TIMER_MIN_NS) return "forgotten";
   const hasTimer = isEven(alike, idleOf) || isEven(alike, ageOf);
   const isOnce = alike[alike.length - 1].time - alike[0].time < AT_ONCE_NS;
-  return !isAlone && isLast && (isOnce || !hasTimer) ? "together" : "other";
+  if (!isAlone && isLast && (isOnce || !hasTimer)) return "together";
+  // Jobs that do the same are also closed at the same age.
+  return fate.isAnswer ? "answer" : "other";
 }
 
 const idleOf = ({ time, heard }: Fate): number => time - heard;
@@ -171,6 +191,8 @@ function causeOf(sign: Sign, fates: readonly Fate[]): Cause {
         check:
           "globalOutstandingLimit and the server's log, and whether the client's xids begin at 1",
       };
+    case "answer":
+      return BY_SERVER;
     case "other":
       return otherCause(fates);
   }
@@ -217,20 +239,11 @@ function otherCause(fates: readonly Fate[]): Cause {
   const isIdle = fates.every((fate) => idleOf(fate) >= TIMER_MIN_NS && idleOf(fate) < Infinity);
   const idle = isIdle ? `, after ${usual(fates, idleOf)} without any bytes` : "";
   const times = isIdle ? rangeOf(fates, idleOf) : [];
-  return isOfServer
-    ? {
-      cause: "by the server",
-      times,
-      more: idle,
-      guess: "the server ended or lost its leader, the session expired or moved, the server " +
-        "rejected a request, or a proxy closed it",
-      check: "the server's log at that time",
-    }
-    : {
-      cause: "by the client",
-      times,
-      more: idle + sessions,
-      guess: "the client was paused, got no reply in time, or rejected one; or a proxy closed it",
-      check: "the client's log at that time",
-    };
+  return isOfServer ? { ...BY_SERVER, times, more: idle } : {
+    cause: "by the client",
+    times,
+    more: idle + sessions,
+    guess: "the client was paused, got no reply in time, or rejected one; or a proxy closed it",
+    check: "the client's log at that time",
+  };
 }
