@@ -1,10 +1,12 @@
 // The host's HTTP server: exchanges as the AdminServer sees them, and idle connections.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
 import { HostHttp } from "../../lib/host/net/http.ts";
+import { LinkStream } from "../../lib/host/tls/link_stream.ts";
 import type { Address, HttpExchange } from "../../lib/ports.ts";
 import { http } from "../support/clients/http.ts";
 import { TRANSPORTS } from "../support/transports.ts";
@@ -206,3 +208,17 @@ for (const [name, newNetwork] of Object.entries(TRANSPORTS)) {
     });
   });
 }
+
+it("a stream that has ended on both sides leaves the queue of its link to be sent", async () => {
+  for (const [isEnded, wanted] of [[true, ["end"]], [false, ["destroy"]]]) {
+    const [calls, at] = [[], { host: "h", port: 1 }];
+    const stream = new LinkStream({
+      ...{ remote: at, local: at, hold() {}, write: () => true },
+      attach: (handler) => isEnded && queueMicrotask(handler.ended),
+      end: () => calls.push("end"),
+      destroy: () => calls.push("destroy"),
+    }).resume();
+    await once(isEnded ? stream.end("the rest") : stream.destroy(), "close");
+    assert.deepEqual(calls, wanted);
+  }
+});

@@ -17,7 +17,7 @@ it(`no finding about ${SEEDS} simulated runs is false`, async () => {
  * All have the fault "no quorum". Under TLS an observer looks like a follower, so the cause is
  * given as "ended", or the next term is dated too early (docs/debug/decoding.md).
  */
-const MISJUDGED_UNDER_TLS = [20, 62, 104, 118, 146];
+const MISJUDGED_UNDER_TLS = [20, 62, 104, 146];
 
 it("no further finding about 168 runs with an encrypted quorum port is false", async () => {
   const wrong = [];
