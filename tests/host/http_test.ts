@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { Agent, get } from "node:http";
 import { connect, type Socket } from "node:net";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
@@ -158,6 +159,23 @@ for (const [name, newNetwork] of Object.entries(TRANSPORTS)) {
         const text = await untilClosed(socket);
         assert.equal(text.length - text.indexOf("\0"), written);
       }, PATIENT);
+    });
+
+    it("serves one request after another, each with its whole answer", async () => {
+      const ports = new Set();
+      await serving((exchange) => {
+        ports.add(exchange.remote.port);
+        answer(exchange, "x".repeat(Number(exchange.target.slice(1))));
+      }, async (port) => {
+        const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+        for (const length of [1, 3_000_000, 100, 70_000]) {
+          const request = get({ host: "127.0.0.1", port, path: `/${length}`, agent });
+          const [response] = await once(request, "response");
+          assert.equal((await response.toArray()).join("").length, length);
+        }
+        agent.destroy();
+      }, PATIENT);
+      assert.equal(ports.size, 1);
     });
 
     it("without a request is closed", async () => {

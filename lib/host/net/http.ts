@@ -48,7 +48,8 @@ export class HostHttp implements Http {
     options: HttpOptions,
   ): Closable {
     const server = httpServer(asked, options.idleMs);
-    server.emit("listening"); // begins to watch the time limits of requests
+    // Without this, Deno cuts a connection after each answer, and nobody times the requests.
+    Object.defineProperty(server, "listening", { value: true }).emit("listening");
     const open = new Set<LinkStream>();
     const accepted = (link: Link): void => {
       if (open.size === CONNECTIONS_MAX) return link.destroy();

@@ -103,9 +103,13 @@ export class LinkStream extends Duplex {
   /** A link never delays short writes. */
   setNoDelay(): void {}
 
+  /** A link whose queue shrinks is not idle. */
   setTimeout(ms: Millis): void {
+    const { queued } = this.link;
+    const look = (): unknown =>
+      this.link.queued < queued ? this.setTimeout(ms) : this.emit("timeout");
     clearTimeout(this.#idle);
-    this.#idle = ms > 0 ? setTimeout(() => this.emit("timeout"), ms).unref() : undefined;
+    this.#idle = ms > 0 ? setTimeout(look, ms).unref() : undefined;
   }
 
   resetAndDestroy(): void {
