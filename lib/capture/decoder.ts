@@ -159,7 +159,10 @@ export class Decoder implements TcpSink {
     if (time > this.#now) {
       this.#now = time;
       this.correlator.tick(time);
-    } else if (this.#now - time > this.#backwards) this.#backwards = this.#now - time;
+    } else if (packet.end > packet.start) {
+      // Zeros at the end of a file read as empty packets of 1970.
+      this.#backwards = Math.max(this.#backwards, this.#now - time);
+    }
     const why = this.#ip.read(packet);
     if (why === null) return this.#copies.take(packet);
     this.#skip(why);

@@ -184,6 +184,11 @@ describe("files that were joined into one", () => {
     }
   });
 
+  it("are not suspected in a file that ends with zeros", async () => {
+    const padded = file("padded", put(pcapFile(frames), new Uint8Array(1600)));
+    for (const text of await openingsOf(padded)) assert.doesNotMatch(text, /backwards/);
+  });
+
   it("in the right order are not, even if their interfaces are 0.3 s apart", async () => {
     const late = ({ time, bytes }) => ({
       time: time - (bytes[35] === 0x41 || bytes[37] === 0x41 ? 3e8 : 0),

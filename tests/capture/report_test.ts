@@ -26,6 +26,13 @@ const foundAt = (...times: number[]) => ({
   findings: times.map((time) => ({ ...facts.findings[0], from: time, until: time })),
 });
 
+it("a report says if filters have left messages out", async () => {
+  const moreWith = async (...filter) =>
+    dataOf((await runHere(["decode", "-f", "html", ...filter, FILE])).out).more;
+  assert.match(await moreWith("--op", "ping"), /only what the command's filters kept/);
+  assert.doesNotMatch(await moreWith(), /filters kept/);
+});
+
 describe("a report that cannot hold all messages", () => {
   it("keeps those of a file around its finding", async () => {
     const data = dataOf((await runHere(["decode", "-f", "html", "--limit", "20", FILE])).out);

@@ -85,6 +85,16 @@ describe("secrets of a capture", () => {
     }
   });
 
+  it("include an id whose scheme was typed in capitals", () => {
+    for (const scheme of ["Digest", "AUTH"]) {
+      const request = sized(b32(2), b32(OpCode.setACL), text("/a"), acl(scheme), b32(-1));
+      const { frames } = new Conversation(["10.0.0.1", 9], ["10.0.0.2", 2181]).open()
+        .send(0, connect).send(0, request);
+      const { bytes } = hideSecrets(decodeAll(pcapFile(frames)).messages.at(-1));
+      assert.match(Buffer.from(bytes).toString(), /:\*+/);
+    }
+  });
+
   it("include the SASL tokens of members", () => {
     const bytes = put(long(1), b32(1), text(SECRET));
     const hidden = hideSecrets({ ...messages[0], layout: { of: "auth" }, bytes });

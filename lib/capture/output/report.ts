@@ -21,7 +21,7 @@ import { byteCount, duration, incidentWords } from "./text.ts";
 import { readable } from "../../text/safe.ts";
 
 export function reportOutput(context: OutputContext): Output {
-  const report = new Report(context.limit, context.foreseen);
+  const report = new Report(context.limit, context.foreseen, context.wanted !== null);
   const summary = new Summary(context.wanted);
   return {
     hasLosses: true,
@@ -47,6 +47,7 @@ const RARE: Spot<Decoded> = { time: 0, wants: isRare };
 /** Collects messages and incidents for the page of `zkpeer decode --format html`. */
 export class Report {
   readonly #limit: number;
+  readonly #isFiltered: boolean;
   readonly #messages: Selection<Kept>;
   readonly #incidents: Selection<Incident>;
   /** Connections with a fate, and how many had each. */
@@ -55,7 +56,8 @@ export class Report {
   readonly #signs: Signs | null;
 
   /** Shows `limit` messages: those around the findings, which `foreseen` tells in advance. */
-  constructor(limit: number, foreseen: CaptureFacts | null = null) {
+  constructor(limit: number, foreseen: CaptureFacts | null = null, isFiltered = false) {
+    this.#isFiltered = isFiltered;
     this.#limit = limit;
     this.#signs = foreseen === null ? new Signs() : null;
     const known = foreseen === null ? [] : spotsOf(headlines(foreseen)[0]);
@@ -106,6 +108,7 @@ export class Report {
           : "The capture could be read only once, so messages around a finding may be missing.",
       );
     }
+    if (this.#isFiltered) sentences.push("This report has only what the command's filters kept.");
     return sentences.join(" ");
   }
 

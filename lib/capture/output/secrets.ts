@@ -84,10 +84,10 @@ function sessionPassword(bytes: Uint8Array, at: number): Range[] {
 const asBuffer = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/** As Jute writes them. */
-const SCHEMES = SECRET_SCHEMES.map((name) =>
-  Buffer.from([0, 0, 0, name.length, ...Buffer.from(name)])
-);
+/** As Jute writes them. A server refuses them in capitals, and people then look at that request. */
+const SCHEMES = SECRET_SCHEMES
+  .flatMap((name) => [name, name[0].toUpperCase() + name.slice(1), name.toUpperCase()])
+  .map((name) => Buffer.from([0, 0, 0, name.length, ...Buffer.from(name)]));
 
 /** The secrets in access lists, and in the ids that a learner sends with a client's request. */
 function secretsOfIds(bytes: Uint8Array, isReply = false): Range[] {
