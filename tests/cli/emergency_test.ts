@@ -107,7 +107,7 @@ for (const [kind, free] of [["server", 0], ["member", 2]]) {
         }
 
         await until(() => left() > HANDLES / 2);
-        await pause(2 * LOOK_EVERY); // on Deno, the ports are bound anew meanwhile
+        await pause(2 * LOOK_EVERY); // a listener that has paused looks again meanwhile
         await eventually(async () => (await admin.ask("/health/ready")).status === 200);
         for (const [path, method] of PAGES) {
           const { status, body } = await admin.ask(path, method);
