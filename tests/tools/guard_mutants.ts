@@ -580,8 +580,8 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a vote outlives its candidate's link",
     "zab/election/election.ts",
-    "sid !== this.#proposal.leader || !this.#received.has(sid)",
-    "true",
+    "if (this.#isCandidate(sid)) return this.#takeBackVotes();",
+    "",
     "peer/empty_voter",
   ],
   [
