@@ -4,9 +4,21 @@
 import { performance } from "node:perf_hooks";
 import type { Alarm } from "../base/alarms.ts";
 import type { Clock, Instant, Millis } from "../ports.ts";
-import { setAlarm, soon } from "./loop_work.ts";
+import { afterEvent, setAlarm, soon } from "./loop_work.ts";
 
 const nothing = (): void => {};
+
+/** Most events need no wall time, so its clock is read at the first use. */
+class Now implements Instant {
+  readonly mono: Millis = performance.now();
+  #wall: Millis | undefined;
+
+  get wall(): Millis {
+    if (this.#wall !== undefined) return this.#wall;
+    const age = Math.floor(performance.now() - this.mono); // first, so that no stall makes it early
+    return this.#wall = Date.now() - age;
+  }
+}
 
 export class HostClock implements Clock {
   lateMs: Millis = 0;
@@ -14,7 +26,7 @@ export class HostClock implements Clock {
   readonly #alarm: Alarm = { due: Infinity, place: 0, ring: () => this.#ring() };
 
   now(): Instant {
-    return { mono: performance.now(), wall: Date.now() };
+    return new Now();
   }
 
   wakeAt(mono: Millis | null, wake: () => void): void {
@@ -28,7 +40,7 @@ export class HostClock implements Clock {
   }
 
   afterEvent(task: () => void): void {
-    queueMicrotask(task);
+    afterEvent(task);
   }
 
   #ring(): void {

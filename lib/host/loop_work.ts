@@ -5,6 +5,7 @@
 import { performance } from "node:perf_hooks";
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { type Alarm, Alarms } from "../base/alarms.ts";
+import { Deque } from "../base/deque.ts";
 import type { Millis } from "../ports.ts";
 
 /** The longest timeout of the runtime's timers. With a longer one they fire at once. */
@@ -13,6 +14,8 @@ const LONGEST_TIMER: Millis = 0x7fffffff;
 export const loopWork = {
   /** Things whose events come through the runtime: calls on files, look-ups, and its own sockets. */
   awaited: 0,
+  /** Open streams of the runtime above our links: TLS and HTTP. They work in microtasks. */
+  streams: 0,
   /** The poller replaces this. */
   queue: (task: () => void): void => void setImmediate(() => (task(), loopWork.afterWork())),
   /** For upkeep that only work makes necessary. Called after tasks, alarms and received bytes. */
@@ -21,6 +24,29 @@ export const loopWork = {
 
 /** Runs `task` after all events that are ready now. */
 export const soon = (task: () => void): void => loopWork.queue(task);
+
+const ownMicrotasks = new Deque<() => void>();
+let hasOwnMicrotasks = false;
+
+/** Runs `task` when the present event or task is over, as a microtask would. */
+export function afterEvent(task: () => void): void {
+  if (hasOwnMicrotasks) ownMicrotasks.push(task);
+  else queueMicrotask(task);
+}
+
+/**
+ * Calls `work`, and then the tasks that it gave to {@link afterEvent}. At a light load, a trip through
+ * the runtime's microtasks would add a twentieth to each event. Only streams need that trip.
+ */
+export function withOwnMicrotasks<T>(work: (argument: T) => void, argument: T): void {
+  hasOwnMicrotasks = loopWork.streams === 0;
+  try {
+    work(argument);
+    while (ownMicrotasks.size > 0) ownMicrotasks.shift()?.();
+  } finally {
+    hasOwnMicrotasks = false;
+  }
+}
 
 /** Counts as awaited until the returned function is called, once. That function calls `then`. */
 export function awaited<A extends unknown[]>(then: (...args: A) => void): (...args: A) => void {

@@ -567,7 +567,8 @@ const flowOf = (conn: Connection): Flow => conn.flow;
 function recentUse(flow: Flow, now: Millis): Micros {
   const period = Math.floor(now / HALF_LIFE);
   if (period === flow.usedIn) return flow.used;
-  flow.used = Math.floor(flow.used / 2 ** (period - flow.usedIn));
+  const halvings = period - flow.usedIn; // a power would be a call of the C library
+  flow.used = halvings > 30 ? 0 : Math.floor(flow.used / (1 << halvings));
   flow.usedIn = period;
   return flow.used;
 }

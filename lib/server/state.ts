@@ -105,11 +105,10 @@ export class ServerState {
   readonly troubles: SessionTroubles;
   readonly surveys: Surveys;
   /**
-   * The clock of this turn. Only {@link readClock} sets it. These are plain fields, because each
-   * request reads them.
+   * The clock of this turn. Only {@link readClock} sets it. It is a plain field, because each request
+   * reads it.
    */
   mono: Millis = 0;
-  wall: Millis = 0;
   instant: Instant = { mono: -Infinity, wall: 0 };
   readonly #now: () => Instant;
 
@@ -161,7 +160,10 @@ export class ServerState {
     if (now === this.instant || now.mono < this.instant.mono) return;
     this.instant = now;
     this.mono = now.mono;
-    this.wall = now.wall;
+  }
+
+  get wall(): Millis {
+    return this.instant.wall;
   }
 
   /** How long ago the clock of this turn was read. It stays as it is. */

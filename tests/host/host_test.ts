@@ -207,3 +207,13 @@ test("a file waits for a handle when none is left, not even in reserve", () => {
   const line = `ulimit -n 100 && exec node --import tsx ${program}`;
   assert.equal(execFileSync("sh", ["-c", line], { cwd, encoding: "utf8" }), "opened\n");
 });
+
+test("the wall time of an instant is that of its moment, however late it is read", async () => {
+  const before = Date.now();
+  const instants = Array.from({ length: 5 }, () => new HostClock().now());
+  const after = Date.now();
+  await wait(30);
+  // A stall of the process can make one of them late.
+  const earliest = Math.min(...instants.map(({ wall }) => wall));
+  assert.ok(before <= earliest && earliest <= after + 1, `${before} ${earliest} ${after}`);
+});

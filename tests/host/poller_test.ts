@@ -14,10 +14,11 @@ import { HostClock } from "../../lib/host/clock.ts";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { callsOffTheLoop } from "../../lib/host/disk/file_thread.ts";
 import { call, runLater } from "../../lib/host/disk/steps.ts";
-import { loopWork, soon } from "../../lib/host/loop_work.ts";
+import { afterEvent, loopWork, soon } from "../../lib/host/loop_work.ts";
 import { loadPoller, mayHaveEpoll, nativeCallsBound } from "../../lib/host/net/epoll/load.ts";
 import { HostHttp } from "../../lib/host/net/http.ts";
 import { Names } from "../../lib/host/net/names.ts";
+import { LinkStream } from "../../lib/host/tls/link_stream.ts";
 import { RevocationProofs } from "../../lib/host/tls/revocation_proofs.ts";
 import { diskContract } from "../support/contracts/disk.ts";
 import { Seeded } from "../support/generate.ts";
@@ -147,8 +148,27 @@ describe("while events and tasks never stop", () => {
     assert.deepEqual(rung.sort((a, b) => a - b), [...Array(40).keys()]);
   });
 
-  it("a task comes after all microtasks of the event before it", async (t) => {
+  it("what follows an event comes before the next task, and what follows a task too", async (t) => {
     await busyLinks(t);
+    const order = [];
+    const follow = (name) => afterEvent(() => afterEvent(() => order.push(name)));
+    new HostClock().wakeAt(0, () => {
+      soon(() => {
+        order.push("task");
+        soon(() => order.push("next task"));
+        follow("after the task");
+      });
+      follow("after the event");
+    });
+    await until(() => order.length === 4);
+    assert.deepEqual(order, ["after the event", "task", "after the task", "next task"]);
+  });
+
+  it("while a stream is open, a task comes after all microtasks of the event before it", async (t) => {
+    await busyLinks(t);
+    const place = { host: HOST, port: 1 };
+    const stream = new LinkStream({ remote: place, local: place, attach() {}, destroy() {} });
+    t.after(() => stream.destroy());
     const order = [];
     new HostClock().wakeAt(0, () => {
       soon(() => order.push("task"));
@@ -156,6 +176,9 @@ describe("while events and tasks never stop", () => {
     });
     await until(() => order.length === 2);
     assert.deepEqual(order, ["microtask", "task"]);
+    const open = loopWork.streams;
+    await once(stream.destroy(), "close");
+    assert.equal(loopWork.streams, open - 1);
   });
 });
 

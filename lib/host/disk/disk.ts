@@ -5,6 +5,7 @@ import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
 import type { DiskObstacle } from "../../base/errors.ts";
 import type { Disk, Done, Flushed, Later, LaterName } from "../../ports.ts";
+import { afterEvent } from "../loop_work.ts";
 import { diskFault, systemCode } from "../system_errors.ts";
 import { callsNow } from "./calls_now.ts";
 import type { Calls, FileCalls } from "./file_calls.ts";
@@ -150,7 +151,7 @@ export class HostDisk implements Disk {
 
   isReplaced(path: string, done: (isReplaced: boolean) => void): void {
     const queue = this.#queues.get(path);
-    if (queue === undefined) queueMicrotask(() => done(false));
+    if (queue === undefined) afterEvent(() => done(false));
     else queue.isReplaced(done);
   }
 

@@ -14,7 +14,7 @@ import type { Ended, FileCalls } from "./file_calls.ts";
 import type { FlushWaiter } from "./flush_waiter.ts";
 import { withHandleLater } from "./handles.ts";
 import { FILE_MODE } from "./modes.ts";
-import { soon } from "../loop_work.ts";
+import { afterEvent, soon } from "../loop_work.ts";
 import { flushFolder } from "./operations.ts";
 import { runThen } from "./steps.ts";
 import { startStopwatch } from "./stopwatch.ts";
@@ -74,7 +74,7 @@ export class FileQueue {
     if (waiter !== null || done !== undefined) return this.#submit({ use, done });
     // The next call starts this one. It is usually a flush, and the two then share a trip.
     this.#waiting.push({ use, done });
-    queueMicrotask(this.#startLeft);
+    afterEvent(this.#startLeft);
   }
 
   resize(length: number): void {

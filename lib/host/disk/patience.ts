@@ -3,6 +3,7 @@
 // slow flushes may block the loop for only a hundredth of the time. A member never waits for its disk.
 
 import type { Millis } from "../../ports.ts";
+import { afterEvent } from "../loop_work.ts";
 
 /** The loop never waits for a flush of more bytes. The writes of 200 waiting sessions fit. */
 export const SHORT_FLUSH = 32 << 10;
@@ -33,7 +34,7 @@ export class Patience {
    * wait for a flush that `tell` begins, or a chain of them would block it.
    */
   afterWait(tell: () => void): void {
-    queueMicrotask(() => {
+    afterEvent(() => {
       this.#hasJustWaited = true;
       tell();
       this.#hasJustWaited = false;

@@ -137,10 +137,10 @@ export function serveMailbox(
       Atomics.wait(state, 0, flags);
       continue;
     }
-    const [id, handle, at, length] = call;
+    const { 0: id, 1: handle, 2: at, 3: length } = call; // brackets would make an iterator
     const calledAt = performance.now();
     try {
-      calls.write(handle, new Uint8Array(memory, BYTES_AT, length).slice(), at, true);
+      calls.write(handle, new Uint8Array(memory, BYTES_AT, length), at, true);
     } catch (error) {
       Atomics.and(state, 0, ~ASKED);
       failed(id, error);

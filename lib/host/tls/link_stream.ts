@@ -6,6 +6,7 @@ import { Duplex } from "node:stream";
 import { clearTimeout, setTimeout } from "node:timers";
 import { Fault } from "../../base/errors.ts";
 import type { Link, Millis } from "../../ports.ts";
+import { loopWork } from "../loop_work.ts";
 import { SocketLink } from "../net/socket_link.ts";
 import type { Transport } from "../net/sockets.ts";
 import { paceOf, type SocketSecurity } from "./security.ts";
@@ -78,6 +79,8 @@ export class LinkStream extends Duplex {
     // A paused reader leaves the rest to the system, because thousands may be paused at once.
     super({ readableHighWaterMark: 4096 });
     this.link = link;
+    loopWork.streams += 1;
+    this.once("close", () => loopWork.streams -= 1);
     this.on("pause", () => link.hold(true)).on("resume", () => link.hold(false));
     ({ host: this.remoteAddress, port: this.remotePort } = link.remote);
     ({ host: this.localAddress, port: this.localPort } = link.local);

@@ -1,12 +1,15 @@
 // The event loop of a server on epoll. One poller serves the whole process. It waits for its sockets,
 // the bell of the log's thread and the next alarm in one call, on the main thread. Each turn is:
 //
-//   wait, events, alarms, microtasks, the tasks of `soon`, microtasks
+//   wait, events, alarms, the tasks of `afterEvent`, those of `soon`, again those of `afterEvent`
 //
-// The runtime's own loop stands still meanwhile, with its signals and timers. So it gets one pass
-// after 20 ms. If no further event is likely, another thread takes over the wait, which costs a
-// further wake-up. An idle server rests there. And while loop_work.ts expects something from the
-// runtime, the main thread does not wait at all.
+// The runtime's own loop stands still meanwhile, with its signals, timers and promises. So it gets
+// one pass after 30 ms. Streams cannot wait so long, so while one is open, each turn lets the runtime
+// run its microtasks before and after the tasks of `soon`.
+//
+// If no further event is likely, another thread takes over the wait, which costs a further wake-up.
+// An idle server rests there. And while loop_work.ts expects something from the runtime, the main
+// thread does not wait at all.
 //
 // The events of clients are handled while their server's turn has time. The rest wait in their order.
 // The sockets of members do not wait behind them: they are then tried in each turn.
@@ -15,8 +18,15 @@ import process from "node:process";
 import { setImmediate } from "node:timers";
 import { assert } from "../../../base/assert.ts";
 import type { ClientTurns } from "../../../base/client_turns.ts";
+import { Deque } from "../../../base/deque.ts";
 import type { Millis } from "../../../ports.ts";
-import { loopWork, needTimer, nextAlarmAt, ringAlarms } from "../../loop_work.ts";
+import {
+  loopWork,
+  needTimer,
+  nextAlarmAt,
+  ringAlarms,
+  withOwnMicrotasks,
+} from "../../loop_work.ts";
 import { Change, Events, EVENTS_MAX, type Libc } from "./libc.ts";
 
 /** An event may be out of date, or meant for an earlier socket with the same handle. */
@@ -33,7 +43,9 @@ export interface Bell {
 }
 
 /** The runtime's loop is held up for this time, and for the wait or the turn that is then under way. */
-const HOLD: Millis = 20;
+const HOLD: Millis = 30;
+/** After two events within this time, a third is likely. */
+const LIKELY: Millis = 20;
 /** Its `then` costs less than `queueMicrotask`. */
 const RESOLVED = Promise.resolve();
 /** The most that one socket gives at a time. */
@@ -46,6 +58,8 @@ const CROWDED_READ_BYTES = 64 * 1024;
  */
 const BLOCK_BYTES = 8 * 1024;
 const SHARED_MAX = BLOCK_BYTES / 8;
+/** Up to this length, a loop copies a chunk for less than a second view costs. */
+const LOOPED_MAX = 256;
 
 export class Poller {
   readonly libc: Libc;
@@ -63,7 +77,7 @@ export class Poller {
   /** The events of the latest wait, and the first one that has not been handled. */
   #count = 0;
   #next = 0;
-  #tasks: (() => void)[] = [];
+  readonly #tasks = new Deque<() => void>();
   /** When the runtime must have its loop back. */
   #holdUntil: Millis = 0;
   #eventAt: Millis = -Infinity;
@@ -163,7 +177,8 @@ export class Poller {
       this.#filled = 0;
     }
     const chunk = new Uint8Array(this.#block, this.#filled, length);
-    chunk.set(incoming.subarray(0, length));
+    if (length > LOOPED_MAX) chunk.set(incoming.subarray(0, length));
+    else for (let at = 0; at < length; at++) chunk[at] = incoming[at];
     this.#filled += length;
     return chunk;
   }
@@ -177,10 +192,20 @@ export class Poller {
   readonly #hold = (): void => {
     needTimer(false);
     this.#holdUntil = performance.now() + HOLD;
-    this.#turn(0);
+    this.#turnFrom(0);
   };
 
-  #turn(waitMs: Millis): void {
+  /** Takes turns until the runtime is needed. */
+  #turnFrom(waitMs: Millis | null): void {
+    for (; waitMs !== null; waitMs = this.#nextWait()) {
+      withOwnMicrotasks(this.#takeEvents, waitMs);
+      if (loopWork.streams > 0) return void RESOLVED.then(this.#beforeTasks);
+      withOwnMicrotasks(this.#runTasks, undefined);
+      if (loopWork.streams > 0) return void RESOLVED.then(this.#afterTasks);
+    }
+  }
+
+  readonly #takeEvents = (waitMs: Millis): void => {
     const hasOldEvents = this.#next < this.#count;
     if (!hasOldEvents) {
       this.#next = 0;
@@ -191,40 +216,47 @@ export class Poller {
     const now = performance.now();
     if (this.#count > 0) {
       // An event that comes alone is not worth a wait for the next.
-      if (now - this.#eventAt < HOLD) this.#restAt = now + HOLD;
+      if (now - this.#eventAt < LIKELY) this.#restAt = now + LIKELY;
       this.#eventAt = now;
     }
     ringAlarms(now);
-    RESOLVED.then(this.#beforeTasks);
-  }
+  };
 
   /** A tick that a microtask asks for runs when no microtask is left. */
-  readonly #beforeTasks = (): void => process.nextTick(this.#runTasks);
+  readonly #beforeTasks = (): void => process.nextTick(this.#betweenMicrotasks);
   readonly #afterTasks = (): void => process.nextTick(this.#goOn);
+  readonly #goOn = (): void => this.#turnFrom(this.#nextWait());
 
-  readonly #runTasks = (): void => {
-    const tasks = this.#tasks;
-    if (tasks.length === 0) return this.#goOn();
-    this.#tasks = [];
-    for (const task of tasks) task();
+  readonly #betweenMicrotasks = (): void => {
+    if (this.#tasks.size === 0) return this.#goOn();
+    this.#runTasks();
     RESOLVED.then(this.#afterTasks);
   };
 
-  readonly #goOn = (): void => {
+  /** Those that they add belong to the next turn. */
+  readonly #runTasks = (): void => {
+    for (let left = this.#tasks.size; left > 0; left--) this.#tasks.shift()?.();
+  };
+
+  /** How long the next turn may wait. Null: the runtime gets its loop back. */
+  #nextWait(): Millis | null {
     loopWork.afterWork();
     const now = performance.now();
-    const hasWork = this.#tasks.length > 0 || this.#next < this.#count;
+    const hasWork = this.#tasks.size > 0 || this.#next < this.#count;
     const mayHold = this.#sockets > 0 && loopWork.awaited === 0;
     const goesOn = hasWork || this.#count === EVENTS_MAX || (mayHold && now < this.#restAt);
     if (goesOn && mayHold && now < this.#holdUntil) {
       const waitMs = Math.ceil(Math.min(this.#restAt, nextAlarmAt()) - now);
-      return this.#turn(hasWork ? 0 : Math.max(0, waitMs));
+      return hasWork ? 0 : Math.max(0, waitMs);
     }
     this.#isTurning = false;
-    if (goesOn) return this.#schedule();
-    needTimer(true);
-    this.#waitInThread();
-  };
+    if (goesOn) this.#schedule();
+    else {
+      needTimer(true);
+      this.#waitInThread();
+    }
+    return null;
+  }
 
   /** The events that do not fit into this turn come first in the next, so no socket is left out. */
   #handleEvents(): void {
