@@ -23,38 +23,24 @@ import { VERSION, ZOOKEEPER_VERSION } from "../base/version.ts";
  */
 type Row = readonly [summary: string, load: () => Promise<Command>];
 
-/** The commands by what people want to do. A name of two words is a subcommand. */
+/** The commands by what people want to do, the daily ones first. A name of two words is a subcommand. */
 const GROUPS: Readonly<Record<string, Readonly<Record<string, Row>>>> = {
-  "Run a server": {
+  "Operate an ensemble": {
     serve: [
       "run a ZooKeeper server",
       async () => (await import("./serve/serve.ts" as string)).serve,
     ],
-    init: [
-      "prepare a new data directory",
-      async () => (await import("./data/init.ts" as string)).init,
-    ],
-    health: [
-      "probe the server on this machine",
-      async () => (await import("./health.ts" as string)).health,
+    status: [
+      "show whether an ensemble is healthy",
+      async () => (await import("./status/status.ts" as string)).status,
     ],
     "step-down": [
       "move the leadership to another member",
       async () => (await import("./step_down.ts" as string)).stepDown,
     ],
-  },
-  "Use an ensemble": {
     shell: [
       "read and write znodes",
       async () => (await import("./shell/shell.ts" as string)).shell,
-    ],
-    cli: ["the same as shell", async () => (await import("./shell/shell.ts" as string)).cli],
-    lock: ["run a command under a lock", async () => (await import("./lock.ts" as string)).lock],
-  },
-  "Watch an ensemble": {
-    status: [
-      "show whether an ensemble is healthy",
-      async () => (await import("./status/status.ts" as string)).status,
     ],
     top: [
       "show which clients and paths make the load",
@@ -64,12 +50,6 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Row>>>> = {
       "show an ensemble in a browser",
       async () => (await import("./console.ts" as string)).webConsole,
     ],
-    observe: [
-      "see what happens in a running ensemble",
-      async () => (await import("./observe/observe.ts" as string)).observe,
-    ],
-  },
-  "Save and repair data": {
     backup: [
       "write a continuous backup",
       async () => (await import("./observe/observe.ts" as string)).backup,
@@ -78,6 +58,24 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Row>>>> = {
       "bring back a past state or subtree",
       async () => (await import("./data/restore.ts" as string)).restore,
     ],
+  },
+  "Set up, use and watch": {
+    init: [
+      "prepare a new data directory",
+      async () => (await import("./data/init.ts" as string)).init,
+    ],
+    health: [
+      "probe the server on this machine",
+      async () => (await import("./health.ts" as string)).health,
+    ],
+    cli: ["the same as shell", async () => (await import("./shell/shell.ts" as string)).cli],
+    lock: ["run a command under a lock", async () => (await import("./lock.ts" as string)).lock],
+    observe: [
+      "see what happens in a running ensemble",
+      async () => (await import("./observe/observe.ts" as string)).observe,
+    ],
+  },
+  "Examine and repair data": {
     diff: ["compare two saved states", async () => (await import("./data/diff.ts" as string)).diff],
     inspect: [
       "show transaction logs and snapshots",

@@ -189,10 +189,14 @@ describe("a command line that cannot work", () => {
 });
 
 describe("commands", () => {
-  it("are grouped in the help, which begins with serve", async () => {
+  it("are grouped in the help, which begins with an operator's eight", async () => {
     const { out } = await runHere(["help"]);
-    assert.match(out, /\[options\]\n\nRun a server:\n {2}serve /);
-    assert.match(out, /\n\nSave and repair data:\n {2}backup /);
+    const [title, ...rows] = out.split("\n\n")[2].split("\n");
+    assert.equal(title, "Operate an ensemble:");
+    assert.equal(
+      rows.map((row) => row.trim().split(" ")[0]).join(" "),
+      "serve status step-down shell top console backup restore",
+    );
     for (const name of COMMANDS.keys()) assert.ok(out.includes(`\n  ${name}  `), name);
   });
 
