@@ -105,8 +105,8 @@ export class ServerState {
   readonly troubles: SessionTroubles;
   readonly surveys: Surveys;
   /**
-   * The clock of this turn. Only {@link readClock} sets it. It is a plain field, because each request
-   * reads it.
+   * The clock of this turn. Only {@link readClock} sets it. It is a plain field, because each
+   * request reads it.
    */
   mono: Millis = 0;
   instant: Instant = { mono: -Infinity, wall: 0 };
