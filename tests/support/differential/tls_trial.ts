@@ -79,7 +79,10 @@ async function compare(probe, cases, [java, ...ours]): Promise<string[]> {
   const differences = [];
   const seen = [];
   for (const { title, shown, rows, isMixed, inOrder } of cases) {
-    const expected = (await probe.dial(java.clientPort, shown)).isAccepted;
+    const logged = java.log().length;
+    const isAcceptedByJava = async () => (await probe.dial(java.clientPort, shown)).isAccepted;
+    // The probe cannot tell a broken connection from a refusal, but only a refusal comes again.
+    const expected = await isAcceptedByJava() || await isAcceptedByJava();
     for (const [at, runtime] of RUNTIMES.entries()) {
       const { isAccepted } = await probe.dial(ours[at].clientPort, shown);
       const reasons = rows.filter((row) =>
@@ -94,9 +97,12 @@ async function compare(probe, cases, [java, ...ours]): Promise<string[]> {
       if (isAccepted && inOrder !== null) {
         if ((await probe.dial(java.clientPort, { ...shown, chain: inOrder })).isAccepted) continue;
       }
-      if (isAccepted) differences.push(`${runtime} accepts, Java refuses: ${title}`);
-      else if (reasons.length === 0) differences.push(`${runtime} refuses, Java accepts: ${title}`);
-      else if (!isMixed) seen.push(...reasons);
+      if (isAccepted) {
+        const why = java.log().slice(logged).split("\n").filter((line) => !/^\s/.test(line));
+        differences.push(`${runtime} accepts, Java refuses: ${title}`, ...why);
+      } else if (reasons.length === 0) {
+        differences.push(`${runtime} refuses, Java accepts: ${title}`);
+      } else if (!isMixed) seen.push(...reasons);
     }
   }
   assert.equal(differences.length, 0, differences.join("\n"));
