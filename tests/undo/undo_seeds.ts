@@ -35,11 +35,12 @@ export const undoWith = (zk, znodes, more = {}) =>
 
 class UndoRun {
   wrong = [];
-  /** What consumers have deleted, or may have: path and data. */
+  /** What consumers have deleted: path and data. */
   #taken = new Set();
   /** Where each run of the restore began, and the items of each run that a consumer took. */
   #starts = [];
   #takenOfRuns = new Set();
+  #consumers = new Set();
   #wasUnanswered = false;
   /** What producers were told that they have created. */
   #produced = new Map();
@@ -84,6 +85,7 @@ class UndoRun {
     else await app.deleteTree(this.accident === "all" ? TOP : QUEUE);
     sim.sleep(random.below(500)).then(() => sim.cluster.internet.heal(leader.host, follower.host));
 
+    this.#followDeletions(leader.peer.tree);
     const work = [this.#produce, this.#consume, this.#consume]
       .map(async (step) => this.#repeat(step, await this.#owner()));
     work.push(this.#repeat(this.#spy, sim.client({ renewSession: true })));
@@ -159,12 +161,29 @@ class UndoRun {
     const [name] = (await zk.children(QUEUE)).sort();
     if (name === undefined) return;
     const path = `${QUEUE}/${name}`;
-    const { data, stat: { czxid } } = await zk.get(path);
-    const item = `${path} ${textOf(data)}`;
-    await zk.delete(path).catch((error) => {
-      if (isZkError(error, ...PASSING_ERRORS)) this.#taken.add(item);
-      throw error;
-    });
+    await zk.get(path);
+    this.#consumers.add(zk.sessionId);
+    await zk.delete(path);
+  }
+
+  /**
+   * Only the server knows what a consumer takes: between its read and its delete, another one may
+   * take the item, and the restore may create a saved item of the same name.
+   */
+  #followDeletions(tree) {
+    const apply = tree.apply.bind(tree);
+    tree.apply = (txn, wantStats) => {
+      if (txn.body.kind === "delete" && this.#consumers.has(txn.header.clientId)) {
+        this.#take(tree, txn.body.record.path);
+      }
+      return apply(txn, wantStats);
+    };
+  }
+
+  #take(tree, path) {
+    const node = tree.get(path);
+    const czxid = tree.czxidOf(node);
+    const item = `${path} ${textOf(tree.dataOf(node))}`;
     const ofRun = `${item.trim()} of run ${this.#starts.findLastIndex((zxid) => zxid < czxid)}`;
     if (this.#takenOfRuns.has(ofRun)) this.wrong.push(`${ofRun} was taken twice`);
     this.#takenOfRuns.add(ofRun);
