@@ -51,7 +51,7 @@ describe("the manual shows what is printed", () => {
     ]);
     names = {
       ...Object.fromEntries(ensemble.addresses.map((address, i) => [address, `zk${i + 1}:2181`])),
-      [`zkpeer ${VERSION}`]: "zkpeer 1.3.0",
+      [`zkpeer ${VERSION}`]: "zkpeer 1.4.0",
       "127.0.0.1": "zk1",
     };
     await letLead(3);
