@@ -7,7 +7,7 @@ import { connect, type Socket } from "node:net";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
 import { HostHttp } from "../../lib/host/net/http.ts";
-import { LinkStream } from "../../lib/host/tls/link_stream.ts";
+import { LinkStream } from "../../lib/host/net/link_stream.ts";
 import type { Address, HttpExchange } from "../../lib/ports.ts";
 import { http } from "../support/clients/http.ts";
 import { TRANSPORTS } from "../support/transports.ts";

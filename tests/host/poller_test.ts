@@ -18,7 +18,7 @@ import { afterEvent, loopWork, soon } from "../../lib/host/loop_work.ts";
 import { loadPoller, mayHaveEpoll, nativeCallsBound } from "../../lib/host/net/epoll/load.ts";
 import { HostHttp } from "../../lib/host/net/http.ts";
 import { Names } from "../../lib/host/net/names.ts";
-import { LinkStream } from "../../lib/host/tls/link_stream.ts";
+import { LinkStream } from "../../lib/host/net/link_stream.ts";
 import { RevocationProofs } from "../../lib/host/tls/revocation_proofs.ts";
 import { diskContract } from "../support/contracts/disk.ts";
 import { Seeded } from "../support/generate.ts";

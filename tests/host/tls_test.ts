@@ -15,14 +15,10 @@ import { after, before, describe, it } from "node:test";
 import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import { Fault } from "../../lib/base/errors.ts";
-import {
-  cipherList,
-  CredentialFiles,
-  isDeno,
-  refuseOldDeno,
-} from "../../lib/host/tls/credentials.ts";
+import { cipherList, CredentialFiles, isDeno } from "../../lib/host/tls/credentials.ts";
 import { HostHttp } from "../../lib/host/net/http.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
+import { refuseOldDeno } from "../../lib/host/system/runtime.ts";
 import { RevocationProofs } from "../../lib/host/tls/revocation_proofs.ts";
 import { LINGER } from "../../lib/host/net/socket_link.ts";
 import { TlsSecurity } from "../../lib/host/tls/tls.ts";
@@ -849,9 +845,9 @@ describe("changed key stores", () => {
 describe("old versions of Deno", () => {
   it("are refused, since they do not check what they say", () => {
     for (const version of ["2.3.1", "2.8.0", "1.46.3"]) {
-      assert.throws(() => refuseOldDeno(version), /use Deno 2\.9 or later/);
+      assert.throws(() => refuseOldDeno("TLS", { deno: version }), /TLS needs Deno 2\.9 or later/);
     }
-    for (const version of ["2.9.0", "2.10.1", "3.0.0", undefined]) refuseOldDeno(version);
+    for (const deno of ["2.9.0", "2.10.1", "3.0.0", undefined]) refuseOldDeno("TLS", { deno });
   });
 });
 

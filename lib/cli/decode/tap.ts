@@ -10,7 +10,8 @@ import { connect as connectTls, createServer as createTlsServer, TLSSocket } fro
 import { addressText, parseAddress } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import type { Side } from "../../capture/packets/piece.ts";
-import { readStore, refuseOldDeno, SAFE_CONTEXT } from "../../host/tls/credentials.ts";
+import { refuseOldDeno } from "../../host/system/runtime.ts";
+import { readStore, SAFE_CONTEXT } from "../../host/tls/credentials.ts";
 import { diskFault } from "../../host/system_errors.ts";
 import { onChunk, pauseReading, resumeReading } from "../../host/net/reading.ts";
 import { serverProblem } from "../../host/tls/tls.ts";
@@ -93,7 +94,7 @@ Ends at SIGINT or SIGTERM; with --format summary or html the result is written t
         `each --listen needs a --to: there are ${listen.length} --listen and ${to.length} --to`,
       );
     }
-    if (to.some(({ isTls }) => isTls)) refuseOldDeno(process.versions.deno);
+    if (to.some(({ isTls }) => isTls)) refuseOldDeno("TLS");
     const routes = listen.map((at, i): Route => ({ listen: at, ...to[i] }));
     const port = [...options.port, ...routes.map(({ to }) => [to.port, options.kind] as const)];
     const session = new DecodeSession({ ...options, port }, io);

@@ -22,7 +22,7 @@ import type {
   Network,
 } from "../../ports.ts";
 import { awaited } from "../loop_work.ts";
-import { LinkStream } from "../tls/link_stream.ts";
+import { LinkStream } from "./link_stream.ts";
 import { HostNetwork } from "./network.ts";
 
 /** Java's server allows 8 KiB for all headers. */

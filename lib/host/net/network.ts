@@ -1,6 +1,6 @@
 // Links over TCP. Nagle's algorithm is off, since callers write once per turn. Backpressure works in
 // both directions. Links can be half open: a client may shut down its sending side and still
-// receives its answer. This file dials names; sockets.ts knows only IP addresses.
+// receives its answer. This file dials names; a transport knows only IP addresses.
 
 import { createServer, isIP } from "node:net";
 import { type AddressOrder, addressText } from "../../base/address.ts";
@@ -16,9 +16,10 @@ import type {
 } from "../../ports.ts";
 import { HostClock } from "../clock.ts";
 import { type Names, SYSTEM_NAMES } from "./names.ts";
-import type { SocketSecurity } from "../tls/security.ts";
+import { PLAIN_TCP, type SocketSecurity } from "../tls/security.ts";
 import { LINGER } from "./socket_link.ts";
-import { type Attempt, Sockets, type Transport } from "./sockets.ts";
+import { nodeSockets } from "./sockets.ts";
+import { type Attempt, secured, type Transport } from "./transport.ts";
 import { linkFault, listenFault } from "../system_errors.ts";
 
 export class HostNetwork implements Network {
@@ -30,15 +31,10 @@ export class HostNetwork implements Network {
     security: SocketSecurity | null = null,
     lingerMs: Millis = LINGER,
     names: Names = SYSTEM_NAMES,
-    sockets: Transport = new Sockets(security, lingerMs),
+    sockets: Transport = secured(nodeSockets, (socket) => socket, security ?? PLAIN_TCP, lingerMs),
   ) {
     this.#names = names;
     this.#sockets = sockets;
-  }
-
-  /** Links through another transport than node:net. */
-  static over(sockets: Transport): HostNetwork {
-    return new HostNetwork(null, LINGER, SYSTEM_NAMES, sockets);
   }
 
   listen(
@@ -147,7 +143,7 @@ class Dialing implements Closable {
   }
 
   #timeout(): Fault {
-    const isConnected = this.#attempt?.isConnected() ?? false;
+    const isConnected = this.#attempt?.isConnected?.() ?? false;
     const step = isConnected ? "the TLS handshake" : "connecting";
     return new Fault("TIMEOUT", `${step} took too long`, { where: this.#where, isConnected });
   }

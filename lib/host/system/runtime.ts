@@ -8,7 +8,10 @@ type Versions = Readonly<Record<string, string | undefined>>;
 type Release = readonly [major: number, minor: number];
 
 const OLDEST = { Node: [20, 0], Deno: [2, 3] } as const;
-/** On 2.5, a write takes 140 ms. 2.3 to 2.6 keep closed connections, and 2.7 and 2.8 their memory. */
+/**
+ * On 2.5, a write takes 140 ms. 2.3 to 2.6 keep closed connections, and 2.7 and 2.8 their memory.
+ * None of them serves TLS and says whether a client has shown a certificate.
+ */
 const OLDEST_DENO_TO_SERVE: Release = [2, 9];
 
 function isBefore(version: string, [oldestMajor, oldestMinor]: Release): boolean {
@@ -47,9 +50,16 @@ export function checkSystem(versions: Versions = process.versions): void {
   if (process.platform === "win32") {
     throw new Fault("CONFIG", "a server cannot run on Windows", { hint: "run it in WSL" });
   }
+  refuseOldDeno("a server", versions);
+}
+
+export function refuseOldDeno(
+  who: "a server" | "TLS",
+  versions: Versions = process.versions,
+): void {
   if (!isTooOldToServe(versions)) return;
   const needed = `Deno ${OLDEST_DENO_TO_SERVE.join(".")} or later`;
-  throw new Fault("CONFIG", `a server needs ${needed}, and this is ${versions.deno}`, {
+  throw new Fault("CONFIG", `${who} needs ${needed}, and this is ${versions.deno}`, {
     hint: "run `deno upgrade`, or use `npx -y deno@2` in place of `deno`",
   });
 }

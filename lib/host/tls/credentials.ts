@@ -5,7 +5,7 @@
 import { concat, equals } from "@std/bytes";
 import { Buffer } from "node:buffer";
 import { createPrivateKey } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import process from "node:process";
 import { createSecureContext, getCiphers, type SecureContext } from "node:tls";
 import type { CertificateLife } from "../../base/certificate_life.ts";
@@ -26,10 +26,10 @@ import {
   withIssuers,
 } from "../../tls/stores.ts";
 import { formProblem, STRICT_FORM_HINT } from "../../tls/strict_form.ts";
-import type { FileFacts } from "../disk/file_calls.ts";
 import { pooledCallsOf } from "../disk/pool.ts";
-import { call, runLater } from "../disk/steps.ts";
+import { call, type FileSteps, runLater, runNow } from "../disk/steps.ts";
 import { diskFault } from "../system_errors.ts";
+import { refuseOldDeno } from "../system/runtime.ts";
 import { wholePath } from "../system/whole_path.ts";
 
 export interface StoreFile {
@@ -115,11 +115,6 @@ const UNUSABLE = "cannot be used as they are now, so the next start would fail";
 /** Node's own default has RSA key exchange too. Deno has only suites with forward secrecy. */
 const FORWARD_SECRET = "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES:!AESCCM";
 
-/** Changes when the file does. */
-const markOf = ({ ino, size, mtimeMs }: FileFacts): string => `${ino} ${size} ${mtimeMs}`;
-/** Loading the file reports why it is missing. */
-const NO_FILE = "none";
-
 export const isDeno = "deno" in process.versions;
 
 export class CredentialFiles {
@@ -135,7 +130,7 @@ export class CredentialFiles {
 
   /** Throws Fault "CONFIG" when the stores cannot be used. */
   constructor(options: CredentialOptions, note: Trace["note"]) {
-    refuseOldDeno(process.versions.deno);
+    refuseOldDeno("TLS");
     this.#options = options;
     const { keyStore, trustStore, clientKeyStore, serverTrustStore } = options;
     this.#stores = {
@@ -203,11 +198,7 @@ export class CredentialFiles {
   /** The same for a server that serves. It waits for the files only if they must be read again. */
   async whyNotLoadedLater(): Promise<string | null> {
     // On Deno too, `stat` runs in the pool, so it needs no thread of its own.
-    const calls = pooledCallsOf("key stores");
-    const marks = this.#paths().map((path) =>
-      runLater(call("stat", wholePath(".", path)), calls).then(markOf, () => NO_FILE)
-    );
-    return this.whyNotLoaded((await Promise.all(marks)).join());
+    return this.whyNotLoaded(await runLater(this.#marks(), pooledCallsOf("key stores")));
   }
 
   #compare(): string | null {
@@ -264,13 +255,21 @@ export class CredentialFiles {
   }
 
   #fingerprint(): string {
-    return this.#paths().map((path) => {
+    return runNow(this.#marks());
+  }
+
+  /** Changes when a file does. */
+  *#marks(): FileSteps<string> {
+    let marks = "";
+    for (const path of this.#paths()) {
       try {
-        return markOf(statSync(wholePath(".", path)));
+        const { ino, size, mtimeMs } = yield* call("stat", wholePath(".", path));
+        marks += `${ino} ${size} ${mtimeMs},`;
       } catch {
-        return NO_FILE;
+        marks += "none,"; // Loading the file reports why it is missing.
       }
-    }).join();
+    }
+    return marks;
   }
 
   #load(): Loaded {
@@ -444,18 +443,6 @@ function refuseKeyForDeno({ key, chain }: KeyMaterial, where: string): void {
   throw new Fault("CONFIG", `the runtime cannot use this ${kind} key`, {
     where,
     hint: "use a plain RSA key, Ed25519, or EC with P-256, P-384 or P-521",
-  });
-}
-
-/**
- * Earlier versions cannot serve TLS, or do not say whether a client has shown a certificate. Throws
- * Fault "CONFIG".
- */
-export function refuseOldDeno(version: string | undefined): void {
-  const [major, minor] = (version ?? "2.9").split(".").map(Number);
-  if (major > 2 || (major === 2 && minor >= 9)) return;
-  throw new Fault("CONFIG", `TLS does not work on Deno ${version}`, {
-    hint: "use Deno 2.9 or later, or Node 20 or later",
   });
 }
 

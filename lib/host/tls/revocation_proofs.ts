@@ -2,7 +2,7 @@
 // addresses that trusted certificates name. Each is used for a while and then fetched again. If that
 // fails, the old one no longer counts, as in Java: it could hide a revocation.
 
-import { Buffer } from "node:buffer";
+import { concat } from "@std/bytes";
 import { get, type IncomingMessage } from "node:http";
 import { get as getSecure } from "node:https";
 import type { Millis } from "../../ports.ts";
@@ -58,7 +58,8 @@ export class RevocationProofs implements Proofs {
       kept.fetchedAt = Date.now();
       for (const tell of kept.waiting.splice(0)) tell();
     };
-    download(url, AbortSignal.timeout(WITHIN), REDIRECTS_MAX, awaited(fetched));
+    download(url, AbortSignal.timeout(WITHIN)).then(read).catch((error: Error) => error.message)
+      .then(awaited(fetched));
   }
 }
 
@@ -69,54 +70,34 @@ function read(bytes: Uint8Array): Proof {
     : parseRevocationList(bytes);
 }
 
-function download(
-  url: string,
-  signal: AbortSignal,
-  redirectsLeft: number,
-  done: (result: Proof) => void,
-): void {
-  let isOver = false;
-  const finish = (result: Proof): void => {
-    if (isOver) return;
-    isOver = true;
-    request?.destroy();
-    done(result);
-  };
-  const follow = (location: string): void => {
-    if (redirectsLeft === 0) return finish("too many redirects");
-    const next = URL.canParse(location, url) ? new URL(location, url) : null;
+/** Throws an error that says why there is no proof. */
+async function download(url: string, signal: AbortSignal): Promise<Uint8Array> {
+  const { protocol } = new URL(url);
+  for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
+    const request = (protocol === "https:" ? getSecure : get)(url, { agent: false, signal });
+    try {
+      const response = await new Promise<IncomingMessage>((answered, failed) => {
+        request.on("response", answered).on("error", failed);
+      });
+      const { statusCode = 0, headers: { location } } = response;
+      if (!REDIRECTS.includes(statusCode) || location === undefined) return await bodyOf(response);
+      url = new URL(location, url).href;
+    } finally {
+      request.destroy();
+    }
     // As in Java, a redirect may not change the protocol.
-    if (next?.protocol !== new URL(url).protocol) return finish("a redirect to another protocol");
-    isOver = true;
-    request?.destroy();
-    download(next.href, signal, redirectsLeft - 1, done);
-  };
-  const answered = (response: IncomingMessage): void => {
-    const { statusCode = 0, headers: { location } } = response;
-    response.on("error", (error) => finish(error.message));
-    if (REDIRECTS.includes(statusCode) && location !== undefined) return follow(location);
-    if (statusCode !== 200) return finish(`status ${statusCode}`);
-    const chunks: Uint8Array[] = [];
-    let size = 0;
-    response.on("data", (chunk: Uint8Array) => {
-      size += chunk.length;
-      if (size > BYTES_MAX) return finish("it is too large");
-      chunks.push(chunk);
-    });
-    response.on("end", () => {
-      try {
-        finish(read(new Uint8Array(Buffer.concat(chunks))));
-      } catch (error) {
-        finish((error as Error).message);
-      }
-    });
-  };
-  let request: ReturnType<typeof get> | null = null;
-  try {
-    const begin = /^https:/i.test(url) ? getSecure : get;
-    request = begin(url, { agent: false, signal }, answered);
-    request.on("error", (error) => finish(error.message));
-  } catch (error) {
-    finish((error as Error).message);
+    if (!url.startsWith(protocol)) throw new Error("a redirect to another protocol");
   }
+  throw new Error("too many redirects");
+}
+
+async function bodyOf(response: IncomingMessage): Promise<Uint8Array> {
+  if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}`);
+  const chunks: Uint8Array[] = [];
+  let size = 0;
+  for await (const chunk of response) {
+    if ((size += chunk.length) > BYTES_MAX) throw new Error("it is too large");
+    chunks.push(chunk);
+  }
+  return concat(chunks);
 }

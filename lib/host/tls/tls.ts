@@ -10,6 +10,7 @@ import { connect, type PeerCertificate, TLSSocket } from "node:tls";
 import { bracketed } from "../../base/address.ts";
 import type { Pace } from "../../base/client_turns.ts";
 import { Fault } from "../../base/errors.ts";
+import { FewLines } from "../../base/rarely.ts";
 import type { Millis, Trace } from "../../ports.ts";
 import { type Certificate, parseCertificate, type Side } from "../../tls/certificate.ts";
 import { decideChain, type RevocationCheck } from "../../tls/chain.ts";
@@ -64,7 +65,10 @@ export class TlsSecurity implements SocketSecurity {
   readonly #files: CredentialFiles;
   readonly #policy: TlsPolicy;
   readonly #proofs: RevocationProofs;
-  readonly #log: RefusalLog;
+  readonly #note: Trace["note"];
+  /** Nobody may fill the log. The next line says how many refusals were left out. */
+  readonly #lines = new FewLines(10_000, 10);
+  #leftOut = 0;
   /** Counts of accepted connections. */
   readonly counts = { handshakes: 0, failed: 0, exceeded: 0, plain: 0 };
 
@@ -77,7 +81,7 @@ export class TlsSecurity implements SocketSecurity {
     this.#files = files;
     this.#policy = policy;
     this.#proofs = proofs;
-    this.#log = new RefusalLog(note);
+    this.#note = note;
   }
 
   accept(socket: Socket, done: (secured: SecuredSocket) => void, pace?: Pace): void {
@@ -96,7 +100,7 @@ export class TlsSecurity implements SocketSecurity {
       if (!settle()) return;
       this.counts.failed += 1;
       socket.destroy();
-      this.#log.refused(from, why);
+      this.#logRefusal(from, why);
     };
     const acceptPlain = (): void => {
       if (accepts === "tls") {
@@ -245,7 +249,7 @@ export class TlsSecurity implements SocketSecurity {
       const hosts = this.#policy.checksServerName ? [...new Set([address, host])] : null;
       this.#decide(secure, credentials, "server", hosts, (outcome) => {
         if (outcome instanceof Fault) {
-          this.#log.refused(where, outcome.message);
+          this.#logRefusal(where, outcome.message);
           return finish(
             new Fault("LINK", outcome.message, { isHandshake: true, isOurRefusal: true }),
           );
@@ -300,6 +304,13 @@ export class TlsSecurity implements SocketSecurity {
       nameOf(hosts[0], (name) => name === null ? refuse(why) : decide([...hosts, name], tries));
     };
     decide(hosts, 3);
+  }
+
+  #logRefusal(from: string, why: string): void {
+    if (!this.#lines.allows(`${from} ${why}`, performance.now())) return void this.#leftOut++;
+    const more = this.#leftOut > 0 && { refusedWithoutLine: this.#leftOut };
+    this.#note("warn", "tls", "a connection is refused", { from, why, ...more });
+    this.#leftOut = 0;
   }
 }
 
@@ -360,33 +371,3 @@ function shownBy(secure: TLSSocket): Uint8Array[] {
   }
   return shown;
 }
-
-/** Refusals as log lines: some at once, the others counted, so that nobody can fill the log. */
-class RefusalLog {
-  readonly #note: Trace["note"];
-  #since = 0;
-  #count = 0;
-
-  constructor(note: Trace["note"]) {
-    this.#note = note;
-  }
-
-  refused(from: string, why: string): void {
-    const now = Date.now();
-    if (Math.abs(now - this.#since) > LOG_SPAN) {
-      if (this.#count > LOG_LINES) {
-        this.#note("warn", "tls", "more connections were refused", {
-          count: this.#count - LOG_LINES,
-        });
-      }
-      this.#since = now;
-      this.#count = 0;
-    }
-    this.#count += 1;
-    if (this.#count > LOG_LINES) return;
-    this.#note("warn", "tls", "a connection is refused", { from, why });
-  }
-}
-
-const LOG_SPAN: Millis = 10_000;
-const LOG_LINES = 10;

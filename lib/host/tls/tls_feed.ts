@@ -7,7 +7,7 @@ import process from "node:process";
 import { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import { isDeno } from "./credentials.ts";
-import { LinkStream } from "./link_stream.ts";
+import { LinkStream } from "../net/link_stream.ts";
 import { pauseReading, resumeReading } from "../net/reading.ts";
 
 const ADDRESS_FIELDS = ["remoteAddress", "remotePort", "localAddress", "localPort"] as const;

@@ -1,28 +1,22 @@
 // Listens and connects with sockets on epoll. ../sockets.ts does the same through node:net.
 
 import { lookup } from "node:dns";
-import { isIP } from "node:net";
+import { isIP, type Socket } from "node:net";
 import { clearTimeout, setTimeout } from "node:timers";
 import { addressText } from "../../../base/address.ts";
 import type { Fault } from "../../../base/errors.ts";
 import type { ClientTurns } from "../../../base/client_turns.ts";
-import type {
-  Address,
-  Closable,
-  DialOptions,
-  Link,
-  ListenOptions,
-  Millis,
-} from "../../../ports.ts";
+import type { Address, Closable, Link, ListenOptions, Millis } from "../../../ports.ts";
 import { ALL_IPV4 } from "../any_host.ts";
 import { HANDLES_MIN, LOOK_EVERY } from "../deaf_listeners.ts";
 import { hasHandles } from "../../disk/handles.ts";
 import { soon } from "../../loop_work.ts";
-import { secured } from "../../tls/link_stream.ts";
 import type { SocketSecurity } from "../../tls/security.ts";
+import { LinkStream } from "../link_stream.ts";
 import { HostNetwork } from "../network.ts";
 import { LINGER } from "../socket_link.ts";
-import { type Attempt, LONGEST_BACKLOG, type Transport } from "../sockets.ts";
+import { LONGEST_BACKLOG } from "../sockets.ts";
+import { secured, type Transport } from "../transport.ts";
 import { errorOf, linkFault, listenFault } from "../../system_errors.ts";
 import { Errno, Events, Option } from "./libc.ts";
 import { EpollLink } from "./link.ts";
@@ -37,44 +31,24 @@ export function epollNetwork(
   security: SocketSecurity | null = null,
   lingerMs: Millis = LINGER,
 ): HostNetwork {
-  return HostNetwork.over(
-    security === null
-      ? new EpollSockets(poller, lingerMs)
-      : secured(new EpollSockets(poller, lingerMs, 0), security, lingerMs),
-  );
+  const socketOf = (link: Link): Socket => new LinkStream(link) as unknown as Socket;
+  // A stream must hear whenever the queue of its link has run empty, so that queue's limit is 0.
+  const sockets = security === null
+    ? epollSockets(poller, lingerMs)
+    : secured(epollSockets(poller, lingerMs, 0), socketOf, security, lingerMs);
+  return new HostNetwork(security, lingerMs, undefined, sockets);
 }
 
-class EpollSockets implements Transport {
-  readonly #poller: Poller;
-  readonly #lingerMs: Millis;
-  readonly #queuedMax: number | undefined;
-
-  constructor(poller: Poller, lingerMs: Millis, queuedMax?: number) {
-    this.#queuedMax = queuedMax;
-    this.#poller = poller;
-    this.#lingerMs = lingerMs;
-  }
-
-  listen(
-    at: Address,
-    accepted: (link: Link) => void,
-    ready: (bound: Address | Fault) => void,
-    options: ListenOptions = {},
-  ): Closable {
-    const listener = new Listener(this.#poller, at, options, (handle, remote) => {
-      accepted(this.#linkOf(handle, remote, options.turns));
+const epollSockets = (poller: Poller, lingerMs: Millis, queuedMax?: number): Transport => ({
+  listen(at, accepted, ready, options = {}) {
+    const listener = new Listener(poller, at, options, (handle, remote) => {
+      accepted(new EpollLink(poller, handle, remote, lingerMs, options.turns, queuedMax));
     });
     listener.open(ready);
     return listener;
-  }
+  },
 
-  connect(
-    address: string,
-    to: Address,
-    done: (link: Link | Fault) => void,
-    options: DialOptions = {},
-  ): Attempt {
-    const poller = this.#poller;
+  connect(address, to, done, options = {}) {
     const remote = { host: address, port: to.port };
     let isOver = false;
     const close = (): void => {
@@ -92,7 +66,7 @@ class EpollSockets implements Transport {
       if (result === -Errno.EALREADY) return;
       if (result < 0 && result !== -Errno.EISCONN) return fail(result);
       isOver = true;
-      done(this.#linkOf(handle, remote));
+      done(new EpollLink(poller, handle, remote, lingerMs, undefined, queuedMax));
     };
     const handle = prepared(poller, poller.libc.socket(address), Events.OUT, look, (handle) => {
       if (options.keepAlive) poller.libc.set(handle, Option.keepAlive, true);
@@ -100,13 +74,9 @@ class EpollSockets implements Transport {
       return result === -Errno.EINPROGRESS ? 0 : result;
     });
     if (handle < 0) soon(() => fail(handle));
-    return { close, isConnected: () => false };
-  }
-
-  #linkOf(handle: number, remote: Address, turns?: ClientTurns): Link {
-    return new EpollLink(this.#poller, handle, remote, this.#lingerMs, turns, this.#queuedMax);
-  }
-}
+    return { close };
+  },
+});
 
 /**
  * Gives a new socket to `prepare` and then to the poller. Returns its handle. If a step fails, or

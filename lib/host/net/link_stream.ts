@@ -1,67 +1,10 @@
-// TLS above the links of another transport. The runtime still encrypts, and tls.ts still decides who
-// may connect, but the poller reads and writes the socket. So it need not leave the wait to a thread.
+// A Link as a stream, for the runtime's TLS and HTTP. On epoll, the poller then still reads and
+// writes the socket, and need not leave the wait to a thread.
 
-import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { clearTimeout, setTimeout } from "node:timers";
-import { Fault } from "../../base/errors.ts";
 import type { Link, Millis } from "../../ports.ts";
 import { loopWork } from "../loop_work.ts";
-import { SocketLink } from "../net/socket_link.ts";
-import type { Transport } from "../net/sockets.ts";
-import { paceOf, type SocketSecurity } from "./security.ts";
-
-/** A link of `plain` must call `drained` whenever its queue has run empty. */
-export const secured = (
-  plain: Transport,
-  security: SocketSecurity,
-  lingerMs: Millis,
-): Transport => ({
-  listen(at, accepted, ready, options = {}) {
-    const { turns } = options;
-    let isClosed = false;
-    const shake = (link: Link): void => {
-      const below = socketOf(link);
-      security.accept(below, ({ socket, certificateName }) => {
-        if (isClosed) socket.destroy();
-        else accepted(new SocketLink(socket, lingerMs, certificateName, turns, below));
-      }, paceOf(options));
-    };
-    const listener = plain.listen(at, shake, ready, options);
-    return {
-      close() {
-        isClosed = true;
-        listener.close();
-      },
-    };
-  },
-
-  connect(address, to, done, options) {
-    let below: Socket | null = null;
-    let isOver = false;
-    const attempt = plain.connect(address, to, (link) => {
-      if (link instanceof Fault) return done(link);
-      security.dialled(below = socketOf(link), to.host, (result) => {
-        if (isOver) return;
-        isOver = true;
-        if (result instanceof Fault) return done(result);
-        const secure = new SocketLink(result.socket, lingerMs, result.certificateName);
-        secure.certificateLives = result.certificateLives;
-        done(secure);
-      });
-    }, options);
-    return {
-      close() {
-        attempt.close();
-        if (!isOver) below?.destroy();
-        isOver = true;
-      },
-      isConnected: () => below !== null,
-    };
-  },
-});
-
-const socketOf = (link: Link): Socket => new LinkStream(link) as unknown as Socket;
 
 /** A stream with what tls.ts, SocketLink and node:http use of a socket. */
 export class LinkStream extends Duplex {
