@@ -12,7 +12,7 @@ import { escapeValue } from "../config/properties.ts";
 import { denoEngineOptions } from "../host/system/engine.ts";
 import { heapSizes } from "../host/system/memory_limit.ts";
 import { freePorts, STARTS_MAX } from "../host/net/free_ports.ts";
-import { listenError } from "../host/net/network.ts";
+import { probePort } from "../host/net/network.ts";
 import { type Child, startChild } from "./child.ts";
 import { compareVersions, type JavaDist, JavaUnavailable, prepare } from "./java.ts";
 import { MAIN, ownPath } from "./paths.ts";
@@ -229,9 +229,9 @@ async function portsOf(
 /** Fault: PORT_IN_USE. */
 async function checkFree(ports: readonly number[]): Promise<void> {
   for (const port of ports) {
-    const error = await listenError({ host: HOST, port });
-    if (error === null) continue;
-    throw new Fault("PORT_IN_USE", `port ${port} is not available: ${systemCode(error)}`, {
+    const fault = await probePort({ host: HOST, port });
+    if (fault === null) continue;
+    throw new Fault("PORT_IN_USE", `port ${port} is not available: ${systemCode(fault.cause)}`, {
       where: HOST,
       hint: "choose others with --base-port, or any free ones with --base-port 0",
     });

@@ -100,7 +100,7 @@ function listeners(transport, newNetwork) {
     listener.close();
     newNetwork().listen(bound, assert.fail, assert.fail).close();
     await wait(50);
-    assert.equal(await new Promise((done) => probePort(bound, done)), null);
+    assert.equal(await probePort(bound), null);
   });
 
   it("connections that were reset before they were accepted do not trouble it", {
@@ -140,7 +140,7 @@ function links(newNetwork) {
   describe("an address that this machine does not have", () => {
     const at = { host: "192.0.2.77", port: 0 }; // for documentation only
     const ways = {
-      "by the check before the start": (done) => probePort(at, done),
+      "by the check before the start": (done) => probePort(at).then(done),
       "by a listener": (done) => newNetwork().listen(at, () => {}, done),
       "by a web server": (done) => new HostHttp().listen(at, () => {}, done, { idleMs: 1000 }),
     };

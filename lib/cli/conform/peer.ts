@@ -148,7 +148,7 @@ or a known failure that passes now, 2 wrong arguments or configuration.
 async function isUnused({ server, lower, higher, client }: Ensemble): Promise<void> {
   const places = [server, lower, higher].flatMap(({ quorum, election }) => [quorum, election]);
   for (const at of [...places, client]) {
-    const fault = await new Promise<Fault | null>((done) => probePort(at, done));
+    const fault = await probePort(at);
     if (fault === null) continue;
     throw new Fault("CONFIG", `${addressText(at)} is in use: ${fault.message}`, {
       hint: "stop the ensemble of this configuration first",

@@ -8,8 +8,8 @@ import type { Sid } from "../../base/ids.ts";
 import type { Config } from "../../config/config.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { lockedBy } from "../../host/disk/folder_lock.ts";
-import { listenError } from "../../host/net/network.ts";
-import { diskFault, systemCode } from "../../host/system_errors.ts";
+import { probePort } from "../../host/net/network.ts";
+import { diskFault } from "../../host/system_errors.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
 import { INITIALIZE, versionDirs } from "../../store/data_dirs.ts";
 import { readable } from "../../text/safe.ts";
@@ -93,8 +93,8 @@ Exit codes: 0 done, 1 there is data, 2 arguments or configuration, 3 a server ru
 async function checkStopped(config: Config, dirs: readonly string[]): Promise<void> {
   for (const fault of dirs.map(lockedBy)) if (fault !== null) throw fault;
   const at = config.client ?? config.secureClient;
-  const error = at && await listenError({ host: at.host ?? "", port: at.port });
-  if (at === null || error === null || systemCode(error) !== "EADDRINUSE") return;
+  const fault = at && await probePort({ host: at.host ?? "", port: at.port });
+  if (at === null || fault?.code !== "PORT_IN_USE") return;
   throw new Fault("DATA_DIR", `a server listens on port ${at.port}`, { hint: "stop it first" });
 }
 

@@ -5,7 +5,6 @@
 
 import { readFileSync } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
-import process from "node:process";
 import { connect as connectTls, createServer as createTlsServer, TLSSocket } from "node:tls";
 import { addressText, parseAddress } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";

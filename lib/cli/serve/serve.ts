@@ -2,6 +2,7 @@
 // Connects the peer to this machine, prints its log, and shuts it down when a signal asks for that.
 
 import { existsSync } from "node:fs";
+import process from "node:process";
 import type { Fault } from "../../base/errors.ts";
 import { listenerAddress } from "../../host/net/address_order.ts";
 import { boundHost } from "../../host/net/any_host.ts";
@@ -13,7 +14,6 @@ import { nativeCallsBound } from "../../host/net/epoll/load.ts";
 import { probePort } from "../../host/net/network.ts";
 import {
   type EndingSignal,
-  exit,
   exitCodeOf,
   exitCodeOfSignal,
   exitWithin,
@@ -118,7 +118,7 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
         // The state of the server is unknown now, so it must not answer anything more.
         const text = error instanceof Error ? error.stack ?? error.message : String(error);
         log.note("error", "serve", `Severe unrecoverable error: ${text}`);
-        exit(1);
+        process.exit(1);
       }),
     ];
     const over = (code: number): void => {
@@ -200,11 +200,11 @@ function ifPortsAreFree(config: Config, start: () => void, failed: (fault: Fault
     if (listener === null || listener.port === 0) return next();
     const at = { host: listener.host ?? "", port: listener.port };
     const asked = boundHost(at.host, config.listensOnIpv4Only);
-    listenerAddress(asked, config, (address) =>
-      probePort(
-        { ...at, host: address instanceof Error ? asked : address },
-        (fault) => fault === null ? next() : failed(notOurs(fault, at, isSecure)),
-      ));
+    listenerAddress(asked, config, async (address) => {
+      const fault = await probePort({ ...at, host: address instanceof Error ? asked : address });
+      if (fault === null) next();
+      else failed(notOurs(fault, at, isSecure));
+    });
   };
   look(client, false, () => look(secureClient, true, start));
 }

@@ -10,6 +10,7 @@ import process from "node:process";
 import { Worker } from "node:worker_threads";
 import { awaited } from "../loop_work.ts";
 import type { Bell } from "../net/epoll/poller.ts";
+import { NAMELESS_FOLDER, workingFolder } from "../system/process.ts";
 import type { Calls, Driver, Ended, FileCalls } from "./file_calls.ts";
 import { FlushMailbox, MAILBOX_LAYOUT } from "./flush_mailbox.ts";
 import { SHORT_FLUSH, SLOW_FLUSH } from "./patience.ts";
@@ -53,15 +54,8 @@ export function ringAfterFlushes(bell: Bell, done: () => void): void {
   else thread.learnToRing(bell, done);
 }
 
-/** Deno's worker fails at its start if the working folder is deleted, or its name is not UTF-8. */
-function canStartThread(): boolean {
-  try {
-    process.cwd();
-    return true;
-  } catch {
-    return false;
-  }
-}
+/** Deno's worker fails at its start in such a folder. */
+const canStartThread = (): boolean => workingFolder() !== NAMELESS_FOLDER;
 
 class FileThread {
   readonly #worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(program())}`));

@@ -4,7 +4,7 @@
 
 import { randomInt } from "node:crypto";
 import { Fault } from "../../base/errors.ts";
-import { listenError } from "./network.ts";
+import { probePort } from "./network.ts";
 import { systemCode } from "../system_errors.ts";
 
 /** Below the ports that Linux, macOS and Windows assign, and below Kubernetes' node ports. */
@@ -32,10 +32,9 @@ export async function freePorts(count: number, host: string): Promise<number[]> 
 }
 
 async function isFree(port: number, host: string): Promise<boolean> {
-  const error = await listenError({ host, port });
-  if (error === null) return true;
-  const code = systemCode(error);
+  const fault = await probePort({ host, port });
+  if (fault === null) return true;
   // Windows reports a reserved port as EACCES.
-  if (code === "EADDRINUSE" || code === "EACCES") return false;
-  throw error;
+  if (fault.code === "PORT_IN_USE" || systemCode(fault.cause) === "EACCES") return false;
+  throw fault;
 }

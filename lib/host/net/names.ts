@@ -3,7 +3,7 @@
 // look-up per name at a time, and two in total. A caller that has waited for a moment gets the last
 // known address, or an answer directly from the name server, which needs no thread.
 
-import { lookup, resolve4, resolve6 } from "node:dns";
+import { lookup, promises } from "node:dns";
 import { isIP } from "node:net";
 import { clearTimeout, setTimeout } from "node:timers";
 import type { Millis } from "../../ports.ts";
@@ -33,16 +33,8 @@ const SOURCES: NameSources = {
       }),
     ),
   byServer: (host, answer) => {
-    let isAnswered = false;
-    let left = 2;
-    const answered = (error: Error | null, found: readonly string[]): void => {
-      left -= 1;
-      if (isAnswered || (error !== null && left > 0)) return;
-      isAnswered = true;
-      answer(error ?? found);
-    };
-    resolve4(host, awaited(answered));
-    resolve6(host, awaited(answered));
+    const first = Promise.any([promises.resolve4(host), promises.resolve6(host)]);
+    first.catch((error: Error) => error).then(awaited(answer));
   },
 };
 

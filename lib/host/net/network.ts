@@ -46,6 +46,7 @@ export class HostNetwork implements Network {
     return this.#sockets.listen(at, accepted, ready, options);
   }
 
+  /** Resolves the name, then tries one address after another, each with a share of the time. */
   dial(
     to: Address,
     within: Millis,
@@ -53,103 +54,54 @@ export class HostNetwork implements Network {
     order?: AddressOrder,
     options: DialOptions = {},
   ): Closable {
-    const dialing = new Dialing(this.#sockets, to, within, done, options);
-    dialing.start(this.#names, order);
-    return dialing;
-  }
-}
-
-/** Resolves to the system's reason why we cannot listen there, or to null. Frees the port again. */
-export function listenError({ host, port }: Address): Promise<Error | null> {
-  return new Promise((done) => {
-    const server = createServer((socket) => void socket.destroy()).on("error", done);
-    server.listen({ host: host || undefined, port }, () => void server.close(() => done(null)));
-  });
-}
-
-/** The same with a Fault. */
-export function probePort(at: Address, done: (fault: Fault | null) => void): void {
-  listenError(at).then((error) => done(error && listenFault(error, addressText(at))));
-}
-
-/**
- * One dial: resolves the name, then tries one address after another, each with a share of the time.
- */
-class Dialing implements Closable {
-  readonly #sockets: Transport;
-  readonly #to: Address;
-  readonly #deadline: Millis;
-  readonly #done: (link: Link | Fault) => void;
-  readonly #options: DialOptions;
-  readonly #clock = new HostClock();
-  #attempt: Attempt | null = null;
-  #isOver = false;
-
-  constructor(
-    sockets: Transport,
-    to: Address,
-    within: Millis,
-    done: (link: Link | Fault) => void,
-    options: DialOptions,
-  ) {
-    this.#options = options;
-    this.#sockets = sockets;
-    this.#to = to;
-    this.#done = done;
-    this.#deadline = performance.now() + within;
-    this.#clock.wakeAt(this.#deadline, () => this.#finish(this.#timeout()));
-  }
-
-  start(names: Names, order?: AddressOrder): void {
-    const { host } = this.#to;
-    if (isIP(host) !== 0) return this.#tryNext([host], null);
-    names.addressesOf(host, (found) => {
-      if (this.#isOver) return;
-      if (found instanceof Error) {
-        return this.#finish(linkFault(found, `resolving ${host}`, this.#where));
-      }
-      this.#tryNext(order !== undefined && found.length > 1 ? order(found) : found, null);
-    });
-  }
-
-  close(): void {
-    this.#isOver = true;
-    this.#clock.wakeAt(null, () => {});
-    this.#endAttempt();
-  }
-
-  get #where(): string {
-    return addressText(this.#to);
-  }
-
-  #tryNext(addresses: readonly string[], last: Fault | null): void {
-    this.#endAttempt();
-    const [address, ...others] = addresses;
-    if (address === undefined) {
-      return this.#finish(last ?? new Fault("RESOLVE", "no address", { where: this.#where }));
+    const where = addressText(to);
+    const clock = new HostClock();
+    const deadline = performance.now() + within;
+    let attempt: Attempt | null = null;
+    let isOver = false;
+    const close = (): void => {
+      isOver = true;
+      clock.wakeAt(null, close);
+      attempt?.close();
+    };
+    const finish = (result: Link | Fault): void => {
+      close();
+      done(result);
+    };
+    const timeout = (): Fault => {
+      const isConnected = attempt?.isConnected?.() ?? false;
+      const step = isConnected ? "the TLS handshake" : "connecting";
+      return new Fault("TIMEOUT", `${step} took too long`, { where, isConnected });
+    };
+    const tryEach = ([address, ...others]: readonly string[]): void => {
+      const tried = (result: Link | Fault): void => {
+        attempt?.close();
+        if (result instanceof Fault && others.length > 0) tryEach(others);
+        else finish(result);
+      };
+      attempt = this.#sockets.connect(address, to, tried, options);
+      const now = performance.now();
+      const share = Math.max(1, (deadline - now) / (1 + others.length));
+      clock.wakeAt(now + share, () => tried(timeout()));
+    };
+    clock.wakeAt(deadline, () => finish(timeout()));
+    if (isIP(to.host) !== 0) tryEach([to.host]);
+    else {
+      this.#names.addressesOf(to.host, (found) => {
+        if (isOver) return;
+        if (found instanceof Error) finish(linkFault(found, `resolving ${to.host}`, where));
+        else tryEach(order !== undefined && found.length > 1 ? order(found) : found);
+      });
     }
-    this.#attempt = this.#sockets.connect(address, this.#to, (result) => {
-      if (result instanceof Fault) this.#tryNext(others, result);
-      else this.#finish(result);
-    }, this.#options);
-    const now = performance.now();
-    const share = Math.max(1, (this.#deadline - now) / addresses.length);
-    this.#clock.wakeAt(now + share, () => this.#tryNext(others, this.#timeout()));
+    return { close };
   }
+}
 
-  #endAttempt(): void {
-    this.#attempt?.close();
-    this.#attempt = null;
-  }
-
-  #timeout(): Fault {
-    const isConnected = this.#attempt?.isConnected?.() ?? false;
-    const step = isConnected ? "the TLS handshake" : "connecting";
-    return new Fault("TIMEOUT", `${step} took too long`, { where: this.#where, isConnected });
-  }
-
-  #finish(result: Link | Fault): void {
-    this.close();
-    this.#done(result);
-  }
+/** Resolves to the reason why we cannot listen there, or to null. Frees the port again. */
+export function probePort(at: Address): Promise<Fault | null> {
+  return new Promise((done) => {
+    const server = createServer((socket) => void socket.destroy());
+    server.on("error", (error) => done(listenFault(error, addressText(at))));
+    server.listen({ ...at, host: at.host || undefined }, () => server.close(() => done(null)));
+  });
 }

@@ -72,16 +72,27 @@ function userName(): string {
   }
 }
 
+interface Family {
+  readonly name: string;
+  readonly type: "gauge" | "counter";
+  readonly samples: { labels: Record<string, string>; value: number }[];
+}
+
+/** No family for a value that the system does not provide. */
+const single = (name: string, value?: number, type: Family["type"] = "gauge"): Family[] =>
+  value === undefined ? [] : [{ name, type, samples: [{ labels: {}, value }] }];
+
+const byArea = (name: string, areas: { heap: number; nonheap: number }): Family => ({
+  name,
+  type: "gauge",
+  samples: Object.entries(areas).map(([area, value]) => ({ labels: { area }, value })),
+});
+
 /** What the process uses, in Prometheus's names for any process, and Java's for the heap. */
-export function processFamilies(): {
-  name: string;
-  type: "gauge" | "counter";
-  samples: { labels: Record<string, string>; value: number }[];
-}[] {
+export function processFamilies(): Family[] {
   const { resident, heapUsed, heapTotal, external } = memoryUse();
   const { user, system } = process.cpuUsage();
   const files = new Map(processGauges());
-  const one = (value: number | undefined) => value === undefined ? [] : [{ labels: {}, value }];
   // Java keeps the tree in its heap. Ours is in buffers, so they count as heap.
   const committed = heapTotal + external;
   const rest = Math.max(0, resident - committed);
@@ -90,44 +101,16 @@ export function processFamilies(): {
     memoryLimit() - rest,
     getHeapStatistics().heap_size_limit + external,
   );
-  const areas = (heap: number, nonheap: number) => [
-    { labels: { area: "heap" }, value: heap },
-    { labels: { area: "nonheap" }, value: nonheap },
-  ];
   return [
-    {
-      name: "process_cpu_seconds_total",
-      type: "counter" as const,
-      samples: one((user + system) / 1e6),
-    },
-    {
-      name: "process_start_time_seconds",
-      type: "gauge" as const,
-      samples: one((Date.now() - process.uptime() * 1000) / 1000),
-    },
-    { name: "process_resident_memory_bytes", type: "gauge" as const, samples: one(resident) },
-    {
-      name: "process_open_fds",
-      type: "gauge" as const,
-      samples: one(files.get("open_file_descriptor_count")),
-    },
-    {
-      name: "process_max_fds",
-      type: "gauge" as const,
-      samples: one(files.get("max_file_descriptor_count")),
-    },
-    {
-      name: "jvm_memory_bytes_used",
-      type: "gauge" as const,
-      samples: areas(heapUsed + external, rest),
-    },
-    { name: "jvm_memory_bytes_max", type: "gauge" as const, samples: areas(max, -1) },
-    {
-      name: "jvm_memory_bytes_committed",
-      type: "gauge" as const,
-      samples: areas(committed, rest),
-    },
-  ].filter(({ samples }) => samples.length > 0);
+    ...single("process_cpu_seconds_total", (user + system) / 1e6, "counter"),
+    ...single("process_start_time_seconds", Date.now() / 1000 - process.uptime()),
+    ...single("process_resident_memory_bytes", resident),
+    ...single("process_open_fds", files.get("open_file_descriptor_count")),
+    ...single("process_max_fds", files.get("max_file_descriptor_count")),
+    byArea("jvm_memory_bytes_used", { heap: heapUsed + external, nonheap: rest }),
+    byArea("jvm_memory_bytes_max", { heap: max, nonheap: -1 }),
+    byArea("jvm_memory_bytes_committed", { heap: committed, nonheap: rest }),
+  ];
 }
 
 /** Undefined for a user without one, as in some containers. */

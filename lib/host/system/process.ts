@@ -6,27 +6,19 @@ import { constants } from "node:fs";
 import process from "node:process";
 import { setTimeout } from "node:timers";
 import { getHeapStatistics } from "node:v8";
-import { ExitCode, type Fault, isFault } from "../../base/errors.ts";
+import { ExitCode, type FaultCode, isFault } from "../../base/errors.ts";
 import { isRefusal, procLink, procStat, procText } from "./proc.ts";
 
-/** The exit code for the fault that ended the process. */
-export function exitCodeOf(error: unknown): ExitCode {
-  return isFault(error) ? codeOfFault(error) : ExitCode.unexpected;
-}
+const EXIT_CODES: Partial<Record<FaultCode, ExitCode>> = {
+  CONFIG: ExitCode.invocation,
+  DATA_DIR: ExitCode.dataDir,
+  DISK: ExitCode.disk,
+  DISK_FULL: ExitCode.disk,
+};
 
-function codeOfFault(fault: Fault): ExitCode {
-  switch (fault.code) {
-    case "CONFIG":
-      return ExitCode.invocation;
-    case "DATA_DIR":
-      return ExitCode.dataDir;
-    case "DISK":
-    case "DISK_FULL":
-      return ExitCode.disk;
-    default:
-      return ExitCode.unexpected;
-  }
-}
+/** The exit code for the fault that ended the process. */
+export const exitCodeOf = (error: unknown): ExitCode =>
+  (isFault(error) && EXIT_CODES[error.code]) || ExitCode.unexpected;
 
 const ENDING = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
 export type EndingSignal = (typeof ENDING)[number];
@@ -103,18 +95,15 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** The working folder. If it is deleted, or its name is not UTF-8, Linux has another name for it. */
+/** Linux's name for a working folder that is deleted, or whose own name is not UTF-8. */
+export const NAMELESS_FOLDER = "/proc/self/cwd";
+
 export function workingFolder(): string {
   try {
     return process.cwd();
   } catch {
-    return "/proc/self/cwd";
+    return NAMELESS_FOLDER;
   }
-}
-
-/** Ends the process now. */
-export function exit(code: number): never {
-  process.exit(code);
 }
 
 /**

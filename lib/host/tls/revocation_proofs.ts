@@ -20,14 +20,10 @@ const BYTES_MAX = 64 << 20;
 /** Each certificate has an answer of its own. */
 const PROOFS_MAX = 10_000;
 
-interface Kept {
-  proof: Proof;
-  fetchedAt: Millis;
-  waiting: (() => void)[];
-}
-
 export class RevocationProofs implements Proofs {
-  readonly #kept = new Map<string, Kept>();
+  readonly #kept = new Map<string, { proof: Proof; fetchedAt: Millis }>();
+  /** All callers for a URL share its download. */
+  readonly #underWay = new Map<string, Promise<void>>();
 
   /** What `url` returned, if that is fresh enough to decide with. */
   get(url: string): Proof | undefined {
@@ -37,29 +33,16 @@ export class RevocationProofs implements Proofs {
 
   /** Calls `done` when each URL has been fetched, or cannot be. */
   fetch(urls: readonly string[], done: () => void): void {
-    let missing = urls.length;
-    for (const url of urls) {
-      const kept = this.#kept.get(url) ?? { proof: "", fetchedAt: 0, waiting: [] };
-      if (!this.#kept.has(url) && this.#kept.size >= PROOFS_MAX) {
-        this.#kept.delete(this.#kept.keys().next().value ?? ""); // the oldest
-      }
-      this.#kept.set(url, kept);
-      kept.waiting.push(() => {
-        missing -= 1;
-        if (missing === 0) done();
-      });
-      if (kept.waiting.length === 1) this.#fetchOne(url, kept);
-    }
+    for (const url of urls) if (!this.#underWay.has(url)) this.#underWay.set(url, this.#renew(url));
+    Promise.all(urls.map((url) => this.#underWay.get(url))).then(awaited(done));
   }
 
-  #fetchOne(url: string, kept: Kept): void {
-    const fetched = (result: Proof): void => {
-      kept.proof = result;
-      kept.fetchedAt = Date.now();
-      for (const tell of kept.waiting.splice(0)) tell();
-    };
-    download(url, AbortSignal.timeout(WITHIN)).then(read).catch((error: Error) => error.message)
-      .then(awaited(fetched));
+  async #renew(url: string): Promise<void> {
+    const proof = await download(url).then(read).catch((error: Error) => error.message);
+    this.#underWay.delete(url);
+    this.#kept.set(url, { proof, fetchedAt: Date.now() });
+    const [oldest] = this.#kept.keys();
+    if (this.#kept.size > PROOFS_MAX) this.#kept.delete(oldest);
   }
 }
 
@@ -71,7 +54,8 @@ function read(bytes: Uint8Array): Proof {
 }
 
 /** Throws an error that says why there is no proof. */
-async function download(url: string, signal: AbortSignal): Promise<Uint8Array> {
+async function download(url: string): Promise<Uint8Array> {
+  const signal = AbortSignal.timeout(WITHIN);
   const { protocol } = new URL(url);
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
     const request = (protocol === "https:" ? getSecure : get)(url, { agent: false, signal });

@@ -1,12 +1,12 @@
 // Listens and connects with sockets on epoll. ../sockets.ts does the same through node:net.
 
-import { lookup } from "node:dns";
-import { isIP, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { clearTimeout, setTimeout } from "node:timers";
 import { addressText } from "../../../base/address.ts";
 import type { Fault } from "../../../base/errors.ts";
 import type { ClientTurns } from "../../../base/client_turns.ts";
 import type { Address, Closable, Link, ListenOptions, Millis } from "../../../ports.ts";
+import { listenerAddress, USUAL_IP_FLAGS } from "../address_order.ts";
 import { ALL_IPV4 } from "../any_host.ts";
 import { HANDLES_MIN, LOOK_EVERY } from "../deaf_listeners.ts";
 import { hasHandles } from "../../disk/handles.ts";
@@ -118,7 +118,7 @@ class Listener implements Closable {
     this.#accepted = accepted;
   }
 
-  /** A name stands for its first address. Nothing is accepted before `ready` was called. */
+  /** Nothing is accepted before `ready` was called. */
   open(ready: (bound: Address | Fault) => void): void {
     const report = (bound: Address | Fault): void =>
       soon(() => {
@@ -126,10 +126,8 @@ class Listener implements Closable {
         this.#watch(Events.IN);
         ready(bound);
       });
-    const { host } = this.#at;
-    if (host === "" || isIP(host) !== 0) return report(this.#bind(host));
-    lookup(host, (error, address) => {
-      if (!this.#isClosed) report(error === null ? this.#bind(address) : this.#fault(error));
+    listenerAddress(this.#at.host, USUAL_IP_FLAGS, (found) => {
+      if (!this.#isClosed) report(found instanceof Error ? this.#fault(found) : this.#bind(found));
     });
   }
 
