@@ -1,6 +1,7 @@
 // Starts a real server on ports that change nothing: its disk only reads, its network only notes
 // where it would listen, and its alarms never ring. So a rehearsal judges with the code of a start.
 
+import { isIP } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import { Fault, isFault } from "../base/errors.ts";
 import { memoryFor, MIB } from "../base/memory.ts";
@@ -179,10 +180,9 @@ class Run implements Rehearsal {
   /** Tells the server how each of its listeners would fare. It decides whether it can go on. */
   async listen(taken: readonly Address[]): Promise<void> {
     const used = [...taken];
-    // The runtime looks a host up before it binds, so listeners without a host come first.
-    const listens = this.#listens.toSorted((a, b) =>
-      Number(a.at.host !== "") - Number(b.at.host !== "")
-    );
+    // A name is looked up first, so its listener comes after the others.
+    const isName = ({ host }: Address): number => Number(host !== "" && isIP(host) === 0);
+    const listens = this.#listens.toSorted((a, b) => isName(a.at) - isName(b.at));
     for (const { at, ready } of listens) {
       const bound = await wouldListen(at, used, this.#config);
       const [told, hadFailed] = [this.notes.length, this.failure !== null];
