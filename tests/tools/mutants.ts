@@ -885,17 +885,19 @@ export async function hunt(mutant: Mutant, seedsMax: number): Promise<Found | nu
 
 const HEAD = `# Deliberate bugs, and what finds them
 
-Written by \`npx tsx tests/tools/mutants.ts --write\`. Each mutant is a copy of lib/ with one bug
-in it; the simulator runs the scenarios of fixtures/scripts on it, and seeds from 1 on, of one minute
-of faults each. Bugs of the membership are looked for with \`--reconfig\`, those of guests with
-\`--guests\`, and those of the verdict with the
-seeds of tests/sim/verdict_run.ts.
+Each mutant is a copy of lib/ with one bug in it. The simulator runs the scenarios of fixtures/scripts
+on it, and seeds from 1 on, of one minute of faults each. Bugs of the membership are looked for with
+\`--reconfig\`, those of guests with \`--guests\`, and those of the verdict with the seeds of
+tests/sim/verdict_run.ts.
+
+\`npx tsx tests/tools/mutants.ts NAME\` prints what the checks say about a bug. With \`--write\`, it
+renews its row.
 
 Bugs that a fast test must find are in tools/guard_mutants.ts. tools/draw_mutants.ts draws
 others by a seed.
 
-| bug | scenario | what it says | seed | what it says |
-|---|---|---|---|---|
+| bug | first scenario | first seed |
+|---|---|---|
 `;
 
 /** The rows of the table by mutant. Rows of mutants that are not tried now are kept. */
@@ -914,12 +916,6 @@ function rowsOfTable(): Map<string, string> {
   return rows;
 }
 
-function cells(found: Found | null, none: string): string {
-  if (found === null) return `${none} | `;
-  const what = found.what.split("\n")[0].replaceAll("|", "/").slice(0, 110);
-  return `${found.by} | ${what}`;
-}
-
 async function main(args: readonly string[]): Promise<void> {
   const most = Number(process.env.MUTANT_SEEDS ?? 400);
   const names = args.filter((arg) => arg !== "--write");
@@ -931,9 +927,12 @@ async function main(args: readonly string[]): Promise<void> {
       // What a scenario finds need not be looked for as long.
       const seedsMax = byScript === null ? most : Math.ceil(most / 4);
       const bySeed = await huntBySeed(built, seedsMax, mutant);
-      const row = `| ${mutant.name} | ${cells(byScript, "none")} | ` +
-        `${cells(bySeed, `none of ${seedsMax}`)} |`;
+      const finders = [byScript?.by ?? "none", bySeed?.by ?? `none of ${seedsMax}`];
+      const row = `| ${mutant.name} | ${finders.join(" | ")} |`;
       console.log(row);
+      for (const found of [byScript, bySeed]) {
+        if (found !== null) console.log(`  ${found.by}: ${found.what.split("\n")[0]}`);
+      }
       if (byScript === null && bySeed === null) process.exitCode = 1;
       if (!args.includes("--write")) continue;
       const rows = rowsOfTable().set(mutant.name, row);
