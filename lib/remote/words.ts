@@ -141,6 +141,10 @@ interface AdminRequest {
   readonly method?: "GET" | "POST";
   /** The name of a command, with its query. */
   readonly page: string;
+  /** What the server's `admin.commandURL` says. */
+  readonly root?: string;
+  /** The value of the header `Via`, with which a caller gives up the rights of loopback. */
+  readonly via?: string;
   /** The value of the header `Authorization`. */
   readonly login?: string;
   readonly within: Millis;
@@ -150,10 +154,11 @@ interface AdminRequest {
 export async function askAdmin(
   remote: Remote,
   admin: Address,
-  { method = "GET", page, login, within }: AdminRequest,
+  { method = "GET", root = "/commands", page, via, login, within }: AdminRequest,
 ): Promise<{ status: number | null; body: string; trouble: Silence | null }> {
   // In this version, the body has no chunks and ends with the connection.
-  const lines = [`${method} /commands/${page} HTTP/1.0`, `Host: ${addressText(admin)}`];
+  const lines = [`${method} ${root}/${page} HTTP/1.0`, `Host: ${addressText(admin)}`];
+  if (via !== undefined) lines.push(`Via: ${via}`);
   if (login !== undefined) lines.push(`Authorization: ${login}`);
   if (method === "POST") lines.push("Content-Length: 0");
   const { bytes, trouble } = await exchange(remote, admin, `${lines.join("\r\n")}\r\n\r\n`, within);

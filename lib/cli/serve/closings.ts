@@ -5,7 +5,7 @@ import { whyHidden, whyShutOut } from "../../admin/hiding.ts";
 import { isAnyHost, isLoopback } from "../../base/address.ts";
 import type { Config } from "../../config/config.ts";
 import { authOptions, clientPortsAt } from "../../peer/settings.ts";
-import { ANSWER_MS, exchange } from "../../remote/words.ts";
+import { ANSWER_MS, askAdmin } from "../../remote/words.ts";
 import type { Tree } from "../../tree/tree.ts";
 import { hostRemote } from "../../wiring/connect.ts";
 import type { Loss } from "./losses.ts";
@@ -42,15 +42,13 @@ function whyCallersAreShutOut(config: Config): string | null {
 }
 
 /**
- * Asks the running AdminServer for a guarded command that has no effect without its argument. `Via`
- * gives up the rights of loopback. Null: nothing answers in plain HTTP.
+ * Asks the running AdminServer for a guarded command that has no effect without its argument. Null:
+ * nothing answers in plain HTTP.
  */
 async function statusForStranger(config: Config): Promise<number | null> {
   const { adminAddress, adminPort: port, adminCommandUrl } = config;
   const host = isAnyHost(adminAddress) ? "127.0.0.1" : adminAddress;
-  const path = `${adminCommandUrl.replace(/\/$/, "")}/set_trace_mask`;
-  const request = `GET ${path} HTTP/1.0\r\nVia: 1.0 rehearsal\r\n\r\n`;
-  const { bytes } = await exchange(hostRemote(), { host, port }, request, ANSWER_MS);
-  const status = /^HTTP\/1.\d (\d+)/.exec(new TextDecoder().decode(bytes))?.[1];
-  return status === undefined ? null : Number(status);
+  const root = adminCommandUrl.replace(/\/$/, "");
+  const request = { root, page: "set_trace_mask", via: "1.0 rehearsal", within: ANSWER_MS };
+  return (await askAdmin(hostRemote(), { host, port }, request)).status;
 }
