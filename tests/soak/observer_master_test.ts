@@ -88,12 +88,13 @@ for (const [title, { voters, observers }] of Object.entries(stories)) {
       return err;
     }
 
-    // The leader sees one owner for a master and its observers (quorum.md 6.9).
-    it("refuse the old connection of a session, unless it moved to or from their master", async () => {
+    // A leader sees one owner for a master and its observers. Only a master of ours tells them apart.
+    const unless = voters === JAVA ? ", unless it moved to or from their master" : "";
+    it(`refuse the old connection of a session${unless}`, async () => {
       for (const sid of sids) {
         const master = await masterOf(sid);
         for (const voter of [1, 2, 3]) {
-          const err = voter === master ? 0 : LOST;
+          const err = voter === master && voters === JAVA ? 0 : LOST;
           const got = [await lateWrite(sid, voter), await lateWrite(voter, sid)];
           assert.deepEqual(got, [err, err], `observer ${sid} of ${master}, and member ${voter}`);
         }

@@ -568,7 +568,7 @@ export const GUARD_MUTANTS = rows<string>(
     "zab/election/election.ts",
     "if (this.#namesLostData(vote)) return effects;",
     "",
-    "peer/empty_voter",
+    "zab/election",
   ],
   [
     "an empty voter helps a leader that has lost the data of its vote",

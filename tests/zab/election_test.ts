@@ -272,6 +272,19 @@ describe("a looking server", () => {
     assert.equal(election.state, ServerState.following);
   });
 
+  it("ignores votes for the data that it had before it lost its disk", () => {
+    const election = new Election(electorate(3n));
+    const floor = { currentEpoch: 1n, lastZxid: 0x100000005n };
+    election.step({ type: "look", zxid: 0n, currentEpoch: 0n, floor }, at(0));
+    for (const from of [1n, 2n]) {
+      assert.deepEqual(
+        election.step({ type: "notified", from, notification: heard({}) }, at(1)),
+        [],
+      );
+    }
+    assert.equal(election.state, ServerState.looking);
+  });
+
   it("drops votes of and for servers that are not voters", () => {
     const election = looking(1n);
     const effects = election.step(
