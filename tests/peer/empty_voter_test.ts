@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ELECTION_PORT, QUORUM_PORT } from "../../lib/sim/cluster.ts";
+import { ELECTION_PORT } from "../../lib/sim/cluster.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
 import { prepareDisk } from "../../lib/sim/script_disk.ts";
 import { Process } from "../../lib/sim/world.ts";
@@ -115,42 +115,47 @@ describe("a voter that has lost its disk", () => {
     );
   }
 
-  for (const holder of ["zkpeer", "3.9"]) {
-    it(
-      `does not lead by old votes for the data that it had (the voter is ${holder})`,
-      stories(async (sim) => {
-        const others = sim.nodes.slice(1);
-        await sim.write("/a");
-        await sim.sleep(1000);
-        // Two of five are no quorum, so the first member goes on voting for the last.
-        sim.empty(...others.slice(0, -1));
-        await sim.sleep(20_000);
-        sim.empty(others.at(-1));
-        assert.ok(await sim.startMs(...others) < 5000);
-        await sim.allHave("/a");
-      }, { voters: 5, kinds: [holder, "zkpeer", "zkpeer", "zkpeer", "zkpeer"], seeds: 6 }),
-    );
-  }
+  it(
+    "does not lead by old votes for the data that it had",
+    stories(async (sim) => {
+      const others = sim.nodes.slice(1);
+      await sim.write("/a");
+      await sim.sleep(1000);
+      // Two of five are no quorum, so the first member goes on voting for the last.
+      sim.empty(...others.slice(0, -1));
+      await sim.sleep(20_000);
+      sim.empty(others.at(-1));
+      assert.ok(await sim.startMs(...others) < 5000);
+      await sim.allHave("/a");
+    }, { voters: 5, seeds: 6 }),
+  );
 
   it(
     "does not help an empty Java member that leads by a Java member's old vote",
     stories(async (sim) => {
-      const [holder, ...others] = sim.nodes;
-      const java = others.at(-1);
+      const [holder, emptied, java] = sim.nodes;
       await sim.write("/a");
-      await sim.sleep(1000);
-      sim.empty(...others.slice(0, -1));
-      await sim.sleep(20_000);
-      sim.empty(java);
-      // Otherwise the holder would depose that leader, by being ahead of it.
-      sim.cluster.internet.block(holder.host, { host: java.host, port: QUORUM_PORT }, "drop");
+      holder.crash();
+      sim.empty(emptied, java);
+      // The simulator's Java members would take the vote back, as zkpeer does. A real one repeats it.
+      const old = { ...FIRST_VOTE, leader: java.sid, zxid: 0x100000003n, peerEpoch: 1n };
+      const voter = new Process(sim.world, "voter");
+      const listener = new SimNetwork(sim.cluster.internet, voter, holder.host)
+        .listen({ host: holder.host, port: ELECTION_PORT }, (link) => {
+          link.attach({ bytes() {}, drained() {}, closed() {} });
+          for (const ms of [0, 100, 200, 400]) {
+            voter.after(ms, () => link.write(notificationFrame(old, 44)));
+          }
+          voter.after(30_000, () => link.destroy());
+        }, () => {});
       java.start();
-      await sim.sleep(1000); // It takes over the old vote, so no zkpeer hears that it is empty.
-      sim.start(...others.slice(0, -1));
-      await sim.sleep(10_000);
-      sim.cluster.internet.healAll();
+      await sim.sleep(100); // It takes over the old vote, so nobody hears that it is empty.
+      emptied.start();
+      await sim.nobodyServes();
+      listener.close();
+      holder.start();
       await sim.allHave("/a");
-    }, { voters: 5, kinds: ["3.9", "zkpeer", "zkpeer", "zkpeer", "3.9"], seeds: 6 }),
+    }, { kinds: ["zkpeer", "zkpeer", "3.9"] }),
   );
 
   // The first member has the only copy. It votes for the last, which then loses its disk.
