@@ -77,14 +77,11 @@ export class DiskRoom {
     if (isRefusing === this.#isRefusing) return;
     this.#isRefusing = isRefusing;
     if (!isRefusing) return this.#note("info", "leader", "writes that add data are taken again");
-    this.#note(
-      "error",
-      "leader",
-      "writes that add data are refused: no quorum has room on its disks",
-      {
-        isOwnDiskLow: this.#store.isSpaceLow,
-        hint: "free space on the members whose disks are low; their logs name them",
-      },
-    );
+    const cause = isSpaceLow
+      ? "the leader's disk is nearly full"
+      : "no quorum has room on its disks";
+    this.#note("error", "leader", `writes that add data are refused: ${cause}`, {
+      hint: "free space on the members whose disks are low; their logs name them",
+    });
   }
 }

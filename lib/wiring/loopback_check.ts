@@ -10,7 +10,7 @@ import { isAnyHost, isLoopback, javaHost } from "../base/address.ts";
 import { ExitCode } from "../base/errors.ts";
 import type { Complaint, Config, Member } from "../config/config.ts";
 import { orderAsJava } from "../host/net/address_order.ts";
-import { Names } from "../host/net/names.ts";
+import { SYSTEM_NAMES } from "../host/net/names.ts";
 import type { Millis, Trace } from "../ports.ts";
 
 const ANSWER_MS: Millis = 3000;
@@ -24,14 +24,12 @@ export interface Machine {
   addresses(): readonly string[];
 }
 
-const names = new Names();
-
 const thisMachine = (config: Config): Machine => ({
   addressOf: (host) =>
     new Promise((done) => {
       if (isIP(host) !== 0) return done(host);
       const timer = setTimeout(() => done(null), ANSWER_MS);
-      names.addressesOf(host, (found) => {
+      SYSTEM_NAMES.addressesOf(host, (found) => {
         clearTimeout(timer);
         done(found instanceof Error ? null : orderAsJava(config)(found)[0]);
       });

@@ -3,7 +3,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { currentAddresses, Names } from "../../lib/host/net/names.ts";
+import { loadConfig } from "../../lib/config/config.ts";
+import { listenerAddress, USUAL_IP_FLAGS } from "../../lib/host/net/address_order.ts";
+import { currentAddresses, Names, SYSTEM_NAMES } from "../../lib/host/net/names.ts";
+import { loopbackComplaints } from "../../lib/wiring/loopback_check.ts";
 
 /** Sources that answer when the test says so. `byServer` knows the names in `zone`. */
 function sources(zone = {}) {
@@ -78,5 +81,28 @@ describe("names", () => {
     await wait(400);
     source.answer("none", new Error("not found"));
     assert.match(String(await answer), /not found/);
+  });
+});
+
+describe("the one queue of look-ups also has", () => {
+  const ADDRESSES = { zk1: ["::1", "127.0.1.1"], zk2: ["10.0.0.2"] };
+  const answer = (t) =>
+    t.mock.method(SYSTEM_NAMES, "addressesOf", (host, done) => done(ADDRESSES[host]));
+
+  it("that of a listener", async (t) => {
+    answer(t);
+    const found = await new Promise((done) => listenerAddress("zk1", USUAL_IP_FLAGS, done));
+    assert.equal(found, "127.0.1.1");
+  });
+
+  it("those of the check for a member on loopback", async (t) => {
+    answer(t);
+    const text =
+      "dataDir=/d\ninitLimit=5\nsyncLimit=2\nserver.1=zk1:2888:3888\nserver.2=zk2:2888:3888";
+    const readFile = (path) => path === "cfg" ? text : null;
+    const [{ message }] = await loopbackComplaints(
+      loadConfig({ path: "cfg", readFile, myid: "1" }).config,
+    );
+    assert.match(message, /zk1 resolves to the loopback address 127\.0\.1\.1/);
   });
 });

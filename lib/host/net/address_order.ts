@@ -1,9 +1,9 @@
 // Decides which address of a name comes first for a server. A Java member listens at only one
 // address of its name and dials only one, by default that of IPv4. The system prefers IPv6.
 
-import { lookup } from "node:dns";
 import { isIP } from "node:net";
 import type { AddressOrder } from "../../base/address.ts";
+import { SYSTEM_NAMES } from "./names.ts";
 
 /** Java's flags for IPv4 and IPv6, as the configuration has them. */
 export interface IpFlags {
@@ -28,7 +28,7 @@ export function listenerAddress(
   done: (address: string | Error) => void,
 ): void {
   if (host === "" || isIP(host) !== 0) return done(host);
-  lookup(host, { all: true, verbatim: true }, (error, found) => {
-    done(error ?? orderAsJava(flags)(found.map(({ address }) => address))[0]);
+  SYSTEM_NAMES.addressesOf(host, (found) => {
+    done(found instanceof Error ? found : orderAsJava(flags)(found)[0]);
   });
 }

@@ -110,6 +110,7 @@ export class Names {
   }
 }
 
+/** A process must use only this one, because Node has two threads for all its look-ups. */
 export const SYSTEM_NAMES: Names = new Names();
 
 /** None for a name that is gone, because another machine may have its last address by now. */
