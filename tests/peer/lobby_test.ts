@@ -86,6 +86,15 @@ describe("the lobby has room", () => {
     stage.rules.hasRoom = () => false;
     assert.equal(statesOf(first, stage.enter(request())), "ended,ended");
   });
+
+  it("again for an IPv6 host whose client has left", () => {
+    const stage = new Stage();
+    const enter = () => stage.enter(request(), { host: "fd00::1" });
+    enter();
+    enter().handler.closed(null);
+    enter();
+    assert.deepEqual(stage.asked, [0, 1, 1].map((count) => `fd00:0:0:0:0:0:0:1 ${count} ${count}`));
+  });
 });
 
 describe("the lobby closes", () => {

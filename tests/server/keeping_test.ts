@@ -45,6 +45,16 @@ describe("a connection at the end of a role", () => {
     }
   });
 
+  it("is closed if a leader of 3.4 could read only some of its writes", () => {
+    for (const ops of [[OpCode.create, OpCode.create2], [OpCode.create2, OpCode.create]]) {
+      const learner = new FakeLearner();
+      const client = learner.connect();
+      for (const op of ops) create(client, op);
+      const outcome = changeRole(learner, { isLeaderBefore35: true });
+      assert.deepEqual(outcome, { closed: ["unsafe_request"], forwarded: [] });
+    }
+  });
+
   for (const [unprovedMs, closed] of [[6000, []], [6300, ["timeout"]]]) {
     it(`with a session of 10 s is ${closed.length ? "closed" : "kept"} ${unprovedMs} ms after the last proof`, () => {
       for (const hasAsked of [false, true]) {

@@ -794,6 +794,13 @@ export const GUARD_MUTANTS = rows<string>(
     "server/keeping",
   ],
   [
+    "one harmless write lets a kept client's other writes reach a leader that cannot read them",
+    "server/keeping.ts",
+    "writes.every(",
+    "writes.length === 0 || writes.some(",
+    "server/keeping",
+  ],
+  [
     "a member keeps a client whose session has ended in the sync",
     "server/server.ts",
     "if (conn !== undefined) this.#state.close(conn);",
@@ -892,6 +899,13 @@ export const GUARD_MUTANTS = rows<string>(
     "peer/lease",
   ],
   // disks.md
+  [
+    "after a short write, the rest overwrites the start of the record",
+    "host/disk/thread_program.ts",
+    "at + put",
+    "at",
+    "host/short_writes",
+  ],
   [
     "the log does not wait for the file of a membership",
     "store/store.ts",
@@ -1286,6 +1300,13 @@ export const GUARD_MUTANTS = rows<string>(
     "ended: () => this.#dismiss(visitor),",
     "ended: () => {},",
     "peer/arrivals",
+  ],
+  [
+    "the count of an IPv6 host's waiting clients never falls",
+    "peer/links/lobby.ts",
+    "this.#count(javaHost(visitor.link.remote.host), -1)",
+    "this.#count(visitor.link.remote.host, -1)",
+    "peer/lobby",
   ],
   [
     "a connect request waits until its client has moved",
