@@ -35,6 +35,8 @@ const LOG_ROOM = MIB;
 const PROBE = ".zkpeer-room";
 /** A warning names so many files. */
 const NAMED_MAX = 10;
+/** The slash in the words for EIO begins no path. */
+const PATH = /\/(?!output error)\S+/g;
 
 /** An open store whose files are meant to give this tree. */
 export interface History {
@@ -95,7 +97,7 @@ export class FileKeeper {
     if (this.#missing.length === 0) return null;
     const state = this.#failure === null
       ? "it is writing them anew"
-      : `it cannot write them anew: ${plainReason(this.#failure).replace(/\/\S+/g, "a file")}`;
+      : `it cannot write them anew: ${plainReason(this.#failure).replace(PATH, "a file")}`;
     return `files that its next start needs were removed or replaced, and ${state}`;
   }
 
