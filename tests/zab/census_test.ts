@@ -55,3 +55,122 @@ describe("a voter without data", () => {
     assert.deepEqual(after([UNTRUSTED, EMPTY], false).verdict.floor, NO_HISTORY);
   });
 });
+
+const VOTES = {
+  none: EMPTY,
+  untrusted: UNTRUSTED,
+  zeros: { ...EMPTY, electionEpoch: 0n },
+  aside: { zxid: 0n, peerEpoch: -1n },
+  negative: { zxid: -2n, peerEpoch: 1n },
+  alone: { zxid: 5n, peerEpoch: 0n },
+  less: { zxid: 5n, peerEpoch: 1n },
+  more: { zxid: 9n, peerEpoch: 1n },
+  later: { zxid: 2n, peerEpoch: 2n },
+  follows: { zxid: 5n, peerEpoch: 1n, state: ServerState.following },
+};
+
+/**
+ * The census of server 1. `2more` is a vote of server 2 for itself, and `2more3` one for server 3.
+ * With `?`, it is the first message of a link. `2absent` cannot be reached.
+ */
+function told(story, { count = 3, weightless, quorum = (count + 1) / 2, ...options } = {}) {
+  const voters = new Set(Array.from({ length: count }, (_, at) => BigInt(at + 1)));
+  const weightOf = (sid) => sid === weightless ? 0n : 1n;
+  const census = new Census(
+    () => ({ sid: 1n, voters, weightOf, isQuorum: (sids) => sids.size >= quorum }),
+    { mayBeginEmpty: true, hadLeader: false, ...options },
+  );
+  for (const [, sid, word, leader, old] of story.matchAll(/(\d?)([a-z]+)(\d?)(\??)/g)) {
+    const from = BigInt(sid);
+    const vote = { state: ServerState.looking, leader: BigInt(leader || sid), electionEpoch: 1n };
+    const notification = { ...vote, ...VOTES[word] };
+    if (word in VOTES) census.step({ type: "notified", from, notification, mayBeOld: old === "?" });
+    else census.step({ type: word, sid: from });
+  }
+  return census;
+}
+
+function verdictText({ floor, awaited }) {
+  if (floor === UNKNOWN_HISTORY) return `waits for ${awaited.join() || "an operator"}`;
+  if (floor === NO_HISTORY && awaited.length === 0) return "votes for anybody";
+  return `demands ${floor.currentEpoch}/${floor.lastZxid} of ${awaited}`;
+}
+
+describe("the verdict of a census", () => {
+  const FORBIDDEN = { mayBeginEmpty: false };
+  const ROWS = [
+    ["nobody is heard", "", "waits for 2,3"],
+    ["a silent voter may have the data", "2none", "waits for 3"],
+    ["a voter cannot be reached", "2none 3absent", "waits for 3"],
+    ["the silent voter has no weight", "2none", "votes for anybody", { weightless: 3n }],
+    ["the best history comes first", "2more 3less", "demands 1/9 of 2"],
+    ["the best history comes last", "2less 3more", "demands 1/9 of 3"],
+    ["a later epoch has a lower zxid", "2more 3later", "demands 2/2 of 3"],
+    ["a voter votes for another one", "2more3 3less", "demands 1/9 of 3"],
+    ["a voter takes its vote back", "2more3 3less 2less", "demands 1/5 of 2"],
+    ["the only history is gone", "2more 3none 2none", "votes for anybody"],
+    ["a vote may be old", "2none 3none?", "waits for 3"],
+    ["an old vote shows a history", "2none 3none 3more?", "waits for 3"],
+    ["that voter then has none", "2none 3more? 3none", "votes for anybody"],
+    ["a voter follows", "2more 3follows", "waits for 3"],
+    ["an empty voter has begun to follow", "2none 3none 3follows", "waits for 3"],
+    ["a voter stands aside", "2more 3aside", "waits for 3"],
+    ["an empty voter then stands aside", "2none 3none 3aside", "waits for 3"],
+    ["a vote has a negative zxid", "2more 3negative", "waits for 3"],
+    ["a vote is for an unknown server", "2none 3more9", "waits for 3"],
+    ["a voter has not begun its first round", "2none 3zeros", "waits for 3"],
+    ["a server that is no voter has a history", "2none 3none 9more2", "votes for anybody"],
+    ["its own vote comes back", "2none 3none 1more", "votes for anybody"],
+    ["no voter trusts its empty disk", "2untrusted 3untrusted", "votes for anybody"],
+    ["none may begin empty", "2untrusted 3untrusted", "waits for an operator", FORBIDDEN],
+    ["one may begin empty", "2none 3untrusted", "votes for anybody", FORBIDDEN],
+    ["an operator allows it", "2more initialized", "votes for anybody", FORBIDDEN],
+  ];
+  for (const [when, story, verdict, options] of ROWS) {
+    it(`${verdict} if ${when}`, () =>
+      assert.equal(verdictText(told(story, options).verdict), verdict));
+  }
+});
+
+describe("the quorum that was empty at one moment", () => {
+  const FIVE = { count: 5 };
+  const ROWS = [
+    ["the others have data", "2more 3more", ""],
+    ["another voter is empty", "2more 3none", "1,3"],
+    ["that voter has data by now", "3none 3more", "1,3"],
+    ["an operator has accepted the loss", "3none initialized", ""],
+    ["this server is a quorum by itself", "", "1", { quorum: 1 }],
+    ["it is one by itself, and another is empty", "2none", "1,2", { quorum: 1 }],
+    ["two of five are empty", "4none", "", FIVE],
+    ["three of five are empty", "4none 2untrusted", "1,2,4", FIVE],
+    ["one got data before the next was empty", "4none 4more 2none", "", FIVE],
+    ["one followed before the next was empty", "4none 4follows 2none", "", FIVE],
+    ["an empty one only votes for a history", "4none 4more5 2none", "1,2,4", FIVE],
+  ];
+  for (const [when, story, sids, options] of ROWS) {
+    it(`is ${sids || "none"} if ${when}`, () =>
+      assert.equal(told(story, options).emptyQuorum.join(), sids));
+  }
+});
+
+describe("the voters whose writes may be missing", () => {
+  const ROWS = [
+    ["the ensemble is new", "2none 3none", ""],
+    ["only the epoch files show a leader", "2none 3none", "1,2,3", { hadLeader: true }],
+    ["all others have data", "2less 3more", ""],
+    ["another voter is empty too", "2more 3none", "1,3"],
+    ["a voter is not heard", "3more initialized", "1,2"],
+    ["a standalone server has written all", "2alone 3none", ""],
+    ["a voter is not heard beside such a server", "2alone initialized", "1,3"],
+    ["an operator does without the best voter", "2less 3more 3absent initialized", "1,3"],
+    ["the best voter is absent, and still awaited", "2less 3more 3absent", ""],
+    ["the best voter is back", "2less 3absent 3more initialized", ""],
+    ["only an old vote of it has come", "2less 3more 3absent 3more? initialized", "1,3"],
+    ["an operator does without a lesser voter", "2less 3more 2absent initialized", ""],
+    ["an operator does without all", "initialized", "1,2,3", { hadLeader: true }],
+  ];
+  for (const [when, story, sids, options] of ROWS) {
+    it(`are ${sids || "none"} if ${when}`, () =>
+      assert.equal(told(story, options).missing.join(), sids));
+  }
+});

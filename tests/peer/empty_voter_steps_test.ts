@@ -1,0 +1,167 @@
+// What a member without data tells, records and looks for (quorum.md 9.5), without an election.
+// empty_voter_test.ts has whole ensembles.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { EmptyVoter } from "../../lib/peer/empty_voter.ts";
+import { NO_HISTORY, UNKNOWN_HISTORY } from "../../lib/zab/election/census.ts";
+import { ServerState } from "../../lib/zab/election/election.ts";
+import { ManualClock } from "../support/data/store_kit.ts";
+
+const voteOf = (zxid) => ({ zxid, peerEpoch: zxid > 0n ? 1n : 0n });
+
+/** Server 1 of three. `zxids` are the histories of the servers 2 and 3, as far as they are heard. */
+class Member {
+  clock = new ManualClock();
+  notes = [];
+  floors = [];
+  recorded = [];
+  /** The looks for the file `initialize` that the disk has not answered. */
+  looks = [];
+
+  constructor(zxids, { accepted = 0n, current = 0n, dbAutocreate = true, ...state } = {}) {
+    Object.assign(this, { isVoter: true, abstains: true }, state);
+    const ports = {
+      newClock: () => this.clock,
+      note: (level, area, text, facts) => this.notes.push({ level, area, text, ...facts }),
+      emptiness: { lookForInitialize: (done) => this.looks.push(done) },
+      lostLogs: { record: (sids, epoch) => this.recorded.push(`${sids} in epoch ${epoch}`) },
+    };
+    const electorate = { sid: 1n, voters: new Set([1n, 2n, 3n]), weightOf: () => 1n };
+    this.voter = new EmptyVoter(ports, { dbAutocreate, dataDir: "/data" }, { accepted, current }, {
+      electorate: () => ({ ...electorate, isVoter: this.isVoter, isQuorum: (s) => s.size >= 2 }),
+      abstains: () => this.abstains,
+      floorChanged: (floor) => this.floors.push(floor),
+    });
+    zxids.forEach((zxid, at) => this.hear(BigInt(2 + at), zxid));
+  }
+
+  hear(from, zxid) {
+    const vote = { state: ServerState.looking, leader: from, electionEpoch: 1n, ...voteOf(zxid) };
+    this.voter.step({ type: "notified", from, notification: vote, mayBeOld: false });
+  }
+
+  /** Lets a second pass, and returns the members that new log lines name. */
+  second() {
+    this.clock.run();
+    return this.notes.splice(0).map(({ text }) => /hears members? (.*)/.exec(text)[1]).join();
+  }
+}
+
+describe("an empty member", () => {
+  const WAITS = [
+    ["waits for a voter that is not heard", [9n], {}, [3n], false],
+    ["waits for the voter with the best history", [9n, 5n], {}, [2n], false],
+    ["does not wait once it has a candidate", [9n, 5n], { abstains: false }, null, false],
+    ["votes for anybody at a first start", [0n, 0n], {}, null, true],
+    ["votes for nobody as an observer", [0n, 0n], { isVoter: false }, null, false],
+  ];
+  for (const [claim, zxids, options, sids, votesForAnybody] of WAITS) {
+    it(claim, () => {
+      const { voter } = new Member(zxids, options);
+      const wait = sids && { state: "waits", sids };
+      assert.deepEqual([voter.wait, voter.votesForAnybody], [wait, votesForAnybody]);
+    });
+  }
+
+  it("waits for an operator if nobody has data, and db.autocreate=false", () => {
+    const waits = [false, true].map((dbAutocreate) => new Member([-1n, -1n], { dbAutocreate }));
+    assert.deepEqual(waits.map(({ voter }) => voter.wait), [{ state: "waits", sids: [] }, null]);
+  });
+
+  it("tells the election when its floor falls or rises, and only then", () => {
+    const member = new Member([5n]);
+    assert.deepEqual([member.floors, member.voter.floor], [[], UNKNOWN_HISTORY]);
+    for (const zxid of [0n, 4n, 9n, 9n]) member.hear(3n, zxid);
+    assert.deepEqual(member.floors.map(({ lastZxid }) => lastZxid), [5n, 9n]);
+  });
+
+  const BACKS = [
+    ["backs no leader before all voters are heard", [5n], 9n, false],
+    ["backs no leader below its floor", [5n, 9n], 8n, false],
+    ["backs a leader at its floor", [5n, 9n], 9n, true],
+    ["backs any leader at a first start", [0n, 0n], -1n, true],
+  ];
+  for (const [claim, zxids, zxid, backs] of BACKS) {
+    it(claim, () => assert.equal(new Member(zxids).voter.backs(voteOf(zxid)), backs));
+  }
+});
+
+describe("an empty member that has found a leader", () => {
+  const OLD = { accepted: 3n, current: 2n };
+  const ROWS = [
+    ["is silent if all others have data", [9n, 9n], OLD, 9n, null, []],
+    ["is silent in a new ensemble", [0n, 0n], {}, 0n, null, []],
+    ["records a loss if a quorum was empty", [9n, 0n], OLD, 9n, null, ["1,3 in epoch 2"]],
+    ["only warns of that if it may be new", [9n, 0n], {}, 9n, [1n, 3n], []],
+    ["warns if it has only promised an epoch", [0n, 0n], { accepted: 1n }, 0n, [1n, 2n, 3n], []],
+    ["is silent if it only copies that leader", [9n], {}, 9n, null, []],
+  ];
+  for (const [claim, zxids, epochs, zxid, doubted, records] of ROWS) {
+    it(claim, () => {
+      const { voter, recorded, notes } = new Member(zxids, epochs);
+      const doubt = voter.warnOfMissingWrites(voteOf(zxid));
+      assert.deepEqual([doubt, recorded], [doubted && { state: "voted", sids: doubted }, records]);
+      const advice = records.length > 0
+        ? [/\/data\/version-2\/lost-logs$/]
+        : doubted && [/not new/];
+      assert.equal(notes.length, advice?.length ?? 0);
+      for (const { level, area, hint } of notes) {
+        assert.deepEqual([level, area, advice[0].test(hint)], ["warn", "election", true]);
+      }
+    });
+  }
+});
+
+describe("each second, an empty member", () => {
+  it("tells of a wait that two looks in a row have found, and only once", () => {
+    const member = new Member([]);
+    assert.deepEqual([1, 2, 3].map(() => member.second()), ["", "2, 3", ""]);
+    member.hear(2n, 9n);
+    assert.deepEqual([1, 2, 3].map(() => member.second()), ["", "3", ""]);
+    assert.equal(member.clock.mono, 6000);
+  });
+
+  it("does not tell of a wait that was interrupted", () => {
+    const member = new Member([]);
+    const lines = [true, false, false, true, true].map((abstains) => {
+      member.abstains = abstains;
+      return member.second();
+    });
+    assert.deepEqual(lines, ["", "", "", "", "2, 3"]);
+  });
+
+  it("looks for the file initialize while it waits, one look at a time", () => {
+    const member = new Member([], { abstains: false });
+    member.second();
+    assert.equal(member.looks.length, 0);
+    member.abstains = true;
+    for (const _ of [1, 2]) member.second();
+    assert.equal(member.looks.length, 1);
+    member.looks[0](false);
+    assert.deepEqual([member.looks.length, member.floors], [2, []]);
+  });
+
+  const FOUND = [
+    ["votes for anybody when it finds that file", () => {}, ["info election"], [NO_HISTORY]],
+    ["ignores that file after its stop", (member) => member.voter.stop(), [], []],
+    ["ignores that file after a first start", (member) => member.hear(3n, 0n), [], [NO_HISTORY]],
+  ];
+  for (const [claim, meanwhile, lines, floors] of FOUND) {
+    it(claim, () => {
+      const member = new Member([0n]);
+      member.second();
+      meanwhile(member);
+      member.looks[0](true);
+      assert.deepEqual(member.notes.map(({ level, area }) => `${level} ${area}`), lines);
+      assert.deepEqual(member.floors, floors);
+    });
+  }
+});
+
+it("an empty member that has stopped has no alarm, and hears no vote", () => {
+  const member = new Member([9n]);
+  member.voter.stop();
+  member.hear(3n, 9n);
+  assert.deepEqual([member.clock.alarm, member.floors], [null, []]);
+});
