@@ -241,6 +241,48 @@ it("the finder names the gaps of the day before the last run", () => {
   assert.deepEqual(gaps, ["1 4", "4"]);
 });
 
+// Each stop has the time at which the files resume. The last fall begins after two days.
+const DAY = 86_400_000;
+const STOPS = [
+  ["a gap that ends a day before the fall", [["gap", DAY], ["end"]], "gap"],
+  ["a gap that ends earlier", [["gap", DAY - 1], ["end"]], ""],
+  ["an early gap before a late one", [["gap", DAY - 1], ["gap", DAY], ["end"]], "gap"],
+  ["a gap at the end of the files", [["gap"]], "gap"],
+  ["the start of a later history a day before the fall", [["start", DAY], ["end"]], "start"],
+  ["an earlier start of that history", [["start", DAY - 1], ["end"]], ""],
+  ["the start of the first history", [["start", DAY, 0], ["end"]], ""],
+  ["a history that follows a day before the fall", [["end"], ["start", DAY], ["end"]], "end"],
+  ["a history that follows earlier", [["end"], ["start", DAY - 1], ["end"]], ""],
+  ["files without a stop", [], ""],
+];
+for (const [what, rows, named] of STOPS) {
+  it(`the finder names ${named ? `the ${named}` : "nothing"} for ${what}`, () => {
+    const { disk, histories } = saved(["", ""]);
+    const stops = rows.map(([kind, until = Infinity, at = 1]) => {
+      const next = until === Infinity ? null : { zxid: 5n, time: until };
+      return { kind, until, next, last: null, history: histories[at] };
+    });
+    const gaps = atOnce(gapsSince(disk, stops, { from: 2 * DAY }));
+    assert.equal(gaps.map(({ kind }) => kind).join(), named);
+  });
+}
+
+it("the finder names a fall that deleted within a minute before a gap", () => {
+  const open = [60_000, 60_001].map((ms) => {
+    const { disk, histories } = logged(`a-/x ${ms} b=/y | b=/y | b=/y`);
+    disk.remove("/saved/version-2/log.3");
+    const { stops } = atOnce(lastFalls(disk, histories, "/"));
+    return stops.find(({ kind }) => kind === "gap").open.map(runText);
+  });
+  assert.deepEqual(open, [["a 1-1: 1 /x"], []]);
+});
+
+it("the finder shows the last fall before the largest, and each once", () => {
+  const { disk, histories } = logged("a-/x a+/x a-/x-/y a+/x+/y a-/x a+/x a-/x");
+  const { falls, more } = atOnce(lastFalls(disk, histories, "/"));
+  assert.deepEqual([falls.map(({ first }) => Number(first)), more], [[7, 3, 5, 1], 0]);
+});
+
 it("the first run after a state is the one that begins first, whichever ends first", () => {
   for (const end of ["b+/v", "c+/v"]) {
     assert.equal(placeIn(logged(`a=/x b-/x a+/v c-/y ${end}`), 1).later.first, 4n);

@@ -5,6 +5,7 @@ import { it } from "node:test";
 import { placeOf } from "../../lib/backup/place_of_state.ts";
 import { atOnce } from "../../lib/base/steps.ts";
 import { hexOf, logName } from "../../lib/store/names.ts";
+import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
 import { DIGEST_VERSION, makeTxn } from "../../lib/txn/txn.ts";
 import { subtreeOf } from "../../lib/undo/saved.ts";
 import { treeAfter } from "../support/data/store_open.ts";
@@ -27,6 +28,7 @@ const PARTS = {
   ".": () => closePart([]),
   "*": () => openPart(30_000),
 };
+const WHOLE = { digest: true, lastZxid: true };
 const kindOf = ({ lacked, isAfterGap, later }) =>
   [lacked && "late", isAfterGap && "afterGap", later && "early"].filter(Boolean).join(" ") ||
   "certain";
@@ -38,9 +40,9 @@ const pathOf = (name: string) =>
  * `a*` begins the session, and `a.` ends it.
  * A digit as a name is a sequential znode. A number is a pause in ms. `S` marks the
  * state. The logs lack what is between `(` and `)`. With `]` for `)`, a new history follows.
- * `@` is a snapshot.
+ * `@` is a snapshot. `L` marks a state that is a lone snapshot.
  */
-function placeIn(story: string, path: string): string {
+function placeIn(story, path = "/app") {
   const { disk, histories } = saved(story.split(/\] /).map(() => ""));
   const names = "/app /other /other/x x y z w 1 2 3".split(" ");
   const txns = names.map((name, at) => txnOf(createPart(pathOf(name)), { zxid: BigInt(at + 1) }));
@@ -50,7 +52,8 @@ function placeIn(story: string, path: string): string {
     const name = `snapshot.${hexOf(BigInt(txns.length))}`;
     if (/^\d+$/.test(word)) time += Number(word);
     else if (word === "S") state = { history, tree: treeAfter(txns) };
-    else if (word === "@") disk.put(`${history.files}/${name}`, bytes(""));
+    else if (word === "L") state = { history: null, tree: treeAfter(txns) };
+    else if (word === "@") SnapshotWriter.writeNow(disk, history.files, treeAfter(txns), WHOLE);
     else if (word === ")") log = [];
     else if (word === "(") {
       if (log.length > 0) disk.put(`${history.files}/${logName(log[0].header.zxid)}`, logOf(log));
@@ -70,7 +73,7 @@ function placeIn(story: string, path: string): string {
   // A member writes this znode when it starts, so its time says nothing about the state.
   state.tree.setConfigNode(bytes(""), 1n << 40n, time + 60_000);
   const { deletions, ephemerals } = subtreeOf(state.tree, path, false);
-  return kindOf(atOnce(placeOf(disk, { ...state, path, deletions, ephemerals })));
+  return atOnce(placeOf(disk, { ...state, path, deletions, ephemerals }));
 }
 
 const PLACES = [
@@ -174,15 +177,71 @@ const PLACES = [
   ["( a-x ) c* S c-y", "certain"],
   ["( a-x b+v ) S a-y", "afterGap"],
   ["( a-x ) S b=w ( a-y ] b=w", "certain"],
+  ["( a-x ) b=w S c* c-y", "certain"],
+  ["( a-x ) c* S c-y c.", "certain"],
+  ["( a-x ) c* c=w S c-y", "certain"],
+  ["( a-x ) c=w S c-y", "afterGap"],
+  ["( a-x ) b* S c-y", "afterGap"],
+  // Only a list that may have lost a child in the gap
+  ["a-x b+x ( b=w ) S a-y", "certain"],
+  ["a-x b+x b=w ( b=w ) S a-y", "certain"],
+  ["a-x b+x S b=w ( b=w ) a-y", "certain"],
+  ["b=w ( b=w ) b+/v b+/v/x b-/v/x b+/v/x S b=w", "certain", "/v"],
+  ["b=w ( a-/other/x ) S a-y", "afterGap", "/"],
+  ["b=w ( a-x b=y 86400000 ) b=z S a-y", "afterGap"],
+  ["b=w ( a-x b=y 86400001 ) b=z S a-y", "certain"],
+  // The parent's list counts if the subtree is younger than the gap's start
+  ["b+/x ( a-/x b+/v ) S b=/v", "afterGap", "/v"],
+  ["b+/x ( a-/x ) b+/v S b=/v", "afterGap", "/v"],
+  ["b+/x ( b+/v ) S b=/v", "certain", "/v"],
+  ["b+/x b+/v ( a-/x ) S b=/v", "certain", "/v"],
+  ["( b+/x a-/x b+/v ) S a-/v", "certain", "/v"],
+  ["@ b+/x b+/v 1 b=w ( a-/x ] S b=/v", "certain", "/v"],
+  ["@ b+/x 1 b=w ( a-/x b+/v ] S b=/v", "afterGap", "/v"],
+  ["@ b+/x b=w ( b=w ] @ b+/v 1 b=w ( a-/x ] S b=/v", "certain", "/v"],
+  ["@ b+/x b=w ( a-/x b+/v ] @ S b=/v 1 b=w ( b=w ] @ 1 b=w", "afterGap", "/v"],
+  // A lone snapshot is all gap
+  ["a-x L", "afterGap"],
+  ["b+v b=w L", "certain"],
+  ["a-/other/x L", "certain"],
+  ["a-x b=w 86400000 b=y L", "afterGap"],
+  ["a-x b=w 86400001 b=y L", "certain"],
+  ["b=w a-x 86400001 b=y L", "afterGap"],
+  ["b=z a-x b=w 86400001 b=y L", "certain"],
+  ["b=w a-x b=z 86400001 b=y L", "certain"],
+  ["b+v b+v/u b-v/u b=w 86400001 b=y a-x L", "afterGap"],
 ];
-for (const [story, kind, path = "/app"] of PLACES) {
+for (const [story, kind, path] of PLACES) {
   it(`the place of the state in ${story} is ${kind}`, () =>
-    assert.equal(placeIn(story, path), kind));
+    assert.equal(kindOf(placeIn(story, path)), kind));
 }
 
+// The sessions of the fall that took most, and of the largest later run but the first.
+const NAMED = [
+  ["a-x b+v c-y c-z b+u b+t S", "c", undefined],
+  ["a-x a-y b+v b+u c-z S", "a", undefined],
+  ["a-x b+v c-y b+u d-z d-w S", "d", undefined],
+  ["a-x a-y b+x b+y c-z S", "c", undefined],
+  ["a-x a-y b+v b+u 86400001 c-z S", "c", undefined],
+  ["S a-x a-y a-z b-1 c-2 c-3 d-w", undefined, "c"],
+  ["S a-x b-1 b-2 c-3", undefined, "b"],
+  ["a-x a-y S b-1 c-2", "c", "c"],
+];
+for (const [story, late, early] of NAMED) {
+  it(`the other state in ${story} is the one before the deletions of ${late ?? early}`, () => {
+    const { lacked, later } = placeIn(story);
+    assert.deepEqual([lacked, later].map((run) => run?.session.toString(16)), [late, early]);
+  });
+}
+
+it("the accident is what the logs show after the state, for a day", () => {
+  const { aftermath } = placeIn("a-x b+x S c-y b+y 86400001 b=w c-z");
+  assert.deepEqual([[...aftermath.deleted], aftermath.end], [["/app/y"], 15n]);
+});
+
 it("a deletion before all logs counts, however many transactions follow it", () => {
-  const places = [998, 999].map((count) => placeIn(`( a-x ${"b=w ".repeat(count)}) S a-y`, "/app"));
-  assert.deepEqual(places, ["afterGap", "afterGap"]);
+  const places = [998, 999].map((count) => placeIn(`( a-x ${"b=w ".repeat(count)}) S a-y`));
+  assert.deepEqual(places.map(kindOf), ["afterGap", "afterGap"]);
 });
 
 it("a state after an election is doubted only if the digest shows a gap there", () => {
@@ -200,4 +259,16 @@ it("a state after an election is doubted only if the digest shows a gap there", 
     return kindOf(atOnce(placeOf(disk, { history, tree, path: "/", deletions: [] })));
   });
   assert.deepEqual(kinds, ["certain", "afterGap"]);
+});
+
+it("without digests, it is doubted only if a list shows a deletion at that election", () => {
+  const parts = [createPart("/x"), createPart("/y"), deletePart("/y"), createPart("/w")];
+  const txns = [1, 2, 3, 11].map((n, at) => txnOf(parts[at], { zxid: zxidOf(n), time: 1n }));
+  const { disk, histories: [history] } = saved("s0:old");
+  disk.put(`${history.files}/log.1`, logOf(txns.toSpliced(2, 1)));
+  const state = { history, tree: treeAfter(txns), path: "/" };
+  const kinds = [[], [2], [11], [2, 3]].map((numbers) =>
+    kindOf(atOnce(placeOf(disk, { ...state, deletions: numbers.map(zxidOf) })))
+  );
+  assert.deepEqual(kinds, ["certain", "certain", "certain", "afterGap"]);
 });
