@@ -3,10 +3,11 @@
 
 import assert from "node:assert/strict";
 import { describe } from "node:test";
+import { Moves } from "../../lib/server/moves.ts";
 import { LOCAL, moveRequest } from "../../lib/server/request.ts";
 import { ErrorCode, MOVE_XID, OpCode } from "../../lib/txn/opcodes.ts";
 import { decodeTxn, isMove } from "../../lib/txn/txn.ts";
-import { openPart, txnOf } from "../support/data/tree_txns.ts";
+import { closePart, createPart, errorPart, openPart, txnOf } from "../support/data/tree_txns.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
 import { endTurn, FakeServer } from "../support/fakes/server.ts";
 import { it } from "../support/fakes/story.ts";
@@ -227,4 +228,72 @@ describe("after an election, a write", () => {
     client.conn.flow.isHeld = true;
     assert.deepEqual(elect(learner), ["unsafe_request"]);
   });
+});
+
+/** The rules alone, with one connection of the session 7 and a timeout of 9 s. */
+function rules(facts) {
+  const conn = { sessionId: 7n, timeoutMs: 9000, hasRival: false, awaitsMove: false, ...facts };
+  const state = { mono: 1000, bySession: new Map([[7n, conn]]), closed: [], notes: [] };
+  state.close = (one) => state.closed.push(one);
+  state.note = (level, area, _, facts) => state.notes.push({ level, area, ...facts });
+  return { moves: new Moves(state), state, conn };
+}
+
+describe("a txn that this server has not sent", () => {
+  const txn = (part, session = 7n) => txnOf(part, { zxid: 1n, session });
+  const error = txn(errorPart(0));
+  const move = { ...error, header: { ...error.header, cxid: MOVE_XID } };
+  const write = txn(createPart("/a"));
+  const ROWS = [
+    ["of another session shows no rival", txn(createPart("/a"), 8n), 0, false, false, false],
+    ["that begins the session shows none", txn(openPart(9000)), 0, false, false, false],
+    ["that ends the session shows none", txn(closePart([])), 0, false, false, false],
+    ["that was refused as moved shows none", write, ErrorCode.SESSIONMOVED, false, false, false],
+    ["that writes shows a rival", write, 0, false, true, false],
+    ["that writes does not end the wait for our move", write, 0, true, true, true],
+    ["is our move if we wait for one", move, 0, true, false, false],
+    ["is the move of a rival otherwise", move, 0, false, true, false],
+  ];
+  for (const [claim, sent, err, awaitsMove, hasRival, stillAwaits] of ROWS) {
+    it(claim, () => {
+      const { moves, conn } = rules({ awaitsMove });
+      assert.equal(moves.rivalledBy(sent, { err, parts: null }), hasRival ? conn : null);
+      assert.deepEqual([conn.hasRival, conn.awaitsMove], [hasRival, stillAwaits]);
+    });
+  }
+});
+
+describe("a request at 1 s on a connection in doubt", () => {
+  const ROWS = [
+    ["lets the doubt end after 2/3 of the timeout", OpCode.getData, Infinity, true, 7000],
+    ["does not prolong the doubt", OpCode.ping, 1001, true, 1001],
+    ["is refused if it writes before that end", OpCode.setData, 1001, false, 1001],
+    ["may write at that end", OpCode.setData, 1000, true, 0],
+    ["may close the session", OpCode.closeSession, 1001, true, 1001],
+  ];
+  for (const [claim, op, doubtedUntil, isAdmitted, until] of ROWS) {
+    it(claim, () => {
+      const { moves, conn, state } = rules({ doubtedUntil });
+      assert.deepEqual([moves.admits(conn, op), conn.doubtedUntil], [isAdmitted, until]);
+      assert.deepEqual(state.closed, isAdmitted ? [] : [conn]);
+    });
+  }
+
+  it("is logged once a minute if it is refused, with a count", () => {
+    const { moves, conn, state } = rules({ doubtedUntil: Infinity });
+    for (state.mono of [1000, 60_999, 61_000]) moves.admits(conn, OpCode.create);
+    const line = { level: "info", area: "server", session: "0x7" };
+    assert.deepEqual(state.notes, [{ ...line, times: 1 }, { ...line, times: 2 }]);
+  });
+});
+
+it("a member that takes a session sends a sync of the root, behind which the requests wait", () => {
+  const { moves, conn, state } = rules();
+  const calls = [];
+  state.pending = { awaitSync: (...args) => calls.push(args) };
+  state.backend = { sync: (request) => calls.push(request) };
+  moves.holdRequests(conn);
+  const body = Uint8Array.of(0, 0, 0, 1, "/".charCodeAt(0));
+  const sync = { sessionId: 7n, cxid: 0, op: OpCode.sync, body, auth: [], owner: LOCAL };
+  assert.deepEqual([calls, conn.isBehindMove], [[[conn, 1000], sync], true]);
 });
