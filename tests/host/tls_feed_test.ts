@@ -5,8 +5,10 @@ import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { LinkStream } from "../../lib/host/net/link_stream.ts";
 import { isDeno } from "../../lib/host/tls/credentials.ts";
 import { tlsAbove } from "../../lib/host/tls/tls_feed.ts";
+import { FakeLink } from "../support/fakes/link.ts";
 
 const ADDRESSES = {
   remoteAddress: "10.0.0.1",
@@ -16,12 +18,14 @@ const ADDRESSES = {
 };
 
 /** `below` is what TLS has been given, and `fed` what it has read from that. */
-function stacked() {
+function stacked(link) {
   const stack = { fed: "", written: [], errors: [], isNoDelay: false };
   const write = (chunk, _, done) => stack.written.push({ text: `${chunk}`, done });
-  stack.socket = Object.assign(new Duplex({ read() {}, write }).pause(), ADDRESSES, {
-    setNoDelay: (on) => stack.isNoDelay = on,
-  });
+  stack.socket = link
+    ? new LinkStream(link)
+    : Object.assign(new Duplex({ read() {}, write }).pause(), ADDRESSES, {
+      setNoDelay: (on) => stack.isNoDelay = on,
+    });
   stack.secure = tlsAbove(stack.socket, (below) => {
     stack.below = below.on("data", (chunk) => stack.fed += chunk);
     return new Duplex({ read() {}, write: (_chunk, _, done) => done() });
@@ -94,6 +98,34 @@ if (isDeno) {
       const stack = await after(({ socket }) => socket.push(null));
       assert.equal(stack.secure.destroyed, false);
       assert.equal((await after(({ socket }) => socket.destroy(), stack)).secure.destroyed, true);
+    });
+
+    it("closes TLS when TCP is destroyed after only this side has ended", async () => {
+      const stack = await after(({ secure }) => secure.end());
+      assert.equal((await after(({ socket }) => socket.destroy(), stack)).secure.destroyed, true);
+    });
+
+    it("keeps the order of a link's bytes through a pause of TLS", async () => {
+      const link = new FakeLink();
+      const stack = stacked(link);
+      link.says("a");
+      await after(() => link.says("b"), stack);
+      await after(({ secure }) => secure.pause() && link.says("c"), stack);
+      assert.equal(stack.fed, "ab");
+      await after(({ secure }) => secure.resume() && link.says("d"), stack);
+      assert.equal((await after(() => link.says("e"), stack)).fed, "abcde");
+      stack.secure.destroy();
+    });
+
+    it("passes bytes from and to a link without the stream in between", async () => {
+      const link = new FakeLink();
+      const stack = await after(
+        ({ socket }) => socket.push = socket.write = assert.fail,
+        stacked(link),
+      );
+      await after(({ below }) => below.write("out") && link.says("in"), stack);
+      assert.deepEqual([stack.fed, link.written, stack.below.writableLength], ["in", "out", 0]);
+      stack.secure.destroy();
     });
 
     for (const part of ["socket", "below", "secure"]) {
