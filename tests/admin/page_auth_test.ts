@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { callerOf, refusalOf } from "../../lib/admin/page_auth.ts";
+import { callerOf, mayListRoot, originRefusal, refusalOf } from "../../lib/admin/page_auth.ts";
 import { ROUTES } from "../../lib/admin/routes.ts";
 import { DEFAULT_AUTH, digestIdOf } from "../../lib/auth/mod.ts";
 
@@ -142,8 +142,110 @@ rows("a snapshot from loopback, where a page sends no origin", [
   ["a site, if the client port is there", "ip", { ...at("::1"), ...ON_LOOPBACK, ...AS_SITE }, 403],
 ]);
 
+rows("a snapshot by the scheme of the login", [
+  ["two spaces at the end", "digest root:pw  ", { rootAcl: OWNER }, null],
+  ["a third word", "digest root:pw x", { rootAcl: OWNER }, 401],
+  [
+    "a named certificate",
+    "x509",
+    { rootAcl: [entry("x509", "CN=a")], certificateName: "CN=a" },
+    null,
+  ],
+  [
+    "another certificate",
+    "x509",
+    { rootAcl: [entry("x509", "CN=a")], certificateName: "CN=b" },
+    403,
+  ],
+  ["a password beside a named certificate", "digest a:b", {
+    rootAcl: [entry("x509", "CN=a")],
+    certificateName: "CN=a",
+  }, 403],
+  ["a password beside an admitted certificate", "digest a:b", {
+    clientPorts: [TLS],
+    certificateName: "CN=a",
+  }, 403],
+  ["the owner, where the client port is out of reach", "digest root:pw", {
+    ...at("::1"),
+    rootAcl: OWNER,
+  }, null],
+  ...[1, 2, 4, 8, 16].map((
+    bit,
+  ) => [`an address without the permission ${bit}`, "ip", {
+    rootAcl: [entry("ip", "10.0.0.7", 31 - bit)],
+  }, 403]),
+]);
+
+const JUST_GONE = { rootAcl: ANYONE, hasProtectedZnodes: false, remembersProtectedZnodes: true };
+
+rows("just after the last protected znode is gone", [
+  ["the statistics of usage", "ip", { command: "usage", lists: JUST_GONE }, 403],
+  ["a snapshot", "ip", { lists: JUST_GONE }, null],
+]);
+
+const reloadWith = (headers) => ({ command: "reload", rootAcl: OWNER, ...ON_LOOPBACK, headers });
+
+rows("a reload from loopback", [
+  ...["forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-real-ip"]
+    .map((name) => [`with the header ${name}`, undefined, reloadWith({ [name]: "a" }), 401]),
+  ...["x-via", "via-x", "accept"]
+    .map((name) => [`with the header ${name}`, undefined, reloadWith({ [name]: "a" }), null]),
+  ["under the server's name in capitals", undefined, reloadWith({ host: "Zk1" }), null],
+  ["under another name", undefined, reloadWith({ host: "zk2" }), 401],
+  ["under a name that is no address", undefined, reloadWith({ host: "[:x" }), 401],
+]);
+
+const ORIGINS = [
+  [undefined, "zk1:8080", null],
+  ["http://zk1:8080", "zk1:8080", null],
+  ["https://zk1:8080", "zk1:8080", null],
+  ["http://ZK1:8080", "Zk1:8080", null],
+  ["http://zk1:8081", "zk1:8080", 403],
+  ["null", "zk1:8080", 403],
+  ["http://zk1", undefined, 403],
+];
+for (const [origin, host, status] of ORIGINS) {
+  it(`a request to ${host} from the origin ${origin}: ${status ?? "allowed"}`, () =>
+    assert.equal(originRefusal(new Map(Object.entries({ origin, host })))?.status ?? null, status));
+}
+
+describe("metrics name the children of /", () => {
+  const ROWS = [
+    [
+      "to anybody who may list it, beside protected znodes",
+      [entry("world", "anyone", 1)],
+      {},
+      true,
+    ],
+    ["not to a caller that may not list it", [entry("world", "anyone", 30)], {}, false],
+    ["not to such a caller on loopback", OWNER, ON_LOOPBACK, false],
+    [
+      "to an administrator",
+      OWNER,
+      { headers: new Map([["authorization", "digest root:pw"]]) },
+      true,
+    ],
+    ["to nobody while the server has no data", null, {}, false],
+  ];
+  for (const [claim, rootAcl, facts, mayList] of ROWS) {
+    it(claim, () => {
+      const sender = { remote: "10.0.0.7", local: "10.0.0.1", headers: new Map(), ...facts };
+      const lists = rootAcl && { rootAcl, hasProtectedZnodes: true };
+      const options = { auth: DEFAULT_AUTH, useForwardedFor: false, ownHosts: [] };
+      assert.equal(mayListRoot(sender, { lists, clientPorts: [ALL_ADDRESSES] }, options), mayList);
+    });
+  }
+});
+
+it("a missing login and a wrong one are refused in Java's words", () => {
+  assert.equal(refusal(undefined).error, "Auth info is missing for the command");
+  assert.equal(refusal("nope a:b").error, "Not authenticated");
+});
+
 it("the last address of X-Forwarded-For counts if the proxy is trusted", () => {
   assert.equal(callerOf("9.9.9.9", undefined), "9.9.9.9");
+  assert.equal(callerOf("9.9.9.9", "1.1.1.1, "), "9.9.9.9");
+  assert.equal(callerOf("9.9.9.9", "1.1.1.1,2.2.2.2,10.0.0.3"), "10.0.0.3");
   assert.equal(callerOf("9.9.9.9", "1.1.1.1, 10.0.0.3"), "10.0.0.3");
   const proxied = { rootAcl: NET, ...ON_LOOPBACK, headers: { "x-forwarded-for": "10.0.0.3" } };
   assert.equal(refusal("ip", { ...proxied, useForwardedFor: true }), null);
@@ -154,6 +256,8 @@ it("a refusal says why, and the shortest way in", () => {
   const advice = (facts) => refusal("ip", facts).error.split("; ")[1];
   assert.match(refusal("ip", { auth: SASL_ONLY }).error, /^clients must log in, so only an admin/);
   assert.match(advice({ isProtected: true }), /^name one with "zkpeer shell /);
+  assert.match(advice({ isProtected: true }), / openssl dgst -sha1 /);
+  assert.match(advice({ rootAcl: [...ANYONE, ...OWNER] }), /^log in as an id/);
   const closedToWrites = [entry("world", "anyone", 17)];
   assert.doesNotMatch(advice({ rootAcl: closedToWrites }), /setAcl/, "that would open the root");
   assert.match(advice({ rootAcl: OWNER }), /^log in as an id that \/ names/);
