@@ -22,6 +22,37 @@ import { ProjectCopy, ROOT } from "./project_copy.ts";
  * without a row takes the tests of its folder.
  */
 export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] = [
+  // Decisions about data. Each has a table of rows, which comes before the tests of whole servers.
+  [["zab/election/census.ts"], ["peer/empty_voter_steps"]],
+  [["peer/empty_voter.ts"], ["peer/empty_voter_steps", "peer/empty_voter_test"]],
+  [["store/emptiness.ts", "store/mark.ts"], ["store/mark", "peer/lost_files"]],
+  [
+    ["needed_files", "file_keeper", "strangers"].map((name) => `store/${name}.ts`),
+    ["peer/removed_files"],
+  ],
+  [["store/mend.ts"], ["store/survey", "store/recovery"]],
+  [
+    ["descent", "beginning", "losses"].map((name) => `backup/${name}.ts`),
+    ["backup/loss_files", "backup/descent_test", "backup/beginning_test", "backup/losses_test"],
+  ],
+  [
+    ["runs", "falls", "deletions", "place_of_state"].map((name) => `backup/${name}.ts`),
+    ["backup/falls", "backup/runs", "backup/deletions", "backup/place_of_state", "undo/deletions"],
+  ],
+  [["undo/origin.ts"], ["undo/target"]],
+  [["server/leases.ts"], ["server/lease_rules", "server/leases_test", "peer/client_lease"]],
+  [["server/moves.ts"], ["server/keeping", "peer/moves"]],
+  [["zab/leader/proof.ts"], ["zab/leader_test", "peer/client_lease"]],
+  [["admin/page_auth.ts", "admin/hiding.ts"], [
+    "admin/page_auth",
+    "admin/pages",
+    "admin/four_letter",
+  ]],
+  [["tls/member_names.ts"], ["host/member_names"]],
+  [
+    ["host/tls/tls_feed.ts", "host/net/link_stream.ts"],
+    ["host/tls_feed", "host/http", "host/poller", "host/tls_epoll"],
+  ],
   [["tls/"], [
     "tls/chain",
     "tls/certificate",
