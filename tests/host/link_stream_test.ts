@@ -147,6 +147,23 @@ describe("the stream of a link", () => {
     assert.deepEqual(timeouts, [0]);
   });
 
+  const SIGNS = [
+    ["a chunk", says("a")],
+    ["a write", ({ stream }) => stream.write("a")],
+    ["a drained link", ({ link }) => link.handler.drained()],
+  ];
+  for (const [what, sign] of SIGNS) {
+    it(`counts its idle time anew after ${what}`, async () => {
+      const stack = stacked();
+      let timeouts = 0;
+      stack.stream.on("timeout", () => timeouts++).setTimeout(1);
+      await until(() => timeouts === 1, "the first timeout");
+      sign(stack);
+      await until(() => timeouts === 2, "the second timeout");
+      stack.stream.destroy();
+    });
+  }
+
   const STOPS = [
     ["a timeout of 0", (stream) => stream.setTimeout(0)],
     ["its destruction", (stream) => stream.destroy()],

@@ -83,6 +83,8 @@ describe("the lapse of a lease", () => {
   it("is none in a role that proves nothing", () => {
     const server = new Server({ backend: {} });
     const conn = server.connect();
+    server.at(9 * T).leases.tick();
+    assert.deepEqual(server.closed, []);
     assert.deepEqual([server.leases.lapseOf(conn, 9 * START), server.leases.renewals], [null, 0]);
     assert.deepEqual([server.leases.closesAt(conn), server.leases.deadline], [Infinity, null]);
   });
