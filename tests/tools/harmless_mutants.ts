@@ -21,6 +21,8 @@ export const HARMLESS: Readonly<Record<string, string>> = {
     "both callers of #closeNext stop when no connection is left",
   'server/long_lists.ts: "" → "Stryker was here!"': "no leader commits a create without a path",
   "sim/checks.ts: node.peer?.tree → node.peer.tree": "in syncing: only a running member syncs",
+  'store/file_keeper.ts: file.kind === "epoch" → true':
+    "only an epoch file has the name that is compared next",
   "undo/writer.ts: saved.parent?.isAbove → saved.parent.isAbove":
     "only the root has no parent, and no plan creates it",
   'zab/learner/learner.ts: "UNSUPPORTED" → ""': "step catches the fault, and uses only its message",
