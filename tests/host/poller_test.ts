@@ -97,7 +97,9 @@ describe("while events and tasks never stop", () => {
           })
         );
     },
-    "a signal": () => () => {
+    // Deno finds a signal at once if it comes right after the one before.
+    "a signal": () => async () => {
+      await wait(1);
       process.kill(process.pid, "SIGWINCH");
       return once(process, "SIGWINCH");
     },

@@ -3,13 +3,14 @@
 //
 //   wait, events, alarms, the tasks of `afterEvent`, those of `soon`, again those of `afterEvent`
 //
-// The runtime's own loop stands still meanwhile, with its signals, timers and promises. So it gets
-// one pass after 30 ms. Streams cannot wait so long, so while one is open, each turn lets the runtime
-// run its microtasks before and after the tasks of `soon`.
+// The runtime's own loop stands still meanwhile, with its signals, timers and promises. Streams cannot
+// wait for it, so while one is open, each turn lets the runtime run its microtasks before and after
+// the tasks of `soon`.
 //
-// If no further event is likely, another thread takes over the wait, which costs a further wake-up.
-// An idle server rests there. And while loop_work.ts expects something from the runtime, the main
-// thread does not wait at all.
+// To let that loop run, another thread takes over the wait, which costs a further wake-up. A single
+// pass would not do, because Deno sees a signal only after up to 31 passes, or when it has to wait.
+// The thread waits after a signal, after `HOLD`, and when no further event is likely. While
+// loop_work.ts expects something from the runtime, the main thread does not wait at all.
 //
 // The events of clients are handled while their server's turn has time. The rest wait in their order.
 // The sockets of members do not wait behind them: they are then tried in each turn.
@@ -42,10 +43,13 @@ export interface Bell {
   expect(isExpected: boolean): void;
 }
 
-/** The runtime's loop is held up for this time, and for the wait or the turn that is then under way. */
-const HOLD: Millis = 30;
+/**
+ * The runtime's loop is held up for such a time, and for the wait or turn that is under way. A signal
+ * ends a wait, but goes unnoticed in a turn. So the time is shorter if turns fill a fifth of it.
+ */
+const HOLD = { light: 250, busy: 25, busyShare: 1 / 5 } as const;
 /** After two events within this time, a third is likely. */
-const LIKELY: Millis = 20;
+const LIKELY: Millis = 50;
 /** Its `then` costs less than `queueMicrotask`. */
 const RESOLVED = Promise.resolve();
 /** The most that one socket gives at a time. */
@@ -78,8 +82,10 @@ export class Poller {
   #count = 0;
   #next = 0;
   readonly #tasks = new Deque<() => void>();
-  /** When the runtime must have its loop back. */
-  #holdUntil: Millis = 0;
+  /** When the runtime last had its loop, the time of all turns since then, and the last one's start. */
+  #heldSince: Millis = -Infinity;
+  #worked: Millis = 0;
+  #turnAt: Millis = 0;
   #eventAt: Millis = -Infinity;
   /** Without an event until then, a thread takes over the wait. */
   #restAt: Millis = 0;
@@ -191,7 +197,6 @@ export class Poller {
 
   readonly #hold = (): void => {
     needTimer(false);
-    this.#holdUntil = performance.now() + HOLD;
     this.#turnFrom(0);
   };
 
@@ -211,14 +216,15 @@ export class Poller {
       this.#next = 0;
       this.#count = this.libc.wait(this.#epoll, waitMs);
     }
-    if (hasOldEvents || this.#count === EVENTS_MAX) this.#tryUrgent();
-    this.#handleEvents();
-    const now = performance.now();
+    const now = this.#turnAt = performance.now();
+    if (this.#count < 0) this.#restAt = this.#eventAt = -Infinity; // A signal has ended the wait.
     if (this.#count > 0) {
       // An event that comes alone is not worth a wait for the next.
       if (now - this.#eventAt < LIKELY) this.#restAt = now + LIKELY;
       this.#eventAt = now;
     }
+    if (hasOldEvents || this.#count === EVENTS_MAX) this.#tryUrgent();
+    this.#handleEvents();
     ringAlarms(now);
   };
 
@@ -242,16 +248,20 @@ export class Poller {
   #nextWait(): Millis | null {
     loopWork.afterWork();
     const now = performance.now();
-    const hasWork = this.#tasks.size > 0 || this.#next < this.#count;
-    const mayHold = this.#sockets > 0 && loopWork.awaited === 0;
-    const goesOn = hasWork || this.#count === EVENTS_MAX || (mayHold && now < this.#restAt);
-    if (goesOn && mayHold && now < this.#holdUntil) {
-      const waitMs = Math.ceil(Math.min(this.#restAt, nextAlarmAt()) - now);
-      return hasWork ? 0 : Math.max(0, waitMs);
+    this.#worked += now - this.#turnAt;
+    const held = now - this.#heldSince;
+    const holdMax = this.#worked > held * HOLD.busyShare ? HOLD.busy : HOLD.light;
+    const hasWork = this.#tasks.size > 0 || this.#next < this.#count || this.#count === EVENTS_MAX;
+    const isOver = this.#sockets > 0 && held >= holdMax;
+    const mayHold = this.#sockets > 0 && loopWork.awaited === 0 && !isOver;
+    if (mayHold && hasWork) return 0;
+    if (mayHold && now < this.#restAt) {
+      return Math.max(0, Math.ceil(Math.min(this.#restAt, nextAlarmAt()) - now));
     }
     this.#isTurning = false;
-    if (goesOn) this.#schedule();
+    if (hasWork && !isOver) this.#schedule();
     else {
+      if (hasWork) this.libc.ring(this.#bell);
       needTimer(true);
       this.#waitInThread();
     }
@@ -283,6 +293,8 @@ export class Poller {
 
   readonly #woken = (): void => {
     this.#isThreadWaiting = false;
+    this.#heldSince = performance.now();
+    this.#worked = 0;
     this.#schedule();
   };
 }
