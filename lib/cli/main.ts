@@ -10,7 +10,7 @@ import { isFault } from "../base/errors.ts";
 import { ignoreHarmlessSignals, onQuitSignal } from "../host/system/harmless_signals.ts";
 import { onLauncherEnd } from "../host/system/launcher.ts";
 import { exitCodeOf, exitWhenIdle, ignoresHangups } from "../host/system/process.ts";
-import { restoreVariables, runtimeComplaint } from "../host/system/runtime.ts";
+import { complaintAbout, restoreVariables } from "../host/system/runtime.ts";
 import { completion } from "../text/nearest.ts";
 import { columns } from "../text/table.ts";
 import type { Command } from "./frame/command.ts";
@@ -254,7 +254,7 @@ export async function start(): Promise<void> {
     process.on(signal, () => signal === "SIGHUP" && isDeaf ? undefined : asked.abort(signal));
   }
   onLauncherEnd(() => asked.signal.aborted || process.emit("SIGTERM"));
-  const complaint = runtimeComplaint();
+  const complaint = complaintAbout(process.versions);
   if (complaint !== null) {
     process.stderr.write(`${complaint}\n`);
     process.exitCode = 2;

@@ -13,7 +13,7 @@ import { callsNow } from "../../lib/host/disk/calls_now.ts";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { callsOffTheLoop } from "../../lib/host/disk/file_thread.ts";
 import { SHORT_FLUSH } from "../../lib/host/disk/patience.ts";
-import { pooledCalls } from "../../lib/host/disk/pool.ts";
+import { pooledCallsOf } from "../../lib/host/disk/pool.ts";
 import { call, runLater, runNow } from "../../lib/host/disk/steps.ts";
 import { serveRequests } from "../../lib/host/disk/thread_program.ts";
 
@@ -314,7 +314,7 @@ describe("a thread for files answers two writes", () => {
 describe("a flush reaches the system", { skip: process.platform !== "linux" }, () => {
   const WAYS = {
     "at once": (steps) => Promise.resolve().then(() => runNow(steps)),
-    "in the pool": (steps) => runLater(steps, pooledCalls),
+    "in the pool": (steps) => runLater(steps, pooledCallsOf("log")),
     "off the loop": (steps) => runLater(steps, callsOffTheLoop()),
   };
   for (const [way, run] of Object.entries(WAYS)) {

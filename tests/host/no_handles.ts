@@ -4,7 +4,7 @@
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
 import process from "node:process";
-import { pooledCalls } from "../../lib/host/disk/pool.ts";
+import { pooledCallsOf } from "../../lib/host/disk/pool.ts";
 import { withHandleLater } from "../../lib/host/disk/handles.ts";
 
 const taken: number[] = [];
@@ -16,7 +16,7 @@ for (let isLeft = true; isLeft;) {
   }
 }
 setTimeout(() => closeSync(taken.pop() ?? -1), 100);
-withHandleLater(pooledCalls, "open", [devNull, "r"], (error, handle) => {
+withHandleLater(pooledCallsOf("log"), "open", [devNull, "r"], (error, handle) => {
   console.log(error === null && handle > 0 ? "opened" : String(error));
   process.exit(0);
 });

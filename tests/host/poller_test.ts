@@ -18,6 +18,7 @@ import { afterEvent, loopWork, soon } from "../../lib/host/loop_work.ts";
 import { loadPoller, mayHaveEpoll, nativeCallsBound } from "../../lib/host/net/epoll/load.ts";
 import { HostHttp } from "../../lib/host/net/http.ts";
 import { Names } from "../../lib/host/net/names.ts";
+import { flagSignals, maySignalWait } from "../../lib/host/net/epoll/signal_flag.ts";
 import { LinkStream } from "../../lib/host/net/link_stream.ts";
 import { RevocationProofs } from "../../lib/host/tls/revocation_proofs.ts";
 import { diskContract } from "../support/contracts/disk.ts";
@@ -221,3 +222,27 @@ describe("the short flush of a member", { skip: process.platform !== "linux" }, 
     await runLater(call("close", handle), calls);
   });
 });
+
+// This comes last, because the thread stays.
+if (mayHaveEpoll()) {
+  it("a thread's flag brings a signal to a poller that holds the loop for long", async (t) => {
+    assert.equal(maySignalWait(), true);
+    flagSignals(["SIGWINCH"]);
+    await until(() => !maySignalWait());
+    await busyLinks(t);
+    endlessTasks(t);
+    let holds = 0;
+    const timer = setInterval(() => holds += 1, 15);
+    t.after(() => clearInterval(timer));
+    const waits = [];
+    for (let round = 0; round < 5; round++) {
+      await wait(1);
+      const [before, signalled] = [holds, once(process, "SIGWINCH")];
+      process.kill(process.pid, "SIGWINCH");
+      await signalled;
+      waits.push(holds - before);
+    }
+    assert.ok(waits.toSorted((a, b) => a - b)[2] <= 3, `${waits}`);
+    await until(() => !maySignalWait());
+  });
+}

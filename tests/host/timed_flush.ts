@@ -8,7 +8,7 @@ import { callsNow } from "../../lib/host/disk/calls_now.ts";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { callsOffTheLoop } from "../../lib/host/disk/file_thread.ts";
 import { SHORT_FLUSH } from "../../lib/host/disk/patience.ts";
-import { pooledCalls } from "../../lib/host/disk/pool.ts";
+import { pooledCallsOf } from "../../lib/host/disk/pool.ts";
 import { ignoreHarmlessSignals } from "../../lib/host/system/harmless_signals.ts";
 
 const [dir, delay] = process.argv.slice(2);
@@ -26,7 +26,11 @@ async function measure(name, { mayWait = false, during = () => {}, lateMs = 0 })
   const calls = (call, args, ended) => {
     const isHit = isArmed && call === "write";
     const late = (error) => setTimeout(() => ended(error, undefined, lateMs), lateMs);
-    (mayWait ? pooledCalls : callsOffTheLoop())(call, args, isHit && lateMs > 0 ? late : ended);
+    (mayWait ? pooledCallsOf("log") : callsOffTheLoop())(
+      call,
+      args,
+      isHit && lateMs > 0 ? late : ended,
+    );
     if (isHit) during();
   };
   const now = { ...callsNow, fdatasync: () => isArmed && during() };

@@ -14,7 +14,7 @@ import { FlushWaiter } from "./flush_waiter.ts";
 import { keepHandles } from "./handles.ts";
 import { FILE_MODE, FOLDER_MODE, PRIVATE_FOLDER_MODE } from "./modes.ts";
 import { attempt, createProbe, flushFolder, Operations } from "./operations.ts";
-import { pooledCalls } from "./pool.ts";
+import { pooledCallsOf } from "./pool.ts";
 import { call, type FileSteps, runNow, runThen, withFile } from "./steps.ts";
 
 /** Bytes per read and write when a file is copied or rewritten. */
@@ -43,7 +43,7 @@ export class HostDisk implements Disk {
   readonly #now: Calls;
 
   constructor(
-    { mayWait = false, calls = pooledCalls, apart, now = callsNow }: HostDiskOptions = {},
+    { mayWait = false, calls = pooledCallsOf("log"), apart, now = callsNow }: HostDiskOptions = {},
   ) {
     keepHandles();
     this.#waiter = mayWait ? new FlushWaiter(now) : null;
@@ -170,18 +170,11 @@ export class HostDisk implements Disk {
   }
 
   #queueOf(path: string): FileQueue {
-    return this.#queues.get(path) ?? this.#newQueue(path);
-  }
-
-  #newQueue(path: string): FileQueue {
+    const known = this.#queues.get(path);
+    if (known !== undefined) return known;
     const apart = this.#callsApart(path);
-    const waiter = apart === null ? this.#waiter : null;
-    const queue = new FileQueue(
-      path,
-      apart ?? this.#calls,
-      waiter,
-      () => this.#queues.delete(path),
-    );
+    const [calls, waiter] = apart === null ? [this.#calls, this.#waiter] : [apart, null];
+    const queue = new FileQueue(path, calls, waiter, () => this.#queues.delete(path));
     this.#queues.set(path, queue);
     return queue;
   }

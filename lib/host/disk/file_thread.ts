@@ -10,7 +10,7 @@ import process from "node:process";
 import { Worker } from "node:worker_threads";
 import { awaited } from "../loop_work.ts";
 import type { Bell } from "../net/epoll/poller.ts";
-import { NAMELESS_FOLDER, workingFolder } from "../system/process.ts";
+import { canStartThread } from "../system/process.ts";
 import type { Calls, Driver, Ended, FileCalls } from "./file_calls.ts";
 import { FlushMailbox, MAILBOX_LAYOUT } from "./flush_mailbox.ts";
 import { SHORT_FLUSH, SLOW_FLUSH } from "./patience.ts";
@@ -53,9 +53,6 @@ export function ringAfterFlushes(bell: Bell, done: () => void): void {
   if (thread === null) done();
   else thread.learnToRing(bell, done);
 }
-
-/** Deno's worker fails at its start in such a folder. */
-const canStartThread = (): boolean => workingFolder() !== NAMELESS_FOLDER;
 
 class FileThread {
   readonly #worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(program())}`));

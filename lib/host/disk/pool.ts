@@ -52,18 +52,16 @@ function mayStart(lane: Lane): boolean {
 
 const isBusy = ({ running }: Lane): boolean => running > 0;
 
-/** The log's part of the pool. On Deno, `open`, `write` and `close` wait for the disk all the same. */
-export const pooledCalls: FileCalls = log.calls;
-
+/** On Deno, `open`, `write` and `close` wait for the disk all the same. */
 export function pooledCallsOf(driver: Driver): FileCalls {
-  if (driver === "log") return pooledCalls;
+  if (driver === "log") return log.calls;
   const lane = others.get(driver) ?? new Lane();
   others.set(driver, lane);
   return lane.calls;
 }
 
 export const isPooled = (calls: FileCalls): boolean =>
-  calls === pooledCalls || [...others.values()].some((lane) => lane.calls === calls);
+  [log, ...others.values()].some((lane) => lane.calls === calls);
 
 const write = writeWhole.bind(null, fs);
 

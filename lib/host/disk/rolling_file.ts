@@ -65,7 +65,10 @@ export class RollingFile {
       const size = yield* withFile(this.#path, "a", (handle) => this.#append(handle));
       if (size < this.#options.bytesMax) return;
       // There may be fewer older files so far.
-      for (const [older, to] of this.#renames()) yield* unlessMissing(call("rename", older, to));
+      for (let number = this.#options.kept; number > 0; number--) {
+        const older = number === 1 ? this.#path : `${this.#path}.${number - 1}`;
+        yield* unlessMissing(call("rename", older, `${this.#path}.${number}`));
+      }
     } catch (error) {
       this.#take();
       this.#lose(diskFault(error, "writing", this.#path).message);
@@ -86,12 +89,6 @@ export class RollingFile {
   #lose(why: string): void {
     const times = this.#failures.happened(this.#path, Date.now());
     if (times > 0) this.#options.lost(why, times);
-  }
-
-  *#renames(): Iterable<readonly [from: string, to: string]> {
-    for (let number = this.#options.kept; number > 0; number--) {
-      yield [number === 1 ? this.#path : `${this.#path}.${number - 1}`, `${this.#path}.${number}`];
-    }
   }
 }
 

@@ -22,19 +22,14 @@ export async function freePorts(count: number, host: string): Promise<number[]> 
   const end = next + FREE_PORTS.count;
   while (ports.length < count && next < end) {
     const port = FREE_PORTS.first + next++ % FREE_PORTS.count;
-    if (await isFree(port, host)) ports.push(port);
+    const fault = await probePort({ host, port });
+    if (fault === null) ports.push(port);
+    // Windows reports a reserved port as EACCES.
+    else if (fault.code !== "PORT_IN_USE" && systemCode(fault.cause) !== "EACCES") throw fault;
   }
   if (ports.length === count) return ports;
   throw new Fault("PORT_IN_USE", `${count} ports are needed, but ${ports.length} are free`, {
     where: `${host}, ports ${FREE_PORTS.first} to ${FREE_PORTS.first + FREE_PORTS.count - 1}`,
     hint: "start fewer members, or stop what listens there",
   });
-}
-
-async function isFree(port: number, host: string): Promise<boolean> {
-  const fault = await probePort({ host, port });
-  if (fault === null) return true;
-  // Windows reports a reserved port as EACCES.
-  if (fault.code === "PORT_IN_USE" || systemCode(fault.cause) === "EACCES") return false;
-  throw fault;
 }

@@ -77,7 +77,10 @@ export class Names {
       const waiting = this.#waiting.get(host) ?? [];
       this.#waiting.delete(host);
       const found = this.#learn(host, result);
-      for (const one of waiting) this.#tell(one, found, result instanceof Error);
+      for (const { answer, timer } of waiting) {
+        clearTimeout(timer);
+        answer(found, result instanceof Error);
+      }
       this.#next();
     });
     this.#next();
@@ -102,11 +105,6 @@ export class Names {
     if (this.#known.size >= KNOWN_MAX) this.#known.clear();
     this.#known.set(host, result);
     return result;
-  }
-
-  #tell({ answer, timer }: Waiting, result: readonly string[] | Error, isOld: boolean): void {
-    clearTimeout(timer);
-    answer(result, isOld);
   }
 }
 

@@ -96,7 +96,7 @@ export function isAlive(pid: number): boolean {
 }
 
 /** Linux's name for a working folder that is deleted, or whose own name is not UTF-8. */
-export const NAMELESS_FOLDER = "/proc/self/cwd";
+const NAMELESS_FOLDER = "/proc/self/cwd";
 
 export function workingFolder(): string {
   try {
@@ -105,6 +105,9 @@ export function workingFolder(): string {
     return NAMELESS_FOLDER;
   }
 }
+
+/** Deno's worker fails at its start in such a folder. */
+export const canStartThread = (): boolean => workingFolder() !== NAMELESS_FOLDER;
 
 /**
  * Ends the process directly once nothing is left to do. Deno 2.9 would first free its own tables

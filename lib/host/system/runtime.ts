@@ -28,8 +28,6 @@ export function complaintAbout(versions: Versions): string | null {
     "install a newer release, or run it with `npx -y deno@2`";
 }
 
-export const runtimeComplaint = (): string | null => complaintAbout(process.versions);
-
 /** bin/zkpeer replaces these variables while Deno starts. */
 export function restoreVariables(): void {
   const { env } = process;

@@ -222,10 +222,10 @@ export class Libc {
     return this.#result(this.#c.epoll_ctl(epoll, change, handle, this.#change));
   }
 
-  /** The number of events for {@link handleOf} and {@link eventsOf}; -1 after a signal. */
+  /** The number of events for {@link handleOf} and {@link eventsOf}. A signal ends the wait. */
   wait(epoll: number, ms: number): number {
     const room = this.#events.length / this.#layout.words;
-    return this.#c.epoll_wait(epoll, this.#events, room, ms);
+    return Math.max(0, this.#c.epoll_wait(epoll, this.#events, room, ms));
   }
 
   handleOf(event: number): number {

@@ -3,14 +3,13 @@
 //
 //   wait, events, alarms, the tasks of `afterEvent`, those of `soon`, again those of `afterEvent`
 //
-// The runtime's own loop stands still meanwhile, with its signals, timers and promises. Streams cannot
-// wait for it, so while one is open, each turn lets the runtime run its microtasks before and after
-// the tasks of `soon`.
+// The runtime's own loop stands still meanwhile, with its signals, timers and promises. So it gets
+// a pass after `HOLD`. Streams cannot wait so long, so while one is open, each turn lets the runtime
+// run its microtasks before and after the tasks of `soon`.
 //
-// To let that loop run, another thread takes over the wait, which costs a further wake-up. A single
-// pass would not do, because Deno sees a signal only after up to 31 passes, or when it has to wait.
-// The thread waits after a signal, after `HOLD`, and when no further event is likely. While
-// loop_work.ts expects something from the runtime, the main thread does not wait at all.
+// If no further event is likely, another thread takes over the wait, which costs a further wake-up.
+// An idle server rests there. And while loop_work.ts expects something from the runtime, the main
+// thread does not wait at all.
 //
 // The events of clients are handled while their server's turn has time. The rest wait in their order.
 // The sockets of members do not wait behind them: they are then tried in each turn.
@@ -29,6 +28,7 @@ import {
   withOwnMicrotasks,
 } from "../../loop_work.ts";
 import { Change, Events, EVENTS_MAX, type Libc } from "./libc.ts";
+import { clearSignalFlag, maySignalWait } from "./signal_flag.ts";
 
 /** An event may be out of date, or meant for an earlier socket with the same handle. */
 export type Ready = (events: number) => void;
@@ -43,13 +43,12 @@ export interface Bell {
   expect(isExpected: boolean): void;
 }
 
-/**
- * The runtime's loop is held up for such a time, and for the wait or turn that is under way. A signal
- * ends a wait, but goes unnoticed in a turn. So the time is shorter if turns fill a fifth of it.
- */
-const HOLD = { light: 250, busy: 25, busyShare: 1 / 5 } as const;
+/** For so long the runtime's loop is held up: if a signal may be waiting, and if surely none is. */
+const HOLD = { short: 30, long: 200 } as const;
+/** While its loop never has to wait, Deno looks for signals only in every 31st pass. */
+const PASSES_FOR_SIGNAL = 32;
 /** After two events within this time, a third is likely. */
-const LIKELY: Millis = 50;
+const LIKELY: Millis = 35;
 /** Its `then` costs less than `queueMicrotask`. */
 const RESOLVED = Promise.resolve();
 /** The most that one socket gives at a time. */
@@ -82,10 +81,9 @@ export class Poller {
   #count = 0;
   #next = 0;
   readonly #tasks = new Deque<() => void>();
-  /** When the runtime last had its loop, the time of all turns since then, and the last one's start. */
-  #heldSince: Millis = -Infinity;
-  #worked: Millis = 0;
-  #turnAt: Millis = 0;
+  /** When the runtime last had a pass, and when it last had enough of them for a signal. */
+  #passAt: Millis = 0;
+  #signalsAt: Millis = 0;
   #eventAt: Millis = -Infinity;
   /** Without an event until then, a thread takes over the wait. */
   #restAt: Millis = 0;
@@ -189,14 +187,16 @@ export class Poller {
     return chunk;
   }
 
-  #schedule(): void {
+  #schedule(passes = 1): void {
     if (this.#isTurning) return;
     this.#isTurning = true;
-    setImmediate(this.#hold);
+    setImmediate(this.#hold, passes);
   }
 
-  readonly #hold = (): void => {
+  readonly #hold = (passes: number): void => {
+    if (passes > 1) return void setImmediate(this.#hold, passes - 1);
     needTimer(false);
+    this.#passAt = performance.now();
     this.#turnFrom(0);
   };
 
@@ -216,15 +216,14 @@ export class Poller {
       this.#next = 0;
       this.#count = this.libc.wait(this.#epoll, waitMs);
     }
-    const now = this.#turnAt = performance.now();
-    if (this.#count < 0) this.#restAt = this.#eventAt = -Infinity; // A signal has ended the wait.
+    if (hasOldEvents || this.#count === EVENTS_MAX) this.#tryUrgent();
+    this.#handleEvents();
+    const now = performance.now();
     if (this.#count > 0) {
       // An event that comes alone is not worth a wait for the next.
       if (now - this.#eventAt < LIKELY) this.#restAt = now + LIKELY;
       this.#eventAt = now;
     }
-    if (hasOldEvents || this.#count === EVENTS_MAX) this.#tryUrgent();
-    this.#handleEvents();
     ringAlarms(now);
   };
 
@@ -248,20 +247,22 @@ export class Poller {
   #nextWait(): Millis | null {
     loopWork.afterWork();
     const now = performance.now();
-    this.#worked += now - this.#turnAt;
-    const held = now - this.#heldSince;
-    const holdMax = this.#worked > held * HOLD.busyShare ? HOLD.busy : HOLD.light;
-    const hasWork = this.#tasks.size > 0 || this.#next < this.#count || this.#count === EVENTS_MAX;
-    const isOver = this.#sockets > 0 && held >= holdMax;
-    const mayHold = this.#sockets > 0 && loopWork.awaited === 0 && !isOver;
-    if (mayHold && hasWork) return 0;
-    if (mayHold && now < this.#restAt) {
-      return Math.max(0, Math.ceil(Math.min(this.#restAt, nextAlarmAt()) - now));
+    const hasWork = this.#tasks.size > 0 || this.#next < this.#count;
+    const mayHold = this.#sockets > 0 && loopWork.awaited === 0;
+    const goesOn = hasWork || this.#count === EVENTS_MAX || (mayHold && now < this.#restAt);
+    const signalsDue = maySignalWait() ? this.#signalsAt + HOLD.short : Infinity;
+    const holdUntil = Math.min(this.#passAt + HOLD.long, signalsDue);
+    if (goesOn && mayHold && now < holdUntil) {
+      const waitMs = Math.ceil(Math.min(this.#restAt, holdUntil, nextAlarmAt()) - now);
+      return hasWork ? 0 : Math.max(0, waitMs);
     }
     this.#isTurning = false;
-    if (hasWork && !isOver) this.#schedule();
+    if (goesOn && now >= signalsDue) {
+      this.#signalsAt = now;
+      clearSignalFlag();
+      this.#schedule(PASSES_FOR_SIGNAL);
+    } else if (goesOn) this.#schedule();
     else {
-      if (hasWork) this.libc.ring(this.#bell);
       needTimer(true);
       this.#waitInThread();
     }
@@ -285,18 +286,13 @@ export class Poller {
     }
   }
 
-  #waitInThread(): void {
+  async #waitInThread(): Promise<void> {
     if (this.#isThreadWaiting || this.#sockets === 0) return;
     this.#isThreadWaiting = true;
-    this.libc.waitInThread(this.#epoll).then(this.#woken);
-  }
-
-  readonly #woken = (): void => {
+    await this.libc.waitInThread(this.#epoll);
     this.#isThreadWaiting = false;
-    this.#heldSince = performance.now();
-    this.#worked = 0;
     this.#schedule();
-  };
+  }
 }
 
 /** Linux reports a reset even if nothing is watched, and would do so again in every wait. */

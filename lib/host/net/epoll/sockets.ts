@@ -41,11 +41,9 @@ export function epollNetwork(
 
 const epollSockets = (poller: Poller, lingerMs: Millis, queuedMax?: number): Transport => ({
   listen(at, accepted, ready, options = {}) {
-    const listener = new Listener(poller, at, options, (handle, remote) => {
+    return new Listener(poller, at, options, ready, (handle, remote) => {
       accepted(new EpollLink(poller, handle, remote, lingerMs, options.turns, queuedMax));
     });
-    listener.open(ready);
-    return listener;
   },
 
   connect(address, to, done, options = {}) {
@@ -106,28 +104,26 @@ class Listener implements Closable {
   #pause: ReturnType<typeof setTimeout> | undefined;
   #isClosed = false;
 
+  /** Nothing is accepted before `ready` was called. */
   constructor(
     poller: Poller,
     at: Address,
     options: ListenOptions,
+    ready: (bound: Address | Fault) => void,
     accepted: (handle: number, remote: Address) => void,
   ) {
     this.#poller = poller;
     this.#at = at;
     this.#options = options;
     this.#accepted = accepted;
-  }
-
-  /** Nothing is accepted before `ready` was called. */
-  open(ready: (bound: Address | Fault) => void): void {
-    const report = (bound: Address | Fault): void =>
+    listenerAddress(at.host, USUAL_IP_FLAGS, (found) => {
+      if (this.#isClosed) return;
+      const bound = found instanceof Error ? this.#fault(found) : this.#bind(found);
       soon(() => {
         if (this.#isClosed) return;
         this.#watch(Events.IN);
         ready(bound);
       });
-    listenerAddress(this.#at.host, USUAL_IP_FLAGS, (found) => {
-      if (!this.#isClosed) report(found instanceof Error ? this.#fault(found) : this.#bind(found));
     });
   }
 
