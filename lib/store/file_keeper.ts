@@ -35,8 +35,8 @@ const LOG_ROOM = MIB;
 const PROBE = ".zkpeer-room";
 /** A warning names so many files. */
 const NAMED_MAX = 10;
-/** The slash in the words for EIO begins no path. */
-const PATH = /\/(?!output error)\S+/g;
+/** A slash within a word, as in "input/output error", begins no path. */
+const PATH = /\B\/\S+/g;
 
 /** An open store whose files are meant to give this tree. */
 export interface History {

@@ -33,7 +33,8 @@ class Row {
     let at = periods.length;
     while (at > 0 && periods[at - 1].number > number) at -= 1;
     if (at > 0 && periods[at - 1].number === number) addCounts(periods[at - 1].counts, counts);
-    else periods.splice(at, 0, { number, counts: addCounts(noCounts(), counts) });
+    else if (at === periods.length) periods.push({ number, counts: { ...counts } });
+    else periods.splice(at, 0, { number, counts: { ...counts } });
     if (periods.length > kept) periods.shift();
   }
 
@@ -86,8 +87,9 @@ export class Ledger {
   }
 
   add(name: string, period: number, counts: Readonly<Counts>, note = ""): void {
-    if (this.#rows.size >= this.#rowsMax && !this.#rows.has(name)) this.#makeRoom(period);
-    const row = rowIn(this.#rows, name);
+    let row = this.#rows.get(name);
+    if (row === undefined && this.#rows.size >= this.#rowsMax) this.#makeRoom(period);
+    row ??= rowIn(this.#rows, name);
     row.add(period, counts, this.#kept);
     row.totalWrites += counts.writes;
     if (note !== "") row.note = note;

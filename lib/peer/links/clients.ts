@@ -4,14 +4,14 @@
 // Must agree with Java's NIOServerCnxnFactory; the words with operations.md 2.1.
 
 import { isAnyHost, javaHost, listenerText } from "../../base/address.ts";
-import { type AuthOptions, x509Ids } from "../../auth/mod.ts";
+import type { AuthOptions } from "../../auth/mod.ts";
 import { assert } from "../../base/assert.ts";
 import { Fault } from "../../base/errors.ts";
 import type { ClientTurns } from "../../base/client_turns.ts";
 import type { Address, Clock, Closable, Link, Millis, Network, Trace } from "../../ports.ts";
 import type { Connection } from "../../server/connection.ts";
-import type { ClientConn } from "../../server/request.ts";
 import type { Server } from "../../server/server.ts";
+import { LinkClient } from "./link_client.ts";
 import { type ArrivalRules, GREETING_MAX, greetingWith, Lobby, type Newcomer } from "./lobby.ts";
 import { LoneClient } from "./lone_client.ts";
 
@@ -230,27 +230,8 @@ export class ClientListener {
 
   #admit(server: Server, newcomer: Newcomer): void {
     const { link, greeting } = newcomer;
-    const client: ClientConn = {
-      host: javaHost(link.remote.host),
-      port: link.remote.port,
-      secure: this.#options.secure,
-      ids: link.certificateName === undefined
-        ? []
-        : x509Ids(link.certificateName, this.#options.auth),
-      send: (bytes, hasMore) => link.write(bytes, hasMore),
-      releasesBytes: link.releasesBytes,
-      isEncrypted: link.isEncrypted === true,
-      get queued() {
-        return link.queued;
-      },
-      close: () => link.end(),
-      abort: () => {
-        link.abort?.();
-        link.destroy();
-        this.#clock.soon(closed);
-      },
-      hold: (on) => link.hold(on),
-    };
+    const { secure, auth } = this.#options;
+    const client = new LinkClient(link, secure, auth, () => this.#clock.soon(closed));
     const conn: Connection | null = server.accept(client);
     if (conn === null) return link.destroy();
     let isNew = true;
