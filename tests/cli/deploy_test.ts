@@ -119,10 +119,10 @@ it("serve refuses to run alone or open against the variables of other images", (
     assert.match(err, /ZOOKEEPER_SNAP_COUNT: this variable has no effect/);
   }));
 
-it("a rehearsal blames the AdminServer for the client's port, as a start does", () =>
+it("a rehearsal blames the client port if the AdminServer has taken it, as a start does", () =>
   inPlace({}, async ({ dataDir, port }) => {
     const admin = ["enableServer=true", "serverAddress=127.0.0.1", `serverPort=${port}`]
       .flatMap((line) => ["--set", `admin.${line}`]);
     const { code, err } = await runHere(["serve", `${port}`, dataDir, ...admin, "--dry-run"]);
-    assert.equal(code, 4, err);
+    assert.equal(code, 1, err);
   }));

@@ -109,8 +109,8 @@ describe("a dry run", { skip }, () => {
       "two listeners on one port",
       [...admin("FREE"), "clientPort=FREE"],
       [],
-      4,
-      /AdminServer cannot/,
+      1,
+      /cannot serve clients/,
     ],
     [
       "an epoch that cannot be stored",

@@ -3,7 +3,7 @@
 //
 // Must agree with Java's NIOServerCnxnFactory; the words with operations.md 2.1.
 
-import { isAnyHost, javaHost, listenerText } from "../../base/address.ts";
+import { isAnyHost, listenerText } from "../../base/address.ts";
 import type { AuthOptions } from "../../auth/mod.ts";
 import { assert } from "../../base/assert.ts";
 import { Fault } from "../../base/errors.ts";
