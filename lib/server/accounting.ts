@@ -27,23 +27,12 @@ export const REMEMBERED_MS: Millis = LIVE.periodMs * LIVE.periods;
 const SAMPLING_INTERVAL: Millis = 200;
 /** One by one, each use would find the tables gone from the processor's caches. */
 const BATCH = 128;
-/** A read in such a short chunk is also decoded only with its batch. */
-const KEPT_CHUNK_MAX = 1024;
-const NO_PARTS: readonly UsePart[] = [];
 /** Bytes of a request besides its body: xid and op. */
 const HEADER_SIZE = 8;
 const LENGTH_SIZE = 4;
 const PART_HEADER_SIZE = 9;
 /** So many bytes of a request that is too long are searched for its path. */
 const HEAD_MAX = 1024;
-
-/** A request whose body is in `bytes`, and whose reply had `size` bytes. */
-interface Undecoded extends Pick<Use, "client" | "op" | "err" | "ms"> {
-  readonly bytes: Uint8Array;
-  readonly start: number;
-  readonly end: number;
-  readonly size: number;
-}
 
 export interface AccountingDeps {
   readonly options: ServerOptions;
@@ -69,12 +58,7 @@ export class Accounting {
   readonly #offset: Millis;
   #nextCensus: Millis = 0;
   /** Not in the account yet. */
-  readonly #batch: {
-    use: Use | Undecoded;
-    parts: readonly UsePart[];
-    at: Millis;
-    times: number;
-  }[] = [];
+  readonly #batch: { use: Use; parts: readonly UsePart[]; at: Millis; times: number }[] = [];
 
   constructor(state: AccountingDeps) {
     this.#state = state;
@@ -97,13 +81,10 @@ export class Accounting {
     const cost = costOf(op, HEADER_SIZE + this.#state.input.end - start + size - LENGTH_SIZE);
     // The parts of a multiRead were counted as they were answered.
     const times = op === OpCode.multiRead && err === 0 ? 0 : this.#timesFor(cost);
-    const isTold = cost >= COSTLY || this.#slow.cares(waited);
-    if (times === 0 && !isTold) return;
+    if (times === 0 && cost < COSTLY && !this.#slow.cares(waited)) return;
     const { bytes, end } = this.#state.input;
     const ms = cost < COSTLY ? waited : waited + this.#state.sinceClock();
-    const read = { client: this.nameOf(conn), op, bytes, start, end, err, size, ms };
-    if (!isTold && bytes.length <= KEPT_CHUNK_MAX) return this.#add(read, times);
-    const use = this.#useOf(read);
+    const use = this.#useOf(conn, op, this.#input.reset(bytes, start, end), err, size, ms);
     if (times > 0) this.#add(use, times);
     this.#slow.answered(conn, use, waited, cost >= COSTLY);
   }
@@ -116,8 +97,7 @@ export class Accounting {
     const cost = costOf(op, HEADER_SIZE + body.length + size - LENGTH_SIZE);
     const times = this.#timesFor(cost + WRITE_COST * moreParts);
     if (times === 0 && !this.#slow.cares(waited)) return;
-    const [client, end] = [this.nameOf(conn), body.length];
-    const use = this.#useOf({ client, op, bytes: body, start: 0, end, err, size, ms: waited });
+    const use = this.#useOf(conn, op, this.#input.reset(body), err, size, waited);
     const parts = op === OpCode.multi ? this.#partsOf(body, err, applied) : [];
     const node = op === OpCode.create || op === OpCode.create2 ? applied?.node ?? null : null;
     const isPersistent = node !== null && this.#state.tree.kindOf(node) === "persistent";
@@ -169,14 +149,14 @@ export class Accounting {
   }
 
   /** The parts of a multi may be many, so they do not wait. */
-  #add(use: Use | Undecoded, times: number, parts: readonly UsePart[] = NO_PARTS): void {
+  #add(use: Use, times: number, parts: readonly UsePart[] = []): void {
     const count = this.#batch.push({ use, parts, at: this.#now, times });
     if (count === BATCH || parts.length > 0) this.#addBatch();
   }
 
   #addBatch(): void {
     for (const { use, parts, at, times } of this.#batch.splice(0)) {
-      this.#account?.addParts("path" in use ? use : this.#useOf(use), parts, at, times);
+      this.#account?.addParts(use, parts, at, times);
     }
   }
 
@@ -217,8 +197,7 @@ export class Accounting {
     return conn.name = clientName(conn.address, login === "" ? null : login);
   }
 
-  #useOf({ client, op, bytes, start, end, err, size, ms }: Undecoded): Use {
-    const body = this.#input.reset(bytes, start, end);
+  #useOf(conn: Connection, op: number, body: Input, err: number, size: number, ms: Millis): Use {
     const requestBytes = HEADER_SIZE + body.left;
     const path = WITHOUT_PATH.has(op) ? "" : pathIn(body);
     const asksForWatch = op === OpCode.addWatch ||
@@ -226,7 +205,7 @@ export class Accounting {
     const setsWatch = asksForWatch &&
       (err === 0 || (op === OpCode.exists && err === ErrorCode.NONODE));
     const replyBytes = size - LENGTH_SIZE;
-    return { client, op, path, err, requestBytes, replyBytes, ms, setsWatch };
+    return { client: this.nameOf(conn), op, path, err, requestBytes, replyBytes, ms, setsWatch };
   }
 
   /** None if the multi cannot be decoded. `err`: that of the whole multi. */

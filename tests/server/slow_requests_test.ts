@@ -95,6 +95,19 @@ describe("the log of slow requests", () => {
     ]);
   });
 
+  it("names a cheap read too, if its reply waits for the socket", () => {
+    const server = new FakeServer();
+    const client = clientAt(server, "10.0.0.1");
+    client.queued = 2 << 20;
+    read(client, OpCode.exists, "/none");
+    server.mono += 900;
+    client.queued = 0;
+    server.server.drained(client.conn);
+    assert.deepEqual(lines(server), [
+      "slow request: it waited for its socket: ms=900 client=10.0.0.1 op=exists path=/none bytes=34",
+    ]);
+  });
+
   for (const [slowRequestMs, waited] of [[250, 249], [0, 5000]]) {
     it(`is silent about ${waited} ms with a threshold of ${slowRequestMs}`, () => {
       const server = new FakeServer({ instant: false, server: { slowRequestMs } });
