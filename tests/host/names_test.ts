@@ -6,6 +6,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { loadConfig } from "../../lib/config/config.ts";
 import { listenerAddress, USUAL_IP_FLAGS } from "../../lib/host/net/address_order.ts";
 import { currentAddresses, Names, SYSTEM_NAMES } from "../../lib/host/net/names.ts";
+import { HostNetwork } from "../../lib/host/net/network.ts";
 import { loopbackComplaints } from "../../lib/wiring/loopback_check.ts";
 
 /** Sources that answer when the test says so. `byServer` knows the names in `zone`. */
@@ -105,4 +106,11 @@ describe("the one queue of look-ups also has", () => {
     );
     assert.match(message, /zk1 resolves to the loopback address 127\.0\.1\.1/);
   });
+});
+
+it("a name without any address is not dialled", async () => {
+  const names = new Names({ bySystem: (_host, answer) => queueMicrotask(() => answer([])) });
+  const network = new HostNetwork(null, undefined, names, { connect: assert.fail });
+  const fault = await new Promise((done) => network.dial({ host: "zk1", port: 1 }, 10_000, done));
+  assert.equal(fault.code, "RESOLVE");
 });

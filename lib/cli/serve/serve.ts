@@ -89,10 +89,10 @@ async function runServer(options: ServeOptions, io: CliIo): Promise<number> {
     dataDir: config.dataDir,
   });
   const note: Trace["note"] = (level, area, text, detail) => log.note(level, area, text, detail);
-  const transport = transportOf(config, note);
   onToolFailure((text, why) => note("warn", "serve", text, { why }));
   logLoopback(config, note);
   settleMemory(options, io.env.ZK_SERVER_HEAP, note);
+  const transport = transportOf(config, note);
   const garbage = new GarbageWatch();
   garbage.start();
   const isFirstStart = !existsSync(versionDirs(config.dataDir, config.dataLogDir).snapshots);

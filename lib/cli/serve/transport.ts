@@ -15,7 +15,7 @@ export function transportOf({ usesEpoll, mode }: Config, note: Trace["note"]): N
   const hearsDisk = mode !== "standalone";
   const poller = usesEpoll ? loadPoller({ hearsDisk }) : "epoll=false is set";
   if (typeof poller !== "string") {
-    // At a light load this saves a member a twentieth of its time, for a hundredth of its memory.
+    // The thread for signals takes 10 MiB, and saves about 5 % of the processor time at a light load.
     if (hearsDisk && memoryLimit() >= GIB) flagSignals(HEARD_SIGNALS);
     note("info", "serve", "links use epoll");
     return (security) => epollNetwork(poller, security);

@@ -74,6 +74,7 @@ export class HostNetwork implements Network {
       return new Fault("TIMEOUT", `${step} took too long`, { where, isConnected });
     };
     const tryEach = ([address, ...others]: readonly string[]): void => {
+      if (address === undefined) return finish(new Fault("RESOLVE", "no address", { where }));
       const tried = (result: Link | Fault): void => {
         attempt?.close();
         if (result instanceof Fault && others.length > 0) tryEach(others);

@@ -106,7 +106,7 @@ export function workingFolder(): string {
   }
 }
 
-/** Deno's worker fails at its start in such a folder. */
+/** Deno's worker fails at its start if the working folder has no usable name. */
 export const canStartThread = (): boolean => workingFolder() !== NAMELESS_FOLDER;
 
 /**

@@ -10,7 +10,7 @@ type Release = readonly [major: number, minor: number];
 const OLDEST = { Node: [20, 0], Deno: [2, 3] } as const;
 /**
  * On 2.5, a write takes 140 ms. 2.3 to 2.6 keep closed connections, and 2.7 and 2.8 their memory.
- * None of them serves TLS and says whether a client has shown a certificate.
+ * They also cannot serve TLS, or do not say whether a client has shown a certificate.
  */
 const OLDEST_DENO_TO_SERVE: Release = [2, 9];
 

@@ -43,7 +43,7 @@ export interface Bell {
   expect(isExpected: boolean): void;
 }
 
-/** For so long the runtime's loop is held up: if a signal may be waiting, and if surely none is. */
+/** How long the runtime's loop is held up. `short` applies whenever a signal may be waiting. */
 const HOLD = { short: 30, long: 200 } as const;
 /** While its loop never has to wait, Deno looks for signals only in every 31st pass. */
 const PASSES_FOR_SIGNAL = 32;
