@@ -54,8 +54,10 @@ export async function besideJute(): Promise<string> {
   });
   const answers = createInterface({ input: java.stdout })[Symbol.asyncIterator]();
   const trials = SAMPLES.map(trialsOf);
+  // The garbage of a trial is collected in the next one, and decoding leaves far more of it.
+  const inTurn = [0, 1].flatMap((way) => trials.map((pair) => pair[way]));
   for (let round = -ROUNDS.warm; round < ROUNDS.timed; round++) {
-    for (const { call, line, ours, theirs } of trials.flat()) {
+    for (const { call, line, ours, theirs } of inTurn) {
       java.stdin.write(line);
       const { done, value } = await answers.next();
       if (done) throw new Error("Java has ended early");

@@ -11,6 +11,7 @@ import { copyRange } from "../base/copy.ts";
 const START_SIZE = 256;
 /** Longer text goes through the runtime's encoder first, which is fast while the text is ASCII. */
 const LONG_TEXT = 48;
+const MANY_TEXTS = 16;
 /** A scratch that grew larger than this is replaced by a small one. */
 const KEEP_SIZE = 1 << 20;
 
@@ -139,8 +140,29 @@ export class Output {
     for (let i = 0; i < items.length; i++) item(this, items[i]);
   }
 
+  /** A {@link vector} of text. Many ASCII names go through the runtime's encoder in one call. */
+  ustrings(items: readonly (string | null)[] | null): void {
+    if (items !== null && items.length >= MANY_TEXTS && !items.includes(null)) {
+      // Four characters keep the place of each length.
+      const joined = items.join("\0\0\0\0");
+      const start = this.run(8 + joined.length + 4);
+      if (writeUtf8(this.bytes, joined, start + 8, joined.length + 4) === joined.length) {
+        this.dataView.setInt32(start, items.length);
+        this.#size = start + 4;
+        for (const { length } of items as readonly string[]) {
+          this.dataView.setInt32(this.#size, length);
+          this.#size += 4 + length;
+        }
+        return;
+      }
+      this.#size = start;
+    }
+    this.vector(items, (out, text) => out.ustring(text));
+  }
+
   /** Writes bytes without a length. */
   raw(bytes: Uint8Array): void {
+    if (bytes.length === 0) return;
     const at = this.run(bytes.length);
     this.bytes.set(bytes, at);
   }

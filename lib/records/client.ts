@@ -853,7 +853,7 @@ export interface GetChildrenResponse {
 }
 /** Appends one {@link GetChildrenResponse}, with no length in front. */
 export function writeGetChildrenResponse(out: Output, r: GetChildrenResponse): void {
-  out.vector(r.children, (o, v) => o.ustring(v));
+  out.ustrings(r.children);
 }
 /** Reads one {@link GetChildrenResponse}. Faults: SHORT, LENGTH. */
 export function readGetChildrenResponse(input: Input): GetChildrenResponse {
@@ -910,7 +910,7 @@ export interface GetChildren2Response {
 }
 /** Appends one {@link GetChildren2Response}, with no length in front. */
 export function writeGetChildren2Response(out: Output, r: GetChildren2Response): void {
-  out.vector(r.children, (o, v) => o.ustring(v));
+  out.ustrings(r.children);
   writeStat(out, r.stat);
 }
 /** Reads one {@link GetChildren2Response}. Faults: SHORT, LENGTH. */
@@ -1155,9 +1155,9 @@ export interface SetWatches {
 /** Appends one {@link SetWatches}, with no length in front. */
 export function writeSetWatches(out: Output, r: SetWatches): void {
   out.long(r.relativeZxid);
-  out.vector(r.dataWatches, (o, v) => o.ustring(v));
-  out.vector(r.existWatches, (o, v) => o.ustring(v));
-  out.vector(r.childWatches, (o, v) => o.ustring(v));
+  out.ustrings(r.dataWatches);
+  out.ustrings(r.existWatches);
+  out.ustrings(r.childWatches);
 }
 /** Reads one {@link SetWatches}. Faults: SHORT, LENGTH. */
 export function readSetWatches(input: Input): SetWatches {
@@ -1199,11 +1199,11 @@ export interface SetWatches2 {
 /** Appends one {@link SetWatches2}, with no length in front. */
 export function writeSetWatches2(out: Output, r: SetWatches2): void {
   out.long(r.relativeZxid);
-  out.vector(r.dataWatches, (o, v) => o.ustring(v));
-  out.vector(r.existWatches, (o, v) => o.ustring(v));
-  out.vector(r.childWatches, (o, v) => o.ustring(v));
-  out.vector(r.persistentWatches, (o, v) => o.ustring(v));
-  out.vector(r.persistentRecursiveWatches, (o, v) => o.ustring(v));
+  out.ustrings(r.dataWatches);
+  out.ustrings(r.existWatches);
+  out.ustrings(r.childWatches);
+  out.ustrings(r.persistentWatches);
+  out.ustrings(r.persistentRecursiveWatches);
 }
 /** Reads one {@link SetWatches2}. Faults: SHORT, LENGTH. */
 export function readSetWatches2(input: Input): SetWatches2 {
@@ -1263,7 +1263,7 @@ export interface GetEphemeralsResponse {
 }
 /** Appends one {@link GetEphemeralsResponse}, with no length in front. */
 export function writeGetEphemeralsResponse(out: Output, r: GetEphemeralsResponse): void {
-  out.vector(r.ephemerals, (o, v) => o.ustring(v));
+  out.ustrings(r.ephemerals);
 }
 /** Reads one {@link GetEphemeralsResponse}. Faults: SHORT, LENGTH. */
 export function readGetEphemeralsResponse(input: Input): GetEphemeralsResponse {

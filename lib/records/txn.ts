@@ -432,7 +432,7 @@ export interface CloseSessionTxn {
 }
 /** Appends one {@link CloseSessionTxn}, with no length in front. */
 export function writeCloseSessionTxn(out: Output, r: CloseSessionTxn): void {
-  out.vector(r.paths2Delete, (o, v) => o.ustring(v));
+  out.ustrings(r.paths2Delete);
 }
 /** Reads one {@link CloseSessionTxn}. Faults: SHORT, LENGTH. */
 export function readCloseSessionTxn(input: Input): CloseSessionTxn {

@@ -16,6 +16,7 @@ import { type NotificationForm, readNotification, VERSIONS } from "./election.ts
 import { type Payload, readPayload, type Side, writePayload } from "./payloads.ts";
 
 const SID_BYTES = 8;
+const FORM_VERSIONS = Object.values<number>(VERSIONS);
 
 /** The bytes of a txn as they first were, by the txn and each of its parts: a copy keeps some. */
 const txnOriginals = new WeakMap<object, Uint8Array>();
@@ -80,7 +81,7 @@ export function editableVote(frame: Uint8Array): ReturnType<typeof readNotificat
 /** Programs send one vote in several forms, so the version of one form becomes that of another. */
 export function versionToWrite(vote: Notification, form: NotificationForm): number {
   const version = vote.version ?? VERSIONS[form];
-  const isOfSomeForm = Object.values<number>(VERSIONS).includes(version);
+  const isOfSomeForm = FORM_VERSIONS.includes(version);
   return isOfSomeForm && voteForms.get(vote) !== form ? VERSIONS[form] : version;
 }
 

@@ -349,11 +349,14 @@ class Exchanges {
   }
 
   #forget(index: number): void {
-    for (const list of [this.#xids, this.#ops]) {
-      for (let at = index; at > 0; at--) list.set(at, list.at(at - 1) as number);
-      list.shift();
-    }
+    remove(this.#xids, index);
+    remove(this.#ops, index);
   }
+}
+
+function remove(list: Deque<number>, index: number): void {
+  for (let at = index; at > 0; at--) list.set(at, list.at(at - 1) as number);
+  list.shift();
 }
 
 /** Text has no length and no end mark, so each chunk of it is a message. */

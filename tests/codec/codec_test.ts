@@ -300,3 +300,21 @@ describe("measure", () => {
     assert.throws(() => gauge.missing(queue), isFault("LENGTH"));
   });
 });
+
+describe("a list of text", () => {
+  it("has the bytes of its items in turn, whatever their number and their characters", () => {
+    const odd = [null, "", "\0", "é", "€", "😀", "\ud800", "a".repeat(300), "€".repeat(300)];
+    for (const length of [0, 1, 15, 16, 17, 200]) {
+      for (const item of ["plain", ...odd]) {
+        for (const place of [0, length >> 1, length - 1]) {
+          const items = Array.from({ length }, (_, at) => at === place ? item : `name-${at}`);
+          const [together, inTurn] = [new Output(), new Output()];
+          for (const out of [together, inTurn]) out.byte(1);
+          together.ustrings(items);
+          inTurn.vector(items, (out, text) => out.ustring(text));
+          assert.equal(toHex(together.take()), toHex(inTurn.take()), `${item} at ${place}`);
+        }
+      }
+    }
+  });
+});
