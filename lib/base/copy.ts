@@ -26,5 +26,8 @@ export function copyRange(
   for (; i < length; i++) to.setUint8(at + i, from.getUint8(start + i));
 }
 
+/** `slice` first fills its copy with zeros, which takes a third of its time at 100 kB. */
+export const copyOf = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
+
 const bytesOf = (view: DataView, start: number, length: number): Uint8Array =>
   new Uint8Array(view.buffer, view.byteOffset + start, length);

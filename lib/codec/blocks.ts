@@ -3,6 +3,7 @@
 // to fill it. So they are written one after another into large blocks, and no byte is written twice.
 // A block is freed when nobody uses any part of it.
 
+import { copyOf } from "../base/copy.ts";
 import { Output } from "./output.ts";
 
 /** After so many short strings in a row, the next long one is not expected any more. */
@@ -42,11 +43,11 @@ export class Blocks {
     if (this.#block.capacity === this.#size) return bytes;
     // The block grew for this string, which must not keep all of it.
     [this.#scratch, this.#block] = [this.#block, new Output(this.#size)];
-    return bytes.slice();
+    return copyOf(bytes);
   }
 
   copy(bytes: Uint8Array): Uint8Array {
-    if (bytes.length > this.#sharedMax) return bytes.slice();
+    if (bytes.length > this.#sharedMax) return copyOf(bytes);
     this.#room().raw(bytes);
     return this.#block.viewFrom(this.#start);
   }

@@ -6,12 +6,14 @@
 // character outside the basic plane becomes two three-byte groups (client.md 1.3).
 
 import { Buffer } from "node:buffer";
-import { copyRange } from "../base/copy.ts";
+import { copyOf, copyRange } from "../base/copy.ts";
 
 const START_SIZE = 256;
 /** Longer text goes through the runtime's encoder first, which is fast while the text is ASCII. */
 const LONG_TEXT = 48;
 const MANY_TEXTS = 16;
+/** For a shorter copy, the view costs more than it saves. */
+const LONG_COPY = 4096;
 /** A scratch that grew larger than this is replaced by a small one. */
 const KEEP_SIZE = 1 << 20;
 
@@ -219,7 +221,7 @@ export class Output {
 
   /** A copy of what was written. Resets the scratch. */
   take(): Uint8Array {
-    const copy = this.bytes.slice(0, this.#size);
+    const copy = this.#size > LONG_COPY ? copyOf(this.view()) : this.bytes.slice(0, this.#size);
     this.reset();
     return copy;
   }

@@ -18,6 +18,7 @@ import process from "node:process";
 import { setImmediate } from "node:timers";
 import { assert } from "../../../base/assert.ts";
 import type { ClientTurns } from "../../../base/client_turns.ts";
+import { copyOf } from "../../../base/copy.ts";
 import { Deque } from "../../../base/deque.ts";
 import type { Millis } from "../../../ports.ts";
 import {
@@ -175,7 +176,7 @@ export class Poller {
     const incoming = turns?.isShortOfMemory === true ? this.#incomingStart : usual;
     const length = this.libc.receive(handle, incoming);
     if (length <= 0) return length;
-    if (length > SHARED_MAX) return incoming.slice(0, length);
+    if (length > SHARED_MAX) return copyOf(incoming.subarray(0, length));
     if (this.#filled + length > BLOCK_BYTES) {
       this.#block = new ArrayBuffer(BLOCK_BYTES);
       this.#filled = 0;
