@@ -17,8 +17,9 @@ export const int = (value: unknown): boolean => isWhole(value, 2 ** 32);
 export const long = (value: unknown): boolean =>
   typeof value === "bigint" &&
   (BigInt.asIntN(64, value) === value || BigInt.asUintN(64, value) === value);
-export const float = (value: unknown): boolean => typeof value === "number";
-export const double = float;
+export const float = (value: unknown): boolean =>
+  typeof value === "number" && Number.isFinite(Math.fround(value)) === Number.isFinite(value);
+export const double = (value: unknown): boolean => typeof value === "number";
 export const buffer = (value: unknown): boolean => value === null || isBytes(value);
 export const ustring = (value: unknown): boolean => value === null || typeof value === "string";
 

@@ -186,9 +186,10 @@ export class Output {
     copyRange(view, start, end, this.dataView, at);
   }
 
-  /** Leaves room for an int that is patched later; returns its position. */
+  /** Writes the int 0, to be patched later; returns its position. */
   reserve(): number {
-    return this.run(4);
+    this.int(0); // the memory may hold an earlier message
+    return this.#size - 4;
   }
 
   /** Writes an int at a position returned by {@link reserve}. */

@@ -434,6 +434,38 @@ describe("encode", () => {
     assert.deepEqual(vote(28), bytesOf(`0000001c${"ff".repeat(28)}`));
   });
 
+  const own = (shape, write, record) =>
+    clientCodec({ connected: true }).encode({
+      kind: "request",
+      request: {
+        header: { xid: 1, type: 999 },
+        body: { kind: "record", codec: { shape, write }, record },
+        tail,
+      },
+    }).subarray(12);
+
+  it("has nothing of an earlier message where a program's writer leaves room", () => {
+    clientCodec().encode({ kind: "text", bytes: new Uint8Array(64).fill(7) });
+    const padded = own({ name: "Padding", fields: [] }, (out) => out.reserve(), {});
+    assert.deepEqual(padded, new Uint8Array(4));
+  });
+
+  it("checks a program's record that contains itself", () => {
+    const shape = { name: "Tree", fields: [["id", "int"]] };
+    shape.fields.push(["parts", { vector: shape }]);
+    const write = (out, { id, parts }) => (out.int(id), out.vector(parts, write));
+    const tree = (id) => ({ id: 1, parts: [{ id, parts: [] }] });
+    assert.deepEqual(own(shape, write, tree(2)), bytesOf("00000001 00000001 00000002 00000000"));
+    assert.throws(() => own(shape, write, tree("2")), /record.parts\[0\].id must be a whole/);
+  });
+
+  it("refuses a float that would become infinite", () => {
+    const float = (value) =>
+      own({ name: "F", fields: [["value", "float"]] }, (out, r) => out.float(r.value), { value });
+    assert.deepEqual([1.5, -Infinity].map(float), ["3fc00000", "ff800000"].map(bytesOf));
+    assert.throws(() => float(1e300), /record.value must be a number of 32 bits, not 1e\+300/);
+  });
+
   it("refuses an unknown form, and a word without bytes", () => {
     assert.throws(() => vote(41), /TypeError: message.form must be one of 28, 36, 40, 44, not 41/);
     assert.throws(
