@@ -123,7 +123,9 @@ export class Output {
       this.#size = at;
     }
     const at = this.run(4 + 3 * length);
-    const stop = encodeUnits(value, this.bytes, at + 4);
+    const stop = encodeAscii(value, this.dataView, at + 4)
+      ? at + 4 + length
+      : encodeUnits(value, this.bytes, at + 4);
     this.dataView.setInt32(at, stop - at - 4);
     this.#size = stop;
   }
@@ -277,6 +279,24 @@ export class Output {
     this.#buffer = this.bytes.buffer;
     this.dataView = new DataView(this.#buffer);
   }
+}
+
+/** Writes four characters a step. False if one is not ASCII: the bytes are then wrong. */
+function encodeAscii(text: string, view: DataView, at: number): boolean {
+  const { length } = text;
+  let [i, bits] = [0, 0];
+  for (; i + 4 <= length; i += 4) {
+    const a = text.charCodeAt(i), b = text.charCodeAt(i + 1);
+    const c = text.charCodeAt(i + 2), d = text.charCodeAt(i + 3);
+    bits |= a | b | c | d;
+    view.setInt32(at + i, a | b << 8 | c << 16 | d << 24, true);
+  }
+  for (; i < length; i++) {
+    const unit = text.charCodeAt(i);
+    bits |= unit;
+    view.setUint8(at + i, unit);
+  }
+  return bits < 0x80;
 }
 
 /** Writes text one UTF-16 unit at a time from `at` on; returns the index after the last byte. */

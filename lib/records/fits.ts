@@ -30,9 +30,9 @@ function isSaslRequest(r: unknown): boolean { return fits.isObject(r) && fits.bu
 FITS.set(client.SaslRequestShape, isSaslRequest);
 function isSaslResponse(r: unknown): boolean { return fits.isObject(r) && fits.buffer(r.token); }
 FITS.set(client.SaslResponseShape, isSaslResponse);
-function isCreateRequest(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.buffer(r.data) && fits.vector(r.acl, isACL) && fits.int(r.flags); }
+function isCreateRequest(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.buffer(r.data) && fits.vector(r.acl, (v) => isACL(v)) && fits.int(r.flags); }
 FITS.set(client.CreateRequestShape, isCreateRequest);
-function isCreateTTLRequest(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.buffer(r.data) && fits.vector(r.acl, isACL) && fits.int(r.flags) && fits.long(r.ttl); }
+function isCreateTTLRequest(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.buffer(r.data) && fits.vector(r.acl, (v) => isACL(v)) && fits.int(r.flags) && fits.long(r.ttl); }
 FITS.set(client.CreateTTLRequestShape, isCreateTTLRequest);
 function isCreateResponse(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path); }
 FITS.set(client.CreateResponseShape, isCreateResponse);
@@ -56,19 +56,19 @@ function isSetDataResponse(r: unknown): boolean { return fits.isObject(r) && isS
 FITS.set(client.SetDataResponseShape, isSetDataResponse);
 function isGetACLRequest(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path); }
 FITS.set(client.GetACLRequestShape, isGetACLRequest);
-function isGetACLResponse(r: unknown): boolean { return fits.isObject(r) && fits.vector(r.acl, isACL) && isStat(r.stat); }
+function isGetACLResponse(r: unknown): boolean { return fits.isObject(r) && fits.vector(r.acl, (v) => isACL(v)) && isStat(r.stat); }
 FITS.set(client.GetACLResponseShape, isGetACLResponse);
-function isSetACLRequest(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.vector(r.acl, isACL) && fits.int(r.version); }
+function isSetACLRequest(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.vector(r.acl, (v) => isACL(v)) && fits.int(r.version); }
 FITS.set(client.SetACLRequestShape, isSetACLRequest);
 function isSetACLResponse(r: unknown): boolean { return fits.isObject(r) && isStat(r.stat); }
 FITS.set(client.SetACLResponseShape, isSetACLResponse);
 function isGetChildrenRequest(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.boolean(r.watch); }
 FITS.set(client.GetChildrenRequestShape, isGetChildrenRequest);
-function isGetChildrenResponse(r: unknown): boolean { return fits.isObject(r) && fits.vector(r.children, fits.ustring); }
+function isGetChildrenResponse(r: unknown): boolean { return fits.isObject(r) && fits.ustrings(r.children); }
 FITS.set(client.GetChildrenResponseShape, isGetChildrenResponse);
 function isGetChildren2Request(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.boolean(r.watch); }
 FITS.set(client.GetChildren2RequestShape, isGetChildren2Request);
-function isGetChildren2Response(r: unknown): boolean { return fits.isObject(r) && fits.vector(r.children, fits.ustring) && isStat(r.stat); }
+function isGetChildren2Response(r: unknown): boolean { return fits.isObject(r) && fits.ustrings(r.children) && isStat(r.stat); }
 FITS.set(client.GetChildren2ResponseShape, isGetChildren2Response);
 function isSyncRequest(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path); }
 FITS.set(client.SyncRequestShape, isSyncRequest);
@@ -84,13 +84,13 @@ function isRemoveWatchesRequest(r: unknown): boolean { return fits.isObject(r) &
 FITS.set(client.RemoveWatchesRequestShape, isRemoveWatchesRequest);
 function isAddWatchRequest(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.int(r.mode); }
 FITS.set(client.AddWatchRequestShape, isAddWatchRequest);
-function isSetWatches(r: unknown): boolean { return fits.isObject(r) && fits.long(r.relativeZxid) && fits.vector(r.dataWatches, fits.ustring) && fits.vector(r.existWatches, fits.ustring) && fits.vector(r.childWatches, fits.ustring); }
+function isSetWatches(r: unknown): boolean { return fits.isObject(r) && fits.long(r.relativeZxid) && fits.ustrings(r.dataWatches) && fits.ustrings(r.existWatches) && fits.ustrings(r.childWatches); }
 FITS.set(client.SetWatchesShape, isSetWatches);
-function isSetWatches2(r: unknown): boolean { return fits.isObject(r) && fits.long(r.relativeZxid) && fits.vector(r.dataWatches, fits.ustring) && fits.vector(r.existWatches, fits.ustring) && fits.vector(r.childWatches, fits.ustring) && fits.vector(r.persistentWatches, fits.ustring) && fits.vector(r.persistentRecursiveWatches, fits.ustring); }
+function isSetWatches2(r: unknown): boolean { return fits.isObject(r) && fits.long(r.relativeZxid) && fits.ustrings(r.dataWatches) && fits.ustrings(r.existWatches) && fits.ustrings(r.childWatches) && fits.ustrings(r.persistentWatches) && fits.ustrings(r.persistentRecursiveWatches); }
 FITS.set(client.SetWatches2Shape, isSetWatches2);
 function isGetEphemeralsRequest(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.prefixPath); }
 FITS.set(client.GetEphemeralsRequestShape, isGetEphemeralsRequest);
-function isGetEphemeralsResponse(r: unknown): boolean { return fits.isObject(r) && fits.vector(r.ephemerals, fits.ustring); }
+function isGetEphemeralsResponse(r: unknown): boolean { return fits.isObject(r) && fits.ustrings(r.ephemerals); }
 FITS.set(client.GetEphemeralsResponseShape, isGetEphemeralsResponse);
 function isGetAllChildrenNumberRequest(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path); }
 FITS.set(client.GetAllChildrenNumberRequestShape, isGetAllChildrenNumberRequest);
@@ -98,7 +98,7 @@ function isGetAllChildrenNumberResponse(r: unknown): boolean { return fits.isObj
 FITS.set(client.GetAllChildrenNumberResponseShape, isGetAllChildrenNumberResponse);
 function isClientInfo(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.authScheme) && fits.ustring(r.user); }
 FITS.set(client.ClientInfoShape, isClientInfo);
-function isWhoAmIResponse(r: unknown): boolean { return fits.isObject(r) && fits.vector(r.clientInfo, isClientInfo); }
+function isWhoAmIResponse(r: unknown): boolean { return fits.isObject(r) && fits.vector(r.clientInfo, (v) => isClientInfo(v)); }
 FITS.set(client.WhoAmIResponseShape, isWhoAmIResponse);
 function isWatcherEvent(r: unknown): boolean { return fits.isObject(r) && fits.int(r.type) && fits.int(r.state) && fits.ustring(r.path); }
 FITS.set(client.WatcherEventShape, isWatcherEvent);
@@ -116,7 +116,7 @@ function isLogRecordHead(r: unknown): boolean { return fits.isObject(r) && fits.
 FITS.set(disk.LogRecordHeadShape, isLogRecordHead);
 function isSnapshotSession(r: unknown): boolean { return fits.isObject(r) && fits.long(r.id) && fits.int(r.timeout); }
 FITS.set(disk.SnapshotSessionShape, isSnapshotSession);
-function isAclEntry(r: unknown): boolean { return fits.isObject(r) && fits.long(r.id) && fits.vector(r.acl, isACL); }
+function isAclEntry(r: unknown): boolean { return fits.isObject(r) && fits.long(r.id) && fits.vector(r.acl, (v) => isACL(v)); }
 FITS.set(disk.AclEntryShape, isAclEntry);
 function isSnapshotNode(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.buffer(r.data) && fits.long(r.acl) && isStatPersisted(r.stat); }
 FITS.set(disk.SnapshotNodeShape, isSnapshotNode);
@@ -130,7 +130,7 @@ function isInitialMessage(r: unknown): boolean { return fits.isObject(r) && fits
 FITS.set(election.InitialMessageShape, isInitialMessage);
 function isNotification(r: unknown): boolean { return fits.isObject(r) && fits.int(r.state) && fits.long(r.leader) && fits.long(r.zxid) && fits.long(r.electionEpoch) && fits.long(r.peerEpoch) && fits.int(r.version) && fits.ustring(r.config); }
 FITS.set(election.NotificationShape, isNotification);
-function isQuorumPacket(r: unknown): boolean { return fits.isObject(r) && fits.int(r.type) && fits.long(r.zxid) && fits.buffer(r.data) && fits.vector(r.authinfo, isId); }
+function isQuorumPacket(r: unknown): boolean { return fits.isObject(r) && fits.int(r.type) && fits.long(r.zxid) && fits.buffer(r.data) && fits.vector(r.authinfo, (v) => isId(v)); }
 FITS.set(quorum.QuorumPacketShape, isQuorumPacket);
 function isQuorumAuthPacket(r: unknown): boolean { return fits.isObject(r) && fits.long(r.magic) && fits.int(r.status) && fits.buffer(r.token); }
 FITS.set(quorum.QuorumAuthPacketShape, isQuorumAuthPacket);
@@ -154,29 +154,29 @@ function isTxnHeader(r: unknown): boolean { return fits.isObject(r) && fits.long
 FITS.set(txn.TxnHeaderShape, isTxnHeader);
 function isTxnDigest(r: unknown): boolean { return fits.isObject(r) && fits.int(r.version) && fits.long(r.treeDigest); }
 FITS.set(txn.TxnDigestShape, isTxnDigest);
-function isCreateTxn(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.buffer(r.data) && fits.vector(r.acl, isACL) && fits.boolean(r.ephemeral) && fits.int(r.parentCVersion); }
+function isCreateTxn(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.buffer(r.data) && fits.vector(r.acl, (v) => isACL(v)) && fits.boolean(r.ephemeral) && fits.int(r.parentCVersion); }
 FITS.set(txn.CreateTxnShape, isCreateTxn);
-function isCreateTxnV0(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.buffer(r.data) && fits.vector(r.acl, isACL) && fits.boolean(r.ephemeral); }
+function isCreateTxnV0(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.buffer(r.data) && fits.vector(r.acl, (v) => isACL(v)) && fits.boolean(r.ephemeral); }
 FITS.set(txn.CreateTxnV0Shape, isCreateTxnV0);
-function isCreateContainerTxn(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.buffer(r.data) && fits.vector(r.acl, isACL) && fits.int(r.parentCVersion); }
+function isCreateContainerTxn(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.buffer(r.data) && fits.vector(r.acl, (v) => isACL(v)) && fits.int(r.parentCVersion); }
 FITS.set(txn.CreateContainerTxnShape, isCreateContainerTxn);
-function isCreateTTLTxn(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.buffer(r.data) && fits.vector(r.acl, isACL) && fits.int(r.parentCVersion) && fits.long(r.ttl); }
+function isCreateTTLTxn(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.buffer(r.data) && fits.vector(r.acl, (v) => isACL(v)) && fits.int(r.parentCVersion) && fits.long(r.ttl); }
 FITS.set(txn.CreateTTLTxnShape, isCreateTTLTxn);
 function isDeleteTxn(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path); }
 FITS.set(txn.DeleteTxnShape, isDeleteTxn);
 function isSetDataTxn(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.buffer(r.data) && fits.int(r.version); }
 FITS.set(txn.SetDataTxnShape, isSetDataTxn);
-function isSetACLTxn(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.vector(r.acl, isACL) && fits.int(r.version); }
+function isSetACLTxn(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.vector(r.acl, (v) => isACL(v)) && fits.int(r.version); }
 FITS.set(txn.SetACLTxnShape, isSetACLTxn);
 function isCheckVersionTxn(r: unknown): boolean { return fits.isObject(r) && fits.ustring(r.path) && fits.int(r.version); }
 FITS.set(txn.CheckVersionTxnShape, isCheckVersionTxn);
 function isCreateSessionTxn(r: unknown): boolean { return fits.isObject(r) && fits.int(r.timeOut); }
 FITS.set(txn.CreateSessionTxnShape, isCreateSessionTxn);
-function isCloseSessionTxn(r: unknown): boolean { return fits.isObject(r) && fits.vector(r.paths2Delete, fits.ustring); }
+function isCloseSessionTxn(r: unknown): boolean { return fits.isObject(r) && fits.ustrings(r.paths2Delete); }
 FITS.set(txn.CloseSessionTxnShape, isCloseSessionTxn);
 function isErrorTxn(r: unknown): boolean { return fits.isObject(r) && fits.int(r.err); }
 FITS.set(txn.ErrorTxnShape, isErrorTxn);
 function isSubTxn(r: unknown): boolean { return fits.isObject(r) && fits.int(r.type) && fits.buffer(r.data); }
 FITS.set(txn.SubTxnShape, isSubTxn);
-function isMultiTxn(r: unknown): boolean { return fits.isObject(r) && fits.vector(r.txns, isSubTxn); }
+function isMultiTxn(r: unknown): boolean { return fits.isObject(r) && fits.vector(r.txns, (v) => isSubTxn(v)); }
 FITS.set(txn.MultiTxnShape, isMultiTxn);

@@ -25,7 +25,7 @@ import {
   encodeMessage,
   type Message,
 } from "./message.ts";
-import { checkFields } from "./message_check.ts";
+import { messageCheck } from "./message_check.ts";
 import type { Side } from "./payloads.ts";
 
 /** A message of the client port (2181). */
@@ -118,7 +118,7 @@ export function clientCodec(
     "word",
     "argument",
     "text",
-  ];
+  ] as const;
   return codecOf("client port", kinds, streams, options, (message) => exchanges.note(message));
 }
 
@@ -184,7 +184,7 @@ interface Stream {
 
 function codecOf<M extends Message, From extends string>(
   port: string,
-  kinds: readonly string[],
+  kinds: readonly Message["kind"][],
   streams: Readonly<Record<From, Stream>>,
   { onBadMessage }: CodecOptions,
   note: (message: Message) => void = () => {},
@@ -203,6 +203,7 @@ function codecOf<M extends Message, From extends string>(
       ),
     ]),
   );
+  const check = messageCheck(port, kinds);
   const directionOf = (from: From): Direction => {
     const direction = directions.get(from);
     if (direction !== undefined) return direction;
@@ -211,7 +212,7 @@ function codecOf<M extends Message, From extends string>(
   };
   return {
     encode(message: M): Uint8Array {
-      checkMessage(message, kinds, port);
+      check(message);
       const bytes = encodeMessage(message);
       note(message);
       return bytes;
@@ -220,18 +221,6 @@ function codecOf<M extends Message, From extends string>(
     decode: (chunk, from) => directionOf(from).decode(chunk) as Generator<M, void>,
     end: (from) => directionOf(from).end(),
   };
-}
-
-/** Refuses a message whose bytes would be read back as something else. */
-function checkMessage(message: Message, kinds: readonly string[], port: string): void {
-  if (!kinds.includes(message?.kind)) {
-    throw new TypeError(`the ${port} has no "${message?.kind}", only ${kinds.join(", ")}`);
-  }
-  checkFields(message);
-  if (message.kind === "packet" && message.payload.kind === "none" && message.packet.data) {
-    const hint = 'the data comes from the payload, such as { kind: "raw", bytes }';
-    throw new TypeError(`message.packet.data must be null: ${hint}`);
-  }
 }
 
 /** Counts the messages of a stream, so that a fault can name its place. */

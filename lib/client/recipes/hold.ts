@@ -1,6 +1,6 @@
 // Decides for how long the first in line may believe that it holds its lock.
 //
-// Answered pings do not prove that. A follower that is cut off answers them for `syncLimit` ticks,
+// Answered pings do not prove that. A cut-off Java follower answers them for `syncLimit` ticks,
 // and the leader may expire the session meanwhile. So the holder has a quorum commit a check of its
 // znode again and again, and each check extends a lease on the holder's own clock. The lease does not
 // depend on the link, so a holder may choose to keep its lock while it connects again.
