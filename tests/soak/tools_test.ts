@@ -24,9 +24,9 @@ it("code that the simulator never runs is listed, and no more of it lacks a reas
 
 it("mutants.ts fails only for a mutant that nothing finds", () => {
   const rows: [name: string, seeds: string, row: RegExp, status: number][] = [
-    ["a guest sends its list", "0", /\| none \| +\| none of 0 \|/, 1],
-    ["a guest sends its list", "20", /\| none \| +\| \d+ \|/, 0],
-    ["acknowledges before the flush", "0", /\| ahead_of_commit \|.*\| none of 0 \|/, 0],
+    ["a guest sends its list", "0", /\| none \| none of 0 \|/, 1],
+    ["a guest sends its list", "20", /\| none \| \d+ \|/, 0],
+    ["acknowledges before the flush", "0", /\| ahead_of_commit \| none of 0 \|/, 0],
   ];
   for (const [name, seeds, row, wanted] of rows) {
     const { status, stdout } = run("mutants", [name], { MUTANT_SEEDS: seeds });

@@ -25,7 +25,7 @@ const WATCHED = "lib/(zab|store|peer)/";
 const SEEDS = "1..10";
 const NO_REASON = "unexplained";
 /** The places that are listed under {@link NO_REASON}. This number may only fall. */
-const UNEXPLAINED_MAX = 183;
+const UNEXPLAINED_MAX = 172;
 
 /** Code that never ran: a line, or the first of several. */
 export interface Place {
