@@ -84,10 +84,14 @@ export class ClientMemory {
     return this.#exceeds(2, more - this.unsent.fixedBytes);
   }
 
-  /** Whether one more large frame may be received. Those that have room could all be open writes. */
+  /**
+   * Whether one more large frame may be received. Those that have room could all be open writes.
+   * A part of that room is always there. The rest shrinks as a crowd takes memory in other ways.
+   */
   get hasRoomToReceive(): boolean {
     const bytes = WRITE_COPIES * this.incoming.announced;
-    return bytes <= this.#state.limits.inTransitBytes || bytes <= this.limit;
+    return bytes <= this.#state.limits.inTransitBytes ||
+      !this.#exceeds(1, bytes + this.#writing + this.incoming.unhandled + this.tls.bytes);
   }
 
   /** Senders that are silent or slow give their room back. Their bytes may take half of the limit. */

@@ -1,6 +1,6 @@
 // Counts the bytes of clients that are not handled yet, and shares out the room in which large frames
-// are received. Only reading shows whether a sender is alive, so that room does not depend on replies
-// or open writes. A whole frame may still have to wait for the sum of client_memory.ts.
+// are received. Only reading shows whether a sender is alive, so replies and open writes never take
+// all of that room. A whole frame may still have to wait for the sum of client_memory.ts.
 //
 //   begun --16 KiB have come--> in line --> has room for its length --> whole --> handled
 //     ^                                        |

@@ -216,6 +216,23 @@ describe("a crowd of large writes", () => {
     assert.ok(all.every(({ written }) => written === 200_000));
   });
 
+  it("is received fewer at a time once the buffers of its TLS have filled", () => {
+    const receivedAtOnce = (isEncrypted) => {
+      const { world } = stage();
+      world.limits.budgetBytes = 16 * LIMIT;
+      const all = readers(world, 300, { isEncrypted });
+      for (const one of all) one.writes(WRITE);
+      const counts = Array.from({ length: 60 }, () => {
+        for (const one of all) one.pump(40_000);
+        world.pass(10);
+        return all.filter((one) => one.count === 0 && one.written > 200_000).length;
+      });
+      return Math.max(...counts.slice(40));
+    };
+    const [plain, secure] = [false, true].map(receivedAtOnce);
+    assert.ok(secure > 0 && secure < plain / 2, `${secure} with TLS, ${plain} without`);
+  });
+
   for (const size of [SIZE, 60_000]) {
     it(`of ${size} bytes counts at a follower until it is committed`, () => {
       const limits = { inTransitBytes: LIMIT };
