@@ -294,7 +294,7 @@ function testOf(type: JuteType, value: string): string {
   return `fits.vector(${value}, (v) => ${testOf(type.item, "v")})`;
 }
 
-/** A function for each record, because V8 reads a field five times as fast by a constant name. */
+/** A function for each record, because V8 reads a field faster by a constant name. */
 function printFits(files: readonly JuteFile[]): string {
   const testsOf = ({ fields }: JuteRecord): string[] =>
     fields.map(({ name, type }) => testOf(type, `r.${name}`));

@@ -23,7 +23,7 @@ export const double = (value: unknown): boolean => typeof value === "number";
 export const buffer = (value: unknown): boolean => value === null || isBytes(value);
 export const ustring = (value: unknown): boolean => value === null || typeof value === "string";
 
-/** Lists of names are long, and a call for each item would take four times as long. */
+/** Like {@link vector}, without a call for each item, because lists of names are long. */
 export function ustrings(value: unknown): boolean {
   if (!Array.isArray(value)) return value === null;
   for (let at = 0; at < value.length; at++) if (!ustring(value[at])) return false;

@@ -11,6 +11,7 @@ import { copyOf, copyRange } from "../base/copy.ts";
 const START_SIZE = 256;
 /** Longer text goes through the runtime's encoder first, which is fast while the text is ASCII. */
 const LONG_TEXT = 48;
+/** From this length on, a list of text is joined and encoded in one call. */
 const MANY_TEXTS = 16;
 /** For a shorter copy, the view costs more than it saves. */
 const LONG_COPY = 4096;
@@ -123,7 +124,7 @@ export class Output {
       this.#size = at;
     }
     const at = this.run(4 + 3 * length);
-    const stop = encodeAscii(value, this.dataView, at + 4)
+    const stop = length <= LONG_TEXT && encodeAscii(value, this.dataView, at + 4)
       ? at + 4 + length
       : encodeUnits(value, this.bytes, at + 4);
     this.dataView.setInt32(at, stop - at - 4);

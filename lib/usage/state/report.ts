@@ -70,7 +70,7 @@ export type StateTable = typeof STATE_TABLES[number];
  * @internal
  */
 export interface StateReport {
-  /** How long ago the tree was last as in the newest look. */
+  /** The report may lack the changes of this many seconds. 0 while the tree is unchanged. */
   readonly ageSeconds: number;
   /** The time that all looks cover, and the time that `growth` covers. */
   readonly seconds: number;
